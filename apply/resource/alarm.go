@@ -30,9 +30,11 @@ func (e env) alarms() kindHandler {
 		},
 		updateTags: a.updateTags,
 		fields:     []fieldUpdater[topology.Alarm]{{"*", a.putAlarm, onChange}},
-		remove:     sdkCall(a.clients.CloudWatch.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) { in.AlarmNames = []string{t.have.Name} }),
-		notReady:   alarmBusy,
-		inUse:      alarmBusy,
+		remove: sdkCall(a.clients.CloudWatch.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) {
+			in.AlarmNames = []string{t.have.Name}
+		}),
+		notReady: alarmBusy,
+		inUse:    alarmBusy,
 	})
 }
 
@@ -44,6 +46,7 @@ func (a alarms) checkNameAvailable(ctx context.Context, want topology.Alarm) err
 	if err != nil || arn == nil {
 		return err
 	}
+
 	tags, err := a.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: arn})
 	if err != nil {
 		return WaitIfBusy(err, resourceNotPropagated)
@@ -95,6 +98,7 @@ func dimensionsOf(t task[topology.Alarm]) []cwtypes.Dimension {
 	if t.want.Watches.Kind == topology.KindAutoScalingGroup {
 		return []cwtypes.Dimension{{Name: aws.String("AutoScalingGroupName"), Value: &watched}}
 	}
+
 	_, balancer, _ := strings.Cut(aws.ToString(t.idOf(t.want.LoadBalancer)), ":loadbalancer/")
 	return []cwtypes.Dimension{
 		{Name: aws.String("TargetGroup"), Value: aws.String(watched[strings.LastIndex(watched, ":")+1:])},

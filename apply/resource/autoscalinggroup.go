@@ -70,8 +70,12 @@ func newGroups(e env) Groups {
 // Afterwards AWS and autoscalers control it.
 func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (string, error) {
 	want := t.want
-	template := &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: t.idOf(want.LaunchTemplate), Version: aws.String(topology.LatestVersion)}
+	template := &asgtypes.LaunchTemplateSpecification{
+		LaunchTemplateId: t.idOf(want.LaunchTemplate),
+		Version:          aws.String(topology.LatestVersion),
+	}
 	plainTemplate, mixedPolicy := templateOrMixedPolicy(want, template)
+
 	_, err := g.api.CreateAutoScalingGroup(ctx, &autoscaling.CreateAutoScalingGroupInput{
 		AutoScalingGroupName:             &want.Name,
 		LaunchTemplate:                   plainTemplate,
@@ -102,6 +106,7 @@ func IsPropagating(err error) bool {
 	if isImageMissing(err) {
 		return false // Quorate does not create AMIs, so waiting would not help
 	}
+
 	text := strings.ToLower(err.Error())
 	return awsapi.IsIAMPropagating(err) || strings.Contains(text, "does not exist")
 }
@@ -141,7 +146,8 @@ func (g Groups) adopt(ctx context.Context, t task[topology.AutoScalingGroup], co
 	if err != nil {
 		return "", err
 	}
-	if slices.ContainsFunc(found.Tags, func(t asgtypes.TagDescription) bool { return isOwnershipTag(g.cluster, t.Key, t.Value) }) {
+
+	if slices.ContainsFunc(found.Tags, func(tag asgtypes.TagDescription) bool { return isOwnershipTag(g.cluster, tag.Key, tag.Value) }) {
 		return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the group already exists, or is still being deleted"))
 	}
 	return "", foreignNameError(t.want.Ref(), conflict)
@@ -191,6 +197,7 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 	if t.change.Has("subnets") {
 		in.VPCZoneIdentifier = aws.String(strings.Join(t.idsOf(want.Subnets), ","))
 	}
+
 	if t.change.Has("mixed") {
 		current, err := g.currentTemplateSpec(ctx, want)
 		if err != nil {
@@ -198,6 +205,7 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 		}
 		in.LaunchTemplate, in.MixedInstancesPolicy = templateOrMixedPolicy(want, current)
 	}
+
 	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
 	return err
 }
@@ -208,10 +216,17 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 // target groups, Quorate took it for an external one under another name, and it may in fact be the desired one.
 func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
 	if attach := t.idsOf(difference(t.want.TargetGroups, t.have.TargetGroups)); len(attach) > 0 {
-		_, err = g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{AutoScalingGroupName: &t.id, TargetGroupARNs: attach})
+		_, err = g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{
+			AutoScalingGroupName: &t.id,
+			TargetGroupARNs:      attach,
+		})
 	}
+
 	if detach := difference(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups)); err == nil && len(detach) > 0 {
-		_, err = g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{AutoScalingGroupName: &t.id, TargetGroupARNs: detach})
+		_, err = g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{
+			AutoScalingGroupName: &t.id,
+			TargetGroupARNs:      detach,
+		})
 	}
 	return err
 }
@@ -222,9 +237,15 @@ func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingG
 	if attach := t.idsOf(difference(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers)); len(attach) > 0 {
 		_, err = g.api.AttachLoadBalancers(ctx, &autoscaling.AttachLoadBalancersInput{AutoScalingGroupName: &t.id, LoadBalancerNames: attach})
 	}
-	foreign := slices.DeleteFunc(difference(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind == topology.KindClassicELB })
+
+	foreign := slices.DeleteFunc(difference(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers), func(ref topology.Ref) bool {
+		return ref.Kind == topology.KindClassicELB
+	})
 	if err == nil && len(foreign) > 0 {
-		_, err = g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{AutoScalingGroupName: &t.id, LoadBalancerNames: t.idsOf(foreign)})
+		_, err = g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
+			AutoScalingGroupName: &t.id,
+			LoadBalancerNames:    t.idsOf(foreign),
+		})
 	}
 	return err
 }
@@ -232,8 +253,13 @@ func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingG
 // setMetrics enables and disables group metrics. It never sends an empty list, which AWS would read as all metrics.
 func (g Groups) setMetrics(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
 	if add := difference(t.want.Metrics, t.have.Metrics); len(add) > 0 {
-		_, err = g.api.EnableMetricsCollection(ctx, &autoscaling.EnableMetricsCollectionInput{AutoScalingGroupName: &t.id, Granularity: aws.String("1Minute"), Metrics: add})
+		_, err = g.api.EnableMetricsCollection(ctx, &autoscaling.EnableMetricsCollectionInput{
+			AutoScalingGroupName: &t.id,
+			Granularity:          aws.String("1Minute"),
+			Metrics:              add,
+		})
 	}
+
 	if unwanted := difference(t.have.Metrics, t.want.Metrics); err == nil && len(unwanted) > 0 {
 		_, err = g.api.DisableMetricsCollection(ctx, &autoscaling.DisableMetricsCollectionInput{AutoScalingGroupName: &t.id, Metrics: unwanted})
 	}
@@ -245,6 +271,7 @@ func (g Groups) Suspend(ctx context.Context, group string, processes []string) e
 	if len(processes) == 0 {
 		return nil
 	}
+
 	_, err := g.api.SuspendProcesses(ctx, &autoscaling.SuspendProcessesInput{AutoScalingGroupName: &group, ScalingProcesses: processes})
 	return WaitIfBusy(err, GroupBusy)
 }
@@ -254,6 +281,7 @@ func (g Groups) Resume(ctx context.Context, group string, processes []string) er
 	if len(processes) == 0 {
 		return nil
 	}
+
 	_, err := g.api.ResumeProcesses(ctx, &autoscaling.ResumeProcessesInput{AutoScalingGroupName: &group, ScalingProcesses: processes})
 	return WaitIfBusy(err, GroupBusy)
 }
@@ -264,6 +292,7 @@ func (g Groups) checkNewMaxSize(ctx context.Context, t task[topology.AutoScaling
 	if t.want.Max >= t.have.Max {
 		return nil
 	}
+
 	live, err := g.Describe(ctx, t.want)
 	if n := len(ActiveInstances(live)); err == nil && n > t.want.Max {
 		return condition.Wait(condition.Of(condition.InstancesCame, "count", n))
@@ -286,7 +315,9 @@ func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, pr
 	for _, key := range tags.drop { // with a value, even an empty one, AWS deletes only a tag that has this value
 		removed = append(removed, asgtypes.Tag{Key: &key, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")})
 	}
-	return WaitIfBusy(applyTagChange(ctx, tags, g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)},
+
+	return WaitIfBusy(applyTagChange(ctx, tags,
+		g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)},
 		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: removed}), GroupBusy)
 }
 
@@ -312,6 +343,7 @@ func (g Groups) SetMinSize(ctx context.Context, group topology.AutoScalingGroup,
 	if subnetIDs != nil {
 		in.VPCZoneIdentifier = aws.String(strings.Join(subnetIDs, ","))
 	}
+
 	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
 	return WaitIfBusy(err, GroupBusy)
 }

@@ -40,7 +40,10 @@ func (b Balancers) Register(ctx context.Context, ref topology.Ref, instance stri
 			Instances:        []classictypes.Instance{{InstanceId: &instance}},
 		})
 	default:
-		_, err = b.targets.RegisterTargets(ctx, &elb.RegisterTargetsInput{TargetGroupArn: &id, Targets: []elbtypes.TargetDescription{{Id: &instance}}})
+		_, err = b.targets.RegisterTargets(ctx, &elb.RegisterTargetsInput{
+			TargetGroupArn: &id,
+			Targets:        []elbtypes.TargetDescription{{Id: &instance}},
+		})
 	}
 	return WaitIfBusy(err, BalancerBusy)
 }

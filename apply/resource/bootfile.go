@@ -41,6 +41,7 @@ func (b BootFiles) archiveFiles(ctx context.Context, ids topology.Bindings, grou
 	if version == "" || strings.HasPrefix(version, "$") {
 		return nil
 	}
+
 	folder, err := b.archiveFolder(ids, group.Name, version)
 	for _, f := range group.BootFiles {
 		if err == nil {
@@ -76,6 +77,7 @@ func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group
 	if _, known := ids[topology.Ref{Kind: topology.KindStateStore}]; !known {
 		return nil, nil
 	}
+
 	folder, err := b.archiveFolder(ids, group, version)
 	if err != nil {
 		return nil, err
@@ -84,6 +86,7 @@ func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group
 	if err != nil {
 		return nil, err
 	}
+
 	return awsapi.MapConcurrently(ctx, names, func(ctx context.Context, name string) (topology.BootFile, error) {
 		text, _, err := b.store.getObject(ctx, folder.join(name))
 		return topology.BootFile{Path: name, Content: text}, err
@@ -118,10 +121,12 @@ func (b BootFiles) writeForLatest(ctx context.Context, want topology.Resource) e
 	if err := checkBootFilesKnown(want); err != nil {
 		return err
 	}
+
 	group, hasBootFiles := groupWithBootFiles(want)
 	if !hasBootFiles {
 		return nil
 	}
+
 	ids := b.ids()
 	if err := b.archiveFiles(ctx, ids, group, ids[latestVersionRef(group.LaunchTemplate)]); err != nil {
 		return err
@@ -143,15 +148,17 @@ func checkBootFilesKnown(want topology.Resource) error {
 }
 
 // CorrectDrift rewrites a group's boot files if they have drifted although its launch template version stays the same.
-func (b BootFiles) CorrectDrift(ctx context.Context, c diff.Change) error {
-	if err := checkBootFilesKnown(c.Want); err != nil {
+func (b BootFiles) CorrectDrift(ctx context.Context, change diff.Change) error {
+	if err := checkBootFilesKnown(change.Want); err != nil {
 		return err
 	}
-	want, hasBootFiles := groupWithBootFiles(c.Want)
-	have, _ := c.Have.(topology.AutoScalingGroup)
-	if !hasBootFiles || c.ChangesTemplateVersion() || slices.Equal(want.BootFiles, have.BootFiles) {
+
+	want, hasBootFiles := groupWithBootFiles(change.Want)
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	if !hasBootFiles || change.ChangesTemplateVersion() || slices.Equal(want.BootFiles, have.BootFiles) {
 		return nil
 	}
+
 	live, err := b.groups.Describe(ctx, want)
 	if err != nil {
 		return err

@@ -27,14 +27,16 @@ func (e env) classicELBs() kindHandler {
 		adopt:      l.adopt,
 		updateTags: l.updateTags,
 		fields: []fieldUpdater[topology.ClassicELB]{
-			{"securityGroups", sdkCall(l.clients.ClassicELB.ApplySecurityGroupsToLoadBalancer, func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
-				in.LoadBalancerName = &t.id
-				in.SecurityGroups = t.idsOf(t.want.SecurityGroups)
-			}), onChange},
-			{"subnets", sdkCall(l.clients.ClassicELB.AttachLoadBalancerToSubnets, func(t task[topology.ClassicELB], in *classicelb.AttachLoadBalancerToSubnetsInput) {
-				in.LoadBalancerName = &t.id
-				in.Subnets = t.idsOf(difference(t.want.Subnets, t.have.Subnets)) // package diff forbids removing a zone
-			}), onChange},
+			{"securityGroups", sdkCall(l.clients.ClassicELB.ApplySecurityGroupsToLoadBalancer,
+				func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
+					in.LoadBalancerName = &t.id
+					in.SecurityGroups = t.idsOf(t.want.SecurityGroups)
+				}), onChange},
+			{"subnets", sdkCall(l.clients.ClassicELB.AttachLoadBalancerToSubnets,
+				func(t task[topology.ClassicELB], in *classicelb.AttachLoadBalancerToSubnetsInput) {
+					in.LoadBalancerName = &t.id
+					in.Subnets = t.idsOf(difference(t.want.Subnets, t.have.Subnets)) // package diff forbids removing a zone
+				}), onChange},
 			{"listeners", l.setListeners, onChange},
 			{"healthCheck", l.setHealthCheck, onCreateAndChange},
 			{"crossZone idleTimeout drainingTimeout accessLog", l.setAttributes, onCreateAndChange},
@@ -58,6 +60,7 @@ func (l classicELBs) create(ctx context.Context, t task[topology.ClassicELB]) (s
 	if t.want.Internal {
 		in.Scheme = aws.String("internal") // internet-facing is the default
 	}
+
 	_, err := l.clients.ClassicELB.CreateLoadBalancer(ctx, in)
 	return t.want.AWSName, err
 }
@@ -69,8 +72,9 @@ func (l classicELBs) adopt(ctx context.Context, t task[topology.ClassicELB], con
 	if err != nil {
 		return "", err
 	}
+
 	for _, d := range out.TagDescriptions {
-		if slices.ContainsFunc(d.Tags, func(t classictypes.Tag) bool { return isOwnershipTag(l.cluster, t.Key, t.Value) }) {
+		if slices.ContainsFunc(d.Tags, func(tag classictypes.Tag) bool { return isOwnershipTag(l.cluster, tag.Key, tag.Value) }) {
 			return t.want.AWSName, nil
 		}
 	}
@@ -96,15 +100,15 @@ func classicTags(tags topology.Tags) []classictypes.Tag {
 }
 
 func (l classicELBs) setHealthCheck(ctx context.Context, t task[topology.ClassicELB]) error {
-	c := t.want.HealthCheck
+	check := t.want.HealthCheck
 	_, err := l.clients.ClassicELB.ConfigureHealthCheck(ctx, &classicelb.ConfigureHealthCheckInput{
 		LoadBalancerName: &t.id,
 		HealthCheck: &classictypes.HealthCheck{
-			Target:             &c.Target,
-			Interval:           aws.Int32(int32(c.Interval)),
-			Timeout:            aws.Int32(int32(c.Timeout)),
-			HealthyThreshold:   aws.Int32(int32(c.HealthyThreshold)),
-			UnhealthyThreshold: aws.Int32(int32(c.UnhealthyThreshold)),
+			Target:             &check.Target,
+			Interval:           aws.Int32(int32(check.Interval)),
+			Timeout:            aws.Int32(int32(check.Timeout)),
+			HealthyThreshold:   aws.Int32(int32(check.HealthyThreshold)),
+			UnhealthyThreshold: aws.Int32(int32(check.UnhealthyThreshold)),
 		},
 	})
 	return err
@@ -116,15 +120,22 @@ func (l classicELBs) setAttributes(ctx context.Context, t task[topology.ClassicE
 	attributes := &classictypes.LoadBalancerAttributes{
 		CrossZoneLoadBalancing: &classictypes.CrossZoneLoadBalancing{Enabled: want.CrossZone},
 		ConnectionSettings:     &classictypes.ConnectionSettings{IdleTimeout: aws.Int32(int32(want.IdleTimeout))},
-		ConnectionDraining:     &classictypes.ConnectionDraining{Enabled: want.DrainingTimeout > 0, Timeout: awsapi.Int32OrNil(want.DrainingTimeout)},
-		AccessLog:              &classictypes.AccessLog{Enabled: want.AccessLog.Bucket != ""},
+		ConnectionDraining: &classictypes.ConnectionDraining{
+			Enabled: want.DrainingTimeout > 0,
+			Timeout: awsapi.Int32OrNil(want.DrainingTimeout),
+		},
+		AccessLog: &classictypes.AccessLog{Enabled: want.AccessLog.Bucket != ""},
 	}
 	if log := want.AccessLog; log.Bucket != "" {
 		attributes.AccessLog.S3BucketName = &log.Bucket
 		attributes.AccessLog.S3BucketPrefix = &log.Prefix
 		attributes.AccessLog.EmitInterval = aws.Int32(int32(log.Interval))
 	}
-	_, err := l.clients.ClassicELB.ModifyLoadBalancerAttributes(ctx, &classicelb.ModifyLoadBalancerAttributesInput{LoadBalancerName: &t.id, LoadBalancerAttributes: attributes})
+
+	_, err := l.clients.ClassicELB.ModifyLoadBalancerAttributes(ctx, &classicelb.ModifyLoadBalancerAttributesInput{
+		LoadBalancerName:       &t.id,
+		LoadBalancerAttributes: attributes,
+	})
 	return err
 }
 
@@ -133,7 +144,10 @@ func (l classicELBs) updateTags(ctx context.Context, name string, tags tagChange
 	for _, key := range tags.drop {
 		removeInput.Tags = append(removeInput.Tags, classictypes.TagKeyOnly{Key: &key})
 	}
-	return applyTagChange(ctx, tags, l.clients.ClassicELB.AddTags, &classicelb.AddTagsInput{LoadBalancerNames: []string{name}, Tags: classicTags(tags.set)}, l.clients.ClassicELB.RemoveTags, removeInput)
+
+	return applyTagChange(ctx, tags,
+		l.clients.ClassicELB.AddTags, &classicelb.AddTagsInput{LoadBalancerNames: []string{name}, Tags: classicTags(tags.set)},
+		l.clients.ClassicELB.RemoveTags, removeInput)
 }
 
 // setListeners updates the certificates of existing ports, then opens new ports, and finally closes the unwanted ones.
@@ -143,6 +157,7 @@ func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicEL
 			return slices.ContainsFunc(others, func(other topology.ClassicListener) bool { return other.Port == listener.Port })
 		})
 	}
+
 	added := withoutPortsOf(t.want.Listeners, t.have.Listeners)
 	for _, listener := range difference(difference(t.want.Listeners, t.have.Listeners), added) {
 		if _, err := l.clients.ClassicELB.SetLoadBalancerListenerSSLCertificate(ctx, &classicelb.SetLoadBalancerListenerSSLCertificateInput{
@@ -153,11 +168,16 @@ func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicEL
 			return err
 		}
 	}
+
 	if len(added) > 0 {
-		if _, err := l.clients.ClassicELB.CreateLoadBalancerListeners(ctx, &classicelb.CreateLoadBalancerListenersInput{LoadBalancerName: &t.id, Listeners: classicListeners(added)}); err != nil {
+		if _, err := l.clients.ClassicELB.CreateLoadBalancerListeners(ctx, &classicelb.CreateLoadBalancerListenersInput{
+			LoadBalancerName: &t.id,
+			Listeners:        classicListeners(added),
+		}); err != nil {
 			return err
 		}
 	}
+
 	in := &classicelb.DeleteLoadBalancerListenersInput{LoadBalancerName: &t.id}
 	for _, listener := range withoutPortsOf(t.have.Listeners, t.want.Listeners) {
 		in.LoadBalancerPorts = append(in.LoadBalancerPorts, int32(listener.Port))
@@ -175,14 +195,17 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 	if err := newGroups(l.env).DetachClassic(ctx, t.id); err != nil {
 		return err
 	}
+
 	registered, err := actual.ReadClassicHealth(ctx, l.clients.ClassicELB, t.id)
 	if err != nil {
 		return err
 	}
 	if n := len(registered); n > 0 && t.have.DrainingTimeout > 0 {
 		limit := printable.Duration(time.Duration(t.have.DrainingTimeout) * time.Second)
-		return condition.Wait(condition.Of(condition.ConnectionsDraining, "what", printable.Count(n, "instance")).Suffix(", for at most " + limit))
+		return condition.Wait(condition.Of(condition.ConnectionsDraining, "what", printable.Count(n, "instance")).
+			Suffix(", for at most " + limit))
 	}
+
 	_, err = l.clients.ClassicELB.DeleteLoadBalancer(ctx, &classicelb.DeleteLoadBalancerInput{LoadBalancerName: &t.id})
 	return err
 }
@@ -194,11 +217,15 @@ func (g Groups) DetachClassic(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, group := range groups {
 		if !slices.Contains(group.LoadBalancerNames, name) {
 			continue
 		}
-		if _, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{AutoScalingGroupName: group.AutoScalingGroupName, LoadBalancerNames: []string{name}}); err != nil {
+		if _, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
+			AutoScalingGroupName: group.AutoScalingGroupName,
+			LoadBalancerNames:    []string{name},
+		}); err != nil {
 			return WaitIfBusy(err, GroupBusy)
 		}
 	}

@@ -22,9 +22,11 @@ type Config struct {
 	// Keys generates the content of the new kops keysets and secrets that the Plan field lists. If it is nil, creating a new
 	// secret fails.
 	Keys Keys
+
 	Plan diff.Plan
 	// Bindings are the AWS IDs of the observed resources.
 	Bindings topology.Bindings
+
 	// Created lists the resources that earlier reconciles asked AWS to create, and that AWS does not show yet.
 	Created creation.Log
 	// SaveCreated merges changes into the state store's list of recent create requests, from which later reconciles get Created.
@@ -69,6 +71,7 @@ func New(cfg Config) *Client {
 		ids:         cfg.Bindings.Clone(),
 	}
 	c.creations.saving = make(chan struct{}, 1)
+
 	c.Groups = newGroups(e)
 	c.Balancers = Balancers{e.clients.ELB, e.clients.ClassicELB, c.IDs}
 	c.Snapshots = Snapshots{e.clients.EC2, e.cluster, e.now}

@@ -24,11 +24,13 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	if err := c.BootFiles.writeForLatest(ctx, want); err != nil {
 		return err
 	}
+
 	ref := want.Ref()
 	kind := c.handlers[ref.Kind]
 	if !creation.IsLogged(ref.Kind) {
 		return c.recordIDs(kind.create(ctx, want, c.IDs()))
 	}
+
 	previous, logged := c.created[ref]
 	couldDuplicate := logged && creation.CanDuplicate(ref.Kind)
 	// Requesting a launch template again is pointless: its client token would only return the same ID.
@@ -36,10 +38,12 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	if couldDuplicate || templateCreated {
 		return &condition.WaitError{Reason: creation.NotVisibleUntil(ref, previous), Idle: true}
 	}
+
 	entry := previous.Renew("", c.now())
 	if err := c.logBeforeCreate(ctx, ref, entry); err != nil {
 		return err
 	}
+
 	newIDs, err := kind.create(ctx, want, c.IDs())
 	switch id := newIDs[ref]; {
 	case previous.ID != "": // keep the previous entry, so that a retry does not extend the wait
@@ -50,6 +54,7 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	default:
 		c.creations.set(ref, previous)
 	}
+
 	if logged && awsapi.IsAlreadyExists(err) {
 		err = &condition.WaitError{Reason: creation.NotVisibleUntil(ref, previous), Idle: true}
 	}
@@ -80,7 +85,7 @@ func (l *creationTracker) set(ref topology.Ref, e creation.Entry) {
 //
 // The first call also logs all planned resources with unique names, in the same write. That is safe, because an entry does not
 // prevent them from being requested.
-func (c *Client) logBeforeCreate(ctx context.Context, ref topology.Ref, e creation.Entry) error {
+func (c *Client) logBeforeCreate(ctx context.Context, ref topology.Ref, entry creation.Entry) error {
 	tracker := &c.creations
 	tracker.mu.Lock()
 	isFirstCreation := tracker.unsaved == nil
@@ -97,11 +102,14 @@ func (c *Client) logBeforeCreate(ctx context.Context, ref topology.Ref, e creati
 		}
 	}
 	tracker.mu.Unlock()
+
+	// A resource with a unique name needs no write of its own: the first call has logged it.
 	if creation.CanDuplicate(ref.Kind) {
-		tracker.set(ref, e)
+		tracker.set(ref, entry)
 	} else if !isFirstCreation {
 		return nil
 	}
+
 	if err := c.saveCreations(ctx); err != nil && creation.CanDuplicate(ref.Kind) {
 		tracker.set(ref, creation.Entry{})
 		return fmt.Errorf("not created, because that could not be recorded in the state store first: %w", err)
@@ -114,16 +122,19 @@ func (c *Client) saveCreations(ctx context.Context) error {
 	tracker := &c.creations
 	tracker.saving <- struct{}{}
 	defer func() { <-tracker.saving }()
+
 	tracker.mu.Lock()
 	changes := maps.Clone(tracker.unsaved)
 	tracker.mu.Unlock()
 	if len(changes) == 0 || c.saveCreated == nil {
 		return nil
 	}
+
 	// Record these S3 requests apart, so that they are not reported as part of the resource change that happens to send them.
 	if err := c.saveCreated(awsapi.WithRequests(ctx, new(awsapi.Requests)), changes); err != nil {
 		return err
 	}
+
 	tracker.mu.Lock()
 	defer tracker.mu.Unlock()
 	maps.DeleteFunc(tracker.unsaved, func(ref topology.Ref, e creation.Entry) bool {
@@ -139,6 +150,7 @@ func (c *Client) FinishCreations(ctx context.Context) {
 	for ref := range c.creations.preLogged {
 		c.creations.set(ref, c.created[ref])
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
 	defer cancel()
 	_ = c.saveCreations(ctx) // if this fails, the stored entries without IDs still prevent duplicates

@@ -32,7 +32,9 @@ func (e env) dhcpOptions() kindHandler {
 			}, func(out *ec2.CreateDhcpOptionsOutput) *string { return out.DhcpOptions.DhcpOptionsId })
 		},
 		updateTags: e.tagEC2,
-		remove:     sdkCall(api.DeleteDhcpOptions, func(t task[topology.DHCPOptions], in *ec2.DeleteDhcpOptionsInput) { in.DhcpOptionsId = &t.id }),
-		inUse:      usedBy("a VPC"),
+		remove: sdkCall(api.DeleteDhcpOptions, func(t task[topology.DHCPOptions], in *ec2.DeleteDhcpOptionsInput) {
+			in.DhcpOptionsId = &t.id
+		}),
+		inUse: usedBy("a VPC"),
 	})
 }

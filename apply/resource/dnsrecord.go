@@ -46,6 +46,7 @@ func (d dnsRecords) adopt(ctx context.Context, t task[topology.DNSRecord], confl
 	if err != nil {
 		return "", err
 	}
+
 	have, err := d.findRecord(ctx, zone, t.want)
 	switch {
 	case err != nil:
@@ -55,7 +56,8 @@ func (d dnsRecords) adopt(ctx context.Context, t task[topology.DNSRecord], confl
 	case have.AliasTarget == nil && t.want.Alias.IsZero(), isSameAlias(have.AliasTarget, set.AliasTarget):
 		return zone + "/" + t.want.Ref().Name, nil
 	}
-	return "", fmt.Errorf("a record %s of type %s already exists and points elsewhere; remove it or choose another name: %w", t.want.Name, t.want.Type, conflict)
+	return "", fmt.Errorf("a record %s of type %s already exists and points elsewhere; remove it or choose another name: %w",
+		t.want.Name, t.want.Type, conflict)
 }
 
 func isSameAlias(a, b *dnstypes.AliasTarget) bool {
@@ -72,10 +74,12 @@ func (d dnsRecords) desiredRecordSet(ctx context.Context, t task[topology.DNSRec
 	if zone, err = RequireID(t.ids, topology.HostedZoneRef(d.cluster)); err != nil {
 		return "", set, err
 	}
+
 	if balancer := t.idOf(t.want.Alias); balancer != nil {
 		set.AliasTarget, err = d.aliasTarget(ctx, t.want.Alias.Kind, *balancer)
 		return zone, set, WaitIfBusy(err, NotVisibleYet("the new load balancer"))
 	}
+
 	set.TTL = aws.Int64(int64(t.want.TTL))
 	for _, v := range t.want.Values {
 		set.ResourceRecords = append(set.ResourceRecords, dnstypes.ResourceRecord{Value: &v})
@@ -93,6 +97,7 @@ func (d dnsRecords) aliasTarget(ctx context.Context, kind topology.Kind, id stri
 		balancer := out.LoadBalancerDescriptions[0]
 		return &dnstypes.AliasTarget{HostedZoneId: balancer.CanonicalHostedZoneNameID, DNSName: balancer.DNSName}, nil
 	}
+
 	out, err := d.clients.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{LoadBalancerArns: []string{id}})
 	if err != nil {
 		return nil, err
@@ -120,19 +125,20 @@ func (d dnsRecords) submitChange(ctx context.Context, zone string, action dnstyp
 	return err
 }
 
-// findRecord returns the current record set with r's name and type, or nil if there is none.
-func (d dnsRecords) findRecord(ctx context.Context, zone string, r topology.DNSRecord) (*dnstypes.ResourceRecordSet, error) {
+// findRecord returns the current record set with the record's name and type, or nil if there is none.
+func (d dnsRecords) findRecord(ctx context.Context, zone string, record topology.DNSRecord) (*dnstypes.ResourceRecordSet, error) {
 	out, err := d.clients.Route53.ListResourceRecordSets(ctx, &route53.ListResourceRecordSetsInput{
 		HostedZoneId:    &zone,
-		StartRecordName: &r.Name,
-		StartRecordType: dnstypes.RRType(r.Type),
+		StartRecordName: &record.Name,
+		StartRecordType: dnstypes.RRType(record.Type),
 		MaxItems:        aws.Int32(1),
 	})
 	if err != nil || len(out.ResourceRecordSets) == 0 {
 		return nil, err
 	}
+
 	found := out.ResourceRecordSets[0]
-	if strings.TrimSuffix(aws.ToString(found.Name), ".") != r.Name || string(found.Type) != r.Type {
+	if strings.TrimSuffix(aws.ToString(found.Name), ".") != record.Name || string(found.Type) != record.Type {
 		return nil, nil
 	}
 	return &found, nil
@@ -145,6 +151,7 @@ func (d dnsRecords) remove(ctx context.Context, t task[topology.DNSRecord]) erro
 	if err != nil {
 		return err
 	}
+
 	found, err := d.findRecord(ctx, zone, t.have)
 	if err != nil || found == nil {
 		return err
@@ -152,6 +159,7 @@ func (d dnsRecords) remove(ctx context.Context, t task[topology.DNSRecord]) erro
 	if (found.AliasTarget == nil) != t.have.Alias.IsZero() {
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the record was changed since the plan was made"))
 	}
+
 	found.Name = &t.have.Name
 	return d.submitChange(ctx, zone, dnstypes.ChangeActionDelete, *found)
 }

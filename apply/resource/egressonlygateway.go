@@ -14,18 +14,22 @@ import (
 func (e env) egressOnlyGateways() kindHandler {
 	api := e.clients.EC2
 	checkLiveness := func(ctx context.Context, id string) (liveness, error) {
-		out, err := api.DescribeEgressOnlyInternetGateways(ctx, &ec2.DescribeEgressOnlyInternetGatewaysInput{EgressOnlyInternetGatewayIds: []string{id}})
+		out, err := api.DescribeEgressOnlyInternetGateways(ctx, &ec2.DescribeEgressOnlyInternetGatewaysInput{
+			EgressOnlyInternetGatewayIds: []string{id},
+		})
 		if err != nil || len(out.EgressOnlyInternetGateways) == 0 {
 			return resourceNotVisible, err
 		}
 		return resourceLive, nil
 	}
+
 	return newKindHandler(handler[topology.EgressOnlyGateway]{
 		// AWS attaches the gateway to the VPC as part of creating it.
 		create: func(ctx context.Context, t task[topology.EgressOnlyGateway]) (string, error) {
 			if id := t.idOf(t.want.Ref()); id != nil {
 				return *id, nil
 			}
+
 			in := &ec2.CreateEgressOnlyInternetGatewayInput{
 				VpcId:             t.idOf(t.want.VPC),
 				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeEgressOnlyInternetGateway, t.want.Tags),
@@ -38,9 +42,10 @@ func (e env) egressOnlyGateways() kindHandler {
 			}, checkLiveness)
 		},
 		updateTags: e.tagEC2,
-		remove: sdkCall(api.DeleteEgressOnlyInternetGateway, func(t task[topology.EgressOnlyGateway], in *ec2.DeleteEgressOnlyInternetGatewayInput) {
-			in.EgressOnlyInternetGatewayId = &t.id
-		}),
+		remove: sdkCall(api.DeleteEgressOnlyInternetGateway,
+			func(t task[topology.EgressOnlyGateway], in *ec2.DeleteEgressOnlyInternetGatewayInput) {
+				in.EgressOnlyInternetGatewayId = &t.id
+			}),
 		notReady: vpcNotPropagated,
 		inUse:    usedBy("something"),
 	})

@@ -43,6 +43,7 @@ func getELBTag(ctx context.Context, api elbTagger, arn, key string) (string, err
 	if err != nil {
 		return "", WaitIfBusy(err, resourceNotPropagated)
 	}
+
 	for _, d := range out.TagDescriptions {
 		for _, tag := range d.Tags {
 			if aws.ToString(tag.Key) == key {

@@ -58,6 +58,7 @@ func (r eventRules) checkNameAvailable(ctx context.Context, want topology.EventR
 	if err != nil {
 		return err
 	}
+
 	tags, err := r.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: rule.Arn})
 	if err != nil {
 		return err
@@ -74,6 +75,7 @@ func (r eventRules) putRule(ctx context.Context, want topology.EventRule, tags t
 	if !want.Enabled {
 		state = ebtypes.RuleStateDisabled
 	}
+
 	in := &eventbridge.PutRuleInput{Name: &want.Name, EventPattern: &want.Pattern, State: state, Tags: eventTags(tags)}
 	arn, err = callForID(ctx, r.clients.EventBridge.PutRule, in, func(out *eventbridge.PutRuleOutput) *string { return out.RuleArn })
 	return arn, WaitIfBusy(err, ruleBusy)
@@ -101,6 +103,7 @@ func (r eventRules) remove(ctx context.Context, t task[topology.EventRule]) erro
 	if err != nil {
 		return err
 	}
+
 	if targets := awsapi.MapToStrings(out.Targets, func(target ebtypes.Target) *string { return target.Id }); len(targets) > 0 {
 		removal, err := r.clients.EventBridge.RemoveTargets(ctx, &eventbridge.RemoveTargetsInput{Rule: &t.have.Name, Ids: targets})
 		if err == nil && len(removal.FailedEntries) > 0 {
@@ -110,6 +113,7 @@ func (r eventRules) remove(ctx context.Context, t task[topology.EventRule]) erro
 			return err
 		}
 	}
+
 	_, err = r.clients.EventBridge.DeleteRule(ctx, &eventbridge.DeleteRuleInput{Name: &t.have.Name})
 	return err
 }

@@ -87,6 +87,7 @@ func (c *Client) CopyTemplate(ctx context.Context, group topology.AutoScalingGro
 	if len(archived) == 0 && bootHash != group.BootHash {
 		return ErrNoWayBack // kops has overwritten them
 	}
+
 	group.BootFiles = archived
 	group.BootHash = bootHash
 	if !group.HasMatchingBootConfig() {
@@ -102,6 +103,7 @@ func (c *Client) CopyTemplate(ctx context.Context, group topology.AutoScalingGro
 	if err := c.writeVersion(ctx, group, func() error { return c.copyVersion(ctx, group.LaunchTemplate, source) }); err != nil {
 		return err
 	}
+
 	if group.Follows == topology.LatestVersion {
 		return nil
 	}
@@ -211,10 +213,12 @@ func setVersionInput(group asgtypes.AutoScalingGroup, version string) *autoscali
 	if spec != nil {
 		next.LaunchTemplateId = spec.LaunchTemplateId
 	}
+
 	if policy == nil || policy.LaunchTemplate == nil {
 		in.LaunchTemplate = next
 		return in
 	}
+
 	in.MixedInstancesPolicy = &asgtypes.MixedInstancesPolicy{
 		LaunchTemplate:        &asgtypes.LaunchTemplate{LaunchTemplateSpecification: next, Overrides: policy.LaunchTemplate.Overrides},
 		InstancesDistribution: policy.InstancesDistribution,

@@ -35,14 +35,17 @@ type handler[T topology.Resource] struct {
 	// adopt is called when create fails because the resource already exists. It returns the ID if the cluster owns that
 	// resource.
 	adopt func(ctx context.Context, t task[T], conflict error) (id string, err error)
+
 	// defaults holds the values that AWS gives to the fields which the create call does not set.
 	defaults T
 	// updateTags sets and removes tags. In an update it runs before the field updaters.
 	updateTags func(ctx context.Context, id string, tags tagChange) error
 	// fields are the updaters for everything else. They run in this order.
 	fields []fieldUpdater[T]
+
 	// remove deletes the resource. A "not found" error from it counts as success.
 	remove func(context.Context, task[T]) error
+
 	// notReady is the reason to wait if AWS answers a create or update with "busy" or "not found", typically because a
 	// dependency has not propagated yet. If it is zero, those errors are returned unchanged.
 	notReady condition.Condition
@@ -87,7 +90,10 @@ func (t task[T]) idOf(ref topology.Ref) *string {
 func (t task[T]) idsOf(refs []topology.Ref) []string { return awsapi.MapToStrings(refs, t.idOf) }
 
 // sdkCall returns a handler function that makes one SDK call and discards the response. fill populates the request.
-func sdkCall[T topology.Resource, In, Out, Option any](call func(context.Context, *In, ...func(*Option)) (*Out, error), fill func(task[T], *In)) func(context.Context, task[T]) error {
+func sdkCall[T topology.Resource, In, Out, Option any](
+	call func(context.Context, *In, ...func(*Option)) (*Out, error),
+	fill func(task[T], *In),
+) func(context.Context, task[T]) error {
 	return func(ctx context.Context, t task[T]) error {
 		in := new(In)
 		fill(t, in)
@@ -97,7 +103,12 @@ func sdkCall[T topology.Resource, In, Out, Option any](call func(context.Context
 }
 
 // callForID makes one SDK call, and returns the string that id extracts from the response.
-func callForID[In, Out, Option any](ctx context.Context, call func(context.Context, *In, ...func(*Option)) (*Out, error), in *In, id func(*Out) *string) (string, error) {
+func callForID[In, Out, Option any](
+	ctx context.Context,
+	call func(context.Context, *In, ...func(*Option)) (*Out, error),
+	in *In,
+	id func(*Out) *string,
+) (string, error) {
 	out, err := call(ctx, in)
 	if err != nil {
 		return "", err
@@ -121,13 +132,15 @@ func (h handler[T]) runCreate(ctx context.Context, want topology.Resource, known
 	if err := requireIDs(known, topology.Dependencies(want)); err != nil {
 		return nil, err
 	}
+
 	t.id, err = h.findOrCreate(ctx, t)
 	if t.id != "" {
 		t.ids[want.Ref()] = t.id
 	}
-	for _, f := range h.fields {
-		if err == nil && f.when == onCreateAndChange {
-			err = f.set(ctx, t)
+
+	for _, updater := range h.fields {
+		if err == nil && updater.when == onCreateAndChange {
+			err = updater.set(ctx, t)
 		}
 	}
 	return t.changedIDs(known), h.waitIfNotReady(err)
@@ -143,13 +156,16 @@ func (h handler[T]) findOrCreate(ctx context.Context, t task[T]) (string, error)
 		case len(found) == 1:
 			return found[0], nil
 		case len(found) > 1: // choosing one would be a guess
-			return "", fmt.Errorf("AWS has %d of %s with the cluster's tags (%s); remove all but one", len(found), t.want.Ref(), strings.Join(found, ", "))
+			return "", fmt.Errorf("AWS has %d of %s with the cluster's tags (%s); remove all but one",
+				len(found), t.want.Ref(), strings.Join(found, ", "))
 		}
 	}
+
 	id, err := h.create(ctx, t)
 	if err != nil && h.adopt != nil && awsapi.IsAlreadyExists(err) {
 		return h.adopt(ctx, t, err)
 	}
+
 	wait, isWait := errors.AsType[*condition.WaitError](err)
 	notCreated := err != nil && (!isWait || wait.Refused)
 	if notCreated && !creation.CanDuplicate(t.want.Ref().Kind) {
@@ -171,13 +187,15 @@ func (h handler[T]) runUpdate(ctx context.Context, change diff.Change, known top
 	if err := requireIDs(known, append(topology.Dependencies(change.Want), change.Want.Ref())); err != nil {
 		return nil, err
 	}
+
 	t.id = aws.ToString(t.idOf(change.Want.Ref()))
 	if tags := tagChangeOf(change); h.updateTags != nil && len(tags.set)+len(tags.drop) > 0 {
 		err = WaitIfBusy(h.updateTags(ctx, t.id, tags), resourceNotPropagated)
 	}
-	for _, f := range h.fields {
-		if err == nil && f.isChangedIn(change) {
-			err = f.set(ctx, t)
+
+	for _, updater := range h.fields {
+		if err == nil && updater.isChangedIn(change) {
+			err = updater.set(ctx, t)
 		}
 	}
 	return t.changedIDs(known), h.waitIfNotReady(err)
@@ -193,6 +211,7 @@ func (h handler[T]) runDelete(ctx context.Context, have topology.Resource, known
 	if t.id, err = RequireID(known, have.Ref()); err != nil {
 		return err
 	}
+
 	return IgnoreNotFound(h.remove(ctx, t), h.inUse)
 }
 

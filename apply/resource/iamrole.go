@@ -40,8 +40,10 @@ func (e env) iamRoles() kindHandler {
 		updateTags: r.updateTags,
 		// Each updater grants before it revokes, so that instances never lose a permission that they are meant to keep.
 		fields: []fieldUpdater[topology.IAMRole]{
-			{"trustPolicy provider", r.setTrustPolicy, onChange}, {"permissionsBoundary", r.setBoundary, onChange},
-			{"inlinePolicies", r.setInlinePolicies, onCreateAndChange}, {"managedPolicies", r.setManagedPolicies, onCreateAndChange},
+			{"trustPolicy provider", r.setTrustPolicy, onChange},
+			{"permissionsBoundary", r.setBoundary, onChange},
+			{"inlinePolicies", r.setInlinePolicies, onCreateAndChange},
+			{"managedPolicies", r.setManagedPolicies, onCreateAndChange},
 		},
 		remove: r.remove,
 		inUse:  usedBy("an instance profile"),
@@ -78,7 +80,11 @@ func (r iamRoles) setBoundary(ctx context.Context, t task[topology.IAMRole]) err
 		_, err := r.clients.IAM.DeleteRolePermissionsBoundary(ctx, &iam.DeleteRolePermissionsBoundaryInput{RoleName: &t.id})
 		return err
 	}
-	_, err := r.clients.IAM.PutRolePermissionsBoundary(ctx, &iam.PutRolePermissionsBoundaryInput{RoleName: &t.id, PermissionsBoundary: &t.want.PermissionsBoundary})
+
+	_, err := r.clients.IAM.PutRolePermissionsBoundary(ctx, &iam.PutRolePermissionsBoundaryInput{
+		RoleName:            &t.id,
+		PermissionsBoundary: &t.want.PermissionsBoundary,
+	})
 	return err
 }
 
@@ -89,7 +95,9 @@ func (r iamRoles) setInlinePolicies(ctx context.Context, t task[topology.IAMRole
 		canonical, err := topology.CanonicalPolicy(p.Document)
 		return err == nil && slices.Contains(t.have.InlinePolicies, topology.InlinePolicy{Name: p.Name, Document: canonical})
 	})
-	slices.SortFunc(changed, func(a, b topology.InlinePolicy) int { return strings.Compare(a.Name, b.Name) }) // topology.RetainedPolicy first
+
+	// In this order, topology.RetainedPolicy is written first.
+	slices.SortFunc(changed, func(a, b topology.InlinePolicy) int { return strings.Compare(a.Name, b.Name) })
 	for _, policy := range changed {
 		if topology.NeedsZone(policy.Document) {
 			zone, err := RequireID(t.ids, topology.HostedZoneRef(r.cluster))
@@ -98,10 +106,16 @@ func (r iamRoles) setInlinePolicies(ctx context.Context, t task[topology.IAMRole
 			}
 			policy.Document = topology.WithZone(policy.Document, zone)
 		}
-		if _, err := r.clients.IAM.PutRolePolicy(ctx, &iam.PutRolePolicyInput{RoleName: &t.id, PolicyName: &policy.Name, PolicyDocument: &policy.Document}); err != nil {
+
+		if _, err := r.clients.IAM.PutRolePolicy(ctx, &iam.PutRolePolicyInput{
+			RoleName:       &t.id,
+			PolicyName:     &policy.Name,
+			PolicyDocument: &policy.Document,
+		}); err != nil {
 			return err
 		}
 	}
+
 	return r.deleteInlinePolicies(ctx, t.id, difference(policyNames(t.have), policyNames(t.want)))
 }
 
@@ -130,6 +144,7 @@ func (r iamRoles) setManagedPolicies(ctx context.Context, t task[topology.IAMRol
 			return err
 		}
 	}
+
 	return r.detachPolicies(ctx, t.id, difference(t.have.ManagedPolicies, t.want.ManagedPolicies))
 }
 
@@ -151,22 +166,28 @@ func (r iamRoles) updateTags(ctx context.Context, role string, tags tagChange) e
 // remove strips the role of all its current policies, including any that Quorate did not add, and then deletes it. AWS refuses
 // to delete a role that has policies.
 func (r iamRoles) remove(ctx context.Context, t task[topology.IAMRole]) error {
-	attached, err := awsapi.CollectPages(ctx, iam.NewListAttachedRolePoliciesPaginator(r.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListAttachedRolePoliciesOutput) []string {
-		return awsapi.MapToStrings(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
-	})
+	attached, err := awsapi.CollectPages(ctx,
+		iam.NewListAttachedRolePoliciesPaginator(r.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id}),
+		func(p *iam.ListAttachedRolePoliciesOutput) []string {
+			return awsapi.MapToStrings(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
+		})
 	if err != nil {
 		return err
 	}
 	if err := r.detachPolicies(ctx, t.id, attached); err != nil {
 		return err
 	}
-	inline, err := awsapi.CollectPages(ctx, iam.NewListRolePoliciesPaginator(r.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
+
+	inline, err := awsapi.CollectPages(ctx,
+		iam.NewListRolePoliciesPaginator(r.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &t.id}),
+		func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
 	if err != nil {
 		return err
 	}
 	if err := r.deleteInlinePolicies(ctx, t.id, inline); err != nil {
 		return err
 	}
+
 	_, err = r.clients.IAM.DeleteRole(ctx, &iam.DeleteRoleInput{RoleName: &t.id})
 	return err
 }

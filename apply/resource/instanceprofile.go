@@ -20,7 +20,10 @@ func (e env) instanceProfiles() kindHandler {
 	p := instanceProfiles{e}
 	return newKindHandler(handler[topology.InstanceProfile]{
 		create: func(ctx context.Context, t task[topology.InstanceProfile]) (string, error) {
-			_, err := p.clients.IAM.CreateInstanceProfile(ctx, &iam.CreateInstanceProfileInput{InstanceProfileName: &t.want.Name, Tags: iamTags(t.want.Tags)})
+			_, err := p.clients.IAM.CreateInstanceProfile(ctx, &iam.CreateInstanceProfileInput{
+				InstanceProfileName: &t.want.Name,
+				Tags:                iamTags(t.want.Tags),
+			})
 			if err != nil {
 				return "", err
 			}
@@ -70,9 +73,11 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 	if slices.ContainsFunc(current, func(attached iamtypes.Role) bool { return aws.ToString(attached.RoleName) == role }) {
 		return nil
 	}
+
 	if err := p.removeRoles(ctx, want, current); err != nil {
 		return err
 	}
+
 	_, err := p.clients.IAM.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{InstanceProfileName: &want.Name, RoleName: &role})
 	if awsapi.Code(err) == "LimitExceeded" {
 		// An earlier request succeeded but its response was lost, or another client added a role first.
@@ -83,7 +88,10 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 
 func (p instanceProfiles) removeRoles(ctx context.Context, profile topology.InstanceProfile, roles []iamtypes.Role) error {
 	for _, role := range roles {
-		_, err := p.clients.IAM.RemoveRoleFromInstanceProfile(ctx, &iam.RemoveRoleFromInstanceProfileInput{InstanceProfileName: &profile.Name, RoleName: role.RoleName})
+		_, err := p.clients.IAM.RemoveRoleFromInstanceProfile(ctx, &iam.RemoveRoleFromInstanceProfileInput{
+			InstanceProfileName: &profile.Name,
+			RoleName:            role.RoleName,
+		})
 		if err != nil && !awsapi.IsNotFound(err) {
 			return err
 		}
@@ -92,6 +100,7 @@ func (p instanceProfiles) removeRoles(ctx context.Context, profile topology.Inst
 }
 
 func (p instanceProfiles) updateTags(ctx context.Context, profile string, tags tagChange) error {
-	return applyTagChange(ctx, tags, p.clients.IAM.TagInstanceProfile, &iam.TagInstanceProfileInput{InstanceProfileName: &profile, Tags: iamTags(tags.set)},
+	return applyTagChange(ctx, tags,
+		p.clients.IAM.TagInstanceProfile, &iam.TagInstanceProfileInput{InstanceProfileName: &profile, Tags: iamTags(tags.set)},
 		p.clients.IAM.UntagInstanceProfile, &iam.UntagInstanceProfileInput{InstanceProfileName: &profile, TagKeys: tags.drop})
 }

@@ -19,7 +19,9 @@ func (e env) internetGateways() kindHandler {
 			if err != nil {
 				return nil, err
 			}
-			return awsapi.MapToStrings(out.InternetGateways, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId }), nil
+			return awsapi.MapToStrings(out.InternetGateways, func(found ec2types.InternetGateway) *string {
+				return found.InternetGatewayId
+			}), nil
 		},
 		create: func(ctx context.Context, t task[topology.InternetGateway]) (string, error) {
 			return callForID(ctx, g.api.CreateInternetGateway, &ec2.CreateInternetGatewayInput{
@@ -53,6 +55,7 @@ func (g internetGateways) remove(ctx context.Context, t task[topology.InternetGa
 	if err != nil {
 		return err
 	}
+
 	for _, gateway := range out.InternetGateways {
 		for _, a := range gateway.Attachments {
 			_, err := g.api.DetachInternetGateway(ctx, &ec2.DetachInternetGatewayInput{InternetGatewayId: &t.id, VpcId: a.VpcId})
@@ -61,6 +64,7 @@ func (g internetGateways) remove(ctx context.Context, t task[topology.InternetGa
 			}
 		}
 	}
+
 	_, err = g.api.DeleteInternetGateway(ctx, &ec2.DeleteInternetGatewayInput{InternetGatewayId: &t.id})
 	return err
 }

@@ -22,6 +22,7 @@ func (e env) keyPairs() kindHandler {
 			if t.want.PublicKey == "" {
 				return "", fmt.Errorf("there is no public key for %s", t.want.Ref())
 			}
+
 			_, err := e.clients.EC2.ImportKeyPair(ctx, &ec2.ImportKeyPairInput{
 				KeyName:           &t.want.Name,
 				PublicKeyMaterial: []byte(t.want.PublicKey),
@@ -40,8 +41,10 @@ func (e env) keyPairs() kindHandler {
 			return t.want.Name, nil
 		},
 		updateTags: k.updateTags,
-		remove:     sdkCall(e.clients.EC2.DeleteKeyPair, func(t task[topology.KeyPair], in *ec2.DeleteKeyPairInput) { in.KeyName = &t.have.Name }),
-		inUse:      usedBy("something"),
+		remove: sdkCall(e.clients.EC2.DeleteKeyPair, func(t task[topology.KeyPair], in *ec2.DeleteKeyPairInput) {
+			in.KeyName = &t.have.Name
+		}),
+		inUse: usedBy("something"),
 	})
 }
 
@@ -49,7 +52,9 @@ type keyPairs struct{ env }
 
 // findID returns the EC2 ID of the named key pair, or "" if the cluster owns no such key pair.
 func (k keyPairs) findID(ctx context.Context, name string) (string, error) {
-	out, err := k.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{Filters: append(ownedFilters(k.cluster), awsapi.Filter("key-name", name))})
+	out, err := k.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{
+		Filters: append(ownedFilters(k.cluster), awsapi.Filter("key-name", name)),
+	})
 	if err != nil || len(out.KeyPairs) == 0 {
 		return "", err
 	}

@@ -24,8 +24,10 @@ func (e env) launchTemplates() kindHandler {
 		// so once the new version exists, it would not notice a missed tag update.
 		updateTags: e.tagEC2,
 		fields:     []fieldUpdater[topology.LaunchTemplate]{{"* tags", l.updateContent, onChange}},
-		remove:     sdkCall(e.clients.EC2.DeleteLaunchTemplate, func(t task[topology.LaunchTemplate], in *ec2.DeleteLaunchTemplateInput) { in.LaunchTemplateId = &t.id }),
-		inUse:      usedBy("a group"),
+		remove: sdkCall(e.clients.EC2.DeleteLaunchTemplate, func(t task[topology.LaunchTemplate], in *ec2.DeleteLaunchTemplateInput) {
+			in.LaunchTemplateId = &t.id
+		}),
+		inUse: usedBy("a group"),
 	})
 }
 
@@ -42,6 +44,7 @@ func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTempl
 	if err != nil {
 		return "", err
 	}
+
 	in := &ec2.CreateLaunchTemplateInput{
 		LaunchTemplateName: &t.want.Name,
 		LaunchTemplateData: data,
@@ -54,6 +57,7 @@ func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTempl
 		if err != nil {
 			return "", err
 		}
+
 		t.ids[latestVersionRef(t.want.Ref())] = formatVersion(out.LaunchTemplate.LatestVersionNumber)
 		return aws.ToString(out.LaunchTemplate.LaunchTemplateId), nil
 	}, func(ctx context.Context, id string) (liveness, error) {
@@ -84,6 +88,7 @@ func (l launchTemplates) adopt(ctx context.Context, t task[topology.LaunchTempla
 	if err != nil {
 		return "", err
 	}
+
 	if len(out.LaunchTemplates) == 0 {
 		return "", foreignNameError(t.want.Ref(), conflict)
 	}
@@ -110,7 +115,12 @@ func (l launchTemplates) updateContent(ctx context.Context, t task[topology.Laun
 }
 
 // addVersion creates a template version, and makes it the default. If the version exists, it returns its number even with an error.
-func (l launchTemplates) addVersion(ctx context.Context, template topology.Ref, ids topology.Bindings, in *ec2.CreateLaunchTemplateVersionInput) (string, error) {
+func (l launchTemplates) addVersion(
+	ctx context.Context,
+	template topology.Ref,
+	ids topology.Bindings,
+	in *ec2.CreateLaunchTemplateVersionInput,
+) (string, error) {
 	token, err := l.clientTokens().derive(template, in, "after version", ids[latestVersionRef(template)])
 	if err != nil {
 		return "", err
@@ -123,8 +133,11 @@ func (l launchTemplates) addVersion(ctx context.Context, template topology.Ref, 
 	}
 	version := formatVersion(out.LaunchTemplateVersion.VersionNumber)
 
-	// As in kops. The default version matters only to users and other tools.
-	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: in.LaunchTemplateId, DefaultVersion: &version})
+	// kops also makes the new version the default. That matters only to users and other tools.
+	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{
+		LaunchTemplateId: in.LaunchTemplateId,
+		DefaultVersion:   &version,
+	})
 	return version, WaitIfBusy(err, NotVisibleYet("the new version"))
 }
 

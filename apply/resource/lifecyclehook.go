@@ -13,6 +13,7 @@ import (
 // and it has one of the names that kops uses.
 func (e env) lifecycleHooks() kindHandler {
 	api := e.clients.AutoScaling
+
 	// Updating a hook does not affect instances that are already waiting on it.
 	put := func(ctx context.Context, t task[topology.LifecycleHook]) error {
 		_, err := api.PutLifecycleHook(ctx, &autoscaling.PutLifecycleHookInput{
@@ -24,11 +25,13 @@ func (e env) lifecycleHooks() kindHandler {
 		})
 		return err
 	}
+
 	// Deleting a hook releases the instances that are waiting on it.
 	remove := sdkCall(api.DeleteLifecycleHook, func(t task[topology.LifecycleHook], in *autoscaling.DeleteLifecycleHookInput) {
 		in.AutoScalingGroupName = &t.have.Group.Name
 		in.LifecycleHookName = &t.have.Name
 	})
+
 	return newKindHandler(groupSubresourceHandler(put, remove))
 }
 

@@ -25,6 +25,7 @@ func (e env) listeners() kindHandler {
 			if err := l.copyRevision(ctx, t); err != nil {
 				return "", err
 			}
+
 			arn, err := callForID(ctx, l.api.CreateListener, &elb.CreateListenerInput{
 				LoadBalancerArn: t.idOf(t.want.LoadBalancer),
 				Port:            aws.Int32(int32(t.want.Port)),
@@ -53,6 +54,7 @@ func (l listeners) adopt(ctx context.Context, t task[topology.Listener], _ error
 	if err != nil {
 		return "", err
 	}
+
 	for _, listener := range all {
 		if aws.ToInt32(listener.Port) == int32(t.want.Port) {
 			return aws.ToString(listener.ListenerArn), nil
@@ -93,6 +95,7 @@ func (l listeners) modify(ctx context.Context, t task[topology.Listener]) error 
 	if t.change.Has("sslPolicy") {
 		in.SslPolicy = awsapi.StringOrNil(t.want.SSLPolicy)
 	}
+
 	_, err := l.api.ModifyListener(ctx, in)
 	return err
 }
@@ -111,6 +114,7 @@ func (l listeners) awaitTargets(ctx context.Context, t task[topology.Listener]) 
 	if t.have.TargetGroup.IsZero() {
 		return nil
 	}
+
 	before, err := actual.ReadTargetHealth(ctx, l.api, aws.ToString(t.idOf(t.have.TargetGroup)))
 	if err != nil {
 		return fmt.Errorf("read the health of %s: %w", t.have.TargetGroup, err)
@@ -119,6 +123,7 @@ func (l listeners) awaitTargets(ctx context.Context, t task[topology.Listener]) 
 	if err != nil {
 		return fmt.Errorf("read the health of %s: %w", t.want.TargetGroup, err)
 	}
+
 	if losesAllTargets(before, after) {
 		return condition.WaitIdle(condition.Of(condition.TargetNotHealthy, "instance", "any instance", "balancer", t.want.TargetGroup))
 	}

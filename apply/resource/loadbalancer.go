@@ -44,7 +44,9 @@ func (e env) loadBalancers() kindHandler {
 			}), onChange},
 			{"crossZone accessLog", l.setAttributes, onCreateAndChange},
 		},
-		remove:   sdkCall(e.clients.ELB.DeleteLoadBalancer, func(t task[topology.LoadBalancer], in *elb.DeleteLoadBalancerInput) { in.LoadBalancerArn = &t.id }),
+		remove: sdkCall(e.clients.ELB.DeleteLoadBalancer, func(t task[topology.LoadBalancer], in *elb.DeleteLoadBalancerInput) {
+			in.LoadBalancerArn = &t.id
+		}),
 		notReady: loadBalancerBusy,
 		inUse:    usedBy("something"),
 	})
@@ -58,6 +60,7 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 	if want.Internal {
 		scheme = elbtypes.LoadBalancerSchemeEnumInternal
 	}
+
 	arn, err := callForID(ctx, l.clients.ELB.CreateLoadBalancer, &elb.CreateLoadBalancerInput{
 		Name:           &want.AWSName,
 		Type:           elbtypes.LoadBalancerTypeEnumNetwork,
@@ -88,6 +91,7 @@ func (l loadBalancers) setAttributes(ctx context.Context, t task[topology.LoadBa
 	set := func(key, value string) {
 		in.Attributes = append(in.Attributes, elbtypes.LoadBalancerAttribute{Key: &key, Value: &value})
 	}
+
 	if t.want.CrossZone != t.have.CrossZone {
 		set("load_balancing.cross_zone.enabled", strconv.FormatBool(t.want.CrossZone))
 	}
@@ -98,6 +102,7 @@ func (l loadBalancers) setAttributes(ctx context.Context, t task[topology.LoadBa
 			set("access_logs.s3.prefix", log.Prefix)
 		}
 	}
+
 	if len(in.Attributes) == 0 {
 		return nil
 	}

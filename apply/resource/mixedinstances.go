@@ -14,25 +14,29 @@ import (
 
 // templateOrMixedPolicy returns either the launch template, or a mixed instances policy that contains it. The other result is
 // nil, because AWS accepts exactly one of the two.
-func templateOrMixedPolicy(want topology.AutoScalingGroup, template *asgtypes.LaunchTemplateSpecification) (*asgtypes.LaunchTemplateSpecification, *asgtypes.MixedInstancesPolicy) {
-	m := want.Mixed
-	if m.IsZero() {
+func templateOrMixedPolicy(
+	want topology.AutoScalingGroup,
+	template *asgtypes.LaunchTemplateSpecification,
+) (*asgtypes.LaunchTemplateSpecification, *asgtypes.MixedInstancesPolicy) {
+	mixed := want.Mixed
+	if mixed.IsZero() {
 		return template, nil
 	}
+
 	policy := &asgtypes.MixedInstancesPolicy{
 		LaunchTemplate: &asgtypes.LaunchTemplate{LaunchTemplateSpecification: template},
 		// Every field is sent, because AWS keeps the old value of an omitted one. An empty SpotMaxPrice removes the price limit.
 		InstancesDistribution: &asgtypes.InstancesDistribution{
-			OnDemandAllocationStrategy:          aws.String(m.OnDemandStrategy),
-			OnDemandBaseCapacity:                aws.Int32(int32(m.OnDemandBase)),
-			OnDemandPercentageAboveBaseCapacity: aws.Int32(int32(m.OnDemandPercent)),
-			SpotAllocationStrategy:              aws.String(m.SpotStrategy),
-			SpotInstancePools:                   awsapi.Int32OrNil(m.SpotPools),
-			SpotMaxPrice:                        aws.String(m.SpotMaxPrice),
+			OnDemandAllocationStrategy:          aws.String(mixed.OnDemandStrategy),
+			OnDemandBaseCapacity:                aws.Int32(int32(mixed.OnDemandBase)),
+			OnDemandPercentageAboveBaseCapacity: aws.Int32(int32(mixed.OnDemandPercent)),
+			SpotAllocationStrategy:              aws.String(mixed.SpotStrategy),
+			SpotInstancePools:                   awsapi.Int32OrNil(mixed.SpotPools),
+			SpotMaxPrice:                        aws.String(mixed.SpotMaxPrice),
 		},
 	}
-	for _, o := range m.Overrides {
-		policy.LaunchTemplate.Overrides = append(policy.LaunchTemplate.Overrides, templateOverride(o))
+	for _, override := range mixed.Overrides {
+		policy.LaunchTemplate.Overrides = append(policy.LaunchTemplate.Overrides, templateOverride(override))
 	}
 	return nil, policy
 }
@@ -41,6 +45,7 @@ func templateOverride(o topology.InstanceOverride) asgtypes.LaunchTemplateOverri
 	if o.InstanceType != "" {
 		return asgtypes.LaunchTemplateOverrides{InstanceType: aws.String(o.InstanceType)}
 	}
+
 	r := o.Requirements
 	return asgtypes.LaunchTemplateOverrides{InstanceRequirements: &asgtypes.InstanceRequirements{
 		VCpuCount:             &asgtypes.VCpuCountRequest{Min: aws.Int32(int32(r.VCPUs.Min)), Max: awsapi.Int32OrNil(r.VCPUs.Max)},
@@ -58,6 +63,7 @@ func (g Groups) currentTemplateSpec(ctx context.Context, group topology.AutoScal
 	if spec == nil {
 		return nil, cmp.Or(err, fmt.Errorf("group %s launches from no template", group.Name))
 	}
+
 	// AWS returns both the ID and the name, but accepts only one of them.
 	return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: spec.LaunchTemplateId, Version: spec.Version}, nil
 }

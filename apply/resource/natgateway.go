@@ -22,6 +22,7 @@ func (e env) natGateways() kindHandler {
 			if id := t.idOf(t.want.Ref()); id != nil {
 				return *id, nil
 			}
+
 			in := &ec2.CreateNatGatewayInput{
 				SubnetId:          t.idOf(t.want.Subnet),
 				AllocationId:      t.idOf(t.want.ElasticIP),
@@ -29,7 +30,9 @@ func (e env) natGateways() kindHandler {
 			}
 			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				return callForID(ctx, api.CreateNatGateway, in, func(out *ec2.CreateNatGatewayOutput) *string { return out.NatGateway.NatGatewayId })
+				return callForID(ctx, api.CreateNatGateway, in, func(out *ec2.CreateNatGatewayOutput) *string {
+					return out.NatGateway.NatGatewayId
+				})
 			}, e.natGatewayLiveness)
 		},
 		adopt: func(context.Context, task[topology.NATGateway], error) (string, error) {
@@ -49,9 +52,11 @@ func (e env) natGatewayLiveness(ctx context.Context, id string) (liveness, error
 	if err != nil || len(out.NatGateways) == 0 {
 		return resourceNotVisible, err
 	}
+
 	switch gateway := out.NatGateways[0]; gateway.State {
 	case ec2types.NatGatewayStateFailed:
-		return resourceDead, fmt.Errorf("AWS could not create NAT gateway %s: %s: %s", id, aws.ToString(gateway.FailureCode), aws.ToString(gateway.FailureMessage))
+		return resourceDead, fmt.Errorf("AWS could not create NAT gateway %s: %s: %s",
+			id, aws.ToString(gateway.FailureCode), aws.ToString(gateway.FailureMessage))
 	case ec2types.NatGatewayStateDeleting, ec2types.NatGatewayStateDeleted:
 		return resourceDead, nil
 	case ec2types.NatGatewayStatePending, ec2types.NatGatewayStateAvailable:

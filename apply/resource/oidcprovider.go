@@ -27,15 +27,17 @@ func (e env) oidcProviders() kindHandler {
 		adopt:      p.adopt,
 		updateTags: p.updateTags,
 		fields: []fieldUpdater[topology.OIDCProvider]{
-			{"thumbprints", sdkCall(p.clients.IAM.UpdateOpenIDConnectProviderThumbprint, func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
-				in.OpenIDConnectProviderArn = &t.id
-				in.ThumbprintList = t.want.Thumbprints
-			}), onChange},
+			{"thumbprints", sdkCall(p.clients.IAM.UpdateOpenIDConnectProviderThumbprint,
+				func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
+					in.OpenIDConnectProviderArn = &t.id
+					in.ThumbprintList = t.want.Thumbprints
+				}), onChange},
 			{"clientIDs", p.setClientIDs, onChange},
 		},
-		remove: sdkCall(p.clients.IAM.DeleteOpenIDConnectProvider, func(t task[topology.OIDCProvider], in *iam.DeleteOpenIDConnectProviderInput) {
-			in.OpenIDConnectProviderArn = &t.id
-		}),
+		remove: sdkCall(p.clients.IAM.DeleteOpenIDConnectProvider,
+			func(t task[topology.OIDCProvider], in *iam.DeleteOpenIDConnectProviderInput) {
+				in.OpenIDConnectProviderArn = &t.id
+			}),
 		inUse: BusyWith("the provider"),
 	})
 }
@@ -49,10 +51,12 @@ func (p oidcProviders) adopt(ctx context.Context, t task[topology.OIDCProvider],
 	if err != nil {
 		return "", err
 	}
+
 	for _, entry := range list.OpenIDConnectProviderList {
 		if !strings.HasSuffix(aws.ToString(entry.Arn), ":oidc-provider/"+t.want.Ref().Name) {
 			continue
 		}
+
 		found, err := p.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: entry.Arn})
 		if err != nil {
 			return "", WaitIfBusy(err, notVisible)
@@ -68,13 +72,20 @@ func (p oidcProviders) adopt(ctx context.Context, t task[topology.OIDCProvider],
 // setClientIDs adds the new audiences before it removes the old ones.
 func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCProvider]) error {
 	for _, id := range difference(t.want.ClientIDs, t.have.ClientIDs) {
-		_, err := p.clients.IAM.AddClientIDToOpenIDConnectProvider(ctx, &iam.AddClientIDToOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id, ClientID: &id})
+		_, err := p.clients.IAM.AddClientIDToOpenIDConnectProvider(ctx, &iam.AddClientIDToOpenIDConnectProviderInput{
+			OpenIDConnectProviderArn: &t.id,
+			ClientID:                 &id,
+		})
 		if err != nil {
 			return err
 		}
 	}
+
 	for _, id := range difference(t.have.ClientIDs, t.want.ClientIDs) {
-		_, err := p.clients.IAM.RemoveClientIDFromOpenIDConnectProvider(ctx, &iam.RemoveClientIDFromOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id, ClientID: &id})
+		_, err := p.clients.IAM.RemoveClientIDFromOpenIDConnectProvider(ctx, &iam.RemoveClientIDFromOpenIDConnectProviderInput{
+			OpenIDConnectProviderArn: &t.id,
+			ClientID:                 &id,
+		})
 		if err != nil {
 			return err
 		}
@@ -83,6 +94,7 @@ func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCPro
 }
 
 func (p oidcProviders) updateTags(ctx context.Context, arn string, tags tagChange) error {
-	return applyTagChange(ctx, tags, p.clients.IAM.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
+	return applyTagChange(ctx, tags,
+		p.clients.IAM.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
 		p.clients.IAM.UntagOpenIDConnectProvider, &iam.UntagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, TagKeys: tags.drop})
 }

@@ -57,6 +57,7 @@ func (q queues) ensureQueue(ctx context.Context, t task[topology.Queue]) (string
 	if err != nil {
 		return "", err
 	}
+
 	out, err := q.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 		QueueUrl:       &url,
 		AttributeNames: []sqstypes.QueueAttributeName{sqstypes.QueueAttributeNameQueueArn},
@@ -64,6 +65,7 @@ func (q queues) ensureQueue(ctx context.Context, t task[topology.Queue]) (string
 	if err != nil {
 		return "", err
 	}
+
 	arn := out.Attributes[string(sqstypes.QueueAttributeNameQueueArn)]
 	return arn, q.setAttributes(ctx, t.want, url, arn)
 }
@@ -77,6 +79,7 @@ func (q queues) findOwnedURL(ctx context.Context, want topology.Queue) (url stri
 	if err != nil {
 		return "", err
 	}
+
 	tags, err := q.clients.SQS.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &url})
 	if err != nil {
 		return "", err
@@ -109,7 +112,8 @@ const (
 )
 
 func (q queues) getURL(ctx context.Context, name string) (string, error) {
-	return callForID(ctx, q.clients.SQS.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: &name}, func(out *sqs.GetQueueUrlOutput) *string { return out.QueueUrl })
+	return callForID(ctx, q.clients.SQS.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: &name},
+		func(out *sqs.GetQueueUrlOutput) *string { return out.QueueUrl })
 }
 
 func (q queues) setAttributes(ctx context.Context, want topology.Queue, url, arn string) error {

@@ -23,18 +23,19 @@ const maxTagValue = 256
 // etcd-manager finds volumes by their tags, so no instance attaches this one again, and the next reconcile creates an empty
 // replacement without asking the user to confirm the loss. The volume is not detached: an instance that has it continues to use
 // it.
-func (c *Client) RetireVolume(ctx context.Context, id string, v topology.Volume, reason string, extra topology.Tags) error {
+func (c *Client) RetireVolume(ctx context.Context, id string, volume topology.Volume, reason string, extra topology.Tags) error {
 	tags := topology.Tags{
-		topology.TagRetiredFrom:   v.Name,
+		topology.TagRetiredFrom:   volume.Name,
 		topology.TagRetiredReason: printable.Shorten(c.now().UTC().Format(time.RFC3339)+" "+reason, maxTagValue),
 	}
 	maps.Copy(tags, extra)
+
 	// The volume counts as retired as soon as the etcd tag is removed. The Name tag is removed in the same call, because kops
 	// fails if two volumes have the same name.
-	if err := c.tagEC2(ctx, id, tagChange{set: tags, drop: []string{topology.TagName, topology.TagEtcdPrefix + v.EtcdCluster}}); err != nil {
+	if err := c.tagEC2(ctx, id, tagChange{set: tags, drop: []string{topology.TagName, topology.TagEtcdPrefix + volume.EtcdCluster}}); err != nil {
 		return err
 	}
-	return c.tagEC2(ctx, id, tagChange{set: topology.Tags{topology.TagName: "retired." + v.Name}})
+	return c.tagEC2(ctx, id, tagChange{set: topology.Tags{topology.TagName: "retired." + volume.Name}})
 }
 
 // IsVolumeUsable reports whether a volume exists and is not retired, so that etcd-manager could attach it.
@@ -46,6 +47,7 @@ func (c *Client) IsVolumeUsable(ctx context.Context, id string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	return slices.ContainsFunc(out.Volumes, func(v ec2types.Volume) bool {
 		exists := v.State == ec2types.VolumeStateAvailable || v.State == ec2types.VolumeStateInUse
 		return exists && !topology.IsRetiredVolume(userTags(v.Tags))

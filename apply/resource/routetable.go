@@ -28,15 +28,23 @@ func (e env) routeTables() kindHandler {
 			return awsapi.MapToStrings(out.RouteTables, func(found ec2types.RouteTable) *string { return found.RouteTableId }), nil
 		},
 		create: func(ctx context.Context, t task[topology.RouteTable]) (string, error) {
-			in := &ec2.CreateRouteTableInput{VpcId: t.idOf(t.want.VPC), TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeRouteTable, t.want.Tags)}
+			in := &ec2.CreateRouteTableInput{
+				VpcId:             t.idOf(t.want.VPC),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeRouteTable, t.want.Tags),
+			}
 			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				return callForID(ctx, r.api.CreateRouteTable, in, func(out *ec2.CreateRouteTableOutput) *string { return out.RouteTable.RouteTableId })
+				return callForID(ctx, r.api.CreateRouteTable, in, func(out *ec2.CreateRouteTableOutput) *string {
+					return out.RouteTable.RouteTableId
+				})
 			}, r.checkLiveness)
 		},
 		updateTags: e.tagEC2,
 		// Routes are created before subnets are associated, so that a subnet never uses a table without routes.
-		fields:   []fieldUpdater[topology.RouteTable]{{"routes", r.setRoutes, onCreateAndChange}, {"subnets", r.associateSubnets, onCreateAndChange}},
+		fields: []fieldUpdater[topology.RouteTable]{
+			{"routes", r.setRoutes, onCreateAndChange},
+			{"subnets", r.associateSubnets, onCreateAndChange},
+		},
 		remove:   r.remove,
 		notReady: NotVisibleYet("the new route table"),
 		inUse:    usedBy("a subnet"),
@@ -61,6 +69,7 @@ func (r routeTables) setRoutes(ctx context.Context, t task[topology.RouteTable])
 		if err != nil {
 			return err
 		}
+
 		_, err = r.api.CreateRoute(ctx, in)
 		if err != nil && awsapi.IsAlreadyExists(err) {
 			_, err = r.api.ReplaceRoute(ctx, replaceRouteInput(in))
@@ -80,6 +89,7 @@ func routeInput(table string, route topology.Route, target string) (*ec2.CreateR
 	} else {
 		in.DestinationIpv6CidrBlock = destination
 	}
+
 	prefix, _, _ := strings.Cut(target, "-")
 	targetFields := map[string]**string{
 		"igw":  &in.GatewayId,
@@ -94,6 +104,7 @@ func routeInput(table string, route topology.Route, target string) (*ec2.CreateR
 	if targetFields[prefix] == nil {
 		return nil, fmt.Errorf("a route cannot lead to %s", target)
 	}
+
 	*targetFields[prefix] = &target
 	return in, nil
 }
@@ -136,16 +147,18 @@ func (r routeTables) replaceAssociation(ctx context.Context, table, subnet strin
 	if err != nil {
 		return err
 	}
+
 	for _, other := range out.RouteTables {
-		for _, a := range other.Associations {
-			if aws.ToString(a.SubnetId) != subnet {
+		for _, association := range other.Associations {
+			if aws.ToString(association.SubnetId) != subnet {
 				continue
 			}
 			if aws.ToString(other.RouteTableId) == table {
 				return nil
 			}
+
 			_, err := r.api.ReplaceRouteTableAssociation(ctx, &ec2.ReplaceRouteTableAssociationInput{
-				AssociationId: a.RouteTableAssociationId,
+				AssociationId: association.RouteTableAssociationId,
 				RouteTableId:  &table,
 			})
 			return err
@@ -161,14 +174,16 @@ func (r routeTables) remove(ctx context.Context, t task[topology.RouteTable]) er
 	if err != nil {
 		return err
 	}
+
 	for _, table := range out.RouteTables {
-		for _, a := range table.Associations {
-			_, err := r.api.DisassociateRouteTable(ctx, &ec2.DisassociateRouteTableInput{AssociationId: a.RouteTableAssociationId})
+		for _, association := range table.Associations {
+			_, err := r.api.DisassociateRouteTable(ctx, &ec2.DisassociateRouteTableInput{AssociationId: association.RouteTableAssociationId})
 			if err != nil && !awsapi.IsNotFound(err) {
 				return err
 			}
 		}
 	}
+
 	_, err = r.api.DeleteRouteTable(ctx, &ec2.DeleteRouteTableInput{RouteTableId: &t.id})
 	return err
 }

@@ -13,6 +13,7 @@ import (
 // scalingPolicies returns the handler for target tracking policies. AWS creates and deletes a policy's alarms itself.
 func (e env) scalingPolicies() kindHandler {
 	api := e.clients.AutoScaling
+
 	put := func(ctx context.Context, t task[topology.ScalingPolicy]) error {
 		_, err := api.PutScalingPolicy(ctx, &autoscaling.PutScalingPolicyInput{
 			AutoScalingGroupName: t.idOf(t.want.Group),
@@ -27,10 +28,12 @@ func (e env) scalingPolicies() kindHandler {
 		})
 		return err
 	}
+
 	// Deleting a policy leaves the group at its current capacity.
 	remove := sdkCall(api.DeletePolicy, func(t task[topology.ScalingPolicy], in *autoscaling.DeletePolicyInput) {
 		in.AutoScalingGroupName = &t.have.Group.Name
 		in.PolicyName = &t.have.Name
 	})
+
 	return newKindHandler(groupSubresourceHandler(put, remove))
 }

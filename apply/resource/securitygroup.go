@@ -28,7 +28,9 @@ func (e env) securityGroups() kindHandler {
 		// Names are unique within a VPC.
 		adopt: func(ctx context.Context, t task[topology.SecurityGroup], conflict error) (string, error) {
 			out, err := api.DescribeSecurityGroups(ctx, &ec2.DescribeSecurityGroupsInput{
-				Filters: append(ownedFilters(e.cluster), awsapi.Filter("vpc-id", aws.ToString(t.idOf(t.want.VPC))), awsapi.Filter("group-name", t.want.Name)),
+				Filters: append(ownedFilters(e.cluster),
+					awsapi.Filter("vpc-id", aws.ToString(t.idOf(t.want.VPC))),
+					awsapi.Filter("group-name", t.want.Name)),
 			})
 			if err != nil {
 				return "", err
@@ -39,8 +41,10 @@ func (e env) securityGroups() kindHandler {
 			return aws.ToString(out.SecurityGroups[0].GroupId), nil
 		},
 		updateTags: e.tagEC2,
-		remove:     sdkCall(api.DeleteSecurityGroup, func(t task[topology.SecurityGroup], in *ec2.DeleteSecurityGroupInput) { in.GroupId = &t.id }),
-		notReady:   vpcNotPropagated,
-		inUse:      usedBy("a network interface or another group's rule"),
+		remove: sdkCall(api.DeleteSecurityGroup, func(t task[topology.SecurityGroup], in *ec2.DeleteSecurityGroupInput) {
+			in.GroupId = &t.id
+		}),
+		notReady: vpcNotPropagated,
+		inUse:    usedBy("a network interface or another group's rule"),
 	})
 }

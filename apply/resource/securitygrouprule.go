@@ -33,20 +33,30 @@ func (r securityGroupRules) create(ctx context.Context, t task[topology.Security
 	group := t.idOf(t.want.Group)
 	permissions := []ec2types.IpPermission{permissionOf(t)}
 	tags := awsapi.TagSpecifications(ec2types.ResourceTypeSecurityGroupRule, t.want.Tags)
+
 	var created []ec2types.SecurityGroupRule
 	if t.want.Direction == topology.Egress {
-		out, err := r.clients.EC2.AuthorizeSecurityGroupEgress(ctx, &ec2.AuthorizeSecurityGroupEgressInput{GroupId: group, IpPermissions: permissions, TagSpecifications: tags})
+		out, err := r.clients.EC2.AuthorizeSecurityGroupEgress(ctx, &ec2.AuthorizeSecurityGroupEgressInput{
+			GroupId:           group,
+			IpPermissions:     permissions,
+			TagSpecifications: tags,
+		})
 		if err != nil {
 			return "", err
 		}
 		created = out.SecurityGroupRules
 	} else {
-		out, err := r.clients.EC2.AuthorizeSecurityGroupIngress(ctx, &ec2.AuthorizeSecurityGroupIngressInput{GroupId: group, IpPermissions: permissions, TagSpecifications: tags})
+		out, err := r.clients.EC2.AuthorizeSecurityGroupIngress(ctx, &ec2.AuthorizeSecurityGroupIngressInput{
+			GroupId:           group,
+			IpPermissions:     permissions,
+			TagSpecifications: tags,
+		})
 		if err != nil {
 			return "", err
 		}
 		created = out.SecurityGroupRules
 	}
+
 	if len(created) != 1 {
 		return "", fmt.Errorf("AWS made %d rules where one was asked for", len(created))
 	}
@@ -57,12 +67,14 @@ func (r securityGroupRules) create(ctx context.Context, t task[topology.Security
 // cannot contain the same rule twice, and AWS adds untagged default egress rules to every new group.
 func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityGroupRule], _ error) (string, error) {
 	in := &ec2.DescribeSecurityGroupRulesInput{Filters: []ec2types.Filter{awsapi.Filter("group-id", aws.ToString(t.idOf(t.want.Group)))}}
-	rules, err := awsapi.CollectPages(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, in), func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
-		return p.SecurityGroupRules
-	})
+	rules, err := awsapi.CollectPages(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, in),
+		func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
+			return p.SecurityGroupRules
+		})
 	if err != nil {
 		return "", err
 	}
+
 	for _, rule := range rules {
 		if aws.ToBool(rule.IsEgress) == (t.want.Direction == topology.Egress) && matchesPermission(rule, permissionOf(t)) {
 			id := aws.ToString(rule.SecurityGroupRuleId)
@@ -75,44 +87,47 @@ func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityG
 // permissionOf converts the desired rule to EC2's format.
 func permissionOf(t task[topology.SecurityGroupRule]) ec2types.IpPermission {
 	want := t.want
-	p := ec2types.IpPermission{IpProtocol: &want.Protocol}
+	permission := ec2types.IpPermission{IpProtocol: &want.Protocol}
 	if want.Protocol != "-1" { // a rule for all protocols has no ports
-		p.FromPort = aws.Int32(int32(want.FromPort))
-		p.ToPort = aws.Int32(int32(want.ToPort))
+		permission.FromPort = aws.Int32(int32(want.FromPort))
+		permission.ToPort = aws.Int32(int32(want.ToPort))
 	}
+
 	switch {
 	case want.CIDR.IsValid() && want.CIDR.Addr().Is4():
-		p.IpRanges = []ec2types.IpRange{{CidrIp: aws.String(want.CIDR.String())}}
+		permission.IpRanges = []ec2types.IpRange{{CidrIp: aws.String(want.CIDR.String())}}
 	case want.CIDR.IsValid():
-		p.Ipv6Ranges = []ec2types.Ipv6Range{{CidrIpv6: aws.String(want.CIDR.String())}}
+		permission.Ipv6Ranges = []ec2types.Ipv6Range{{CidrIpv6: aws.String(want.CIDR.String())}}
 	case want.PrefixList != "":
-		p.PrefixListIds = []ec2types.PrefixListId{{PrefixListId: &want.PrefixList}}
+		permission.PrefixListIds = []ec2types.PrefixListId{{PrefixListId: &want.PrefixList}}
 	default:
-		p.UserIdGroupPairs = []ec2types.UserIdGroupPair{{GroupId: t.idOf(want.Peer)}}
+		permission.UserIdGroupPairs = []ec2types.UserIdGroupPair{{GroupId: t.idOf(want.Peer)}}
 	}
-	return p
+	return permission
 }
 
-// matchesPermission reports whether an existing rule has the same protocol, ports and peer as p. Like AWS, it compares ports
+// matchesPermission reports whether an existing rule has the wanted protocol, ports and peer. Like AWS, it compares ports
 // only for protocols that have ports, or ICMP types and codes.
-func matchesPermission(rule ec2types.SecurityGroupRule, p ec2types.IpPermission) bool {
+func matchesPermission(rule ec2types.SecurityGroupRule, wanted ec2types.IpPermission) bool {
 	protocol := aws.ToString(rule.IpProtocol)
-	if protocol != *p.IpProtocol {
+	if protocol != *wanted.IpProtocol {
 		return false
 	}
+
 	hasPorts := slices.Contains([]string{"tcp", "udp", "icmp", "icmpv6"}, protocol)
-	if hasPorts && (aws.ToInt32(rule.FromPort) != *p.FromPort || aws.ToInt32(rule.ToPort) != *p.ToPort) {
+	if hasPorts && (aws.ToInt32(rule.FromPort) != *wanted.FromPort || aws.ToInt32(rule.ToPort) != *wanted.ToPort) {
 		return false
 	}
+
 	switch {
-	case len(p.IpRanges) > 0:
-		return aws.ToString(rule.CidrIpv4) == *p.IpRanges[0].CidrIp
-	case len(p.Ipv6Ranges) > 0:
-		return aws.ToString(rule.CidrIpv6) == *p.Ipv6Ranges[0].CidrIpv6
-	case len(p.PrefixListIds) > 0:
-		return aws.ToString(rule.PrefixListId) == *p.PrefixListIds[0].PrefixListId
+	case len(wanted.IpRanges) > 0:
+		return aws.ToString(rule.CidrIpv4) == *wanted.IpRanges[0].CidrIp
+	case len(wanted.Ipv6Ranges) > 0:
+		return aws.ToString(rule.CidrIpv6) == *wanted.Ipv6Ranges[0].CidrIpv6
+	case len(wanted.PrefixListIds) > 0:
+		return aws.ToString(rule.PrefixListId) == *wanted.PrefixListIds[0].PrefixListId
 	}
-	return rule.ReferencedGroupInfo != nil && aws.ToString(rule.ReferencedGroupInfo.GroupId) == aws.ToString(p.UserIdGroupPairs[0].GroupId)
+	return rule.ReferencedGroupInfo != nil && aws.ToString(rule.ReferencedGroupInfo.GroupId) == aws.ToString(wanted.UserIdGroupPairs[0].GroupId)
 }
 
 func (r securityGroupRules) remove(ctx context.Context, t task[topology.SecurityGroupRule]) error {
@@ -120,10 +135,17 @@ func (r securityGroupRules) remove(ctx context.Context, t task[topology.Security
 	if err != nil {
 		return err
 	}
+
 	if t.have.Direction == topology.Egress {
-		_, err = r.clients.EC2.RevokeSecurityGroupEgress(ctx, &ec2.RevokeSecurityGroupEgressInput{GroupId: &group, SecurityGroupRuleIds: []string{t.id}})
+		_, err = r.clients.EC2.RevokeSecurityGroupEgress(ctx, &ec2.RevokeSecurityGroupEgressInput{
+			GroupId:              &group,
+			SecurityGroupRuleIds: []string{t.id},
+		})
 	} else {
-		_, err = r.clients.EC2.RevokeSecurityGroupIngress(ctx, &ec2.RevokeSecurityGroupIngressInput{GroupId: &group, SecurityGroupRuleIds: []string{t.id}})
+		_, err = r.clients.EC2.RevokeSecurityGroupIngress(ctx, &ec2.RevokeSecurityGroupIngressInput{
+			GroupId:              &group,
+			SecurityGroupRuleIds: []string{t.id},
+		})
 	}
 	return err
 }

@@ -31,13 +31,18 @@ func (b Snapshots) BackUp(ctx context.Context, etcd, member string, volume actua
 	startedAt := b.now().UTC().Truncate(time.Second)
 	tags := volume.Tags.With(topology.Tags{topology.TagBackup: startedAt.Format(time.RFC3339)})
 	delete(tags, topology.TagRetired)
+
 	_, err := b.api.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{
-		VolumeId:          aws.String(volume.ID),
-		Description:       aws.String(fmt.Sprintf("etcd %s of cluster %s, taken of member %s before an instance was replaced", etcd, b.cluster, member)),
+		VolumeId: aws.String(volume.ID),
+		Description: aws.String(fmt.Sprintf("etcd %s of cluster %s, taken of member %s before an instance was replaced",
+			etcd, b.cluster, member)),
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, tags),
 	})
 	if awsapi.Code(err) == "SnapshotCreationPerVolumeRateExceeded" {
-		return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "volume "+volume.ID, "progress", "AWS allows the next one in a few seconds"))
+		return condition.Wait(condition.Of(condition.WaitingForSnapshot,
+			"what", "volume "+volume.ID,
+			"progress", "AWS allows the next one in a few seconds",
+		))
 	}
 	return WaitIfBusy(err, BusyWith("volume "+volume.ID))
 }
@@ -56,6 +61,7 @@ func (b Snapshots) Prune(ctx context.Context, backups actual.Snapshots, etcd str
 				continue
 			}
 		}
+
 		_, err := b.api.DeleteSnapshot(ctx, &ec2.DeleteSnapshotInput{SnapshotId: aws.String(backup.ID)})
 		if awsapi.Code(err) == "InvalidSnapshot.InUse" {
 			continue

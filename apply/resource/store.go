@@ -59,10 +59,12 @@ func resolveStorePath(ids topology.Bindings, name string) (s3Path, error) {
 	if strings.Contains(name, "://") {
 		return parseS3URL(name)
 	}
+
 	top, rest, _ := strings.Cut(name, "/")
 	if url, relocated := ids[topology.Ref{Kind: topology.KindStateStore, Name: top}]; relocated {
 		return parseS3URL(url + "/" + rest)
 	}
+
 	folder, err := clusterFolder(ids)
 	return folder.join(name), err
 }
@@ -87,6 +89,7 @@ func (s *stateStore) put(ctx context.Context, location s3Path, content string, c
 	if createOnly {
 		in.IfNoneMatch = aws.String("*")
 	}
+
 	_, err := callInBucketRegion(ctx, s, location.bucket, s.api.PutObject, in)
 	if err != nil && awsapi.IsResourceBusy(err) {
 		return &condition.WaitError{Reason: BusyWith("the same file for another client"), Refused: true}
@@ -104,6 +107,7 @@ func (s *stateStore) putPublic(ctx context.Context, location s3Path, content str
 	if !needed {
 		return s.put(ctx, location, content, false)
 	}
+
 	in := &s3.PutObjectInput{
 		Bucket: &location.bucket,
 		Key:    &location.key,
@@ -120,15 +124,21 @@ func (s *stateStore) putPublic(ctx context.Context, location s3Path, content str
 // the bucket's policy is not public.
 func (s *stateStore) needsACL(ctx context.Context, location s3Path, exists bool) (bool, error) {
 	if exists {
-		acl, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{Bucket: &location.bucket, Key: &location.key})
+		acl, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{
+			Bucket: &location.bucket,
+			Key:    &location.key,
+		})
 		return err == nil && slices.ContainsFunc(acl.Grants, isPublicReadGrant), err
 	}
-	public, err := awsapi.IsPolicyPublic(callInBucketRegion(ctx, s, location.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &location.bucket}))
+
+	public, err := awsapi.IsPolicyPublic(
+		callInBucketRegion(ctx, s, location.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &location.bucket}))
 	return !public, err
 }
 
 func isPublicReadGrant(g s3types.Grant) bool {
-	return g.Permission == s3types.PermissionRead && g.Grantee != nil && aws.ToString(g.Grantee.URI) == "http://acs.amazonaws.com/groups/global/AllUsers"
+	return g.Permission == s3types.PermissionRead && g.Grantee != nil &&
+		aws.ToString(g.Grantee.URI) == "http://acs.amazonaws.com/groups/global/AllUsers"
 }
 
 // readFile returns the content of a state store file. name is an s3:// URL, or a path relative to the cluster's folder.
@@ -143,11 +153,15 @@ func (s *stateStore) readFile(ctx context.Context, ids topology.Bindings, name s
 
 // getObject returns the content and ETag of an object.
 func (s *stateStore) getObject(ctx context.Context, location s3Path) (text, etag string, err error) {
-	out, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObject, &s3.GetObjectInput{Bucket: aws.String(location.bucket), Key: aws.String(location.key)})
+	out, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObject, &s3.GetObjectInput{
+		Bucket: aws.String(location.bucket),
+		Key:    aws.String(location.key),
+	})
 	if err != nil {
 		return "", "", err
 	}
 	defer out.Body.Close()
+
 	data, err := io.ReadAll(out.Body)
 	return string(data), aws.ToString(out.ETag), err
 }
@@ -155,10 +169,14 @@ func (s *stateStore) getObject(ctx context.Context, location s3Path) (text, etag
 // listFiles lists a folder recursively, and returns paths relative to it. It reads only the first page of results, which is far
 // more than these folders contain.
 func (s *stateStore) listFiles(ctx context.Context, folder s3Path) ([]string, error) {
-	out, err := callInBucketRegion(ctx, s, folder.bucket, s.api.ListObjectsV2, &s3.ListObjectsV2Input{Bucket: aws.String(folder.bucket), Prefix: aws.String(folder.key + "/")})
+	out, err := callInBucketRegion(ctx, s, folder.bucket, s.api.ListObjectsV2, &s3.ListObjectsV2Input{
+		Bucket: aws.String(folder.bucket),
+		Prefix: aws.String(folder.key + "/"),
+	})
 	if err != nil {
 		return nil, err
 	}
+
 	var names []string
 	for _, o := range out.Contents {
 		names = append(names, strings.TrimPrefix(aws.ToString(o.Key), folder.key+"/"))
@@ -168,12 +186,21 @@ func (s *stateStore) listFiles(ctx context.Context, folder s3Path) ([]string, er
 
 // remove deletes an object. It succeeds if the object does not exist.
 func (s *stateStore) remove(ctx context.Context, location s3Path) error {
-	_, err := callInBucketRegion(ctx, s, location.bucket, s.api.DeleteObject, &s3.DeleteObjectInput{Bucket: aws.String(location.bucket), Key: aws.String(location.key)})
+	_, err := callInBucketRegion(ctx, s, location.bucket, s.api.DeleteObject, &s3.DeleteObjectInput{
+		Bucket: aws.String(location.bucket),
+		Key:    aws.String(location.key),
+	})
 	return err
 }
 
 // callInBucketRegion makes an S3 call in the bucket's region, which may differ from the cluster's.
-func callInBucketRegion[In, Out any](ctx context.Context, s *stateStore, bucket string, call func(context.Context, *In, ...func(*s3.Options)) (*Out, error), in *In) (*Out, error) {
+func callInBucketRegion[In, Out any](
+	ctx context.Context,
+	s *stateStore,
+	bucket string,
+	call func(context.Context, *In, ...func(*s3.Options)) (*Out, error),
+	in *In,
+) (*Out, error) {
 	region, err := s.bucketRegion(ctx, bucket)
 	if err != nil {
 		return nil, err
@@ -185,6 +212,7 @@ func callInBucketRegion[In, Out any](ctx context.Context, s *stateStore, bucket 
 func (s *stateStore) bucketRegion(ctx context.Context, bucket string) (region string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.regions[bucket] == "" {
 		s.regions[bucket], err = awsapi.BucketRegion(ctx, s.api, bucket)
 	}

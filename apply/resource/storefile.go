@@ -15,6 +15,7 @@ func (e env) storeFiles(store *stateStore) kindHandler {
 		if t.want.Pending != "" {
 			return waitForContent(t.want.Pending)
 		}
+
 		files, err := filesWithIPsecKeys(ctx, store, t)
 		if err != nil {
 			return err
@@ -26,6 +27,7 @@ func (e env) storeFiles(store *stateStore) kindHandler {
 		}
 		return nil
 	}
+
 	return newKindHandler(handler[topology.StoreFile]{
 		create: func(ctx context.Context, t task[topology.StoreFile]) (string, error) {
 			return t.want.Path, write(ctx, t)
@@ -37,6 +39,7 @@ func (e env) storeFiles(store *stateStore) kindHandler {
 					return fmt.Errorf("nothing below %s is ever removed", folder)
 				}
 			}
+
 			location, err := resolveStorePath(t.ids, t.have.Path)
 			if err != nil {
 				return err
@@ -51,6 +54,7 @@ func putFile(ctx context.Context, store *stateStore, t task[topology.StoreFile],
 	if err != nil {
 		return err
 	}
+
 	exists := t.have.Path != ""
 	if t.want.Public || (exists && isOIDCDiscoveryDocument(f.Path)) {
 		return store.putPublic(ctx, location, f.Content, exists)
@@ -64,6 +68,7 @@ func filesWithIPsecKeys(ctx context.Context, store *stateStore, t task[topology.
 	if t.want.IPsecAddon == "" {
 		return files, nil
 	}
+
 	keys, err := store.readFile(ctx, t.ids, topology.CiliumPassword)
 	if err == nil {
 		keys, err = kopskeys.CiliumIPsecYAML(keys)
@@ -71,6 +76,7 @@ func filesWithIPsecKeys(ctx context.Context, store *stateStore, t task[topology.
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", topology.CiliumPassword, err)
 	}
+
 	for i, f := range files {
 		files[i].Content = topology.WithIPsecKeys(f.Content, t.want.IPsecAddon, keys)
 	}

@@ -47,6 +47,7 @@ func (s storeSecrets) create(ctx context.Context, t task[topology.StoreSecret]) 
 	if err != nil {
 		return "", err
 	}
+
 	if want.Path != topology.EncryptionConfig { // an operator creates the encryption config
 		content, err := s.existingOrNewContent(ctx, want, t.ids)
 		if err != nil {
@@ -56,6 +57,7 @@ func (s storeSecrets) create(ctx context.Context, t task[topology.StoreSecret]) 
 			return "", err
 		}
 	}
+
 	if want.PublicPartName() != "" {
 		if err := s.writePublicPart(ctx, want, location, t.ids); err != nil {
 			return "", fmt.Errorf("publish the public half of %s: %w", want.Path, err)
@@ -70,6 +72,7 @@ func (s storeSecrets) existingOrNewContent(ctx context.Context, want topology.St
 	if want.Keyset() == "" { // the least-privilege IAM policy allows reading keysets, but no other secrets
 		return s.secrets.takeSecret(ctx, want.Path)
 	}
+
 	for _, place := range want.CandidatePaths() {
 		if content, err := s.store.readFile(ctx, ids, place); err == nil || !awsapi.IsNotFound(err) {
 			return content, err
@@ -89,6 +92,7 @@ func (s storeSecrets) writePublicPart(ctx context.Context, want topology.StoreSe
 	if err != nil {
 		return err
 	}
+
 	extract := kopskeys.StripPrivateKeys
 	if want.Keyset() == "" {
 		extract = kopskeys.SecretDigest
@@ -97,6 +101,7 @@ func (s storeSecrets) writePublicPart(ctx context.Context, want topology.StoreSe
 	if err != nil {
 		return err
 	}
+
 	return s.store.put(ctx, folder.sibling(kopskeys.PublicPath(s.cluster, want.PublicPartName(), etag)), publicPart, false)
 }
 
@@ -127,9 +132,11 @@ func newSecretGenerator(generate Keys, plan diff.Plan) *secretGenerator {
 func (g *secretGenerator) takeSecret(ctx context.Context, path string) (string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if g.generate == nil {
 		return "", errors.New("there is nothing here that makes keys")
 	}
+
 	if g.generated[path] == "" && g.err == nil {
 		if !slices.Contains(g.pending, path) {
 			g.pending = []string{path}
@@ -137,6 +144,7 @@ func (g *secretGenerator) takeSecret(ctx context.Context, path string) (string, 
 		g.generated, g.err = g.generate(ctx, g.pending)
 		g.pending = nil
 	}
+
 	content := g.generated[path]
 	if content == "" && g.err == nil {
 		return "", fmt.Errorf("there is no way to make %s", path)

@@ -26,7 +26,10 @@ func (e env) subnets() kindHandler {
 		updateTags: e.tagEC2,
 		defaults:   topology.Subnet{HostnameType: string(ec2types.HostnameTypeIpName)},
 		// The IPv6 CIDR is added before the attributes that require one.
-		fields:   []fieldUpdater[topology.Subnet]{{"ipv6CIDR", s.addIPv6, onChange}, {"assignIPv6 dns64 hostnameType resourceNameA resourceNameAAAA", s.setAttributes, onCreateAndChange}},
+		fields: []fieldUpdater[topology.Subnet]{
+			{"ipv6CIDR", s.addIPv6, onChange},
+			{"assignIPv6 dns64 hostnameType resourceNameA resourceNameAAAA", s.setAttributes, onCreateAndChange},
+		},
 		remove:   sdkCall(e.clients.EC2.DeleteSubnet, func(t task[topology.Subnet], in *ec2.DeleteSubnetInput) { in.SubnetId = &t.id }),
 		notReady: NotVisibleYet("the new subnet or its VPC"),
 		inUse:    usedBy("something"),
@@ -40,6 +43,7 @@ func (s subnets) create(ctx context.Context, t task[topology.Subnet]) (string, e
 	if err != nil {
 		return "", err
 	}
+
 	in := &ec2.CreateSubnetInput{
 		VpcId:             t.idOf(t.want.VPC),
 		AvailabilityZone:  &t.want.Zone,
@@ -51,17 +55,21 @@ func (s subnets) create(ctx context.Context, t task[topology.Subnet]) (string, e
 	} else {
 		in.Ipv6Native = aws.Bool(true)
 	}
+
 	return callForID(ctx, s.clients.EC2.CreateSubnet, in, func(out *ec2.CreateSubnetOutput) *string { return out.Subnet.SubnetId })
 }
 
 // adopt is called when AWS reports a conflict with an existing subnet. It returns that subnet's ID if it is the desired one. Two
 // subnets cannot share a CIDR, so a retry after a lost response fails with a conflict.
 func (s subnets) adopt(ctx context.Context, t task[topology.Subnet], conflict error) (string, error) {
-	filters := append(s.ownedByNameFilters(t.want), awsapi.Filter("vpc-id", aws.ToString(t.idOf(t.want.VPC))), awsapi.Filter("availability-zone", t.want.Zone))
+	filters := append(s.ownedByNameFilters(t.want),
+		awsapi.Filter("vpc-id", aws.ToString(t.idOf(t.want.VPC))),
+		awsapi.Filter("availability-zone", t.want.Zone))
 	out, err := s.clients.EC2.DescribeSubnets(ctx, &ec2.DescribeSubnetsInput{Filters: filters})
 	if err != nil {
 		return "", err
 	}
+
 	for _, found := range out.Subnets {
 		if aws.ToString(found.CidrBlock) == t.want.CIDR.String() || !t.want.CIDR.IsValid() {
 			return aws.ToString(found.SubnetId), nil
@@ -75,21 +83,38 @@ func (s subnets) setAttributes(ctx context.Context, t task[topology.Subnet]) err
 	flag := func(on bool) *ec2types.AttributeBooleanValue { return &ec2types.AttributeBooleanValue{Value: &on} }
 	want := t.want
 	have := t.have
-	for _, a := range []struct {
+
+	for _, attribute := range []struct {
 		differs bool
 		in      ec2.ModifySubnetAttributeInput
 	}{
-		{want.AssignIPv6 != have.AssignIPv6, ec2.ModifySubnetAttributeInput{AssignIpv6AddressOnCreation: flag(want.AssignIPv6)}},
-		{want.DNS64 != have.DNS64, ec2.ModifySubnetAttributeInput{EnableDns64: flag(want.DNS64)}},
-		{want.HostnameType != have.HostnameType, ec2.ModifySubnetAttributeInput{PrivateDnsHostnameTypeOnLaunch: ec2types.HostnameType(want.HostnameType)}},
-		{want.ResourceNameA != have.ResourceNameA, ec2.ModifySubnetAttributeInput{EnableResourceNameDnsARecordOnLaunch: flag(want.ResourceNameA)}},
-		{want.ResourceNameAAAA != have.ResourceNameAAAA, ec2.ModifySubnetAttributeInput{EnableResourceNameDnsAAAARecordOnLaunch: flag(want.ResourceNameAAAA)}},
+		{
+			want.AssignIPv6 != have.AssignIPv6,
+			ec2.ModifySubnetAttributeInput{AssignIpv6AddressOnCreation: flag(want.AssignIPv6)},
+		},
+		{
+			want.DNS64 != have.DNS64,
+			ec2.ModifySubnetAttributeInput{EnableDns64: flag(want.DNS64)},
+		},
+		{
+			want.HostnameType != have.HostnameType,
+			ec2.ModifySubnetAttributeInput{PrivateDnsHostnameTypeOnLaunch: ec2types.HostnameType(want.HostnameType)},
+		},
+		{
+			want.ResourceNameA != have.ResourceNameA,
+			ec2.ModifySubnetAttributeInput{EnableResourceNameDnsARecordOnLaunch: flag(want.ResourceNameA)},
+		},
+		{
+			want.ResourceNameAAAA != have.ResourceNameAAAA,
+			ec2.ModifySubnetAttributeInput{EnableResourceNameDnsAAAARecordOnLaunch: flag(want.ResourceNameAAAA)},
+		},
 	} {
-		if !a.differs {
+		if !attribute.differs {
 			continue
 		}
-		a.in.SubnetId = &t.id
-		if _, err := s.clients.EC2.ModifySubnetAttribute(ctx, &a.in); err != nil {
+
+		attribute.in.SubnetId = &t.id
+		if _, err := s.clients.EC2.ModifySubnetAttribute(ctx, &attribute.in); err != nil {
 			return err
 		}
 	}
@@ -101,6 +126,7 @@ func (s subnets) addIPv6(ctx context.Context, t task[topology.Subnet]) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = s.clients.EC2.AssociateSubnetCidrBlock(ctx, &ec2.AssociateSubnetCidrBlockInput{SubnetId: &t.id, Ipv6CidrBlock: ipv6})
 	if err != nil && awsapi.IsAlreadyExists(err) {
 		return condition.Wait(BusyWith("the subnet's IPv6 range"))
@@ -115,10 +141,12 @@ func (s subnets) resolveIPv6CIDR(ctx context.Context, t task[topology.Subnet]) (
 	if !isRelative {
 		return awsapi.StringOrNil(t.want.IPv6CIDR), nil
 	}
+
 	out, err := s.clients.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: t.idsOf([]topology.Ref{t.want.VPC})})
 	if err != nil {
 		return nil, err
 	}
+
 	for _, v := range out.Vpcs {
 		if a, ok := findIPv6Block(v); ok && a.Ipv6CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated {
 			return nthSubnet64(aws.ToString(a.Ipv6CidrBlock), index)
@@ -137,6 +165,7 @@ func nthSubnet64(block, hexIndex string) (*string, error) {
 	if err != nil || prefix.Bits() > 64 || index>>(64-prefix.Bits()) != 0 {
 		return nil, fmt.Errorf("%s has no /64 with the number %s", block, hexIndex)
 	}
+
 	address := prefix.Masked().Addr().As16()
 	binary.BigEndian.PutUint64(address[:8], binary.BigEndian.Uint64(address[:8])|index)
 	return aws.String(netip.PrefixFrom(netip.AddrFrom16(address), 64).String()), nil

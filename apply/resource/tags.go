@@ -33,12 +33,14 @@ func tagChangeOf(change diff.Change) tagChange {
 		if !ok || strings.HasPrefix(key, topology.TagAWSReserved) {
 			continue
 		}
+
 		if value, keep := wanted[key]; keep {
 			result.set[key] = value
 		} else {
 			result.drop = append(result.drop, key)
 		}
 	}
+
 	slices.Sort(result.drop)
 	return result
 }
@@ -61,7 +63,10 @@ func setEC2Tags(ctx context.Context, api ec2Tagger, id string, tags tagChange) e
 	for _, key := range tags.drop {
 		deleteInput.Tags = append(deleteInput.Tags, ec2types.Tag{Key: aws.String(key)})
 	}
-	return WaitIfBusy(applyTagChange(ctx, tags, api.CreateTags, &ec2.CreateTagsInput{Resources: []string{id}, Tags: awsapi.EC2Tags(tags.set)}, api.DeleteTags, deleteInput), resourceNotPropagated)
+
+	return WaitIfBusy(applyTagChange(ctx, tags,
+		api.CreateTags, &ec2.CreateTagsInput{Resources: []string{id}, Tags: awsapi.EC2Tags(tags.set)},
+		api.DeleteTags, deleteInput), resourceNotPropagated)
 }
 
 // applyTagChange calls set if there are tags to set, and then drop if there are tags to remove. set and drop are the SDK's tag
@@ -75,6 +80,7 @@ func applyTagChange[SetIn, DropIn, SetOut, DropOut, Option any](ctx context.Cont
 			return err
 		}
 	}
+
 	if len(tags.drop) == 0 {
 		return nil
 	}

@@ -59,9 +59,11 @@ func (t Takeovers) Await(ctx context.Context, takeover Takeover) error {
 	if err != nil || !ok {
 		return err
 	}
+
 	if err := t.checkReady(ctx, lb); err != nil {
 		return err
 	}
+
 	if takeover.Step.Change.Effect == diff.Delete {
 		return t.awaitDNSGracePeriod(ctx, lb)
 	}
@@ -83,20 +85,23 @@ func (takeover Takeover) findReplacement(ids topology.Bindings) (lb replacementL
 	if _, ok = topology.Find[topology.LoadBalancer](takeover.Want, ref); !ok {
 		return lb, false, nil
 	}
+
 	if lb.arn, err = RequireID(ids, ref); err != nil {
 		return lb, true, err
 	}
+
 	lb.targetGroups = map[topology.Ref]string{}
-	for _, l := range topology.Of[topology.Listener](takeover.Want) {
-		if l.LoadBalancer != ref {
+	for _, listener := range topology.Of[topology.Listener](takeover.Want) {
+		if listener.LoadBalancer != ref {
 			continue
 		}
-		if lb.targetGroups[l.TargetGroup], err = RequireID(ids, l.TargetGroup); err != nil {
+		if lb.targetGroups[listener.TargetGroup], err = RequireID(ids, listener.TargetGroup); err != nil {
 			return lb, true, err
 		}
 	}
-	for _, c := range takeover.Plan.Changes {
-		if old, isClassic := c.Have.(topology.ClassicELB); isClassic && c.Effect == diff.Delete && old.Name == ref.Name {
+
+	for _, change := range takeover.Plan.Changes {
+		if old, isClassic := change.Have.(topology.ClassicELB); isClassic && change.Effect == diff.Delete && old.Name == ref.Name {
 			lb.classicName = old.AWSName
 		}
 	}
@@ -113,6 +118,7 @@ func (t Takeovers) checkReady(ctx context.Context, lb replacementLB) error {
 	if state := out.LoadBalancers[0].State; state == nil || state.Code != elbtypes.LoadBalancerStateEnumActive {
 		return condition.Wait(loadBalancerBusy)
 	}
+
 	serving, err := t.healthyClassicInstances(ctx, lb.classicName)
 	if err != nil {
 		return err
@@ -131,6 +137,7 @@ func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]
 	if name == "" {
 		return nil, nil
 	}
+
 	found, err := actual.ReadClassicHealth(ctx, t.classics, name)
 	maps.DeleteFunc(found, func(_ string, state actual.TargetState) bool { return state != actual.TargetHealthy })
 	return slices.Sorted(maps.Keys(found)), IgnoreNotFound(err, classicBusy)
@@ -144,12 +151,14 @@ func (t Takeovers) checkTargetsHealthy(ctx context.Context, lb replacementLB, re
 	if err != nil {
 		return WaitIfBusy(err, NotVisibleYet("the new target group"))
 	}
+
 	healthy := func(id string) bool { return found[id] == actual.TargetHealthy }
 	instances := slices.Sorted(maps.Keys(found))
 	needed := serving
 	if lb.classicName == "" {
 		needed = slices.DeleteFunc(slices.Clone(instances), func(id string) bool { return found[id] == actual.TargetDraining })
 	}
+
 	if i := slices.IndexFunc(needed, func(id string) bool { return !healthy(id) }); i >= 0 {
 		return condition.Wait(condition.Of(condition.TargetNotHealthy, "instance", "instance "+needed[i], "balancer", ref))
 	}
@@ -166,6 +175,7 @@ func (t Takeovers) awaitDNSGracePeriod(ctx context.Context, lb replacementLB) er
 	if err != nil {
 		return err
 	}
+
 	replaces, recorded := topology.ParseReplacesTag(tag)
 	if !recorded || replaces.AWSName != lb.classicName {
 		replaces = topology.Replaces{AWSName: lb.classicName, Since: t.now()}
@@ -173,8 +183,10 @@ func (t Takeovers) awaitDNSGracePeriod(ctx context.Context, lb replacementLB) er
 			return err
 		}
 	}
+
 	if until := replaces.Since.Add(dnsGracePeriod); t.now().Before(until) {
-		return condition.Wait(condition.Of(condition.NameRemembered, "time", until.UTC().Format(time.TimeOnly)).WithPeriod(replaces.Since, until))
+		return condition.Wait(condition.Of(condition.NameRemembered, "time", until.UTC().Format(time.TimeOnly)).
+			WithPeriod(replaces.Since, until))
 	}
 	return nil
 }
@@ -185,6 +197,7 @@ func (t Takeovers) resetGracePeriod(ctx context.Context, lb replacementLB) error
 	if lb.classicName == "" {
 		return nil
 	}
+
 	tag, err := getELBTag(ctx, t.api, lb.arn, topology.TagReplaces)
 	if err != nil || tag == "" {
 		return err

@@ -31,7 +31,9 @@ func (e env) targetGroups() kindHandler {
 			{"healthProtocol healthPath healthInterval healthyThreshold unhealthyThreshold", g.setHealthCheck, onChange},
 			{"deregistrationDelay connectionTermination", g.setAttributes, onCreateAndChange},
 		},
-		remove:   sdkCall(e.clients.ELB.DeleteTargetGroup, func(t task[topology.TargetGroup], in *elb.DeleteTargetGroupInput) { in.TargetGroupArn = &t.id }),
+		remove: sdkCall(e.clients.ELB.DeleteTargetGroup, func(t task[topology.TargetGroup], in *elb.DeleteTargetGroupInput) {
+			in.TargetGroupArn = &t.id
+		}),
 		notReady: vpcNotPropagated,
 		inUse:    usedBy("a listener"),
 	})
@@ -72,6 +74,7 @@ func (g targetGroups) setHealthCheck(ctx context.Context, t task[topology.Target
 		in.HealthCheckPath = &want.HealthPath
 		in.Matcher = &elbtypes.Matcher{HttpCode: aws.String("200-399")} // AWS has a default only for a new target group
 	}
+
 	_, err := g.clients.ELB.ModifyTargetGroup(ctx, in)
 	return WaitIfBusy(err, BusyWith("the target group"))
 }
@@ -91,8 +94,11 @@ func (g targetGroups) setAttributes(ctx context.Context, t task[topology.TargetG
 			in.Attributes = append(in.Attributes, elbtypes.TargetGroupAttribute{Key: &key, Value: &want})
 		}
 	}
+
 	set("deregistration_delay.timeout_seconds", strconv.Itoa(t.want.DeregistrationDelay), strconv.Itoa(t.have.DeregistrationDelay))
-	set("deregistration_delay.connection_termination.enabled", strconv.FormatBool(t.want.ConnectionTermination), strconv.FormatBool(t.have.ConnectionTermination))
+	set("deregistration_delay.connection_termination.enabled",
+		strconv.FormatBool(t.want.ConnectionTermination), strconv.FormatBool(t.have.ConnectionTermination))
+
 	if len(in.Attributes) == 0 {
 		return nil
 	}

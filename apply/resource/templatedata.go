@@ -14,6 +14,7 @@ func (l launchTemplates) templateData(t task[topology.LaunchTemplate]) (*ec2type
 	if want.UserDataPending != "" {
 		return nil, waitForContent(want.UserDataPending)
 	}
+
 	ami, root, err := resolveImage(want, t.ids, l.clients.EC2.Options().Region)
 	if err != nil {
 		return nil, err

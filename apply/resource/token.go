@@ -37,6 +37,7 @@ func (t clientTokens) derive(ref topology.Ref, params ...any) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("derive a client token: %w", err)
 	}
+
 	sum := sha256.Sum256(content)
 	return hex.EncodeToString(sum[:]), nil // 64 characters, which is EC2's limit
 }
@@ -60,7 +61,13 @@ const maxTokenAttempts = 8
 // createWithToken calls create with a client token, and returns the ID of the resource. If the token returns a resource that has
 // since been deleted, it retries with a new token. If AWS does not show the resource yet, it returns both the ID and a
 // [condition.WaitError].
-func (t clientTokens) createWithToken(ctx context.Context, ref topology.Ref, input any, create func(token string) (string, error), checkLiveness func(ctx context.Context, id string) (liveness, error)) (string, error) {
+func (t clientTokens) createWithToken(
+	ctx context.Context,
+	ref topology.Ref,
+	input any,
+	create func(token string) (string, error),
+	checkLiveness func(ctx context.Context, id string) (liveness, error),
+) (string, error) {
 	var deadIDs []string
 	for range maxTokenAttempts {
 		token, err := t.derive(ref, input, deadIDs)
@@ -71,6 +78,7 @@ func (t clientTokens) createWithToken(ctx context.Context, ref topology.Ref, inp
 		if err != nil {
 			return "", WaitIfBusy(err, NotVisibleYet("all that it needs"))
 		}
+
 		switch state, err := checkLiveness(ctx, id); {
 		case err != nil && state == resourceDead:
 			return "", err
@@ -81,6 +89,7 @@ func (t clientTokens) createWithToken(ctx context.Context, ref topology.Ref, inp
 		case err != nil, state == resourceNotVisible:
 			return id, condition.Wait(NotVisibleYet(id))
 		}
+
 		deadIDs = append(deadIDs, id)
 	}
 	return "", condition.Wait(condition.Of(condition.RepeatedlyDeleted, "ids", strings.Join(deadIDs, ", ")))

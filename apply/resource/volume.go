@@ -16,7 +16,7 @@ import (
 )
 
 // volumes returns the handler for etcd volumes. Their data is irreplaceable, so this handler never deletes or detaches one. See
-// volumedeletion.go for deleting a cluster's volumes, and [Instances.Detach] for detaching one from a dead instance.
+// volumedeletion.go for deleting a cluster's volumes, and [Client.DetachVolume] for detaching one from a dead instance.
 func (e env) volumes() kindHandler {
 	v := volumes{e}
 	return newKindHandler(handler[topology.Volume]{
@@ -57,6 +57,7 @@ func (v volumes) create(ctx context.Context, t task[topology.Volume]) (string, e
 		KmsKeyId:          awsapi.StringOrNil(want.KMSKey),
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeVolume, want.Tags),
 	}
+
 	return v.clientTokens().createWithToken(ctx, want.Ref(), in, func(token string) (string, error) {
 		in.ClientToken = &token
 		return callForID(ctx, v.clients.EC2.CreateVolume, in, func(out *ec2.CreateVolumeOutput) *string { return out.VolumeId })
@@ -70,9 +71,11 @@ func (v volumes) checkLiveness(ctx context.Context, id string) (liveness, error)
 	if err != nil || len(out.Volumes) == 0 {
 		return resourceNotVisible, err
 	}
+
 	if topology.IsRetiredVolume(userTags(out.Volumes[0].Tags)) {
 		return resourceDead, nil // the token returned the old volume that is being replaced
 	}
+
 	switch out.Volumes[0].State {
 	case ec2types.VolumeStateError:
 		return resourceDead, fmt.Errorf("AWS could not create volume %s; with encryption this usually means that its key cannot be used", id)
@@ -88,6 +91,7 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 	if err := v.recordMountedSize(ctx, t); err != nil {
 		return err
 	}
+
 	_, err := v.clients.EC2.ModifyVolume(ctx, &ec2.ModifyVolumeInput{
 		VolumeId:   &t.id,
 		VolumeType: ec2types.VolumeType(t.want.Type),

@@ -50,6 +50,7 @@ func (r volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume
 	if err != nil {
 		return err
 	}
+
 	volumes, err := r.describeVolumes(ctx, volumeIDs(ids))
 	if err != nil {
 		return err
@@ -58,6 +59,7 @@ func (r volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume
 	if !exists {
 		return nil
 	}
+
 	if err := r.unmarkIfAttached(ctx, volume); err != nil {
 		return err
 	}
@@ -67,6 +69,7 @@ func (r volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume
 	if retiredMark(volume.Tags) == "" {
 		return r.markDetached(ctx, id)
 	}
+
 	proofs, err := r.collectProofs(ctx, volumes)
 	if err != nil {
 		return err
@@ -74,9 +77,14 @@ func (r volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume
 	if _, hasProof := proofs[id]; !hasProof {
 		return r.ensureSnapshot(ctx, have, volume)
 	}
+
+	// No volume is deleted until all of the cluster's volumes have a snapshot.
 	for other := range volumes {
 		if _, hasProof := proofs[other]; !hasProof {
-			return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "the other volumes", "progress", "its own is "+proofs[id].snapshot))
+			return condition.Wait(condition.Of(condition.WaitingForSnapshot,
+				"what", "the other volumes",
+				"progress", "its own is "+proofs[id].snapshot,
+			))
 		}
 	}
 	return r.deleteVolume(ctx, proofs[id])
@@ -99,6 +107,7 @@ func (r volumeDeleter) describeVolumes(ctx context.Context, ids []string) (map[s
 	if err != nil {
 		return nil, err
 	}
+
 	existing := map[string]ec2types.Volume{}
 	for _, v := range out.Volumes {
 		if v.State != ec2types.VolumeStateDeleting && v.State != ec2types.VolumeStateDeleted {
@@ -145,12 +154,12 @@ func (r volumeDeleter) unmarkIfAttached(ctx context.Context, v ec2types.Volume) 
 func (r volumeDeleter) collectProofs(ctx context.Context, volumes map[string]ec2types.Volume) (map[string]snapshotProof, error) {
 	proofs := map[string]snapshotProof{}
 	snapshots, err := r.listMarkedSnapshots(ctx, slices.Sorted(maps.Keys(volumes)))
-	for _, s := range snapshots {
-		v := volumes[aws.ToString(s.VolumeId)]
-		mark := retiredMark(v.Tags)
-		hasSameMark := mark != "" && retiredMark(s.Tags) == mark
-		if s.State == ec2types.SnapshotStateCompleted && hasSameMark && checkDetached(v) == nil {
-			proofs[*s.VolumeId] = snapshotProof{*s.VolumeId, aws.ToString(s.SnapshotId)}
+	for _, snapshot := range snapshots {
+		volume := volumes[aws.ToString(snapshot.VolumeId)]
+		mark := retiredMark(volume.Tags)
+		hasSameMark := mark != "" && retiredMark(snapshot.Tags) == mark
+		if snapshot.State == ec2types.SnapshotStateCompleted && hasSameMark && checkDetached(volume) == nil {
+			proofs[*snapshot.VolumeId] = snapshotProof{*snapshot.VolumeId, aws.ToString(snapshot.SnapshotId)}
 		}
 	}
 	return proofs, err
@@ -163,26 +172,32 @@ func (r volumeDeleter) listMarkedSnapshots(ctx context.Context, volumes []string
 // ensureSnapshot starts a snapshot with the volume's mark unless one exists, and returns a wait error with its progress. It
 // fails if the snapshot failed. CreateSnapshot accepts no client token, so after a lost response the snapshot is found by its
 // mark.
-func (r volumeDeleter) ensureSnapshot(ctx context.Context, have topology.Volume, v ec2types.Volume) error {
-	id := aws.ToString(v.VolumeId)
+func (r volumeDeleter) ensureSnapshot(ctx context.Context, have topology.Volume, volume ec2types.Volume) error {
+	id := aws.ToString(volume.VolumeId)
 	found, err := r.listMarkedSnapshots(ctx, []string{id})
 	if err != nil {
 		return err
 	}
-	for _, s := range found {
-		if retiredMark(s.Tags) != retiredMark(v.Tags) {
+
+	for _, snapshot := range found {
+		if retiredMark(snapshot.Tags) != retiredMark(volume.Tags) {
 			continue
 		}
-		if s.State == ec2types.SnapshotStateError {
-			return fmt.Errorf("AWS could not take snapshot %s of %s (%s); remove that snapshot, and another one is taken", aws.ToString(s.SnapshotId), id, aws.ToString(s.StateMessage))
+		if snapshot.State == ec2types.SnapshotStateError {
+			return fmt.Errorf("AWS could not take snapshot %s of %s (%s); remove that snapshot, and another one is taken",
+				aws.ToString(snapshot.SnapshotId), id, aws.ToString(snapshot.StateMessage))
 		}
-		return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "it", "progress", aws.ToString(s.Progress)+" of "+aws.ToString(s.SnapshotId)))
+		return condition.Wait(condition.Of(condition.WaitingForSnapshot,
+			"what", "it",
+			"progress", aws.ToString(snapshot.Progress)+" of "+aws.ToString(snapshot.SnapshotId),
+		))
 	}
+
 	out, err := r.api.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{
 		VolumeId:    aws.String(id),
 		Description: aws.String(fmt.Sprintf("etcd volume %s (%s), kept when cluster %s was deleted", have.Name, id, r.cluster)),
 		// The volume's tags include the mark, and identify the etcd member.
-		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, userTags(v.Tags)),
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, userTags(volume.Tags)),
 	})
 	if err != nil {
 		return WaitIfBusy(err, BusyWith("the volume"))
@@ -201,11 +216,12 @@ func userTags(tags []ec2types.Tag) topology.Tags {
 	return kept
 }
 
-func (r volumeDeleter) deleteVolume(ctx context.Context, p snapshotProof) error {
-	if p.volume == "" || p.snapshot == "" {
+func (r volumeDeleter) deleteVolume(ctx context.Context, proof snapshotProof) error {
+	if proof.volume == "" || proof.snapshot == "" {
 		return errors.New("an etcd volume is not removed without a completed snapshot of it")
 	}
-	_, err := r.api.DeleteVolume(ctx, &ec2.DeleteVolumeInput{VolumeId: aws.String(p.volume)})
+
+	_, err := r.api.DeleteVolume(ctx, &ec2.DeleteVolumeInput{VolumeId: aws.String(proof.volume)})
 	return IgnoreNotFound(err, BusyWith("the volume"))
 }
 

@@ -22,19 +22,24 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 	if t.want.SizeGiB <= t.have.SizeGiB {
 		return nil
 	}
+
 	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{t.id}})
 	if err != nil || len(out.Volumes) == 0 || len(out.Volumes[0].Attachments) == 0 {
 		return WaitIfBusy(err, NotVisibleYet("the volume"))
 	}
+
 	instanceID := aws.ToString(out.Volumes[0].Attachments[0].InstanceId)
 	key := topology.TagMountedSize + t.want.EtcdCluster + "/" + t.want.Member
-	found, err := awsapi.Instances(ctx, v.clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", instanceID)}})
+	found, err := awsapi.Instances(ctx, v.clients.EC2, &ec2.DescribeInstancesInput{
+		Filters: []ec2types.Filter{awsapi.Filter("instance-id", instanceID)},
+	})
 	if err != nil {
 		return err
 	}
 	if len(found) > 0 && awsapi.TagValue(found[0].Tags, key) != "" {
 		return nil
 	}
+
 	return v.tagEC2(ctx, instanceID, tagChange{set: topology.Tags{key: strconv.Itoa(t.have.SizeGiB)}})
 }
 
@@ -45,14 +50,19 @@ func (c *Client) AwaitVolumeGrowth(ctx context.Context, change diff.Change, obse
 	for _, instance := range change.Old {
 		for _, want := range instance.EnlargedVolumes {
 			id, _ := c.IDs().ID(want.Ref())
-			out, err := c.clients.EC2.DescribeVolumesModifications(ctx, &ec2.DescribeVolumesModificationsInput{Filters: []ec2types.Filter{awsapi.Filter("volume-id", id)}})
+			out, err := c.clients.EC2.DescribeVolumesModifications(ctx, &ec2.DescribeVolumesModificationsInput{
+				Filters: []ec2types.Filter{awsapi.Filter("volume-id", id)},
+			})
 			if err != nil {
 				return err
 			}
+
 			have, _ := topology.Find[topology.Volume](observed, want.Ref())
 			// AWS eventually stops listing a finished modification.
 			resizedLongAgo := len(out.VolumesModifications) == 0 && have.SizeGiB >= want.SizeGiB
-			if !resizedLongAgo && !slices.ContainsFunc(out.VolumesModifications, func(m ec2types.VolumeModification) bool { return isResizeVisible(m, want.SizeGiB) }) {
+			if !resizedLongAgo && !slices.ContainsFunc(out.VolumesModifications, func(m ec2types.VolumeModification) bool {
+				return isResizeVisible(m, want.SizeGiB)
+			}) {
 				return condition.WaitIdle(condition.Of(condition.StillBusy, "what", "resizing "+want.Ref().String()))
 			}
 		}
@@ -63,6 +73,7 @@ func (c *Client) AwaitVolumeGrowth(ctx context.Context, change diff.Change, obse
 // isResizeVisible reports whether a modification shows that the volume has at least sizeGiB. A later modification that started
 // from that size also counts, whatever its state.
 func isResizeVisible(m ec2types.VolumeModification, sizeGiB int) bool {
-	applied := m.ModificationState == ec2types.VolumeModificationStateOptimizing || m.ModificationState == ec2types.VolumeModificationStateCompleted
+	applied := m.ModificationState == ec2types.VolumeModificationStateOptimizing ||
+		m.ModificationState == ec2types.VolumeModificationStateCompleted
 	return (applied && int(aws.ToInt32(m.TargetSize)) >= sizeGiB) || int(aws.ToInt32(m.OriginalSize)) >= sizeGiB
 }

@@ -36,10 +36,14 @@ func (e env) vpcs() kindHandler {
 		},
 		defaults:   topology.VPC{DNSSupport: true},
 		updateTags: e.tagEC2,
-		fields:     []fieldUpdater[topology.VPC]{{"amazonIPv6", v.addIPv6, onChange}, {"dnsSupport dnsHostnames", v.setDNS, onCreateAndChange}, {"dhcpOptions", v.setDHCPOptions, onCreateAndChange}},
-		remove:     sdkCall(v.api.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),
-		notReady:   vpcNotPropagated,
-		inUse:      usedBy("something"),
+		fields: []fieldUpdater[topology.VPC]{
+			{"amazonIPv6", v.addIPv6, onChange},
+			{"dnsSupport dnsHostnames", v.setDNS, onCreateAndChange},
+			{"dhcpOptions", v.setDHCPOptions, onCreateAndChange},
+		},
+		remove:   sdkCall(v.api.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),
+		notReady: vpcNotPropagated,
+		inUse:    usedBy("something"),
 	})
 }
 
@@ -50,11 +54,18 @@ type vpcs struct{ api *ec2.Client }
 func (v vpcs) setDNS(ctx context.Context, t task[topology.VPC]) error {
 	var calls []ec2.ModifyVpcAttributeInput
 	if t.want.DNSSupport != t.have.DNSSupport {
-		calls = append(calls, ec2.ModifyVpcAttributeInput{VpcId: &t.id, EnableDnsSupport: &ec2types.AttributeBooleanValue{Value: &t.want.DNSSupport}})
+		calls = append(calls, ec2.ModifyVpcAttributeInput{
+			VpcId:            &t.id,
+			EnableDnsSupport: &ec2types.AttributeBooleanValue{Value: &t.want.DNSSupport},
+		})
 	}
 	if t.want.DNSHostnames != t.have.DNSHostnames {
-		calls = append(calls, ec2.ModifyVpcAttributeInput{VpcId: &t.id, EnableDnsHostnames: &ec2types.AttributeBooleanValue{Value: &t.want.DNSHostnames}})
+		calls = append(calls, ec2.ModifyVpcAttributeInput{
+			VpcId:              &t.id,
+			EnableDnsHostnames: &ec2types.AttributeBooleanValue{Value: &t.want.DNSHostnames},
+		})
 	}
+
 	if !t.want.DNSHostnames {
 		slices.Reverse(calls)
 	}
@@ -71,6 +82,7 @@ func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
 	if !t.want.AmazonIPv6 {
 		return errors.New("the IPv6 block of a VPC is never removed, because that would disconnect everything that uses it")
 	}
+
 	out, err := v.api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{t.id}})
 	if err != nil {
 		return err
@@ -80,6 +92,7 @@ func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
 			return nil
 		}
 	}
+
 	_, err = v.api.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{VpcId: &t.id, AmazonProvidedIpv6CidrBlock: aws.Bool(true)})
 	return err
 }
@@ -90,6 +103,7 @@ func findIPv6Block(vpc ec2types.Vpc) (ec2types.VpcIpv6CidrBlockAssociation, bool
 		if a.Ipv6CidrBlockState == nil {
 			continue
 		}
+
 		switch a.Ipv6CidrBlockState.State {
 		case ec2types.VpcCidrBlockStateCodeAssociated, ec2types.VpcCidrBlockStateCodeAssociating:
 			return a, true
@@ -105,6 +119,7 @@ func (v vpcs) setDHCPOptions(ctx context.Context, t task[topology.VPC]) error {
 	if t.want.DHCPOptions == t.have.DHCPOptions {
 		return nil
 	}
+
 	options := cmp.Or(t.idOf(t.want.DHCPOptions), aws.String("default"))
 	_, err := v.api.AssociateDhcpOptions(ctx, &ec2.AssociateDhcpOptionsInput{VpcId: &t.id, DhcpOptionsId: options})
 	return err

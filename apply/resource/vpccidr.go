@@ -30,11 +30,15 @@ func (c vpcCIDRs) create(ctx context.Context, t task[topology.VPCCIDR]) (string,
 	vpc := aws.ToString(t.idOf(t.want.VPC))
 	found, err := c.findAssociation(ctx, vpc, t.want)
 	if err == nil && found.AssociationId == nil {
-		_, err = c.clients.EC2.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{VpcId: &vpc, CidrBlock: aws.String(t.want.CIDR.String())})
+		_, err = c.clients.EC2.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{
+			VpcId:     &vpc,
+			CidrBlock: aws.String(t.want.CIDR.String()),
+		})
 		if err == nil {
 			found, err = c.findAssociation(ctx, vpc, t.want) // the association is usually complete by now
 		}
 	}
+
 	if err == nil && (found.CidrBlockState == nil || found.CidrBlockState.State != ec2types.VpcCidrBlockStateCodeAssociated) {
 		err = condition.Wait(BusyWith("the range"))
 	}
@@ -48,14 +52,16 @@ func (c vpcCIDRs) findAssociation(ctx context.Context, vpc string, want topology
 	if err != nil {
 		return none, err
 	}
+
 	for _, v := range out.Vpcs {
-		for _, a := range v.CidrBlockAssociationSet {
-			if aws.ToString(a.CidrBlock) != want.CIDR.String() || a.CidrBlockState == nil {
+		for _, association := range v.CidrBlockAssociationSet {
+			if aws.ToString(association.CidrBlock) != want.CIDR.String() || association.CidrBlockState == nil {
 				continue
 			}
-			switch a.CidrBlockState.State {
+
+			switch association.CidrBlockState.State {
 			case ec2types.VpcCidrBlockStateCodeAssociated, ec2types.VpcCidrBlockStateCodeAssociating:
-				return a, nil
+				return association, nil
 			case ec2types.VpcCidrBlockStateCodeDisassociating:
 				return none, condition.Wait(BusyWith("taking the range from the VPC, and can add it again only then"))
 			case ec2types.VpcCidrBlockStateCodeDisassociated, ec2types.VpcCidrBlockStateCodeFailing, ec2types.VpcCidrBlockStateCodeFailed:

@@ -17,16 +17,17 @@ var warmPoolTerminating = condition.Of(condition.InstancesEnding, "instances", "
 // putWarmPool creates or updates the group's warm pool, if it should have one. It sends every setting, because AWS keeps the old
 // value of an omitted one.
 func (g Groups) putWarmPool(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	p := t.want.WarmPool
-	if p.IsZero() {
+	pool := t.want.WarmPool
+	if pool.IsZero() {
 		return nil
 	}
+
 	_, err := g.api.PutWarmPool(ctx, &autoscaling.PutWarmPoolInput{
 		AutoScalingGroupName:     &t.id,
-		PoolState:                asgtypes.WarmPoolState(p.State),
-		MinSize:                  aws.Int32(int32(p.MinSize)),
-		MaxGroupPreparedCapacity: aws.Int32(int32(p.MaxPrepared)),
-		InstanceReusePolicy:      &asgtypes.InstanceReusePolicy{ReuseOnScaleIn: aws.Bool(p.Reuse)},
+		PoolState:                asgtypes.WarmPoolState(pool.State),
+		MinSize:                  aws.Int32(int32(pool.MinSize)),
+		MaxGroupPreparedCapacity: aws.Int32(int32(pool.MaxPrepared)),
+		InstanceReusePolicy:      &asgtypes.InstanceReusePolicy{ReuseOnScaleIn: aws.Bool(pool.Reuse)},
 	})
 	return WaitIfBusy(err, GroupBusy)
 }
@@ -43,7 +44,11 @@ func (g Groups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingG
 	case t.have.WarmPool.IsZero() || !t.want.WarmPool.IsZero():
 		return nil
 	}
-	_, err := g.api.DeleteWarmPool(ctx, &autoscaling.DeleteWarmPoolInput{AutoScalingGroupName: aws.String(t.want.Name), ForceDelete: aws.Bool(true)})
+
+	_, err := g.api.DeleteWarmPool(ctx, &autoscaling.DeleteWarmPoolInput{
+		AutoScalingGroupName: aws.String(t.want.Name),
+		ForceDelete:          aws.Bool(true),
+	})
 	if err := IgnoreNotFound(err, GroupBusy); err != nil {
 		return err
 	}

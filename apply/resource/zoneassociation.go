@@ -21,7 +21,10 @@ func (e env) zoneAssociations() kindHandler {
 		create: func(ctx context.Context, t task[topology.ZoneAssociation]) (string, error) {
 			zone, vpc, err := z.zoneAndVPC(t, t.want)
 			if err == nil {
-				_, err = e.clients.Route53.AssociateVPCWithHostedZone(ctx, &route53.AssociateVPCWithHostedZoneInput{HostedZoneId: &zone, VPC: vpc})
+				_, err = e.clients.Route53.AssociateVPCWithHostedZone(ctx, &route53.AssociateVPCWithHostedZoneInput{
+					HostedZoneId: &zone,
+					VPC:          vpc,
+				})
 			}
 			return zone + "/" + aws.ToString(vpc.VPCId), err
 		},
@@ -47,6 +50,7 @@ func (z zoneAssociations) adopt(ctx context.Context, t task[topology.ZoneAssocia
 	if err != nil {
 		return "", err
 	}
+
 	out, err := z.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &zone})
 	if err != nil {
 		return "", err
@@ -54,7 +58,9 @@ func (z zoneAssociations) adopt(ctx context.Context, t task[topology.ZoneAssocia
 	if slices.ContainsFunc(out.VPCs, func(v dnstypes.VPC) bool { return aws.ToString(v.VPCId) == *vpc.VPCId }) {
 		return zone + "/" + *vpc.VPCId, nil
 	}
-	return "", fmt.Errorf("the network %s is associated with another private zone of the same name; disassociate it, or choose that zone with dnsZone: %w", *vpc.VPCId, conflict)
+
+	return "", fmt.Errorf("the network %s is associated with another private zone of the same name; disassociate it, or choose that zone with dnsZone: %w",
+		*vpc.VPCId, conflict)
 }
 
 // remove disassociates the VPC from the zone, unless it is the zone's last VPC, which AWS refuses to remove. That is harmless:
@@ -64,6 +70,7 @@ func (z zoneAssociations) remove(ctx context.Context, t task[topology.ZoneAssoci
 	if err != nil {
 		return err
 	}
+
 	_, err = z.clients.Route53.DisassociateVPCFromHostedZone(ctx, &route53.DisassociateVPCFromHostedZoneInput{HostedZoneId: &zone, VPC: vpc})
 	if err != nil && awsapi.Code(err) == "LastVPCAssociation" {
 		return nil
