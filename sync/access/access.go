@@ -42,6 +42,7 @@ type Config struct {
 	// ExternalID is sent when a role is assumed; empty for none. ExternalIDs overrides it by cluster name.
 	ExternalID  string
 	ExternalIDs map[string]string
+
 	// Proxy is the URL of an HTTP or SOCKS5 proxy in front of the clusters; empty for none. Proxies overrides it by cluster name.
 	Proxy   string
 	Proxies map[string]string
@@ -50,12 +51,14 @@ type Config struct {
 	// UseKeys allows signing client certificates with the CA keys in the state store. If the role may not read the keys, that is
 	// an error only with RequireKeys.
 	UseKeys, RequireKeys bool
+
 	// ReadOnly makes every client reject mutating calls.
 	ReadOnly bool
 	// RateLimit is the share of AWS's documented request rates that may be used, such as 0.5; zero for no limit.
 	RateLimit float64
 	// OnResponse, if set, is called after every AWS request, from many goroutines.
 	OnResponse func(awsapi.RequestOutcome)
+
 	// Environment replaces external systems in the demo and in tests. The zero value uses the real ones.
 	Environment Environment
 }
@@ -67,6 +70,7 @@ type Environment struct {
 	MaxBackoff time.Duration
 	// Now replaces AWS's clock.
 	Now func() time.Time
+
 	// Dial replaces the network between Quorate and the instances.
 	Dial Dialer
 	// ProbeInterval and ProbeTimeout scale the probes of etcd members to a faster clock.
@@ -75,6 +79,7 @@ type Environment struct {
 	Etcd apply.Etcd
 	// Kubernetes replaces the Kubernetes API. Returning nil simulates having no access to the API.
 	Kubernetes func() apply.Kubernetes
+
 	// Channel replaces the download of kops channels.
 	Channel channel.Fetch
 	// Renderer replaces the renderer that runs the installed kops. Kops goes further and also replaces kops's files in the state
@@ -123,6 +128,7 @@ func New(cfg Config) *Provider {
 	if cfg.Environment.Now == nil {
 		cfg.Environment.Now = awsapi.Now
 	}
+
 	accounts := &Accounts{
 		cfg:       cfg,
 		immutable: newAWSCache(cfg.Environment),
@@ -177,7 +183,7 @@ func (a *Accounts) AccountOf(c desired.Cluster) Account {
 // awsOptions returns the options for read-only AWS clients that use the cluster's role in the given region.
 func (a *Accounts) awsOptions(cluster, region string) awsapi.Options {
 	account := a.AccountOf(desired.Cluster{Name: cluster, Region: region})
-	o := awsapi.Options{
+	options := awsapi.Options{
 		Region:      region,
 		RoleARN:     account.Role,
 		ExternalID:  account.ExternalID,
@@ -190,11 +196,11 @@ func (a *Accounts) awsOptions(cluster, region string) awsapi.Options {
 	}
 
 	// kops assumes this role for the cluster's resources, but not for the state store, which is often in the caller's account.
-	if o.RoleARN == "" {
-		o.RoleARN = os.Getenv("KOPS_AWS_ROLE_ARN")
-		o.S3WithoutRole = true
+	if options.RoleARN == "" {
+		options.RoleARN = os.Getenv("KOPS_AWS_ROLE_ARN")
+		options.S3WithoutRole = true
 	}
-	return o
+	return options
 }
 
 // accountClients are shared by the clusters of an [Account].
@@ -235,8 +241,10 @@ func (a *Accounts) clusterClients(ctx context.Context, cluster desired.Cluster) 
 	if err != nil {
 		return nil, err
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	key := cluster.Region + "/" + cluster.Name
 	if a.clusters[key] == nil {
 		a.clusters[key] = &clients{accountClients: shared}
@@ -248,12 +256,14 @@ func (a *Accounts) clusterClients(ctx context.Context, cluster desired.Cluster) 
 func (a *Accounts) accountClients(ctx context.Context, cluster desired.Cluster) (*accountClients, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	key := a.AccountOf(cluster)
 	if a.accounts[key] == nil {
 		reader, err := awsapi.Load(ctx, a.awsOptions(cluster.Name, cluster.Region))
 		if err != nil {
 			return nil, err
 		}
+
 		location := desired.Cluster{Name: cluster.Name, Region: cluster.Region}
 		a.accounts[key] = &accountClients{
 			reader:    reader,
@@ -268,13 +278,13 @@ func (a *Accounts) accountClients(ctx context.Context, cluster desired.Cluster) 
 // newWriteClients returns AWS clients that can change the cluster while its lease is held. An assumed role gets a new session for
 // each commit.
 func (a *Accounts) newWriteClients(ctx context.Context, c *clients, cluster desired.Cluster, commit string) (awsapi.Clients, error) {
-	o := a.awsOptions(cluster.Name, cluster.Region)
-	o.SessionName = sessionName(commit)
+	options := a.awsOptions(cluster.Name, cluster.Region)
+	options.SessionName = sessionName(commit)
 	if !a.cfg.ReadOnly {
-		o.Guard = c.requireLease
-		o.LeaseDeadline = c.leaseDeadline
+		options.Guard = c.requireLease
+		options.LeaseDeadline = c.leaseDeadline
 	}
-	return awsapi.Load(ctx, o)
+	return awsapi.Load(ctx, options)
 }
 
 // sessionName returns the STS session name. It includes the commit, so that a CloudTrail event can be traced back to Git. STS
@@ -296,13 +306,13 @@ func (a *Accounts) Buckets(cluster desired.Cluster) *kopsstore.Buckets {
 // WritableBuckets opens state stores for writing without a lease. The only mutating calls allowed are PutObject and DeleteObject.
 func (a *Accounts) WritableBuckets(cluster desired.Cluster) *kopsstore.Buckets {
 	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		o := a.awsOptions(cluster.Name, region)
-		o.MaxAttempts = 3
-		o.MaxBackoff = min(cmp.Or(o.MaxBackoff, time.Second), time.Second)
+		options := a.awsOptions(cluster.Name, region)
+		options.MaxAttempts = 3
+		options.MaxBackoff = min(cmp.Or(options.MaxBackoff, time.Second), time.Second)
 		if !a.cfg.ReadOnly {
-			o.Guard = allowObjectWrites
+			options.Guard = allowObjectWrites
 		}
-		return awsapi.Load(ctx, o)
+		return awsapi.Load(ctx, options)
 	})
 }
 
@@ -328,12 +338,13 @@ func (a *Accounts) Events(ctx context.Context, cluster desired.Cluster) (drift.E
 	if err != nil {
 		return nil, err
 	}
+
 	past := history.FromClients(c.reader)
 	return func(ctx context.Context, id string, since time.Time) ([]drift.Event, error) {
 		changes, err := past.Changes(ctx, id, since)
 		var events []drift.Event
-		for _, c := range changes {
-			events = append(events, drift.Event(c))
+		for _, change := range changes {
+			events = append(events, drift.Event(change))
 		}
 		return events, err
 	}, nil
@@ -361,6 +372,7 @@ func readThroughCache[T any](ctx context.Context, a *Accounts, key string, read 
 			return entry.value.(T), entry.denied
 		}
 	}
+
 	value, err := read()
 	if _, denied := awsapi.DeniedAction(err); err == nil || denied {
 		a.cache.Store(key, cacheEntry{value, err, time.Now().Add(cacheTTL)})

@@ -34,6 +34,7 @@ func (x Inspector) CollectBundle(ctx context.Context, cluster desired.Cluster) b
 
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
+
 	for _, name := range bundle.RecordNames() {
 		record, err := x.readRecord(ctx, cluster, name)
 		if errors.Is(err, fs.ErrNotExist) {

@@ -29,18 +29,19 @@ const checkTimeout = 10 * time.Second
 func (a *Accounts) EvaluateChecks(ctx context.Context, cluster desired.Cluster, checks []rules.Check) []rollout.CheckResult {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
+
 	results := make([]rollout.CheckResult, len(checks))
 	var wg sync.WaitGroup
 	for i, check := range checks {
 		wg.Go(func() {
-			r := &results[i]
+			result := &results[i]
 			check = check.ForCluster(cluster.Name)
 			if check.Alarm != "" {
-				r.State, r.Message = a.evaluateAlarm(ctx, cluster, check.Alarm)
+				result.State, result.Message = a.evaluateAlarm(ctx, cluster, check.Alarm)
 			} else {
-				r.State, r.Message = evaluateQuery(ctx, check)
+				result.State, result.Message = evaluateQuery(ctx, check)
 			}
-			r.Name = check.Name
+			result.Name = check.Name
 		})
 	}
 	wg.Wait()
@@ -52,6 +53,7 @@ func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 	if err != nil {
 		return rollout.CheckUnknown, awsapi.Explain(err)
 	}
+
 	out, err := c.reader.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{
 		AlarmNames: []string{name},
 		AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm, cwtypes.AlarmTypeCompositeAlarm},
@@ -67,7 +69,11 @@ func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 	default:
 		return rollout.CheckUnknown, "there is no alarm " + name + " in " + cluster.Region
 	}
-	states := map[cwtypes.StateValue]rollout.CheckState{cwtypes.StateValueOk: rollout.CheckPassing, cwtypes.StateValueAlarm: rollout.CheckFailing}
+
+	states := map[cwtypes.StateValue]rollout.CheckState{
+		cwtypes.StateValueOk:    rollout.CheckPassing,
+		cwtypes.StateValueAlarm: rollout.CheckFailing,
+	}
 	return states[state], fmt.Sprintf("alarm %s is in state %s", name, state)
 }
 
@@ -78,6 +84,7 @@ func evaluateQuery(ctx context.Context, check rules.Check) (rollout.CheckState, 
 	if err != nil {
 		return rollout.CheckUnknown, err.Error()
 	}
+
 	result, _, err := promv1.NewAPI(client).Query(ctx, check.Query, time.Time{})
 	if err != nil {
 		if urlErr, ok := errors.AsType[*url.Error](err); ok {
@@ -95,6 +102,7 @@ func compareSamples(result model.Value, limit float64) (rollout.CheckState, stri
 	if scalar, ok := result.(*model.Scalar); ok {
 		samples = model.Vector{{Value: scalar.Value}}
 	}
+
 	state := rollout.CheckUnknown
 	message := "the query returns no number"
 	for _, sample := range samples {

@@ -47,7 +47,10 @@ type doctor struct {
 // writes only [probeFile]. Every failure has a suggested action.
 func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOnly bool) []findings.Finding {
 	d := &doctor{Provider: p, cluster: cluster, planOnly: planOnly}
+
+	// The credentials are checked first, because that sets d.aws, which most other checks use.
 	all := runCheck(ctx, "credentials", requestCheckTimeout, d.checkCredentials)
+
 	checks := []struct {
 		name  string
 		limit time.Duration
@@ -65,6 +68,7 @@ func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOn
 		{"etcd", 2 * requestCheckTimeout, d.checkEtcd},
 		{"plan", kopsCheckTimeout, d.checkPlan},
 	}
+
 	results := make([][]findings.Finding, len(checks))
 	var running sync.WaitGroup
 	for i, check := range checks {
@@ -74,13 +78,20 @@ func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOn
 		running.Go(func() { results[i] = runCheck(ctx, check.name, check.limit, check.run) })
 	}
 	running.Wait()
+
 	return append(all, slices.Concat(results...)...)
 }
 
 // runCheck runs one check with a timeout and labels its findings with name. A panic becomes a failure.
-func runCheck(ctx context.Context, name string, limit time.Duration, check func(context.Context) []findings.Finding) (found []findings.Finding) {
+func runCheck(
+	ctx context.Context,
+	name string,
+	limit time.Duration,
+	check func(context.Context) []findings.Finding,
+) (found []findings.Finding) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
 	var crash error
 	func() {
 		defer condition.Recover(&crash)
@@ -89,6 +100,7 @@ func runCheck(ctx context.Context, name string, limit time.Duration, check func(
 	if crash != nil {
 		found = errorFinding(crash, "")
 	}
+
 	for i := range found {
 		found[i].Check = name
 	}
@@ -127,27 +139,35 @@ func (d *doctor) checkCredentials(ctx context.Context) []findings.Finding {
 	if err != nil {
 		return errorFinding(err, action)
 	}
+
 	d.aws = c
 	return okFinding("%s, for %s", aws.ToString(out.Arn), d.cluster.Region)
 }
 
 // checkPermissions makes the read calls that a plan needs, and has IAM simulate the write calls.
 func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
-	c, sketchErr := d.sketchCluster(ctx)
-	scope := reconcile.ScopeOf(c)
+	cluster, sketchErr := d.sketchCluster(ctx)
+	scope := reconcile.ScopeOf(cluster)
 	scope.HealthOnly = sketchErr != nil
 	state, err := actual.Observe(ctx, d.aws.reader, scope)
 	found := okFinding("the cluster's resources can be read")
 	if err != nil {
 		found = errorFinding(err, "")
 	}
+
 	switch {
 	case sketchErr != nil:
 		return append(found, skippedFinding("the other permissions depend on what kops makes of the manifests: "+sketchErr.Error())...)
 	case d.planOnly:
 		return found
 	}
-	writes, err := preflight.CheckRole(ctx, d.aws.reader, preflight.Input{Cluster: c.Name, Region: c.Region, Want: c.Topology, Have: state}, c.Policy.Lifecycles)
+
+	writes, err := preflight.CheckRole(ctx, d.aws.reader, preflight.Input{
+		Cluster: cluster.Name,
+		Region:  cluster.Region,
+		Want:    cluster.Topology,
+		Have:    state,
+	}, cluster.Policy.Lifecycles)
 	return append(found, reportWrites(writes, err, "IAM denies none of the calls that create, roll and delete the cluster")...)
 }
 
@@ -168,8 +188,10 @@ func (d *doctor) sketchCluster(ctx context.Context) (desired.Cluster, error) {
 // each uncertain result. If there are neither, it reports the success message.
 func reportWrites(predicted preflight.Findings, err error, success string) (found []findings.Finding) {
 	if err != nil {
-		return newFinding(findings.Warning, "IAM cannot be asked what this role may change: "+awsapi.Explain(err), "a missing permission is then found only when it is needed")
+		return newFinding(findings.Warning, "IAM cannot be asked what this role may change: "+awsapi.Explain(err),
+			"a missing permission is then found only when it is needed")
 	}
+
 	denied := map[string]bool{}
 	for _, p := range predicted.Problems {
 		denied[fmt.Sprint(cmp.Or(p.Reason.Args["action"], p.Reason.Args["actions"]))] = true
@@ -178,9 +200,12 @@ func reportWrites(predicted preflight.Findings, err error, success string) (foun
 		found = newFinding(findings.Failure, "IAM does not allow "+printable.JoinFirst(slices.Sorted(maps.Keys(denied)), 20, ", "),
 			"grant what quorate iam-policy --apply prints; for a role that only plans, run quorate doctor --plan-only")
 	}
+
 	for _, warning := range predicted.Warnings {
-		found = append(found, newFinding(findings.Warning, warning, "the real call may succeed; if AWS denies it, the cluster's status names the action")...)
+		found = append(found, newFinding(findings.Warning, warning,
+			"the real call may succeed; if AWS denies it, the cluster's status names the action")...)
 	}
+
 	if len(found) == 0 {
 		return okFinding("%s", success)
 	}
@@ -192,10 +217,12 @@ func (d *doctor) checkBucket(ctx context.Context) []findings.Finding {
 	if d.cluster.ConfigBase == "" {
 		return newFinding(findings.Failure, "the cluster has no state store", "set spec.configBase, or use --state-store")
 	}
+
 	store, err := d.aws.stores.Open(ctx, d.cluster.ConfigBase)
 	if err != nil {
 		return errorFinding(err, action)
 	}
+
 	objects, err := store.Objects(ctx, "config", "")
 	if err != nil {
 		return errorFinding(err, action)
@@ -203,6 +230,7 @@ func (d *doctor) checkBucket(ctx context.Context) []findings.Finding {
 	if len(objects) == 0 {
 		return okFinding("%s can be listed, and has no cluster yet", d.cluster.ConfigBase)
 	}
+
 	if _, err := store.Read(ctx, objects[0].Key); err != nil {
 		return errorFinding(err, "let this role read the bucket's objects, and decrypt with their KMS key")
 	}
@@ -215,17 +243,20 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 	if err != nil {
 		return skippedFinding("the bucket cannot be opened")
 	}
+
 	record, err := lease.Observe(ctx, leaseObject(notes, d.cluster.Name))
 	if err != nil {
 		return errorFinding(err, "check the bucket; if the lease is damaged, stop all services and run: aws s3 rm "+url)
 	}
+
 	found := okFinding("it is free")
 	if !record.Released {
 		found = newFinding(findings.Warning, fmt.Sprintf("%s, and last renewed it at %s", record, record.Renewed.Format(time.RFC3339)),
 			"if that process has died, the next one takes the lease over by itself")
 	}
 	if record.Source != "" {
-		found = append(found, newFinding(findings.OK, fmt.Sprintf("the last service followed %s, at commit %.10s", strings.Join(strings.Fields(record.Source), " "), record.Commit),
+		found = append(found, newFinding(findings.OK,
+			fmt.Sprintf("the last service followed %s, at commit %.10s", strings.Join(strings.Fields(record.Source), " "), record.Commit),
 			"only to move to a repository without that commit: stop that service, and run: aws s3 rm "+url)...)
 	}
 	return found
@@ -263,7 +294,8 @@ func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 
 func checkSandbox(context.Context) []findings.Finding {
 	if err := kopsbin.CheckSandbox(); err != nil {
-		return newFinding(findings.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(), "run the service on Linux 5.13 or later with Landlock")
+		return newFinding(findings.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(),
+			"run the service on Linux 5.13 or later with Landlock")
 	}
 	return okFinding("the kernel confines kops")
 }
@@ -274,6 +306,7 @@ func (d *doctor) storedKopsVersion(ctx context.Context) (version string, readabl
 	if d.aws == nil {
 		return "", false
 	}
+
 	store, err := d.aws.stores.Open(ctx, d.cluster.ConfigBase)
 	if err != nil {
 		return "", false
@@ -281,6 +314,7 @@ func (d *doctor) storedKopsVersion(ctx context.Context) (version string, readabl
 	if objects, err := store.Objects(ctx, topology.KopsVersionFile, ""); err != nil || len(objects) == 0 {
 		return "", err == nil
 	}
+
 	text, err := store.Read(ctx, topology.KopsVersionFile)
 	return strings.TrimSpace(string(text)), err == nil
 }
@@ -293,7 +327,8 @@ func (d *doctor) observeControlPlane(ctx context.Context) (actual.State, []findi
 	case err != nil:
 		return state, skippedFinding("the cluster's instances cannot be listed")
 	case !slices.ContainsFunc(state.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.IsGone() }):
-		return state, newFinding(findings.Warning, "not checked: the cluster has no control-plane instance in this account and region", "run quorate doctor again when it has")
+		return state, newFinding(findings.Warning, "not checked: the cluster has no control-plane instance in this account and region",
+			"run quorate doctor again when it has")
 	}
 	return state, nil
 }
@@ -318,13 +353,16 @@ func (d *doctor) checkKubernetes(ctx context.Context) []findings.Finding {
 	if _, skipped := d.observeControlPlane(ctx); skipped != nil {
 		return skipped
 	}
+
 	api, err := d.connector.openKubernetes(ctx, d.cluster)
 	if err != nil {
 		return d.downgradeIfPlanOnly(errorFinding(err, "correct --kubeconfig or --proxy, or "+grantKeysAction))
 	}
 	if api == nil {
-		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "there are no credentials for the Kubernetes API", "use --kubeconfig, or "+grantKeysAction))
+		return d.downgradeIfPlanOnly(
+			newFinding(findings.Failure, "there are no credentials for the Kubernetes API", "use --kubeconfig, or "+grantKeysAction))
 	}
+
 	nodes, err := api.Nodes(ctx)
 	if err != nil {
 		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "the API does not list nodes: "+err.Error(), allowAPIAccessAction))
@@ -337,28 +375,42 @@ func (d *doctor) checkEtcd(ctx context.Context) (found []findings.Finding) {
 	if skipped != nil {
 		return skipped
 	}
-	c, err := d.connector.connect(ctx, d.cluster)
+
+	conn, err := d.connector.connect(ctx, d.cluster)
 	if err != nil {
 		return d.downgradeIfPlanOnly(errorFinding(err, "correct --kubeconfig or --proxy, or "+grantKeysAction))
 	}
-	if c.prober.TLS == nil {
+	if conn.prober.TLS == nil {
 		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "there is no client certificate for etcd", grantKeysAction))
 	}
-	status, err := d.newObserver(c, d.cluster).ReadControlPlane(ctx, state.Topology, state.Bindings)
+
+	status, err := d.newObserver(conn, d.cluster).ReadControlPlane(ctx, state.Topology, state.Bindings)
 	if err != nil {
 		return d.downgradeIfPlanOnly(errorFinding(err, allowAPIAccessAction))
 	}
+
 	for _, etcd := range status.Reports {
-		unhealthy := slices.DeleteFunc(slices.Clone(etcd.Members), func(m topology.EtcdMember) bool { return m.Health == topology.MemberHealthy })
+		unhealthy := slices.DeleteFunc(slices.Clone(etcd.Members), func(m topology.EtcdMember) bool {
+			return m.Health == topology.MemberHealthy
+		})
 		switch {
 		case len(unhealthy) == 0:
 			found = append(found, okFinding("%s: every member answers (%d)", etcd.Name, len(etcd.Members))...)
 		case len(unhealthy) == len(etcd.Members):
-			found = append(found, newFinding(findings.Failure, fmt.Sprintf("%s: no member answers: %s", etcd.Name, etcd.Reasons[unhealthy[0].Name]), allowAPIAccessAction)...)
+			found = append(found, newFinding(
+				findings.Failure,
+				fmt.Sprintf("%s: no member answers: %s", etcd.Name, etcd.Reasons[unhealthy[0].Name]),
+				allowAPIAccessAction,
+			)...)
 		default:
-			found = append(found, newFinding(findings.Warning, fmt.Sprintf("%s can be reached, but member %s is not healthy: %s", etcd.Name, unhealthy[0].Name, etcd.Reasons[unhealthy[0].Name]), "run quorate check")...)
+			found = append(found, newFinding(
+				findings.Warning,
+				fmt.Sprintf("%s can be reached, but member %s is not healthy: %s", etcd.Name, unhealthy[0].Name, etcd.Reasons[unhealthy[0].Name]),
+				"run quorate check",
+			)...)
 		}
 	}
+
 	if len(found) == 0 {
 		return newFinding(findings.Failure, "the cluster has no etcd volumes", "run quorate check")
 	}
@@ -376,17 +428,19 @@ func (d *doctor) checkPlan(ctx context.Context) (found []findings.Finding) {
 	if err != nil {
 		return errorFinding(err, "correct the other failures first; quorate plan shows the whole error")
 	}
-	for _, c := range planned.Plan.Forbidden() {
+
+	for _, change := range planned.Plan.Forbidden() {
 		found = append(found, findings.Finding{
 			Severity: findings.Failure,
-			Message:  c.Ref.String() + ": " + c.Reason.Cause(),
-			Code:     c.Reason.Code,
-			Action:   cmp.Or(c.Reason.Remedy(), "run quorate plan"),
+			Message:  change.Ref.String() + ": " + change.Reason.Cause(),
+			Code:     change.Reason.Code,
+			Action:   cmp.Or(change.Reason.Remedy(), "run quorate plan"),
 		})
 	}
 	if len(found) > 0 {
 		return found
 	}
+
 	if why := planned.AwaitsConfirmation(); why.Code != "" {
 		return []findings.Finding{{Severity: findings.Warning, Message: why.Cause(), Code: why.Code, Action: why.Remedy()}}
 	}

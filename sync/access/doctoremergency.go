@@ -18,12 +18,14 @@ func (d *doctor) checkStateWrite(ctx context.Context) []findings.Finding {
 	if d.planOnly {
 		return nil
 	}
+
 	writable := d.cfg
 	writable.ReadOnly = false
 	notes, err := New(writable).Notes(ctx, d.cluster)
 	if err != nil {
 		return skippedFinding("the bucket cannot be opened")
 	}
+
 	key := path.Join(d.cluster.Name, probeFile)
 	if _, err := notes.Put(ctx, key, []byte("{}\n"), kopsstore.AnyETag); err != nil {
 		found := errorFinding(err, "")
@@ -38,11 +40,13 @@ func (d *doctor) checkBackupRead(ctx context.Context) []findings.Finding {
 	if d.planOnly {
 		return nil
 	}
+
 	url := d.cluster.BackupStore("main")
 	store, err := d.aws.stores.Open(ctx, url)
 	if err != nil {
 		return skippedFinding("the bucket cannot be opened")
 	}
+
 	exists, err := etcdbackup.CheckAccess(ctx, store)
 	if err != nil {
 		return errorFinding(err, "let this role read and decrypt the backups, or it cannot restore etcd")

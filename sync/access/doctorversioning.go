@@ -21,20 +21,22 @@ func (d *doctor) checkVersioning(ctx context.Context) []findings.Finding {
 	if d.planOnly {
 		return okFinding("plans write nothing to the bucket")
 	}
-	v, err := d.aws.stores.ReadVersioning(ctx, d.cluster.ConfigBase)
+
+	versioning, err := d.aws.stores.ReadVersioning(ctx, d.cluster.ConfigBase)
 	if err != nil {
 		return newFinding(findings.Warning, "not checked: "+awsapi.Explain(err),
 			"allow s3:GetBucketVersioning and s3:GetLifecycleConfiguration on the bucket, or ask its owner whether old versions under .quorate/ expire")
 	}
-	if !v.Enabled {
-		return okFinding("s3://%s keeps no old versions", v.Bucket)
+
+	if !versioning.Enabled {
+		return okFinding("s3://%s keeps no old versions", versioning.Bucket)
 	}
-	if v.Expires {
-		return okFinding("old versions under s3://%s/%s expire", v.Bucket, v.Prefix)
+	if versioning.Expires {
+		return okFinding("old versions under s3://%s/%s expire", versioning.Bucket, versioning.Prefix)
 	}
 	return newFinding(findings.Warning,
-		fmt.Sprintf("old versions under s3://%s/%s never expire, and every renewal of a lease adds one", v.Bucket, v.Prefix),
-		"add a lifecycle rule: "+formatLifecycleCommand(v))
+		fmt.Sprintf("old versions under s3://%s/%s never expire, and every renewal of a lease adds one", versioning.Bucket, versioning.Prefix),
+		"add a lifecycle rule: "+formatLifecycleCommand(versioning))
 }
 
 // formatLifecycleCommand returns a shell command that adds a rule to the bucket. S3 can only replace all rules at once, so the
@@ -45,10 +47,12 @@ func formatLifecycleCommand(v kopsstore.Versioning) string {
 	if !v.HasRules {
 		return fmt.Sprintf(`%s --lifecycle-configuration '{"Rules":[%s]}'`, put, rule)
 	}
+
 	if v.TransitionsSmallObjects {
 		put += " --transition-default-minimum-object-size varies_by_storage_class"
 	}
-	get := fmt.Sprintf("aws s3api get-bucket-lifecycle-configuration --bucket %s --output json --query '{Rules:[Rules,`[%s]`][]}'", v.Bucket, rule)
+	get := fmt.Sprintf("aws s3api get-bucket-lifecycle-configuration --bucket %s --output json --query '{Rules:[Rules,`[%s]`][]}'",
+		v.Bucket, rule)
 	return fmt.Sprintf(`rules=$(%s) && %s --lifecycle-configuration "$rules"`, get, put)
 }
 

@@ -32,6 +32,7 @@ func (n *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, 
 	if err != nil || !n.cfg.UseKeys {
 		return prober, err
 	}
+
 	prober.TLS, err = n.etcdTLS(ctx, cluster)
 	if errors.Is(err, fs.ErrNotExist) {
 		return prober, nil // the CA does not exist yet, so there are no members
@@ -39,8 +40,12 @@ func (n *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, 
 	if err != nil {
 		return prober, n.keyError(err)
 	}
+
 	if nodes != nil {
-		ports := kube.PortForwarder{Cluster: *nodes, Config: func(ctx context.Context) (*rest.Config, error) { return n.streamConfig(ctx, cluster) }}
+		ports := kube.PortForwarder{
+			Cluster: *nodes,
+			Config:  func(ctx context.Context) (*rest.Config, error) { return n.streamConfig(ctx, cluster) },
+		}
 		prober.Forward = ports.Dial
 		prober.Timeout = forwardTimeout
 	}
@@ -55,13 +60,14 @@ func (n *connector) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.
 		if cluster.HasEtcd("cilium") {
 			purposes = append(purposes, kopskeys.Etcd("cilium"))
 		}
+
 		var authorities []kopskeys.Authority
 		for _, purpose := range purposes {
-			a, err := n.openCA(ctx, cluster, purpose)
+			authority, err := n.openCA(ctx, cluster, purpose)
 			if err != nil {
 				return nil, err
 			}
-			authorities = append(authorities, a)
+			authorities = append(authorities, authority)
 		}
 		return kopskeys.ClientTLSConfig(time.Now, authorities...), nil
 	})
@@ -73,6 +79,7 @@ func (n *connector) openCA(ctx context.Context, cluster desired.Cluster, purpose
 	if err != nil {
 		return kopskeys.Authority{}, err
 	}
+
 	stores := kopsstore.Mounts{Stores: c.stores, Base: cluster.ConfigBase, CustomStores: cluster.CustomStores()}
 	store, err := stores.Open(ctx, cluster.ConfigBase)
 	if err != nil {

@@ -37,9 +37,11 @@ func (x Inspector) inspect(ctx context.Context, cluster desired.Cluster) (reconc
 	if err != nil {
 		return reconcile.Inspection{}, err
 	}
+
 	// Skip the checks that predict whether AWS would accept a plan, which says nothing about health.
 	planner.Preflight = func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil }
 	planner.Backups = nil
+
 	return planner.Inspect(ctx, cluster, func() (found reconcile.Processes) {
 		ctx, cancel := context.WithTimeout(ctx, factTimeout)
 		defer cancel()
@@ -56,11 +58,11 @@ func (x Inspector) inspect(ctx context.Context, cluster desired.Cluster) (reconc
 
 // Status observes a cluster and returns its status. If observing fails, the status contains the reason.
 func (x Inspector) Status(ctx context.Context, cluster desired.Cluster) status.Status {
-	i, err := x.inspect(ctx, cluster)
+	inspection, err := x.inspect(ctx, cluster)
 	if err != nil {
 		return unobservedStatus(cluster, err)
 	}
-	return i.Status
+	return inspection.Status
 }
 
 func unobservedStatus(cluster desired.Cluster, err error) status.Status {
@@ -72,47 +74,52 @@ func unobservedStatus(cluster desired.Cluster, err error) status.Status {
 
 // Check observes a cluster, and returns its status with the findings of all checks except those named in without.
 func (x Inspector) Check(ctx context.Context, cluster desired.Cluster, without ...string) (findings.Report, error) {
-	i, err := x.inspect(ctx, cluster)
+	inspection, err := x.inspect(ctx, cluster)
 	if err != nil {
 		return findings.Report{}, err
 	}
-	f := factsOf(i)
-	isWanted := func(check string) bool { return !f.Stopped && !slices.Contains(without, check) }
+
+	facts := factsOf(inspection)
+	isWanted := func(check string) bool { return !facts.Stopped && !slices.Contains(without, check) }
 	if isWanted("kubernetes") {
-		f.APIVersion = newFact(x.readAPIVersion(ctx, cluster, f.Observation))
+		facts.APIVersion = newFact(x.readAPIVersion(ctx, cluster, facts.Observation))
 	}
 	if isWanted("backups") {
-		f.Backups = x.Backups(ctx, i.Planned)
+		facts.Backups = x.Backups(ctx, inspection.Planned)
 	}
 	if isWanted("certificates") {
-		f.Certificates = x.Certificates(ctx, cluster, f.Instances)
+		facts.Certificates = x.Certificates(ctx, cluster, facts.Instances)
 	}
-	return findings.RunChecks(f, without...).AddStatus(i.Status), nil
+
+	return findings.RunChecks(facts, without...).AddStatus(inspection.Status), nil
 }
 
 var errNoControlPlane = errors.New("there is no control plane yet")
 
-func factsOf(i reconcile.Inspection) findings.Facts {
-	p := i.Planned
-	f := findings.Facts{
-		Cluster:      p.Cluster,
-		Observation:  i.Input.Observation,
-		Health:       newFact(health.ControlPlane{}, cmp.Or(i.Input.ControlPlaneErr, errNoControlPlane)),
-		Drains:       i.Drains,
-		Plan:         p.Plan,
-		PlanWarnings: append([]condition.Condition{p.PlanFailure, p.WaitingRestore(), p.AwaitsConfirmation(), p.ReportedDrift()}, p.DeregisteredImages()...),
-		Stopped:      p.Stopped(),
-		Restoring:    p.Restoring(),
-		LeaseHolder:  newFact(i.Holder.Text, i.HolderErr),
-		ZoneLoss:     p.ZoneLoss(),
+func factsOf(inspection reconcile.Inspection) findings.Facts {
+	planned := inspection.Planned
+	facts := findings.Facts{
+		Cluster:     planned.Cluster,
+		Observation: inspection.Input.Observation,
+		Health:      newFact(health.ControlPlane{}, cmp.Or(inspection.Input.ControlPlaneErr, errNoControlPlane)),
+		Drains:      inspection.Drains,
+		Plan:        planned.Plan,
+		PlanWarnings: append(
+			[]condition.Condition{planned.PlanFailure, planned.WaitingRestore(), planned.AwaitsConfirmation(), planned.ReportedDrift()},
+			planned.DeregisteredImages()...),
+		Stopped:     planned.Stopped(),
+		Restoring:   planned.Restoring(),
+		LeaseHolder: newFact(inspection.Holder.Text, inspection.HolderErr),
+		ZoneLoss:    planned.ZoneLoss(),
 	}
-	if i.Input.Health != nil {
-		f.Health = newFact(*i.Input.Health, nil)
+
+	if inspection.Input.Health != nil {
+		facts.Health = newFact(*inspection.Input.Health, nil)
 	}
-	for _, r := range i.Repairs {
-		f.Repairs = append(f.Repairs, r.Reason)
+	for _, repair := range inspection.Repairs {
+		facts.Repairs = append(facts.Repairs, repair.Reason)
 	}
-	return f
+	return facts
 }
 
 // factTimeout bounds the requests for one check.
@@ -143,10 +150,12 @@ func (x Inspector) readAPIVersion(ctx context.Context, cluster desired.Cluster, 
 func (x Inspector) Backups(ctx context.Context, planned reconcile.Planned) (all []findings.BackupTimes) {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
+
 	volumes := map[string][]string{} // their IDs, by etcd cluster
 	for _, v := range topology.EtcdVolumes(planned.Cluster.Topology) {
 		volumes[v.EtcdCluster] = append(volumes[v.EtcdCluster], planned.State.Bindings[v.Ref()])
 	}
+
 	snapshots, err := x.Provider.EtcdSnapshots(ctx, planned.Cluster)
 	for _, etcd := range slices.Sorted(maps.Keys(volumes)) {
 		times := x.readBackupStore(ctx, planned.Cluster, etcd)
@@ -176,6 +185,7 @@ func (x Inspector) readBackupStore(ctx context.Context, cluster desired.Cluster,
 	if err != nil {
 		return times
 	}
+
 	if settings.VerifyBackups > 0 {
 		times.Status = &all[0]
 	}
@@ -191,31 +201,40 @@ func (x Inspector) readBackupStore(ctx context.Context, cluster desired.Cluster,
 func (x Inspector) Certificates(ctx context.Context, cluster desired.Cluster, instances []topology.Instance) (found findings.Certificates) {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
-	found.Kubelets = slices.DeleteFunc(slices.Clone(instances), func(m topology.Instance) bool { return m.Role != topology.Worker || m.IsGone() || m.IsInWarmPool() })
+
+	found.Kubelets = slices.DeleteFunc(slices.Clone(instances), func(instance topology.Instance) bool {
+		return instance.Role != topology.Worker || instance.IsGone() || instance.IsInWarmPool()
+	})
 	slices.SortFunc(found.Kubelets, func(a, b topology.Instance) int { return a.Launched.Compare(b.Launched) })
-	c, err := x.Provider.connector.connect(ctx, cluster)
+
+	conn, err := x.Provider.connector.connect(ctx, cluster)
 	if err != nil {
 		found.CACertificates = newFact[[]*x509.Certificate](nil, err)
 		return found
 	}
-	servers := slices.DeleteFunc(slices.Clone(instances), func(m topology.Instance) bool { return m.Role != topology.ControlPlane || !m.InService() })
+
+	servers := slices.DeleteFunc(slices.Clone(instances), func(instance topology.Instance) bool {
+		return instance.Role != topology.ControlPlane || !instance.InService()
+	})
 	slices.SortStableFunc(servers, func(a, b topology.Instance) int { return topology.CompareRefs(a.Group, b.Group) })
 	found.ServingCertificates = make([]findings.ServingCertificate, len(servers))
 	var handshakes sync.WaitGroup
-	for i, m := range servers {
+	for i, instance := range servers {
 		handshakes.Go(func() {
 			found.ServingCertificates[i] = findings.ServingCertificate{
-				Group:       m.Group,
-				Instance:    m.ID,
-				Certificate: newFact(c.fetchCertificate(ctx, m, cluster.API)),
+				Group:       instance.Group,
+				Instance:    instance.ID,
+				Certificate: newFact(conn.fetchCertificate(ctx, instance, cluster.API)),
 			}
 		})
 	}
+
 	var authorities []*x509.Certificate
-	store, err := c.stores.Open(ctx, cluster.ConfigBase)
+	store, err := conn.stores.Open(ctx, cluster.ConfigBase)
 	if err == nil {
 		authorities, err = kopskeys.ReadCACertificates(ctx, store)
 	}
+
 	handshakes.Wait()
 	found.CACertificates = newFact(authorities, err)
 	return found
@@ -226,17 +245,20 @@ const apiPort = 443
 
 // dialAPIServer connects to the API server on an instance. It first tries through the Kubernetes API, which works wherever
 // kubectl does, and then directly.
-func (c connection) dialAPIServer(ctx context.Context, m topology.Instance) (net.Conn, error) {
+func (c connection) dialAPIServer(ctx context.Context, instance topology.Instance) (net.Conn, error) {
 	dialDirectly := func() (net.Conn, error) {
-		return c.prober.Dial(ctx, "tcp", netip.AddrPortFrom(m.PrivateIP, apiPort).String())
+		return c.prober.Dial(ctx, "tcp", netip.AddrPortFrom(instance.PrivateIP, apiPort).String())
 	}
+
 	if c.prober.Forward == nil {
 		return dialDirectly()
 	}
-	conn, forwardErr := c.prober.Forward(ctx, "main", m.ID, apiPort)
+
+	conn, forwardErr := c.prober.Forward(ctx, "main", instance.ID, apiPort)
 	if forwardErr == nil {
 		return conn, nil
 	}
+
 	conn, err := dialDirectly()
 	if err != nil {
 		return nil, fmt.Errorf("through Kubernetes: %w; directly: %w", forwardErr, err)
@@ -246,18 +268,21 @@ func (c connection) dialAPIServer(ctx context.Context, m topology.Instance) (net
 
 // fetchCertificate returns the certificate that an API server presents in the TLS handshake. Skipping verification is safe
 // here: no data is sent, and checkCertificates checks the signer later.
-func (c connection) fetchCertificate(ctx context.Context, m topology.Instance, serverName string) (*x509.Certificate, error) {
+func (c connection) fetchCertificate(ctx context.Context, instance topology.Instance, serverName string) (*x509.Certificate, error) {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout/3)
 	defer cancel()
-	conn, err := c.dialAPIServer(ctx, m)
+
+	conn, err := c.dialAPIServer(ctx, instance)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
+
 	client := tls.Client(conn, &tls.Config{ServerName: serverName, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}) //nolint:gosec // see above
 	if err := client.HandshakeContext(ctx); err != nil {
-		return nil, fmt.Errorf("shake hands with %s: %w", m.ID, err)
+		return nil, fmt.Errorf("shake hands with %s: %w", instance.ID, err)
 	}
+
 	chain := client.ConnectionState().PeerCertificates
 	if len(chain) == 0 {
 		return nil, errors.New("it shows none")

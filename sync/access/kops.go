@@ -34,13 +34,16 @@ func (p *Provider) Renderer() (bootfiles.Renderer, error) {
 func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
 	p.kopsMu.Lock()
 	defer p.kopsMu.Unlock()
+
 	if p.renderer != nil {
 		return p.renderer, nil
 	}
+
 	config, err := rendererConfig()
 	if err != nil {
 		return nil, err
 	}
+
 	endpoint := os.Getenv("AWS_ENDPOINT_URL")
 	hosts := strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
 	config.Region = endpoint
@@ -49,6 +52,7 @@ func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
 	if endpoint == "" { // simulated instances pull no images
 		p.registries = rendering.NewRegistries(netutil.Transport, hosts...)
 	}
+
 	p.renderer = rendering.New(config)
 	return p.renderer, nil
 }
@@ -73,6 +77,7 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 	if replaced := p.cfg.Environment.Kops; replaced != nil {
 		return replaced, nil
 	}
+
 	renderer, err := p.Renderer()
 	if err != nil {
 		return nil, err
@@ -81,12 +86,14 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 	if err != nil {
 		return nil, err
 	}
+
 	environment := map[string]string{}
 	for _, name := range kopsVariables {
 		if value, set := os.LookupEnv(name); set {
 			environment[name] = value
 		}
 	}
+
 	return &bootfiles.TopologyBuilder{
 		Renderer:    renderer,
 		Schema:      p.KopsSchema,

@@ -39,6 +39,7 @@ func NewKopsFinder() (*kopsbin.Finder, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	finder, _ := kopsFinders.LoadOrStore(fmt.Sprintf("%q", config), kopsbin.NewFinder(config))
 	return finder.(*kopsbin.Finder), nil
 }
@@ -61,6 +62,7 @@ func kopsConfig() (kopsbin.Config, error) {
 	if dir := os.Getenv(KopsDirVariable); dir != "" {
 		config.Dirs = []string{dir}
 	}
+
 	mirror := os.Getenv(KopsMirrorVariable)
 	for _, source := range splitList(cmp.Or(os.Getenv(KopsSourcesVariable), DefaultKopsSources)) {
 		switch source {
@@ -74,7 +76,9 @@ func kopsConfig() (kopsbin.Config, error) {
 			}
 			config.Dirs = append(config.Dirs, filepath.Dir(program))
 		case "path": // a relative entry could be a checkout of a pull request
-			config.Dirs = append(config.Dirs, slices.DeleteFunc(filepath.SplitList(os.Getenv("PATH")), func(dir string) bool { return !filepath.IsAbs(dir) })...)
+			config.Dirs = append(config.Dirs, slices.DeleteFunc(filepath.SplitList(os.Getenv("PATH")), func(dir string) bool {
+				return !filepath.IsAbs(dir)
+			})...)
 		case "download":
 			config.Mirror = cmp.Or(mirror, kopsbin.Releases)
 		case "none":
@@ -82,6 +86,7 @@ func kopsConfig() (kopsbin.Config, error) {
 			return config, fmt.Errorf("--kops-sources %q: use bundled, path, download or none", source)
 		}
 	}
+
 	if mirror != "" && config.Mirror == "" {
 		return config, fmt.Errorf("--kops-mirror has no effect without downloads: set --kops-sources %s,download", DefaultKopsSources)
 	}

@@ -35,6 +35,7 @@ func (n *connector) openKubernetes(ctx context.Context, cluster desired.Cluster)
 	if err != nil {
 		return nil, fmt.Errorf("--kubeconfig: %w", err)
 	}
+
 	if config == nil && n.cfg.UseKeys {
 		admin, err := n.loadAdminAccess(ctx, cluster)
 		switch {
@@ -50,12 +51,14 @@ func (n *connector) openKubernetes(ctx context.Context, cluster desired.Cluster)
 	if config == nil {
 		return nil, nil
 	}
+
 	config.UserAgent = "quorate"
 	config.QPS = -1 // no client-side rate limit; the API server throttles requests itself
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
 		n.transports.Store(cluster.Name, next)
 		return blockingTransport{quickRetryTransport{next}}
 	})
+
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("open the Kubernetes API of %s: %w", cluster.Name, err)
@@ -87,6 +90,7 @@ func (n *connector) loadKubeconfig(cluster string) (*rest.Config, error) {
 	if n.cfg.Kubeconfig == "" {
 		return nil, nil
 	}
+
 	info, err := os.Stat(n.cfg.Kubeconfig)
 	if err != nil {
 		return nil, err
@@ -95,6 +99,7 @@ func (n *connector) loadKubeconfig(cluster string) (*rest.Config, error) {
 	if info.IsDir() {
 		files = []string{filepath.Join(n.cfg.Kubeconfig, cluster), filepath.Join(n.cfg.Kubeconfig, cluster+".yaml")}
 	}
+
 	for _, name := range files {
 		file, err := clientcmd.LoadFromFile(name)
 		switch {
@@ -117,6 +122,7 @@ func (n *connector) buildConfig(file *clientcmdapi.Config, context, cluster stri
 	if err != nil {
 		return nil, err
 	}
+
 	if entry := findClusterEntry(file, context); entry != nil && entry.ProxyURL != "" {
 		proxy, err = parseProxy(entry.ProxyURL)
 		if err != nil {
@@ -124,6 +130,7 @@ func (n *connector) buildConfig(file *clientcmdapi.Config, context, cluster stri
 		}
 		entry.ProxyURL = "" // client-go's errors would quote it with its password
 	}
+
 	config, err := clientcmd.NewNonInteractiveClientConfig(*file, context, nil, nil).ClientConfig()
 	if err != nil {
 		return nil, err
@@ -155,29 +162,33 @@ type adminAccess struct {
 
 // loadAdminAccess returns the cluster's cached adminAccess, with config.Host set to the first server that is reachable.
 func (n *connector) loadAdminAccess(ctx context.Context, cluster desired.Cluster) (adminAccess, error) {
-	a, err := readThroughCache(ctx, n.accounts, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (adminAccess, error) {
-		authority, err := n.openCA(ctx, cluster, kopskeys.Kubernetes)
-		if err != nil {
-			return adminAccess{}, err
-		}
-		servers, err := n.apiServers(ctx, cluster)
-		if err != nil {
-			return adminAccess{}, err
-		}
-		proxy, err := n.chooseAPIProxy(cluster.Name)
-		if err != nil {
-			return adminAccess{}, err
-		}
-		transport := authority.Transport(apiServerName(cluster), nil, proxy, time.Now)
-		if dial := n.cfg.Environment.Dial; dial != nil { // a simulated network has no proxy
-			transport = authority.Transport(apiServerName(cluster), dial, nil, time.Now)
-		}
-		return adminAccess{authority.PEMSource(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
-	})
+	admin, err := readThroughCache(ctx, n.accounts,
+		fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()),
+		func() (adminAccess, error) {
+			authority, err := n.openCA(ctx, cluster, kopskeys.Kubernetes)
+			if err != nil {
+				return adminAccess{}, err
+			}
+			servers, err := n.apiServers(ctx, cluster)
+			if err != nil {
+				return adminAccess{}, err
+			}
+			proxy, err := n.chooseAPIProxy(cluster.Name)
+			if err != nil {
+				return adminAccess{}, err
+			}
+
+			transport := authority.Transport(apiServerName(cluster), nil, proxy, time.Now)
+			if dial := n.cfg.Environment.Dial; dial != nil { // a simulated network has no proxy
+				transport = authority.Transport(apiServerName(cluster), dial, nil, time.Now)
+			}
+			return adminAccess{authority.PEMSource(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
+		})
+
 	if err == nil {
-		a.config.Host = firstReachableServer(ctx, a.config.Transport, a.servers)
+		admin.config.Host = firstReachableServer(ctx, admin.config.Transport, admin.servers)
 	}
-	return a, err
+	return admin, err
 }
 
 // apiServerName returns the one name that the certificates of old and new API servers always share. kops also puts it into a
@@ -191,6 +202,7 @@ func (n *connector) apiServers(ctx context.Context, cluster desired.Cluster) (se
 	if store, err := n.accounts.ClusterStore(ctx, cluster); err == nil {
 		accepted, _, _ = reconcile.AcceptedSettings(ctx, store) // the planner reports an error
 	}
+
 	for _, endpoint := range []*desired.APIEndpoint{accepted.PreviousAPI, &accepted.APIEndpoint} {
 		if endpoint == nil || accepted.Name == "" || *endpoint == cluster.Settings().APIEndpoint {
 			continue
@@ -200,6 +212,7 @@ func (n *connector) apiServers(ctx context.Context, cluster desired.Cluster) (se
 			servers = append(servers, server)
 		}
 	}
+
 	wanted, err := n.apiServer(ctx, cluster)
 	if err == nil {
 		servers = append(servers, wanted)
@@ -223,6 +236,7 @@ func firstReachableServer(ctx context.Context, transport http.RoundTripper, serv
 		if err != nil {
 			continue
 		}
+
 		if response, err := client.Do(request); err == nil {
 			_ = response.Body.Close() // nothing was read
 			if response.StatusCode == http.StatusOK {
@@ -239,10 +253,12 @@ func (n *connector) streamConfig(ctx context.Context, cluster desired.Cluster) (
 	if config, err := n.loadKubeconfig(cluster.Name); config != nil || err != nil {
 		return config, err
 	}
+
 	admin, err := n.loadAdminAccess(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
+
 	config := &rest.Config{Host: admin.config.Host, Proxy: admin.config.Proxy}
 	config.ServerName = apiServerName(cluster)
 	config.CAData, config.CertData, config.KeyData, err = admin.pem()
@@ -261,6 +277,7 @@ func (n *connector) apiServer(ctx context.Context, cluster desired.Cluster) (str
 	if cluster.Balancer().TerminatesTLS {
 		port = fmt.Sprintf(":%d", tlsPassthroughPort)
 	}
+
 	if host == "" {
 		var err error
 		if host, err = n.lookupBalancerDNSName(ctx, cluster); err != nil {
@@ -276,17 +293,21 @@ func (n *connector) lookupBalancerDNSName(ctx context.Context, cluster desired.C
 	if err != nil {
 		return "", err
 	}
+
 	lb := cluster.Balancer()
 	switch {
 	case lb.AWSName == "":
 		return "", errors.New("the cluster has neither DNS nor a load balancer to reach its API servers by")
 	case lb.Classic:
-		out, err := c.reader.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{lb.AWSName}})
+		out, err := c.reader.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{
+			LoadBalancerNames: []string{lb.AWSName},
+		})
 		if err != nil || len(out.LoadBalancerDescriptions) != 1 {
 			return "", errors.Join(fmt.Errorf("the load balancer %s is not there", lb.AWSName), err)
 		}
 		return aws.ToString(out.LoadBalancerDescriptions[0].DNSName), nil
 	}
+
 	found, err := actual.FindAPIBalancer(ctx, c.reader.ELB, cluster.Name, lb.AWSName)
 	return aws.ToString(found.DNSName), err
 }

@@ -60,6 +60,7 @@ func (a *Accounts) AcquireLease(ctx context.Context, cluster desired.Cluster, cl
 	if err != nil {
 		return nil, fmt.Errorf("the lease of %s cannot be read: %w", cluster.Name, err)
 	}
+
 	claim.Subject = cluster.Name
 	claim.Duration = LeaseTime()
 	claim.Now = LeaseClock
@@ -67,6 +68,7 @@ func (a *Accounts) AcquireLease(ctx context.Context, cluster desired.Cluster, cl
 	if err != nil {
 		return nil, err
 	}
+
 	if err := held.WaitForPreviousWrites(ctx); err != nil {
 		return nil, errors.Join(err, held.Release(ctx))
 	}
@@ -87,10 +89,12 @@ func (a *Accounts) leaseHolder(ctx context.Context, cluster desired.Cluster) (re
 	if err != nil {
 		return reconcile.Holder{}, err
 	}
+
 	record, err := lease.Observe(ctx, leaseObject(notes, cluster.Name))
 	if err != nil || !isRenewed(record) {
 		return reconcile.Holder{}, err
 	}
+
 	text := fmt.Sprintf("%s, and renewed it at %s", record, record.Renewed.Format(time.RFC3339))
 	return reconcile.Holder{Text: text, ByCommand: record.Parent == ""}, nil
 }

@@ -16,10 +16,12 @@ import (
 func (p *Provider) ReadProfileRoles(ctx context.Context, cluster desired.Cluster) (roles []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestCheckTimeout)
 	defer cancel()
+
 	for _, profile := range topology.Of[topology.InstanceProfile](cluster.Topology) {
 		if profile.Ownership != topology.Shared {
 			continue
 		}
+
 		c, err := p.clusterClients(ctx, cluster)
 		if err != nil {
 			return nil, fmt.Errorf("connect to AWS: %w", err)
@@ -28,6 +30,7 @@ func (p *Provider) ReadProfileRoles(ctx context.Context, cluster desired.Cluster
 		if err != nil {
 			return nil, fmt.Errorf("read the instance profile %s: %w", profile.Name, err)
 		}
+
 		for _, role := range out.InstanceProfile.Roles {
 			roles = append(roles, aws.ToString(role.Arn))
 		}

@@ -26,6 +26,7 @@ func (c *Config) SetProxy(value string) error {
 		c.Proxy = value
 		return nil
 	}
+
 	if _, err := parseProxy(address); err != nil {
 		return fmt.Errorf("--proxy for %s: %w", cluster, err)
 	}
@@ -41,6 +42,7 @@ func parseProxy(address string) (*url.URL, error) {
 	if address == "" {
 		return nil, nil
 	}
+
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" {
 		return nil, errProxyURL
@@ -48,6 +50,7 @@ func parseProxy(address string) (*url.URL, error) {
 	if u.User == nil && strings.Contains(address, "@") { // a part of the password would be dialed, and logged, as the host
 		return nil, errProxyURL
 	}
+
 	if u.Scheme == "socks5h" { // Go lets the proxy resolve names under either scheme, and client-go knows only one
 		u.Scheme = "socks5"
 	}
@@ -75,6 +78,7 @@ func (n *connector) chooseAPIProxy(cluster string) (func(*http.Request) (*url.UR
 	if u != nil {
 		return http.ProxyURL(u), nil
 	}
+
 	fromEnvironment := httpproxy.FromEnvironment().ProxyFunc()
 	return func(r *http.Request) (*url.URL, error) { return fromEnvironment(r.URL) }, nil
 }
@@ -85,6 +89,7 @@ func (n *connector) newInstanceDialer(cluster string) (Dialer, error) {
 	if dial := n.cfg.Environment.Dial; dial != nil {
 		return dial, nil
 	}
+
 	u, err := n.findProxy(cluster)
 	if err != nil {
 		return nil, err
@@ -92,6 +97,7 @@ func (n *connector) newInstanceDialer(cluster string) (Dialer, error) {
 	if u == nil || u.Scheme != "socks5" {
 		return (&net.Dialer{}).DialContext, nil
 	}
+
 	socks, err := proxy.FromURL(u, proxy.Direct)
 	if err != nil {
 		return nil, fmt.Errorf("--proxy: %w", err)

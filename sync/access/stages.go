@@ -27,11 +27,12 @@ import (
 
 // Planner returns a planner for the cluster. All of its clients are read-only.
 func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconcile.Planner, error) {
-	c, err := p.connector.connect(ctx, cluster)
+	conn, err := p.connector.connect(ctx, cluster)
 	if err != nil {
 		return reconcile.Planner{}, err
 	}
-	observer := p.newObserver(c, cluster)
+
+	observer := p.newObserver(conn, cluster)
 	planner := reconcile.Planner{
 		Now:            p.cfg.Environment.Now,
 		Store:          p.ClusterStore,
@@ -41,23 +42,23 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		OpenUpgradeAPI: func(ctx context.Context) (reconcile.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			scope.Cache = p.cacheOf(cluster.Name)
-			scope.Balancers = c.balancers
-			return actual.Observe(ctx, c.reader, scope)
+			scope.Balancers = conn.balancers
+			return actual.Observe(ctx, conn.reader, scope)
 		},
 		StoredImage: func(ctx context.Context, cluster desired.Cluster, group string) (string, bool, error) {
-			return bootfiles.StoredImage(ctx, c.stores, cluster, group)
+			return bootfiles.StoredImage(ctx, conn.stores, cluster, group)
 		},
 		Preflight: func(ctx context.Context, in preflight.Input) (preflight.Findings, error) {
 			in.ReadOnly = p.cfg.ReadOnly
-			return preflight.Check(ctx, c.reader, in)
+			return preflight.Check(ctx, conn.reader, in)
 		},
 		Identity: &identity.Checker{
 			Account: func(ctx context.Context) (string, error) {
-				account, err := p.lookupAccount(ctx, c.reader.STS, cluster.Name)
+				account, err := p.lookupAccount(ctx, conn.reader.STS, cluster.Name)
 				return account.ID, err
 			},
-			IsResourceGone: func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, c.reader, id) },
-			Stores:         c.stores,
+			IsResourceGone: func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, conn.reader, id) },
+			Stores:         conn.stores,
 			Store:          p.ClusterStore,
 		},
 		ControlPlane: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (health.ControlPlane, error) {
@@ -68,15 +69,16 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 			return health.AssessControlPlane(*seen, cluster.Rolling), nil
 		},
 		OpenBackups: func(ctx context.Context, url string) (etcdbackup.Store, error) {
-			return etcdbackup.Open(ctx, c.stores, url)
+			return etcdbackup.Open(ctx, conn.stores, url)
 		},
 		KeyARN: func(ctx context.Context, alias string) (string, error) {
-			return actual.ResolveKeyAlias(ctx, c.reader, alias)
+			return actual.ResolveKeyAlias(ctx, conn.reader, alias)
 		},
 		Observer:     observer,
-		CanProbeEtcd: c.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
+		CanProbeEtcd: conn.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
-	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
+	planner.Kubernetes, _ = conn.nodes.(reconcile.Kubernetes)
+
 	planner.Kops, err = p.newKops(ctx, cluster)
 	if builder, ok := planner.Kops.(*bootfiles.TopologyBuilder); ok {
 		planner.Prefetch = builder.Prefetch
@@ -88,28 +90,35 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 // OpenUpgradeAPI connects to the Kubernetes API that the cluster's manifests name. Never call it with the manifests of a pull
 // request, which could name any address.
 func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) (reconcile.UpgradeAPI, error) {
-	c, err := p.connector.connect(ctx, cluster)
+	conn, err := p.connector.connect(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	api, ok := c.nodes.(*kube.Cluster)
+
+	api, ok := conn.nodes.(*kube.Cluster)
 	if !ok {
 		return nil, reconcile.ErrNoKubernetes
 	}
-	return kube.PortForwarder{Cluster: *api, Config: func(ctx context.Context) (*rest.Config, error) { return p.connector.streamConfig(ctx, cluster) }}, nil
+	return kube.PortForwarder{
+		Cluster: *api,
+		Config:  func(ctx context.Context) (*rest.Config, error) { return p.connector.streamConfig(ctx, cluster) },
+	}, nil
 }
 
 // Applier returns an applier for the cluster. Its clients can make changes only while this process has the given lease, the lock
 // on the cluster.
 func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit string, held *lease.Lease) (reconcile.Applier, error) {
-	c, err := p.connector.connect(ctx, cluster)
+	conn, err := p.connector.connect(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	c.prober.Guard = c.requireLease
-	if api, ok := c.nodes.(*kube.Cluster); ok {
-		c.nodes = api.WithGuard(c.requireLease, c.leaseDeadline)
+
+	// Changes to etcd and Kubernetes need the lease, as those to AWS do.
+	conn.prober.Guard = conn.requireLease
+	if api, ok := conn.nodes.(*kube.Cluster); ok {
+		conn.nodes = api.WithGuard(conn.requireLease, conn.leaseDeadline)
 	}
+
 	kops, err := p.newKops(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -118,20 +127,22 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	if builder, ok := kops.(keyMaker); ok {
 		keys = builder.Keys(cluster)
 	}
-	writer, err := p.newWriteClients(ctx, c.clients, cluster, commit)
+
+	writer, err := p.newWriteClients(ctx, conn.clients, cluster, commit)
 	if err != nil {
 		return nil, err
 	}
-	c.lease.Store(held)
+
+	conn.lease.Store(held)
 	return apply.New(apply.Config{
 		Clients:       writer,
 		Cluster:       cluster.Name,
 		Commit:        commit,
-		Etcd:          p.etcdClient(c),
-		Kubernetes:    c.nodes,
+		Etcd:          p.etcdClient(conn),
+		Kubernetes:    conn.nodes,
 		Keys:          keys,
 		Now:           p.cfg.Environment.Now,
-		FinishRestore: p.restoreFinisher(c),
+		FinishRestore: p.restoreFinisher(conn),
 		CheckPause:    func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}), nil
 }
@@ -148,6 +159,7 @@ func (a *Accounts) checkPause(ctx context.Context, cluster desired.Cluster) erro
 	if err == nil {
 		pause, err = store.Pause(ctx)
 	}
+
 	switch {
 	case err != nil:
 		return &condition.WaitError{Reason: condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)), Idle: true}
@@ -165,24 +177,26 @@ type connection struct {
 }
 
 // connect opens the clients for a cluster's AWS account, Kubernetes API and etcd.
-func (n *connector) connect(ctx context.Context, cluster desired.Cluster) (c connection, err error) {
-	if c.clients, err = n.accounts.clusterClients(ctx, cluster); err != nil {
-		return c, err
+func (n *connector) connect(ctx context.Context, cluster desired.Cluster) (conn connection, err error) {
+	if conn.clients, err = n.accounts.clusterClients(ctx, cluster); err != nil {
+		return conn, err
 	}
+
 	var api *kube.Cluster
 	if replaced := n.cfg.Environment.Kubernetes; replaced != nil {
-		c.nodes = replaced()
+		conn.nodes = replaced()
 	} else {
 		api, err = n.openKubernetes(ctx, cluster)
 		if err != nil {
-			return c, err
+			return conn, err
 		}
 		if api != nil { // a nil pointer would make the interface non-nil
-			c.nodes = api
+			conn.nodes = api
 		}
 	}
-	c.prober, err = n.newEtcdProber(ctx, cluster, api)
-	return c, err
+
+	conn.prober, err = n.newEtcdProber(ctx, cluster, api)
+	return conn, err
 }
 
 func (p *Provider) etcdClient(c connection) apply.Etcd {

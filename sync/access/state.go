@@ -30,10 +30,12 @@ func (a *Accounts) ClusterExists(ctx context.Context, cluster desired.Cluster) (
 	if err != nil {
 		return false, err
 	}
+
 	objects, err := notes.List(ctx, cluster.Name+"/")
 	if err != nil || len(objects) > 0 {
 		return err == nil, err
 	}
+
 	store, err := a.Buckets(cluster).Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return false, err
@@ -45,13 +47,14 @@ func (a *Accounts) ClusterExists(ctx context.Context, cluster desired.Cluster) (
 // CallerARN returns the ARN of the user's own credentials, before any role is assumed. The assumed role would not identify the
 // user, because all of its sessions have the same name.
 func (a *Accounts) CallerARN(ctx context.Context, region string) (string, error) {
-	o := a.awsOptions("", region)
-	o.RoleARN = ""
-	o.MaxAttempts = 2
-	clients, err := awsapi.Load(ctx, o)
+	options := a.awsOptions("", region)
+	options.RoleARN = ""
+	options.MaxAttempts = 2
+	clients, err := awsapi.Load(ctx, options)
 	if err != nil {
 		return "", err
 	}
+
 	out, err := clients.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	if err != nil {
 		return "", err
@@ -67,13 +70,13 @@ const probeTimeout = 15 * time.Second
 func (a *Accounts) Probe(ctx context.Context, clusters []desired.Cluster) map[string]error {
 	results := map[string]error{}
 	probed := map[[4]string]error{}
-	for _, c := range clusters {
-		o := a.awsOptions(c.Name, c.Region)
-		key := [4]string{o.RoleARN, o.ExternalID, c.Region, topology.ParentFolder(c.ConfigBase)}
+	for _, cluster := range clusters {
+		options := a.awsOptions(cluster.Name, cluster.Region)
+		key := [4]string{options.RoleARN, options.ExternalID, cluster.Region, topology.ParentFolder(cluster.ConfigBase)}
 		if _, done := probed[key]; !done {
-			probed[key] = a.probeCluster(ctx, c)
+			probed[key] = a.probeCluster(ctx, cluster)
 		}
-		results[c.Name] = probed[key]
+		results[cluster.Name] = probed[key]
 	}
 	return results
 }
@@ -81,6 +84,7 @@ func (a *Accounts) Probe(ctx context.Context, clusters []desired.Cluster) map[st
 func (a *Accounts) probeCluster(ctx context.Context, cluster desired.Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+
 	c, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return err
