@@ -31,6 +31,7 @@ func newStartRecord(result reconcile.Result, commit, author string) audit.Record
 	if !record.Maintenance {
 		record.Author = author
 	}
+
 	for _, s := range result.Planned.Steps {
 		record.Steps = append(record.Steps, audit.Step{
 			Ref:    s.Change.Ref.String(),
@@ -45,16 +46,19 @@ func newStartRecord(result reconcile.Result, commit, author string) audit.Record
 // auditReconcile writes the outcome of a finished reconcile to the audit log. If the reconcile failed and reports no change, the
 // record that it opened, if any, is closed as interrupted. Otherwise a record is written only if something was changed, was
 // refused or failed.
-func (w *auditWriter) auditReconcile(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
+func (w *auditWriter) auditReconcile(
+	ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, result reconcile.Result, began time.Time,
+) {
 	w.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
-		record, worthRecording := buildAuditRecord(r)
+		record, worthRecording := buildAuditRecord(result)
 		switch {
-		case r.Err != nil && !r.Report.Acted() && len(r.Report.Maintenance.Actions) == 0:
-			return w.recorder.Interrupt(ctx, want.Name, r.Status.SyncReason().String())
+		case result.Err != nil && !result.Report.Acted() && len(result.Report.Maintenance.Actions) == 0:
+			return w.recorder.Interrupt(ctx, want.Name, result.Status.SyncReason().String())
 		case !worthRecording:
 			return w.recorder.Forget(want.Name)
 		}
-		fillRecord(r, &record, want, commit.Hash, reason)
+
+		fillRecord(result, &record, want, commit.Hash, reason)
 		record.Began = began
 		record.Ended = time.Now()
 		if !record.Maintenance { // the commit's author did not ask for maintenance
@@ -70,6 +74,7 @@ func (w *auditWriter) writeAuditLog(ctx context.Context, cluster string, write f
 	if w.recorder == nil {
 		return
 	}
+
 	limited, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	if err := write(limited); err != nil && ctx.Err() == nil {
@@ -78,30 +83,31 @@ func (w *auditWriter) writeAuditLog(ctx context.Context, cluster string, write f
 }
 
 // fillRecord sets the fields of an audit record that do not depend on the outcome of the reconcile.
-func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
-	change := r.Status.Reconcile.Change
+func fillRecord(result reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
+	change := result.Status.Reconcile.Change
 	record.Maintenance = change.Maintenance
 	if change.CorrectsDrift {
 		reason = schedule.Drift // regardless of what triggered the reconcile
 		record.CorrectsDrift = true
 	}
+
 	record.Cluster = c.Name
 	record.Commit = commit
 	record.Trigger = string(reason)
-	record.Manifest, record.Plan, record.Identity = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
-	record.PreflightOverridden = printable.JoinFirst(r.Planned.Overridden, 3, "; ")
-	if d := r.Decision; d != nil {
+	record.Manifest, record.Plan, record.Identity = c.Digest, result.Planned.Plan.Digest(), auditedIdentity(result)
+	record.PreflightOverridden = printable.JoinFirst(result.Planned.Overridden, 3, "; ")
+	if d := result.Decision; d != nil {
 		record.Override = d.Override
 	}
 }
 
 // auditedIdentity returns the account, region and VPC in which the cluster was observed, or an empty identity while it is being
 // deleted. It returns nil if the cluster was not observed, or if an operator must first confirm its identity.
-func auditedIdentity(r reconcile.Result) *audit.Identity {
-	planned := r.Planned
+func auditedIdentity(result reconcile.Result) *audit.Identity {
+	planned := result.Planned
 	observed := planned.Identity.Identity
 	switch {
-	case observed.Deleting && r.Mode == input.ModeTeardown:
+	case observed.Deleting && result.Mode == input.ModeTeardown:
 		return &audit.Identity{}
 	case observed.Account == "" || len(planned.Identity.Refused) > 0:
 		return nil
@@ -121,37 +127,40 @@ func (s *controller) flushAuditLog(ctx context.Context) {
 
 // buildAuditRecord returns the steps and the result of a reconcile as an audit record. It returns false if there is nothing to
 // record, because nothing was changed, was refused or failed.
-func buildAuditRecord(r reconcile.Result) (audit.Record, bool) {
+func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 	var record audit.Record
 	changed := false
-	refused := r.Status.Reconcile.Refused
-	for _, o := range r.Report.Outcomes {
-		if !o.BlockedBy.IsZero() {
+	refused := result.Status.Reconcile.Refused
+	for _, outcome := range result.Report.Outcomes {
+		if !outcome.BlockedBy.IsZero() {
 			record.StepsBehind++
 			continue
 		}
-		changed = changed || o.Acted || o.RequestCount > 0
-		refused = refused || o.Refused()
-		record.Steps = append(record.Steps, auditStepOf(o, len(r.Planned.Plan.Forbidden()) > 0))
+		changed = changed || outcome.Acted || outcome.RequestCount > 0
+		refused = refused || outcome.Refused()
+		record.Steps = append(record.Steps, auditStepOf(outcome, len(result.Planned.Plan.Forbidden()) > 0))
 	}
-	for _, m := range r.Report.Repairs {
-		if m.Acted && m.Err == nil && m.Reason.Code != "" {
-			step := auditStepOf(apply.Outcome{Ref: m.Group, State: apply.Done, Reason: m.Reason, Acted: true}, false)
+
+	for _, repair := range result.Report.Repairs {
+		if repair.Acted && repair.Err == nil && repair.Reason.Code != "" {
+			step := auditStepOf(apply.Outcome{Ref: repair.Group, State: apply.Done, Reason: repair.Reason, Acted: true}, false)
 			step.Effect = "repair"
 			changed = true
 			record.Steps = append(record.Steps, step)
 		}
 	}
-	if steps := maintenanceSteps(r); len(steps) > 0 {
+
+	if steps := maintenanceSteps(result); len(steps) > 0 {
 		changed = true
 		record.Steps = append(record.Steps, steps...)
 	}
-	why := r.Status.SyncReason()
+
+	why := result.Status.SyncReason()
 	switch {
-	case refused && !changed, why.Code == condition.DeletionBlocked && !r.Report.Acted():
+	case refused && !changed, why.Code == condition.DeletionBlocked && !result.Report.Acted():
 		record.Result = audit.Refused
 		record.Reason, record.Code = why.String(), string(why.Code)
-	case r.Report.State() == apply.Failed:
+	case result.Report.State() == apply.Failed:
 		record.Result = audit.Failed
 		record.Reason, record.Code = why.String(), string(why.Code)
 	case changed:
@@ -164,23 +173,24 @@ func buildAuditRecord(r reconcile.Result) (audit.Record, bool) {
 
 // auditStepOf converts the outcome of a step for the audit log. forbidden means that the plan has a change that Quorate refuses
 // to make; the step is then recorded as refused.
-func auditStepOf(o apply.Outcome, forbidden bool) audit.Step {
-	s := audit.Step{
-		Ref:          o.Ref.String(),
-		Effect:       o.Effect.String(),
-		State:        string(o.State),
-		Reason:       o.Reason.String(),
-		Code:         string(o.Reason.Code),
-		Zone:         o.Zone,
-		Began:        o.Began,
-		Milliseconds: o.Took.Milliseconds(),
-		MoreRequests: o.RequestCount - len(o.Requests),
+func auditStepOf(outcome apply.Outcome, forbidden bool) audit.Step {
+	step := audit.Step{
+		Ref:          outcome.Ref.String(),
+		Effect:       outcome.Effect.String(),
+		State:        string(outcome.State),
+		Reason:       outcome.Reason.String(),
+		Code:         string(outcome.Reason.Code),
+		Zone:         outcome.Zone,
+		Began:        outcome.Began,
+		Milliseconds: outcome.Took.Milliseconds(),
+		MoreRequests: outcome.RequestCount - len(outcome.Requests),
 	}
-	if forbidden || o.Refused() {
-		s.State = "refused"
+	if forbidden || outcome.Refused() {
+		step.State = "refused"
 	}
-	if v := o.Verdict; v != nil {
-		s.Quorum = &audit.Quorum{
+
+	if v := outcome.Verdict; v != nil {
+		step.Quorum = &audit.Quorum{
 			Cluster:      v.Cluster,
 			Answer:       v.Answer.String(),
 			Voters:       v.Margin.Voters,
@@ -189,10 +199,11 @@ func auditStepOf(o apply.Outcome, forbidden bool) audit.Step {
 			Majority:     v.Margin.Majority,
 		}
 	}
-	for _, request := range o.Requests {
-		s.Requests = append(s.Requests, audit.Request(request))
+
+	for _, request := range outcome.Requests {
+		step.Requests = append(step.Requests, audit.Request(request))
 	}
-	return s
+	return step
 }
 
 // auditPush writes an audit record about a push as a whole, rather than about one cluster.

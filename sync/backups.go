@@ -43,6 +43,7 @@ type backupReport struct {
 // reconcile worker nor a cluster's lock, so it never delays a reconcile.
 func (s *Service) watchBackups(ctx context.Context, c *controller) {
 	etcdbackup.RemoveLeftovers()
+
 	reports := map[string]backupReport{}
 	interval := min(max(10*cmp.Or(s.cfg.Schedule.Poll, maxBackupPoll), minBackupPoll), maxBackupPoll)
 	for {
@@ -54,6 +55,7 @@ func (s *Service) watchBackups(ctx context.Context, c *controller) {
 				s.metrics.SetBackupVerification(name, "")
 			}
 		}
+
 		for _, name := range slices.Sorted(maps.Keys(inventory)) {
 			report := backupReport{result: verificationOff}
 			rows := []web.Backup(nil)
@@ -63,6 +65,7 @@ func (s *Service) watchBackups(ctx context.Context, c *controller) {
 			if ctx.Err() != nil {
 				break
 			}
+
 			s.board.SetBackups(name, rows)
 			s.metrics.SetBackupVerification(name, report.result)
 			_, report.commit = c.set.acceptedClusters()
@@ -85,6 +88,7 @@ func (s *Service) watchBackups(ctx context.Context, c *controller) {
 func (s *Service) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []web.Backup) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
+
 	var settings desired.Settings
 	var all []backups.Status
 	client, err := s.access.Backups(ctx, cluster)
@@ -94,19 +98,27 @@ func (s *Service) verifyBackups(ctx context.Context, cluster desired.Cluster) (b
 	if err == nil && settings.VerifyBackups == 0 {
 		return backupReport{result: verificationOff}, nil
 	}
+
 	if err == nil {
 		all, err = client.VerifyDue(ctx, settings, func(etcd string, v backups.Verification) {
 			level := slog.LevelWarn
 			if v.Outcome == backups.Verified {
 				level = slog.LevelInfo
 			}
-			s.log.Log(ctx, level, "backup verification", "cluster", cluster.Name, "etcd", etcd, "backup", v.Backup, "outcome", v.Outcome, "reason", v.Reason)
+			s.log.Log(ctx, level, "backup verification",
+				"cluster", cluster.Name,
+				"etcd", etcd,
+				"backup", v.Backup,
+				"outcome", v.Outcome,
+				"reason", v.Reason,
+			)
 		})
 	}
 	if err != nil {
 		why := condition.Of(condition.BackupsUnknown, "why", awsapi.Explain(err))
 		return backupReport{result: string(backups.Failed), problem: why}, []web.Backup{{Etcd: "all", Problem: why.String()}}
 	}
+
 	return summarizeBackups(all, client.Now(), settings.Stopped)
 }
 
@@ -114,18 +126,20 @@ func (s *Service) verifyBackups(ctx context.Context, cluster desired.Cluster) (b
 func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report backupReport, rows []web.Backup) {
 	order := []string{string(backups.Verified), verificationPending, string(backups.Failed), string(backups.Corrupt)}
 	worst := 0
-	for _, s := range all {
-		latest := s.Latest()
-		problem := s.Problem(now, stopped)
+	for _, etcd := range all {
+		latest := etcd.Latest()
+		problem := etcd.Problem(now, stopped)
 		worst = max(worst, slices.Index(order, cmp.Or(string(latest.Outcome), verificationPending)))
+
 		// A new cluster has no backup until its first node has booted.
 		isNew := problem.Code == condition.BackupMissing && latest.Outcome == ""
 		if !isNew && (report.problem.Code == "" || problem.Code == condition.BackupCorrupt) {
 			report.problem = problem
 		}
-		row := web.Backup{Etcd: s.Etcd, Checked: latest.Time, Problem: problem.String()}
-		if n := len(s.Backups); n > 0 {
-			row.Newest = s.Backups[n-1].Time
+
+		row := web.Backup{Etcd: etcd.Etcd, Checked: latest.Time, Problem: problem.String()}
+		if n := len(etcd.Backups); n > 0 {
+			row.Newest = etcd.Backups[n-1].Time
 		}
 		if latest.Data != nil {
 			row.Revision = latest.Data.Revision
@@ -133,6 +147,7 @@ func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report
 		}
 		rows = append(rows, row)
 	}
+
 	report.result = order[worst]
 	return report, rows
 }
@@ -145,11 +160,13 @@ func (s *controller) reportBackups(ctx context.Context, cluster string, previous
 	if problemChanged {
 		s.enqueueByName(ctx, cluster, schedule.Retry) // a change that the backups block need not wait for the next drift check
 	}
+
 	sameResult := !problemChanged && previous.result == current.result
 	problemOnNewHead := code != "" && previous.commit != current.commit
 	if current.commit == "" || (sameResult && !problemOnNewHead) {
 		return
 	}
+
 	status := commitstatus.Status{
 		Commit:      current.commit,
 		Context:     "quorate/backups/" + cluster,

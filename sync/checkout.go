@@ -29,6 +29,7 @@ func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
 	if c.TrustedKeysFile == "" {
 		return "", nil
 	}
+
 	short := fmt.Sprintf("%.10s", commit)
 	keys, err := signature.ReadKeys(c.TrustedKeysFile)
 	if err != nil {
@@ -38,6 +39,7 @@ func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
 	if err != nil {
 		return "", condition.Fail(condition.Of(condition.CommitUnreadable, "why", err))
 	}
+
 	fingerprint, err = keys.Verify(payload, sig)
 	if errors.Is(err, signature.ErrUnsigned) {
 		return "", condition.Fail(condition.Of(condition.CommitUnsigned, "commit", short))
@@ -68,6 +70,7 @@ func (c *checkout) trustedClusters(ctx context.Context) ([]desired.Cluster, erro
 	if !c.isTrusted(commit) {
 		return nil, nil
 	}
+
 	all, _, err := c.clustersAt(ctx, commit)
 	return all, err
 }
@@ -96,6 +99,7 @@ func (c *checkout) lastReadableClusters(ctx context.Context) []desired.Cluster {
 func (c *checkout) clustersAt(ctx context.Context, commit string) (all []desired.Cluster, invalid bool, err error) {
 	data, _ := c.git.File(commit, rules.File) // without a rules file, each manifest names its state store
 	book, _ := rules.Read(data)               // problems are reported in the commit's status
+
 	units, err := (&manifests.Reader{Repository: c.git, Path: c.Path, Expand: access.ExpandTemplates(ctx)}).At(commit, book.StateStore)
 	for _, name := range slices.Sorted(maps.Keys(units)) {
 		all = append(all, units[name].Clusters...)

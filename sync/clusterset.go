@@ -102,23 +102,25 @@ func (set *clusterSet) saveInventory() {
 
 // recordAccepted updates a cluster's inventory entry after a reconcile. An existing entry is replaced only if the manifests were
 // allowed to proceed, so that a typo in the region or state store does not lose track of the cluster.
-func (set *clusterSet) recordAccepted(m *managedCluster, t task, r reconcile.Result) {
+func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result reconcile.Result) {
 	set.mu.Lock()
 	defer set.mu.Unlock()
+
 	name := t.cluster.Name
 	entry, listed := set.inventory[name]
-	hasValidManifests := t.skipErr == nil && set.clusters[name] == m
-	accepted := r.Mode != "" && r.Hold.Code == ""
-	observed := r.Report.ControlPlane != nil
-	isFirstEntry := !listed && (r.Err == nil || observed)
+	hasValidManifests := t.skipErr == nil && set.clusters[name] == managed
+	accepted := result.Mode != "" && result.Hold.Code == ""
+	observed := result.Report.ControlPlane != nil
+	isFirstEntry := !listed && (result.Err == nil || observed)
+
 	switch {
 	case hasValidManifests && (accepted || isFirstEntry):
 		set.inventory[name] = inventoryEntry{
 			Location:      locationOf(t.cluster),
 			Commit:        t.commit,
-			Unit:          m.unit,
+			Unit:          managed.unit,
 			DriftSchedule: t.cluster.Policy.DriftSchedule,
-			InFlight:      r.Status.Operation.InFlight,
+			InFlight:      result.Status.Operation.InFlight,
 			Deletion:      t.cluster.Policy.Deletion && accepted,
 			Files:         t.filesHash,
 			VerifyBackups: t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion,
@@ -127,8 +129,8 @@ func (set *clusterSet) recordAccepted(m *managedCluster, t task, r reconcile.Res
 		if entry != set.inventory[name] {
 			set.saveInventory()
 		}
-	case listed && observed && entry.InFlight != r.Status.Operation.InFlight:
-		entry.InFlight = r.Status.Operation.InFlight
+	case listed && observed && entry.InFlight != result.Status.Operation.InFlight:
+		entry.InFlight = result.Status.Operation.InFlight
 		set.inventory[name] = entry
 		set.saveInventory()
 	}
@@ -142,6 +144,7 @@ func (set *clusterSet) fallBackToInventory(cause error) (added []string) {
 		set.mu.Unlock()
 		return nil
 	}
+
 	skip := condition.Fail(condition.Of(condition.RepositoryUnavailable, "why", cause))
 	for name, entry := range set.inventory {
 		m := set.clusters[name]
@@ -154,6 +157,7 @@ func (set *clusterSet) fallBackToInventory(cause error) (added []string) {
 		m.skipErr = skip
 	}
 	set.mu.Unlock()
+
 	if len(added) > 0 {
 		set.onHead(gitrepo.Commit{}, nil, added)
 	}
@@ -166,20 +170,22 @@ func (set *clusterSet) fallBackToInventory(cause error) (added []string) {
 func (set *clusterSet) clustersToManage(units map[string]manifests.Unit) map[string]managedCluster {
 	all := map[string]managedCluster{}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
-		u := units[path]
-		if len(u.Errors()) == 0 {
-			for _, c := range u.Clusters {
+		unit := units[path]
+		if len(unit.Errors()) == 0 {
+			for _, c := range unit.Clusters {
 				all[c.Name] = managedCluster{want: c, unit: path}
 			}
 			continue
 		}
-		skip := condition.Fail(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(u.Errors())))
+
+		skip := condition.Fail(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(unit.Errors())))
 		for name, entry := range set.inventory {
 			if _, taken := all[name]; !taken && mayDescribe(units, path, name, entry) {
 				all[name] = managedCluster{want: entry.toCluster(), unit: path, skipErr: skip}
 			}
 		}
 	}
+
 	set.addRemoved(all)
 	return all
 }
@@ -218,10 +224,12 @@ func (set *clusterSet) releaseRemoved(m *managedCluster) {
 		set.mu.Unlock()
 		return
 	}
+
 	delete(set.clusters, name)
 	delete(set.inventory, name)
 	set.forgetCluster(name)
 	set.saveInventory()
+
 	head := set.head
 	units := set.units
 	names := slices.Sorted(maps.Keys(set.clusters))
@@ -242,28 +250,32 @@ func (set *clusterSet) replaceClusters(units map[string]manifests.Unit, members 
 	var changed []string
 	clusters := map[string]*managedCluster{}
 	for name, next := range members {
-		m, known := set.clusters[name]
+		managed, known := set.clusters[name]
 		if !known {
-			m = &managedCluster{}
+			managed = &managedCluster{}
 		}
-		filesChanged := m.unit != next.unit || set.units[next.unit].Hash != units[next.unit].Hash
-		validityChanged := (m.skipErr == nil) != (next.skipErr == nil)
+
+		filesChanged := managed.unit != next.unit || set.units[next.unit].Hash != units[next.unit].Hash
+		validityChanged := (managed.skipErr == nil) != (next.skipErr == nil)
 		if !known || filesChanged || validityChanged {
 			changed = append(changed, name)
 		}
-		m.want = next.want
-		m.unit = next.unit
-		m.skipErr = next.skipErr
-		m.filesHash = units[next.unit].Hash
-		clusters[name] = m
-		set.scheduleDrift(name, m.want.Policy.DriftSchedule)
+
+		managed.want = next.want
+		managed.unit = next.unit
+		managed.skipErr = next.skipErr
+		managed.filesHash = units[next.unit].Hash
+		clusters[name] = managed
+		set.scheduleDrift(name, managed.want.Policy.DriftSchedule)
 	}
+
 	for name := range set.clusters {
 		if clusters[name] == nil {
 			set.forgetCluster(name)
 		}
 	}
 	set.clusters = clusters
+
 	maps.DeleteFunc(set.inventory, func(name string, _ inventoryEntry) bool { return clusters[name] == nil })
 	set.saveInventory()
 	return changed

@@ -40,7 +40,8 @@ type controllerConfig struct {
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
 	// Shard names this service among several that manage different folders of the repository; empty if there are no others.
-	Shard  string
+	Shard string
+
 	Poster commitstatus.Poster
 	// Pending returns the statuses that are still pending, on all commits.
 	Pending func() []commitstatus.Status
@@ -48,6 +49,7 @@ type controllerConfig struct {
 	Statuses func(commit string) []commitstatus.Status
 	// Auditor, if set, records the outcome of each reconcile.
 	Auditor audit.Recorder
+
 	// Verify decides whether a commit may be applied at all, like [checkout.verifyCommit].
 	Verify func(commit string) (fingerprint string, err error)
 	// LastHead stores a [savedHead].
@@ -56,18 +58,21 @@ type controllerConfig struct {
 	Promotion *promotion.Promotion
 	// CheckEnforcement returns why the Git host may not enforce approvals, or the zero condition if it does.
 	CheckEnforcement func(context.Context) condition.Condition
-	Schedule         *schedule.Schedule
+
+	Schedule *schedule.Schedule
 	// Inventory saves the list of managed clusters, each with the region and state store where it was last allowed to be
 	// applied.
 	Inventory document
 	// Run performs one reconcile.
 	Run func(context.Context, task) reconcile.Result
+
 	// Judge, if set, runs kops to find further problems in manifests that already have an error.
 	Judge desired.ValidateFunc
 	// Expand expands the templates of clusters.
 	Expand templates.ExpandFunc
 	// Schema, if set, finds the fields of manifests that kops does not know.
 	Schema desired.SchemaFunc
+
 	// Plan computes the plan for a cluster without changing anything, like [reconcile.Planner.Plan].
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
 	// IsHandedBack reports whether a cluster whose manifests were removed may be forgotten, like [Service.isHandedBack].
@@ -75,6 +80,7 @@ type controllerConfig struct {
 	// Queue runs the reconciles.
 	Queue *queue.Queue
 	Log   *slog.Logger
+
 	// OnResult is called after every reconcile, with its trigger. It may be called from several goroutines.
 	OnResult func(reason schedule.Reason, c desired.Cluster, r reconcile.Result)
 	// OnPoll is called with the result of each poll of the repository.
@@ -173,6 +179,7 @@ func newController(cfg controllerConfig) *controller {
 		poster: &statusPoster{next: cfg.Poster, log: cfg.Log},
 		audit:  &auditWriter{recorder: cfg.Auditor, log: cfg.Log},
 	}
+
 	reader := &manifests.Reader{
 		Repository: cfg.Repository,
 		Path:       cfg.Path,
@@ -182,6 +189,7 @@ func newController(cfg controllerConfig) *controller {
 		Owner:      s.set.ownerUnit,
 		Parallel:   runtime.GOMAXPROCS(0),
 	}
+
 	s.reporter = &commitReporter{
 		cfg:       cfg,
 		set:       s.set,
@@ -220,6 +228,7 @@ func (s *controller) Run(ctx context.Context) {
 			watchdog.Do(ctx, "poll", func(ctx context.Context) { s.pollAndEnqueue(ctx, reason) })
 		}
 	})
+
 	for trigger := range s.cfg.Schedule.Triggers(ctx) {
 		_, dispatch := watchdog.Begin(ctx, "scheduler")
 		switch trigger.Reason {
@@ -237,6 +246,7 @@ func (s *controller) Run(ctx context.Context) {
 		}
 		dispatch.End()
 	}
+
 	close(polls)
 	s.tasks.Wait()
 }
@@ -247,15 +257,18 @@ func (s *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason)
 	if ctx.Err() != nil || !s.cfg.Leads(ctx) {
 		return
 	}
+
 	s.flushAuditLog(ctx)
 	s.set.mu.Lock()
 	isFirstPoll := s.set.head.Hash == ""
 	s.set.mu.Unlock()
+
 	changed, err := s.poller.poll(ctx)
 	if ctx.Err() != nil {
 		return
 	}
 	changed = append(changed, s.set.fallBackToInventory(cmp.Or(err, errNoCommit))...)
+
 	s.set.mu.Lock()
 	for _, name := range changed {
 		if m := s.set.clusters[name]; m != nil {
@@ -264,6 +277,7 @@ func (s *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason)
 	}
 	head := s.set.head.Hash
 	s.set.mu.Unlock()
+
 	s.cfg.OnPoll(head, err)
 }
 
@@ -313,21 +327,24 @@ func (s *controller) enqueueByName(ctx context.Context, name string, reason sche
 
 // enqueue queues a reconcile of a cluster, and merges it with one that is already queued. If a reconcile is running, the new one
 // runs after it. The caller must hold s.set.mu.
-func (s *controller) enqueue(ctx context.Context, m *managedCluster, reason schedule.Reason, p queue.Priority) {
+func (s *controller) enqueue(ctx context.Context, m *managedCluster, reason schedule.Reason, priority queue.Priority) {
 	if !m.running {
 		m.running = true
 		s.tasks.Add(1)
 	}
-	if m.queuedReason == "" || p < m.queuedPriority {
-		m.queuedPriority = p
+
+	if m.queuedReason == "" || priority < m.queuedPriority {
+		m.queuedPriority = priority
 	}
+
 	// Neither a retry nor a drift check reports a new commit as pending, so they do not replace a stronger reason.
 	queuedIsWeakest := m.queuedReason == "" || m.queuedReason == schedule.Retry
 	isFromPoll := reason != schedule.Retry && reason != schedule.Drift
 	if queuedIsWeakest || isFromPoll {
 		m.queuedReason = reason
 	}
-	if s.cfg.Queue.Add(ctx, m, p, func(ctx context.Context) { s.runQueued(ctx, m) }) {
+
+	if s.cfg.Queue.Add(ctx, m, priority, func(ctx context.Context) { s.runQueued(ctx, m) }) {
 		m.startedReason = m.queuedReason
 		m.startedPriority = m.queuedPriority
 		m.queuedReason = "" // otherwise goroutine timing would decide whether the next request is merged with this one
@@ -335,98 +352,107 @@ func (s *controller) enqueue(ctx context.Context, m *managedCluster, reason sche
 }
 
 // runQueued runs the reconcile that is queued for a cluster. It is the job that enqueue adds to the queue.
-func (s *controller) runQueued(ctx context.Context, m *managedCluster) {
+func (s *controller) runQueued(ctx context.Context, managed *managedCluster) {
 	ctx, job := watchdog.Begin(ctx, "reconcile")
 	defer job.End()
 
 	s.set.mu.Lock()
-	reason := m.startedReason
-	priority := m.startedPriority
-	m.startedReason = ""
+	reason := managed.startedReason
+	priority := managed.startedPriority
+	managed.startedReason = ""
 	if reason == "" {
-		reason = m.queuedReason
-		priority = m.queuedPriority
-		m.queuedReason = ""
+		reason = managed.queuedReason
+		priority = managed.queuedPriority
+		managed.queuedReason = ""
 	}
 	s.set.mu.Unlock()
 	if reason == "" {
 		return // the previous job has already run this reconcile
 	}
+
 	isForPush := priority == queue.Push && reason != schedule.Retry
 	if ctx.Err() == nil || isForPush { // a pushed commit gets a status even during a shutdown
-		s.reconcileAndReport(ctx, m, reason)
+		s.reconcileAndReport(ctx, managed, reason)
 	}
+
 	s.set.mu.Lock()
 	defer s.set.mu.Unlock()
-	m.running = m.queuedReason != ""
-	if !m.running {
+	managed.running = managed.queuedReason != ""
+	if !managed.running {
 		s.tasks.Done()
 	}
 }
 
 // reconcileAndReport runs one reconcile of a cluster. It then posts the commit statuses, writes the audit log and schedules the
 // next reconcile.
-func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, reason schedule.Reason) {
+func (s *controller) reconcileAndReport(ctx context.Context, managed *managedCluster, reason schedule.Reason) {
 	s.set.mu.Lock()
-	entry := s.set.inventory[m.want.Name]
+	entry := s.set.inventory[managed.want.Name]
 	head := s.set.head
 	began := time.Now()
 	t := task{
-		cluster:    m.want,
+		cluster:    managed.want,
 		commit:     head.Hash,
-		skipErr:    m.skipErr,
+		skipErr:    managed.skipErr,
 		accepted:   entry.Location,
-		filesHash:  m.filesHash,
-		generation: m.status.generation,
+		filesHash:  managed.filesHash,
+		generation: managed.status.generation,
 	}
-	gone := s.set.clusters[m.want.Name] != m
+	gone := s.set.clusters[managed.want.Name] != managed
 	s.set.mu.Unlock()
 	if gone {
 		return // the manifests were removed while the reconcile was queued; the poll reports that
 	}
+
 	isRemoved := errors.Is(t.skipErr, errManifestGone)
 	t.monitorOnly = isRemoved && !entry.InFlight
 	wasDeleted := entry.Deletion && !entry.InFlight
 	if isRemoved && (wasDeleted || s.cfg.IsHandedBack(ctx, t.cluster)) {
-		s.set.releaseRemoved(m)
+		s.set.releaseRemoved(managed)
 		s.reporter.postRollUp(ctx)
 		return
 	}
+
 	want := t.cluster
-	t.etcdCompacted = m.etcdCompacted
+	t.etcdCompacted = managed.etcdCompacted
 	isFromPoll := reason != schedule.Drift && reason != schedule.Retry
-	if t.skipErr == nil && isFromPoll && s.reporter.shouldPostStatus(m, want.Name, t.commit, false) {
-		m.succeededCommit = ""
+	if t.skipErr == nil && isFromPoll && s.reporter.shouldPostStatus(managed, want.Name, t.commit, false) {
+		managed.succeededCommit = ""
 		s.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      t.commit,
 			Context:     applyContext(want.Name),
 			State:       commitstatus.Pending,
 			Description: "observing AWS",
-			First:       !m.hasReconciled,
+			First:       !managed.hasReconciled,
 		})
 	}
+
 	result := s.runRecovering(ctx, t)
-	s.set.recordAccepted(m, t, result)
-	state, text := s.reporter.reportResult(ctx, m, t, result)
+	s.set.recordAccepted(managed, t, result)
+	state, text := s.reporter.reportResult(ctx, managed, t, result)
 	if ctx.Err() == nil || state == commitstatus.Success {
 		s.reporter.updateRollUp(ctx)
 	}
-	m.hasReconciled = true
-	m.lastStatusFinal = state != commitstatus.Pending
+	managed.hasReconciled = true
+	managed.lastStatusFinal = state != commitstatus.Pending
+
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // so that a repair is audited even while Git is down
 	s.audit.auditReconcile(ctx, head, reason, want, result, began)
-	s.scheduleNext(m, want.Name, result)
-	s.trackMaintenance(m, want, result)
+	s.scheduleNext(managed, want.Name, result)
+	s.trackMaintenance(managed, want, result)
 	if t.skipErr == nil {
 		s.recordProgress(ctx, head, want, result)
 	}
+
 	s.logResult(ctx, want.Name, head.Hash, reason, result, state, text)
 	s.cfg.OnResult(reason, want, result)
 }
 
 // logResult logs the end of a reconcile. An error, and the hint on how to override a failed pre-apply check, get lines of their
 // own, because a commit status may be too short for them.
-func (s *controller) logResult(ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, state commitstatus.State, text string) {
+func (s *controller) logResult(
+	ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, state commitstatus.State, text string,
+) {
 	why := result.Status.SyncReason()
 	if result.Status.Sync == status.Failed {
 		s.cfg.Log.Warn("a reconcile failed", "cluster", cluster, "error", why.String())
@@ -434,17 +460,29 @@ func (s *controller) logResult(ctx context.Context, cluster, commit string, reas
 	if hint := result.Planned.OverrideHint(); hint != "" {
 		s.cfg.Log.Warn("the preflight refused the plan", "cluster", cluster, "reason", why.String(), "remedy", hint)
 	}
+
 	code := why.Code
 	if wasCancelledByShutdown(ctx, result) {
 		code = condition.ServiceStopping
 	}
-	s.cfg.Log.Info("reconciled", "cluster", cluster, "commit", commit, "trigger", reason, "mode", result.Mode, "state", state,
-		"changes", len(result.Planned.Plan.Changes), "text", text, "code", code, "health", result.Status.Health.State, "sync", result.Status.Sync)
+	s.cfg.Log.Info("reconciled",
+		"cluster", cluster,
+		"commit", commit,
+		"trigger", reason,
+		"mode", result.Mode,
+		"state", state,
+		"changes", len(result.Planned.Plan.Changes),
+		"text", text,
+		"code", code,
+		"health", result.Status.Health.State,
+		"sync", result.Status.Sync,
+	)
 }
 
 // runRecovering runs a reconcile and turns a panic into an error, so that a bug that affects one cluster does not crash the
 // service.
 func (s *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
+	// Deferred calls run in reverse order, so this one sees the error that Recover makes of a panic.
 	defer func() {
 		if result.Status.Sync == "" && result.Err != nil {
 			result = reconcile.NotRun(result.Err)
@@ -456,23 +494,25 @@ func (s *controller) runRecovering(ctx context.Context, t task) (result reconcil
 
 // scheduleNext schedules the cluster's next reconcile according to the result of this one. A problem that an operator must fix
 // first is not retried before the next commit or drift check.
-func (s *controller) scheduleNext(m *managedCluster, cluster string, r reconcile.Result) {
+func (s *controller) scheduleNext(managed *managedCluster, cluster string, result reconcile.Result) {
 	s.set.mu.Lock()
 	defer s.set.mu.Unlock()
-	unreachable := m.unreachableCount
-	m.retryPriority = queue.Push
-	m.unreachableCount = 0
-	switch next := r.Status.Reconcile; {
+
+	unreachable := managed.unreachableCount
+	managed.retryPriority = queue.Push
+	managed.unreachableCount = 0
+
+	switch next := result.Status.Reconcile; {
 	case next.Requeue == status.RequeueUnreachable:
-		m.retryPriority = queue.Unreachable
-		m.unreachableCount = unreachable + 1
+		managed.retryPriority = queue.Unreachable
+		managed.unreachableCount = unreachable + 1
 		s.cfg.Schedule.RequeueUnreachable(cluster, unreachable)
 	case next.Requeue == status.RequeueSoon:
-		m.retryPriority = queue.Rollout
-		s.cfg.Schedule.RequeueAfter(cluster, r.Status.RequeueDelay(s.cfg.Schedule.WaitInterval()))
+		managed.retryPriority = queue.Rollout
+		s.cfg.Schedule.RequeueAfter(cluster, result.Status.RequeueDelay(s.cfg.Schedule.WaitInterval()))
 	case next.Requeue == status.RequeueFailed:
 		if !s.set.inventory[cluster].InFlight {
-			m.retryPriority = queue.Check
+			managed.retryPriority = queue.Check
 		}
 		s.cfg.Schedule.RequeueAfterFailure(cluster)
 	case next.RequeueAt.IsZero(): // a cluster that waits for another cluster is scheduled by recordProgress

@@ -68,6 +68,7 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, hasHead b
 	if !g.isRefused(head.Hash) { // a refused head is verified at every poll, because its key may be added
 		g.reportForcePush(ctx, head, last)
 	}
+
 	fingerprint, err := g.verify(head.Hash)
 	if err != nil {
 		why := apply.ReasonOf(err)
@@ -80,6 +81,7 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, hasHead b
 		}
 		return gitrepo.Commit{Hash: last}, why
 	}
+
 	if fingerprint != "" {
 		g.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      head.Hash,
@@ -88,6 +90,7 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, hasHead b
 			Description: "signed with the trusted key " + fingerprint,
 		})
 	}
+
 	if last != "" && last != head.Hash {
 		head.Previous = last // refused commits in between were never accepted
 	}
@@ -119,6 +122,7 @@ func (g *headGate) refuseHead(ctx context.Context, head gitrepo.Commit, why cond
 	if isReported {
 		return
 	}
+
 	g.log.Error("the push is not applied", "head", head.Hash, "reason", why.Cause())
 	g.poster.postFailure(ctx, head.Hash, signaturesContext, commitstatus.Failure, why.Prefix("not applied: "))
 	g.audit.auditPush(ctx, head, audit.Refused, why)
@@ -153,6 +157,7 @@ func (g *headGate) reportForcePush(ctx context.Context, head gitrepo.Commit, las
 	if dropped == "" {
 		return
 	}
+
 	g.log.Warn("the branch was rewritten", "was", dropped, "is", head.Hash)
 	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", dropped))
 	g.poster.postFailure(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)

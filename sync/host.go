@@ -53,10 +53,12 @@ func PushTestNote(ctx context.Context, r RepositoryConfig) (err error) {
 	if err := configureGitAuth(&r); err != nil {
 		return fmt.Errorf("choose the credentials for Git: %w", err)
 	}
+
 	if r.Git.Dir, err = os.MkdirTemp("", "quorate-doctor-*"); err != nil {
 		return fmt.Errorf("create a scratch directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(r.Git.Dir)) }()
+
 	repo, err := gitrepo.Open(r.Git)
 	if err != nil {
 		return fmt.Errorf("open the repository: %w", err)
@@ -75,6 +77,7 @@ func newWebhookHandler(r RepositoryConfig, deliver func(host.WebhookEvent), log 
 	if kind == host.Git {
 		return nil, errors.New("--webhook-listen needs a Git host that has webhooks; say which with --host")
 	}
+
 	log.Info("taking webhooks", "host", string(kind), "repository", path)
 	return webhook.New(webhook.Config{
 		Kind:       kind,
@@ -90,10 +93,12 @@ func (s *Service) startWebhookServer(ctx context.Context, handler http.Handler) 
 	if s.cfg.WebhookAddress == "" {
 		return func() {}, nil
 	}
+
 	listener, err := net.Listen("tcp", s.cfg.WebhookAddress)
 	if err != nil {
 		return nil, fmt.Errorf("listen for webhooks: %w", err)
 	}
+
 	s.log.Info("listening for webhooks", "address", listener.Addr().String())
 	s.cfg.Listeners.OnListenWebhooks("http://" + listener.Addr().String())
 	return serveHTTP(ctx, listener, handler), nil
@@ -112,6 +117,7 @@ func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler)
 		MaxHeaderBytes:    64 << 10,
 		BaseContext:       func(net.Listener) context.Context { return ctx }, // so that event streams end with the server
 	}
+
 	var tasks sync.WaitGroup
 	tasks.Go(func() { server.Serve(listener) })
 	tasks.Go(func() {
@@ -122,6 +128,7 @@ func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler)
 			_ = server.Close() // the grace period is over
 		}
 	})
+
 	return func() { cancelServer(); tasks.Wait() }
 }
 
@@ -177,6 +184,7 @@ func (o *outbox) flushLastBatch(ctx context.Context) {
 	if !o.batches.IsBusy() {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	o.flushAuditBatch(ctx)

@@ -38,8 +38,11 @@ func (s *Service) awaitLeadership(ctx context.Context, r *repository) *leader.Te
 func (r *repository) selfCheck(poll func(context.Context) ([]desired.Cluster, error)) leader.Check {
 	s := r.service
 	return func(ctx context.Context) map[string]error {
-		results := map[string]error{"the state directory": durable.WriteCache(s.cfg.StateDir, filepath.Join(s.cfg.StateDir, "writable"), []byte("ok\n"))}
+		results := map[string]error{
+			"the state directory": durable.WriteCache(s.cfg.StateDir, filepath.Join(s.cfg.StateDir, "writable"), []byte("ok\n")),
+		}
 		_, results["kops"] = s.access.Renderer()
+
 		clusters, err := poll(ctx)
 		results["repository "+r.git.String()+" "+r.Git.DescribeRef()] = err
 		for cluster, err := range s.access.Probe(ctx, clusters) {
@@ -78,18 +81,24 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 	if len(found) > 0 {
 		return found, err
 	}
+
 	var inventory map[string]inventoryEntry
 	_ = r.inventory.Load(&inventory) // it is a cache
 	for _, entry := range inventory {
 		found[entry.Store()] = entry.Location
 	}
+
 	if store := strings.TrimSuffix(r.service.cfg.StateStore, "/"); len(found) == 0 && store != "" {
-		at := leader.Location{Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1"), ConfigBase: store + "/any"}
+		at := leader.Location{
+			Region:     cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1"),
+			ConfigBase: store + "/any",
+		}
 		found[at.Store()] = at
 	}
 	if len(found) > 0 || err != nil {
 		return found, err
 	}
+
 	for _, c := range r.checkout.lastReadableClusters(ctx) {
 		found[locationOf(c).Store()] = locationOf(c)
 	}

@@ -45,6 +45,7 @@ func (k *leaseKeeper) reuseOrAcquireLease(ctx context.Context, c desired.Cluster
 	if err != nil {
 		return nil, err
 	}
+
 	if kept := s.leases.take(locationOf(c)); kept != nil && (kept.forCommit || commit == "") {
 		if commit != "" {
 			kept.SetCommit(commit)
@@ -53,6 +54,7 @@ func (k *leaseKeeper) reuseOrAcquireLease(ctx context.Context, c desired.Cluster
 	} else if kept != nil { // it was acquired for a repair, without checkCommitOrder
 		_ = kept.Release(ctx) // a lease that cannot be released expires
 	}
+
 	holder := access.Identity("quorate run")
 	source := ""
 	if commit != "" {
@@ -61,6 +63,7 @@ func (k *leaseKeeper) reuseOrAcquireLease(ctx context.Context, c desired.Cluster
 	admit := func(ctx context.Context, before lease.Record) error {
 		return k.admitLease(ctx, c, commit, source, before)
 	}
+
 	held, err := s.access.AcquireLease(ctx, c, lease.Claim{
 		Holder: holder,
 		Commit: commit,
@@ -71,6 +74,7 @@ func (k *leaseKeeper) reuseOrAcquireLease(ctx context.Context, c desired.Cluster
 	if err == nil || errors.Is(err, lease.ErrHeld) || ctx.Err() != nil {
 		return held, err
 	}
+
 	// The remedy of ServiceConflict is so long that a commit status has no room for the prefix.
 	if apply.ReasonOf(err).Code != condition.ServiceConflict {
 		err = condition.Fail(apply.ReasonOf(err).Prefix("nothing is changed without the cluster's lease: "))
@@ -84,6 +88,7 @@ func (k *leaseKeeper) admitLease(ctx context.Context, c desired.Cluster, commit,
 	if err := k.service.elector.Announce(ctx, locationOf(c)); err != nil {
 		return err
 	}
+
 	if commit == "" || before.Commit == "" || before.Commit == commit {
 		return nil
 	}
@@ -99,20 +104,30 @@ func (k *leaseKeeper) admitLease(ctx context.Context, c desired.Cluster, commit,
 func (k *leaseKeeper) checkCommitOrder(ctx context.Context, c desired.Cluster, commit string, before lease.Record) error {
 	newer, err := k.checkout.git.IsSupersededBy(ctx, commit, before.Commit)
 	if newer {
-		why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))
+		why := condition.Of(condition.CommitOvertaken,
+			"holder", before.Holder,
+			"newer", fmt.Sprintf("%.10s", before.Commit),
+			"commit", fmt.Sprintf("%.10s", commit),
+		)
 		return fmt.Errorf("%w: %w", lease.ErrHeld, condition.Fail(why))
 	}
 	if err != nil || before.Source == "" || before.Source == k.checkout.sourceID() {
 		return err
 	}
+
 	if isAncestor, err := k.checkout.git.IsDescendant(commit, before.Commit); err != nil || isAncestor {
 		return err
 	}
-	return condition.Fail(condition.Of(condition.ServiceConflict, "holder", before.Holder, "commit", fmt.Sprintf("%.10s", before.Commit),
-		"source", strings.Join(strings.Fields(before.Source), " "), "lease", condition.Long{
+
+	return condition.Fail(condition.Of(condition.ServiceConflict,
+		"holder", before.Holder,
+		"commit", fmt.Sprintf("%.10s", before.Commit),
+		"source", strings.Join(strings.Fields(before.Source), " "),
+		"lease", condition.Long{
 			Whole: "its lease: aws s3 rm " + topology.DocumentURL(c.ConfigBase, c.Name+"/lease.json"),
 			Short: "lease.json (quorate doctor prints the command)",
-		}))
+		},
+	))
 }
 
 // releaseLease releases a cluster's lease after a reconcile. While work is in progress it keeps the lease instead, so that no
@@ -122,8 +137,13 @@ func (s *Service) releaseLease(ctx context.Context, c desired.Cluster, commit st
 		s.leases.put(locationOf(c), held, commit != "") //nolint:contextcheck // it outlives this reconcile
 		return
 	}
+
 	if err := held.Release(ctx); err != nil {
-		s.log.Warn("the lease could not be given back, and ends by itself", "cluster", c.Name, "error", err, "after", access.LeaseTime().Round(time.Second))
+		s.log.Warn("the lease could not be given back, and ends by itself",
+			"cluster", c.Name,
+			"error", err,
+			"after", access.LeaseTime().Round(time.Second),
+		)
 	}
 }
 
@@ -150,11 +170,14 @@ const leaseIdleTimeout = 2 * time.Minute
 func (c *leaseCache) take(cluster leader.Location) *cachedLease {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	// A timer that cannot be stopped has fired, and releases the lease itself.
 	kept := c.leases[cluster]
 	if kept == nil || !kept.idleTimer.Stop() {
 		return nil
 	}
 	delete(c.leases, cluster)
+
 	select {
 	case <-kept.Lost():
 		return nil
@@ -170,6 +193,7 @@ func (c *leaseCache) put(cluster leader.Location, held *lease.Lease, forCommit b
 	if c.leases == nil {
 		c.leases = map[leader.Location]*cachedLease{}
 	}
+
 	kept := &cachedLease{Lease: held, forCommit: forCommit}
 	kept.idleTimer = time.AfterFunc(leaseIdleTimeout, func() {
 		c.mu.Lock()
@@ -188,6 +212,7 @@ func (c *leaseCache) releaseAll(ctx context.Context) {
 	all := c.leases
 	c.leases = nil
 	c.mu.Unlock()
+
 	for _, kept := range all {
 		if kept.idleTimer.Stop() {
 			_ = kept.Release(ctx) // a lease that cannot be released expires

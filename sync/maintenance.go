@@ -36,6 +36,7 @@ func (f etcdForecast) addSamples(usage []health.EtcdUsage, now time.Time) (next 
 			sample.rate = max(float64(u.InUse-last.inUse)/now.Sub(last.at).Seconds(), last.rate*0.75)
 		}
 		f[u.Name] = sample
+
 		// Check again after a third of the remaining time, which is still early enough if the rate doubles.
 		if seconds := float64(u.Quota-u.InUse) / sample.rate / 3; sample.rate > 0 && seconds < forecastHorizon.Seconds() {
 			next = earlierDeadline(next, now.Add(time.Duration(max(seconds, 0)*float64(time.Second))))
@@ -54,35 +55,50 @@ func earlierDeadline(a, b time.Time) time.Time {
 
 // trackMaintenance logs the etcd maintenance, such as compaction and defragmentation, that a reconcile performed or postponed. It
 // then makes sure that the cluster is reconciled again by the time the next maintenance is due.
-func (s *controller) trackMaintenance(m *managedCluster, c desired.Cluster, r reconcile.Result) {
-	maintenance := r.Report.Maintenance
+func (s *controller) trackMaintenance(managed *managedCluster, cluster desired.Cluster, result reconcile.Result) {
+	maintenance := result.Report.Maintenance
 	now := time.Now()
-	for _, a := range maintenance.Actions {
+	for _, action := range maintenance.Actions {
 		log := s.cfg.Log.Info
-		if a.Failed {
+		if action.Failed {
 			log = s.cfg.Log.Warn
 		}
-		log("etcd maintenance", "cluster", c.Name, "operation", a.Operation, "etcd", a.Etcd, "member", a.Member, "took", a.Took, "text", a.Reason.String(), "code", a.Reason.Code)
+		log("etcd maintenance",
+			"cluster", cluster.Name,
+			"operation", action.Operation,
+			"etcd", action.Etcd,
+			"member", action.Member,
+			"took", action.Took,
+			"text", action.Reason.String(),
+			"code", action.Reason.Code,
+		)
 	}
-	if why := maintenance.Postponed; why.Code != "" && !why.HasSameCodeAndSubject(m.postponed) {
-		s.cfg.Log.Info("etcd maintenance postponed", "cluster", c.Name, "reason", why.String(), "code", why.Code)
+
+	if why := maintenance.Postponed; why.Code != "" && !why.HasSameCodeAndSubject(managed.postponed) {
+		s.cfg.Log.Info("etcd maintenance postponed", "cluster", cluster.Name, "reason", why.String(), "code", why.Code)
 	}
-	m.postponed = maintenance.Postponed
-	if m.forecast == nil {
-		m.forecast = etcdForecast{}
-		m.etcdCompacted = map[string]int64{}
+	managed.postponed = maintenance.Postponed
+
+	if managed.forecast == nil {
+		managed.forecast = etcdForecast{}
+		managed.etcdCompacted = map[string]int64{}
 	}
-	for _, u := range r.Report.EtcdUsage() {
-		if maintenance.Compacted(u.Name) || u.InUse < m.etcdCompacted[u.Name] { // it also shrinks when kube-apiserver compacts
-			m.etcdCompacted[u.Name] = u.InUse
+	for _, usage := range result.Report.EtcdUsage() {
+		// The database also shrinks when kube-apiserver compacts it.
+		if maintenance.Compacted(usage.Name) || usage.InUse < managed.etcdCompacted[usage.Name] {
+			managed.etcdCompacted[usage.Name] = usage.InUse
 		}
 	}
-	next := earlierDeadline(m.forecast.addSamples(r.Report.EtcdUsage(), now), earlierDeadline(c.Policy.Etcd.NextDefrag(now), maintenance.Postponed.Until))
+
+	next := earlierDeadline(
+		managed.forecast.addSamples(result.Report.EtcdUsage(), now),
+		earlierDeadline(cluster.Policy.Etcd.NextDefrag(now), maintenance.Postponed.Until),
+	)
 	if maintenance.Unfinished() {
 		next = now
 	}
-	if !next.IsZero() && r.Mode != input.ModePlanOnly {
-		s.cfg.Schedule.RequeueNoLaterThan(c.Name, next)
+	if !next.IsZero() && result.Mode != input.ModePlanOnly {
+		s.cfg.Schedule.RequeueNoLaterThan(cluster.Name, next)
 	}
 }
 

@@ -24,10 +24,12 @@ func (s *Service) startNotifier(ctx context.Context, session *state.Session) (st
 	if err != nil {
 		return func() {}, err
 	}
+
 	receivers = append(receivers, s.cfg.Receivers...)
 	for i, r := range receivers {
 		receivers[i] = leaderReceiver{r, s.elector}
 	}
+
 	cfg := notify.Config{
 		Receivers: receivers,
 		OnResult:  s.metrics.RecordNotification,
@@ -41,6 +43,7 @@ func (s *Service) startNotifier(ctx context.Context, session *state.Session) (st
 		cfg.PageURL = func(cluster, commit string) string { return web.CommitPageURL(public, cluster, commit) }
 	}
 	s.notifier = notify.New(cfg)
+
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // it must run until the last reconcile has finished
 	var task sync.WaitGroup
 	task.Go(func() { s.notifier.Run(ctx) })

@@ -63,6 +63,7 @@ func (r *claimRegistry) reserve(c desired.Cluster, survey identity.Survey) error
 	if err := survey.Check(c, r.listLocked()); err != nil {
 		return err
 	}
+
 	entry := r.clusters[c.Name]
 	entry.Cluster = c.Name
 	entry.Items = slices.Concat(entry.Items, c.Claims().Without(entry.Items))
@@ -81,6 +82,7 @@ func (r *claimRegistry) recordAccepted(c desired.Cluster) error {
 	next := c.Claims()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	old := r.clusters[c.Name]
 	r.clusters[c.Name] = next
 	sameItems := len(old.Without(next.Items)) == 0 && len(next.Without(old.Items)) == 0
@@ -94,6 +96,7 @@ func (r *claimRegistry) recordAccepted(c desired.Cluster) error {
 func (r *claimRegistry) releaseUnmanaged(managed []string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	sorted := slices.Sorted(slices.Values(managed))
 	maps.DeleteFunc(r.clusters, func(name string, _ desired.Claims) bool {
 		_, isManaged := slices.BinarySearch(sorted, name)
@@ -110,6 +113,7 @@ func (r *repository) reserveClaims(ctx context.Context, c desired.Cluster) error
 	if len(unregistered) == 0 {
 		return nil
 	}
+
 	survey, err := r.service.surveyClaims(ctx, c)
 	if err != nil { // the planner repeats the survey, and reports why it fails
 		return identity.Survey{New: unregistered}.Check(c, r.claims.list())
@@ -149,6 +153,7 @@ func (r *repository) checkManaged(ctx context.Context, provider *access.Provider
 	if described || r.isAcceptedAt(c) {
 		return nil
 	}
+
 	exists, err := provider.ClusterExists(ctx, c)
 	if err == nil && !exists {
 		exists, err = hasResources(ctx, provider, c)
@@ -166,6 +171,7 @@ func (r *repository) isAcceptedAt(c desired.Cluster) bool {
 	if s == nil {
 		return false
 	}
+
 	s.set.mu.Lock()
 	defer s.set.mu.Unlock()
 	return s.set.inventory[c.Name].Location == locationOf(c)

@@ -31,15 +31,17 @@ const (
 
 // watchPauses polls the pauses of all clusters until ctx ends. When any process pauses or resumes a cluster, it reconciles the
 // cluster and writes the event to the audit log. It does not need Git.
-func (r *repository) watchPauses(ctx context.Context, c *controller) {
+func (r *repository) watchPauses(ctx context.Context, ctrl *controller) {
 	interval := maxPausePoll
 	if poll := r.service.cfg.Schedule.Poll; poll > 0 {
 		interval = min(max(poll, minPausePoll), maxPausePoll)
 	}
+
 	seen := map[string]*pauseVersion{}
 	for {
 		ctx, round := watchdog.Begin(ctx, "pauses")
-		clusters, commit := c.set.snapshotClusters()
+		clusters, commit := ctrl.set.snapshotClusters()
+
 		var readers errgroup.Group
 		readers.SetLimit(pauseReaders)
 		next := map[string]*pauseVersion{}
@@ -53,14 +55,16 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 			if version.handledETag != "" && version.handledETag == listed[name] {
 				continue
 			}
+
 			readers.Go(func() error {
 				version.handledETag = ""
-				if r.pollPause(ctx, c, cluster, commit, version) {
+				if r.pollPause(ctx, ctrl, cluster, commit, version) {
 					version.handledETag = listed[name]
 				}
 				return nil
 			})
 		}
+
 		_ = readers.Wait()
 		seen = next
 		round.End()
@@ -101,10 +105,12 @@ func (s *Service) listPauses(ctx context.Context, clusters map[string]desired.Cl
 		key := store{s.access.AccountOf(c), topology.ParentFolder(c.ConfigBase)}
 		byStore[key] = append(byStore[key], desired.Cluster{Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase})
 	}
+
 	for _, sharing := range byStore {
 		if len(sharing) < minClustersToList {
 			continue
 		}
+
 		limited, cancel := context.WithTimeout(ctx, maxPausePoll)
 		var listed map[string]string
 		notes, err := s.access.Notes(limited, sharing[0])
@@ -115,6 +121,7 @@ func (s *Service) listPauses(ctx context.Context, clusters map[string]desired.Cl
 		if err != nil {
 			continue // pollPause reads each of these pauses, and logs the error
 		}
+
 		for _, c := range sharing {
 			versions[c.Name] = cmp.Or(listed[c.Name], "none")
 		}
@@ -124,10 +131,11 @@ func (s *Service) listPauses(ctx context.Context, clusters map[string]desired.Cl
 
 // pollPause reads the pause of one cluster, queues a reconcile if it differs from seen, and updates seen. It also audits new
 // events. It returns true if nothing is left to do until the pause changes again.
-func (r *repository) pollPause(ctx context.Context, c *controller, cluster desired.Cluster, commit string, seen *pauseVersion) bool {
+func (r *repository) pollPause(ctx context.Context, ctrl *controller, cluster desired.Cluster, commit string, seen *pauseVersion) bool {
 	s := r.service
 	limited, cancel := context.WithTimeout(ctx, pauseTimeout)
 	defer cancel()
+
 	store, err := s.access.ClusterStore(limited, cluster)
 	var doc state.PauseState
 	if err == nil {
@@ -138,10 +146,12 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 		seen.since = "unknown"                                                      // forces a reconcile once the pause is readable
 		return false
 	}
+
 	s.board.SetPause(cluster.Name, doc.Pause)
 	if _, err := s.elector.Lease(); err != nil { // plan-only, or the leader is unknown
 		return s.cfg.PlanOnly
 	}
+
 	var since, lastEvent string
 	if doc.Pause != nil {
 		since = doc.Pause.Since.String()
@@ -150,9 +160,10 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 		lastEvent = doc.Unaudited[n-1].ID
 	}
 	if since != seen.since || (lastEvent != "" && lastEvent != seen.lastEvent) {
-		c.enqueueByName(ctx, cluster.Name, schedule.Retry)
+		ctrl.enqueueByName(ctx, cluster.Name, schedule.Retry)
 	}
 	*seen = pauseVersion{since: since, lastEvent: lastEvent}
+
 	if len(doc.Unaudited) == 0 || commit == "" { // an audit record needs a commit
 		return len(doc.Unaudited) == 0
 	}
@@ -160,7 +171,7 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 		r.log.Warn("a pause or resume is not audited yet", "cluster", cluster.Name, "error", err)
 		return false
 	}
-	c.flushAuditLog(ctx)
+	ctrl.flushAuditLog(ctx)
 	return false
 }
 
@@ -225,15 +236,19 @@ func (s *Service) onCommand(cluster string) {
 
 // newPauseHandler returns the handler of the UI's pause or resume button. change is [state.Store.SetPause] or
 // [state.Store.Resume]. It returns nil for a plan-only service.
-func (s *Service) newPauseHandler(change func(*state.Store, context.Context, state.Request) (*state.Pause, error)) func(context.Context, string, state.Request) error {
+func (s *Service) newPauseHandler(
+	change func(*state.Store, context.Context, state.Request) (*state.Pause, error),
+) func(context.Context, string, state.Request) error {
 	if s.cfg.PlanOnly {
 		return nil
 	}
+
 	return func(ctx context.Context, name string, request state.Request) error {
 		repo, cluster := s.findCluster(name)
 		if repo == nil {
 			return fmt.Errorf("this service has no valid manifest of %s; use quorate pause or quorate resume", name)
 		}
+
 		ctx, cancel := context.WithTimeout(ctx, pauseTimeout)
 		defer cancel()
 		store, err := s.access.ClusterStore(ctx, cluster)
@@ -243,6 +258,7 @@ func (s *Service) newPauseHandler(change func(*state.Store, context.Context, sta
 		if _, err := change(store, ctx, request); err != nil {
 			return err
 		}
+
 		if pause, err := store.Pause(ctx); err == nil { // after an error, the next poll updates the UI
 			s.board.SetPause(name, pause)
 		}

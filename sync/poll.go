@@ -33,6 +33,7 @@ func (p *poller) poll(ctx context.Context) ([]string, error) {
 		}
 		return nil, err
 	}
+
 	changed, refused := p.advanceHead(ctx, commit)
 	if ctx.Err() == nil {
 		p.cfg.OnVerdict(ctx, headVerdict{
@@ -58,12 +59,14 @@ func (p *poller) findUnreportedProblems() condition.Condition {
 	if why := p.cfg.Promotion.CurrentRulebook().InvalidReason(); why.Code != "" {
 		return why
 	}
+
 	p.set.mu.Lock()
 	defer p.set.mu.Unlock()
 	hasCluster := map[string]bool{}
 	for _, m := range p.set.clusters {
 		hasCluster[m.unit] = true
 	}
+
 	var problems []desired.Problem
 	for _, path := range slices.Sorted(maps.Keys(p.set.units)) {
 		if !hasCluster[path] {
@@ -85,10 +88,12 @@ func (p *poller) advanceHead(ctx context.Context, commit gitrepo.Commit) (change
 	if commit.Hash == current {
 		return p.rereadIfNeeded(ctx), refused
 	}
+
 	commit, refused = p.gate.admitHead(ctx, commit, current != "")
 	if commit.Hash == "" {
 		return p.rereadIfNeeded(ctx), refused
 	}
+
 	book, unreadable := p.readRules(ctx, commit)
 	if unreadable.Code != "" {
 		return nil, unreadable
@@ -113,13 +118,16 @@ func (p *poller) rereadIfNeeded(ctx context.Context) []string {
 	if !retry || head.Hash == "" {
 		return nil
 	}
+
 	changed, _ := p.acceptCommit(ctx, head, p.cfg.Promotion.CurrentRulebook()) // after a failure, the manifests stay invalid
 	return changed
 }
 
 // acceptCommit reads the manifests of a commit, reports their problems, and makes the commit the controller's head. It returns
 // the sorted names of the clusters that need a reconcile. If the commit cannot be read, it returns why instead.
-func (p *poller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) (changed []string, unreadable condition.Condition) {
+func (p *poller) acceptCommit(
+	ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook,
+) (changed []string, unreadable condition.Condition) {
 	var unmanaged []promotion.Cluster
 	units, err := p.manifests.At(commit.Hash, book.Rules.StateStore)
 	if err == nil {
@@ -131,6 +139,7 @@ func (p *poller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book p
 	if err != nil {
 		return nil, p.reporter.reportUnreadable(ctx, commit.Hash, err)
 	}
+
 	p.set.mu.Lock()
 	old := p.set.units
 	p.set.mu.Unlock()
@@ -139,6 +148,7 @@ func (p *poller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book p
 		// ignored, because that commit may no longer exist.
 		old, _ = p.manifests.At(commit.Previous, book.Rules.StateStore)
 	}
+
 	p.set.mu.Lock()
 	members := p.set.clustersToManage(units)
 	p.set.mu.Unlock()
@@ -153,6 +163,7 @@ func (p *poller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book p
 	p.set.markAffected(changed, before, book)
 	p.set.head = commit
 	p.set.mu.Unlock()
+
 	p.reporter.postRollUp(ctx)
 	slices.Sort(changed)
 	return slices.Compact(changed), unreadable

@@ -29,11 +29,11 @@ const (
 
 // watchHealth probes the health of each cluster once per interval, independently of its reconciles, until ctx ends. The probes
 // are spread evenly over the interval. A change of health triggers a reconcile.
-func (r *repository) watchHealth(ctx context.Context, c *controller) {
+func (r *repository) watchHealth(ctx context.Context, ctrl *controller) {
 	interval := cmp.Or(r.service.cfg.HealthInterval, defaultHealthInterval)
 	var probing sync.Map // the names of the clusters whose probe is queued or running
 	for round := time.Now(); sleepUntil(ctx, round); round = laterTime(round.Add(interval), time.Now()) {
-		clusters := c.set.probeTargets()
+		clusters := ctrl.set.probeTargets()
 		for i, name := range slices.Sorted(maps.Keys(clusters)) {
 			if !sleepUntil(ctx, round.Add(interval*time.Duration(i)/time.Duration(len(clusters)))) {
 				return
@@ -42,12 +42,13 @@ func (r *repository) watchHealth(ctx context.Context, c *controller) {
 				r.publisher.republish(ctx, name, staleAfterIntervals*interval)
 				continue
 			}
-			c.tasks.Add(1)
+
+			ctrl.tasks.Add(1)
 			r.service.healthProbes.Add(ctx, name, queue.Check, func(job context.Context) {
-				defer c.tasks.Done()
+				defer ctrl.tasks.Done()
 				defer probing.Delete(name)
-				if r.probeHealth(job, c, clusters[name], interval) {
-					c.reconcileNow(ctx, name)
+				if r.probeHealth(job, ctrl, clusters[name], interval) {
+					ctrl.reconcileNow(ctx, name)
 				}
 			})
 		}
@@ -55,22 +56,24 @@ func (r *repository) watchHealth(ctx context.Context, c *controller) {
 }
 
 // probeHealth observes and publishes the health of a cluster, and reports whether it has changed.
-func (r *repository) probeHealth(ctx context.Context, c *controller, cluster desired.Cluster, interval time.Duration) bool {
+func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster desired.Cluster, interval time.Duration) bool {
 	ctx, probe := watchdog.Begin(ctx, "health probes")
 	defer probe.End()
 
 	s := r.service
-	if ctx.Err() != nil || !c.set.isManaged(cluster.Name) {
+	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) {
 		return false
 	}
 	if observedAt := r.publisher.republish(ctx, cluster.Name, 0); s.access.Now().Sub(observedAt) < interval/3 {
 		return false // a reconcile has just observed it
 	}
+
 	limited, cancel := context.WithTimeout(access.WithCachedKeys(ctx), probeTimeout)
 	defer cancel()
 	report := s.reconciler.Probe(limited, cluster)
 	s.access.Disconnect(cluster.Name)
-	if ctx.Err() != nil || !c.set.isManaged(cluster.Name) { // a shutdown makes probes fail
+
+	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) { // a shutdown makes probes fail
 		return false
 	}
 	return r.publisher.setHealth(ctx, cluster.Name, report)

@@ -75,17 +75,20 @@ func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change
 	entry.mu.Lock()
 	defer entry.mu.Unlock()
 	change(entry)
+
 	current := entry.status.WithRepositoryFailure(failure)
 	s := p.repo.service
 	events := s.notifier.Observe(current) // a refused head is notified once, and not for each cluster
 	current = current.WithRefusedHead(p.currentRefusal())
 	current.Service = p.describeService(entry)
+
 	s.board.SetStatus(current, entry.commit)
 	if current.Reconcile.Deleted {
 		s.metrics.Forget(cluster)
 	} else {
 		s.metrics.SetStatus(current)
 	}
+
 	for _, event := range events {
 		p.logEvent(ctx, current, event)
 		p.auditEvent(current, event)
@@ -152,6 +155,7 @@ func (p *publisher) setReconciled(ctx context.Context, t task, next status.Statu
 		if t.skipErr == nil {
 			entry.digest = t.cluster.Digest
 		}
+
 		entry.storeTarget = desired.Cluster{}
 		if hadLease {
 			entry.storeTarget = clusterAt(locationOf(t.cluster))
@@ -171,6 +175,7 @@ func (entry *publication) replaceStatus(next status.Status) {
 	if next.Health.ObservedAt.IsZero() || next.Health.ObservedAt.Before(last.Health.ObservedAt) {
 		next.Health = last.Health
 	}
+
 	next.Reconcile = status.Reconcile{Deleted: next.Reconcile.Deleted} // the other fields would keep the whole plan in memory
 	entry.status = next
 }
@@ -218,6 +223,7 @@ func (p *publisher) setVerdict(ctx context.Context, v headVerdict) {
 			p.republish(ctx, cluster, 0)
 		}
 	}
+
 	current := status.OfRepository(repositoryName, v.commit, v.refused, v.invalid)
 	for _, event := range p.repo.service.notifier.Observe(current) {
 		p.logEvent(ctx, current, event)
@@ -253,28 +259,37 @@ func (p *publisher) logEvent(ctx context.Context, s status.Status, e status.Even
 	if !known {
 		level = slog.LevelWarn
 	}
-	p.repo.log.Log(ctx, level, "status changed", "cluster", s.Name, "event", e.Kind, "health", s.Health.State, "sync", s.Sync, "cause", e.Cause, "remedy", e.Remedy, "code", e.Code)
+	p.repo.log.Log(ctx, level, "status changed",
+		"cluster", s.Name,
+		"event", e.Kind,
+		"health", s.Health.State,
+		"sync", s.Sync,
+		"cause", e.Cause,
+		"remedy", e.Remedy,
+		"code", e.Code,
+	)
 }
 
 // auditEvent writes a change of status to the audit log, which the next poll pushes.
-func (p *publisher) auditEvent(s status.Status, e status.Event) {
-	r := p.repo
-	if r.service.cfg.PlanOnly || r.service.elector.OnlyMonitors() || s.Commit == "" { // an audit record needs a commit
+func (p *publisher) auditEvent(current status.Status, event status.Event) {
+	repo := p.repo
+	if repo.service.cfg.PlanOnly || repo.service.elector.OnlyMonitors() || current.Commit == "" { // an audit record needs a commit
 		return
 	}
-	prefix := string(e.Kind) + ": "
+
+	prefix := string(event.Kind) + ": "
 	record := audit.Record{
-		Cluster:     s.Name,
-		Commit:      s.Commit,
+		Cluster:     current.Name,
+		Commit:      current.Commit,
 		Result:      audit.StatusChanged,
 		Maintenance: true,
-		Reason:      prefix + strings.TrimPrefix(e.Cause, prefix),
-		Code:        string(e.Code),
-		Began:       e.Since,
+		Reason:      prefix + strings.TrimPrefix(event.Cause, prefix),
+		Code:        string(event.Code),
+		Began:       event.Since,
 		Ended:       time.Now(),
 	}
-	if err := r.auditLog.Append(record); err != nil {
-		r.log.Warn("a change of status is not in the state store yet", "cluster", s.Name, "error", err)
+	if err := repo.auditLog.Append(record); err != nil {
+		repo.log.Warn("a change of status is not in the state store yet", "cluster", current.Name, "error", err)
 	}
 }
 
@@ -286,6 +301,7 @@ func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, c
 	if entry.storeTarget.Name == "" || key == entry.storedKey || ctx.Err() != nil {
 		return
 	}
+
 	s := p.repo.service
 	current.Layout = status.Layout{}
 	doc := status.Stored{
@@ -295,6 +311,7 @@ func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, c
 		HeadRefused: isRefused,
 		Service:     s.elector.Folder(),
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	store, err := s.access.ClusterStore(ctx, entry.storeTarget)
@@ -309,6 +326,7 @@ func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, c
 		p.repo.log.Debug("cannot store the status", "cluster", current.Name, "error", err)
 		return
 	}
+
 	entry.storedKey = key
 }
 
@@ -317,6 +335,7 @@ func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, c
 func statusFingerprint(s status.Status) string {
 	var key strings.Builder
 	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Health.State, s.Health.Starting)
+
 	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.Code, c.About) }
 	add(s.SyncReason())
 	add(s.Health.WorstFinding())
@@ -325,6 +344,7 @@ func statusFingerprint(s status.Status) string {
 			add(c)
 		}
 	}
+
 	if s.Sync == status.Blocked || s.Sync == status.Paused {
 		key.WriteString(s.Commit)
 		key.WriteString(s.SyncReason().Remedy()) // the remedy may contain a new ID to confirm

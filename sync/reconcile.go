@@ -33,6 +33,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	began := time.Now()
 	result := r.reconcileWithClaims(ctx, t)
 	hadLease := result.Mode != input.ModePlanOnly || result.Hold.Code == condition.PlanUnconfirmed
+
 	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
 	if locationChanged && !result.Mode.AppliesPlan() && !errors.Is(result.Err, lease.ErrHeld) {
 		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster at its old location.
@@ -43,19 +44,23 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		})
 		hadLease = false
 	}
+
 	result.Status.Name = c.Name
 	result.Status.Commit = t.commit
 	if !result.Status.Operation.InFlight {
 		s.access.Disconnect(c.Name)
 	}
+
 	r.rollouts.updateRollout(ctx, t, result)
 	if t.monitorOnly {
 		r.rollouts.endRemovedRollouts(t.commit, func(cluster string) bool { return cluster == c.Name })
 	}
+
 	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(c.Name))
 	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
 		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
 	}
+
 	switch {
 	case result.Report.ControlPlane != nil:
 		s.health.RecordObservation(c.Name, nil)
@@ -81,9 +86,11 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 	if t.skipErr != nil {
 		return r.reconcileUnderLease(ctx, req)
 	}
+
 	if req.Skip = r.reserveClaims(ctx, t.cluster); req.Skip != nil && t.accepted != locationOf(t.cluster) {
 		return reconcile.NotRun(req.Skip)
 	}
+
 	result := r.reconcileUnderLease(ctx, req)
 	if result.AppliesManifests() {
 		r.logUnsavedClaims(r.claims.recordAccepted(t.cluster))
@@ -99,6 +106,7 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 	if req.Skip != nil {
 		req.Commit = "" // the commit is not applied, so the lease must not name it
 	}
+
 	if !s.cfg.PlanOnly {
 		held, err := r.leases.acquireLease(ctx, req.Cluster, req.Commit)
 		if err != nil {
@@ -111,6 +119,7 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 			}()
 		}
 	}
+
 	return s.reconciler.Run(ctx, req)
 }
 
@@ -124,12 +133,21 @@ func (s *Service) onPlan(p reconcile.Planned) {
 
 // onStep shows the outcome of one step of a plan in the UI and logs it. Only finished steps are logged above debug level, because
 // waits are logged once, at the end of the reconcile.
-func (s *Service) onStep(cluster string, o apply.Outcome) {
-	s.board.UpdateStep(cluster, auditStepOf(o, false))
+func (s *Service) onStep(cluster string, outcome apply.Outcome) {
+	s.board.UpdateStep(cluster, auditStepOf(outcome, false))
+
 	level := slog.LevelDebug
-	if o.State == apply.Done {
+	if outcome.State == apply.Done {
 		level = slog.LevelInfo
 	}
-	s.log.Log(context.Background(), level, "step", "cluster", cluster, "effect", o.Effect, "ref", o.Ref, "state", o.State, "reason", o.Reason.String(), "code", o.Reason.Code, "took", o.Took)
-	s.cfg.Listeners.OnStep(cluster, o)
+	s.log.Log(context.Background(), level, "step",
+		"cluster", cluster,
+		"effect", outcome.Effect,
+		"ref", outcome.Ref,
+		"state", outcome.State,
+		"reason", outcome.Reason.String(),
+		"code", outcome.Reason.Code,
+		"took", outcome.Took,
+	)
+	s.cfg.Listeners.OnStep(cluster, outcome)
 }

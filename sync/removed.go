@@ -20,11 +20,13 @@ func (cr *commitReporter) startRemovalReport(ctx context.Context, commit string,
 	cr.set.mu.Lock()
 	defer cr.set.mu.Unlock()
 	cr.removing[c.Name] = true
+
 	cr.tasks.Go(func() {
 		ctx, report := watchdog.Begin(ctx, "removed clusters")
 		defer report.End()
 
 		cr.reportRemovedManifest(ctx, commit, c)
+
 		cr.set.mu.Lock()
 		delete(cr.removing, c.Name)
 		cr.set.mu.Unlock()
@@ -43,6 +45,7 @@ func (cr *commitReporter) reportRemovedManifest(ctx context.Context, commit stri
 		state, text = cr.removedManifestStatus(ctx, c)
 		cr.cfg.Log.Info("the manifest of a cluster that was to be deleted is gone", "cluster", c.Name, "commit", commit, "text", text)
 	}
+
 	cr.poster.postApplyStatus(ctx, commit, c.Name, state, text)
 	cr.endPending(ctx, commit, c, state, text)
 }
@@ -52,11 +55,15 @@ func (cr *commitReporter) removedManifestStatus(ctx context.Context, c desired.C
 	planned, err := cr.cfg.Plan(ctx, c)
 	switch {
 	case err != nil:
-		return commitstatus.Error, commitstatus.Describe(apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: "))
+		return commitstatus.Error,
+			commitstatus.Describe(apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: "))
 	case planned.IsDeleted():
 		return commitstatus.Success, planned.DescribeLeftovers()
 	}
-	return commitstatus.Failure, commitstatus.Describe(condition.Of(condition.DeletionUnfinished, "resources", len(planned.Plan.Changes), "instances", len(planned.Plan.Instances)))
+	return commitstatus.Failure, commitstatus.Describe(condition.Of(condition.DeletionUnfinished,
+		"resources", len(planned.Plan.Changes),
+		"instances", len(planned.Plan.Instances),
+	))
 }
 
 // isHandedBack reports whether the state store shows that a cluster is not this service's to monitor: no manifests were ever
@@ -67,6 +74,7 @@ func (s *Service) isHandedBack(ctx context.Context, c desired.Cluster) bool {
 	if err != nil {
 		return false
 	}
+
 	settings, _, err := reconcile.AcceptedSettings(ctx, store)
 	if err != nil {
 		return awsapi.Code(err) == "NoSuchBucket"
@@ -74,6 +82,7 @@ func (s *Service) isHandedBack(ctx context.Context, c desired.Cluster) bool {
 	if settings.Digest == "" {
 		return true
 	}
+
 	stored, found, err := state.Get[status.Stored](ctx, store, status.StoredFileName)
 	return err == nil && found && stored.Service != s.elector.Folder()
 }

@@ -39,73 +39,86 @@ type commitReporter struct {
 }
 
 // reportResult posts the commit statuses of a reconcile. It returns the state and the text of the cluster's apply status.
-func (cr *commitReporter) reportResult(ctx context.Context, m *managedCluster, t task, result reconcile.Result) (commitstatus.State, string) {
-	m.wait = m.wait.updated(result.Status, time.Now())
-	state, text := statustext.CommitStatus(result.Status, time.Since(m.wait.since))
+func (cr *commitReporter) reportResult(
+	ctx context.Context, managed *managedCluster, t task, result reconcile.Result,
+) (commitstatus.State, string) {
+	managed.wait = managed.wait.updated(result.Status, time.Now())
+	state, text := statustext.CommitStatus(result.Status, time.Since(managed.wait.since))
 	if wasCancelledByShutdown(ctx, result) {
 		state = commitstatus.Pending
 		text = commitstatus.Describe(condition.Of(condition.ServiceStopping))
 	}
-	if cr.reportShutdown(ctx, m, t, result, state, text) {
+	if cr.reportShutdown(ctx, managed, t, result, state, text) {
 		return state, text
 	}
+
 	cr.set.mu.Lock()
-	gone := cr.set.clusters[t.cluster.Name] != m || errors.Is(m.skipErr, errManifestGone)
+	gone := cr.set.clusters[t.cluster.Name] != managed || errors.Is(managed.skipErr, errManifestGone)
 	cr.set.mu.Unlock()
 	if state == commitstatus.Pending && gone {
 		state = commitstatus.Failure
 		text = commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
+
 	if result.Hold.Code == condition.NewerCommit {
 		return state, text // the next reconcile reports on the newer commit; this commit keeps its status
 	}
 	if t.skipErr != nil {
 		if t.commit != "" && !gone { // reportRemovedManifest posts the status of a removed cluster
-			cr.reportApply(ctx, m, t, false, state, "", text)
+			cr.reportApply(ctx, managed, t, false, state, "", text)
 		}
 		return state, text
 	}
-	return state, cr.reportPlannedResult(ctx, m, t, result, state, text)
+	return state, cr.reportPlannedResult(ctx, managed, t, result, state, text)
 }
 
 // reportPlannedResult posts the apply and drift statuses of a cluster with valid manifests, and ends the pending statuses of
 // earlier commits. It returns text, prefixed with the summary of the applied changes.
-func (cr *commitReporter) reportPlannedResult(ctx context.Context, m *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string) string {
+func (cr *commitReporter) reportPlannedResult(
+	ctx context.Context, managed *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string,
+) string {
 	want := t.cluster
 	commit := t.commit
 	paused := result.Status.Reconcile.Paused
-	if !cr.shouldPostApplyStatus(m, t, paused, state, text) {
-		m.changeSummary = "" // no status is posted, so the audit log need not be read
-	} else if state != commitstatus.Success || m.changeSummaryCommit != commit || m.changeSummary == "" { // a repeated success reuses the summary
-		m.changeSummary = cr.summarizeChanges(ctx, want, state, commit)
-		m.changeSummaryCommit = commit
+
+	// A repeated success reuses the summary.
+	if !cr.shouldPostApplyStatus(managed, t, paused, state, text) {
+		managed.changeSummary = "" // no status is posted, so the audit log need not be read
+	} else if state != commitstatus.Success || managed.changeSummaryCommit != commit || managed.changeSummary == "" {
+		managed.changeSummary = cr.summarizeChanges(ctx, want, state, commit)
+		managed.changeSummaryCommit = commit
 	}
-	m.succeededCommit = ""
+
+	managed.succeededCommit = ""
 	if state == commitstatus.Success {
-		m.succeededCommit = commit
+		managed.succeededCommit = commit
 	}
-	cr.reportApply(ctx, m, t, paused, state, m.changeSummary, text)
-	if state != commitstatus.Pending || m.supersededBy != commit {
-		m.supersededBy = commit
+
+	cr.reportApply(ctx, managed, t, paused, state, managed.changeSummary, text)
+	if state != commitstatus.Pending || managed.supersededBy != commit {
+		managed.supersededBy = commit
 		cr.endPending(ctx, commit, want, state, text)
 	}
-	cr.reportDrift(ctx, m, commit, want, result)
-	return m.changeSummary + text
+	cr.reportDrift(ctx, managed, commit, want, result)
+	return managed.changeSummary + text
 }
 
 // reportShutdown handles the status of a reconcile that did not succeed while the service was shutting down. A shutdown makes
 // probes and steps fail, even without an error of the reconcile, and such a failure must not replace the commit's earlier result.
 // It returns false if the caller is to report the result as usual.
-func (cr *commitReporter) reportShutdown(ctx context.Context, m *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string) bool {
+func (cr *commitReporter) reportShutdown(
+	ctx context.Context, managed *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string,
+) bool {
 	switch {
 	case ctx.Err() == nil || state == commitstatus.Success || t.commit == "":
 		return false
-	case m.succeededCommit == t.commit:
+	case managed.succeededCommit == t.commit:
 		return true
-	case (!m.lastStatusFinal && m.hasReconciled) || result.Report.Acted():
+	case (!managed.lastStatusFinal && managed.hasReconciled) || result.Report.Acted():
 		return false
 	}
-	if cr.shouldPostStatus(m, t.cluster.Name, t.commit, false) { // First keeps a result that was posted before a restart
+
+	if cr.shouldPostStatus(managed, t.cluster.Name, t.commit, false) { // First keeps a result that was posted before a restart
 		cr.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      t.commit,
 			Context:     applyContext(t.cluster.Name),
@@ -129,6 +142,7 @@ func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
 // reportUnreadable logs and posts why the manifests of a commit cannot be read, and returns that as a condition.
 func (cr *commitReporter) reportUnreadable(ctx context.Context, commit string, err error) condition.Condition {
 	cr.cfg.Log.Error("cannot read the manifests", "commit", commit, "error", err)
+
 	name := "quorate/manifests"
 	why := condition.Of(condition.CommitUnreadable, "why", err)
 	if errors.Is(err, gitrepo.ErrPathMissing) {
@@ -146,7 +160,9 @@ func manifestsContext(path string) string { return manifestsPrefix + statusConte
 
 // reportManifests posts a status for each unit that is invalid or has become valid again. It also reports the clusters whose
 // manifests were removed.
-func (cr *commitReporter) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]managedCluster) {
+func (cr *commitReporter) reportManifests(
+	ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]managedCluster,
+) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		status := commitstatus.Status{
 			Commit:      commit,
@@ -155,7 +171,8 @@ func (cr *commitReporter) reportManifests(ctx context.Context, commit string, ol
 			Description: "the manifests are valid",
 		}
 		if refused := units[path].Errors(); len(refused) > 0 {
-			status.State, status.Description = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(refused)))
+			status.State, status.Description = commitstatus.Failure,
+				commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(refused)))
 			for _, p := range refused {
 				cr.cfg.Log.Error("problem", "at", p.String())
 			}
@@ -164,6 +181,7 @@ func (cr *commitReporter) reportManifests(ctx context.Context, commit string, ol
 		}
 		cr.poster.postStatus(ctx, status)
 	}
+
 	current := manifests.Clusters(units)
 	before := manifests.Clusters(old)
 	cr.set.mu.Lock()
@@ -173,12 +191,14 @@ func (cr *commitReporter) reportManifests(ctx context.Context, commit string, ol
 		}
 	}
 	cr.set.mu.Unlock()
+
 	paths := manifests.Paths(old)
 	for name, c := range before {
 		_, described := current[name]
 		next, stillManaged := members[name]
 		stillManaged = stillManaged && !errors.Is(next.skipErr, errManifestGone)
-		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 }) // invalid manifests may still describe the cluster
+		// Invalid manifests may still describe the cluster.
+		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 })
 		if !described && !stillManaged && !invalid {
 			cr.startRemovalReport(ctx, commit, c)
 		}
@@ -200,10 +220,12 @@ func statusContext(path string) string {
 
 // reportDrift posts the commit status that says whether AWS still matches a cluster's applied manifests. "no drift" is posted
 // only once per commit, because repeating it would make the Git notes grow without bound.
-func (cr *commitReporter) reportDrift(ctx context.Context, m *managedCluster, commit string, want desired.Cluster, r reconcile.Result) {
-	if why := r.Planned.KopsDrift; why.Code != "" && r.Err == nil {
-		m.noDriftCommit = ""
-		cr.recordDrift(m, want.Name, commit, commitstatus.Failure)
+func (cr *commitReporter) reportDrift(
+	ctx context.Context, managed *managedCluster, commit string, want desired.Cluster, result reconcile.Result,
+) {
+	if why := result.Planned.KopsDrift; why.Code != "" && result.Err == nil {
+		managed.noDriftCommit = ""
+		cr.recordDrift(managed, want.Name, commit, commitstatus.Failure)
 		cr.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      commit,
 			Context:     reconcile.DriftContext(want.Name),
@@ -212,26 +234,29 @@ func (cr *commitReporter) reportDrift(ctx context.Context, m *managedCluster, co
 		})
 		return
 	}
-	report := r.Planned.Drift
-	if r.Err != nil || report == nil || r.Planned.Plan.IsTeardown() {
+
+	report := result.Planned.Drift
+	if result.Err != nil || report == nil || result.Planned.Plan.IsTeardown() {
 		return
 	}
-	isApplied := report.PreviouslyApplied || r.Status.Applied
-	if !isApplied && r.Planned.ReportedDrift().Code == "" {
+	isApplied := report.PreviouslyApplied || result.Status.Applied
+	if !isApplied && result.Planned.ReportedDrift().Code == "" {
 		return
 	}
+
 	state, text := report.Status(want.Name)
-	if !cr.recordDrift(m, want.Name, commit, state) {
+	if !cr.recordDrift(managed, want.Name, commit, state) {
 		return
 	}
 	switch {
 	case state != commitstatus.Success:
-		m.noDriftCommit = ""
-	case m.noDriftCommit == commit:
+		managed.noDriftCommit = ""
+	case managed.noDriftCommit == commit:
 		return
 	default:
-		m.noDriftCommit = commit
+		managed.noDriftCommit = commit
 	}
+
 	cr.poster.postStatus(ctx, commitstatus.Status{
 		Commit:      commit,
 		Context:     reconcile.DriftContext(want.Name),

@@ -70,6 +70,7 @@ type repository struct {
 	inventory *state.Document
 	claims    *claimRegistry
 	promotion *promotion.Promotion
+
 	// controller points to nil until the repository runs.
 	controller atomic.Pointer[controller]
 	// pauseChanged makes the service read immediately which clusters are paused.
@@ -95,6 +96,7 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 	r.Git.Dir = filepath.Join(s.cfg.StateDir, "git")
 	r.Path = normalizePath(r.Path)
 	r.publisher = newPublisher(r)
+
 	if err := configureGitAuth(&r.RepositoryConfig); err != nil {
 		return nil, err
 	}
@@ -103,6 +105,8 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 			return nil, err
 		}
 	}
+
+	// The rules need the mirror, and the outputs need both.
 	if err := r.openInputs(); err != nil {
 		return nil, err
 	}
@@ -142,6 +146,7 @@ func (r *repository) openInputs() (err error) {
 	}
 	r.checkout = &checkout{RepositoryConfig: r.RepositoryConfig, git: r.git}
 	r.leases = &leaseKeeper{service: r.service, checkout: r.checkout}
+
 	source := sha256.Sum256([]byte(r.checkout.sourceID()))
 	if r.lastHead, err = r.session.Open(fmt.Sprintf("head-%.6x.json", source)); err != nil {
 		return err
@@ -149,6 +154,7 @@ func (r *repository) openInputs() (err error) {
 	if r.inventory, err = r.session.Open(fmt.Sprintf("clusters-%.6x.json", source)); err != nil {
 		return err
 	}
+
 	claims, err := r.session.Open("cluster-claims.json")
 	if err != nil {
 		return err
@@ -156,6 +162,7 @@ func (r *repository) openInputs() (err error) {
 	if r.claims, err = openClaimRegistry(claims); err != nil {
 		return err
 	}
+
 	r.schedule, err = schedule.New(r.service.cfg.Schedule)
 	return err
 }
@@ -166,6 +173,7 @@ func (r *repository) openOutputs() (err error) {
 	if r.host, err = openHost(r.RepositoryConfig, commitstatus.NewNotes(r.git), r.log); err != nil {
 		return err
 	}
+
 	doc, err := r.session.Open("statuses.json")
 	if err != nil {
 		return err
@@ -175,6 +183,7 @@ func (r *repository) openOutputs() (err error) {
 	}
 	r.batches = batch.NewWindow()
 	r.spool.Window = r.batches
+
 	if r.auditLog, err = r.openAuditLog(); err != nil {
 		return err
 	}
@@ -191,6 +200,7 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return audit.Open(audit.Config{
 		State:   doc,
 		Window:  r.batches,
@@ -222,11 +232,13 @@ func (r *repository) run(ctx context.Context) {
 	if !r.service.cfg.PlanOnly {
 		r.rollouts.resumeRollouts()
 	}
+
 	out := &outbox{service: r.service, batches: r.batches, spool: r.spool, auditLog: r.auditLog}
 	var tasks sync.WaitGroup
 	tasks.Go(func() { out.flushOutputs(ctx) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
 	r.runController(ctx)
+
 	tasks.Wait()
 	out.flushLastBatch(ctx)
 }
@@ -234,8 +246,9 @@ func (r *repository) run(ctx context.Context) {
 // runController builds the controller, and runs it together with the health, pause and backup watchers until ctx ends.
 func (r *repository) runController(ctx context.Context) {
 	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.DescribeRef(), "path", r.Path)
+
 	s := r.service
-	c := newController(controllerConfig{
+	ctrl := newController(controllerConfig{
 		Repository: r.git,
 		Path:       r.Path,
 		Shard:      s.cfg.Shard,
@@ -286,13 +299,14 @@ func (r *repository) runController(ctx context.Context) {
 			r.reviews.Clusters.Forget(cluster)
 		},
 	})
-	r.controller.Store(c)
-	c.tasks.Go(func() { r.watchHealth(ctx, c) })
-	c.tasks.Go(func() { r.watchPauses(ctx, c) })
+	r.controller.Store(ctrl)
+
+	ctrl.tasks.Go(func() { r.watchHealth(ctx, ctrl) })
+	ctrl.tasks.Go(func() { r.watchPauses(ctx, ctrl) })
 	if !s.elector.OnlyMonitors() {
-		c.tasks.Go(func() { s.watchBackups(ctx, c) })
+		ctrl.tasks.Go(func() { s.watchBackups(ctx, ctrl) })
 	}
-	c.Run(ctx)
+	ctrl.Run(ctx)
 }
 
 // handleWebhook forwards a webhook event to the pull request planner, and polls immediately if the followed ref was pushed.

@@ -43,6 +43,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	doc, err := r.session.Open("upgrade-steps.json")
 	if err != nil {
 		return nil, err
@@ -129,6 +130,7 @@ func (r *repository) liveFacts(proposed desired.Cluster) reconcile.LiveFacts {
 		}
 		return live
 	}
+
 	return reconcile.LiveFacts{OpenAPI: func(context.Context) (reconcile.UpgradeAPI, error) {
 		return nil, errors.New("this service knows no merged cluster of that name and region")
 	}}
@@ -139,22 +141,35 @@ const maxPullRequestClients = 100
 
 // planPullRequest computes the plan for a cluster of a pull request. It fails unless trustedStore is set, which means that the
 // base branch names the same state store.
-func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, base *desired.Cluster, trustedStore bool, live reconcile.LiveFacts, managed func() []desired.Claims) (reconcile.Proposal, error) {
+func (s *Service) planPullRequest(
+	ctx context.Context,
+	provider *access.Provider,
+	c desired.Cluster,
+	base *desired.Cluster,
+	trustedStore bool,
+	live reconcile.LiveFacts,
+	managed func() []desired.Claims,
+) (reconcile.Proposal, error) {
 	provider.TrimClients(maxPullRequestClients)
 	planner, err := provider.Planner(ctx, c)
 	if err != nil {
 		return reconcile.Proposal{}, err
 	}
+
 	planner.Prices = s.cfg.Prices
 	planner.Identity.ManagedClaims = managed
 	if trustedStore {
 		planner.UseLiveFacts(ctx, live)
 		return planner.PlanProposal(ctx, c, base)
 	}
+
 	if len(c.CustomStores()) > 0 {
-		return reconcile.Proposal{}, fmt.Errorf("no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan", c.Name)
+		return reconcile.Proposal{}, fmt.Errorf(
+			"no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan",
+			c.Name)
 	}
-	return reconcile.Proposal{}, fmt.Errorf("no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
+	return reconcile.Proposal{}, fmt.Errorf(
+		"no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
 		c.Name, rules.File, strings.TrimSuffix(c.ConfigBase, "/"+c.Name))
 }
 
@@ -183,6 +198,7 @@ func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reco
 		}
 		r.lastLiveFacts.Store(c.Name, live)
 		r.reviews.Clusters.Observe(c.Name, result)
+
 		driftCheckSucceeded := reason == schedule.Drift && result.Err == nil
 		servesMetrics := r.service.cfg.Web.Address != ""
 		if driftCheckSucceeded && servesMetrics {

@@ -42,6 +42,7 @@ func (r *repository) openRollouts() error {
 	if err != nil {
 		return err
 	}
+
 	r.rollouts = &rolloutPublisher{
 		service:   r.service,
 		checkout:  r.checkout,
@@ -103,7 +104,9 @@ func (p *rolloutPublisher) updateRollout(ctx context.Context, t task, result rec
 	if (ctx.Err() != nil && !result.Status.Applied) || errors.Is(result.Err, context.Canceled) {
 		return // a shutdown makes probes and steps fail, which says nothing about the rollout
 	}
+
 	p.tracker.Update(p.rolloutTarget(t.cluster, t.commit, t.skipErr == nil), result.Status)
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	if record, found := p.tracker.Latest(t.cluster.Name); found && !record.IsOpen() && !record.Published.End {
@@ -119,6 +122,7 @@ func (p *rolloutPublisher) endRemovedRollouts(commit string, isRemoved func(clus
 	if commit == "" || p.service.cfg.PlanOnly {
 		return
 	}
+
 	var removed []string
 	p.tracker.EndRemoved(commit, func(cluster string) bool {
 		if !isRemoved(cluster) {
@@ -127,6 +131,7 @@ func (p *rolloutPublisher) endRemovedRollouts(commit string, isRemoved func(clus
 		removed = append(removed, cluster)
 		return true
 	})
+
 	for _, cluster := range removed {
 		p.publishRollouts(cluster)
 	}
@@ -139,6 +144,7 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 		if record.Started.IsZero() {
 			continue
 		}
+
 		if !record.Published.Start {
 			p.service.notifier.SendRollout(record, notify.Started)
 			p.tracker.Modify(record, func(record *rollouts.Record) { record.Published.Start = true })
@@ -146,6 +152,7 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 		if record.IsOpen() || record.Published.End {
 			continue
 		}
+
 		// After a failed upload the record stays queued in the audit log, and the upload is retried.
 		if err := p.auditLog.Append(rolloutAuditRecord(record.Attributed())); err != nil {
 			p.service.log.Warn("the result of a rollout is not in the state store yet", "cluster", cluster, "error", err)
@@ -206,17 +213,24 @@ func (p *rolloutPublisher) findPullRequest(ctx context.Context, record rollouts.
 	if record.Published.Origin || !host.HasPullRequests(p.host) {
 		return
 	}
+
 	pr, err := p.host.Merged(ctx, p.checkout.branch(), record.Commit)
 	isDirectPush := errors.Is(err, host.ErrNotFound) && time.Since(record.Created) > mergeIndexTime
 	if err != nil && !isDirectPush {
 		return // a later call asks again
 	}
+
 	var approvers []string
 	if !isDirectPush {
 		if approvers, err = host.Approvers(ctx, p.host, pr); err != nil {
-			p.service.log.Warn("the approvers are left out of a rollout's record", "cluster", record.Cluster, "number", pr.Number, "error", err)
+			p.service.log.Warn("the approvers are left out of a rollout's record",
+				"cluster", record.Cluster,
+				"number", pr.Number,
+				"error", err,
+			)
 		}
 	}
+
 	p.tracker.Modify(record, func(record *rollouts.Record) {
 		record.PullRequest = rollouts.PullRequest{Number: pr.Number, URL: pr.URL}
 		record.Approvers = printable.JoinFirst(approvers, maxApprovers, ", ")

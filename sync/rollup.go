@@ -33,18 +33,18 @@ type clusterStatus struct {
 // markAffected sets needsPost for the clusters whose manifests or rules a new head changes. The caller must hold set.mu, and set.head
 // must still be the previous head.
 func (set *clusterSet) markAffected(changed []string, before, now promotion.Rulebook) {
-	for name, m := range set.clusters {
+	for name, managed := range set.clusters {
 		switch entry := set.inventory[name]; {
 		case set.head.Hash == "": // after a start, every cluster is reconciled
-			m.status.needsPost = entry.Files != m.filesHash || entry.InFlight
+			managed.status.needsPost = entry.Files != managed.filesHash || entry.InFlight
 		case slices.Contains(changed, name):
-			m.status.apply = commitstatus.Pending
-			m.status.drift = ""
-			m.status.needsPost = true
-			m.status.generation++
-		case rulesChangedFor(m.want.File, before, now):
-			m.status.needsPost = true
-			m.status.generation++ // otherwise a running reconcile of the previous commit would clear needsPost
+			managed.status.apply = commitstatus.Pending
+			managed.status.drift = ""
+			managed.status.needsPost = true
+			managed.status.generation++
+		case rulesChangedFor(managed.want.File, before, now):
+			managed.status.needsPost = true
+			managed.status.generation++ // otherwise a running reconcile of the previous commit would clear needsPost
 		}
 	}
 }
@@ -69,6 +69,7 @@ func (cr *commitReporter) shouldPostStatus(m *managedCluster, name, commit strin
 	}) {
 		return false
 	}
+
 	cr.set.mu.Lock()
 	defer cr.set.mu.Unlock()
 	m.status.postedOn = commit
@@ -77,19 +78,22 @@ func (cr *commitReporter) shouldPostStatus(m *managedCluster, name, commit strin
 
 // reportApply posts the status that says whether a commit was applied to a cluster, and saves its state for the roll-up. Nothing
 // is posted if the commit did not affect the cluster and its status is unchanged.
-func (cr *commitReporter) reportApply(ctx context.Context, m *managedCluster, t task, paused bool, state commitstatus.State, prefix, text string) {
-	if cr.shouldPostApplyStatus(m, t, paused, state, text) {
+func (cr *commitReporter) reportApply(
+	ctx context.Context, managed *managedCluster, t task, paused bool, state commitstatus.State, prefix, text string,
+) {
+	if cr.shouldPostApplyStatus(managed, t, paused, state, text) {
 		cr.poster.postApplyStatus(ctx, t.commit, t.cluster.Name, state, prefix+text)
 	}
+
 	cr.set.mu.Lock()
 	defer cr.set.mu.Unlock()
-	if m.status.apply != state || m.status.generation != t.generation {
+	if managed.status.apply != state || managed.status.generation != t.generation {
 		cr.rollUpStale.Store(true)
 	}
-	if m.status.generation == t.generation {
-		m.status.apply = state
-		m.status.text = text
-		m.status.needsPost = state != commitstatus.Success
+	if managed.status.generation == t.generation {
+		managed.status.apply = state
+		managed.status.text = text
+		managed.status.needsPost = state != commitstatus.Success
 	}
 }
 
@@ -129,17 +133,18 @@ func (cr *commitReporter) updateRollUp(ctx context.Context) {
 func (cr *commitReporter) postRollUp(ctx context.Context) {
 	cr.rollUpMu.Lock()
 	defer cr.rollUpMu.Unlock()
+
 	cr.set.mu.Lock()
 	status := commitstatus.Status{Commit: cr.set.head.Hash, Context: cr.rollUpContext()}
 	states := map[string]commitstatus.State{}
 	invalid := map[string]bool{}
-	for name, m := range cr.set.clusters {
-		if errors.Is(m.skipErr, errManifestGone) {
+	for name, managed := range cr.set.clusters {
+		if errors.Is(managed.skipErr, errManifestGone) {
 			continue // the removal has its own status
 		}
-		states[name] = worseState(cmp.Or(m.status.apply, commitstatus.Pending), m.status.drift)
-		invalid[manifestsContext(m.unit)] = m.skipErr != nil // the cluster is counted instead of its manifests
-		status.First = status.First || m.status.apply == ""  // a restart must not replace an earlier result
+		states[name] = worseState(cmp.Or(managed.status.apply, commitstatus.Pending), managed.status.drift)
+		invalid[manifestsContext(managed.unit)] = managed.skipErr != nil // the cluster is counted instead of its manifests
+		status.First = status.First || managed.status.apply == ""        // a restart must not replace an earlier result
 	}
 	for name := range cr.removing {
 		states[name] = commitstatus.Pending
@@ -148,6 +153,7 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 	if status.Commit == "" {
 		return
 	}
+
 	for _, posted := range cr.cfg.Statuses(status.Commit) {
 		name, isCluster := strings.CutPrefix(posted.Context, applyContext(""))
 		switch {
@@ -158,6 +164,7 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 			states[posted.Context] = posted.State
 		}
 	}
+
 	status.State, status.Description = summarizeStates(states)
 	if status != cr.rollUp {
 		cr.poster.postStatus(ctx, status)
@@ -179,6 +186,7 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 		}
 		worst = worseState(worst, states[name])
 	}
+
 	if len(failed) > 0 {
 		parts = append(parts, "needs attention: "+printable.JoinFirst(failed, 2, ", "))
 	}
@@ -197,6 +205,7 @@ func (cr *commitReporter) endRollUps(ctx context.Context, head string) {
 		if old.Context != cr.rollUpContext() || old.Commit == head {
 			continue
 		}
+
 		state := commitstatus.Success
 		pending := false
 		for _, posted := range cr.cfg.Statuses(old.Commit) {
@@ -205,6 +214,7 @@ func (cr *commitReporter) endRollUps(ctx context.Context, head string) {
 				pending = pending || posted.State == commitstatus.Pending
 			}
 		}
+
 		if !pending {
 			cr.poster.postStatus(ctx, commitstatus.Status{
 				Commit:      old.Commit,

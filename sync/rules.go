@@ -18,20 +18,22 @@ const rulesContext = "quorate/rules"
 
 // recordProgress reports the outcome of a reconcile to the evaluator of quorate.yaml, which decides in what order clusters
 // change. It schedules the clusters that were waiting for that outcome, and posts a commit status if a user overrode the rules.
-func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, want desired.Cluster, r reconcile.Result) {
+func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, want desired.Cluster, result reconcile.Result) {
 	if ctx.Err() != nil {
 		return // a reconcile that a shutdown interrupted says nothing about the cluster
 	}
-	if r.Decision != nil && r.Decision.Override != "" && !r.Status.Reconcile.Gated {
+
+	if result.Decision != nil && result.Decision.Override != "" && !result.Status.Reconcile.Gated {
 		s.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      head.Hash,
 			Context:     rulesContext,
 			State:       commitstatus.Success,
-			Description: r.Decision.Reason.String(),
+			Description: result.Decision.Reason.String(),
 		})
 		s.reporter.rollUpStale.Store(true)
 	}
-	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(r, want)) {
+
+	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(result, want)) {
 		s.cfg.Schedule.RequeueAt(name, time.Now())
 	}
 }
@@ -49,12 +51,14 @@ func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotio
 	for _, problem := range book.Problems {
 		p.cfg.Log.Error("problem", "at", problem.String())
 	}
+
 	var unenforced condition.Condition
 	if book.Rules.HasApprovals() {
 		limited, cancel := context.WithTimeout(ctx, postTimeout)
 		unenforced = p.cfg.CheckEnforcement(limited)
 		cancel()
 	}
+
 	switch before := p.cfg.Promotion.CurrentRulebook(); {
 	case len(book.Problems) > 0:
 		p.poster.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.InvalidReason())
@@ -92,6 +96,7 @@ func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unm
 			})
 		}
 	}
+
 	for path, u := range p.set.units {
 		if len(u.Errors()) > 0 {
 			clusters = append(clusters, describeInvalidUnit(path, u))

@@ -43,22 +43,26 @@ type Config struct {
 	// StateStore, if set, is the URL of a state store of the clusters. A service that starts with an empty StateDir while
 	// Git is down finds its state there.
 	StateStore string
+
 	// Parallel is how many clusters are reconciled at once; zero means 4.
 	Parallel int
 	// HealthInterval is the time between two probes of a cluster's health; zero means 30 s.
 	HealthInterval time.Duration
 	// PlanOnly makes the service only post what it would do. All its AWS clients are read-only.
 	PlanOnly bool
+
 	// Access configures the connections to AWS and to the clusters.
 	Access       access.Config
 	PullRequests PullRequestConfig
 	Web          WebConfig
 	// WebhookAddress is where webhooks are received, such as ":8080"; empty for none.
 	WebhookAddress string
+
 	// NotifyFile is the file that lists the receivers of notifications. If it is empty, they are read from $QUORATE_NOTIFY.
 	NotifyFile string
 	// Receivers get notifications in addition to those from NotifyFile or the environment.
 	Receivers []notify.Receiver
+
 	// Prices are used to estimate costs in plans.
 	Prices prices.Table
 	// Version is shown in metrics and written into the audit log.
@@ -136,11 +140,13 @@ func New(cfg Config) (*Service, error) {
 	if err := checkShardName(cfg.Shard); err != nil {
 		return nil, err
 	}
+
 	if cache, err := os.UserCacheDir(); cfg.StateDir == "" && err == nil { // if there is no directory at all, only Run fails
 		cfg.StateDir = filepath.Join(cache, "quorate")
 	}
 	cfg.Parallel = cmp.Or(cfg.Parallel, 4)
 	cfg.Listeners = cfg.Listeners.withDefaults()
+
 	s := &Service{
 		log:     cfg.Log,
 		health:  web.NewHealth(cfg.StateDir, cfg.Schedule.Poll),
@@ -150,20 +156,22 @@ func New(cfg Config) (*Service, error) {
 
 		healthProbes: queue.New(healthWorkers),
 	}
+
 	cfg.Access.ReadOnly = cfg.PlanOnly
 	onAnswer := cfg.Access.OnResponse
-	cfg.Access.OnResponse = func(a awsapi.RequestOutcome) {
-		s.logWrite(a)
-		s.metrics.RecordAWSCall(a.Service, a.Operation, a.Throttled)
-		for _, l := range a.Limits {
-			s.metrics.RecordRateLimit(l.Account, l.Region, l.Family, l.PerSecond, l.Waited)
+	cfg.Access.OnResponse = func(outcome awsapi.RequestOutcome) {
+		s.logWrite(outcome)
+		s.metrics.RecordAWSCall(outcome.Service, outcome.Operation, outcome.Throttled)
+		for _, limit := range outcome.Limits {
+			s.metrics.RecordRateLimit(limit.Account, limit.Region, limit.Family, limit.PerSecond, limit.Waited)
 		}
 		if onAnswer != nil {
-			onAnswer(a)
+			onAnswer(outcome)
 		}
 	}
 	s.cfg = cfg
 	s.access = access.New(cfg.Access)
+
 	s.elector = leader.New(leader.Config{
 		Identity:       access.Identity("quorate run"),
 		WebAddress:     cfg.Web.Address,
@@ -187,10 +195,12 @@ func (s *Service) logWrite(request awsapi.RequestOutcome) {
 	if write == nil {
 		return
 	}
+
 	attrs := []any{"service", request.Service, "operation", request.Operation, "resource", write.Resource, "requestID", write.RequestID}
 	if write.Err != nil {
 		attrs = append(attrs, "error", cmp.Or(awsapi.Code(write.Err), "no response")) // AWS's message can quote the request
 	}
+
 	if strings.Contains(write.Resource, ".quorate/") {
 		s.log.Debug("AWS write", attrs...)
 		return
@@ -233,29 +243,35 @@ func (s *Service) serve(ctx context.Context) error {
 			return fmt.Errorf("--trusted-keys-file: %w", err)
 		}
 	}
+
 	stopWebServer, err := s.startWebServer() //nolint:contextcheck // it serves until the shutdown has finished
 	if err != nil {
 		return err
 	}
 	defer stopWebServer()
+
 	unlock, err := s.lockStateDir(ctx)
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
 	if err := kopsbin.CheckSandbox(); err != nil {
 		s.log.Warn("the sandbox for kops is not enforced, so pull requests from forks are not planned", "reason", err)
 	}
+
 	stopWebhookServer, err := s.startWebhookServer(ctx, &s.elector.Webhooks)
 	if err != nil {
 		return err
 	}
 	defer stopWebhookServer()
+
 	for ctx.Err() == nil {
 		if err := s.runTerm(ctx); err != nil {
 			return err
 		}
 	}
+
 	s.log.Info("stopped")
 	return nil
 }
@@ -274,11 +290,13 @@ func (s *Service) runTerm(ctx context.Context) error {
 	if s.cfg.PlanOnly { // a plan-only service disturbs no other and cannot write to S3, so it skips the election
 		return s.runRepository(ctx, repo)
 	}
+
 	term := s.awaitLeadership(ctx, repo)
 	if term == nil {
 		return nil
 	}
 	defer term.End(ctx)
+
 	if repo, err = s.openRepository(term.State); err == nil { // reopen it with the previous leader's state
 		_, err = term.State.Open(notificationsDocument)
 	}
@@ -286,6 +304,7 @@ func (s *Service) runTerm(ctx context.Context) error {
 		term.Resign(err)
 		return nil
 	}
+
 	defer repo.publisher.clearStatuses()
 	term.Monitor(repo.selfCheck(repo.pollAsLeader))
 	return s.runRepository(term.Context, repo) //nolint:contextcheck // the term's context derives from ctx
@@ -294,19 +313,23 @@ func (s *Service) runTerm(ctx context.Context) error {
 // runRepository runs the notifier, the webhook handler and the repository until ctx ends.
 func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 	defer s.leases.releaseAll(ctx)
+
 	stopNotifier, err := s.startNotifier(ctx, repo.session)
 	if err != nil {
 		return err
 	}
 	defer stopNotifier()
+
 	s.repo.Store(repo)
 	defer s.repo.Store(nil)
+
 	if s.elector.OnlyMonitors() {
 		s.log.Warn("the leader is unknown; this service only monitors the clusters")
 		s.showStandby("it cannot be seen which service leads")
 		repo.runController(ctx)
 		return nil
 	}
+
 	s.showLeading(repo)
 	if s.cfg.WebhookAddress != "" {
 		hooks, err := newWebhookHandler(repo.RepositoryConfig, repo.handleWebhook, s.log)
@@ -315,6 +338,7 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 		}
 		s.elector.Webhooks.SetHandler(hooks)
 	}
+
 	repo.run(ctx)
 	return nil
 }
@@ -327,10 +351,12 @@ func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
 		if !errors.Is(err, durable.ErrLocked) {
 			return unlock, err
 		}
+
 		if !logged {
 			s.log.Warn("another service works from this state folder; this one is the standby until it ends", "folder", s.cfg.StateDir)
 		}
 		s.showStandby("another service works from the state folder")
+
 		select {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("stopped while the standby: %w", err)

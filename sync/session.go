@@ -22,6 +22,7 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 	if s.cfg.PlanOnly {
 		return &Session{service: s}, nil
 	}
+
 	// First check that the manifests use no S3 folder, name or AWS resource of another cluster, because the lease is written to
 	// the state store that they name. If that cannot be checked, the plan reports why.
 	if survey, err := s.surveyClaims(ctx, c); err == nil {
@@ -29,6 +30,7 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 			return nil, err
 		}
 	}
+
 	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: access.Identity("quorate apply"), Commit: c.Digest})
 	if err != nil {
 		return nil, err

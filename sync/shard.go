@@ -39,21 +39,23 @@ func (p *poller) readUnmanagedClusters(commit string, book promotion.Rulebook, o
 	if folder == "" || isStandalone {
 		return nil, nil
 	}
+
 	units, err := p.repoManifests.At(commit, book.Rules.StateStore)
 	if err != nil {
 		return nil, fmt.Errorf("read the clusters outside of %s: %w", folder, err)
 	}
+
 	var unmanaged []promotion.Cluster
-	for unitPath, u := range units {
+	for unitPath, unit := range units {
 		switch {
 		case unitPath == folder || strings.HasPrefix(unitPath, folder+"/"):
-			refuseDuplicates(own, u.Duplicates)
-		case len(u.Errors()) > 0:
-			c := describeInvalidUnit(unitPath, u)
+			refuseDuplicates(own, unit.Duplicates)
+		case len(unit.Errors()) > 0:
+			c := describeInvalidUnit(unitPath, unit)
 			c.Unmanaged = true
 			unmanaged = append(unmanaged, c)
 		default:
-			for _, c := range u.Clusters {
+			for _, c := range unit.Clusters {
 				unmanaged = append(unmanaged, promotion.Cluster{
 					Name:      c.Name,
 					Path:      c.File,

@@ -39,11 +39,15 @@ func (s gitSource) EvaluateRules(req promotion.Request) promotion.Decision {
 func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 	head, err := s.repo.git.Peek(ctx)
 	if err != nil {
-		return &condition.WaitError{Reason: condition.Of(condition.CommitUnconfirmed, "commit", fmt.Sprintf("%.10s", commit), "why", err), Idle: true}
+		return &condition.WaitError{
+			Reason: condition.Of(condition.CommitUnconfirmed, "commit", fmt.Sprintf("%.10s", commit), "why", err),
+			Idle:   true,
+		}
 	}
 	if head == commit {
 		return nil
 	}
+
 	reason := condition.Of(condition.CommitSuperseded, "commit", fmt.Sprintf("%.10s", head))
 	if c := s.repo.controller.Load(); c != nil && c.poller.gate.isRefused(head) {
 		reason = reason.WithActor(condition.Author).Suffix(", which is refused; see its status")

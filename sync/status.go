@@ -68,7 +68,8 @@ func (cr *commitReporter) endPending(ctx context.Context, commit string, want de
 		case old.Context != name || old.Commit == commit:
 			continue
 		case cr.digestAt(old.Commit, want.Name) != want.Digest:
-			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before its rollout ended", commit))
+			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success,
+				fmt.Sprintf("superseded by commit %.10s before its rollout ended", commit))
 		case state != commitstatus.Pending:
 			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
 			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, state, cr.summarizeChanges(ctx, want, state, commits...)+text)
@@ -84,6 +85,7 @@ func (cr *commitReporter) summarizeChanges(ctx context.Context, want desired.Clu
 	if state != commitstatus.Success || cr.cfg.Auditor == nil || want.Policy.Deletion {
 		return ""
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	switch n, err := cr.cfg.Auditor.Changes(ctx, want.Name, commits...); {
@@ -111,17 +113,20 @@ func (cr *commitReporter) digestAt(commit, cluster string) string {
 	store := cr.cfg.Promotion.CurrentRulebook().Rules.StateStore
 	cache := &cr.digests
 	key := [2]string{commit, store}
+
 	cache.mu.Lock()
 	digest := cache.byCommit[key][cluster]
 	cache.mu.Unlock()
 	if digest != "" {
 		return digest
 	}
+
 	units, _ := cr.manifests.At(commit, store)
 	digests := map[string]string{}
 	for name, c := range manifests.Clusters(units) {
 		digests[name] = c.Digest
 	}
+
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	if cache.byCommit == nil || len(cache.byCommit) == maxDigestCommits {

@@ -43,6 +43,7 @@ func (s *upgradeSteps) save(digest string, steps map[int]string) error {
 	if len(steps) == 0 {
 		return nil
 	}
+
 	s.mu.Lock()
 	s.upgrades = slices.DeleteFunc(s.upgrades, func(u reviewedUpgrade) bool { return u.Manifest == digest })
 	s.upgrades = append(s.upgrades, reviewedUpgrade{Manifest: digest, Steps: maps.Clone(steps)})

@@ -41,10 +41,12 @@ func (s *Service) startWebServer() (stop func(), err error) {
 	if cfg.Address == "" {
 		return func() {}, nil
 	}
+
 	listener, err := net.Listen("tcp", cfg.Address)
 	if err != nil {
 		return nil, fmt.Errorf("listen for --listen: %w", err)
 	}
+
 	s.log.Info("showing health, metrics and pages", "address", listener.Addr().String())
 	s.cfg.Listeners.OnListen("http://" + listener.Addr().String())
 	s.elector.Web.SetHandler(s.WebHandler(serviceNameSuffixes(listener.Addr())...))
@@ -83,6 +85,7 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Plan
 	if planned.Stopped() {
 		return
 	}
+
 	inspector := access.Inspector{Provider: s.access}
 	for _, copied := range inspector.Backups(ctx, planned) {
 		if copied.Backup.Known() && copied.Snapshot.Known() {
@@ -90,6 +93,7 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Plan
 			s.metrics.SetBackupTime(c.Name, copied.Etcd, newest, backups.MaxAge(copied.Interval))
 		}
 	}
+
 	for kind, end := range inspector.Certificates(ctx, c, planned.State.Instances).EarliestExpiries() {
 		s.metrics.SetCertificateExpiry(c.Name, kind, end)
 	}
@@ -118,7 +122,10 @@ func (r *repository) newAuditRecorder() audit.Recorder {
 	if r.service.cfg.PlanOnly || r.service.elector.OnlyMonitors() {
 		return nil
 	}
-	return rolloutRecorder{r.service.board.WrapRecorder(r.auditLog, func(commit string) string { return r.checkout.describeCommit(commit).Subject }), r.rollouts.tracker}
+	return rolloutRecorder{
+		r.service.board.WrapRecorder(r.auditLog, func(commit string) string { return r.checkout.describeCommit(commit).Subject }),
+		r.rollouts.tracker,
+	}
 }
 
 // reportAuditPush shows in the UI, the API and the metrics how the last push of the audit log ended.
