@@ -80,9 +80,11 @@ func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check
 			return
 		}
 		slices.Sort(report.Passed)
+
 		e.mu.Lock()
 		e.acquireDelay = delay
 		e.mu.Unlock()
+
 		err := state.Update(ctx, store, standbysFile, func(all *map[string]standbyReport) error {
 			if *all == nil {
 				*all = map[string]standbyReport{}
@@ -161,6 +163,7 @@ func (m *monitor) runRound(ctx context.Context) error {
 	} else if err == nil {
 		m.roundsSinceStandby++
 	}
+
 	saveErr := m.term.State.Err()
 	if errors.Is(saveErr, state.ErrDeposed) {
 		return saveErr
@@ -169,12 +172,14 @@ func (m *monitor) runRound(ctx context.Context) error {
 		return m.recordStoreFailure(ctx, err)
 	}
 	m.storeFailures = 0
+
 	if !m.hasStandby() {
 		m.roundsOutperformed = 0
 	}
 	if len(reports) == 0 {
 		return nil
 	}
+
 	own := m.check(ctx)
 	for _, report := range reports {
 		if reason := report.findAdvantage(own); reason != nil {
@@ -194,6 +199,7 @@ func (m *monitor) recordStoreFailure(ctx context.Context, err error) error {
 	if m.storeFailures == 0 && ctx.Err() == nil {
 		m.term.elector.cfg.Log.Warn("cannot use the state store", "error", err)
 	}
+
 	// A lease that is still being renewed would block a standby forever. With an expired lease there is nothing to hand over.
 	renewed := time.Now().Before(m.term.lease.Deadline())
 	m.storeFailures++
@@ -208,6 +214,7 @@ func (m *monitor) takeReports(ctx context.Context) (reports map[string]standbyRe
 	e := m.term.elector
 	ctx, cancel := context.WithTimeout(ctx, e.roundDuration())
 	defer cancel()
+
 	err = state.Update(ctx, m.term.store, standbysFile, func(all *map[string]standbyReport) error {
 		reports = maps.Clone(*all)
 		clear(*all)

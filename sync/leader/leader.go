@@ -94,21 +94,23 @@ func New(cfg Config) *Elector {
 var errNoStore = errors.New("no repository describes a cluster yet")
 
 // Await blocks until this service leads, or the leader cannot be determined. It returns nil if ctx ends first.
-func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
+func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 	e.mu.Lock()
-	e.candidacy = c
+	e.candidacy = candidacy
 	e.deposed = false
 	e.leaderErr = nil
 	e.lastLoggedKey = ""
 	e.mu.Unlock()
+
 	var reporter sync.WaitGroup
 	reporting, stopReporting := context.WithCancel(ctx)
 	stop := func() { stopReporting(); reporter.Wait() }
 	defer stop()
 	startReporting := sync.OnceFunc(func() {
 		store := e.newStateStore()
-		reporter.Go(func() { e.reportAsStandby(reporting, store, c.Check) })
+		reporter.Go(func() { e.reportAsStandby(reporting, store, candidacy.Check) })
 	})
+
 	var leaderSeenAt time.Time
 	for ctx.Err() == nil {
 		watchdog.Heartbeat(ctx)
@@ -117,6 +119,7 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 			stop()
 			return e.startTerm(ctx, held)
 		}
+
 		other, alive := errors.AsType[*lease.HeldError](err)
 		e.sawLeader = e.sawLeader || alive
 		switch {
@@ -135,6 +138,7 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 			sleep(ctx, e.cfg.LeaseTime/10)
 		}
 	}
+
 	if e.nextLease != nil {
 		_ = e.nextLease.Release(ctx) // a lease that cannot be released expires
 	}
@@ -174,10 +178,12 @@ func (e *Elector) acquireLease(ctx context.Context, onWait func(lease.Record, ti
 		e.nextLease = nil
 		return won, nil
 	}
+
 	var err error
 	if e.notes, err = e.openLeaseFolder(ctx); err != nil {
 		return nil, err
 	}
+
 	holder := e.cfg.Identity
 	holder.Secret = e.Web.secret
 	holder.Web = advertisedAddress(ctx, e.cfg.WebAddress)
@@ -208,17 +214,20 @@ func (e *Elector) stepDown(next *lease.Lease) {
 func (e *Elector) IsActive(ctx context.Context) bool {
 	e.acquireMu.Lock()
 	defer e.acquireMu.Unlock()
+
 	if e.IsDeposed(ctx) {
 		return false
 	}
 	if _, err := e.Lease(); err == nil {
 		return ctx.Err() == nil
 	}
+
 	won, err := e.acquireLease(ctx, nil)
 	if won != nil || errors.Is(err, lease.ErrHeld) {
 		e.stepDown(won)
 		return false
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.leaderErr = err
@@ -257,6 +266,7 @@ func (e *Elector) IsDeposed(ctx context.Context) bool {
 	if held == nil || deposed {
 		return deposed
 	}
+
 	held.WaitUntilKnown(ctx)
 	select {
 	case <-held.Lost():

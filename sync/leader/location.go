@@ -60,6 +60,7 @@ func (e *Elector) openLeaseFolder(ctx context.Context) (kopsstore.Notes, error) 
 			return e.cfg.Open(ctx, last)
 		}
 	}
+
 	notes, err := e.searchLeaseFolder(ctx)
 	if err == nil {
 		data, _ := json.Marshal(e.location)                // a struct of strings always encodes
@@ -80,6 +81,7 @@ func (e *Elector) searchLeaseFolder(ctx context.Context) (kopsstore.Notes, error
 	if e.location != (Location{}) {
 		stores[e.location.Store()] = e.location
 	}
+
 	var withoutLease []Location
 	for _, store := range slices.Sorted(maps.Keys(stores)) {
 		at, err := e.resolveLocation(ctx, stores[store])
@@ -95,6 +97,7 @@ func (e *Elector) searchLeaseFolder(ctx context.Context) (kopsstore.Notes, error
 			failed = errors.Join(failed, err)
 		}
 	}
+
 	if len(withoutLease) > 0 && isConclusive(failed) {
 		e.location = withoutLease[0]
 		return e.cfg.Open(ctx, e.location)
@@ -108,6 +111,7 @@ func (e *Elector) resolveLocation(ctx context.Context, at Location) (Location, e
 	if _, err := e.readFile(ctx, at, "leader.json"); !errors.Is(err, fs.ErrNotExist) {
 		return at, err
 	}
+
 	data, err := e.readFile(ctx, at, pointerFile)
 	if err != nil {
 		return at, err
@@ -120,6 +124,7 @@ func (e *Elector) resolveLocation(ctx context.Context, at Location) (Location, e
 	if err != nil {
 		return at, fmt.Errorf("%s%s is damaged; remove it: %w", e.Folder(), pointerFile, err)
 	}
+
 	if _, err = e.readFile(ctx, at, "leader.json"); err != nil && isConclusive(err) {
 		err = fs.ErrNotExist // the operator has abandoned that store
 	}
@@ -167,7 +172,9 @@ func isConclusive(err error) bool {
 
 // Observe reads the leader's lease in folder, a value of [Elector.Folder]. It starts at one of the service's state stores, and
 // follows the pointer file if the lease is elsewhere. If there is no lease, the record names no holder.
-func Observe(ctx context.Context, open func(context.Context, Location) (kopsstore.Notes, error), at Location, folder string) (lease.Record, error) {
+func Observe(
+	ctx context.Context, open func(context.Context, Location) (kopsstore.Notes, error), at Location, folder string,
+) (lease.Record, error) {
 	notes, err := open(ctx, at)
 	if err != nil {
 		return lease.Record{}, err
@@ -176,6 +183,7 @@ func Observe(ctx context.Context, open func(context.Context, Location) (kopsstor
 	if err != nil || record.ID != "" {
 		return record, err
 	}
+
 	data, _, err := notes.Get(ctx, folder+pointerFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return record, nil

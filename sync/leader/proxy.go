@@ -57,13 +57,16 @@ func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		headerValue = f.leaderSecret
 	}
 	f.mu.RUnlock()
+
 	if f.secret != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get(forwardedHeader)), []byte(f.secret)) == 1 {
 		r.RemoteAddr = "127.0.0.1:0"
 	}
+
 	if r.Method == http.MethodGet && r.ContentLength == 0 && r.Header.Get("Accept") == "text/event-stream" { // an event stream stays open
 		conn := http.NewResponseController(w)
 		_ = errors.Join(conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})) // after an error, the client must reconnect
 	}
+
 	switch {
 	case leader != "" && r.Header.Get(forwardedHeader) == "" && !slices.Contains(localPaths, r.URL.Path):
 		(&httputil.ReverseProxy{
@@ -87,6 +90,7 @@ func advertisedAddress(ctx context.Context, listen string) string {
 	if err != nil || port == "0" {
 		return ""
 	}
+
 	ip, err := netip.ParseAddr(host)
 	if host == "" || (err == nil && ip.IsUnspecified()) {
 		// Find the local IP address of the default route. Dialing UDP sends no packet.
@@ -97,6 +101,7 @@ func advertisedAddress(ctx context.Context, listen string) string {
 		defer conn.Close()
 		return net.JoinHostPort(conn.LocalAddr().(*net.UDPAddr).IP.String(), port)
 	}
+
 	if host == "localhost" || (err == nil && ip.IsLoopback()) {
 		return ""
 	}

@@ -33,6 +33,7 @@ func (e *Elector) startUnknownTerm(ctx context.Context, why error) *Term {
 	}
 	t := &Term{elector: e, State: state.NewSession(ctx, cfg)}
 	t.Context, t.cancel = context.WithCancel(ctx)
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.leaderErr = why
@@ -52,6 +53,7 @@ func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
 		Log:      e.cfg.Log,
 	})
 	t.Context, t.cancel = context.WithCancel(ctx)
+
 	e.announced.Clear()
 	e.mu.Lock()
 	e.currentLease = held
@@ -61,11 +63,13 @@ func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
 	e.mu.Unlock()
 	e.Web.forwardTo("", "")
 	e.Webhooks.forwardTo("", "")
+
 	attrs := []any{"memory", topology.DocumentURL(e.location.ConfigBase, e.Folder()+stateFolder)}
 	if before := held.PreviousRecord(); before.ID != "" {
 		attrs = append([]any{"after", before.Holder.String()}, attrs...)
 	}
 	e.cfg.Log.Info("leading", attrs...)
+
 	t.watchers.Go(func() {
 		select {
 		case <-held.Lost():
@@ -83,6 +87,7 @@ func (t *Term) Resign(reason error) {
 	e := t.elector
 	e.cfg.Log.Error("resigning", "reason", reason)
 	e.cfg.OnStandby("it resigned because it cannot work")
+
 	e.mu.Lock()
 	e.acquireDelay = e.cfg.LeaseTime
 	e.mu.Unlock()
@@ -98,6 +103,7 @@ func (t *Term) End(ctx context.Context) {
 	if t.lease == nil {
 		return
 	}
+
 	e.mu.Lock()
 	e.currentLease = nil
 	e.mu.Unlock()
