@@ -72,11 +72,13 @@ func New(workers int) *Queue {
 func (q *Queue) Add(ctx context.Context, key any, p Priority, run func(context.Context)) (started bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	if waiting, found := q.lists.jobs[key]; found {
 		p = min(p, waiting.priority)
 	}
 	q.lists.jobs[key] = job{p, func(w *worker) { run(context.WithValue(ctx, workerKey{}, w)) }}
 	q.keys.Add(key)
+
 	q.dispatch()
 	_, waits := q.lists.jobs[key]
 	return !waits
@@ -90,6 +92,7 @@ func (q *Queue) dispatch() {
 			key, _ := q.keys.Get() // it does not block, because a key is waiting
 			next := q.lists.jobs[key]
 			delete(q.lists.jobs, key)
+
 			q.running[p]++
 			w := &worker{queue: q, priority: p}
 			go func() {
@@ -105,6 +108,7 @@ func (q *Queue) canStart(p Priority) bool {
 	if p == Unreachable {
 		return q.running[p] < unreachablePerWorker*q.workers
 	}
+
 	sameOrHigher := 0
 	for _, n := range q.running[:p+1] {
 		sameOrHigher += n
@@ -126,12 +130,14 @@ func (w *worker) finish(key any) {
 	q := w.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	w.finished = true
 	if w.blocked {
 		q.blocked--
 	} else {
 		q.running[w.priority]--
 	}
+
 	q.keys.Done(key)
 	q.dispatch()
 }
@@ -142,10 +148,12 @@ func (w *worker) markBlocked() {
 	q := w.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	occupiesWorker := !w.blocked && !w.finished && w.priority != Unreachable
 	if !occupiesWorker || q.blocked >= blockedPerWorker*q.workers {
 		return
 	}
+
 	w.blocked = true
 	q.blocked++
 	q.running[w.priority]--
