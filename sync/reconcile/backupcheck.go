@@ -26,6 +26,7 @@ func (p Planner) checkBackups(ctx context.Context, c desired.Cluster, planned Pl
 	if p.Backups == nil || !planned.needsBackup(c) || !verificationEnabled {
 		return nil
 	}
+
 	block := func(why condition.Condition) {
 		problems = append(problems, preflight.Finding{Ref: topology.Ref{Kind: topology.KindStateStore, Name: "backups"}, Reason: why})
 	}
@@ -38,6 +39,7 @@ func (p Planner) checkBackups(ctx context.Context, c desired.Cluster, planned Pl
 			block(why)
 		}
 	}
+
 	if n := len(problems); n > 0 {
 		problems[n-1].Reason = problems[n-1].Reason.Suffix(". A change that cannot be undone needs a good backup")
 	}
@@ -67,6 +69,9 @@ func (p Planned) upgradeStarted(c diff.Change) bool {
 		servesAPI := role == topology.ControlPlane || role == topology.APIServer
 		return known && minor >= wanted && servesAPI
 	}
+
 	return slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return upgraded(m.Role, m.KubernetesVersion) }) ||
-		slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](p.State.Topology), func(g topology.AutoScalingGroup) bool { return upgraded(g.Role, g.KubernetesVersion) })
+		slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](p.State.Topology), func(g topology.AutoScalingGroup) bool {
+			return upgraded(g.Role, g.KubernetesVersion)
+		})
 }

@@ -97,7 +97,8 @@ func (p *draft) reviewHalts() {
 		if !halt.IsSet() || !p.compared {
 			continue
 		}
-		if rollout.HasFix(p.Cluster.Topology, p.State.Facts, group, halt) || p.confirmations.Add(input.RetryHalt(p.confirmations.Scope, group, halt)).Confirmed {
+		if rollout.HasFix(p.Cluster.Topology, p.State.Facts, group, halt) ||
+			p.confirmations.Add(input.RetryHalt(p.confirmations.Scope, group, halt)).Confirmed {
 			p.endedHalts[group] = halt
 		}
 	}

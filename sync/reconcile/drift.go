@@ -26,6 +26,7 @@ func (r *Reconciler) driftTracker(ctx context.Context, req Request) (*drift.Trac
 			return nil, err
 		}
 	}
+
 	if r.cfg.PlanOnly {
 		tracker.Store = drift.File(filepath.Join(r.cfg.CacheDir, "drift", c.Name+".json"))
 		return tracker, nil
@@ -41,6 +42,7 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 	if !planned.compared || c.ConfigBase == "" {
 		return nil
 	}
+
 	tracker := p.drift
 	if tracker == nil {
 		store, err := p.Store(ctx, c)
@@ -49,6 +51,7 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 		}
 		tracker = &drift.Tracker{Role: drift.Preview, Store: drift.NewStateStore(store)}
 	}
+
 	c.SecretsDigest = planned.Cluster.SecretsDigest
 	c.Topology = planned.Cluster.Topology
 	in := drift.Input{
@@ -68,6 +71,7 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 		in.NeverApplied = true
 		in.Confirmations = nil
 	}
+
 	plan, report, err := tracker.Evaluate(ctx, in)
 	report.Paused = planned.Cluster.Policy.Paused != ""
 	planned.Plan = plan
@@ -84,16 +88,17 @@ func (p Planned) requestedResources() (refs []topology.Ref) {
 		refs = listRestoredResources(p.Cluster.Topology)
 		addDependencies(p.Cluster.Topology, refs, needed)
 	}
+
 	mayRebuild := p.restore.isActive() || len(p.Identity.GivenUp) > 0
 	rebuildsAll := mayRebuild && len(topology.Of[topology.SecurityGroup](p.State.Topology)) == 0 // security groups are deleted with the VPC
-	for _, c := range p.Plan.Changes {
-		replacesLostVolume := mayRebuild && c.Ref.Kind == topology.KindVolume
-		mayCreate := rebuildsAll || replacesLostVolume || needed[c.Ref]
+	for _, change := range p.Plan.Changes {
+		replacesLostVolume := mayRebuild && change.Ref.Kind == topology.KindVolume
+		mayCreate := rebuildsAll || replacesLostVolume || needed[change.Ref]
 		switch {
-		case c.RestoresEtcd(), c.Member != nil && c.Has("id"):
-			refs = append(refs, c.Ref)
-		case c.Effect == diff.Create && mayCreate:
-			refs = append(refs, c.Ref)
+		case change.RestoresEtcd(), change.Member != nil && change.Has("id"):
+			refs = append(refs, change.Ref)
+		case change.Effect == diff.Create && mayCreate:
+			refs = append(refs, change.Ref)
 		}
 	}
 	return refs
@@ -129,16 +134,18 @@ func withReportedDrift(want topology.Topology, plan diff.Plan, report drift.Repo
 	if blocked.Empty() {
 		return want
 	}
+
 	var resources []topology.Resource
-	for ref, r := range want.All() {
-		if c := blocked.Change(ref); c.Want != nil && c.Have != nil {
-			r = c.Have
+	for ref, resource := range want.All() {
+		if change := blocked.Change(ref); change.Want != nil && change.Have != nil {
+			resource = change.Have
 			if rest := plan.Change(ref); rest.Want != nil {
-				r = rest.Want
+				resource = rest.Want
 			}
 		}
-		resources = append(resources, r)
+		resources = append(resources, resource)
 	}
+
 	merged, err := topology.New(resources...)
 	if err != nil {
 		return want // a drifted resource refers to one that is not desired, so steps have to wait for the correction
@@ -181,27 +188,28 @@ func (r Result) listPartsAhead() drift.Parts {
 
 // recordDriftEnd saves that the manifests are fully applied, or else which drift was corrected. A failure goes into the drift
 // report.
-func (w reconcileRun) recordDriftEnd(ctx context.Context, r Result) {
-	p := r.Planned
-	if p.Drift == nil || r.Err != nil {
+func (w reconcileRun) recordDriftEnd(ctx context.Context, result Result) {
+	planned := result.Planned
+	if planned.Drift == nil || result.Err != nil {
 		return
 	}
+
 	var err error
-	s := r.Status
+	s := result.Status
 	switch {
 	case w.cfg.PlanOnly && s.Reconcile.PlanDone:
-		err = w.tracker.RecordDone(ctx, p.At)
+		err = w.tracker.RecordDone(ctx, planned.At)
 	case w.applier == nil:
 	case s.Applied:
-		err = w.tracker.RecordDone(ctx, p.At)
+		err = w.tracker.RecordDone(ctx, planned.At)
 		if err == nil && w.Source.TracksDrift() {
-			err = w.setAppliedTag(ctx, p)
+			err = w.setAppliedTag(ctx, planned)
 		}
-	case p.Drift.CountCorrections() > 0:
-		err = w.tracker.RecordCorrections(ctx, *p.Drift, r.Report.CompletedRefs(), p.At)
+	case planned.Drift.CountCorrections() > 0:
+		err = w.tracker.RecordCorrections(ctx, *planned.Drift, result.Report.CompletedRefs(), planned.At)
 	}
 	if err != nil {
-		p.Drift.SaveError = err.Error()
+		planned.Drift.SaveError = err.Error()
 	}
 }
 
@@ -215,6 +223,7 @@ func (w reconcileRun) setAppliedTag(ctx context.Context, p Planned) error {
 			ids = append(ids, p.State.Bindings[group.Ref()])
 		}
 	}
+
 	if len(ids) == 0 || hasAppliedTag(p.State) {
 		return nil
 	}

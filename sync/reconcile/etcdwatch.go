@@ -57,6 +57,7 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	if known.log.Etcd.Observe(sighting) == known.log.Etcd {
 		return // nothing to write
 	}
+
 	var before restore.Etcd
 	err := Planner{Store: r.cfg.Backend.ClusterStore}.updateRestoreLog(ctx, c, func(log *restore.Log) error {
 		before = log.Etcd
@@ -72,8 +73,14 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	if err != nil || known.log.Etcd.Alert == before.Alert {
 		return
 	}
+
 	known.alert, _ = describeAlert(known.log.Etcd, confirm.NewLedger(c.Confirmations(), confirm.Record{}))
-	r.cfg.Log.Error("the cluster ID of etcd has changed", "cluster", c.Name, "from", before.ClusterID, "to", sighting.ClusterID, "code", known.alert.Code)
+	r.cfg.Log.Error("the cluster ID of etcd has changed",
+		"cluster", c.Name,
+		"from", before.ClusterID,
+		"to", sighting.ClusterID,
+		"code", known.alert.Code,
+	)
 	if result.Err == nil {
 		result.Decision = requireConfirmation(req.Source, result.Planned)
 	}
@@ -86,7 +93,10 @@ func describeAlert(etcd restore.Etcd, ledger *confirm.Ledger) (why condition.Con
 	if alert.Since.IsZero() {
 		return why, false
 	}
-	request := ledger.Add(ledger.Request(confirm.AcceptData, "accept the data that etcd has now", etcd.ClusterID, confirm.TimeFact(alert.Since)))
+
+	request := ledger.Add(
+		ledger.Request(confirm.AcceptData, "accept the data that etcd has now", etcd.ClusterID, confirm.TimeFact(alert.Since)),
+	)
 	switch {
 	case request.Confirmed:
 		return why, true
@@ -106,6 +116,7 @@ func (w reconcileRun) resetEtcdRecord(ctx context.Context, p Planned) error {
 	if !isNewCluster && !p.restore.alertAccepted {
 		return nil
 	}
+
 	return w.planner.updateRestoreLog(ctx, w.Cluster, func(log *restore.Log) error {
 		if isNewCluster {
 			log.Etcd.ClusterID = ""

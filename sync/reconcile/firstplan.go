@@ -18,30 +18,34 @@ import (
 // reviewFirstPlan explains the plan for a cluster that exists in AWS but that Quorate has never applied. It asks for a user's
 // confirmation if the plan is disruptive, meaning that it does more than add things. It returns nil for any other cluster, and
 // for a deletion, whose annotation already is a confirmation. See docs/adr/0034.
-func reviewFirstPlan(p Planned) *render.FirstPlan {
-	if !p.compared || p.wasApplied() {
+func reviewFirstPlan(planned Planned) *render.FirstPlan {
+	if !planned.compared || planned.wasApplied() {
 		return nil
 	}
-	hasGroups := len(topology.Of[topology.AutoScalingGroup](p.State.Topology)) > 0
-	if !hasGroups && len(topology.EtcdVolumes(p.State.Topology)) == 0 {
+	hasGroups := len(topology.Of[topology.AutoScalingGroup](planned.State.Topology)) > 0
+	if !hasGroups && len(topology.EtcdVolumes(planned.State.Topology)) == 0 {
 		return nil
 	}
-	plan := p.Plan.WithAddonRolls()
-	first := &render.FirstPlan{Terraform: madeByTerraform(p.State.Topology), Causes: map[topology.Ref]string{}}
-	edited := p.editedManifests()
+
+	plan := planned.Plan.WithAddonRolls()
+	first := &render.FirstPlan{Terraform: madeByTerraform(planned.State.Topology), Causes: map[topology.Ref]string{}}
+	edited := planned.editedManifests()
 	var disruptive []diff.Change
-	for _, c := range plan.Changes {
-		if c.Effect == diff.Forbid {
+	for _, change := range plan.Changes {
+		if change.Effect == diff.Forbid {
 			continue
 		}
-		first.Causes[c.Ref] = findCause(plan, c, edited, first.Terraform)
-		if !plan.OnlyAdds(c) {
-			disruptive = append(disruptive, c)
-			first.Disruptive = append(first.Disruptive, c.Ref)
+		first.Causes[change.Ref] = findCause(plan, change, edited, first.Terraform)
+		if !plan.OnlyAdds(change) {
+			disruptive = append(disruptive, change)
+			first.Disruptive = append(first.Disruptive, change.Ref)
 		}
 	}
+
 	if len(disruptive) > 0 {
-		p.confirmations.Add(p.confirmations.Request(confirm.FirstPlan, "let the service apply this first plan", describeFirstPlan(p, disruptive)))
+		planned.confirmations.Add(
+			planned.confirmations.Request(confirm.FirstPlan, "let the service apply this first plan", describeFirstPlan(planned, disruptive)),
+		)
 	}
 	return first
 }
@@ -62,18 +66,19 @@ func (p Planned) wasApplied() bool { return hasAppliedTag(p.State) || p.accepted
 // describeFirstPlan returns the text that the first-plan confirmation ID is derived from: the disruptive changes with their
 // values, the VPC and the launch template versions. It omits a group's current instances, because an autoscaler changes those
 // faster than a pull request is merged.
-func describeFirstPlan(p Planned, disruptive []diff.Change) string {
+func describeFirstPlan(planned Planned, disruptive []diff.Change) string {
 	var text strings.Builder
-	fmt.Fprintln(&text, p.Identity.Identity.VPC)
-	for _, template := range topology.Of[topology.LaunchTemplate](p.State.Topology) {
-		fmt.Fprintln(&text, p.State.Bindings[topology.Ref{Kind: topology.KindTemplateVersion, Name: template.Name}])
+	fmt.Fprintln(&text, planned.Identity.Identity.VPC)
+	for _, template := range topology.Of[topology.LaunchTemplate](planned.State.Topology) {
+		fmt.Fprintln(&text, planned.State.Bindings[topology.Ref{Kind: topology.KindTemplateVersion, Name: template.Name}])
 	}
-	if p.Plan.UpgradeStep != nil {
-		fmt.Fprintln(&text, p.Plan.UpgradeStep) // the plan is only the first part of the upgrade
+	if planned.Plan.UpgradeStep != nil {
+		fmt.Fprintln(&text, planned.Plan.UpgradeStep) // the plan is only the first part of the upgrade
 	}
-	for _, c := range disruptive {
-		fmt.Fprintln(&text, c.Ref, c.Effect)
-		for _, f := range c.Fields {
+
+	for _, change := range disruptive {
+		fmt.Fprintln(&text, change.Ref, change.Effect)
+		for _, f := range change.Fields {
 			if f.Path == diff.InstancesField {
 				f.Have = ""
 			}
@@ -89,7 +94,10 @@ func (p Planned) unconfirmedFirstPlan() condition.Condition {
 	if !found || request.Confirmed {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.PlanUnconfirmed, "count", printable.Count(len(p.FirstPlan.Disruptive), "disruptive change"), "confirm", request.Value)
+	return condition.Of(condition.PlanUnconfirmed,
+		"count", printable.Count(len(p.FirstPlan.Disruptive), "disruptive change"),
+		"confirm", request.Value,
+	)
 }
 
 // madeByTerraform reports whether the cluster was created with kops update cluster --target terraform. Without Terraform, kops
@@ -97,35 +105,38 @@ func (p Planned) unconfirmedFirstPlan() condition.Condition {
 func madeByTerraform(have topology.Topology) bool {
 	groups := topology.Of[topology.AutoScalingGroup](have)
 	return len(groups) > 0 && !slices.ContainsFunc(groups, func(g topology.AutoScalingGroup) bool { return g.Follows != "" }) &&
-		!slices.ContainsFunc(topology.Of[topology.SecurityGroupRule](have), func(r topology.SecurityGroupRule) bool { return r.Tags[topology.TagCluster] != "" })
+		!slices.ContainsFunc(topology.Of[topology.SecurityGroupRule](have), func(r topology.SecurityGroupRule) bool {
+			return r.Tags[topology.TagCluster] != ""
+		})
 }
 
 // findCause returns the likely reason for a change in a first plan. The state store distinguishes three cases: its manifests
 // differ from those in Git, they are the same but were never applied, or they were applied and AWS has changed since.
-func findCause(plan diff.Plan, c diff.Change, edited map[string]bool, terraform bool) string {
+func findCause(plan diff.Plan, change diff.Change, edited map[string]bool, terraform bool) string {
 	update := "kops update cluster"
 	if terraform {
-		if cause := findTerraformCause(c); cause != "" {
+		if cause := findTerraformCause(change); cause != "" {
 			return cause
 		}
 		update += " and terraform apply"
 	}
-	isStoreFile := c.Ref.Kind == topology.KindStoreFile
-	isManifestEdit := edited[c.Ref.Name] || c.Effect == diff.Delete || changesOnlyAnnotations(c)
+
+	isStoreFile := change.Ref.Kind == topology.KindStoreFile
+	isManifestEdit := edited[change.Ref.Name] || change.Effect == diff.Delete || changesOnlyAnnotations(change)
 	switch {
 	case isStoreFile && isManifestEdit:
 		return "an edit in Git: the manifests there differ from those in the state store"
-	case c.Effect == diff.Roll && !c.Has("template") && !c.Has("launchTemplate"):
+	case change.Effect == diff.Roll && !change.Has("template") && !change.Has("launchTemplate"):
 		return "a pending kops rolling-update cluster: the group's launch template is right, and its instances have not been replaced yet"
-	case plan.Change(kopsVersionRef).Have != nil && (isStoreFile || changesBootFiles(plan, c)):
+	case plan.Change(kopsVersionRef).Have != nil && (isStoreFile || changesBootFiles(plan, change)):
 		return "quorate.dev/kops-version: it names another kops than the one that wrote the state store"
-	case dependsOnEdit(plan, c, edited):
+	case dependsOnEdit(plan, change, edited):
 		return "probably an edit in Git: the manifests there differ from those in the state store"
-	case isStoreFile, c.Ref.Kind == topology.KindStoreSecret, changesBootFiles(plan, c):
+	case isStoreFile, change.Ref.Kind == topology.KindStoreSecret, changesBootFiles(plan, change):
 		return "a pending " + update + ": the files that kops generates in the state store do not match its manifests"
-	case c.Effect == diff.Create:
+	case change.Effect == diff.Create:
 		return "deleted by hand, or added with kops edit and still waiting for " + update
-	case c.Effect == diff.Delete:
+	case change.Effect == diff.Delete:
 		return "created by hand or by another tool, or removed with kops edit and still waiting for " + update
 	}
 	return "changed by hand or by another tool, or with kops edit and still waiting for " + update
@@ -148,7 +159,9 @@ func findTerraformCause(c diff.Change) string {
 }
 
 func changesOnlyAnnotations(c diff.Change) bool {
-	return c.Effect == diff.InPlace && !slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return !strings.HasPrefix(f.Setting, "metadata.annotations") })
+	return c.Effect == diff.InPlace && !slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool {
+		return !strings.HasPrefix(f.Setting, "metadata.annotations")
+	})
 }
 
 // dependsOnEdit reports whether the change depends on a manifest that was edited or removed in Git. A change depends on the
@@ -157,6 +170,7 @@ func dependsOnEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
 	if edited["config"] || (c.Ref.Kind == topology.KindStoreFile && len(edited) > 0) {
 		return true
 	}
+
 	resource := cmp.Or(c.Want, c.Have)
 	for _, ref := range topology.Dependencies(resource) {
 		// A lifecycle hook is created and deleted with its group, so use the group's labels.
@@ -164,6 +178,7 @@ func dependsOnEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
 			resource = cmp.Or(group.Want, group.Have)
 		}
 	}
+
 	file := topology.StoreFile{Path: "instancegroup/" + topology.TagsOf(resource)[topology.TagGroup]}
 	return edited[file.Path] || plan.Change(file.Ref()).Effect == diff.Delete
 }

@@ -76,35 +76,36 @@ func (r *Reconciler) Forget(cluster string) {
 	maps.DeleteFunc(r.health.facts, func(key healthKey, _ healthFacts) bool { return key.name == cluster })
 }
 
-// assessHealth judges the observation in a reconcile's input. r says what the reconcile intends. If too little was observed, it
+// assessHealth judges the observation in a reconcile's input. result says what the reconcile intends. If too little was observed, it
 // returns last and false.
-func (p Planner) assessHealth(in apply.Input, r Result, last healthFacts) (facts healthFacts, ok bool) {
+func (p Planner) assessHealth(in apply.Input, result Result, last healthFacts) (facts healthFacts, ok bool) {
 	facts = last
-	facts.cluster = r.Planned.Cluster.Settings().Cluster()
+	facts.cluster = result.Planned.Cluster.Settings().Cluster()
 	facts.observed = in.Compact()
 	facts.settings.Rolling = facts.cluster.Rolling
-	if r.Planned.compared {
-		facts.settings.Pools = karpenter.ReadAddon(r.Planned.State.Topology).Pools()
+	if result.Planned.compared {
+		facts.settings.Pools = karpenter.ReadAddon(result.Planned.State.Topology).Pools()
 	}
 
 	intent := &facts.settings.Intent
-	if r.Err == nil {
+	if result.Err == nil {
 		summary := in.Rollout.Summarize()
 		facts.settings.FailingCheck = summary.FailingCheck
-		facts.launching = listLaunchingGroups(r)
-		intent.Changing = summary.RolloutActive || appliesChange(r)
+		facts.launching = listLaunchingGroups(result)
+		intent.Changing = summary.RolloutActive || appliesChange(result)
 		intent.Groups = slices.Concat(facts.launching, last.launching)
 		intent.Deadline = in.Backstops.Progress.Deadline(in.Cluster)
 	}
-	if errors.Is(r.Err, lease.ErrHeld) { // another process, such as quorate apply, is changing the cluster
+	if errors.Is(result.Err, lease.ErrHeld) { // another process, such as quorate apply, is changing the cluster
 		intent.Changing = true
 	}
-	if downtime := plannedDowntime(r); downtime.Code != "" || r.Err == nil {
+	if downtime := plannedDowntime(result); downtime.Code != "" || result.Err == nil {
 		intent.Downtime = downtime // if planning failed, an earlier stop or deletion still counts
 	}
+
 	switch {
 	case intent.Downtime.Code != "", in.ControlPlane != nil:
-	case !in.HasControlPlane() && r.Err != nil:
+	case !in.HasControlPlane() && result.Err != nil:
 		return last, false // the credentials may be those of another account
 	case in.HasControlPlane() && p.CanProbeEtcd:
 		return last, false
@@ -152,17 +153,17 @@ func listLaunchingGroups(r Result) (groups []topology.Ref) {
 }
 
 // plannedDowntime returns why the cluster is expected to be down: a restore, a deletion or a stop. Otherwise it returns zero.
-func plannedDowntime(r Result) condition.Condition {
-	p := r.Planned
-	deletionStarted := r.Mode == input.ModeTeardown || p.Identity.DeletionBegan() || p.IsDeleted()
+func plannedDowntime(result Result) condition.Condition {
+	planned := result.Planned
+	deletionStarted := result.Mode == input.ModeTeardown || planned.Identity.DeletionBegan() || planned.IsDeleted()
 	switch {
-	case p.Restoring().Code != "":
-		return p.Restoring()
-	case p.Plan.IsTeardown() && deletionStarted:
+	case planned.Restoring().Code != "":
+		return planned.Restoring()
+	case planned.Plan.IsTeardown() && deletionStarted:
 		return condition.Of(condition.ClusterEnds)
-	case p.Stopped():
+	case planned.Stopped():
 		return condition.Of(condition.ClusterStopped)
-	case p.Plan.Stops() && r.Mode.AppliesPlan():
+	case planned.Plan.Stops() && result.Mode.AppliesPlan():
 		return condition.Of(condition.ClusterStops)
 	}
 	return condition.Condition{}
@@ -190,6 +191,7 @@ func (r *Reconciler) probeHealth(ctx context.Context, c desired.Cluster, last he
 	if last.observed.At.IsZero() {
 		return r.probeFirstTime(ctx, c)
 	}
+
 	planner, err := r.cfg.Backend.Planner(ctx, last.cluster)
 	if err != nil {
 		return last, err
@@ -198,6 +200,7 @@ func (r *Reconciler) probeHealth(ctx context.Context, c desired.Cluster, last he
 	if last.observed.ControlPlane == nil || !needsAWS(last, facts.report, r.cfg.Now()) {
 		return facts, nil // a new control plane is only discovered by a reconcile
 	}
+
 	observed, err := planner.ObserveHealth(ctx, last.cluster)
 	if err != nil {
 		return facts, nil // etcd and Kubernetes are still worth reporting while AWS is down
@@ -207,6 +210,7 @@ func (r *Reconciler) probeHealth(ctx context.Context, c desired.Cluster, last he
 	if seen.ControlPlaneErr != nil {
 		return facts, nil
 	}
+
 	last.observed = seen.Compact()
 	return planner.withReport(last, seen), nil
 }
@@ -227,12 +231,13 @@ func needsAWS(last healthFacts, report health.Report, now time.Time) bool {
 // that were allowed to proceed.
 func (r *Reconciler) probeFirstTime(ctx context.Context, c desired.Cluster) (healthFacts, error) {
 	result := Result{Mode: input.ModePlanOnly}
-	w, in, err := r.readWithoutPlan(ctx, Request{Cluster: c}, &result)
+	run, in, err := r.readWithoutPlan(ctx, Request{Cluster: c}, &result)
 	if in.Mode == "" {
 		return healthFacts{}, err
 	}
-	in = w.observe(ctx, in, nil)
-	if facts, ok := w.planner.assessHealth(in, result, healthFacts{}); ok {
+
+	in = run.observe(ctx, in, nil)
+	if facts, ok := run.planner.assessHealth(in, result, healthFacts{}); ok {
 		return facts, nil
 	}
 	return healthFacts{}, errors.Join(errors.New("its control plane cannot be read from AWS"), in.ControlPlaneErr)

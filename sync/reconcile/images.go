@@ -20,15 +20,18 @@ import (
 // does not roll whenever its image name resolves to a newer one. If a recorded pin is in no launch template, pinImages observes
 // AWS again and replaces *state. That happens if a user changed the template, or if the service stopped before it could update
 // the template.
-func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual.State, accepted desired.Settings) (_ desired.Cluster, _ []GroupImage, err error) {
+func (p Planner) pinImages(
+	ctx context.Context, c desired.Cluster, state *actual.State, accepted desired.Settings,
+) (_ desired.Cluster, _ []GroupImage, err error) {
 	if c.Policy.Deletion {
 		return c, nil, nil
 	}
+
 	requests := c.ImageRequests()
 	scope := ScopeOf(c)
 	namedImages := len(scope.Images)
-	for _, r := range requests {
-		ami := accepted.Images[r.Group].AMI
+	for _, request := range requests {
+		ami := accepted.Images[request.Group].AMI
 		if _, observed := state.Facts.AMIs[ami]; ami != "" && !observed {
 			scope.Images = append(scope.Images, ami)
 		}
@@ -38,16 +41,19 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 			return c, nil, fmt.Errorf("observe %s: %w", c.Name, err)
 		}
 	}
+
 	pins := imagePinner{state: *state, oldPins: map[topology.Ref]desired.ImagePin{}}
 	// A rollout of these manifests keeps the image that it started with.
 	isRollingOut := accepted.Digest == c.Digest && isRolling(c, *state)
 	pins.mayFollow = p.imageWait.Code == "" && !c.Policy.Stopped && !isRollingOut
+
 	maps.Copy(pins.oldPins, accepted.Images)
-	for _, r := range requests {
-		if err := p.adoptPin(ctx, c, pins, r); err != nil {
+	for _, request := range requests {
+		if err := p.adoptPin(ctx, c, pins, request); err != nil {
 			return c, nil, err
 		}
 	}
+
 	images := pins.decidePins(requests)
 	return c.WithImages(pins.pinnedImages(images)), images, nil
 }
@@ -66,28 +72,29 @@ func isRolling(c desired.Cluster, state actual.State) bool {
 // adoptPin creates a pin for a group that has none, from the AMI in its launch template. The pin gets the image name that kops
 // made the template from, so a different name in Git still counts as a change. It also drops a recorded pin if both its AMI and
 // the template are gone, because the template could never be recreated from it.
-func (p Planner) adoptPin(ctx context.Context, c desired.Cluster, pins imagePinner, r desired.ImageRequest) error {
-	ami := pins.templateAMI(r)
-	if pin, recorded := pins.oldPins[r.Group]; recorded || ami == "" {
+func (p Planner) adoptPin(ctx context.Context, c desired.Cluster, pins imagePinner, request desired.ImageRequest) error {
+	ami := pins.templateAMI(request)
+	if pin, recorded := pins.oldPins[request.Group]; recorded || ami == "" {
 		if ami == "" && !pins.amiExists(pin.AMI) {
-			delete(pins.oldPins, r.Group)
+			delete(pins.oldPins, request.Group)
 		}
 		return nil
 	}
+
 	pin := desired.ImagePin{AMI: ami, Name: ami}
 	switch {
-	case pins.resolveImage(r.Name) == ami:
-		pin.Name = r.Name
-	case !r.Default && pins.mayHaveResolvedTo(r.Name, ami):
-		stored, found, err := p.StoredImage(ctx, c, r.InstanceGroup)
+	case pins.resolveImage(request.Name) == ami:
+		pin.Name = request.Name
+	case !request.Default && pins.mayHaveResolvedTo(request.Name, ami):
+		stored, found, err := p.StoredImage(ctx, c, request.InstanceGroup)
 		if err != nil {
-			return fmt.Errorf("read instance group %s from the state store: %w", r.InstanceGroup, err)
+			return fmt.Errorf("read instance group %s from the state store: %w", request.InstanceGroup, err)
 		}
 		if found && stored != "" {
 			pin.Name = stored
 		}
 	}
-	pins.oldPins[r.Group] = pin
+	pins.oldPins[request.Group] = pin
 	return nil
 }
 
@@ -127,13 +134,16 @@ func blockedGroups(images []GroupImage) map[topology.Ref]condition.Condition {
 
 // describeImages groups the instance groups by the AMI that amiOf returns, and calls describe once for each AMI. Groups for which
 // amiOf returns "" are skipped.
-func (p Planned) describeImages(amiOf func(GroupImage) string, describe func(ami string, groups condition.Long) condition.Condition) (all []condition.Condition) {
+func (p Planned) describeImages(
+	amiOf func(GroupImage) string, describe func(ami string, groups condition.Long) condition.Condition,
+) (all []condition.Condition) {
 	groups := map[string][]string{}
 	for _, g := range p.Images {
 		if ami := amiOf(g); ami != "" {
 			groups[ami] = append(groups[ami], g.InstanceGroup)
 		}
 	}
+
 	for _, ami := range slices.Sorted(maps.Keys(groups)) {
 		names := condition.Long{Whole: printable.JoinFirst(groups[ami], 5, ", "), Short: printable.Count(len(groups[ami]), "group")}
 		all = append(all, describe(ami, names))
@@ -143,9 +153,11 @@ func (p Planned) describeImages(amiOf func(GroupImage) string, describe func(ami
 
 // DeregisteredImages returns a condition for each pinned AMI that no longer exists.
 func (p Planned) DeregisteredImages() []condition.Condition {
-	return p.describeImages(func(g GroupImage) string { return onlyIf(g.Deregistered, g.Pin.AMI) }, func(ami string, groups condition.Long) condition.Condition {
-		return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", groups)
-	})
+	return p.describeImages(
+		func(g GroupImage) string { return onlyIf(g.Deregistered, g.Pin.AMI) },
+		func(ami string, groups condition.Long) condition.Condition {
+			return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", groups)
+		})
 }
 
 // newerImages returns a condition for each newer AMI that an image name resolves to, but that its groups do not use yet. Updates
@@ -173,8 +185,8 @@ func onlyIf(include bool, text string) string {
 	return ""
 }
 
-// Notices returns informational conditions that block nothing: resources added outside Quorate, a stopped cluster, unused IDs in
-// quorate.dev/confirm and newer images.
+// Notices returns informational conditions that block nothing, such as resources added outside Quorate, a stopped cluster, held
+// groups, unused IDs in quorate.dev/confirm and newer images.
 func (p Planned) Notices() (notices []condition.Condition) {
 	if report := drift.ReportUnmanaged(p.Plan, p.At); len(report.Findings) > 0 && !p.restore.isActive() {
 		notices = append(notices, report.Condition(p.Cluster.Name))
@@ -200,7 +212,7 @@ func (p *draft) addImageNotes() {
 		_, exists := p.State.Topology.Get(g.Template)
 		text := ""
 		switch {
-		case g.Deregistered:
+		case g.Deregistered: // it gets a warning below
 		case g.Follows:
 			text = g.Name + " now resolves to " + g.Latest + ", and quorate.dev/follow-image asks for it"
 		case g.Outdated():
@@ -214,6 +226,7 @@ func (p *draft) addImageNotes() {
 			p.Plan.Notes = append(p.Plan.Notes, diff.Note{Ref: g.Template, Text: text})
 		}
 	}
+
 	for _, why := range p.DeregisteredImages() {
 		p.Cluster.Warnings = append(slices.Clip(p.Cluster.Warnings), why.String())
 	}
@@ -227,6 +240,7 @@ func (w reconcileRun) planWithImageUpdates(ctx context.Context) (Planned, error)
 	if err != nil || !slices.ContainsFunc(planned.Images, func(g GroupImage) bool { return g.Follows }) {
 		return planned, err
 	}
+
 	why := holdReason(Result{Planned: planned})
 	decision := planOnlyDecision(planned)
 	if w.applier != nil {
@@ -238,6 +252,7 @@ func (w reconcileRun) planWithImageUpdates(ctx context.Context) (Planned, error)
 	if why.Code == "" {
 		return planned, nil
 	}
+
 	w.planner.imageWait = why
 	return w.planner.Plan(ctx, w.Cluster)
 }

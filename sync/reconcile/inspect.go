@@ -56,13 +56,16 @@ func (p Planner) Inspect(ctx context.Context, c desired.Cluster, findProcesses f
 	if i.Planned, err = p.planOrObserve(ctx, c); err != nil {
 		return i, err
 	}
+
 	i.Input = i.Planned.Input(c)
 	i.Input.Cluster = i.Input.WithMode(input.ModePlanOnly)
 	i.Input = reconcileRun{Request: Request{Cluster: c}, planner: p, inspects: true}.observe(ctx, i.Input, nil)
+
 	i.Repairs = apply.PredictRepairs(i.Input)
 	if api, ok := p.Observer.Kubernetes.(actual.DrainInspector); ok {
 		i.Drains = actual.ReadDrains(ctx, api, i.Input.Observation, i.Input.Rolling)
 	}
+
 	i.Processes = findProcesses()
 	i.Status = i.withServiceStatus(status.Build(p.predictResult(i).StatusInput()))
 	return i, nil
@@ -76,20 +79,23 @@ func (p Planner) planOrObserve(ctx context.Context, c desired.Cluster) (Planned,
 	if c.File != "" {
 		planned, planErr = p.plan(ctx, c)
 	}
+
 	if planned.State.Topology.Len() == 0 && (planErr != nil || len(planned.Plan.Forbidden()) > 0) {
 		observed, err := p.ObserveHealth(ctx, c)
 		if err != nil {
 			return Planned{}, err
 		}
+
 		// The error is ignored here: the command also reads the cluster's lock from the state store, and reports the failure
 		// then.
-		s, _ := p.loadStored(ctx, c)
+		stored, _ := p.loadStored(ctx, c)
 		observed.Plan = planned.Plan
-		observed.accepted = s.accepted
-		observed.restore.log = s.restores
-		observed.Cluster.Policy.Paused = s.pauseReason(cmp.Or(c.Policy.Paused, s.accepted.Paused))
+		observed.accepted = stored.accepted
+		observed.restore.log = stored.restores
+		observed.Cluster.Policy.Paused = stored.pauseReason(cmp.Or(c.Policy.Paused, stored.accepted.Paused))
 		planned = observed
 	}
+
 	if planErr == nil {
 		return planned, nil
 	}
@@ -102,37 +108,46 @@ func (p Planner) planOrObserve(ctx context.Context, c desired.Cluster) (Planned,
 
 // predictResult returns the result that a reconcile would have before changing anything.
 func (p Planner) predictResult(i Inspection) Result {
-	r := Result{Planned: i.Planned, Report: i.predictReport(), Decision: requireConfirmation(Operator{}, i.Planned)}
+	result := Result{Planned: i.Planned, Report: i.predictReport(), Decision: requireConfirmation(Operator{}, i.Planned)}
 	if failure := i.Planned.PlanFailure; failure.Code != "" {
-		r.Err = condition.Fail(failure)
+		result.Err = condition.Fail(failure)
 	}
-	if why := condition.First(i.Planned.unconfirmedFirstPlan(), i.unattendedReason()); r.Decision == nil && why.Code != "" {
-		r.Decision = &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
+	if why := condition.First(i.Planned.unconfirmedFirstPlan(), i.unattendedReason()); result.Decision == nil && why.Code != "" {
+		result.Decision = &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
 	}
-	r.Mode, r.Hold = decideMode(r, true)
-	if r.Hold.Code == condition.Paused {
-		r.Report.Paused = r.Hold
+
+	result.Mode, result.Hold = decideMode(result, true)
+	if result.Hold.Code == condition.Paused {
+		result.Report.Paused = result.Hold
 	}
+
 	var last healthFacts
 	if i.isServiceRunning() {
 		last.report = i.Service.Status.Health // it has the start time of each problem
 	}
-	facts, ok := p.assessHealth(i.Input, r, last)
-	r.Health = facts.report
+	facts, ok := p.assessHealth(i.Input, result, last)
+	result.Health = facts.report
 	if !ok {
-		r.Health = health.Unobserved(condition.Of(condition.ClusterUnreachable, "what", "the control plane", "why", "it cannot be read from AWS"), p.Now())
+		result.Health = health.Unobserved(
+			condition.Of(condition.ClusterUnreachable, "what", "the control plane", "why", "it cannot be read from AWS"),
+			p.Now(),
+		)
 	}
-	return r
+	return result
 }
 
 // predictReport lists what a reconcile would wait for: first what is down, then what is in progress, then what has not started.
 func (i Inspection) predictReport() apply.Report {
 	report := apply.Report{ControlPlane: i.Input.Health, Halted: i.Planned.Halted()}
 	report.Repairs = slices.DeleteFunc(slices.Clone(i.Repairs), func(r apply.Repair) bool { return r.Reason.IsUnobservable() })
+
 	var lease []condition.Condition
 	if i.HolderErr != nil {
-		lease = append(lease, condition.Of(condition.LeaseUnreadable, "why", printable.WithoutDialErrors(apply.ReasonOf(i.HolderErr).String())))
+		lease = append(lease, condition.Of(condition.LeaseUnreadable,
+			"why", printable.WithoutDialErrors(apply.ReasonOf(i.HolderErr).String()),
+		))
 	}
+
 	switch restoring := i.Planned.Restoring(); {
 	case restoring.Code != "": // the control plane is down on purpose
 		report.NotReady = append([]condition.Condition{restoring}, lease...)
@@ -148,7 +163,10 @@ func (i Inspection) predictReport() apply.Report {
 func (i Inspection) deletionWaits() (all []condition.Condition) {
 	for _, l := range i.Planned.State.Leftovers {
 		if l.BlocksDeletion && !i.Planned.Plan.Empty() {
-			all = append(all, condition.Of(condition.DeletionBlocked, "leftovers", string(l.Kind)+" "+l.ID+": "+l.Reason, "then", "the deletion can finish"))
+			all = append(all, condition.Of(condition.DeletionBlocked,
+				"leftovers", string(l.Kind)+" "+l.ID+": "+l.Reason,
+				"then", "the deletion can finish",
+			))
 		}
 	}
 	return all
@@ -173,6 +191,7 @@ func (i Inspection) describeSteps() string {
 	if i.Planned.Halted() {
 		steps = slices.DeleteFunc(slices.Clone(steps), func(s order.Step) bool { return s.Change.Effect == diff.Roll })
 	}
+
 	switch len(steps) {
 	case 0:
 		return ""
@@ -192,6 +211,7 @@ func (i Inspection) unattendedReason() condition.Condition {
 	if slices.ContainsFunc(waits, condition.Condition.NeedsPerson) {
 		return condition.Condition{}
 	}
+
 	if changes := i.describeSteps(); changes != "" {
 		return condition.Of(condition.ServiceNotRunning, "what", changes)
 	}

@@ -49,21 +49,26 @@ type planTarget struct {
 // resolveTarget renders the cluster, and picks the Kubernetes version to plan for. It renders the manifests' version first,
 // because that also reads the state store, which shows the running versions when Kubernetes is unreachable. An intermediate
 // upgrade step takes a second rendering.
-func (p Planner) resolveTarget(ctx context.Context, c desired.Cluster, observed actual.State, pinned map[int]string) (target planTarget, err error) {
+func (p Planner) resolveTarget(
+	ctx context.Context, c desired.Cluster, observed actual.State, pinned map[int]string,
+) (target planTarget, err error) {
 	if target.cluster, target.state, err = p.Kops.Complete(ctx, c, observed); err != nil {
 		return target, err
 	}
+
 	var minors []int
 	minors, target.minorUpgrade = intermediateMinors(c, target.state.Topology, target.state.Instances)
 	if target.steps, err = p.resolveUpgradeSteps(ctx, c, minors, pinned); err != nil {
 		return target, err
 	}
 	target.cluster.UpgradeSteps = target.steps
+
 	target.blockingHolds = findBlockingHolds(target.cluster, target.state.Topology, target.state.Instances)
 	target.cluster, target.upgradeStep, target.deferred = nextUpgradeStep(target.cluster, target.state.Topology, target.state.Instances)
 	if target.cluster.KubernetesVersion != c.KubernetesVersion {
 		target.cluster, target.state, err = p.Kops.Complete(ctx, target.cluster, observed)
 	}
+
 	target.cluster.Topology = diff.RetainPermissions(target.cluster.Topology, target.state.Topology, target.state.Facts.Marks)
 	return target, err
 }

@@ -37,12 +37,19 @@ func (p Planned) kopsDrift(needed string) (why condition.Condition, isNewer bool
 	if expected == "" || rendering.NewerVersion(needed, expected) == expected {
 		return why, false
 	}
+
 	if needed == p.accepted.KopsVersion { // Quorate applied this version, and a commit now asks for an older one
 		reason := "has been applied, and kops cannot be downgraded"
 		return condition.Of(condition.KopsVersionDiffers, "version", needed, "why", reason, "action", "write", "build", needed), true
 	}
+
 	reason := condition.Long{Short: "ran, not " + expected, Whole: "wrote the state store, not " + expected}
-	return condition.Of(condition.KopsVersionDiffers, "version", needed, "why", reason, "action", "write", "build", needed).Prefix("drift: "), true
+	return condition.Of(condition.KopsVersionDiffers,
+		"version", needed,
+		"why", reason,
+		"action", "write",
+		"build", needed,
+	).Prefix("drift: "), true
 }
 
 // refuseMissingKops converts a rendering error into a plan that is refused, and so never applied, if the state store needs an
@@ -56,17 +63,38 @@ func (p *draft) refuseMissingKops(err error) error {
 			p.KopsDrift = why
 		} else if next >= 0 {
 			reason := condition.Long{Short: "is not installed", Whole: "wrote the state store, and is not installed (" + missing.Remedy + ")"}
-			action := condition.Long{Short: "install it, or upgrade with", Whole: "install it, or upgrade the cluster, which replaces every instance and cannot be undone, with"}
-			why = condition.Of(condition.KopsVersionDiffers, "version", missing.Version, "why", reason, "action", action, "build", missing.Installed[next])
+			action := condition.Long{
+				Short: "install it, or upgrade with",
+				Whole: "install it, or upgrade the cluster, which replaces every instance and cannot be undone, with",
+			}
+			why = condition.Of(condition.KopsVersionDiffers,
+				"version", missing.Version,
+				"why", reason,
+				"action", action,
+				"build", missing.Installed[next],
+			)
 		}
 	}
+
 	if next, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok && kopsbin.IsUntested(next.Version) {
-		why = condition.Of(condition.KopsVersionDiffers, "version", next.Version, "why", "ran, and is untested", "action", "write", "build", next.Version)
+		why = condition.Of(condition.KopsVersionDiffers,
+			"version", next.Version,
+			"why", "ran, and is untested",
+			"action", "write",
+			"build", next.Version,
+		)
 		p.KopsDrift, _ = p.kopsDrift(next.Version)
 	}
+
 	if old, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok && old.TooOld && old.Version != p.Cluster.Policy.KopsVersion {
-		why = condition.Of(condition.KopsVersionDiffers, "version", old.Version, "why", "is older than "+kopsbin.OldestMinor, "action", "write", "build", kopsbin.DefaultVersion)
+		why = condition.Of(condition.KopsVersionDiffers,
+			"version", old.Version,
+			"why", "is older than "+kopsbin.OldestMinor,
+			"action", "write",
+			"build", kopsbin.DefaultVersion,
+		)
 	}
+
 	if why.Code == "" {
 		return explainKopsError(err)
 	}

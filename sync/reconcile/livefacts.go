@@ -24,6 +24,7 @@ func (p *Planner) UseLiveFacts(ctx context.Context, live LiveFacts) {
 	p.OpenUpgradeAPI = live.OpenAPI
 	p.Kubernetes = nil
 	p.ControlPlane = nil
+
 	if _, err := live.OpenAPI(ctx); !errors.Is(err, ErrNoKubernetes) {
 		p.Kubernetes = lazyKubernetes(live.OpenAPI)
 	}

@@ -20,6 +20,7 @@ func (w reconcileRun) maintenancePolicy(r Result) etcd.MaintenancePolicy {
 	case !r.AppliesManifests():
 		settings = r.Planned.accepted.Etcd
 	}
+
 	policy.Threshold = settings.Threshold()
 	policy.Scheduled = settings.IsDefragDue(time.Now())
 	policy.Hold = w.Source.CheckWindow(w.Cluster)

@@ -30,9 +30,11 @@ func unknownVolumes(c desired.Cluster, state actual.State) (warnings []string) {
 	for _, v := range state.Facts.RetiredVolumes {
 		known = append(known, v.ID)
 	}
+
 	for _, id := range c.Policy.ReplaceVolumes {
 		if !slices.Contains(known, id) {
-			warnings = append(warnings, "quorate.dev/replace-volume names "+id+", which is not an etcd volume of this cluster; correct the ID, or remove it")
+			warnings = append(warnings,
+				"quorate.dev/replace-volume names "+id+", which is not an etcd volume of this cluster; correct the ID, or remove it")
 		}
 	}
 	return warnings
@@ -70,6 +72,7 @@ func (p Planner) resolveKeyAliases(ctx context.Context, want, have topology.Topo
 		if _, resolved := arns[v.KMSKey]; resolved || !exists || !v.HasKeyAlias() {
 			continue
 		}
+
 		var err error
 		if arns[v.KMSKey], err = p.KeyARN(ctx, v.KMSKey); err != nil {
 			warnings = append(warnings, "whether the etcd volumes are encrypted with "+v.KMSKey+" is unknown: "+awsapi.Explain(err))

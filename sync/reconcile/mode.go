@@ -11,19 +11,19 @@ import (
 
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
 // Teardown. writable means that this process holds the cluster's lease, the lock that allows it to make changes.
-func decideMode(r Result, writable bool) (input.Mode, condition.Condition) {
-	p := r.Planned
-	reason := holdReason(r)
+func decideMode(result Result, writable bool) (input.Mode, condition.Condition) {
+	planned := result.Planned
+	reason := holdReason(result)
 	switch {
-	case format.IsTooNew(r.Err):
+	case format.IsTooNew(result.Err):
 		return input.ModePlanOnly, reason // even a repair could undo what the newer release has begun
-	case !writable, r.Decision != nil && r.Decision.Reason.Code == condition.PlanUnconfirmed:
+	case !writable, result.Decision != nil && result.Decision.Reason.Code == condition.PlanUnconfirmed:
 		return input.ModePlanOnly, reason
-	case reason.Code == "" && p.Plan.IsTeardown():
+	case reason.Code == "" && planned.Plan.IsTeardown():
 		return input.ModeTeardown, reason
 	case reason.Code == "":
 		return input.ModeApply, reason
-	case len(p.Identity.Refused) > 0, p.Plan.IsTeardown() && p.Identity.DeletionBegan():
+	case len(planned.Identity.Refused) > 0, planned.Plan.IsTeardown() && planned.Identity.DeletionBegan():
 		return input.ModePlanOnly, reason // parts of the cluster are gone, so a repair cannot make it healthy
 	}
 	return input.ModeFinishInFlight, reason

@@ -29,6 +29,7 @@ func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned,
 	if planned.State, err = p.Observe(ctx, actual.Scope{Cluster: c.Name, Region: c.Region, HealthOnly: true}); err != nil {
 		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
+
 	planned.State.Bindings[topology.Ref{Kind: topology.KindStateStore}] = c.ConfigBase
 	planned.Cluster.Topology = planned.State.Topology
 	return planned, nil
@@ -37,7 +38,7 @@ func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned,
 // observe adds the observation of the running cluster to the input, and compares it with the record of the latest rollout.
 // namespaces are those known to have system-critical pods.
 func (w reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []string) apply.Input {
-	p := w.planner
+	planner := w.planner
 	req := actual.Request{
 		State:      in.State,
 		Want:       in.Expected(),
@@ -45,15 +46,15 @@ func (w reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []
 		Namespaces: namespaces,
 		Recent:     in.ControlPlane,
 	}
-	in.Observation = actual.Observation{At: p.Now(), State: in.State}
-	in.Kubernetes.Nodes.HasAccess = p.Observer.Kubernetes != nil
+	in.Observation = actual.Observation{At: planner.Now(), State: in.State}
+	in.Kubernetes.Nodes.HasAccess = planner.Observer.Kubernetes != nil
 	onlyMonitors := in.Mode == input.ModePlanOnly && !w.inspects
 	req.Groups = !onlyMonitors
 
 	var stored rolloutRecords
 	var loadErr error
 	if !onlyMonitors {
-		stored, loadErr = p.loadRollout(ctx, w.Cluster)
+		stored, loadErr = planner.loadRollout(ctx, w.Cluster)
 	}
 	in.SaveRollout = newRecordSaver(w, stored, loadErr, func(r *rolloutRecords) *rollout.Record { return &r.Record })
 	in.SaveBackstops = newRecordSaver(w, stored, loadErr, func(r *rolloutRecords) *backstop.Record { return &r.Backstops })
@@ -67,8 +68,8 @@ func (w reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []
 	}
 
 	// Without a client certificate no etcd member responds, which an alert would mistake for lost quorum.
-	if in.NeedsObservation() && (p.CanProbeEtcd || !onlyMonitors) {
-		in.Cluster = in.WithObservation(p.Observer.Observe(ctx, req))
+	if in.NeedsObservation() && (planner.CanProbeEtcd || !onlyMonitors) {
+		in.Cluster = in.WithObservation(planner.Observer.Observe(ctx, req))
 	}
 
 	// The rollout is tracked within the limits, so they come first.
@@ -123,48 +124,51 @@ func (w reconcileRun) evaluateChecks(ctx context.Context, in apply.Input) (check
 
 // prepareWithoutPlan returns the input for a cluster that has no plan. It has no mode if AWS could not be read.
 func (r *Reconciler) prepareWithoutPlan(ctx context.Context, req Request, result *Result) (reconcileRun, apply.Input) {
-	w, in, err := r.readWithoutPlan(ctx, req, result)
+	run, in, err := r.readWithoutPlan(ctx, req, result)
 	if err != nil && ctx.Err() == nil && !errors.Is(result.Err, lease.ErrHeld) {
 		r.cfg.Log.Warn("cannot check or repair the cluster", "cluster", req.Cluster.Name, "error", apply.ReasonOf(err).String())
 	}
-	return w, in
+	return run, in
 }
 
 // readWithoutPlan uses only AWS and the settings of the last manifests that were valid and allowed, and adds what it reads to
 // result. The input allows no change unless the cluster's account, region and etcd volumes match those on record.
-func (r *Reconciler) readWithoutPlan(ctx context.Context, req Request, result *Result) (w reconcileRun, in apply.Input, err error) {
+func (r *Reconciler) readWithoutPlan(ctx context.Context, req Request, result *Result) (run reconcileRun, in apply.Input, err error) {
 	defer condition.Recover(&err)
-	w = reconcileRun{Request: req, cfg: r.cfg}
-	c, s, storeErr := r.acceptedCluster(ctx, req.Cluster)
-	w.Cluster = c
-	if w.planner, err = r.cfg.Backend.Planner(ctx, c); err != nil {
-		return w, in, err
+	run = reconcileRun{Request: req, cfg: r.cfg}
+	cluster, stored, storeErr := r.acceptedCluster(ctx, req.Cluster)
+	run.Cluster = cluster
+	if run.planner, err = r.cfg.Backend.Planner(ctx, cluster); err != nil {
+		return run, in, err
 	}
-	observed, err := w.planner.ObserveHealth(ctx, c)
+
+	observed, err := run.planner.ObserveHealth(ctx, cluster)
 	if err != nil {
-		return w, in, err
+		return run, in, err
 	}
-	observed.accepted = s.accepted
-	observed.restore = restoreState{log: s.restores, loaded: storeErr == nil}
+	observed.accepted = stored.accepted
+	observed.restore = restoreState{log: stored.restores, loaded: storeErr == nil}
 	result.Planned.addObservation(observed)
 
-	in = observed.Input(c)
+	in = observed.Input(cluster)
 	in.Unplanned = true
 	in.Confirmations.ConfirmationIDs = nil // confirmations from blocked manifests do not count
 	if req.Cluster.Rolling != nil {
 		in.Rolling = req.Cluster.Rolling // blocked manifests can still revoke a permission
 	}
+
 	in.Cluster = in.WithMode(input.ModePlanOnly)
 	if result.Mode == input.ModePlanOnly || storeErr != nil {
-		return w, in, storeErr
+		return run, in, storeErr
 	}
-	if intact, err := w.planner.Identity.Verify(ctx, c, observed.State); err != nil || (!intact && !in.Restore.InProgress()) {
-		return w, in, err
+	if intact, err := run.planner.Identity.Verify(ctx, cluster, observed.State); err != nil || (!intact && !in.Restore.InProgress()) {
+		return run, in, err
 	}
-	if w.applier, err = r.cfg.Backend.Applier(ctx, c, req.Commit, req.Lease); err == nil {
+
+	if run.applier, err = r.cfg.Backend.Applier(ctx, cluster, req.Commit, req.Lease); err == nil {
 		in.Cluster = in.WithMode(result.Mode)
 	}
-	return w, in, err
+	return run, in, err
 }
 
 // addObservation fills in the state that was observed without a plan. It keeps an existing plan and its state.
@@ -182,11 +186,11 @@ func (p *Planned) addObservation(observed Planned) {
 // acceptedCluster returns the cluster as the settings of the last manifests that were allowed to proceed describe it, or the
 // given cluster if none are stored.
 func (r *Reconciler) acceptedCluster(ctx context.Context, given desired.Cluster) (desired.Cluster, storedState, error) {
-	s, err := Planner{Store: r.cfg.Backend.ClusterStore}.loadStored(ctx, given)
-	c := given
-	if s.accepted.Name != "" {
-		c = s.accepted.Cluster()
+	stored, err := Planner{Store: r.cfg.Backend.ClusterStore}.loadStored(ctx, given)
+	cluster := given
+	if stored.accepted.Name != "" {
+		cluster = stored.accepted.Cluster()
 	}
-	c.Policy.Paused = s.pauseReason(cmp.Or(given.Policy.Paused, s.accepted.Paused))
-	return c, s, err
+	cluster.Policy.Paused = stored.pauseReason(cmp.Or(given.Policy.Paused, stored.accepted.Paused))
+	return cluster, stored, err
 }

@@ -15,11 +15,12 @@ import (
 // because no other order depends on their status.
 func (p Planner) orderSteps(ctx context.Context, planned *draft, nodeInfo nodeList) {
 	controlPlaneChanges := 0
-	for _, c := range planned.Plan.WithAddonRolls().Changes {
-		if order.NeedsStatus(c) {
+	for _, change := range planned.Plan.WithAddonRolls().Changes {
+		if order.NeedsStatus(change) {
 			controlPlaneChanges++
 		}
 	}
+
 	statuses := order.Status{}
 	staysRunning := !planned.Plan.Stops() && !planned.Stopped()
 	if controlPlaneChanges > 0 && p.ControlPlane != nil && staysRunning {
@@ -29,18 +30,21 @@ func (p Planner) orderSteps(ctx context.Context, planned *draft, nodeInfo nodeLi
 			planned.ControlPlane = &seen
 			statuses = order.StatusOf(seen)
 		} else if controlPlaneChanges > 1 {
-			planned.Warnings = append(planned.Warnings, "control-plane nodes are ordered by zone, and not unhealthy ones first and leaders last: "+problem)
+			planned.Warnings = append(planned.Warnings,
+				"control-plane nodes are ordered by zone, and not unhealthy ones first and leaders last: "+problem)
 		}
 	}
+
 	// A group whose rollout has started stays first, whatever a later commit adds.
-	for _, c := range planned.Plan.Changes {
-		group := statuses[c.Ref]
-		group.RolloutInProgress = topology.ParseMarks(planned.State.Facts.Marks[c.Ref]).RolledFrom.IsSet()
-		group.Leaving = group.Leaving || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
-			return m.Role != topology.ControlPlane && (!m.Detached.IsZero() || !nodeInfo.byInstance[m.ID].Draining.IsZero())
+	for _, change := range planned.Plan.Changes {
+		group := statuses[change.Ref]
+		group.RolloutInProgress = topology.ParseMarks(planned.State.Facts.Marks[change.Ref]).RolledFrom.IsSet()
+		group.Leaving = group.Leaving || slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool {
+			return old.Role != topology.ControlPlane && (!old.Detached.IsZero() || !nodeInfo.byInstance[old.ID].Draining.IsZero())
 		})
-		statuses[c.Ref] = group
+		statuses[change.Ref] = group
 	}
+
 	planned.Steps = order.Steps(planned.Plan, statuses)
 	planned.orderedBy = statuses
 }

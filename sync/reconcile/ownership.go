@@ -17,17 +17,21 @@ import (
 // loadInventory returns the cluster's inventory: the list of resources that it owns, and that Quorate may therefore delete. A
 // cluster that Quorate has not applied yet has no recorded inventory. It then owns what the manifests in its state store
 // describe, because kops was last run with those.
-func (p Planner) loadInventory(ctx context.Context, c desired.Cluster, have topology.Topology, recorded diff.Inventory) (diff.Inventory, error) {
+func (p Planner) loadInventory(
+	ctx context.Context, c desired.Cluster, have topology.Topology, recorded diff.Inventory,
+) (diff.Inventory, error) {
 	stored := manifestFiles(have)
 	if len(recorded) > 0 || len(stored) == 0 || slices.Equal(stored, manifestFiles(c.Topology)) {
 		return recorded, nil
 	}
+
 	var files []desired.File
 	var inventory diff.Inventory
 	for _, f := range stored {
 		files = append(files, desired.File{Name: f.path, Data: []byte(f.content)})
 		inventory = append(inventory, topology.StoreFile{Path: f.path}.Ref().String())
 	}
+
 	clusters, _ := desired.BuildWithStore(c.StateStore(), files, nil)
 	if len(clusters) != 1 {
 		return nil, nil // without proof of ownership, nothing is deleted

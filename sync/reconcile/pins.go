@@ -54,10 +54,13 @@ func (p imagePinner) decidePins(requests []desired.ImageRequest) []GroupImage {
 			undecided = append(undecided, i)
 		}
 	}
+
+	// The copy keeps the choice for one undecided group from influencing that for the next.
 	others := slices.Clone(images)
 	for _, i := range undecided {
 		images[i].Pin.AMI = cmp.Or(p.sharedAMI(images[i].ImageRequest, others), images[i].Latest)
 	}
+
 	for i := range images {
 		g := &images[i]
 		g.Deregistered = g.Pin.AMI != "" && !p.amiExists(g.Pin.AMI)
@@ -71,6 +74,7 @@ func (p imagePinner) decidePins(requests []desired.ImageRequest) []GroupImage {
 func (p imagePinner) updatePin(g *GroupImage) bool {
 	old, pinned := p.oldPins[g.Group]
 	g.Pin = desired.ImagePin{Name: g.Name, ClusterRefresh: g.ClusterRefresh, GroupRefresh: g.GroupRefresh}
+
 	isNew := func(text, recorded string) bool { return text != "" && text != recorded }
 	hasNewerImage := g.Latest != "" && g.Latest != old.AMI
 	switch {
@@ -99,6 +103,7 @@ func (p imagePinner) isReverted(r desired.ImageRequest, pin desired.ImagePin) bo
 		sameName := r.Default || r.Name == other.Name
 		return sameName && r.ClusterRefresh == other.ClusterRefresh && r.GroupRefresh == other.GroupRefresh
 	}
+
 	before := pin.Previous
 	if before == nil || !matches(*before) {
 		return false
@@ -132,6 +137,7 @@ func (p imagePinner) sharedAMI(r desired.ImageRequest, others []GroupImage) (ami
 	for _, g := range others {
 		pins[g.Group] = g.Pin
 	}
+
 	counts := map[string]int{}
 	for _, pin := range pins {
 		sameRefresh := r.ClusterRefresh == "" || r.ClusterRefresh == pin.ClusterRefresh
@@ -139,6 +145,7 @@ func (p imagePinner) sharedAMI(r desired.ImageRequest, others []GroupImage) (ami
 			counts[pin.AMI]++
 		}
 	}
+
 	for _, other := range slices.Sorted(maps.Keys(counts)) {
 		if counts[other] > counts[ami] {
 			ami = other

@@ -33,6 +33,7 @@ func (r *Reconciler) takeChecks(req Request) *planChecks {
 			return checks
 		}
 	}
+
 	return &planChecks{
 		commit: req.Commit,
 		digest: req.Cluster.Digest,
@@ -61,17 +62,20 @@ func (p Planner) runChecks(ctx context.Context, c desired.Cluster, planned *draf
 		}
 		return nil
 	}
+
 	found, err := p.runPreflight(ctx, c, planned.Planned)
 	if err != nil {
 		return err
 	}
 	planned.Warnings = found.Warnings
 	planned.enforcePreflight(c, found.Problems)
+
 	if rehearsed := p.checkUpgrade(ctx, c, planned, nodeInfo); !rehearsed {
 		p.rehearseDrains(ctx, planned, nodeInfo)
 	}
 	stranded := p.forecastPlacement(ctx, planned, nodeInfo)
 	planned.confirmStranded(stranded)
+
 	if p.checked != nil && len(planned.Plan.Forbidden()) == 0 {
 		p.checked.changes = changes
 		p.checked.warnings = slices.Clone(planned.Warnings)

@@ -40,6 +40,7 @@ type Planner struct {
 	Observe Observe
 	// Kops renders the manifests into the desired topology.
 	Kops Kops
+
 	// Prefetch reads the state store objects that Kops will need, while AWS is still being observed. It may be nil.
 	Prefetch func(context.Context, desired.Cluster)
 	// Cache holds the objects of state stores by ETag. It may be zero.
@@ -48,6 +49,7 @@ type Planner struct {
 	RenderCache RenderCache
 	// StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.
 	StoredImage func(ctx context.Context, c desired.Cluster, instanceGroup string) (image string, found bool, err error)
+
 	// Prices are used to estimate the cost of a plan. If the table is empty, there is no estimate.
 	Prices prices.Table
 	// Preflight checks whether AWS would accept a plan's changes, before any of them is made.
@@ -55,6 +57,7 @@ type Planner struct {
 	// Backups lists the backups of each etcd cluster, with the results of verifying them. It is nil for a planner that only
 	// reports health.
 	Backups func(context.Context, desired.Settings) ([]backups.Status, error)
+
 	// Kubernetes is nil if there is no access to the cluster's API.
 	Kubernetes Kubernetes
 	// OpenUpgradeAPI connects to Kubernetes to find what a minor version upgrade would break. Without access to Kubernetes it
@@ -62,12 +65,14 @@ type Planner struct {
 	OpenUpgradeAPI func(context.Context) (UpgradeAPI, error)
 	// Channel fetches the kops channel, which recommends the patch versions for an upgrade over several minor versions.
 	Channel channel.Fetch
+
 	// Identity prevents a cluster from being mistaken for another one, or from being created twice.
 	Identity *identity.Checker
 	// Store opens the cluster's folder of Quorate's state.
 	Store func(context.Context, desired.Cluster) (*state.Store, error)
 	// OpenBackups opens the backup store of an etcd cluster by its URL.
 	OpenBackups func(ctx context.Context, url string) (etcdbackup.Store, error)
+
 	// ControlPlane observes the control plane. It is nil if that is not possible. CanProbeEtcd is set if there is a client certificate
 	// for etcd.
 	ControlPlane func(context.Context, desired.Cluster, topology.Bindings) (health.ControlPlane, error)
@@ -102,6 +107,7 @@ type Planned struct {
 	Steps   []order.Step
 	// Comparison is what State was compared with. It is zero for a deletion, and if kops rejected the manifests.
 	Comparison Comparison
+
 	// ControlPlane is the one that the steps were ordered by, or nil if it was not observed.
 	ControlPlane *health.ControlPlane
 	// Drift has the differences that no commit asked for; nil if the manifests were not compared with AWS.
@@ -115,6 +121,7 @@ type Planned struct {
 	// FirstPlan explains the likely cause of each change. It is nil unless the cluster exists in AWS, and Quorate has never
 	// applied it.
 	FirstPlan *render.FirstPlan
+
 	// PlanFailure is why [Planner.Inspect] could only observe the cluster, and not compare it with its manifests.
 	PlanFailure condition.Condition
 	// Rollout describes how the plan replaces instances.
@@ -123,6 +130,7 @@ type Planned struct {
 	Cost prices.Comparison
 	// At is when the observation of AWS started.
 	At time.Time
+
 	// Warnings do not block the plan. They come from checks such as the preflight and the dry-run eviction of pods.
 	Warnings []string
 	// Blockers are the Warnings that a rollout would wait for.
@@ -187,6 +195,7 @@ func (p Planner) draftPlan(ctx context.Context, c desired.Cluster) (*draft, erro
 	at := p.Now()
 	awaitPrefetch := p.startPrefetch(ctx, c)
 	defer awaitPrefetch()
+
 	c, err := p.renderSketch(ctx, c)
 	if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
 		return &draft{Planned: Planned{Cluster: c, At: at, Plan: refusedPlan(c, refusal)}}, nil
@@ -194,10 +203,12 @@ func (p Planner) draftPlan(ctx context.Context, c desired.Cluster) (*draft, erro
 	if err != nil {
 		return &draft{}, err
 	}
+
 	state, incomplete, err := p.observeWithRetry(ctx, c)
 	if err != nil {
 		return &draft{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
+
 	read := awaitPrefetch()
 	accepted := read.stored.accepted
 	planned := &draft{}
@@ -209,6 +220,7 @@ func (p Planner) draftPlan(ctx context.Context, c desired.Cluster) (*draft, erro
 		specDigest:    c.SpecDigest,
 		confirmations: newLedger(c, state, accepted),
 	}
+
 	if err := p.checkRestoreAndIdentity(ctx, c, planned, read); err != nil {
 		return &draft{}, err
 	}
@@ -217,21 +229,25 @@ func (p Planner) draftPlan(ctx context.Context, c desired.Cluster) (*draft, erro
 		p.Kubernetes = nil
 		p.ControlPlane = nil
 	}
+
 	c, planned.Images, err = p.pinImages(ctx, c, &planned.State, accepted)
 	if err != nil {
 		return &draft{}, err
 	}
 	planned.Cluster = c
+
 	nodeInfo := p.listNodes(ctx, c, planned.State.Instances)
 	planned.State.Instances = nodeInfo.fillVersions(planned.State.Instances)
 	planned.observed = planned.State
 	planned.nodes = nodeInfo
+
 	err = p.computeDiff(ctx, planned, nodeInfo, accepted.Inventory)
 	planned.incomplete = incomplete || nodeInfo.err != nil || c.Policy.Restoring
 	planned.Cluster.Policy.Paused = read.stored.pauseReason(c.Policy.Paused)
 	if err != nil {
 		return planned, err
 	}
+
 	err = p.finishPlan(ctx, c, planned, nodeInfo)
 	return planned, err
 }
@@ -265,26 +281,32 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *dra
 	for ref, why := range planned.Identity.Refused {
 		planned.Plan.Refuse(ref, why)
 	}
+
 	planned.reviewHalts()
 	if err := p.applyDriftPolicy(ctx, c, planned); err != nil {
 		return err
 	}
+
 	planned.FirstPlan = reviewFirstPlan(planned.Planned)
 	if err := p.runChecks(ctx, c, planned, nodeInfo); err != nil {
 		return err
 	}
+
 	p.orderSteps(ctx, planned, nodeInfo)
 	planned.listLeadershipRetries()
 	planned.listDeadNodes(c)
 	p.listStoppedWork(ctx, c, planned)
+
 	planned.Rollout = describeRollout(planned.Planned)
 	planned.warnOfZoneLoss()
 	planned.Cost = p.estimateCost(planned.Planned)
+
 	if stale := planned.StaleRead(); stale.Code != "" {
 		planned.Warnings = append(planned.Warnings, stale.String()+", which Quorate has just created; this plan may be out of date")
 	}
 	if nodeInfo.err != nil {
-		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", nodeInfo.err))
+		planned.Warnings = append(planned.Warnings,
+			fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", nodeInfo.err))
 	}
 	return nil
 }
@@ -294,7 +316,9 @@ func (p Planner) estimateCost(planned Planned) prices.Comparison {
 	if len(p.Prices.Regions) == 0 {
 		return prices.Comparison{}
 	}
-	return p.Prices.Compare(planned.Cluster.Region, planned.targetTopology(), planned.State.Topology, listKeptRefs(planned.Plan), planned.State.Instances)
+	return p.Prices.Compare(
+		planned.Cluster.Region, planned.targetTopology(), planned.State.Topology, listKeptRefs(planned.Plan), planned.State.Instances,
+	)
 }
 
 // observeWithRetry observes AWS. If an existing cluster seems to lack resources, it observes again, returns the more complete
@@ -305,10 +329,12 @@ func (p Planner) observeWithRetry(ctx context.Context, c desired.Cluster) (state
 	if err != nil || c.Policy.Deletion {
 		return first, false, err
 	}
+
 	isNewCluster := len(topology.EtcdVolumes(first.Topology)) == 0
 	if isNewCluster || countMissing(c, first) == 0 {
 		return first, false, nil
 	}
+
 	second, err := p.Observe(ctx, ScopeOf(c))
 	if err == nil && countMissing(c, second) > countMissing(c, first) {
 		return first, true, nil
@@ -329,8 +355,9 @@ func countMissing(c desired.Cluster, state actual.State) (n int) {
 			n++
 		}
 	}
-	for _, m := range state.Instances {
-		if !m.Group.IsZero() && m.Template == "" {
+
+	for _, instance := range state.Instances {
+		if !instance.Group.IsZero() && instance.Template == "" {
 			n++
 		}
 	}
@@ -346,6 +373,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList
 	c := planned.Cluster
 	state := planned.State
 	overrides, warnings := effectiveLifecycles(c, state.Facts)
+
 	if c.Policy.Deletion {
 		planned.Plan = diff.Teardown(state.Topology, state.Instances)
 		planned.Plan.KeepOverridden(overrides)
@@ -359,6 +387,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList
 		if err != nil {
 			return planned.refuseMissingKops(err)
 		}
+
 		policy := planned.diffPolicy(next, nodes)
 		if policy.UnlaunchedUpgrade, err = p.isUnlaunchedUpgrade(ctx, next.cluster.Topology, next.state); err != nil {
 			return err
@@ -371,11 +400,13 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList
 		policy.Lifecycles = overrides
 		policy.Unmanaged = diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
 		warnings = slices.Concat(warnings, unknownVolumes(c, state), unresolved)
+
 		planned.Cluster = next.cluster
 		planned.State = next.state
 		planned.compared = true
 		planned.Comparison = Comparison{Policy: policy, Want: next.cluster.Topology}
 		planned.Comparison.Policy.ConfirmNetwork = nil // it refers to the whole draft
+
 		planned.replan = func(asFound map[topology.Ref][]string) diff.Plan {
 			policy := policy
 			policy.KeptDrift = asFound
@@ -386,17 +417,19 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList
 		planned.Plan.Blocked = append(planned.Plan.Blocked, next.blockingHolds...)
 		planned.UpgradeSteps = next.steps
 		planned.minorUpgrade = next.minorUpgrade
+
 		planned.refuseUnexpectedKops()
 		planned.refuseUpgrade(policy.Blocked)
 		planned.checkStop(policy.Blocked)
 		planned.addImageNotes()
 		planned.warnOfKarpenterNodes(nodes)
 	}
+
 	planned.Plan.Cluster = c.Name
 	planned.Plan.Region = c.Region
 	planned.Plan.Warnings = append(warnings, planned.Plan.Warnings...)
-	for _, l := range planned.State.UnmetPrerequisites {
-		planned.Plan.Refuse(l.Ref, l.Reason)
+	for _, unmet := range planned.State.UnmetPrerequisites {
+		planned.Plan.Refuse(unmet.Ref, unmet.Reason)
 	}
 	return nil
 }
@@ -422,20 +455,24 @@ func (p Planned) diffPolicy(target planTarget, nodes nodeList) diff.Policy {
 		ReplaceVolumes:   volumesToReplace(c, p.State),
 		ScheduledActions: p.State.Facts.ScheduledActions,
 		ConfirmNetwork: func(from, to string) (string, bool) {
-			request := p.confirmations.RequestOnce(confirm.SwitchNetwork, "switch the network from "+printable.Line(from)+" to "+printable.Line(to), from+" "+to)
+			request := p.confirmations.RequestOnce(confirm.SwitchNetwork,
+				"switch the network from "+printable.Line(from)+" to "+printable.Line(to), from+" "+to)
 			return request.Value, request.Confirmed
 		},
 	}
 }
 
 // refusedPlan returns the plan for manifests that kops rejects. It has one forbidden change for each position with an error.
-func refusedPlan(c desired.Cluster, r bootfiles.RefusalError) diff.Plan {
+func refusedPlan(c desired.Cluster, refusal bootfiles.RefusalError) diff.Plan {
 	plan := diff.Plan{Cluster: c.Name, Region: c.Region}
 	messages := map[string][]string{} // by position, because a plan has only one change per ref
-	for _, p := range r.Problems {
-		position := fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
-		messages[position] = append(messages[position], strings.TrimPrefix(p.Path+": "+p.Message, ": "))
-		plan.Refuse(topology.Ref{Kind: topology.KindManifest, Name: position}, condition.Of(condition.ManifestRefused, "why", strings.Join(messages[position], "; ")))
+	for _, problem := range refusal.Problems {
+		position := fmt.Sprintf("%s:%d:%d", problem.File, problem.Line, problem.Column)
+		messages[position] = append(messages[position], strings.TrimPrefix(problem.Path+": "+problem.Message, ": "))
+		plan.Refuse(
+			topology.Ref{Kind: topology.KindManifest, Name: position},
+			condition.Of(condition.ManifestRefused, "why", strings.Join(messages[position], "; ")),
+		)
 	}
 	return plan
 }
@@ -445,6 +482,7 @@ func (p Planned) targetTopology() topology.Topology {
 	if p.Plan.IsTeardown() {
 		return topology.Topology{}
 	}
+
 	target := p.Cluster.Topology
 	for _, group := range topology.Of[topology.AutoScalingGroup](target) { // scheduled actions may overrule the manifests' sizes
 		sized, found := p.Plan.Change(group.Ref()).Want.(topology.AutoScalingGroup)
@@ -495,26 +533,28 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 		InstanceTypes:   c.UnlistedTypes(),
 		ImageByTemplate: map[topology.Ref]string{},
 	}
-	for ref, r := range c.Topology.All() {
-		if topology.OwnershipOf(r) == topology.Shared {
+
+	for ref, resource := range c.Topology.All() {
+		if topology.OwnershipOf(resource) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)
 		} else {
 			scope.Owned = append(scope.Owned, ref)
 		}
-		if topology.OwnershipOf(r) == topology.Owned && kindsFoundByName[ref.Kind] {
+		if topology.OwnershipOf(resource) == topology.Owned && kindsFoundByName[ref.Kind] {
 			scope.NamedInManifest = append(scope.NamedInManifest, ref)
 		}
-		if record, ok := r.(topology.DNSRecord); ok {
+		if record, ok := resource.(topology.DNSRecord); ok {
 			scope.Zone = record.Zone
 			scope.Records = append(scope.Records, ref)
 		}
-		if s, ok := r.(topology.Subnet); ok && s.IPv6CIDR != "" && !strings.HasPrefix(s.IPv6CIDR, "/") {
+		if subnet, ok := resource.(topology.Subnet); ok && subnet.IPv6CIDR != "" && !strings.HasPrefix(subnet.IPv6CIDR, "/") {
 			scope.LiteralIPv6Subnets = append(scope.LiteralIPv6Subnets, ref)
 		}
-		if lt, ok := r.(topology.LaunchTemplate); ok {
-			scope.ImageByTemplate[ref] = lt.Image
+		if template, ok := resource.(topology.LaunchTemplate); ok {
+			scope.ImageByTemplate[ref] = template.Image
 		}
 	}
+
 	scope.Lifecycles = c.Policy.Lifecycles
 	// Without DNS records, instances reach the API load balancer by its IP addresses.
 	scope.APIAddresses = len(scope.Records) == 0 && !scope.DeletesCluster
@@ -525,14 +565,16 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 // manifests, and are listed before the plan's own warnings.
 func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	p = p.withAddonRolls()
+
 	var warnings []string
-	for _, w := range problems {
-		if w.UnknownField {
+	for _, problem := range problems {
+		if problem.UnknownField {
 			continue // Cluster.Warnings already has the unknown fields, for the kops version that was used
 		}
-		w.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
-		warnings = append(warnings, w.String())
+		problem.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
+		warnings = append(warnings, problem.String())
 	}
+
 	out := render.Plan{
 		Cluster:       p.Plan.Cluster,
 		Region:        p.Plan.Region,
@@ -555,6 +597,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	}
 	out.Risk = p.Plan.Risk()
 	out.DeletesCluster = p.Plan.IsTeardown()
+
 	out.Blockers = p.listBlockers()
 	if why := p.AwaitsConfirmation(); why.Code != "" {
 		out.Blockers = slices.Concat([]string{why.Cause()}, out.Blockers)
@@ -562,31 +605,40 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	if p.Halted() {
 		out.Blockers = append(slices.Clip(out.Blockers), "a rollout has halted, so no instance is replaced")
 	}
+
 	for _, addon := range p.Cluster.Addons() {
-		out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: topology.StoreFile{Path: "clusteraddons/default"}.Ref(), Text: "installs as an addon: " + addon})
+		out.Notes = append(slices.Clip(out.Notes), diff.Note{
+			Ref:  topology.StoreFile{Path: "clusteraddons/default"}.Ref(),
+			Text: "installs as an addon: " + addon,
+		})
 	}
 	for _, group := range p.Plan.NeedlessPins {
 		if p.Plan.Empty() {
-			out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: group, Text: "it is pinned to a version number, and will follow $Latest, which has the same content"})
+			out.Notes = append(slices.Clip(out.Notes), diff.Note{
+				Ref:  group,
+				Text: "it is pinned to a version number, and will follow $Latest, which has the same content",
+			})
 		}
 	}
-	for _, l := range p.State.Leftovers {
+
+	for _, leftover := range p.State.Leftovers {
 		out.Leftovers = append(out.Leftovers, render.Leftover{
-			Kind:     l.Kind,
-			ID:       l.ID,
-			Name:     l.Name,
-			Created:  l.Created,
-			Reason:   l.Reason,
-			InTheWay: l.BlocksDeletion,
+			Kind:     leftover.Kind,
+			ID:       leftover.ID,
+			Name:     leftover.Name,
+			Created:  leftover.Created,
+			Reason:   leftover.Reason,
+			InTheWay: leftover.BlocksDeletion,
 		})
 	}
-	for _, s := range p.Steps {
+
+	for _, step := range p.Steps {
 		out.Lines = append(out.Lines, render.Line{
-			Change:       s.Change,
-			After:        s.After,
-			OrderReason:  s.OrderReason,
-			Zone:         s.Zone,
-			Irreversible: disruption.IsIrreversible(s.Change),
+			Change:       step.Change,
+			After:        step.After,
+			OrderReason:  step.OrderReason,
+			Zone:         step.Zone,
+			Irreversible: disruption.IsIrreversible(step.Change),
 		})
 	}
 	for _, c := range p.Plan.Forbidden() {

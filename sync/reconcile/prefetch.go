@@ -35,6 +35,7 @@ func (p Planner) startPrefetch(ctx context.Context, c desired.Cluster) (wait fun
 			})
 		})
 	}
+
 	return func() prefetched {
 		reads.Wait()
 		return got

@@ -25,6 +25,7 @@ func (p Planner) runPreflight(ctx context.Context, c desired.Cluster, planned Pl
 	if err != nil || len(changes) == 0 {
 		return found, err
 	}
+
 	fromAWS, err := p.Preflight(ctx, preflight.Input{
 		Cluster: c.Name,
 		Region:  c.Region,
@@ -35,6 +36,7 @@ func (p Planner) runPreflight(ctx context.Context, c desired.Cluster, planned Pl
 	if err != nil {
 		return found, err
 	}
+
 	found.Problems = slices.Concat(fromAWS.Problems, found.Problems, p.checkBackups(ctx, c, planned))
 	found.Warnings = append(fromAWS.Warnings, found.Warnings...)
 	return found, nil
@@ -47,6 +49,7 @@ func (p *draft) enforcePreflight(c desired.Cluster, problems []preflight.Finding
 	if len(problems) == 0 {
 		return
 	}
+
 	var items []string
 	reasons := map[topology.Ref][]condition.Condition{}
 	for _, f := range problems {
@@ -54,6 +57,7 @@ func (p *draft) enforcePreflight(c desired.Cluster, problems []preflight.Finding
 		reasons[f.Ref] = append(reasons[f.Ref], f.Reason)
 	}
 	slices.Sort(items)
+
 	override := p.confirmations.RequestOnce(confirm.Preflight, "apply this plan anyway, if the preflight is wrong", slices.Compact(items)...)
 	if !override.Confirmed {
 		for ref, all := range reasons {
@@ -61,6 +65,7 @@ func (p *draft) enforcePreflight(c desired.Cluster, problems []preflight.Finding
 		}
 		return
 	}
+
 	for _, f := range problems {
 		refusal := f.Ref.String() + ": " + f.Reason.Cause()
 		p.Overridden = append(p.Overridden, refusal)
@@ -86,6 +91,7 @@ func toPreflightChanges(plan diff.Plan) []preflight.Change {
 		for _, f := range c.Fields {
 			change.Fields = append(change.Fields, f.Path)
 		}
+
 		if c.RestoresEtcd() || c.IsNodePool() {
 			continue
 		}

@@ -102,19 +102,20 @@ type Request struct {
 // status. Without a plan, it still observes and repairs the cluster.
 func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	req.checked = r.takeChecks(req)
-	w, result := r.plan(ctx, req)
-	w.authorize(ctx, &result)
+	run, result := r.plan(ctx, req)
+	run.authorize(ctx, &result)
 	r.cfg.Log.Debug("decision", "cluster", req.Cluster.Name, "mode", result.Mode, "reason", result.Hold.String())
 
 	var in apply.Input
 	if result.hasPlan() {
-		in = w.newInput(result)
+		in = run.newInput(result)
 	} else {
-		w, in = r.prepareWithoutPlan(ctx, req, &result)
+		run, in = r.prepareWithoutPlan(ctx, req, &result)
 	}
+
 	facts := r.health.get(req.Cluster)
 	if in.Mode != "" { // AWS has been read
-		in = w.observe(ctx, in, facts.namespaces)
+		in = run.observe(ctx, in, facts.namespaces)
 		if reason := findNewerState(in); reason.IsSet() {
 			result.Err = condition.Fail(reason)
 			result.Mode, result.Hold = input.ModePlanOnly, reason
@@ -122,9 +123,9 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 		}
 
 		if ctx.Err() == nil {
-			facts, _ = w.planner.assessHealth(in, result, facts)
+			facts, _ = run.planner.assessHealth(in, result, facts)
 		}
-		result.Report = w.runOperations(ctx, in)
+		result.Report = run.runOperations(ctx, in)
 	}
 	result.Health = facts.report
 	r.watchEtcd(ctx, req, &result)
@@ -134,20 +135,20 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	}
 	result.Status = status.Build(result.StatusInput())
 	result.Status.Name = req.Cluster.Name
-	r.remember(ctx, req, w, result, facts)
+	r.remember(ctx, req, run, result, facts)
 	return result
 }
 
 // GiveBack resumes the launches that earlier reconciles have suspended, and removes their taints. It needs the lease.
 func (r *Reconciler) GiveBack(ctx context.Context, req Request) error {
-	w, in, err := r.readWithoutPlan(ctx, req, &Result{Mode: input.ModeFinishInFlight})
+	run, in, err := r.readWithoutPlan(ctx, req, &Result{Mode: input.ModeFinishInFlight})
 	if err != nil || in.Mode != input.ModeFinishInFlight {
 		return err
 	}
 	if reason := in.Facts.NewerTag; reason.IsSet() {
 		return condition.Fail(reason)
 	}
-	return w.applier.GiveBack(ctx, in)
+	return run.applier.GiveBack(ctx, in)
 }
 
 // findNewerState returns a condition if the observation has met a tag or a rollout record of a newer release.
@@ -159,36 +160,39 @@ func findNewerState(in apply.Input) condition.Condition {
 }
 
 // remember keeps what later reconciles and probes need to know of this one.
-func (r *Reconciler) remember(ctx context.Context, req Request, w reconcileRun, result Result, facts healthFacts) {
+func (r *Reconciler) remember(ctx context.Context, req Request, run reconcileRun, result Result, facts healthFacts) {
 	if result.Status.Applied {
 		facts.settings.Intent.Changing = false
 	}
 	r.health.put(req.Cluster, facts)
-	if w.Unapplied != nil {
+	if run.Unapplied != nil {
 		return
 	}
+
 	if result.Mode == input.ModeApply {
-		r.exportRendering(ctx, w)
+		r.exportRendering(ctx, run)
 	}
-	w.recordDriftEnd(ctx, result)
+	run.recordDriftEnd(ctx, result)
 	r.keepChecks(req, result)
-	if err := w.endOverride(ctx, result); err != nil && ctx.Err() == nil {
+	if err := run.endOverride(ctx, result); err != nil && ctx.Err() == nil {
 		r.cfg.Log.Warn("cannot record that the override of the rules has ended", "cluster", req.Cluster.Name, "error", err)
 	}
 }
 
 // authorize sets the result's mode, and writes the records that must exist before anything is changed.
-func (w reconcileRun) authorize(ctx context.Context, r *Result) {
+func (w reconcileRun) authorize(ctx context.Context, result *Result) {
 	writable := w.Lease != nil && !w.cfg.PlanOnly
-	if writable && r.Err == nil {
-		r.Err = w.decideRestore(ctx, r)
+	if writable && result.Err == nil {
+		result.Err = w.decideRestore(ctx, result)
 	}
-	r.Mode, r.Hold = decideMode(*r, writable)
-	if r.Err != nil || r.Mode == input.ModePlanOnly {
+
+	result.Mode, result.Hold = decideMode(*result, writable)
+	if result.Err != nil || result.Mode == input.ModePlanOnly {
 		return
 	}
-	if r.Err = w.saveRecords(ctx, *r); r.Err != nil {
-		r.Mode, r.Hold = decideMode(*r, writable) // the plan must not run without its records
+
+	if result.Err = w.saveRecords(ctx, *result); result.Err != nil {
+		result.Mode, result.Hold = decideMode(*result, writable) // the plan must not run without its records
 	}
 }
 
@@ -206,89 +210,98 @@ type reconcileRun struct {
 
 // plan compares the manifests with AWS, and checks whether the plan has its confirmations and the rules allow it. A
 // panic becomes the result's error.
-func (r *Reconciler) plan(ctx context.Context, req Request) (w reconcileRun, result Result) {
+func (r *Reconciler) plan(ctx context.Context, req Request) (run reconcileRun, result Result) {
 	defer condition.Recover(&result.Err)
-	w = reconcileRun{Request: req, cfg: r.cfg}
+	run = reconcileRun{Request: req, cfg: r.cfg}
 	if req.Skip != nil {
-		return w, Result{Err: req.Skip}
+		return run, Result{Err: req.Skip}
 	}
 	if r.cfg.PlanOnly {
 		req.Cluster.Policy.Drift = desired.DriftPolicy(desired.ReportDrift)
 	}
-	if w, result.Err = r.connect(ctx, req); result.Err != nil {
-		return w, result
+
+	if run, result.Err = r.connect(ctx, req); result.Err != nil {
+		return run, result
 	}
-	if result.Planned, result.Err = w.planWithImageUpdates(ctx); result.Err != nil {
-		return w, result
+	if result.Planned, result.Err = run.planWithImageUpdates(ctx); result.Err != nil {
+		return run, result
 	}
 	r.cfg.OnPlan(result.Planned)
-	if w.applier == nil {
+
+	if run.applier == nil {
 		result.Decision = planOnlyDecision(result.Planned)
-		return w, result
+		return run, result
 	}
 	result.Decision = requireConfirmation(req.Source, result.Planned)
 	if result.Decision == nil {
-		result.Err = w.enforceRules(ctx, &result)
+		result.Err = run.enforceRules(ctx, &result)
 	}
-	return w, result
+	return run, result
 }
 
 // connect creates the planner and the drift tracker for a request, and the applier if the request may write.
-func (r *Reconciler) connect(ctx context.Context, req Request) (w reconcileRun, err error) {
-	w = reconcileRun{Request: req, cfg: r.cfg}
-	if w.planner, err = r.cfg.Backend.Planner(ctx, req.Cluster); err != nil {
-		return w, err
+func (r *Reconciler) connect(ctx context.Context, req Request) (run reconcileRun, err error) {
+	run = reconcileRun{Request: req, cfg: r.cfg}
+	if run.planner, err = r.cfg.Backend.Planner(ctx, req.Cluster); err != nil {
+		return run, err
 	}
-	w.planner.Identity.AuditedIdentity = req.Source.AuditedIdentity
-	w.planner.checked = req.checked
-	if w.tracker, err = r.driftTracker(ctx, req); err != nil {
-		return w, err
+	run.planner.Identity.AuditedIdentity = req.Source.AuditedIdentity
+	run.planner.checked = req.checked
+
+	if run.tracker, err = r.driftTracker(ctx, req); err != nil {
+		return run, err
 	}
-	w.planner.drift = w.tracker
-	w.planner.planOnly = r.cfg.PlanOnly
-	w.planner.quorumSeen = r.lastQuorum(req.Cluster)
+	run.planner.drift = run.tracker
+	run.planner.planOnly = r.cfg.PlanOnly
+	run.planner.quorumSeen = r.lastQuorum(req.Cluster)
+
 	if req.Lease != nil && !r.cfg.PlanOnly {
-		w.applier, err = r.cfg.Backend.Applier(ctx, req.Cluster, req.Commit, req.Lease)
+		run.applier, err = r.cfg.Backend.Applier(ctx, req.Cluster, req.Commit, req.Lease)
 	}
-	return w, err
+	return run, err
 }
 
 // saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's
 // identity (account, region, VPC and etcd volumes), its settings, and the audit record.
-func (w reconcileRun) saveRecords(ctx context.Context, r Result) error {
-	if !r.Planned.compared && !r.Planned.Plan.IsTeardown() {
+func (w reconcileRun) saveRecords(ctx context.Context, result Result) error {
+	if !result.Planned.compared && !result.Planned.Plan.IsTeardown() {
 		return nil // kops refused the manifests
 	}
-	if err := w.recordDriftStart(ctx, r); err != nil {
+
+	if err := w.recordDriftStart(ctx, result); err != nil {
 		return fmt.Errorf("nothing was changed: cannot record which manifests are being applied: %w", err)
 	}
-	if err := w.planner.Identity.Save(ctx, w.Cluster, r.Planned.Identity, r.AppliesManifests() || r.restoresAlone()); err != nil {
+	if err := w.planner.Identity.Save(
+		ctx, w.Cluster, result.Planned.Identity, result.AppliesManifests() || result.restoresAlone(),
+	); err != nil {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's identity: %w", err)
 	}
-	if err := w.planner.saveSettings(ctx, w.Cluster, r); err != nil {
+	if err := w.planner.saveSettings(ctx, w.Cluster, result); err != nil {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
-	if len(r.Planned.Steps) > 0 && len(r.Planned.Plan.Forbidden()) == 0 {
-		if err := w.Source.RecordStart(ctx, r, w.Commit); err != nil {
+
+	if len(result.Planned.Steps) > 0 && len(result.Planned.Plan.Forbidden()) == 0 {
+		if err := w.Source.RecordStart(ctx, result, w.Commit); err != nil {
 			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
 		}
 	}
-	if r.Mode != input.ModeApply {
+
+	if result.Mode != input.ModeApply {
 		return nil
 	}
-	return w.resetEtcdRecord(ctx, r.Planned)
+	return w.resetEtcdRecord(ctx, result.Planned)
 }
 
 // newInput returns what the operations need of a plan.
-func (w reconcileRun) newInput(r Result) apply.Input {
-	in := r.Planned.Input(w.Cluster)
-	if isGated(r.Decision) {
-		in.Paused = r.Hold
+func (w reconcileRun) newInput(result Result) apply.Input {
+	in := result.Planned.Input(w.Cluster)
+	if isGated(result.Decision) {
+		in.Paused = result.Hold
 	}
-	in.MayAddCapacity = r.mayAddCapacity()
-	in.Cluster = in.WithMode(r.Mode)
-	in.Maintenance = w.maintenancePolicy(r)
-	if seen := r.Planned.ControlPlane; seen != nil && r.Mode != input.ModeFinishInFlight { // that mode expects other members
+	in.MayAddCapacity = result.mayAddCapacity()
+	in.Cluster = in.WithMode(result.Mode)
+	in.Maintenance = w.maintenancePolicy(result)
+	if seen := result.Planned.ControlPlane; seen != nil && result.Mode != input.ModeFinishInFlight { // that mode expects other members
 		in.ControlPlane = &seen.ControlPlane
 	}
 	return in
@@ -299,6 +312,7 @@ func (w reconcileRun) runOperations(ctx context.Context, in apply.Input) apply.R
 	if in.Mode == input.ModePlanOnly {
 		return apply.Report{ControlPlane: in.Health}
 	}
+
 	in.ConfirmCommit = func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }
 	if !in.Unplanned {
 		in.SaveCreated = func(ctx context.Context, changes creation.Log) error {
@@ -308,6 +322,7 @@ func (w reconcileRun) runOperations(ctx context.Context, in apply.Input) apply.R
 	in.SaveRestore = w.planner.restoreSaver(w.Cluster)
 	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
 	in.Log = w.cfg.Log.With("cluster", w.Cluster.Name)
+
 	return w.applier.Run(ctx, in)
 }
 
@@ -317,7 +332,10 @@ func planOnlyDecision(p Planned) *promotion.Decision {
 	if len(p.Plan.Forbidden()) > 0 || (p.Plan.Empty() && p.Plan.UpgradeStep.IsLast()) {
 		return nil
 	}
-	return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.OnlyPlanned, "plan", p.upgradeStepText()+p.Render().Summary())}}
+	return &promotion.Decision{Verdict: rules.Verdict{
+		Answer: rules.Wait,
+		Reason: condition.Of(condition.OnlyPlanned, "plan", p.upgradeStepText()+p.Render().Summary()),
+	}}
 }
 
 // Input converts the plan into the input of the operations, which still needs its mode. c is the cluster of the manifests. It

@@ -42,6 +42,7 @@ func (p Planner) listNodes(ctx context.Context, c desired.Cluster, instances []t
 	if p.Kubernetes == nil || len(instances) == 0 || isShuttingDown {
 		return nodeList{}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, listNodesTimeout)
 	defer cancel()
 	byInstance, err := p.Kubernetes.Nodes(ctx)
@@ -93,12 +94,12 @@ func (n nodeList) fillVersions(instances []topology.Instance) []topology.Instanc
 
 // rehearseDrains does a dry run of draining the instances that the plan replaces, and warns about the pods that could not be
 // evicted. Without access to Kubernetes, it warns about that instead. It never fails the plan.
-func (p Planner) rehearseDrains(ctx context.Context, planned *draft, n nodeList) {
+func (p Planner) rehearseDrains(ctx context.Context, planned *draft, nodes nodeList) {
 	var undrained, names []string
 	var groups []kube.NodeGroup
 	for _, change := range planned.Plan.WithAddonRolls().Changes {
 		group, ok := change.DrainedGroup()
-		switch replaced := n.replacedBy(change); {
+		switch replaced := nodes.replacedBy(change); {
 		case !ok || group.InstanceRole() == topology.ControlPlane || group.InstanceRole() == topology.Bastion:
 		case p.Kubernetes == nil:
 			undrained = append(undrained, change.Ref.Name)
@@ -107,6 +108,7 @@ func (p Planner) rehearseDrains(ctx context.Context, planned *draft, n nodeList)
 			groups = append(groups, kube.NodeGroup{Nodes: replaced, Settings: planned.rollingSettings()[group.Ref()]})
 		}
 	}
+
 	if len(undrained) > 0 {
 		consequence := "they are not terminated without it, unless the Cluster has quorate.dev/cloud-only"
 		if isCloudOnly(planned.Cluster) {
@@ -115,6 +117,7 @@ func (p Planner) rehearseDrains(ctx context.Context, planned *draft, n nodeList)
 		planned.Warnings = append(planned.Warnings, "no access to Kubernetes: whether the instances of "+strings.Join(undrained, ", ")+
 			" can be drained is unknown, and "+consequence+"; give --keys-from-state or --kubeconfig")
 	}
+
 	planned.rehearseGroups(ctx, p.Kubernetes, names, groups)
 }
 
@@ -135,11 +138,14 @@ func (p *draft) rehearseGroups(ctx context.Context, api Kubernetes, names []stri
 	if len(groups) == 0 {
 		return
 	}
+
 	found, err := api.DryRunDrain(ctx, groups)
 	if err != nil {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("whether the instances of %s can be drained is unknown: %v", strings.Join(names, ", "), err))
+		p.Warnings = append(p.Warnings,
+			fmt.Sprintf("whether the instances of %s can be drained is unknown: %v", strings.Join(names, ", "), err))
 		return
 	}
+
 	for i, obstacles := range found {
 		for _, o := range obstacles {
 			verb := "would be blocked now"
@@ -164,10 +170,12 @@ func (p Planned) listBlockers() []string {
 	for _, blocked := range p.Plan.Blocked {
 		blockers = append(blockers, blocked.String())
 	}
-	for _, s := range p.Rollout.Stages {
-		replacesOnlyVoter := len(s.Instances) > 0 && len(s.Margins) > 0 && s.Margins[0].Voters == 1
-		if replacesOnlyVoter && !p.Cluster.Rolling[s.Group].AllowDowntime {
-			blockers = append(blockers, `the only control-plane node is not replaced until the Cluster has the annotation quorate.dev/allow-downtime: "true"`)
+
+	for _, stage := range p.Rollout.Stages {
+		replacesOnlyVoter := len(stage.Instances) > 0 && len(stage.Margins) > 0 && stage.Margins[0].Voters == 1
+		if replacesOnlyVoter && !p.Cluster.Rolling[stage.Group].AllowDowntime {
+			blockers = append(blockers,
+				`the only control-plane node is not replaced until the Cluster has the annotation quorate.dev/allow-downtime: "true"`)
 		}
 	}
 	return append(blockers, p.Blockers...)

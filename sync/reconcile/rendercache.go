@@ -37,17 +37,19 @@ func (p Planner) importRendering(ctx context.Context, c desired.Cluster) {
 }
 
 // exportRendering saves the cluster's cached kops output in the state store. It tries only once per revision, and logs a failure.
-func (r *Reconciler) exportRendering(ctx context.Context, w reconcileRun) {
-	cache := w.planner.RenderCache
-	c := w.Cluster
+func (r *Reconciler) exportRendering(ctx context.Context, run reconcileRun) {
+	cache := run.planner.RenderCache
+	c := run.Cluster
 	if cache == nil {
 		return
 	}
+
 	revision := cache.Revision(c.ConfigBase, c.Documents())
 	if previous, _ := r.exported.Swap(c.ConfigBase, revision); revision == "" || previous == revision {
 		return
 	}
-	store, err := w.planner.Store(ctx, c)
+
+	store, err := run.planner.Store(ctx, c)
 	if err == nil {
 		err = state.Update(ctx, store, renderingDocument, func(stored *storedRendering) (err error) {
 			if stored.Revision != revision {

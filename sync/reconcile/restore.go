@@ -31,6 +31,7 @@ type restoreState struct {
 	// loaded is set if log was read.
 	loaded bool
 	log    restore.Log
+
 	// requested is set if the manifests ask for a restore that has not started. main is the backup chosen for etcd main.
 	requested bool
 	main      restore.Backup
@@ -44,6 +45,7 @@ type restoreState struct {
 	alone bool
 	// newRefusals are the refusals that are not in the log yet, by confirmation ID.
 	newRefusals map[string]condition.Condition
+
 	// alert is zero unless etcd's data has changed unexpectedly. alertAccepted is set if a confirmation accepts that data.
 	alert         condition.Condition
 	alertAccepted bool
@@ -76,26 +78,30 @@ func (p Planned) WaitingRestore() condition.Condition {
 
 // reviewRestore determines whether the manifests ask for a restore, and whether it is confirmed. A request that has already been
 // run counts only with a new confirmation.
-func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log, ledger *confirm.Ledger) (restoreState, error) {
-	s := restoreState{loaded: true, log: log}
+func (p Planner) reviewRestore(
+	ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log, ledger *confirm.Ledger,
+) (restoreState, error) {
+	review := restoreState{loaded: true, log: log}
 	request := c.Policy.Restore
 	isNew := request.Text != "" && (request.Repeat || !log.Has(request.Text))
 	if isNew || (request.Text != "" && log.MayRepeat(ledger.ConfirmationIDs, p.Now())) {
-		verdict, err := p.reviewRequest(ctx, c, observed, &s)
+		verdict, err := p.reviewRequest(ctx, c, observed, &review)
 		if err != nil {
-			return s, err
+			return review, err
 		}
-		s.confirmation = verdict.Confirmed()
-		s.newRefusals = verdict.Refusals
-		s.requested = isNew || s.confirmation != ""
-		if s.requested && s.refusal.Code == "" {
-			s.unconfirmed = addRestoreRequests(verdict, ledger)
+
+		review.confirmation = verdict.Confirmed()
+		review.newRefusals = verdict.Refusals
+		review.requested = isNew || review.confirmation != ""
+		if review.requested && review.refusal.Code == "" {
+			review.unconfirmed = addRestoreRequests(verdict, ledger)
 		}
 	}
-	if s.confirmation == "" && !log.Last().InProgress() {
-		s.alert, s.alertAccepted = describeAlert(log.Etcd, ledger)
+
+	if review.confirmation == "" && !log.Last().InProgress() {
+		review.alert, review.alertAccepted = describeAlert(log.Etcd, ledger)
 	}
-	return s, nil
+	return review, nil
 }
 
 // restoreIDInterval is how often a waiting service prints a new confirmation ID. Otherwise its status would change with every
@@ -103,24 +109,28 @@ func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed 
 const restoreIDInterval = 15 * time.Minute
 
 // reviewRequest chooses the backup of etcd main, and checks the given confirmation IDs against etcd's current volumes and quorum.
-// It sets s.main, and s.refusal if the restore cannot run.
-func (p Planner) reviewRequest(ctx context.Context, c desired.Cluster, observed actual.State, s *restoreState) (verdict restore.Verdict, err error) {
+// It sets review.main, and review.refusal if the restore cannot run.
+func (p Planner) reviewRequest(
+	ctx context.Context, c desired.Cluster, observed actual.State, review *restoreState,
+) (verdict restore.Verdict, err error) {
 	var newest time.Time
-	s.main, newest, s.refusal, err = p.chooseBackup(ctx, c, "main")
-	if err != nil || s.refusal.Code != "" {
+	review.main, newest, review.refusal, err = p.chooseBackup(ctx, c, "main")
+	if err != nil || review.refusal.Code != "" {
 		return verdict, err
 	}
-	situation := p.observeSituation(ctx, c, observed, s.log)
-	situation.Backup = s.main.Name
+
+	situation := p.observeSituation(ctx, c, observed, review.log)
+	situation.Backup = review.main.Name
 	situation.LastBackup = newest
 	printAt := situation.Now
 	if p.drift != nil && p.drift.Role == drift.Service {
 		printAt = printAt.Truncate(restoreIDInterval)
 	}
+
 	if verdict = situation.Review(printAt); verdict.Confirmed() == "" {
 		for _, id := range c.Policy.Confirm {
-			if why := s.log.Refusals[id]; why.Code != "" {
-				s.refusal = why
+			if why := review.log.Refusals[id]; why.Code != "" {
+				review.refusal = why
 			}
 		}
 	}
@@ -129,15 +139,15 @@ func (p Planner) reviewRequest(ctx context.Context, c desired.Cluster, observed 
 
 // observeSituation collects the facts that a restore confirmation depends on: the etcd volumes and the state of quorum.
 func (p Planner) observeSituation(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log) restore.ConfirmationState {
-	s := restore.ConfirmationState{Scope: c.Confirmations(), Log: log}
-	s.QuorumSeen = slices.MaxFunc([]time.Time{log.Etcd.QuorumSeen, p.quorumSeen}, time.Time.Compare)
+	situation := restore.ConfirmationState{Scope: c.Confirmations(), Log: log}
+	situation.QuorumSeen = slices.MaxFunc([]time.Time{log.Etcd.QuorumSeen, p.quorumSeen}, time.Time.Compare)
 	for _, v := range topology.EtcdVolumes(observed.Topology) {
-		s.Volumes = append(s.Volumes, observed.Bindings[v.Ref()])
+		situation.Volumes = append(situation.Volumes, observed.Bindings[v.Ref()])
 	}
-	slices.Sort(s.Volumes)
-	s.Quorum = p.observeQuorum(ctx, c, observed)
-	s.Now = p.Now()
-	return s
+	slices.Sort(situation.Volumes)
+	situation.Quorum = p.observeQuorum(ctx, c, observed)
+	situation.Now = p.Now()
+	return situation
 }
 
 // observeQuorum returns the quorum state of etcd main. It reports a loss only with proof: no majority of the members has a volume
@@ -157,6 +167,7 @@ func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed 
 			running++
 		}
 	}
+
 	var isLeaderless bool
 	if p.ControlPlane != nil && running > 0 {
 		c.Topology = observed.Topology
@@ -166,6 +177,7 @@ func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed 
 		}
 		isLeaderless = err == nil && status.EtcdReport("main").Leaderless
 	}
+
 	if isLeaderless || 2*running <= members {
 		return restore.QuorumLost
 	}
@@ -185,6 +197,7 @@ func addRestoreRequests(verdict restore.Verdict, ledger *confirm.Ledger) conditi
 	if first.Confirmed {
 		return condition.Condition{}
 	}
+
 	why := condition.Long{Short: "the restore is not confirmed"}
 	otherwise := ""
 	switch {
@@ -216,6 +229,7 @@ func (p Planner) RestoreRequests(ctx context.Context, c desired.Cluster, backup 
 	if err != nil {
 		return nil, err
 	}
+
 	c.Policy.Confirm = nil
 	situation := p.observeSituation(ctx, c, observed.State, log)
 	situation.Backup = backup
@@ -236,28 +250,32 @@ func (s restoreState) confirmLoss(ledger *confirm.Ledger) identity.ConfirmLoss {
 
 // chooseBackup picks the backup of one etcd cluster for the requested restore, by name or by time. newest is the time of the
 // store's newest backup. refusal is set if no backup matches, or if another etcd-manager command is queued.
-func (p Planner) chooseBackup(ctx context.Context, c desired.Cluster, etcd string) (b restore.Backup, newest time.Time, refusal condition.Condition, err error) {
-	b = restore.Backup{Etcd: etcd, Store: c.BackupStore(etcd)}
-	store, err := p.OpenBackups(ctx, b.Store)
+func (p Planner) chooseBackup(
+	ctx context.Context, c desired.Cluster, etcd string,
+) (backup restore.Backup, newest time.Time, refusal condition.Condition, err error) {
+	backup = restore.Backup{Etcd: etcd, Store: c.BackupStore(etcd)}
+	store, err := p.OpenBackups(ctx, backup.Store)
 	if err != nil {
-		return b, newest, refusal, err
+		return backup, newest, refusal, err
 	}
 	all, listErr := store.List(ctx)
 	commands, err := store.ListCommands(ctx)
 	if err = errors.Join(listErr, err); err != nil {
-		return b, newest, refusal, err
+		return backup, newest, refusal, err
 	}
+
 	if i := slices.IndexFunc(commands, func(path string) bool { return path != restore.CommandPath }); i >= 0 {
-		return b, newest, condition.Of(condition.RestoreCommandQueued, "url", b.Store+"/"+commands[i]), nil
+		return backup, newest, condition.Of(condition.RestoreCommandQueued, "url", backup.Store+"/"+commands[i]), nil
 	}
 	chosen, which := findBackup(all, c.Policy.Restore, etcd, p.Now())
 	if chosen < 0 {
-		return b, newest, condition.Of(condition.RestoreNoBackup, "etcd", etcd, "which", which), nil
+		return backup, newest, condition.Of(condition.RestoreNoBackup, "etcd", etcd, "which", which), nil
 	}
-	b.Name = all[chosen].Name
-	b.Taken = all[chosen].Time
-	b.Size = all[chosen].Size
-	return b, all[len(all)-1].Time, refusal, nil
+
+	backup.Name = all[chosen].Name
+	backup.Taken = all[chosen].Time
+	backup.Size = all[chosen].Size
+	return backup, all[len(all)-1].Time, refusal, nil
 }
 
 // findBackup returns the index of the named backup, or of the newest one that is not after the request's time, or -1. Etcd
@@ -270,6 +288,7 @@ func findBackup(all []etcdbackup.Backup, request desired.RestoreRequest, etcd st
 	if len(request.Backups) == 0 && request.Time.After(now) {
 		return -1, "for " + formatTime(request.Time) + ", which is in the future"
 	}
+
 	index = sort.Search(len(all), func(i int) bool { return all[i].Time.After(request.Time) }) - 1
 	if etcd != "main" && len(all) > 0 {
 		index = max(index, 0)
@@ -290,6 +309,7 @@ func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmComm
 	if next.Confirmation == "" {
 		return errors.New("the plan has no confirmed restore")
 	}
+
 	refusal, err := p.verifyBackups(ctx, &next)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: cannot verify the backups: %w", err)
@@ -303,6 +323,7 @@ func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmComm
 		planned.Steps = slices.DeleteFunc(planned.Steps, func(s order.Step) bool { return s.Change.RestoresEtcd() })
 		return nil
 	}
+
 	current, err := p.loadStored(ctx, c) // reload, because the verification may have taken minutes
 	switch why := current.pauseReason(c.Policy.Paused); {
 	case err != nil:
@@ -315,6 +336,7 @@ func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmComm
 	if err := confirmCommit(ctx); err != nil {
 		return err
 	}
+
 	next.Phase = restore.Queued
 	next.Started = p.Now().Truncate(time.Second) // it is compared with launch times, which are in whole seconds
 	if err := p.updateRestoreLog(ctx, c, func(log *restore.Log) error { log.Add(next); return nil }); err != nil {
@@ -331,22 +353,24 @@ func (p Planner) verifyBackups(ctx context.Context, r *restore.Restore) (refusal
 	if !p.CanProbeEtcd {
 		return condition.Of(condition.RestoreNeedsEtcd), nil
 	}
-	for i, b := range r.Backups {
-		store, err := p.OpenBackups(ctx, b.Store)
+
+	for i, backup := range r.Backups {
+		store, err := p.OpenBackups(ctx, backup.Store)
 		if err != nil {
 			return refusal, err
 		}
-		result, sample, err := store.VerifyAndSample(ctx, b.Name)
+		result, sample, err := store.VerifyAndSample(ctx, backup.Name)
 		switch corruption, corrupt := errors.AsType[*etcdbackup.CorruptError](err); {
 		case corrupt:
-			return condition.Of(condition.RestoreBackupCorrupt, "etcd", b.Etcd, "why", corruption.Reason), nil
+			return condition.Of(condition.RestoreBackupCorrupt, "etcd", backup.Etcd, "why", corruption.Reason), nil
 		case errors.Is(err, fs.ErrNotExist):
-			return condition.Of(condition.RestoreNoBackup, "etcd", b.Etcd, "which", b.Name), nil
+			return condition.Of(condition.RestoreNoBackup, "etcd", backup.Etcd, "which", backup.Name), nil
 		case err != nil:
 			return refusal, err
-		case b.Etcd == "main":
+		case backup.Etcd == "main":
 			r.Sample = sample
 		}
+
 		r.Backups[i].Revision = result.Revision
 		r.Backups[i].Keys = result.Keys
 	}
@@ -387,26 +411,29 @@ func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster, confirmat
 
 // decideRestore queues the requested restore if it may proceed, and records the confirmation IDs that were refused, with
 // the reasons.
-func (w reconcileRun) decideRestore(ctx context.Context, r *Result) error {
-	planProceeds := !holdReason(*r).IsSet()
+func (w reconcileRun) decideRestore(ctx context.Context, result *Result) error {
+	planProceeds := !holdReason(*result).IsSet()
 	if planProceeds {
-		r.Planned.restore.next.Manifests = r.Planned.specDigest
+		result.Planned.restore.next.Manifests = result.Planned.specDigest
 	}
 
-	mayStart := planProceeds || r.Planned.restore.alone
-	if r.Planned.restore.requested && mayStart && !r.Planned.Plan.IsTeardown() {
-		if err := w.planner.QueueRestore(ctx, &r.Planned, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {
+	mayStart := planProceeds || result.Planned.restore.alone
+	if result.Planned.restore.requested && mayStart && !result.Planned.Plan.IsTeardown() {
+		if err := w.planner.QueueRestore(ctx, &result.Planned, func(ctx context.Context) error {
+			return w.Source.ConfirmCommit(ctx, w.Commit)
+		}); err != nil {
 			return err
 		}
 	}
-	if len(r.Planned.restore.newRefusals) == 0 {
+
+	if len(result.Planned.restore.newRefusals) == 0 {
 		return nil
 	}
 	return w.planner.updateRestoreLog(ctx, w.Cluster, func(log *restore.Log) error {
 		if log.Refusals == nil {
 			log.Refusals = map[string]condition.Condition{}
 		}
-		maps.Copy(log.Refusals, r.Planned.restore.newRefusals)
+		maps.Copy(log.Refusals, result.Planned.restore.newRefusals)
 		return nil
 	})
 }

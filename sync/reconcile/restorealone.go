@@ -53,13 +53,13 @@ func (p Planned) hasUsableImage(group topology.AutoScalingGroup) bool {
 
 // separateRestore lets the requested restore start while the rest of the plan waits, if the control plane can start again as it
 // is. Otherwise the restore waits too, and the decision says so.
-func (p Planner) separateRestore(ctx context.Context, r *Result) error {
-	alone := r.Planned
+func (p Planner) separateRestore(ctx context.Context, result *Result) error {
+	alone := result.Planned
 	alone.Cluster.Topology = alone.State.Topology
-	alone.restore.next = r.Planned.restoreAsFound()
+	alone.restore.next = result.Planned.restoreAsFound()
 
-	canFinish := r.Planned.CanRestoreAlone()
-	if canFinish && len(r.Planned.Overridden) == 0 {
+	canFinish := result.Planned.CanRestoreAlone()
+	if canFinish && len(result.Planned.Overridden) == 0 {
 		found, err := p.preflightRestore(ctx, alone)
 		if err != nil {
 			return fmt.Errorf("check the restore without the rest of the plan: %w", err)
@@ -67,12 +67,12 @@ func (p Planner) separateRestore(ctx context.Context, r *Result) error {
 		canFinish = len(found.Problems) == 0
 	}
 	if !canFinish {
-		r.Decision.Reason = r.Decision.Reason.Prefix("the restore needs the whole plan: ")
+		result.Decision.Reason = result.Decision.Reason.Prefix("the restore needs the whole plan: ")
 		return nil
 	}
 
-	r.Planned.restore.next = alone.restore.next
-	r.Planned.restore.alone = true
+	result.Planned.restore.next = alone.restore.next
+	result.Planned.restore.alone = true
 	return nil
 }
 
@@ -106,25 +106,25 @@ func (p Planned) restoreAsFound() restore.Restore {
 // reduceToRestoreCleanup replaces a plan that has to wait by what the last restore has left to do, if anything. The new plan
 // starts from what AWS has, and uses the rolling update settings that were last accepted.
 func (r *Result) reduceToRestoreCleanup() {
-	p := &r.Planned
-	changes := p.listRestoreCleanup()
+	planned := &r.Planned
+	changes := planned.listRestoreCleanup()
 	if len(changes) == 0 {
 		return
 	}
 
-	p.Cluster.Topology = p.State.Topology
+	planned.Cluster.Topology = planned.State.Topology
 	for _, c := range changes {
-		p.Cluster.Topology = p.Cluster.Topology.Swap(c.Ref, c.Want)
+		planned.Cluster.Topology = planned.Cluster.Topology.Swap(c.Ref, c.Want)
 	}
-	p.Cluster.Rolling = p.accepted.Rolling
+	planned.Cluster.Rolling = planned.accepted.Rolling
 
-	p.Plan = diff.Plan{
-		Cluster: p.Plan.Cluster,
-		Region:  p.Plan.Region,
+	planned.Plan = diff.Plan{
+		Cluster: planned.Plan.Cluster,
+		Region:  planned.Plan.Region,
 		Changes: changes,
 	}
-	p.Steps = order.Steps(p.Plan, p.orderedBy)
-	p.Rollout = describeRollout(*p)
+	planned.Steps = order.Steps(planned.Plan, planned.orderedBy)
+	planned.Rollout = describeRollout(*planned)
 
 	r.postponed = r.Decision.Reason.Prefix("only the restore goes ahead: ")
 	r.Decision = nil
@@ -139,21 +139,21 @@ func (p Planned) listRestoreCleanup() (changes []diff.Change) {
 		return nil
 	}
 
-	for _, c := range p.Plan.Changes {
+	for _, change := range p.Plan.Changes {
 		// A volume that was lost after the restore has been given up by a confirmation of its own.
-		volume := slices.IndexFunc(last.Volumes, func(v topology.Volume) bool { return v.Ref() == c.Ref })
-		if c.Effect == diff.Create && volume >= 0 && len(p.Identity.GivenUp) == 0 {
-			c.Want = last.Volumes[volume]
-			changes = append(changes, c)
+		volume := slices.IndexFunc(last.Volumes, func(v topology.Volume) bool { return v.Ref() == change.Ref })
+		if change.Effect == diff.Create && volume >= 0 && len(p.Identity.GivenUp) == 0 {
+			change.Want = last.Volumes[volume]
+			changes = append(changes, change)
 			continue
 		}
 
-		group, _ := c.Have.(topology.AutoScalingGroup)
-		settings, isAccepted := p.accepted.Rolling[c.Ref]
-		reduced := c.AddedCapacity()
-		canLaunch := c.IsNodePool() || p.hasUsableImage(group)
+		group, _ := change.Have.(topology.AutoScalingGroup)
+		settings, isAccepted := p.accepted.Rolling[change.Ref]
+		reduced := change.AddedCapacity()
+		canLaunch := change.IsNodePool() || p.hasUsableImage(group)
 		if isAccepted && !settings.Held && canLaunch {
-			reduced = c.AfterRestore(last.Started)
+			reduced = change.AfterRestore(last.Started)
 		}
 		if len(reduced.Fields) > 0 {
 			changes = append(changes, reduced)

@@ -28,6 +28,7 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *dr
 		planned.warnOfLostQuorum()
 		return nil
 	}
+
 	plan := &planned.Plan
 	ref := restore.Ref(c.Name)
 	refusal := planned.findRestoreConflict(c)
@@ -39,6 +40,7 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *dr
 			return err
 		}
 	}
+
 	switch next := planned.restore.next; {
 	case refusal.Code != "":
 		plan.Refuse(ref, refusal)
@@ -99,6 +101,7 @@ func (p Planned) findRestoreConflict(c desired.Cluster) condition.Condition {
 		want, _ := topology.Find[topology.Volume](p.Cluster.Topology, v.Ref())
 		return want.Zone != v.Zone
 	}
+
 	switch {
 	case p.restore.requested && p.restore.refusal.Code != "":
 		return p.restore.refusal
@@ -129,20 +132,23 @@ func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned
 			next.Groups[group.Name] = restore.Group{Min: group.Min, Zones: group.Zones, Subnets: group.Subnets}
 		}
 	}
+
 	for _, etcd := range etcdNames(next.Volumes) {
-		b := planned.restore.main // the confirmation covers this backup, so do not choose again
+		backup := planned.restore.main // the confirmation covers this backup, so do not choose again
 		if etcd != "main" {
-			if b, _, refusal, err = p.chooseBackup(ctx, c, etcd); err != nil || refusal.Code != "" {
+			if backup, _, refusal, err = p.chooseBackup(ctx, c, etcd); err != nil || refusal.Code != "" {
 				return refusal, err
 			}
 		}
-		b.EtcdVersion = wantedEtcdVersion(want, c, etcd)
-		next.Backups = append(next.Backups, b)
+		backup.EtcdVersion = wantedEtcdVersion(want, c, etcd)
+		next.Backups = append(next.Backups, backup)
 	}
+
 	deregistered := blockedGroups(planned.Images)
 	if why := findLostMajority(want, func(group topology.Ref) condition.Condition { return deregistered[group] }); why.Code != "" {
 		return why, nil // this failure is certain, so a user cannot override it
 	}
+
 	planned.restore.next = next
 	return condition.Condition{}, nil
 }
@@ -156,6 +162,7 @@ func findLostMajority(want topology.Topology, problemOf func(group topology.Ref)
 			problems = append(problems, why)
 		}
 	}
+
 	if len(problems) == 0 || 2*len(problems) < len(groups) {
 		return condition.Condition{}
 	}
@@ -170,6 +177,7 @@ func (p Planner) preflightRestore(ctx context.Context, planned Planned) (found p
 	if next.Request == "" {
 		return found, nil
 	}
+
 	problems := map[topology.Ref]condition.Condition{}
 	for _, group := range topology.ControlPlaneGroups(want) {
 		in := preflight.Input{Cluster: planned.Cluster.Name, Region: planned.Cluster.Region, Want: want, Have: planned.State}
@@ -185,6 +193,7 @@ func (p Planner) preflightRestore(ctx context.Context, planned Planned) (found p
 				in.Changes = append(in.Changes, preflight.Change{Ref: v.Ref(), Want: v})
 			}
 		}
+
 		fromAWS, err := p.Preflight(ctx, in)
 		if err != nil {
 			return found, err
@@ -192,9 +201,11 @@ func (p Planner) preflightRestore(ctx context.Context, planned Planned) (found p
 		found.Warnings = append(found.Warnings, fromAWS.Warnings...)
 		if len(fromAWS.Problems) > 0 {
 			problems[group.Ref()] = fromAWS.Problems[0].Reason
-			found.Warnings = append(found.Warnings, group.Ref().String()+" would not start after the restore: "+fromAWS.Problems[0].Reason.Cause())
+			found.Warnings = append(found.Warnings,
+				group.Ref().String()+" would not start after the restore: "+fromAWS.Problems[0].Reason.Cause())
 		}
 	}
+
 	refusals := []condition.Condition{findLostMajority(want, func(group topology.Ref) condition.Condition { return problems[group] })}
 	for _, b := range next.Backups {
 		refusals = append(refusals, checkEtcdutl(want, b))
@@ -243,6 +254,7 @@ func checkEtcdutl(want topology.Topology, b restore.Backup) condition.Condition 
 	if semver.MajorMinor("v"+b.EtcdVersion) != "v3.6" {
 		return condition.Condition{}
 	}
+
 	for _, group := range topology.ControlPlaneGroups(want) {
 		for _, f := range group.BootFiles {
 			if !strings.HasPrefix(f.Path, "manifests/etcd/"+b.Etcd+"-") {

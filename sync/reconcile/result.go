@@ -46,44 +46,47 @@ func NotRun(err error) Result {
 
 // StatusInput returns the facts from which [status.Build] computes the status.
 func (r Result) StatusInput() status.Input {
-	p := r.Planned
+	planned := r.Planned
 	in := status.Input{
-		Cluster:          p.Cluster,
-		State:            p.State,
+		Cluster:          planned.Cluster,
+		State:            planned.State,
 		Health:           r.Health,
-		Plan:             p.Plan,
-		Rollout:          p.Rollout,
-		Render:           func() render.Plan { return p.Render() },
-		Drift:            p.describeDrift(),
+		Plan:             planned.Plan,
+		Rollout:          planned.Rollout,
+		Render:           func() render.Plan { return planned.Render() },
+		Drift:            planned.describeDrift(),
 		AppliesPlan:      r.Mode.AppliesPlan(),
-		Pause:            p.pauseCondition(),
+		Pause:            planned.pauseCondition(),
 		Report:           r.Report,
-		Restore:          p.Restoring(),
-		RestoreRuns:      r.Report.Recovering && p.LastRestore().InProgress(),
-		RestoreRequested: p.restore.requested,
-		Warnings:         p.DeregisteredImages(),
-		Notices:          append(p.Notices(), listRegressions(r.Report, r.Health)...),
-		Images:           p.countImages(),
-		Stopped:          p.Stopped(),
-		Deleted:          r.Err == nil && p.IsDeleted(),
-		ExternalWait:     p.karpenterWait(),
-		Summary:          buildSummary(p, r.Report),
+		Restore:          planned.Restoring(),
+		RestoreRuns:      r.Report.Recovering && planned.LastRestore().InProgress(),
+		RestoreRequested: planned.restore.requested,
+		Warnings:         planned.DeregisteredImages(),
+		Notices:          append(planned.Notices(), listRegressions(r.Report, r.Health)...),
+		Images:           planned.countImages(),
+		Stopped:          planned.Stopped(),
+		Deleted:          r.Err == nil && planned.IsDeleted(),
+		ExternalWait:     planned.karpenterWait(),
+		Summary:          buildSummary(planned, r.Report),
 	}
 	if in.Restore.Code == "" {
-		in.Restore = p.WaitingRestore()
+		in.Restore = planned.WaitingRestore()
 	}
-	for _, c := range p.Plan.Forbidden() {
+
+	for _, c := range planned.Plan.Forbidden() {
 		in.Refusals = append(in.Refusals, describeRefusal(c))
 	}
 	if len(in.Refusals) > 0 {
-		in.StaleRead = p.StaleRead()
+		in.StaleRead = planned.StaleRead()
 	}
-	for _, request := range p.Confirmations() {
+
+	for _, request := range planned.Confirmations() {
 		if request.Action == confirm.Retry && !request.Confirmed {
 			in.RetryID = request.ID
 			break // the requests of halts come first
 		}
 	}
+
 	if d := r.Decision; d != nil {
 		in.Hold = status.Hold{Active: isGated(d), Reason: d.Reason, Refused: d.Answer == rules.Refuse, Until: d.Until}
 		in.Override = d.Override
@@ -93,6 +96,7 @@ func (r Result) StatusInput() status.Input {
 	} else if in.RestoreRuns && r.Hold.Override != "" {
 		in.Notices = append(in.Notices, r.Hold) // the restore takes its place among the conditions
 	}
+
 	if r.Err != nil {
 		in.Failure = describeFailure(r.Err)
 		in.Locked = errors.Is(r.Err, lease.ErrHeld)

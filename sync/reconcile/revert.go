@@ -22,6 +22,7 @@ func (p Planner) isUnlaunchedUpgrade(ctx context.Context, want topology.Topology
 		if !stays || !have.Role.ServesAPI() {
 			continue
 		}
+
 		mayBeUpgraded := func(m topology.Instance) bool { return m.Group == have.Ref() && !runsAtMost(m, wanted) }
 		if slices.ContainsFunc(state.Instances, mayBeUpgraded) {
 			return false, nil
@@ -33,6 +34,7 @@ func (p Planner) isUnlaunchedUpgrade(ctx context.Context, want topology.Topology
 	if len(prepared) == 0 || topology.EtcdVersions(want) != topology.EtcdVersions(state.Topology) {
 		return false, nil
 	}
+
 	for _, group := range prepared {
 		launch, err := p.Observer.AWS.LastLaunch(ctx, group.Name)
 		if err != nil {

@@ -20,39 +20,43 @@ const defaultReadyDuration = 5 * time.Minute
 
 // describeRollout describes how the plan replaces instances, and estimates how long that takes. If the control plane was not
 // observed, it assumes the etcd members that the manifests describe.
-func describeRollout(p Planned) render.Rollout {
-	p = p.withAddonRolls()
-	seen := p.ControlPlane
-	out := render.Rollout{UpgradeStep: p.Plan.UpgradeStep}
-	_, out.VolumesLost = topology.CountLostVolumes(p.State.Topology, "main")
-	voters := desiredVoters(p.Cluster.Topology)
+func describeRollout(planned Planned) render.Rollout {
+	planned = planned.withAddonRolls()
+	seen := planned.ControlPlane
+	out := render.Rollout{UpgradeStep: planned.Plan.UpgradeStep}
+	_, out.VolumesLost = topology.CountLostVolumes(planned.State.Topology, "main")
+	voters := desiredVoters(planned.Cluster.Topology)
 	if seen != nil {
 		voters = observedVoters(*seen)
 		out.QuorumLost = seen.HasLostQuorum()
 	}
+
 	// All times are in seconds from the start of the rollout.
 	stepEnds := map[topology.Ref]int{}
 	canaryEnds := map[topology.Role]int{}
-	for _, step := range p.Steps {
+	for _, step := range planned.Steps {
 		elapsed := 0
 		for _, ref := range step.After {
 			elapsed = max(elapsed, stepEnds[ref])
 		}
-		if group, ok := step.Change.DrainedGroup(); ok && !p.Cluster.Policy.Stopped {
-			s := p.describeStage(step, group)
-			if group.InstanceRole() == topology.ControlPlane && s.Held == 0 {
-				s.Margins = voters.marginsWithout(group.Ref())
-				s.Now = describeGateVerdict(seen, group.Ref(), len(out.Stages) == 0)
+
+		if group, ok := step.Change.DrainedGroup(); ok && !planned.Cluster.Policy.Stopped {
+			stage := planned.describeStage(step, group)
+			if group.InstanceRole() == topology.ControlPlane && stage.Held == 0 {
+				stage.Margins = voters.marginsWithout(group.Ref())
+				stage.Now = describeGateVerdict(seen, group.Ref(), len(out.Stages) == 0)
 				out.Members = voters.source
 			}
+
 			if canaryEnd, exists := canaryEnds[group.InstanceRole()]; !exists {
-				canaryEnds[group.InstanceRole()] = elapsed + min(s.SecondsPerInstance, s.Seconds)
+				canaryEnds[group.InstanceRole()] = elapsed + min(stage.SecondsPerInstance, stage.Seconds)
 			} else {
 				elapsed = max(elapsed, canaryEnd) // a group that rolls in parallel waits for the first group's first new node
 			}
-			out.Stages = append(out.Stages, s)
-			elapsed += s.Seconds
+			out.Stages = append(out.Stages, stage)
+			elapsed += stage.Seconds
 		}
+
 		stepEnds[step.Change.Ref] = elapsed
 		out.Seconds = max(out.Seconds, elapsed)
 	}
@@ -61,7 +65,7 @@ func describeRollout(p Planned) render.Rollout {
 
 // describeStage describes the rolling update of one group. The caller adds its effect on etcd.
 func (p Planned) describeStage(step order.Step, group topology.InstanceGroup) render.Stage {
-	s := render.Stage{
+	stage := render.Stage{
 		Group:     group.Ref(),
 		Role:      group.InstanceRole(),
 		Zones:     listZones(group, step.Change.Old),
@@ -69,29 +73,32 @@ func (p Planned) describeStage(step order.Step, group topology.InstanceGroup) re
 		Order:     step.OrderReason,
 		Gate:      describeGate(group),
 	}
-	s.Held = len(p.Plan.Held[group.Ref()])
-	for _, m := range step.Change.Old {
-		if m.IsInWarmPool() {
-			s.Warm++
+
+	stage.Held = len(p.Plan.Held[group.Ref()])
+	for _, old := range step.Change.Old {
+		if old.IsInWarmPool() {
+			stage.Warm++
 		} else {
-			s.Instances = append(s.Instances, render.OutgoingInstance{ID: m.ID, Zone: m.Zone, Reason: m.Reason})
+			stage.Instances = append(stage.Instances, render.OutgoingInstance{ID: old.ID, Zone: old.Zone, Reason: old.Reason})
 		}
 	}
-	slices.SortFunc(s.Instances, func(a, b render.OutgoingInstance) int {
+	slices.SortFunc(stage.Instances, func(a, b render.OutgoingInstance) int {
 		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ID, b.ID))
 	})
+
 	each, samples := medianReadyDuration(p.State.Instances, group.InstanceRole())
 	limits := p.rollingSettings()[group.Ref()]
-	s.SecondsPerInstance = render.RoundToSeconds(each)
-	s.SampleSize = samples
-	s.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
-	batches := len(s.Instances)
-	onlyHolds := s.Held > 0 && len(s.Instances) == 0
+	stage.SecondsPerInstance = render.RoundToSeconds(each)
+	stage.SampleSize = samples
+	stage.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
+
+	batches := len(stage.Instances)
+	onlyHolds := stage.Held > 0 && len(stage.Instances) == 0
 	if group.InstanceRole() != topology.ControlPlane && !onlyHolds {
-		s.Pace, batches = p.estimatePace(step.Change, limits, len(s.Instances))
+		stage.Pace, batches = p.estimatePace(step.Change, limits, len(stage.Instances))
 	}
-	s.Seconds = batches * s.SecondsPerInstance
-	return s
+	stage.Seconds = batches * stage.SecondsPerInstance
+	return stage
 }
 
 // listZones returns the zones of an Auto Scaling group, or those in which a node pool has old instances.
@@ -115,6 +122,7 @@ func medianReadyDuration(instances []topology.Instance, role topology.Role) (typ
 			took = append(took, m.ReadyAfter)
 		}
 	}
+
 	if len(took) == 0 {
 		return defaultReadyDuration, 0
 	}
@@ -123,15 +131,18 @@ func medianReadyDuration(instances []topology.Instance, role topology.Role) (typ
 }
 
 // estimatePace returns how many instances of a group are replaced at a time, and how many batches that takes.
-func (p Planned) estimatePace(c diff.Change, limits topology.RollingUpdate, outdated int) (pace *render.Pace, batches int) {
-	members := topology.ActiveInstances(c.Ref, p.State.Instances)
-	hasUpdatedInstance := slices.ContainsFunc(members, func(m topology.Instance) bool { return m.InService() && !diff.ContainsInstance(c.Old, m) })
+func (p Planned) estimatePace(change diff.Change, limits topology.RollingUpdate, outdated int) (pace *render.Pace, batches int) {
+	members := topology.ActiveInstances(change.Ref, p.State.Instances)
+	hasUpdatedInstance := slices.ContainsFunc(members, func(instance topology.Instance) bool {
+		return instance.InService() && !diff.ContainsInstance(change.Old, instance)
+	})
 	pace = &render.Pace{}
 	pace.Surge, pace.Unavailable = limits.SurgeAndUnavailable(len(members))
 	pace.Canary = !hasUpdatedInstance && outdated > 1
-	if len(c.Surplus()) == outdated && outdated > 0 { // nothing is launched for them
+	if len(change.Surplus()) == outdated && outdated > 0 { // nothing is launched for them
 		pace = &render.Pace{Unavailable: pace.Surge + pace.Unavailable}
 	}
+
 	rest := outdated
 	if pace.Canary {
 		batches = 1
@@ -209,6 +220,7 @@ func (m etcdVoters) marginsWithout(group topology.Ref) []render.Margin {
 	for _, v := range m.voters {
 		voters[v.etcd]++
 	}
+
 	var out []render.Margin
 	for _, v := range m.voters {
 		if v.group != group {
@@ -221,6 +233,7 @@ func (m etcdVoters) marginsWithout(group topology.Ref) []render.Margin {
 		}
 		out = append(out, line)
 	}
+
 	slices.SortFunc(out, func(a, b render.Margin) int { return cmp.Compare(a.Etcd, b.Etcd) })
 	return out
 }

@@ -33,7 +33,9 @@ func (p Planner) loadRollout(ctx context.Context, c desired.Cluster) (rolloutRec
 
 // newRecordSaver returns the function that saves one of the records, which field selects. It skips writes that change nothing.
 // loadErr is the error of reading stored.
-func newRecordSaver[T any](w reconcileRun, stored rolloutRecords, loadErr error, field func(*rolloutRecords) *T) func(context.Context, T) error {
+func newRecordSaver[T any](
+	run reconcileRun, stored rolloutRecords, loadErr error, field func(*rolloutRecords) *T,
+) func(context.Context, T) error {
 	saved, _ := json.Marshal(field(&stored)) // plain values; the worst outcome is a needless write
 
 	return func(ctx context.Context, record T) error {
@@ -49,7 +51,7 @@ func newRecordSaver[T any](w reconcileRun, stored rolloutRecords, loadErr error,
 			return nil
 		}
 
-		store, err := w.planner.Store(ctx, w.Cluster)
+		store, err := run.planner.Store(ctx, run.Cluster)
 		if err != nil {
 			return fmt.Errorf("open the state store: %w", err)
 		}

@@ -18,31 +18,31 @@ import (
 
 // enforceRules sets the result's decision. If that is a wait which a user can override, it adds the ID for that, and lets the
 // work of a restore go ahead.
-func (w reconcileRun) enforceRules(ctx context.Context, r *Result) error {
-	override := r.Planned.OverrideRequest()
-	r.Decision = evaluateRules(w.Request, r.Planned, override.Confirmed || r.Planned.isPartOfRestore())
-	if r.Decision == nil {
+func (w reconcileRun) enforceRules(ctx context.Context, result *Result) error {
+	override := result.Planned.OverrideRequest()
+	result.Decision = evaluateRules(w.Request, result.Planned, override.Confirmed || result.Planned.isPartOfRestore())
+	if result.Decision == nil {
 		return nil
 	}
 
-	if override.Confirmed && !isGated(r.Decision) {
-		r.Decision.Override = override.ID
-		r.Decision.Reason = condition.Of(condition.RulesOverridden)
+	if override.Confirmed && !isGated(result.Decision) {
+		result.Decision.Override = override.ID
+		result.Decision.Reason = condition.Of(condition.RulesOverridden)
 	}
-	if !r.Decision.Overridable {
+	if !result.Decision.Overridable {
 		return nil
 	}
 
-	r.Decision.Reason.Override = r.Planned.confirmations.Add(override).Value
-	if r.mayAddCapacity() && r.Planned.Plan.AddsCapacity() {
+	result.Decision.Reason.Override = result.Planned.confirmations.Add(override).Value
+	if result.mayAddCapacity() && result.Planned.Plan.AddsCapacity() {
 		// An author who only needs the workers must not think that they need the ID.
-		r.Decision.Reason = r.Decision.Reason.Prefix("workers scale now, the rest later: ")
+		result.Decision.Reason = result.Decision.Reason.Prefix("workers scale now, the rest later: ")
 	}
 
-	if r.Planned.restore.requested {
-		return w.planner.separateRestore(ctx, r)
+	if result.Planned.restore.requested {
+		return w.planner.separateRestore(ctx, result)
 	}
-	r.reduceToRestoreCleanup()
+	result.reduceToRestoreCleanup()
 	return nil
 }
 
@@ -128,7 +128,10 @@ func (w reconcileRun) endOverride(ctx context.Context, r Result) error {
 func PromotionOutcome(r Result, c desired.Cluster) promotion.Outcome {
 	s := r.Status
 	why, transient := describePromotionProblem(r)
-	hasFailed := slices.Contains([]status.Outcome{status.OutcomeLocked, status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}, s.Reconcile.Outcome)
+	hasFailed := slices.Contains(
+		[]status.Outcome{status.OutcomeLocked, status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed},
+		s.Reconcile.Outcome,
+	)
 	return promotion.Outcome{
 		Cluster:         c.Name,
 		Digest:          c.Digest,
@@ -165,6 +168,7 @@ func describePromotionProblem(r Result) (why string, transient bool) {
 	case r.Report.State() == apply.Done:
 		return "it had drifted, and is corrected", false
 	}
+
 	onlyWaits := r.Report.State() == apply.Waiting && len(r.Report.Repairs) == 0
 	return why, s.Reconcile.PlanDone && onlyWaits
 }

@@ -38,36 +38,38 @@ type storedState struct {
 
 // loadStored reads the cluster's accepted settings, its record of etcd restores, and its pause. It fails if the manifests use a
 // store, name or resource that belongs to another cluster. The caller must then read nothing else from the stores that they name.
-func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s storedState, err error) {
+func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (stored storedState, err error) {
 	if c.ConfigBase == "" {
-		return s, nil // planning reports a missing configBase later
+		return stored, nil // planning reports a missing configBase later
 	}
 	store, err := p.Store(ctx, c)
 	if err != nil {
-		return s, err
+		return stored, err
 	}
+
 	var failed [3]error // only the first is returned, because they usually share a cause
 	panicErr := awsapi.RunConcurrently(func() error {
-		s.accepted, _, failed[0] = AcceptedSettings(ctx, store)
+		stored.accepted, _, failed[0] = AcceptedSettings(ctx, store)
 		// Accepted manifests have already been checked for such conflicts. p.Identity is nil when the cluster is repaired without
 		// a plan, which uses only accepted settings.
-		if failed[0] == nil && p.Identity != nil && s.accepted.Digest != c.Digest {
+		if failed[0] == nil && p.Identity != nil && stored.accepted.Digest != c.Digest {
 			failed[0] = p.Identity.CheckClaims(ctx, c)
 		}
 		return nil
 	}, func() error {
-		s.restores, _, failed[1] = state.Get[restore.Log](ctx, store, restoreDocument)
+		stored.restores, _, failed[1] = state.Get[restore.Log](ctx, store, restoreDocument)
 		return nil
 	}, func() error {
-		s.pause, failed[2] = store.Pause(ctx)
+		stored.pause, failed[2] = store.Pause(ctx)
 		return nil
 	})
+
 	for _, err := range failed {
 		if err != nil {
-			return storedState{accepted: s.accepted}, err
+			return storedState{accepted: stored.accepted}, err
 		}
 	}
-	return s, panicErr
+	return stored, panicErr
 }
 
 // pauseReason joins the reasons from quorate pause and from the annotation. It returns "" if the cluster is not paused.
@@ -84,9 +86,9 @@ func (s storedState) pauseReason(annotation string) string {
 // saveSettings records the manifests' settings as accepted if the plan is about to be applied. Otherwise it records only a pause,
 // which is always safe, a waiting etcd restore, the intermediate versions of a Kubernetes upgrade and, for a cluster without a
 // record, the settings needed to connect to it.
-func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, r Result) error {
-	planned := r.Planned
-	accepts := r.Mode == input.ModeApply && r.AppliesManifests()
+func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, result Result) error {
+	planned := result.Planned
+	accepts := result.Mode == input.ModeApply && result.AppliesManifests()
 
 	next := planned.accepted
 	switch {
@@ -108,15 +110,18 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, r Result) 
 	case c.Policy.Paused != "":
 		next.Paused = c.Policy.Paused
 	}
-	next.Confirmations = planned.recordOverride(next.Confirmations, r.AppliesManifests())
+
+	next.Confirmations = planned.recordOverride(next.Confirmations, result.AppliesManifests())
 	next.WaitingRestore = ""
 	if planned.restore.requested {
 		next.WaitingRestore = c.Policy.Restore.Text
 	}
+
 	// Fix the intermediate Kubernetes versions even while the plan waits for a maintenance window or a confirmation.
 	if planned.compared && (accepts || len(planned.UpgradeSteps) > 0) {
 		next.UpgradeSteps = planned.UpgradeSteps
 	}
+
 	if cmp.Equal(next, planned.accepted, cmpopts.EquateEmpty()) {
 		return nil
 	}

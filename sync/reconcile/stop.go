@@ -21,6 +21,7 @@ func (p *draft) checkStop(blocked map[topology.Ref]condition.Condition) {
 	if !p.Plan.Stops() {
 		return
 	}
+
 	p.Cluster.Warnings = append(slices.Clip(p.Cluster.Warnings), condition.Of(condition.ClusterStops).String())
 	for _, c := range slices.Clone(p.Plan.Changes) {
 		if why := blocked[c.Ref]; why.Code != "" && c.Stops() && c.Has("max") {
@@ -32,7 +33,10 @@ func (p *draft) checkStop(blocked map[topology.Ref]condition.Condition) {
 // refuseUpgrade refuses version changes and new etcd members if the control plane cannot be rolled, because the cluster is
 // stopped or an API server's AMI is deregistered. Workers would otherwise be upgraded before the control plane.
 func (p *draft) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
-	changesEtcd := slices.ContainsFunc(p.Plan.Changes, func(c diff.Change) bool { return disruption.ChangesEtcdVersion(c) || disruption.AddsEtcdMembers(c) })
+	changesEtcd := slices.ContainsFunc(p.Plan.Changes, func(c diff.Change) bool {
+		return disruption.ChangesEtcdVersion(c) || disruption.AddsEtcdMembers(c)
+	})
+
 	for _, want := range topology.Of[topology.AutoScalingGroup](p.Cluster.Topology) {
 		have, exists := p.State.Topology.Get(want.Ref())
 		if !exists || (want.Role != topology.ControlPlane && want.Role != topology.APIServer) {
@@ -41,6 +45,7 @@ func (p *draft) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
 		if !changesEtcd && p.Plan.UpgradeStep.IsLast() && !disruption.ChangesKubernetesVersion(diff.Change{Want: want, Have: have}) {
 			continue
 		}
+
 		if why := blocked[want.Ref()]; why.Code != "" {
 			p.Plan.Refuse(want.Ref(), why)
 		} else if p.Cluster.Policy.Stopped {

@@ -17,30 +17,31 @@ import (
 func DriftContext(cluster string) string { return "quorate/drift/" + cluster }
 
 // buildSummary returns one line that tells users what the reconcile did. It is "" if a step is waiting or has failed.
-func buildSummary(p Planned, report apply.Report) string {
+func buildSummary(planned Planned, report apply.Report) string {
 	switch {
 	case report.State() != apply.Done:
 		return ""
-	case p.Plan.HasAddonRolls():
-		return "applying " + p.Render().Summary() + "; nodes are replaced once the addon is updated"
-	case !p.Plan.Empty() || !p.Plan.UpgradeStep.IsLast():
-		return "applied " + p.Render().Summary() + "; checking again"
-	case len(p.DeregisteredImages()) > 0: // the commit is applied, but the remedy takes up the whole status text
-		return commitstatus.Describe(p.DeregisteredImages()[0])
-	case p.IsDeleted():
-		return p.DescribeLeftovers() + "; remove the folder"
+	case planned.Plan.HasAddonRolls():
+		return "applying " + planned.Render().Summary() + "; nodes are replaced once the addon is updated"
+	case !planned.Plan.Empty() || !planned.Plan.UpgradeStep.IsLast():
+		return "applied " + planned.Render().Summary() + "; checking again"
+	case len(planned.DeregisteredImages()) > 0: // the commit is applied, but the remedy takes up the whole status text
+		return commitstatus.Describe(planned.DeregisteredImages()[0])
+	case planned.IsDeleted():
+		return planned.DescribeLeftovers() + "; remove the folder"
 	}
-	text := fmt.Sprintf("%d resources as the manifest says", p.State.Topology.Len())
-	if p.Stopped() {
+
+	text := fmt.Sprintf("%d resources as the manifest says", planned.State.Topology.Len())
+	if planned.Stopped() {
 		text = condition.Of(condition.ClusterStopped).String()
 	}
-	if n := p.countReportedDrift(); n > 0 {
-		text = fmt.Sprintf("%d drifted and left as found, see %s", n, DriftContext(p.Cluster.Name))
+	if n := planned.countReportedDrift(); n > 0 {
+		text = fmt.Sprintf("%d drifted and left as found, see %s", n, DriftContext(planned.Cluster.Name))
 	}
-	if why := p.Cluster.Policy.Paused; why != "" {
+	if why := planned.Cluster.Policy.Paused; why != "" {
 		text = "paused: " + why + "; " + text
 	}
-	return text + describeCaveats(p, report)
+	return text + describeCaveats(planned, report)
 }
 
 // karpenterWait returns a condition if an upgrade to an intermediate Kubernetes version is done except for the nodes that
@@ -54,27 +55,29 @@ func (p Planned) karpenterWait() condition.Condition {
 }
 
 // describeCaveats returns the notes to append to the summary of a successful reconcile. Each starts with "; ".
-func describeCaveats(p Planned, report apply.Report) string {
+func describeCaveats(planned Planned, report apply.Report) string {
 	text := describeEtcdUsage(report)
-	if last := p.LastRestore(); last.Phase == restore.Finished && last.Request == p.Cluster.Policy.Restore.Text {
+	if last := planned.LastRestore(); last.Phase == restore.Finished && last.Request == planned.Cluster.Policy.Restore.Text {
 		text += fmt.Sprintf("; restored %s, revision %d", last.Backups[0].Name, last.Revision)
 	}
-	if unused := p.unusedConfirmations(); unused.Code != "" {
+	if unused := planned.unusedConfirmations(); unused.Code != "" {
 		text += "; quorate.dev/confirm can be removed"
 	}
-	if n := p.Plan.CountHeld(); n > 0 {
+
+	if n := planned.Plan.CountHeld(); n > 0 {
 		text += "; " + printable.Count(n, "outdated node") + " held (drainAndTerminate: false)"
 	}
-	if n := len(p.Plan.LeftToKarpenter); n > 0 {
+	if n := len(planned.Plan.LeftToKarpenter); n > 0 {
 		text += "; " + printable.Count(n, "outdated node") + " left to Karpenter"
 	}
 	if warnings := report.Rollout.Warnings; len(warnings) > 0 {
 		text += "; was already failing: " + printable.JoinFirst(warnings, 1, ", ")
 	}
-	switch newer := p.newerImages(); {
+
+	switch newer := planned.newerImages(); {
 	case len(newer) == 0:
 	case newer[0].Code == condition.ImageUpdateWaits:
-		text += "; a newer image waits: " + p.imageWait.String()
+		text += "; a newer image waits: " + planned.imageWait.String()
 	default: // the full condition would be truncated before its remedy
 		text += "; a newer image exists: set quorate.dev/refresh-image"
 	}
@@ -111,6 +114,7 @@ func (p Planned) DescribeLeftovers() string {
 			others = append(others, string(l.Kind)+" "+l.ID)
 		}
 	}
+
 	text := fmt.Sprintf("deleted; %d snapshots of its etcd volumes are kept", snapshots)
 	if len(others) > 0 {
 		text += "; left to you: " + printable.JoinFirst(others, 3, "; ")

@@ -35,32 +35,39 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *d
 	if !planned.minorUpgrade || planned.Plan.Empty() {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, upgradeCheckTimeout)
 	defer cancel()
 	wanted, _ := topology.MinorVersion(c.KubernetesVersion)
 	api, err := p.OpenUpgradeAPI(ctx)
 	if err = cmp.Or(err, nodeInfo.err); err != nil {
-		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, is unknown: %v", wanted, err))
+		planned.Warnings = append(planned.Warnings, fmt.Sprintf(
+			"whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, is unknown: %v",
+			wanted, err,
+		))
 		return false
 	}
+
 	var servers []string
 	workers := map[string]kube.NodeGroup{}
-	for _, m := range planned.State.Instances {
-		node, joined := nodeInfo.byInstance[m.ID]
+	for _, instance := range planned.State.Instances {
+		node, joined := nodeInfo.byInstance[instance.ID]
 		switch {
-		case m.IsGone() || m.IsInWarmPool():
-		case m.Role == topology.ControlPlane || m.Role == topology.APIServer:
-			servers = append(servers, m.ID)
-		case m.Role == topology.Worker && joined && !m.Owner().IsZero():
-			group := m.Owner()
+		case instance.IsGone() || instance.IsInWarmPool():
+		case instance.Role == topology.ControlPlane || instance.Role == topology.APIServer:
+			servers = append(servers, instance.ID)
+		case instance.Role == topology.Worker && joined && !instance.Owner().IsZero():
+			group := instance.Owner()
 			workers[group.Name] = kube.NodeGroup{Nodes: append(workers[group.Name].Nodes, node), Settings: planned.Cluster.Rolling[group]}
 		}
 	}
+
 	names := slices.Sorted(maps.Keys(workers))
 	var groups []kube.NodeGroup
 	for _, name := range names {
 		groups = append(groups, workers[name])
 	}
+
 	planned.Warnings = append(planned.Warnings, describeRemovedAPIs(api.ReadDeprecations(ctx, servers), wanted, len(servers))...)
 	planned.rehearseGroups(ctx, api, names, groups)
 	return true
@@ -71,11 +78,18 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *d
 func describeRemovedAPIs(d kube.Deprecations, wanted, servers int) (warnings []string) {
 	for _, api := range d.APIs {
 		if removed, known := topology.MinorVersion(api.RemovedRelease); known && removed <= wanted {
-			warnings = append(warnings, fmt.Sprintf("Kubernetes %s removes %s, which is still in use; migrate its clients first (the API server's audit log marks their requests with k8s.io/deprecated)", api.RemovedRelease, api.Name))
+			warnings = append(warnings, fmt.Sprintf(
+				"Kubernetes %s removes %s, which is still in use; migrate its clients first (the API server's audit log marks their requests with k8s.io/deprecated)",
+				api.RemovedRelease, api.Name,
+			))
 		}
 	}
+
 	if d.Err != nil {
-		warnings = append(warnings, fmt.Sprintf("whether APIs that Kubernetes 1.%d removes are in use is unknown for %d of %s: %v", wanted, servers-d.Servers, printable.Count(servers, "API server"), d.Err))
+		warnings = append(warnings, fmt.Sprintf(
+			"whether APIs that Kubernetes 1.%d removes are in use is unknown for %d of %s: %v",
+			wanted, servers-d.Servers, printable.Count(servers, "API server"), d.Err,
+		))
 	}
 	return warnings
 }

@@ -56,6 +56,7 @@ func intermediateMinors(want desired.Cluster, have topology.Topology, instances 
 	if !known || path.oldest >= wanted {
 		return nil, false
 	}
+
 	for minor := path.oldest + 1; minor < min(wanted, path.oldest+maxUpgradeSteps); minor++ {
 		minors = append(minors, minor)
 	}
@@ -75,13 +76,15 @@ func (p Planner) resolveUpgradeSteps(ctx context.Context, c desired.Cluster, min
 		if steps[minor] = cmp.Or(c.UpgradeSteps[minor], pinned[minor], c.ReviewedSteps[minor]); steps[minor] != "" {
 			continue
 		}
+
 		const remedy = "name the versions on the way in the annotation quorate.dev/upgrade-steps"
 		recommendations, err := load()
 		if err != nil {
 			return nil, fmt.Errorf("the upgrade goes through Kubernetes 1.%d: %w; or %s", minor, err, remedy)
 		}
 		if steps[minor] = recommendations.RecommendedPatch(fmt.Sprintf("1.%d.0", minor)); steps[minor] == "" {
-			why := fmt.Sprintf("the upgrade goes through Kubernetes 1.%d, and the cluster's channel recommends no version of it; %s", minor, remedy)
+			why := fmt.Sprintf("the upgrade goes through Kubernetes 1.%d, and the cluster's channel recommends no version of it; %s",
+				minor, remedy)
 			return nil, bootfiles.RefusalError{Problems: []desired.Problem{c.VersionProblem(why)}}
 		}
 	}
@@ -91,7 +94,9 @@ func (p Planner) resolveUpgradeSteps(ctx context.Context, c desired.Cluster, min
 // nextUpgradeStep picks the Kubernetes version to plan for now. It returns the cluster at that version, the upgrade step (nil if
 // the upgrade has only one), and the groups that this step leaves unchanged, each with the reason. If it cannot determine an
 // upgrade path, it returns the cluster unchanged, and the plan refuses whatever is not possible.
-func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []topology.Instance) (desired.Cluster, *diff.UpgradeStep, map[topology.Ref]string) {
+func nextUpgradeStep(
+	want desired.Cluster, have topology.Topology, instances []topology.Instance,
+) (desired.Cluster, *diff.UpgradeStep, map[topology.Ref]string) {
 	path := upgradePath{want: want, have: have, instances: instances, oldest: math.MaxInt, maxNext: math.MaxInt}
 	var known bool
 	if path.wanted, known = topology.MinorVersion(want.KubernetesVersion); !known {
@@ -101,6 +106,8 @@ func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []t
 	if path.oldest >= path.wanted {
 		return want, nil, nil // the running version is unknown, or is already the wanted one
 	}
+
+	// The API servers stay at their version until the kubelets that would be too old have caught up.
 	to := min(max(path.maxNext, path.newest), path.wanted)
 	if path.anyKubeletLags(to) {
 		to = max(path.oldest, path.newest)
@@ -108,6 +115,7 @@ func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []t
 	if to == path.wanted {
 		return want, path.upgradeStep(to), path.deferredGroups(to)
 	}
+
 	at, problems := want.WithKubernetesVersion(path.stepVersion(to))
 	if len(problems) > 0 {
 		return want, nil, nil
@@ -123,10 +131,11 @@ func (path *upgradePath) scanAPIServers() {
 		if group.Role != topology.ControlPlane && group.Role != topology.APIServer {
 			continue
 		}
+
 		members := path.activeInstances(group.Ref())
 		mustStay := len(members) == 0
-		for _, m := range members {
-			minor, known := topology.MinorVersion(m.KubernetesVersion)
+		for _, instance := range members {
+			minor, known := topology.MinorVersion(instance.KubernetesVersion)
 			if !known {
 				mustStay = true
 				continue
@@ -134,8 +143,9 @@ func (path *upgradePath) scanAPIServers() {
 			path.oldest = min(path.oldest, minor)
 			path.newest = max(path.newest, minor)
 			path.maxNext = min(path.maxNext, minor+1)
-			path.running = append(path.running, m.KubernetesVersion)
+			path.running = append(path.running, instance.KubernetesVersion)
 		}
+
 		if minor, known := topology.MinorVersion(group.KubernetesVersion); known && mustStay {
 			path.oldest = min(path.oldest, minor)
 			path.maxNext = min(path.maxNext, minor)
@@ -154,9 +164,10 @@ func (path upgradePath) activeInstances(group topology.Ref) []topology.Instance 
 
 // anyKubeletLags reports whether any kubelet would be too old for API servers of the given minor version.
 func (path upgradePath) anyKubeletLags(minor int) bool {
-	return path.karpenterLags(minor) || slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](path.have), func(g topology.AutoScalingGroup) bool {
-		return g.Role == topology.Worker && path.groupLags(g.Ref(), minor)
-	})
+	return path.karpenterLags(minor) ||
+		slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](path.have), func(g topology.AutoScalingGroup) bool {
+			return g.Role == topology.Worker && path.groupLags(g.Ref(), minor)
+		})
 }
 
 // karpenterLags reports whether Karpenter's nodes, or those that it would launch now, would be too old for API servers of the
@@ -166,6 +177,7 @@ func (path upgradePath) karpenterLags(minor int) bool {
 		kubeletMinor, known := topology.MinorVersion(version)
 		return known && minor-kubeletMinor > maxKubeletSkew
 	}
+
 	for _, f := range topology.Of[topology.StoreFile](path.have) {
 		if isTooOld(topology.BootVersion(f.Files())) {
 			return true
@@ -194,6 +206,7 @@ func (path upgradePath) stepVersion(minor int) string {
 	if minor > path.oldest {
 		return path.want.UpgradeSteps[minor]
 	}
+
 	candidates := slices.DeleteFunc(slices.Clone(path.running), func(v string) bool {
 		runningMinor, _ := topology.MinorVersion(v)
 		return runningMinor != minor
@@ -206,8 +219,8 @@ func (path upgradePath) stepVersion(minor int) string {
 func (path upgradePath) upgradeStep(to int) *diff.UpgradeStep {
 	from := path.oldest
 	for _, group := range topology.Of[topology.AutoScalingGroup](path.have) {
-		for _, m := range path.activeInstances(group.Ref()) {
-			if minor, known := topology.MinorVersion(m.KubernetesVersion); known && group.Role == topology.Worker {
+		for _, instance := range path.activeInstances(group.Ref()) {
+			if minor, known := topology.MinorVersion(instance.KubernetesVersion); known && group.Role == topology.Worker {
 				from = min(from, minor)
 			}
 		}
@@ -216,6 +229,7 @@ func (path upgradePath) upgradeStep(to int) *diff.UpgradeStep {
 	if path.wanted-from < 2 && to == path.wanted {
 		return nil
 	}
+
 	step := &diff.UpgradeStep{Number: max(1, to-from), Total: path.wanted - from, Version: withV(path.stepVersion(to))}
 	for minor := to + 1; minor < path.wanted; minor++ {
 		step.Next = append(step.Next, withV(cmp.Or(path.want.UpgradeSteps[minor], fmt.Sprintf("1.%d", minor))))
@@ -244,9 +258,13 @@ func (path upgradePath) deferredGroups(to int) map[topology.Ref]string {
 		_, exists := path.have.Get(group.Ref())
 		switch {
 		case !exists:
-			deferred[group.Ref()] = "it is created when all API servers run " + withV(path.want.KubernetesVersion) + ", because a kubelet must not be newer than the API servers"
+			deferred[group.Ref()] = "it is created when all API servers run " + withV(path.want.KubernetesVersion) +
+				", because a kubelet must not be newer than the API servers"
 		case to < path.wanted && !path.groupLags(group.Ref(), to+1):
-			deferred[group.Ref()] = fmt.Sprintf("its instances stay as they are in this upgrade step, and follow in a later one: kubelets may be %d minor versions older than the API servers", maxKubeletSkew)
+			deferred[group.Ref()] = fmt.Sprintf(
+				"its instances stay as they are in this upgrade step, and follow in a later one: kubelets may be %d minor versions older than the API servers",
+				maxKubeletSkew,
+			)
 		}
 	}
 	return deferred

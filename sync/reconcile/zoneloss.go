@@ -24,6 +24,7 @@ func (p *draft) warnOfZoneLoss() {
 	if p.Plan.Empty() || p.Plan.IsTeardown() {
 		return
 	}
+
 	resources := maps.Collect(p.State.Topology.All())
 	for _, c := range p.Plan.Changes {
 		switch {
@@ -39,6 +40,7 @@ func (p *draft) warnOfZoneLoss() {
 	if err != nil { // a kept resource refers to one that the plan deletes
 		after = p.Cluster.Topology
 	}
+
 	if warning := zoneloss.Regressions(p.ZoneLoss(), zoneloss.Assess(after, p.State.Facts.Desired)); warning != "" {
 		p.Warnings = append(p.Warnings, warning)
 	}
