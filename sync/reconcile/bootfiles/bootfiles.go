@@ -60,6 +60,7 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	if c.ConfigBase == "" {
 		return c, state, fmt.Errorf("the state store of %s is not given: write spec.configBase, as in s3://bucket/%[1]s", c.Name)
 	}
+
 	f = f.withMounts(c)
 	request, err := f.buildRequest(ctx, c, state)
 	if err != nil {
@@ -76,6 +77,7 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	if err != nil {
 		return c, state, err
 	}
+
 	var result rendering.Result
 	result, c.Warnings, err = f.renderWithPins(ctx, version, request)
 	c.Warnings = append(ignored, c.Warnings...)
@@ -86,8 +88,11 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 		return c, state, newRefusal(c, result)
 	}
 	if slices.Contains(result.MissingSecrets, caKeysetPath) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
-		return c, state, fmt.Errorf("%s has instances, and %s does not contain their keys: correct spec.configBase, because new keys would split the cluster", c.Name, c.ConfigBase)
+		return c, state, fmt.Errorf(
+			"%s has instances, and %s does not contain their keys: correct spec.configBase, because new keys would split the cluster",
+			c.Name, c.ConfigBase)
 	}
+
 	zone, _ := state.Bindings.ID(topology.HostedZoneRef(c.Name))
 	if c, err = withRendering(c, result, zone); err != nil {
 		return c, state, err
@@ -100,6 +105,7 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	c.RenderedManifests = manifestsAmong(result.Files, request.Store)
 	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, request.Store, result.Files)...)
 	c.SecretsDigest = request.secretsDigest(result.Secrets)
+
 	if err := f.refuseRecreation(ctx, c, state); err != nil {
 		return c, state, err
 	}
@@ -109,11 +115,18 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 // warnOfKeptFiles names what kops keeps using from the state store, although the manifests no longer have it.
 func warnOfKeptFiles(c desired.Cluster, stored, rendered map[string]string) (warnings []string) {
 	if stored[addonsFile] != "" && rendered[addonsFile] == "" {
-		warnings = append(warnings, fmt.Sprintf("the manifests have no addon objects, but kops keeps installing those that were applied before. "+
-			"To remove them, run aws s3 rm %s/%s, let Quorate apply the next plan, and delete them with kubectl", c.ConfigBase, addonsFile))
+		warnings = append(warnings, fmt.Sprintf(
+			"the manifests have no addon objects, but kops keeps installing those that were applied before. "+
+				"To remove them, run aws s3 rm %s/%s, let Quorate apply the next plan, and delete them with kubectl",
+			c.ConfigBase, addonsFile))
 	}
-	hasKey := slices.ContainsFunc(slices.Collect(maps.Keys(rendered)), func(path string) bool { return strings.HasPrefix(path, topology.SSHKeyFolder) })
-	importsKey := slices.ContainsFunc(topology.Of[topology.KeyPair](c.Topology), func(k topology.KeyPair) bool { return k.Ownership == topology.Owned })
+
+	hasKey := slices.ContainsFunc(slices.Collect(maps.Keys(rendered)), func(path string) bool {
+		return strings.HasPrefix(path, topology.SSHKeyFolder)
+	})
+	importsKey := slices.ContainsFunc(topology.Of[topology.KeyPair](c.Topology), func(k topology.KeyPair) bool {
+		return k.Ownership == topology.Owned
+	})
 	if importsKey && !hasKey {
 		warnings = append(warnings, `the manifests have no SSHCredential, but nodes keep getting the SSH key in the state store. `+
 			`To take it off them, write sshKeyName: "" in the Cluster, or add an SSHCredential with another key`)
@@ -122,10 +135,12 @@ func warnOfKeptFiles(c desired.Cluster, stored, rendered map[string]string) (war
 }
 
 // observeStore adds the state store's current files to the state. It then adjusts the desired topology where that depends on them.
-func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, state actual.State, r request, result rendering.Result) (desired.Cluster, actual.State, error) {
+func (f TopologyBuilder) observeStore(
+	ctx context.Context, c desired.Cluster, state actual.State, req request, result rendering.Result,
+) (desired.Cluster, actual.State, error) {
 	// Treat an existing keyset with unknown certificates as missing. The step that creates it then publishes the certificates: it
 	// stores a copy without the private keys, which plans can read.
-	seen, err := replaceResources(c.Topology, append(r.unpublished, result.MissingSecrets...))
+	seen, err := replaceResources(c.Topology, append(req.unpublished, result.MissingSecrets...))
 	if err == nil {
 		state, err = actual.ObserveStore(ctx, f.Stores, c.ConfigBase, seen, state)
 	}
@@ -135,6 +150,7 @@ func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, st
 	for folder, url := range c.CustomStores() {
 		state.Bindings[topology.Ref{Kind: topology.KindStateStore, Name: folder}] = url
 	}
+
 	c.Topology, err = withEtcdSetupHashes(c.Topology, state)
 	if err == nil && c.API != "" {
 		c.Topology, err = deferBalancerName(c.Topology, state)
@@ -164,11 +180,13 @@ func (f TopologyBuilder) refuseRecreation(ctx context.Context, c desired.Cluster
 	if c.Policy.Restoring || len(topology.ControlPlaneGroups(state.Topology)) > 0 || len(topology.EtcdVolumes(state.Topology)) > 0 {
 		return nil
 	}
+
 	for _, file := range topology.Of[topology.StoreFile](c.Topology) {
 		backups, ok := strings.CutSuffix(file.Path, kopsstore.EtcdClusterSpecSuffix)
 		if !ok {
 			continue
 		}
+
 		where := backups
 		remedy := "write another backupStore" // kops delete cluster does not remove an external backup store
 		if !strings.Contains(backups, "://") {
@@ -176,6 +194,7 @@ func (f TopologyBuilder) refuseRecreation(ctx context.Context, c desired.Cluster
 			remedy = "delete that folder with the backups: kops delete cluster --name " + c.Name + " --yes"
 			backups = strings.TrimRight(where, "/") + "/" + backups
 		}
+
 		created, err := actual.IsEtcdCreated(ctx, f.Stores, backups)
 		if err != nil {
 			return err
@@ -204,6 +223,7 @@ func newRefusal(c desired.Cluster, result rendering.Result) (r RefusalError) {
 		if blamesMachineType(p, result.Problems) {
 			continue
 		}
+
 		// Shorten the message: a commit status has 140 characters, and kops names an unknown instance type three times.
 		message := cmp.Or(unknownType.FindString(p.Message), "kops "+result.KopsVersion+" does not take it: "+p.Message)
 		problem := c.Problem(p.Group, p.Path, message)
@@ -251,12 +271,13 @@ func (r request) secretsDigest(used []string) string {
 }
 
 // buildRequest collects everything that kops needs from the manifests, the observed state and the state store.
-func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, state actual.State) (r request, err error) {
+func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, state actual.State) (req request, err error) {
 	account, err := f.Account(ctx)
 	if err != nil {
-		return r, err
+		return req, err
 	}
-	r.Request = rendering.Request{
+
+	req.Request = rendering.Request{
 		Manifests:   c.Documents(),
 		StateStore:  c.StateStore(),
 		Environment: f.Environment,
@@ -274,20 +295,22 @@ func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, st
 		Profiles:      rolesOf(state.Topology),
 		Store:         map[string]string{},
 	}
+
 	if url := c.DiscoveryStore(); url != "" {
 		store, err := f.Stores.Open(ctx, url)
 		if err != nil {
-			return r, err
+			return req, err
 		}
-		r.DiscoveryRegion = store.Region()
+		req.DiscoveryRegion = store.Region()
 	}
-	err = f.addStored(ctx, c, &r)
-	return r, err
+
+	err = f.addStored(ctx, c, &req)
+	return req, err
 }
 
-// addStored reads the state store's files that kops's output depends on into r: the kops version, the manifests, a nodeup
+// addStored reads the state store's files that kops's output depends on into req: the kops version, the manifests, a nodeup
 // configuration, the SSH keys, the files that name container images, and the public parts of the keysets.
-func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, r *request) error {
+func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, req *request) error {
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
 		return err
@@ -296,23 +319,27 @@ func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, r *re
 	if err != nil {
 		return err
 	}
+
 	config := nodeupConfig(objects)
-	r.objects = objects
+	req.objects = objects
 	inputs := slices.DeleteFunc(slices.Clone(objects), func(o kopsstore.Object) bool {
 		isInput := slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key)
 		return !isInput && !strings.HasPrefix(o.Key, "instancegroup/") && !strings.HasPrefix(o.Key, "pki/ssh/public/")
 	})
-	texts, err := awsapi.MapConcurrently(ctx, inputs, func(ctx context.Context, o kopsstore.Object) ([]byte, error) { return store.Read(ctx, o.Key) })
+	texts, err := awsapi.MapConcurrently(ctx, inputs, func(ctx context.Context, o kopsstore.Object) ([]byte, error) {
+		return store.Read(ctx, o.Key)
+	})
 	if err != nil {
 		return err
 	}
 	for i, o := range inputs {
-		r.Store[o.Key] = string(texts[i])
+		req.Store[o.Key] = string(texts[i])
 	}
-	if r.imageFiles, err = actual.ReadImageFiles(ctx, store, objects); err != nil {
+
+	if req.imageFiles, err = actual.ReadImageFiles(ctx, store, objects); err != nil {
 		return err
 	}
-	r.unpublished, err = f.addPublic(ctx, c, objects, config, r.Store)
+	req.unpublished, err = f.addPublic(ctx, c, objects, config, req.Store)
 	return err
 }
 
@@ -321,7 +348,8 @@ func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, r *re
 func nodeupConfig(objects []kopsstore.Object) (config kopsstore.Object) {
 	for _, o := range slices.Backward(objects) {
 		group, ok := strings.CutPrefix(path.Dir(o.Key), "igconfig/control-plane/")
-		if ok && (config.Key == "" || slices.ContainsFunc(objects, func(g kopsstore.Object) bool { return g.Key == "instancegroup/"+group })) {
+		if ok && (config.Key == "" ||
+			slices.ContainsFunc(objects, func(g kopsstore.Object) bool { return g.Key == "instancegroup/"+group })) {
 			config = o
 		}
 	}
@@ -335,24 +363,29 @@ var encryptionConfigHash = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHas
 // Quorate publishes next to the cluster's folder, so that planning needs no private key. It returns the paths of those that have
 // changed and must be published. Published parts take precedence over the nodeup configuration, which lags during a rollout and
 // is reverted when a rollout fails.
-func (f TopologyBuilder) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string) (unpublished []string, err error) {
+func (f TopologyBuilder) addPublic(
+	ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string,
+) (unpublished []string, err error) {
 	parent, published, err := f.listPublished(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range objects {
-		name := topology.StoreSecret{Path: o.Key}.PublicPartName()
-		current := kopskeys.PublicPath(c.Name, name, o.Digest)
+
+	for _, object := range objects {
+		name := topology.StoreSecret{Path: object.Key}.PublicPartName()
+		current := kopskeys.PublicPath(c.Name, name, object.Digest)
 		anyVersion := strings.TrimSuffix(kopskeys.PublicPath(c.Name, name, ""), ".yaml")
-		if o.Key == topology.CiliumPassword {
-			files[o.Key] = ""
+
+		if object.Key == topology.CiliumPassword {
+			files[object.Key] = ""
 		}
-		if o.Key == topology.EncryptionConfig {
-			files[o.Key] = ""
+		if object.Key == topology.EncryptionConfig {
+			files[object.Key] = ""
 			if known := encryptionConfigHash.FindStringSubmatch(files[config.Key]); known != nil {
-				files[o.Key] = known[1]
+				files[object.Key] = known[1]
 			}
 		}
+
 		switch {
 		case name == "":
 		case slices.ContainsFunc(published, func(p kopsstore.Object) bool { return p.Key == current }):
@@ -360,9 +393,10 @@ func (f TopologyBuilder) addPublic(ctx context.Context, c desired.Cluster, objec
 			if err != nil {
 				return nil, err
 			}
-			files[o.Key] = string(public)
-		case o.LastModified.After(config.LastModified), slices.ContainsFunc(published, func(p kopsstore.Object) bool { return strings.HasPrefix(p.Key, anyVersion) }):
-			unpublished = append(unpublished, o.Key)
+			files[object.Key] = string(public)
+		case object.LastModified.After(config.LastModified),
+			slices.ContainsFunc(published, func(p kopsstore.Object) bool { return strings.HasPrefix(p.Key, anyVersion) }):
+			unpublished = append(unpublished, object.Key)
 		}
 	}
 	return unpublished, nil
@@ -370,7 +404,9 @@ func (f TopologyBuilder) addPublic(ctx context.Context, c desired.Cluster, objec
 
 // listPublished lists the published public parts of the cluster's keysets. It also returns their store, which is the parent of
 // the cluster's folder.
-func (f TopologyBuilder) listPublished(ctx context.Context, c desired.Cluster) (parent kopsstore.Store, published []kopsstore.Object, err error) {
+func (f TopologyBuilder) listPublished(
+	ctx context.Context, c desired.Cluster,
+) (parent kopsstore.Store, published []kopsstore.Object, err error) {
 	if parent, err = f.Stores.Open(ctx, topology.ParentFolder(c.ConfigBase)); err == nil {
 		published, err = parent.Objects(ctx, path.Dir(kopskeys.PublicPath(c.Name, "", ""))+"/", "")
 	}
@@ -410,11 +446,13 @@ func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image 
 		root, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindRootDevice, Name: name})
 		return rendering.Image{ID: id, Architecture: state.Facts.Architectures[name], RootDevice: root}, id != ""
 	}
+
 	for _, name := range c.Images() {
 		if image, exists := describe(name); exists {
 			images[name] = image
 		}
 	}
+
 	for _, pinned := range c.PinnedImages() {
 		if image, exists := describe(pinned.Image); exists {
 			images[pinned.Name] = image
@@ -431,7 +469,9 @@ func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image 
 }
 
 // StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.
-func StoredImage(ctx context.Context, stores kopsstore.Opener, c desired.Cluster, instanceGroup string) (image string, found bool, err error) {
+func StoredImage(
+	ctx context.Context, stores kopsstore.Opener, c desired.Cluster, instanceGroup string,
+) (image string, found bool, err error) {
 	store, err := stores.Open(ctx, c.ConfigBase)
 	if err != nil {
 		return "", false, err
@@ -440,6 +480,7 @@ func StoredImage(ctx context.Context, stores kopsstore.Opener, c desired.Cluster
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", false, nil
 	}
+
 	var group struct {
 		Spec struct {
 			Image string `json:"image"`
@@ -473,6 +514,7 @@ func networkOf(want topology.Topology, state actual.State) rendering.Network {
 		network.ID = v.Name
 		network.CIDR = have.CIDR.String()
 	}
+
 	for _, s := range topology.Of[topology.Subnet](state.Topology) {
 		if s.Ownership == topology.Shared {
 			network.Subnets = append(network.Subnets, rendering.Subnet{ID: s.Name, Zone: s.Zone, CIDR: s.CIDR.String()})

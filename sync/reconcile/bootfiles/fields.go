@@ -14,6 +14,7 @@ func (f TopologyBuilder) checkFields(ctx context.Context, c desired.Cluster, ver
 	if f.Schema == nil || f.Schema(ctx) == nil {
 		return nil, nil
 	}
+
 	refusals, ignored, err := c.CheckFields(version, f.Schema(ctx))
 	switch {
 	case errors.Is(err, kopsfields.ErrNoKops):
@@ -21,6 +22,7 @@ func (f TopologyBuilder) checkFields(ctx context.Context, c desired.Cluster, ver
 	case len(refusals) > 0:
 		return nil, RefusalError{Problems: refusals}
 	}
+
 	for _, p := range ignored {
 		p.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
 		warnings = append(warnings, p.String())

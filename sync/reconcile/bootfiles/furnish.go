@@ -22,40 +22,44 @@ func withRendering(c desired.Cluster, result rendering.Result, zone string) (des
 	if err != nil {
 		return c, err
 	}
+
 	groups := map[string]rendering.Group{}
 	for _, g := range result.Groups {
 		groups[g.Template] = g
 	}
+
 	digests := map[topology.Ref]string{}
 	var resources []topology.Resource
-	for _, r := range c.Topology.All() { // templates come before their groups
-		switch typed := r.(type) {
+	for _, resource := range c.Topology.All() { // templates come before their groups
+		switch typed := resource.(type) {
 		case topology.LaunchTemplate:
 			typed.UserData = groups[typed.Name].UserData
 			typed.UserDataPending = result.Pending
 			digests[typed.Ref()] = typed.Digest()
-			r = typed
+			resource = typed
 		case topology.AutoScalingGroup:
 			typed.Template = digests[typed.LaunchTemplate]
 			typed.BootFiles = bootFilesOf(groups[typed.LaunchTemplate.Name])
 			typed.BootFilesPending = result.Pending
 			typed.KubernetesVersion = topology.BootVersion(typed.BootFiles)
-			r = typed
+			resource = typed
 		case topology.IAMRole:
 			typed.InlinePolicies = slices.Clone(typed.InlinePolicies)
-			for i, p := range typed.InlinePolicies {
+			for i, policy := range typed.InlinePolicies {
 				if zone != "" {
-					typed.InlinePolicies[i].Document = topology.WithoutZone(p.Document, zone)
+					typed.InlinePolicies[i].Document = topology.WithoutZone(policy.Document, zone)
 				}
 			}
-			r = typed
+			resource = typed
 		}
-		resources = append(resources, r)
+		resources = append(resources, resource)
 	}
+
 	resources = append(resources, storeFiles(result)...)
 	for _, path := range result.Secrets {
 		resources = append(resources, topology.StoreSecret{Path: path, Ownership: topology.Owned})
 	}
+
 	c.Topology, err = topology.New(resources...)
 	return c, err
 }
@@ -68,6 +72,7 @@ func storeFiles(result rendering.Result) (files []topology.Resource) {
 			ipsecAddons[topology.BootstrapChannel] = text
 		}
 	}
+
 	for path, text := range result.Files {
 		files = append(files, topology.StoreFile{
 			Path:       path,
@@ -87,7 +92,9 @@ const maxUserData = 16384
 func checkUserDataSize(groups map[string]rendering.Group) error {
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		if n := len(groups[name].UserData); n > maxUserData {
-			return fmt.Errorf("the instances of group %s would boot from %d bytes of user data, and EC2 takes %d; shorten its spec.additionalUserData, or set spec.compressUserData", name, n, maxUserData)
+			return fmt.Errorf(
+				"the instances of group %s would boot from %d bytes of user data, and EC2 takes %d; shorten its spec.additionalUserData, or set spec.compressUserData",
+				name, n, maxUserData)
 		}
 	}
 	return nil

@@ -14,26 +14,31 @@ import (
 // renderWithPins runs kops, but keeps each container image as the state store has it, with or without a digest. kops alone would
 // pin every image to its current digest, so a moved tag would start a rollout. Only a new image is resolved in its registry. If
 // that fails, its tag is used, as in kops, and a warning is returned.
-func (f TopologyBuilder) renderWithPins(ctx context.Context, version string, r request) (result rendering.Result, warnings []string, err error) {
-	r.Registries = f.Registries
-	r.Digests = f.guessPins(r)
-	if result, err = f.Renderer.Render(ctx, version, r.Request); err != nil || len(result.Pins) == 0 {
+func (f TopologyBuilder) renderWithPins(
+	ctx context.Context, version string, req request,
+) (result rendering.Result, warnings []string, err error) {
+	req.Registries = f.Registries
+	req.Digests = f.guessPins(req)
+	if result, err = f.Renderer.Render(ctx, version, req.Request); err != nil || len(result.Pins) == 0 {
 		return result, nil, err
 	}
+
+	// Only the rendered files show which stored images are still used. If the guess was wrong, kops must run again.
 	files := maps.Clone(result.Files)
 	for _, g := range result.Groups {
 		maps.Copy(files, g.Files)
 	}
-	confirmed := r.storedPins(files)
+	confirmed := req.storedPins(files)
 	differs := func(image string) bool {
-		before, guessed := r.Digests[image]
+		before, guessed := req.Digests[image]
 		after, known := confirmed[image]
 		return before != after || guessed != known
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Keys(result.Pins)), differs) {
-		r.Digests = confirmed
-		result, err = f.Renderer.Render(ctx, version, r.Request)
+		req.Digests = confirmed
+		result, err = f.Renderer.Render(ctx, version, req.Request)
 	}
+
 	for _, image := range slices.Sorted(maps.Keys(result.Pins)) {
 		if failure := result.Pins[image].Failure; failure != "" {
 			warnings = append(warnings, "the image "+image+" is not pinned to a digest, so its tag is used: "+failure)
@@ -61,6 +66,7 @@ func (r request) storedPins(rendered map[string]string) map[string]string {
 	stored := maps.Clone(r.Store)
 	maps.DeleteFunc(stored, func(path, _ string) bool { return strings.HasPrefix(path, "igconfig/") })
 	manifests := strings.Join(slices.Collect(maps.Values(stored)), "\n")
+
 	digests := map[string]string{}
 	for _, file := range r.imageFiles { // later files take precedence
 		for image, pins := range imagesIn(file.Content) {
@@ -68,6 +74,7 @@ func (r request) storedPins(rendered map[string]string) map[string]string {
 			if name == "" || (rendered != nil && !strings.Contains(rendered[file.Path], image)) {
 				continue
 			}
+
 			byTag := slices.Contains(pins, "")
 			pins = slices.DeleteFunc(pins, func(pin string) bool { return pin == "" || strings.Contains(manifests, image+"@"+pin) })
 			if _, known := digests[name]; len(pins) == 1 {

@@ -79,8 +79,10 @@ func bundleKarpenterFiles(want, have topology.Topology, paths []string) (topolog
 	if len(paths) == 0 || len(topology.ControlPlaneGroups(have)) == 0 { // a new cluster has no nodes to replace
 		return want, have, nil
 	}
+
 	wanted := bundleFiles(want, paths)
 	found := bundleFiles(have, paths)
+
 	channel := fileOf(want, topology.BootstrapChannel)
 	old := fileOf(have, topology.BootstrapChannel)
 	entry := karpenterEntry.FindString(channel.Content)
@@ -91,6 +93,7 @@ func bundleKarpenterFiles(want, have topology.Topology, paths []string) (topolog
 		channel.Content = strings.Replace(channel.Content, entry, oldEntry, 1)
 		found.With = append(found.With, topology.BootFile{Path: channel.Path, Content: channel.Content})
 	}
+
 	want, err := replaceResources(want, paths, wanted, channel)
 	if err != nil {
 		return want, have, err

@@ -17,10 +17,12 @@ func (f TopologyBuilder) observeFacts(ctx context.Context, c desired.Cluster, sk
 	if f.Observe == nil || c.ConfigBase == "" || c.Policy.Deletion {
 		return rendering.Request{}, errors.New("no full request follows")
 	}
+
 	state, err := f.Observe(ctx, scopeOfFacts(c, sketch))
 	if err != nil {
 		return rendering.Request{}, err
 	}
+
 	c.Topology = state.Topology
 	full, err := f.withMounts(c).buildRequest(ctx, c, state)
 	if id, found := state.Bindings.ID(topology.HostedZoneRef(c.Name)); found {
@@ -36,6 +38,7 @@ func (f TopologyBuilder) observeFacts(ctx context.Context, c desired.Cluster, sk
 func scopeOfFacts(c desired.Cluster, sketch rendering.Request) actual.Scope {
 	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Zone: c.HostedZone(), InstanceTypes: c.UnlistedTypes()}
 	scope.APIAddresses = scope.Zone.Name == ""
+
 	if sketch.Network.ID != "" {
 		scope.Shared = append(scope.Shared, topology.Ref{Kind: topology.KindVPC, Name: sketch.Network.ID})
 	}

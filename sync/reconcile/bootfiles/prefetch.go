@@ -17,6 +17,7 @@ func (f TopologyBuilder) Prefetch(ctx context.Context, c desired.Cluster) {
 	if err != nil {
 		return
 	}
+
 	reads := []func() error{func() error {
 		r := request{}
 		r.Store = map[string]string{}
@@ -28,6 +29,7 @@ func (f TopologyBuilder) Prefetch(ctx context.Context, c desired.Cluster) {
 		_, _, err := f.listPublished(ctx, c)
 		return err
 	}}
+
 	for _, etcd := range []string{"main", "events", "cilium"} {
 		if !c.HasEtcd(etcd) {
 			continue
@@ -41,5 +43,6 @@ func (f TopologyBuilder) Prefetch(ctx context.Context, c desired.Cluster) {
 			return err
 		})
 	}
+
 	_ = awsapi.RunConcurrently(reads...)
 }

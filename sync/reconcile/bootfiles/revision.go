@@ -23,6 +23,7 @@ func etcdSetup(t topology.Topology, group topology.AutoScalingGroup) map[string]
 			setup[f.Path] = f.Content
 		}
 	}
+
 	for _, f := range topology.Of[topology.StoreFile](t) {
 		if len(setup) > 0 && strings.HasSuffix(f.Path, kopsstore.EtcdClusterSpecSuffix) {
 			setup[f.Path] = etcdVersion.FindString(f.Content)
@@ -51,12 +52,14 @@ func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.T
 		if len(setup) == 0 {
 			continue
 		}
+
 		template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
 		template.EtcdSetup = fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, setup))) // fmt prints maps in key order
 
 		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
 		usesTemplate := func(m topology.Instance) bool { return m.Template == group.Template }
-		inUse := current.Template == group.Template || slices.ContainsFunc(topology.ActiveInstances(group.Ref(), state.Instances), usesTemplate)
+		inUse := current.Template == group.Template ||
+			slices.ContainsFunc(topology.ActiveInstances(group.Ref(), state.Instances), usesTemplate)
 		unchanged := inUse && hasEtcdSetup(state.Topology, current, setup)
 
 		// A new etcd version is written to the store before the group's turn. Only a tag on the instance then shows that it has

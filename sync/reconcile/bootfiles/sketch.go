@@ -66,6 +66,7 @@ func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version st
 	if len(result.Problems) > 0 {
 		return c, sketchRefusal(c, result)
 	}
+
 	sketched, err := withRendering(c, result, "")
 	if err != nil { // the sketch depends only on the manifests, so they are the cause
 		return c, RefusalError{Problems: []desired.Problem{c.Problem("", "", err.Error())}}
@@ -91,6 +92,7 @@ func NewValidator(ctx context.Context, r Renderer, all bool, failed func(error))
 		if !refused && !all {
 			return c, nil
 		}
+
 		sketched, err := Sketch(ctx, r, c, PlaceholderAccount)
 		refusal, isRefusal := errors.AsType[RefusalError](err)
 		switch {

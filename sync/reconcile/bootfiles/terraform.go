@@ -15,7 +15,9 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 	setting := "ApiserverAdditionalIPs:\n- " + state.Facts.API.DNSName + "\n"
 	var kept []topology.Resource
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		i := slices.IndexFunc(group.BootFiles, func(f topology.BootFile) bool { return f.IsNodeupConfig() && strings.Contains(f.Content, setting) })
+		i := slices.IndexFunc(group.BootFiles, func(f topology.BootFile) bool {
+			return f.IsNodeupConfig() && strings.Contains(f.Content, setting)
+		})
 		if i < 0 {
 			continue
 		}
@@ -23,17 +25,23 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 		if newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate); newest.Digest() == template.Digest() {
 			continue // a roll has begun
 		}
+
 		with := group.BootFiles[i]
 		without := topology.BootFile{Path: with.Path, Content: strings.Replace(with.Content, setting, "", 1)}
 		template.UserData = strings.Replace(template.UserData, with.Hash(), without.Hash(), 1)
 		template.EtcdSetup = ""
+
+		// The name is left out only if it is the sole difference from what the group has now.
 		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
-		if current.Template == template.Digest() && slices.Contains(current.BootFiles, without) && hasEtcdSetup(state.Topology, current, etcdSetup(want, group)) {
+		if current.Template == template.Digest() &&
+			slices.Contains(current.BootFiles, without) &&
+			hasEtcdSetup(state.Topology, current, etcdSetup(want, group)) {
 			group.Template = template.Digest()
 			group.BootFiles = slices.Replace(slices.Clone(group.BootFiles), i, i+1, without)
 			kept = append(kept, template, group)
 		}
 	}
+
 	if len(kept) == 0 {
 		return want, nil
 	}
