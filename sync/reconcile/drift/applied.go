@@ -64,21 +64,22 @@ func pinnedAMIs(c desired.Cluster) map[topology.Ref]string {
 func (a Applied) withCurrentImageNames(applied topology.Topology, imageName func(topology.Ref, string) string) topology.Topology {
 	digests := map[string]string{}
 	var resources []topology.Resource
-	for ref, r := range applied.All() { // templates come before their groups
-		switch typed := r.(type) {
+	for ref, resource := range applied.All() { // templates come before their groups
+		switch typed := resource.(type) {
 		case topology.LaunchTemplate:
 			if ami := a.AMIs[ref]; ami != "" {
 				before := typed.Digest()
 				typed.Image = imageName(ref, ami)
 				digests[before] = typed.Digest()
 			}
-			r = typed
+			resource = typed
 		case topology.AutoScalingGroup:
 			typed.Template = cmp.Or(digests[typed.Template], typed.Template)
-			r = typed
+			resource = typed
 		}
-		resources = append(resources, r)
+		resources = append(resources, resource)
 	}
+
 	renamed, err := topology.New(resources...)
 	if err != nil {
 		return applied
@@ -92,6 +93,7 @@ func (a Applied) withTopology(t topology.Topology) (Applied, error) {
 	if err != nil || hash == a.Hash {
 		return a, err
 	}
+
 	var packed bytes.Buffer
 	writer := gzip.NewWriter(&packed)
 	if _, err := writer.Write(data); err != nil {
@@ -109,6 +111,7 @@ func (a Applied) loadTopology(current topology.Topology) (t topology.Topology, f
 	if _, hash, err := encodeTopology(current); err == nil && hash == a.Hash {
 		return current, true
 	}
+
 	reader, err := gzip.NewReader(bytes.NewReader(a.Topology))
 	if err != nil {
 		return t, false
@@ -163,6 +166,7 @@ func changedParts(before, after topology.Topology) Parts {
 			changed.add(ref, wholeResource)
 		}
 	}
+
 	for ref := range before.All() {
 		if _, stays := after.Get(ref); !stays {
 			changed.add(ref, wholeResource)
@@ -185,6 +189,7 @@ func (p Parts) withoutApplied(want, have topology.Topology) Parts {
 		if !isWanted || !exists {
 			continue
 		}
+
 		differing := diff.DifferingParts(wanted, found)
 		if ref.Kind == topology.KindAutoScalingGroup {
 			differing = append(differing, diff.TemplatePart)

@@ -103,7 +103,9 @@ func (t Trace) isDue(now time.Time) bool { return t.isOpen() && now.Sub(t.Last) 
 
 // attributeFindings sets each finding's Event from CloudTrail, and returns the history with the updated traces. It queries
 // CloudTrail only for current or recent findings with an unknown cause. A repeated failure is logged only once.
-func (t *Tracker) attributeFindings(ctx context.Context, cluster string, history History, plan diff.Plan, ids topology.Bindings, findings []Finding, now time.Time) History {
+func (t *Tracker) attributeFindings(
+	ctx context.Context, cluster string, history History, plan diff.Plan, ids topology.Bindings, findings []Finding, now time.Time,
+) History {
 	history.Traces = history.updatedTraces(findings, plan, ids)
 	events, err := t.fetchEvents(ctx, history.Traces, now)
 	if err != nil && history.LookupError == "" {
@@ -114,6 +116,7 @@ func (t *Tracker) attributeFindings(ctx context.Context, cluster string, history
 	} else if len(events) > 0 {
 		history.LookupError = ""
 	}
+
 	wasQueried := func(id string) bool {
 		_, ok := events[id]
 		return ok
@@ -123,14 +126,22 @@ func (t *Tracker) attributeFindings(ctx context.Context, cluster string, history
 		if !trace.isDue(now) || !wasAttempted {
 			continue
 		}
+
 		trace.Lookups++
 		trace.Last = now
 		trace.Event = trace.findCause(events)
 		if trace.Event != nil {
-			t.Log.Warn("drift was made", "cluster", cluster, "what", finding, "by", trace.Event.By, "with", trace.Event.Call, "at", trace.Event.At.UTC().Format(time.RFC3339))
+			t.Log.Warn("drift was made",
+				"cluster", cluster,
+				"what", finding,
+				"by", trace.Event.By,
+				"with", trace.Event.Call,
+				"at", trace.Event.At.UTC().Format(time.RFC3339),
+			)
 		}
 		history.Traces[finding] = trace
 	}
+
 	for i := range findings {
 		findings[i].Event = history.Traces[findings[i].key()].Event
 	}
@@ -142,6 +153,7 @@ func (t *Tracker) attributeFindings(ctx context.Context, cluster string, history
 func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now time.Time) (map[string][]Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+
 	events := map[string][]Event{}
 	for _, finding := range slices.Sorted(maps.Keys(traces)) {
 		trace := traces[finding]
@@ -167,6 +179,7 @@ func (h History) updatedTraces(findings []Finding, plan diff.Plan, ids topology.
 			traces[key] = t
 		}
 	}
+
 	for _, f := range findings {
 		t, known := h.Traces[f.key()]
 		if !known || !t.Since.Equal(f.Since) {
@@ -197,6 +210,7 @@ func lookupIDs(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string
 	if bound {
 		all = append(all, id)
 	}
+
 	if c := plan.Change(ref); !bound || kindsChangedViaParent[ref.Kind] {
 		for _, parent := range topology.Dependencies(cmp.Or(c.Have, c.Want)) {
 			if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < 2 {
@@ -217,8 +231,8 @@ var kindsChangedViaParent = map[topology.Kind]bool{
 // routineCalls are calls that autoscalers, controllers and AWS make constantly, and that change nothing that a plan compares.
 var routineCalls = []string{
 	"SetDesiredCapacity", "TerminateInstanceInAutoScalingGroup", "SetInstanceProtection", "SetInstanceHealth", "CompleteLifecycleAction",
-	"RecordLifecycleActionHeartbeat", "RegisterTargets", "DeregisterTargets", "AttachVolume", "DetachVolume", "CreateSnapshot", "RunInstances",
-	"TerminateInstances", "SharedSnapshotVolumeCreated",
+	"RecordLifecycleActionHeartbeat", "RegisterTargets", "DeregisterTargets", "AttachVolume", "DetachVolume", "CreateSnapshot",
+	"RunInstances", "TerminateInstances", "SharedSnapshotVolumeCreated",
 }
 
 // findCause returns the last event before the finding was first seen that can have caused it, or nil.

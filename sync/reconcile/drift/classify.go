@@ -48,6 +48,8 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 			report.addUnmanaged(plan.Unmanaged, history, in.Now)
 			return plan, report
 		}
+
+		// A confirmed correction counts as requested, so the plan must be split again.
 		c.known = false
 		for _, f := range confirmed {
 			c.requested.add(f.Ref, f.part)
@@ -116,10 +118,12 @@ func (c *classifier) requestCommitChanges() {
 	if recorded || isFirst {
 		c.changed = changedParts(before, c.Cluster.Topology)
 	}
+
 	for ref, parts := range c.changed {
 		drifted := c.driftedDocuments(ref, before)
 		c.requested.add(ref, slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return slices.Contains(drifted, part) })...)
 	}
+
 	prunesMore := isFirst || (recorded && applied.Pruning != pruningOf(c.Cluster))
 	for _, change := range c.Plan.Changes {
 		if change.Effect == diff.Delete && prunesMore {
@@ -178,6 +182,7 @@ func (c *classifier) splitPlan() (diff.Plan, Report) {
 		report.Findings = append(report.Findings, found...)
 	}
 	c.reportDependents(report.Findings, reported)
+
 	plan, conflicts := c.withoutParts(reported)
 	for i := range report.Findings {
 		if f := &report.Findings[i]; reported[f.Ref] != nil {
@@ -185,6 +190,7 @@ func (c *classifier) splitPlan() (diff.Plan, Report) {
 			f.Conflicts = conflicts[f.Ref]
 		}
 	}
+
 	for _, change := range c.Plan.Changes {
 		if parts := reported[change.Ref]; parts != nil {
 			report.Blocked = append(report.Blocked, change.WithOnlyParts(parts))
@@ -202,6 +208,7 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
+
 	correction := change.WithOnlyParts(partsOf(found))
 	risk := riskOf(c.Plan, correction)
 	for i := range found {
@@ -271,6 +278,7 @@ func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map
 	if len(reported) == 0 {
 		return c.Plan, conflicts
 	}
+
 	remaining := map[topology.Ref]diff.Change{}
 	replanned := c.Replan(maps.Clone(reported))
 	for ref, parts := range reported {
@@ -282,6 +290,8 @@ func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map
 		}
 		return change
 	}
+
+	// A change with a conflict stays whole, and may then depend on more reported drift. Repeat until no conflict is added.
 	for more := true; more; {
 		more = false
 		for _, change := range c.Plan.Changes {
@@ -291,6 +301,7 @@ func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map
 			}
 		}
 	}
+
 	plan = c.Plan
 	plan.Changes = nil
 	for _, change := range c.Plan.Changes {
@@ -317,6 +328,7 @@ func (c *classifier) dropReportedParts(change diff.Change, reported []string, re
 	if isWhole {
 		return diff.Change{}, c.isRequested(change)
 	}
+
 	remaining := partsOf(listDifferences(replanned))
 	for _, f := range listDifferences(change) {
 		stays := slices.Contains(remaining, f.part)
@@ -344,6 +356,7 @@ func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) 
 	if len(all) == 0 || slices.ContainsFunc(all, isUnrecorded) {
 		return nil
 	}
+
 	conflicts := slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.Conflicts })
 	overwrite := c.newRequest("apply these manifests, and overwrite the drift that is in their way", conflicts)
 	correct := c.newRequest("correct all of this drift", all)
@@ -377,20 +390,22 @@ func (c *classifier) newRequest(effect string, findings []Finding) confirm.Reque
 //
 // Recreating a missing control-plane group is normally in place, because its etcd member recovers from its volumes. If an etcd
 // volume is missing too, the member must be replaced, which puts quorum at risk.
-func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
-	risk := plan.RiskOf(c)
+func riskOf(plan diff.Plan, change diff.Change) diff.Risk {
+	risk := plan.RiskOf(change)
 	createsEtcdVolume := func(other diff.Change) bool {
 		volume, isVolume := other.Want.(topology.Volume)
 		return isVolume && other.Effect == diff.Create && volume.EtcdCluster != ""
 	}
-	if c.Effect == diff.Create && diff.HostsEtcdMember(c.Want) && slices.ContainsFunc(plan.Changes, createsEtcdVolume) {
+	if change.Effect == diff.Create && diff.HostsEtcdMember(change.Want) && slices.ContainsFunc(plan.Changes, createsEtcdVolume) {
 		risk = max(risk, diff.RiskQuorum)
 	}
+
 	for _, other := range plan.Changes {
 		group, isGroup := other.Want.(topology.AutoScalingGroup)
-		rollsGroup := isGroup && group.LaunchTemplate == c.Ref && other.Effect == diff.Roll
-		deletesParent := c.Effect == diff.Delete && other.Effect == diff.Delete && slices.Contains(topology.Dependencies(c.Have), other.Ref)
-		deletesPool := c.ReplacesKarpenterNodes() && other.DeletesNodePool()
+		rollsGroup := isGroup && group.LaunchTemplate == change.Ref && other.Effect == diff.Roll
+		deletesParent := change.Effect == diff.Delete && other.Effect == diff.Delete &&
+			slices.Contains(topology.Dependencies(change.Have), other.Ref)
+		deletesPool := change.ReplacesKarpenterNodes() && other.DeletesNodePool()
 		if rollsGroup || deletesParent || deletesPool {
 			risk = max(risk, plan.RiskOf(other))
 		}
@@ -400,20 +415,21 @@ func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 
 // listDifferences returns the differences in a change that can be drift. Instances that are replaced only because of their age,
 // or because a user marked them, are not drift.
-func listDifferences(c diff.Change) []Finding {
+func listDifferences(change diff.Change) []Finding {
 	switch {
-	case c.IsNodePool():
+	case change.IsNodePool():
 		return nil // a pool that no commit asked for is drift of Karpenter's addon
-	case c.Effect == diff.Create || (c.Effect == diff.Forbid && c.Have == nil):
-		return []Finding{{Ref: c.Ref, part: wholeResource, Have: missing, Want: "there"}}
-	case c.Effect == diff.Delete || (c.Effect == diff.Forbid && len(c.Fields) == 0):
-		return []Finding{{Ref: c.Ref, part: wholeResource, Have: "there", Want: "gone"}}
+	case change.Effect == diff.Create || (change.Effect == diff.Forbid && change.Have == nil):
+		return []Finding{{Ref: change.Ref, part: wholeResource, Have: missing, Want: "there"}}
+	case change.Effect == diff.Delete || (change.Effect == diff.Forbid && len(change.Fields) == 0):
+		return []Finding{{Ref: change.Ref, part: wholeResource, Have: "there", Want: "gone"}}
 	}
-	hasOutdated := slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool { return m.Outdated })
+
+	hasOutdated := slices.ContainsFunc(change.Old, func(m diff.OldInstance) bool { return m.Outdated })
 	var found []Finding
-	for _, f := range c.Fields {
+	for _, f := range change.Fields {
 		if f.Path != diff.InstancesField || hasOutdated {
-			found = append(found, Finding{Ref: c.Ref, part: c.PartOf(f), Path: f.Path, Have: f.Have, Want: f.Want})
+			found = append(found, Finding{Ref: change.Ref, part: change.PartOf(f), Path: f.Path, Have: f.Have, Want: f.Want})
 		}
 	}
 	return found

@@ -58,6 +58,7 @@ func (h History) findOccurrence(f Finding, now time.Time) Occurrence {
 		seen.Value = value
 		seen.Serial = h.Serial
 	}
+
 	recent := 0
 	for _, at := range h.Corrected[finding] {
 		if now.Sub(at) <= correctionWindow {
@@ -77,11 +78,13 @@ func (h History) withFindings(findings []Finding, now time.Time) History {
 	for _, f := range findings {
 		seen[f.key()] = f.Occurrence
 	}
+
 	corrected := maps.Clone(h.Corrected)
 	maps.DeleteFunc(corrected, func(finding string, at []time.Time) bool {
 		_, exists := seen[finding]
 		return !exists && now.Sub(slices.MaxFunc(at, time.Time.Compare)) > correctionWindow
 	})
+
 	if !maps.Equal(h.Seen, seen) {
 		h = h.withNextSerial(now)
 	}

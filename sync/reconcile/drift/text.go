@@ -42,6 +42,7 @@ func (r Report) Condition(cluster string) condition.Condition {
 			}
 		}
 	}
+
 	fields := strings.Join(names, ", ")
 	since := r.Oldest().UTC().Format("01-02 15:04")
 	var by, addedBy string
@@ -49,15 +50,30 @@ func (r Report) Condition(cluster string) condition.Condition {
 		by = " by " + strings.Join(actors, ", ")
 		addedBy = ", added" + by
 	}
+
 	switch {
 	case r.Refused:
 		return condition.Of(condition.DriftForbidden, "since", since+by, "fields", fields)
 	case slices.ContainsFunc(r.Findings, Finding.isBlockedAsRecurring):
-		return condition.Of(condition.DriftReturns, "corrections", maxCorrections, "since", since+by, "fields", fields, "confirm", confirmationText(r.Correct))
+		return condition.Of(condition.DriftReturns,
+			"corrections", maxCorrections,
+			"since", since+by,
+			"fields", fields,
+			"confirm", confirmationText(r.Correct),
+		)
 	case slices.ContainsFunc(r.Findings, Finding.AwaitsConfirmation):
-		return condition.Of(condition.DriftBlocked, "count", len(names), "by", by, "since", since, "fields", fields, "confirm", confirmationText(r.Correct))
+		return condition.Of(condition.DriftBlocked,
+			"count", len(names),
+			"by", by,
+			"since", since,
+			"fields", fields,
+			"confirm", confirmationText(r.Correct),
+		)
 	case len(rules) > 0:
-		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", ")+addedBy)
+		return condition.Of(condition.UnmanagedRuleExposes,
+			"services", strings.Join(services, ", "),
+			"rules", strings.Join(rules, ", ")+addedBy,
+		)
 	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Unmanaged }):
 		return condition.Of(condition.UnmanagedGroup, "fields", fields+addedBy)
 	case r.Paused:
@@ -156,7 +172,8 @@ func (f Finding) Describe() string {
 	if f.Path != "" {
 		text += " " + f.Path
 	}
-	text += fmt.Sprintf(": is %s, applied was %s, since %s", cmp.Or(f.Have, "nothing"), cmp.Or(f.Want, "nothing"), f.Since.UTC().Format(time.RFC3339))
+	text += fmt.Sprintf(": is %s, applied was %s, since %s",
+		cmp.Or(f.Have, "nothing"), cmp.Or(f.Want, "nothing"), f.Since.UTC().Format(time.RFC3339))
 	if f.Exposes != "" {
 		text += ", is unmanaged and exposes " + f.Exposes
 	}

@@ -58,10 +58,12 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, repor
 	if t.Role == Preview && in.Plan.Empty() {
 		return in.Plan, ReportUnmanaged(in.Plan, in.Now), nil
 	}
+
 	if t.saved, err = t.Store.Load(ctx); err != nil {
 		return in.Plan, Report{}, fmt.Errorf("read the drift history of %s: %w", in.Cluster.Name, err)
 	}
 	t.cluster = in.Cluster
+
 	history := t.saved
 	if t.Role != Preview && history.Serial == 0 {
 		history = history.withNextSerial(in.Now)
@@ -70,6 +72,7 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, repor
 	if t.Role == Preview || (t.saved.Serial == 0 && len(report.Findings) == 0) {
 		return plan, report, nil
 	}
+
 	history = history.withFindings(report.Findings, in.Now)
 	if history.Manifests != in.Cluster.Digest { // an unused confirmation ID in the manifests must not match later drift
 		history = history.withNextSerial(in.Now)
@@ -79,6 +82,7 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, repor
 		t.logNewFindings(report.Findings)
 		history = t.attributeFindings(ctx, in.Cluster.Name, history, in.Plan, in.IDs, report.Findings, in.Now)
 	}
+
 	if err := t.save(ctx, history); err != nil {
 		report.SaveError = err.Error()
 	}
@@ -120,6 +124,7 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 		next = next.withNextSerial(now)
 		next.Manifests = t.cluster.Digest
 	}
+
 	applied := &next.Applied
 	applied.Pending = progress.Pending
 	if t.Role == Service || applied.ByOperator || applied.Key == "" {
@@ -155,7 +160,9 @@ func (t *Tracker) RecordCorrections(ctx context.Context, report Report, done []t
 	if t.Role != Service {
 		return nil
 	}
-	corrected := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return f.Blocked() || !slices.Contains(done, f.Ref) })
+	corrected := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool {
+		return f.Blocked() || !slices.Contains(done, f.Ref)
+	})
 	return t.save(ctx, t.saved.withCorrections(corrected, now))
 }
 
