@@ -69,6 +69,7 @@ func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.Sta
 	if c.ConfigBase == "" { // the planner reports a missing state store
 		return Result{}, nil
 	}
+
 	account, err := k.Account(ctx)
 	if err != nil {
 		return Result{}, err
@@ -78,27 +79,29 @@ func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.Sta
 	if err != nil {
 		return Result{}, fmt.Errorf("find out where %s lives: %w", c.Name, err)
 	}
-	r := Result{Refused: map[topology.Ref]condition.Condition{}, known: &known}
-	if err := k.checkLocation(ctx, c, observed, confirmLoss, &r); err != nil {
+
+	result := Result{Refused: map[topology.Ref]condition.Condition{}, known: &known}
+	if err := k.checkLocation(ctx, c, observed, confirmLoss, &result); err != nil {
 		return Result{}, err
 	}
-	r.Identity = known.merge(observed)
+
+	result.Identity = known.merge(observed)
 	switch {
 	case c.Policy.Deletion && hasVolumesOrVPC(state):
-		r.Identity.Deleting = true
+		result.Identity.Deleting = true
 	case c.Policy.Deletion:
-		r.Identity = Identity{}
+		result.Identity = Identity{}
 		err = k.proveGone(ctx, withoutRetired(known.unlistedIDs(observed), state)...)
 	case known.Deleting: // the deletion was reverted
-		r.Identity = Identity{Recreated: true}.merge(observed)
+		result.Identity = Identity{Recreated: true}.merge(observed)
 		err = k.proveGone(ctx, withoutRetired(known.unlistedIDs(observed), state)...)
-	case len(r.Refused) == 0:
-		err = k.checkVolumes(ctx, c, state, confirmLoss, &r)
-		if err == nil && len(r.Refused) == 0 {
+	case len(result.Refused) == 0:
+		err = k.checkVolumes(ctx, c, state, confirmLoss, &result)
+		if err == nil && len(result.Refused) == 0 {
 			err = k.proveGone(ctx, known.missingNetworkIDs(c.Topology, state.Bindings)...)
 		}
 	}
-	return r, err
+	return result, err
 }
 
 // Verify compares a cluster that was observed without its manifests with its recorded identity. It returns an error for another
@@ -114,6 +117,7 @@ func (k *Checker) Verify(ctx context.Context, c desired.Cluster, state actual.St
 	if err != nil {
 		return false, err
 	}
+
 	if err := checkAccountAndRegion(c.Name, known.Identity, observed); err != nil {
 		return false, err
 	}
@@ -125,7 +129,11 @@ func (k *Checker) Verify(ctx context.Context, c desired.Cluster, state actual.St
 func checkAccountAndRegion(cluster string, known, observed Identity) error {
 	switch {
 	case known.Account != "" && known.Account != observed.Account:
-		return condition.Fail(condition.Of(condition.AnotherAccount, "cluster", cluster, "known", known.Account, "observed", observed.Account))
+		return condition.Fail(condition.Of(condition.AnotherAccount,
+			"cluster", cluster,
+			"known", known.Account,
+			"observed", observed.Account,
+		))
 	case known.Region != "" && known.Region != observed.Region:
 		return condition.Fail(condition.Of(condition.AnotherRegion, "cluster", cluster, "known", known.Region, "observed", observed.Region))
 	}
@@ -140,13 +148,14 @@ func hasVolumesOrVPC(state actual.State) bool {
 
 // checkLocation refuses any account, region or VPC other than the recorded ones. If the loss of the recorded VPC is confirmed, it
 // resets the record instead.
-func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed Identity, confirmLoss ConfirmLoss, r *Result) error {
-	known := r.known
+func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed Identity, confirmLoss ConfirmLoss, result *Result) error {
+	known := result.known
 	locationErr := checkAccountAndRegion(c.Name, known.Identity, observed)
 	isDeleted := locationErr == nil && (c.Policy.Deletion || known.Deleting)
 	if known.VPC == "" || known.VPC == observed.VPC || isDeleted {
 		return locationErr
 	}
+
 	loss := Loss{
 		IDs:     []string{known.VPC},
 		Deleted: locationErr == nil && observed.VPC == "",
@@ -157,6 +166,7 @@ func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed
 			return err
 		}
 	}
+
 	var ref topology.Ref
 	for _, v := range topology.Of[topology.VPC](c.Topology) {
 		ref = v.Ref()
@@ -164,52 +174,60 @@ func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed
 	failure, isElsewhere := errors.AsType[*condition.FailureError](locationErr)
 	switch request := confirmLoss(loss); {
 	case request.Confirmed:
-		r.GivenUp = loss.IDs
+		result.GivenUp = loss.IDs
 		known.Identity = Identity{Recreated: true}
 	case isElsewhere:
 		return condition.Fail(failure.Reason.Suffix(" (only if " + known.VPC + " is lost for good: " + request.Line() + ")"))
 	case loss.Deleted:
-		r.Refused[ref] = condition.Of(condition.VPCLost, "vpc", known.VPC, "confirm", request.Value)
+		result.Refused[ref] = condition.Of(condition.VPCLost, "vpc", known.VPC, "confirm", request.Value)
 	default:
-		r.Refused[ref] = condition.Of(condition.VPCMismatch, "known", known.VPC, "observed", observed.VPC, "confirm", request.Value)
+		result.Refused[ref] = condition.Of(condition.VPCMismatch, "known", known.VPC, "observed", observed.VPC, "confirm", request.Value)
 	}
 	return nil
 }
 
 // checkVolumes refuses to recreate a lost etcd volume without a confirmation, because it may have had the only copy of the data.
-func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, confirmLoss ConfirmLoss, r *Result) error {
+func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, confirmLoss ConfirmLoss, result *Result) error {
 	var volumes []topology.Volume
 	loss := Loss{Deleted: true}
-	for _, v := range topology.EtcdVolumes(c.Topology) {
-		id, err := k.findLostVolume(ctx, c, state, *r.known, v)
+	for _, volume := range topology.EtcdVolumes(c.Topology) {
+		id, err := k.findLostVolume(ctx, c, state, *result.known, volume)
 		if err != nil {
 			return err
 		}
 		if id != "" {
-			volumes = append(volumes, v)
+			volumes = append(volumes, volume)
 			loss.IDs = append(loss.IDs, id)
 		}
 	}
 	if len(volumes) == 0 {
 		return nil
 	}
+
 	loss.Effect = "create empty etcd volumes in place of " + strings.Join(loss.IDs, ", ")
 	request := confirmLoss(loss)
 	if request.Confirmed {
-		r.GivenUp = append(r.GivenUp, loss.IDs...)
+		result.GivenUp = append(result.GivenUp, loss.IDs...)
 		return nil
 	}
-	for i, v := range volumes {
-		r.Refused[v.Ref()] = condition.Of(condition.EtcdVolumeLost, "volume", loss.IDs[i], "restore", adviseRestore(v, state), "confirm", request.Value)
+
+	for i, volume := range volumes {
+		result.Refused[volume.Ref()] = condition.Of(condition.EtcdVolumeLost,
+			"volume", loss.IDs[i],
+			"restore", adviseRestore(volume, state),
+			"confirm", request.Value,
+		)
 	}
 	return nil
 }
 
 // findLostVolume returns the ID of a desired volume that existed and is gone, or its name if no ID was recorded. It returns "" if
 // the volume is not lost.
-func (k *Checker) findLostVolume(ctx context.Context, c desired.Cluster, state actual.State, known record, v topology.Volume) (string, error) {
-	_, listed := state.Topology.Get(v.Ref())
-	id, recorded := known.Volumes[v.Name]
+func (k *Checker) findLostVolume(
+	ctx context.Context, c desired.Cluster, state actual.State, known record, volume topology.Volume,
+) (string, error) {
+	_, listed := state.Topology.Get(volume.Ref())
+	id, recorded := known.Volumes[volume.Name]
 	switch {
 	case listed, isRetired(id, state): // Quorate detached a retired volume, and its data still exists
 		return "", nil
@@ -218,10 +236,11 @@ func (k *Checker) findLostVolume(ctx context.Context, c desired.Cluster, state a
 	case len(known.Volumes) > 0 || known.Recreated:
 		return "", nil
 	}
-	if existed, err := k.wasMember(ctx, c, state, v); err != nil || !existed {
+
+	if existed, err := k.wasMember(ctx, c, state, volume); err != nil || !existed {
 		return "", err
 	}
-	return v.Name, nil
+	return volume.Name, nil
 }
 
 // proveGone requests each resource by its ID, and returns an error if one still exists. Then AWS's list was wrong, or the

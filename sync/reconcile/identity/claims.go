@@ -37,6 +37,7 @@ func (k *Checker) CheckClaims(ctx context.Context, c desired.Cluster) error {
 	if err != nil {
 		return err
 	}
+
 	var managed []desired.Claims
 	if k.ManagedClaims != nil {
 		managed = k.ManagedClaims()
@@ -51,6 +52,7 @@ func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
 	if !found {
 		return nil
 	}
+
 	owner := "another cluster"
 	claim := conflict.Claim
 	if slices.ContainsFunc(managed, func(m desired.Claims) bool { return m.Cluster == conflict.Owner }) {
@@ -60,8 +62,12 @@ func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
 	if conflict.Shareable() {
 		sharing.Whole = fmt.Sprintf(", which could allow this with quorate.dev/share: %s=%s", claim.Kind, c.Name)
 	}
+
 	at := c.Problem(claim.Group, claim.Field, "")
-	what := condition.Long{Whole: fmt.Sprintf("%s:%d: %s: %s", at.File, at.Line, claim.Field, claim.Value), Short: path.Ext("." + claim.Field)[1:]}
+	what := condition.Long{
+		Whole: fmt.Sprintf("%s:%d: %s: %s", at.File, at.Line, claim.Field, claim.Value),
+		Short: path.Ext("." + claim.Field)[1:], // the last element of the field's path
+	}
 	return condition.Fail(condition.Of(condition.ClaimConflict, "what", what, "owner", owner, "sharing", sharing))
 }
 
@@ -73,6 +79,7 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 	if !strings.HasPrefix(own, "s3://") {
 		return Survey{}, nil // the planner refuses it
 	}
+
 	claims := c.Claims()
 	stored, err := k.readClaims(ctx, own, true)
 	if err != nil {
@@ -84,6 +91,7 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 			return Survey{}, nil
 		}
 	}
+
 	folders, err := k.findNeighbors(ctx, own, survey.New)
 	if err != nil {
 		return Survey{}, err
@@ -94,7 +102,9 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 		return k.completeHolder(ctx, c, folder, other, survey.New), err
 	})
 	neighbors = append(neighbors, stored)
-	survey.OtherClaimants = slices.DeleteFunc(neighbors, func(n desired.Claims) bool { return len(n.Items) == 0 || (n.Cluster == "" && n.Items[0].Value == own) })
+	survey.OtherClaimants = slices.DeleteFunc(neighbors, func(n desired.Claims) bool {
+		return len(n.Items) == 0 || (n.Cluster == "" && n.Items[0].Value == own)
+	})
 	return survey, err
 }
 
@@ -112,6 +122,7 @@ func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desire
 			folders = append(folders, folder)
 		}
 	}
+
 	for _, parent := range parents {
 		store, err := k.Stores.Open(ctx, parent)
 		var names []string
@@ -127,6 +138,7 @@ func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desire
 			}
 		}
 	}
+
 	slices.Sort(folders)
 	return slices.DeleteFunc(slices.Compact(folders), func(folder string) bool { return folder == own }), nil
 }
@@ -153,6 +165,7 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 		}
 		return desired.Claims{}, err
 	}
+
 	if withGroups {
 		groups, err := store.Objects(ctx, "instancegroup/", "")
 		if err != nil {
@@ -160,6 +173,7 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 		}
 		objects = append(objects, groups...)
 	}
+
 	files, err := awsapi.MapConcurrently(ctx, objects, func(ctx context.Context, o kopsstore.Object) (desired.File, error) {
 		data, err := store.Read(ctx, o.Key)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -173,6 +187,7 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 	if err != nil {
 		return desired.Claims{}, err
 	}
+
 	if claims, found := desired.StoredClaims(folder, files); found {
 		return claims, nil
 	}
@@ -182,13 +197,16 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 // completeHolder returns the zero value if holder, the claims of the other cluster in folder, overlaps none of claims. Otherwise
 // it adds what Quorate has recorded about the holder: what it shares, and whether it was deleted, which frees all its claims
 // except stores. If those records cannot be read, nothing is shared or freed.
-func (k *Checker) completeHolder(ctx context.Context, c desired.Cluster, folder string, holder desired.Claims, claims []desired.Claim) desired.Claims {
+func (k *Checker) completeHolder(
+	ctx context.Context, c desired.Cluster, folder string, holder desired.Claims, claims []desired.Claim,
+) desired.Claims {
 	if !slices.ContainsFunc(claims, func(claim desired.Claim) bool { return slices.ContainsFunc(holder.Items, claim.Overlaps) }) {
 		return desired.Claims{}
 	}
 	if holder.Cluster == "" {
 		return holder
 	}
+
 	store, err := k.Store(ctx, desired.Cluster{Name: holder.Cluster, Region: c.Region, ConfigBase: folder})
 	if err != nil {
 		return holder
@@ -196,6 +214,7 @@ func (k *Checker) completeHolder(ctx context.Context, c desired.Cluster, folder 
 	if settings, _, err := state.Get[desired.Settings](ctx, store, SettingsDocument); err == nil {
 		holder.Shares = desired.Shares(settings.Annotations[""])
 	}
+	// A deletion leaves an empty record.
 	if known, found, err := state.Get[Identity](ctx, store, document); err == nil && found && known.Account == "" {
 		holder.Items = slices.DeleteFunc(holder.Items, func(claim desired.Claim) bool { return !claim.IsStore() })
 	}

@@ -21,23 +21,24 @@ const document = "identity.json"
 // Save records the identity that a check found. It writes nothing if the identity is unchanged, or if the check refused to
 // recreate a lost resource. A deletion, or a loss that a user has confirmed, is recorded only if the plan is about to be applied
 // (proceeds).
-func (k *Checker) Save(ctx context.Context, c desired.Cluster, r Result, proceeds bool) error {
-	givesUp := c.Policy.Deletion || len(r.GivenUp) > 0
-	if r.known == nil || len(r.Refused) > 0 {
+func (k *Checker) Save(ctx context.Context, c desired.Cluster, result Result, proceeds bool) error {
+	givesUp := c.Policy.Deletion || len(result.GivenUp) > 0
+	if result.known == nil || len(result.Refused) > 0 {
 		return nil
 	}
 	if givesUp && !proceeds {
 		return nil
 	}
-	if r.known.stored != nil && cmp.Equal(*r.known.stored, r.Identity, cmpopts.EquateEmpty()) {
+	if result.known.stored != nil && cmp.Equal(*result.known.stored, result.Identity, cmpopts.EquateEmpty()) {
 		return nil
 	}
+
 	store, err := k.Store(ctx, c)
 	if err != nil {
 		return err
 	}
 	return state.Update(ctx, store, document, func(stored **Identity) error {
-		*stored = &r.Identity
+		*stored = &result.Identity
 		return nil
 	})
 }
