@@ -103,6 +103,7 @@ func Acquire(ctx context.Context, object Object, c Claim) (*Lease, error) {
 		c.Now = time.Now
 	}
 	c.Duration = cmp.Or(c.Duration, DefaultDuration)
+
 	l := &Lease{claim: c, object: object, id: rand.Text(), renewalDone: make(chan struct{}), lost: make(chan struct{})}
 	l.record = Record{
 		ID:      l.id,
@@ -114,6 +115,7 @@ func Acquire(ctx context.Context, object Object, c Claim) (*Lease, error) {
 	if c.Parent != nil {
 		l.record.Parent = c.Parent.ID()
 	}
+
 	if err := l.acquire(ctx); err != nil {
 		return nil, err
 	}
@@ -132,12 +134,14 @@ func (l *Lease) acquire(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Subject, err)
 		}
+
 		now := l.claim.Now()
 		renewed := tag != lastTag && !unchangedSince.IsZero()
 		if tag != lastTag || unchangedSince.IsZero() {
 			lastTag = tag
 			unchangedSince = now
 		}
+
 		switch {
 		case current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince) >= current.duration():
 			err := l.takeOver(ctx, current, tag)
@@ -166,10 +170,12 @@ func (l *Lease) takeOver(ctx context.Context, previous Record, tag string) error
 			return err
 		}
 	}
+
 	l.before = previous
 	l.tag = tag
 	l.record.Commit = cmp.Or(l.claim.Commit, previous.Commit)
 	l.record.Source = cmp.Or(l.claim.Source, previous.Source)
+
 	// The previous holder released the lease before its calls had settled. Carry their time over, so that the next holder also waits
 	// for them even if this one makes no calls.
 	if previous.Released && !previous.Settled {
@@ -179,12 +185,14 @@ func (l *Lease) takeOver(ctx context.Context, previous Record, tag string) error
 			l.settledAt = l.claim.Now().Add(l.settleDuration())
 		}
 	}
+
 	// The previous leader may have released the parent lease right after its last call, so wait as long as the parent does. If
 	// that lease expired instead, all calls have settled.
 	if l.isFromPreviousLeader(previous) && (!previous.Released || !l.claim.Parent.before.Released) {
 		l.settledAt = l.claim.Parent.settledAt
 		l.lastCall = l.settledAt.Add(-l.settleDuration())
 	}
+
 	return l.write(ctx, l.claim.Duration/renewalsPerDuration, func(*Record) {})
 }
 
@@ -209,6 +217,7 @@ func (l *Lease) renewLoop(ctx context.Context) {
 		if sleep(ctx, pause) != nil {
 			return
 		}
+
 		pause = l.claim.Duration / renewalsPerDuration
 		err := l.write(ctx, l.claim.Duration/pollsPerDuration, func(*Record) {})
 		l.mu.Lock()
@@ -219,6 +228,7 @@ func (l *Lease) renewLoop(ctx context.Context) {
 		}
 		ended := l.endErr != nil
 		l.mu.Unlock()
+
 		if ended {
 			return
 		}
@@ -239,16 +249,19 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 	defer l.writeMu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
 	for {
 		l.mu.Lock()
 		next := l.record
 		tag := l.tag
 		l.mu.Unlock()
+
 		l.count++
 		sent := l.claim.Now()
 		next.Count = l.count
 		next.Renewed = sent.UTC().Round(time.Second)
 		change(&next)
+
 		tag, err := l.object.Write(ctx, next.marshal(), tag)
 		if errors.Is(err, fs.ErrExist) {
 			current, currentTag, readErr := readRecord(ctx, l.object)
@@ -269,6 +282,7 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 		if err != nil {
 			return fmt.Errorf("the lease of %s cannot be written: %w", l.claim.Subject, err)
 		}
+
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		next.Commit = l.record.Commit // the commit may have been set during the write
@@ -298,6 +312,7 @@ func (l *Lease) Deadline() time.Time {
 		until = time.Time{}
 	}
 	l.mu.Unlock()
+
 	if l.claim.Parent != nil {
 		if parent := l.claim.Parent.Deadline(); parent.Before(until) {
 			return parent
@@ -314,6 +329,7 @@ func (l *Lease) Guard(ctx context.Context, operation string) error {
 			return err
 		}
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -324,6 +340,7 @@ func (l *Lease) Guard(ctx context.Context, operation string) error {
 	case l.remaining() <= 0:
 		return fmt.Errorf("%s was not sent, because the lease of %s was not renewed in time", operation, l.claim.Subject)
 	}
+
 	l.lastCall = l.claim.Now()
 	return nil
 }
@@ -369,6 +386,7 @@ var errReleased = errors.New("it was released")
 func (l *Lease) Release(ctx context.Context) error {
 	l.stopRenewal()
 	<-l.renewalDone
+
 	l.mu.Lock()
 	endErr := l.endErr
 	settled := l.lastCall.IsZero() || l.claim.Now().Sub(l.lastCall) >= l.settleDuration()
@@ -379,6 +397,7 @@ func (l *Lease) Release(ctx context.Context) error {
 	if endErr != nil {
 		return nil //nolint:nilerr // the lease is already lost or released
 	}
+
 	err := l.write(context.WithoutCancel(ctx), l.claim.Duration/renewalsPerDuration, func(r *Record) {
 		r.Released = true
 		r.Settled = settled

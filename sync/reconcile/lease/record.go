@@ -92,6 +92,7 @@ func readRecord(ctx context.Context, object Object) (Record, string, error) {
 	if err != nil {
 		return Record{}, "", err
 	}
+
 	r := Record{Seconds: DefaultDuration.Seconds()}
 	err = format.Unmarshal("the lease", data, &r)
 	if format.IsTooNew(err) {
