@@ -105,7 +105,8 @@ func New(cfg Config) (*Schedule, error) {
 func parseDriftSchedule(text, zoned string) (driftSchedule, error) {
 	times, err := cron.ParseStandard(zoned)
 	if err != nil {
-		return driftSchedule{}, fmt.Errorf("drift schedule %q: %w; write a cron expression such as \"*/10 * * * *\", or \"@every 10m\"", text, err)
+		return driftSchedule{}, fmt.Errorf(
+			"drift schedule %q: %w; write a cron expression such as \"*/10 * * * *\", or \"@every 10m\"", text, err)
 	}
 	if times.Next(time.Now()).IsZero() { // a zero time would always be due
 		return driftSchedule{}, fmt.Errorf("drift schedule %q names a day that never comes", text)
@@ -121,6 +122,7 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 		s.due[Trigger{Reason: Poll}] = time.Now()
 		s.scheduleDriftCheck("")
 		s.mu.Unlock()
+
 		for ctx.Err() == nil {
 			trigger, wait := s.popDue(time.Now())
 			if wait <= 0 {
@@ -129,6 +131,7 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 				}
 				continue
 			}
+
 			select {
 			case <-time.After(wait):
 			case <-s.changed:
@@ -169,10 +172,12 @@ func (s *Schedule) RequeueAfter(cluster string, delay time.Duration) time.Durati
 func (s *Schedule) RequeueAfterFailure(cluster string) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	delay := s.cfg.FirstRetry
 	for range s.failures[cluster] {
 		delay = min(2*delay, s.cfg.MaxRetry)
 	}
+
 	s.failures[cluster]++
 	return s.retryIn(cluster, min(delay, s.cfg.MaxRetry))
 }
@@ -182,14 +187,17 @@ func (s *Schedule) RequeueAfterFailure(cluster string) time.Duration {
 func (s *Schedule) SetDriftSchedule(cluster, text string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.drift[cluster].text == text {
 		return nil
 	}
+
 	delete(s.drift, cluster)
 	delete(s.due, Trigger{Drift, cluster})
 	if text == "" {
 		return nil
 	}
+
 	zoned := text
 	if !strings.Contains(text, "TZ=") {
 		zoned = "CRON_TZ=UTC " + text
@@ -198,6 +206,7 @@ func (s *Schedule) SetDriftSchedule(cluster, text string) error {
 	if err != nil {
 		return err
 	}
+
 	s.drift[cluster] = own
 	s.scheduleDriftCheck(cluster)
 	return nil
@@ -216,6 +225,7 @@ func (s *Schedule) RequeueAt(cluster string, moment time.Time) {
 func (s *Schedule) RequeueNoLaterThan(cluster string, moment time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if soonest := time.Now().Add(s.cfg.WaitInterval); moment.Before(soonest) {
 		moment = soonest
 	}
@@ -276,6 +286,7 @@ func (s *Schedule) setDue(t Trigger, moment time.Time) {
 	if s.isDue(t) {
 		return
 	}
+
 	s.due[t] = moment
 	select {
 	case s.changed <- struct{}{}:
@@ -296,6 +307,7 @@ func (s *Schedule) scheduleDriftCheck(cluster string) {
 func (s *Schedule) popDue(now time.Time) (next Trigger, wait time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	next = slices.MinFunc(slices.Collect(maps.Keys(s.due)), func(a, b Trigger) int {
 		if s.due[a].After(now) || s.due[b].After(now) {
 			return s.due[a].Compare(s.due[b])
@@ -305,6 +317,7 @@ func (s *Schedule) popDue(now time.Time) (next Trigger, wait time.Duration) {
 	if wait = s.due[next].Sub(now); wait > 0 {
 		return next, wait
 	}
+
 	delete(s.due, next)
 	switch next.Reason {
 	case Poll:
