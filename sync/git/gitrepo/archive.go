@@ -92,6 +92,7 @@ func (a *Archive) FindLosses(ref, dir string) ([]LostFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: notes %s: %w", ErrCorrupt, tip, err)
 	}
+
 	var all []LostFile
 	err = object.NewCommitPreorderIter(head, nil, nil).ForEach(func(c *object.Commit) error {
 		return c.Parents().ForEach(func(parent *object.Commit) error {
@@ -106,23 +107,31 @@ func (a *Archive) FindLosses(ref, dir string) ([]LostFile, error) {
 	return all, nil
 }
 
-// lossesInCommit returns the files below dir that exist in parent and that c overwrites or deletes.
-func (a *Archive) lossesInCommit(parent, c *object.Commit, dir string) ([]LostFile, error) {
+// lossesInCommit returns the files below dir that exist in parent and that commit overwrites or deletes.
+func (a *Archive) lossesInCommit(parent, commit *object.Commit, dir string) ([]LostFile, error) {
 	before, err := findFolder(a.store, parent.TreeHash, dir)
 	if err != nil {
 		return nil, err
 	}
-	after, err := findFolder(a.store, c.TreeHash, dir)
+	after, err := findFolder(a.store, commit.TreeHash, dir)
 	if err != nil {
 		return nil, err
 	}
-	compare := treeDiffer{store: a.store, budget: maxCompared}
-	changes, err := compare.diffTrees(before, after)
-	var all []LostFile
+
+	differ := treeDiffer{store: a.store, budget: maxCompared}
+	changes, err := differ.diffTrees(before, after)
+
+	var lost []LostFile
 	for relative, change := range changes {
 		if change.before != (version{}) {
-			all = append(all, LostFile{path.Join(dir, relative), change.after != (version{}), c.Hash.String(), sanitizeCommitText(c.Author.Name), c.Author.When})
+			lost = append(lost, LostFile{
+				path.Join(dir, relative),
+				change.after != (version{}),
+				commit.Hash.String(),
+				sanitizeCommitText(commit.Author.Name),
+				commit.Author.When,
+			})
 		}
 	}
-	return all, err
+	return lost, err
 }

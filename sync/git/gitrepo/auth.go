@@ -80,6 +80,7 @@ func (a Auth) httpAuth(ctx context.Context, ep *transport.Endpoint) (transport.A
 			return nil, fmt.Errorf("%w: %w", ErrAuth, err)
 		}
 	}
+
 	if password == "" {
 		return nil, nil
 	}
@@ -107,6 +108,7 @@ func (s sshAuth) ClientConfig() (*ssh.ClientConfig, error) {
 		// Without this the server may offer a key of a type that known_hosts does not list.
 		HostKeyAlgorithms: db.HostKeyAlgorithms(s.addr),
 	}
+
 	method, err := s.publicKeyAuth(hosts)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrAuth, err)
@@ -123,6 +125,7 @@ func (s sshAuth) publicKeyAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthM
 	if s.SSHKeyFile == "" {
 		return s.agentAuth(hosts)
 	}
+
 	passphrase, err := s.readPassphrase()
 	if err != nil {
 		return nil, err

@@ -29,10 +29,12 @@ func (r *Repo) IsDescendant(commit, older string) (bool, error) {
 func (r *Repo) Signature(commit string) (payload []byte, signature string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
 	if err != nil {
 		return nil, "", fmt.Errorf("read commit %.12s: %w", commit, err)
 	}
+
 	unsigned := &plumbing.MemoryObject{}
 	if err := c.EncodeWithoutSignature(unsigned); err != nil {
 		return nil, "", fmt.Errorf("encode commit %.12s: %w", commit, err)
@@ -42,6 +44,7 @@ func (r *Repo) Signature(commit string) (payload []byte, signature string, err e
 		return nil, "", fmt.Errorf("read the encoded commit %.12s: %w", commit, err)
 	}
 	defer reader.Close()
+
 	payload, err = io.ReadAll(reader)
 	return payload, c.PGPSignature, err
 }
@@ -56,6 +59,7 @@ func (r *Repo) Author(commit string) (string, error) {
 func (r *Repo) Parent(commit string) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	c, err := r.resolveCommit(plumbing.NewHash(commit))
 	if err != nil || len(c.ParentHashes) == 0 {
 		return "", err
@@ -70,12 +74,15 @@ func (r *Repo) AuthorAndSubject(commit string) (author, subject string, err erro
 	if last := r.lastSummary.Load(); last != nil && last.hash == commit {
 		return last.author, last.subject, nil
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	c, err := r.resolveCommit(plumbing.NewHash(commit))
 	if err != nil {
 		return "", "", err
 	}
+
 	subject, _, _ = strings.Cut(strings.TrimSpace(c.Message), "\n")
 	author = sanitizeCommitText(c.Author.Name)
 	subject = sanitizeCommitText(subject)
@@ -87,11 +94,13 @@ func (r *Repo) AuthorAndSubject(commit string) (author, subject string, err erro
 func (r *Repo) File(commit, path string) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
 	if err != nil {
 		r.corrupt = r.corrupt || !errors.Is(err, plumbing.ErrObjectNotFound)
 		return nil, fmt.Errorf("read %s of commit %.12s: %w: %w", path, commit, ErrCorrupt, err)
 	}
+
 	file, err := findTreeEntry(r.store, c.TreeHash, path)
 	if errors.Is(err, ErrPathMissing) || (err == nil && !isRegularMode(file.Mode)) {
 		return nil, fmt.Errorf("%s: %w", path, fs.ErrNotExist)

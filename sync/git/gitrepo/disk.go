@@ -22,39 +22,44 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	if err != nil {
 		return Listing{}, nil, err
 	}
-	d := disk{base: base, inRepository: slices.ContainsFunc(args, func(a argument) bool { return a.inRepository })}
-	w := newWalk(d, Limits{}.withDefaults(), newListingCache())
+
+	files := disk{base: base, inRepository: slices.ContainsFunc(args, func(a argument) bool { return a.inRepository })}
+	scan := newWalk(files, Limits{}.withDefaults(), newListingCache())
 	var rulesFiles []entry
-	for _, a := range args {
-		w.isRulesFile = func(e entry) bool {
-			if !a.isRulesFile(e) {
+	for _, arg := range args {
+		scan.isRulesFile = func(e entry) bool {
+			if !arg.isRulesFile(e) {
 				return false
 			}
-			w.visited[e.path] = true
+			scan.visited[e.path] = true
 			rulesFiles = append(rulesFiles, e)
 			return true
 		}
-		if err := d.readArgument(w, a); err != nil {
+		if err := files.readArgument(scan, arg); err != nil {
 			return Listing{}, nil, err
 		}
 	}
-	for _, a := range args {
+
+	// The search comes after all reading, because it marks the parents as visited, and one of them may be an argument.
+	for _, arg := range args {
 		depth := 0
-		if a.inRepository {
-			depth = w.limits.Depth
+		if arg.inRepository {
+			depth = scan.limits.Depth
 		}
-		if err := w.searchParents(d.relativePath(a.resolved), d.relativePath(a.root), depth); err != nil {
+		if err := scan.searchParents(files.relativePath(arg.resolved), files.relativePath(arg.root), depth); err != nil {
 			return Listing{}, nil, err
 		}
 	}
+
 	// With several paths, a file that was skipped for one path may have been read for another.
-	w.skipped = slices.DeleteFunc(w.skipped, func(f SkippedFile) bool {
-		return slices.ContainsFunc(w.manifests, func(m manifest) bool { return m.path == f.Path && m.refused == "" })
+	scan.skipped = slices.DeleteFunc(scan.skipped, func(f SkippedFile) bool {
+		return slices.ContainsFunc(scan.manifests, func(m manifest) bool { return m.path == f.Path && m.refused == "" })
 	})
-	if listing, err = w.buildListing(); err != nil {
+	if listing, err = scan.buildListing(); err != nil {
 		return Listing{}, nil, err
 	}
 	listing.LocalName = func(at string) string { return localName(filepath.Join(base, filepath.FromSlash(at)), args) }
+
 	for _, e := range rulesFiles {
 		data, err := os.ReadFile(e.file)
 		if err != nil {
@@ -92,28 +97,30 @@ func resolveArguments(paths []string) (args []argument, base string, err error) 
 		if err != nil {
 			return nil, "", err
 		}
-		a := argument{given: given, isDir: info.IsDir()}
-		if a.resolved, err = filepath.Abs(given); err != nil {
+		arg := argument{given: given, isDir: info.IsDir()}
+		if arg.resolved, err = filepath.Abs(given); err != nil {
 			return nil, "", err
 		}
-		if resolved, err := filepath.EvalSymlinks(a.resolved); err == nil { // a pipe, as in <(…), resolves to nothing
-			a.resolved = resolved
+		if resolved, err := filepath.EvalSymlinks(arg.resolved); err == nil { // a pipe, as in <(…), resolves to nothing
+			arg.resolved = resolved
 		}
-		a.root = a.resolved
-		if !a.isDir {
-			a.root = filepath.Dir(a.resolved)
+
+		arg.root = arg.resolved
+		if !arg.isDir {
+			arg.root = filepath.Dir(arg.resolved)
 		}
-		if root, ok := FindWorkingCopy(a.root); ok {
-			a.root = root
-			a.inRepository = true
+		if root, ok := FindWorkingCopy(arg.root); ok {
+			arg.root = root
+			arg.inRepository = true
 		}
+
 		if base == "" {
-			base = a.root
+			base = arg.root
 		}
-		for !isBelow(a.root, base) && filepath.Dir(base) != base {
+		for !isBelow(arg.root, base) && filepath.Dir(base) != base {
 			base = filepath.Dir(base)
 		}
-		args = append(args, a)
+		args = append(args, arg)
 	}
 	return args, base, nil
 }
@@ -167,11 +174,13 @@ func (d disk) readArgument(w *walk, a argument) error {
 	if a.isDir {
 		return w.read(e, 0)
 	}
+
 	if !w.visited[e.path] && !w.isRulesFile(e) {
 		if err := w.readFile(e); err != nil {
 			return err
 		}
 	}
+
 	for i, m := range w.manifests {
 		w.manifests[i].isExplicit = m.isExplicit || m.path == e.path
 	}
@@ -202,6 +211,7 @@ func (d disk) lookup(entryPath string) (entry, error) {
 			e.name = filepath.Base(e.file)
 			continue
 		}
+
 		children, _ := d.list(e) // what cannot be listed is missing
 		i := slices.IndexFunc(children, func(child entry) bool { return child.name == name })
 		if i < 0 {
@@ -242,6 +252,7 @@ func (disk) read(e entry, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+
 	if info, err := f.Stat(); err == nil && info.Size() > limit {
 		return nil, tooLarge
 	}

@@ -68,6 +68,7 @@ func classifyError(ctx context.Context, err error) error {
 	case errors.Is(err, plumbing.ErrObjectNotFound):
 		class = ErrCorrupt
 	}
+
 	if errors.Is(err, class) {
 		return shortError{err, err}
 	}
@@ -112,6 +113,7 @@ func missingRefError(want plumbing.ReferenceName, refs []*plumbing.Reference) er
 	if want.IsTag() {
 		class = ErrTagMissing
 	}
+
 	var names []string
 	for _, ref := range refs {
 		bothBranches := ref.Name().IsBranch() && want.IsBranch()
@@ -121,6 +123,7 @@ func missingRefError(want plumbing.ReferenceName, refs []*plumbing.Reference) er
 		}
 	}
 	slices.Sort(names)
+
 	if len(names) == 0 {
 		return class
 	}

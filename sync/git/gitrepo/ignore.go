@@ -36,19 +36,21 @@ func (r ignoreRules) matches(e entry) bool {
 }
 
 // readIgnoreRules returns the rules that apply in dir, including those of its parents. entries are the contents of dir, or nil
-// if the caller does not have it.
+// if the caller has not listed it.
 func (w *walk) readIgnoreRules(dir string, entries []entry) (rules ignoreRules, err error) {
 	if known, ok := w.patterns[dir]; ok {
 		return known, nil
 	}
+
 	var domain []string
 	if dir != "." {
 		domain = strings.Split(dir, "/")
 		if rules, err = w.readIgnoreRules(path.Dir(dir), nil); err != nil {
 			return rules, err
 		}
-		rules.patterns = slices.Clip(rules.patterns)
+		rules.patterns = slices.Clip(rules.patterns) // so that sibling folders do not append to the same array
 	}
+
 	text, err := w.readIgnoreFile(dir, entries)
 	if err != nil {
 		return rules, err
@@ -61,6 +63,7 @@ func (w *walk) readIgnoreRules(dir string, entries []entry) (rules ignoreRules, 
 	if len(rules.patterns) > maxIgnorePatterns {
 		return rules, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
 	}
+
 	if len(text) > 0 {
 		rules.hash = plumbing.ComputeHash(plumbing.BlobObject, fmt.Appendf(nil, "%s %s\n%s", rules.hash, dir, text))
 	}
@@ -77,6 +80,7 @@ func (w *walk) readIgnoreFile(dir string, entries []entry) ([]byte, error) {
 		}
 		entries = []entry{e}
 	}
+
 	for _, e := range entries {
 		if e.name == IgnoreFile && e.isRegular() {
 			text, err := w.source.read(e, maxIgnoreBytes)

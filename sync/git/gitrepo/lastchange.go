@@ -49,19 +49,21 @@ func (r *Repo) LastChange(head string, touches func(path string) bool) (string, 
 
 // readMainlineCommit compares a commit with its first parent, or returns the cached result.
 func (r *Repo) readMainlineCommit(hash plumbing.Hash) (mainlineCommit, error) {
-	h := &r.history
-	if commit, known := h.commits[hash]; known {
+	history := &r.history
+	if commit, known := history.commits[hash]; known {
 		return commit, nil
 	}
+
 	commit, err := r.compareWithParent(hash)
 	if err != nil || len(commit.paths) > maxCachedPaths {
 		return commit, err
 	}
-	if h.commits == nil || h.paths+len(commit.paths) > maxCachedPaths {
-		*h = historyCache{commits: map[plumbing.Hash]mainlineCommit{}}
+
+	if history.commits == nil || history.paths+len(commit.paths) > maxCachedPaths {
+		*history = historyCache{commits: map[plumbing.Hash]mainlineCommit{}}
 	}
-	h.commits[hash] = commit
-	h.paths += len(commit.paths) + 1
+	history.commits[hash] = commit
+	history.paths += len(commit.paths) + 1
 	return commit, nil
 }
 
@@ -70,6 +72,7 @@ func (r *Repo) compareWithParent(hash plumbing.Hash) (mainlineCommit, error) {
 	if err != nil {
 		return mainlineCommit{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
+
 	var commit mainlineCommit
 	var parentTree plumbing.Hash
 	if len(c.ParentHashes) > 0 {
@@ -80,8 +83,9 @@ func (r *Repo) compareWithParent(hash plumbing.Hash) (mainlineCommit, error) {
 		parentTree = parent.TreeHash
 		commit.parent = parent.Hash
 	}
-	compare := treeDiffer{store: r.store, budget: maxCompared}
-	changes, err := compare.diffTrees(parentTree, c.TreeHash)
+
+	differ := treeDiffer{store: r.store, budget: maxCompared}
+	changes, err := differ.diffTrees(parentTree, c.TreeHash)
 	if err != nil {
 		return mainlineCommit{}, fmt.Errorf("list the files that commit %.12s changes: %w", hash, err)
 	}

@@ -37,6 +37,7 @@ func findGenerators(all []manifest) (found []generator) {
 		if len(found) == maxGenerators {
 			break
 		}
+
 		dir := path.Dir(m.path)
 		switch name := path.Base(m.path); {
 		case name == helmChart:
@@ -80,12 +81,14 @@ func refuseGenerated(units []Unit, generators []generator) {
 			generatorOf[input+"/"] = g
 		}
 	}
-	for i, u := range units {
-		for _, f := range u.Files {
-			keys := []string{f.Path, path.Dir(f.Path)}
-			for dir := path.Dir(f.Path); dir != "."; dir = path.Dir(dir) {
+
+	for i, unit := range units {
+		for _, file := range unit.Files {
+			keys := []string{file.Path, path.Dir(file.Path)}
+			for dir := path.Dir(file.Path); dir != "."; dir = path.Dir(dir) {
 				keys = append(keys, dir+"/")
 			}
+
 			if match := slices.IndexFunc(keys, func(key string) bool { return generatorOf[key].file != "" }); match >= 0 {
 				g := generatorOf[keys[match]]
 				units[i].TreeHash += " " + g.file

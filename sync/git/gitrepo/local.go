@@ -88,6 +88,7 @@ func (s localUpload) UploadPack(ctx context.Context, req *packp.UploadPackReques
 	req.Haves = slices.DeleteFunc(req.Haves, func(h plumbing.Hash) bool {
 		return s.store.HasEncodedObject(h) != nil
 	})
+
 	objects, ok := listMissingObjects(s.store, req.Wants, req.Haves)
 	if !ok {
 		return s.UploadPackSession.UploadPack(ctx, req)
@@ -103,6 +104,7 @@ func listMissingObjects(store storer.EncodedObjectStorer, wants, haves []plumbin
 	if len(haves) == 0 || walkUnseenCommits(store, seen, haves, func(*object.Commit) error { return nil }) != nil {
 		return nil, false
 	}
+
 	missing := map[plumbing.Hash]bool{}
 	err := walkUnseenCommits(store, seen, wants, func(c *object.Commit) error {
 		missing[c.Hash] = true
@@ -120,7 +122,12 @@ func listMissingObjects(store storer.EncodedObjectStorer, wants, haves []plumbin
 }
 
 // walkUnseenCommits calls fn for each commit that is reachable from tips and not in seen, and adds the commit to seen.
-func walkUnseenCommits(store storer.EncodedObjectStorer, seen map[plumbing.Hash]bool, tips []plumbing.Hash, fn func(*object.Commit) error) error {
+func walkUnseenCommits(
+	store storer.EncodedObjectStorer,
+	seen map[plumbing.Hash]bool,
+	tips []plumbing.Hash,
+	fn func(*object.Commit) error,
+) error {
 	for _, hash := range tips {
 		tip, err := object.GetCommit(store, hash)
 		if err != nil {
@@ -139,21 +146,28 @@ func walkUnseenCommits(store storer.EncodedObjectStorer, seen map[plumbing.Hash]
 
 // addChangedObjects adds newTree to into, with every object below it that differs from oldTree. oldTree may be zero. done
 // records the pairs of trees that were already compared.
-func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]bool, done map[[2]plumbing.Hash]bool, oldTree, newTree plumbing.Hash) error {
+func addChangedObjects(
+	store storer.EncodedObjectStorer,
+	into map[plumbing.Hash]bool,
+	done map[[2]plumbing.Hash]bool,
+	oldTree, newTree plumbing.Hash,
+) error {
 	if oldTree == newTree || done[[2]plumbing.Hash{oldTree, newTree}] {
 		return nil
 	}
 	into[newTree] = true
 	done[[2]plumbing.Hash{oldTree, newTree}] = true
-	compare := treeDiffer{store: store, budget: maxCompared}
-	before, err := compare.readEntries(oldTree)
+
+	differ := treeDiffer{store: store, budget: maxCompared}
+	before, err := differ.readEntries(oldTree)
 	if err != nil {
 		return err
 	}
-	after, err := compare.readEntries(newTree)
+	after, err := differ.readEntries(newTree)
 	if err != nil {
 		return err
 	}
+
 	for name, v := range after {
 		switch {
 		case v == before[name] || v.mode == filemode.Submodule:
@@ -188,6 +202,7 @@ func (s localReceive) ReceivePack(_ context.Context, req *packp.ReferenceUpdateR
 			return nil, err
 		}
 	}
+
 	for _, cmd := range req.Commands {
 		status := &packp.CommandStatus{ReferenceName: cmd.Name, Status: "ok"}
 		if err := s.updateRef(cmd); err != nil {
@@ -212,6 +227,7 @@ func (s localReceive) updateRef(cmd *packp.Command) error {
 	if s.isCheckedOut(cmd.Name) {
 		return errors.New("refusing to update the checked-out branch")
 	}
+
 	files := s.store.Filesystem()
 	name := cmd.Name.String()
 	lock := name + lockSuffix
@@ -220,6 +236,7 @@ func (s localReceive) updateRef(cmd *packp.Command) error {
 			return err
 		}
 	}
+
 	if err := files.MkdirAll(path.Dir(name), 0o777); err != nil {
 		return err
 	}
@@ -227,6 +244,7 @@ func (s localReceive) updateRef(cmd *packp.Command) error {
 	if err != nil {
 		return fmt.Errorf("lock %s: %w", name, err)
 	}
+
 	_, err = f.Write([]byte(cmd.New.String() + "\n"))
 	if err = errors.Join(err, f.Close(), s.checkRefUnchanged(cmd.Name, cmd.Old)); err == nil {
 		err = files.Rename(lock, name)

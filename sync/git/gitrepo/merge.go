@@ -29,28 +29,28 @@ type MergeResult struct {
 //
 // Any other file that both sides changed is taken from head. Its errors wrap ErrUnrelated, ErrMalformed, ErrTooLarge or ErrCorrupt.
 func (m *PullMirror) Merge(base, head string) (MergeResult, error) {
-	r := m.pulls
-	return withMirror(r, fmt.Sprintf("merge %.12s into %.12s", head, base), func() (MergeResult, error) {
-		ancestors, err := findMergeBases(r.store, plumbing.NewHash(base), plumbing.NewHash(head))
+	repo := m.pulls
+	return withMirror(repo, fmt.Sprintf("merge %.12s into %.12s", head, base), func() (MergeResult, error) {
+		ancestors, err := findMergeBases(repo.store, plumbing.NewHash(base), plumbing.NewHash(head))
 		if err != nil {
 			return MergeResult{}, err
 		}
 
-		t := trialMerge{repo: r, scope: newMergeScope(r.store, r.cfg.Limits, m.path), ancestors: ancestors}
-		if t.base, err = r.resolveCommit(plumbing.NewHash(base)); err != nil {
+		trial := trialMerge{repo: repo, scope: newMergeScope(repo.store, repo.cfg.Limits, m.path), ancestors: ancestors}
+		if trial.base, err = repo.resolveCommit(plumbing.NewHash(base)); err != nil {
 			return MergeResult{}, err
 		}
-		if t.head, err = r.resolveCommit(plumbing.NewHash(head)); err != nil {
+		if trial.head, err = repo.resolveCommit(plumbing.NewHash(head)); err != nil {
 			return MergeResult{}, err
 		}
 
-		if err := checkNewTrees(r.store, ancestors[0].TreeHash, t.head.TreeHash); err != nil {
+		if err := checkNewTrees(repo.store, ancestors[0].TreeHash, trial.head.TreeHash); err != nil {
 			return MergeResult{}, err
 		}
 		if ancestors[0].Hash.String() == base {
 			return MergeResult{Commit: head, AlreadyMerged: base == head}, nil
 		}
-		return t.run()
+		return trial.run()
 	})
 }
 
@@ -106,6 +106,7 @@ func (t trialMerge) commit(m *merger, root plumbing.Hash) (MergeResult, error) {
 		}
 		conflicts = append(conflicts, ambiguous...)
 	}
+
 	for i, file := range conflicts {
 		conflicts[i] = quotePath(file)
 	}
@@ -123,6 +124,7 @@ func (t trialMerge) commit(m *merger, root plumbing.Hash) (MergeResult, error) {
 	if err != nil {
 		return MergeResult{}, err
 	}
+
 	return MergeResult{
 		Commit:        commit.String(),
 		Conflicts:     slices.Compact(conflicts),

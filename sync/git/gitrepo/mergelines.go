@@ -24,11 +24,13 @@ func mergeLines(ancestor, base, head string, deadline time.Time) (string, bool) 
 	if max(strings.Count(ancestor, "\n"), strings.Count(base, "\n"), strings.Count(head, "\n")) > maxMergeLines {
 		return "", false
 	}
+
 	hunks := append(diffLines(ancestor, base, deadline), diffLines(ancestor, head, deadline)...)
 	slices.SortFunc(hunks, func(a, b hunk) int { return a.start - b.start })
+
 	var merged strings.Builder
 	done := 0
-	for i, h := range slices.Compact(hunks) {
+	for i, h := range slices.Compact(hunks) { // a change that both sides made is applied once
 		if i > 0 && h.start <= done {
 			return "", false
 		}
@@ -47,6 +49,7 @@ func diffLines(from, to string, deadline time.Time) []hunk {
 			offset += len(d.Text)
 			continue
 		}
+
 		if len(hunks) == 0 || hunks[len(hunks)-1].end != offset {
 			hunks = append(hunks, hunk{start: offset, end: offset})
 		}

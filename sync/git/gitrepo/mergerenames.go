@@ -21,6 +21,7 @@ func (m *merger) findRenameConflicts(ancestor, base, head plumbing.Hash) error {
 	if len(m.unmerged) == 0 {
 		return nil
 	}
+
 	addedByBase, err := m.listAddedFiles(ancestor, base)
 	if err != nil {
 		return err
@@ -57,6 +58,7 @@ func (m *merger) mayCarryEdit(source, edited version, added map[string]change) b
 	if source == (version{}) || edited == (version{}) {
 		return false
 	}
+
 	for file, c := range added {
 		if time.Now().After(m.deadline) {
 			return true

@@ -31,6 +31,7 @@ func newMergeScope(store storer.EncodedObjectStorer, limits Limits, dir string) 
 		parents:      map[string]bool{},
 		mentionsKops: map[plumbing.Hash]bool{},
 	}
+
 	s.addPath(rulesFile)
 	for ; dir != "."; dir = path.Dir(dir) {
 		s.addPath(path.Join(dir, IgnoreFile))

@@ -129,6 +129,7 @@ func (m *merger) mergeFolder(trees [3]plumbing.Hash, dir string, depth int) (ver
 		}
 		maps.Copy(names, sides[i])
 	}
+
 	var entries []object.TreeEntry
 	for name := range names {
 		v, err := m.mergeEntry(sides[0][name], sides[1][name], sides[2][name], path.Join(dir, name), depth+1)
@@ -142,6 +143,7 @@ func (m *merger) mergeFolder(trees [3]plumbing.Hash, dir string, depth int) (ver
 	if len(entries) == 0 {
 		return version{}, nil
 	}
+
 	sort.Sort(object.TreeEntrySorter(entries))
 	hash, err := m.writeObject(&object.Tree{Entries: entries})
 	return version{hash, filemode.Dir}, err
@@ -153,10 +155,12 @@ func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok boo
 	if slices.ContainsFunc(sides, func(v version) bool { return !isRegularMode(v.mode) }) {
 		return version{}, false, nil
 	}
+
 	merged.mode, _ = pickChanged(ancestor.mode, base.mode, head.mode) // there are only two modes
 	if merged.hash, ok = pickChanged(ancestor.hash, base.hash, head.hash); ok {
 		return merged, true, nil
 	}
+
 	var texts [3]string
 	for i, v := range sides {
 		if size, err := m.store.EncodedObjectSize(v.hash); err == nil && size > m.limits.FileBytes {
@@ -169,10 +173,12 @@ func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok boo
 		texts[i] = string(data)
 		m.bytesRead += int64(len(data))
 	}
+
 	text, ok := mergeLines(texts[0], texts[1], texts[2], m.deadline)
 	if !ok {
 		return version{}, false, nil
 	}
+
 	blob := &plumbing.MemoryObject{}
 	blob.SetType(plumbing.BlobObject)
 	_, _ = blob.Write([]byte(text)) // writing to memory cannot fail

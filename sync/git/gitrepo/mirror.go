@@ -44,6 +44,7 @@ func (r *Repo) recreateMirror() error {
 	if r.store != nil {
 		r.lastHead = r.lastKnownHead()
 	}
+
 	if err := os.RemoveAll(r.dir); err != nil {
 		return err
 	}
@@ -51,6 +52,7 @@ func (r *Repo) recreateMirror() error {
 	if _, err := git.Init(store, nil); err != nil {
 		return err
 	}
+
 	r.store = store
 	r.corrupt = false
 	r.history = historyCache{}
@@ -74,7 +76,10 @@ func (r *Repo) isMirrorDeleted() bool {
 // newRemote returns an in-memory remote. The URL may contain a password, so it is not written to the mirror's config file.
 // ctx stops the indexing of a fetched pack.
 func (r *Repo) newRemote(ctx context.Context) *git.Remote {
-	return git.NewRemote(limitedStorage{r.store, ctx, r.cfg.Limits}, &gitconfig.RemoteConfig{Name: git.DefaultRemoteName, URLs: []string{r.cfg.URL}})
+	return git.NewRemote(
+		limitedStorage{r.store, ctx, r.cfg.Limits},
+		&gitconfig.RemoteConfig{Name: git.DefaultRemoteName, URLs: []string{r.cfg.URL}},
+	)
 }
 
 // lastKnownHead returns the head as of the last fetch, or zero if there was none. It survives the loss of the mirror, so that

@@ -47,10 +47,12 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 		return fmt.Errorf("write %s of %s: %w", ref, r, classifyError(ctx, err))
 	}
 	defer r.mu.Unlock()
+
 	name := plumbing.ReferenceName(ref)
 	if !name.IsNote() {
 		return fmt.Errorf("write notes: %s is not below refs/notes/", ref)
 	}
+
 	for attempt := 1; ; attempt++ {
 		err := r.writeNotesOnce(ctx, name, change)
 		mayBeRace := errors.Is(err, errConcurrentUpdate) || errors.Is(err, errPushRefused)
@@ -61,6 +63,8 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 			r.corrupt = r.corrupt || errors.Is(err, ErrCorrupt)
 			return fmt.Errorf("write %s of %s: %w", ref, r, err)
 		}
+
+		// The delay is random, so that the writers that have collided do not collide again.
 		select {
 		case <-time.After(rand.N(time.Duration(attempt) * 50 * time.Millisecond)):
 		case <-ctx.Done():
@@ -74,30 +78,36 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
+
 	if r.isMirrorDeleted() { // a merely damaged mirror is left to the next poll
 		if err := r.recreateMirror(); err != nil {
 			return err
 		}
 	}
+
 	push, err := r.openPush(ctx)
 	if err != nil {
 		return err
 	}
-	defer push.session.Close()                        // the push's result is known by then, so a close error does not matter
+	defer push.session.Close() // the push's result is known by then, so a close error does not matter
+
 	base := push.advertised.References[name.String()] // zero if the remote has no such ref
 	if err := r.fetchNotes(ctx, name, base); err != nil {
 		return err
 	}
+
 	fresh := memory.NewStorage()
 	staged := transactional.NewObjectStorage(r.store, fresh) // new objects reach the mirror only if the push succeeds
 	notes, err := notesAt(staged, base)
 	if err != nil {
 		return err
 	}
+
 	before := notes.root
 	if err := change(notes); err != nil || notes.root == before {
 		return err
 	}
+
 	next, err := notes.writeCommit(base)
 	if err != nil {
 		return err
@@ -107,9 +117,11 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 		return err
 	}
 	objects = append(objects, next)
+
 	if err := push.compareAndSwapRef(ctx, name, base, next, staged, objects); err != nil {
 		return err
 	}
+
 	// The push succeeded. If updating the mirror fails, the next edit only has to fetch.
 	for _, hash := range objects {
 		if _, err := r.store.SetEncodedObject(fresh.Objects[hash]); err != nil {
@@ -126,12 +138,14 @@ func listNewObjects(fresh *memory.Storage, hash plumbing.Hash) (objects []plumbi
 	if fresh.Objects[hash] == nil {
 		return nil, nil
 	}
+
 	var entries []object.TreeEntry
 	if fresh.Trees[hash] != nil {
 		if entries, err = readTree(fresh, hash); err != nil {
 			return nil, err
 		}
 	}
+
 	for _, e := range entries {
 		below, err := listNewObjects(fresh, e.Hash)
 		if err != nil {

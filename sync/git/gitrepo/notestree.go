@@ -53,6 +53,7 @@ func (n *Notes) findNote(commit string) (notePath []string, text string, err err
 		if err != nil {
 			return nil, "", err
 		}
+
 		i := slices.IndexFunc(entries, func(e object.TreeEntry) bool { return leadsToNote(e, commit) })
 		if i < 0 {
 			return append(notePath, commit), "", nil
@@ -61,6 +62,7 @@ func (n *Notes) findNote(commit string) (notePath []string, text string, err err
 			data, err := readBlob(n.store, entries[i].Hash, maxNoteBytes)
 			return append(notePath, commit), string(data), err
 		}
+
 		notePath = append(notePath, commit[:2])
 		tree = entries[i].Hash
 		commit = commit[2:]
@@ -88,6 +90,7 @@ func (n *Notes) listAnnotated(tree plumbing.Hash, prefix string) ([]string, erro
 	if err != nil {
 		return nil, err
 	}
+
 	var commits []string
 	for _, e := range entries {
 		switch name := prefix + e.Name; {
@@ -109,6 +112,7 @@ func (n *Notes) EditNote(commit string, edit NoteEdit) error {
 	if !plumbing.IsHash(commit) {
 		return fmt.Errorf("%q is no commit hash", commit)
 	}
+
 	at, old, err := n.findNote(commit)
 	if err != nil {
 		return err
@@ -125,6 +129,7 @@ func (n *Notes) Names(dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	entries, err := readTree(n.store, tree)
 	var names []string
 	for _, e := range entries {
@@ -153,6 +158,7 @@ func (n *Notes) Put(path string, data []byte) (err error) {
 	if len(names) < 2 || len(names[0]) <= 2 || slices.ContainsFunc(names, func(s string) bool { return !isSafeName(s) }) {
 		return fmt.Errorf("%q cannot be a file beside notes", path)
 	}
+
 	if n.root, err = n.writeFile(n.root, names, data); err != nil {
 		return fmt.Errorf("write %s beside the notes: %w", path, err)
 	}
@@ -165,11 +171,13 @@ func (n *Notes) writeFile(tree plumbing.Hash, names []string, data []byte) (plum
 	if err != nil {
 		return tree, err
 	}
+
 	at := slices.IndexFunc(entries, func(e object.TreeEntry) bool { return e.Name == names[0] })
 	if at < 0 {
 		at = len(entries)
 		entries = append(entries, object.TreeEntry{Name: names[0]})
 	}
+
 	entry := &entries[at]
 	if len(names) == 1 {
 		blob := &plumbing.MemoryObject{}
@@ -187,6 +195,7 @@ func (n *Notes) writeFile(tree plumbing.Hash, names []string, data []byte) (plum
 	if err != nil {
 		return tree, err
 	}
+
 	sort.Sort(object.TreeEntrySorter(entries))
 	return n.writeObject(&object.Tree{Entries: entries})
 }

@@ -33,6 +33,7 @@ func (r *Repo) IsSupersededBy(ctx context.Context, commit, by string) (bool, err
 		if err != nil || head.Hash.String() == commit {
 			return false, err
 		}
+
 		newer, err := object.GetCommit(r.store, plumbing.NewHash(by))
 		if errors.Is(err, plumbing.ErrObjectNotFound) {
 			return false, nil

@@ -46,8 +46,8 @@ type pushSession struct {
 
 // openPush connects to the remote and reads its advertised refs. The caller closes the session.
 func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
-	at := *r.endpoint // a copy: go-git overwrites it with the target of a redirect
-	c, err := client.NewClient(&at)
+	endpoint := *r.endpoint // a copy: go-git overwrites it with the target of a redirect
+	gitClient, err := client.NewClient(&endpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -55,31 +55,40 @@ func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := c.NewReceivePackSession(&at, auth)
+
+	session, err := gitClient.NewReceivePackSession(&endpoint, auth)
 	if err != nil {
 		return nil, classifyError(ctx, err)
 	}
-	adv, err := s.AdvertisedReferencesContext(ctx)
+	advertised, err := session.AdvertisedReferencesContext(ctx)
 	if err != nil {
-		return nil, classifyError(ctx, errors.Join(err, s.Close()))
+		return nil, classifyError(ctx, errors.Join(err, session.Close()))
 	}
-	return &pushSession{s, adv}, nil
+	return &pushSession{session, advertised}, nil
 }
 
 // compareAndSwapRef moves a remote ref from old to next, and sends the given objects of store. It returns errPushRefused
 // if the remote refuses, as it does when the ref is no longer at old.
-func (s *pushSession) compareAndSwapRef(ctx context.Context, name plumbing.ReferenceName, old, next plumbing.Hash, store storer.EncodedObjectStorer, objects []plumbing.Hash) error {
+func (s *pushSession) compareAndSwapRef(
+	ctx context.Context,
+	name plumbing.ReferenceName,
+	old, next plumbing.Hash,
+	store storer.EncodedObjectStorer,
+	objects []plumbing.Hash,
+) error {
 	req := packp.NewReferenceUpdateRequestFromCapabilities(s.advertised.Capabilities)
 	req.Commands = []*packp.Command{{Name: name, Old: old, New: next}}
 	var message hostMessage
 	if s.advertised.Capabilities.Supports(capability.Sideband64k) && req.Capabilities.Set(capability.Sideband64k) == nil {
 		req.Progress = &message
 	}
-	pr := encodePack(store, objects)
-	req.Packfile = pr
+
+	pack := encodePack(store, objects)
+	req.Packfile = pack
 	report, err := s.session.ReceivePack(ctx, req)
 	// A refused push leaves the encoder blocked unless its reader goes away.
-	pr.CloseWithError(io.ErrClosedPipe)
+	pack.CloseWithError(io.ErrClosedPipe)
+
 	if report != nil && report.Error() != nil {
 		words := append(strings.Fields(string(message.text)), fmt.Sprintf("(%v)", report.Error()))
 		return fmt.Errorf("%w: %s", errPushRefused, printable.Shorten(strings.Join(words, " "), maxHostMessage))

@@ -31,7 +31,8 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	if from == to {
 		return nil
 	}
-	return fmt.Errorf("%w: from %s to %s, which is not configured; if the repository has moved there, set --repo to its new URL", ErrRedirected, from, to)
+	return fmt.Errorf("%w: from %s to %s, which is not configured; if the repository has moved there, set --repo to its new URL",
+		ErrRedirected, from, to)
 }
 
 // originOf returns scheme://host[:port] in lower case, without a default port.

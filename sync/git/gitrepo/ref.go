@@ -27,6 +27,7 @@ func (cfg Config) normalize() (Config, error) {
 	default:
 		return cfg, errors.New("follow a branch, a tag or a commit, and one of them")
 	}
+
 	if cfg.Commit != "" && !plumbing.IsHash(cfg.Commit) {
 		return cfg, fmt.Errorf("commit %q: write all 40 digits, so that no other commit can ever be meant", cfg.Commit)
 	}
@@ -82,6 +83,7 @@ func (r *Repo) fetchPinnedCommit(ctx context.Context) (plumbing.Hash, error) {
 	if r.localRef(r.trackingRef()) == want {
 		return want, nil
 	}
+
 	err := r.fetch(ctx, fetchTimeout, gitconfig.RefSpec(want.String()+":"+r.trackingRef().String()))
 	isRefused := errors.Is(err, ErrUnreachable) && !isNetworkError(err) // hosts refuse commits that no ref contains
 	if isRefused || errors.Is(err, git.ErrExactSHA1NotSupported) || errors.Is(err, ErrCorrupt) {
@@ -90,6 +92,7 @@ func (r *Repo) fetchPinnedCommit(ctx context.Context) (plumbing.Hash, error) {
 	if err != nil {
 		return want, err
 	}
+
 	if _, err := object.GetCommit(r.store, want); err != nil {
 		return want, ErrCommitMissing
 	}
@@ -105,6 +108,7 @@ func (r *Repo) resolveCommit(hash plumbing.Hash) (*object.Commit, error) {
 		}
 		hash = tag.Target
 	}
+
 	c, err := object.GetCommit(r.store, hash)
 	if err == nil {
 		return c, nil

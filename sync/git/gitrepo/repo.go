@@ -82,6 +82,7 @@ func Open(cfg Config) (*Repo, error) {
 		return nil, err
 	}
 	cfg.Limits = cfg.Limits.withDefaults()
+
 	endpoint, err := transport.NewEndpoint(cfg.URL)
 	if err != nil || cfg.URL == "" {
 		return nil, fmt.Errorf("repository %q: not a path or a Git URL", redactURL(cfg.URL))
@@ -95,6 +96,7 @@ func Open(cfg Config) (*Repo, error) {
 	if err := cfg.Auth.validateFor(endpoint); err != nil {
 		return nil, fmt.Errorf("repository %s: %w", redactURL(cfg.URL), err)
 	}
+
 	r := &Repo{
 		cfg:      cfg,
 		endpoint: endpoint,
@@ -118,6 +120,7 @@ func (r *Repo) Head(ctx context.Context) (Commit, error) {
 		return Commit{}, fmt.Errorf("read %s of %s: %w", r.cfg.DescribeRef(), r, classifyError(ctx, err))
 	}
 	defer r.mu.Unlock()
+
 	commit, err := r.readHead(ctx)
 	if errors.Is(err, ErrCorrupt) {
 		// Only the local mirror is damaged, so clone again.
@@ -151,6 +154,7 @@ func (r *Repo) updateRef(ctx context.Context, into plumbing.ReferenceName) (*obj
 	if err := r.repairMirror(); err != nil {
 		return nil, err
 	}
+
 	if r.cfg.Commit != "" {
 		hash, err := r.fetchPinnedCommit(ctx)
 		if err != nil {
@@ -158,6 +162,7 @@ func (r *Repo) updateRef(ctx context.Context, into plumbing.ReferenceName) (*obj
 		}
 		return r.resolveCommit(hash)
 	}
+
 	hash, err := r.pollRemote(ctx)
 	switch {
 	case err != nil:
@@ -178,6 +183,7 @@ func (r *Repo) updateRef(ctx context.Context, into plumbing.ReferenceName) (*obj
 func (r *Repo) pollRemote(ctx context.Context) (plumbing.Hash, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
+
 	auth, err := r.cfg.Auth.authMethod(ctx, r.endpoint)
 	if err != nil {
 		return plumbing.ZeroHash, err
@@ -186,6 +192,7 @@ func (r *Repo) pollRemote(ctx context.Context) (plumbing.Hash, error) {
 	if err != nil {
 		return plumbing.ZeroHash, classifyError(ctx, err)
 	}
+
 	want := r.cfg.remoteRef()
 	for _, ref := range refs {
 		if ref.Name() == want {
@@ -234,10 +241,12 @@ func (r *Repo) download(ctx context.Context, timeout time.Duration, specs []gitc
 	remote := r.newRemote(ctx) // without the timeout, so that a pack that has arrived is kept
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	auth, err := r.cfg.Auth.authMethod(ctx, r.endpoint)
 	if err != nil {
 		return err
 	}
+
 	err = remote.FetchContext(ctx, &git.FetchOptions{Auth: auth, RefSpecs: specs, Tags: git.NoTags})
 	switch {
 	case err == nil, errors.Is(err, git.NoErrAlreadyUpToDate):
@@ -257,12 +266,14 @@ func (r *Repo) describeCommit(c *object.Commit, previous plumbing.Hash) (Commit,
 		Hash:   c.Hash.String(),
 		Author: sanitizeCommitText(c.Author.Name),
 	}
+
 	if previousCommit, err := r.resolveCommit(previous); err == nil {
 		previous = previousCommit.Hash // resolves an annotated tag; a commit that is gone from the mirror is no ancestor anyway
 	}
 	if previous.IsZero() || previous == c.Hash {
 		return out, nil
 	}
+
 	out.Previous = previous.String()
 	descends, err := descendsFrom(c, previous)
 	out.Rewritten = !descends

@@ -84,6 +84,7 @@ func (w *walk) searchFolder(dir entry, reason string, depth int) error {
 	if err != nil {
 		return ignoreUnlessCorrupt(err)
 	}
+
 	for _, e := range entries {
 		if err := w.visitOnce(e, visitKey{reason: reason, depth: depth}, func() error { return w.search(e, reason, depth) }); err != nil {
 			return err
@@ -110,6 +111,7 @@ func (w *walk) searchFile(e entry, reason string) error {
 		return ignoreUnlessCorrupt(err)
 	}
 	w.searching.bytes += int64(len(data))
+
 	// Documentation and source code quote manifests, but do not begin like one.
 	if (hasYAMLLikeName(e.name) || manifestStart.Match(data)) && mentionsKops(data) {
 		w.addSkipped(SkippedFile{File{e.path, data}, reason})

@@ -53,7 +53,11 @@ func (sshTransport) NewReceivePackSession(ep *transport.Endpoint, auth transport
 	return openSSHSession(*ep, auth, gitssh.DefaultClient.NewReceivePackSession)
 }
 
-func openSSHSession[S any](ep transport.Endpoint, auth transport.AuthMethod, open func(*transport.Endpoint, transport.AuthMethod) (S, error)) (S, error) {
+func openSSHSession[S any](
+	ep transport.Endpoint,
+	auth transport.AuthMethod,
+	open func(*transport.Endpoint, transport.AuthMethod) (S, error),
+) (S, error) {
 	own, isOwn := auth.(sshAuth)
 	if !isOwn { // another user of go-git in this process
 		return open(&ep, auth)

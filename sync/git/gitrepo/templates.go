@@ -25,6 +25,7 @@ type templateData struct {
 	problems []kopsspec.Problem
 	// digest changes with the name and the content of each file of the input.
 	digest []byte
+
 	// config is the hash of the config file, and versions has one element for each of paths. Together they decide whether the
 	// scan of the next commit can reuse this result. used counts the entries and bytes that were read.
 	config   plumbing.Hash
@@ -52,49 +53,55 @@ func (w *walk) readTemplates() error {
 		if m.refused != "" {
 			continue
 		}
-		t, err := w.readTemplateData(m)
+
+		template, err := w.readTemplateData(m)
 		if err != nil {
 			return err
 		}
-		if w.inputs = w.inputs.plus(t.used); !w.inputs.isWithin(w.limits, searchFactor) {
+		if w.inputs = w.inputs.plus(template.used); !w.inputs.isWithin(w.limits, searchFactor) {
 			return fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
 		}
-		w.manifests[i].template = t
-		w.memo.templated[m.path] = t
+
+		w.manifests[i].template = template
+		w.memo.templated[m.path] = template
 	}
+
 	w.manifests = withoutTemplateInputs(w.manifests)
 	return nil
 }
 
 // readTemplateData reads the files that one template config references. If none has changed since the previous commit that was
 // scanned, it reuses that result.
-func (w *walk) readTemplateData(m manifest) (*templateData, error) {
-	old := w.memo.last.templated[m.path]
-	sameValidConfig := old != nil && old.config == m.hash && len(old.problems) == 0
+func (w *walk) readTemplateData(config manifest) (*templateData, error) {
+	old := w.memo.last.templated[config.path]
+	sameValidConfig := old != nil && old.config == config.hash && len(old.problems) == 0
 	if sameValidConfig && slices.Equal(old.versions, w.findVersions(old.paths)) {
 		return old, nil
 	}
-	input, references, problems := templates.ParseConfig(templates.File{Path: m.path, Data: m.data})
-	t := &templateData{input: input, problems: problems, config: m.hash}
+
+	input, references, problems := templates.ParseConfig(templates.File{Path: config.path, Data: config.data})
+	template := &templateData{input: input, problems: problems, config: config.hash}
 	sum := sha256.New()
-	for _, r := range references {
-		t.paths = append(t.paths, r.Path)
-		files, err := w.readReference(r.Path, &t.used)
+	for _, ref := range references {
+		template.paths = append(template.paths, ref.Path)
+		files, err := w.readReference(ref.Path, &template.used)
 		if errors.Is(err, ErrCorrupt) {
 			return nil, err
 		} else if err != nil {
-			r.At.Message = err.Error()
-			t.problems = append(t.problems, r.At)
+			ref.At.Message = err.Error()
+			template.problems = append(template.problems, ref.At)
 			_, _ = fmt.Fprintln(sum, err)
 		}
+
 		for _, f := range files {
 			_, _ = fmt.Fprintf(sum, "%x %s\n", sha256.Sum256(f.Data), f.Path)
 		}
-		*r.Into = append(*r.Into, files...)
+		*ref.Into = append(*ref.Into, files...)
 	}
-	t.digest = sum.Sum(nil)
-	t.versions = w.findVersions(t.paths)
-	return t, nil
+
+	template.digest = sum.Sum(nil)
+	template.versions = w.findVersions(template.paths)
+	return template, nil
 }
 
 // findVersions returns the hash and mode of each path, or the zero value if the path cannot be found.
@@ -111,7 +118,8 @@ func (w *walk) readReference(refPath string, used *usage) ([]templates.File, err
 	used.entries++
 	e, err := w.source.lookup(refPath)
 	if errors.Is(err, ErrPathMissing) {
-		return nil, fmt.Errorf("%s is not in the repository, or is behind a symbolic link; correct the path, which is relative to this file", refPath)
+		return nil, fmt.Errorf(
+			"%s is not in the repository, or is behind a symbolic link; correct the path, which is relative to this file", refPath)
 	} else if err != nil {
 		return nil, err
 	}
@@ -122,7 +130,8 @@ func (w *walk) readReference(refPath string, used *usage) ([]templates.File, err
 func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 	switch {
 	case used.entries > maxInputEntries || used.bytes > maxInputBytes:
-		return nil, fmt.Errorf("the templates, values and snippets are more than %d files or %d bytes; name fewer", maxInputEntries, maxInputBytes)
+		return nil, fmt.Errorf("the templates, values and snippets are more than %d files or %d bytes; name fewer",
+			maxInputEntries, maxInputBytes)
 	case e.path != "." && !isSafeName(e.name):
 		return nil, fmt.Errorf("%s has a name that a file cannot have here; rename it", e.path)
 	case e.isRegular():
@@ -135,12 +144,14 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 	case e.mode != filemode.Dir:
 		return nil, fmt.Errorf("%s is a symbolic link or a submodule, which is not followed; name the file itself", e.path)
 	}
+
 	entries, err := w.source.list(e)
 	if err != nil {
 		return nil, err
 	}
 	used.entries += len(entries)
 	slices.SortFunc(entries, func(a, b entry) int { return strings.Compare(a.name, b.name) })
+
 	var files []templates.File
 	for _, child := range entries {
 		if strings.HasPrefix(child.name, ".") {
@@ -170,10 +181,12 @@ func withoutTemplateInputs(all []manifest) []manifest {
 			clusterDirs[path.Dir(m.path)] = true
 		}
 	}
+
 	return slices.DeleteFunc(all, func(m manifest) bool {
 		if uses[m.path] == nil || m.isTemplateConfig() {
 			return false
 		}
+
 		for dir := m.path; dir != "."; {
 			dir = path.Dir(dir)
 			if expanded, own := uses[m.path][dir]; own {
@@ -195,6 +208,7 @@ func findTemplateUses(all []manifest) map[string]map[string]bool {
 		if m.template == nil {
 			continue
 		}
+
 		in := m.template.input
 		dir := path.Dir(m.path)
 		for i, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {

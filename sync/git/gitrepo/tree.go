@@ -79,6 +79,7 @@ func (t commitTree) find(entryPath string) (entry, error) {
 	if entryPath == "." {
 		return entry{path: entryPath, mode: filemode.Dir, hash: t.root}, nil
 	}
+
 	e := entry{path: entryPath, mode: filemode.Dir, hash: t.root}
 	for name := range strings.SplitSeq(entryPath, "/") {
 		folder := version{e.hash, e.mode}.asFolder()
@@ -89,6 +90,7 @@ func (t commitTree) find(entryPath string) (entry, error) {
 			}
 			t.folders[folder] = entries
 		}
+
 		child, found := t.folders[folder][name]
 		if !found {
 			return entry{}, fmt.Errorf("%w: %s", ErrPathMissing, entryPath)
@@ -144,6 +146,7 @@ func readTree(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.Tr
 	if size, err := store.EncodedObjectSize(tree); err == nil && size > maxTreeBytes {
 		return nil, fmt.Errorf("%w: a folder listing of %d bytes", ErrTooLarge, size)
 	}
+
 	t, err := object.GetTree(store, tree)
 	if errors.Is(err, object.ErrMalformedTree) { // it was pushed like this, so a new clone would not help
 		return nil, fmt.Errorf("%w: the folder listing %s is malformed", ErrTooLarge, tree)
@@ -151,6 +154,7 @@ func readTree(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.Tr
 	if err != nil {
 		return nil, fmt.Errorf("%w: tree %s: %w", ErrCorrupt, tree, err)
 	}
+
 	seen := make(map[string]bool, len(t.Entries))
 	for _, e := range t.Entries {
 		if seen[e.Name] {
@@ -172,6 +176,7 @@ func findTreeEntry(store storer.EncodedObjectStorer, root plumbing.Hash, entryPa
 		if err != nil {
 			return e, err
 		}
+
 		i := slices.IndexFunc(entries, func(e object.TreeEntry) bool { return e.Name == name })
 		if i < 0 {
 			return e, ErrPathMissing
@@ -195,20 +200,22 @@ func readBlob(store storer.EncodedObjectStorer, hash plumbing.Hash, limit int64)
 	if size, err := store.EncodedObjectSize(hash); err == nil && size > limit {
 		return nil, fmt.Errorf("%w: blob %s has %d bytes", ErrTooLarge, hash, size)
 	}
-	o, err := store.EncodedObject(plumbing.BlobObject, hash)
+
+	blob, err := store.EncodedObject(plumbing.BlobObject, hash)
 	if err != nil {
 		return nil, fmt.Errorf("%w: blob %s: %w", ErrCorrupt, hash, err)
 	}
-	if o.Size() > limit {
-		return nil, fmt.Errorf("%w: blob %s has %d bytes", ErrTooLarge, hash, o.Size())
+	if blob.Size() > limit {
+		return nil, fmt.Errorf("%w: blob %s has %d bytes", ErrTooLarge, hash, blob.Size())
 	}
-	r, err := o.Reader()
+
+	reader, err := blob.Reader()
 	if err != nil {
 		return nil, fmt.Errorf("%w: blob %s: %w", ErrCorrupt, hash, err)
 	}
-	data := make([]byte, o.Size()) // it may stay in a cache, so it has no spare capacity
-	_, err = io.ReadFull(r, data)
-	if err := errors.Join(err, r.Close()); err != nil {
+	data := make([]byte, blob.Size()) // it may stay in a cache, so it has no spare capacity
+	_, err = io.ReadFull(reader, data)
+	if err := errors.Join(err, reader.Close()); err != nil {
 		return nil, fmt.Errorf("%w: blob %s: %w", ErrCorrupt, hash, err)
 	}
 	return data, nil

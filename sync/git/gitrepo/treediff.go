@@ -43,6 +43,7 @@ func (c *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plum
 	if oldTree == newTree {
 		return nil
 	}
+
 	before, err := c.readEntries(oldTree)
 	if err != nil {
 		return err
@@ -51,6 +52,7 @@ func (c *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plum
 	if err != nil {
 		return err
 	}
+
 	names := maps.Clone(before)
 	maps.Copy(names, after)
 	for name := range names {
@@ -61,6 +63,7 @@ func (c *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plum
 		if oldEntry == newEntry || isExcluded {
 			continue
 		}
+
 		if err := c.collectChanges(all, oldEntry.asFolder(), newEntry.asFolder(), entryPath); err != nil {
 			return err
 		}
@@ -96,6 +99,7 @@ func (c *treeDiffer) readEntries(tree plumbing.Hash) (map[string]version, error)
 	if c.budget -= len(entries); c.budget < 0 {
 		return nil, fmt.Errorf("%w: too many files to compare", ErrTooLarge)
 	}
+
 	found := make(map[string]version, len(entries))
 	for _, e := range entries {
 		found[e.Name] = version{e.Hash, e.Mode}

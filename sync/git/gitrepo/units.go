@@ -39,6 +39,7 @@ type Unit struct {
 	// Refused lists the unit's YAML files that could not be read. A cluster must not be planned from the remaining files: the
 	// plan would delete the instance groups of the missing ones.
 	Refused []UnreadablePath
+
 	// Template has the files from which kops toolbox template generates manifests. It is nil if the unit has no
 	// quorate-template.yaml.
 	Template *templates.Input
@@ -109,7 +110,10 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 	top, err := tree.find(cleanPath(dir))
 	if err == nil {
 		// The parents of top are not visited, so the key does not cover their ignore files and the visit cannot be reused.
-		err = w.visitOnce(top, visitKey{}, func() error { w.markVolatile(); return w.read(top, 0) })
+		err = w.visitOnce(top, visitKey{}, func() error {
+			w.markVolatile()
+			return w.read(top, 0)
+		})
 	}
 	if err == nil {
 		err = w.searchParents(top.path, ".", limits.Depth)
@@ -117,6 +121,7 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 	if err != nil {
 		return Listing{}, err
 	}
+
 	listing, err := w.buildListing()
 	if err == nil {
 		cache.root = w.memo.current
@@ -127,13 +132,14 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 
 // groupIntoUnits groups manifests by the rules documented at [Unit].
 func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedFile) Listing {
-	out := Listing{Refused: refused, Skipped: skipped}
+	listing := Listing{Refused: refused, Skipped: skipped}
 	clusterDirs := map[string]bool{}
 	for _, m := range all {
 		if m.kinds.cluster {
 			clusterDirs[path.Dir(m.path)] = true
 		}
 	}
+
 	units := map[string][]manifest{}
 	for _, m := range all {
 		dir, ok := findUnitDir(m, clusterDirs)
@@ -141,18 +147,20 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 		case ok && (dir != "." || !m.isExternal): // links and submodules at the root mostly belong to other tools
 			units[dir] = append(units[dir], m)
 		case m.refused != "":
-			out.Refused = append(out.Refused, UnreadablePath{m.path, m.refused})
+			listing.Refused = append(listing.Refused, UnreadablePath{m.path, m.refused})
 		case mentionsKops(m.data):
-			out.Skipped = append(out.Skipped, SkippedFile{File{m.path, m.data}, reasonNotKops})
+			listing.Skipped = append(listing.Skipped, SkippedFile{File{m.path, m.data}, reasonNotKops})
 		}
 	}
-	slices.SortFunc(out.Skipped, func(a, b SkippedFile) int { return cmp.Compare(a.Path, b.Path) })
-	out.Skipped = slices.CompactFunc(out.Skipped, func(a, b SkippedFile) bool { return a.Path == b.Path })
+
+	slices.SortFunc(listing.Skipped, func(a, b SkippedFile) int { return cmp.Compare(a.Path, b.Path) })
+	listing.Skipped = slices.CompactFunc(listing.Skipped, func(a, b SkippedFile) bool { return a.Path == b.Path })
+
 	for dir, files := range units {
-		out.Units = append(out.Units, splitIntoUnits(dir, files)...)
+		listing.Units = append(listing.Units, splitIntoUnits(dir, files)...)
 	}
-	slices.SortFunc(out.Units, func(a, b Unit) int { return cmp.Compare(a.Path, b.Path) })
-	return out
+	slices.SortFunc(listing.Units, func(a, b Unit) int { return cmp.Compare(a.Path, b.Path) })
+	return listing
 }
 
 // findUnitDir returns the folder of the unit that a file belongs to. It returns false if the file belongs to none.
@@ -161,10 +169,12 @@ func findUnitDir(m manifest, clusterDirs map[string]bool) (string, bool) {
 	if clusterDirs[dir] {
 		return dir, true
 	}
+
 	// A file that could not be read may well hold instance groups.
 	if !m.kinds.kops && m.refused == "" && !m.isExplicit {
 		return "", false
 	}
+
 	for up := dir; up != "."; {
 		up = path.Dir(up)
 		if clusterDirs[up] {
@@ -180,6 +190,7 @@ func splitIntoUnits(dir string, files []manifest) []Unit {
 	if len(files) == 1 || slices.ContainsFunc(files, func(m manifest) bool { return !isStandalone(m) }) {
 		return []Unit{newUnit(dir, files)}
 	}
+
 	var units []Unit
 	for _, m := range files {
 		units = append(units, newUnit(m.path, []manifest{m}))
@@ -191,29 +202,32 @@ func splitIntoUnits(dir string, files []manifest) []Unit {
 // depends on.
 func newUnit(unitPath string, files []manifest) Unit {
 	slices.SortFunc(files, func(a, b manifest) int { return cmp.Compare(a.path, b.path) })
-	u := Unit{Path: unitPath}
+	unit := Unit{Path: unitPath}
+
 	sum := sha256.New()
-	for _, m := range files {
-		_, _ = fmt.Fprintf(sum, "%s %s\n", m.hash, m.path) // writing to a hash cannot fail; paths contain no newline
-		if m.refused != "" {
-			u.Refused = append(u.Refused, UnreadablePath{m.path, m.refused})
+	for _, file := range files {
+		_, _ = fmt.Fprintf(sum, "%s %s\n", file.hash, file.path) // writing to a hash cannot fail; paths contain no newline
+		if file.refused != "" {
+			unit.Refused = append(unit.Refused, UnreadablePath{file.path, file.refused})
 			continue
 		}
-		if t := m.template; t != nil {
-			u.Template = t.input
-			u.Problems = slices.Clone(t.problems)
-			u.Inputs = slices.Clone(t.paths)
-			sum.Write(t.digest)
+		if template := file.template; template != nil {
+			unit.Template = template.input
+			unit.Problems = slices.Clone(template.problems)
+			unit.Inputs = slices.Clone(template.paths)
+			sum.Write(template.digest)
 			continue
 		}
-		u.Files = append(u.Files, File{m.path, m.data})
+		unit.Files = append(unit.Files, File{file.path, file.data})
 	}
+
 	for dir := path.Join(unitPath, IgnoreFile); dir != "."; {
 		dir = path.Dir(dir)
-		u.Inputs = append(u.Inputs, path.Join(dir, IgnoreFile))
+		unit.Inputs = append(unit.Inputs, path.Join(dir, IgnoreFile))
 	}
-	u.TreeHash = hex.EncodeToString(sum.Sum(nil))
-	return u
+
+	unit.TreeHash = hex.EncodeToString(sum.Sum(nil))
+	return unit
 }
 
 // documentKinds records whether a file contains any kops document, and whether it contains a Cluster.
@@ -229,17 +243,18 @@ var (
 // detectKinds scans the text without decoding it, so that a file with a syntax error still reaches the decoder, which reports
 // the position of the error.
 func detectKinds(data []byte) documentKinds {
-	var c documentKinds
+	var kinds documentKinds
 	if !bytes.Contains(data, []byte("kops")) {
-		return c
+		return kinds
 	}
+
 	for doc := range strings.SplitSeq(documentSeparator.ReplaceAllString(strings.TrimPrefix(string(data), "\ufeff"), "\x00"), "\x00") {
 		doc = commentLine.ReplaceAllString(doc, "")
 		if !kopsVersion.MatchString(doc) {
 			continue
 		}
-		c.kops = true
-		c.cluster = c.cluster || clusterKind.MatchString(doc)
+		kinds.kops = true
+		kinds.cluster = kinds.cluster || clusterKind.MatchString(doc)
 	}
-	return c
+	return kinds
 }

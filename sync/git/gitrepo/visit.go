@@ -11,6 +11,7 @@ import (
 // ended.
 type visit struct {
 	key visitKey
+
 	// manifests are the YAML files that were found, refused are other paths that could not be read, and skipped are files that
 	// mention kops but do not count as manifests. All three are the entry's own. Those below it are in children, in the order
 	// of the walk.
@@ -18,6 +19,7 @@ type visit struct {
 	refused   []UnreadablePath
 	skipped   []SkippedFile
 	children  []*visit
+
 	// reading counts the entries and bytes that were read as manifests, and searching those that were only searched for
 	// misplaced kops documents. Both include the children.
 	reading, searching usage
@@ -141,10 +143,12 @@ func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 	if e.hash.IsZero() { // on disk
 		return do()
 	}
+
 	key.path = e.path
 	key.version = version{e.hash, e.mode}
 	parent := w.memo.current
 	siblings := w.memo.previous
+
 	old := siblings[e.path]
 	unchanged := old != nil && old.key == key
 	if unchanged && !old.volatile && w.hasBudgetFor(old) {
@@ -155,23 +159,26 @@ func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 		parent.children = append(parent.children, old)
 		return nil
 	}
-	v := &visit{key: key}
+
+	current := &visit{key: key}
 	readingBefore := w.reading
 	searchingBefore := w.searching
-	w.memo.current = v
+	w.memo.current = current
 	w.memo.previous = old.indexChildren()
 	err := do()
 	w.memo.current = parent
 	w.memo.previous = siblings
-	v.reading = w.reading.minus(readingBefore)
-	v.searching = w.searching.minus(searchingBefore)
-	v.visited = w.visited[e.path]
-	v.volatile = v.volatile || w.isSearchExhausted()
-	parent.volatile = parent.volatile || v.volatile
+
+	current.reading = w.reading.minus(readingBefore)
+	current.searching = w.searching.minus(searchingBefore)
+	current.visited = w.visited[e.path]
+	current.volatile = current.volatile || w.isSearchExhausted()
+	parent.volatile = parent.volatile || current.volatile
+
 	// A search that found nothing is not kept as a visit, because the cache's set of unrelated hashes takes less memory.
-	hasResults := len(v.manifests)+len(v.refused)+len(v.skipped)+len(v.children) > 0
-	if hasResults || v.reading != (usage{}) || hasYAMLLikeName(e.name) {
-		parent.children = append(parent.children, v)
+	hasResults := len(current.manifests)+len(current.refused)+len(current.skipped)+len(current.children) > 0
+	if hasResults || current.reading != (usage{}) || hasYAMLLikeName(e.name) {
+		parent.children = append(parent.children, current)
 	}
 	return err
 }

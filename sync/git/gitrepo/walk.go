@@ -55,6 +55,7 @@ type manifest struct {
 	data    []byte
 	kinds   documentKinds
 	refused string
+
 	// isExternal marks a submodule or a link to a folder, either of which may contain instance groups.
 	isExternal bool
 	// isExplicit marks a file that the user named on the command line. It counts as a cluster's manifest whatever it contains.
@@ -118,6 +119,7 @@ func (w *walk) buildListing() (Listing, error) {
 	if err := w.readTemplates(); err != nil {
 		return Listing{}, err
 	}
+
 	generators := findGenerators(w.manifests)
 	listing := groupIntoUnits(w.manifests, w.refused, w.skipped)
 	refuseGenerated(listing.Units, generators)
