@@ -46,40 +46,44 @@ type documentIndex struct {
 // newIndex indexes the kops documents of all units and skipped files. expanded has the output of each unit's templates, and
 // name translates paths for messages.
 func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, name func(string) string) documentIndex {
-	x := documentIndex{
+	index := documentIndex{
 		localName: name,
 		byUnit:    map[string][]document{},
 		byCluster: map[string][]document{},
 		owners:    map[string]string{},
 	}
+
 	var all []document
-	for i, u := range listing.Units {
-		x.byUnit[u.Path] = m.templateDocuments(u, expanded[i])
-		for _, f := range u.Files {
-			for _, id := range m.identifyCached(u.TreeHash+" file "+f.Path, f.Data) {
-				x.byUnit[u.Path] = append(x.byUnit[u.Path], document{Identity: id, file: f.Path, unit: u.Path})
+	for i, unit := range listing.Units {
+		index.byUnit[unit.Path] = m.templateDocuments(unit, expanded[i])
+		for _, file := range unit.Files {
+			for _, id := range m.identifyCached(unit.TreeHash+" file "+file.Path, file.Data) {
+				index.byUnit[unit.Path] = append(index.byUnit[unit.Path], document{Identity: id, file: file.Path, unit: unit.Path})
 			}
 		}
-		all = append(all, x.byUnit[u.Path]...)
+		all = append(all, index.byUnit[unit.Path]...)
 	}
-	for _, f := range listing.Skipped {
-		for _, id := range m.identifySkipped(f.Data) {
+
+	for _, file := range listing.Skipped {
+		for _, id := range m.identifySkipped(file.Data) {
 			if !strings.ContainsAny(id.Name+id.Cluster, "{$") { // else it is a template
-				all = append(all, document{Identity: id, file: f.Path, skipReason: f.Reason})
+				all = append(all, document{Identity: id, file: file.Path, skipReason: file.Reason})
 			}
 		}
 	}
+
 	described := map[string]bool{}
-	for _, d := range all {
-		x.byCluster[d.Cluster] = append(x.byCluster[d.Cluster], d)
-		described[d.Cluster] = described[d.Cluster] || d.isCluster()
-		if d.isClusterInUnit() && m.Owner != nil && m.Owner(d.Name) == d.unit {
-			x.owners[d.Name] = d.unit
+	for _, doc := range all {
+		index.byCluster[doc.Cluster] = append(index.byCluster[doc.Cluster], doc)
+		described[doc.Cluster] = described[doc.Cluster] || doc.isCluster()
+		if doc.isClusterInUnit() && m.Owner != nil && m.Owner(doc.Name) == doc.unit {
+			index.owners[doc.Name] = doc.unit
 		}
 	}
-	x.orphans = slices.DeleteFunc(all, func(d document) bool { return described[d.Cluster] || d.Kind == kopsspec.KindCluster })
-	x.orphans = x.orphans[:min(len(x.orphans), maxOrphans)]
-	return x
+
+	index.orphans = slices.DeleteFunc(all, func(doc document) bool { return described[doc.Cluster] || doc.Kind == kopsspec.KindCluster })
+	index.orphans = index.orphans[:min(len(index.orphans), maxOrphans)]
+	return index
 }
 
 // maxOrphans bounds the documents that are compared with every cluster.
@@ -131,18 +135,20 @@ const maxConflicts = 20
 // cluster, the errors for clusters that another unit describes too.
 func (x documentIndex) findConflicts(unit string) (problems []desired.Problem, duplicates map[string]desired.Problem) {
 	duplicates = map[string]desired.Problem{}
-	for _, c := range x.byUnit[unit] {
-		if !c.isCluster() {
+	for _, cluster := range x.byUnit[unit] {
+		if !cluster.isCluster() {
 			continue
 		}
-		if p, ok := x.findDuplicate(c); ok && x.owners[c.Name] != unit {
-			problems = append(problems, p)
-			duplicates[c.Name] = p
+
+		if problem, ok := x.findDuplicate(cluster); ok && x.owners[cluster.Name] != unit {
+			problems = append(problems, problem)
+			duplicates[cluster.Name] = problem
 			continue
 		}
-		for _, d := range slices.Concat(x.byCluster[c.Name], x.orphans) {
-			if len(problems) < maxConflicts && x.isStray(d, c) {
-				problems = append(problems, x.strayProblem(d, c))
+
+		for _, doc := range slices.Concat(x.byCluster[cluster.Name], x.orphans) {
+			if len(problems) < maxConflicts && x.isStray(doc, cluster) {
+				problems = append(problems, x.strayProblem(doc, cluster))
 			}
 		}
 	}
@@ -153,78 +159,83 @@ func (x documentIndex) isOwnedElsewhere(cluster, unit string) bool {
 	return x.owners[cluster] != "" && x.owners[cluster] != unit
 }
 
-// findDuplicate returns an error and true if several units describe the cluster c, because it is unclear which one is meant.
-func (x documentIndex) findDuplicate(c document) (desired.Problem, bool) {
+// findDuplicate returns an error and true if several units describe the cluster, because it is unclear which one is meant.
+func (x documentIndex) findDuplicate(cluster document) (desired.Problem, bool) {
 	var units []string
-	for _, d := range x.byCluster[c.Name] {
-		if d.isClusterInUnit() && len(units) < maxConflicts && !slices.Contains(units, x.localName(d.unit)) {
-			units = append(units, x.localName(d.unit))
+	for _, doc := range x.byCluster[cluster.Name] {
+		if doc.isClusterInUnit() && len(units) < maxConflicts && !slices.Contains(units, x.localName(doc.unit)) {
+			units = append(units, x.localName(doc.unit))
 		}
 	}
 	slices.Sort(units)
+
 	return desired.Problem{
-		File:     x.localName(c.file),
-		Line:     c.Line,
+		File:     x.localName(cluster.file),
+		Line:     cluster.Line,
 		Column:   1,
 		Severity: desired.Error,
-		Message:  fmt.Sprintf("cluster %s is described in %s; keep one", c.Name, strings.Join(units, " and ")),
+		Message:  fmt.Sprintf("cluster %s is described in %s; keep one", cluster.Name, strings.Join(units, " and ")),
 	}, len(units) > 1
 }
 
-// isStray reports whether d is meant for cluster c and is not read with it.
-func (x documentIndex) isStray(d, c document) bool {
-	if d.unit == c.unit || d.Kind == kopsspec.KindCluster {
+// isStray reports whether doc is meant for the cluster and is not read with it.
+func (x documentIndex) isStray(doc, cluster document) bool {
+	if doc.unit == cluster.unit || doc.Kind == kopsspec.KindCluster {
 		return false
 	}
-	if d.unit != "" && d.Cluster == c.Name {
+	if doc.unit != "" && doc.Cluster == cluster.Name {
 		// A document beside a second Cluster of the name is part of that copy, which is refused.
-		return !slices.ContainsFunc(x.byUnit[d.unit], func(other document) bool { return other.isCluster() && other.Name == c.Name })
+		return !slices.ContainsFunc(x.byUnit[doc.unit], func(other document) bool {
+			return other.isCluster() && other.Name == cluster.Name
+		})
 	}
+
 	// For other documents the evidence is weaker, so they count only if the cluster's own unit lacks them.
-	return mayBelongTo(d, c) && !x.isCopy(d, c) && !x.hasOwnVersion(c, d)
+	return mayBelongTo(doc, cluster) && !x.isCopy(doc, cluster) && !x.hasOwnVersion(cluster, doc)
 }
 
-// mayBelongTo reports whether d names cluster c, perhaps with a typo, or names no cluster and is below c's folder.
-func mayBelongTo(d, c document) bool {
-	switch d.Cluster {
-	case c.Name:
+// mayBelongTo reports whether doc names the cluster, perhaps with a typo, or names no cluster and is below the cluster's folder.
+func mayBelongTo(doc, cluster document) bool {
+	switch doc.Cluster {
+	case cluster.Name:
 		return true
 	case "":
-		return d.Name != "" && isBelow(d.file, path.Dir(c.file))
+		return doc.Name != "" && isBelow(doc.file, path.Dir(cluster.file))
 	}
-	return kopsspec.IsTypo(d.Cluster, c.Name)
+	return kopsspec.IsTypo(doc.Cluster, cluster.Name)
 }
 
-// hasOwnVersion reports whether the unit of cluster c has a document for c with the kind and name of d.
-func (x documentIndex) hasOwnVersion(c, d document) bool {
-	return slices.ContainsFunc(x.byUnit[c.unit], func(own document) bool {
-		return own.Cluster == c.Name && own.Kind == d.Kind && own.Name == d.Name
+// hasOwnVersion reports whether the cluster's unit has a document for it with the kind and name of doc.
+func (x documentIndex) hasOwnVersion(cluster, doc document) bool {
+	return slices.ContainsFunc(x.byUnit[cluster.unit], func(own document) bool {
+		return own.Cluster == cluster.Name && own.Kind == doc.Kind && own.Name == doc.Name
 	})
 }
 
-// isCopy reports whether d is part of a skipped copy of the whole cluster c, such as a backup. That is so if d shares a file
-// with a skipped Cluster document of that name, or shares a folder with it that does not contain c.
-func (x documentIndex) isCopy(d, c document) bool {
-	return slices.ContainsFunc(x.byCluster[c.Name], func(other document) bool {
+// isCopy reports whether doc is part of a skipped copy of the whole cluster, such as a backup. That is so if doc shares a file
+// with a skipped Cluster document of that name, or shares a folder with it that does not contain the cluster's own file.
+func (x documentIndex) isCopy(doc, cluster document) bool {
+	return slices.ContainsFunc(x.byCluster[cluster.Name], func(other document) bool {
 		dir := path.Dir(other.file)
 		isSkippedCluster := other.isCluster() && other.unit == ""
-		inCopyFolder := isBelow(d.file, dir) && !isBelow(c.file, dir)
-		return isSkippedCluster && (other.file == d.file || inCopyFolder)
+		inCopyFolder := isBelow(doc.file, dir) && !isBelow(cluster.file, dir)
+		return isSkippedCluster && (other.file == doc.file || inCopyFolder)
 	})
 }
 
 func isBelow(file, dir string) bool { return dir == "." || strings.HasPrefix(file, dir+"/") }
 
-// strayProblem returns the error for a document d that is meant for cluster c but is not read with it.
-func (x documentIndex) strayProblem(d, c document) desired.Problem {
-	what := fmt.Sprintf("%.60s %.60s of cluster %s", cmp.Or(d.Kind, "document"), d.Name, c.Name)
-	if d.Name == "" {
-		what = "a document of cluster " + c.Name
+// strayProblem returns the error for a document that is meant for the cluster but is not read with it.
+func (x documentIndex) strayProblem(doc, cluster document) desired.Problem {
+	what := fmt.Sprintf("%.60s %.60s of cluster %s", cmp.Or(doc.Kind, "document"), doc.Name, cluster.Name)
+	if doc.Name == "" {
+		what = "a document of cluster " + cluster.Name
 	}
-	message := fmt.Sprintf("%s is not with its cluster; move it into %s, or delete it", what, x.localName(c.unit))
-	if d.unit == "" {
+
+	message := fmt.Sprintf("%s is not with its cluster; move it into %s, or delete it", what, x.localName(cluster.unit))
+	if doc.unit == "" {
 		message = fmt.Sprintf("%s is not read, because %s; keep it in a .yaml file in %s and have that folder read, or delete it, or add the line \"# quorate: ignore\"",
-			what, d.skipReason, x.localName(path.Dir(c.file)))
+			what, doc.skipReason, x.localName(path.Dir(cluster.file)))
 	}
-	return desired.Problem{File: x.localName(d.file), Line: d.Line, Column: 1, Severity: desired.Error, Message: message}
+	return desired.Problem{File: x.localName(doc.file), Line: doc.Line, Column: 1, Severity: desired.Error, Message: message}
 }

@@ -28,18 +28,21 @@ type Unit struct {
 	// Clusters must not be planned or applied while the unit has errors: they may lack the groups of a broken file.
 	Clusters []desired.Cluster
 	Problems []desired.Problem
+
 	// Names are the clusters that the files describe or name in a label, sorted. They are set, as far as they can be parsed,
 	// even for a unit with errors. In that case every other unit that describes one of them has an error too, unless the
 	// service already manages the cluster from that unit.
 	Names []string
 	// Duplicates maps each cluster that another unit also describes to that error. The errors are also in Problems.
 	Duplicates map[string]desired.Problem
+
 	// Files are the manifests. The output of the templates, if any, comes first.
 	Files []desired.File
 	// Template has the files for kops toolbox template, and is nil if there are none. Inputs are the paths of the template and
 	// ignore files that the unit depends on.
 	Template *templates.Input
 	Inputs   []string
+
 	// Retry is true if kops could not be run on the templates, so reading the same commit again may succeed.
 	Retry bool
 	// NotExpanded is true if the templates were not given to kops. Clusters then has one element, with only its name and file
@@ -66,6 +69,7 @@ type Reader struct {
 	}
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
+
 	// Validate, if set, performs additional validation. It runs kops, so it must be nil for pull requests.
 	Validate desired.ValidateFunc
 	// Expand expands templates. If it is nil, a unit with templates yields only its cluster's name, and has NotExpanded set.
@@ -119,32 +123,37 @@ func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) m
 	if name == nil {
 		name = func(path string) string { return path }
 	}
+
 	defer m.expansions.endRead()
 	defer m.units.endRead()
 	defer m.identities.endRead()
+
 	expanded := make([]expansion, len(listing.Units))
 	built := make([]Unit, len(listing.Units))
-	m.forEach(listing.Units, func(i int, u gitrepo.Unit) {
-		expanded[i] = m.expandTemplates(u, kops.Expand)
+	m.forEach(listing.Units, func(i int, source gitrepo.Unit) {
+		expanded[i] = m.expandTemplates(source, kops.Expand)
 		if expanded[i].err != nil {
-			built[i] = newUnexpandedUnit(u, expanded[i].err, name)
+			built[i] = newUnexpandedUnit(source, expanded[i].err, name)
 		} else {
-			built[i] = m.buildCached(u, expanded[i], store, kops.Schema, name)
+			built[i] = m.buildCached(source, expanded[i], store, kops.Schema, name)
 		}
 	})
+
 	index := m.newIndex(listing, expanded, name)
 	units := make(map[string]Unit, len(built))
-	for i, u := range listing.Units {
+	for i, source := range listing.Units {
 		unit := built[i]
-		unit.Names = index.clusterNames(u.Path)
-		unit.Template = u.Template
-		unit.Inputs = u.Inputs
-		if conflicts, duplicates := index.findConflicts(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
+		unit.Names = index.clusterNames(source.Path)
+		unit.Template = source.Template
+		unit.Inputs = source.Inputs
+		if conflicts, duplicates := index.findConflicts(source.Path); len(conflicts) > 0 && !unit.NotExpanded {
 			unit = unit.WithConflicts(conflicts...)
 			unit.Duplicates = duplicates
-			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(c desired.Cluster) bool { return index.isOwnedElsewhere(c.Name, u.Path) })
+			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(c desired.Cluster) bool {
+				return index.isOwnedElsewhere(c.Name, source.Path)
+			})
 		}
-		units[u.Path] = unit
+		units[source.Path] = unit
 	}
 	return units
 }
@@ -168,16 +177,23 @@ func (m *Reader) forEach(units []gitrepo.Unit, do func(int, gitrepo.Unit)) {
 }
 
 // buildCached is buildUnit with a cache. The result is not cached if kops failed to provide the schema.
-func (m *Reader) buildCached(u gitrepo.Unit, e expansion, store string, schemaOf desired.SchemaFunc, name func(string) string) Unit {
-	key := u.Path + " " + u.TreeHash + " " + store
+func (m *Reader) buildCached(
+	source gitrepo.Unit,
+	expanded expansion,
+	store string,
+	schemaOf desired.SchemaFunc,
+	name func(string) string,
+) Unit {
+	key := source.Path + " " + source.TreeHash + " " + store
 	if unit, ok := m.units.lookup("checked " + key); ok {
 		return unit
 	}
 	if schemaOf == nil {
-		return m.units.getOrCompute("unchecked "+key, func() Unit { return m.buildUnit(u, e, store, nil, name) })
+		return m.units.getOrCompute("unchecked "+key, func() Unit { return m.buildUnit(source, expanded, store, nil, name) })
 	}
+
 	failed := false
-	unit := m.buildUnit(u, e, store, func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
+	unit := m.buildUnit(source, expanded, store, func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
 		schema, err := schemaOf(version, documents)
 		if err != nil && !errors.Is(err, kopsspec.ErrTooManyFields) {
 			failed = true
@@ -191,17 +207,25 @@ func (m *Reader) buildCached(u gitrepo.Unit, e expansion, store string, schemaOf
 }
 
 // buildUnit decodes and validates the files and expanded templates of one unit. name translates paths for messages.
-func (m *Reader) buildUnit(u gitrepo.Unit, e expansion, store string, schemaOf desired.SchemaFunc, name func(string) string) Unit {
-	if problems := slices.Concat(u.Problems, e.problems); len(problems) > 0 {
-		return Unit{Hash: u.TreeHash, Problems: withLocalNames(problems, name)}
+func (m *Reader) buildUnit(
+	source gitrepo.Unit,
+	expanded expansion,
+	store string,
+	schemaOf desired.SchemaFunc,
+	name func(string) string,
+) Unit {
+	if problems := slices.Concat(source.Problems, expanded.problems); len(problems) > 0 {
+		return Unit{Hash: source.TreeHash, Problems: withLocalNames(problems, name)}
 	}
+
 	var files []desired.File
-	if u.Template != nil {
-		files = append(files, desired.File{Name: templates.OutputName(name(u.Template.Config)), Data: e.text})
+	if source.Template != nil {
+		files = append(files, desired.File{Name: templates.OutputName(name(source.Template.Config)), Data: expanded.text})
 	}
-	for _, f := range u.Files {
+	for _, f := range source.Files {
 		files = append(files, desired.File{Name: name(f.Path), Data: f.Data})
 	}
+
 	var clusters []desired.Cluster
 	var problems []desired.Problem
 	decode := func() (bug error) {
@@ -210,20 +234,22 @@ func (m *Reader) buildUnit(u gitrepo.Unit, e expansion, store string, schemaOf d
 		return nil
 	}
 	if bug := decode(); bug != nil {
-		u.Refused = append(u.Refused, gitrepo.UnreadablePath{Path: u.Path, Reason: bug.Error()})
+		source.Refused = append(source.Refused, gitrepo.UnreadablePath{Path: source.Path, Reason: bug.Error()})
 	}
-	for _, r := range u.Refused {
-		problems = append(problems, desired.Problem{File: name(r.Path), Severity: desired.Error, Message: r.Reason})
+	for _, refused := range source.Refused {
+		problems = append(problems, desired.Problem{File: name(refused.Path), Severity: desired.Error, Message: refused.Reason})
 	}
-	if u.Template != nil {
-		replaceIgnoreRemedy(problems, templates.OutputName(name(u.Template.Config)))
-		problems = append(problems, withLocalNames(checkCluster(u.Template, files), name)...)
-		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != u.Template.Cluster })
+
+	if source.Template != nil {
+		replaceIgnoreRemedy(problems, templates.OutputName(name(source.Template.Config)))
+		problems = append(problems, withLocalNames(checkCluster(source.Template, files), name)...)
+		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != source.Template.Cluster })
 		for i := range clusters {
-			clusters[i].File = name(u.Template.Config) // environments are matched against this path
+			clusters[i].File = name(source.Template.Config) // environments are matched against this path
 		}
 	}
-	return Unit{Hash: u.TreeHash, Clusters: clusters, Problems: problems, Files: files}
+
+	return Unit{Hash: source.TreeHash, Clusters: clusters, Problems: problems, Files: files}
 }
 
 // cache keeps the results that recent reads used, so its size is proportional to that of the repository.
@@ -245,6 +271,7 @@ const maxUnusedReads = 6
 func (c *cache[V]) lookup(key string) (value V, found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	entry, found := c.values[key]
 	if found {
 		value = entry.value
@@ -259,7 +286,9 @@ func (c *cache[V]) getOrCompute(key string, compute func() V) V {
 	if ok {
 		return value
 	}
+
 	value = compute()
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.values == nil {

@@ -24,25 +24,27 @@ type expansion struct {
 }
 
 // expandTemplates expands a unit's templates. The result is cached unless kops could not be run.
-func (m *Reader) expandTemplates(u gitrepo.Unit, expand templates.ExpandFunc) (e expansion) {
-	in := u.Template
+func (m *Reader) expandTemplates(unit gitrepo.Unit, expand templates.ExpandFunc) (result expansion) {
+	input := unit.Template
 	switch {
-	case in == nil || len(u.Problems) > 0:
-		return e
+	case input == nil || len(unit.Problems) > 0:
+		return result
 	case expand == nil:
 		return expansion{err: errNotExpanded}
 	}
-	if problems := refuseEncryptedInputs(in); len(problems) > 0 {
+	if problems := refuseEncryptedInputs(input); len(problems) > 0 {
 		return expansion{problems: problems}
 	}
-	if known, ok := m.expansions.lookup(u.TreeHash); ok {
+
+	if known, ok := m.expansions.lookup(unit.TreeHash); ok {
 		return known
 	}
-	defer condition.Recover(&e.err) // templates are untrusted, and a panic on one must not stop the service
-	if e.text, e.problems, e.err = expand(*in); e.err != nil {
-		return e
+
+	defer condition.Recover(&result.err) // templates are untrusted, and a panic on one must not stop the service
+	if result.text, result.problems, result.err = expand(*input); result.err != nil {
+		return result
 	}
-	return m.expansions.getOrCompute(u.TreeHash, func() expansion { return e })
+	return m.expansions.getOrCompute(unit.TreeHash, func() expansion { return result })
 }
 
 // refuseEncryptedInputs returns an error for each input that is encrypted with SOPS. It checks the inputs rather than the
@@ -50,6 +52,7 @@ func (m *Reader) expandTemplates(u gitrepo.Unit, expand templates.ExpandFunc) (e
 func refuseEncryptedInputs(in *templates.Input) (problems []desired.Problem) {
 	const message = "the file is encrypted with SOPS, which Quorate does not decrypt; to exclude it, remove it from " + templates.ConfigFile +
 		" and list it in " + gitrepo.IgnoreFile
+
 	for _, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {
 		if line, found := kopsspec.FindEncryptedLine(f.Data); found {
 			problems = append(problems, desired.Problem{File: f.Path, Line: line, Column: 1, Severity: desired.Error, Message: message})
@@ -82,6 +85,7 @@ func checkCluster(in *templates.Input, files []desired.File) []desired.Problem {
 	if slices.Equal(names, []string{in.Cluster}) {
 		return nil
 	}
+
 	message := fmt.Sprintf("the templates must describe exactly the cluster %s, and describe %.100q; give one Cluster document the name {{ .clusterName }}, and check with quorate render",
 		in.Cluster, names[:min(len(names), 3)])
 	return []desired.Problem{{File: in.Config, Line: 1, Column: 1, Severity: desired.Error, Message: message}}
@@ -97,6 +101,7 @@ func newUnexpandedUnit(u gitrepo.Unit, cause error, name func(string) string) Un
 			Clusters:    []desired.Cluster{{Name: u.Template.Cluster, File: config}},
 		}
 	}
+
 	problem := desired.Problem{
 		File:     config,
 		Line:     1,
@@ -121,6 +126,7 @@ func (m *Reader) templateDocuments(u gitrepo.Unit, e expansion) []document {
 	if in == nil || in.Cluster == "" {
 		return nil
 	}
+
 	documents := []document{{
 		Identity: kopsspec.Identity{Kind: kopsspec.KindCluster, Name: in.Cluster, Cluster: in.Cluster, Line: 1},
 		file:     in.Config,
