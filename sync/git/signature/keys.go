@@ -34,6 +34,7 @@ func ReadKeys(file string) (Keys, error) {
 	for line := range strings.Lines(string(data)) {
 		lines = append(lines, strings.TrimSpace(line))
 	}
+
 	keys := Keys{ssh: map[string]ssh.PublicKey{}}
 	for i := 0; i < len(lines); {
 		consumed := 1
@@ -49,6 +50,7 @@ func ReadKeys(file string) (Keys, error) {
 		}
 		i += consumed
 	}
+
 	if len(keys.openPGP) == 0 && len(keys.ssh) == 0 {
 		return Keys{}, fmt.Errorf("%s has no key; add an OpenPGP or SSH public key", file)
 	}
@@ -61,6 +63,7 @@ func (k *Keys) addOpenPGP(lines []string) (int, error) {
 	if end < 0 {
 		return 0, errors.New("the OpenPGP key has no END line; export it again")
 	}
+
 	block := lines[:end+1]
 	entities, err := openpgp.ReadArmoredKeyRing(strings.NewReader(strings.Join(block, "\n")))
 	if err != nil {
@@ -79,6 +82,7 @@ func (k *Keys) addSSH(line string) error {
 	if _, isCertificate := key.(*ssh.Certificate); isCertificate || len(options) > 0 {
 		return errors.New("principals, options and certificates are not supported; write only the SSH public key")
 	}
+
 	k.ssh[ssh.FingerprintSHA256(key)] = key
 	return nil
 }

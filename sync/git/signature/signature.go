@@ -52,11 +52,13 @@ func (k Keys) verifySSH(payload []byte, signature string) (string, error) {
 	if err != nil {
 		return "", errInvalid
 	}
+
 	fingerprint := ssh.FingerprintSHA256(sig.PublicKey)
 	key, trusted := k.ssh[fingerprint]
 	if !trusted {
 		return "", errUntrusted
 	}
+
 	if err := sshsig.Verify(bytes.NewReader(payload), sig, key, sig.HashAlgorithm, gitNamespace); err != nil {
 		return "", errInvalid
 	}
@@ -68,6 +70,7 @@ func (k Keys) verifyOpenPGP(payload []byte, signature string) (string, error) {
 	if err != nil {
 		return "", errInvalid
 	}
+
 	sig, signer, err := openpgp.VerifyDetachedSignature(k.openPGP, bytes.NewReader(payload), block.Body, nil)
 	switch {
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
