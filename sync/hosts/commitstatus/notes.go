@@ -31,14 +31,15 @@ func (n *Notes) Post(ctx context.Context, s Status) error { return n.PostAll(ctx
 
 // PostAll writes several statuses of one commit to its note, in a single push.
 func (n *Notes) PostAll(ctx context.Context, statuses []Status) (err error) {
-	normal := make([]Status, len(statuses))
+	normalized := make([]Status, len(statuses))
 	for i, s := range statuses {
-		if normal[i], err = s.Normalize(); err != nil {
+		if normalized[i], err = s.Normalize(); err != nil {
 			return err
 		}
 	}
-	first := normal[0]
-	if err := n.repo.EditNote(ctx, NotesRef, first.Commit, func(old string) string { return setLines(old, normal) }); err != nil {
+
+	first := normalized[0]
+	if err := n.repo.EditNote(ctx, NotesRef, first.Commit, func(old string) string { return setLines(old, normalized) }); err != nil {
 		return fmt.Errorf("post %s to commit %.12s: %w", first.Context, first.Commit, err)
 	}
 	return nil
@@ -50,6 +51,7 @@ func setLines(note string, statuses []Status) string {
 	if note == "" {
 		lines = nil
 	}
+
 	changed := false
 	for _, s := range statuses {
 		var old Status
@@ -61,6 +63,7 @@ func setLines(note string, statuses []Status) string {
 			return found
 		})
 		old.Commit = s.Commit // the line does not contain it
+
 		if i < 0 {
 			lines = append(lines, s.noteLine())
 			changed = true
@@ -69,6 +72,7 @@ func setLines(note string, statuses []Status) string {
 			changed = true
 		}
 	}
+
 	if !changed {
 		return note
 	}

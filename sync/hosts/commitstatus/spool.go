@@ -44,6 +44,7 @@ type entry struct {
 	FirstPosted time.Time `json:"firstPosted,omitzero"`
 	LastPosted  time.Time `json:"lastPosted,omitzero"`
 	Posts       int       `json:"posts,omitempty"`
+
 	// Queued is the status that waits to be posted, or nil.
 	Queued   *Status   `json:"queued,omitempty"`
 	QueuedAt time.Time `json:"queuedAt,omitzero"`
@@ -71,6 +72,7 @@ func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
 	if err := doc.Load(&all); err != nil {
 		return nil, fmt.Errorf("status spool: %w", err)
 	}
+
 	s := &Spool{
 		doc:         doc,
 		next:        next,
@@ -96,6 +98,7 @@ func (e entry) key() key { return e.latest().key() }
 func (s *Spool) Pending() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	all := make([]Status, 0, len(s.pending))
 	for k := range s.pending {
 		all = append(all, s.getEntry(k).latest())
@@ -108,6 +111,7 @@ func (s *Spool) Pending() []Status {
 func (s *Spool) Statuses(commit string) []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	all := make([]Status, 0, len(s.entries[commit]))
 	for _, e := range s.entries[commit] {
 		all = append(all, e.latest())
@@ -134,6 +138,7 @@ func (s *Spool) Post(ctx context.Context, status Status) error {
 	if err != nil {
 		return err
 	}
+
 	// Save before posting, so that the status survives if the process is killed.
 	queued, err := s.enqueue(status)
 	if !queued || s.Window.Collect(status.Context) {
@@ -146,6 +151,7 @@ func (s *Spool) Post(ctx context.Context, status Status) error {
 func (s *Spool) enqueue(status Status) (queued bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	e := s.getEntry(status.key())
 	switch {
 	case status.First && e != entry{}: // not the first status
@@ -160,6 +166,7 @@ func (s *Spool) enqueue(status Status) (queued bool, err error) {
 		e.Queued = &status
 		e.QueuedAt = time.Now()
 	}
+
 	s.setEntry(status.key(), e)
 	return e.Queued != nil, s.save()
 }
@@ -175,12 +182,14 @@ func (s *Spool) flush(ctx context.Context, first key) error {
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrDeferred, ctx.Err())
 	}
+
 	var failed []error
 	for _, group := range s.groupDue(first) {
 		err := s.sendGroup(ctx, group)
 		if err != nil {
 			failed = append(failed, err)
 		}
+
 		firstFailed := err != nil && group[0].key() == first
 		if len(failed) >= maxFailures || ctx.Err() != nil || firstFailed {
 			break
@@ -194,6 +203,7 @@ func (s *Spool) flush(ctx context.Context, first key) error {
 func (s *Spool) groupDue(first key) (groups [][]entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	var due []entry
 	now := time.Now()
 	for k := range s.queued {
@@ -201,10 +211,12 @@ func (s *Spool) groupDue(first key) (groups [][]entry) {
 			due = append(due, e)
 		}
 	}
+
 	slices.SortFunc(due, func(a, b entry) int { return cmp.Or(a.QueuedAt.Compare(b.QueuedAt), oldestFirst(*a.Queued, *b.Queued)) })
 	if i := slices.IndexFunc(due, func(e entry) bool { return e.key() == first }); i > 0 {
 		due = slices.Concat(due[i:i+1], due[:i], due[i+1:])
 	}
+
 	_, canBatch := s.next.(BatchPoster)
 	groupOf := map[string]int{}
 	for _, e := range due {
@@ -223,28 +235,31 @@ func (s *Spool) groupDue(first key) (groups [][]entry) {
 func (s *Spool) sendGroup(ctx context.Context, group []entry) error {
 	now := time.Now()
 	err := s.postGroup(ctx, group)
+
 	var lost []error
 	var deferred error
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sent := range group {
 		status := *sent.Queued
-		e := s.getEntry(sent.key())
+		current := s.getEntry(sent.key())
 		switch {
 		case err == nil:
-			e = e.afterPosting(sent, now)
+			current = current.afterPosting(sent, now)
 		case errors.Is(err, ErrTooSoon):
-			e.PendingAfter = now.Add(tooSoonDelay)
+			current.PendingAfter = now.Add(tooSoonDelay)
 		case !errors.Is(err, ErrRejected) && now.Sub(sent.QueuedAt) < maxRetryAge:
 			deferred = fmt.Errorf("%w: %w", ErrDeferred, err)
 		default:
 			lost = append(lost, fmt.Errorf("status spool: gave up %s of %.12s: %w", status.Context, status.Commit, err))
-			if e.Queued == sent.Queued {
-				e = e.withoutQueued()
+			// A newer status may have been queued while the request was in flight, and must stay.
+			if current.Queued == sent.Queued {
+				current = current.withoutQueued()
 			}
 		}
-		s.setEntry(status.key(), e)
+		s.setEntry(status.key(), current)
 	}
+
 	if deferred != nil && lost == nil {
 		return deferred
 	}
@@ -256,6 +271,7 @@ func (s *Spool) postGroup(ctx context.Context, group []entry) error {
 	if !canBatch {
 		return s.next.Post(ctx, *group[0].Queued)
 	}
+
 	var statuses []Status
 	for _, e := range group {
 		statuses = append(statuses, *e.Queued)
@@ -266,12 +282,14 @@ func (s *Spool) postGroup(ctx context.Context, group []entry) error {
 // afterPosting returns e updated for a successful post of sent.Queued. e may have changed while the request was in flight.
 func (e entry) afterPosting(sent entry, now time.Time) entry {
 	latest := e.latest()
+
 	if e.Posts == 0 {
 		e.FirstPosted = now
 	}
 	e.Last = *sent.Queued
 	e.LastPosted = now
 	e.Posts++
+
 	switch {
 	case latest.isEquivalent(e.Last) || latest == Status{}:
 		return e.withoutQueued()
@@ -296,6 +314,7 @@ func (s *Spool) getEntry(k key) entry { return s.entries[k.commit][k.context] }
 func (s *Spool) setEntry(k key, e entry) {
 	delete(s.queued, k)
 	delete(s.pending, k)
+
 	if e == (entry{}) {
 		delete(s.entries[k.commit], k.context)
 		if len(s.entries[k.commit]) == 0 {
@@ -303,10 +322,12 @@ func (s *Spool) setEntry(k key, e entry) {
 		}
 		return
 	}
+
 	if s.entries[k.commit] == nil {
 		s.entries[k.commit] = map[string]entry{}
 	}
 	s.entries[k.commit][k.context] = e
+
 	if e.Queued != nil {
 		s.queued[k] = true
 	}
@@ -329,12 +350,14 @@ func (s *Spool) prune() (kept []entry) {
 		all = slices.AppendSeq(all, maps.Values(contexts))
 	}
 	slices.SortFunc(all, func(a, b entry) int { return b.updatedAt().Compare(a.updatedAt()) })
+
 	finished := 0
 	for _, e := range all {
 		final := e.Queued == nil && e.Last.State != Pending
 		if final {
 			finished++
 		}
+
 		tooManyFinished := final && finished > s.maxFinished
 		expired := e.Queued == nil && time.Since(e.LastPosted) > retention
 		if len(kept) == maxEntries || tooManyFinished || expired {

@@ -100,6 +100,7 @@ func (s Status) Normalize() (Status, error) {
 	if strings.ContainsFunc(s.URL, unicode.IsSpace) || s.URL != printable.Line(s.URL) {
 		return s, fmt.Errorf("%w: URL %q must be one printable word", ErrRejected, s.URL)
 	}
+
 	s.Description = printable.Shorten(strings.Map(replaceEmoji, s.Description), MaxDescription)
 	if s.At.IsZero() {
 		s.At = time.Now()
@@ -119,12 +120,14 @@ func Describe(why condition.Condition, omit ...string) string {
 	if why.Code == "" {
 		return why.String()
 	}
+
 	code := fmt.Sprintf(" [%s]", why.Code)
 	available := MaxDescription - len(code)
 	fits := func(text string) bool { return utf8.RuneCountInString(text) <= available }
 	if fits(why.WithRemedy()) {
 		return why.WithRemedy() + code
 	}
+
 	why = why.Shorten()
 	cause := why.Cause()
 	remedy := cmp.Or(why.OverrideHint(), why.Remedy())                // there is no room for both
@@ -132,6 +135,7 @@ func Describe(why condition.Condition, omit ...string) string {
 	if !strings.Contains(why.WithRemedy(), remedy) && !isTruncatedProblem {
 		remedy = ""
 	}
+
 	for _, optional := range omit {
 		if len(optional) > 1 && !fits(joinRemedy(cause, remedy)) {
 			cause = strings.ReplaceAll(cause, optional, "")
@@ -140,6 +144,7 @@ func Describe(why condition.Condition, omit ...string) string {
 	if fits(joinRemedy(cause, remedy)) || remedy == "" {
 		return printable.Shorten(joinRemedy(cause, remedy), available) + code
 	}
+
 	minCauseLength := minCause + prefixLength(why, omit)
 	if strings.Contains(remedy, "quorate.dev/confirm") {
 		minCauseLength = minCauseBesideID
