@@ -35,6 +35,7 @@ func DetectKind(repository string) Kind {
 	if !ok {
 		return Git
 	}
+
 	for _, p := range providers {
 		if info := p.info(); slices.Contains(info.domains, strings.ToLower(u.Hostname())) {
 			return info.kind
@@ -51,6 +52,7 @@ func parseRepository(repository string) (*url.URL, bool) {
 	if m := scpLikeURL.FindStringSubmatch(repository); m != nil && !strings.Contains(repository, "://") {
 		return &url.URL{Scheme: "ssh", Host: m[1], Path: "/" + m[2]}, true
 	}
+
 	u, err := url.Parse(repository)
 	if err != nil || u.Hostname() == "" {
 		return nil, false
@@ -72,6 +74,7 @@ func resolveAddress(cfg Config) (address, error) {
 	if addr.provider == nil {
 		return addr, fmt.Errorf("host %q: not one of %s", cfg.Kind, strings.Join(Kinds(), ", "))
 	}
+
 	repository, ok := parseRepository(cfg.Repository)
 	if !ok {
 		return addr, fmt.Errorf("%s needs a repository with an https or ssh URL, not a folder", addr.kind)
@@ -80,10 +83,12 @@ func resolveAddress(cfg Config) (address, error) {
 	if addr.web, err = resolveWebURL(cfg.URL, repository); err != nil {
 		return addr, err
 	}
+
 	addr.path = strings.TrimSuffix(strings.Trim(repository.Path, "/"), ".git")
 	if repository.Scheme != "ssh" { // an https URL includes the path prefix that the host is served under
 		addr.path = strings.TrimPrefix(addr.path, strings.TrimPrefix(addr.web.Path, "/")+"/")
 	}
+
 	parts := strings.Count(addr.path, "/") + 1
 	tooDeep := parts > 2 && !addr.provider.info().hasSubgroups
 	if parts < 2 || tooDeep || strings.Contains(addr.path, "//") {
@@ -100,6 +105,7 @@ func resolveWebURL(given string, repository *url.URL) (*url.URL, error) {
 		}
 		return RequireHTTPS(&url.URL{Scheme: repository.Scheme, Host: repository.Host})
 	}
+
 	u, err := url.Parse(given)
 	if err != nil || !isValidWebURL(u) {
 		return nil, fmt.Errorf("host URL: must be like https://git.example.com, without a user or a query")

@@ -34,11 +34,13 @@ func (t bufferingTransport) RoundTrip(req *http.Request) (*http.Response, error)
 	if err != nil {
 		return nil, err
 	}
+
 	body, err := io.ReadAll(resp.Body)
 	_ = resp.Body.Close() // it has been read
 	if err != nil {
 		return nil, err
 	}
+
 	resp.Body = io.NopCloser(bytes.NewReader(body))
 	resp.ContentLength = int64(len(body))
 	resp.TransferEncoding = nil
@@ -55,10 +57,12 @@ func (t revalidatingTransport) RoundTrip(req *http.Request) (*http.Response, err
 	if err != nil {
 		return nil, err
 	}
+
 	// Only the ETag may validate a response: Last-Modified misses a second change within one second.
 	for _, name := range []string{"Last-Modified", "Vary", "Age"} {
 		resp.Header.Del(name)
 	}
+
 	resp.Header.Set("Cache-Control", "no-store")
 	if isCacheable(resp) {
 		resp.Header.Set("Cache-Control", "no-cache")
@@ -112,9 +116,11 @@ func (c *responseCache) Get(key string) ([]byte, bool) {
 func (c *responseCache) Set(key string, response []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entries.Remove(key)
+
+	c.entries.Remove(key) // Add would replace the old response without subtracting its size
 	c.entries.Add(key, response)
 	c.size += cap(response)
+
 	for c.size > c.limit {
 		c.entries.RemoveOldest()
 	}

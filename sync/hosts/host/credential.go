@@ -28,6 +28,7 @@ func ReadSecret(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	secret := strings.TrimSpace(string(text))
 	if secret == "" {
 		return "", &Error{Class: ErrCredential, Detail: path + " is empty"}
@@ -44,6 +45,7 @@ func readSecretFile(path string) ([]byte, error) {
 		return nil, &Error{Class: ErrCredential, Detail: err.Error()}
 	}
 	defer f.Close()
+
 	text, err := io.ReadAll(io.LimitReader(f, maxSecretFile+1))
 	if err != nil {
 		return nil, &Error{Class: ErrCredential, Detail: err.Error()}
@@ -105,6 +107,7 @@ func (i *installation) token(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer i.mu.Unlock()
+
 	if err := i.reloadKey(); err != nil {
 		return "", err
 	}
@@ -127,6 +130,7 @@ func (i *installation) reloadKey() error {
 	if err != nil || string(key) == i.key {
 		return err
 	}
+
 	private, err := jwt.ParseRSAPrivateKeyFromPEM(key)
 	if err != nil {
 		return &Error{Class: ErrCredential, Detail: i.app.KeyFile + " is not an RSA key in PEM"}
@@ -136,6 +140,7 @@ func (i *installation) reloadKey() error {
 	if err != nil {
 		return &Error{Class: ErrCredential, Detail: err.Error()}
 	}
+
 	signer.BaseURL = strings.TrimSuffix(i.api, "/")
 	i.key = string(key)
 	i.signer = signer
@@ -176,6 +181,7 @@ func (i *installation) botLogin(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	client, err := github.NewClient(github.WithURLs(&i.api, nil), github.WithDisableRateLimitCheck(),
 		github.WithHTTPClient(&http.Client{Transport: signer, Timeout: requestTimeout, CheckRedirect: checkRedirect}))
 	if err != nil {
@@ -196,10 +202,12 @@ func GitLogin(cfg Config) (func(ctx context.Context) (username, password string,
 	if err != nil {
 		return nil, err
 	}
+
 	hasCredential := cfg.TokenFile != "" || cfg.App != (App{})
 	if addr.kind == Git || cfg.URL != "" || !hasCredential {
 		return nil, nil
 	}
+
 	cred, err := cfg.newCredential(addr.kind)
 	if err != nil {
 		return nil, err
@@ -207,6 +215,7 @@ func GitLogin(cfg Config) (func(ctx context.Context) (username, password string,
 	if cred == nil {
 		cred = addr.newInstallation(cfg.App)
 	}
+
 	return func(ctx context.Context) (string, string, error) {
 		token, err := cred.token(ctx)
 		return addr.provider.info().gitUser, token, err

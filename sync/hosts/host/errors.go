@@ -77,6 +77,7 @@ func ignoreNotFound[T any](ctx context.Context, a address, value T, operation st
 	if err == nil {
 		return value, nil
 	}
+
 	var zero T
 	if errors.Is(classifyError(ctx, err), ErrNotFound) {
 		return zero, nil

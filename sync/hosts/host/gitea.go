@@ -99,6 +99,7 @@ func (h *giteaHost) isMissingCommitError(ctx context.Context, err error, commit 
 	if !ok || apiErr.Status != http.StatusInternalServerError {
 		return false
 	}
+
 	_, _, err = h.newClient(ctx).GetSingleCommit(h.owner, h.name, commit)
 	return err != nil && errors.Is(classifyError(ctx, err), ErrNotFound)
 }
@@ -137,26 +138,27 @@ func giteaLogin(u *gitea.User) string {
 }
 
 func (h *giteaHost) branchTip(ctx context.Context, branch string) (string, error) {
-	b, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
-	if err != nil || b == nil || b.Commit == nil {
+	found, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
+	if err != nil || found == nil || found.Commit == nil {
 		return "", err
 	}
-	return b.Commit.ID, nil
+	return found.Commit.ID, nil
 }
 
 // requiresStatus reads the patterns of the required statuses, in which * also matches a slash. A branch that checks statuses but
 // has no patterns can be merged before a status has been posted. Gitea checks no status of a direct push, and tells only an
 // administrator who may push, so the token's own user stands for all.
 func (h *giteaHost) requiresStatus(ctx context.Context, branch, status string) (bool, error) {
-	b, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
-	if err != nil || b == nil {
+	found, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
+	if err != nil || found == nil {
 		return false, err
 	}
-	if !b.EnableStatusCheck || b.UserCanPush {
+	if !found.EnableStatusCheck || found.UserCanPush {
 		return false, nil
 	}
+
 	withoutSlashes := strings.NewReplacer("/", "\x00")
-	return slices.ContainsFunc(b.StatusCheckContexts, func(pattern string) bool {
+	return slices.ContainsFunc(found.StatusCheckContexts, func(pattern string) bool {
 		matches, _ := path.Match(withoutSlashes.Replace(pattern), withoutSlashes.Replace(status)) // an invalid pattern matches nothing
 		return matches
 	}), nil
@@ -172,6 +174,7 @@ func (h *giteaHost) findMergedPullRequest(ctx context.Context, branch, commit st
 	if !pr.HasMerged || pr.Base == nil || pr.Base.Ref != branch {
 		return PullRequest{}, nil
 	}
+
 	// Gitea reports the present tip of the source branch as the head, even after the merge. The pull request's own ref stays.
 	out := convertGiteaPullRequest(pr)
 	refs, _, err := h.newClient(ctx).GetRepoRefs(h.owner, h.name, out.HeadRef)
@@ -234,7 +237,8 @@ func (h *giteaHost) userRole(ctx context.Context, user string) (Role, error) {
 // listReviews returns one page of a pull request's reviews, with zero values for comment-only reviews, review requests and
 // unsubmitted reviews.
 func (h *giteaHost) listReviews(ctx context.Context, number, page int) ([]Review, int, error) {
-	items, resp, err := h.newClient(ctx).ListPullReviews(h.owner, h.name, int64(number), gitea.ListPullReviewsOptions{ListOptions: giteaOptions(page)})
+	items, resp, err := h.newClient(ctx).ListPullReviews(h.owner, h.name, int64(number),
+		gitea.ListPullReviewsOptions{ListOptions: giteaOptions(page)})
 	return convertAll(items, func(r *gitea.PullReview) Review {
 		if r.State != gitea.ReviewStateApproved && r.State != gitea.ReviewStateRequestChanges {
 			return Review{}

@@ -54,8 +54,13 @@ func (gitHubProvider) newForge(addr address, cfg Config, cred credential) (forge
 		h.app = addr.newInstallation(cfg.App)
 		cred = h.app
 	}
+
 	var err error
-	h.client, err = github.NewClient(github.WithURLs(&api, nil), github.WithHTTPClient(addr.newHTTPClient(cred)), github.WithDisableRateLimitCheck())
+	h.client, err = github.NewClient(
+		github.WithURLs(&api, nil),
+		github.WithHTTPClient(addr.newHTTPClient(cred)),
+		github.WithDisableRateLimitCheck(),
+	)
 	return h, err
 }
 
@@ -94,7 +99,11 @@ func nextGitHubPage(resp *github.Response, page, items int) int {
 // postStatus adds a status. GitHub shows the latest one of each context, and accepts 1000 per commit and context:
 // https://docs.github.com/en/rest/commits/statuses#create-a-commit-status
 func (h *gitHub) postStatus(ctx context.Context, s commitstatus.Status) error {
-	status := github.RepoStatus{State: new(string(s.State)), Context: &s.Context, Description: &s.Description} // the state names match GitHub's
+	status := github.RepoStatus{
+		State:       new(string(s.State)), // the state names match GitHub's
+		Context:     &s.Context,
+		Description: &s.Description,
+	}
 	if s.URL != "" {
 		status.TargetURL = &s.URL
 	}
@@ -114,10 +123,12 @@ func (h *gitHub) listMergeGroups(ctx context.Context, branch string) ([]PullRequ
 	if time.Now().Unix() < h.noRefsUntil.Load() {
 		return nil, nil
 	}
+
 	refs, _, err := h.client.Git.ListMatchingRefs(ctx, h.owner, h.name, mergeQueuePrefix+branch)
 	if errors.Is(err, ErrNotFound) {
 		h.noRefsUntil.Store(time.Now().Add(time.Hour).Unix())
 	}
+
 	var groups []PullRequest
 	for _, ref := range withoutNils(refs) {
 		if number, ok := ParseMergeGroup(ref.GetRef(), branch); ok {
@@ -164,8 +175,10 @@ func (h *gitHub) requiresStatus(ctx context.Context, branch, status string) (boo
 	if slices.Contains(b.GetProtection().GetRequiredStatusChecks().GetContexts(), status) {
 		return true, nil
 	}
+
 	required, err := readAllPages(maxBranchRules, func(page int) ([]string, int, error) {
-		rules, resp, err := h.client.Repositories.ListRulesForBranch(ctx, h.owner, h.name, branch, &github.ListOptions{Page: page, PerPage: gitHubPageSize})
+		rules, resp, err := h.client.Repositories.ListRulesForBranch(ctx, h.owner, h.name, branch,
+			&github.ListOptions{Page: page, PerPage: gitHubPageSize})
 		var contexts []string
 		for _, rule := range withoutNils(rules.GetRequiredStatusChecks()) {
 			for _, check := range withoutNils(rule.Parameters.RequiredStatusChecks) {
@@ -184,12 +197,14 @@ const maxPullRequestsPerCommit = 100
 // See https://docs.github.com/en/rest/commits/commits#list-pull-requests-associated-with-a-commit
 func (h *gitHub) findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error) {
 	all, err := readAllPages(maxPullRequestsPerCommit, func(page int) ([]*github.PullRequest, int, error) {
-		items, resp, err := h.client.PullRequests.ListPullRequestsWithCommit(ctx, h.owner, h.name, commit, &github.ListOptions{Page: page, PerPage: gitHubPageSize})
+		items, resp, err := h.client.PullRequests.ListPullRequestsWithCommit(ctx, h.owner, h.name, commit,
+			&github.ListOptions{Page: page, PerPage: gitHubPageSize})
 		return withoutNils(items), nextGitHubPage(resp, page, len(items)), err
 	})
 	if errors.Is(err, ErrRejected) {
 		return PullRequest{}, nil // that is how GitHub says that it has no such commit
 	}
+
 	for _, pr := range all {
 		if err == nil && pr.MergedAt != nil && pr.GetBase().GetRef() == branch {
 			// The list does not include merged_by, so get the pull request itself.
@@ -204,6 +219,7 @@ func (h *gitHub) currentUser(ctx context.Context) (string, error) {
 	if h.app != nil {
 		return h.app.botLogin(ctx)
 	}
+
 	user, _, err := h.client.Users.Get(ctx, "")
 	// A workflow's token belongs to no user, and GitHub refuses this request for it.
 	if apiErr, ok := errors.AsType[*Error](err); ok && apiErr.Status == http.StatusForbidden && os.Getenv("GITHUB_ACTIONS") == "true" {
@@ -217,6 +233,7 @@ func (h *gitHub) listComments(ctx context.Context, number int, since time.Time, 
 	if !since.IsZero() {
 		opts.Since = &since
 	}
+
 	items, resp, err := h.client.Issues.ListComments(ctx, h.owner, h.name, number, opts)
 	return convertAll(items, func(c *github.IssueComment) Comment {
 		return Comment{
@@ -253,7 +270,8 @@ func (h *gitHub) userRole(ctx context.Context, user string) (Role, error) {
 
 // listReviews returns one page of a pull request's reviews, with zero values for comment-only and unsubmitted reviews.
 func (h *gitHub) listReviews(ctx context.Context, number, page int) ([]Review, int, error) {
-	items, resp, err := h.client.PullRequests.ListReviews(ctx, h.owner, h.name, number, &github.ListOptions{Page: page, PerPage: gitHubPageSize})
+	items, resp, err := h.client.PullRequests.ListReviews(ctx, h.owner, h.name, number,
+		&github.ListOptions{Page: page, PerPage: gitHubPageSize})
 	return convertAll(items, func(r *github.PullRequestReview) Review {
 		switch r.GetState() {
 		case "APPROVED", "CHANGES_REQUESTED", "DISMISSED":

@@ -37,9 +37,13 @@ func (gitLabProvider) info() providerInfo {
 func (gitLabProvider) apiURL(web *url.URL) *url.URL { return web.JoinPath("api/v4/") }
 
 func (gitLabProvider) newForge(addr address, _ Config, cred credential) (forge, error) {
-	client, err := gitlab.NewAuthSourceClient(gitlab.Unauthenticated{}, // apiTransport adds the token
-		gitlab.WithBaseURL(addr.apiURL().String()), gitlab.WithHTTPClient(addr.newHTTPClient(cred)), gitlab.WithoutRetries(),
-		gitlab.WithURLWarningLogger(slog.New(slog.DiscardHandler)))
+	client, err := gitlab.NewAuthSourceClient(
+		gitlab.Unauthenticated{}, // apiTransport adds the token
+		gitlab.WithBaseURL(addr.apiURL().String()),
+		gitlab.WithHTTPClient(addr.newHTTPClient(cred)),
+		gitlab.WithoutRetries(),
+		gitlab.WithURLWarningLogger(slog.New(slog.DiscardHandler)),
+	)
 	return &gitLab{addr.path, client}, err
 }
 
@@ -73,6 +77,7 @@ func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (WebhookEvent, er
 		} `json:"merge_request"`
 	}
 	err := json.Unmarshal(body, &payload)
+
 	event := WebhookEvent{Repository: payload.Project.Path}
 	switch payload.Kind {
 	case "push", "tag_push":
@@ -186,12 +191,14 @@ func (h *gitLab) listComments(ctx context.Context, number int, _ time.Time, page
 }
 
 func (h *gitLab) createComment(ctx context.Context, number int, body string) error {
-	_, _, err := h.client.Notes.CreateMergeRequestNote(h.path, int64(number), &gitlab.CreateMergeRequestNoteOptions{Body: &body}, gitlab.WithContext(ctx))
+	_, _, err := h.client.Notes.CreateMergeRequestNote(h.path, int64(number),
+		&gitlab.CreateMergeRequestNoteOptions{Body: &body}, gitlab.WithContext(ctx))
 	return err
 }
 
 func (h *gitLab) editComment(ctx context.Context, number int, id int64, body string) error {
-	_, _, err := h.client.Notes.UpdateMergeRequestNote(h.path, int64(number), id, &gitlab.UpdateMergeRequestNoteOptions{Body: &body}, gitlab.WithContext(ctx))
+	_, _, err := h.client.Notes.UpdateMergeRequestNote(h.path, int64(number), id,
+		&gitlab.UpdateMergeRequestNoteOptions{Body: &body}, gitlab.WithContext(ctx))
 	return err
 }
 
@@ -207,6 +214,7 @@ func (h *gitLab) userRole(ctx context.Context, user string) (Role, error) {
 	if err != nil || id == 0 {
 		return None, err
 	}
+
 	member, _, err := h.client.ProjectMembers.GetInheritedProjectMember(h.path, id, gitlab.WithContext(ctx))
 	switch {
 	case err != nil, member == nil, member.State != "active":
@@ -260,11 +268,13 @@ func (h *gitLab) listReviews(ctx context.Context, number, _ int) ([]Review, int,
 	if err != nil || approvals == nil {
 		return nil, 0, err
 	}
+
 	versions, err := readAllPages(maxReviews, func(page int) ([]*gitlab.MergeRequestDiffVersion, int, error) {
 		opts := &gitlab.GetMergeRequestDiffVersionsOptions{ListOptions: gitLabOptions(page)}
 		items, resp, err := h.client.MergeRequests.GetMergeRequestDiffVersions(h.path, int64(number), opts, gitlab.WithContext(ctx))
 		return withoutNils(items), nextGitLabPage(resp, page, len(items)), err
 	})
+
 	return convertAll(approvals.ApprovedBy, func(a *gitlab.MergeRequestApproverUser) Review {
 		switch {
 		case a.User == nil:

@@ -51,10 +51,12 @@ func (h *gitLab) replaceStatus(ctx context.Context, s commitstatus.Status) error
 	if s.State == commitstatus.Pending {
 		return h.replacePendingJobs(ctx, s, pending)
 	}
+
 	job, err := h.setStatus(ctx, s)
 	if err != nil || job == nil {
 		return err
 	}
+
 	// If a pipeline has started since the status became pending, the older pipeline would wait for ever.
 	older := slices.DeleteFunc(pending, func(other *gitlab.CommitStatus) bool { return other.PipelineID == job.PipelineID })
 	return h.finishJobs(ctx, s, older, gitLabStates[s.State])
@@ -71,6 +73,7 @@ func (h *gitLab) replacePendingJobs(ctx context.Context, s commitstatus.Status, 
 			return &Error{Class: commitstatus.ErrTooSoon}
 		}
 	}
+
 	if err := h.finishJobs(ctx, s, pending, gitlab.Canceled); err != nil {
 		return err
 	}
@@ -97,6 +100,7 @@ func (h *gitLab) finishJobs(ctx context.Context, s commitstatus.Status, jobs []*
 		opts.State = state
 		opts.Ref = &job.Ref
 		opts.PipelineID = &job.PipelineID
+
 		_, _, err := h.client.Commits.SetCommitStatus(h.path, s.Commit, opts, gitlab.WithContext(ctx))
 		if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrRefused) {
 			return err

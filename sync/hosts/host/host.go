@@ -77,9 +77,10 @@ type PullRequest struct {
 	Base    string // branch to merge into
 	// BaseCommit is the tip of Base when the list was made.
 	BaseCommit string
-	Author     string
-	Fork       bool   // the head comes from another repository
-	URL        string // its web page
+
+	Author string
+	Fork   bool   // the head comes from another repository
+	URL    string // its web page
 	// Updated is the time of the last change, including comments but not all reviews. Its resolution is one second.
 	Updated time.Time
 }
@@ -135,10 +136,12 @@ type Config struct {
 	Kind Kind
 	// URL is the host's web address, if it is not that of the repository: https://git.example.com/gitea.
 	URL string
+
 	// TokenFile holds an access token and is read anew for each request, so that it may be rotated.
 	TokenFile string
 	// App authenticates as a GitHub App instead of with a token.
 	App App
+
 	// Notes posts the statuses if the kind is Git.
 	Notes commitstatus.Poster
 	// Transport, if set, replaces the network.
@@ -160,6 +163,7 @@ func Open(cfg Config) (Host, error) {
 	if addr.kind == Git {
 		return plainGit{cfg.Notes}, nil
 	}
+
 	addr.transport = cfg.Transport
 	cred, err := cfg.newCredential(addr.kind)
 	if err != nil {

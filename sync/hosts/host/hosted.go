@@ -60,6 +60,7 @@ func (h hostedRepo) Post(ctx context.Context, s commitstatus.Status) error {
 	if err != nil {
 		return err
 	}
+
 	err = h.wrapError(ctx, "post a status", h.postStatus(ctx, s))
 	if errors.Is(err, ErrRejected) { // tells the queue of commit statuses not to retry
 		return fmt.Errorf("%w: %w", commitstatus.ErrRejected, err)

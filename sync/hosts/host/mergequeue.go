@@ -34,6 +34,7 @@ func (h hostedRepo) MergeGroups(ctx context.Context, branch string) ([]PullReque
 	if !ok {
 		return nil, nil
 	}
+
 	groups, err := queue.listMergeGroups(ctx, branch)
 	if err == nil {
 		groups, err = resolveBaseCommits(ctx, groups, h.branchTip)

@@ -28,11 +28,13 @@ func readAllPages[T any](maxItems int, read func(page int) (items []T, next int,
 			err = &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its answer cannot be read: %v", recovered)}
 		}
 	}()
+
 	for page := 1; page != 0; {
 		items, next, err := read(page)
 		if err != nil {
 			return nil, err
 		}
+
 		all = append(all, items...)
 		noProgress := next != 0 && (next <= page || len(items) == 0)
 		if len(all) > maxItems || noProgress {
@@ -45,13 +47,18 @@ func readAllPages[T any](maxItems int, read func(page int) (items []T, next int,
 
 // resolveBaseCommits validates pull requests, sets their BaseCommit with one call of tip per base branch, and sorts them by
 // number. BaseCommit stays empty if the base branch no longer exists.
-func resolveBaseCommits(ctx context.Context, all []PullRequest, tip func(ctx context.Context, branch string) (string, error)) ([]PullRequest, error) {
+func resolveBaseCommits(
+	ctx context.Context,
+	all []PullRequest,
+	tip func(ctx context.Context, branch string) (string, error),
+) ([]PullRequest, error) {
 	tips := map[string]string{}
 	for i := range all {
 		pr := &all[i]
 		if pr.Number <= 0 || !commitID.MatchString(pr.Head) || pr.Base == "" {
 			return nil, &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("pull request %d has no head or no base", pr.Number)}
 		}
+
 		if _, known := tips[pr.Base]; !known {
 			commit, err := tip(ctx, pr.Base)
 			if err != nil && !errors.Is(classifyError(ctx, err), ErrNotFound) {
@@ -61,6 +68,7 @@ func resolveBaseCommits(ctx context.Context, all []PullRequest, tip func(ctx con
 		}
 		pr.BaseCommit = tips[pr.Base]
 	}
+
 	slices.SortFunc(all, func(a, b PullRequest) int { return a.Number - b.Number })
 	return all, nil
 }
@@ -69,6 +77,7 @@ func resolveBaseCommits(ctx context.Context, all []PullRequest, tip func(ctx con
 func latestReviews(all []Review) []Review {
 	all = slices.DeleteFunc(all, func(r Review) bool { return r == Review{} })
 	slices.SortStableFunc(all, func(a, b Review) int { return a.At.Compare(b.At) })
+
 	last := map[string]Review{}
 	for _, r := range all {
 		last[r.Author] = r

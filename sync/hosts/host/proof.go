@@ -58,18 +58,20 @@ func parseStandardWebhook(header http.Header, secret string) (Proof, bool) {
 	if err != nil || id == "" {
 		return Proof{}, false
 	}
+
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, signingPrefix))
 	if err != nil || len(key) == 0 {
 		return Proof{}, false
 	}
-	p := Proof{signedPrefix: id + "." + timestamp + ".", timestamp: time.Unix(seconds, 0), key: key}
+
+	proof := Proof{signedPrefix: id + "." + timestamp + ".", timestamp: time.Unix(seconds, 0), key: key}
 	for field := range strings.FieldsSeq(header.Get("Webhook-Signature")) {
 		version, signature, _ := strings.Cut(field, ",")
 		if sum, err := base64.StdEncoding.DecodeString(signature); err == nil && version == "v1" {
-			p.signatures = append(p.signatures, sum)
+			proof.signatures = append(proof.signatures, sum)
 		}
 	}
-	return p, len(p.signatures) > 0
+	return proof, len(proof.signatures) > 0
 }
 
 // Verify reports whether the proof authenticates the delivery. It compares in constant time.
@@ -79,9 +81,11 @@ func (p Proof) Verify(body []byte, secret string, now time.Time) bool {
 		want := sha256.Sum256([]byte(secret)) // hashing gives both the same length
 		return subtle.ConstantTimeCompare(got[:], want[:]) == 1
 	}
+
 	if !p.timestamp.IsZero() && now.Sub(p.timestamp).Abs() > maxTimestampSkew {
 		return false
 	}
+
 	mac := hmac.New(sha256.New, p.key)
 	mac.Write([]byte(p.signedPrefix))
 	mac.Write(body)

@@ -28,12 +28,14 @@ func (h hostedRepo) upsertComment(ctx context.Context, number int, sticky Sticky
 	if err != nil {
 		return err
 	}
+
 	all, err := h.listOwnComments(ctx, number)
 	if err != nil {
 		return err
 	}
 	ours := slices.DeleteFunc(all, func(c Comment) bool { return !strings.HasPrefix(c.Body, sticky.marker()) })
 	slices.SortFunc(ours, func(a, b Comment) int { return cmp.Compare(a.ID, b.ID) })
+
 	if len(ours) == 0 {
 		return h.createComment(ctx, number, body)
 	}
@@ -42,6 +44,7 @@ func (h hostedRepo) upsertComment(ctx context.Context, number int, sticky Sticky
 			return err
 		}
 	}
+
 	for _, duplicate := range ours[1:] {
 		if err := h.deleteComment(ctx, number, duplicate.ID); err != nil {
 			return err
@@ -56,13 +59,13 @@ var anyMarker = regexp.MustCompile(`^<!-- quorate:([A-Za-z0-9][A-Za-z0-9-]{0,63}
 func (h hostedRepo) StickyComments(ctx context.Context, number int) (map[string]Comment, error) {
 	all, err := h.listOwnComments(ctx, number)
 	ours := map[string]Comment{}
-	for _, c := range all {
-		name := anyMarker.FindStringSubmatch(c.Body)
-		if name == nil {
+	for _, comment := range all {
+		match := anyMarker.FindStringSubmatch(comment.Body)
+		if match == nil {
 			continue
 		}
-		if other, known := ours[name[1]]; !known || c.ID < other.ID {
-			ours[name[1]] = c
+		if other, known := ours[match[1]]; !known || comment.ID < other.ID {
+			ours[match[1]] = comment
 		}
 	}
 	return ours, h.wrapError(ctx, fmt.Sprintf("read our comments on %s %d", h.pullRequestTerm(), number), err)
@@ -77,6 +80,7 @@ func (h hostedRepo) listOwnComments(ctx context.Context, number int) ([]Comment,
 	if me == "" {
 		return nil, &Error{Class: ErrUnavailable, Detail: "it does not say who we are"}
 	}
+
 	all, err := h.Comments(ctx, number, time.Time{})
 	return slices.DeleteFunc(all, func(c Comment) bool { return !strings.EqualFold(c.Author, me) }), err
 }
@@ -119,10 +123,12 @@ func TruncateMarkdown(body string, limit int, note func(kept, lines int) string)
 	if len(body) <= limit {
 		return body
 	}
+
 	lines := strings.SplitAfter(body, "\n")
 	if longest := limit / 2; len(lines[0]) > longest {
 		lines[0] = strings.ToValidUTF8(lines[0][:longest], "") + "…\n" // better than dropping everything
 	}
+
 	reserved := len("\n\n\n") + len(note(len(lines), len(lines)))
 	var kept, size int
 	var open, openAtCut openBlocks
@@ -135,6 +141,7 @@ func TruncateMarkdown(body string, limit int, note func(kept, lines int) string)
 		kept = i + 1
 		openAtCut = open
 	}
+
 	return strings.Join(lines[:kept], "") + openAtCut.closingText() + "\n\n" + note(kept, len(lines)) + "\n"
 }
 
@@ -156,6 +163,7 @@ func (n *openBlocks) scanLine(line string) {
 		}
 		return
 	}
+
 	if n.fence == "" {
 		n.details = max(0, n.details+strings.Count(line, "<details")-strings.Count(line, "</details>"))
 	}

@@ -92,6 +92,7 @@ func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err := x.checkRequest(req); err != nil {
 		return nil, err
 	}
+
 	ctx := req.Context()
 	req = req.Clone(ctx)
 	req.Header.Set("User-Agent", userAgent)
@@ -103,10 +104,12 @@ func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		// GitHub, GitLab and Gitea accept every type of token as a bearer token.
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
+
 	resp, err := x.next.RoundTrip(req)
 	if err != nil {
 		return nil, classifyError(ctx, err)
 	}
+
 	if resp.StatusCode == http.StatusMovedPermanently {
 		// Gitea answers writes to a renamed repository with 301, which net/http would follow with a GET. 308 keeps method and body.
 		resp.StatusCode = http.StatusPermanentRedirect
@@ -121,8 +124,12 @@ func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 // checkRequest rejects a request to another origin, and any request while the host's rate limit is in effect.
 func (x *apiTransport) checkRequest(req *http.Request) error {
 	if req.URL.Scheme != x.origin.Scheme || req.URL.Host != x.origin.Host {
-		return &Error{Class: ErrMoved, Detail: x.origin.Host + " sends us to " + req.URL.Host + ", where our credential does not belong; check --host-url too"}
+		return &Error{
+			Class:  ErrMoved,
+			Detail: x.origin.Host + " sends us to " + req.URL.Host + ", where our credential does not belong; check --host-url too",
+		}
 	}
+
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if time.Now().Before(x.rateLimitedUntil) {
@@ -136,6 +143,7 @@ func (x *apiTransport) handleErrorResponse(req *http.Request, resp *http.Respons
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorResponseBytes)) // a partial body is good enough
 	apiErr := &Error{Status: resp.StatusCode, Detail: parseErrorDetail(body, req.Header.Get("Authorization"))}
+
 	if until, limited := parseRateLimit(resp, body, time.Now()); limited {
 		x.mu.Lock()
 		defer x.mu.Unlock()
@@ -181,6 +189,7 @@ func parseRateLimit(resp *http.Response, body []byte, now time.Time) (time.Time,
 	delay, hasDelay := parseRetryAfter(header, now)
 	mentionsLimit := bytes.Contains(bytes.ToLower(body), []byte("rate limit"))
 	quotaSpent := header.Get("X-RateLimit-Remaining") == "0" || header.Get("RateLimit-Remaining") == "0"
+
 	switch resp.StatusCode {
 	case http.StatusTooManyRequests:
 	case http.StatusForbidden:
@@ -194,6 +203,7 @@ func parseRateLimit(resp *http.Response, body []byte, now time.Time) (time.Time,
 	default:
 		return time.Time{}, false
 	}
+
 	if !hasDelay && (quotaSpent || !mentionsLimit) {
 		delay, hasDelay = parseRateLimitReset(header, now)
 	}
@@ -236,6 +246,7 @@ func parseErrorDetail(body []byte, authorization string) string {
 	if json.Unmarshal(body, &response) != nil {
 		return ""
 	}
+
 	var parts []string
 	for _, part := range []json.RawMessage{response.Message, response.Error, response.Errors} {
 		var text string
@@ -246,6 +257,7 @@ func parseErrorDetail(body []byte, authorization string) string {
 			parts = append(parts, text)
 		}
 	}
+
 	text := strings.Join(parts, ": ")
 	if _, token, ok := strings.Cut(authorization, " "); ok && token != "" {
 		text = strings.ReplaceAll(text, token, "(our token)")

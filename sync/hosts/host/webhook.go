@@ -41,6 +41,7 @@ func parseGitHubStyleEvent(eventType string, body []byte) (WebhookEvent, error) 
 		} `json:"issue"`
 	}
 	err := json.Unmarshal(body, &payload)
+
 	event := WebhookEvent{Repository: payload.Repository.FullName}
 	switch eventType {
 	case "push":
