@@ -89,6 +89,7 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (none host.Web
 	if rejected := validateRequest(r); rejected != nil {
 		return none, rejected
 	}
+
 	secret, err := h.cfg.Secret()
 	if err != nil {
 		h.cfg.Log.Error("the webhook's secret cannot be read", "error", err)
@@ -98,6 +99,7 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (none host.Web
 	if !ok {
 		return none, errUnsigned
 	}
+
 	body, rejected := h.readBody(w, r, proof)
 	if rejected != nil {
 		return none, rejected
@@ -105,6 +107,8 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (none host.Web
 	if !proof.Verify(body, secret, time.Now()) {
 		return none, errUnsigned
 	}
+
+	// Only authentic deliveries are remembered, so that a forged one cannot fill the replay cache.
 	if !h.markSeen(body) {
 		return none, &rejection{http.StatusConflict, "this delivery was taken before"}
 	}
@@ -121,26 +125,29 @@ const maxUnauthenticatedReads = 16
 func (h *Handler) trackRead(abort func()) (done func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	h.abortReads = append(h.abortReads, &abort)
 	if len(h.abortReads) > maxUnauthenticatedReads {
 		(*h.abortReads[0])()
 		h.abortReads = h.abortReads[1:]
 	}
+
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		abort = func() {}
+		abort = func() {} // abortReads points to this variable, so a finished read is never aborted
 	}
 }
 
-func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, p host.Proof) ([]byte, *rejection) {
-	if p.IsSignature() { // otherwise the headers have already authenticated the sender
+func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, proof host.Proof) ([]byte, *rejection) {
+	if proof.IsSignature() { // otherwise the headers have already authenticated the sender
 		done := h.trackRead(func() {
 			// A writer without deadlines, such as a test recorder, already has the body in memory.
 			_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0))
 		})
 		defer done()
 	}
+
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 	if _, large := errors.AsType[*http.MaxBytesError](err); large {
 		return nil, errTooLarge
@@ -157,8 +164,10 @@ func (h *Handler) parseEvent(header http.Header, body []byte) (host.WebhookEvent
 	if err != nil {
 		return event, &rejection{http.StatusBadRequest, "the delivery is no JSON of the sort that is expected"}
 	}
+
 	if isRelevant(event) && !strings.EqualFold(event.Repository, h.cfg.Repository) {
-		reason := fmt.Sprintf("the delivery is about another repository, %.200q; if that is the new name, set --repo to its URL", event.Repository)
+		reason := fmt.Sprintf("the delivery is about another repository, %.200q; if that is the new name, set --repo to its URL",
+			event.Repository)
 		return event, &rejection{http.StatusUnprocessableEntity, reason}
 	}
 	return event, nil
@@ -189,10 +198,12 @@ const maxSeenDeliveries = 10_000
 func (h *Handler) markSeen(body []byte) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	sum := sha256.Sum256(body)
 	if h.seen[sum] {
 		return false
 	}
+
 	if len(h.seen) >= maxSeenDeliveries {
 		clear(h.seen)
 	}
