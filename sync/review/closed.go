@@ -32,6 +32,7 @@ func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.P
 	for _, group := range s.mergeGroups {
 		heads[group.listed.Head] = true
 	}
+
 	for _, status := range s.cfg.PendingStatuses() {
 		var why condition.Condition
 		switch {
@@ -44,6 +45,7 @@ func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.P
 		default:
 			continue
 		}
+
 		s.postStatuses(ctx, commitstatus.Status{
 			Commit:      status.Commit,
 			Context:     status.Context,

@@ -38,50 +38,55 @@ func parseCommand(body string) (command string, isCommand bool) {
 }
 
 // runCommands runs and answers each unanswered command, oldest first.
-func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, p *pullState) error {
+func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, pull *pullState) error {
 	ownComments, err := s.cfg.Host.StickyComments(ctx, pr.Number)
 	if err != nil {
 		return err
 	}
-	cc := commandContext{pr, p, ownComments}
+	cc := commandContext{pr, pull, ownComments}
 	cc.restoreForkPermission()
+
 	comments, err := s.cfg.Host.Comments(ctx, pr.Number, time.Time{})
 	if err != nil {
 		return err
 	}
+
 	answers := len(ownComments)
-	for _, c := range comments {
-		name := fmt.Sprintf("answer-%d", c.ID)
-		command, isCommand := parseCommand(c.Body)
+	for _, comment := range comments {
+		name := fmt.Sprintf("answer-%d", comment.ID)
+		command, isCommand := parseCommand(comment.Body)
 		if _, answered := ownComments[name]; !isCommand || answered || answers >= maxAnswers {
 			continue
 		}
-		text, err := s.executeCommand(ctx, cc, c, command)
+
+		text, err := s.executeCommand(ctx, cc, comment, command)
 		if err != nil {
 			return err
 		}
-		reply := host.StickyComment{Name: name, Body: codeSpan(c.Author) + ": " + text + "\n"}
+		reply := host.StickyComment{Name: name, Body: codeSpan(comment.Author) + ": " + text + "\n"}
 		if err := s.cfg.Host.UpsertComment(ctx, pr.Number, reply); err != nil {
 			return err
 		}
 		answers++
-		s.cfg.Log.Info("command", "number", pr.Number, "by", c.Author, "verb", shortenText(command), "comment", c.ID)
+		s.cfg.Log.Info("command", "number", pr.Number, "by", comment.Author, "verb", shortenText(command), "comment", comment.ID)
 	}
 	return nil
 }
 
 // executeCommand runs a command and returns the reply, which may be a refusal. It returns an error only if a retry could help.
-func (s *Service) executeCommand(ctx context.Context, cc commandContext, c host.Comment, command string) (string, error) {
+func (s *Service) executeCommand(ctx context.Context, cc commandContext, comment host.Comment, command string) (string, error) {
 	if command != "plan" {
 		return "the only command is `/quorate plan`.", nil
 	}
-	role, err := s.cfg.Host.Role(ctx, c.Author)
+
+	role, err := s.cfg.Host.Role(ctx, comment.Author)
 	if err != nil {
 		return "", err
 	}
-	if refusal := s.findPlanRefusal(cc, c, role); refusal != "" {
+	if refusal := s.findPlanRefusal(cc, comment, role); refusal != "" {
 		return codeSpan(refusal), nil
 	}
+
 	cc.state.permittedHead = cc.pr.Head
 	cc.state.plans = nil
 	cc.state.lastComment = "" // rewrite the comment too, in case a user edited it
@@ -89,13 +94,13 @@ func (s *Service) executeCommand(ctx context.Context, cc commandContext, c host.
 }
 
 // findPlanRefusal returns why "/quorate plan" from a user with the given role is refused, or an empty string.
-func (s *Service) findPlanRefusal(cc commandContext, c host.Comment, role host.Role) string {
+func (s *Service) findPlanRefusal(cc commandContext, comment host.Comment, role host.Role) string {
 	switch {
-	case c.Edited:
+	case comment.Edited:
 		return "edited comments are ignored, because other users can edit them; write a new one"
 	case role < host.Write:
 		return "plan needs write permission"
-	case time.Since(c.At) > maxCommandAge:
+	case time.Since(comment.At) > maxCommandAge:
 		return "this comment is too old, because Quorate was not running; comment again if you still want it"
 	case len(cc.state.impact.changes) == 0:
 		return "this pull request has no cluster that could be planned"
@@ -104,21 +109,21 @@ func (s *Service) findPlanRefusal(cc commandContext, c host.Comment, role host.R
 	case s.cfg.NoSandbox != nil:
 		return condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()
 	}
-	return cc.checkHeadWasSeen(c)
+	return cc.checkHeadWasSeen(comment)
 }
 
 // headMark returns the hidden line at the top of the plan comment that records which commit the comment shows.
 func headMark(head string) string { return "<!-- head " + head + " -->" }
 
-// checkHeadWasSeen returns a refusal unless the plan comment showed the current head before c was written. Git hosts have
+// checkHeadWasSeen returns a refusal unless the plan comment showed the current head before comment was written. Git hosts have
 // timestamps of whole seconds, so a comment from the same second may have come first.
-func (cc commandContext) checkHeadWasSeen(c host.Comment) string {
+func (cc commandContext) checkHeadWasSeen(comment host.Comment) string {
 	plan := cc.ownComments[commentName]
 	_, body, _ := strings.Cut(plan.Body, "\n") // the first line has the comment's name
 	if !strings.HasPrefix(body, headMark(cc.pr.Head)) {
 		return fmt.Sprintf("commit %.12s was pushed after the plan that you saw; review it, and comment again", cc.pr.Head)
 	}
-	if !c.At.After(plan.At) {
+	if !comment.At.After(plan.At) {
 		return "the plan above is newer than your comment; review it, and comment again"
 	}
 	return ""

@@ -41,17 +41,20 @@ func (res reviewResult) renderComment() string {
 	if len(res.impact.invalidClusters) > 0 {
 		fmt.Fprintf(&b, "\nNot planned, because the manifests are invalid: %s.\n", codeSpanList(res.impact.invalidClusters))
 	}
+
 	groups := res.groupByHeadline()
 	for _, plans := range groups {
 		res.writeSummary(&b, plans)
 	}
 	res.writeProblems(&b)
 	res.writeRuleChanges(&b)
+
 	// All summaries come before any details, so that the host's limit on a comment never hides one.
 	bytesPerPlan := max(500, (maxPlanBytes-b.Len())/max(1, len(res.plans)))
 	for _, plan := range slices.Concat(groups...) {
 		plan.writeDetails(&b, bytesPerPlan, len(res.plans) > 1)
 	}
+
 	res.writeFooter(&b)
 	return b.String()
 }
@@ -72,6 +75,7 @@ func (res reviewResult) groupByHeadline() (groups [][]clusterPlan) {
 	slices.SortStableFunc(plans, func(a, b clusterPlan) int {
 		return cmp.Or(severity(b.state)-severity(a.state), cmp.Compare(b.risk, a.risk))
 	})
+
 	for _, plan := range plans {
 		i := slices.IndexFunc(groups, func(g []clusterPlan) bool {
 			return g[0].summary.Headline == plan.summary.Headline && g[0].state == plan.state
@@ -114,6 +118,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 			plan.summary.Add("Needs", res.listRequirements(plan)...)
 		}
 		plan.summary.AddRisk(plan.listRisks()...)
+
 		names = append(names, plan.name)
 		summaries = append(summaries, plan.summary)
 		for _, note := range plan.notes {
@@ -122,6 +127,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 			}
 		}
 	}
+
 	b.WriteString("\n" + render.Merge(names, summaries).Markdown(strings.Join(names, ", ")))
 	for _, note := range notes {
 		fmt.Fprintf(b, "\n%s\n", render.EscapeProse(printable.Shorten(note, maxNote)))
@@ -138,20 +144,21 @@ func (res reviewResult) writeProblems(b *strings.Builder) {
 	if len(all) == 0 {
 		return
 	}
+
 	fmt.Fprintf(b, "\n**%s in the manifests**\n\n", printable.Count(len(all), "problem"))
-	for _, p := range all[:min(len(all), maxListed)] {
-		location := p.File
-		if p.Line > 0 {
-			location = fmt.Sprintf("%s:%d", p.File, p.Line)
+	for _, problem := range all[:min(len(all), maxListed)] {
+		location := problem.File
+		if problem.Line > 0 {
+			location = fmt.Sprintf("%s:%d", problem.File, problem.Line)
 		}
-		if p.Path != "" {
-			location = location + " " + p.Path
+		if problem.Path != "" {
+			location = location + " " + problem.Path
 		}
 		warning := ""
-		if p.Severity != desired.Error {
+		if problem.Severity != desired.Error {
 			warning = "warning, "
 		}
-		fmt.Fprintf(b, "- %s%s: %s\n", warning, codeSpan(location), codeSpan(p.Message))
+		fmt.Fprintf(b, "- %s%s: %s\n", warning, codeSpan(location), codeSpan(problem.Message))
 	}
 	if more := len(all) - maxListed; more > 0 {
 		fmt.Fprintf(b, "- %s; `quorate validate` lists them all\n", printable.AndMore(more))
@@ -167,6 +174,7 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 		fmt.Fprintf(b, "\n%s is valid, and no cluster gets different rules.\n", codeSpan(rules.File))
 		return
 	}
+
 	b.WriteString("\n**The rules change**\n\n")
 	for _, c := range res.impact.ruleChanges[:min(len(res.impact.ruleChanges), maxListed)] {
 		scope := "of all clusters together"
@@ -181,6 +189,7 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 	if more := len(res.impact.ruleChanges) - maxListed; more > 0 {
 		fmt.Fprintf(b, "- %s\n", printable.AndMore(more))
 	}
+
 	b.WriteString("\nThe new rules apply from the merge, also to rollouts in progress.\n")
 	if res.impact.baseRules.HasApprovals() {
 		b.WriteString("This pull request needs every approval that the current rules name, in any environment.\n")
@@ -193,6 +202,7 @@ func (plan clusterPlan) writeDetails(b *strings.Builder, maxBytes int, foldByClu
 	if plan.details == "" {
 		return
 	}
+
 	body := host.TruncateMarkdown(plan.details, maxBytes, func(kept, lines int) string {
 		return fmt.Sprintf("**Truncated** after %d of %d lines. %s.", kept, lines, plan.fullPlanHint())
 	})

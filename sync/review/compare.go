@@ -20,11 +20,13 @@ type change struct {
 	removed bool
 	// addedConfirmations are the IDs that the pull request adds to quorate.dev/confirm.
 	addedConfirmations []string
+
 	// trustedStore is true if the base branch also names the cluster's state store, so that it is safe to read.
 	trustedStore bool
 	// described is true if the base branch has the cluster, or its quorate.yaml lists it under adopt, as an existing cluster that
 	// a pull request may add.
 	described bool
+
 	// filesHash is the hash of the cluster's files in the merge result.
 	filesHash string
 	// base is the cluster on the base branch, or nil if it is new or invalid there. baseHash is the hash of its files, if any.
@@ -38,20 +40,24 @@ type pullImpact struct {
 	// alreadyMerged is true if the base branch already contains the pull request. A Git host can still list it as open just after
 	// the merge. Its comment must then keep showing what the reviewers approved.
 	alreadyMerged bool
-	changes       []change // sorted by cluster name
-	problems      []desired.Problem
+
+	changes  []change // sorted by cluster name
+	problems []desired.Problem
 	// conflicts are the files that cannot be merged.
 	conflicts []string
 	// invalidClusters names the clusters of the base branch whose manifests the pull request makes invalid, sorted.
 	invalidClusters []string
+
 	// rulesChanged is true if the pull request changes quorate.yaml.
 	rulesChanged bool
 	// ruleChanges describes how the change to quorate.yaml affects the clusters.
 	ruleChanges []rules.Change
+
 	// baseClusters holds the clusters of the base branch, by name.
 	baseClusters map[string]desired.Cluster
 	// baseManifests maps each cluster of the base branch to the file that selects its rules, even if its manifests are invalid.
 	baseManifests map[string]string
+
 	// notExpanded counts the changed clusters whose templates kops has not expanded.
 	notExpanded int
 	// retry is true if kops could not be run for some cluster.
@@ -72,44 +78,50 @@ func (impact pullImpact) errorProblems() []desired.Problem {
 func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 	impact := pullImpact{baseClusters: manifests.Clusters(branch), baseManifests: manifestPaths(branch)}
 	mergedPaths := manifests.Paths(merged)
+
 	for _, path := range slices.Sorted(maps.Keys(merged)) {
-		u := merged[path]
-		if u.Hash == branch[path].Hash {
+		unit := merged[path]
+		if unit.Hash == branch[path].Hash {
 			continue
 		}
-		impact.addProblems(u)
-		if len(u.Errors()) > 0 {
-			for _, c := range branch[path].Clusters {
-				impact.invalidClusters = append(impact.invalidClusters, c.Name)
+
+		impact.addProblems(unit)
+		if len(unit.Errors()) > 0 {
+			for _, cluster := range branch[path].Clusters {
+				impact.invalidClusters = append(impact.invalidClusters, cluster.Name)
 			}
 			continue
 		}
-		for _, c := range u.Clusters {
+
+		for _, cluster := range unit.Clusters {
 			impact.changes = append(impact.changes, change{
-				name:               c.Name,
+				name:               cluster.Name,
 				path:               path,
-				want:               c,
-				addedConfirmations: findAddedConfirmations(impact.baseClusters[c.Name].Policy.Confirm, c.Policy.Confirm),
-				filesHash:          u.Hash,
+				want:               cluster,
+				addedConfirmations: findAddedConfirmations(impact.baseClusters[cluster.Name].Policy.Confirm, cluster.Policy.Confirm),
+				filesHash:          unit.Hash,
 			})
 		}
 	}
+
+	// A cluster counts as removed only if no unit has it any more. One that is missing from invalid files may still be meant to stay.
 	for _, path := range slices.Sorted(maps.Keys(branch)) {
 		if merged[path].Hash == branch[path].Hash || len(merged[path].Errors()) > 0 {
 			continue
 		}
-		for _, c := range branch[path].Clusters {
-			if len(mergedPaths[c.Name]) == 0 {
+		for _, cluster := range branch[path].Clusters {
+			if len(mergedPaths[cluster.Name]) == 0 {
 				impact.changes = append(impact.changes, change{
-					name:      c.Name,
+					name:      cluster.Name,
 					path:      path,
-					want:      c,
+					want:      cluster,
 					removed:   true,
 					filesHash: "gone" + branch[path].Hash,
 				})
 			}
 		}
 	}
+
 	impact.sortAndDeduplicate()
 	impact.addBases(branch)
 	return impact
@@ -152,6 +164,7 @@ func (impact pullImpact) markTrustedStores(defaultStore string) {
 			trusted[url] = true
 		}
 	}
+
 	for i, c := range impact.changes {
 		impact.changes[i].trustedStore = trusted[storeOf(c.want)]
 		for _, url := range c.want.CustomStores() {
@@ -184,6 +197,7 @@ func manifestPaths(units map[string]manifests.Unit) map[string]string {
 			paths[name] = file
 		}
 	}
+
 	for _, u := range units {
 		if len(u.Errors()) > 0 {
 			continue

@@ -33,6 +33,7 @@ type Config struct {
 	Path string
 	// Branch is the branch that the service applies. Pull requests into other branches are ignored.
 	Branch string
+
 	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
 	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
 	// base is the cluster on the base branch, or nil.
@@ -48,6 +49,7 @@ type Config struct {
 	Owner func(cluster string) string
 	// Rules validates quorate.yaml at a commit and returns its problems.
 	Rules func(commit string) []desired.Problem
+
 	// PublishPlan publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the
 	// commit. Both are empty if there is no page that reviewers can open.
 	PublishPlan func(p render.Page) (planURL, indexURL string)
@@ -57,6 +59,7 @@ type Config struct {
 	Shown *ShownPlans
 	// Rollouts reports how far merged changes have been applied, for a comment on their pull requests.
 	Rollouts Rollouts
+
 	// PlanForks enables planning pull requests from forks without a "/quorate plan" command.
 	PlanForks bool
 	// NoSandbox, if set, is the reason why kops cannot be sandboxed. Pull requests from forks are then never planned.

@@ -28,7 +28,7 @@ type loader struct {
 // loadPull fetches a pull request and finds what merging it would change. A problem that the author must fix is recorded in the
 // result's refused field, and is not returned as an error.
 func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pullState, error) {
-	p := &pullState{}
+	pull := &pullState{}
 	if err := l.fetchRef(ctx, "refs/heads/"+pr.Base, pr.BaseCommit); err != nil {
 		return nil, err
 	}
@@ -36,28 +36,35 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 	if err != nil {
 		return nil, err
 	}
+
 	impact, err := l.computeImpact(ctx, pr, book, mayPlan)
 	impact.baseRulebook = book // also for a pull request that is refused, so that it does not count as needing no approval
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
-		p.refused = condition.Of(condition.PullRequestTooLarge, "why", gitrepo.DescribeExcess(err))
+		pull.refused = condition.Of(condition.PullRequestTooLarge, "why", gitrepo.DescribeExcess(err))
 	case errors.Is(err, gitrepo.ErrMalformed):
-		p.refused = condition.Of(condition.PullRequestMalformed)
+		pull.refused = condition.Of(condition.PullRequestMalformed)
 	case errors.Is(err, gitrepo.ErrUnrelated):
-		p.refused = condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
+		pull.refused = condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
 	case err != nil:
 		return nil, err
 	}
-	if n := max(len(impact.changes), impact.notExpanded); n > l.cfg.MaxClusters {
-		p.refused = condition.Of(condition.PullRequestTooLarge, "why", fmt.Sprintf("it touches %d clusters, and the limit is %d", n, l.cfg.MaxClusters))
+
+	if touched := max(len(impact.changes), impact.notExpanded); touched > l.cfg.MaxClusters {
+		pull.refused = condition.Of(condition.PullRequestTooLarge,
+			"why", fmt.Sprintf("it touches %d clusters, and the limit is %d", touched, l.cfg.MaxClusters))
 		impact.changes = nil
 	}
-	p.impact = impact
+
+	pull.impact = impact
 	if len(impact.conflicts) > 0 {
-		files := condition.Long{Whole: printable.JoinFirst(impact.conflicts, 5, ", "), Short: printable.Count(len(impact.conflicts), "file")}
-		p.refused = condition.Of(condition.MergeConflict, "base", pr.Base, "files", files)
+		files := condition.Long{
+			Whole: printable.JoinFirst(impact.conflicts, 5, ", "),
+			Short: printable.Count(len(impact.conflicts), "file"),
+		}
+		pull.refused = condition.Of(condition.MergeConflict, "base", pr.Base, "files", files)
 	}
-	return p, nil
+	return pull, nil
 }
 
 // fetchRef fetches a ref into the mirror. It fails if the ref is no longer at the commit that the Git host listed.
@@ -85,15 +92,18 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 	if err != nil {
 		return pullImpact{}, err
 	}
+
 	impact := compareUnits(branch, merged)
 	impact.alreadyMerged = result.AlreadyMerged
 	impact.markTrustedStores(l.stateStore(pr.BaseCommit))
 	l.markDescribed(impact, pr.BaseCommit)
+
 	impact.conflicts = result.Conflicts
 	if len(impact.conflicts) > 0 {
 		impact.problems = nil // they may come from the half-merged files
 		return impact, nil
 	}
+
 	if impact.rulesChanged, err = l.haveRulesChanged(pr.BaseCommit, result.Commit); err != nil {
 		return impact, err
 	}
@@ -128,22 +138,31 @@ const kopsTimeout = time.Minute
 
 // readUnits reads the manifests of the base branch and of commit, the merge result. It runs kops on the merge result only if at
 // most MaxClusters clusters change, and expands its templates only if mayPlan is true.
-func (l *loader) readUnits(ctx context.Context, commit string, pr host.PullRequest, mayPlan bool) (branch, merged map[string]manifests.Unit, err error) {
+func (l *loader) readUnits(
+	ctx context.Context,
+	commit string,
+	pr host.PullRequest,
+	mayPlan bool,
+) (branch, merged map[string]manifests.Unit, err error) {
 	kops := func(ctx context.Context) manifests.Kops {
 		if l.cfg.Kops == nil {
 			return manifests.Kops{}
 		}
 		return l.unlockDuringKops(pr, l.cfg.Kops(ctx))
 	}
+
 	if branch, err = l.readUnitsAt(pr.BaseCommit, kops(ctx)); err != nil {
 		return nil, nil, err
 	}
+
+	// The merge result is read without kops first, to count the clusters that change.
 	if merged, err = l.readUnitsAt(commit, manifests.Kops{}); err != nil {
 		return nil, nil, err
 	}
-	if t := compareUnits(branch, merged); max(t.notExpanded, len(t.changes)) <= l.cfg.MaxClusters {
+	if impact := compareUnits(branch, merged); max(impact.notExpanded, len(impact.changes)) <= l.cfg.MaxClusters {
 		limited, cancel := context.WithTimeout(ctx, kopsTimeout)
 		defer cancel()
+
 		mergeKops := kops(limited)
 		if !mayPlan {
 			mergeKops.Expand = nil // the check for unknown fields can stay, because kops sees only field names

@@ -27,6 +27,7 @@ func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (reconcile.
 			return reconcile.Proposal{}, err
 		}
 	}
+
 	if c.removed {
 		c.want.Policy.Deletion = true // a deletion plan lists the resources that still exist
 	}
@@ -41,6 +42,7 @@ func planFromError(c change, err error) clusterPlan {
 	if why.Code != condition.ClaimConflict && why.Code != condition.ClusterNotManaged {
 		return failedPlan(c, why.Prefix("no plan: "))
 	}
+
 	plan := failedPlan(c, why)
 	plan.state = commitstatus.Failure
 	plan.summary.Headline = "refused"

@@ -36,9 +36,11 @@ func (p *progressCommenter) followMerged(ctx context.Context) {
 	if p.cfg.Rollouts.Tracker == nil {
 		return
 	}
+
 	byNumber := p.rolloutsByPullRequest(ctx)
 	maps.DeleteFunc(byNumber, func(_ int, records []rollouts.Record) bool { return !slices.ContainsFunc(records, needsComment) })
 	maps.DeleteFunc(p.written, func(number int, _ string) bool { return byNumber[number] == nil })
+
 	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
 		if err := p.updateProgress(ctx, number, byNumber[number]); err != nil && ctx.Err() == nil {
 			p.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
@@ -55,6 +57,8 @@ func (p *progressCommenter) rolloutsByPullRequest(ctx context.Context) map[int][
 			p.cfg.Rollouts.FindPullRequest(ctx, r)
 		}
 	}
+
+	// The records are read again, because FindPullRequest may have filled in their numbers.
 	byNumber := map[int][]rollouts.Record{}
 	for _, r := range tracker.All() {
 		number := r.PullRequest.Number
@@ -78,9 +82,12 @@ func (p *progressCommenter) updateProgress(ctx context.Context, number int, reco
 		}
 		p.written[number] = body
 	}
+
 	for _, shown := range records {
 		if needsComment(shown) && !shown.IsOpen() {
-			p.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) { r.Published.Comment = r.OfOwnChange().Ended.Equal(shown.Ended) })
+			p.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) {
+				r.Published.Comment = r.OfOwnChange().Ended.Equal(shown.Ended)
+			})
 		}
 	}
 	return nil

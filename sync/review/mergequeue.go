@@ -34,10 +34,12 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 		}
 		return
 	}
+
 	// The ref of a group can outlive its pull request.
 	listed = slices.DeleteFunc(listed, func(pr host.PullRequest) bool { return open[pr.Number].Number == 0 })
 	// A ref does not say which other pull requests the group includes, so one queued fork makes every group count as a fork.
 	hasFork := slices.ContainsFunc(listed, func(pr host.PullRequest) bool { return open[pr.Number].Fork })
+
 	groups := map[string]*mergeGroup{}
 	for _, pr := range listed {
 		pr.Fork = hasFork
@@ -47,6 +49,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 		}
 		group.listed = pr
 		groups[pr.HeadRef] = group
+
 		if !group.running && s.groupNeedsReview(ctx, group) {
 			s.queue.Add(workItem{mergeGroup: pr.HeadRef})
 		}
@@ -67,9 +70,11 @@ func (s *Service) reviewMergeGroup(ctx context.Context, ref string) (retry bool)
 	if group == nil {
 		return false
 	}
+
 	group.running = true
 	retry, err := s.planMergeGroup(kopsbin.ForPullRequest(ctx, group.listed.Fork), group)
 	group.running = false
+
 	retry = retry || err != nil
 	if retry && ctx.Err() == nil {
 		s.cfg.Log.Warn("cannot plan a merge group", "ref", ref, "error", err)
@@ -83,34 +88,34 @@ func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry 
 	pr := group.listed
 	// Only a user with write access can queue a pull request, and that permits the plan of a fork.
 	permitted := &pullState{permittedHead: pr.Head}
-	p, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, permitted))
+	pull, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, permitted))
 	if err != nil {
 		return false, err
 	}
 
-	p.lastSeen = pr
-	p.permittedHead = pr.Head
+	pull.lastSeen = pr
+	pull.permittedHead = pr.Head
 	if group.planned != nil {
-		p.plans = group.planned.plans
+		pull.plans = group.planned.plans
 	}
-	group.planned = p
-	if p.impact.alreadyMerged {
+	group.planned = pull
+	if pull.impact.alreadyMerged {
 		return false, nil // keep the status that allowed the merge
 	}
 
-	result := s.planPull(ctx, pr, p)
-	p.verdict = s.judgeMergeGroup(ctx, group, result)
+	result := s.planPull(ctx, pr, pull)
+	pull.verdict = s.judgeMergeGroup(ctx, group, result)
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
 
 	// An error would take the pull request out of the queue, although the retry may succeed.
-	if p.verdict.err != nil {
-		p.verdict.state = commitstatus.Pending
+	if pull.verdict.err != nil {
+		pull.verdict.state = commitstatus.Pending
 	}
 	s.postVerdict(ctx, result)
 	s.postStatuses(ctx, result.commitStatuses()...)
-	return p.needsRetry(), p.verdict.err
+	return pull.needsRetry(), pull.verdict.err
 }
 
 // judgeMergeGroup judges the plan of a merge group by the approvals of its pull requests.

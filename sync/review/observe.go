@@ -46,26 +46,29 @@ const digestChanging = "changing"
 
 // Observe must be called with the result of every reconcile. If the cluster has changed since its previous reconcile, the pull
 // requests that change it are planned again.
-func (w *ClusterWatch) Observe(cluster string, r reconcile.Result) {
+func (w *ClusterWatch) Observe(cluster string, result reconcile.Result) {
 	w.mu.Lock()
 	last := w.observations[cluster]
 	w.mu.Unlock()
-	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(r)}
+
+	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(result)}
 	switch {
-	case isMakingProgress(r.Status):
+	case isMakingProgress(result.Status):
 		next.aws = digestChanging
 		next.at = time.Time{}
-	case r.Err != nil:
+	case result.Err != nil:
 		return // a failed reconcile says nothing about the cluster
-	case next.aws == "" || next.aws == digestChanging || !r.Planned.At.Equal(last.at):
-		next.aws = digestAWSState(r.Planned)
-		next.at = r.Planned.At
+	case next.aws == "" || next.aws == digestChanging || !result.Planned.At.Equal(last.at):
+		next.aws = digestAWSState(result.Planned)
+		next.at = result.Planned.At
 	}
+
 	w.mu.Lock()
 	w.observations[cluster] = next
 	w.mu.Unlock()
+
 	// A reconcile observes AWS before it acts, so the digests do not reflect a change that it has just completed.
-	completedChange := r.Report.Acted() && !r.Status.Operation.InFlight
+	completedChange := result.Report.Acted() && !result.Status.Operation.InFlight
 	if next.aws != last.aws || next.blockers != last.blockers || completedChange {
 		w.MarkClusterChanged(cluster)
 	}
@@ -79,10 +82,10 @@ func isMakingProgress(s status.Status) bool {
 
 // digestBlockers returns a digest of what blocks changes to the cluster, and of node readiness. It uses only the codes of
 // conditions, because their messages contain times and counts.
-func digestBlockers(r reconcile.Result) [sha256.Size]byte {
-	text := fmt.Appendln(nil, len(r.Planned.Blockers))
-	text = fmt.Appendln(text, r.Hold.Code, r.Planned.ReportedDrift().Code)
-	if seen := r.Report.ControlPlane; seen != nil {
+func digestBlockers(result reconcile.Result) [sha256.Size]byte {
+	text := fmt.Appendln(nil, len(result.Planned.Blockers))
+	text = fmt.Appendln(text, result.Hold.Code, result.Planned.ReportedDrift().Code)
+	if seen := result.Report.ControlPlane; seen != nil {
 		for _, node := range seen.Nodes {
 			text = fmt.Appendln(text, node.Group, node.Ready())
 		}
@@ -97,8 +100,8 @@ func (w *ClusterWatch) Forget(cluster string) {
 	delete(w.observations, cluster)
 }
 
-// MarkClusterChanged records that a cluster has changed in AWS, so that its pull request plans are redone. If the cluster has no such plans,
-// the Git host is not polled.
+// MarkClusterChanged records that a cluster has changed in AWS, so that its pull request plans are redone. If the cluster has no
+// such plans, the Git host is not polled.
 func (w *ClusterWatch) MarkClusterChanged(cluster string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -125,6 +128,7 @@ func (s *Service) unwatchClusters() {
 			pulls = append(pulls, group.planned)
 		}
 	}
+
 	touched := map[string]bool{}
 	for _, p := range pulls {
 		for _, c := range p.impact.changes {

@@ -20,35 +20,36 @@ type alsoPending struct {
 
 // separatePending makes the summary, the details and the status text of a plan describe the pull request's own changes, with
 // the rest beside them. The risks stay those of the whole plan, because one confirmation can release all of it.
-func (plan *clusterPlan) separatePending(p reconcile.Proposal) {
-	if p.Undivided != nil {
-		plan.notes = append(plan.notes, fmt.Sprintf("This plan may include drift and earlier commits, which cannot be told from this pull request: %v.", p.Undivided))
+func (plan *clusterPlan) separatePending(proposal reconcile.Proposal) {
+	if proposal.Undivided != nil {
+		plan.notes = append(plan.notes, fmt.Sprintf(
+			"This plan may include drift and earlier commits, which cannot be told from this pull request: %v.", proposal.Undivided))
 	}
-	if !p.Canceled.Empty() {
-		plan.notes = append(plan.notes, "No longer pending after the merge: "+render.HeadlineOf(p.Canceled.Changes)+".")
+	if !proposal.Canceled.Empty() {
+		plan.notes = append(plan.notes, "No longer pending after the merge: "+render.HeadlineOf(proposal.Canceled.Changes)+".")
 	}
 
-	pendingRisks := p.Pending.Plan.Risks()
+	pendingRisks := proposal.Pending.Plan.Risks()
 	if len(pendingRisks) == 0 {
 		return
 	}
 
-	ownRisks := p.Own.Plan.Risks()
+	ownRisks := proposal.Own.Plan.Risks()
 	for _, risk := range plan.risks {
 		if pendingRisks[risk] > 0 && ownRisks[risk] == 0 && !slices.Contains(plan.confirmedRisks, risk) {
 			plan.pending.risks = append(plan.pending.risks, risk)
 		}
 	}
 
-	own := p.Own.Render()
-	pending := p.Pending.Render().OnlyChanges()
+	own := proposal.Own.Render()
+	pending := proposal.Pending.Render().OnlyChanges()
 	plan.summary = render.Summarize(own)
 	plan.pending.summary = render.Summarize(pending)
 	plan.details = render.Details(own) + render.FoldDetails("what is also pending", render.Details(pending))
 
 	// The host cuts the end off a long text, so the risks come first.
-	label := fmt.Sprintf("%s (also pending: %s)", p.Own.Plan.RiskLabel(), p.Pending.Plan.RiskLabel())
-	plan.why = noCondition(plan.statusText(label, p.Own))
+	label := fmt.Sprintf("%s (also pending: %s)", proposal.Own.Plan.RiskLabel(), proposal.Pending.Plan.RiskLabel())
+	plan.why = noCondition(plan.statusText(label, proposal.Own))
 }
 
 // listRisks returns the lines that complete the Risk row, which names only the highest risk of the pull request's own changes.

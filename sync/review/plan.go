@@ -31,22 +31,26 @@ type clusterPlan struct {
 	state      commitstatus.State
 	why        condition.Condition // the description of the commit status; on success it has a text but no code
 	file       string              // the file with the Cluster document, which selects the rules
-	risk       diff.Risk
-	risks      []diff.Risk // the risks of all changes, highest first; each needs its own approvals
+
+	risk  diff.Risk
+	risks []diff.Risk // the risks of all changes, highest first; each needs its own approvals
 	// targets are what each risk is about. confirmedRisks are the risks of the confirmations that the pull request adds.
 	targets        map[diff.Risk][]string
 	confirmedRisks []diff.Risk
 	exemptions     exemptions
-	summary        render.Summary // of the pull request's own changes
-	pending        alsoPending
-	notes          []string // sentences below the summary
-	details        string   // the collapsible sections, in Markdown
-	fullText       string   // the plan as "quorate plan" prints it
+
+	summary  render.Summary // of the pull request's own changes
+	pending  alsoPending
+	notes    []string // sentences below the summary
+	details  string   // the collapsible sections, in Markdown
+	fullText string   // the plan as "quorate plan" prints it
+
 	// url links to the plan's page, and indexURL to all plans of the commit publishedHead. They are empty if there is no page.
 	url, indexURL, publishedHead string
 	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
 	planDigest, awsDigest string
 	plannedAt             time.Time
+
 	// filesHash identifies the planned files, baseHash those of the base branch, and rulesKey the state store and whether it may
 	// be read. The plan is redone if any of them changes.
 	filesHash, baseHash, rulesKey string
@@ -76,6 +80,7 @@ func (cp *clusterPlanner) planClusters(ctx context.Context, changes []change, pr
 		})
 	}
 	_ = tasks.Wait() // errors are recorded in the plans
+
 	byName := map[string]clusterPlan{}
 	for _, plan := range plans {
 		byName[plan.name] = plan
@@ -101,17 +106,21 @@ func (c change) rulesKey() string {
 // planCluster plans one cluster. Errors and panics become a failed plan.
 func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clusterPlan) {
 	cp.watch.watchCluster(c.name)
-	startedAt := time.Now()
+	startedAt := time.Now() // so that a change in AWS during the planning makes the plan stale
 	defer func() {
 		if bug := recover(); bug != nil {
 			cp.cfg.Log.Error("planning ended in a bug", "cluster", c.name, "bug", bug)
-			result = failedPlan(c, condition.Of(condition.ReconcileCrashed, "what", "planning failed", "detail", "the effect of this change is unknown"))
+			result = failedPlan(c, condition.Of(condition.ReconcileCrashed,
+				"what", "planning failed",
+				"detail", "the effect of this change is unknown",
+			))
 		}
 		result.filesHash = c.filesHash
 		result.baseHash = c.baseHash
 		result.rulesKey = c.rulesKey()
 		result.plannedAt = startedAt
 	}()
+
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
 	proposal, err := cp.planManaged(ctx, c)
@@ -144,17 +153,18 @@ func failedPlan(c change, why condition.Condition) clusterPlan {
 }
 
 // completedPlan returns the result for a cluster that was planned. It is a failure if the plan has a forbidden change.
-func completedPlan(c change, p reconcile.Planned) clusterPlan {
-	plan := renderPlan(c, p)
-	plan.risk = p.Plan.Risk()
-	plan.assessRisks(c, p)
-	plan.exemptions = findExemptions(p)
+func completedPlan(c change, planned reconcile.Planned) clusterPlan {
+	plan := renderPlan(c, planned)
+	plan.risk = planned.Plan.Risk()
+	plan.assessRisks(c, planned)
+	plan.exemptions = findExemptions(planned)
+
 	plan.state = commitstatus.Success
-	plan.why = noCondition(plan.statusText(p.Plan.RiskLabel(), p))
-	if p.Plan.IsTeardown() {
-		plan.notes = append(plan.notes, describeDeletion(p)...)
+	plan.why = noCondition(plan.statusText(planned.Plan.RiskLabel(), planned))
+	if planned.Plan.IsTeardown() {
+		plan.notes = append(plan.notes, describeDeletion(planned)...)
 	}
-	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
+	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
 		plan.state = commitstatus.Failure
 		plan.why = forbidden[0].Reason.Prefix("refused: " + forbidden[0].Ref.String() + ": ")
 	}
@@ -172,6 +182,7 @@ func removalPlan(c change, remaining reconcile.Planned) clusterPlan {
 		plan.notes = append(plan.notes, "The cluster is already deleted, so removing its manifests destroys nothing.")
 		return plan
 	}
+
 	plan.state = commitstatus.Failure
 	plan.why = condition.Of(condition.OrphansCluster, "resources", len(remaining.Plan.Changes), "instances", len(remaining.Plan.Instances))
 	advice := "To delete the cluster, first commit the annotation quorate.dev/deletion with its name, and remove the folder when it is deleted."
@@ -182,11 +193,12 @@ func removalPlan(c change, remaining reconcile.Planned) clusterPlan {
 	return plan
 }
 
-// renderPlan returns a clusterPlan with the texts and digests of p. The caller sets its state.
-func renderPlan(c change, p reconcile.Planned) clusterPlan {
-	rendered := p.Render()
+// renderPlan returns a clusterPlan with only the texts and digests. The caller sets its state.
+func renderPlan(c change, planned reconcile.Planned) clusterPlan {
+	rendered := planned.Render()
 	var full strings.Builder
 	_ = render.Text(&full, rendered, render.Plain) // a builder returns no error
+
 	return clusterPlan{
 		name:       c.name,
 		path:       c.path,
@@ -194,24 +206,25 @@ func renderPlan(c change, p reconcile.Planned) clusterPlan {
 		summary:    render.Summarize(rendered),
 		details:    render.Details(rendered),
 		fullText:   full.String(),
-		planDigest: p.Plan.Digest(),
-		awsDigest:  digestAWSState(p),
+		planDigest: planned.Plan.Digest(),
+		awsDigest:  digestAWSState(planned),
 	}
 }
 
 // statusText returns the commit status description for a plan that can be applied.
-func (plan clusterPlan) statusText(riskLabel string, p reconcile.Planned) string {
+func (plan clusterPlan) statusText(riskLabel string, planned reconcile.Planned) string {
 	const maxHeadline = 80 // a host shows 140 characters
-	rendered := p.Render()
+	rendered := planned.Render()
 	parts := []string{riskLabel + ": " + printable.Shorten(rendered.Headline(), maxHeadline)}
-	if len(plan.confirmedRisks) > 0 && slices.Max(plan.confirmedRisks) > p.Plan.Risk() {
+
+	if len(plan.confirmedRisks) > 0 && slices.Max(plan.confirmedRisks) > planned.Plan.Risk() {
 		parts = slices.Insert(parts, 0, "adds a "+slices.Max(plan.confirmedRisks).String()+" confirmation")
 	}
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}
-	if p.Rollout.Seconds > 0 {
-		parts = append(parts, render.FormatEstimate(p.Rollout.Seconds))
+	if planned.Rollout.Seconds > 0 {
+		parts = append(parts, render.FormatEstimate(planned.Rollout.Seconds))
 	}
 	if cost := rendered.CostChange(); cost != "" {
 		parts = append(parts, cost+" a month")
@@ -221,7 +234,7 @@ func (plan clusterPlan) statusText(riskLabel string, p reconcile.Planned) string
 
 // digestAWSState returns the hex SHA-256 of what a plan observed in AWS: the resources, their IDs, the instances, and the
 // leftovers, which have the cluster's tags but are not managed.
-func digestAWSState(p reconcile.Planned) string {
+func digestAWSState(planned reconcile.Planned) string {
 	sum := sha256.New()
 	encoder := json.NewEncoder(sum)
 	write := func(value any) {
@@ -229,26 +242,28 @@ func digestAWSState(p reconcile.Planned) string {
 			fmt.Fprintf(sum, "%+v\n", value) // fall back to text for values that JSON cannot encode
 		}
 	}
-	for ref, resource := range p.State.Topology.All() {
-		id, _ := p.State.Bindings.ID(ref)
+
+	for ref, resource := range planned.State.Topology.All() {
+		id, _ := planned.State.Bindings.ID(ref)
 		write([]any{ref.String(), id, resource})
 	}
-	for _, m := range p.State.Instances {
-		write(m)
+	for _, instance := range planned.State.Instances {
+		write(instance)
 	}
-	for _, l := range p.State.Leftovers {
-		write([]any{l.Kind, l.ID})
+	for _, leftover := range planned.State.Leftovers {
+		write([]any{leftover.Kind, leftover.ID})
 	}
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
 // publishPlans publishes a page in the web UI for each plan that has none for this head yet. It returns the URL of the index of
 // all plans.
-func (cp *clusterPlanner) publishPlans(pr host.PullRequest, p *pullState) (indexURL string) {
-	for name, plan := range p.plans {
+func (cp *clusterPlanner) publishPlans(pr host.PullRequest, pull *pullState) (indexURL string) {
+	for name, plan := range pull.plans {
 		if plan.planDigest == "" {
 			continue
 		}
+
 		if plan.publishedHead != pr.Head {
 			plan.url, plan.indexURL = cp.cfg.PublishPlan(render.Page{
 				Cluster:        plan.name,
@@ -265,7 +280,7 @@ func (cp *clusterPlanner) publishPlans(pr host.PullRequest, p *pullState) (index
 				At:             plan.plannedAt,
 			})
 			plan.publishedHead = pr.Head
-			p.plans[name] = plan
+			pull.plans[name] = plan
 		}
 		indexURL = plan.indexURL
 	}

@@ -40,37 +40,40 @@ func progressComment(records []rollouts.Record) string {
 	return b.String()
 }
 
-func describeRollout(r rollouts.Record) string {
+func describeRollout(record rollouts.Record) string {
 	var b strings.Builder
 	writeField := func(label, text string) {
 		if text != "" {
 			fmt.Fprintf(&b, "- **%s:** %s\n", label, escapeInline(text))
 		}
 	}
-	if r.Instances > 0 {
-		filled := barWidth * r.Replaced / r.Instances
-		fmt.Fprintf(&b, "`%s%s` %s\n\n", strings.Repeat("█", filled), strings.Repeat("░", barWidth-filled), r.Progress())
+
+	if record.Instances > 0 {
+		filled := barWidth * record.Replaced / record.Instances
+		fmt.Fprintf(&b, "`%s%s` %s\n\n", strings.Repeat("█", filled), strings.Repeat("░", barWidth-filled), record.Progress())
 	}
-	writeField("Change", r.Change)
-	writeField("Also pending at the merge", r.Own.AlsoPending)
-	if r.State == rollouts.InProgress {
-		writeField("Now", r.Reason.Message)
+
+	writeField("Change", record.Change)
+	writeField("Also pending at the merge", record.Own.AlsoPending)
+	if record.State == rollouts.InProgress {
+		writeField("Now", record.Reason.Message)
 	} else {
-		writeField("Reason", strings.TrimPrefix(r.Reason.Message, "paused: "))
+		writeField("Reason", strings.TrimPrefix(record.Reason.Message, "paused: "))
 	}
-	writeField("To continue", r.Reason.Remedy)
-	writeField("Approved by", r.Approvers)
-	writeField("Rules overridden", r.Override)
-	writeField("Started", formatTime(r.Started))
-	if took := r.Duration(); took != "" {
-		writeField("Ended", formatTime(r.Ended)+", after "+took)
+	writeField("To continue", record.Reason.Remedy)
+	writeField("Approved by", record.Approvers)
+	writeField("Rules overridden", record.Override)
+
+	writeField("Started", formatTime(record.Started))
+	if took := record.Duration(); took != "" {
+		writeField("Ended", formatTime(record.Ended)+", after "+took)
 	}
-	if r.LowestQuorum.Members > 0 {
-		writeField("Lowest etcd quorum", r.LowestQuorum.String()+" members healthy")
+	if record.LowestQuorum.Members > 0 {
+		writeField("Lowest etcd quorum", record.LowestQuorum.String()+" members healthy")
 	}
-	if len(r.Rollbacks) > 0 {
-		writeField("Rollbacks", printable.JoinFirst(r.Rollbacks, maxUnfolded, ", "))
-	} else if r.Instances > 0 && r.Duration() != "" {
+	if len(record.Rollbacks) > 0 {
+		writeField("Rollbacks", printable.JoinFirst(record.Rollbacks, maxUnfolded, ", "))
+	} else if record.Instances > 0 && record.Duration() != "" {
 		writeField("Rollbacks", "none")
 	}
 	return b.String()

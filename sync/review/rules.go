@@ -81,7 +81,9 @@ func (book baseRulebook) diffRules(after rules.Rules, manifests map[string]strin
 func (l *loader) checkNewTeams(ctx context.Context, before, after rules.Rules) []desired.Problem {
 	everyRule := rules.Proposal{ChangesRules: true}
 	known := rules.Teams(before.RequiredApprovals(everyRule))
-	added := slices.DeleteFunc(rules.Teams(after.RequiredApprovals(everyRule)), func(team string) bool { return slices.Contains(known, team) })
+	added := slices.DeleteFunc(rules.Teams(after.RequiredApprovals(everyRule)), func(team string) bool {
+		return slices.Contains(known, team)
+	})
 
 	var problems []desired.Problem
 	for _, team := range added[:min(len(added), maxListed)] {

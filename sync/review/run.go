@@ -36,22 +36,29 @@ type runningReview struct {
 func (s *Service) Run(ctx context.Context) {
 	queue := workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[workItem]{Queue: s.queue})
 	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[workItem](firstRetry, maxRetry)
+
 	var workers sync.WaitGroup
 	for range maxRunningReviews {
 		workers.Go(func() { s.runWorker(ctx, queue, backoff) })
 	}
+
 	wait.Until(func() { queue.Add(pollItem) }, cmp.Or(s.cfg.Poll, defaultPoll), ctx.Done())
 	queue.ShutDown()
 	workers.Wait()
 }
 
 // runWorker processes items until the queue is shut down. The queue never gives the same item to two workers at once.
-func (s *Service) runWorker(ctx context.Context, queue workqueue.TypedDelayingInterface[workItem], backoff workqueue.TypedRateLimiter[workItem]) {
+func (s *Service) runWorker(
+	ctx context.Context,
+	queue workqueue.TypedDelayingInterface[workItem],
+	backoff workqueue.TypedRateLimiter[workItem],
+) {
 	for {
 		item, isShutDown := queue.Get()
 		if isShutDown {
 			return
 		}
+
 		if retry := s.processItem(ctx, item); retry {
 			delay := backoff.When(item)
 			s.cfg.Log.Info("a review is retried", "number", item.number, "ref", item.mergeGroup, "again", delay)
@@ -86,6 +93,7 @@ func (s *Service) unlockDuringKops(pr host.PullRequest, kops manifests.Kops) man
 	if s.running[pr.Number] == nil {
 		return kops
 	}
+
 	var wrapped manifests.Kops
 	if kops.Expand != nil {
 		wrapped.Expand = func(in templates.Input) (text []byte, problems []kopsspec.Problem, err error) {
@@ -109,17 +117,20 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 
 	s.lockFor(task)
 	defer func() { <-s.workLock }()
+
 	if ctx.Err() != nil {
 		return false
 	}
 	if item.mergeGroup != "" {
 		return s.reviewMergeGroup(ctx, item.mergeGroup)
 	}
+
 	polled, wasPolled := s.polled[item.number]
 	delete(s.polled, item.number)
 	if _, hasNews := s.notified.Load(item); wasPolled && !hasNews {
 		return s.runReview(ctx, polled)
 	}
+
 	open, err := s.listOpenPulls(ctx)
 	pr, isOpen := open[item.number]
 	switch {
@@ -142,11 +153,12 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 
 // runReview marks a pull request as running while it is reviewed, and reports whether the review must be retried.
 func (s *Service) runReview(ctx context.Context, pr host.PullRequest) (retry bool) {
-	r := &runningReview{head: pr.Head}
-	s.running[pr.Number] = r
+	running := &runningReview{head: pr.Head}
+	s.running[pr.Number] = running
 	retry = s.reviewAndLog(kopsbin.ForPullRequest(ctx, pr.Fork), pr)
 	delete(s.running, pr.Number)
-	if r.pollAfter {
+
+	if running.pollAfter {
 		s.queue.Add(pollItem)
 	}
 	return retry

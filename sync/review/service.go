@@ -54,11 +54,13 @@ type pullState struct {
 	// refused is the reason why the pull request cannot be planned at all, such as a merge conflict.
 	refused condition.Condition
 	plans   map[string]clusterPlan // by cluster name
+
 	// lastComment is the body of the plan comment as this process last wrote it.
 	lastComment string
 	// commentExpires is when the comment must be rewritten because a freeze, a period in which quorate.yaml forbids changes,
 	// begins or ends. Zero means never.
 	commentExpires time.Time
+
 	// verdict is this pull request's own. sharedWith are the others that had the same head when it was posted.
 	verdict    verdict
 	sharedWith []int
@@ -84,9 +86,11 @@ func New(cfg Config) *Service {
 		observations:     map[string]observation{},
 	}
 	s.planner = &clusterPlanner{cfg: cfg, watch: s.Clusters}
+
 	// The reader does not validate with kops. kops sees a pull request's manifests only once they are valid and may be planned.
 	reader := &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
 	s.loader = &loader{cfg: cfg, manifests: reader, unlockDuringKops: s.unlockDuringKops}
+
 	s.queue = newQueue(func(item workItem) bool {
 		_, isNotified := s.notified.Load(item)
 		return isNotified
@@ -101,6 +105,7 @@ func (s *Service) HandleWebhook(e host.WebhookEvent) {
 		s.notified.Store(item, true)
 		s.queue.Add(item)
 	}
+
 	_, queued := host.ParseMergeGroup(e.Ref, s.cfg.Branch)
 	if queued || e.Ref == "refs/heads/"+s.cfg.Branch {
 		s.queue.Add(pollItem)
@@ -133,6 +138,7 @@ func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, 
 func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.PullRequest) {
 	s.finishClosedPulls(ctx, open)
 	s.unwatchClusters()
+
 	s.polled = map[int]host.PullRequest{}
 	for number, pr := range open {
 		if s.deferPoll(number) {
@@ -147,14 +153,14 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 
 // needsReview reports whether the last review of a pull request may be out of date. It asks the Git host only as a last resort.
 func (s *Service) needsReview(ctx context.Context, pr host.PullRequest) bool {
-	p := s.pulls[pr.Number]
-	if p.hasMoved(pr) || p.mayHaveUpdates(pr) {
+	pull := s.pulls[pr.Number]
+	if pull.hasMoved(pr) || pull.mayHaveUpdates(pr) {
 		return true
 	}
-	if !slices.Equal(p.sharedWith, s.findPullsWithSameHead(pr)) {
+	if !slices.Equal(pull.sharedWith, s.findPullsWithSameHead(pr)) {
 		return true
 	}
-	return s.planner.hasStalePlan(p) || s.isOutdated(ctx, p.verdict)
+	return s.planner.hasStalePlan(pull) || s.isOutdated(ctx, pull.verdict)
 }
 
 // hasMoved reports whether the head or the base of the pull request has changed. It is true for a new pull request, whose p is
@@ -187,6 +193,7 @@ func findNextFreezeChange(r rules.Rules, now time.Time) time.Time {
 			changes = append(changes, freeze.From, freeze.To)
 		}
 	}
+
 	changes = slices.DeleteFunc(changes, func(at time.Time) bool { return !at.After(now) })
 	if len(changes) == 0 {
 		return time.Time{}
@@ -208,6 +215,7 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 	_, notified := s.notified.LoadAndDelete(workItem{number: pr.Number})
 	began := time.Now()
 	retry, err := s.reviewPull(ctx, pr, notified)
+
 	log := s.cfg.Log.With("number", pr.Number, "head", pr.Head)
 	switch {
 	case ctx.Err() != nil:
@@ -224,43 +232,44 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 // reviewPull runs the pull request's new commands, plans it, and updates its commit statuses and its comment. notified is true if
 // a webhook triggered the review. retry is true if the results were posted but include a failure that is worth retrying.
 func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified bool) (retry bool, err error) {
-	p := s.pulls[pr.Number]
-	moved := p.hasMoved(pr)
+	pull := s.pulls[pr.Number]
+	moved := pull.hasMoved(pr)
 	if moved {
-		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, p))
+		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, pull))
 		if err != nil {
 			s.postLoadError(ctx, pr, err)
 			return false, err
 		}
-		if p != nil && fresh.impact.alreadyMerged {
+		if pull != nil && fresh.impact.alreadyMerged {
 			return false, nil // keep the statuses that allowed the merge
 		}
-		if p != nil {
-			fresh.plans = p.plans
-			fresh.lastComment = p.lastComment
-			fresh.permittedHead = p.permittedHead
+
+		if pull != nil {
+			fresh.plans = pull.plans
+			fresh.lastComment = pull.lastComment
+			fresh.permittedHead = pull.permittedHead
 		}
-		p = fresh
-		s.pulls[pr.Number] = p
+		pull = fresh
+		s.pulls[pr.Number] = pull
 	}
 
 	var commandErr error // returned at the end, so that it does not prevent planning
-	if moved || notified || p.mayHaveUpdates(pr) {
-		commandErr = s.runCommands(ctx, pr, p)
+	if moved || notified || pull.mayHaveUpdates(pr) {
+		commandErr = s.runCommands(ctx, pr, pull)
 	}
-	changed := notified || moved || !p.lastSeen.Updated.Equal(pr.Updated)
-	p.needsRecheck = commandErr != nil || changed
-	p.lastSeen = pr
+	changed := notified || moved || !pull.lastSeen.Updated.Equal(pr.Updated)
+	pull.needsRecheck = commandErr != nil || changed
+	pull.lastSeen = pr
 
-	if err := s.reloadIfNeeded(ctx, pr, p, moved); err != nil {
+	if err := s.reloadIfNeeded(ctx, pr, pull, moved); err != nil {
 		return false, err
 	}
-	result := s.planPull(ctx, pr, p)
+	result := s.planPull(ctx, pr, pull)
 	if ctx.Err() != nil {
 		return false, ctx.Err() // do not report plans that were canceled
 	}
 
-	return p.needsRetry(), errors.Join(commandErr, s.reportPull(ctx, result))
+	return pull.needsRetry(), errors.Join(commandErr, s.reportPull(ctx, result))
 }
 
 // reportPull writes the plan comment, and posts the commit statuses.
@@ -303,60 +312,64 @@ func (s *Service) postLoadError(ctx context.Context, pr host.PullRequest, err er
 }
 
 // mayPlan reports whether kops may be run on the head of a pull request. A fork needs a working sandbox for kops, and either
-// [Config.PlanForks] or a reviewer's request. p is nil for a new pull request.
-func (s *Service) mayPlan(pr host.PullRequest, p *pullState) bool {
+// [Config.PlanForks] or a reviewer's request. pull is nil for a new pull request.
+func (s *Service) mayPlan(pr host.PullRequest, pull *pullState) bool {
 	if !pr.Fork {
 		return true
 	}
 	if s.cfg.NoSandbox != nil {
 		return false
 	}
-	return s.cfg.PlanForks || (p != nil && p.permittedHead == pr.Head)
+	return s.cfg.PlanForks || (pull != nil && pull.permittedHead == pr.Head)
 }
 
 // reloadIfNeeded loads a pull request again if its templates may now be expanded, or if kops could not be run last time.
-func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, p *pullState, moved bool) error {
-	awaitsExpansion := p.impact.notExpanded > 0 && p.refused.Code == ""
-	kopsFailedEarlier := p.impact.retry && !moved
+func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull *pullState, moved bool) error {
+	awaitsExpansion := pull.impact.notExpanded > 0 && pull.refused.Code == ""
+	kopsFailedEarlier := pull.impact.retry && !moved
 	needsReload := awaitsExpansion || kopsFailedEarlier
-	if !needsReload || !s.mayPlan(pr, p) {
+	if !needsReload || !s.mayPlan(pr, pull) {
 		return nil
 	}
+
 	fresh, err := s.loader.loadPull(ctx, pr, true)
 	if err == nil {
-		p.impact = fresh.impact
-		p.refused = fresh.refused
+		pull.impact = fresh.impact
+		pull.refused = fresh.refused
 	}
 	return err
 }
 
 // planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
-func (s *Service) planPull(ctx context.Context, pr host.PullRequest, p *pullState) reviewResult {
-	result := reviewResult{pullState: p, pr: pr, at: time.Now()}
-	if !s.mayPlan(pr, p) && len(p.impact.changes) > 0 && p.refused.Code == "" {
+func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullState) reviewResult {
+	result := reviewResult{pullState: pull, pr: pr, at: time.Now()}
+	if !s.mayPlan(pr, pull) && len(pull.impact.changes) > 0 && pull.refused.Code == "" {
 		result.blocked = condition.Of(condition.ForkNotPlanned)
 	}
 	if result.blocked.Code != "" && s.cfg.NoSandbox != nil {
-		result.blocked = condition.Of(condition.ForkNeedsSandbox, "why", condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"})
+		result.blocked = condition.Of(condition.ForkNeedsSandbox,
+			"why", condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"})
 	}
-	if len(p.impact.changes) == 0 || p.refused.Code != "" || result.blocked.Code != "" {
-		p.plans = nil
+	if len(pull.impact.changes) == 0 || pull.refused.Code != "" || result.blocked.Code != "" {
+		pull.plans = nil
 		return result
 	}
-	if !p.isFullyPlanned() {
+
+	if !pull.isFullyPlanned() {
 		s.postStatuses(ctx, commitstatus.Status{
 			Commit:      pr.Head,
 			Context:     rollUpContext,
 			State:       commitstatus.Pending,
 			Description: "planning",
 		})
-		if p.impact.baseRules.HasApprovals() { // the base may have moved since the status succeeded
-			p.verdict = verdict{}
+		if pull.impact.baseRules.HasApprovals() { // the base may have moved since the status succeeded
+			pull.verdict = verdict{}
 			s.postVerdict(ctx, result)
 		}
 	}
-	s.runUnlocked(func() { p.plans = s.planner.planClusters(ctx, p.impact.changes, p.plans) })
-	result.indexURL = s.planner.publishPlans(pr, p)
+
+	s.runUnlocked(func() { pull.plans = s.planner.planClusters(ctx, pull.impact.changes, pull.plans) })
+	result.indexURL = s.planner.publishPlans(pr, pull)
 	return result
 }
 
@@ -366,20 +379,26 @@ func (p *pullState) isFullyPlanned() bool {
 }
 
 // updateComment creates or updates the plan comment. A pull request that has never changed a cluster gets no comment.
-func (s *Service) updateComment(ctx context.Context, p *pullState, result reviewResult) error {
+func (s *Service) updateComment(ctx context.Context, pull *pullState, result reviewResult) error {
 	body := result.renderComment()
-	if body == p.lastComment || result.impact.alreadyMerged {
+	if body == pull.lastComment || result.impact.alreadyMerged {
 		return nil
 	}
-	if result.impact.isEmpty() && result.refused.Code == "" && p.lastComment == "" {
+
+	if result.impact.isEmpty() && result.refused.Code == "" && pull.lastComment == "" {
 		ownComments, err := s.cfg.Host.StickyComments(ctx, result.pr.Number)
 		if _, hasComment := ownComments[commentName]; err != nil || !hasComment {
 			return err
 		}
 	}
-	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, host.StickyComment{Name: commentName, Body: body, FullTextURL: result.indexURL}); err != nil {
+
+	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, host.StickyComment{
+		Name:        commentName,
+		Body:        body,
+		FullTextURL: result.indexURL,
+	}); err != nil {
 		return err
 	}
-	p.lastComment = body
+	pull.lastComment = body
 	return nil
 }

@@ -45,6 +45,7 @@ func (res reviewResult) commitStatuses() []commitstatus.Status {
 			URL:         link,
 		})
 	}
+
 	for _, name := range res.impact.invalidClusters {
 		add(rollUpContext+"/"+name, commitstatus.Failure, condition.Of(condition.ClusterNotPlanned), "")
 	}
@@ -56,6 +57,7 @@ func (res reviewResult) commitStatuses() []commitstatus.Status {
 	for _, plan := range res.sortedPlans() {
 		add(rollUpContext+"/"+plan.name, plan.state, plan.why, plan.url)
 	}
+
 	state, why := res.rollUpStatus()
 	add(rollUpContext, state, why, res.indexURL)
 	return all
@@ -76,6 +78,7 @@ func (res reviewResult) rollUpStatus() (commitstatus.State, condition.Condition)
 	case res.blocked.Code != "":
 		return commitstatus.Pending, res.blocked
 	}
+
 	state := commitstatus.Success
 	why := noCondition(res.successText())
 	for _, plan := range res.sortedPlans() {
@@ -107,6 +110,7 @@ func (res reviewResult) successText() string {
 		plan := res.sortedPlans()[0]
 		return plan.name + ": " + plan.why.String()
 	}
+
 	// Compare all of a plan's risks, so that a cluster with a security change is the one that is named.
 	highest := func(plan clusterPlan) diff.Risk { return slices.Max(append([]diff.Risk{plan.risk}, plan.risks...)) }
 	riskiest := slices.MaxFunc(res.sortedPlans(), func(a, b clusterPlan) int { return cmp.Compare(highest(a), highest(b)) })
@@ -119,6 +123,7 @@ func (impact pullImpact) summarizeRuleChanges() string {
 	for _, c := range impact.ruleChanges {
 		clusters += len(c.Clusters)
 	}
+
 	switch {
 	case len(impact.ruleChanges) == 0:
 		return ", and means the same as before"
@@ -138,6 +143,7 @@ func (s *Service) postStatuses(ctx context.Context, statuses ...commitstatus.Sta
 	for _, status := range statuses {
 		status.Context = scopeContext(status.Context, s.cfg.Branch, s.cfg.Shard)
 		status.MergeCheck = true
+
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 		if err := s.cfg.Poster.Post(limited, status); err != nil {
 			s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)
