@@ -27,11 +27,16 @@ func Changes(before, after Rules, manifests map[string]string) []Change {
 	if diffs := diffSummaries(before.summarizeGlobalRules(), after.summarizeGlobalRules()); len(diffs) > 0 {
 		changes = append(changes, Change{Differences: diffs})
 	}
+
 	for _, cluster := range slices.Sorted(maps.Keys(manifests)) {
-		diffs := diffSummaries(before.EnvironmentFor(manifests[cluster]).summarizeRules(), after.EnvironmentFor(manifests[cluster]).summarizeRules())
+		diffs := diffSummaries(
+			before.EnvironmentFor(manifests[cluster]).summarizeRules(),
+			after.EnvironmentFor(manifests[cluster]).summarizeRules(),
+		)
 		if len(diffs) == 0 {
 			continue
 		}
+
 		i := slices.IndexFunc(changes, func(c Change) bool { return slices.Equal(c.Differences, diffs) })
 		if i < 0 {
 			i = len(changes)
@@ -84,6 +89,7 @@ func (e Environment) summarizeRules() []ruleSummary {
 	if e.Destroy > 0 {
 		destroy = fmt.Sprintf("%d %%", e.Destroy)
 	}
+
 	return []ruleSummary{
 		{"environment", cmp.Or(e.Name, "none, every change proceeds at once")},
 		{"after", cmp.Or(strings.Join(e.After, ", "), "nothing")},

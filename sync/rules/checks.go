@@ -43,41 +43,43 @@ func (c Check) ForCluster(cluster string) Check {
 
 var checkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
-func (r *reader) parseHealthChecks(at string, e environmentDocument) (h HealthChecks) {
-	if e.Bake != "" {
+func (r *reader) parseHealthChecks(at string, env environmentDocument) (health HealthChecks) {
+	if env.Bake != "" {
 		var err error
-		if h.Bake, err = time.ParseDuration(e.Bake); err != nil || h.Bake < 0 {
-			r.Errorf(at+".bake", "%q is not a duration; write one such as 10m", e.Bake)
+		if health.Bake, err = time.ParseDuration(env.Bake); err != nil || health.Bake < 0 {
+			r.Errorf(at+".bake", "%q is not a duration; write one such as 10m", env.Bake)
 		}
 	}
-	for i, doc := range e.Checks {
+
+	for i, doc := range env.Checks {
 		path := fmt.Sprintf("%s.checks[%d]", at, i)
-		if !checkName.MatchString(doc.Name) || slices.ContainsFunc(h.Checks, func(other Check) bool { return other.Name == doc.Name }) {
+		if !checkName.MatchString(doc.Name) || slices.ContainsFunc(health.Checks, func(other Check) bool { return other.Name == doc.Name }) {
 			r.Errorf(path+".name", "%q is not a unique name of letters, digits and dashes; write one such as error-rate", doc.Name)
 		}
-		h.Checks = append(h.Checks, r.parseHealthCheck(path, doc))
+		health.Checks = append(health.Checks, r.parseHealthCheck(path, doc))
 	}
-	return h
+	return health
 }
 
 func (r *reader) parseHealthCheck(at string, doc checkDocument) Check {
-	c := Check{Name: doc.Name, Alarm: doc.Alarm, Prometheus: doc.Prometheus, Query: doc.Query}
+	check := Check{Name: doc.Name, Alarm: doc.Alarm, Prometheus: doc.Prometheus, Query: doc.Query}
 	hasAlarm := doc.Alarm != ""
 	hasAnyQueryField := doc.Prometheus != "" || doc.Query != "" || doc.Max != nil
 	hasAllQueryFields := doc.Prometheus != "" && doc.Query != "" && doc.Max != nil
 	switch {
 	case hasAlarm && !hasAnyQueryField:
-		return c
+		return check
 	case hasAlarm || !hasAllQueryFields:
 		r.Errorf(at, "write either alarm, or all of prometheus, query and max")
-		return c
+		return check
 	}
-	c.Max = *doc.Max
+
+	check.Max = *doc.Max
 	// The message does not quote the URL, which may contain a password.
-	if !isBaseURL(c.ForCluster("cluster").Prometheus) {
+	if !isBaseURL(check.ForCluster("cluster").Prometheus) {
 		r.Errorf(at+".prometheus", "write the server's base URL without credentials, such as http://prometheus.monitoring:9090")
 	}
-	return c
+	return check
 }
 
 // isBaseURL reports whether address is an HTTP or HTTPS URL with a host, and without credentials or a query.

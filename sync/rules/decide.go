@@ -13,6 +13,7 @@ type Request struct {
 	Cluster string
 	// Path is the path of the cluster's manifest.
 	Path string
+
 	// Risk is the most dangerous class of effect in the change, such as rolling or destructive.
 	Risk diff.Risk
 	// PartlyApplied is true if part of the change has already been applied.
@@ -22,6 +23,7 @@ type Request struct {
 	RiskInProgress diff.Risk
 	// Overridden is true if the change need not wait for a window, a freeze or the order of environments.
 	Overridden bool
+
 	// Others are the other clusters of the repository.
 	Others []OtherCluster
 	// DestroyCount is how many resources the change removes, and Resources is how many the cluster has.
@@ -36,11 +38,13 @@ type OtherCluster struct {
 	Path    string
 	// Unmanaged is true if the cluster is outside the service's folder, so that its state is unknown.
 	Unmanaged bool
+
 	// Busy is true while a change is being applied to the cluster. Risk is the risk of that change.
 	Busy bool
 	Risk diff.Risk
 	// Halted is true if the cluster's change is stuck: it has failed, or it needs action from a user.
 	Halted bool
+
 	// UpToDate is true if the cluster has applied its manifests as of the commit being decided.
 	UpToDate bool
 	// Healthy is the time since which the cluster has been current and healthy. It is zero otherwise.
@@ -94,18 +98,19 @@ func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
 
 // Decide checks the rules in a fixed order, and returns the verdict of the first one that
 // blocks the change. A plan that changes nothing is always allowed.
-func (r Rules) Decide(q Request) Verdict {
-	if q.Risk == diff.RiskNothing {
+func (r Rules) Decide(request Request) Verdict {
+	if request.Risk == diff.RiskNothing {
 		return Verdict{Answer: Proceed}
 	}
-	e := r.newEvaluation(q)
+
+	e := r.newEvaluation(request)
 	for _, g := range gates {
-		if q.Overridden && g.overridable {
+		if request.Overridden && g.overridable {
 			continue
 		}
-		if v := g.check(e); v.Answer != Proceed {
-			v.Overridable = g.overridable
-			return v
+		if verdict := g.check(e); verdict.Answer != Proceed {
+			verdict.Overridable = g.overridable
+			return verdict
 		}
 	}
 	return Verdict{Answer: Proceed}

@@ -47,7 +47,16 @@ func (e evaluation) checkDestroyLimit() Verdict {
 	if maxPercent == 0 || e.DeletesCluster || e.DestroyCount*100 <= maxPercent*e.Resources {
 		return proceed
 	}
-	return Verdict{Answer: Refuse, Reason: condition.Of(condition.DestroysTooMuch, "destroys", e.DestroyCount, "resources", e.Resources, "environment", e.env.Name, "most", maxPercent)}
+
+	return Verdict{
+		Answer: Refuse,
+		Reason: condition.Of(condition.DestroysTooMuch,
+			"destroys", e.DestroyCount,
+			"resources", e.Resources,
+			"environment", e.env.Name,
+			"most", maxPercent,
+		),
+	}
 }
 
 // checkEnvironmentOrder blocks a change until every cluster of the earlier environments has it and has been healthy with it for
@@ -56,21 +65,45 @@ func (e evaluation) checkDestroyLimit() Verdict {
 func (e evaluation) checkEnvironmentOrder() Verdict {
 	soak := proceed
 	for _, name := range e.env.After {
-		// Beside an ID, a commit status has room only for what is wrong.
+		// The order has no short form: a commit status that also shows a confirmation ID has room only for what is wrong.
 		order := condition.Long{Whole: e.env.Name + " comes after " + name + ", and "}
-		for _, o := range e.clustersIn(name) {
-			switch ready := o.Healthy.Add(e.env.Soak); {
-			case o.Unmanaged:
-				return Verdict{Answer: Refuse, Reason: condition.Of(condition.EarlierUnmanaged, "order", order, "cluster", o.Cluster)}
-			case !o.UpToDate:
-				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierLacksChange, "order", order, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
-			case o.Healthy.IsZero():
-				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "order", order, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
+		for _, other := range e.clustersIn(name) {
+			switch ready := other.Healthy.Add(e.env.Soak); {
+			case other.Unmanaged:
+				return Verdict{
+					Answer: Refuse,
+					Reason: condition.Of(condition.EarlierUnmanaged, "order", order, "cluster", other.Cluster),
+				}
+			case !other.UpToDate:
+				return Verdict{
+					Answer: Wait,
+					Reason: condition.Of(condition.EarlierLacksChange,
+						"order", order,
+						"cluster", other.Cluster,
+						"why", reasonSuffix(other.UnhealthyReason),
+					),
+				}
+			case other.Healthy.IsZero():
+				return Verdict{
+					Answer: Wait,
+					Reason: condition.Of(condition.EarlierUnhealthy,
+						"order", order,
+						"cluster", other.Cluster,
+						"why", reasonSuffix(other.UnhealthyReason),
+					),
+				}
 			case e.Now.Before(ready) && ready.After(soak.Until):
 				soak = Verdict{
 					Answer: Wait,
 					Until:  ready,
-					Reason: condition.Of(condition.ChangeSoaks, "environment", e.env.Name, "soak", e.env.Soak, "earlier", name, "ready", formatTime(ready), "cluster", o.Cluster, "since", formatTime(o.Healthy)),
+					Reason: condition.Of(condition.ChangeSoaks,
+						"environment", e.env.Name,
+						"soak", e.env.Soak,
+						"earlier", name,
+						"ready", formatTime(ready),
+						"cluster", other.Cluster,
+						"since", formatTime(other.Healthy),
+					),
 				}
 			}
 		}
@@ -84,14 +117,23 @@ func (e evaluation) checkPeerHealth() Verdict {
 	if e.PartlyApplied || e.env.Name == "" {
 		return proceed
 	}
-	for _, o := range e.clustersIn(e.env.Name) {
-		finishedChange := o.UpToDate && !o.Busy
-		if o.Healthy.IsZero() && (o.Halted || finishedChange) {
+
+	for _, other := range e.clustersIn(e.env.Name) {
+		finishedChange := other.UpToDate && !other.Busy
+		if other.Healthy.IsZero() && (other.Halted || finishedChange) {
 			how := "has the change and is not healthy with it"
-			if !o.UpToDate {
+			if !other.UpToDate {
 				how = "does not get on with the change"
 			}
-			return Verdict{Answer: Wait, Reason: condition.Of(condition.NeighbourUnhealthy, "cluster", o.Cluster, "how", how, "why", reasonSuffix(o.UnhealthyReason), "environment", e.env.Name)}
+			return Verdict{
+				Answer: Wait,
+				Reason: condition.Of(condition.NeighbourUnhealthy,
+					"cluster", other.Cluster,
+					"how", how,
+					"why", reasonSuffix(other.UnhealthyReason),
+					"environment", e.env.Name,
+				),
+			}
 		}
 	}
 	return proceed
@@ -99,7 +141,9 @@ func (e evaluation) checkPeerHealth() Verdict {
 
 // clustersIn returns the other clusters that belong to the named environment.
 func (e evaluation) clustersIn(environment string) []OtherCluster {
-	return slices.DeleteFunc(slices.Clone(e.Others), func(o OtherCluster) bool { return e.rules.EnvironmentFor(o.Path).Name != environment })
+	return slices.DeleteFunc(slices.Clone(e.Others), func(o OtherCluster) bool {
+		return e.rules.EnvironmentFor(o.Path).Name != environment
+	})
 }
 
 // reasonSuffix returns ": reason", or an empty string if there is no reason.
@@ -112,12 +156,16 @@ func reasonSuffix(reason string) string {
 
 // checkFreezes blocks a change during a period in which the environment allows none.
 func (e evaluation) checkFreezes() Verdict {
-	for _, f := range e.env.Freezes {
-		if f.isActive(e.Now) {
+	for _, freeze := range e.env.Freezes {
+		if freeze.isActive(e.Now) {
 			return Verdict{
 				Answer: Wait,
-				Until:  f.To,
-				Reason: condition.Of(condition.EnvironmentFrozen, "environment", e.env.Name, "until", formatTime(f.To), "why", reasonSuffix(f.Reason)),
+				Until:  freeze.To,
+				Reason: condition.Of(condition.EnvironmentFrozen,
+					"environment", e.env.Name,
+					"until", formatTime(freeze.To),
+					"why", reasonSuffix(freeze.Reason),
+				),
 			}
 		}
 	}
@@ -133,6 +181,7 @@ func (e evaluation) checkWindows() Verdict {
 	if isAnyOpen(e.env.Windows, e.Now) {
 		return proceed
 	}
+
 	next := nextOpening(e.env.Windows, e.Now)
 	how := condition.Long{Whole: "outside the windows of " + e.env.Name, Short: "no window is open"}
 	if e.PartlyApplied {
@@ -152,6 +201,7 @@ func (e evaluation) checkConcurrency() Verdict {
 	if e.RiskInProgress >= diff.RiskQuorum {
 		return proceed
 	}
+
 	// A limit of zero is not enforced. A cluster that has a slot is exempt from the two general limits, and a change that affects
 	// no quorum is exempt from the quorum limit.
 	atOnce := e.rules.MaxConcurrent
@@ -164,6 +214,7 @@ func (e evaluation) checkConcurrency() Verdict {
 	if e.Risk < diff.RiskQuorum {
 		quorumAtOnce = 0
 	}
+
 	affectsQuorum := func(o OtherCluster) bool { return o.Risk >= diff.RiskQuorum }
 	inSameEnvironment := func(o OtherCluster) bool { return e.rules.EnvironmentFor(o.Path).Name == e.env.Name }
 	for _, limit := range []struct {
@@ -181,8 +232,15 @@ func (e evaluation) checkConcurrency() Verdict {
 				busy = append(busy, o.Cluster)
 			}
 		}
+
 		if limit.most > 0 && len(busy) >= limit.most {
-			return Verdict{Answer: Wait, Reason: condition.Of(condition.ClustersAtWork, "most", formatCount(limit.most, limit.noun)+limit.qualifier, "busy", strings.Join(busy, ", "))}
+			return Verdict{
+				Answer: Wait,
+				Reason: condition.Of(condition.ClustersAtWork,
+					"most", formatCount(limit.most, limit.noun)+limit.qualifier,
+					"busy", strings.Join(busy, ", "),
+				),
+			}
 		}
 	}
 	return proceed

@@ -45,6 +45,7 @@ type reader struct {
 
 func (r *reader) parseDocument(doc document) {
 	r.ExpectKind("Rules", doc.APIVersion, doc.Kind)
+
 	r.rules.MaxConcurrent = r.parseLimit("atOnce", doc.AtOnce)
 	r.rules.MaxConcurrentQuorum = r.parseLimit("quorumAtOnce", doc.QuorumAtOnce)
 	r.rules.Adopt = doc.Adopt
@@ -52,6 +53,7 @@ func (r *reader) parseDocument(doc document) {
 	if doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {
 		r.Errorf("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
 	}
+
 	for i, e := range doc.Environments {
 		r.rules.Environments = append(r.rules.Environments, r.parseEnvironment(fmt.Sprintf("environments[%d]", i), e, r.rules.Environments))
 	}
@@ -64,45 +66,48 @@ func (r *reader) parseLimit(at string, n int) int {
 	return n
 }
 
-func (r *reader) parseEnvironment(at string, e environmentDocument, earlier []Environment) Environment {
-	if e.Name == "" || slices.ContainsFunc(earlier, func(other Environment) bool { return other.Name == e.Name }) {
-		r.Errorf(at+".name", "%q is no name of its own; give every environment one", e.Name)
+func (r *reader) parseEnvironment(at string, doc environmentDocument, earlier []Environment) Environment {
+	if doc.Name == "" || slices.ContainsFunc(earlier, func(other Environment) bool { return other.Name == doc.Name }) {
+		r.Errorf(at+".name", "%q is no name of its own; give every environment one", doc.Name)
 	}
-	if len(e.Paths) == 0 {
-		r.Errorf(at+".paths", "no manifest belongs to it; write patterns such as clusters/%s/**", e.Name)
+	if len(doc.Paths) == 0 {
+		r.Errorf(at+".paths", "no manifest belongs to it; write patterns such as clusters/%s/**", doc.Name)
 	}
-	for i, p := range e.Paths {
-		if err := pathpattern.Check(p); err != nil {
-			r.Errorf(fmt.Sprintf("%s.paths[%d]", at, i), "%q %v", p, err)
+	for i, pattern := range doc.Paths {
+		if err := pathpattern.Check(pattern); err != nil {
+			r.Errorf(fmt.Sprintf("%s.paths[%d]", at, i), "%q %v", pattern, err)
 		}
 	}
-	for i, name := range e.After {
+	for i, name := range doc.After {
 		if !slices.ContainsFunc(earlier, func(other Environment) bool { return other.Name == name }) {
-			r.Errorf(fmt.Sprintf("%s.after[%d]", at, i), "no environment above is named %q; an environment comes after ones that stand before it", name)
+			r.Errorf(fmt.Sprintf("%s.after[%d]", at, i),
+				"no environment above is named %q; an environment comes after ones that stand before it", name)
 		}
 	}
-	zone := r.parseTimeZone(at+".timeZone", e)
-	out := Environment{
-		Name:          e.Name,
-		Paths:         e.Paths,
-		After:         e.After,
-		Soak:          r.parseSoak(at+".soak", e),
-		Overrun:       r.parseOverrun(at+".overrun", e.Overrun),
-		MaxConcurrent: r.parseLimit(at+".atOnce", e.AtOnce),
-		Destroy:       r.parsePercent(at+".destroy", e.Destroy),
+
+	zone := r.parseTimeZone(at+".timeZone", doc)
+	env := Environment{
+		Name:          doc.Name,
+		Paths:         doc.Paths,
+		After:         doc.After,
+		Soak:          r.parseSoak(at+".soak", doc),
+		Overrun:       r.parseOverrun(at+".overrun", doc.Overrun),
+		MaxConcurrent: r.parseLimit(at+".atOnce", doc.AtOnce),
+		Destroy:       r.parsePercent(at+".destroy", doc.Destroy),
 	}
-	out.Health = r.parseHealthChecks(at, e)
-	for i, w := range e.Windows {
-		out.Windows = append(out.Windows, r.parseWindow(fmt.Sprintf("%s.windows[%d]", at, i), w, zone))
+	env.Health = r.parseHealthChecks(at, doc)
+	for i, w := range doc.Windows {
+		env.Windows = append(env.Windows, r.parseWindow(fmt.Sprintf("%s.windows[%d]", at, i), w, zone))
 	}
-	for i, f := range e.Freezes {
-		out.Freezes = append(out.Freezes, r.parseFreeze(fmt.Sprintf("%s.freezes[%d]", at, i), f, zone))
+	for i, f := range doc.Freezes {
+		env.Freezes = append(env.Freezes, r.parseFreeze(fmt.Sprintf("%s.freezes[%d]", at, i), f, zone))
 	}
-	for i, a := range e.Approvals {
-		out.Approvals = append(out.Approvals, r.parseApproval(fmt.Sprintf("%s.approvals[%d]", at, i), a))
+
+	for i, a := range doc.Approvals {
+		env.Approvals = append(env.Approvals, r.parseApproval(fmt.Sprintf("%s.approvals[%d]", at, i), a))
 	}
-	applyToSecurityRisk(out.Approvals)
-	return out
+	applyToSecurityRisk(env.Approvals)
+	return env
 }
 
 // applyToSecurityRisk makes the approval rules for destructive changes also apply to security changes, unless some rule names the
@@ -111,6 +116,7 @@ func applyToSecurityRisk(approvals []Approval) {
 	if slices.ContainsFunc(approvals, func(a Approval) bool { return a.appliesTo(diff.RiskSecurity) }) {
 		return
 	}
+
 	for i, a := range approvals {
 		if a.appliesTo(diff.RiskDestructive) {
 			approvals[i].Risks = append(a.Risks, diff.RiskSecurity)
@@ -124,6 +130,7 @@ func (r *reader) parseTimeZone(at string, e environmentDocument) *time.Location 
 	if e.TimeZone == "" && len(e.Windows)+len(e.Freezes) == 0 {
 		return time.UTC
 	}
+
 	zone, err := time.LoadLocation(e.TimeZone)
 	if err != nil || e.TimeZone == "" || e.TimeZone == "Local" {
 		r.Errorf(at, "%q is no time zone; windows and freezes need one such as Europe/Berlin or UTC", e.TimeZone)
@@ -137,6 +144,7 @@ func (r *reader) parseSoak(at string, e environmentDocument) time.Duration {
 	if e.Soak == "" {
 		return 0
 	}
+
 	d, err := time.ParseDuration(e.Soak)
 	if err != nil || d < 0 {
 		r.Errorf(at, "%q is no time; write one such as 2h", e.Soak)
@@ -160,6 +168,7 @@ func (r *reader) parsePercent(at, value string) int {
 	if value == "" {
 		return 0
 	}
+
 	digits, hasPercentSign := strings.CutSuffix(value, "%")
 	n, err := strconv.Atoi(digits)
 	inRange := 1 <= n && n <= 100
@@ -195,6 +204,7 @@ func (r *reader) parseWeekdays(at, value string) []time.Weekday {
 			r.Errorf(at, "%q are no days; write them as Mon-Thu or Mon, Wed", value)
 			return nil
 		}
+
 		for d := from; ; d = (d + 1) % len(weekdays) {
 			days = append(days, time.Weekday(d))
 			if d == to {
@@ -202,6 +212,7 @@ func (r *reader) parseWeekdays(at, value string) []time.Weekday {
 			}
 		}
 	}
+
 	slices.Sort(days)
 	return slices.Compact(days)
 }
@@ -240,26 +251,26 @@ func (r *reader) parseDateTime(at, value string, zone *time.Location, addDays in
 	return t
 }
 
-func (r *reader) parseApproval(at string, a approvalDocument) Approval {
-	out := Approval{Count: a.Count}
-	for i, name := range a.From {
-		out.From = append(out.From, r.parseReviewer(fmt.Sprintf("%s.from[%d]", at, i), name))
+func (r *reader) parseApproval(at string, doc approvalDocument) Approval {
+	approval := Approval{Count: doc.Count}
+	for i, name := range doc.From {
+		approval.From = append(approval.From, r.parseReviewer(fmt.Sprintf("%s.from[%d]", at, i), name))
 	}
 
-	if a.Count < 1 {
-		r.Errorf(at+".count", "%d approvals are no rule; write 1 or more", a.Count)
+	if doc.Count < 1 {
+		r.Errorf(at+".count", "%d approvals are no rule; write 1 or more", doc.Count)
 	}
-	if len(a.Risks) == 0 {
+	if len(doc.Risks) == 0 {
 		r.Errorf(at+".risks", "it applies to nothing; write risks such as [quorum-affecting, destructive]")
 	}
-	for i, name := range a.Risks {
+	for i, name := range doc.Risks {
 		risk, err := diff.ParseRisk(name)
 		if err != nil {
 			r.Errorf(fmt.Sprintf("%s.risks[%d]", at, i), "%v", err)
 		}
-		out.Risks = append(out.Risks, risk)
+		approval.Risks = append(approval.Risks, risk)
 	}
-	return out
+	return approval
 }
 
 // reviewerPattern matches the names of users and the paths of teams on all Git hosts.

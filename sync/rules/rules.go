@@ -29,6 +29,7 @@ type Environment struct {
 	Name string
 	// Paths are patterns for manifest paths, relative to the repository root. ** matches any number of folders.
 	Paths []string
+
 	// After names the environments that get a change first. All of their clusters must have the change, and must have been
 	// healthy with it for Soak.
 	After []string
@@ -38,6 +39,7 @@ type Environment struct {
 	// Overrun says what happens to a change that is in progress when a window closes.
 	Overrun Overrun
 	Freezes []Freeze
+
 	// Approvals are the approval rules. A pull request must satisfy every one that applies to one of its risks.
 	Approvals []Approval
 	// Destroy is the largest percentage of a cluster's resources that one change may remove. Zero means no limit. It does not

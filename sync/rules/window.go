@@ -22,6 +22,7 @@ func (w Window) isOpen(t time.Time) bool {
 	if w.From < w.To {
 		return openedToday && minute < w.To
 	}
+
 	// The window spans midnight.
 	openedYesterday := slices.Contains(w.Days, (t.Weekday()+6)%7)
 	return openedToday || (openedYesterday && minute < w.To)
