@@ -34,13 +34,14 @@ type Decision struct {
 
 // Decide decides whether the plan may be applied now. If so, the cluster counts as busy until [Promotion.Record] reports that
 // nothing is left to apply.
-func (p *Promotion) Decide(r Request) Decision {
+func (p *Promotion) Decide(request Request) Decision {
 	p.mu.Lock()
-	c := p.findCluster(r.Cluster)
+	cluster := p.findCluster(request.Cluster)
 	book := p.book
 	head := p.head
 	p.mu.Unlock()
-	if c.Digest != r.Digest || head.Hash != r.Commit {
+
+	if cluster.Digest != request.Digest || head.Hash != request.Commit {
 		return Decision{Verdict: rules.Verdict{
 			Answer: rules.Wait,
 			Reason: condition.Of(condition.NewerCommit),
@@ -48,42 +49,46 @@ func (p *Promotion) Decide(r Request) Decision {
 		}}
 	}
 	if why := book.InvalidReason(); why.Code != "" {
-		return p.block(r.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: why})
+		return p.block(request.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: why})
 	}
-	q := rules.Request{
+
+	ruleRequest := rules.Request{
 		Now:            time.Now(),
-		Cluster:        r.Cluster,
-		Path:           c.Path,
-		Risk:           r.Risk,
-		Overridden:     r.Overridden,
-		DestroyCount:   r.DestroyCount,
-		Resources:      r.Resources,
-		DeletesCluster: r.DeletesCluster,
+		Cluster:        request.Cluster,
+		Path:           cluster.Path,
+		Risk:           request.Risk,
+		Overridden:     request.Overridden,
+		DestroyCount:   request.DestroyCount,
+		Resources:      request.Resources,
+		DeletesCluster: request.DeletesCluster,
 	}
-	return Decision{Verdict: p.admit(q, r.Digest)}
+	return Decision{Verdict: p.admit(ruleRequest, request.Digest)}
 }
 
 // admit evaluates the rules, and marks the cluster busy if they allow the change. It does so under one lock, so that concurrent
 // calls cannot exceed a concurrency limit.
-func (p *Promotion) admit(q rules.Request, digest string) rules.Verdict {
+func (p *Promotion) admit(request rules.Request, digest string) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	progress := p.progress[q.Cluster]
-	q.PartlyApplied = progress.Busy != "" && progress.Busy == digest
-	q.RiskInProgress = progress.Risk
-	if q.Risk > diff.RiskNothing { // a plan without changes is not checked against any rule
-		q.Others = p.describeOtherClusters(q.Cluster)
+
+	progress := p.progress[request.Cluster]
+	request.PartlyApplied = progress.Busy != "" && progress.Busy == digest
+	request.RiskInProgress = progress.Risk
+	if request.Risk > diff.RiskNothing { // a plan without changes is not checked against any rule
+		request.Others = p.describeOtherClusters(request.Cluster)
 	}
-	verdict := p.book.Rules.Decide(q)
+
+	verdict := p.book.Rules.Decide(request)
 	if verdict.Answer != rules.Proceed {
-		p.blocked[q.Cluster] = true
+		p.blocked[request.Cluster] = true
 		return verdict
 	}
-	delete(p.blocked, q.Cluster)
-	if q.Risk > diff.RiskNothing {
+
+	delete(p.blocked, request.Cluster)
+	if request.Risk > diff.RiskNothing {
 		progress.Busy = digest
-		progress.Risk = max(q.Risk, progress.Risk)
-		p.setProgress(q.Cluster, progress)
+		progress.Risk = max(request.Risk, progress.Risk)
+		p.setProgress(request.Cluster, progress)
 	}
 	return verdict
 }
@@ -100,25 +105,27 @@ func (p *Promotion) block(cluster string, verdict rules.Verdict) Decision {
 // cannot be read. The caller holds p.mu.
 func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 	var others []rules.OtherCluster
-	for _, c := range p.clusters {
-		if c.Name == except && c.Digest != "" {
+	for _, cluster := range p.clusters {
+		if cluster.Name == except && cluster.Digest != "" {
 			continue
 		}
-		progress := p.progress[c.Name]
-		o := rules.OtherCluster{Cluster: c.Name, Path: c.Path, UnhealthyReason: c.ReadError}
-		if c.Digest != "" {
-			o.Busy = progress.Busy != ""
-			o.Risk = progress.Risk
-			o.UnhealthyReason = progress.UnhealthyReason
-			o.Halted = progress.Halted && progress.Busy == c.Digest
-			o.UpToDate = progress.Digest == c.Digest
+
+		progress := p.progress[cluster.Name]
+		other := rules.OtherCluster{Cluster: cluster.Name, Path: cluster.Path, UnhealthyReason: cluster.ReadError}
+		if cluster.Digest != "" {
+			other.Busy = progress.Busy != ""
+			other.Risk = progress.Risk
+			other.UnhealthyReason = progress.UnhealthyReason
+			other.Halted = progress.Halted && progress.Busy == cluster.Digest
+			other.UpToDate = progress.Digest == cluster.Digest
 		}
-		if o.UpToDate && progress.UnhealthyReason == "" {
-			o.Healthy = progress.Healthy
+		if other.UpToDate && progress.UnhealthyReason == "" {
+			other.Healthy = progress.Healthy
 		}
-		o.Unmanaged = c.Unmanaged
-		others = append(others, o)
+		other.Unmanaged = cluster.Unmanaged
+		others = append(others, other)
 	}
+
 	// A cluster stays busy even if a later commit makes its manifests unreadable.
 	for _, name := range slices.Sorted(maps.Keys(p.progress)) {
 		if progress := p.progress[name]; progress.Busy != "" && p.findCluster(name).Digest == "" {

@@ -10,12 +10,14 @@ import (
 type progress struct {
 	// Digest identifies the manifests that were last applied completely.
 	Digest string `json:"digest,omitempty"`
+
 	// Healthy is when the cluster became healthy with its applied manifests. It starts the soak, the time that later environments
 	// must wait before they get the change.
 	Healthy time.Time `json:"healthySince,omitzero"`
 	// UnhealthyReason explains why the cluster is unhealthy. UnhealthySince is when it became unhealthy.
 	UnhealthyReason string    `json:"unhealthyReason,omitempty"`
 	UnhealthySince  time.Time `json:"unhealthySince,omitzero"`
+
 	// Busy is the digest of the manifests that are being applied. It is empty once nothing is left to do.
 	Busy string `json:"applyingDigest,omitempty"`
 	// Risk is the highest risk of any plan since the cluster became busy.
@@ -39,20 +41,23 @@ type Outcome struct {
 
 // Record stores the outcome of a reconcile. It returns the blocked clusters that may be able to proceed now, which the caller
 // must reconcile again.
-func (p *Promotion) Record(o Outcome) []string {
+func (p *Promotion) Record(outcome Outcome) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c := p.findCluster(o.Cluster)
-	if c.Digest != o.Digest {
+
+	cluster := p.findCluster(outcome.Cluster)
+	if cluster.Digest != outcome.Digest {
 		return nil // the manifests have changed since this reconcile began
 	}
-	before := p.progress[o.Cluster]
-	updated := before.withOutcome(o, time.Now().UTC().Round(0))
-	p.setProgress(o.Cluster, updated)
+
+	before := p.progress[outcome.Cluster]
+	updated := before.withOutcome(outcome, time.Now().UTC().Round(0))
+	p.setProgress(outcome.Cluster, updated)
+
 	if updated.isEquivalentForOthers(before) {
 		return nil
 	}
-	return p.unblockAllExcept(o.Cluster)
+	return p.unblockAllExcept(outcome.Cluster)
 }
 
 // isEquivalentForOthers reports whether p and q lead to the same verdicts for all other clusters.
@@ -66,33 +71,36 @@ func (p progress) isEquivalentForOthers(q progress) bool {
 // an instance to boot.
 const maxTransientDuration = 30 * time.Minute
 
-// withOutcome returns the progress after a reconcile that ended with o at the time now.
-func (p progress) withOutcome(o Outcome, now time.Time) progress {
-	if o.Applied {
-		if p.Digest != o.Digest {
+// withOutcome returns the progress after a reconcile that ended with outcome at the time now.
+func (p progress) withOutcome(outcome Outcome, now time.Time) progress {
+	if outcome.Applied {
+		if p.Digest != outcome.Digest {
 			p.Healthy = time.Time{} // new manifests restart the soak
 		}
-		p.Digest = o.Digest
+		p.Digest = outcome.Digest
 		p.Busy = ""
 		p.Risk = diff.RiskNothing
 	}
-	p.Halted = p.Busy != "" && o.Halted
-	unhealthyReason := o.UnhealthyReason
-	if p.Digest != o.Digest && !p.Halted {
+	p.Halted = p.Busy != "" && outcome.Halted
+
+	unhealthyReason := outcome.UnhealthyReason
+	if p.Digest != outcome.Digest && !p.Halted {
 		unhealthyReason = "" // disruption is expected while a change is in progress
 	}
 	if unhealthyReason != "" && p.UnhealthyReason == "" {
 		p.UnhealthySince = now
 	}
+
 	lastedTooLong := !p.UnhealthySince.IsZero() && now.Sub(p.UnhealthySince) > maxTransientDuration
-	if lastedTooLong || (unhealthyReason != "" && !o.Transient) {
+	if lastedTooLong || (unhealthyReason != "" && !outcome.Transient) {
 		p.Healthy = time.Time{}
 	}
+
 	p.UnhealthyReason = unhealthyReason
 	if unhealthyReason == "" {
 		p.UnhealthySince = time.Time{}
 	}
-	if o.Converged && unhealthyReason == "" && p.Healthy.IsZero() {
+	if outcome.Converged && unhealthyReason == "" && p.Healthy.IsZero() {
 		p.Healthy = now
 	}
 	return p

@@ -81,14 +81,17 @@ func (p *Promotion) CurrentRulebook() Rulebook {
 func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Cluster) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	p.head = commit
 	p.book = book
 	p.clusters = clusters
 	slices.SortFunc(p.clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })
+
 	// Drop the progress of removed clusters only if all manifests are readable. A missing cluster may be in an unreadable one.
 	if !slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Digest == "" && !c.Unmanaged }) {
 		maps.DeleteFunc(p.progress, func(name string, _ progress) bool { return p.findCluster(name).Digest == "" })
 	}
+
 	p.saveState()
 	return p.unblockAllExcept("")
 }
@@ -131,6 +134,7 @@ func (p *Promotion) LastChange(cluster, head string) string {
 	p.mu.Lock()
 	c := p.findCluster(cluster)
 	p.mu.Unlock()
+
 	commit, err := p.cfg.History.LastChange(head, c.hasFile)
 	if err != nil || commit == "" {
 		return head

@@ -33,6 +33,7 @@ func (p *Promotion) Read(commit string) (Rulebook, error) {
 	case err != nil:
 		return Rulebook{}, err
 	}
+
 	b := Rulebook{Text: string(data)}
 	b.Rules, b.Problems = rules.Read(data)
 	return b, nil
@@ -51,6 +52,7 @@ func (b Rulebook) Summary() string {
 	if b.Text == "" {
 		return "there are no rules any more: every change proceeds at once"
 	}
+
 	var names []string
 	for _, e := range b.Rules.Environments {
 		names = append(names, e.Name)
