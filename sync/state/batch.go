@@ -31,6 +31,7 @@ func (d *Document) SaveBatched(lock sync.Locker, get func() any) error {
 	if small {
 		return d.Save(get())
 	}
+
 	s := d.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,6 +47,7 @@ func (d *Document) SaveBatched(lock sync.Locker, get func() any) error {
 func (s *Session) saveBatch() {
 	s.encodeMu.Lock()
 	defer s.encodeMu.Unlock()
+
 	s.mu.Lock()
 	unsaved := maps.Clone(s.unsaved)
 	clear(s.unsaved)
@@ -53,6 +55,8 @@ func (s *Session) saveBatch() {
 		s.saveTimer.Stop()
 	}
 	s.mu.Unlock()
+
+	// s.mu is released first, because SaveBatched locks it while its caller holds the lock of the value.
 	for d, value := range unsaved {
 		value.lock.Lock()
 		err := d.Save(value.get())

@@ -31,18 +31,19 @@ func (d *Document) cacheFile() string {
 // readCache loads the document from the cache directory. It leaves the document empty if the file is missing or damaged. It fails
 // only if a newer release wrote the file, which may have changes that S3 lacks.
 func (d *Document) readCache() error {
-	var c cachedDocument
+	var cached cachedDocument
 	data, err := os.ReadFile(d.cacheFile())
 	if err == nil {
-		err = format.Unmarshal(d.cacheFile(), data, &c)
+		err = format.Unmarshal(d.cacheFile(), data, &cached)
 	}
-	if err == nil && c.SHA256 != checksum(c.Data) {
+	if err == nil && cached.SHA256 != checksum(cached.Data) {
 		err = errors.New("its checksum is wrong")
 	}
+
 	switch {
 	case err == nil:
-		d.data = c.Data
-		d.etag = c.ETag
+		d.data = cached.Data
+		d.etag = cached.ETag
 	case format.IsTooNew(err):
 		return err
 	case !errors.Is(err, fs.ErrNotExist):

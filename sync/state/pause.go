@@ -92,6 +92,7 @@ func (s *Store) SetPause(ctx context.Context, r Request) (previous *Pause, err e
 		if doc.hasEvent(event) {
 			return nil
 		}
+
 		previous = doc.Pause
 		next := Pause{Reason: event.Reason, By: event.By, Since: event.Time}
 		isRepeat := previous != nil && *previous == Pause{Reason: next.Reason, By: next.By, Since: previous.Since}
@@ -111,6 +112,7 @@ func (s *Store) Resume(ctx context.Context, r Request) (ended *Pause, err error)
 		if doc.hasEvent(event) {
 			return nil
 		}
+
 		ended = doc.Pause
 		doc.Pause = nil
 		if ended != nil {

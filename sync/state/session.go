@@ -106,25 +106,28 @@ type storedDocument struct {
 func (s *Session) Open(name string) (*Document, error) {
 	s.uploadMu.Lock()
 	defer s.uploadMu.Unlock()
+
 	s.mu.Lock()
-	d := s.documents[name]
+	doc := s.documents[name]
 	s.mu.Unlock()
-	if d != nil {
-		return d, nil
+	if doc != nil {
+		return doc, nil
 	}
-	d = &Document{session: s, name: name}
-	if err := d.readCache(); err != nil {
+
+	doc = &Document{session: s, name: name}
+	if err := doc.readCache(); err != nil {
 		return nil, fmt.Errorf("open the service's state: %w", err)
 	}
 	if s.cfg.Store != nil {
-		if err := d.loadAndStamp(); err != nil {
+		if err := doc.loadAndStamp(); err != nil {
 			return nil, fmt.Errorf("open the service's state: %w", err)
 		}
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.documents[name] = d
-	return d, nil
+	s.documents[name] = doc
+	return doc, nil
 }
 
 // Flush returns once S3 has every change that was saved before the call. After an error the upload is retried in the
@@ -139,11 +142,14 @@ func (s *Session) uploadAll() error {
 	if s.cfg.Store == nil {
 		return s.cfg.Unavailable
 	}
+
 	s.uploadMu.Lock()
 	defer s.uploadMu.Unlock()
+
 	s.mu.Lock()
 	documents := slices.Collect(maps.Values(s.documents))
 	s.mu.Unlock()
+
 	var err error
 	for _, d := range documents {
 		if err = d.uploadIfDirty(); err != nil {
@@ -151,6 +157,7 @@ func (s *Session) uploadAll() error {
 			break
 		}
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.err = err
@@ -177,6 +184,7 @@ func (s *Session) Close() {
 // there are further changes.
 func (s *Session) uploadLoop() {
 	defer close(s.done)
+
 	wake := s.wake
 	retry := (<-chan time.Time)(nil)
 	for s.cfg.Store != nil {
@@ -209,6 +217,7 @@ func (s *Session) requestContext() (context.Context, context.CancelFunc) {
 func (d *Document) Load(value any) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if len(d.data) == 0 {
 		return nil
 	}
@@ -228,11 +237,13 @@ func (d *Document) Save(value any) error {
 	if len(data) > maxDocument {
 		return fmt.Errorf("%s was not saved: %d bytes are more than could be read again", d.name, len(data))
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if bytes.Equal(data, d.data) {
 		return nil
 	}
+
 	before := d.data
 	d.data = data
 	d.dirty = true
@@ -240,6 +251,8 @@ func (d *Document) Save(value any) error {
 		d.data = before
 		return err
 	}
+
+	// If the channel is full, the upload loop is already due to wake.
 	select {
 	case d.session.wake <- struct{}{}:
 	default:
@@ -257,22 +270,26 @@ func (d *Document) loadAndStamp() (err error) {
 	local := cachedDocument{ETag: d.etag, Data: d.data}
 	ctx, cancel := d.session.requestContext()
 	defer cancel()
+
 	for range maxAttempts {
 		var remote storedDocument
 		var etag string
 		if remote, etag, err = readDocument[storedDocument](ctx, cfg.Store, d.name); err != nil {
 			return err
 		}
+
 		d.data = remote.Data
 		cacheIsCurrent := etag == local.ETag
 		seedsStore := etag == "" && cfg.Seed
 		if local.Data != nil && (cacheIsCurrent || seedsStore) {
 			d.data = local.Data
 		}
+
 		if d.etag, err = d.putWithTerm(ctx, d.data, etag); !errors.Is(err, fs.ErrExist) {
 			break
 		}
 	}
+
 	if err == nil {
 		_ = d.writeCache() // the document is safe in S3
 	}
@@ -289,6 +306,7 @@ func (d *Document) uploadIfDirty() error {
 	if !dirty {
 		return nil
 	}
+
 	ctx, cancel := d.session.requestContext()
 	defer cancel()
 	next, err := d.putWithTerm(ctx, data, etag)
@@ -298,6 +316,7 @@ func (d *Document) uploadIfDirty() error {
 	if err != nil {
 		return err
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.etag = next
@@ -324,6 +343,7 @@ func (d *Document) putWithTerm(ctx context.Context, data json.RawMessage, etag s
 	if err := ctx.Err(); err != nil {
 		return "", fmt.Errorf("%s was not written before the leader's lease or the request ran out: %w", d.name, err)
 	}
+
 	body, err := format.Marshal(storedDocument{Term: d.session.cfg.Term, Data: data})
 	if err != nil {
 		return "", err

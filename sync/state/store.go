@@ -60,6 +60,7 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(*T) e
 		if attempt == maxAttempts {
 			return fmt.Errorf("%s%s was changed by another process %d times in a row; try again: %w", s.prefix, name, attempt, err)
 		}
+
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -97,6 +98,7 @@ func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*
 	if err != nil {
 		return false, err
 	}
+
 	before, err := json.Marshal(&value)
 	if err != nil {
 		return false, err
@@ -133,7 +135,8 @@ func readDocument[T any](ctx context.Context, s *Store, name string) (value T, e
 	}
 	if err != nil {
 		var zero T
-		return zero, "", fmt.Errorf("%s in the state store is damaged; restore an earlier version of the object, or delete it: %w", s.path(name), err)
+		return zero, "", fmt.Errorf("%s in the state store is damaged; restore an earlier version of the object, or delete it: %w",
+			s.path(name), err)
 	}
 	return value, etag, nil
 }
