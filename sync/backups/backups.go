@@ -111,6 +111,7 @@ func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
 	if len(s.Backups) == 0 {
 		return condition.Of(condition.BackupMissing, "etcd", s.Etcd, "store", s.Store)
 	}
+
 	problem := s.VerificationProblem()
 	newest := s.Backups[len(s.Backups)-1]
 	if problem.Code != condition.BackupCorrupt && !stopped && now.Sub(newest.Time) > MaxAge(s.Interval) {
@@ -124,6 +125,7 @@ func (s Status) isDue(now time.Time, interval time.Duration) bool {
 	if len(s.Backups) == 0 || len(s.Verifications) == 0 {
 		return len(s.Backups) > 0
 	}
+
 	last := s.Verifications[len(s.Verifications)-1]
 	newest := s.Backups[len(s.Backups)-1]
 	switch {
@@ -150,21 +152,23 @@ func (c Client) Load(ctx context.Context, cluster desired.Settings) (all []Statu
 			return nil, err
 		}
 	}
+
 	for _, etcd := range slices.Sorted(maps.Keys(cluster.BackupStores)) {
-		s := Status{
+		status := Status{
 			Etcd:          etcd,
 			Store:         cluster.BackupStores[etcd],
 			Verifications: stored[etcd],
 			Interval:      cluster.Etcd.BackupIntervals[etcd],
 		}
-		store, err := etcdbackup.Open(ctx, c.Buckets, s.Store)
+
+		store, err := etcdbackup.Open(ctx, c.Buckets, status.Store)
 		if err != nil {
 			return nil, err
 		}
-		if s.Backups, err = store.List(ctx); err != nil {
+		if status.Backups, err = store.List(ctx); err != nil {
 			return nil, err
 		}
-		all = append(all, s)
+		all = append(all, status)
 	}
 	return all, nil
 }
@@ -177,40 +181,43 @@ func (c Client) Verify(ctx context.Context, url string, b etcdbackup.Backup) (Ve
 	if err == nil {
 		data, err = store.Verify(ctx, b.Name)
 	}
-	v := Verification{Backup: b.Name, Version: b.Version, Time: c.Now().UTC().Truncate(time.Second)}
+
+	result := Verification{Backup: b.Name, Version: b.Version, Time: c.Now().UTC().Truncate(time.Second)}
 	if corrupt, ok := errors.AsType[*etcdbackup.CorruptError](err); ok {
-		v.Outcome = Corrupt
-		v.Reason = corrupt.Reason
+		result.Outcome = Corrupt
+		result.Reason = corrupt.Reason
 	} else if err != nil {
-		v.Outcome = Failed
-		v.Reason = printable.Shorten(printable.Line(awsapi.Explain(err)), 500)
+		result.Outcome = Failed
+		result.Reason = printable.Shorten(printable.Line(awsapi.Explain(err)), 500)
 	} else {
-		v.Outcome = Verified
-		v.Data = &data
+		result.Outcome = Verified
+		result.Data = &data
 	}
-	return v, !errors.Is(err, fs.ErrNotExist)
+	return result, !errors.Is(err, fs.ErrNotExist)
 }
 
 // VerifyDue verifies the newest backup of each etcd cluster that is due, stores the result, and calls onResult with it. It
 // downloads nothing unless the settings enable verification. It returns the updated status of all etcd clusters.
 func (c Client) VerifyDue(ctx context.Context, cluster desired.Settings, onResult func(etcd string, v Verification)) ([]Status, error) {
 	all, err := c.Load(ctx, cluster)
-	for i, s := range all {
-		if cluster.VerifyBackups == 0 || !s.isDue(c.Now(), cluster.VerifyBackups) {
+	for i, status := range all {
+		if cluster.VerifyBackups == 0 || !status.isDue(c.Now(), cluster.VerifyBackups) {
 			continue
 		}
-		v, exists := c.Verify(ctx, s.Store, s.Backups[len(s.Backups)-1])
+
+		result, exists := c.Verify(ctx, status.Store, status.Backups[len(status.Backups)-1])
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		if !exists {
 			continue
 		}
-		all[i].Verifications = appendVerification(s.Verifications, v)
-		if err := c.saveVerifications(ctx, s.Etcd, all[i].Verifications); err != nil {
+
+		all[i].Verifications = appendVerification(status.Verifications, result)
+		if err := c.saveVerifications(ctx, status.Etcd, all[i].Verifications); err != nil {
 			return nil, err
 		}
-		onResult(s.Etcd, v)
+		onResult(status.Etcd, result)
 	}
 	return all, err
 }
