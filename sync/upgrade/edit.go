@@ -43,38 +43,42 @@ type Edits struct {
 // Edit makes as many of the changes of versions and images as it can, in memory. If a cluster's version cannot be changed, its
 // images are not changed either.
 func (e Editor) Edit(changes []Change) Edits {
-	s := editSession{Editor: e, files: map[string][]byte{}, wanted: map[Field]string{}, units: map[string]gitrepo.Unit{}}
+	session := editSession{Editor: e, files: map[string][]byte{}, wanted: map[Field]string{}, units: map[string]gitrepo.Unit{}}
+
 	byFile := map[string]gitrepo.Unit{}
-	for _, u := range e.Listing.Units {
-		for _, f := range u.Files {
-			byFile[e.localName(f.Path)] = u
+	for _, unit := range e.Listing.Units {
+		for _, f := range unit.Files {
+			byFile[e.localName(f.Path)] = unit
 		}
-		if u.Template != nil {
-			byFile[e.localName(u.Template.Config)] = u
+		if unit.Template != nil {
+			byFile[e.localName(unit.Template.Config)] = unit
 		}
 	}
-	for _, c := range changes {
-		s.wanted[c.Field] = c.To
-		s.units[c.Cluster] = byFile[c.file]
+	for _, change := range changes {
+		session.wanted[change.Field] = change.To
+		session.units[change.Cluster] = byFile[change.file]
 	}
-	out := Edits{Files: s.files}
+
+	edits := Edits{Files: session.files}
 	versions := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.InstanceGroup != "" })
 	images := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.InstanceGroup == "" })
-	for _, c := range slices.Concat(versions, images) {
-		if s.wanted[c.Field] == "" {
+	for _, change := range slices.Concat(versions, images) {
+		if session.wanted[change.Field] == "" {
 			continue
 		}
-		err := s.applyChange(c)
+
+		err := session.applyChange(change)
 		if err == nil {
-			out.Changes = append(out.Changes, c)
+			edits.Changes = append(edits.Changes, change)
 			continue
 		}
-		out.Failed = append(out.Failed, Note{c.Field, fmt.Sprintf("cannot change it to %s: %v", c.To, err)})
-		if c.InstanceGroup == "" { // the version failed, so skip the cluster's images
-			maps.DeleteFunc(s.wanted, func(f Field, _ string) bool { return f.Cluster == c.Cluster })
+
+		edits.Failed = append(edits.Failed, Note{change.Field, fmt.Sprintf("cannot change it to %s: %v", change.To, err)})
+		if change.InstanceGroup == "" { // the version failed, so skip the cluster's images
+			maps.DeleteFunc(session.wanted, func(f Field, _ string) bool { return f.Cluster == change.Cluster })
 		}
 	}
-	return out
+	return edits
 }
 
 // localName returns the name by which manifests and messages refer to a path in e.Listing.
@@ -95,14 +99,15 @@ type editSession struct {
 
 // applyChange tries each occurrence of the old value in the cluster's files. It keeps the first replacement that makes the change
 // and has no unwanted effect. If there is none, the error says why.
-func (s editSession) applyChange(c Change) error {
-	unit := s.units[c.Cluster]
-	if fieldValues(s.parseUnit(unit, s.files))[c.Field] == c.To {
+func (s editSession) applyChange(change Change) error {
+	unit := s.units[change.Cluster]
+	if fieldValues(s.parseUnit(unit, s.files))[change.Field] == change.To {
 		return nil // an earlier change has already edited a shared value
 	}
+
 	var refused, invalid error
 	for _, file := range sourceFiles(withFiles(unit, s.files)) {
-		for data := range candidateEdits(file.Data, c) {
+		for data := range candidateEdits(file.Data, change) {
 			trial := maps.Clone(s.files)
 			trial[file.Path] = data
 			after := s.parseUnit(unit, trial)
@@ -110,9 +115,10 @@ func (s editSession) applyChange(c Change) error {
 				invalid = cmp.Or(invalid, errors.New(problems[0].String()))
 				continue
 			}
-			if fieldValues(after)[c.Field] != c.To {
+			if fieldValues(after)[change.Field] != change.To {
 				continue
 			}
+
 			err := s.checkSideEffects(unit, file.Path, trial)
 			if err == nil {
 				s.files[file.Path] = data
@@ -121,7 +127,9 @@ func (s editSession) applyChange(c Change) error {
 			refused = cmp.Or(refused, err)
 		}
 	}
-	return cmp.Or(refused, invalid, fmt.Errorf("no file of the cluster sets it with the text %s; write the whole value in one place", strings.TrimPrefix(c.From, "v")))
+
+	return cmp.Or(refused, invalid,
+		fmt.Errorf("no file of the cluster sets it with the text %s; write the whole value in one place", strings.TrimPrefix(change.From, "v")))
 }
 
 // checkSideEffects returns an error if the trial edit of the file at path also changes a cluster, a version or an image that must
@@ -132,17 +140,21 @@ func (s editSession) checkSideEffects(edited gitrepo.Unit, path string, trial ma
 	if s.Partial && edited.Template != nil && isOutsideUnit {
 		return fmt.Errorf("it is set in %s, and outside a Git working copy it is unknown which other clusters use that file", name)
 	}
-	for _, u := range s.Listing.Units {
-		if !slices.ContainsFunc(sourceFiles(u), func(f templates.File) bool { return f.Path == path }) {
+
+	for _, unit := range s.Listing.Units {
+		if !slices.ContainsFunc(sourceFiles(unit), func(f templates.File) bool { return f.Path == path }) {
 			continue
 		}
-		before := s.parseUnit(u, s.files)
-		after := s.parseUnit(u, trial)
+
+		before := s.parseUnit(unit, s.files)
+		after := s.parseUnit(unit, trial)
 		if problems := slices.Concat(before.Errors(), after.Errors()); len(problems) > 0 {
-			return fmt.Errorf("it is set in %s, which %s uses, too, and there it cannot be checked: %s", name, u.Path, problems[0])
+			return fmt.Errorf("it is set in %s, which %s uses, too, and there it cannot be checked: %s", name, unit.Path, problems[0])
 		}
 		if other := s.findUnwantedChange(before, after); other != "" {
-			return fmt.Errorf("it is set in %s, where it would also change %s; give each its own value, such as in the cluster's own values file", name, other)
+			return fmt.Errorf(
+				"it is set in %s, where it would also change %s; give each its own value, such as in the cluster's own values file",
+				name, other)
 		}
 	}
 	return nil
@@ -154,21 +166,23 @@ func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 	oldValues := fieldValues(before)
 	newValues := fieldValues(after)
 	fields := slices.SortedFunc(maps.Keys(oldValues), func(a, b Field) int { return strings.Compare(a.String(), b.String()) })
-	for _, c := range before.Clusters {
+
+	for _, cluster := range before.Clusters {
 		upgraded := false
-		for _, f := range fields {
+		for _, field := range fields {
 			switch {
-			case f.Cluster != c.Name || oldValues[f] == newValues[f]:
-			case s.wanted[f] == newValues[f] && newValues[f] != "":
+			case field.Cluster != cluster.Name || oldValues[field] == newValues[field]:
+			case s.wanted[field] == newValues[field] && newValues[field] != "":
 				upgraded = true
-			case f.InstanceGroup == "":
-				return c.Name
+			case field.InstanceGroup == "":
+				return cluster.Name
 			default:
-				return "instance group " + f.InstanceGroup + " of " + c.Name
+				return "instance group " + field.InstanceGroup + " of " + cluster.Name
 			}
 		}
-		if !upgraded && !slices.ContainsFunc(after.Clusters, func(other desired.Cluster) bool { return other.Digest == c.Digest }) {
-			return c.Name
+
+		if !upgraded && !slices.ContainsFunc(after.Clusters, func(other desired.Cluster) bool { return other.Digest == cluster.Digest }) {
+			return cluster.Name
 		}
 	}
 	return ""
@@ -206,27 +220,29 @@ func sourceFiles(u gitrepo.Unit) (files []templates.File) {
 
 // withFiles returns a copy of the unit with some files replaced. Each replacement changes the unit's hash, because the reader
 // caches units by their hash.
-func withFiles(u gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
+func withFiles(unit gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
 	replace := func(path string, data *[]byte) {
 		if edited, found := files[path]; found {
 			*data = edited
-			u.TreeHash = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %s\n%s", u.TreeHash, path, edited)))
+			unit.TreeHash = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %s\n%s", unit.TreeHash, path, edited)))
 		}
 	}
-	u.Files = slices.Clone(u.Files)
-	for i := range u.Files {
-		replace(u.Files[i].Path, &u.Files[i].Data)
+
+	unit.Files = slices.Clone(unit.Files)
+	for i := range unit.Files {
+		replace(unit.Files[i].Path, &unit.Files[i].Data)
 	}
-	if u.Template != nil {
-		u.Template = new(*u.Template)
-		for _, list := range []*[]templates.File{&u.Template.Templates, &u.Template.Values, &u.Template.Snippets} {
+
+	if unit.Template != nil {
+		unit.Template = new(*unit.Template)
+		for _, list := range []*[]templates.File{&unit.Template.Templates, &unit.Template.Values, &unit.Template.Snippets} {
 			*list = slices.Clone(*list)
 			for i := range *list {
 				replace((*list)[i].Path, &(*list)[i].Data)
 			}
 		}
 	}
-	return u
+	return unit
 }
 
 // candidateEdits yields one copy of text for each occurrence of the old value, with that occurrence replaced. It searches for a
@@ -243,6 +259,7 @@ func candidateEdits(text []byte, c Change) iter.Seq[[]byte] {
 			to = to[date:]
 		}
 	}
+
 	return func(yield func([]byte) bool) {
 		for at := 0; from != ""; at += len(from) {
 			offset := bytes.Index(text[at:], []byte(from))

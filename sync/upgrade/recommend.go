@@ -76,38 +76,41 @@ func CheckVersion(version string) error {
 
 // Recommend finds the changes that take clusters to a Kubernetes version, and to the channel's images for it. version is exact
 // (1.35.4), a minor version (1.35), or empty for each cluster's own minor; the channel supplies the patch. Nothing is downgraded.
-func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Cluster, version string) (r Recommendation) {
+func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Cluster, version string) (result Recommendation) {
 	type loaded struct {
 		channel.Channel
 		err error
 	}
 	channels := map[string]loaded{}
-	for _, c := range clusters {
-		if c.Policy.Deletion || c.Policy.Stopped {
-			r.Skipped = append(r.Skipped, Note{Field{Cluster: c.Name}, "the cluster is stopped, or is being deleted"})
+
+	for _, cluster := range clusters {
+		if cluster.Policy.Deletion || cluster.Policy.Stopped {
+			result.Skipped = append(result.Skipped, Note{Field{Cluster: cluster.Name}, "the cluster is stopped, or is being deleted"})
 			continue
 		}
-		l, known := channels[c.Channel()]
+
+		fetched, known := channels[cluster.Channel()]
 		if !known {
-			l.Channel, l.err = fetch.Load(ctx, c.Channel())
-			channels[c.Channel()] = l
+			fetched.Channel, fetched.err = fetch.Load(ctx, cluster.Channel())
+			channels[cluster.Channel()] = fetched
 		}
-		err := l.err
+
+		err := fetched.err
 		if err == nil {
-			err = r.addCluster(c, l.Channel, version)
+			err = result.addCluster(cluster, fetched.Channel, version)
 		}
 		if err != nil {
-			r.Failed = append(r.Failed, Note{Field{Cluster: c.Name}, err.Error()})
+			result.Failed = append(result.Failed, Note{Field{Cluster: cluster.Name}, err.Error()})
 		}
 	}
-	return r
+	return result
 }
 
 // addCluster adds the changes that take a cluster to version and to the channel's images for it. version is exact, a minor
 // version, or empty for the cluster's own minor.
-func (r *Recommendation) addCluster(c desired.Cluster, ch channel.Channel, version string) error {
-	field := Field{Cluster: c.Name}
-	current := c.KubernetesVersion
+func (r *Recommendation) addCluster(cluster desired.Cluster, ch channel.Channel, version string) error {
+	field := Field{Cluster: cluster.Name}
+	current := cluster.KubernetesVersion
 	target := version
 	switch {
 	case version == "":
@@ -119,41 +122,45 @@ func (r *Recommendation) addCluster(c desired.Cluster, ch channel.Channel, versi
 	}
 
 	newestKops := kopsbin.NewestMinor
-	if kopsbin.IsUntested(c.Policy.KopsVersion) {
+	if kopsbin.IsUntested(cluster.Policy.KopsVersion) {
 		newestKops = kopsbin.NextMinor
 	}
 
 	switch order := semver.Compare(withV(target), withV(current)); {
-	case target == "" && c.Channel() == channel.None:
+	case target == "" && cluster.Channel() == channel.None:
 		r.Skipped = append(r.Skipped, Note{field, "spec.channel is none; remove it, or name a version"})
 		target = current
 	case order > 0 && semver.Compare(semver.MajorMinor(withV(target)), "v"+newestKops) > 0:
 		return fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, newestKops)
 	case target == "":
-		r.Skipped = append(r.Skipped, Note{field, "its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v")})
+		r.Skipped = append(r.Skipped, Note{
+			field,
+			"its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v"),
+		})
 		target = current
 	case order > 0:
 		target = strings.TrimPrefix(target, "v")
 		if strings.HasPrefix(current, "v") { // keep the manifest's spelling
 			target = withV(target)
 		}
-		r.Changes = append(r.Changes, Change{field, current, target, c.File})
+		r.Changes = append(r.Changes, Change{field, current, target, cluster.File})
 	case order < 0 && version != "" && withV(version) != semver.MajorMinor(withV(current)):
 		return fmt.Errorf("%s is older than %s, and a cluster is never downgraded", target, current)
 	default:
 		target = current
 	}
-	for _, g := range c.WrittenImages() {
-		r.addImage(c, g, ch.RecommendedImage(g.Architecture, target), ch)
+
+	for _, written := range cluster.WrittenImages() {
+		r.addImage(cluster, written, ch.RecommendedImage(written.Architecture, target), ch)
 	}
 	return nil
 }
 
 // addImage adds the change of an instance group's image to the recommended one. It leaves custom images, unset images and newer
 // images unchanged.
-func (r *Recommendation) addImage(c desired.Cluster, g desired.WrittenImage, recommended string, ch channel.Channel) {
-	field := Field{c.Name, g.InstanceGroup}
-	current := g.Image
+func (r *Recommendation) addImage(cluster desired.Cluster, written desired.WrittenImage, recommended string, ch channel.Channel) {
+	field := Field{cluster.Name, written.InstanceGroup}
+	current := written.Image
 	switch {
 	case current == recommended, !imageName.MatchString(recommended), channel.IsOlderImage(recommended, current):
 	case current == "":
@@ -161,7 +168,7 @@ func (r *Recommendation) addImage(c desired.Cluster, g desired.WrittenImage, rec
 	case !ch.IsStockImage(current):
 		r.Skipped = append(r.Skipped, Note{field, "it is a custom image"})
 	default:
-		r.Changes = append(r.Changes, Change{field, current, recommended, c.File})
+		r.Changes = append(r.Changes, Change{field, current, recommended, cluster.File})
 	}
 }
 
