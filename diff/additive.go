@@ -31,13 +31,17 @@ func (f FieldChange) onlyAdds() bool {
 	if f.Have == "" {
 		return !strings.HasPrefix(f.Path, "permissionsBoundary") // a boundary takes permissions away
 	}
+
 	if slices.Contains(capacityFields, f.Path) {
 		want, wantErr := strconv.Atoi(f.Want)
 		have, haveErr := strconv.Atoi(f.Have)
 		return wantErr == nil && haveErr == nil && want > have
 	}
+
 	var want, have any
-	return json.Unmarshal([]byte(f.Want), &want) == nil && json.Unmarshal([]byte(f.Have), &have) == nil && containsJSON(want, have)
+	return json.Unmarshal([]byte(f.Want), &want) == nil &&
+		json.Unmarshal([]byte(f.Have), &have) == nil &&
+		containsJSON(want, have)
 }
 
 // containsJSON reports whether the decoded JSON value want has every field and every list item of have.

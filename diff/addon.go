@@ -73,6 +73,7 @@ func (e channelEntry) marksNodesOf(group topology.InstanceGroup) bool {
 		value, has := topology.TagsOf(group)[nodeRoleTagPrefix+role]
 		return has && value == ""
 	}
+
 	switch e.NeedsRollingUpdate {
 	case "control-plane":
 		return hasRoleLabel("master")
@@ -87,25 +88,28 @@ func (e channelEntry) marksNodesOf(group topology.InstanceGroup) bool {
 func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances []topology.Instance) []Change {
 	p.markedByAddon = map[string]string{}
 	for _, addon := range addonsNeedingRoll(plan.Change(channelRef)) {
-		for _, m := range instances {
-			if group, found := findGroupOf(have, m); found && !m.IsInWarmPool() && addon.marksNodesOf(group) {
-				p.markedByAddon[m.ID] = "running before the update of addon " + addon.Name + " (needsRollingUpdate: " + addon.NeedsRollingUpdate + ")"
+		for _, instance := range instances {
+			if group, found := findGroupOf(have, instance); found && !instance.IsInWarmPool() && addon.marksNodesOf(group) {
+				p.markedByAddon[instance.ID] = "running before the update of addon " + addon.Name +
+					" (needsRollingUpdate: " + addon.NeedsRollingUpdate + ")"
 			}
 		}
 	}
 	if len(p.markedByAddon) == 0 {
 		return nil
 	}
+
+	// Plan again, as if the addons had already marked those nodes.
 	return slices.DeleteFunc(p.buildPlan(have, instances).Changes, func(c Change) bool {
 		return c.Effect != Roll || len(c.Old) <= len(plan.Change(c.Ref).Old)
 	})
 }
 
-func findGroupOf(have topology.Topology, m topology.Instance) (topology.InstanceGroup, bool) {
-	if !m.Pool.IsZero() {
-		return topology.NodePool{Name: m.Pool.Name}, true
+func findGroupOf(have topology.Topology, instance topology.Instance) (topology.InstanceGroup, bool) {
+	if !instance.Pool.IsZero() {
+		return topology.NodePool{Name: instance.Pool.Name}, true
 	}
-	return topology.Find[topology.AutoScalingGroup](have, m.Group)
+	return topology.Find[topology.AutoScalingGroup](have, instance.Group)
 }
 
 // HasAddonRolls reports whether the plan's addon updates will replace instances that the plan itself does not.
@@ -119,6 +123,7 @@ func (p Plan) WithAddonRolls() Plan {
 	if !p.HasAddonRolls() {
 		return p
 	}
+
 	changes := slices.Clone(p.Changes)
 	for _, roll := range p.addonRolls {
 		if p.Change(roll.Ref).Effect != Forbid {
@@ -126,6 +131,7 @@ func (p Plan) WithAddonRolls() Plan {
 		}
 	}
 	slices.SortFunc(changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
+
 	p.Changes = changes
 	p.addonRolls = nil
 	return p

@@ -53,9 +53,12 @@ func readAPIAccess(t topology.Topology) (apiAccess, bool) {
 	if !found || yaml.Unmarshal([]byte(file.Content), &cluster) != nil {
 		return apiAccess{}, false
 	}
+
 	// Whether the workers of a gossip cluster use the load balancer depends on the kops version. They do if it has a listener
 	// for kops-controller.
-	servesWorkers := slices.ContainsFunc(topology.Of[topology.Listener](t), func(l topology.Listener) bool { return l.Port == kopsControllerPort })
+	servesWorkers := slices.ContainsFunc(topology.Of[topology.Listener](t), func(l topology.Listener) bool {
+		return l.Port == kopsControllerPort
+	})
 	return apiAccess{
 		cluster:            cluster.Metadata.Name,
 		dnsType:            cluster.Spec.Topology.DNS.Type,
@@ -83,11 +86,13 @@ func (p Policy) classifyAPIAccess(c *Change) {
 	if c.Ref != (topology.StoreFile{Path: clusterFile}).Ref() || len(c.Fields) == 0 {
 		return
 	}
+
 	want, wantOK := readAPIAccess(p.want)
 	have, haveOK := readAPIAccess(p.have)
 	if !wantOK || !haveOK {
 		return
 	}
+
 	for _, classified := range slices.Concat(p.classifyDNSChange(want, have), classifyCertificateChange(want, have)) {
 		c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Setting == classified.Setting })
 		c.Fields = slices.Insert(c.Fields, 0, classified)
@@ -101,19 +106,19 @@ func newSettingChange(setting, want, have string) FieldChange {
 // classifyCertificateChange returns a field change if the API load balancer gains or loses its certificate. The change is
 // forbidden if it would lock the workers out.
 func classifyCertificateChange(want, have apiAccess) []FieldChange {
-	f := newSettingChange(certificateSetting, want.certificate, have.certificate)
+	field := newSettingChange(certificateSetting, want.certificate, have.certificate)
 	switch {
 	case want.blocksWorkers() && !have.blocksWorkers():
-		f.Effect = Forbid
-		f.Reason = condition.Of(condition.WorkersBehindTLS)
+		field.Effect = Forbid
+		field.Reason = condition.Of(condition.WorkersBehindTLS)
 	case want.certificate != "" && have.certificate == "":
-		f.Reason = condition.Of(condition.APICertificateAdded)
+		field.Reason = condition.Of(condition.APICertificateAdded)
 	case want.certificate == "" && have.certificate != "":
-		f.Reason = condition.Of(condition.APICertificateRemoved)
+		field.Reason = condition.Of(condition.APICertificateRemoved)
 	default:
 		return nil
 	}
-	return []FieldChange{f}
+	return []FieldChange{field}
 }
 
 // classifyDNSChange returns a field change if the new DNS settings leave the API's DNS records stale. Removing dns-controller
@@ -122,22 +127,25 @@ func (p Policy) classifyDNSChange(want, have apiAccess) []FieldChange {
 	if !have.updatesRecords() {
 		return nil
 	}
-	f := newSettingChange(dnsTypeSetting, want.dnsType, have.dnsType)
+
+	field := newSettingChange(dnsTypeSetting, want.dnsType, have.dnsType)
 	if want.updatesRecords() {
 		if want.usesPrivateZone() == have.usesPrivateZone() {
 			return nil
 		}
-		f.Reason = condition.Of(condition.APIZoneChanged)
-		return []FieldChange{f}
+		field.Reason = condition.Of(condition.APIZoneChanged)
+		return []FieldChange{field}
 	}
+
 	if have.workersUseBalancer { // the record that workers use is an alias of the load balancer, and stays valid
 		return nil
 	}
+
 	if want.dnsType == have.dnsType {
-		f = newSettingChange(dnsProviderSetting, want.dnsProvider, have.dnsProvider)
+		field = newSettingChange(dnsProviderSetting, want.dnsProvider, have.dnsProvider)
 	}
-	f.Effect, f.Reason = p.confirmStaleRecord("api.internal." + have.cluster)
-	return []FieldChange{f}
+	field.Effect, field.Reason = p.confirmStaleRecord("api.internal." + have.cluster)
+	return []FieldChange{field}
 }
 
 // confirmStaleRecord allows a change that leaves the DNS record stale only if the user has confirmed it, because the user has

@@ -21,7 +21,8 @@ var autoScalingGroupFields = []fieldComparator{
 	compareWith(subnetChange),
 	classifyField("targetGroups", classifyDetachments),
 	compareWith(classicAttachmentChange),
-	compareFields(InPlace, "metrics", "protectFromScaleIn", "suspendedProcesses", "maxInstanceLifetime", "capacityRebalance", "balancerHealth"),
+	compareFields(InPlace, "metrics", "protectFromScaleIn", "suspendedProcesses", "maxInstanceLifetime", "capacityRebalance",
+		"balancerHealth"),
 	compareWith(warmPoolChange),
 	exactTags,
 }
@@ -35,6 +36,7 @@ func (c Change) OldTemplateCannotJoin() bool {
 	if want.Role != topology.Worker || !c.ChangesTemplateVersion() {
 		return false
 	}
+
 	before := topology.BootKeypairID(have.BootFiles, "kubernetes-ca")
 	after := topology.BootKeypairID(want.BootFiles, "kubernetes-ca")
 	return before != "" && after != "" && before != after

@@ -29,6 +29,8 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		if p.isPostponed(desired, found, have) {
 			continue
 		}
+
+		// What must stay as it is takes its actual value before the comparison, so that the plan leaves it alone.
 		desired = p.keepWhatOthersSet(desired, actual)
 		desired, managed := p.applyLifecycles(&plan, desired, actual)
 		if !managed {
@@ -37,17 +39,20 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		}
 		desired = p.keepCurrentTemplate(desired, actual)
 		desired = suspendRebalanceIfNeeded(desired, actual, instances)
-		c, differs := p.diffResource(desired, actual, found, instances)
-		c.allowUnlaunchedRevert(p.UnlaunchedUpgrade)
-		c.refuseVersionSkips(instances)
-		plan.checkSpotShare(&c, instances)
-		c.refuseRename(want, have)
-		if differs && c.dropExpectedDifferences(have) {
-			p.addChange(&plan, c, instances)
+
+		change, differs := p.diffResource(desired, actual, found, instances)
+		change.allowUnlaunchedRevert(p.UnlaunchedUpgrade)
+		change.refuseVersionSkips(instances)
+		plan.checkSpotShare(&change, instances)
+		change.refuseRename(want, have)
+		if differs && change.dropExpectedDifferences(have) {
+			p.addChange(&plan, change, instances)
 		}
 	}
+
 	p.refuseMissingDependencies(&plan, have)
 	p.refuseUnknownSpec(&plan)
+
 	p.planDeletions(&plan, have)
 	p.planMemberReplacements(&plan, have, instances)
 	p.warnOfUnusedOverrides(&plan, have)
@@ -56,10 +61,12 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	if p.Stopped {
 		plan.planStop(want, have, instances, overridden)
 	}
+
 	plan.markRevocations(want, instances)
 	plan.explainCancelledTeardown(have)
 	plan.describeUserDataChanges(want, have)
 	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
+
 	plan.NeedlessPins = p.listNeedlessPins()
 	plan.ParallelGroups = p.maxParallelGroups()
 	p.addNotes(&plan, have, instances)
@@ -109,7 +116,7 @@ func (p Policy) maxParallelGroups() int {
 	return highest
 }
 
-// addNotes adds the plan's informational messages: about groups that have scheduled actions,
+// addNotes adds the plan's informational messages: about lost permissions, about groups that have scheduled actions,
 // and about instances that are not replaced now, or that will be at a scheduled time.
 func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	plan.noteLostPermissions()
@@ -123,25 +130,28 @@ func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topolog
 // diffResource returns the change for one desired resource, and whether there is anything to change. found is false if the
 // resource does not exist in AWS.
 func (p Policy) diffResource(want, have topology.Resource, found bool, instances []topology.Instance) (Change, bool) {
-	c := Change{Ref: want.Ref(), Want: want, Have: have}
+	change := Change{Ref: want.Ref(), Want: want, Have: have}
 	switch {
 	case topology.OwnershipOf(want) == topology.Shared:
-		return diffSharedResource(c, found)
+		return diffSharedResource(change, found)
 	case !found:
-		c.Effect = Create
-		c.Have = nil
-		return c, true
+		change.Effect = Create
+		change.Have = nil
+		return change, true
 	}
-	c.Fields = append(p.requestedReplacement(c.Ref), kindRules[c.Ref.Kind].compare(p.resolveKeyAlias(want), have)...)
-	p.confirmNetworkSwitch(c.Fields)
-	p.classifyAPIAccess(&c)
+
+	change.Fields = append(p.requestedReplacement(change.Ref), kindRules[change.Ref.Kind].compare(p.resolveKeyAlias(want), have)...)
+	p.confirmNetworkSwitch(change.Fields)
+	p.classifyAPIAccess(&change)
+
 	if group, ok := want.(topology.AutoScalingGroup); ok && !p.Stopped && !p.isFrozen(group) {
-		c.Old = p.findOldInstances(group, instances)
-		c.Old = append(c.Old, p.findExpiredInstances(c, instances)...)
-		c.Fields = append(c.Fields, oldInstancesChange(group, c.Old)...)
+		change.Old = p.findOldInstances(group, instances)
+		change.Old = append(change.Old, p.findExpiredInstances(change, instances)...)
+		change.Fields = append(change.Fields, oldInstancesChange(group, change.Old)...)
 	}
-	c.updateEffect()
-	return c, c.Effect != None
+
+	change.updateEffect()
+	return change, change.Effect != None
 }
 
 // dropExpectedDifferences removes the differences of an Auto Scaling group that need no correction: tags that record that
@@ -151,6 +161,7 @@ func (c *Change) dropExpectedDifferences(have topology.Topology) bool {
 	if !ok || len(c.Fields) == 0 {
 		return true
 	}
+
 	markerInUse := map[string]bool{
 		"tags[" + topology.TagScaling + "]": hasScalingPolicy(group.Ref(), have),
 		"tags[" + topology.TagAlarms + "]":  len(topology.Of[topology.Alarm](have)) > 0,
@@ -196,11 +207,12 @@ func (c *Change) recomputeEffect() {
 
 // planDeletions decides for each resource that exists but is no longer desired whether it is deleted or kept.
 func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
-	for ref, h := range have.All() {
+	for ref, actual := range have.All() {
 		if _, wanted := p.want.Get(ref); !wanted {
-			p.planDeletion(plan, h)
+			p.planDeletion(plan, actual)
 		}
 	}
+
 	plan.cancelProtectedDeletions(p.Lifecycles, p.unmanagedResources(have))
 	p.deleteWithParents(plan, have)
 	p.listUnmanaged(plan)
@@ -210,23 +222,25 @@ func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
 // those added outside Quorate unless the user asked to remove them. It forbids unsafe deletions, and lists the resource in
 // plan.Kept if there is a reason to keep it.
 func (p Policy) planDeletion(plan *Plan, have topology.Resource) {
-	c := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
+	change := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
 	refusal := checkDeletion(have, p.want)
 	keepReason := p.keepReason(p.want, have)
-	unmanaged, keep := p.classifyItem(Item{Ref: c.Ref})
+	unmanaged, keep := p.classifyItem(Item{Ref: change.Ref})
+
 	switch {
 	case topology.OwnershipOf(have) == topology.Shared:
 		return
 	case refusal.Code != "":
-		c.Effect = Forbid
-		c.Reason = refusal
+		change.Effect = Forbid
+		change.Reason = refusal
 	case keep:
 		return
 	case unmanaged:
-		c.Reason = condition.Of(condition.UnmanagedRemovalRequested)
+		change.Reason = condition.Of(condition.UnmanagedRemovalRequested)
 	case keepReason != "":
-		plan.Kept = append(plan.Kept, Kept{c.Ref, keepReason})
+		plan.Kept = append(plan.Kept, Kept{change.Ref, keepReason})
 		return
 	}
-	plan.Changes = append(plan.Changes, c)
+
+	plan.Changes = append(plan.Changes, change)
 }

@@ -35,6 +35,7 @@ func (p Policy) noteBlocked(plan *Plan, have topology.Topology, instances []topo
 		if !exists || reason.Code == "" {
 			continue
 		}
+
 		outdated := len(p.findOldInstances(group, instances)) > 0 && !p.Rolling[group.Ref()].Held
 		if outdated || group.Template != current.Template || !slices.Equal(group.BootFiles, current.BootFiles) {
 			plan.Blocked = append(plan.Blocked, reason.WithSubject(group.Ref()))

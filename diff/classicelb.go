@@ -31,6 +31,7 @@ func classifyClassicListeners(want, have []topology.ClassicListener) (Effect, co
 			}
 		}
 	}
+
 	for _, h := range have {
 		if !slices.ContainsFunc(want, func(w topology.ClassicListener) bool { return w.Port == h.Port }) {
 			return InPlace, condition.Of(condition.LoadBalancerDetached, "balancers", fmt.Sprint("port ", h.Port))

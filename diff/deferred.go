@@ -19,6 +19,7 @@ func (p Policy) keepCurrentTemplate(want, have topology.Resource) topology.Resou
 	if p.Deferred[group.Ref()] == "" && !p.isFrozen(group) {
 		return want
 	}
+
 	group.LaunchTemplate = current.LaunchTemplate
 	group.Template = current.Template
 	group.BootFiles = current.BootFiles

@@ -28,23 +28,25 @@ func documentChanges(file, want, have string) []FieldChange {
 	if want == have {
 		return nil
 	}
-	c := documentDiff{file: file}
-	w, wantOK := readDocument(want)
-	h, haveOK := readDocument(have)
+
+	differ := documentDiff{file: file}
+	wantDocument, wantOK := readDocument(want)
+	haveDocument, haveOK := readDocument(have)
 	if wantOK && haveOK {
-		c.isSecret = strings.HasPrefix(itemName(w), "Secret ") || strings.HasPrefix(itemName(h), "Secret ")
-		c.diffValues(nil, w, h)
-		if len(c.changes) == 0 && strings.HasSuffix(file, "/control/etcd-cluster-spec") {
+		differ.isSecret = strings.HasPrefix(itemName(wantDocument), "Secret ") || strings.HasPrefix(itemName(haveDocument), "Secret ")
+		differ.diffValues(nil, wantDocument, haveDocument)
+		if len(differ.changes) == 0 && strings.HasSuffix(file, "/control/etcd-cluster-spec") {
 			return nil // etcd-manager reformats this file whenever it creates or restores a cluster
 		}
 	}
-	if len(c.changes) == 0 {
+
+	if len(differ.changes) == 0 {
 		return []FieldChange{{Path: "content", Have: formatLength(have), Want: formatLength(want), Effect: InPlace}}
 	}
-	if significant := slices.DeleteFunc(slices.Clone(c.changes), isDerivedSetting); len(significant) > 0 {
+	if significant := slices.DeleteFunc(slices.Clone(differ.changes), isDerivedSetting); len(significant) > 0 {
 		return significant
 	}
-	return c.changes
+	return differ.changes
 }
 
 // isDerivedSetting reports whether a setting is a generation counter or a hash, which only changes because other settings did.
@@ -108,18 +110,19 @@ type documentDiff struct {
 
 // diffValues recursively compares the values at keyPath, and records a change for each leaf that differs.
 func (c *documentDiff) diffValues(keyPath []string, want, have any) {
-	w, wantHasChildren := namedChildren(want)
-	h, haveHasChildren := namedChildren(have)
+	wantChildren, wantHasChildren := namedChildren(want)
+	haveChildren, haveHasChildren := namedChildren(have)
 	if !wantHasChildren || !haveHasChildren {
 		if !equalAsText(want, have) {
 			c.addChange(keyPath, want, have)
 		}
 		return
 	}
-	keys := maps.Clone(w)
-	maps.Copy(keys, h)
+
+	keys := maps.Clone(wantChildren)
+	maps.Copy(keys, haveChildren)
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		c.diffValues(append(slices.Clone(keyPath), key), w[key], h[key])
+		c.diffValues(append(slices.Clone(keyPath), key), wantChildren[key], haveChildren[key])
 	}
 }
 
@@ -161,16 +164,18 @@ func itemName(item any) string {
 
 // addChange records that the setting at keyPath differs, with both values formatted for display. Duplicates are dropped.
 func (c *documentDiff) addChange(keyPath []string, want, have any) {
-	w, _ := want.([]any)
-	h, _ := have.([]any)
-	isArgList := len(w) > 0 && len(h) > 0 && slices.Contains(keyPath, "args")
-	if isArgList && !secretPattern.MatchString(fmt.Sprint(w, h)) {
+	wantItems, _ := want.([]any)
+	haveItems, _ := have.([]any)
+	isArgList := len(wantItems) > 0 && len(haveItems) > 0 && slices.Contains(keyPath, "args")
+	if isArgList && !secretPattern.MatchString(fmt.Sprint(wantItems, haveItems)) {
 		// Show only the command-line flags that differ.
-		want = subtractItems(w, h)
-		have = subtractItems(h, w)
+		want = subtractItems(wantItems, haveItems)
+		have = subtractItems(haveItems, wantItems)
 	}
+
 	displayPath := keyPath
 	if c.isSecret {
+		// This path matches secretPattern, so formatSetting hides every value.
 		displayPath = []string{"Secret"}
 	}
 	change := FieldChange{
@@ -180,9 +185,12 @@ func (c *documentDiff) addChange(keyPath []string, want, have any) {
 		Effect:  InPlace,
 	}
 	change.Topic, change.Path = c.labelSetting(change.Setting)
+
+	// Values that are hidden or only counted can look the same although they differ.
 	if change.Have == change.Want && change.Have != "" {
 		change.Want += ", changed"
 	}
+
 	haveWithoutDigest := imageDigestPattern.ReplaceAllString(change.Have, "")
 	wantWithoutDigest := imageDigestPattern.ReplaceAllString(change.Want, "")
 	if haveWithoutDigest != wantWithoutDigest {
@@ -192,6 +200,7 @@ func (c *documentDiff) addChange(keyPath []string, want, have any) {
 	if len(keyPath) > 0 && keyPath[len(keyPath)-1] == "image" {
 		c.labelImageTagChange(&change)
 	}
+
 	if !slices.ContainsFunc(c.changes, func(f FieldChange) bool {
 		return f.Path == change.Path && f.Have == change.Have && f.Want == change.Want
 	}) {
@@ -216,6 +225,7 @@ func (c *documentDiff) labelImageTagChange(change *FieldChange) {
 	if !tagged || repository != wantRepository || from == to {
 		return
 	}
+
 	topic, component := fileTopic(c.file)
 	if component != repository {
 		component += " " + repository
@@ -287,14 +297,15 @@ var settingLabels = []struct{ path, name string }{
 
 // labelSetting returns the component that a setting configures, and the label under which the setting is displayed.
 func (c *documentDiff) labelSetting(setting string) (topic, label string) {
-	for _, n := range settingLabels {
-		if setting == n.path {
-			return n.name, n.name
+	for _, known := range settingLabels {
+		if setting == known.path {
+			return known.name, known.name
 		}
-		if rest, below := strings.CutPrefix(setting, n.path+"."); below {
-			return n.name, n.name + " " + rest
+		if rest, below := strings.CutPrefix(setting, known.path+"."); below {
+			return known.name, known.name + " " + rest
 		}
 	}
+
 	topic, component := fileTopic(c.file)
 	return topic, cmp.Or(printable.Line(topic+" "+component+" "+setting), "content")
 }
@@ -329,12 +340,14 @@ func summarizeChanges(changes []FieldChange) []FieldChange {
 		}
 		return strings.ReplaceAll(f.Have, changes[version].Have, changes[version].Want) == f.Want
 	}
+
 	listed := slices.DeleteFunc(slices.Clone(changes), func(f FieldChange) bool {
 		return f.Effect == InPlace && (derivedSettingPattern.MatchString(f.Setting) || repeatsVersion(f))
 	})
 	if len(listed) == 0 {
 		listed = slices.Clone(changes)
 	}
+
 	slices.SortStableFunc(listed, func(a, b FieldChange) int { return displayRank(a) - displayRank(b) })
 	if more := len(listed) - maxListedChanges; more > 0 {
 		listed = append(listed[:maxListedChanges], FieldChange{Path: printable.AndMore(more), Effect: InPlace})

@@ -13,6 +13,7 @@ func EditedManifests(documents []string, have topology.Topology) map[string]bool
 		name, _ := metadata["name"].(string)
 		kind, _ := document["kind"].(string)
 		path := map[string]string{"Cluster": "config", "InstanceGroup": "instancegroup/" + name}[kind]
+
 		stored, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: path}.Ref())
 		if path != "" && !equalAsText(document["spec"], readFields(stored.Content)["spec"]) {
 			edited[path] = true

@@ -35,15 +35,16 @@ func describeExposure(r topology.Resource, want topology.Topology) string {
 	if rule.Direction != topology.Ingress || (rule.Protocol == "-1" && rule.Peer.Kind == topology.KindGiven) {
 		return ""
 	}
+
 	var services []string
-	for _, s := range sensitivePortRanges {
+	for _, ports := range sensitivePortRanges {
 		prefix, _, _ := strings.Cut(rule.Group.Name, ".")
-		if s.groups != nil && !slices.Contains(s.groups, prefix) {
+		if ports.groups != nil && !slices.Contains(ports.groups, prefix) {
 			continue
 		}
-		for port := s.from; port <= s.to; port++ {
+		for port := ports.from; port <= ports.to; port++ {
 			if allowsPort(rule, port) && !isAccessDesired(rule, port, want) {
-				services = append(services, s.service)
+				services = append(services, ports.service)
 			}
 		}
 	}

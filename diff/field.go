@@ -44,7 +44,9 @@ func compareWithReason(effect Effect, reason condition.Condition, names []string
 	return func(want, have topology.Resource) []FieldChange {
 		var changes []FieldChange
 		for _, name := range names {
-			changes = append(changes, classifyField(name, func(_, _ any) (Effect, condition.Condition) { return effect, reason })(want, have)...)
+			changes = append(changes, classifyField(name, func(_, _ any) (Effect, condition.Condition) {
+				return effect, reason
+			})(want, have)...)
 		}
 		return changes
 	}
@@ -58,6 +60,7 @@ func classifyField[V any](name string, classify changeClassifier[V]) fieldCompar
 		if reflect.DeepEqual(w, h) || cmp.Equal(w, h, equalOptions) { // DeepEqual is much cheaper, and most fields are equal
 			return nil
 		}
+
 		effect, reason := classify(w.(V), h.(V))
 		return []FieldChange{{Path: name, Have: formatValue(h), Want: formatValue(w), Effect: effect, Reason: reason}}
 	}
@@ -102,17 +105,19 @@ func tagChanges(want, have topology.Tags, exact bool) []FieldChange {
 	if exact {
 		keys = want.With(have)
 	}
+
 	var changes []FieldChange
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		w, wanted := want[key]
-		h, found := have[key]
-		if wanted == found && w == h {
+		wantValue, wanted := want[key]
+		haveValue, found := have[key]
+		if wanted == found && wantValue == haveValue {
 			continue
 		}
+
 		changes = append(changes, FieldChange{
 			Path:   "tags[" + key + "]",
-			Have:   quoteIf(found, h),
-			Want:   quoteIf(wanted, w),
+			Have:   quoteIf(found, haveValue),
+			Want:   quoteIf(wanted, wantValue),
 			Effect: InPlace,
 		})
 	}

@@ -19,13 +19,14 @@ func (p Plan) TemplateChange(group topology.Ref) Change {
 	return Change{}
 }
 
-// listNeedlessPins returns [Plan.NeedlessPins].
+// listNeedlessPins returns the groups that are pinned to a template version, although $Latest has the same, desired content.
 func (p Policy) listNeedlessPins() (groups []topology.Ref) {
 	for _, want := range topology.Of[topology.AutoScalingGroup](p.want) {
 		have, exists := topology.Find[topology.AutoScalingGroup](p.have, want.Ref())
 		if !exists || have.Follows != "" || p.isFrozen(want) {
 			continue
 		}
+
 		latest, _ := topology.Find[topology.LaunchTemplate](p.have, have.LaunchTemplate)
 		isManaged := p.Lifecycles.Manages(want.Ref()) && p.Lifecycles.Manages(want.LaunchTemplate)
 		if isManaged && have.Template == want.Template && latest.Digest() == want.Template {

@@ -15,12 +15,12 @@ import (
 // and those that have failed to start: they run no pods.
 func (p *Plan) holdInstances(c *Change, policy Policy) {
 	var held, idle []OldInstance
-	for _, m := range c.Old {
+	for _, instance := range c.Old {
 		switch {
-		case m.IsInWarmPool(), policy.hasFailedToStart(m):
-			idle = append(idle, m)
-		case !m.Surplus:
-			held = append(held, m)
+		case instance.IsInWarmPool(), policy.hasFailedToStart(instance):
+			idle = append(idle, instance)
+		case !instance.Surplus:
+			held = append(held, instance)
 		}
 	}
 	if len(held) == 0 || c.Effect == Forbid {
@@ -73,13 +73,15 @@ func (c Change) ShortensLifetime() bool {
 func (p *Plan) noteHeld() {
 	for _, group := range p.heldGroups() {
 		var ids []string
-		for _, m := range p.Held[group] {
-			ids = append(ids, m.ID)
-			if p.Change(m.Subnet).Effect == Delete {
-				p.Warnings = append(p.Warnings, m.Subnet.String()+" cannot be deleted until a commit releases the held instance "+m.ID)
+		for _, instance := range p.Held[group] {
+			ids = append(ids, instance.ID)
+			if p.Change(instance.Subnet).Effect == Delete {
+				p.Warnings = append(p.Warnings,
+					instance.Subnet.String()+" cannot be deleted until a commit releases the held instance "+instance.ID)
 			}
 		}
-		p.addNote(group, "its outdated instances are held until a commit removes drainAndTerminate: false: "+printable.JoinFirst(ids, 5, ", "))
+		p.addNote(group, "its outdated instances are held until a commit removes drainAndTerminate: false: "+
+			printable.JoinFirst(ids, 5, ", "))
 	}
 }
 

@@ -16,7 +16,9 @@ var iamRoleFields = []fieldComparator{
 	compareFields(InPlace, "provider"),
 	compareWith(inlinePolicyChanges),
 	classifyField("managedPolicies", func(want, have []string) (Effect, condition.Condition) {
-		return InPlace, permissionsRemoved(slices.DeleteFunc(slices.Clone(have), func(arn string) bool { return slices.Contains(want, arn) }))
+		return InPlace, permissionsRemoved(slices.DeleteFunc(slices.Clone(have), func(arn string) bool {
+			return slices.Contains(want, arn)
+		}))
 	}),
 	classifyField("permissionsBoundary", func(want, _ string) (Effect, condition.Condition) {
 		if want == "" {
@@ -37,32 +39,35 @@ func permissionsRemoved(names []string) condition.Condition {
 
 // inlinePolicyChanges returns one change for each inline policy that differs, so that the update writes only those policies.
 func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
-	w := inlinePoliciesByName(want)
-	h := inlinePoliciesByName(have)
+	wantPolicies := inlinePoliciesByName(want)
+	havePolicies := inlinePoliciesByName(have)
+
 	var changes []FieldChange
-	if name := topology.RetainedPolicy; w[name] != h[name] { // the loss is reported once, where it begins
+	if name := topology.RetainedPolicy; wantPolicies[name] != havePolicies[name] { // the loss is reported once, where it begins
 		changes = append(changes, FieldChange{
 			Path:   "inlinePolicies[" + name + "]",
-			Have:   h[name],
-			Want:   w[name],
+			Have:   havePolicies[name],
+			Want:   wantPolicies[name],
 			Effect: InPlace,
 		})
 	}
-	delete(w, topology.RetainedPolicy)
-	delete(h, topology.RetainedPolicy)
-	names := maps.Clone(w)
-	maps.Copy(names, h)
+	delete(wantPolicies, topology.RetainedPolicy)
+	delete(havePolicies, topology.RetainedPolicy)
+
+	names := maps.Clone(wantPolicies)
+	maps.Copy(names, havePolicies)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if w[name] != h[name] {
+		if wantPolicies[name] != havePolicies[name] {
 			// A statement may move from one policy to another, so allows are searched in all desired policies. Denies only
 			// count if they are in this policy.
-			after := parseGrants(slices.Collect(maps.Values(w))...)
-			before := parseGrants(h[name])
-			after = slices.DeleteFunc(after, func(g grant) bool { return g.deny && !slices.Contains(parseGrants(w[name]), g) })
+			after := parseGrants(slices.Collect(maps.Values(wantPolicies))...)
+			before := parseGrants(havePolicies[name])
+			after = slices.DeleteFunc(after, func(g grant) bool { return g.deny && !slices.Contains(parseGrants(wantPolicies[name]), g) })
+
 			changes = append(changes, FieldChange{
 				Path:   "inlinePolicies[" + name + "]",
-				Have:   h[name],
-				Want:   w[name],
+				Have:   havePolicies[name],
+				Want:   wantPolicies[name],
 				Effect: InPlace,
 				Reason: permissionsRemoved(lostActions(after, before)),
 			})

@@ -34,17 +34,18 @@ const ciliumIPAMSetting = "spec.networking.cilium.ipam"
 // refuseImmutableSettings forbids the changes to the completed cluster spec whose rollout could start but never succeed. It
 // modifies and returns changes.
 func refuseImmutableSettings(changes []FieldChange) []FieldChange {
-	for i, f := range changes {
+	for i, field := range changes {
 		reason := condition.Condition{}
-		if check := immutableSettings[f.Setting]; check != nil && f.Have != "" {
-			reason = check(f.Want, f.Have)
+		if check := immutableSettings[field.Setting]; check != nil && field.Have != "" {
+			reason = check(field.Want, field.Have)
 		}
-		if etcdPath, ok := strings.CutPrefix(f.Setting, "spec.etcdClusters."); ok {
-			reason = checkEtcdClusterChange(etcdPath, f)
+		if etcdPath, ok := strings.CutPrefix(field.Setting, "spec.etcdClusters."); ok {
+			reason = checkEtcdClusterChange(etcdPath, field)
 		}
-		if f.Setting == issuerSetting && f.Have != "" && !isSafeIssuerSwap(changes, f) {
-			reason = condition.Of(condition.IssuerChanged, "new", f.Want, "old", f.Have)
+		if field.Setting == issuerSetting && field.Have != "" && !isSafeIssuerSwap(changes, field) {
+			reason = condition.Of(condition.IssuerChanged, "new", field.Want, "old", field.Have)
 		}
+
 		if reason.Code != "" {
 			changes[i].forbid(reason)
 		}
@@ -79,6 +80,7 @@ func isSupportedEtcdUpgrade(want, have string) bool {
 	var to, from struct{ major, minor int }
 	_, wantErr := fmt.Sscanf(want, "%d.%d", &to.major, &to.minor)
 	_, haveErr := fmt.Sscanf(have, "%d.%d", &from.major, &from.minor)
+
 	unparsable := wantErr != nil || haveErr != nil
 	sameOrNextMinor := to.major == from.major && (to.minor == from.minor || to.minor == from.minor+1)
 	return unparsable || sameOrNextMinor
@@ -92,7 +94,9 @@ const issuerSetting = "spec.kubeAPIServer.serviceAccountIssuer"
 // an additional one, and will keep accepting the old one.
 func isSafeIssuerSwap(changes []FieldChange, f FieldChange) bool {
 	return slices.ContainsFunc(changes, func(other FieldChange) bool {
-		return other.Setting == "spec.kubeAPIServer.additionalServiceAccountIssuers" && strings.Contains(other.Have, f.Want) && strings.Contains(other.Want, f.Have)
+		return other.Setting == "spec.kubeAPIServer.additionalServiceAccountIssuers" &&
+			strings.Contains(other.Have, f.Want) &&
+			strings.Contains(other.Want, f.Have)
 	})
 }
 
@@ -164,6 +168,7 @@ func (p Policy) refuseUnknownSpec(plan *Plan) {
 	if plan.Change(ref).Want == nil || p.Restoring || len(topology.ControlPlaneGroups(p.have)) == 0 {
 		return
 	}
+
 	if networkPlugin(applied.Content) == "" && writesTemplate(p.want, p.have) {
 		plan.Refuse(ref, condition.Of(condition.AppliedSpecUnknown))
 	}

@@ -32,6 +32,7 @@ func (c *Change) allowUnlaunchedRevert(unlaunched bool) {
 	if !unlaunched || i < 0 {
 		return
 	}
+
 	c.Fields[i].Effect = InPlace
 	c.Fields[i].Reason = condition.Condition{}
 	c.recomputeEffect()
@@ -49,12 +50,13 @@ func (c *Change) refuseVersionSkips(instances []topology.Instance) {
 	if !servesAPI(group) || c.Effect == Forbid {
 		return
 	}
-	for _, m := range instances {
-		if m.IsGone() || (m.Group != group.Ref() && m.Detached != group.Ref()) {
+
+	for _, instance := range instances {
+		if instance.IsGone() || (instance.Group != group.Ref() && instance.Detached != group.Ref()) {
 			continue
 		}
-		if reason := checkVersionSkew(group.KubernetesVersion, m.KubernetesVersion); reason.Code != "" {
-			c.Fields[i].forbid(reason.Prefix("instance " + m.ID + " still runs " + m.KubernetesVersion + ": "))
+		if reason := checkVersionSkew(group.KubernetesVersion, instance.KubernetesVersion); reason.Code != "" {
+			c.Fields[i].forbid(reason.Prefix("instance " + instance.ID + " still runs " + instance.KubernetesVersion + ": "))
 			c.updateEffect()
 			return
 		}

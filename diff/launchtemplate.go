@@ -27,6 +27,7 @@ func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 	if want.UserDataPending == "" && want.UserData == have.UserData {
 		return nil
 	}
+
 	change := FieldChange{
 		Path:   "userData",
 		Have:   OpaqueUserData + have.Digest(),
@@ -53,18 +54,19 @@ func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
 // describeUserDataChanges replaces the digests in each user data change with the settings that differ in the state store files
 // that the group's instances boot from. The user data itself contains only a hash of those files.
 func (p *Plan) describeUserDataChanges(want, have topology.Topology) {
-	for _, c := range p.Changes {
-		i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == "userData" })
-		template, ok := c.Want.(topology.LaunchTemplate)
+	for _, change := range p.Changes {
+		i := slices.IndexFunc(change.Fields, func(f FieldChange) bool { return f.Path == "userData" })
+		template, ok := change.Want.(topology.LaunchTemplate)
 		if !ok || i < 0 || template.UserDataPending != "" {
 			continue
 		}
+
 		for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 			current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
 			changes := bootChanges(group, current)
-			if exists && group.LaunchTemplate == c.Ref && len(changes) > 0 {
-				c.Fields[i].Have = joinFieldValues(changes, func(f FieldChange) string { return f.Have })
-				c.Fields[i].Want = joinFieldValues(changes, func(f FieldChange) string { return f.Want })
+			if exists && group.LaunchTemplate == change.Ref && len(changes) > 0 {
+				change.Fields[i].Have = joinFieldValues(changes, func(f FieldChange) string { return f.Have })
+				change.Fields[i].Want = joinFieldValues(changes, func(f FieldChange) string { return f.Want })
 			}
 		}
 	}

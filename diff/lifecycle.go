@@ -18,18 +18,20 @@ func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ top
 	if len(p.Lifecycles) == 0 || (have == nil && topology.OwnershipOf(want) == topology.Shared) {
 		return want, true
 	}
-	if o := p.Lifecycles.Of(ref, ""); have == nil && !o.Lifecycle.Manages() {
-		plan.reportOverridden(Change{Ref: ref, Want: want}, o)
+	if override := p.Lifecycles.Of(ref, ""); have == nil && !override.Lifecycle.Manages() {
+		plan.reportOverridden(Change{Ref: ref, Want: want}, override)
 		return nil, false
 	}
+
 	for _, task := range topology.TasksOf(ref.Kind) {
-		o := p.Lifecycles.Find(task.Name, ref.Name)
-		if o.Lifecycle.Manages() || (have == nil && task.Name == "LaunchTemplate") { // a new group needs a template
+		override := p.Lifecycles.Find(task.Name, ref.Name)
+		if override.Lifecycle.Manages() || (have == nil && task.Name == "LaunchTemplate") { // a new group needs a template
 			continue
 		}
+
 		adjusted := p.withActualTaskFields(want, have, task)
 		fields := listDifferences(want, adjusted)
-		if len(fields) > 0 && plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, o) {
+		if len(fields) > 0 && plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, override) {
 			return nil, false
 		}
 		want = adjusted
@@ -63,7 +65,7 @@ func listDifferences(want, have topology.Resource) []FieldChange {
 
 // reportOverridden handles a change that a lifecycle override prevents. ExistsAndValidates forbids the change, and
 // ExistsAndWarnIfChanges adds a warning. A change without fields means that the resource is missing.
-func (p *Plan) reportOverridden(c Change, o topology.LifecycleOverride) (refused bool) {
+func (p *Plan) reportOverridden(c Change, override topology.LifecycleOverride) (refused bool) {
 	problem := "does not exist"
 	if len(c.Fields) > 0 {
 		var paths []string
@@ -72,14 +74,15 @@ func (p *Plan) reportOverridden(c Change, o topology.LifecycleOverride) (refused
 		}
 		problem = "differs from the manifests in " + printable.JoinFirst(paths, 5, ", ")
 	}
-	if o.Lifecycle == topology.ExistsAndValidates {
+
+	if override.Lifecycle == topology.ExistsAndValidates {
 		c.Effect = Forbid
-		c.Reason = condition.Of(condition.LifecycleValidationFailed, "problem", problem, "override", o)
+		c.Reason = condition.Of(condition.LifecycleValidationFailed, "problem", problem, "override", override)
 		p.Changes = append(p.Changes, c)
 		return true
 	}
-	if o.Lifecycle == topology.ExistsAndWarnIfChanges {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s %s (%s)", c.Ref, problem, o))
+	if override.Lifecycle == topology.ExistsAndWarnIfChanges {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s %s (%s)", c.Ref, problem, override))
 	}
 	return false
 }
@@ -94,7 +97,10 @@ func (p Policy) refuseMissingDependencies(plan *Plan, have topology.Topology) {
 		for _, ref := range topology.Dependencies(c.Want) {
 			if _, exists := have.Get(ref); !exists && !p.Lifecycles.Manages(ref) {
 				plan.Changes[i].Effect = Forbid
-				plan.Changes[i].Reason = condition.Of(condition.LifecycleDependencyMissing, "resource", ref, "override", p.Lifecycles.Of(ref, ""))
+				plan.Changes[i].Reason = condition.Of(condition.LifecycleDependencyMissing,
+					"resource", ref,
+					"override", p.Lifecycles.Of(ref, ""),
+				)
 			}
 		}
 	}
@@ -106,14 +112,16 @@ func (p Policy) warnOfUnusedOverrides(plan *Plan, have topology.Topology) {
 	for _, o := range p.Lifecycles {
 		namesResource := o.Name != "" && o.Name != "*"
 		if namesResource && !matchesAnyResource(o, p.want) && !matchesAnyResource(o, have) {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the lifecycle override %s matches no resource; use a name that quorate render --resources lists", o))
+			plan.Warnings = append(plan.Warnings,
+				fmt.Sprintf("the lifecycle override %s matches no resource; use a name that quorate render --resources lists", o))
 		}
 	}
 }
 
 func matchesAnyResource(o topology.LifecycleOverride, t topology.Topology) bool {
 	for ref := range t.All() {
-		if topology.MatchName(o.Name, ref.Name) && slices.ContainsFunc(topology.TasksOf(ref.Kind), func(t topology.Task) bool { return t.Name == o.Task }) {
+		if topology.MatchName(o.Name, ref.Name) &&
+			slices.ContainsFunc(topology.TasksOf(ref.Kind), func(task topology.Task) bool { return task.Name == o.Task }) {
 			return true
 		}
 	}
@@ -133,23 +141,27 @@ func (p *Plan) cancelProtectedDeletions(overrides topology.LifecycleOverrides, u
 	for _, r := range unmanaged {
 		p.keepDependencies(r, kept)
 	}
+
 	// Resources are sorted after their dependencies, so a single backward iteration also finds the indirect dependencies.
-	for _, c := range slices.Backward(p.Changes) {
-		if c.Effect == Delete && !overrides.Manages(c.Ref) {
-			kept[c.Ref] = "it has the lifecycle override " + overrides.Of(c.Ref, "").String()
+	for _, change := range slices.Backward(p.Changes) {
+		if change.Effect == Delete && !overrides.Manages(change.Ref) {
+			kept[change.Ref] = "it has the lifecycle override " + overrides.Of(change.Ref, "").String()
 		}
-		if kept[c.Ref] != "" {
-			p.keepDependencies(c.Have, kept)
-		}
-	}
-	for _, c := range p.Changes {
-		if rule, ok := c.Have.(topology.SecurityGroupRule); ok && c.Effect == Delete {
-			kept[c.Ref] = p.ruleKeepReason(rule, kept)
-		}
-		if reason := kept[c.Ref]; reason != "" && overrides.Of(c.Ref, "").Lifecycle != topology.Ignore {
-			p.Kept = append(p.Kept, Kept{c.Ref, reason})
+		if kept[change.Ref] != "" {
+			p.keepDependencies(change.Have, kept)
 		}
 	}
+
+	// Rules are decided last, because they depend on which security groups are kept.
+	for _, change := range p.Changes {
+		if rule, ok := change.Have.(topology.SecurityGroupRule); ok && change.Effect == Delete {
+			kept[change.Ref] = p.ruleKeepReason(rule, kept)
+		}
+		if reason := kept[change.Ref]; reason != "" && overrides.Of(change.Ref, "").Lifecycle != topology.Ignore {
+			p.Kept = append(p.Kept, Kept{change.Ref, reason})
+		}
+	}
+
 	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return kept[c.Ref] != "" })
 }
 
@@ -167,7 +179,9 @@ func (p *Plan) keepDependencies(r topology.Resource, kept map[topology.Ref]strin
 // that is being deleted is never kept, because AWS would refuse to delete that group.
 func (p *Plan) ruleKeepReason(rule topology.SecurityGroupRule, kept map[topology.Ref]string) string {
 	switch {
-	case slices.ContainsFunc(topology.Dependencies(rule), func(group topology.Ref) bool { return p.Change(group).Effect == Delete && kept[group] == "" }):
+	case slices.ContainsFunc(topology.Dependencies(rule), func(group topology.Ref) bool {
+		return p.Change(group).Effect == Delete && kept[group] == ""
+	}):
 		return ""
 	case p.isTeardown && kept[rule.Group] != "" && len(rule.Tags) == 0: // a user may have added an untagged rule
 		return "its security group is not deleted"

@@ -31,22 +31,25 @@ func (c *Change) refuseRename(want, have topology.Topology) {
 	if !ok || c.Effect != Create {
 		return
 	}
+
 	groups := controlPlaneGroupsInZone(volume.Zone, want)
 	if len(groups) == 0 || !slices.Equal(groups, controlPlaneGroupsInZone(volume.Zone, have)) {
 		return
 	}
+
 	oldName := ""
-	for _, h := range topology.Of[topology.Volume](have) {
-		if h.EtcdCluster != volume.EtcdCluster {
+	for _, existing := range topology.Of[topology.Volume](have) {
+		if existing.EtcdCluster != volume.EtcdCluster {
 			continue
 		}
-		if slices.Contains(h.Members, volume.Member) {
+		if slices.Contains(existing.Members, volume.Member) {
 			return // an existing member whose volume was lost
 		}
-		if _, wanted := want.Get(h.Ref()); !wanted && h.Zone == volume.Zone {
-			oldName = h.Member
+		if _, wanted := want.Get(existing.Ref()); !wanted && existing.Zone == volume.Zone {
+			oldName = existing.Member
 		}
 	}
+
 	if oldName != "" {
 		c.Effect = Forbid
 		c.Reason = condition.Of(condition.EtcdMemberRenamed, "member", oldName)

@@ -25,22 +25,22 @@ func (p Policy) planNodePools(plan *Plan, instances []topology.Instance) {
 		}
 	}
 
-	for _, m := range instances {
-		isPlanned := ContainsInstance(plan.Change(m.Pool).Old, m) || plan.IsHeld(m)
-		if m.Pool.IsZero() || m.IsGone() || isPlanned {
+	for _, instance := range instances {
+		isPlanned := ContainsInstance(plan.Change(instance.Pool).Old, instance) || plan.IsHeld(instance)
+		if instance.Pool.IsZero() || instance.IsGone() || isPlanned {
 			continue
 		}
-		if p.Drifted[m.ID] || p.requestedReason(topology.NodePool{Name: m.Pool.Name}, m) != "" {
-			plan.LeftToKarpenter = append(plan.LeftToKarpenter, m.ID)
+		if p.Drifted[instance.ID] || p.requestedReason(topology.NodePool{Name: instance.Pool.Name}, instance) != "" {
+			plan.LeftToKarpenter = append(plan.LeftToKarpenter, instance.ID)
 		}
 	}
 }
 
 func (p Policy) planPoolRoll(plan *Plan, pool topology.NodePool, instances []topology.Instance) {
 	c := Change{Ref: pool.Ref(), Want: pool, Have: pool}
-	for _, m := range slices.SortedFunc(slices.Values(topology.ActiveInstances(c.Ref, instances)), compareByAge) {
-		if why := p.requestedReason(pool, m); why != "" {
-			c.Old = append(c.Old, OldInstance{Instance: m, Reason: why})
+	for _, instance := range slices.SortedFunc(slices.Values(topology.ActiveInstances(c.Ref, instances)), compareByAge) {
+		if why := p.requestedReason(pool, instance); why != "" {
+			c.Old = append(c.Old, OldInstance{Instance: instance, Reason: why})
 		}
 	}
 
@@ -63,7 +63,7 @@ func (p Policy) planPoolDeletion(plan *Plan, pool topology.NodePool, instances [
 	}
 }
 
-// countDisrupted returns [Change.Disrupted].
+// countDisrupted returns how many instances Karpenter replaces or removes by itself, once the change has written its addon.
 func countDisrupted(c Change, instances []topology.Instance) (count int) {
 	if !c.ReplacesKarpenterNodes() {
 		return 0

@@ -47,67 +47,69 @@ const InstancesField = "instances"
 // already launches from the desired template version.
 func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []topology.Instance) []OldInstance {
 	var old []OldInstance
-	for _, m := range instances {
-		if why := p.replacementReason(group, m); why != "" && !m.IsGone() {
+	for _, instance := range instances {
+		if why := p.replacementReason(group, instance); why != "" && !instance.IsGone() {
 			old = append(old, OldInstance{
-				Instance:        m,
+				Instance:        instance,
 				Reason:          why,
-				Outdated:        m.Detached != group.Ref() && m.Template != group.Template,
-				OnlyDetached:    p.outdatedReason(group, m) == "" && !p.exceedsLifetime(group, m),
-				EnlargedVolumes: p.grownVolumes(m),
+				Outdated:        instance.Detached != group.Ref() && instance.Template != group.Template,
+				OnlyDetached:    p.outdatedReason(group, instance) == "" && !p.exceedsLifetime(group, instance),
+				EnlargedVolumes: p.grownVolumes(instance),
 			})
 		}
 	}
+
 	template, _ := topology.Find[topology.LaunchTemplate](p.want, group.LaunchTemplate)
-	for i, m := range old {
-		if group.Mixed.IsZero() && m.InstanceType != "" && m.InstanceType != template.InstanceType {
+	for i, instance := range old {
+		if group.Mixed.IsZero() && instance.InstanceType != "" && instance.InstanceType != template.InstanceType {
 			old[i].NewType = template.InstanceType
 		}
 	}
+
 	slices.SortFunc(old, func(a, b OldInstance) int { return compareByAge(a.Instance, b.Instance) })
 	return old
 }
 
-// replacementReason returns why instance m of the group must be replaced, or "" if it can stay or belongs to another group.
-func (p Policy) replacementReason(group topology.AutoScalingGroup, m topology.Instance) string {
-	if m.Detached == group.Ref() {
+// replacementReason returns why an instance of the group must be replaced, or "" if it can stay or belongs to another group.
+func (p Policy) replacementReason(group topology.AutoScalingGroup, instance topology.Instance) string {
+	if instance.Detached == group.Ref() {
 		return "detached to be replaced"
 	}
-	if m.Group != group.Ref() {
+	if instance.Group != group.Ref() {
 		return ""
 	}
-	return p.outdatedReason(group, m)
+	return p.outdatedReason(group, instance)
 }
 
 // outdatedReason returns why an instance cannot stay in the group, or "".
-func (p Policy) outdatedReason(group topology.AutoScalingGroup, m topology.Instance) string {
-	if m.Template != group.Template {
+func (p Policy) outdatedReason(group topology.AutoScalingGroup, instance topology.Instance) string {
+	if instance.Template != group.Template {
 		return "made from an older template" // compared by content: a new but identical version replaces nothing
 	}
-	if isOutsideGroupZones(group, m) {
-		return "in " + m.Zone + ", which the group no longer uses"
+	if isOutsideGroupZones(group, instance) {
+		return "in " + instance.Zone + ", which the group no longer uses"
 	}
-	if _, stays := p.want.Get(m.Subnet); m.Subnet.Kind == topology.KindSubnet && !stays && !p.KeepUnwanted {
-		return "in " + m.Subnet.String() + ", which is removed" // AWS cannot delete a subnet that has instances
+	if _, stays := p.want.Get(instance.Subnet); instance.Subnet.Kind == topology.KindSubnet && !stays && !p.KeepUnwanted {
+		return "in " + instance.Subnet.String() + ", which is removed" // AWS cannot delete a subnet that has instances
 	}
-	return p.requestedReason(group, m)
+	return p.requestedReason(group, instance)
 }
 
 // requestedReason returns why an instance must be replaced although it matches its group, or "". Karpenter knows none of these reasons.
-func (p Policy) requestedReason(group topology.InstanceGroup, m topology.Instance) string {
-	if why := p.ageLimitReason(p.Rolling[group.Ref()], m.Launched); why != "" {
+func (p Policy) requestedReason(group topology.InstanceGroup, instance topology.Instance) string {
+	if why := p.ageLimitReason(p.Rolling[group.Ref()], instance.Launched); why != "" {
 		return why
 	}
-	if len(p.grownVolumes(m)) > 0 {
+	if len(p.grownVolumes(instance)) > 0 {
 		return volumeGrownReason
 	}
-	if p.predatesRestore(group, m) {
+	if p.predatesRestore(group, instance) {
 		return restoredReason(p.RestoredAt)
 	}
-	if p.NeedsUpdate[m.ID] {
+	if p.NeedsUpdate[instance.ID] {
 		return "marked on its node (kops.k8s.io/needs-update)"
 	}
-	return p.markedByAddon[m.ID]
+	return p.markedByAddon[instance.ID]
 }
 
 // ageLimitReason returns why an instance with this launch time must be replaced under quorate.dev/roll-at or
@@ -117,13 +119,16 @@ func (p Policy) ageLimitReason(limits topology.RollingUpdate, launched time.Time
 	if p.Now.IsZero() || launched.IsZero() {
 		return ""
 	}
+
 	for _, at := range limits.RollAt {
 		if !at.After(p.Now) && launched.Before(at) {
 			return "launched before " + formatTime(at) + " (quorate.dev/roll-at)"
 		}
 	}
+
 	if limits.MaxAge > 0 && p.Now.Sub(launched) > limits.MaxAge {
-		return fmt.Sprintf("launched on %s, more than %s ago (quorate.dev/max-instance-age)", formatTime(launched), printable.Duration(limits.MaxAge))
+		return fmt.Sprintf("launched on %s, more than %s ago (quorate.dev/max-instance-age)",
+			formatTime(launched), printable.Duration(limits.MaxAge))
 	}
 	return ""
 }
@@ -135,19 +140,23 @@ func (p Policy) findExpiredInstances(c Change, instances []topology.Instance) []
 	if !ok || !c.Has("maxInstanceLifetime") {
 		return nil
 	}
+
 	limit := time.Duration(group.MaxInstanceLifetime) * time.Second
 	var old []OldInstance
-	for _, m := range topology.ActiveInstances(group.Ref(), instances) {
-		if !ContainsInstance(c.Old, m) && p.exceedsLifetime(group, m) {
-			old = append(old, OldInstance{Instance: m, Reason: "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit)})
+	for _, instance := range topology.ActiveInstances(group.Ref(), instances) {
+		if !ContainsInstance(c.Old, instance) && p.exceedsLifetime(group, instance) {
+			old = append(old, OldInstance{
+				Instance: instance,
+				Reason:   "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit),
+			})
 		}
 	}
 	return old
 }
 
-func (p Policy) exceedsLifetime(group topology.AutoScalingGroup, m topology.Instance) bool {
+func (p Policy) exceedsLifetime(group topology.AutoScalingGroup, instance topology.Instance) bool {
 	limit := time.Duration(group.MaxInstanceLifetime) * time.Second
-	return limit > 0 && !p.Now.IsZero() && p.Now.Sub(m.Launched) > limit
+	return limit > 0 && !p.Now.IsZero() && p.Now.Sub(instance.Launched) > limit
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
@@ -157,6 +166,7 @@ func oldInstancesChange(group topology.InstanceGroup, old []OldInstance) []Field
 	if len(old) == 0 {
 		return nil
 	}
+
 	ids := map[string][]string{}
 	for _, m := range old {
 		ids[m.Reason] = append(ids[m.Reason], m.ID)
@@ -178,14 +188,16 @@ func (p Policy) noteScheduledRolls(plan *Plan, instances []topology.Instance) {
 	for _, group := range slices.SortedFunc(maps.Keys(p.Rolling), topology.CompareRefs) {
 		for _, at := range p.Rolling[group].RollAt {
 			var ids []string
-			for _, m := range instances {
-				if m.Owner() == group && !m.IsGone() && m.Launched.Before(at) {
-					ids = append(ids, m.ID)
+			for _, instance := range instances {
+				if instance.Owner() == group && !instance.IsGone() && instance.Launched.Before(at) {
+					ids = append(ids, instance.ID)
 				}
 			}
+
 			if !p.Now.IsZero() && at.After(p.Now) && len(ids) > 0 {
 				slices.Sort(ids)
-				plan.addNote(group, "from "+formatTime(at)+" on its instances launched before are replaced (quorate.dev/roll-at), among them "+strings.Join(ids, ", "))
+				plan.addNote(group, "from "+formatTime(at)+
+					" on its instances launched before are replaced (quorate.dev/roll-at), among them "+strings.Join(ids, ", "))
 			}
 		}
 	}

@@ -17,12 +17,14 @@ func diffSharedResource(c Change, found bool) (Change, bool) {
 		c.Reason = condition.Of(condition.SharedResourceMissing)
 		return c, true
 	}
+
 	fields := kindRules[c.Ref.Kind].compare(c.Want, c.Have)
 	c.Fields = slices.DeleteFunc(slices.Clone(fields), func(f FieldChange) bool { return f.Effect != Forbid })
 	if len(c.Fields) > 0 {
 		c.Reason = condition.Of(condition.SharedResourceDiffers)
 		return c, true
 	}
+
 	c.Effect = InPlace
 	c.Fields = slices.DeleteFunc(fields, func(f FieldChange) bool { return !strings.HasPrefix(f.Path, "tags[") || f.Want == "" })
 	return c, len(c.Fields) > 0

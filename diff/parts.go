@@ -42,6 +42,7 @@ func DifferingParts(want, have topology.Resource) []string {
 	if reflect.DeepEqual(want, have) {
 		return nil
 	}
+
 	c := Change{Ref: want.Ref()}
 	parts := map[string]bool{}
 	for _, f := range kindRules[c.Ref.Kind].compare(want, have) {
@@ -69,6 +70,7 @@ func (c Change) WithOnlyParts(parts []string) Change {
 	if len(only.Fields) == len(c.Fields) {
 		return c
 	}
+
 	only.Old = slices.DeleteFunc(slices.Clone(c.Old), func(m OldInstance) bool {
 		if m.Surplus {
 			return !only.Has(SurplusField)
@@ -86,16 +88,19 @@ func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
 	if have == nil || len(parts) == 0 {
 		return want
 	}
+
 	merged := reflect.New(reflect.TypeOf(want)).Elem()
 	merged.Set(reflect.ValueOf(want))
 	if slices.Contains(parts, "subnets") {
 		parts = append(slices.Clone(parts), "zones") // otherwise the instances in a manually added subnet would be replaced
 	}
+
 	for _, part := range parts {
 		index := findField(want, part)
 		if index < 0 || part == TemplatePart { // keepCurrentTemplate handles TemplatePart
 			continue
 		}
+
 		value := reflect.ValueOf(have).Field(index)
 		if key, isTag := strings.CutPrefix(part, "tags["); isTag {
 			tags, _ := merged.Field(index).Interface().(topology.Tags)
@@ -124,6 +129,7 @@ func findField(r topology.Resource, path string) int {
 	if index, found := fieldIndexes.Load(key); found {
 		return index.(int)
 	}
+
 	for field := range key.resource.Fields() {
 		if tag, _, _ := strings.Cut(field.Tag.Get("json"), ","); tag == name {
 			fieldIndexes.Store(key, field.Index[0])

@@ -39,12 +39,14 @@ func parseGrants(documents ...string) (grants []grant) {
 			if !ok {
 				continue
 			}
+
 			deny := statement["Effect"] == "Deny"
 			actions := asList(statement["Action"])
 			resources := asList(statement["Resource"])
 			for _, key := range []string{"Sid", "Effect", "Action", "Resource"} {
 				delete(statement, key)
 			}
+
 			for _, action := range actions {
 				for _, resource := range resources {
 					a, _ := action.(string)
@@ -72,11 +74,13 @@ func lostActions(want, have []grant) (actions []string) {
 			actions = append(actions, g.action)
 		}
 	}
+
 	for _, g := range want {
 		if g.deny && !slices.ContainsFunc(have, func(h grant) bool { return h.covers(g) }) {
 			actions = append(actions, g.action)
 		}
 	}
+
 	slices.Sort(actions)
 	return slices.Compact(actions)
 }

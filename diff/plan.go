@@ -14,6 +14,7 @@ type Plan struct {
 	Cluster string
 	Region  string
 	Changes []Change
+
 	// Kept lists the resources that are no longer in the manifests but are not deleted.
 	Kept []Kept
 	// Unmanaged lists the items that were added outside Quorate and that the plan leaves alone.
@@ -22,11 +23,13 @@ type Plan struct {
 	Security []SecurityFinding
 	// Warnings are about resources that differ and have a lifecycle override, and about access that Quorate may lose.
 	Warnings []string
+
 	// Instances lists the instances that are terminated with the cluster. It is empty unless the plan deletes the whole cluster.
 	Instances []topology.Instance
 	// isTeardown is set only by [Teardown], which plans the deletion of the whole cluster. It has no setter, so that no other
 	// plan can delete an etcd volume.
 	isTeardown bool
+
 	// relaxedGroups lists the groups whose rolling update settings are more permissive than those of the last commit that Quorate
 	// accepted.
 	relaxedGroups []topology.InstanceGroup
@@ -34,6 +37,7 @@ type Plan struct {
 	NeedlessPins []topology.Ref
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
+
 	// Held lists, by group, the instances that would be replaced if the group did not have drainAndTerminate:
 	// false. They are not in [Change.Old]. A group without such instances has no entry.
 	Held map[topology.Ref][]OldInstance
@@ -46,6 +50,7 @@ type Plan struct {
 	// addonRolls are the rolling updates that later plans will have, once this plan's addon updates have marked nodes as needing
 	// an update.
 	addonRolls []Change
+
 	// Notes are informational messages that require no change now.
 	Notes []Note
 	// UpgradeStep is nil unless an upgrade spans several Kubernetes minor versions. The plan then goes only to the next minor
@@ -70,17 +75,20 @@ type Change struct {
 	Fields []FieldChange
 	// Reason explains the effect, where the fields alone do not.
 	Reason condition.Condition
+
 	// Old lists the instances of a group that are to be replaced, oldest first, including those in a warm pool. No other
 	// package decides which instances are old.
 	Old []OldInstance
 	// Disrupted is how many instances Karpenter replaces or removes by itself, once this change has written its addon.
 	Disrupted int
+
 	// Revokes is set on the deletion of a security group rule that only revokes outside access: no node needs the rule, and no
 	// client needs it while moving to another endpoint. Quorate applies such a deletion without waiting for instances to be
 	// replaced.
 	Revokes bool
 	// Member is set if an etcd volume is replaced by an empty one. It names the groups that run the etcd member before and after.
 	Member *MemberReplacement
+
 	// Want is nil for Delete, and Have is nil for Create.
 	Want, Have topology.Resource
 	// OmittedSettings are the paths that [Change.Settings] leaves out. Only [Change.Split] sets them.
@@ -140,7 +148,9 @@ func (p Plan) Change(ref topology.Ref) Change {
 // Partial returns the in-place change from c.Have to want, which is an intermediate state between c.Have and c.Want.
 func (c Change) Partial(want topology.Resource) Change {
 	// Keep only the fields that c has. The plan may have dropped a difference, such as a tag that a user added.
-	fields := slices.DeleteFunc(kindRules[c.Ref.Kind].compare(want, c.Have), func(f FieldChange) bool { return f.Effect != InPlace || !c.Has(f.Path) })
+	fields := slices.DeleteFunc(kindRules[c.Ref.Kind].compare(want, c.Have), func(f FieldChange) bool {
+		return f.Effect != InPlace || !c.Has(f.Path)
+	})
 	return Change{Ref: c.Ref, Effect: InPlace, Want: want, Have: c.Have, Fields: fields}
 }
 

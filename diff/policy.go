@@ -14,11 +14,13 @@ type Policy struct {
 	// KeepUnwanted disables pruning: owned resources that are no longer desired are listed in [Plan.Kept] instead of being
 	// deleted.
 	KeepUnwanted bool
+
 	// Now is when AWS was observed. If it is zero, no instance is replaced because of its age.
 	Now time.Time
 	// Rolling holds the rolling update settings of each group, including its maximum instance age and the times in
 	// quorate.dev/roll-at.
 	Rolling map[topology.Ref]topology.RollingUpdate
+
 	// Enlarged holds the etcd volumes that are larger than any version of the manifests asked for. They are not replaced by
 	// smaller ones unless ReplaceVolumes lists them.
 	Enlarged map[topology.Ref]bool
@@ -28,12 +30,14 @@ type Policy struct {
 	// RestoredAt is when the last etcd restore began. Workers launched earlier are replaced, because they have seen data that
 	// no longer exists.
 	RestoredAt time.Time
+
 	// NeedsUpdate holds the IDs of the instances whose nodes have the annotation kops.k8s.io/needs-update.
 	NeedsUpdate map[string]bool
 	// Drifted holds the IDs of the instances that Karpenter has found to differ from their node pool.
 	Drifted map[string]bool
 	// Usefulness ranks instances by ID. A scale-down takes those with the lowest rank first.
 	Usefulness map[string]int
+
 	// ConfirmNetwork is called for a change that switches the network plugin or stops DNS updates. It returns the value of
 	// quorate.dev/confirm that allows the change, and whether the user has set that value. If ConfirmNetwork is nil, such
 	// changes are refused.
@@ -43,11 +47,13 @@ type Policy struct {
 	// KeptDrift lists, by resource, the fields that were changed outside Git and are to be left as they are in AWS. Fields that
 	// change together share one name, such as "template"; see [Change.PartOf].
 	KeptDrift map[topology.Ref][]string
+
 	// UnlaunchedUpgrade is set if some groups have a newer Kubernetes version, but no API server was ever launched with it.
 	UnlaunchedUpgrade bool
 	// Deferred has the worker groups that wait for the API servers during a Kubernetes upgrade, each with a message for the user.
 	// They keep their current template for now, or are not created yet. Their other fields are compared as usual.
 	Deferred map[topology.Ref]string
+
 	// Unmanaged lists the resources and list entries that were added outside Quorate. The plan keeps them unless their Remove is
 	// set.
 	Unmanaged []Unmanaged
@@ -56,6 +62,7 @@ type Policy struct {
 	// Blocked maps each group whose image is deregistered to the condition that says so. Such a group keeps its launch
 	// template, and none of its instances is replaced.
 	Blocked map[topology.Ref]condition.Condition
+
 	// ReplaceVolumes maps the etcd volumes that the user asked to replace to their volume IDs. AttachedTo maps etcd volumes to the
 	// IDs of the instances that they are attached to.
 	ReplaceVolumes, AttachedTo map[topology.Ref]string
@@ -96,6 +103,7 @@ func isSetting(want topology.Topology, have topology.Resource) bool {
 	default:
 		return IsSSHKeyFile(have.Ref())
 	}
+
 	_, wanted := want.Get(parent)
 	return wanted || parent.Kind == topology.KindGiven
 }

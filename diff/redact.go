@@ -26,9 +26,14 @@ var (
 	// inlineSecretPatterns match secrets within a string. Redaction keeps the two capture groups and replaces what is between
 	// them.
 	inlineSecretPatterns = []*regexp.Regexp{
+		// The body of a private key in PEM.
 		regexp.MustCompile(`(-----BEGIN [A-Z ]*PRIVATE KEY-----\s*)(?:[A-Za-z0-9+/=]{16,}\s+)+(?:[A-Za-z0-9+/=]+\s+)?(-----END)?`),
-		regexp.MustCompile(`(?i)((?:` + secretWordPattern + `|[-_]key|\b(?:auth|key))["']?[ \t]*[=:][ \t]*["']?|--?[a-z-]*` + secretWordPattern + `[ \t]+["']?|\b(?:Bearer|Basic) )` + secretValuePattern + `()`),
+		// A value after a word that marks it as secret: password=VALUE, --token VALUE or Bearer VALUE.
+		regexp.MustCompile(`(?i)((?:` + secretWordPattern + `|[-_]key|\b(?:auth|key))["']?[ \t]*[=:][ \t]*["']?|--?[a-z-]*` +
+			secretWordPattern + `[ \t]+["']?|\b(?:Bearer|Basic) )` + secretValuePattern + `()`),
+		// The password in USER:PASSWORD@HOST.
 		regexp.MustCompile(`((?:^|://|\s)[\w.-]+:)[^\s/@:$;|&]+(@[\w.-]+(?:$|[^\w.:-]|:\d+(?:$|[^\w])))`),
+		// Tokens with a known prefix: those of GitHub, GitLab and Slack, and JSON Web Tokens.
 		regexp.MustCompile(`()\b(?:gh[pousr]_\w{20,}|glpat-[\w-]{20,}|xox[a-z]-[\w-]{10,}|eyJ[\w-]{10,}\.[\w-]+\.[\w-]+)()`),
 	}
 )
@@ -40,6 +45,7 @@ func formatRedacted(path []string, value any) string {
 	if value == nil || (isMap && fields == nil) {
 		return ""
 	}
+
 	key := ""
 	if len(path) > 0 {
 		key = path[len(path)-1]
@@ -48,6 +54,7 @@ func formatRedacted(path []string, value any) string {
 	if text, ok := value.(string); ok {
 		return text
 	}
+
 	var b strings.Builder
 	encoder := yaml.NewEncoder(&b)
 	encoder.SetIndent(2)
@@ -89,12 +96,14 @@ func redactValue(key string, value any) any {
 // redactFields returns a copy of a map with secrets redacted, including the data of a Kubernetes Secret.
 func redactFields(original map[string]any) map[string]any {
 	fields := maps.Clone(original)
+
 	// A file asset is shown decoded: a reviewer cannot read base64, and it could hold a private key.
 	text, err := base64.StdEncoding.DecodeString(stringAt(fields, "content"))
 	if fields["isBase64"] == true && err == nil && utf8.Valid(text) {
 		delete(fields, "content")
 		fields["content (decoded)"] = string(text)
 	}
+
 	for key, value := range fields {
 		switch {
 		case original["kind"] == "Secret" && (key == "data" || key == "stringData"):

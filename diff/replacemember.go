@@ -38,18 +38,19 @@ func (p Plan) ReplacedVolumes(group topology.Ref) []Change {
 // where they run now. The check of etcd quorum must observe these nodes, not ones that do not exist yet. The result may have
 // dangling references.
 func (p Plan) BeforeReplacements(want topology.Topology) topology.Topology {
-	for _, c := range p.Changes {
-		if c.Member == nil {
+	for _, change := range p.Changes {
+		if change.Member == nil {
 			continue
 		}
-		old, _ := c.Have.(topology.Volume)
-		want = want.Swap(c.Member.To.Ref(), c.Member.From)
-		for _, v := range topology.EtcdVolumes(want) {
+
+		old, _ := change.Have.(topology.Volume)
+		want = want.Swap(change.Member.To.Ref(), change.Member.From)
+		for _, volume := range topology.EtcdVolumes(want) {
 			// A volume that was lost, or that was replaced before a crash, is put in the same zone as the other volumes of its
 			// node.
-			if v.Ref() == c.Ref || (v.Member == old.Member && slices.Contains(c.Member.To.Zones, v.Zone)) {
-				v.Zone = old.Zone
-				want = want.Swap(v.Ref(), v)
+			if volume.Ref() == change.Ref || (volume.Member == old.Member && slices.Contains(change.Member.To.Zones, volume.Zone)) {
+				volume.Zone = old.Zone
+				want = want.Swap(volume.Ref(), volume)
 			}
 		}
 	}
@@ -63,6 +64,7 @@ func (p Policy) requestedReplacement(ref topology.Ref) []FieldChange {
 	if id == "" {
 		return nil
 	}
+
 	return []FieldChange{{
 		Path:   "id",
 		Have:   id,
@@ -79,12 +81,15 @@ func (p Policy) needsNewVolume(c Change) bool {
 	if !isVolume || c.Effect != Forbid || len(c.Fields) == 0 {
 		return false
 	}
+
 	isUnrequestedShrink := c.Has("sizeGiB") && p.Enlarged[c.Ref] && p.ReplaceVolumes[c.Ref] == ""
 	if isUnrequestedShrink {
 		return false
 	}
+
 	return !slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
-		fixedByNewVolume := slices.Contains([]string{"id", "zone", "sizeGiB", "kmsKey"}, f.Path) || (f.Path == "encrypted" && want.Encrypted)
+		fixedByNewVolume := slices.Contains([]string{"id", "zone", "sizeGiB", "kmsKey"}, f.Path) ||
+			(f.Path == "encrypted" && want.Encrypted)
 		return f.Effect == Forbid && !fixedByNewVolume
 	})
 }
@@ -103,6 +108,7 @@ func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, insta
 	if p.Restoring || !p.hasMembersToSpare(have) {
 		return
 	}
+
 	volumesByGroup := topology.EtcdVolumesByGroup(have, func(v topology.Volume) topology.Ref {
 		i := slices.IndexFunc(instances, func(m topology.Instance) bool { return m.ID == p.AttachedTo[v.Ref()] })
 		if i >= 0 && instances[i].Role == topology.ControlPlane {
@@ -116,6 +122,8 @@ func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, insta
 			p.planNodeReplacement(plan, have, from, volumesByGroup[ref])
 		}
 	}
+
+	// The groups come last, because a replacement that is planned above vacates its group.
 	for i := range plan.Changes {
 		p.allowVacatedGroup(plan, &plan.Changes[i], have, instances)
 	}
@@ -134,21 +142,23 @@ func (p Policy) planNodeReplacement(plan *Plan, have topology.Topology, from top
 	if refusal.Code == "" {
 		refusal = p.checkReplacement(*plan, have, from, to)
 	}
+
 	member := &MemberReplacement{From: from, To: to}
 	for i := range plan.Changes {
-		c := &plan.Changes[i]
-		isNodeVolume := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return v.Ref() == c.Ref })
-		needsReplacement := isNodeVolume && p.needsNewVolume(*c)
-		isForbiddenGroupChange := c.Ref == from.Ref() && c.Effect == Forbid
+		change := &plan.Changes[i]
+		isNodeVolume := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return v.Ref() == change.Ref })
+		needsReplacement := isNodeVolume && p.needsNewVolume(*change)
+		isForbiddenGroupChange := change.Ref == from.Ref() && change.Effect == Forbid
+
 		switch {
 		case needsReplacement && refusal.Code == "":
-			c.allowAs(Replace)
-			c.Reason = describeReplacement(*c, *member)
-			c.Member = member
+			change.allowAs(Replace)
+			change.Reason = describeReplacement(*change, *member)
+			change.Member = member
 		case refusal.Code != "" && (needsReplacement || isForbiddenGroupChange):
-			c.Reason = refusal
-			for j := range c.Fields {
-				c.Fields[j].Reason = condition.Condition{}
+			change.Reason = refusal
+			for j := range change.Fields {
+				change.Fields[j].Reason = condition.Condition{}
 			}
 		}
 	}
@@ -173,28 +183,36 @@ func describeReplacement(c Change, m MemberReplacement) condition.Condition {
 // findDestinationGroup returns the control-plane group that will run the members on the given volumes. It goes by zone, not by
 // the group that the manifests name, because a control-plane instance attaches any etcd volume in its zone. The condition is
 // non-zero if the volumes and the group would not all end up in one zone.
-func (p Policy) findDestinationGroup(plan Plan, from topology.AutoScalingGroup, volumes []topology.Volume) (topology.AutoScalingGroup, condition.Condition) {
+func (p Policy) findDestinationGroup(
+	plan Plan,
+	from topology.AutoScalingGroup,
+	volumes []topology.Volume,
+) (topology.AutoScalingGroup, condition.Condition) {
 	var zones, members []string
-	for _, v := range volumes {
-		if want, wanted := topology.Find[topology.Volume](p.want, v.Ref()); wanted {
+	for _, volume := range volumes {
+		if want, wanted := topology.Find[topology.Volume](p.want, volume.Ref()); wanted {
 			zones = append(zones, want.Zone)
-			members = append(members, fmt.Sprintf("%s of etcd %s", v.Member, v.EtcdCluster))
+			members = append(members, fmt.Sprintf("%s of etcd %s", volume.Member, volume.EtcdCluster))
 		}
 	}
+
 	mustMoveTogether := condition.Of(condition.MembersMoveTogether, "group", from.Tags[topology.TagGroup], "members", formatValue(members))
 	if len(slices.Compact(zones)) != 1 {
 		return topology.AutoScalingGroup{}, mustMoveTogether
 	}
+
 	if same, stays := topology.Find[topology.AutoScalingGroup](p.want, from.Ref()); stays {
 		if !slices.Contains(same.Zones, zones[0]) {
 			return same, mustMoveTogether
 		}
 		return same, condition.Condition{}
 	}
-	for _, g := range topology.ControlPlaneGroups(p.want) {
-		taken := slices.ContainsFunc(plan.Changes, func(c Change) bool { return c.Member != nil && c.Member.To.Name == g.Name })
-		if plan.Change(g.Ref()).Effect == Create && slices.Contains(g.Zones, zones[0]) && !taken {
-			return g, condition.Condition{}
+
+	// The group is no longer desired, so the members need a new group in their zone that no other node moves to.
+	for _, group := range topology.ControlPlaneGroups(p.want) {
+		taken := slices.ContainsFunc(plan.Changes, func(c Change) bool { return c.Member != nil && c.Member.To.Name == group.Name })
+		if plan.Change(group.Ref()).Effect == Create && slices.Contains(group.Zones, zones[0]) && !taken {
+			return group, condition.Condition{}
 		}
 	}
 	return topology.AutoScalingGroup{}, mustMoveTogether
@@ -212,6 +230,7 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 		newestMinor = max(newestMinor, minor)
 		runningGroups += min(g.Max, 1)
 	}
+
 	minor, _ := topology.MinorVersion(to.KubernetesVersion)
 	switch {
 	case p.Stopped || runningGroups == 0:
@@ -219,10 +238,13 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 	case from.Name != to.Name && minor > newestMinor:
 		return condition.Of(condition.MemberReplacementMixed, "what", "upgrades Kubernetes")
 	case slices.ContainsFunc(plan.Changes, func(c Change) bool {
-		return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return c.Ref.Kind == topology.KindStoreFile && f.Setting == "etcdVersion" })
+		return slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
+			return c.Ref.Kind == topology.KindStoreFile && f.Setting == "etcdVersion"
+		})
 	}):
 		return condition.Of(condition.MemberReplacementMixed, "what", "changes the version of etcd")
 	}
+
 	// Any node can be the etcd-manager leader, so all groups are checked. A group that stays launches the new instance from its
 	// current template.
 	if from.Name != to.Name {
@@ -241,32 +263,44 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 func CheckEtcdManager(instanceGroup string, files []topology.BootFile) condition.Condition {
 	switch version := topology.EtcdManagerVersion(files); {
 	case version == "":
-		return condition.Of(condition.EtcdManagerTooOld, "group", instanceGroup, "version", "of an unknown version", "least", topology.EtcdManagerReplacesMembers)
+		return condition.Of(condition.EtcdManagerTooOld,
+			"group", instanceGroup,
+			"version", "of an unknown version",
+			"least", topology.EtcdManagerReplacesMembers,
+		)
 	case version < topology.EtcdManagerReplacesMembers:
-		return condition.Of(condition.EtcdManagerTooOld, "group", instanceGroup, "version", version, "least", topology.EtcdManagerReplacesMembers)
+		return condition.Of(condition.EtcdManagerTooOld,
+			"group", instanceGroup,
+			"version", version,
+			"least", topology.EtcdManagerReplacesMembers,
+		)
 	}
 	return condition.Condition{}
 }
 
 // allowVacatedGroup lifts the ban on moving a control-plane group to another zone, or on deleting it, if its etcd members are
 // leaving it or have already left.
-func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology, instances []topology.Instance) {
-	group, _ := c.Have.(topology.AutoScalingGroup)
-	if c.Effect != Forbid || group.Role != topology.ControlPlane || p.Stopped {
+func (p Policy) allowVacatedGroup(plan *Plan, change *Change, have topology.Topology, instances []topology.Instance) {
+	group, _ := change.Have.(topology.AutoScalingGroup)
+	if change.Effect != Forbid || group.Role != topology.ControlPlane || p.Stopped {
 		return
 	}
+
 	volumes := topology.EtcdVolumes(have)
 	hasVolume := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return slices.Contains(group.Zones, v.Zone) })
 	isScaledDown := group.Min == 0 && group.Max > 0
 	vacated := p.Restoring || !hasVolume || isScaledDown
-	if !plan.ReplacesMembersOf(c.Ref) && !vacated {
+	if !plan.ReplacesMembersOf(change.Ref) && !vacated {
 		return
 	}
-	switch c.Reason.Code {
+
+	switch change.Reason.Code {
 	case condition.ControlPlaneMoves:
-		hasOtherForbiddenField := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Effect == Forbid && f.Path != "subnets" })
-		if !hasOtherForbiddenField && !hasInstanceInWantedZone(c.Want, instances) {
-			c.allowAs(InPlace)
+		hasOtherForbiddenField := slices.ContainsFunc(change.Fields, func(f FieldChange) bool {
+			return f.Effect == Forbid && f.Path != "subnets"
+		})
+		if !hasOtherForbiddenField && !hasInstanceInWantedZone(change.Want, instances) {
+			change.allowAs(InPlace)
 		}
 	case condition.EtcdScaleDown:
 		renames := slices.ContainsFunc(plan.Changes, func(other Change) bool { return other.Effect == Forbid && other.Has("members") })
@@ -274,8 +308,9 @@ func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology,
 		if renames || tooFewGroups {
 			return
 		}
-		c.Effect = Delete
-		c.Reason = condition.Of(condition.NoLongerWanted)
+
+		change.Effect = Delete
+		change.Reason = condition.Of(condition.NoLongerWanted)
 	}
 }
 
@@ -283,5 +318,7 @@ func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology,
 // has not moved, and only the group was edited in AWS.
 func hasInstanceInWantedZone(want topology.Resource, instances []topology.Instance) bool {
 	group, _ := want.(topology.AutoScalingGroup)
-	return slices.ContainsFunc(topology.ActiveInstances(group.Ref(), instances), func(m topology.Instance) bool { return slices.Contains(group.Zones, m.Zone) })
+	return slices.ContainsFunc(topology.ActiveInstances(group.Ref(), instances), func(m topology.Instance) bool {
+		return slices.Contains(group.Zones, m.Zone)
+	})
 }

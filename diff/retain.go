@@ -24,22 +24,29 @@ func RetainPermissions(want, have topology.Topology, marks map[topology.Ref]topo
 	if !canLaunchOldTemplate(want, have, marks) {
 		return want
 	}
+
 	for _, role := range topology.Of[topology.IAMRole](want) {
 		current, exists := topology.Find[topology.IAMRole](have, role.Ref())
 		if !exists || !isInstanceRole(role) {
 			continue
 		}
+
 		policies := inlinePoliciesByName(current)
 		needed := []string{policies[topology.RetainedPolicy]}
 		if writesTemplate(want, have) && !arePreparationsDone(want, have, marks) {
 			needed = append(needed, policies[role.Name])
 		}
+
 		document := subtractPolicy(needed, inlinePoliciesByName(role)[role.Name])
 		size := len(document) + len(strings.Join(slices.Collect(maps.Values(inlinePoliciesByName(role))), ""))
 		if document == "" || size > maxInlinePolicyBytes-len(document) { // for a moment, the old policy has them too
 			continue
 		}
-		role.InlinePolicies = slices.Insert(slices.Clone(role.InlinePolicies), 0, topology.InlinePolicy{Name: topology.RetainedPolicy, Document: document})
+
+		role.InlinePolicies = slices.Insert(slices.Clone(role.InlinePolicies), 0, topology.InlinePolicy{
+			Name:     topology.RetainedPolicy,
+			Document: document,
+		})
 		want = want.Swap(role.Ref(), role)
 	}
 	return want
@@ -65,7 +72,8 @@ func writesTemplate(want, have topology.Topology) bool {
 	})
 }
 
-// subtractPolicy returns a policy document with what the old documents allow and the new one does not, or "".
+// subtractPolicy returns a policy document with what the old documents allow and the new one does not, or "". It leaves out
+// the actions of ECR, which the manifests revoke with iam.allowContainerRegistry.
 func subtractPolicy(old []string, document string) string {
 	allowed := parseGrants(document)
 	actions := map[grant][]string{} // by resource and condition
@@ -76,6 +84,7 @@ func subtractPolicy(old []string, document string) string {
 			actions[scope] = append(actions[scope], g.action)
 		}
 	}
+
 	var statements []string
 	for scope, names := range actions {
 		slices.Sort(names)
@@ -86,6 +95,7 @@ func subtractPolicy(old []string, document string) string {
 	if len(statements) == 0 {
 		return ""
 	}
+
 	slices.Sort(statements)
 	return canonicalize(`{"Version":"2012-10-17","Statement":[`+strings.Join(statements, ",")+`]}`, topology.CanonicalPolicy)
 }
@@ -101,18 +111,22 @@ func (p *Plan) noteLostPermissions() {
 	if !slices.ContainsFunc(p.Changes, Change.ChangesTemplateVersion) {
 		return
 	}
+
 	for _, c := range p.Changes {
 		want, _ := c.Want.(topology.IAMRole)
 		have, _ := c.Have.(topology.IAMRole)
 		if c.Effect != InPlace || !isInstanceRole(want) {
 			continue
 		}
+
 		if RetainsPermissions(want) {
 			p.addNote(c.Ref, "the policy "+topology.RetainedPolicy+" keeps what old nodes need, until no group can launch them")
 		}
 		if lost := listLostPermissions(want, have); len(lost) > 0 {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("%s loses %s at once; if old nodes need that to boot, neither a waiting group nor a rollback can launch one, "+
-				"so remove it in a later commit", c.Ref, printable.JoinFirst(lost, 3, ", ")))
+			p.Warnings = append(p.Warnings, fmt.Sprintf(
+				"%s loses %s at once; if old nodes need that to boot, neither a waiting group nor a rollback can launch one, "+
+					"so remove it in a later commit",
+				c.Ref, printable.JoinFirst(lost, 3, ", ")))
 		}
 	}
 }
@@ -120,7 +134,9 @@ func (p *Plan) noteLostPermissions() {
 func listLostPermissions(want, have topology.IAMRole) []string {
 	after := parseGrants(slices.Collect(maps.Values(inlinePoliciesByName(want)))...)
 	before := parseGrants(slices.Collect(maps.Values(inlinePoliciesByName(have)))...)
-	detached := slices.DeleteFunc(slices.Clone(have.ManagedPolicies), func(arn string) bool { return slices.Contains(want.ManagedPolicies, arn) })
+	detached := slices.DeleteFunc(slices.Clone(have.ManagedPolicies), func(arn string) bool {
+		return slices.Contains(want.ManagedPolicies, arn)
+	})
 	return append(lostActions(after, before), detached...)
 }
 

@@ -22,12 +22,14 @@ func (p *Plan) markRevocations(want topology.Topology, instances []topology.Inst
 		if rule.Direction != topology.Ingress || !rule.Peer.IsZero() {
 			continue
 		}
+
 		unmanaged := c.Reason.Code == condition.UnmanagedRemovalRequested
 		p.Changes[i].Revokes = !isUsedByNodes(rule, wanted, instances) && (unmanaged || !hasMoved(rule, wanted))
 		if isAPIRule(rule) && !hasMoved(rule, wanted) && describeExposure(rule, want) != "" {
 			apiSources = append(apiSources, cmp.Or(rule.PrefixList, rule.CIDR.String()))
 		}
 	}
+
 	slices.Sort(apiSources)
 	if len(apiSources) > 0 {
 		p.Warnings = append(p.Warnings, "the Kubernetes API is closed to "+strings.Join(slices.Compact(apiSources), ", ")+
@@ -72,6 +74,7 @@ func isUsedByNodes(rule topology.SecurityGroupRule, wanted []topology.SecurityGr
 	if rule.CIDR.Bits() <= 0 || (rule.FromPort == sshPort && rule.ToPort == sshPort) {
 		return false
 	}
+
 	return slices.ContainsFunc(instances, func(m topology.Instance) bool {
 		admitsInstance := func(w topology.SecurityGroupRule) bool {
 			return w.Group == rule.Group && coversPorts(w, rule) && w.CIDR.Contains(m.PrivateIP)

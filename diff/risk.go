@@ -84,7 +84,10 @@ func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved m
 	record := func(group topology.InstanceGroup, maxSize int) {
 		if earlier, recorded := approved[group.Ref()]; recorded && rolling[group.Ref()].Relaxes(earlier, maxSize) {
 			p.relaxedGroups = append(p.relaxedGroups, group)
-			p.Notes = append(p.Notes, Note{Ref: group.Ref(), Text: "its rollingUpdate or annotations allow more than before, which needs the approval of a roll"})
+			p.Notes = append(p.Notes, Note{
+				Ref:  group.Ref(),
+				Text: "its rollingUpdate or annotations allow more than before, which needs the approval of a roll",
+			})
 		}
 	}
 
@@ -108,6 +111,7 @@ func (p Plan) HasRelaxedSettings() bool { return len(p.relaxedGroups) > 0 }
 func (p Plan) Risks() map[Risk]int {
 	p = p.WithAddonRolls()
 	hasControlPlane := p.hasExistingControlPlane()
+
 	counts := map[Risk]int{}
 	for _, c := range p.Changes {
 		counts[max(c.baseRisk(hasControlPlane), p.scaleInRisk(c))]++
@@ -115,6 +119,7 @@ func (p Plan) Risks() map[Risk]int {
 			counts[RiskQuorum]++
 		}
 	}
+
 	if p.Stops() { // every workload goes down, so approval rules for destructive changes apply too
 		counts[RiskDestructive]++
 	}
@@ -125,6 +130,7 @@ func (p Plan) Risks() map[Risk]int {
 	if len(p.Security) > 0 {
 		counts[RiskSecurity] = len(p.Security)
 	}
+
 	for _, group := range p.relaxedGroups {
 		if p.Change(group.Ref()).Effect != Roll {
 			counts[Change{Effect: Roll, Want: group}.baseRisk(hasControlPlane)]++
@@ -160,6 +166,7 @@ func (p Plan) scaleInRisk(c Change) Risk {
 			group = c.Ref
 		}
 	}
+
 	if group.IsZero() || c.Effect == Forbid || p.Change(group).Effect == Create {
 		return RiskNothing
 	}
@@ -178,6 +185,7 @@ func (p Plan) hasExistingControlPlane() bool {
 			}
 		}
 	}
+
 	return slices.ContainsFunc(p.Changes, func(c Change) bool {
 		volume, ok := c.Want.(topology.Volume)
 		createsEtcdVolume := ok && c.Effect == Create && isEtcdVolume(volume)
@@ -215,6 +223,7 @@ func (c Change) baseRisk(hasControlPlane bool) Risk {
 	if c.Effect != Forbid && slices.ContainsFunc(c.Fields, FieldChange.CutsAccess) {
 		return RiskDestructive
 	}
+
 	switch c.Effect {
 	case None, Forbid:
 		return RiskNothing // a forbidden change is never applied

@@ -21,6 +21,7 @@ func routeChanges(want, have topology.RouteTable) []FieldChange {
 	for _, r := range have.Routes {
 		targets[r.Destination.String()] = r.Target.String()
 	}
+
 	var changes []FieldChange
 	for _, r := range want.Routes {
 		if got := targets[r.Destination.String()]; got != r.Target.String() {

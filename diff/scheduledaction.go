@@ -16,6 +16,7 @@ func (p Policy) keepScheduledSizes(want, have topology.Resource) topology.Resour
 	if !isGroup || !exists || !p.followsSchedule(group) {
 		return want
 	}
+
 	minSizes, maxSizes := scheduledSizes(p.ScheduledActions[group.Ref()])
 	// The other size gives way where it must, because AWS rejects a minimum above the maximum.
 	if isScheduled(current.Min, minSizes) {
@@ -71,10 +72,13 @@ func (p Policy) noteScheduledActions(plan *Plan) {
 		if len(actions) == 0 {
 			continue
 		}
+
 		names := "scheduled actions: " + listActions(actions)
 		switch {
 		case group.Role == topology.ControlPlane:
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s has %s; AWS runs them without regard to etcd's quorum, and the sizes that they set are drift; delete them", group.Ref(), names))
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf(
+				"%s has %s; AWS runs them without regard to etcd's quorum, and the sizes that they set are drift; delete them",
+				group.Ref(), names))
 		case !p.followsSchedule(group):
 			plan.addNote(group.Ref(), names+"; minSize and maxSize override them while the cluster is stopped, and when it starts")
 		default:
@@ -100,6 +104,7 @@ func (p Policy) describeScheduledSizes(want topology.AutoScalingGroup) string {
 	have, _ := topology.Find[topology.AutoScalingGroup](p.have, want.Ref())
 	planned, _ := p.keepScheduledSizes(want, have).(topology.AutoScalingGroup)
 	minSizes, maxSizes := scheduledSizes(p.ScheduledActions[want.Ref()])
+
 	minText := describeSize("minSize", want.Min, planned.Min, isScheduled(have.Min, minSizes))
 	maxText := describeSize("maxSize", want.Max, planned.Max, isScheduled(have.Max, maxSizes))
 	return minText + "; " + maxText

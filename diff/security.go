@@ -50,6 +50,7 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 	have := parseManifests(applied)
 	want := parseManifests(wanted)
 	newCluster := have.cluster == nil
+
 	findings := classifier{
 		kind:       kindCluster,
 		title:      kindCluster,
@@ -59,6 +60,7 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 	for _, name := range slices.Sorted(maps.Keys(want.groups)) {
 		findings = append(findings, classifyGroup(name, have, want)...)
 	}
+
 	for _, c := range p.Changes {
 		key, isKeyPair := c.Want.(topology.KeyPair)
 		if !isKeyPair || newCluster || key.Ownership != topology.Owned {
@@ -73,13 +75,16 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 			})
 		}
 	}
+
 	findings = append(findings, classifyObjects(have.objects, want.objects)...)
+
 	for i, f := range findings {
 		findings[i].Summary = printable.Line(f.Summary)
 		if runes := []rune(findings[i].Summary); len(runes) > maxSummary {
 			findings[i].Summary = string(runes[:maxSummary-1]) + "…"
 		}
 	}
+
 	// Unclassified findings come last, because a pull request comment only has room for the first few.
 	slices.SortStableFunc(findings, func(a, b SecurityFinding) int {
 		return slices.Index(securityCategories, a.Category) - slices.Index(securityCategories, b.Category)
@@ -145,6 +150,7 @@ func withAnnotations(doc map[string]any, quorateAnnotations map[string]string) m
 	for name, value := range quorateAnnotations {
 		annotations[name] = value
 	}
+
 	if metadata, ok := doc["metadata"].(map[string]any); ok {
 		metadata["annotations"] = annotations
 		if len(annotations) == 0 {
@@ -169,6 +175,7 @@ func classifyGroup(name string, have, want parsedManifests) []SecurityFinding {
 	if before, exists := have.groups[name]; exists {
 		return c.classifyDocument(before, group)
 	}
+
 	c.isNew = true
 	fewest := c.classifyDocument(nil, group)
 	for _, other := range slices.Sorted(maps.Keys(have.groups)) {
@@ -209,10 +216,12 @@ func (e fieldEdit) classify(rule securityRule) (findings []SecurityFinding) {
 	if reflect.DeepEqual(e.before, e.after) || (e.isNew && e.after == nil) {
 		return nil
 	}
+
 	own, found, hasChildRules := findSecurityRule(e.kind, e.path)
 	if found {
 		rule = own
 	}
+
 	flagsEveryEdit := rule.check == nil && rule.category != harmless
 	if before, after, ok := e.children(); ok && (hasChildRules || flagsEveryEdit) {
 		for _, key := range unionKeys(before, after) {
@@ -221,6 +230,7 @@ func (e fieldEdit) classify(rule securityRule) (findings []SecurityFinding) {
 		}
 		return findings
 	}
+
 	if hasChildRules && !isEmpty(e.before, e.after) { // the value has no children to which those rules could be applied
 		rule = securityRule{category: unclassified}
 	}
@@ -232,6 +242,7 @@ func (e fieldEdit) toFindings(rule securityRule) []SecurityFinding {
 	if rule.category == harmless || (e.newCluster && isExpectedInNewCluster(rule.category, e.path)) {
 		return nil
 	}
+
 	summary := e.describe()
 	if rule.check != nil {
 		summary = rule.check(e)
@@ -239,6 +250,7 @@ func (e fieldEdit) toFindings(rule securityRule) []SecurityFinding {
 			return nil
 		}
 	}
+
 	return []SecurityFinding{{
 		Category: rule.category,
 		Summary:  summary,
@@ -264,9 +276,11 @@ func (e fieldEdit) children() (before, after map[string]any, ok bool) {
 		}
 		return namedChildren(value)
 	}
+
 	before, beforeOK := split(e.before)
 	after, afterOK := split(e.after)
 	ok = beforeOK && afterOK && len(before)+len(after) > 0
+
 	if _, isList := e.after.([]any); isList && isNamedList {
 		// Ignore the items that were removed.
 		before = maps.Clone(before)
@@ -284,6 +298,7 @@ func (e fieldEdit) describe() string {
 	if e.owner != "" {
 		subject += " of " + e.owner
 	}
+
 	value := formatRedacted(e.path, e.after)
 	isPlainValue := !isCollection(e.after) && !strings.Contains(value, "\n") && !strings.Contains(value, redacted)
 	fitsSummary := len(subject)+len(value) < maxSummary-len(" is set to ")

@@ -22,23 +22,26 @@ func classifyObjects(have, want map[string]map[string]any) (findings []SecurityF
 		if after == nil {
 			object = before
 		}
+
 		kind := groupKind(object)
 		if reflect.DeepEqual(before, after) || (after == nil && slices.Contains(grantingKinds, kind)) {
 			continue
 		}
+
 		hasSensitiveField := len(classifier{kind: kind}.classifyDocument(before, after)) > 0
 		isSensitive := hasSensitiveField || (kind == "/ConfigMap" && configuresCode(object, want))
 		if !isSensitive {
 			continue
 		}
-		f := SecurityFinding{
+
+		finding := SecurityFinding{
 			Path:   objectTitle(object),
 			Before: formatRedacted(nil, before),
 			After:  formatRedacted(nil, after),
 		}
-		f.Category, f.Summary = describeObject(before, after)
-		f.Summary = f.Path + " " + f.Summary
-		findings = append(findings, f)
+		finding.Category, finding.Summary = describeObject(before, after)
+		finding.Summary = finding.Path + " " + finding.Summary
+		findings = append(findings, finding)
 	}
 	return findings
 }
@@ -80,6 +83,7 @@ func describeObject(before, after map[string]any) (category, predicate string) {
 	} else if before == nil {
 		verb = "is added"
 	}
+
 	if role := stringAt(after, "roleRef", "name"); role != "" {
 		var subjects []string
 		for _, s := range asList(after["subjects"]) {
@@ -87,6 +91,7 @@ func describeObject(before, after map[string]any) (category, predicate string) {
 		}
 		return privilegedObject, "grants " + role + " to " + strings.Join(subjects, ", ")
 	}
+
 	var privileges, images []string
 	visitFields(after, func(key string, value any) {
 		switch {
@@ -99,6 +104,7 @@ func describeObject(before, after map[string]any) (category, predicate string) {
 		}
 	})
 	slices.Sort(privileges)
+
 	kind := groupKind(after)
 	namespace := stringAt(after, "metadata", "namespace")
 	switch {

@@ -28,7 +28,9 @@ const (
 )
 
 // securityCategories lists the categories in the order in which findings are sorted.
-var securityCategories = []string{networkAccess, iamAccess, privilegedObject, authentication, encryption, codeOnNodes, enforcement, unclassified}
+var securityCategories = []string{
+	networkAccess, iamAccess, privilegedObject, authentication, encryption, codeOnNodes, enforcement, unclassified,
+}
 
 const kindCluster, kindGroup = "Cluster", "InstanceGroup"
 
@@ -56,8 +58,10 @@ const (
 var securityRules = []securityRule{
 	// Metadata.
 	{kopsKinds, "metadata.annotations[quorate.dev/follow-image]", codeOnNodes, unlessOneOf(nil, "false")},
-	{kindCluster, "metadata.annotations[quorate.dev/verify-backups]", encryption, unlessOneOf(nil, "false")}, // the service then reads all Secrets
-	{kindCluster, "metadata.annotations[quorate.dev/restore]", authentication, unlessOneOf(nil)},             // a restore brings back revoked tokens and roles
+	// A service that verifies backups reads all Secrets.
+	{kindCluster, "metadata.annotations[quorate.dev/verify-backups]", encryption, unlessOneOf(nil, "false")},
+	// A restore brings back revoked tokens and roles.
+	{kindCluster, "metadata.annotations[quorate.dev/restore]", authentication, unlessOneOf(nil)},
 	{kopsKinds, "metadata.annotations[quorate.dev/drift]", enforcement, unlessOneOf(nil, "fix")},
 	{kopsKinds, "metadata.annotations[quorate.dev/{lifecycle-overrides,remove-unmanaged,share}]", enforcement, addsEntries},
 	{kopsKinds, `metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,cloud-only,confirm,deletion,drain-force-after,drain-unmanaged}]
@@ -146,14 +150,25 @@ var securityRules = []securityRule{
 // manifest that kops create cluster writes has a network, stores, images and a channel. Fields that give access to the rest of
 // the AWS account are still reported.
 func isExpectedInNewCluster(category string, path []string) bool {
-	setByKopsCreate := []string{"spec.image", "spec.channel", "spec.role", "spec.iam.allowContainerRegistry", "spec.sshKeyName",
-		"spec.iam.useServiceAccountExternalPermissions", "spec.serviceAccountIssuerDiscovery.discoveryStore", "spec.serviceAccountIssuerDiscovery.enableAWSOIDCProvider",
-		"spec.authorization", "spec.instanceMetadata.httpPutResponseHopLimit"}
+	setByKopsCreate := []string{
+		"spec.image",
+		"spec.channel",
+		"spec.role",
+		"spec.iam.allowContainerRegistry",
+		"spec.sshKeyName",
+		"spec.iam.useServiceAccountExternalPermissions",
+		"spec.serviceAccountIssuerDiscovery.discoveryStore",
+		"spec.serviceAccountIssuerDiscovery.enableAWSOIDCProvider",
+		"spec.authorization",
+		"spec.instanceMetadata.httpPutResponseHopLimit",
+	}
 	externalReferences := []string{"additionalSecurityGroups", "securityGroupOverride", "externalLoadBalancers"}
+
 	if slices.Contains(externalReferences, path[len(path)-1]) {
 		return false
 	}
-	return slices.Contains([]string{networkAccess, encryption, enforcement, unclassified}, category) || slices.Contains(setByKopsCreate, joinPath(path))
+	return slices.Contains([]string{networkAccess, encryption, enforcement, unclassified}, category) ||
+		slices.Contains(setByKopsCreate, joinPath(path))
 }
 
 // A rulePath is one expanded path of a rule, split into keys.
@@ -188,6 +203,7 @@ func expandAlternatives(paths []string) (expanded []string) {
 			expanded = append(expanded, path)
 			continue
 		}
+
 		alternatives, tail, _ := strings.Cut(rest, "}")
 		for alternative := range strings.SplitSeq(alternatives, ",") {
 			expanded = append(expanded, expandAlternatives([]string{head + alternative + tail})...)
@@ -202,26 +218,27 @@ func expandAlternatives(paths []string) (expanded []string) {
 func findSecurityRule(kind string, path []string) (rule securityRule, found, hasChildRules bool) {
 	var named, wildcard []rulePath
 	hasOwnRule := false
-	for _, p := range rulePathsByKind()[kind] {
-		n := min(len(p.keys), len(path))
+	for _, candidate := range rulePathsByKind()[kind] {
+		depth := min(len(candidate.keys), len(path))
 		switch {
-		case !slices.EqualFunc(p.keys[:n], path[:n], matchKey):
-		case len(p.keys) > 2 && p.keys[1] == "*":
-			wildcard = append(wildcard, p)
+		case !slices.EqualFunc(candidate.keys[:depth], path[:depth], matchKey):
+		case len(candidate.keys) > 2 && candidate.keys[1] == "*":
+			wildcard = append(wildcard, candidate)
 		default:
-			named = append(named, p)
-			hasOwnRule = hasOwnRule || (len(p.keys) <= len(path) && len(p.keys) <= 3)
+			named = append(named, candidate)
+			hasOwnRule = hasOwnRule || (len(candidate.keys) <= len(path) && len(candidate.keys) <= 3)
 		}
 	}
 	if !hasOwnRule {
 		named = append(named, wildcard...)
 	}
-	for _, p := range named {
-		if len(p.keys) == len(path) && !found {
-			rule = p.rule
+
+	for _, candidate := range named {
+		if len(candidate.keys) == len(path) && !found {
+			rule = candidate.rule
 			found = true
 		}
-		hasChildRules = hasChildRules || len(p.keys) > len(path)
+		hasChildRules = hasChildRules || len(candidate.keys) > len(path)
 	}
 	return rule, found, hasChildRules
 }
@@ -245,7 +262,9 @@ func containsValue(list []any, value any) bool {
 
 // addedItems returns the list items that are in e.after but not in e.before.
 func (e fieldEdit) addedItems() []any {
-	return slices.DeleteFunc(slices.Clone(asList(e.after)), func(item any) bool { return item == nil || containsValue(asList(e.before), item) })
+	return slices.DeleteFunc(slices.Clone(asList(e.after)), func(item any) bool {
+		return item == nil || containsValue(asList(e.before), item)
+	})
 }
 
 // addsItems returns a summary if the list gains an item, and "" otherwise.
@@ -266,6 +285,7 @@ func addsEntries(e fieldEdit) string {
 		text, _ := value.(string)
 		return strings.Fields(strings.ReplaceAll(text, ",", " "))
 	}
+
 	if slices.ContainsFunc(entries(e.after), func(entry string) bool { return !slices.Contains(entries(e.before), entry) }) {
 		return e.describe()
 	}
@@ -289,6 +309,7 @@ func opensToNewSources(subject string) func(fieldEdit) string {
 		if len(sources) == 0 {
 			return ""
 		}
+
 		// List the widest ranges first, because the summary may be truncated.
 		slices.SortStableFunc(sources, func(a, b string) int { return parseCIDR(a).Bits() - parseCIDR(b).Bits() })
 		return subject + " opened to " + strings.Join(sources, ", ")
@@ -317,6 +338,7 @@ func joinsPublicSubnet(e fieldEdit) string {
 		}
 		return ""
 	}
+
 	if subnet := findPublicSubnet(e.want, e.after); subnet != "" && findPublicSubnet(e.have, e.before) == "" {
 		return "Nodes of " + e.owner + " are placed in the public subnet " + subnet
 	}
@@ -339,7 +361,8 @@ func addsUnencryptedVolume(e fieldEdit) string {
 		key := valueAt(volume, "key")
 		encrypted := valueAt(volume, "encrypted")
 		sameEncryption := slices.ContainsFunc(asList(e.before), func(old any) bool {
-			return stringAt(old, "device") == stringAt(volume, "device") && reflect.DeepEqual([]any{valueAt(old, "key"), valueAt(old, "encrypted")}, []any{key, encrypted})
+			return stringAt(old, "device") == stringAt(volume, "device") &&
+				reflect.DeepEqual([]any{valueAt(old, "key"), valueAt(old, "encrypted")}, []any{key, encrypted})
 		})
 		if !sameEncryption && (key != nil || encrypted != true) {
 			return "Volume " + stringAt(volume, "device") + " of " + e.owner + " is not encrypted, or uses another key"
@@ -358,7 +381,9 @@ func usesNewImage(e fieldEdit) string {
 	if e.after == nil {
 		return e.describe()
 	}
-	// Without the group's name, one image in several groups is one warning. The name begins with the owner, and ends with the version.
+
+	// The summary leaves out the group, so that one image in several groups is one warning. A long image name loses its
+	// middle, because it begins with the owner and ends with the version.
 	const head, tail = 20, 52
 	image := []rune(fmt.Sprint(e.after))
 	if len(image) > head+tail+1 {
@@ -388,6 +413,7 @@ func widensPolicy(e fieldEdit) string {
 	if !wantOK || (!haveOK && e.after != nil) {
 		return role + " gets other policy statements"
 	}
+
 	var gained []string
 	for _, g := range want {
 		if !g.deny && !slices.ContainsFunc(have, func(h grant) bool { return h.covers(g) }) {
@@ -398,6 +424,7 @@ func widensPolicy(e fieldEdit) string {
 		slices.Sort(gained) // wildcards sort first
 		return role + " is allowed " + strings.Join(slices.Compact(gained), ", ")
 	}
+
 	for _, g := range have {
 		if g.deny && !slices.ContainsFunc(want, func(w grant) bool { return w.covers(g) }) {
 			return role + " is no longer denied " + g.action
@@ -416,11 +443,13 @@ func readStatements(value any) (grants []grant, ok bool) {
 	if value == nil {
 		return nil, true
 	}
+
 	var statements []map[string]any
 	document := fmt.Sprint(value)
 	if json.Unmarshal([]byte(document), &statements) != nil {
 		return nil, false
 	}
+
 	for _, s := range statements {
 		for key := range s {
 			if !slices.Contains([]string{"Sid", "Effect", "Action", "Resource", "Condition"}, key) {

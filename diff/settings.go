@@ -47,27 +47,29 @@ func compareSettings(group string, keyPath []string, want, have any) (found []Se
 	if equalAsText(want, have) {
 		return nil
 	}
-	w, wantHasChildren := settingChildren(want)
-	h, haveHasChildren := settingChildren(have)
+
+	wantChildren, wantHasChildren := settingChildren(want)
+	haveChildren, haveHasChildren := settingChildren(have)
 	keys := map[string]any{}
-	maps.Copy(keys, w)
-	maps.Copy(keys, h)
+	maps.Copy(keys, wantChildren)
+	maps.Copy(keys, haveChildren)
 	if wantHasChildren && haveHasChildren && len(keys) > 0 {
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			found = append(found, compareSettings(group, append(slices.Clone(keyPath), key), w[key], h[key])...)
+			found = append(found, compareSettings(group, append(slices.Clone(keyPath), key), wantChildren[key], haveChildren[key])...)
 		}
 		return found
 	}
-	s := Setting{
+
+	setting := Setting{
 		Group: group,
 		Path:  strings.Join(keyPath, "."),
 		Have:  formatSettingValue(keyPath, have),
 		Want:  formatSettingValue(keyPath, want),
 	}
-	if s.Have == s.Want {
-		s.Want += ", changed"
+	if setting.Have == setting.Want {
+		setting.Want += ", changed"
 	}
-	return []Setting{s}
+	return []Setting{setting}
 }
 
 // settingChildren returns the fields of a map, or the items of a list by name or index. It returns false for a string and for a
@@ -76,6 +78,7 @@ func settingChildren(value any) (map[string]any, bool) {
 	if fields, named := namedChildren(value); named || value == nil {
 		return fields, true
 	}
+
 	items, _ := value.([]any)
 	indexed := map[string]any{}
 	for i, item := range items {

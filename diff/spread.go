@@ -25,6 +25,7 @@ func suspendRebalanceIfNeeded(want, have topology.Resource, instances []topology
 	if group.Role == topology.ControlPlane || slices.Contains(group.SuspendedProcesses, azRebalance) {
 		return want
 	}
+
 	zonesChange := formatValue(group.Zones) != formatValue(current.Zones)
 	alreadySuspended := slices.Contains(current.SuspendedProcesses, azRebalance)
 	if (zonesChange || alreadySuspended) && !isBalancedAcrossZones(group, instances) {
@@ -60,6 +61,7 @@ func isBalancedAcrossZones(group topology.AutoScalingGroup, instances []topology
 		}
 		perZone[m.Zone]++
 	}
+
 	counts := slices.Collect(maps.Values(perZone))
 	return len(counts) == 0 || slices.Max(counts)-slices.Min(counts) < 2
 }

@@ -31,31 +31,33 @@ func (p *Plan) planStop(want, have topology.Topology, instances []topology.Insta
 		ref := group.Ref()
 		wanted, stays := topology.Find[topology.AutoScalingGroup](want, ref)
 		ids := instanceIDsToStop(ref, instances)
-		c := p.Change(ref)
-		isKeptUnwanted := !stays && c.Effect != Delete
+		change := p.Change(ref)
+
+		isKeptUnwanted := !stays && change.Effect != Delete
 		isStopped := len(ids) == 0 && group.Min == 0 && group.Max <= wanted.Max
 		if staysUpWhenStopped(wanted) || isKeptUnwanted {
 			continue
 		}
-		if c.Effect == Forbid || isStopped {
+		if change.Effect == Forbid || isStopped {
 			continue
 		}
 		if slices.Contains(overridden, ref) {
 			p.Refuse(ref, condition.Of(condition.StopOverridden))
 			continue
 		}
-		if c.Effect == None {
-			c = Change{Ref: ref, Effect: InPlace, Want: wanted, Have: group}
+
+		if change.Effect == None {
+			change = Change{Ref: ref, Effect: InPlace, Want: wanted, Have: group}
 		}
-		c.Old = nil
-		c.Reason = condition.Of(condition.ClusterStops)
-		c.Fields = append(c.Fields, FieldChange{
+		change.Old = nil
+		change.Reason = condition.Of(condition.ClusterStops)
+		change.Fields = append(change.Fields, FieldChange{
 			Path:   stopField,
 			Effect: InPlace,
 			Have:   strings.Join(ids, ", "),
 			Want:   "no instances",
 		})
-		p.Changes = append(slices.DeleteFunc(p.Changes, func(other Change) bool { return other.Ref == ref }), c)
+		p.Changes = append(slices.DeleteFunc(p.Changes, func(other Change) bool { return other.Ref == ref }), change)
 	}
 }
 

@@ -19,6 +19,7 @@ func storeFileChanges(want, have topology.StoreFile) []FieldChange {
 		changes = append(networkPluginChange(want.Content, have.Content), refuseImmutableSettings(changes)...)
 	}
 	changes = refuseLowerMemberCount(changes)
+
 	if want.Pending != "" { // only keys and addresses are unknown, so the guards apply before these are created
 		refused := slices.DeleteFunc(changes, func(f FieldChange) bool { return f.Effect != Forbid })
 		return append(refused, FieldChange{
@@ -60,7 +61,8 @@ func (p *Plan) noteKarpenter(c Change, instances []topology.Instance) {
 	case c.ReplacesKarpenterNodes():
 		p.addNote(c.Ref, "Karpenter then replaces or terminates the nodes that no longer match, at its own pace")
 	case want.Path == clusterFile && disablesKarpenter(want, have) && hasKarpenterInstances(instances):
-		p.addNote(c.Ref, "Karpenter is switched off, and its instances keep running; have it terminate them first: kubectl delete nodepools --all")
+		p.addNote(c.Ref,
+			"Karpenter is switched off, and its instances keep running; have it terminate them first: kubectl delete nodepools --all")
 	}
 }
 

@@ -25,6 +25,7 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Po
 	if !ok || !c.Has("max") || group.Role == topology.ControlPlane {
 		return
 	}
+
 	surplus := selectSurplusInstances(group, instances, c.Old, policy.Usefulness)
 	if staying := len(topology.ActiveInstances(c.Ref, instances)) - len(surplus); staying > group.Max {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s keeps %d instances with scale-in protection, although its maxSize is %d; "+
@@ -58,7 +59,12 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Po
 // selectSurplusInstances picks instances to terminate until the group fits its maxSize. It never picks one with scale-in
 // protection. It prefers instances that are not in service, then the least useful, then those that would be replaced anyway,
 // then those in the zone with the most instances, then the oldest.
-func selectSurplusInstances(group topology.AutoScalingGroup, instances []topology.Instance, old []OldInstance, usefulness map[string]int) []OldInstance {
+func selectSurplusInstances(
+	group topology.AutoScalingGroup,
+	instances []topology.Instance,
+	old []OldInstance,
+	usefulness map[string]int,
+) []OldInstance {
 	remaining := topology.ActiveInstances(group.Ref(), instances)
 	var surplus []OldInstance
 	for len(remaining) > group.Max {
@@ -66,6 +72,7 @@ func selectSurplusInstances(group topology.AutoScalingGroup, instances []topolog
 		for _, m := range remaining {
 			perZone[m.Zone]++
 		}
+
 		next := slices.MinFunc(remaining, func(a, b topology.Instance) int {
 			return cmp.Or(
 				cmp.Compare(boolToInt(a.Protected), boolToInt(b.Protected)),
@@ -77,8 +84,9 @@ func selectSurplusInstances(group topology.AutoScalingGroup, instances []topolog
 			)
 		})
 		if next.Protected {
-			break
+			break // protected instances sort last, so no other is left
 		}
+
 		remaining = slices.DeleteFunc(remaining, func(m topology.Instance) bool { return m.ID == next.ID })
 		surplus = append(surplus, OldInstance{
 			Instance: next,
@@ -108,11 +116,13 @@ func (p *Plan) checkSpotShare(c *Change, instances []topology.Instance) {
 	if n := len(topology.ActiveInstances(want.Ref(), instances)); want.Mixed.OnDemandCount(n) == have.Mixed.OnDemandCount(n) {
 		return
 	}
+
 	if want.Role == topology.ControlPlane {
 		c.Fields[i].forbid(condition.Of(condition.SpotControlPlane))
 		c.updateEffect()
 		return
 	}
+
 	c.Fields[i].Reason = condition.Of(condition.SpotShareChanged)
 	p.Warnings = append(p.Warnings, fmt.Sprintf("%s: %s; only the node termination handler drains them", c.Ref, c.Fields[i].Reason))
 }

@@ -13,19 +13,20 @@ const storeKeptReason = "the cluster's folder in the state store stays, with its
 // store and a snapshot of each etcd volume are kept. No other plan deletes an etcd volume.
 func Teardown(have topology.Topology, instances []topology.Instance) Plan {
 	plan := Plan{Instances: instances, isTeardown: true}
-	for ref, h := range have.All() {
-		if topology.OwnershipOf(h) == topology.Shared || plan.keepIfInStateStore(ref) {
+	for ref, resource := range have.All() {
+		if topology.OwnershipOf(resource) == topology.Shared || plan.keepIfInStateStore(ref) {
 			continue
 		}
-		c := Change{Ref: ref, Effect: Delete, Have: h, Reason: condition.Of(condition.ClusterEnds)}
+
+		change := Change{Ref: ref, Effect: Delete, Have: resource, Reason: condition.Of(condition.ClusterEnds)}
 		switch ref.Kind {
 		case topology.KindVolume:
-			c.Effect = Retire
-			c.Reason = condition.Of(condition.ClusterEnds).Suffix("; the volume is deleted last, after a final snapshot, which is kept")
+			change.Effect = Retire
+			change.Reason = condition.Of(condition.ClusterEnds).Suffix("; the volume is deleted last, after a final snapshot, which is kept")
 		case topology.KindAutoScalingGroup:
-			c.Reason = condition.Of(condition.ClusterEnds).Suffix(" with all its instances; etcd quorum is no longer protected")
+			change.Reason = condition.Of(condition.ClusterEnds).Suffix(" with all its instances; etcd quorum is no longer protected")
 		}
-		plan.Changes = append(plan.Changes, c)
+		plan.Changes = append(plan.Changes, change)
 	}
 	return plan
 }
@@ -43,7 +44,10 @@ func (p *Plan) keepIfInStateStore(ref topology.Ref) bool {
 // explainCancelledTeardown adds a message to the changes of etcd volumes if a volume's tag shows that Quorate had started to
 // delete the cluster, which the manifests now keep. The message tells the user what happens to the data.
 func (p *Plan) explainCancelledTeardown(have topology.Topology) {
-	teardownStarted := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool { return v.Tags[topology.TagRetired] != "" })
+	teardownStarted := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool {
+		return v.Tags[topology.TagRetired] != ""
+	})
+
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		switch {

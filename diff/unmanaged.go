@@ -76,6 +76,7 @@ func entryKeys(field reflect.Value) (keys []string) {
 	if _, statements := parsePolicy(field); statements != nil {
 		field = reflect.ValueOf(statements)
 	}
+
 	tags, isTags := reflect.TypeAssert[topology.Tags](field)
 	switch {
 	case isTags:
@@ -131,12 +132,13 @@ type Inventory []string
 func (inv Inventory) With(want topology.Topology, overrides topology.LifecycleOverrides) Inventory {
 	next := slices.Clone(inv)
 	for _, r := range want.All() {
-		for _, i := range itemsOf(r) {
-			if topology.OwnershipOf(r) == topology.Owned && overrides.Of(i.Ref, i.Field).Lifecycle.Manages() {
-				next = append(next, i.String())
+		for _, item := range itemsOf(r) {
+			if topology.OwnershipOf(r) == topology.Owned && overrides.Of(item.Ref, item.Field).Lifecycle.Manages() {
+				next = append(next, item.String())
 			}
 		}
 	}
+
 	slices.Sort(next)
 	return slices.Compact(next)
 }
@@ -173,26 +175,32 @@ func (u Unmanaged) IsDrift() bool {
 // remove. remove holds the entries of quorate.dev/remove-unmanaged: "exposed", or patterns for [topology.MatchName].
 func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []string) []Unmanaged {
 	var found []Unmanaged
-	for ref, h := range have.All() {
-		w, wanted := want.Get(ref)
+	for ref, actual := range have.All() {
+		desired, wanted := want.Get(ref)
 		var candidates []Item
-		if wanted && topology.OwnershipOf(w) == topology.Owned {
-			desiredItems := itemsOf(w)
-			candidates = slices.DeleteFunc(itemsOf(h), func(i Item) bool { return slices.Contains(desiredItems, i) || isExclusive(w, i) })
-		} else if !wanted && topology.OwnershipOf(h) == topology.Owned && cmp.Or(kindRules[ref.Kind].keepReason, recordKeepReason(h)) == "" {
+		if wanted && topology.OwnershipOf(desired) == topology.Owned {
+			desiredItems := itemsOf(desired)
+			candidates = slices.DeleteFunc(itemsOf(actual), func(item Item) bool {
+				return slices.Contains(desiredItems, item) || isExclusive(desired, item)
+			})
+		} else if !wanted && topology.OwnershipOf(actual) == topology.Owned &&
+			cmp.Or(kindRules[ref.Kind].keepReason, recordKeepReason(actual)) == "" {
 			candidates = []Item{{Ref: ref}}
 		}
-		for _, i := range candidates {
-			if inventory.contains(i.String()) || IsSSHKeyFile(ref) {
+
+		for _, item := range candidates {
+			if inventory.contains(item.String()) || IsSSHKeyFile(ref) {
 				continue
 			}
-			u := Unmanaged{Item: i, Exposes: describeExposure(h, want)}
-			u.Remove = slices.ContainsFunc(remove, func(pattern string) bool {
-				return (pattern == "exposed" && u.Exposes != "") || topology.MatchName(pattern, i.String())
+
+			unmanaged := Unmanaged{Item: item, Exposes: describeExposure(actual, want)}
+			unmanaged.Remove = slices.ContainsFunc(remove, func(pattern string) bool {
+				return (pattern == "exposed" && unmanaged.Exposes != "") || topology.MatchName(pattern, item.String())
 			})
-			found = append(found, u)
+			found = append(found, unmanaged)
 		}
 	}
+
 	removeWithGroups(found, have)
 	return found
 }
@@ -204,9 +212,13 @@ func removeWithGroups(found []Unmanaged, have topology.Topology) {
 	for _, u := range found {
 		group, isGroup := topology.Find[topology.AutoScalingGroup](have, u.Ref)
 		if isGroup && u.Remove && u.Field == "" {
-			parts = append(parts, Item{Ref: group.LaunchTemplate}, Item{Ref: topology.StoreFile{Path: "instancegroup/" + group.Tags[topology.TagGroup]}.Ref()})
+			parts = append(parts,
+				Item{Ref: group.LaunchTemplate},
+				Item{Ref: topology.StoreFile{Path: "instancegroup/" + group.Tags[topology.TagGroup]}.Ref()},
+			)
 		}
 	}
+
 	for i, u := range found {
 		found[i].Remove = u.Remove || slices.Contains(parts, u.Item)
 	}
@@ -225,6 +237,7 @@ func (p Policy) keepUnmanagedEntries(want, have topology.Resource) topology.Reso
 	if !slices.ContainsFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Ref == ref }) {
 		return want
 	}
+
 	return rewriteFields(want, func(name string, field reflect.Value) {
 		if slices.Contains(additiveFields[ref.Kind], name) {
 			field.Set(mergeEntries(field, reflect.ValueOf(fieldValue(have, name)), func(key string) bool {
@@ -255,6 +268,7 @@ func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.
 	case have.Kind() != reflect.Slice:
 		return have
 	}
+
 	merged := reflect.Zero(want.Type())
 	wantKeys := entryKeys(want)
 	for i, key := range haveKeys {

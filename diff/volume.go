@@ -39,6 +39,7 @@ func kmsKeyChange(want, have topology.Volume) []FieldChange {
 	if key == "" || key == have.KMSKey || strings.HasSuffix(have.KMSKey, ":key/"+key) {
 		return nil
 	}
+
 	return []FieldChange{{
 		Path:   "kmsKey",
 		Have:   have.KMSKey,

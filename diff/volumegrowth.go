@@ -9,16 +9,18 @@ const volumeGrownReason = "launched with smaller etcd volumes"
 
 // grownVolumes returns the etcd volumes that are, or will be, larger than the file systems that the instance has mounted from
 // them. Only a resize by Quorate counts, which records the mounted size in the instance's tag [topology.TagMountedSize].
-func (p Policy) grownVolumes(m topology.Instance) (grown []topology.Volume) {
-	if m.Role != topology.ControlPlane {
+func (p Policy) grownVolumes(instance topology.Instance) (grown []topology.Volume) {
+	if instance.Role != topology.ControlPlane {
 		return nil
 	}
+
 	for _, want := range topology.EtcdVolumes(p.want) {
 		have, exists := topology.Find[topology.Volume](p.have, want.Ref())
-		if !exists || have.Zone != m.Zone {
+		if !exists || have.Zone != instance.Zone {
 			continue
 		}
-		mounted, tagged := m.MountedGiB[want.EtcdCluster+"/"+want.Member]
+
+		mounted, tagged := instance.MountedGiB[want.EtcdCluster+"/"+want.Member]
 		willGrow := want.SizeGiB > have.SizeGiB
 		hasGrown := tagged && have.SizeGiB > mounted
 		if willGrow || hasGrown {
