@@ -41,7 +41,8 @@ const (
 
 // lacksDriftID reports whether there is drift, but no ID that the user could put in quorate.dev/confirm to have it corrected.
 func (p Plan) lacksDriftID() bool {
-	return len(p.Drift) > 0 && !slices.ContainsFunc(p.Confirmations, func(r confirm.Request) bool { return r.Action == confirm.CorrectDrift })
+	return len(p.Drift) > 0 &&
+		!slices.ContainsFunc(p.Confirmations, func(r confirm.Request) bool { return r.Action == confirm.CorrectDrift })
 }
 
 // listDrift returns one sentence for each drifted field, and for each missing or extra resource.
@@ -55,7 +56,8 @@ func (p Plan) listDrift() (sentences []string) {
 		default:
 			for _, f := range c.Fields {
 				have, want := truncateValues(f.Have, f.Want)
-				sentences = append(sentences, fmt.Sprintf("%s %s: is %s, and the manifests say %s", c.Ref, printable.Line(f.Path), have, want))
+				sentences = append(sentences,
+					fmt.Sprintf("%s %s: is %s, and the manifests say %s", c.Ref, printable.Line(f.Path), have, want))
 			}
 		}
 	}

@@ -14,6 +14,7 @@ func (p Plan) CostChange() string {
 	if !p.Cost.Known || p.Cost.Monthly == 0 {
 		return ""
 	}
+
 	sign := "+"
 	if p.Cost.Monthly < 0 {
 		sign = "-"
@@ -37,5 +38,6 @@ func (p Plan) trafficLine() string {
 	if traffic.Zones == 0 {
 		return ""
 	}
-	return fmt.Sprintf("AWS charges for traffic between the %d zones: about %d GiB a month, plus what workloads send.", traffic.Zones, traffic.MonthlyGiB)
+	return fmt.Sprintf("AWS charges for traffic between the %d zones: about %d GiB a month, plus what workloads send.",
+		traffic.Zones, traffic.MonthlyGiB)
 }

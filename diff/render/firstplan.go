@@ -32,19 +32,22 @@ func (f *FirstPlan) describeCause(ref topology.Ref) string {
 // firstPlanText returns the advice that is printed below the plan of an existing cluster that Quorate has never applied. It
 // returns nil for other plans.
 func (p Plan) firstPlanText() (sentences []string) {
-	f := p.FirstPlan
-	if f == nil {
+	first := p.FirstPlan
+	if first == nil {
 		return nil
 	}
-	if f.Terraform {
+
+	if first.Terraform {
 		sentences = append(sentences, "This cluster seems to be made with kops update cluster --target terraform. Once Quorate manages it, do not run terraform apply or destroy on it: see docs/how-to/adopt-from-terraform.md.")
 	}
+
 	const intro = "Quorate has never applied this cluster, and this first plan "
 	switch {
 	case len(p.Lines) == 0 || p.countByEffect()[diff.Forbid] > 0:
 		return sentences
-	case len(f.Disruptive) == 0:
+	case len(first.Disruptive) == 0:
 		return append(sentences, intro+"only adds, so it needs no confirmation.")
 	}
-	return append(sentences, intro+"removes, replaces or overwrites something in "+printable.Count(len(f.Disruptive), "change")+". To keep something as it is, write it into the manifests.")
+	return append(sentences, intro+"removes, replaces or overwrites something in "+printable.Count(len(first.Disruptive), "change")+
+		". To keep something as it is, write it into the manifests.")
 }

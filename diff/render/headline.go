@@ -43,6 +43,7 @@ func (p Plan) Headline() string {
 	case p.anyChange(startsControlPlane):
 		return "start the cluster"
 	}
+
 	phrases := slices.Concat(p.memberPhrases(), p.versionPhrases(), p.unfinishedTypePhrases(), p.groupPhrases(), p.settingPhrases())
 	if p.anyChange(func(c diff.Change) bool { return c.Ref == addonsFile }) {
 		phrases = append(phrases, "change the addon objects")
@@ -79,6 +80,7 @@ func (p Plan) createsCluster() bool {
 	if p.anyChange(func(c diff.Change) bool { return diff.HostsEtcdMember(c.Have) }) {
 		return false
 	}
+
 	createsMemberResource := func(kind topology.Kind) bool {
 		return p.anyChange(func(c diff.Change) bool {
 			return c.Effect == diff.Create && c.Ref.Kind == kind && diff.HostsEtcdMember(c.Want)
@@ -100,6 +102,7 @@ func (p Plan) describeNewCluster() string {
 			maxWorkers += want.Max
 		}
 	}
+
 	workers := printable.Count(maxWorkers, "worker")
 	if minWorkers != maxWorkers {
 		workers = fmt.Sprintf("%d–%d workers", minWorkers, maxWorkers)
@@ -124,17 +127,18 @@ const kubernetesSetting = "spec.kubernetesVersion"
 // versionPhrases returns the headline phrases for a change of the Kubernetes version and of the kops version.
 func (p Plan) versionPhrases() (phrases []string) {
 	var from, to string
-	for _, l := range p.Lines {
-		c := l.Change
-		isKopsVersionFile := c.Ref.Kind == topology.KindStoreFile && c.Ref.Name == topology.KopsVersionFile
-		if isKopsVersionFile && c.Have != nil && c.Want != nil {
-			phrases = versionPhrase("kops", c.Have.(topology.StoreFile).Content, c.Want.(topology.StoreFile).Content)
+	for _, line := range p.Lines {
+		change := line.Change
+		isKopsVersionFile := change.Ref.Kind == topology.KindStoreFile && change.Ref.Name == topology.KopsVersionFile
+		if isKopsVersionFile && change.Have != nil && change.Want != nil {
+			phrases = versionPhrase("kops", change.Have.(topology.StoreFile).Content, change.Want.(topology.StoreFile).Content)
 		}
+
 		// In the middle of an upgrade, only the nodes still have the old version.
-		want, have := groupSides(c)
+		want, have := groupSides(change)
 		versions := []string{have.KubernetesVersion}
-		for _, m := range c.Old {
-			versions = append(versions, m.KubernetesVersion)
+		for _, instance := range change.Old {
+			versions = append(versions, instance.KubernetesVersion)
 		}
 		for _, version := range versions {
 			if version != "" && want.KubernetesVersion != "" && version != want.KubernetesVersion {
@@ -143,15 +147,17 @@ func (p Plan) versionPhrases() (phrases []string) {
 			}
 		}
 	}
-	for _, s := range p.changedSettings() {
-		if s.Path == kubernetesSetting && s.Have != "" {
-			from = s.Have
-			to = s.Want
+
+	for _, setting := range p.changedSettings() {
+		if setting.Path == kubernetesSetting && setting.Have != "" {
+			from = setting.Have
+			to = setting.Want
 		}
 	}
 	if step := p.Rollout.UpgradeStep; !step.IsLast() {
 		to = step.Next[len(step.Next)-1]
 	}
+
 	return append(versionPhrase("Kubernetes", from, to), phrases...)
 }
 
@@ -161,6 +167,7 @@ func versionPhrase(what, from, to string) []string {
 	if from == "" || to == "" || from == to {
 		return nil
 	}
+
 	verb := "upgrade"
 	if semver.Compare("v"+to, "v"+from) < 0 {
 		verb = "downgrade"
@@ -213,21 +220,22 @@ func formatGroupNames(names []string) string {
 func (p Plan) groupPhrases() []string {
 	var list phraseList
 	machineTypes := map[string]string{}
-	for _, s := range p.changedSettings() {
-		if s.Path == "spec.machineType" {
-			machineTypes[s.Group] = " × " + shortenValue(s.Want)
+	for _, setting := range p.changedSettings() {
+		if setting.Path == "spec.machineType" {
+			machineTypes[setting.Group] = " × " + shortenValue(setting.Want)
 		}
 	}
-	for _, l := range p.Lines {
-		switch want, have := groupSides(l.Change); {
-		case l.Change.DeletesNodePool():
-			list.add("delete ", l.Change.Ref.Name, "")
-		case l.Change.Ref.Kind != topology.KindAutoScalingGroup:
-		case l.Change.Want != nil && l.Change.Have == nil:
+
+	for _, line := range p.Lines {
+		switch want, have := groupSides(line.Change); {
+		case line.Change.DeletesNodePool():
+			list.add("delete ", line.Change.Ref.Name, "")
+		case line.Change.Ref.Kind != topology.KindAutoScalingGroup:
+		case line.Change.Want != nil && line.Change.Have == nil:
 			list.add("add ", groupName(want), " ("+formatGroupSize(want)+machineTypes[groupName(want)]+")")
-		case l.Change.Want == nil && l.Change.Have != nil:
+		case line.Change.Want == nil && line.Change.Have != nil:
 			list.add("delete ", groupName(have), "")
-		case l.Change.Has("min") || l.Change.Has("max"):
+		case line.Change.Has("min") || line.Change.Has("max"):
 			list.add("resize ", groupName(want), " from "+formatGroupSize(have)+" to "+formatGroupSize(want)+" nodes")
 		}
 	}
@@ -244,27 +252,29 @@ func formatGroupSize(g topology.AutoScalingGroup) string {
 // settingPhrases returns the headline phrases for the changed manifest fields that no other phrase covers.
 func (p Plan) settingPhrases() []string {
 	var list phraseList
-	for _, l := range p.Lines {
-		if l.Change.Want == nil || l.Change.Have == nil {
+	for _, line := range p.Lines {
+		if line.Change.Want == nil || line.Change.Have == nil {
 			continue
 		}
-		for _, s := range l.Change.Settings() {
-			field := strings.TrimPrefix(s.Path, "spec.")
+
+		for _, setting := range line.Change.Settings() {
+			field := strings.TrimPrefix(setting.Path, "spec.")
 			of := ""
-			if s.Group != "" {
+			if setting.Group != "" {
 				of = " of "
 			}
-			if s.Path == "spec.image" {
-				s.Have, s.Want = trimSharedWords(path.Base(s.Have), path.Base(s.Want))
+			if setting.Path == "spec.image" {
+				setting.Have, setting.Want = trimSharedWords(path.Base(setting.Have), path.Base(setting.Want))
 			}
+
 			switch {
-			case s.Path == kubernetesSetting, s.IsGroupSize() && p.resizes(s.Group):
-			case s.Want == "":
-				list.add("remove "+field+of, s.Group, "")
-			case s.Have == "":
-				list.add("set "+field+of, s.Group, " to "+shortenValue(s.Want))
+			case setting.Path == kubernetesSetting, setting.IsGroupSize() && p.resizes(setting.Group):
+			case setting.Want == "":
+				list.add("remove "+field+of, setting.Group, "")
+			case setting.Have == "":
+				list.add("set "+field+of, setting.Group, " to "+shortenValue(setting.Want))
 			default:
-				list.add("change "+field+of, s.Group, " from "+shortenValue(s.Have)+" to "+shortenValue(s.Want))
+				list.add("change "+field+of, setting.Group, " from "+shortenValue(setting.Have)+" to "+shortenValue(setting.Want))
 			}
 		}
 	}
@@ -310,21 +320,22 @@ func (p Plan) resourcePhrases() []string {
 	var rolls phraseList
 	var order []string
 	names := map[string][]string{}
-	for _, l := range p.Lines {
-		c := l.Change
-		switch c.Effect {
+	for _, line := range p.Lines {
+		change := line.Change
+		switch change.Effect {
 		case diff.Roll:
-			want, _ := groupSides(c)
-			rolls.add(p.describeRoll(c), cmp.Or(groupName(want), c.Ref.Name), "")
+			want, _ := groupSides(change)
+			rolls.add(p.describeRoll(change), cmp.Or(groupName(want), change.Ref.Name), "")
 		case diff.Forbid:
 		default:
-			key := effectVerbs[c.Effect] + " " + string(c.Ref.Kind)
+			key := effectVerbs[change.Effect] + " " + string(change.Ref.Kind)
 			if names[key] == nil {
 				order = append(order, key)
 			}
-			names[key] = append(names[key], c.Ref.Name)
+			names[key] = append(names[key], change.Ref.Name)
 		}
 	}
+
 	phrases := rolls.phrases()
 	for _, key := range order {
 		verb, kind, _ := strings.Cut(key, " ")
@@ -341,12 +352,14 @@ func (p Plan) resourcePhrases() []string {
 func (p Plan) unfinishedTypePhrases() []string {
 	var list phraseList
 	settings := p.changedSettings()
-	for _, l := range p.Lines {
-		want, _ := groupSides(l.Change)
-		isEdited := slices.ContainsFunc(settings, func(s diff.Setting) bool { return s.Group == groupName(want) && s.Path == "spec.machineType" })
-		i := slices.IndexFunc(l.Change.Old, func(m diff.OldInstance) bool { return m.NewType != "" })
+	for _, line := range p.Lines {
+		want, _ := groupSides(line.Change)
+		isEdited := slices.ContainsFunc(settings, func(s diff.Setting) bool {
+			return s.Group == groupName(want) && s.Path == "spec.machineType"
+		})
+		i := slices.IndexFunc(line.Change.Old, func(m diff.OldInstance) bool { return m.NewType != "" })
 		if i >= 0 && !isEdited {
-			old := l.Change.Old[i]
+			old := line.Change.Old[i]
 			list.add("change machineType of ", groupName(want), " from "+old.InstanceType+" to "+shortenValue(old.NewType))
 		}
 	}

@@ -17,25 +17,28 @@ func Markdown(w io.Writer, plans ...Plan) error {
 	var headlines, parts []string
 	clusters := map[string][]string{}
 	summaries := map[string][]Summary{}
-	for _, p := range plans {
-		s := Summarize(p)
-		if clusters[s.Headline] == nil {
-			headlines = append(headlines, s.Headline)
+	for _, plan := range plans {
+		summary := Summarize(plan)
+		if clusters[summary.Headline] == nil {
+			headlines = append(headlines, summary.Headline)
 		}
-		clusters[s.Headline] = append(clusters[s.Headline], p.Cluster)
-		summaries[s.Headline] = append(summaries[s.Headline], s)
+		clusters[summary.Headline] = append(clusters[summary.Headline], plan.Cluster)
+		summaries[summary.Headline] = append(summaries[summary.Headline], summary)
 	}
+
 	for _, headline := range headlines {
 		parts = append(parts, Merge(clusters[headline], summaries[headline]).Markdown(strings.Join(clusters[headline], ", ")))
 	}
 	parts = []string{strings.Join(parts, "\n")}
-	for _, p := range plans {
+
+	for _, plan := range plans {
 		if len(plans) == 1 {
-			parts = append(parts, Details(p))
+			parts = append(parts, Details(plan))
 		} else {
-			parts = append(parts, FoldDetails(p.Cluster, Details(p)))
+			parts = append(parts, FoldDetails(plan.Cluster, Details(plan)))
 		}
 	}
+
 	_, err := io.WriteString(w, strings.Join(parts, ""))
 	return err
 }
@@ -57,6 +60,7 @@ func Details(p Plan) string {
 			fmt.Fprintf(b, "\n<details><summary>%s</summary>\n\n%s\n</details>\n", title, body)
 		}
 	}
+
 	fold("Security changes", fenceDiff(securityDiff(p.Security)))
 	fold("Settings", markdownSettings(p.changedSettings()))
 	fold("Rollout order", markdownRollout(p.Rollout))
@@ -107,10 +111,12 @@ func writeDiff(b *strings.Builder, path, have, want string) {
 		if value == "" {
 			continue
 		}
+
 		if !strings.Contains(value, "\n") {
 			fmt.Fprintf(b, "%s %s: %s\n", sign, printable.Line(path), printable.StripUnprintable(value))
 			continue
 		}
+
 		fmt.Fprintf(b, "%s %s: |\n", sign, printable.Line(path))
 		for line := range strings.SplitSeq(value, "\n") {
 			fmt.Fprintf(b, "%s   %s\n", sign, printable.StripUnprintable(strings.ReplaceAll(line, "\t", "  ")))
@@ -122,25 +128,29 @@ func markdownChanges(p Plan) string {
 	if len(p.Lines) == 0 {
 		return ""
 	}
+
 	b := &strings.Builder{}
-	for i, l := range p.Lines {
-		fmt.Fprintf(b, "%d. %s `%s`\n", i+1, l.Change.Effect, EscapeCode(l.Change.Ref.String()))
-		details := fieldLines(l.Change.Fields)
-		if l.Change.Reason.Code != "" && l.Change.Effect != diff.Delete {
-			details = append(details, EscapeProse(l.reason()))
+	for i, line := range p.Lines {
+		fmt.Fprintf(b, "%d. %s `%s`\n", i+1, line.Change.Effect, EscapeCode(line.Change.Ref.String()))
+
+		details := fieldLines(line.Change.Fields)
+		if line.Change.Reason.Code != "" && line.Change.Effect != diff.Delete {
+			details = append(details, EscapeProse(line.reason()))
 		}
-		if cause := p.FirstPlan.describeCause(l.Change.Ref); cause != "" {
+		if cause := p.FirstPlan.describeCause(line.Change.Ref); cause != "" {
 			details = append(details, EscapeProse(cause))
 		}
-		if l.Irreversible {
+		if line.Irreversible {
 			details = append(details, "**Cannot be undone:** "+irreversibleNote)
 		}
-		for _, line := range details {
-			fmt.Fprintf(b, "%*s- %s\n", len(fmt.Sprint(i+1))+2, "", line)
+		for _, detail := range details {
+			// A nested list must be indented by the width of "N. ".
+			fmt.Fprintf(b, "%*s- %s\n", len(fmt.Sprint(i+1))+2, "", detail)
 		}
 	}
-	for _, m := range p.Instances {
-		fmt.Fprintf(b, "1. terminate instance %s\n", EscapeProse(formatInstance(m)))
+
+	for _, instance := range p.Instances {
+		fmt.Fprintf(b, "1. terminate instance %s\n", EscapeProse(formatInstance(instance)))
 	}
 	return b.String()
 }
@@ -171,14 +181,16 @@ func fieldLines(fields []diff.FieldChange) (lines []string) {
 // wait that do not fit in the overview table.
 func markdownNotes(p Plan) string {
 	notes := p.firstPlanText()
-	for _, r := range p.Confirmations {
-		if !r.Confirmed {
-			notes = append(notes, "To "+EscapeProse(r.Effect)+", commit this under metadata.annotations of the Cluster: `"+EscapeCode(r.Line())+"`")
+	for _, request := range p.Confirmations {
+		if !request.Confirmed {
+			notes = append(notes,
+				"To "+EscapeProse(request.Effect)+", commit this under metadata.annotations of the Cluster: `"+EscapeCode(request.Line())+"`")
 		}
 	}
 	for _, sentence := range p.listDrift() {
 		notes = append(notes, driftHeading+": `"+EscapeCode(sentence)+"`")
 	}
+
 	if all := append(p.listBlockers(), p.allWarnings()...); len(all) > maxRowLines {
 		for _, text := range all {
 			if !slices.Contains(notes, EscapeProse(text)) {
@@ -186,26 +198,31 @@ func markdownNotes(p Plan) string {
 			}
 		}
 	}
-	for _, k := range p.Kept {
-		notes = append(notes, fmt.Sprintf("`%s` stays: %s", EscapeCode(k.Ref.String()), EscapeProse(k.Reason)))
+
+	for _, kept := range p.Kept {
+		notes = append(notes, fmt.Sprintf("`%s` stays: %s", EscapeCode(kept.Ref.String()), EscapeProse(kept.Reason)))
 	}
-	for _, u := range p.Unmanaged {
-		notes = append(notes, fmt.Sprintf("Unmanaged (not in the manifests, and kept): `%s`", EscapeCode(u.String())))
+	for _, unmanaged := range p.Unmanaged {
+		notes = append(notes, fmt.Sprintf("Unmanaged (not in the manifests, and kept): `%s`", EscapeCode(unmanaged.String())))
 	}
+
+	// Resources with the same note share one bullet.
 	var texts []string
 	refs := map[string][]string{}
-	for _, n := range p.Notes {
-		if refs[n.Text] == nil {
-			texts = append(texts, n.Text)
+	for _, note := range p.Notes {
+		if refs[note.Text] == nil {
+			texts = append(texts, note.Text)
 		}
-		refs[n.Text] = append(refs[n.Text], "`"+EscapeCode(n.Ref.String())+"`")
+		refs[note.Text] = append(refs[note.Text], "`"+EscapeCode(note.Ref.String())+"`")
 	}
 	for _, text := range texts {
 		notes = append(notes, printable.JoinFirst(refs[text], maxRowLines, ", ")+": "+EscapeProse(text))
 	}
-	for _, l := range p.leftoversWithAge() {
-		notes = append(notes, EscapeProse(l.String()))
+
+	for _, leftover := range p.leftoversWithAge() {
+		notes = append(notes, EscapeProse(leftover.String()))
 	}
+
 	if len(notes) == 0 {
 		return ""
 	}
@@ -215,8 +232,22 @@ func markdownNotes(p Plan) string {
 // proseEscapes makes text from a manifest or from AWS inert in a table cell: it must not end the cell, start a link or an HTML
 // element, or mention a user or an issue. Backslashes are escaped because they would cancel the escape that follows them, and
 // ampersands because an HTML entity can stand for any character.
-var proseEscapes = strings.NewReplacer(`\`, `\\`, "*", `\*`, "~", `\~`, "$", `\$`, "|", `\|`, "\n", " ", "\r", " ", "&", "&amp;", "<", "&lt;", "[", `\[`,
-	"@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "`", "'")
+var proseEscapes = strings.NewReplacer(
+	`\`, `\\`,
+	"*", `\*`,
+	"~", `\~`,
+	"$", `\$`,
+	"|", `\|`,
+	"\n", " ",
+	"\r", " ",
+	"&", "&amp;",
+	"<", "&lt;",
+	"[", `\[`,
+	"@", "@\u200b",
+	"#", "#\u200b",
+	"://", ":\u200b//",
+	"`", "'",
+)
 
 // EscapeProse escapes text for use in a line of Markdown, including a table cell.
 func EscapeProse(text string) string { return proseEscapes.Replace(printable.Line(text)) }

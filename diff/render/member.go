@@ -15,15 +15,16 @@ func replacesMember(c diff.Change) bool { return c.Member != nil }
 // and count the etcd volumes that are replaced within their zone.
 func (p Plan) memberPhrases() (phrases []string) {
 	inPlace := 0
-	for _, l := range p.Lines {
-		switch m := l.Change.Member; {
-		case m == nil:
-		case l.Change.Has("zone"):
-			phrases = append(phrases, fmt.Sprintf("move the control-plane node in %s to %s", m.From.Zones[0], m.To.Zones[0]))
+	for _, line := range p.Lines {
+		switch member := line.Change.Member; {
+		case member == nil:
+		case line.Change.Has("zone"):
+			phrases = append(phrases, fmt.Sprintf("move the control-plane node in %s to %s", member.From.Zones[0], member.To.Zones[0]))
 		default:
 			inPlace++
 		}
 	}
+
 	if inPlace > 0 {
 		phrases = append(phrases, "replace "+printable.Count(inPlace, "etcd volume"))
 	}

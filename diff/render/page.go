@@ -12,10 +12,12 @@ type Page struct {
 	Base        string `json:"base"`
 	Branch      string `json:"branch"`
 	PullRequest int    `json:"pull"`
+
 	// Risk says how disruptive the plan is, such as "rolling". Text is the message of the pull request's commit status.
 	Risk  string   `json:"risk"`
 	Text  string   `json:"text"`
 	Notes []string `json:"notes,omitempty"`
+
 	// Plan is the text that quorate plan prints. Digest is a hash of the plan's changes, and AWSStateDigest is a hash of the AWS
 	// state that was observed at the time At.
 	Plan           string    `json:"plan,omitempty"`

@@ -24,6 +24,7 @@ type Plan struct {
 	Risk diff.Risk
 	// DeletesCluster is set if the plan deletes the whole cluster.
 	DeletesCluster bool
+
 	// Blockers lists what the plan would wait for if it started now. A blocker may also appear in Warnings.
 	Blockers  []string
 	Kept      []diff.Kept
@@ -35,12 +36,14 @@ type Plan struct {
 	Instances []topology.Instance
 	// At is when AWS was observed. If it is zero, the ages of leftovers are not shown.
 	At time.Time
+
 	// Held counts the outdated nodes that the plan leaves, because their groups have drainAndTerminate: false. It may be zero.
 	Held condition.Condition
 	// Notes are informational messages that are not changes.
 	Notes []diff.Note
 	// Warnings are messages about the manifests that do not block the plan.
 	Warnings []string
+
 	// FirstPlan explains why an existing cluster differs from its manifests when Quorate takes it over. It is nil for a cluster
 	// that is new, or that Quorate has applied before.
 	FirstPlan *FirstPlan
@@ -49,6 +52,7 @@ type Plan struct {
 	Drift []diff.Change
 	// Confirmations lists the actions that the user must confirm with the annotation quorate.dev/confirm.
 	Confirmations []confirm.Request
+
 	// Rollout describes how instances are replaced. It lists no groups if none is replaced.
 	Rollout Rollout
 	// Cost is zero if the plan has no cost estimate.
@@ -104,6 +108,7 @@ func (l Leftover) String() string {
 	case !l.Created.IsZero():
 		text += " of " + l.Created.UTC().Format(time.DateOnly)
 	}
+
 	if l.InTheWay {
 		return text + " is in the way: " + l.Reason
 	}
@@ -227,34 +232,37 @@ func JSON(w io.Writer, p Plan) error {
 		Security:      p.Security,
 		Confirmations: p.Confirmations,
 	}
+
 	for _, c := range p.Drift {
 		out.Drift = append(out.Drift, jsonDrift{c.Ref, c.Effect, orEmpty(c.Fields)})
 	}
-	for _, l := range p.Lines {
+	for _, line := range p.Lines {
 		out.Changes = append(out.Changes, jsonChange{
-			Ref:          l.Change.Ref,
-			Effect:       l.Change.Effect,
-			Zone:         l.Zone,
-			Fields:       orEmpty(l.Change.Fields),
-			After:        orEmpty(l.After),
-			Reason:       l.reason(),
-			Code:         l.Change.Reason.Code,
-			Irreversible: l.Irreversible,
+			Ref:          line.Change.Ref,
+			Effect:       line.Change.Effect,
+			Zone:         line.Zone,
+			Fields:       orEmpty(line.Change.Fields),
+			After:        orEmpty(line.After),
+			Reason:       line.reason(),
+			Code:         line.Change.Reason.Code,
+			Irreversible: line.Irreversible,
 		})
 		if p.FirstPlan != nil {
-			out.Changes[len(out.Changes)-1].Cause = p.FirstPlan.Causes[l.Change.Ref]
+			out.Changes[len(out.Changes)-1].Cause = p.FirstPlan.Causes[line.Change.Ref]
 		}
 	}
+
 	if len(p.Rollout.Stages) > 0 || p.Rollout.UpgradeStep != nil {
 		out.Rollout = &p.Rollout
 		out.Rollout.Stages = orEmpty(p.Rollout.Stages)
 	}
-	for _, m := range p.Instances {
-		out.Instances = append(out.Instances, m.ID)
+	for _, instance := range p.Instances {
+		out.Instances = append(out.Instances, instance.ID)
 	}
 	for effect, n := range p.countByEffect() {
 		out.Summary[effect.String()] = n
 	}
+
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")

@@ -36,12 +36,14 @@ type Stage struct {
 	Group topology.Ref  `json:"group"`
 	Role  topology.Role `json:"role"`
 	Zones []string      `json:"zones"`
+
 	// Instances lists the instances to replace, sorted by zone and ID.
 	Instances []OutgoingInstance `json:"instances"`
 	// Warm counts the old instances in the group's warm pool. They are all replaced at once.
 	Warm int `json:"warm,omitempty"`
 	// Held counts the outdated instances that stay, because the group has drainAndTerminate: false.
 	Held int `json:"held,omitempty"`
+
 	// Order explains the group's position in the rollout.
 	Order string `json:"order"`
 	// Gate describes the condition that must hold before an instance is terminated. Now says whether that condition holds at
@@ -50,6 +52,7 @@ type Stage struct {
 	Now  string `json:"now,omitempty"`
 	// Margins has the numbers of healthy members for each etcd cluster with a member on the instance, sorted by name.
 	Margins []Margin `json:"margins,omitempty"`
+
 	// Pace is nil for control-plane nodes, which are replaced one at a time.
 	Pace *Pace `json:"pace,omitempty"`
 	// SecondsPerInstance is the expected number of seconds until one instance's replacement is ready, and Seconds is the expected
@@ -85,7 +88,8 @@ type Margin struct {
 }
 
 func (m Margin) String() string {
-	return fmt.Sprintf("%s %d/%d → %d/%d → %d/%d, majority %d", m.Etcd, m.Before, m.Voters, m.During, m.Voters, m.After, m.Voters, m.Majority)
+	return fmt.Sprintf("%s %d/%d → %d/%d → %d/%d, majority %d",
+		m.Etcd, m.Before, m.Voters, m.During, m.Voters, m.After, m.Voters, m.Majority)
 }
 
 // A Pace is how many instances of a group are replaced at the same time.
@@ -106,6 +110,7 @@ func (p Pace) String() string {
 	if p.Unavailable > 0 {
 		parts = append(parts, printable.Count(p.Unavailable, "instance")+" out of service")
 	}
+
 	text := strings.Join(parts, " and ") + " at a time, " + printable.Count(p.Batches, "batch", "batches")
 	if p.Canary {
 		text += ", beginning with one instance alone"
@@ -123,7 +128,8 @@ func (r Rollout) title() string {
 	if instances == 0 {
 		return "Rollout that replaces no instance"
 	}
-	return fmt.Sprintf("Rollout of %s in %s, %s", printable.Count(instances, "instance"), printable.Count(len(r.Stages), "stage"), FormatEstimate(r.Seconds))
+	return fmt.Sprintf("Rollout of %s in %s, %s",
+		printable.Count(instances, "instance"), printable.Count(len(r.Stages), "stage"), FormatEstimate(r.Seconds))
 }
 
 // describeDuration returns the expected duration of the stage, the basis of that estimate, and the readiness timeout.
@@ -134,6 +140,7 @@ func (s Stage) describeDuration() string {
 	if len(s.Instances) == 0 {
 		return "no instance runs; the next one is made from the new template"
 	}
+
 	basis := "a guess, as no instance has told yet"
 	if s.SampleSize > 0 {
 		basis = "as " + printable.Count(s.SampleSize, "instance") + " of this role took"
@@ -159,6 +166,7 @@ func (s Stage) instanceLines() []string {
 	for _, m := range s.Instances {
 		ids[m.Reason] = append(ids[m.Reason], m.ID+" ("+m.Zone+")")
 	}
+
 	var lines []string
 	for _, why := range slices.Sorted(maps.Keys(ids)) {
 		lines = append(lines, printable.JoinFirst(ids[why], maxListedInstances, ", ")+": "+why)
@@ -186,40 +194,46 @@ func (s Stage) detailLines() []string {
 }
 
 // writeRollout writes the rollout as text for a terminal.
-func writeRollout(b *strings.Builder, r Rollout) {
-	if r.UpgradeStep != nil {
-		fmt.Fprintf(b, "  %s\n", r.UpgradeStep)
+func writeRollout(b *strings.Builder, rollout Rollout) {
+	if rollout.UpgradeStep != nil {
+		fmt.Fprintf(b, "  %s\n", rollout.UpgradeStep)
 	}
-	if len(r.Stages) == 0 {
+	if len(rollout.Stages) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "  %s\n", r.title())
-	if r.Members != "" {
-		fmt.Fprintf(b, "       (%s)\n", r.Members)
+
+	fmt.Fprintf(b, "  %s\n", rollout.title())
+	if rollout.Members != "" {
+		fmt.Fprintf(b, "       (%s)\n", rollout.Members)
 	}
-	for i, s := range r.Stages {
-		fmt.Fprintf(b, "  %3d. %s in %s: %s\n", i+1, s.Role, strings.Join(s.Zones, ", "), s.Group)
-		for _, fact := range s.detailLines() {
+
+	for i, stage := range rollout.Stages {
+		fmt.Fprintf(b, "  %3d. %s in %s: %s\n", i+1, stage.Role, strings.Join(stage.Zones, ", "), stage.Group)
+		for _, fact := range stage.detailLines() {
 			fmt.Fprintf(b, "       %s\n", fact)
 		}
 	}
 }
 
 // markdownRollout formats the stages as a numbered Markdown list.
-func markdownRollout(r Rollout) string {
+func markdownRollout(rollout Rollout) string {
 	b := &strings.Builder{}
-	if r.UpgradeStep != nil {
-		fmt.Fprintf(b, "**%s**\n\n", EscapeProse(r.UpgradeStep.String()))
+	if rollout.UpgradeStep != nil {
+		fmt.Fprintf(b, "**%s**\n\n", EscapeProse(rollout.UpgradeStep.String()))
 	}
-	for i, s := range r.Stages {
-		facts := []string{printable.Count(len(s.Instances)+s.Warm, string(s.Role)+" instance") + " in " + strings.Join(s.Zones, ", "), FormatEstimate(s.Seconds)}
-		if margin, has := (Rollout{Stages: []Stage{s}}).LowestMargin(); has {
+
+	for i, stage := range rollout.Stages {
+		facts := []string{
+			printable.Count(len(stage.Instances)+stage.Warm, string(stage.Role)+" instance") + " in " + strings.Join(stage.Zones, ", "),
+			FormatEstimate(stage.Seconds),
+		}
+		if margin, has := (Rollout{Stages: []Stage{stage}}).LowestMargin(); has {
 			facts = append(facts, fmt.Sprintf("etcd at %d of %d members", margin.During, margin.Voters))
 		}
-		if s.Pace != nil && len(s.Instances) > 0 {
-			facts = append(facts, s.Pace.String())
+		if stage.Pace != nil && len(stage.Instances) > 0 {
+			facts = append(facts, stage.Pace.String())
 		}
-		fmt.Fprintf(b, "%d. `%s`: %s\n", i+1, EscapeCode(s.Group.Name), EscapeProse(strings.Join(facts, "; ")))
+		fmt.Fprintf(b, "%d. `%s`: %s\n", i+1, EscapeCode(stage.Group.Name), EscapeProse(strings.Join(facts, "; ")))
 	}
 	return b.String()
 }

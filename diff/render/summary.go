@@ -35,40 +35,42 @@ const restoreDowntime = "10 minutes, and longer for a large database"
 
 // Summarize returns the summary of a plan. Rows without content are omitted.
 func Summarize(p Plan) Summary {
-	s := Summary{Headline: p.Headline()}
+	summary := Summary{Headline: p.Headline()}
 	blockers := p.listBlockers()
+
 	switch {
 	case p.countByEffect()[diff.Forbid] > 0: // no part of such a plan is applied
-		s.Add("Refused", append([]string{"No part of this plan is applied until you fix this:"}, p.listRefusals()...)...)
-		s.Add("Security", p.securityLines()...)
+		summary.Add("Refused", append([]string{"No part of this plan is applied until you fix this:"}, p.listRefusals()...)...)
+		summary.Add("Security", p.securityLines()...)
 	case p.anyChange(diff.Change.RestoresEtcd):
-		s.Add("Risk", "⚠ destructive: "+p.Lines[0].reason())
-		s.Add("Replaces", "All control-plane nodes at once, on new etcd volumes; then all workers, drained as usual.")
-		s.Add("Availability", "The API is down for about "+restoreDowntime+". Pods keep running until their worker is replaced, unless the backup does not have them.")
-		s.Add("Rollback", "A revert does not undo it. The old etcd volumes are kept, each with a snapshot.")
-		s.Add("Blockers", blockers...)
-		s.Add("Security", append([]string{"Secrets and RBAC also return to the state of the backup."}, p.securityLines()...)...)
+		summary.Add("Risk", "⚠ destructive: "+p.Lines[0].reason())
+		summary.Add("Replaces", "All control-plane nodes at once, on new etcd volumes; then all workers, drained as usual.")
+		summary.Add("Availability", "The API is down for about "+restoreDowntime+
+			". Pods keep running until their worker is replaced, unless the backup does not have them.")
+		summary.Add("Rollback", "A revert does not undo it. The old etcd volumes are kept, each with a snapshot.")
+		summary.Add("Blockers", blockers...)
+		summary.Add("Security", append([]string{"Secrets and RBAC also return to the state of the backup."}, p.securityLines()...)...)
 	case len(p.Lines)+len(p.Security) > 0:
-		s.Add("Risk", p.riskLines(len(blockers) > 0)...)
-		s.Add("Replaces", p.replacesLine(), p.karpenterLine())
-		s.Add("Deletes", p.deletesLines()...)
-		s.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
-		s.Add("Rollback", p.rollbackLine())
-		s.Add("Blockers", blockers...)
-		s.Add("Security", orElse(p.securityLines(), p.accessLine())...)
-		s.Add("Cost", p.costLine())
-		s.Add("Traffic", p.trafficLine())
+		summary.Add("Risk", p.riskLines(len(blockers) > 0)...)
+		summary.Add("Replaces", p.replacesLine(), p.karpenterLine())
+		summary.Add("Deletes", p.deletesLines()...)
+		summary.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
+		summary.Add("Rollback", p.rollbackLine())
+		summary.Add("Blockers", blockers...)
+		summary.Add("Security", orElse(p.securityLines(), p.accessLine())...)
+		summary.Add("Cost", p.costLine())
+		summary.Add("Traffic", p.trafficLine())
 	case p.Held.IsSet(), !p.Rollout.UpgradeStep.IsLast(): // the plan is empty if an upgrade cannot begin
-		s.Add("Blockers", blockers...)
+		summary.Add("Blockers", blockers...)
 	}
 
 	if p.Held.IsSet() {
-		s.Add("Held", p.Held.String())
+		summary.Add("Held", p.Held.String())
 	}
-	s.Add("Drift", p.listDrift()...)
-	s.Add("Confirm", p.listOpenRequests()...)
-	s.Add("Warnings", slices.DeleteFunc(p.allWarnings(), func(w string) bool { return slices.Contains(blockers, w) })...)
-	return s
+	summary.Add("Drift", p.listDrift()...)
+	summary.Add("Confirm", p.listOpenRequests()...)
+	summary.Add("Warnings", slices.DeleteFunc(p.allWarnings(), func(w string) bool { return slices.Contains(blockers, w) })...)
+	return summary
 }
 
 // Add appends a row, without empty or duplicate lines. It truncates a long row, and adds nothing if no line remains.
@@ -79,6 +81,8 @@ func (s *Summary) Add(label string, lines ...string) {
 			row.Lines = append(row.Lines, line)
 		}
 	}
+
+	// A single extra line is kept, because the count would take a line too.
 	if more := len(row.Lines) - maxRowLines; more > 1 {
 		row.Lines = append(row.Lines[:maxRowLines], printable.AndMore(more)+" below")
 	}
@@ -106,6 +110,7 @@ func (p Plan) listRefusals() (lines []string) {
 		}
 		refs[l.reason()] = append(refs[l.reason()], l.Change.Ref)
 	}
+
 	for i, reason := range lines {
 		lines[i] = printable.JoinFirst(refs[reason], 1, ", ") + ": " + reason
 	}
@@ -148,21 +153,24 @@ func (p Plan) riskLine() string {
 func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
 	replaced = map[topology.Role]int{}
 	removed = map[topology.Role]int{}
-	for _, l := range p.Lines {
-		group, drains := l.Change.DrainedGroup()
+	for _, line := range p.Lines {
+		group, drains := line.Change.DrainedGroup()
 		if !drains {
 			continue
 		}
-		n := len(slices.DeleteFunc(slices.Clone(l.Change.Old), func(m diff.OldInstance) bool { return m.IsInWarmPool() }))
+
+		drained := len(slices.DeleteFunc(slices.Clone(line.Change.Old), func(m diff.OldInstance) bool { return m.IsInWarmPool() }))
 		surplus := 0
-		if l.Change.Effect == diff.Delete {
-			surplus = n
-		} else if i := slices.IndexFunc(l.Change.Fields, func(f diff.FieldChange) bool { return f.Path == diff.SurplusField }); i >= 0 {
-			surplus = len(strings.Split(l.Change.Fields[i].Have, ", "))
+		if line.Change.Effect == diff.Delete {
+			surplus = drained
+		} else if i := slices.IndexFunc(line.Change.Fields, func(f diff.FieldChange) bool { return f.Path == diff.SurplusField }); i >= 0 {
+			surplus = len(strings.Split(line.Change.Fields[i].Have, ", "))
 		}
-		replaced[group.InstanceRole()] += n - surplus
+
+		replaced[group.InstanceRole()] += drained - surplus
 		removed[group.InstanceRole()] += surplus
 	}
+
 	if n := p.countMemberNodes(); n > 0 {
 		replaced[topology.ControlPlane] += n
 	}
@@ -180,6 +188,7 @@ func formatNodeCounts(counts map[topology.Role]int) (parts []string) {
 		{topology.APIServer, "API server node"},
 		{topology.Worker, "worker"},
 	}
+
 	for _, role := range roles {
 		n := counts[role.role]
 		if n > 1 && role.role == topology.ControlPlane {
@@ -209,6 +218,7 @@ func (p Plan) replacesLine() string {
 	case len(parts) == 0:
 		return "No nodes."
 	}
+
 	text := strings.Join(parts, ", then ") + "."
 	if p.Rollout.Seconds > 0 {
 		text += " Takes " + FormatEstimate(p.Rollout.Seconds) + "."
@@ -238,9 +248,11 @@ func (p Plan) deletesLines() (lines []string) {
 	case p.DeletesCluster:
 		return []string{resources + " and " + printable.Count(len(p.Instances), "instance") + "."}
 	}
+
 	if _, removed := p.countNodes(); len(formatNodeCounts(removed)) > 0 {
 		lines = append(lines, strings.Join(formatNodeCounts(removed), " and ")+", drained first.")
 	}
+
 	var refs []topology.Ref
 	for _, l := range p.Lines {
 		if l.Change.Destroys() && !replacesMember(l.Change) { // the old volume is kept
@@ -310,13 +322,15 @@ func (p Plan) availabilityLine() string {
 	case touchesEtcd && margin.During < margin.Majority:
 		sentences = append(sentences, "The API is down while the control-plane node is replaced: etcd has no member to spare.")
 	case touchesEtcd:
-		sentences = append(sentences, fmt.Sprintf("etcd stays at %d of %d members or better.", margin.During, margin.Voters)+p.apiDowntimeNote())
+		sentences = append(sentences,
+			fmt.Sprintf("etcd stays at %d of %d members or better.", margin.During, margin.Voters)+p.apiDowntimeNote())
 	}
+
 	replaced, removed := p.countNodes()
 	unavailable := 0
-	for _, s := range p.Rollout.Stages {
-		if s.Pace != nil && s.Role == topology.Worker && len(s.Instances) > 0 {
-			unavailable = max(unavailable, s.Pace.Unavailable)
+	for _, stage := range p.Rollout.Stages {
+		if stage.Pace != nil && stage.Role == topology.Worker && len(stage.Instances) > 0 {
+			unavailable = max(unavailable, stage.Pace.Unavailable)
 		}
 	}
 	switch {
@@ -329,6 +343,7 @@ func (p Plan) availabilityLine() string {
 	case p.karpenterLine() != "":
 		sentences = append(sentences, "Karpenter evicts pods.")
 	}
+
 	if len(sentences) == 0 && (p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys)) {
 		return "Whatever still uses the removed resources stops working."
 	}
@@ -346,6 +361,7 @@ func (p Plan) rollbackLine() string {
 	changesVolume := func(matches func(diff.Change) bool) bool {
 		return p.anyChange(func(c diff.Change) bool { return c.Ref.Kind == topology.KindVolume && matches(c) })
 	}
+
 	switch {
 	case p.DeletesCluster:
 		return "Not possible. A snapshot of each etcd volume is kept."
@@ -381,6 +397,7 @@ func (p Plan) listBlockers() []string {
 	if p.Rollout.VolumesLost && !p.isOutage() && !p.anyChange(diff.Change.RestoresEtcd) {
 		lines = append(lines, "most etcd volumes are deleted: run quorate backups, and follow docs/how-to/restore-etcd.md")
 	}
+
 	for _, s := range p.Rollout.Stages {
 		if s.Now != "" && s.Now != GateOpen {
 			lines = append(lines, "the control plane is not ready: "+s.Now)
@@ -426,6 +443,7 @@ func (s Summary) writeText(b *strings.Builder, cluster string) {
 func (s Summary) Markdown(clusters string) string {
 	b := &strings.Builder{}
 	fmt.Fprintf(b, "### %s: %s\n", EscapeProse(clusters), EscapeProse(s.Headline))
+
 	for i, row := range s.Rows {
 		var lines []string
 		for _, line := range row.Lines {
@@ -458,6 +476,7 @@ func Merge(clusters []string, summaries []Summary) Summary {
 				clustersByLine[line] = append(clustersByLine[line], clusters[i])
 			}
 		}
+
 		for i, line := range row.Lines {
 			if len(clustersByLine[line]) < len(clusters) {
 				row.Lines[i] = strings.Join(clustersByLine[line], ", ") + ": " + line

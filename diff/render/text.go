@@ -37,68 +37,79 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 		summary.Rows = slices.DeleteFunc(summary.Rows, func(r Row) bool { return slices.Contains(printedInFull, r.Label) })
 		summary.writeText(b, p.Cluster)
 	}
+
 	fmt.Fprintf(b, "Plan for %s in %s: %s\n", p.Cluster, p.Region, p.Summary())
 	for _, warning := range p.allWarnings() {
 		fmt.Fprintf(b, "  warning: %s\n", printable.Line(warning))
 	}
-	for _, l := range p.Lines {
-		writeChange(b, l, paint)
-		if cause := p.FirstPlan.describeCause(l.Change.Ref); cause != "" {
+
+	for _, line := range p.Lines {
+		writeChange(b, line, paint)
+		if cause := p.FirstPlan.describeCause(line.Change.Ref); cause != "" {
 			fmt.Fprintf(b, "      %s\n", cause)
 		}
 	}
+
 	if len(p.Security) > 0 {
 		b.WriteString("  Security changes:\n")
 	}
 	for line := range strings.Lines(securityDiff(p.Security)) {
 		b.WriteString("      " + line)
 	}
+
 	writeRollout(b, p.Rollout)
 	writeDrift(b, p)
-	for _, k := range p.Kept {
-		fmt.Fprintf(b, "  = %s stays: %s\n", k.Ref, printable.Line(k.Reason))
+
+	for _, kept := range p.Kept {
+		fmt.Fprintf(b, "  = %s stays: %s\n", kept.Ref, printable.Line(kept.Reason))
 	}
 	if len(p.Unmanaged) > 0 {
 		b.WriteString("  Unmanaged (not in the manifests, and kept):\n")
 	}
-	for _, u := range p.Unmanaged {
-		fmt.Fprintf(b, "      %s\n", printable.Line(u.String()))
+	for _, unmanaged := range p.Unmanaged {
+		fmt.Fprintf(b, "      %s\n", printable.Line(unmanaged.String()))
 	}
-	for _, n := range p.Notes {
-		fmt.Fprintf(b, "  i %s: %s\n", n.Ref, printable.Line(n.Text))
+
+	for _, note := range p.Notes {
+		fmt.Fprintf(b, "  i %s: %s\n", note.Ref, printable.Line(note.Text))
 	}
-	for _, m := range p.Instances {
-		fmt.Fprintf(b, "  %s\n", paint(diff.Delete, "- terminate instance "+formatInstance(m)))
+	for _, instance := range p.Instances {
+		fmt.Fprintf(b, "  %s\n", paint(diff.Delete, "- terminate instance "+formatInstance(instance)))
 	}
-	for _, l := range p.leftoversWithAge() {
-		fmt.Fprintf(b, "  ? %s\n", printable.Line(l.String()))
+	for _, leftover := range p.leftoversWithAge() {
+		fmt.Fprintf(b, "  ? %s\n", printable.Line(leftover.String()))
 	}
+
 	for _, sentence := range p.firstPlanText() {
 		fmt.Fprintln(b, sentence)
 	}
 	writeConfirmations(b, p.Confirmations)
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-func writeChange(b *strings.Builder, l Line, paint Painter) {
-	e := l.Change.Effect
-	fmt.Fprintf(b, "  %s\n", paint(e, fmt.Sprintf("%s %-8s %s", effectSymbols[e], e, l.Change.Ref)))
-	for _, f := range l.Change.Fields {
-		if f.Have == "" && f.Want == "" { // "and 3 more"
-			fmt.Fprintf(b, "      %s\n", f.Path)
+func writeChange(b *strings.Builder, line Line, paint Painter) {
+	effect := line.Change.Effect
+	fmt.Fprintf(b, "  %s\n", paint(effect, fmt.Sprintf("%s %-8s %s", effectSymbols[effect], effect, line.Change.Ref)))
+
+	for _, field := range line.Change.Fields {
+		if field.Have == "" && field.Want == "" { // "and 3 more"
+			fmt.Fprintf(b, "      %s\n", field.Path)
 			continue
 		}
-		have, want := truncateValues(f.Have, f.Want)
-		fmt.Fprintf(b, "      %s: %s → %s\n", printable.Line(f.Path), have, want)
-		if f.CutsAccess() {
-			fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "destructive: "+printable.Line(f.Reason.String())))
+
+		have, want := truncateValues(field.Have, field.Want)
+		fmt.Fprintf(b, "      %s: %s → %s\n", printable.Line(field.Path), have, want)
+		if field.CutsAccess() {
+			fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "destructive: "+printable.Line(field.Reason.String())))
 		}
 	}
-	if e >= diff.Roll && l.reason() != "" {
-		fmt.Fprintf(b, "      %s\n", l.reason())
+
+	if effect >= diff.Roll && line.reason() != "" {
+		fmt.Fprintf(b, "      %s\n", line.reason())
 	}
-	if l.Irreversible {
+	if line.Irreversible {
 		fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "cannot be undone: "+irreversibleNote))
 	}
 }
@@ -109,18 +120,19 @@ const maxTextValueLength = 96
 // truncateValues formats the old and new value of a field for display. Long values are truncated so that the point where they
 // start to differ stays visible.
 func truncateValues(have, want string) (string, string) {
-	a := []rune(printable.Line(have))
-	b := []rune(printable.Line(want))
+	haveRunes := []rune(printable.Line(have))
+	wantRunes := []rune(printable.Line(want))
 	common := 0 // length of the common prefix
-	for common < min(len(a), len(b)) && a[common] == b[common] {
+	for common < min(len(haveRunes), len(wantRunes)) && haveRunes[common] == wantRunes[common] {
 		common++
 	}
+
 	const leadingContext = maxTextValueLength / 4
 	start := common - leadingContext
-	if max(len(a), len(b)) <= maxTextValueLength || common < maxTextValueLength/2 {
+	if max(len(haveRunes), len(wantRunes)) <= maxTextValueLength || common < maxTextValueLength/2 {
 		start = 0
 	}
-	return truncateFrom(a, start), truncateFrom(b, start)
+	return truncateFrom(haveRunes, start), truncateFrom(wantRunes, start)
 }
 
 // truncateFrom returns up to maxTextValueLength characters of value, starting at index from, with an ellipsis wherever text was
@@ -129,6 +141,7 @@ func truncateFrom(value []rune, from int) string {
 	if len(value) == 0 {
 		return "(none)"
 	}
+
 	before := ""
 	after := ""
 	if from > 0 {
