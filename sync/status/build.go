@@ -96,6 +96,7 @@ type Drift struct {
 // Build computes the status from the facts of a reconcile, or of an inspection by a CLI command. It is a pure function.
 func Build(in Input) Status {
 	in = in.withRestoreFirst()
+
 	s := Status{
 		Name:       in.Cluster.Name,
 		Region:     in.Cluster.Region,
@@ -110,6 +111,8 @@ func Build(in Input) Status {
 	s.Drifted = in.Drift.Findings
 	s.NoUsablePlan = in.hasFailure() || in.isRefused()
 	s.Converged = s.Applied && in.Drift.Reported.Code == ""
+
+	// The progress deadline reads the sync state, and may replace it.
 	s.Sync = in.classifySync(s)
 	s = in.withProgressDeadline(s)
 	s.Operation = in.describeOperation(s)
@@ -190,20 +193,29 @@ func (in Input) isBlocking(c condition.Condition) bool {
 // listConditions returns the conditions of the status, without duplicates. The main reason comes first, unless another
 // condition blocks progress until a user acts.
 func (in Input) listConditions() []condition.Condition {
-	all := slices.Concat([]condition.Condition{in.mainReason()}, in.Refusals, in.listOtherFailures(), []condition.Condition{in.Pause}, in.listWaits())
+	all := slices.Concat(
+		[]condition.Condition{in.mainReason()},
+		in.Refusals,
+		in.listOtherFailures(),
+		[]condition.Condition{in.Pause},
+		in.listWaits(),
+	)
 	if in.Hold.Active {
 		all = append(all, in.Hold.Reason)
 	}
+
 	warnings := append(slices.Clip(in.Warnings), in.Drift.Reported)
 	if in.isApplied() {
 		return uniqueConditions(slices.Concat(all, warnings))
 	}
+
 	all = uniqueConditions(in.mergeUnobservable(all))
 	failed := in.hasFailure() || in.Report.State() == apply.Failed
 	keepMainReasonFirst := failed || in.isRefused() || in.isPaused()
 	if i := slices.IndexFunc(all, in.isBlocking); i > 0 && !keepMainReasonFirst {
 		all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
 	}
+
 	if len(all) == 0 {
 		return nil // the next reconcile verifies the changes; drift does not block that
 	}
@@ -274,6 +286,7 @@ func (in Input) mainReason() condition.Condition {
 	case in.Report.State() == apply.Done && in.ExternalWait.Code != "":
 		return in.ExternalWait
 	}
+
 	// AWS's error only says that a resource is still in use, so name what uses it.
 	if blockers := in.deletionBlockers(); len(blockers) > 0 && in.Report.State() == apply.Waiting {
 		return condition.Of(condition.DeletionBlocked, "leftovers", printable.JoinFirst(blockers, 3, "; "), "then", why)
@@ -300,6 +313,7 @@ func (in Input) deletionBlockers() (blockers []string) {
 	if !in.Plan.IsTeardown() || len(in.Plan.Instances) > 0 {
 		return nil
 	}
+
 	for _, l := range in.State.Leftovers {
 		if l.BlocksDeletion {
 			blockers = append(blockers, fmt.Sprintf("%s %s: %s", l.Kind, l.ID, l.Reason))
@@ -371,13 +385,13 @@ func (in Input) isInFlight() bool {
 // isFinishingWork reports whether a paused or blocked plan still has work that must not be left half done, such as a repair or a
 // node replacement that has started.
 func (in Input) isFinishingWork() bool {
-	for _, r := range in.Report.Repairs {
-		if r.Reason.Who == condition.Service || r.Err != nil {
+	for _, repair := range in.Report.Repairs {
+		if repair.Reason.Who == condition.Service || repair.Err != nil {
 			return true
 		}
 	}
-	for _, o := range in.Report.Outcomes {
-		if o.State == apply.Waiting && o.BlockedBy.IsZero() && o.Reason.Code != in.Report.Paused.Code {
+	for _, outcome := range in.Report.Outcomes {
+		if outcome.State == apply.Waiting && outcome.BlockedBy.IsZero() && outcome.Reason.Code != in.Report.Paused.Code {
 			return true
 		}
 	}
@@ -394,7 +408,7 @@ func (in Input) isUnreachable() bool {
 }
 
 func (in Input) describeOperation(s Status) Operation {
-	o := Operation{
+	operation := Operation{
 		Kind:      in.operationKind(),
 		InFlight:  in.isInFlight(),
 		StepsDone: len(in.Report.CompletedRefs()),
@@ -402,13 +416,14 @@ func (in Input) describeOperation(s Status) Operation {
 		Restore:   in.Restore,
 		Halted:    in.Report.Halted && !in.Report.Superseded,
 	}
+
 	if step := in.Plan.UpgradeStep; step != nil {
-		o.UpgradeStep = fmt.Sprintf("upgrade step %d of %d, to %s", step.Number, step.Total, step.Version)
+		operation.UpgradeStep = fmt.Sprintf("upgrade step %d of %d, to %s", step.Number, step.Total, step.Version)
 	}
-	if o.Halted {
-		o.Halt = in.describeHalt(s.Conditions)
+	if operation.Halted {
+		operation.Halt = in.describeHalt(s.Conditions)
 	}
-	return o
+	return operation
 }
 
 func (in Input) operationKind() OperationKind {

@@ -31,7 +31,11 @@ func (in Input) withProgressDeadline(s Status) Status {
 	}
 	remedy := cmp.Or(wait.Remedy(), "remove the cause of that wait, or revert the change")
 
-	exceeded := condition.Of(condition.ProgressDeadlineExceeded, "time", in.Report.StalledFor.Truncate(time.Minute), "wait", cause, "remedy", remedy)
+	exceeded := condition.Of(condition.ProgressDeadlineExceeded,
+		"time", in.Report.StalledFor.Truncate(time.Minute),
+		"wait", cause,
+		"remedy", remedy,
+	)
 	s.Conditions = slices.Insert(s.Conditions, 0, exceeded.WithSince(in.Report.QuietSince))
 	s.Sync = Blocked
 	return s

@@ -22,6 +22,7 @@ func (s Status) Fold() (folded Status, omitted int) {
 		folded.Health.Findings = firstOfEachCode(s.Health.Findings, 1)
 		folded.Conditions = slices.DeleteFunc(slices.Clone(s.Conditions), s.isConsequence)
 	}
+
 	folded.Health.Findings = firstOfEachCode(folded.Health.Findings, maxFolded)
 	folded.Health.Pending = firstOfEachCode(s.Health.Pending, 1)
 	folded.Conditions = firstOfEachCode(folded.Conditions, maxFolded)

@@ -128,18 +128,21 @@ func (i *healthIncident) observe(report health.Report, now time.Time) []Event {
 		i.suspendRecovery() // a restore or a stop does not end an outage
 		return nil
 	}
+
 	kind := healthEvents[report.State]
 	isConfirmed := i.setHealthState(kind, report, now)
 	since := i.KindSince
 	if i.Last.Kind == "" || kind == EventDown {
 		since = i.Began // a cluster that alternates between two bad states is not flapping
 	}
+
 	if kind == EventDegraded { // any other state can hide findings
 		i.forgetEndedFindings(report, now)
 	}
 	if kind == i.Last.Kind {
 		return i.emitNewFinding(kind, report)
 	}
+
 	switch {
 	case kind == EventUnknown && i.Last.Kind == EventDown:
 		return nil
@@ -148,6 +151,7 @@ func (i *healthIncident) observe(report health.Report, now time.Time) []Event {
 	case !isConfirmed && kind != EventUnknown && i.KindSince.Equal(i.Began):
 		return nil
 	}
+
 	var events []Event
 	if i.Last.Kind == EventDown {
 		events = append(events, i.Last.recoveryAt(i.KindSince)) // the outage is over, although the incident is not
@@ -187,12 +191,13 @@ func (i *healthIncident) emitNewFinding(kind EventKind, report health.Report) []
 	if kind != EventDegraded {
 		findings = []condition.Condition{report.WorstFinding()}
 	}
-	for _, c := range findings {
-		_, isReported := i.Reported[findingKey(c)]
-		isNew := !isReported && !health.IsAboutAccess(c)
-		if isNew && report.ObservedAt.Sub(c.Since) >= healthDelay(report.State, c) {
-			i.markFindingsSent(c)
-			return i.emitEvent(kind, c)
+
+	for _, finding := range findings {
+		_, isReported := i.Reported[findingKey(finding)]
+		isNew := !isReported && !health.IsAboutAccess(finding)
+		if isNew && report.ObservedAt.Sub(finding.Since) >= healthDelay(report.State, finding) {
+			i.markFindingsSent(finding)
+			return i.emitEvent(kind, finding)
 		}
 	}
 	return nil
@@ -255,6 +260,7 @@ func (i *healthIncident) setState(kind EventKind, now time.Time) {
 	if i.Began.IsZero() && kind == "" {
 		return
 	}
+
 	if i.Began.IsZero() {
 		i.Began = now
 	}
@@ -280,6 +286,7 @@ func (i *healthIncident) resolve(now time.Time) []Event {
 	if now.Sub(i.KindSince) < recoveryDelay {
 		return nil
 	}
+
 	recovery := i.Last.recoveryAt(i.KindSince)
 	*i = healthIncident{}
 	return []Event{recovery}

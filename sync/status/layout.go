@@ -33,12 +33,14 @@ type Node struct {
 	Zone     string    `json:"zone"`
 	Instance string    `json:"instance,omitempty"`
 	Launched time.Time `json:"launched,omitzero"`
+
 	// State is "ready", "recovering", or "leaving" if the node is being replaced.
 	State string `json:"state"`
 	// RolloutPosition is the position of the node's group in the rollout, starting at 1. It is 0 if the node is not replaced.
 	RolloutPosition int `json:"turn,omitempty"`
 	// Held is set if the node is outdated, and stays because of drainAndTerminate: false.
 	Held bool `json:"held,omitempty"`
+
 	// Balancer is the node's worst state in any load balancer: "healthy", "unhealthy", "draining" or "out". It is empty
 	// without load balancers.
 	Balancer string                `json:"loadBalancer,omitempty"`
@@ -93,30 +95,37 @@ type Worker struct {
 }
 
 func (in Input) describeLayout() Layout {
-	l := Layout{Stages: in.Rollout.Stages, StagesDuration: time.Duration(in.Rollout.Seconds) * time.Second}
+	layout := Layout{Stages: in.Rollout.Stages, StagesDuration: time.Duration(in.Rollout.Seconds) * time.Second}
 	if len(topology.EtcdVolumes(in.State.Topology)) > 0 {
-		l.ZoneLoss = zoneloss.Assess(in.State.Topology, in.State.Facts.Desired)
+		layout.ZoneLoss = zoneloss.Assess(in.State.Topology, in.State.Facts.Desired)
 	}
+
 	if seen := in.Report.ControlPlane; seen != nil {
-		for _, n := range seen.Nodes {
-			l.ControlPlane = append(l.ControlPlane, in.describeNode(n, l.stageNumber(n.Group)))
+		for _, node := range seen.Nodes {
+			layout.ControlPlane = append(layout.ControlPlane, in.describeNode(node, layout.stageNumber(node.Group)))
 		}
 	}
-	for _, g := range topology.Of[topology.AutoScalingGroup](in.Cluster.Topology) {
-		if g.Role != topology.ControlPlane {
-			group := Group{Name: strings.TrimSuffix(g.Name, "."+in.Cluster.Name), Zones: g.Zones, Min: g.Min, Max: g.Max}
-			l.Workers = append(l.Workers, in.withInstances(group, g.Ref(), l.stageNumber(g.Ref())))
+
+	for _, scalingGroup := range topology.Of[topology.AutoScalingGroup](in.Cluster.Topology) {
+		if scalingGroup.Role != topology.ControlPlane {
+			group := Group{
+				Name:  strings.TrimSuffix(scalingGroup.Name, "."+in.Cluster.Name),
+				Zones: scalingGroup.Zones,
+				Min:   scalingGroup.Min,
+				Max:   scalingGroup.Max,
+			}
+			layout.Workers = append(layout.Workers, in.withInstances(group, scalingGroup.Ref(), layout.stageNumber(scalingGroup.Ref())))
 		}
 	}
 
 	addon := karpenter.ReadAddon(in.Cluster.Topology)
 	for _, ref := range topology.NodePoolsIn(in.Cluster.Rolling) {
 		pool := addon.Pool(ref.Name)
-		group := in.withInstances(Group{Name: pool.Name, Min: pool.Replicas}, ref, l.stageNumber(ref))
+		group := in.withInstances(Group{Name: pool.Name, Min: pool.Replicas}, ref, layout.stageNumber(ref))
 		group.Max = cmp.Or(pool.Max, max(pool.Replicas, group.InService)) // a pool need not have a limit
-		l.Workers = append(l.Workers, group)
+		layout.Workers = append(layout.Workers, group)
 	}
-	return l
+	return layout
 }
 
 // stageNumber returns the position of a group in the order of the rollout, starting at 1. It returns 0 if none of its instances
@@ -133,6 +142,7 @@ func (in Input) withInstances(out Group, group topology.Ref, turn int) Group {
 			out.InService++
 		}
 	}
+
 	var outdated []render.OutgoingInstance
 	if turn > 0 {
 		outdated = in.Rollout.Stages[turn-1].Instances
@@ -143,48 +153,49 @@ func (in Input) withInstances(out Group, group topology.Ref, turn int) Group {
 	return out
 }
 
-func (in Input) describeNode(m health.Node, turn int) Node {
-	n := Node{
-		Group:           m.Group.Name,
-		Zone:            m.Zone,
-		Instance:        m.Instance,
-		Launched:        m.Launched,
+func (in Input) describeNode(observed health.Node, turn int) Node {
+	node := Node{
+		Group:           observed.Group.Name,
+		Zone:            observed.Zone,
+		Instance:        observed.Instance,
+		Launched:        observed.Launched,
 		State:           "ready",
 		RolloutPosition: turn,
-		Balancer:        worstBalancerState(m.Balancers),
-		Missing:         m.NotReady,
+		Balancer:        worstBalancerState(observed.Balancers),
+		Missing:         observed.NotReady,
 	}
-	n.Held = len(in.Plan.Held[m.Group]) > 0
+	node.Held = len(in.Plan.Held[observed.Group]) > 0
 
-	isDeregistered := n.Balancer == "draining" || n.Balancer == "out"
+	isDeregistered := node.Balancer == "draining" || node.Balancer == "out"
 	switch {
-	case !m.Leaving.IsZero(), turn == 1 && isDeregistered: // a replacement starts with the deregistration
-		n.State = "leaving"
-	case !m.Ready():
-		n.State = "recovering"
+	case !observed.Leaving.IsZero(), turn == 1 && isDeregistered: // a replacement starts with the deregistration
+		node.State = "leaving"
+	case !observed.Ready():
+		node.State = "recovering"
 	}
-	for _, s := range m.Members {
-		_, exists := in.State.Topology.Get(s.Volume)
-		n.Members = append(n.Members, Member{
-			Etcd:     s.Etcd,
-			Name:     s.Name,
-			Role:     describeRole(s),
-			Behind:   s.RaftLag,
-			Attached: s.Attached,
+
+	for _, member := range observed.Members {
+		_, exists := in.State.Topology.Get(member.Volume)
+		node.Members = append(node.Members, Member{
+			Etcd:     member.Etcd,
+			Name:     member.Name,
+			Role:     describeRole(member),
+			Behind:   member.RaftLag,
+			Attached: member.Attached,
 			Deleted:  !exists && in.State.HasControlPlane(),
-			Reason:   s.Reason,
+			Reason:   member.Reason,
 		})
 	}
-	return n
+	return node
 }
 
-func describeRole(s health.Member) string {
+func describeRole(member health.Member) string {
 	switch {
-	case s.Health != topology.MemberHealthy && !s.Learner:
-		return s.Health.String()
-	case s.Learner:
+	case member.Health != topology.MemberHealthy && !member.Learner:
+		return member.Health.String()
+	case member.Learner:
 		return "learner"
-	case s.IsLeader:
+	case member.IsLeader:
 		return "leader"
 	}
 	return "follower"
@@ -211,24 +222,26 @@ func worstBalancerState(all []health.Balancer) string {
 
 // listWorkers lists the instances of a group, without those in its warm pool.
 func (in Input) listWorkers(group topology.Ref, outdated []render.OutgoingInstance) (workers []Worker) {
-	for _, m := range in.State.Instances {
-		if m.Owner() != group || m.IsInWarmPool() {
+	for _, instance := range in.State.Instances {
+		if instance.Owner() != group || instance.IsInWarmPool() {
 			continue
 		}
-		w := Worker{
-			Instance:   m.ID,
-			Zone:       m.Zone,
-			Type:       m.InstanceType,
-			Kubernetes: strings.TrimPrefix(m.KubernetesVersion, "v"),
-			Launched:   m.Launched,
-			State:      cmp.Or(m.Lifecycle, m.State),
+
+		worker := Worker{
+			Instance:   instance.ID,
+			Zone:       instance.Zone,
+			Type:       instance.InstanceType,
+			Kubernetes: strings.TrimPrefix(instance.KubernetesVersion, "v"),
+			Launched:   instance.Launched,
+			State:      cmp.Or(instance.Lifecycle, instance.State),
 		}
-		if m.Detached == group {
-			w.State = "Detached"
+		if instance.Detached == group {
+			worker.State = "Detached"
 		}
-		w.Held = in.Plan.IsHeld(m)
-		w.Outdated = w.Held || slices.ContainsFunc(outdated, func(g render.OutgoingInstance) bool { return g.ID == m.ID })
-		workers = append(workers, w)
+		worker.Held = in.Plan.IsHeld(instance)
+		worker.Outdated = worker.Held ||
+			slices.ContainsFunc(outdated, func(old render.OutgoingInstance) bool { return old.ID == instance.ID })
+		workers = append(workers, worker)
 	}
 	return workers
 }

@@ -32,7 +32,9 @@ var (
 	// gitCodes say that Git is down. A restart of the service turns the first into the second.
 	gitCodes = []condition.Code{condition.RepositoryUnreachable, condition.RepositoryUnavailable}
 	// connectionCodes have one cause, whichever resource a request was for.
-	connectionCodes = []condition.Code{condition.AWSUnreachable, condition.CredentialsFailed, condition.CredentialsMissing, condition.CredentialsRefused}
+	connectionCodes = []condition.Code{
+		condition.AWSUnreachable, condition.CredentialsFailed, condition.CredentialsMissing, condition.CredentialsRefused,
+	}
 	// driftSummaryCodes sum up what [Status.Drifted] lists one by one.
 	driftSummaryCodes = []condition.Code{condition.DriftBlocked, condition.DriftForbidden, condition.DriftReturns}
 	// notReconciledCodes are the reasons for a reconcile that did not run.

@@ -111,6 +111,7 @@ type Change struct {
 	OnlyRemoves bool
 	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
 	Override string
+
 	// Running has the IDs of the instances that are not terminated; nil if AWS was not observed.
 	Running map[string]bool
 	// Held is the number of outdated instances that stay because of drainAndTerminate: false.
@@ -123,7 +124,7 @@ type Change struct {
 }
 
 func (in Input) describeReconcile(s Status) Reconcile {
-	r := Reconcile{
+	reconcile := Reconcile{
 		Outcome:  in.classifyOutcome(s),
 		Requeue:  in.decideRequeue(),
 		PlanDone: in.isPlanDone(),
@@ -138,30 +139,32 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Images:   in.Images,
 		Change:   in.describeChange(),
 	}
-	if r.Requeue == RequeueNever && !in.isIdle() {
-		r.RequeueAt = in.Hold.Until
+	if reconcile.Requeue == RequeueNever && !in.isIdle() {
+		reconcile.RequeueAt = in.Hold.Until
 	}
-	for _, o := range in.Report.Outcomes {
+
+	for _, outcome := range in.Report.Outcomes {
 		switch {
-		case !o.BlockedBy.IsZero():
-		case o.Refused():
-			r.Steps = append(r.Steps, Step{o.Effect.String(), "refused"})
+		case !outcome.BlockedBy.IsZero():
+		case outcome.Refused():
+			reconcile.Steps = append(reconcile.Steps, Step{outcome.Effect.String(), "refused"})
 		default:
-			r.Steps = append(r.Steps, Step{o.Effect.String(), string(o.State)})
+			reconcile.Steps = append(reconcile.Steps, Step{outcome.Effect.String(), string(outcome.State)})
 		}
 	}
 	for _, wait := range in.Report.WaitReasons() {
-		r.WaitCodes = append(r.WaitCodes, wait.Code)
+		reconcile.WaitCodes = append(reconcile.WaitCodes, wait.Code)
 	}
+
 	if seen := in.Report.ControlPlane; seen != nil {
-		for _, u := range seen.EtcdUsage() {
-			r.EtcdUsage = append(r.EtcdUsage, EtcdUsage{u.Name, u.File, u.InUse, u.Quota, u.NoSpace})
+		for _, usage := range seen.EtcdUsage() {
+			reconcile.EtcdUsage = append(reconcile.EtcdUsage, EtcdUsage{usage.Name, usage.File, usage.InUse, usage.Quota, usage.NoSpace})
 		}
 	}
-	for _, a := range in.Report.Maintenance.Actions {
-		r.EtcdMaintenance = append(r.EtcdMaintenance, EtcdAction{a.Etcd, a.Operation, a.Failed})
+	for _, action := range in.Report.Maintenance.Actions {
+		reconcile.EtcdMaintenance = append(reconcile.EtcdMaintenance, EtcdAction{action.Etcd, action.Operation, action.Failed})
 	}
-	return r
+	return reconcile
 }
 
 func (in Input) classifyOutcome(s Status) Outcome {
@@ -196,8 +199,8 @@ func (in Input) decideRequeue() Requeue {
 	return RequeueNever
 }
 
-// isStuck reports whether Quorate can do no more without a user: a deletion is blocked, etcd is full, an AMI is deregistered, or
-// a failed rollout has been rolled back.
+// isStuck reports whether Quorate can do no more without a user: a deletion is blocked, etcd is full, an AMI is deregistered,
+// a failed rollout has been rolled back, or a limit has been reached.
 func (in Input) isStuck() bool {
 	isEtcdFull := func(r apply.Repair) bool {
 		return r.Reason.Code == condition.EtcdFull || r.Reason.Code == condition.EtcdNeedsRoute
@@ -223,7 +226,7 @@ func (in Input) countDrift() map[diff.Risk]int {
 }
 
 func (in Input) describeChange() Change {
-	c := Change{
+	change := Change{
 		AppliesPlan:   in.AppliesPlan,
 		Maintenance:   in.Drift.Known,
 		CorrectsDrift: in.Drift.Correcting,
@@ -233,22 +236,24 @@ func (in Input) describeChange() Change {
 		Override:      in.Override,
 		Quorums:       in.listQuorums(),
 	}
+
 	if !in.hasFailure() && !in.Plan.Empty() {
-		c.Render = in.Render
+		change.Render = in.Render
 	}
 	if !in.hasFailure() && in.State.Topology.Len() > 0 {
-		c.Held = in.Plan.CountHeld()
-		c.Running = map[string]bool{}
+		change.Held = in.Plan.CountHeld()
+		change.Running = map[string]bool{}
 		for _, instance := range in.State.Instances {
-			c.Running[instance.ID] = !instance.IsGone()
+			change.Running[instance.ID] = !instance.IsGone()
 		}
 	}
-	for _, r := range in.Report.Repairs {
-		if r.Reason.Code == condition.GroupStepsBack && r.Err == nil {
-			c.RolledBack = append(c.RolledBack, r.Group.Name)
+
+	for _, repair := range in.Report.Repairs {
+		if repair.Reason.Code == condition.GroupStepsBack && repair.Err == nil {
+			change.RolledBack = append(change.RolledBack, repair.Group.Name)
 		}
 	}
-	return c
+	return change
 }
 
 // onlyRemovesInstances reports whether the plan removes instances, and replaces none of them, because their groups shrink.
@@ -272,26 +277,28 @@ func (in Input) listQuorums() (all []health.Quorum) {
 		voters := len(topology.ControlPlaneGroups(in.State.Topology))
 		return []health.Quorum{{Name: "main", Voters: voters, Majority: voters/2 + 1}}
 	}
+
 	seen := cmp.Or(in.Report.ControlPlane, &health.ControlPlane{})
-	for _, v := range quorum.CheckAll(*seen) {
+	for _, verdict := range quorum.CheckAll(*seen) {
 		// A probe that timed out says nothing of the members.
-		if v.Reason.Code != condition.EtcdHealthUnknown || seen.EtcdReport(v.Cluster).Leaderless {
+		if verdict.Reason.Code != condition.EtcdHealthUnknown || seen.EtcdReport(verdict.Cluster).Leaderless {
 			all = append(all, health.Quorum{
-				Name:     v.Cluster,
-				Voters:   v.Margin.Voters,
-				Healthy:  v.Margin.HealthyNow,
-				Majority: v.Margin.Majority,
+				Name:     verdict.Cluster,
+				Voters:   verdict.Margin.Voters,
+				Healthy:  verdict.Margin.HealthyNow,
+				Majority: verdict.Margin.Majority,
 			})
 		}
 	}
+
 	// A member can leave and return between two reconciles, so also take the count from the quorum check before each removal.
-	for _, o := range in.Report.Outcomes {
-		if v := o.Verdict; v != nil && v.Answer == quorum.Proceed && o.Acted {
+	for _, outcome := range in.Report.Outcomes {
+		if verdict := outcome.Verdict; verdict != nil && verdict.Answer == quorum.Proceed && outcome.Acted {
 			all = append(all, health.Quorum{
-				Name:     v.Cluster,
-				Voters:   v.Margin.Voters,
-				Healthy:  v.Margin.HealthyAfter,
-				Majority: v.Margin.Majority,
+				Name:     verdict.Cluster,
+				Voters:   verdict.Margin.Voters,
+				Healthy:  verdict.Margin.HealthyAfter,
+				Majority: verdict.Margin.Majority,
 			})
 		}
 	}

@@ -126,7 +126,10 @@ func (s Status) MainCondition() condition.Condition {
 
 // Compare orders statuses by health and then by sync, so that the cluster that most urgently needs attention comes first.
 func Compare(a, b Status) int {
-	return cmp.Or(cmp.Compare(a.healthRank(), b.healthRank()), cmp.Compare(slices.Index(Syncs(), a.Sync), slices.Index(Syncs(), b.Sync)))
+	return cmp.Or(
+		cmp.Compare(a.healthRank(), b.healthRank()),
+		cmp.Compare(slices.Index(Syncs(), a.Sync), slices.Index(Syncs(), b.Sync)),
+	)
 }
 
 func (s Status) healthRank() int {
