@@ -53,6 +53,7 @@ func parseRecordPath(name string) (cluster string, sequence int, ok bool) {
 	if m == nil {
 		return "", 0, false
 	}
+
 	folder, err := strconv.Atoi(m[2])
 	offset, _ := strconv.Atoi(m[3]) // three digits always parse
 	cluster = m[1]
@@ -78,6 +79,7 @@ func readLatestRecord(t Tree, cluster string) (hashedRecord, error) {
 		if err != nil || len(names) == 0 {
 			return hashedRecord{}, err
 		}
+		// Comparing the lengths first orders the names as numbers.
 		highest := slices.MaxFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) })
 		dir = path.Join(dir, highest)
 	}
@@ -90,6 +92,7 @@ func readRecord(t Tree, name string) (hashedRecord, error) {
 	if err != nil {
 		return hashedRecord{}, err
 	}
+
 	text := strings.TrimSuffix(string(data), "\n")
 	var r Record
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
@@ -109,6 +112,7 @@ func readLastLink(t Tree) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var l Link
 	if err := json.Unmarshal(data, &l); err != nil {
 		return nil, nil //nolint:nilerr // Verify reports a damaged file; it must not block new records
@@ -120,43 +124,48 @@ func readLastLink(t Tree) (*Link, error) {
 // response was lost, and other writers may have added records in between.
 const duplicateSearchDepth = 2 * maxRecordsPerPush
 
-// appendRecord writes r to the tree with the next sequence number and the hash of the cluster's newest record. If a recent
+// appendRecord writes a record with the next sequence number and the hash of the cluster's newest record. If a recent
 // record has the same ID, it returns that one instead. lastPushed is the cluster's newest record that this service wrote, or
 // zero.
-func appendRecord(t Tree, r Record, lastPushed Link) (hashedRecord, error) {
-	latest, err := readLatestRecord(t, r.Cluster)
+func appendRecord(tree Tree, record Record, lastPushed Link) (hashedRecord, error) {
+	latest, err := readLatestRecord(tree, record.Cluster)
 	if err != nil {
 		return hashedRecord{}, err
 	}
+
 	for n := latest.Sequence; n > max(0, latest.Sequence-duplicateSearchDepth); n-- {
-		if old, err := readRecord(t, recordPath(r.Cluster, n)); err == nil && old.ID == r.ID {
+		if old, err := readRecord(tree, recordPath(record.Cluster, n)); err == nil && old.ID == record.ID {
 			return old, nil
 		}
 	}
-	if r.After, err = readLastLink(t); err != nil {
+
+	if record.After, err = readLastLink(tree); err != nil {
 		return hashedRecord{}, err
 	}
-	if r.Identity == nil {
-		r.Identity = latest.Identity
+	if record.Identity == nil {
+		record.Identity = latest.Identity
 	}
-	r.Sequence = latest.Sequence + 1
-	r.Previous = latest.SHA256
+
+	record.Sequence = latest.Sequence + 1
+	record.Previous = latest.SHA256
 	if lastPushed.Sequence > latest.Sequence {
 		// Records of this service were deleted. Continue their numbering, so that Verify sees the gap.
-		r.Sequence = lastPushed.Sequence + 1
-		r.Previous = lastPushed.SHA256
+		record.Sequence = lastPushed.Sequence + 1
+		record.Previous = lastPushed.SHA256
 	}
-	data, err := r.encode()
+
+	data, err := record.encode()
 	if err != nil {
 		return hashedRecord{}, err
 	}
-	stored := hashedRecord{r, sha256Hex(data)}
+
+	stored := hashedRecord{record, sha256Hex(data)}
 	link, err := marshalCanonical(stored.link())
 	return stored, errors.Join(
 		err,
-		t.Put(recordPath(stored.Cluster, stored.Sequence), append(data, '\n')),
-		t.Put(lastFile, append(link, '\n')),
-		t.EditNote(stored.Commit, func(old string) string { return setNoteLine(old, *stored.link()) }),
+		tree.Put(recordPath(stored.Cluster, stored.Sequence), append(data, '\n')),
+		tree.Put(lastFile, append(link, '\n')),
+		tree.EditNote(stored.Commit, func(old string) string { return setNoteLine(old, *stored.link()) }),
 	)
 }
 
@@ -174,6 +183,7 @@ func parseNoteLine(text string) (Link, bool) {
 	if m == nil {
 		return Link{}, false
 	}
+
 	n, err := strconv.Atoi(m[2])
 	l := Link{m[1], n, m[3]}
 	return l, err == nil && formatNoteLine(l) == text

@@ -73,10 +73,12 @@ func Open(cfg Config) (*Log, error) {
 	if cfg.OnPush == nil {
 		cfg.OnPush = func(int, error) {}
 	}
+
 	l := &Log{cfg: cfg, spool: spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}}}
 	if err := cfg.State.Load(&l.spool); err != nil {
 		return nil, wrapSpoolError(err)
 	}
+
 	for cluster := range l.spool.InProgress {
 		// A failure to save is reported with the next record.
 		_, _ = l.enqueueInterrupted(cluster, "the service stopped in the middle of this reconcile; each of its steps may have happened")
@@ -96,12 +98,20 @@ func wrapSpoolError(err error) error {
 func (l *Log) updateSpool(change func(*spool)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	change(&l.spool)
 	for ; len(l.spool.Backlog) > maxBacklog; l.spool.Backlog = l.spool.Backlog[1:] {
-		r := l.spool.Backlog[0]
+		dropped := l.spool.Backlog[0]
 		l.cfg.Log.Error("dropped the oldest audit record, because too many wait; let the service push "+Ref,
-			"cluster", r.Cluster, "commit", r.Commit, "result", r.Result, "author", r.Author, "reason", r.Reason, "began", r.Began)
+			"cluster", dropped.Cluster,
+			"commit", dropped.Commit,
+			"result", dropped.Result,
+			"author", dropped.Author,
+			"reason", dropped.Reason,
+			"began", dropped.Began,
+		)
 	}
+
 	return wrapSpoolError(l.cfg.State.SaveBatched(&l.mu, func() any { return l.spool }))
 }
 
@@ -110,6 +120,7 @@ func (l *Log) updateSpoolDurably(change func(*spool)) error {
 	if err := l.updateSpool(change); err != nil {
 		return err
 	}
+
 	l.mu.Lock()
 	err := l.cfg.State.Save(l.spool) // a batched save would only log its error
 	l.mu.Unlock()
@@ -141,6 +152,7 @@ func (l *Log) enqueueInterrupted(cluster, reason string) (begun bool, err error)
 	if !l.isInProgress(cluster) {
 		return false, nil
 	}
+
 	err = l.updateSpool(func(s *spool) {
 		var r Record
 		if r, begun = s.InProgress[cluster]; !begun {
@@ -150,6 +162,7 @@ func (l *Log) enqueueInterrupted(cluster, reason string) (begun bool, err error)
 		if r.validateClusterAndCommit() != nil {
 			return // it could never be pushed, and would block the records behind it
 		}
+
 		r.Result = Interrupted
 		r.Reason = reason
 		r.Ended = r.Began
@@ -227,15 +240,16 @@ func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (i
 	l.mu.Lock()
 	all := slices.Clone(l.spool.Backlog) // read first, because a concurrent push moves records from the backlog to the notes
 	l.mu.Unlock()
+
 	err := l.cfg.Write(ctx, func(t Tree) error { // only reads
 		// Walk back from the newest record to the first reconcile of another commit.
-		w, err := readLatestRecord(t, cluster)
-		for n := w.Sequence; n > 0 && err == nil; n-- {
-			if w.Manifest != "" && !slices.Contains(commits, w.Commit) {
+		stored, err := readLatestRecord(t, cluster)
+		for n := stored.Sequence; n > 0 && err == nil; n-- {
+			if stored.Manifest != "" && !slices.Contains(commits, stored.Commit) {
 				break
 			}
-			w, err = readRecord(t, recordPath(cluster, n))
-			all = append(all, w.Record)
+			stored, err = readRecord(t, recordPath(cluster, n))
+			all = append(all, stored.Record)
 		}
 		return err
 	})
@@ -274,6 +288,7 @@ func (r Record) validateClusterAndCommit() error {
 // and times, as the cluster's previous reconcile.
 func (l *Log) isRepeatedRefusal(r Record) bool {
 	r = l.withDefaults(r)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_, begun := l.spool.InProgress[r.Cluster]
@@ -286,15 +301,18 @@ func (l *Log) enqueueFinished(r Record) error {
 	if err := r.validateClusterAndCommit(); err != nil {
 		return err
 	}
+
 	return l.updateSpool(func(s *spool) {
 		r.ID = cmp.Or(s.InProgress[r.Cluster].ID, r.ID)
 		r = l.withDefaults(r)
 		delete(s.InProgress, r.Cluster)
+
 		head := s.Heads[r.Cluster]
 		fingerprint := r.fingerprint()
 		if !r.hasChanges() && head.Fingerprint == fingerprint {
 			return
 		}
+
 		s.Heads[r.Cluster] = clusterHead{head.Link, fingerprint}
 		s.enqueue(r)
 	})
@@ -314,6 +332,7 @@ func (l *Log) Flush(ctx context.Context) error {
 		return fmt.Errorf("wait for another push of the audit log: %w", err)
 	}
 	defer l.pushMu.Unlock()
+
 	for {
 		l.mu.Lock()
 		pending := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), maxRecordsPerPush)])
@@ -322,6 +341,7 @@ func (l *Log) Flush(ctx context.Context) error {
 			l.cfg.OnPush(0, nil)
 			return nil
 		}
+
 		if err := l.pushBatch(ctx, pending); err != nil {
 			return err
 		}
@@ -334,6 +354,7 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 	heads := maps.Clone(l.spool.Heads)
 	pending := len(l.spool.Backlog)
 	l.mu.Unlock()
+
 	var sent []hashedRecord
 	var tampered []Finding
 	err := l.cfg.Write(ctx, func(t Tree) (err error) {
@@ -344,6 +365,7 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 		l.cfg.OnPush(pending, err)
 		return fmt.Errorf("%w: %w", ErrDeferred, err)
 	}
+
 	for _, f := range tampered {
 		l.cfg.OnTampered(f)
 	}
@@ -353,20 +375,26 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 // appendRecords appends each record to its cluster's hash chain in the tree. tampered has a finding for each cluster whose
 // last pushed record, according to heads, is missing or was edited.
 func appendRecords(t Tree, records []Record, heads map[string]clusterHead) (sent []hashedRecord, tampered []Finding, err error) {
-	heads = maps.Clone(heads)
-	for _, r := range records {
-		previous := heads[r.Cluster].Link
+	heads = maps.Clone(heads) // Config.Write may try again with the same map
+	for _, record := range records {
+		previous := heads[record.Cluster].Link
 		if previous.Sequence > 0 {
 			if old, err := readRecord(t, recordPath(previous.Cluster, previous.Sequence)); err != nil || old.SHA256 != previous.SHA256 {
-				tampered = append(tampered, Finding{previous.Cluster, previous.Sequence, fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited", previous.Sequence, previous.Cluster)})
+				tampered = append(tampered, Finding{
+					previous.Cluster,
+					previous.Sequence,
+					fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited",
+						previous.Sequence, previous.Cluster),
+				})
 			}
 		}
-		stored, err := appendRecord(t, r, previous)
+
+		stored, err := appendRecord(t, record, previous)
 		if err != nil {
-			return nil, nil, fmt.Errorf("append to the trail of %s: %w", r.Cluster, err)
+			return nil, nil, fmt.Errorf("append to the trail of %s: %w", record.Cluster, err)
 		}
 		sent = append(sent, stored)
-		heads[r.Cluster] = clusterHead{Link: *stored.link()}
+		heads[record.Cluster] = clusterHead{Link: *stored.link()}
 	}
 	return sent, tampered, nil
 }
@@ -374,11 +402,11 @@ func appendRecords(t Tree, records []Record, heads map[string]clusterHead) (sent
 // markPushed removes the records from the backlog, and remembers the newest one of each cluster.
 func (l *Log) markPushed(sent []hashedRecord) error {
 	return l.updateSpool(func(s *spool) {
-		for _, w := range sent {
-			if head := s.Heads[w.Cluster]; w.Sequence >= head.Link.Sequence { // a lower number is a duplicate of an earlier push
-				s.Heads[w.Cluster] = clusterHead{*w.link(), head.Fingerprint}
+		for _, stored := range sent {
+			if head := s.Heads[stored.Cluster]; stored.Sequence >= head.Link.Sequence { // a lower number is a duplicate of an earlier push
+				s.Heads[stored.Cluster] = clusterHead{*stored.link(), head.Fingerprint}
 			}
-			s.Backlog = slices.DeleteFunc(s.Backlog, func(r Record) bool { return r.ID == w.ID })
+			s.Backlog = slices.DeleteFunc(s.Backlog, func(r Record) bool { return r.ID == stored.ID })
 		}
 	})
 }

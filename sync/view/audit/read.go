@@ -24,6 +24,7 @@ func Load(t ReadTree) (Trail, error) {
 	if err := trail.loadFiles(t, Root); err != nil {
 		return Trail{}, fmt.Errorf("read the audit trail: %w", err)
 	}
+
 	commits, err := t.Annotated()
 	if err != nil {
 		return Trail{}, fmt.Errorf("read the audit trail: %w", err)
@@ -42,6 +43,7 @@ func (t Trail) loadFiles(tree ReadTree, dir string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, name := range names {
 		entry := path.Join(dir, name)
 		data, err := tree.Read(entry)
@@ -65,11 +67,13 @@ func (t Trail) Records() []Record {
 		if !ok {
 			continue
 		}
+
 		r, err := decodeRecord([]byte(strings.TrimSuffix(string(data), "\n")))
 		if err == nil && r.Cluster == cluster && r.Sequence == sequence {
 			all = append(all, r)
 		}
 	}
+
 	slices.SortFunc(all, func(a, b Record) int {
 		return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Sequence, b.Sequence))
 	})
@@ -81,6 +85,7 @@ func (t Trail) Records() []Record {
 func (t Trail) Heads() []Link {
 	v := verifier{trail: t, chains: map[string][]hashedRecord{}, byLink: map[Link]hashedRecord{}}
 	v.decodeRecords()
+
 	var heads []Link
 	for _, chain := range v.chains {
 		heads = append(heads, *chain[len(chain)-1].link())

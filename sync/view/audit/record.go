@@ -157,11 +157,14 @@ type Link struct {
 // they survive a JSON round trip.
 func (r Record) normalize() Record {
 	r.Format = Format
-	for _, text := range []*string{&r.Author, &r.PullRequest, &r.Approver, &r.Override, &r.PreflightOverridden, &r.Trigger, &r.Reason, &r.Version, &r.Holder} {
+	for _, text := range []*string{
+		&r.Author, &r.PullRequest, &r.Approver, &r.Override, &r.PreflightOverridden, &r.Trigger, &r.Reason, &r.Version, &r.Holder,
+	} {
 		*text = shortenText(*text)
 	}
 	r.Began = truncateToMillis(r.Began)
 	r.Ended = truncateToMillis(r.Ended)
+
 	steps := r.Steps[:min(len(r.Steps), maxSteps)]
 	r.Omitted += len(r.Steps) - len(steps)
 	r.Steps = nil
@@ -189,7 +192,8 @@ func (r Record) hasChanges() bool {
 // fingerprint returns a hash of the record's content, to recognize a repeated record. It ignores IDs, chain links, times, the
 // trigger, AWS requests and the writing replica. It returns "" if the record cannot be encoded.
 func (r Record) fingerprint() string {
-	r = r.normalize()
+	r = r.normalize() // this copies the steps, so the caller's stay as they are
+
 	r.ID = ""
 	r.Sequence = 0
 	r.Previous = ""
@@ -199,6 +203,7 @@ func (r Record) fingerprint() string {
 	r.Ended = time.Time{}
 	r.Version = ""
 	r.Holder = ""
+
 	for i := range r.Steps {
 		s := &r.Steps[i]
 		s.Began = time.Time{}
@@ -206,6 +211,7 @@ func (r Record) fingerprint() string {
 		s.Requests = nil
 		s.MoreRequests = 0
 	}
+
 	data, err := r.encode()
 	if err != nil {
 		return ""
@@ -223,12 +229,15 @@ func marshalCanonical(v any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// Structs are encoded in the order of their fields, so they are turned into maps first.
 	decoder := json.NewDecoder(bytes.NewReader(plain))
 	decoder.UseNumber()
 	var tree any
 	if err := decoder.Decode(&tree); err != nil {
 		return nil, err
 	}
+
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out) // sorts the keys of maps
 	encoder.SetEscapeHTML(false)
@@ -249,6 +258,7 @@ func decodeRecord(data []byte) (Record, error) {
 	if _, err := decoder.Token(); err != io.EOF {
 		return Record{}, fmt.Errorf("something follows the record")
 	}
+
 	reencoded, err := r.encode()
 	if err != nil {
 		return Record{}, err

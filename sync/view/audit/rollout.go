@@ -45,11 +45,13 @@ func (t Trail) Entries() []Entry {
 	index := map[[2]string]int{}
 	records := t.Records()
 	slices.SortStableFunc(records, func(a, b Record) int { return cmp.Compare(a.Sequence, b.Sequence) })
+
 	for _, r := range records {
 		if r.Rollout == "" {
 			entries = append(entries, Entry{Record: r})
 			continue
 		}
+
 		key := [2]string{r.Cluster, r.Rollout}
 		if _, found := index[key]; !found {
 			index[key] = len(entries)
@@ -57,6 +59,7 @@ func (t Trail) Entries() []Entry {
 		}
 		entries[index[key]].addRecord(r)
 	}
+
 	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Ended.Compare(b.Ended) })
 	return entries
 }
@@ -68,6 +71,7 @@ func (e *Entry) addRecord(r Record) {
 		e.Record = r
 		return
 	}
+
 	e.Reconciles = append(e.Reconciles, r)
 	if e.Summary == nil || r.Began.After(e.Ended) {
 		first := e.Reconciles[0]

@@ -41,6 +41,7 @@ func (s *spool) enqueue(r Record) {
 	slices.SortFunc(s.Backlog, func(a, b Record) int {
 		return cmp.Or(a.Ended.Compare(b.Ended), a.Began.Compare(b.Began), strings.Compare(a.ID, b.ID))
 	})
+
 	size := 0
 	for i, old := range slices.Backward(s.Backlog) {
 		steps, _ := json.Marshal(old.Steps) // a Step has no field that can fail to encode

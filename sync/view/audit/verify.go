@@ -43,12 +43,14 @@ type Finding struct {
 func (t Trail) Verify() []Finding {
 	v := verifier{trail: t, chains: map[string][]hashedRecord{}, byLink: map[Link]hashedRecord{}}
 	v.decodeRecords()
+
 	for _, cluster := range slices.Sorted(maps.Keys(v.chains)) {
 		v.checkClusterChain(cluster, v.chains[cluster])
 	}
 	v.checkGlobalChain()
 	v.checkCommitNotes()
 	v.reportLosses()
+
 	slices.SortFunc(v.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Text, b.Text))
 	})
@@ -79,23 +81,28 @@ func (v *verifier) decodeRecords() {
 			v.addFinding("", 0, "%s is no record of the trail", name)
 			continue
 		}
+
 		data := v.trail.Files[name]
 		text := strings.TrimSuffix(string(data), "\n")
-		r, err := decodeRecord([]byte(text))
+		record, err := decodeRecord([]byte(text))
 		switch {
 		case err != nil:
 			v.addFinding(cluster, sequence, "record %d of %s was edited: %v", sequence, cluster, err)
 		case len(text)+1 != len(data):
 			v.addFinding(cluster, sequence, "record %d of %s was edited: it does not end in one line break", sequence, cluster)
-		case r.Cluster != cluster || r.Sequence != sequence:
-			v.addFinding(cluster, sequence, "where record %d of %s should be is record %d of %s", sequence, cluster, r.Sequence, r.Cluster)
+		case record.Cluster != cluster || record.Sequence != sequence:
+			v.addFinding(cluster, sequence,
+				"where record %d of %s should be is record %d of %s",
+				sequence, cluster, record.Sequence, record.Cluster)
 		}
-		r.Cluster = cluster
-		r.Sequence = sequence
-		w := hashedRecord{r, sha256Hex([]byte(text))}
-		v.chains[cluster] = append(v.chains[cluster], w)
-		v.byLink[*w.link()] = w
+
+		record.Cluster = cluster
+		record.Sequence = sequence
+		hashed := hashedRecord{record, sha256Hex([]byte(text))}
+		v.chains[cluster] = append(v.chains[cluster], hashed)
+		v.byLink[*hashed.link()] = hashed
 	}
+
 	for _, chain := range v.chains {
 		slices.SortFunc(chain, func(a, b hashedRecord) int { return cmp.Compare(a.Sequence, b.Sequence) })
 	}
@@ -106,23 +113,31 @@ func (v *verifier) decodeRecords() {
 func (v *verifier) checkClusterChain(cluster string, chain []hashedRecord) {
 	sequenceByID := map[string]int{}
 	var previous, lastReconcile hashedRecord
-	for _, w := range chain {
-		v.reportGap(cluster, previous.Sequence+1, w.Sequence-1)
-		if previous.Sequence == w.Sequence-1 && w.Previous != previous.SHA256 {
-			v.addFinding(cluster, w.Sequence, "record %d of %s does not follow record %d: one of the two was edited or exchanged, or two services wrote", w.Sequence, cluster, w.Sequence-1)
+	for _, record := range chain {
+		v.reportGap(cluster, previous.Sequence+1, record.Sequence-1)
+		if previous.Sequence == record.Sequence-1 && record.Previous != previous.SHA256 {
+			v.addFinding(cluster, record.Sequence,
+				"record %d of %s does not follow record %d: one of the two was edited or exchanged, or two services wrote",
+				record.Sequence, cluster, record.Sequence-1)
 		}
-		if first, duplicate := sequenceByID[w.ID]; duplicate && w.ID != "" {
-			v.addFinding(cluster, w.Sequence, "record %d of %s tells of the same reconcile as record %d", w.Sequence, cluster, first)
+		if first, duplicate := sequenceByID[record.ID]; duplicate && record.ID != "" {
+			v.addFinding(cluster, record.Sequence,
+				"record %d of %s tells of the same reconcile as record %d",
+				record.Sequence, cluster, first)
 		}
-		if v.trail.HasCommit != nil && w.Commit != "" && !v.trail.HasCommit(w.Commit) {
-			v.addFinding(cluster, w.Sequence, "record %d of %s is about commit %.12s, which is not in this clone", w.Sequence, cluster, w.Commit)
+		if v.trail.HasCommit != nil && record.Commit != "" && !v.trail.HasCommit(record.Commit) {
+			v.addFinding(cluster, record.Sequence,
+				"record %d of %s is about commit %.12s, which is not in this clone",
+				record.Sequence, cluster, record.Commit)
 		}
-		if w.Result != Command && w.Summary == nil { // commands and rollout results begin long before they are recorded
-			v.checkTimes(lastReconcile, w)
-			lastReconcile = w
+
+		if record.Result != Command && record.Summary == nil { // commands and rollout results begin long before they are recorded
+			v.checkTimes(lastReconcile, record)
+			lastReconcile = record
 		}
-		sequenceByID[w.ID] = w.Sequence
-		previous = w
+
+		sequenceByID[record.ID] = record.Sequence
+		previous = record
 	}
 }
 
@@ -139,13 +154,14 @@ func (v *verifier) reportGap(cluster string, from, to int) {
 
 // checkTimes reports a record that ends before it begins, and overlapping reconciles by two different replicas. An overlap
 // means that two services worked on the cluster at once, although a lock should allow only one.
-func (v *verifier) checkTimes(previous, w hashedRecord) {
-	if w.Ended.Before(w.Began) {
-		v.addFinding(w.Cluster, w.Sequence, "record %d of %s ended before it began", w.Sequence, w.Cluster)
+func (v *verifier) checkTimes(previous, record hashedRecord) {
+	if record.Ended.Before(record.Began) {
+		v.addFinding(record.Cluster, record.Sequence, "record %d of %s ended before it began", record.Sequence, record.Cluster)
 	}
-	if previous.Sequence > 0 && previous.Holder != w.Holder && w.Began.Before(previous.Ended) {
-		v.addFinding(w.Cluster, w.Sequence, "record %d of %s began before record %d ended, and another service wrote it (%s, %s): two worked on the cluster at once",
-			w.Sequence, w.Cluster, previous.Sequence, w.Holder, previous.Holder)
+	if previous.Sequence > 0 && previous.Holder != record.Holder && record.Began.Before(previous.Ended) {
+		v.addFinding(record.Cluster, record.Sequence,
+			"record %d of %s began before record %d ended, and another service wrote it (%s, %s): two worked on the cluster at once",
+			record.Sequence, record.Cluster, previous.Sequence, record.Holder, previous.Holder)
 	}
 }
 
@@ -155,24 +171,30 @@ func (v *verifier) checkTimes(previous, w hashedRecord) {
 func (v *verifier) checkGlobalChain() {
 	successors := map[Link]hashedRecord{}
 	firstRecords := 0
-	for _, w := range v.allRecords() {
-		if w.After == nil {
+	for _, record := range v.allRecords() {
+		if record.After == nil {
 			firstRecords++
 			if firstRecords > 1 {
-				v.addFinding(w.Cluster, w.Sequence, "record %d of %s says that it is the first of the whole trail, and is not", w.Sequence, w.Cluster)
+				v.addFinding(record.Cluster, record.Sequence,
+					"record %d of %s says that it is the first of the whole trail, and is not",
+					record.Sequence, record.Cluster)
 			}
 			continue
 		}
-		if _, exists := v.byLink[*w.After]; !exists {
-			v.addFinding(w.After.Cluster, w.After.Sequence, "record %d of %s, after which record %d of %s was written, is missing or was edited",
-				w.After.Sequence, w.After.Cluster, w.Sequence, w.Cluster)
+
+		if _, exists := v.byLink[*record.After]; !exists {
+			v.addFinding(record.After.Cluster, record.After.Sequence,
+				"record %d of %s, after which record %d of %s was written, is missing or was edited",
+				record.After.Sequence, record.After.Cluster, record.Sequence, record.Cluster)
 		}
-		if other, fork := successors[*w.After]; fork {
-			v.addFinding(w.Cluster, w.Sequence, "the trail forks: record %d of %s and record %d of %s were both written right after record %d of %s",
-				other.Sequence, other.Cluster, w.Sequence, w.Cluster, w.After.Sequence, w.After.Cluster)
+		if other, fork := successors[*record.After]; fork {
+			v.addFinding(record.Cluster, record.Sequence,
+				"the trail forks: record %d of %s and record %d of %s were both written right after record %d of %s",
+				other.Sequence, other.Cluster, record.Sequence, record.Cluster, record.After.Sequence, record.After.Cluster)
 		}
-		successors[*w.After] = w
+		successors[*record.After] = record
 	}
+
 	v.checkLastFile(successors)
 }
 
@@ -191,6 +213,7 @@ func (v *verifier) checkLastFile(successors map[Link]hashedRecord) {
 	if !exists && len(v.chains) == 0 {
 		return
 	}
+
 	var last Link
 	reencoded := []byte(nil)
 	err := json.Unmarshal(data, &last)
@@ -201,15 +224,23 @@ func (v *verifier) checkLastFile(successors map[Link]hashedRecord) {
 		v.addFinding("", 0, "%s, which names the last record, is missing or was edited", lastFile)
 		return
 	}
+
 	if _, exists := v.byLink[last]; !exists {
-		v.addFinding(last.Cluster, last.Sequence, "record %d of %s, the last one written, is missing or was edited", last.Sequence, last.Cluster)
+		v.addFinding(last.Cluster, last.Sequence,
+			"record %d of %s, the last one written, is missing or was edited",
+			last.Sequence, last.Cluster)
 	}
 	if later, hasSuccessor := successors[last]; hasSuccessor {
-		v.addFinding(later.Cluster, later.Sequence, "record %d of %s was written after the last one that %s names", later.Sequence, later.Cluster, lastFile)
+		v.addFinding(later.Cluster, later.Sequence,
+			"record %d of %s was written after the last one that %s names",
+			later.Sequence, later.Cluster, lastFile)
 	}
-	for _, w := range v.allRecords() {
-		if _, followed := successors[*w.link()]; !followed && *w.link() != last {
-			v.addFinding(w.Cluster, w.Sequence, "no record was written after record %d of %s, and it is not the last one", w.Sequence, w.Cluster)
+
+	for _, record := range v.allRecords() {
+		if _, followed := successors[*record.link()]; !followed && *record.link() != last {
+			v.addFinding(record.Cluster, record.Sequence,
+				"no record was written after record %d of %s, and it is not the last one",
+				record.Sequence, record.Cluster)
 		}
 	}
 }
@@ -218,40 +249,53 @@ func (v *verifier) checkLastFile(successors map[Link]hashedRecord) {
 func (v *verifier) checkCommitNotes() {
 	type noteKey struct{ commit, cluster string }
 	newest := map[noteKey]hashedRecord{}
-	for _, w := range v.allRecords() {
-		newest[noteKey{w.Commit, w.Cluster}] = w
+	for _, record := range v.allRecords() {
+		newest[noteKey{record.Commit, record.Cluster}] = record
 	}
+
 	for _, commit := range slices.Sorted(maps.Keys(v.trail.Notes)) {
 		for text := range strings.Lines(v.trail.Notes[commit]) {
-			l, ok := parseNoteLine(strings.TrimRight(text, "\n"))
+			link, ok := parseNoteLine(strings.TrimRight(text, "\n"))
 			if !ok {
 				continue
 			}
-			key := noteKey{commit, l.Cluster}
-			if w, exists := newest[key]; !exists || *w.link() != l {
-				v.addFinding(l.Cluster, l.Sequence, "the note of commit %.12s names record %d of %s, which is missing, was edited, or is not the newest about it", commit, l.Sequence, l.Cluster)
+
+			key := noteKey{commit, link.Cluster}
+			if record, exists := newest[key]; !exists || *record.link() != link {
+				v.addFinding(link.Cluster, link.Sequence,
+					"the note of commit %.12s names record %d of %s, which is missing, was edited, or is not the newest about it",
+					commit, link.Sequence, link.Cluster)
 			}
 			delete(newest, key)
 		}
 	}
-	for key, w := range newest {
-		v.addFinding(key.cluster, w.Sequence, "the note of commit %.12s does not name record %d of %s, which is about it", key.commit, w.Sequence, key.cluster)
+
+	// No note has named the records that are left.
+	for key, record := range newest {
+		v.addFinding(key.cluster, record.Sequence,
+			"the note of commit %.12s does not name record %d of %s, which is about it",
+			key.commit, record.Sequence, key.cluster)
 	}
 }
 
 // reportLosses reports each file that was deleted or changed. Changes of last.json are normal.
 func (v *verifier) reportLosses() {
-	for _, l := range v.trail.Losses {
+	for _, loss := range v.trail.Losses {
 		verb := "taken away"
-		if l.Changed {
+		if loss.Changed {
 			verb = "changed"
 		}
-		cluster, sequence, ok := parseRecordPath(l.Path)
+
+		cluster, sequence, ok := parseRecordPath(loss.Path)
 		switch {
 		case ok:
-			v.addFinding(cluster, sequence, "record %d of %s was %s by %s at %s, in the commit %.12s of the notes", sequence, cluster, verb, l.By, l.When.UTC().Format(time.RFC3339), l.Commit)
-		case l.Path != lastFile || !l.Changed:
-			v.addFinding("", 0, "%s was %s by %s at %s, in the commit %.12s of the notes", l.Path, verb, l.By, l.When.UTC().Format(time.RFC3339), l.Commit)
+			v.addFinding(cluster, sequence,
+				"record %d of %s was %s by %s at %s, in the commit %.12s of the notes",
+				sequence, cluster, verb, loss.By, loss.When.UTC().Format(time.RFC3339), loss.Commit)
+		case loss.Path != lastFile || !loss.Changed:
+			v.addFinding("", 0,
+				"%s was %s by %s at %s, in the commit %.12s of the notes",
+				loss.Path, verb, loss.By, loss.When.UTC().Format(time.RFC3339), loss.Commit)
 		}
 	}
 }
