@@ -64,7 +64,17 @@ type Gap struct {
 // RecordNames returns the documents in .quorate/CLUSTER/ that a bundle includes. rendering.json is not among them, because it holds
 // the output of kops.
 func RecordNames() []string {
-	return []string{"backups.json", "drift.json", "identity.json", "lease.json", "pause.json", "restore.json", "rollout.json", "settings.json", "status.json"}
+	return []string{
+		"backups.json",
+		"drift.json",
+		"identity.json",
+		"lease.json",
+		"pause.json",
+		"restore.json",
+		"rollout.json",
+		"settings.json",
+		"status.json",
+	}
 }
 
 // Contents says what a bundle has and lacks, for the user who is about to share it.
