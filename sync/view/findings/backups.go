@@ -25,52 +25,57 @@ func checkBackups(f Facts) []Finding {
 }
 
 // checkBackupAge returns the finding for the age of the newest backup or snapshot of one etcd cluster.
-func checkBackupAge(c BackupTimes, now time.Time) Finding {
-	newest := c.Backup.Value
-	source := "backup in " + c.Store
-	if c.Snapshot.Value.After(newest) {
-		newest = c.Snapshot.Value
+func checkBackupAge(times BackupTimes, now time.Time) Finding {
+	newest := times.Backup.Value
+	source := "backup in " + times.Store
+	if times.Snapshot.Value.After(newest) {
+		newest = times.Snapshot.Value
 		source = "snapshot of a volume"
 	}
+
 	age := now.Sub(newest)
 	text := fmt.Sprintf("the newest copy is %s old: a %s", printable.Age(age), source)
 	action := "see the log of etcd-manager on the leader's instance: it writes backups"
+
 	var unknownReason string
-	for _, fact := range []Fact[time.Time]{c.Backup, c.Snapshot} {
+	for _, fact := range []Fact[time.Time]{times.Backup, times.Snapshot} {
 		if !fact.Known() {
 			unknownReason = fact.Unknown
 		}
 	}
+
 	switch {
-	case !newest.IsZero() && age < backups.MaxAge(c.Interval):
-		return Finding{Severity: OK, Subject: c.Etcd, Message: text}
+	case !newest.IsZero() && age < backups.MaxAge(times.Interval):
+		return Finding{Severity: OK, Subject: times.Etcd, Message: text}
 	case unknownReason != "": // the source that could not be read may have a newer copy
-		return unknownFinding(c.Etcd, "how old the newest copy is: "+unknownReason, "let quorate list "+c.Store+", or leave the check out (--without backups)")
+		return unknownFinding(times.Etcd,
+			"how old the newest copy is: "+unknownReason,
+			"let quorate list "+times.Store+", or leave the check out (--without backups)")
 	case newest.IsZero():
-		return failureFinding(c.Etcd, "there is no backup in "+c.Store+", and no snapshot of a volume", action)
-	case age >= max(minBackupFailureAge, 2*backups.MaxAge(c.Interval)):
-		return failureFinding(c.Etcd, text, action)
+		return failureFinding(times.Etcd, "there is no backup in "+times.Store+", and no snapshot of a volume", action)
+	case age >= max(minBackupFailureAge, 2*backups.MaxAge(times.Interval)):
+		return failureFinding(times.Etcd, text, action)
 	}
-	return warningFinding(c.Etcd, text, action)
+	return warningFinding(times.Etcd, text, action)
 }
 
 // checkVerification returns the finding for the latest verification of an etcd cluster's backups.
-func checkVerification(s backups.Status, now time.Time) Finding {
-	v := s.Latest()
-	problem := s.VerificationProblem()
+func checkVerification(status backups.Status, now time.Time) Finding {
+	latest := status.Latest()
+	problem := status.VerificationProblem()
 	switch {
-	case v.Outcome == backups.Corrupt:
-		return failureFinding(s.Etcd, problem.Cause(), "").withCondition(problem)
-	case v.Outcome == backups.Failed:
-		return warningFinding(s.Etcd, problem.Cause(), "").withCondition(problem)
-	case v.Data == nil:
-		return warningFinding(s.Etcd, "no backup has been verified yet", "wait for the service, or run quorate backups --verify")
+	case latest.Outcome == backups.Corrupt:
+		return failureFinding(status.Etcd, problem.Cause(), "").withCondition(problem)
+	case latest.Outcome == backups.Failed:
+		return warningFinding(status.Etcd, problem.Cause(), "").withCondition(problem)
+	case latest.Data == nil:
+		return warningFinding(status.Etcd, "no backup has been verified yet", "wait for the service, or run quorate backups --verify")
 	default:
 		return Finding{
 			Severity: OK,
-			Subject:  s.Etcd,
+			Subject:  status.Etcd,
 			Message: fmt.Sprintf("backup %s was verified %s ago: %s at revision %d",
-				v.Backup, printable.Age(now.Sub(v.Time)), printable.Count(int(v.Data.Keys), "key"), v.Data.Revision),
+				latest.Backup, printable.Age(now.Sub(latest.Time)), printable.Count(int(latest.Data.Keys), "key"), latest.Data.Revision),
 		}
 	}
 }

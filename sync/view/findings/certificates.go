@@ -21,8 +21,8 @@ const (
 // kubeletLifetime is the shortest that kops-controller gives a node's certificates. It adds up to 30 days, and never renews them.
 const kubeletLifetime = 455 * 24 * time.Hour
 
-// EarliestExpiries returns the earliest expiry time for each kind of certificate: "api-server", "kubelet" and "authority". A kind is missing if none
-// of its certificates could be read.
+// EarliestExpiries returns the earliest expiry time for each kind of certificate: "api-server", "kubelet" and "authority". A kind
+// is missing if none of its certificates could be read.
 func (f Certificates) EarliestExpiries() map[string]time.Time {
 	expiries := map[string]time.Time{}
 	recordEarliest := func(kind string, c *x509.Certificate) {
@@ -30,6 +30,7 @@ func (f Certificates) EarliestExpiries() map[string]time.Time {
 			expiries[kind] = c.NotAfter
 		}
 	}
+
 	for _, s := range f.ServingCertificates {
 		if s.Certificate.Known() {
 			recordEarliest("api-server", s.Certificate.Value)
@@ -47,14 +48,16 @@ func (f Certificates) EarliestExpiries() map[string]time.Time {
 // checkKubeletCertificates reports the oldest instance of each group, if its certificate can end soon.
 func checkKubeletCertificates(f Facts) (found []Finding) {
 	seen := map[topology.Ref]bool{}
-	for _, m := range f.Kubelets {
-		if seen[m.Group] {
+	for _, instance := range f.Kubelets {
+		if seen[instance.Group] {
 			continue
 		}
-		seen[m.Group] = true
-		what := "at the earliest, the kubelet certificate of " + m.ID
+		seen[instance.Group] = true
+
+		what := "at the earliest, the kubelet certificate of " + instance.ID
 		const action = "replace the group's nodes: set quorate.dev/roll-at, or quorate.dev/max-instance-age"
-		found = append(found, checkExpiry(m.Group.Name, what, m.Launched.Add(kubeletLifetime), f.At, servingWarning, servingFailure, action)...)
+		found = append(found,
+			checkExpiry(instance.Group.Name, what, instance.Launched.Add(kubeletLifetime), f.At, servingWarning, servingFailure, action)...)
 	}
 	return found
 }
@@ -63,26 +66,42 @@ func checkKubeletCertificates(f Facts) (found []Finding) {
 // servers' certificates.
 func checkCertificates(f Facts) []Finding {
 	found := checkKubeletCertificates(f)
-	for _, s := range f.ServingCertificates {
-		if !s.Certificate.Known() {
-			found = append(found, unknownFinding(s.Group.Name, "the certificate of the API server: "+s.Certificate.Unknown, "give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), make instance "+s.Instance+" reachable from here (--proxy), or leave the check out (--without certificates)"))
+
+	for _, serving := range f.ServingCertificates {
+		if !serving.Certificate.Known() {
+			found = append(found, unknownFinding(serving.Group.Name,
+				"the certificate of the API server: "+serving.Certificate.Unknown,
+				"give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), make instance "+
+					serving.Instance+" reachable from here (--proxy), or leave the check out (--without certificates)"))
 			continue
 		}
-		c := s.Certificate.Value
-		found = append(found, checkExpiry(s.Group.Name, "the API server's certificate", c.NotAfter, f.At, servingWarning, servingFailure, "replace the control-plane node, which gets a new certificate when it boots (quorate.dev/roll-at, or a change of its template)")...)
-		if f.CACertificates.Known() && !isSignedBy(c, f.CACertificates.Value) {
-			found = append(found, failureFinding(s.Group.Name, "the API server shows a certificate that no CA in the state store signed", "see who made it: it was issued by "+c.Issuer.String()))
+
+		certificate := serving.Certificate.Value
+		found = append(found, checkExpiry(serving.Group.Name, "the API server's certificate",
+			certificate.NotAfter, f.At, servingWarning, servingFailure,
+			"replace the control-plane node, which gets a new certificate when it boots (quorate.dev/roll-at, or a change of its template)")...)
+		if f.CACertificates.Known() && !isSignedBy(certificate, f.CACertificates.Value) {
+			found = append(found, failureFinding(serving.Group.Name,
+				"the API server shows a certificate that no CA in the state store signed",
+				"see who made it: it was issued by "+certificate.Issuer.String()))
 		}
 	}
+
 	if !f.CACertificates.Known() {
-		found = append(found, unknownFinding("kubernetes-ca", "when the authority ends: "+f.CACertificates.Unknown, "let quorate read igconfig of the state store, or leave the check out (--without certificates)"))
+		found = append(found, unknownFinding("kubernetes-ca",
+			"when the authority ends: "+f.CACertificates.Unknown,
+			"let quorate read igconfig of the state store, or leave the check out (--without certificates)"))
 	}
-	for _, c := range f.CACertificates.Value {
-		found = append(found, checkExpiry("kubernetes-ca", "the authority "+c.SerialNumber.String(), c.NotAfter, f.At, authorityWarning, authorityFailure, "rotate it: quorate rotate add --keyset kubernetes-ca, then promote, then distrust; after each, wait until Quorate has replaced the instances")...)
+	for _, authority := range f.CACertificates.Value {
+		found = append(found, checkExpiry("kubernetes-ca", "the authority "+authority.SerialNumber.String(),
+			authority.NotAfter, f.At, authorityWarning, authorityFailure,
+			"rotate it: quorate rotate add --keyset kubernetes-ca, then promote, then distrust; after each, wait until Quorate has replaced the instances")...)
 	}
+
 	if all := slices.Collect(maps.Values(f.EarliestExpiries())); len(found) == 0 && len(all) > 0 {
 		first := slices.MinFunc(all, time.Time.Compare)
-		return okFindings(fmt.Sprintf("%s checked, the first ends in %s", printable.Count(len(f.ServingCertificates)+len(f.CACertificates.Value), "certificate"), printable.Age(first.Sub(f.At))))
+		return okFindings(fmt.Sprintf("%s checked, the first ends in %s",
+			printable.Count(len(f.ServingCertificates)+len(f.CACertificates.Value), "certificate"), printable.Age(first.Sub(f.At))))
 	}
 	return found
 }

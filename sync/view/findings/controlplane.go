@@ -15,19 +15,22 @@ func checkControlPlane(f Facts) []Finding {
 	if !f.Health.Known() {
 		return []Finding{unknownFinding("", "how the control plane is: "+f.Health.Unknown, "")}
 	}
+
 	var found []Finding
 	nodes := f.Health.Value.Nodes
-	for _, n := range nodes {
+	for _, node := range nodes {
 		age := ""
-		if !n.Launched.IsZero() {
-			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(n.Launched)))
+		if !node.Launched.IsZero() {
+			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(node.Launched)))
 		}
-		for _, missing := range n.FailedChecks {
-			found = append(found, failureFinding(n.Group.Name, missing.String()+age, followRepair).withCondition(missing))
+		for _, missing := range node.FailedChecks {
+			found = append(found, failureFinding(node.Group.Name, missing.String()+age, followRepair).withCondition(missing))
 		}
 	}
+
 	if len(found) == 0 && len(nodes) > 0 {
-		return okFindings(fmt.Sprintf("%s in service, each with its volumes attached and healthy at its load balancers", printable.Count(len(nodes), "control-plane node")))
+		return okFindings(fmt.Sprintf("%s in service, each with its volumes attached and healthy at its load balancers",
+			printable.Count(len(nodes), "control-plane node")))
 	}
 	return found
 }

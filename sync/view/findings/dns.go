@@ -18,11 +18,14 @@ func checkDNS(f Facts) []Finding {
 	var found []Finding
 	records := topology.Of[topology.DNSRecord](f.Cluster.Topology)
 	if len(records) == 0 && f.Cluster.API != "" {
-		return []Finding{warningFinding(f.Cluster.API, "the records were not checked, because the manifests could not be planned", "run quorate plan")}
+		return []Finding{warningFinding(f.Cluster.API,
+			"the records were not checked, because the manifests could not be planned",
+			"run quorate plan")}
 	}
 	if len(records) == 0 {
 		return okFindings("the cluster publishes no names")
 	}
+
 	for _, want := range records {
 		have, exists := topology.Find[topology.DNSRecord](f.Topology, want.Ref())
 		isPlaceholder := slices.ContainsFunc(have.Values, func(v string) bool { return slices.Contains(placeholders, v) })
@@ -36,6 +39,7 @@ func checkDNS(f Facts) []Finding {
 			found = append(found, warningFinding(want.Name, "it still points to kops's placeholder, "+have.Values[0], action))
 		}
 	}
+
 	if len(found) == 0 {
 		return okFindings(fmt.Sprintf("%s there, and none is a placeholder", printable.Count(len(records), "record")))
 	}

@@ -21,50 +21,60 @@ func checkEtcd(f Facts) []Finding {
 	if !f.Health.Known() {
 		return []Finding{unknownFinding("", "how the members are: "+f.Health.Unknown, "")}
 	}
+
 	var found []Finding
 	if f.Restoring.Code != "" {
-		found = append(found, failureFinding("restore", f.Restoring.String(), "wait for the commit status; see docs/how-to/restore-etcd.md").withCondition(f.Restoring))
+		found = append(found, failureFinding("restore",
+			f.Restoring.String(),
+			"wait for the commit status; see docs/how-to/restore-etcd.md",
+		).withCondition(f.Restoring))
 	}
-	for _, r := range f.Health.Value.Etcd {
-		memberFindings := checkMembers(r)
+
+	for _, report := range f.Health.Value.Etcd {
+		memberFindings := checkMembers(report)
 		found = append(found, memberFindings...)
 		if len(memberFindings) == 0 {
-			found = append(found, checkFaultTolerance(r)...)
+			found = append(found, checkFaultTolerance(report)...)
 		}
-		found = append(found, checkDatabaseSize(r)...)
+		found = append(found, checkDatabaseSize(report)...)
 	}
 	return found
 }
 
 // checkMembers returns a finding for each member of an etcd cluster. It returns nil if all are healthy voters and have a
 // leader.
-func checkMembers(r etcdclient.Report) []Finding {
+func checkMembers(report etcdclient.Report) []Finding {
 	var found, healthy []Finding
-	hasLostMember := slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnhealthy })
-	for _, m := range r.Members {
-		subject := r.Name + "/" + m.Name
-		reason := cmp.Or(r.Reasons[m.Name], "nothing more is known")
+	hasLostMember := slices.ContainsFunc(report.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnhealthy })
+	for _, member := range report.Members {
+		subject := report.Name + "/" + member.Name
+		reason := cmp.Or(report.Reasons[member.Name], "nothing more is known")
 		switch {
-		case m.Health == topology.MemberUnknown:
+		case member.Health == topology.MemberUnknown:
 			finding := unknownFinding(subject, reason, "").withCondition(condition.Of(condition.ControlPlaneNoAnswer, "why", reason))
 			if hasLostMember { // the likely cause is a lost majority, so the advice about access does not apply
 				finding.Action = ""
 			}
 			found = append(found, finding)
-		case m.Health == topology.MemberUnhealthy:
+		case member.Health == topology.MemberUnhealthy:
 			found = append(found, failureFinding(subject, "the member is unhealthy: "+reason, followRepair))
-		case m.Learner:
-			found = append(found, warningFinding(subject, "it is a learner and has no vote yet", "it becomes a voter when it has caught up"))
+		case member.Learner:
+			found = append(found, warningFinding(subject,
+				"it is a learner and has no vote yet",
+				"it becomes a voter when it has caught up"))
 		default:
 			healthy = append(healthy, Finding{Severity: OK, Subject: subject, Message: "the member votes and is healthy"})
 		}
 	}
+
 	switch {
-	case len(found) == 0 && r.Leader == "":
-		found = append(found, failureFinding(r.Name, "no leader that a majority agrees on", "try again in a moment; an election takes seconds"))
+	case len(found) == 0 && report.Leader == "":
+		found = append(found, failureFinding(report.Name,
+			"no leader that a majority agrees on",
+			"try again in a moment; an election takes seconds"))
 	case len(found) == 0:
 		return nil
-	case r.Leader == "":
+	case report.Leader == "":
 		found[0].Action = "if quorum is lost, follow docs/how-to/on-call.md#quorum-is-lost"
 	}
 	return append(found, healthy...)
@@ -72,53 +82,62 @@ func checkMembers(r etcdclient.Report) []Finding {
 
 // checkFaultTolerance reports how many members of a healthy etcd cluster may fail. It warns of a single member or an even
 // number of members.
-func checkFaultTolerance(r etcdclient.Report) []Finding {
-	spare := (len(r.Members) - 1) / 2
-	names := make([]string, len(r.Members))
-	for i, m := range r.Members {
+func checkFaultTolerance(report etcdclient.Report) []Finding {
+	spare := (len(report.Members) - 1) / 2
+	names := make([]string, len(report.Members))
+	for i, m := range report.Members {
 		names[i] = m.Name
 	}
-	text := fmt.Sprintf("%s vote and are healthy, %s leads; %d more may fail", strings.Join(names, ", "), r.Leader, spare)
+	text := fmt.Sprintf("%s vote and are healthy, %s leads; %d more may fail", strings.Join(names, ", "), report.Leader, spare)
+
 	switch {
-	case len(r.Members) == 1:
-		return []Finding{warningFinding(r.Name, "it has one member, "+r.Leader+", which is healthy: none may fail", "three control-plane nodes in three zones survive the loss of one")}
-	case len(r.Members)%2 == 0:
-		return []Finding{warningFinding(r.Name, text+", as with one member fewer", "use an odd number of etcd members")}
+	case len(report.Members) == 1:
+		return []Finding{warningFinding(report.Name,
+			"it has one member, "+report.Leader+", which is healthy: none may fail",
+			"three control-plane nodes in three zones survive the loss of one")}
+	case len(report.Members)%2 == 0:
+		return []Finding{warningFinding(report.Name, text+", as with one member fewer", "use an odd number of etcd members")}
 	}
-	return []Finding{{Severity: OK, Subject: r.Name, Message: text}}
+	return []Finding{{Severity: OK, Subject: report.Name, Message: text}}
 }
 
 // checkDatabaseSize compares each member's database with the quota at which etcd rejects writes. checkRepairs gives the remedy
 // for a NOSPACE alarm.
-func checkDatabaseSize(r etcdclient.Report) []Finding {
+func checkDatabaseSize(report etcdclient.Report) []Finding {
 	var found []Finding
-	if len(r.NoSpace) > 0 {
-		found = append(found, failureFinding(r.Name, "it has raised the alarm NOSPACE, and rejects writes",
+	if len(report.NoSpace) > 0 {
+		found = append(found, failureFinding(report.Name, "it has raised the alarm NOSPACE, and rejects writes",
 			"quorate run compacts and defragments it, and disarms the alarm if that frees enough; otherwise follow the finding under repairs"))
 	}
-	for _, member := range slices.Sorted(maps.Keys(r.Sizes)) {
-		s := r.Sizes[member]
-		used := s.Percent(s.File)
+
+	for _, member := range slices.Sorted(maps.Keys(report.Sizes)) {
+		size := report.Sizes[member]
+		used := size.Percent(size.File)
 		if used < etcdclient.WarnPercent {
 			continue
 		}
-		subject := r.Name + "/" + member
-		text := "its database " + describeSize(s)
-		action := fmt.Sprintf("at the quota etcd rejects writes; delete objects, or commit ETCD_QUOTA_BACKEND_BYTES=%d in etcdClusters[%s].manager.env", health.AdvisedQuota(s), r.Name)
+
+		subject := report.Name + "/" + member
+		text := "its database " + describeSize(size)
+		action := fmt.Sprintf(
+			"at the quota etcd rejects writes; delete objects, or commit ETCD_QUOTA_BACKEND_BYTES=%d in etcdClusters[%s].manager.env",
+			health.AdvisedQuota(size), report.Name)
 		switch {
-		case len(r.NoSpace) > 0:
+		case len(report.NoSpace) > 0:
 			action = ""
-		case s.Free() >= s.File/4:
+		case size.Free() >= size.File/4:
 			action = "quorate run defragments it in the next maintenance window; see docs/how-to/maintain-etcd.md if it does not"
 		}
+
 		if used >= etcdclient.FullPercent {
 			found = append(found, failureFinding(subject, text, action))
 		} else {
 			found = append(found, warningFinding(subject, text, action))
 		}
 	}
-	if len(found) == 0 && len(r.Sizes) > 0 {
-		return []Finding{{Severity: OK, Subject: r.Name, Message: "the largest database " + describeSize(r.WorstSize())}}
+
+	if len(found) == 0 && len(report.Sizes) > 0 {
+		return []Finding{{Severity: OK, Subject: report.Name, Message: "the largest database " + describeSize(report.WorstSize())}}
 	}
 	return found
 }

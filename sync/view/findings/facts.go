@@ -31,19 +31,23 @@ func (f Fact[T]) Known() bool { return f.Unknown == "" }
 type Facts struct {
 	Cluster desired.Cluster
 	actual.Observation
+
 	// Health is that of the control plane. Repairs has the reason for the next action on each group that needs one.
 	Health  Fact[health.ControlPlane]
 	Repairs []condition.Condition
 	Drains  []actual.Drain
-	Plan    diff.Plan
+
+	Plan diff.Plan
 	// PlanWarnings are what keeps the manifests from being applied, apart from a pause and forbidden changes.
 	PlanWarnings []condition.Condition
+
 	// Stopped is set if the control plane is scaled to zero, as the manifests ask. Only the manifests and the lease are shown then.
 	Stopped bool
 	// Restoring is zero unless etcd is being restored.
 	Restoring   condition.Condition
 	LeaseHolder Fact[string]
 	APIVersion  Fact[string]
+
 	// ZoneLoss has the impact of losing each availability zone.
 	ZoneLoss []zoneloss.Impact
 	// Backups has the latest backup and snapshot of each etcd cluster, sorted by name.

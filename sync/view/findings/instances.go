@@ -14,21 +14,26 @@ func checkInstances(f Facts) []Finding {
 	var found []Finding
 	groups := 0
 	total := 0
-	for _, g := range topology.Of[topology.AutoScalingGroup](f.Cluster.Topology) {
-		if g.Role == topology.ControlPlane {
+	for _, group := range topology.Of[topology.AutoScalingGroup](f.Cluster.Topology) {
+		if group.Role == topology.ControlPlane {
 			continue
 		}
+
 		groups++
-		if _, exists := f.Topology.Get(g.Ref()); !exists {
-			found = append(found, failureFinding(g.Name, "the group is not there", "quorate apply creates it"))
+		if _, exists := f.Topology.Get(group.Ref()); !exists {
+			found = append(found, failureFinding(group.Name, "the group is not there", "quorate apply creates it"))
 			continue
 		}
-		inService, others := f.countInService(g.Ref())
+
+		inService, others := f.countInService(group.Ref())
 		total += inService
-		if wanted := f.Facts.Desired[g.Ref()]; inService < wanted {
-			found = append(found, failureFinding(g.Name, fmt.Sprintf("%d of %s in service%s", inService, printable.Count(wanted, "instance"), others), "see the launches check for launch failures"))
+		if wanted := f.Facts.Desired[group.Ref()]; inService < wanted {
+			found = append(found, failureFinding(group.Name,
+				fmt.Sprintf("%d of %s in service%s", inService, printable.Count(wanted, "instance"), others),
+				"see the launches check for launch failures"))
 		}
 	}
+
 	found = append(found, f.checkUnmanagedInstances()...)
 	if len(found) > 0 {
 		return found
@@ -48,6 +53,7 @@ func (f Facts) countInService(group topology.Ref) (n int, detail string) {
 			others = append(others, fmt.Sprintf("%s is %s for %s", m.ID, strings.ToLower(m.Lifecycle), printable.Age(f.At.Sub(m.Launched))))
 		}
 	}
+
 	if len(others) == 0 {
 		return n, ""
 	}
@@ -61,9 +67,13 @@ func (f Facts) checkUnmanagedInstances() []Finding {
 		switch {
 		case m.IsGone() || !m.Group.IsZero() || m.NodePool != "":
 		case !m.Detached.IsZero():
-			found = append(found, warningFinding(m.ID, "it was detached from "+m.Detached.Name+" to be replaced, and still runs", "the roll terminates it when its successor is ready"))
+			found = append(found, warningFinding(m.ID,
+				"it was detached from "+m.Detached.Name+" to be replaced, and still runs",
+				"the roll terminates it when its successor is ready"))
 		default:
-			found = append(found, warningFinding(m.ID, "it carries the cluster's tags and belongs to no group", "terminate it, or take the tag "+topology.TagCluster+" from it"))
+			found = append(found, warningFinding(m.ID,
+				"it carries the cluster's tags and belongs to no group",
+				"terminate it, or take the tag "+topology.TagCluster+" from it"))
 		}
 	}
 	return found

@@ -22,22 +22,32 @@ func checkLease(f Facts) []Finding {
 func checkManifest(f Facts) []Finding {
 	var found []Finding
 	if f.Cluster.Policy.Paused != "" {
-		found = append(found, warningFinding("", "it is paused: "+f.Cluster.Policy.Paused, "when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
+		found = append(found, warningFinding("",
+			"it is paused: "+f.Cluster.Policy.Paused,
+			"when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
 	}
 	for _, why := range f.PlanWarnings {
 		if why.Code != "" {
 			found = append(found, warningFinding("", why.Cause(), "").withCondition(why))
 		}
 	}
-	for _, c := range f.Plan.Forbidden() {
-		if c.Reason.Code == condition.KopsVersionDiffers { // only a warning: the plan was made with a different kops version
-			return append(found, warningFinding("", c.Reason.String(), "").withCondition(c.Reason))
+
+	for _, change := range f.Plan.Forbidden() {
+		if change.Reason.Code == condition.KopsVersionDiffers { // only a warning: the plan was made with a different kops version
+			return append(found, warningFinding("", change.Reason.String(), "").withCondition(change.Reason))
 		}
-		found = append(found, failureFinding(c.Ref.String(), "the manifest asks for what is not allowed, so nothing is applied: "+c.Reason.String(), "change the manifest; quorate plan shows how").withCondition(c.Reason))
+		found = append(found, failureFinding(
+			change.Ref.String(),
+			"the manifest asks for what is not allowed, so nothing is applied: "+change.Reason.String(),
+			"change the manifest; quorate plan shows how",
+		).withCondition(change.Reason))
 	}
 	if n := len(f.Plan.Changes) - len(f.Plan.Forbidden()); n > 0 {
-		found = append(found, warningFinding("", printable.Count(n, "change")+" to AWS to be made", "see what with quorate plan; the service, or quorate apply, makes them"))
+		found = append(found, warningFinding("",
+			printable.Count(n, "change")+" to AWS to be made",
+			"see what with quorate plan; the service, or quorate apply, makes them"))
 	}
+
 	if len(found) == 0 {
 		return okFindings(fmt.Sprintf("%d resources are as the manifest says", f.Topology.Len()))
 	}

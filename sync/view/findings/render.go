@@ -32,18 +32,20 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 
 	const frameLines = 5 // two empty lines, the header, the summary and the hint
 	rows := r.listMainProblems()
-	room := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n")) / 2
+	room := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n")) / 2 // a finding and its action take two lines
 	rows = rows[:min(len(rows), room)]
 	if len(rows) > 0 {
 		b.WriteString("\n")
 		writeRows(b, rows, paint)
 	}
+
 	if len(r.Findings) > 0 {
 		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 	}
 	if omitted += len(r.Findings) - len(rows); omitted > 0 {
 		fmt.Fprintf(b, "--output wide shows %s\n", printable.Count(omitted, "more result"))
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -78,6 +80,7 @@ func WriteText(w io.Writer, r Report, paint Painter) error {
 		writeZoneLoss(b, r.ZoneLoss)
 		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -89,11 +92,14 @@ func writeRows(b *strings.Builder, rows []Finding, paint Painter) {
 		checkWidth = max(checkWidth, len(f.Check))
 		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(f.Subject)))
 	}
+
 	fmt.Fprintf(b, "%-7s  %-*s  %-*s  %s\n", "STATE", checkWidth, "CHECK", subjectWidth, "SUBJECT", "FINDING")
 	for _, f := range rows {
 		state := paint(f.Severity, fmt.Sprintf("%-7s", f.Severity))
-		fmt.Fprintf(b, "%s  %-*s  %-*s  %s\n", state, checkWidth, f.Check, subjectWidth, cmp.Or(printable.Line(f.Subject), "-"), printable.Line(f.Message))
+		fmt.Fprintf(b, "%s  %-*s  %-*s  %s\n",
+			state, checkWidth, f.Check, subjectWidth, cmp.Or(printable.Line(f.Subject), "-"), printable.Line(f.Message))
 		if f.Action != "" {
+			// The action is indented to the FINDING column.
 			fmt.Fprintf(b, "%*s→ %s\n", 7+2+checkWidth+2+subjectWidth+2, "", printable.Line(f.Action))
 		}
 	}
@@ -103,6 +109,7 @@ func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {
 	if len(impacts) == 0 {
 		return
 	}
+
 	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "\nIF A ZONE IS LOST\t%s\n", strings.ToUpper(strings.Join(zoneloss.Columns(), "\t")))
 	for _, i := range impacts {
@@ -124,6 +131,7 @@ func (r Report) SummaryLine(paint Painter) string {
 			counts = append(counts, words[s])
 		}
 	}
+
 	verdict := "healthy"
 	severity := OK
 	if r.Stopped {
@@ -133,6 +141,7 @@ func (r Report) SummaryLine(paint Painter) string {
 		verdict = r.describeFailure()
 		severity = Failure
 	}
+
 	text := fmt.Sprintf("%s is %s", r.Cluster, paint(severity, verdict))
 	if len(counts) > 0 {
 		text += ": " + strings.Join(counts, ", ")

@@ -14,6 +14,7 @@ func checkRepairs(f Facts) []Finding {
 	if !f.Health.Known() {
 		return []Finding{unknownFinding("", "what is wrong with the groups: "+f.Health.Unknown, "")}
 	}
+
 	var found []Finding
 	for _, reason := range f.Repairs {
 		_, group, _ := strings.Cut(reason.About, "/")
@@ -22,6 +23,7 @@ func checkRepairs(f Facts) []Finding {
 		if since := reason.Since; !since.IsZero() {
 			text += fmt.Sprintf(" (since %s)", printable.Age(f.At.Sub(since)))
 		}
+
 		if reason.IsUnobservable() {
 			found = append(found, unknownFinding(group, text, "").withCondition(reason))
 			continue
@@ -30,6 +32,7 @@ func checkRepairs(f Facts) []Finding {
 			found = append(found, failureFinding(group, text, "this waits for the "+who).withCondition(reason))
 			continue
 		}
+
 		action := "it is repaired by " + who
 		switch left := reason.Until.Sub(f.At); {
 		case reason.Code == condition.HealthPending && left > 0:
@@ -39,6 +42,7 @@ func checkRepairs(f Facts) []Finding {
 		}
 		found = append(found, Finding{Severity: Warning, Subject: group, Message: text, Action: action, Code: reason.Code})
 	}
+
 	if len(found) == 0 {
 		return okFindings("no roll has halted, and nothing waits to be repaired")
 	}

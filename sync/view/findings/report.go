@@ -61,6 +61,7 @@ type Report struct {
 func (r Report) AddStatus(s status.Status) Report {
 	s.Layout = status.Layout{}
 	r.Status = &s
+
 	if !s.Health.IsSteady() {
 		r.ZoneLoss = nil
 	}
@@ -116,7 +117,7 @@ func Checks() []string {
 
 // RunChecks runs all checks on the facts, except those named in without. Every check that runs has at least one finding.
 func RunChecks(f Facts, without ...string) Report {
-	r := Report{
+	report := Report{
 		Cluster:       f.Cluster.Name,
 		Region:        f.Cluster.Region,
 		At:            f.At,
@@ -124,10 +125,12 @@ func RunChecks(f Facts, without ...string) Report {
 		SkippedChecks: without,
 		ZoneLoss:      f.ZoneLoss,
 	}
+
 	for _, c := range checks {
 		if slices.Contains(without, c.name) {
 			continue
 		}
+
 		found := okFindings("not checked: the cluster is stopped")
 		if !f.Stopped || appliesWhenStopped(c.name) {
 			found = c.run(f)
@@ -135,13 +138,15 @@ func RunChecks(f Facts, without ...string) Report {
 		if len(found) == 0 { // a check without findings has verified nothing
 			found = []Finding{{Severity: Unknown, Message: "nothing was found to check"}}
 		}
+
 		for _, finding := range found {
 			finding.Check = c.name
-			r.Findings = append(r.Findings, finding)
+			report.Findings = append(report.Findings, finding)
 		}
 	}
-	r.Healthy = r.Count(Failure)+r.Count(Unknown) == 0
-	return r
+
+	report.Healthy = report.Count(Failure)+report.Count(Unknown) == 0
+	return report
 }
 
 // okFindings returns the result of a check that found no problem.
