@@ -27,25 +27,31 @@ type Metrics struct {
 	sync             *prometheus.GaugeVec
 	steps            *prometheus.CounterVec
 	waits            *prometheus.CounterVec
+
 	health           *prometheus.GaugeVec
 	healthExpected   *prometheus.GaugeVec
 	quorumMargin     *prometheus.GaugeVec
 	unhealthyMembers *prometheus.GaugeVec
-	backup           *prometheus.GaugeVec
-	backupMaxAge     *prometheus.GaugeVec
-	verification     *prometheus.GaugeVec
-	certificate      *prometheus.GaugeVec
-	awsCalls         *prometheus.CounterVec
-	awsThrottles     *prometheus.CounterVec
-	rateLimit        *prometheus.GaugeVec
-	rateLimitWait    *prometheus.CounterVec
-	drift            *prometheus.GaugeVec
-	images           *prometheus.GaugeVec
-	stopped          *prometheus.GaugeVec
-	notifications    *prometheus.CounterVec
-	unpushedRecords  prometheus.Gauge
-	leading          prometheus.Gauge
-	etcd             etcdMetrics
+
+	backup       *prometheus.GaugeVec
+	backupMaxAge *prometheus.GaugeVec
+	verification *prometheus.GaugeVec
+	certificate  *prometheus.GaugeVec
+
+	awsCalls      *prometheus.CounterVec
+	awsThrottles  *prometheus.CounterVec
+	rateLimit     *prometheus.GaugeVec
+	rateLimitWait *prometheus.CounterVec
+
+	drift   *prometheus.GaugeVec
+	images  *prometheus.GaugeVec
+	stopped *prometheus.GaugeVec
+
+	notifications   *prometheus.CounterVec
+	unpushedRecords prometheus.Gauge
+	leading         prometheus.Gauge
+	etcd            etcdMetrics
+
 	// perCluster lists the metrics that have a "cluster" label.
 	perCluster []*prometheus.MetricVec
 
@@ -70,36 +76,101 @@ func New(version string) *Metrics {
 			Help:    "Duration of reconciles. A reconcile does not wait for instances, so a duration of minutes means that AWS is slow.",
 			Buckets: reconcileBuckets,
 		}, []string{"cluster"}),
-		converged:        newGauge("converged_timestamp_seconds", "Last time the cluster was healthy and matched its manifests.", "cluster"),
-		due:              newGauge("due_timestamp_seconds", "Time by which the next reconcile of the cluster is due.", "cluster"),
-		sync:             newGauge("sync", "1 for the state of the cluster's sync: Synced, Progressing, Waiting, Blocked, Paused or Failed.", "cluster", "state"),
-		steps:            newCounter("steps_total", "Number of plan steps started, by effect and by outcome: done, waiting, failed or refused.", "effect", "outcome"),
-		waits:            newCounter("waits_total", "Number of times a reconcile had to wait, by condition code.", "reason"),
-		health:           newGauge("health", "1 for the state of the cluster's health: Healthy, Degraded, Down or Unknown.", "cluster", "state"),
-		healthExpected:   newGauge("health_expected", "1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.", "cluster"),
-		quorumMargin:     newGauge("quorum_margin", "Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.", "cluster", "etcd"),
-		unhealthyMembers: newGauge("etcd_unhealthy_members", "Number of voting etcd members that are unhealthy or whose health is unknown.", "cluster", "etcd"),
-		backup:           newGauge("backup_timestamp_seconds", "Time of the latest etcd backup or snapshot, or 0 if there is none.", "cluster", "etcd"),
-		backupMaxAge:     newGauge("backup_max_age_seconds", "Age at which an etcd backup is stale: twice its backupInterval, and at least two hours.", "cluster", "etcd"),
-		verification:     newGauge("backup_verification", "1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.", "cluster", "result"),
-		certificate:      newGauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server, kubelet or authority.", "cluster", "certificate"),
-		awsCalls:         newCounter("aws_calls_total", "Number of completed AWS requests, including retries.", "service", "operation"),
-		awsThrottles:     newCounter("aws_throttles_total", "Number of requests that AWS throttled.", "service", "operation"),
-		rateLimit:        newGauge("aws_rate_limit", "Requests per second that Quorate allows itself. It falls when AWS throttles, and recovers within a minute.", "account", "region", "family"),
-		rateLimitWait:    newCounter("aws_rate_limit_wait_seconds_total", "Time that requests waited for Quorate's own rate limit.", "account", "region", "family"),
-		drift:            newGauge("drift_changes", "Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
-		images:           newGauge("image_groups", "Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.", "cluster", "state"),
-		stopped:          newGauge("stopped", "1 if the cluster was stopped on purpose through its manifests.", "cluster"),
-		notifications:    newCounter("notifications_total", "Number of notifications, by outcome: sent or given-up.", "service", "outcome"),
-		unpushedRecords:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_audit_records_unpushed", Help: "Audit records that the last push to Git failed to deliver."}),
-		leading:          prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_leading", Help: "1 if this replica is the leader, 0 if it is a standby."}),
+
+		converged: newGauge("converged_timestamp_seconds",
+			"Last time the cluster was healthy and matched its manifests.",
+			"cluster"),
+		due: newGauge("due_timestamp_seconds",
+			"Time by which the next reconcile of the cluster is due.",
+			"cluster"),
+		sync: newGauge("sync",
+			"1 for the state of the cluster's sync: Synced, Progressing, Waiting, Blocked, Paused or Failed.",
+			"cluster", "state"),
+		steps: newCounter("steps_total",
+			"Number of plan steps started, by effect and by outcome: done, waiting, failed or refused.",
+			"effect", "outcome"),
+		waits: newCounter("waits_total",
+			"Number of times a reconcile had to wait, by condition code.",
+			"reason"),
+
+		health: newGauge("health",
+			"1 for the state of the cluster's health: Healthy, Degraded, Down or Unknown.",
+			"cluster", "state"),
+		healthExpected: newGauge("health_expected",
+			"1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.",
+			"cluster"),
+		quorumMargin: newGauge("quorum_margin",
+			"Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.",
+			"cluster", "etcd"),
+		unhealthyMembers: newGauge("etcd_unhealthy_members",
+			"Number of voting etcd members that are unhealthy or whose health is unknown.",
+			"cluster", "etcd"),
+
+		backup: newGauge("backup_timestamp_seconds",
+			"Time of the latest etcd backup or snapshot, or 0 if there is none.",
+			"cluster", "etcd"),
+		backupMaxAge: newGauge("backup_max_age_seconds",
+			"Age at which an etcd backup is stale: twice its backupInterval, and at least two hours.",
+			"cluster", "etcd"),
+		verification: newGauge("backup_verification",
+			"1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.",
+			"cluster", "result"),
+		certificate: newGauge("certificate_end_timestamp_seconds",
+			"Earliest certificate expiry time, by type: api-server, kubelet or authority.",
+			"cluster", "certificate"),
+
+		awsCalls: newCounter("aws_calls_total",
+			"Number of completed AWS requests, including retries.",
+			"service", "operation"),
+		awsThrottles: newCounter("aws_throttles_total",
+			"Number of requests that AWS throttled.",
+			"service", "operation"),
+		rateLimit: newGauge("aws_rate_limit",
+			"Requests per second that Quorate allows itself. It falls when AWS throttles, and recovers within a minute.",
+			"account", "region", "family"),
+		rateLimitWait: newCounter("aws_rate_limit_wait_seconds_total",
+			"Time that requests waited for Quorate's own rate limit.",
+			"account", "region", "family"),
+
+		drift: newGauge("drift_changes",
+			"Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.",
+			"cluster", "class"),
+		images: newGauge("image_groups",
+			"Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.",
+			"cluster", "state"),
+		stopped: newGauge("stopped",
+			"1 if the cluster was stopped on purpose through its manifests.",
+			"cluster"),
+
+		notifications: newCounter("notifications_total",
+			"Number of notifications, by outcome: sent or given-up.",
+			"service", "outcome"),
+		unpushedRecords: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "quorate_audit_records_unpushed",
+			Help: "Audit records that the last push to Git failed to deliver.",
+		}),
+		leading: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "quorate_leading",
+			Help: "1 if this replica is the leader, 0 if it is a standby.",
+		}),
 	}
+
 	build := newGauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
-	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.countSpooledStatuses)
-	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits, m.health, m.healthExpected, m.quorumMargin, m.unhealthyMembers, m.backup, m.backupMaxAge, m.verification, m.certificate,
-		m.awsCalls, m.awsThrottles, m.rateLimit, m.rateLimitWait, m.drift, m.images, m.stopped, m.notifications, m.unpushedRecords, m.leading, build, spooled,
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "quorate_statuses_spooled",
+		Help: "Number of commit statuses queued for the Git host.",
+	}, m.countSpooledStatuses)
+
+	m.registry.MustRegister(
+		m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits,
+		m.health, m.healthExpected, m.quorumMargin, m.unhealthyMembers,
+		m.backup, m.backupMaxAge, m.verification, m.certificate,
+		m.awsCalls, m.awsThrottles, m.rateLimit, m.rateLimitWait,
+		m.drift, m.images, m.stopped,
+		m.notifications, m.unpushedRecords, m.leading, build, spooled,
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
 	for command := range kopsbin.RunCounts() {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name:        "quorate_kops_runs_total",
@@ -107,9 +178,12 @@ func New(version string) *Metrics {
 			ConstLabels: prometheus.Labels{"command": command},
 		}, func() float64 { return float64(kopsbin.RunCounts()[command]) }))
 	}
+
 	m.perCluster = []*prometheus.MetricVec{
-		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec, m.health.MetricVec, m.healthExpected.MetricVec, m.quorumMargin.MetricVec,
-		m.unhealthyMembers.MetricVec, m.backup.MetricVec, m.backupMaxAge.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
+		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec,
+		m.health.MetricVec, m.healthExpected.MetricVec, m.quorumMargin.MetricVec, m.unhealthyMembers.MetricVec,
+		m.backup.MetricVec, m.backupMaxAge.MetricVec, m.verification.MetricVec, m.certificate.MetricVec,
+		m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}
 	m.addEtcdMetrics()
 	return m
@@ -147,6 +221,7 @@ func (m *Metrics) countSpooledStatuses() float64 {
 // RecordAWSCall counts one request to AWS. service and operation are the SDK's names.
 func (m *Metrics) RecordAWSCall(service, operation string, throttled bool) {
 	m.awsCalls.WithLabelValues(service, operation).Inc()
+	// The lookup creates the series at 0, before the first request is throttled.
 	throttles := m.awsThrottles.WithLabelValues(service, operation)
 	if throttled {
 		throttles.Inc()
@@ -165,6 +240,7 @@ func (m *Metrics) SetLeader(isLeader bool) {
 	if isLeader {
 		return
 	}
+
 	m.unpushedRecords.Set(0)
 	for _, vec := range m.perCluster {
 		vec.Reset()

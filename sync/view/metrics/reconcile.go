@@ -20,6 +20,7 @@ func (m *Metrics) SetStatus(s status.Status) {
 		m.sync.WithLabelValues(s.Name, string(state)).Set(boolToFloat(state == s.Sync))
 	}
 	m.healthExpected.WithLabelValues(s.Name).Set(boolToFloat(s.Health.Expected))
+
 	if len(s.Health.Etcd) == 0 { // an old value would read as healthy
 		m.quorumMargin.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
 		m.unhealthyMembers.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
@@ -33,33 +34,37 @@ func (m *Metrics) SetStatus(s status.Status) {
 // Reconciled updates the metrics after a reconcile that ended at now. due is the latest time at which the next one starts.
 func (m *Metrics) Reconciled(s status.Status, took time.Duration, now, due time.Time) {
 	cluster := s.Name
-	r := s.Reconcile
-	m.reconciles.WithLabelValues(cluster, string(r.Outcome)).Inc()
+	reconcile := s.Reconcile
+
+	m.reconciles.WithLabelValues(cluster, string(reconcile.Outcome)).Inc()
 	m.reconcileSeconds.WithLabelValues(cluster).Observe(took.Seconds())
 	m.due.WithLabelValues(cluster).Set(float64(due.Unix()))
-	m.etcd.recordReconcile(cluster, r)
-	if r.Observed {
-		m.stopped.WithLabelValues(cluster).Set(boolToFloat(r.Stopped))
+	m.etcd.recordReconcile(cluster, reconcile)
+	if reconcile.Observed {
+		m.stopped.WithLabelValues(cluster).Set(boolToFloat(reconcile.Stopped))
 	}
-	if r.Outcome == status.OutcomeLocked || r.Outcome == status.OutcomeError {
+
+	if reconcile.Outcome == status.OutcomeLocked || reconcile.Outcome == status.OutcomeError {
 		return
 	}
-	for _, step := range r.Steps {
+
+	for _, step := range reconcile.Steps {
 		m.steps.WithLabelValues(step.Effect, step.State).Inc()
 	}
-	for _, code := range r.WaitCodes {
+	for _, code := range reconcile.WaitCodes {
 		m.waits.WithLabelValues(string(code)).Inc()
 	}
 	if s.Converged {
 		m.converged.WithLabelValues(cluster).Set(float64(now.Unix()))
 	}
+
 	for _, risk := range diff.Risks() {
 		if risk != diff.RiskNothing && risk != diff.RiskSecurity {
-			m.drift.WithLabelValues(cluster, toLabelValue(risk.String())).Set(float64(r.Drift[risk]))
+			m.drift.WithLabelValues(cluster, toLabelValue(risk.String())).Set(float64(reconcile.Drift[risk]))
 		}
 	}
-	m.images.WithLabelValues(cluster, "outdated").Set(float64(r.Images.Outdated))
-	m.images.WithLabelValues(cluster, "deregistered").Set(float64(r.Images.Deregistered))
+	m.images.WithLabelValues(cluster, "outdated").Set(float64(reconcile.Images.Outdated))
+	m.images.WithLabelValues(cluster, "deregistered").Set(float64(reconcile.Images.Deregistered))
 }
 
 func toLabelValue(words string) string { return strings.ReplaceAll(words, " ", "-") }
