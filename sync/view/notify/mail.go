@@ -23,38 +23,46 @@ type mailReceiver struct {
 // scheme smtp requires STARTTLS. For a local relay without TLS, add tls=none.
 func newMailReceiver(u *url.URL) (Receiver, error) {
 	query := u.Query()
-	m := mailReceiver{host: u.Hostname(), from: query.Get("from"), to: strings.Split(query.Get("to"), ",")}
-	if m.from == "" || query.Get("to") == "" {
+	receiver := mailReceiver{host: u.Hostname(), from: query.Get("from"), to: strings.Split(query.Get("to"), ",")}
+	if receiver.from == "" || query.Get("to") == "" {
 		return nil, errors.New("an email receiver needs from and to behind a question mark")
 	}
-	m.options = []mail.Option{mail.WithTimeout(sendTimeout)}
+
+	receiver.options = []mail.Option{mail.WithTimeout(sendTimeout)}
 	port := 587
 	switch {
 	case u.Scheme == "smtps":
-		m.options = append(m.options, mail.WithSSL())
+		receiver.options = append(receiver.options, mail.WithSSL())
 		port = 465
 	case u.Scheme == "smtp" && query.Get("tls") == "none":
-		m.options = append(m.options, mail.WithTLSPolicy(mail.NoTLS))
+		receiver.options = append(receiver.options, mail.WithTLSPolicy(mail.NoTLS))
 		port = 25
 	case u.Scheme == "smtp":
-		m.options = append(m.options, mail.WithTLSPolicy(mail.TLSMandatory))
+		receiver.options = append(receiver.options, mail.WithTLSPolicy(mail.TLSMandatory))
 	default:
 		return nil, errors.New("the address of an email receiver begins with smtps:// or smtp://")
 	}
+
 	if text := u.Port(); text != "" {
 		var err error
 		if port, err = strconv.Atoi(text); err != nil {
 			return nil, errors.New("the port of the mail server is no number")
 		}
 	}
-	m.options = append(m.options, mail.WithPort(port))
+	receiver.options = append(receiver.options, mail.WithPort(port))
+
 	if password, set := u.User.Password(); set {
-		m.options = append(m.options, mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover), mail.WithUsername(u.User.Username()), mail.WithPassword(password))
+		receiver.options = append(receiver.options,
+			mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover),
+			mail.WithUsername(u.User.Username()),
+			mail.WithPassword(password))
 	}
-	if _, err := m.buildMessage(Notice{}); err != nil {
+
+	// A trial message finds an invalid address now, and not with the first notification.
+	if _, err := receiver.buildMessage(Notice{}); err != nil {
 		return nil, errors.New("from or to of an email receiver is no address")
 	}
-	return m, nil
+	return receiver, nil
 }
 
 func (m mailReceiver) Service() string { return "email" }
@@ -64,6 +72,7 @@ func (m mailReceiver) buildMessage(n Notice) (*mail.Msg, error) {
 	if err := errors.Join(message.From(m.from), message.To(m.to...)); err != nil {
 		return nil, err
 	}
+
 	title, body := n.formatText()
 	if n.URL != "" {
 		body += "\n\n" + n.URL
@@ -79,10 +88,12 @@ func (m mailReceiver) Send(ctx context.Context, n Notice) error {
 	if err != nil {
 		return fmt.Errorf("email: %w: no message can be made of it", ErrRefused)
 	}
+
 	client, err := mail.NewClient(m.host, m.options...)
 	if err != nil {
 		return fmt.Errorf("email through %s: %w: the server cannot be asked like that", m.host, ErrRefused)
 	}
+
 	if err := client.DialAndSendWithContext(ctx, message); err != nil {
 		if failed, ok := errors.AsType[*mail.SendError](err); ok && !failed.IsTemp() {
 			return fmt.Errorf("email through %s: %w: %w", m.host, ErrRefused, err)

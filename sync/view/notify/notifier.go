@@ -71,12 +71,14 @@ func New(c Config) *Notifier {
 	if c.OnResult == nil {
 		c.OnResult = func(string, bool) {}
 	}
+
 	restored := loadState(c.State)
 	var keys []string
 	for i, r := range c.Receivers {
 		keys = append(keys, outboxKey(i, r))
 	}
 	maps.DeleteFunc(restored.Outbox, func(key string, _ []queuedNotice) bool { return !slices.Contains(keys, key) })
+
 	return &Notifier{cfg: c, wake: make(chan struct{}, 1), saved: restored}
 }
 
@@ -89,29 +91,33 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 			halted = summarizeRollout(record)
 		}
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	incidents, wasOpen := n.saved.Clusters[s.Name]
 	events := incidents.Observe(s, time.Now())
 	if incidents.IsZero() && !wasOpen {
 		return events
 	}
+
 	n.saved.Clusters[s.Name] = incidents
 	if incidents.IsZero() {
 		delete(n.saved.Clusters, s.Name)
 	}
-	for _, e := range events {
+
+	for _, event := range events {
 		notice := Notice{
 			Cluster:  s.Name,
 			Commit:   s.Commit,
-			Kind:     e.Kind,
-			Code:     e.Code,
-			Sentence: e.Cause,
-			Remedy:   e.Remedy,
-			Since:    e.Since,
-			Over:     e.Resolved,
+			Kind:     event.Kind,
+			Code:     event.Code,
+			Sentence: event.Cause,
+			Remedy:   event.Remedy,
+			Since:    event.Since,
+			Over:     event.Resolved,
 		}
-		if e.Kind == status.EventHalted {
+		if event.Kind == status.EventHalted {
 			notice.Rollout = halted
 		}
 		if n.cfg.PageURL != nil {
@@ -119,6 +125,7 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 		}
 		n.enqueue(notice)
 	}
+
 	n.saveState()
 	return events
 }
@@ -133,15 +140,20 @@ func (n *Notifier) Forget(cluster string) {
 
 // enqueue adds a notice to the queue of each receiver, and wakes Run. A full queue drops its oldest notice. n.mu must be locked.
 func (n *Notifier) enqueue(notice Notice) {
-	for i, r := range n.cfg.Receivers {
-		queue := append(n.saved.Outbox[outboxKey(i, r)], queuedNotice{notice, time.Now()})
+	for i, receiver := range n.cfg.Receivers {
+		queue := append(n.saved.Outbox[outboxKey(i, receiver)], queuedNotice{notice, time.Now()})
 		if len(queue) > maxQueued {
-			n.cfg.Log.Warn("the notification queue is full; dropping the oldest", "service", r.Service(), "cluster", queue[0].Notice.Cluster, "kind", queue[0].Notice.Kind)
-			n.cfg.OnResult(r.Service(), false)
+			n.cfg.Log.Warn("the notification queue is full; dropping the oldest",
+				"service", receiver.Service(),
+				"cluster", queue[0].Notice.Cluster,
+				"kind", queue[0].Notice.Kind,
+			)
+			n.cfg.OnResult(receiver.Service(), false)
 			queue = queue[1:]
 		}
-		n.saved.Outbox[outboxKey(i, r)] = queue
+		n.saved.Outbox[outboxKey(i, receiver)] = queue
 	}
+
 	select {
 	case n.wake <- struct{}{}:
 	default:
@@ -166,12 +178,14 @@ func (n *Notifier) Run(ctx context.Context) {
 		} else {
 			backoff = initialBackoff
 		}
+
 		select {
 		case <-n.wake: // a new notice does not wait for the backoff of an unreachable receiver
 		case <-retry:
 		case <-ctx.Done():
 		}
 	}
+
 	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	n.deliverAll(shutdownCtx)
@@ -180,10 +194,11 @@ func (n *Notifier) Run(ctx context.Context) {
 // deliverAll delivers to all receivers concurrently, and reports whether any notice is still queued.
 func (n *Notifier) deliverAll(ctx context.Context) (hasPending bool) {
 	var wg sync.WaitGroup
-	for i, r := range n.cfg.Receivers {
-		wg.Go(func() { n.deliverTo(ctx, r, outboxKey(i, r)) })
+	for i, receiver := range n.cfg.Receivers {
+		wg.Go(func() { n.deliverTo(ctx, receiver, outboxKey(i, receiver)) })
 	}
 	wg.Wait()
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return len(n.saved.Outbox) > 0
@@ -191,27 +206,36 @@ func (n *Notifier) deliverAll(ctx context.Context) (hasPending bool) {
 
 // deliverTo sends one receiver's queue in order. It stops at the first notice that must be retried, so that a recovery is never
 // reported before its incident.
-func (n *Notifier) deliverTo(ctx context.Context, r Receiver, key string) {
+func (n *Notifier) deliverTo(ctx context.Context, receiver Receiver, key string) {
 	ctx, task := watchdog.Begin(ctx, "notifications")
 	defer task.End()
 
 	n.mu.Lock()
 	queue := slices.Clone(n.saved.Outbox[key])
 	n.mu.Unlock()
+
 	for _, queued := range queue {
 		// A shutdown does not cancel an attempt that has started.
 		attemptCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendTimeout)
 		watchdog.Heartbeat(attemptCtx)
-		err := r.Send(attemptCtx, queued.Notice)
+		err := receiver.Send(attemptCtx, queued.Notice)
 		cancel()
+
 		final := err == nil || errors.Is(err, ErrRefused) || time.Since(queued.Queued) > maxRetryAge
 		if err != nil {
-			n.cfg.Log.Warn("a notification was not sent", "service", r.Service(), "cluster", queued.Notice.Cluster, "kind", queued.Notice.Kind, "givenUp", final, "error", err)
+			n.cfg.Log.Warn("a notification was not sent",
+				"service", receiver.Service(),
+				"cluster", queued.Notice.Cluster,
+				"kind", queued.Notice.Kind,
+				"givenUp", final,
+				"error", err,
+			)
 		}
 		if !final {
 			return
 		}
-		n.cfg.OnResult(r.Service(), err == nil)
+
+		n.cfg.OnResult(receiver.Service(), err == nil)
 		n.dequeue(queued, key)
 		if ctx.Err() != nil {
 			return
@@ -224,6 +248,7 @@ func (n *Notifier) deliverTo(ctx context.Context, r Receiver, key string) {
 func (n *Notifier) dequeue(queued queuedNotice, key string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	n.saved.Outbox[key] = slices.DeleteFunc(n.saved.Outbox[key], func(other queuedNotice) bool { return other.Notice == queued.Notice })
 	if len(n.saved.Outbox[key]) == 0 {
 		delete(n.saved.Outbox, key)
@@ -238,6 +263,7 @@ func outboxKey(i int, r Receiver) string { return fmt.Sprintf("%s %d", r.Service
 func (n Notice) formatText() (title, body string) {
 	title = n.Cluster + ": " + string(n.Kind)
 	body = cmp.Or(printable.Line(n.Sentence), "no reason is known")
+
 	if n.Kind == status.EventRecovered {
 		body = "Over after " + printable.Duration(n.Over.Sub(n.Since)) + ": " + body
 	}

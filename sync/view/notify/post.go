@@ -28,7 +28,11 @@ func newHTTPReceiver(service string, u *url.URL, payload func(Notice) any) (Rece
 	if u.Scheme != "https" && u.Scheme != "http" {
 		return nil, errors.New("the address of a " + service + " receiver begins with https://")
 	}
-	client := &http.Client{Transport: netutil.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+
+	client := &http.Client{
+		Transport:     netutil.Transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	return httpReceiver{service, u, payload, client}, nil
 }
 
@@ -40,18 +44,21 @@ func (p httpReceiver) Send(ctx context.Context, n Notice) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url.String(), bytes.NewReader(data))
 	if err != nil {
 		return fmt.Errorf("%w: the address is no address", ErrRefused)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "quorate")
+
 	resp, err := p.client.Do(req)
 	if err != nil {
 		return fmt.Errorf("%s at %s: %w", p.service, p.url.Host, printable.WithoutURL(err))
 	}
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // read the body, so that the connection can be reused
+
 	switch code := resp.StatusCode; {
 	case code < 300:
 		return nil
@@ -80,6 +87,7 @@ func slackPayload(n Notice) any {
 func teamsPayload(n Notice) any {
 	escape := strings.NewReplacer("[", "\\[", "]", "\\]", "*", "\\*", "_", "\\_").Replace // Teams renders Markdown
 	title, body := n.formatText()
+
 	card := map[string]any{
 		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
 		"type":    "AdaptiveCard",
@@ -92,6 +100,7 @@ func teamsPayload(n Notice) any {
 	if n.URL != "" {
 		card["actions"] = []any{map[string]any{"type": "Action.OpenUrl", "title": "More", "url": n.URL}}
 	}
+
 	return map[string]any{
 		"type": "message",
 		"attachments": []any{
@@ -116,5 +125,18 @@ func webhookPayload(n Notice) any {
 		URL      string    `json:"url,omitempty"`
 		Runbook  string    `json:"runbook"`
 		Rollout  Rollout   `json:"rollout,omitzero"`
-	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL, runbookURL, n.Rollout}
+	}{
+		title,
+		n.Cluster,
+		n.Commit,
+		n.Kind,
+		printable.Line(n.Sentence),
+		string(n.Code),
+		printable.Line(n.Remedy),
+		n.Since.UTC(),
+		n.Over.UTC(),
+		n.URL,
+		runbookURL,
+		n.Rollout,
+	}
 }

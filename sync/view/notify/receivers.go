@@ -35,6 +35,7 @@ func ParseReceivers(text string) ([]Receiver, error) {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
+
 		r, err := parseReceiver(line)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("receivers of notifications, line %d: %w", i+1, err))
@@ -51,6 +52,7 @@ func parseReceiver(line string) (Receiver, error) {
 	if !known {
 		return nil, errors.New("begin it with slack, teams, webhook or email, and a space")
 	}
+
 	u, err := url.Parse(strings.TrimSpace(address))
 	if err != nil || u.Host == "" {
 		return nil, errors.New("what follows " + name + " is no address") // err is left out, because it quotes the URL

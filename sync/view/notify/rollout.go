@@ -46,6 +46,7 @@ func (n *Notifier) SendRollout(r rollouts.Record, kind Kind) {
 	if n.cfg.PageURL != nil {
 		notice.URL = n.cfg.PageURL(r.Cluster, r.Commit)
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.enqueue(notice)
