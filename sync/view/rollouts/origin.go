@@ -22,6 +22,7 @@ func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stag
 	if last.Started.IsZero() || last.State == Succeeded || last.Maintenance {
 		return
 	}
+
 	own := Origin{
 		Commit:      last.Commit,
 		Author:      last.Author,
@@ -29,6 +30,7 @@ func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stag
 		Approvers:   last.Approvers,
 		Change:      last.Change,
 	}
+
 	r.Inherited = map[string]Origin{}
 	for _, stage := range stages {
 		template := topology.LaunchTemplate{Name: stage.Group.Name}.Ref()

@@ -151,6 +151,7 @@ func (r Record) Progress() string {
 	if r.Instances == 0 {
 		return ""
 	}
+
 	verb := "replaced"
 	if r.Removes {
 		verb = "removed"

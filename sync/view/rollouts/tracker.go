@@ -74,6 +74,7 @@ func (t *Tracker) Update(target Target, s status.Status) {
 	if s.Reconcile.Outcome == status.OutcomeLocked {
 		return
 	}
+
 	last, found := t.Latest(target.Cluster)
 	endedInHalt := found && last.State == Halted && !last.IsOpen()
 	if endedInHalt && last.Digest == target.Digest && hasResumed(s) {
@@ -83,6 +84,7 @@ func (t *Tracker) Update(target Target, s status.Status) {
 			r.Published.Comment = false
 		})
 	}
+
 	now := currentTime()
 	t.modifyOpen(target, s, now, func(r *Record) { r.applyStatus(s, now) })
 
@@ -112,19 +114,22 @@ func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, chan
 		})
 		open = false
 	}
+
 	if open {
 		t.Modify(last, change)
 		return
 	}
-	r, needed := newRecord(target, s, last, now)
+
+	record, needed := newRecord(target, s, last, now)
 	if !needed {
 		return
 	}
-	change(&r)
+	change(&record)
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	records := []Record{r}
-	for i, old := range t.clusters[r.Cluster] {
+	records := []Record{record}
+	for i, old := range t.clusters[record.Cluster] {
 		if i < maxRecords-1 || old.followsOwnChange() {
 			// Only the newest record keeps its details.
 			old.Summary = nil
@@ -138,7 +143,7 @@ func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, chan
 			records = append(records, old)
 		}
 	}
-	t.saveLocked(r.Cluster, records)
+	t.saveLocked(record.Cluster, records)
 }
 
 // newRecord returns the record for a new rollout. It returns false if the plan starts none: the plan is empty, it only corrects
@@ -152,11 +157,13 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 	if unchanged && last.State == Halted {
 		return Record{}, false
 	}
+
 	maintenance := (unchanged && last.State == Succeeded) || change.Maintenance
 	if maintenance && (len(s.Stages) == 0 || !change.AppliesPlan) {
 		return Record{}, false
 	}
-	r := Record{
+
+	record := Record{
 		ID:          rand.Text(),
 		Cluster:     target.Cluster,
 		Digest:      target.Digest,
@@ -165,25 +172,28 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 		State:       Waiting,
 		Created:     now,
 	}
+
 	plan := change.Render()
-	r.describePlan(plan)
-	r.inheritFrom(last, plan, s.Stages)
-	r.findOwnChange(last, plan, change.Drifted)
-	r.Removes = change.OnlyRemoves
+	record.describePlan(plan)
+	record.inheritFrom(last, plan, s.Stages)
+	record.findOwnChange(last, plan, change.Drifted)
+	record.Removes = change.OnlyRemoves
 	if maintenance && change.CorrectsDrift {
-		r.Change = shortenText("correct drift: " + r.Change)
+		record.Change = shortenText("correct drift: " + record.Change)
 	}
-	r.Published.Origin = true
+
+	// Only a commit that has caused the rollout has a pull request to look up.
+	record.Published.Origin = true
 	if !maintenance {
 		// If the manifests were last changed by the previous rollout's commit, this rollout has another cause. Do not
 		// attribute it to that commit, so that its pull request keeps its result.
 		if commit, author := target.LastChange(); commit != last.Commit {
-			r.Commit = commit
-			r.Author = shortenText(author)
-			r.Published.Origin = false
+			record.Commit = commit
+			record.Author = shortenText(author)
+			record.Published.Origin = false
 		}
 	}
-	return r, true
+	return record, true
 }
 
 // EndRemoved ends the open records of the clusters that no longer have manifests.
@@ -210,6 +220,7 @@ func (t *Tracker) EndRemoved(commit string, isRemoved func(cluster string) bool)
 func (t *Tracker) Modify(record Record, change func(*Record)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	records := slices.Clone(t.clusters[record.Cluster])
 	if i := slices.IndexFunc(records, func(r Record) bool { return r.ID == record.ID }); i >= 0 {
 		change(&records[i])
@@ -222,6 +233,7 @@ func (t *Tracker) saveLocked(cluster string, records []Record) {
 	if reflect.DeepEqual(records, t.clusters[cluster]) {
 		return
 	}
+
 	t.clusters[cluster] = records
 	if err := t.doc.SaveBatched(&t.mu, func() any { return t.clusters }); err != nil {
 		t.log.Warn("cannot save the rollout records", "cluster", cluster, "error", err)

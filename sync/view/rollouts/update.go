@@ -26,6 +26,7 @@ func shortenText(text string) string { return printable.Shorten(text, maxText) }
 func (r *Record) describePlan(plan render.Plan) {
 	summary := render.Summarize(plan)
 	r.Change = shortenText(summary.Headline)
+
 	r.Diff = listSettings(plan)
 	if len(r.Diff) == 0 {
 		r.Diff = listFields(plan)
@@ -33,6 +34,7 @@ func (r *Record) describePlan(plan render.Plan) {
 	if more := len(r.Diff) - maxDiffLines; more > 0 {
 		r.Diff = append(r.Diff[:maxDiffLines], DiffLine{Resource: printable.AndMore(more)})
 	}
+
 	// Blockers and warnings go out of date. The record's Reason has the current one.
 	r.Summary = slices.DeleteFunc(summary.Rows, func(row render.Row) bool {
 		return slices.Contains([]string{"Blockers", "Warnings", "Refused"}, row.Label)
@@ -61,6 +63,7 @@ func listFields(plan render.Plan) (lines []DiffLine) {
 			lines = append(lines, l)
 		}
 	}
+
 	for _, l := range plan.Lines {
 		resource := shortenText(l.Change.Ref.String())
 		switch l.Change.Effect {
@@ -91,6 +94,7 @@ func (r *Record) countInstances(s status.Status) {
 	if running == nil {
 		return
 	}
+
 	remaining := map[string]bool{}
 	for _, id := range r.Remaining {
 		if running[id] {
@@ -99,6 +103,7 @@ func (r *Record) countInstances(s status.Status) {
 			r.Replaced++
 		}
 	}
+
 	// Later plans can add instances: an upgrade over several minor versions replaces them once for each.
 	for _, stage := range s.Stages {
 		for _, instance := range stage.Instances {
@@ -107,6 +112,7 @@ func (r *Record) countInstances(s status.Status) {
 			}
 		}
 	}
+
 	r.Remaining = nil
 	for id := range remaining {
 		r.Remaining = append(r.Remaining, id)
@@ -121,11 +127,13 @@ func (r *Record) addReport(s status.Status) {
 	if r.Started.IsZero() {
 		return
 	}
+
 	for _, q := range s.Reconcile.Change.Quorums {
 		if r.Instances > 0 || s.Operation.Kind == status.Restore { // a new cluster starts without healthy members
 			r.trackLowestQuorum(Quorum{q.Healthy, q.Voters})
 		}
 	}
+
 	for _, group := range s.Reconcile.Change.RolledBack {
 		if !slices.Contains(r.Rollbacks, group) {
 			r.Rollbacks = append(slices.Clip(r.Rollbacks), group)
@@ -138,6 +146,7 @@ func (r *Record) trackLowestQuorum(q Quorum) {
 	if q.Members <= 0 {
 		return
 	}
+
 	margin := func(q Quorum) int { return q.Healthy - q.Members/2 }
 	if r.LowestQuorum.Members == 0 || margin(q) < margin(r.LowestQuorum) {
 		r.LowestQuorum = q
@@ -152,6 +161,7 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 	r.addReport(s)
 	r.State = r.nextState(s)
 	r.attributeHalt(s.Stages)
+
 	// Messages include elapsed times. Keeping the first wording avoids an upload and a comment edit in every reconcile.
 	why := s.SyncReason()
 	isNewCondition := why.Code != r.Reason.Code || why.About != r.Reason.About
@@ -159,6 +169,7 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 	if isNewCondition || hasAdvanced {
 		r.Reason = r.describeReason(why)
 	}
+
 	switch {
 	case r.State == Succeeded:
 		r.Reason = Reason{}
