@@ -20,24 +20,25 @@ import (
 // been waiting for the same reason.
 func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, string) {
 	why := s.SyncReason()
-	r := s.Reconcile
+	reconcile := s.Reconcile
 	describe := func(prefix string) string { return commitstatus.Describe(why.Prefix(prefix), omittableTexts(s)...) }
+
 	switch {
 	case s.Applied:
 		return commitstatus.Success, describeSuccess(s)
 	case s.Sync == status.Failed:
 		return commitstatus.Error, commitstatus.Describe(why)
-	case s.Sync == status.Blocked && r.Refused:
+	case s.Sync == status.Blocked && reconcile.Refused:
 		return commitstatus.Failure, describe("refused: ")
 	case shouldReportOutage(s):
 		return commitstatus.Error, commitstatus.Describe(s.Health.WorstFinding().Prefix("down: "))
-	case s.Sync == status.Blocked && r.Gated && !r.Stuck:
+	case s.Sync == status.Blocked && reconcile.Gated && !reconcile.Stuck:
 		return commitstatus.Pending, describe("blocked: ") // the commit is valid, and will be applied unchanged
 	case s.Sync == status.Blocked:
 		return commitstatus.Failure, describe("")
 	case why.Code == "":
 		return commitstatus.Pending, upgradeStepPrefix(s) + s.Summary
-	case r.Gated, r.Refused, r.Outcome == status.OutcomeLocked:
+	case reconcile.Gated, reconcile.Refused, reconcile.Outcome == status.OutcomeLocked:
 		return commitstatus.Pending, describe("waiting: ")
 	}
 	return commitstatus.Pending, describeWait(s, waited)
@@ -95,6 +96,7 @@ func describeWait(s status.Status, waited time.Duration) string {
 	if waited >= 10*time.Second {
 		since = " " + printable.Age(roundWait(waited))
 	}
+
 	why := s.SyncReason().Prefix(upgradeStepPrefix(s) + progress + "waiting" + since + ": ")
 	return commitstatus.Describe(why, "."+s.Name, progress)
 }

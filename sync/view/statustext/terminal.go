@@ -19,6 +19,7 @@ import (
 func WriteTable(w io.Writer, all []status.Status, now time.Time) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "CLUSTER\tREGION\tKUBERNETES\tCOMMIT\tETCD\tHEALTH\tSYNC\tOBSERVED\tWHO\tWHY")
+
 	for _, s := range all {
 		cells := []string{
 			s.Name, s.Region, s.Kubernetes, fmt.Sprintf("%.7s", s.Commit), describeQuorum(s.Health), string(s.Health.State), string(s.Sync),
@@ -74,6 +75,7 @@ func describeQuorum(report health.Report) string {
 	if len(report.Etcd) == 0 {
 		return ""
 	}
+
 	worst := slices.MinFunc(report.Etcd, func(a, b health.Quorum) int { return cmp.Compare(a.Margin(), b.Margin()) })
 	if worst.Healthy == 0 && report.State == health.Unknown {
 		return ""
@@ -110,6 +112,7 @@ func WriteDetails(w io.Writer, s status.Status, now time.Time) error {
 	for _, notice := range s.Notices {
 		fmt.Fprintf(&b, "  note: %s\n", printable.Line(notice.String()))
 	}
+
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -117,23 +120,23 @@ func WriteDetails(w io.Writer, s status.Status, now time.Time) error {
 // describeOperation returns the kind and state of the cluster's current work, such as "rollout, running", or "" if there is
 // none. During an upgrade over several Kubernetes minor versions, it adds which of them is being applied.
 func describeOperation(s status.Status) string {
-	o := s.Operation
+	operation := s.Operation
 	var state string
 	switch {
-	case o.Kind == "":
+	case operation.Kind == "":
 		return ""
-	case o.Halted:
+	case operation.Halted:
 		state = "halted"
 	case s.Sync == status.Paused:
 		state = "paused"
-	case o.InFlight && s.Sync == status.Blocked:
+	case operation.InFlight && s.Sync == status.Blocked:
 		state = "blocked"
-	case o.InFlight:
+	case operation.InFlight:
 		state = "running"
 	default:
 		state = "not running"
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%s, %s; %s", o.Kind, state, o.UpgradeStep), "; ")
+	return strings.TrimSuffix(fmt.Sprintf("%s, %s; %s", operation.Kind, state, operation.UpgradeStep), "; ")
 }
 
 func describeHealth(report health.Report, now time.Time) string {
@@ -171,6 +174,7 @@ func describeCondition(c condition.Condition, now time.Time) (lines []string) {
 	if remedy := c.Remedy(); remedy != "" && !c.PointsToCheck() {
 		lines = append(lines, "next: "+remedy)
 	}
+
 	facts := []string{"waits for: " + string(c.Who)}
 	if c.Who.IsPerson() {
 		facts = []string{"who must act: " + string(c.Who)}
