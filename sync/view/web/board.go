@@ -94,6 +94,7 @@ func (b *Board) SetPlan(p render.Plan) {
 func (b *Board) UpdateStep(cluster string, step audit.Step) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if run, isRunning := b.running[cluster]; isRunning {
 		run.Record.Steps = slices.Clone(run.Record.Steps) // a request may be reading the old ones
 		run.updateStep(step)
@@ -106,17 +107,19 @@ func (b *Board) UpdateStep(cluster string, step audit.Step) {
 func (b *Board) SetStatus(s status.Status, commit Commit) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := Cluster{Status: s, Commit: commit}
+
+	cluster := Cluster{Status: s, Commit: commit}
 	if !s.Health.IsSteady() {
-		c.ZoneLoss = nil
+		cluster.ZoneLoss = nil
 	}
 	if s.Health.State == health.Unknown {
-		c.ControlPlane = nil // the last observation would appear healthy
+		cluster.ControlPlane = nil // the last observation would appear healthy
 	}
 	if len(s.Stages) > 0 && s.Sync == status.Progressing {
-		c.EstimatedEnd = b.now().Add(s.StagesDuration)
+		cluster.EstimatedEnd = b.now().Add(s.StagesDuration)
 	}
-	b.statuses[s.Name] = c
+
+	b.statuses[s.Name] = cluster
 	b.notifyChangeLocked()
 }
 
@@ -143,13 +146,16 @@ func (b *Board) SetHead(commit Commit, units map[string]manifests.Unit, extraClu
 			head.clusters = append(head.clusters, c.Name)
 		}
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if len(head.Problems) > 0 { // an invalid manifest may be why a cluster is missing, so keep the previous clusters
 		head.clusters = append(head.clusters, b.head.clusters...)
 	}
 	slices.Sort(head.clusters)
 	head.clusters = slices.Compact(head.clusters)
+
 	head.Warning = b.head.Warning
 	b.head = head
 	b.notifyChangeLocked()
@@ -174,6 +180,7 @@ func (rec boardRecorder) Begin(r audit.Record) error {
 	if err := rec.Recorder.Begin(r); err != nil {
 		return err
 	}
+
 	subject := rec.subject(r.Commit)
 	rec.updateBoard(r.Cluster, func(b *Board) error {
 		run := b.planned[r.Cluster]
@@ -213,6 +220,7 @@ func (rec boardRecorder) Interrupt(ctx context.Context, cluster, reason string) 
 		if !begun {
 			return nil
 		}
+
 		run.Record.Result = audit.Interrupted
 		run.Record.Reason = reason
 		run.Record.Ended = b.now()
@@ -226,6 +234,7 @@ func (rec boardRecorder) Interrupt(ctx context.Context, cluster, reason string) 
 func (rec boardRecorder) updateBoard(cluster string, change func(*Board) error) {
 	rec.board.mu.Lock()
 	defer rec.board.mu.Unlock()
+
 	err := change(rec.board)
 	rec.board.notifyChangeLocked()
 	if err != nil {
@@ -253,6 +262,7 @@ func (b *Board) finishRunLocked(r audit.Record, subject string) error {
 	}
 	run.Record = r
 	run.Subject = subject
+
 	if before := b.store.finishedRuns(r.Cluster, 1); len(before) > 0 && run.isRepeatOf(before[0]) {
 		return b.store.remove(run)
 	}
@@ -261,18 +271,19 @@ func (b *Board) finishRunLocked(r audit.Record, subject string) error {
 
 // clusterLocked returns a cluster's status with its pause, rollouts, backups and running reconcile. b.mu must be locked.
 func (b *Board) clusterLocked(name string) Cluster {
-	c, known := b.statuses[name]
+	cluster, known := b.statuses[name]
 	if !known {
-		c = Cluster{Status: status.NotReconciled(name)}
+		cluster = Cluster{Status: status.NotReconciled(name)}
 	}
-	c.Running = nil
-	c.Pause = b.pauses[name]
-	c.Rollouts = b.rollouts[name]
-	c.Backups = b.backups[name]
+
+	cluster.Running = nil
+	cluster.Pause = b.pauses[name]
+	cluster.Rollouts = b.rollouts[name]
+	cluster.Backups = b.backups[name]
 	if run, isRunning := b.running[name]; isRunning {
-		c.Running = &run
+		cluster.Running = &run
 	}
-	return c
+	return cluster
 }
 
 // listClusters returns the managed clusters, most urgent first, and the head. others names the clusters that
@@ -280,14 +291,17 @@ func (b *Board) clusterLocked(name string) Cluster {
 func (b *Board) listClusters() (all []Cluster, head Head, others []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	names := slices.Collect(maps.Keys(b.running))
 	names = append(names, b.head.clusters...)
 	slices.Sort(names)
 	names = slices.Compact(names)
+
 	for _, name := range names {
 		all = append(all, b.clusterLocked(name))
 	}
 	slices.SortStableFunc(all, func(a, b Cluster) int { return status.Compare(a.Status, b.Status) })
+
 	others = slices.DeleteFunc(b.store.listClusters(), func(name string) bool { return slices.Contains(names, name) })
 	return all, b.head, others
 }

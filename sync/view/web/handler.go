@@ -42,6 +42,7 @@ type Config struct {
 func Handler(c Config) http.Handler {
 	l := newLinks(c.PublicURL)
 	mux := http.NewServeMux()
+
 	mux.HandleFunc("GET /healthz", probeHandler(c.Health.Alive))
 	mux.HandleFunc("GET /readyz", probeHandler(c.Health.Ready))
 	mux.Handle("GET /metrics", c.Metrics)
@@ -50,6 +51,7 @@ func Handler(c Config) http.Handler {
 			http.ServeFileFS(w, r, embeddedFiles, "pages/"+path.Base(file))
 		})
 	}
+
 	mux.HandleFunc("GET /api/events", c.Board.serveEvents)
 	mux.HandleFunc("POST /clusters/{cluster}/check", c.operatorAction(l, c.Check != nil, c.handleCheck))
 	mux.HandleFunc("POST /clusters/{cluster}/pause", c.operatorAction(l, c.Pause != nil, c.handlePause))
@@ -58,6 +60,7 @@ func Handler(c Config) http.Handler {
 		mux.HandleFunc("GET "+cmp.Or(v.path, path), l.serveHTML(v))
 		mux.HandleFunc("GET /api"+path, l.serveJSON(v))
 	}
+
 	authorize := requireLoopback
 	if c.SignIn != nil {
 		authorize = (&authenticator{SignIn: *c.SignIn, links: l, sessions: map[string]session{}}).requireSignIn
@@ -113,6 +116,7 @@ func (c Config) operatorAction(l links, available bool, act func(r *http.Request
 			http.NotFound(w, r)
 			return
 		}
+
 		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 		switch err := act(r, cluster); {
 		case errors.Is(err, errNoReason):
@@ -198,11 +202,13 @@ func (l links) writeView(w http.ResponseWriter, r *http.Request, v view, content
 		http.Error(w, notFoundMessage, http.StatusNotFound)
 		return
 	}
+
 	var body bytes.Buffer
 	if err := encode(&body, p); err != nil {
 		http.Error(w, fmt.Sprintf("Cannot render the page: %v", err), http.StatusInternalServerError)
 		return
 	}
+
 	w.Header().Set("Content-Type", contentType+"; charset=utf-8")
 	w.Write(bytes.Map(dropUnprintable, body.Bytes()))
 }
@@ -210,7 +216,8 @@ func (l links) writeView(w http.ResponseWriter, r *http.Request, v view, content
 // writeMessagePage responds with a page that has a title, one sentence and a link to the list of clusters.
 func (l links) writeMessagePage(w http.ResponseWriter, code int, title, text string) {
 	var body bytes.Buffer
-	_ = templates.ExecuteTemplate(&body, "said", page{links: l, Title: title, Path: []breadcrumb{{Name: title}}, Data: text}) // cannot fail: the data are plain strings
+	// This cannot fail, because the data are plain strings.
+	_ = templates.ExecuteTemplate(&body, "said", page{links: l, Title: title, Path: []breadcrumb{{Name: title}}, Data: text})
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(code)
 	w.Write(bytes.Map(dropUnprintable, body.Bytes()))

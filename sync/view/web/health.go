@@ -92,6 +92,7 @@ func (h *Health) Alive() error { return h.Watchdog.Check() }
 func (h *Health) Ready() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	switch {
 	case h.standby && h.unreadyReason == "":
 		return nil

@@ -19,16 +19,20 @@ func (b *Board) serveEvents(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer the events
 	controller := http.NewResponseController(w)
+
 	for event := "changed"; ; { // the board may have changed between the page load and this request
+		// The channel is taken before the event is sent, so that no change during the pause below is missed.
 		changed := b.nextChange()
 		if _, err := fmt.Fprintf(w, "data: %s\n\n", event); err != nil || controller.Flush() != nil {
 			return
 		}
+
 		select {
 		case <-time.After(minEventInterval):
 		case <-r.Context().Done():
 			return
 		}
+
 		select {
 		case <-changed:
 			event = "changed"

@@ -74,6 +74,7 @@ func formatMargins(all []render.Margin) string {
 		m.Etcd = "etcd"
 		unnamed = append(unnamed, m.String())
 	}
+
 	if unnamed = slices.Compact(unnamed); len(unnamed) == 1 {
 		return unnamed[0]
 	}
@@ -160,6 +161,7 @@ func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
 	if i < 0 {
 		return page{}, false
 	}
+
 	return page{
 		Title: cluster,
 		State: all[i].Tone(),
@@ -178,6 +180,7 @@ func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
 func (b *Board) historyPage(cluster, commit string) (page, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	var data struct {
 		Cluster string   `json:"cluster"`
 		Commit  string   `json:"commit,omitempty"`
@@ -186,11 +189,13 @@ func (b *Board) historyPage(cluster, commit string) (page, bool) {
 	}
 	data.Cluster = cluster
 	data.Commit = commit
+
 	p := page{Title: "History of " + cluster, Path: []breadcrumb{{cluster, "clusters/" + cluster}, {Name: "History"}}}
 	if commit != "" {
 		p.Title = cluster + " at " + shortHash(commit)
 		p.Path = []breadcrumb{p.Path[0], {"History", "runs/" + cluster}, {Name: shortHash(commit)}}
 	}
+
 	matchesCommit := func(hash string) bool { return commit == "" || commit == hash }
 	current := b.clusterLocked(cluster)
 	_, hasStatus := b.statuses[cluster]
@@ -199,7 +204,10 @@ func (b *Board) historyPage(cluster, commit string) (page, bool) {
 	if statusMatches || runningMatches {
 		data.Now = &current
 	}
-	data.Runs = append([]Run{}, slices.DeleteFunc(b.store.finishedRuns(cluster, maxRunsPerCluster), func(r Run) bool { return !matchesCommit(r.Record.Commit) })...)
+
+	data.Runs = append([]Run{}, slices.DeleteFunc(b.store.finishedRuns(cluster, maxRunsPerCluster), func(r Run) bool {
+		return !matchesCommit(r.Record.Commit)
+	})...)
 	p.Data = data
 	return p, data.Now != nil || len(data.Runs) > 0
 }
@@ -208,15 +216,22 @@ func (b *Board) historyPage(cluster, commit string) (page, bool) {
 func (b *Board) runPage(cluster, commit, id string) (page, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	runs := append(b.store.finishedRuns(cluster, maxRunsPerCluster), b.running[cluster])
 	i := slices.IndexFunc(runs, func(r Run) bool { return r.Record.ID == id && r.Record.Commit == commit })
 	if i < 0 {
 		return page{}, false
 	}
+
 	began := runs[i].Record.Began.UTC().Format("2006-01-02 15:04:05")
 	return page{
 		Title: "Reconcile of " + cluster + " at " + shortHash(commit) + ", " + began,
 		Data:  runs[i],
-		Path:  []breadcrumb{{cluster, "clusters/" + cluster}, {"History", "runs/" + cluster}, {shortHash(commit), "runs/" + cluster + "/" + commit}, {Name: began}},
+		Path: []breadcrumb{
+			{cluster, "clusters/" + cluster},
+			{"History", "runs/" + cluster},
+			{shortHash(commit), "runs/" + cluster + "/" + commit},
+			{Name: began},
+		},
 	}, true
 }

@@ -59,10 +59,12 @@ func (s *Plans) writeAndPrune(p render.Page) error {
 	if err != nil {
 		return err
 	}
+
 	if len(p.Plan) > maxPlanText {
 		kept := p.Plan[:maxPlanText]
 		p.Plan = kept[:strings.LastIndexByte(kept, '\n')+1] + "Cut here: the plan is too long for this page.\n"
 	}
+
 	if err := durable.WriteJSON(file, p); err != nil {
 		return err
 	}
@@ -75,6 +77,7 @@ func (s *Plans) pruneOldest() error {
 	if err != nil || len(files) <= maxPlans {
 		return err
 	}
+
 	var errs []error
 	for _, file := range sortByAge(files)[:len(files)-maxPlans] {
 		errs = append(errs, os.Remove(file))
@@ -91,6 +94,7 @@ func sortByAge(files []string) []string {
 			modified[file] = info.ModTime()
 		}
 	}
+
 	slices.SortFunc(files, func(a, b string) int { return cmp.Or(modified[a].Compare(modified[b]), cmp.Compare(a, b)) })
 	return files
 }
@@ -108,6 +112,7 @@ func (s *Plans) listByCommit(head string) []render.Page {
 	if !commitHashPattern.MatchString(head) {
 		return nil
 	}
+
 	files, _ := filepath.Glob(filepath.Join(s.dir, head, "*.json")) // Glob fails only for a malformed pattern
 	var all []render.Page
 	for _, file := range files {
@@ -124,6 +129,7 @@ func (s *Plans) listByCluster(cluster string) []render.Page {
 	if s == nil || !clusterNamePattern.MatchString(cluster) {
 		return nil
 	}
+
 	files, _ := filepath.Glob(filepath.Join(s.dir, "*", cluster+".json")) // Glob fails only for a malformed pattern
 	var all []render.Page
 	for _, file := range slices.Backward(sortByAge(files)) {

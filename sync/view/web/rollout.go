@@ -32,6 +32,7 @@ func (b *Board) SetAuditFailure(why condition.Condition) {
 			Remedy:  why.Remedy(),
 		}
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !reflect.DeepEqual(b.head.Warning, warning) {
@@ -46,6 +47,7 @@ func (c Cluster) ActiveRollout() *rollouts.Record {
 	if len(c.Rollouts) == 0 {
 		return nil
 	}
+
 	latest := &c.Rollouts[0]
 	stillHalted := latest.State == rollouts.Halted && !c.Applied
 	if latest.IsOpen() || stillHalted {

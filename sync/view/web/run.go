@@ -61,6 +61,7 @@ func (r Run) isRepeatOf(previous Run) bool {
 	if r.Record.Result == audit.Changed || r.Done() > 0 {
 		return false
 	}
+
 	sameOutcome := r.Record.Result == previous.Record.Result && r.Record.Code == previous.Record.Code
 	sameStep := func(a, b audit.Step) bool { return a.Ref == b.Ref && a.Code == b.Code }
 	return r.Record.Commit == previous.Record.Commit && sameOutcome && slices.EqualFunc(r.Record.Steps, previous.Record.Steps, sameStep)

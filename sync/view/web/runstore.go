@@ -49,6 +49,7 @@ func (s runStore) writeAndPrune(r Run) error {
 	if err := s.write(r); err != nil {
 		return err
 	}
+
 	files := s.listFiles(r.Record.Cluster)
 	var errs []error
 	for _, file := range files[:max(0, len(files)-maxRunsPerCluster)] {
@@ -85,6 +86,7 @@ func (s runStore) finishedRuns(cluster string, limit int) []Run {
 	if !clusterNamePattern.MatchString(cluster) {
 		return nil
 	}
+
 	var runs []Run
 	for _, file := range slices.Backward(s.listFiles(cluster)) {
 		if len(runs) == limit {
@@ -104,6 +106,7 @@ func (s runStore) open() error {
 	if err := durable.MakeCacheDir(filepath.Dir(s.dir), s.dir); err != nil {
 		return fmt.Errorf("pages: %w", err)
 	}
+
 	files := s.listFiles("*")
 	for i, file := range files {
 		var run Run
@@ -111,6 +114,7 @@ func (s runStore) open() error {
 		expectedPath, pathErr := s.filePath(run)
 		isValid := err == nil && pathErr == nil && expectedPath == file
 		overLimit := i < len(files)-maxRunsTotal
+
 		switch {
 		case !isValid || overLimit:
 			err = os.RemoveAll(file) // a temporary file no longer exists if this loop has just rewritten its run

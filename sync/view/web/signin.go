@@ -74,7 +74,9 @@ func requireLoopback(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)
 		if !slices.Contains(publicPaths, r.URL.Path) && (err != nil || !from.Addr().Unmap().IsLoopback()) {
-			http.Error(w, "Without sign-in, the UI is only served to localhost. Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md.", http.StatusForbidden)
+			http.Error(w,
+				"Without sign-in, the UI is only served to localhost. Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md.",
+				http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, withUser(r, user{Operator: true}))
@@ -121,10 +123,12 @@ func (a *authenticator) authenticate(r *http.Request) (user, error) {
 	if token, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); isBearer {
 		return a.verifyIDToken(r.Context(), token, "")
 	}
+
 	cookie, err := r.Cookie(sessionCookie)
 	if err != nil {
 		return user{}, errors.New("sign in first")
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s, known := a.sessions[cookie.Value]
@@ -142,6 +146,7 @@ func (a *authenticator) startSignIn(w http.ResponseWriter, r *http.Request) {
 		a.writeMessagePage(w, http.StatusBadGateway, "You cannot sign in now", err.Error())
 		return
 	}
+
 	state := rand.Text()
 	verifier := oauth2.GenerateVerifier()
 	a.setCookie(w, attemptCookiePrefix+state, verifier+"."+url.QueryEscape(r.URL.Path), signInTimeout)
@@ -156,12 +161,14 @@ func (a *authenticator) handleCallback(w http.ResponseWriter, r *http.Request) {
 		a.writeMessagePage(w, http.StatusForbidden, "You are not signed in", err.Error())
 		return
 	}
+
 	id := rand.Text()
 	now := time.Now()
 	a.mu.Lock()
 	maps.DeleteFunc(a.sessions, func(_ string, s session) bool { return now.After(s.expires) })
 	a.sessions[id] = session{u, now.Add(sessionLifetime)}
 	a.mu.Unlock()
+
 	a.setCookie(w, sessionCookie, id, sessionLifetime)
 	a.setCookie(w, attemptCookiePrefix+r.FormValue("state"), "", -time.Second)
 	http.Redirect(w, r, a.Link(returnPath), http.StatusFound)
@@ -175,10 +182,12 @@ func (a *authenticator) finishSignIn(r *http.Request) (u user, returnPath string
 	if err != nil || state == "" {
 		return u, "", errors.New("the sign-in was started in another browser, or has expired")
 	}
+
 	verifier, path, _ := strings.Cut(cookie.Value, ".")
 	if refused := r.FormValue("error"); refused != "" {
 		return u, "", fmt.Errorf("the identity provider says %s", cmp.Or(r.FormValue("error_description"), refused))
 	}
+
 	client, err := a.oauthConfig(r.Context())
 	if err != nil {
 		return u, "", err
@@ -187,10 +196,12 @@ func (a *authenticator) finishSignIn(r *http.Request) (u user, returnPath string
 	if err != nil {
 		return u, "", fmt.Errorf("the identity provider does not confirm it: %w", err)
 	}
+
 	idToken, _ := token.Extra("id_token").(string)
 	if u, err = a.verifyIDToken(r.Context(), idToken, state); err != nil {
 		return u, "", err
 	}
+
 	returnPath, err = url.QueryUnescape(path)
 	return u, returnPath, err
 }
@@ -206,16 +217,20 @@ func (a *authenticator) verifyIDToken(ctx context.Context, raw, nonce string) (u
 	if err != nil {
 		return user{}, err
 	}
+
 	claims := map[string]any{}
 	if err := token.Claims(&claims); err != nil || (nonce != "" && token.Nonce != nonce) {
 		return user{}, errors.Join(errors.New("the identity provider's token is of another sign-in"), err)
 	}
+
+	// The last of these claims that is set wins.
 	name := token.Subject
 	for _, claim := range []string{"name", "preferred_username", "email"} {
 		if text, _ := claims[claim].(string); text != "" {
 			name = text
 		}
 	}
+
 	groups, _ := claims[cmp.Or(a.GroupsClaim, "groups")].([]any)
 	isMemberOfAny := func(allowed []string) bool {
 		return slices.ContainsFunc(allowed, func(group string) bool { return group == "*" || slices.Contains(groups, any(group)) })
@@ -233,6 +248,7 @@ func (a *authenticator) discoverProvider(ctx context.Context) (*oidc.Provider, e
 		return nil, fmt.Errorf("the identity provider does not answer: %w", err)
 	}
 	defer a.providerMu.Unlock()
+
 	if a.provider == nil {
 		provider, err := oidc.NewProvider(withProviderClient(context.WithoutCancel(ctx)), a.Issuer)
 		if err != nil {
@@ -264,6 +280,7 @@ func (a *authenticator) oauthConfig(ctx context.Context) (oauth2.Config, error) 
 	if err != nil {
 		return oauth2.Config{}, err
 	}
+
 	secret, err := a.Secret()
 	scopes := []string{oidc.ScopeOpenID, "profile", "email"}
 	var metadata struct {
@@ -273,6 +290,7 @@ func (a *authenticator) oauthConfig(ctx context.Context) (oauth2.Config, error) 
 	if provider.Claims(&metadata) == nil && slices.Contains(metadata.Scopes, "groups") {
 		scopes = append(scopes, "groups")
 	}
+
 	return oauth2.Config{
 		ClientID:     a.ClientID,
 		ClientSecret: secret,
@@ -288,6 +306,7 @@ func (a *authenticator) signOut(w http.ResponseWriter, r *http.Request) {
 		delete(a.sessions, cookie.Value)
 		a.mu.Unlock()
 	}
+
 	a.setCookie(w, sessionCookie, "", -time.Second)
 	a.writeMessagePage(w, http.StatusOK, "You are signed out", "You are still signed in at your identity provider.")
 }
