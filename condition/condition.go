@@ -109,6 +109,7 @@ func Of(code Code, args ...any) Condition {
 		default:
 			value = fmt.Sprint(value)
 		}
+
 		if c.Args == nil {
 			c.Args = map[string]any{}
 		}
@@ -122,6 +123,7 @@ func Join(all []Condition) Condition {
 	if len(all) == 0 {
 		return Condition{}
 	}
+
 	first := all[0]
 	for _, c := range all[1:] {
 		first = first.Suffix("; " + c.String())
@@ -217,6 +219,7 @@ func (c Condition) Cause() string {
 	if c.Decoded != nil {
 		return c.withAffixes(c.Decoded.Cause)
 	}
+
 	cause, _ := strings.CutSuffix(definitions[c.Code].message, "{do}")
 	return c.withAffixes(c.expand(strings.TrimRight(cause, " ;:,")))
 }
@@ -279,6 +282,7 @@ func (c *Condition) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &e); err != nil {
 		return err
 	}
+
 	*c = Condition(e.plainCondition)
 	c.Decoded = &e.Sentences
 	return nil

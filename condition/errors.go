@@ -51,12 +51,15 @@ func Recover(err *error) {
 	if bug == nil {
 		return
 	}
+
+	// Skip the frames of the runtime's panic handling, to name the line that panicked.
 	callers := make([]uintptr, 16)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])
 	frame, more := frames.Next()
 	for more && strings.HasPrefix(frame.Function, "runtime.") {
 		frame, more = frames.Next()
 	}
+
 	*err = Fail(Of(ReconcileCrashed, "what", "the reconcile stopped", "detail", fmt.Sprintf("%v, at %s:%d", bug, frame.File, frame.Line)))
 }
 
