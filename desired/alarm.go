@@ -29,10 +29,12 @@ func (m manifest) buildAlarms(rendered topology.Topology) []topology.Resource {
 	if !m.wantsAlarms() {
 		return nil
 	}
+
 	var alarms []topology.Resource
 	for _, g := range topology.ControlPlaneGroups(rendered) {
 		alarms = append(alarms, m.lostInstancesAlarm(g))
 	}
+
 	for _, l := range topology.Of[topology.Listener](rendered) {
 		// With a certificate there are two API listeners: one terminates TLS, and the other forwards it unchanged.
 		target, _ := topology.Find[topology.TargetGroup](rendered, l.TargetGroup)
@@ -62,7 +64,12 @@ func (m manifest) withAlarmsTag(g kopsspec.InstanceGroup, tags topology.Tags) to
 // when the metric has no data, which happens when the group is deleted.
 func (m manifest) lostInstancesAlarm(g topology.AutoScalingGroup) topology.Alarm {
 	name := g.Tags[topology.TagGroup]
-	a := m.newAlarm("instances-lost/"+name, fmt.Sprintf("Control-plane instances of %s are gone and were not replaced: its etcd members are missing.", name), instancesLostMinutes)
+	a := m.newAlarm(
+		"instances-lost/"+name,
+		fmt.Sprintf("Control-plane instances of %s are gone and were not replaced: its etcd members are missing.", name),
+		instancesLostMinutes,
+	)
+
 	a.Watches = g.Ref()
 	a.Namespace = topology.NamespaceAutoScaling
 	a.Metric = "GroupInServiceInstances"
@@ -76,7 +83,9 @@ func (m manifest) lostInstancesAlarm(g topology.AutoScalingGroup) topology.Alarm
 // apiUnhealthyAlarm returns an alarm that fires when any API server fails the load balancer's health check. It uses the maximum
 // over the zones, because without cross-zone load balancing each zone counts only its own targets.
 func (m manifest) apiUnhealthyAlarm(l topology.Listener) topology.Alarm {
-	a := m.newAPIAlarm("api-unhealthy/", l, "API servers do not answer the load balancer, which sends clients to the others.", apiUnhealthyMinutes)
+	a := m.newAPIAlarm("api-unhealthy/", l,
+		"API servers do not answer the load balancer, which sends clients to the others.",
+		apiUnhealthyMinutes)
 	a.Metric = "UnHealthyHostCount"
 	a.Statistic = "Maximum"
 	a.Comparison = topology.AtLeast
@@ -136,7 +145,8 @@ func validateTopicARN(m manifest, value string) string {
 	case parts == nil:
 		return strconv.Quote(value) + " is not the ARN of an SNS topic; write arn:" + m.partition() + ":sns:REGION:ACCOUNT:NAME"
 	case m.region != "" && (parts[1] != m.partition() || parts[2] != m.region):
-		return fmt.Sprintf("the topic is in %s of %s, and alarms of a cluster in %s can only be sent to a topic there; name one of that region", parts[2], parts[1], m.region)
+		return fmt.Sprintf("the topic is in %s of %s, and alarms of a cluster in %s can only be sent to a topic there; name one of that region",
+			parts[2], parts[1], m.region)
 	}
 	return ""
 }

@@ -29,72 +29,195 @@ type annotation struct {
 // may have, without the prefix.
 var (
 	clusterAnnotations = map[string]annotation{
-		"deletion":  {validateClusterName, "the cluster's name", "Deletes the cluster and every resource it owns ([deleting a cluster](#deleting-a-cluster))"},
-		"paused":    {validateNotBlank, "your reason for pausing; `false` does not pause", "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](#pausing))"},
-		"prune":     {validateBool, "`true` (default), `false`", "Set to `false` to keep resources that you remove from the manifests"},
-		alarmsTopic: {validateTopicARN, "the ARN of an SNS topic in the cluster's region", "Creates [CloudWatch alarms](#alarms) for the cluster that notify this topic"},
+		"deletion": {
+			validateClusterName,
+			"the cluster's name",
+			"Deletes the cluster and every resource it owns ([deleting a cluster](#deleting-a-cluster))",
+		},
+		"paused": {
+			validateNotBlank,
+			"your reason for pausing; `false` does not pause",
+			"Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](#pausing))",
+		},
+		"prune": {
+			validateBool,
+			"`true` (default), `false`",
+			"Set to `false` to keep resources that you remove from the manifests",
+		},
+		alarmsTopic: {
+			validateTopicARN,
+			"the ARN of an SNS topic in the cluster's region",
+			"Creates [CloudWatch alarms](#alarms) for the cluster that notify this topic",
+		},
 
-		confirmAnnotation: {validateConfirmations, "IDs that a plan or a status prints, separated by commas: `drift-3fa2b81c90de`",
-			"Confirms one action once, such as a restore, the retry of a halted rollout or the correction of drift. An ID that matches nothing has no effect ([confirmations](../how-to/confirm-an-action.md))"},
+		confirmAnnotation: {
+			validateConfirmations,
+			"IDs that a plan or a status prints, separated by commas: `drift-3fa2b81c90de`",
+			"Confirms one action once, such as a restore, the retry of a halted rollout or the correction of drift. An ID that matches nothing has no effect ([confirmations](../how-to/confirm-an-action.md))",
+		},
 
-		driftModes: {validateDriftPolicy, "`fix` (default) or `report`, optionally per risk class: `\"fix, rolling=report, destructive=report\"`",
-			"Sets what Quorate does when AWS is changed outside Git ([drift](../how-to/correct-drift.md))"},
-		driftSchedule: {validateDriftSchedule, "a cron expression: `\"CRON_TZ=Europe/Berlin */30 6-20 * * *\"`",
-			"Sets when to check for drift. Times are in UTC unless you give a time zone. Default: the service's `--drift` interval, ten minutes"},
+		driftModes: {
+			validateDriftPolicy,
+			"`fix` (default) or `report`, optionally per risk class: `\"fix, rolling=report, destructive=report\"`",
+			"Sets what Quorate does when AWS is changed outside Git ([drift](../how-to/correct-drift.md))",
+		},
+		driftSchedule: {
+			validateDriftSchedule,
+			"a cron expression: `\"CRON_TZ=Europe/Berlin */30 6-20 * * *\"`",
+			"Sets when to check for drift. Times are in UTC unless you give a time zone. Default: the service's `--drift` interval, ten minutes",
+		},
 
-		lifecycleOverrides: {validateLifecycleOverrides, "a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
-			"Marks resources that another team manages. Quorate only compares them, or ignores them ([ownership](../how-to/share-a-cluster.md#leave-resources-to-another-team))"},
-		removeUnmanaged: {validateUnmanagedPatterns, "`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
-			"Lists AWS resources that were added outside Git and that Quorate should remove. `exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none ([ownership](../how-to/share-a-cluster.md#remove-something-that-is-unmanaged))"},
+		lifecycleOverrides: {
+			validateLifecycleOverrides,
+			"a list, as for kops: `\"IAMRole=ExistsAndWarnIfChanges, SecurityGroupRule=Ignore\"`",
+			"Marks resources that another team manages. Quorate only compares them, or ignores them ([ownership](../how-to/share-a-cluster.md#leave-resources-to-another-team))",
+		},
+		removeUnmanaged: {
+			validateUnmanagedPatterns,
+			"`exposed`, or names from the plan: `\"exposed, iam-role/nodes.* inlinePolicies[old]\"`",
+			"Lists AWS resources that were added outside Git and that Quorate should remove. `exposed` stands for all such security group rules that open SSH, the API or etcd. Default: none ([ownership](../how-to/share-a-cluster.md#remove-something-that-is-unmanaged))",
+		},
 
-		verifyBackups: {validateVerifyInterval, "`true` (every six hours), `false` (default), or an interval of at least 15 minutes: `\"1h\"`",
-			"Has the service download the newest etcd backups, which hold all Secrets, and test that they can be restored ([backups](../how-to/verify-backups.md))"},
+		verifyBackups: {
+			validateVerifyInterval,
+			"`true` (every six hours), `false` (default), or an interval of at least 15 minutes: `\"1h\"`",
+			"Has the service download the newest etcd backups, which hold all Secrets, and test that they can be restored ([backups](../how-to/verify-backups.md))",
+		},
 
-		shareAnnotation: {validateShares, "a list of `KIND=CLUSTER`: `\"instance-profile=green.example.com\"`",
-			"lets another cluster use something that belongs to this one ([sharing](../how-to/share-a-cluster.md#share-something-between-clusters))"},
+		shareAnnotation: {
+			validateShares,
+			"a list of `KIND=CLUSTER`: `\"instance-profile=green.example.com\"`",
+			"lets another cluster use something that belongs to this one ([sharing](../how-to/share-a-cluster.md#share-something-between-clusters))",
+		},
 
-		rollAt: {validateTimestamp, "a timestamp: `\"2026-11-21T22:00:00Z\"`", "At that time, starts replacing all instances that were launched before it"},
-		maxInstanceAge: {validateInstanceAge, "a duration of at least 24 hours: `\"720h\"`",
-			"Replaces instances older than this with a normal rolling update"},
-		readyWithin: {validateReadyWithin, "a duration of at least five minutes: `\"20m\"`",
-			"Sets how long a rollout waits for a new instance, a failing pod or a failing check to become healthy before it halts. Default: 15 minutes, as in kops"},
-		parallelGroups: {validateGroupCount, "a number: `\"3\"`", "Sets how many worker groups are updated at once, after the first new node is healthy. Default: one, as in kops"},
-		ignoreHealth: {validateHealthSubjects, "a list: `\"kube-system/DaemonSet/cilium, check/error-rate\"`",
-			"Lists workloads, instances, addons and checks that may fail without stopping a rollout or holding the change back from later environments. Add `bake` to skip the wait after the first new node ([health](../how-to/protect-workloads.md))"},
-		upgradeStepVersions: {validateUpgradeSteps, "versions: `\"1.32.9,1.33.5\"`",
-			"Sets the intermediate versions of an upgrade across several Kubernetes minor versions. Default: the patch versions that the kops channel recommends"},
+		rollAt: {
+			validateTimestamp,
+			"a timestamp: `\"2026-11-21T22:00:00Z\"`",
+			"At that time, starts replacing all instances that were launched before it",
+		},
+		maxInstanceAge: {
+			validateInstanceAge,
+			"a duration of at least 24 hours: `\"720h\"`",
+			"Replaces instances older than this with a normal rolling update",
+		},
+		readyWithin: {
+			validateReadyWithin,
+			"a duration of at least five minutes: `\"20m\"`",
+			"Sets how long a rollout waits for a new instance, a failing pod or a failing check to become healthy before it halts. Default: 15 minutes, as in kops",
+		},
+		parallelGroups: {
+			validateGroupCount,
+			"a number: `\"3\"`",
+			"Sets how many worker groups are updated at once, after the first new node is healthy. Default: one, as in kops",
+		},
+		ignoreHealth: {
+			validateHealthSubjects,
+			"a list: `\"kube-system/DaemonSet/cilium, check/error-rate\"`",
+			"Lists workloads, instances, addons and checks that may fail without stopping a rollout or holding the change back from later environments. Add `bake` to skip the wait after the first new node ([health](../how-to/protect-workloads.md))",
+		},
+		upgradeStepVersions: {
+			validateUpgradeSteps,
+			"versions: `\"1.32.9,1.33.5\"`",
+			"Sets the intermediate versions of an upgrade across several Kubernetes minor versions. Default: the patch versions that the kops channel recommends",
+		},
 
-		replaceVolume: {validateVolumeIDs, "ids: `\"vol-0a1b2c3d\"`",
-			"Gives the etcd member on this volume a new, empty one, which it fills from the other members. It acts once, and keeps the old volume ([replace an etcd member](../how-to/replace-an-etcd-member.md))"},
-		restoreAnnotation: {validateRestore, "a backup of etcd main, or a time: `\"2026-11-21T22:00:00Z\"`",
-			"Restores etcd from that backup, or from the last one before that time. It needs a confirmation ([restoring](../how-to/restore-etcd.md))"},
-		allowDowntime: {validateBool, "`true`, `false` (default)",
-			"Lets Quorate take the API and etcd down, either to [stop the cluster](../how-to/scale-to-zero.md) or to replace its only control-plane node. It has no effect on rollouts with several control-plane nodes"},
-		cloudOnly: {validateBool, "`true`, `false` (default)",
-			"Lets Quorate terminate workers undrained if it has no [access to Kubernetes](../how-to/access-kubernetes.md), like `kops rolling-update cluster --cloudonly`"},
-		refreshImage: {validateNotBlank, "any new text: `\"CVE-2026-1234\"`", "Resolves the image name of every group to an AMI again, once ([images](../how-to/update-images.md))"},
-		followImage:  {validateBool, "`true`, `false` (default)", "Rolls out newer images without a commit. The maintenance windows in `quorate.yaml` still apply ([images](../how-to/update-images.md))"},
-		kopsVersion: {validateKopsVersion, "a version: `1.36.2`",
-			"Moves the cluster to this kops version, which must be [installed](../how-to/install-kops.md). Default: the cluster keeps its current version"},
-		snapshotMaxAge: {validateSnapshotAge, "a duration from five minutes to 24 hours: `\"1h\"`",
-			"Sets how recent the etcd snapshot must be before a control-plane node is replaced. Default: 30 minutes ([restoring](../how-to/restore-etcd.md))"},
-		defragThreshold: {validateDefragThreshold, "a percentage from 1 to 90, `\"50\"` by default, or `\"off\"`",
-			"Defragments an etcd member when its database reaches this share of the quota, and a quarter of it is unused ([etcd maintenance](../how-to/maintain-etcd.md))"},
-		defragSchedule: {validateDefragSchedule, "a cron expression: `\"0 3 * * SUN\"`",
-			"Also defragments etcd at these times, if a maintenance window is open. Times are in UTC unless you give a time zone. Default: never"},
+		replaceVolume: {
+			validateVolumeIDs,
+			"ids: `\"vol-0a1b2c3d\"`",
+			"Gives the etcd member on this volume a new, empty one, which it fills from the other members. It acts once, and keeps the old volume ([replace an etcd member](../how-to/replace-an-etcd-member.md))",
+		},
+		restoreAnnotation: {
+			validateRestore,
+			"a backup of etcd main, or a time: `\"2026-11-21T22:00:00Z\"`",
+			"Restores etcd from that backup, or from the last one before that time. It needs a confirmation ([restoring](../how-to/restore-etcd.md))",
+		},
+		allowDowntime: {
+			validateBool,
+			"`true`, `false` (default)",
+			"Lets Quorate take the API and etcd down, either to [stop the cluster](../how-to/scale-to-zero.md) or to replace its only control-plane node. It has no effect on rollouts with several control-plane nodes",
+		},
+		cloudOnly: {
+			validateBool,
+			"`true`, `false` (default)",
+			"Lets Quorate terminate workers undrained if it has no [access to Kubernetes](../how-to/access-kubernetes.md), like `kops rolling-update cluster --cloudonly`",
+		},
+		refreshImage: {
+			validateNotBlank,
+			"any new text: `\"CVE-2026-1234\"`",
+			"Resolves the image name of every group to an AMI again, once ([images](../how-to/update-images.md))",
+		},
+		followImage: {
+			validateBool,
+			"`true`, `false` (default)",
+			"Rolls out newer images without a commit. The maintenance windows in `quorate.yaml` still apply ([images](../how-to/update-images.md))",
+		},
+		kopsVersion: {
+			validateKopsVersion,
+			"a version: `1.36.2`",
+			"Moves the cluster to this kops version, which must be [installed](../how-to/install-kops.md). Default: the cluster keeps its current version",
+		},
+		snapshotMaxAge: {
+			validateSnapshotAge,
+			"a duration from five minutes to 24 hours: `\"1h\"`",
+			"Sets how recent the etcd snapshot must be before a control-plane node is replaced. Default: 30 minutes ([restoring](../how-to/restore-etcd.md))",
+		},
+		defragThreshold: {
+			validateDefragThreshold,
+			"a percentage from 1 to 90, `\"50\"` by default, or `\"off\"`",
+			"Defragments an etcd member when its database reaches this share of the quota, and a quarter of it is unused ([etcd maintenance](../how-to/maintain-etcd.md))",
+		},
+		defragSchedule: {
+			validateDefragSchedule,
+			"a cron expression: `\"0 3 * * SUN\"`",
+			"Also defragments etcd at these times, if a maintenance window is open. Times are in UTC unless you give a time zone. Default: never",
+		},
 	}
 	groupAnnotations = map[string]annotation{
-		cpuTarget: {validateCPUTarget, "a percentage above 0, up to 100: `\"60\"`",
-			"Has AWS scale the group between `minSize` and `maxSize` to keep average CPU usage near this value"},
-		drainForceAfter: {validateDrainTimeout, "a duration of at least five minutes: `\"2h\"`",
-			"If a drain takes longer than this, deletes the remaining pods regardless of their PodDisruptionBudgets, and stops waiting for those that do not terminate. Default: never"},
-		drainUnmanaged: {validateBool, "`true`, `false` (default)", "Lets a drain delete pods that have no controller to recreate them"},
-		rollAt:         {validateTimestamp, "as on the Cluster", "Applies to this group only. A value on the Cluster also applies"},
-		maxInstanceAge: {validateInstanceAge, "as on the Cluster", "Applies to this group only"},
-		readyWithin:    {validateReadyWithin, "as on the Cluster", "Applies to this group only"},
-		refreshImage:   {validateNotBlank, "as on the Cluster", "Applies to this group only. A value on the Cluster also applies"},
-		followImage:    {validateBool, "as on the Cluster", "Applies to this group only"},
-		allowDowntime:  {validateBool, "as on the Cluster", "Has the same effect when set on the group of the only control-plane node"},
+		cpuTarget: {
+			validateCPUTarget,
+			"a percentage above 0, up to 100: `\"60\"`",
+			"Has AWS scale the group between `minSize` and `maxSize` to keep average CPU usage near this value",
+		},
+		drainForceAfter: {
+			validateDrainTimeout,
+			"a duration of at least five minutes: `\"2h\"`",
+			"If a drain takes longer than this, deletes the remaining pods regardless of their PodDisruptionBudgets, and stops waiting for those that do not terminate. Default: never",
+		},
+		drainUnmanaged: {
+			validateBool,
+			"`true`, `false` (default)",
+			"Lets a drain delete pods that have no controller to recreate them",
+		},
+		rollAt: {
+			validateTimestamp,
+			"as on the Cluster",
+			"Applies to this group only. A value on the Cluster also applies",
+		},
+		maxInstanceAge: {
+			validateInstanceAge,
+			"as on the Cluster",
+			"Applies to this group only",
+		},
+		readyWithin: {
+			validateReadyWithin,
+			"as on the Cluster",
+			"Applies to this group only",
+		},
+		refreshImage: {
+			validateNotBlank,
+			"as on the Cluster",
+			"Applies to this group only. A value on the Cluster also applies",
+		},
+		followImage: {
+			validateBool,
+			"as on the Cluster",
+			"Applies to this group only",
+		},
+		allowDowntime: {
+			validateBool,
+			"as on the Cluster",
+			"Has the same effect when set on the group of the only control-plane node",
+		},
 	}
 )
 
@@ -170,7 +293,8 @@ func validateClusterName(m manifest, value string) string {
 	if value == m.Name() {
 		return ""
 	}
-	return strconv.Quote(value) + " is not the name of this cluster; to delete the cluster and all its resources write " + strconv.Quote(m.Name()) + ", to keep it remove the annotation"
+	return strconv.Quote(value) + " is not the name of this cluster; to delete the cluster and all its resources write " +
+		strconv.Quote(m.Name()) + ", to keep it remove the annotation"
 }
 
 // splitList splits a value at commas and white space. It returns nil if there are no items.
@@ -239,30 +363,31 @@ func annotationRule(m manifest, r *report) {
 }
 
 // checkAnnotations reports the annotations of one document that are misspelt, obsolete, unknown or have an invalid value.
-func checkAnnotations(m manifest, s kopsspec.Source, annotations map[string]string, known map[string]annotation, r *report) {
+func checkAnnotations(m manifest, source kopsspec.Source, annotations map[string]string, known map[string]annotation, r *report) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
 		shortName, hasPrefix := strings.CutPrefix(name, annotationPrefix)
 		if !hasPrefix {
 			if corrected, isMisspelt := correctMisspeltPrefix(name, known); isMisspelt {
-				r.errorf(s, `metadata.annotations["`+name+`"]`, "Quorate ignores this prefix; did you mean %s?", corrected)
+				r.errorf(source, `metadata.annotations["`+name+`"]`, "Quorate ignores this prefix; did you mean %s?", corrected)
 			}
 			continue
 		}
+
 		path := annotationPath(shortName)
 		definition, isKnown := known[shortName]
 		advice, isReplaced := replacedAnnotations[shortName]
 		switch {
 		case isReplaced:
-			r.errorf(s, path, "this annotation was replaced by %s; remove it, and %s", confirm.Annotation, advice)
+			r.errorf(source, path, "this annotation was replaced by %s; remove it, and %s", confirm.Annotation, advice)
 		case shortName == "scaling-schedule":
-			r.errorf(s, path, "this annotation is no longer supported; remove it, and create scheduled actions on the Auto Scaling group yourself")
+			r.errorf(source, path, "this annotation is no longer supported; remove it, and create scheduled actions on the Auto Scaling group yourself")
 		case shortName == "bootstrap":
-			r.warnf(s, path, "this annotation has no effect; remove it")
+			r.warnf(source, path, "this annotation has no effect; remove it")
 		case !isKnown:
-			r.errorf(s, path, "%s", unknownAnnotationMessage(shortName, known))
+			r.errorf(source, path, "%s", unknownAnnotationMessage(shortName, known))
 		default:
 			if problem := definition.validate(m, annotations[name]); problem != "" {
-				r.errorf(s, path, "%s", problem)
+				r.errorf(source, path, "%s", problem)
 			}
 		}
 	}
@@ -274,6 +399,7 @@ func correctMisspeltPrefix(name string, known map[string]annotation) (corrected 
 	if name == confirmAnnotation {
 		return confirm.Annotation, true
 	}
+
 	domain, rest, _ := strings.Cut(name, "/")
 	label, _, _ := strings.Cut(domain, ".")
 	_, exists := known[rest]
@@ -295,6 +421,7 @@ func unknownAnnotationMessage(name string, known map[string]annotation) string {
 	if suggestion, ok := kopsspec.SuggestName(name, maps.Keys(known)); ok {
 		return "there is no such annotation; did you mean " + annotationPrefix + suggestion + "?"
 	}
+
 	names := slices.Sorted(maps.Keys(known))
 	return "there is no such annotation; write one of " + annotationPrefix + strings.Join(names, ", "+annotationPrefix)
 }

@@ -35,6 +35,7 @@ type Cluster struct {
 	File string
 	// Region is the AWS region of the cluster's zones.
 	Region string
+
 	// Digest is a hash of the manifests' content. Changes of layout and comments do not affect it.
 	Digest string
 	// SpecDigest is Digest without quorate.dev/confirm, so a commit that only confirms a pending action does not change it.
@@ -44,16 +45,19 @@ type Cluster struct {
 	// FollowedImages lists, separated by spaces, the AMIs of the groups that get newer images without a commit
 	// (quorate.dev/follow-image). [Cluster.WithImages] sets it.
 	FollowedImages string
+
 	// KubernetesVersion is spec.kubernetesVersion, unless [Cluster.WithKubernetesVersion] has overridden it.
 	KubernetesVersion string
 	// UpgradeSteps are the intermediate Kubernetes versions of an upgrade, by minor version. They start as those of
 	// quorate.dev/upgrade-steps, and package reconcile picks the missing ones when it plans the upgrade. ReviewedSteps are the
 	// intermediate versions that reviewers were shown in a pull request with the same manifests.
 	UpgradeSteps, ReviewedSteps map[int]string
+
 	// Policy has the settings from the annotations of the Cluster document.
 	Policy Policy
 	// Rolling has the rolling update settings of each Auto Scaling group and node pool.
 	Rolling map[topology.Ref]topology.RollingUpdate
+
 	// Topology has the desired AWS resources. It is empty until kops has generated (rendered) them from the manifests; see
 	// [Cluster.WithTopology].
 	Topology topology.Topology
@@ -61,6 +65,7 @@ type Cluster struct {
 	ConfigBase string
 	// API is the public name of the API servers; empty for a cluster without DNS.
 	API string
+
 	// StoredManifests are the YAML documents that the state store has, and RenderedManifests those that kops would write there.
 	// Both are empty before the store was read.
 	StoredManifests, RenderedManifests []string
@@ -136,18 +141,21 @@ func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Validat
 		for _, rule := range rules {
 			rule.check(m, &r)
 		}
-		c := m.toCluster()
+
+		cluster := m.toCluster()
 		hasErrors := slices.ContainsFunc(r.problems[before:], isError) || m.hasDecodeErrors
 		if judge != nil && m.Spec.CloudProvider == cloudProviderAWS && m.isSafeForKops() {
 			var externalProblems []Problem
-			c, externalProblems = judge(c, hasErrors)
+			cluster, externalProblems = judge(cluster, hasErrors)
 			r.addUnlessDuplicate(externalProblems)
 			hasErrors = hasErrors || len(externalProblems) > 0
 		}
+
 		if !hasErrors {
-			clusters = append(clusters, c)
+			clusters = append(clusters, cluster)
 		}
 	}
+
 	kopsspec.SortProblems(r.problems)
 	slices.SortFunc(clusters, func(a, b Cluster) int { return cmp.Compare(a.Name, b.Name) })
 	return clusters, slices.Compact(r.problems)
@@ -232,6 +240,7 @@ func (r *report) addUnlessDuplicate(problems []Problem) {
 	for _, p := range r.problems {
 		seen[withoutMessage(p)] = true
 	}
+
 	for _, p := range problems {
 		if !seen[withoutMessage(p)] {
 			seen[withoutMessage(p)] = true
@@ -250,11 +259,13 @@ func SummarizeProblems(problems []Problem) condition.Long {
 	if len(problems) == 0 {
 		return condition.Long{}
 	}
+
 	first := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))]
 	count := ""
 	if len(problems) > 1 {
 		count = fmt.Sprintf("%d problems, the first: ", len(problems))
 	}
+
 	short := first
 	if first.Line > 0 {
 		short.Path = ""

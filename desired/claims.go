@@ -29,7 +29,15 @@ const (
 
 // shareableKinds are the kinds that quorate.dev/share accepts. The other kinds can never be shared: the clusters would
 // overwrite each other's manifests or etcd data.
-var shareableKinds = []string{claimKeyStore, claimSecretStore, claimDiscoveryStore, claimDNSName, claimInstanceProfile, claimSecurityGroup, claimLoadBalancer}
+var shareableKinds = []string{
+	claimKeyStore,
+	claimSecretStore,
+	claimDiscoveryStore,
+	claimDNSName,
+	claimInstanceProfile,
+	claimSecurityGroup,
+	claimLoadBalancer,
+}
 
 // A Claim is a store, name or AWS resource that one cluster's manifests use, explicitly or by default. Other clusters may not
 // use it unless it is shared.
@@ -127,8 +135,12 @@ func StoredClaims(folder string, files []File) (claims Claims, found bool) {
 		}
 		m.groups = append(m.groups, docs.InstanceGroups...)
 	}
+
 	m.Spec.ConfigBase = cmp.Or(m.Spec.ConfigBase, folder)
-	return Claims{Cluster: m.Name(), Items: append(m.collectClaims(), Claim{Kind: ClaimStateStore, Value: NormalizeStore(folder)})}, found
+	return Claims{
+		Cluster: m.Name(),
+		Items:   append(m.collectClaims(), Claim{Kind: ClaimStateStore, Value: NormalizeStore(folder)}),
+	}, found
 }
 
 // NormalizeStore returns the canonical URL of a folder. Like kops, it decodes escapes and cleans the path. Text that is not a
@@ -178,40 +190,43 @@ func (l *claimList) addTags(labels map[string]string, group string) {
 // collectClaims returns the claims of the manifests. It omits resources that are tagged with their cluster on AWS, because
 // Quorate never mistakes those for another cluster's.
 func (m manifest) collectClaims() []Claim {
-	var l claimList
+	var claims claimList
 	base := strings.TrimRight(m.Spec.ConfigBase, "/")
-	l.add(ClaimStateStore, base, "", "spec.configBase")
-	l.addFields(ClaimStateStore, m.Raw, "", "configStore")
-	l.add(claimKeyStore, cmp.Or(m.Spec.KeyStore, base+"/pki"), "", "spec.keyStore")
-	l.add(claimSecretStore, cmp.Or(m.Spec.SecretStore, base+"/secrets"), "", "spec.secretStore")
-	l.addFields(claimBackupStore, m.Raw, "", "etcdClusters[].backups.backupStore")
+	claims.add(ClaimStateStore, base, "", "spec.configBase")
+	claims.addFields(ClaimStateStore, m.Raw, "", "configStore")
+	claims.add(claimKeyStore, cmp.Or(m.Spec.KeyStore, base+"/pki"), "", "spec.keyStore")
+	claims.add(claimSecretStore, cmp.Or(m.Spec.SecretStore, base+"/secrets"), "", "spec.secretStore")
+	claims.addFields(claimBackupStore, m.Raw, "", "etcdClusters[].backups.backupStore")
 	if store := m.Spec.ServiceAccountIssuerDiscovery.DiscoveryStore; store != "" {
 		for _, folder := range []string{"/.well-known", "/openid"} { // kops writes nothing else there
-			l.add(claimDiscoveryStore, store+folder, "", "spec.serviceAccountIssuerDiscovery.discoveryStore")
+			claims.add(claimDiscoveryStore, store+folder, "", "spec.serviceAccountIssuerDiscovery.discoveryStore")
 		}
 	}
-	l.add(claimName, m.Name(), "", "metadata.name")
-	l.addTags(m.Spec.CloudLabels, "")
+
+	claims.add(claimName, m.Name(), "", "metadata.name")
+	claims.addTags(m.Spec.CloudLabels, "")
 	if m.publishesDNS() {
-		l.add(claimDNSName, normalizeDNSName(m.publicName()), "", "spec.masterPublicName")
-		l.add(claimDNSName, normalizeDNSName(m.Spec.Topology.Bastion.PublicName), "", "spec.topology.bastion.bastionPublicName")
+		claims.add(claimDNSName, normalizeDNSName(m.publicName()), "", "spec.masterPublicName")
+		claims.add(claimDNSName, normalizeDNSName(m.Spec.Topology.Bastion.PublicName), "", "spec.topology.bastion.bastionPublicName")
 		for _, prefix := range []string{"api.internal", "kops-controller.internal"} {
-			l.add(claimDNSName, normalizeDNSName(m.qualifiedName(prefix)), "", "metadata.name")
+			claims.add(claimDNSName, normalizeDNSName(m.qualifiedName(prefix)), "", "metadata.name")
 		}
 	}
+
 	for _, role := range []string{"masters", "apiservers", "nodes", "bastions"} {
-		l.add(claimInstanceProfile, strings.ToLower(m.qualifiedName(role)), "", "metadata.name")
+		claims.add(claimInstanceProfile, strings.ToLower(m.qualifiedName(role)), "", "metadata.name")
 	}
-	l.addFields(claimSecurityGroup, m.Raw, "", "api.loadBalancer.securityGroupOverride")
-	for _, g := range m.groups {
-		profile := g.Spec.IAM.Profile // IAM ignores the path and the case of a name
-		l.add(claimInstanceProfile, strings.ToLower(profile[strings.LastIndex(profile, "/")+1:]), g.Name(), "spec.iam.profile")
-		l.addFields(claimSecurityGroup, g.Raw, g.Name(), "securityGroupOverride")
-		l.addFields(claimLoadBalancer, g.Raw, g.Name(), "externalLoadBalancers[].targetGroupArn")
-		l.addFields(claimLoadBalancer, g.Raw, g.Name(), "externalLoadBalancers[].loadBalancerName")
-		l.addTags(g.Spec.CloudLabels, g.Name())
+	claims.addFields(claimSecurityGroup, m.Raw, "", "api.loadBalancer.securityGroupOverride")
+
+	for _, group := range m.groups {
+		profile := group.Spec.IAM.Profile // IAM ignores the path and the case of a name
+		claims.add(claimInstanceProfile, strings.ToLower(profile[strings.LastIndex(profile, "/")+1:]), group.Name(), "spec.iam.profile")
+		claims.addFields(claimSecurityGroup, group.Raw, group.Name(), "securityGroupOverride")
+		claims.addFields(claimLoadBalancer, group.Raw, group.Name(), "externalLoadBalancers[].targetGroupArn")
+		claims.addFields(claimLoadBalancer, group.Raw, group.Name(), "externalLoadBalancers[].loadBalancerName")
+		claims.addTags(group.Spec.CloudLabels, group.Name())
 	}
-	return l
+	return claims
 }
 
 const shareAnnotation = "share"

@@ -39,13 +39,14 @@ func (m manifest) dnsRecords(rendered topology.Topology) []topology.Resource {
 	if !m.publishesDNS() {
 		return nil
 	}
+
 	var records []topology.Resource
 	add := func(name string, aliasTarget topology.Ref, types ...string) {
 		if !aliasTarget.IsZero() {
 			types = []string{"A", "AAAA"}
 		}
 		for _, typ := range types {
-			r := topology.DNSRecord{
+			record := topology.DNSRecord{
 				Name:      normalizeDNSName(name),
 				Type:      typ,
 				Zone:      m.hostedZone(),
@@ -53,23 +54,26 @@ func (m manifest) dnsRecords(rendered topology.Topology) []topology.Resource {
 				Ownership: topology.Owned,
 			}
 			if aliasTarget.IsZero() {
-				r.Values = []string{placeholderAddresses[typ]}
-				r.TTL = placeholderTTL
+				record.Values = []string{placeholderAddresses[typ]}
+				record.TTL = placeholderTTL
 			}
-			records = append(records, r)
+			records = append(records, record)
 		}
 	}
+
 	publicTypes := []string{"A"}
 	internalType := "A"
 	if m.isIPv6Only() {
 		publicTypes = append(publicTypes, "AAAA")
 		internalType = "AAAA"
 	}
+
 	api := m.findLoadBalancer(rendered, "api")
 	internalTarget := topology.Ref{}
 	if lb := m.Spec.API.LoadBalancer; lb != nil && lb.UseForInternalAPI {
 		internalTarget = api
 	}
+
 	add(m.publicName(), api, publicTypes...)
 	add(m.qualifiedName("api.internal"), internalTarget, internalType)
 	add(m.qualifiedName("kops-controller.internal"), topology.Ref{}, internalType)

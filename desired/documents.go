@@ -13,14 +13,15 @@ import (
 )
 
 // Documents returns the manifests as input for kops, one JSON text per document, with the values that kops would read from the
-// files. docs/adr/0067 lists the edits. One is that spec.kubernetesVersion is replaced by
-// c.KubernetesVersion, which may be an intermediate version of an upgrade.
+// files. docs/adr/0067 lists the edits. One is that spec.kubernetesVersion is replaced by c.KubernetesVersion, which may be an
+// intermediate version of an upgrade.
 func (c Cluster) Documents() []string {
 	spec := maps.Clone(c.manifest.Raw)
 	if spec == nil {
 		spec = map[string]any{}
 	}
 	spec["kubernetesVersion"] = c.KubernetesVersion
+
 	texts := []string{marshalDocument("Cluster", c.manifest.Source, c.manifest.Metadata, spec)}
 	for _, g := range c.manifest.groups {
 		texts = append(texts, marshalDocument("InstanceGroup", g.Source, g.Metadata, g.Raw))
@@ -116,6 +117,7 @@ func (c Cluster) Annotations() map[string]map[string]string {
 			all[group] = own
 		}
 	}
+
 	add("", c.manifest.Metadata)
 	for _, g := range c.manifest.groups {
 		add(g.Name(), g.Metadata)

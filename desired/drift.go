@@ -61,6 +61,7 @@ func parseDrift(value string) (modes map[string]DriftMode, problem string) {
 	if value == "" {
 		return modes, `it says nothing; write fix or report, and if you like other modes for some classes: "fix, rolling=report"`
 	}
+
 	for entry := range strings.SplitSeq(value, ",") {
 		class, mode, hasClass := strings.Cut(entry, "=")
 		if !hasClass {
@@ -68,6 +69,7 @@ func parseDrift(value string) (modes map[string]DriftMode, problem string) {
 		}
 		class = strings.TrimSpace(class)
 		mode = strings.TrimSpace(mode)
+
 		switch _, isDuplicate := modes[class]; {
 		case hasClass && !slices.Contains(DriftClasses, class):
 			return nil, unknownValueMessage("class of changes", class, DriftClasses)
@@ -104,10 +106,13 @@ func validateDriftSchedule(_ manifest, value string) string {
 	if hasTimeZone && !strings.Contains(value, " ") {
 		return strconv.Quote(value) + ` has a time zone and no time; write both, such as "CRON_TZ=Europe/Berlin */30 6-20 * * *"`
 	}
+
 	schedule, err := cron.ParseStandard(value)
 	if err != nil {
-		return fmt.Sprintf(`%q is no cron line (%v); write minute, hour, day, month and weekday, such as "*/10 * * * *" or "CRON_TZ=Europe/Berlin */30 6-20 * * *"`, value, err)
+		return fmt.Sprintf(`%q is no cron line (%v); write minute, hour, day, month and weekday, such as "*/10 * * * *" or "CRON_TZ=Europe/Berlin */30 6-20 * * *"`,
+			value, err)
 	}
+
 	first := schedule.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC))
 	switch {
 	case first.IsZero():

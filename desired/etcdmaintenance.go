@@ -59,14 +59,17 @@ func (p EtcdPolicy) IsDefragDue(now time.Time) bool {
 
 // etcdPolicy reads the defragmentation annotations, and the quotas and backup intervals in spec.etcdClusters[].manager.
 func (m manifest) etcdPolicy() EtcdPolicy {
-	p := EtcdPolicy{DefragThreshold: m.Metadata.Annotations[annotationPrefix+defragThreshold], DefragSchedule: m.Metadata.Annotations[annotationPrefix+defragSchedule]}
+	policy := EtcdPolicy{
+		DefragThreshold: m.Metadata.Annotations[annotationPrefix+defragThreshold],
+		DefragSchedule:  m.Metadata.Annotations[annotationPrefix+defragSchedule],
+	}
 	for _, cluster := range objectsIn(m.Raw["etcdClusters"]) {
 		manager, _ := cluster["manager"].(map[string]any)
 		if interval, err := time.ParseDuration(fmt.Sprint(manager["backupInterval"])); err == nil {
-			if p.BackupIntervals == nil {
-				p.BackupIntervals = map[string]time.Duration{}
+			if policy.BackupIntervals == nil {
+				policy.BackupIntervals = map[string]time.Duration{}
 			}
-			p.BackupIntervals[fmt.Sprint(cluster["name"])] = interval
+			policy.BackupIntervals[fmt.Sprint(cluster["name"])] = interval
 		}
 
 		for _, variable := range objectsIn(manager["env"]) {
@@ -74,16 +77,17 @@ func (m manifest) etcdPolicy() EtcdPolicy {
 			if variable["name"] != "ETCD_QUOTA_BACKEND_BYTES" || err != nil {
 				continue
 			}
+
 			if quota < 0 {
 				quota = math.MaxInt64
 			}
-			if p.Quotas == nil {
-				p.Quotas = map[string]int64{}
+			if policy.Quotas == nil {
+				policy.Quotas = map[string]int64{}
 			}
-			p.Quotas[fmt.Sprint(cluster["name"])] = quota
+			policy.Quotas[fmt.Sprint(cluster["name"])] = quota
 		}
 	}
-	return p
+	return policy
 }
 
 // objectsIn returns the mappings in an untyped YAML list, or nil if the value is not a list.
@@ -112,6 +116,7 @@ func validateDefragSchedule(_ manifest, value string) string {
 	if (strings.Contains(value, "TZ=") && !strings.Contains(value, " ")) || strings.Contains(value, "@every") {
 		return strconv.Quote(value) + " names no time; " + remedy
 	}
+
 	schedule, err := cron.ParseStandard(value)
 	switch {
 	case err != nil:

@@ -27,6 +27,8 @@ func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Probl
 	add := func(cluster string, d specDocument) {
 		byVersion[versions[cluster]] = append(byVersion[versions[cluster]], d)
 	}
+
+	// The clusters come first, because the other documents take the kops version of their cluster.
 	for i, c := range docs.Clusters {
 		versions[c.Name()] = manifest{Cluster: c}.readPolicy().KopsVersion
 		add(c.Name(), specDocument{c.Source, &docs.Clusters[i].Raw})
@@ -37,6 +39,7 @@ func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Probl
 	for _, k := range docs.SSHCredentials {
 		add(k.Cluster(), specDocument{source: k.Source})
 	}
+
 	for _, version := range slices.Sorted(maps.Keys(byVersion)) {
 		found, _ := checkDocuments(byVersion[version], version, schemaOf) // [Cluster.CheckFields] returns the error later
 		problems = append(problems, found...)
@@ -51,12 +54,14 @@ func checkDocuments(documents []specDocument, version string, schemaOf SchemaFun
 	for _, d := range documents {
 		sources = append(sources, d.source)
 	}
+
 	schema, err := schemaOf(version, sources)
 	if errors.Is(err, kopsspec.ErrTooManyFields) {
 		return []Problem{sources[0].Problem(Error, "", err.Error())}, nil
 	} else if err != nil {
 		return nil, err
 	}
+
 	for _, d := range documents {
 		spec, found := schema.Check(d.source)
 		problems = append(problems, found...)
@@ -78,6 +83,7 @@ func (c Cluster) CheckFields(kopsVersion string, schemaOf SchemaFunc) (fieldErro
 	for _, k := range c.manifest.sshKeys {
 		documents = append(documents, specDocument{source: k.Source})
 	}
+
 	problems, err := checkDocuments(documents, kopsVersion, schemaOf)
 	for _, p := range problems {
 		if isError(p) {

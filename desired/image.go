@@ -93,7 +93,9 @@ func (c Cluster) WithImages(images []PinnedImage) Cluster {
 
 // PinnedImages returns what [Cluster.WithImages] was given, sorted by launch template.
 func (c Cluster) PinnedImages() []PinnedImage {
-	return slices.SortedFunc(maps.Values(c.manifest.images), func(a, b PinnedImage) int { return cmp.Compare(a.Template.Name, b.Template.Name) })
+	return slices.SortedFunc(maps.Values(c.manifest.images), func(a, b PinnedImage) int {
+		return cmp.Compare(a.Template.Name, b.Template.Name)
+	})
 }
 
 // Architecture returns the CPU architecture of an instance group's instance types: arm64 or x86_64. It is the fallback for when
@@ -114,7 +116,9 @@ func imageRule(m manifest, r *report) {
 		message := ""
 		switch {
 		case g.Spec.Image == "" && g.UsesKarpenter():
-			r.errorf(g.Source, "spec.image", "group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; set spec.image", g.Name())
+			r.errorf(g.Source, "spec.image",
+				"group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; set spec.image",
+				g.Name())
 		case g.Spec.Image == "":
 			message = "names no image, so it gets kops's current default (shown in the plan) and keeps it; set spec.image to change it"
 		case g.UsesKarpenter() && IsFloatingImage(g.Spec.Image):

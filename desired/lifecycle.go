@@ -25,12 +25,14 @@ func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverride
 	for _, l := range topology.Lifecycles() {
 		lifecycles = append(lifecycles, string(l))
 	}
+
 	for _, entry := range splitList(value) {
 		subject, lifecycle, hasLifecycle := strings.Cut(entry, "=")
 		task, name, hasName := strings.Cut(subject, "/")
 		switch {
 		case !hasLifecycle || (hasName && name == ""):
-			problems = append(problems, fmt.Sprintf("%q is incomplete; write TASK=LIFECYCLE or TASK/NAME=LIFECYCLE, such as IAMRole=ExistsAndWarnIfChanges", entry))
+			problems = append(problems,
+				fmt.Sprintf("%q is incomplete; write TASK=LIFECYCLE or TASK/NAME=LIFECYCLE, such as IAMRole=ExistsAndWarnIfChanges", entry))
 		case slices.Contains(stateStoreTasks, task):
 			problems = append(problems, fmt.Sprintf("%s is a task of the state store, which Quorate must manage; remove %q", task, entry))
 		case !slices.Contains(slices.Collect(topology.TaskNames()), task):
@@ -38,7 +40,11 @@ func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverride
 		case !slices.Contains(lifecycles, lifecycle):
 			problems = append(problems, unknownValueMessage("lifecycle", lifecycle, lifecycles))
 		default:
-			overrides = append(overrides, topology.LifecycleOverride{Task: task, Name: name, Lifecycle: topology.Lifecycle(lifecycle)})
+			overrides = append(overrides, topology.LifecycleOverride{
+				Task:      task,
+				Name:      name,
+				Lifecycle: topology.Lifecycle(lifecycle),
+			})
 		}
 	}
 	return overrides, problems
@@ -54,14 +60,15 @@ func validateLifecycleOverrides(m manifest, value string) string {
 	if len(overrides)+len(problems) == 0 {
 		return "it is empty; write entries such as IAMRole=ExistsAndWarnIfChanges, or remove the annotation"
 	}
-	for _, o := range overrides {
+
+	for _, override := range overrides {
 		switch {
-		case o.Lifecycle.Manages():
-		case o.Task == "EBSVolume":
-			problems = append(problems, fmt.Sprintf("Quorate must manage the etcd volumes to keep quorum; remove %q", o))
-		case m.coversControlPlane(overrides, o):
+		case override.Lifecycle.Manages():
+		case override.Task == "EBSVolume":
+			problems = append(problems, fmt.Sprintf("Quorate must manage the etcd volumes to keep quorum; remove %q", override))
+		case m.coversControlPlane(overrides, override):
 			problems = append(problems, fmt.Sprintf("%q includes the control plane, which Quorate must manage to keep quorum; "+
-				"name the worker groups instead, as in %s/nodes*=%s", o, o.Task, o.Lifecycle))
+				"name the worker groups instead, as in %s/nodes*=%s", override, override.Task, override.Lifecycle))
 		}
 	}
 	return strings.Join(problems, "; ")
@@ -95,6 +102,7 @@ func validateUnmanagedPatterns(_ manifest, value string) string {
 	if len(patterns) == 0 {
 		return "it is empty; " + remedy
 	}
+
 	for _, pattern := range patterns {
 		kind, _, hasSlash := strings.Cut(pattern, "/")
 		startsWithKind := hasSlash && slices.Contains(topology.Kinds(), topology.Kind(kind))

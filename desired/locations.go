@@ -75,15 +75,18 @@ func stringsAt(value any, path, pattern string) map[string]string {
 	if text, ok := value.(string); ok && pattern == "" {
 		found[path] = text
 	}
+
 	fields, ok := value.(map[string]any)
 	if !ok {
 		return found
 	}
+
 	key, rest, _ := strings.Cut(pattern, ".")
 	key, isList := strings.CutSuffix(key, "[]")
 	if !isList {
 		return stringsAt(fields[key], path+"."+key, rest)
 	}
+
 	items, _ := fields[key].([]any)
 	for i, v := range items {
 		maps.Copy(found, stringsAt(v, itemPath(path+"."+key, i), rest))
@@ -98,6 +101,7 @@ func (m manifest) isSafeForKops() bool {
 	var r report
 	stateStoreRule(m, &r)
 	locationRule(m, &r)
+
 	names := []string{m.Name()}
 	for _, g := range m.groups {
 		names = append(names, g.Name())
@@ -109,6 +113,7 @@ func (m manifest) isSafeForKops() bool {
 	}
 	// kops downloads from a kubernetesVersion that is a URL.
 	names = append(names, m.Spec.KubernetesVersion)
+
 	return len(r.problems) == 0 && !slices.ContainsFunc(names, func(name string) bool { return !isPathSegment(name) })
 }
 
@@ -121,7 +126,9 @@ func isPathSegment(name string) bool {
 // folders. It also rejects the folder .quorate, which holds Quorate's state for all clusters.
 func isStoreURL(text string) bool {
 	normalized := NormalizeStore(text)
-	return hasScheme(text, "s3", "memfs") && !strings.ContainsAny(text+normalized, "?#*$") && !strings.Contains(normalized+"/", "/.quorate/")
+	return hasScheme(text, "s3", "memfs") &&
+		!strings.ContainsAny(text+normalized, "?#*$") &&
+		!strings.Contains(normalized+"/", "/.quorate/")
 }
 
 func isRemoteURL(text string) bool { return hasScheme(text, "https", "http", "s3") }
@@ -137,6 +144,7 @@ func hasScheme(text string, schemes ...string) bool {
 	if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
 		return false
 	}
+
 	// kops compares the literal prefix, whereas url.Parse also accepts other spellings, such as S3://.
 	hasLiteralPrefix := strings.HasPrefix(text, u.Scheme+"://")
 	return hasLiteralPrefix && !slices.Contains(strings.Split(u.Path, "/"), "..")

@@ -71,6 +71,7 @@ func (m manifest) placeholderTypes() map[string]instancetype.Type {
 			if _, described := types[name]; described && !listed {
 				continue
 			}
+
 			t.Name = name
 			t.Architectures = []string{architectureOf(g), "arm64", "x86_64"} // kops picks a default image by the first
 			types[name] = t
@@ -85,10 +86,12 @@ func machineTypeRule(m manifest, r *report) {
 	check := func(g kopsspec.InstanceGroup, path, names string) {
 		for name := range strings.SplitSeq(names, ",") {
 			if isUnlistedType(name) {
-				r.warnf(g.Source, path, "%s", strings.TrimSuffix(`instance type "`+name+`" is not in Quorate's list, so a plan asks AWS about it; `+suggestType(name), "; "))
+				r.warnf(g.Source, path, "%s",
+					strings.TrimSuffix(`instance type "`+name+`" is not in Quorate's list, so a plan asks AWS about it; `+suggestType(name), "; "))
 			}
 		}
 	}
+
 	for _, g := range m.groups {
 		check(g, "spec.machineType", g.Spec.MachineType)
 		if p := g.Spec.MixedInstancesPolicy; p != nil {
@@ -117,10 +120,13 @@ func suggestType(name string) string {
 func (m manifest) guessArchitecture(g kopsspec.InstanceGroup) string {
 	var architectures []string
 	for _, other := range m.groups {
-		if _, listed := firstListedType(other); listed && other.Spec.Image == g.Spec.Image && !slices.Contains(architectures, architectureOf(other)) {
+		if _, listed := firstListedType(other); listed &&
+			other.Spec.Image == g.Spec.Image &&
+			!slices.Contains(architectures, architectureOf(other)) {
 			architectures = append(architectures, architectureOf(other))
 		}
 	}
+
 	switch image := g.Spec.Image; {
 	case len(architectures) < 2:
 		return architectureOf(g)

@@ -32,15 +32,16 @@ type manifest struct {
 func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
 	var docs kopsspec.Documents
 	fileHasErrors := map[string]bool{}
-	for _, f := range files {
-		d, problems := kopsspec.Decode(f.Name, f.Data)
-		fileHasErrors[f.Name] = slices.ContainsFunc(problems, isError)
+	for _, file := range files {
+		decoded, problems := kopsspec.Decode(file.Name, file.Data)
+		fileHasErrors[file.Name] = slices.ContainsFunc(problems, isError)
 		r.add(problems...)
-		docs.Clusters = append(docs.Clusters, d.Clusters...)
-		docs.InstanceGroups = append(docs.InstanceGroups, d.InstanceGroups...)
-		docs.SSHCredentials = append(docs.SSHCredentials, d.SSHCredentials...)
-		docs.Objects = append(docs.Objects, d.Objects...)
+		docs.Clusters = append(docs.Clusters, decoded.Clusters...)
+		docs.InstanceGroups = append(docs.InstanceGroups, decoded.InstanceGroups...)
+		docs.SSHCredentials = append(docs.SSHCredentials, decoded.SSHCredentials...)
+		docs.Objects = append(docs.Objects, decoded.Objects...)
 	}
+
 	if schemaOf != nil {
 		problems := checkFields(docs, schemaOf)
 		for _, p := range problems {
@@ -49,6 +50,7 @@ func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *repor
 		r.addUnlessDuplicate(problems)
 	}
 	checkOwners(docs, r)
+
 	var manifests []manifest
 	for _, c := range docs.Clusters {
 		m := newManifest(withDefaultConfigBase(store, c), docs)
@@ -79,11 +81,13 @@ func newManifest(c kopsspec.Cluster, docs kopsspec.Documents) manifest {
 		groups:  filterByCluster(c, docs.InstanceGroups),
 		sshKeys: filterByCluster(c, docs.SSHCredentials),
 	}
+
 	for _, o := range docs.Objects {
 		if owner, ok := ownerOf(o, docs.Clusters); ok && owner == c.Name() {
 			m.addons = append(m.addons, o)
 		}
 	}
+
 	if i := slices.IndexFunc(c.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" }); i >= 0 {
 		m.region = regionOf(c.Spec.Subnets[i].Zone)
 	}
@@ -156,6 +160,7 @@ func (m manifest) apiBalancer() *kopsspec.APILoadBalancer {
 	if m.Spec.API.LoadBalancer == nil && (m.Spec.API.DNS != nil || !hasPrivateServer) {
 		return nil
 	}
+
 	lb := *cmp.Or(m.Spec.API.LoadBalancer, &kopsspec.APILoadBalancer{})
 	lb.Class = cmp.Or(lb.Class, classClassic)
 	return &lb

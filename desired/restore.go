@@ -30,21 +30,24 @@ func (c Cluster) ParseRestore(value string) (RestoreRequest, error) {
 	return c.manifest.parseRestore(value)
 }
 
-func (m manifest) parseRestore(value string) (r RestoreRequest, err error) {
+func (m manifest) parseRestore(value string) (request RestoreRequest, err error) {
 	words := strings.Fields(value)
-	r = RestoreRequest{Text: strings.Join(words, " "), Backups: map[string]string{}}
+	request = RestoreRequest{Text: strings.Join(words, " "), Backups: map[string]string{}}
+
 	var isBackup bool
 	if len(words) > 0 {
-		r.Time, isBackup = parseBackupTime(words[0])
+		request.Time, isBackup = parseBackupTime(words[0])
 		if isBackup {
-			r.Backups["main"] = words[0]
+			request.Backups["main"] = words[0]
 		} else {
-			r.Time, err = time.Parse(time.RFC3339, words[0])
+			request.Time, err = time.Parse(time.RFC3339, words[0])
 		}
 	}
 	if len(words) == 0 || err != nil {
-		return RestoreRequest{}, fmt.Errorf("%q is neither a backup nor a time; copy a name that quorate backups lists for etcd main, or write a time with its zone, such as 2026-11-21T22:00:00Z", value)
+		return RestoreRequest{}, fmt.Errorf("%q is neither a backup nor a time; copy a name that quorate backups lists for etcd main, or write a time with its zone, such as 2026-11-21T22:00:00Z",
+			value)
 	}
+
 	for _, word := range words[1:] {
 		etcdCluster, backup, _ := strings.Cut(word, "=")
 		_, isBackup := parseBackupTime(backup)
@@ -52,9 +55,9 @@ func (m manifest) parseRestore(value string) (r RestoreRequest, err error) {
 		if !isEtcd || !isBackup || etcdCluster == "main" {
 			return RestoreRequest{}, fmt.Errorf("%q is not understood; after the backup or the time, you can write events=BACKUP", word)
 		}
-		r.Backups[etcdCluster] = backup
+		request.Backups[etcdCluster] = backup
 	}
-	return r, nil
+	return request, nil
 }
 
 // parseBackupTime returns the time in the name of an etcd-manager backup, such as 2026-11-21T22:00:00Z-000042. It reports false

@@ -40,6 +40,7 @@ func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate {
 	ofGroup := g.Spec.RollingUpdate
 	ofCluster := m.Spec.RollingUpdate
+
 	surge, isSet := parseCount(cmp.Or(ofGroup.MaxSurge, ofCluster.MaxSurge))
 	if !isSet {
 		surge = topology.Count{N: 1}
@@ -48,6 +49,7 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 	if !isSet && surge.N == 0 {
 		unavailable = topology.Count{N: 1}
 	}
+
 	drainAndTerminate := cmp.Or(ofGroup.DrainAndTerminate, ofCluster.DrainAndTerminate)
 	parallel, _ := strconv.Atoi(m.Metadata.Annotations[annotationPrefix+parallelGroups])
 	return topology.RollingUpdate{
@@ -58,8 +60,15 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 		ForceAfter:     durationAnnotation(g.Metadata.Annotations, drainForceAfter),
 		RollAt:         m.rollTimes(g),
 		FollowImage:    m.followsImage(g),
-		MaxAge:         cmp.Or(durationAnnotation(g.Metadata.Annotations, maxInstanceAge), durationAnnotation(m.Metadata.Annotations, maxInstanceAge)),
-		ReadyWithin:    cmp.Or(durationAnnotation(g.Metadata.Annotations, readyWithin), durationAnnotation(m.Metadata.Annotations, readyWithin), m.defaultReadyWithin(g)),
+		MaxAge: cmp.Or(
+			durationAnnotation(g.Metadata.Annotations, maxInstanceAge),
+			durationAnnotation(m.Metadata.Annotations, maxInstanceAge),
+		),
+		ReadyWithin: cmp.Or(
+			durationAnnotation(g.Metadata.Annotations, readyWithin),
+			durationAnnotation(m.Metadata.Annotations, readyWithin),
+			m.defaultReadyWithin(g),
+		),
 
 		AllowDowntime:  m.allowsDowntime(g),
 		CloudOnly:      m.Metadata.Annotations[annotationPrefix+cloudOnly] == "true",
@@ -166,13 +175,17 @@ func newDurationValidator(minimum, maximum time.Duration, message string) func(m
 
 var (
 	// With a lower age, a large group would be rolling most of the time, because its rollout takes hours.
-	validateInstanceAge = newDurationValidator(24*time.Hour, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
+	validateInstanceAge = newDurationValidator(24*time.Hour, unbounded,
+		`is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
 	// A healthy instance takes about five minutes to boot. With a lower limit, every rolling update would stop as failed.
-	validateReadyWithin = newDurationValidator(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
+	validateReadyWithin = newDurationValidator(5*time.Minute, unbounded,
+		`is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
 	// With a lower age, a snapshot would expire before it completes. The upper bound is the maximum age of a nightly backup.
-	validateSnapshotAge = newDurationValidator(5*time.Minute, 24*time.Hour, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
+	validateSnapshotAge = newDurationValidator(5*time.Minute, 24*time.Hour,
+		`is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
 	// With a lower timeout, a drain that only waits for slow pods to start would be treated as blocked.
-	validateDrainTimeout = newDurationValidator(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
+	validateDrainTimeout = newDurationValidator(5*time.Minute, unbounded,
+		`is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
 )
 
 // snapshotMaxAge returns quorate.dev/snapshot-max-age for a control-plane group. It returns zero for other groups, or if the

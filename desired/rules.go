@@ -27,11 +27,14 @@ func checkOwners(docs kopsspec.Documents, r *report) {
 			continue
 		}
 		if first, isDuplicate := clusters[c.Name()]; isDuplicate {
-			r.errorf(c.Source, "metadata.name", "cluster %s is already described at %s:%d; keep one of the two", c.Name(), first.File, first.Line)
+			r.errorf(c.Source, "metadata.name",
+				"cluster %s is already described at %s:%d; keep one of the two",
+				c.Name(), first.File, first.Line)
 			continue
 		}
 		clusters[c.Name()] = c.Source.At("metadata.name")
 	}
+
 	for _, g := range docs.InstanceGroups {
 		checkOwner("instance group", g.Cluster(), g.Source, clusters, r)
 	}
@@ -45,7 +48,9 @@ func checkOwners(docs kopsspec.Documents, r *report) {
 func checkObjects(docs kopsspec.Documents, r *report) {
 	for _, o := range docs.Objects {
 		if _, ok := ownerOf(o, docs.Clusters); !ok {
-			r.errorf(o.Source, "", "the %s is for the cluster that is described beside it, and there is not exactly one; put it into the file of its cluster", o.Kind)
+			r.errorf(o.Source, "",
+				"the %s is for the cluster that is described beside it, and there is not exactly one; put it into the file of its cluster",
+				o.Kind)
 		}
 	}
 }

@@ -80,23 +80,25 @@ func (a arnType) matches(parts []string) bool {
 
 // checkARN reports a value that is not an ARN of one of the given types, or that the cluster cannot use. No resource can be
 // used across partitions, and a regional resource only in its own region. An empty value is accepted.
-func checkARN(r *report, m manifest, s kopsspec.Source, path, text string, types ...arnType) {
+func checkARN(r *report, m manifest, source kopsspec.Source, path, text string, types ...arnType) {
 	if text == "" {
 		return
 	}
+
 	parts := strings.SplitN(text, ":", 6) // arn, partition, service, region, account, resource
 	i := slices.IndexFunc(types, func(a arnType) bool { return a.matches(parts) })
 	if i < 0 {
-		r.errorf(s, path, "%q is not the ARN of a %s; write one such as %s", text, types[0].description, types[0].example(m))
+		r.errorf(source, path, "%q is not the ARN of a %s; write one such as %s", text, types[0].description, types[0].example(m))
 		return
 	}
+
 	if m.partition() == topology.TestPartition {
 		return // the cluster's region is made up, so there is nothing to compare with
 	}
 	partition := parts[1]
 	region := parts[3]
 	if partition != m.partition() || (types[i].regional && region != m.region) {
-		r.errorf(s, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s",
+		r.errorf(source, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s",
 			types[i].description, strings.TrimPrefix(region+" of "+partition, " of "), m.region, m.partition(), types[i].example(m))
 	}
 }
@@ -107,6 +109,7 @@ func arnRule(m manifest, r *report) {
 		checkARN(r, m, m.Source, "spec.api.loadBalancer.sslCertificate", lb.SSLCertificate, acmCertificate, iamCertificate)
 	}
 	checkARN(r, m, m.Source, "spec.iam.permissionsBoundary", m.Spec.IAM.PermissionsBoundary, iamPolicy)
+
 	policies := map[string][]string{}
 	for role, arns := range m.Spec.ExternalPolicies {
 		policies[kopsspec.JoinYAMLPath("spec.externalPolicies", role)] = arns
@@ -119,6 +122,7 @@ func arnRule(m manifest, r *report) {
 			checkARN(r, m, m.Source, itemPath(path, i), arn, iamPolicy)
 		}
 	}
+
 	for _, g := range m.groups {
 		checkARN(r, m, g.Source, "spec.iam.profile", g.Spec.IAM.Profile, iamProfile)
 		for i, lb := range g.Spec.ExternalLoadBalancers {
@@ -137,6 +141,7 @@ func kmsKeyRule(m manifest, r *report) {
 			checkARN(r, m, s, path, key, kmsKey, kmsAlias)
 		}
 	}
+
 	for i, e := range m.Spec.EtcdClusters {
 		for j, member := range e.Members {
 			check(m.Source, memberPath(i, j, "kmsKeyId"), member.KMSKeyID)
@@ -145,6 +150,7 @@ func kmsKeyRule(m manifest, r *report) {
 			}
 		}
 	}
+
 	for _, g := range m.groups {
 		check(g.Source, "spec.rootVolumeEncryptionKey", g.Spec.RootVolumeEncryptionKey)
 		for i, v := range g.Spec.Volumes {
@@ -172,19 +178,24 @@ const iopsPerThroughput = 4
 
 // checkDisk reports a volume type, size, IOPS or throughput that EBS does not support. Sizes are in GiB, and throughput in
 // MiB/s. defaultSize is the size that kops uses if size is zero.
-func checkDisk(r *report, s kopsspec.Source, path, volumeType string, size, defaultSize, iops, throughput int) {
+func checkDisk(r *report, source kopsspec.Source, path, volumeType string, size, defaultSize, iops, throughput int) {
 	volumeType = cmp.Or(volumeType, "gp3")
 	size = cmp.Or(size, defaultSize)
 	limit, known := ebsLimits[volumeType]
+
 	switch {
 	case !known:
-		r.errorf(s, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
+		r.errorf(source, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
 	case size < limit.minGiB || size > limit.maxGiB:
-		r.errorf(s, path, "%d GiB is not a valid size for a %s volume; use %d to %d", size, volumeType, limit.minGiB, limit.maxGiB)
+		r.errorf(source, path, "%d GiB is not a valid size for a %s volume; use %d to %d", size, volumeType, limit.minGiB, limit.maxGiB)
 	case limit.maxIOPS > 0 && iops > min(limit.maxIOPS, max(limit.iopsPerGiB*size, limit.baselineIOPS)):
-		r.errorf(s, path, "a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total", volumeType, size, iops, limit.iopsPerGiB, limit.maxIOPS)
+		r.errorf(source, path,
+			"a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total",
+			volumeType, size, iops, limit.iopsPerGiB, limit.maxIOPS)
 	case limit.maxThroughput > 0 && throughput > min(limit.maxThroughput, max(iops, limit.baselineIOPS)/iopsPerThroughput):
-		r.errorf(s, path, "%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput", throughput, iopsPerThroughput*throughput, volumeType, limit.maxThroughput)
+		r.errorf(source, path,
+			"%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput",
+			throughput, iopsPerThroughput*throughput, volumeType, limit.maxThroughput)
 	}
 }
 
@@ -194,20 +205,25 @@ const defaultEtcdVolumeGiB, defaultRootVolumeGiB = 20, 64
 // diskRule checks etcd volumes, root volumes and additional volumes against the limits of EBS.
 func diskRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
-		for j, v := range e.Members {
-			checkDisk(r, m.Source, memberPath(i, j, "volumeType"), v.VolumeType, v.VolumeSize, defaultEtcdVolumeGiB, v.VolumeIOPS, v.VolumeThroughput)
+		for j, member := range e.Members {
+			checkDisk(r, m.Source, memberPath(i, j, "volumeType"),
+				member.VolumeType, member.VolumeSize, defaultEtcdVolumeGiB, member.VolumeIOPS, member.VolumeThroughput)
 		}
 	}
+
 	for _, g := range m.groups {
-		checkDisk(r, g.Source, "spec.rootVolumeType", g.Spec.RootVolumeType, g.Spec.RootVolumeSize, defaultRootVolumeGiB, g.Spec.RootVolumeIOPS, g.Spec.RootVolumeThroughput)
-		for i, v := range g.Spec.Volumes {
-			if v.Type == "st1" || v.Type == "sc1" { // HDD types are only allowed for additional volumes
-				if v.Size < minHardDiskGiB || v.Size > maxHardDiskGiB {
-					r.errorf(g.Source, itemPath("spec.volumes", i)+".type", "%d GiB is not a valid size for a %s volume; use %d to %d", v.Size, v.Type, minHardDiskGiB, maxHardDiskGiB)
+		checkDisk(r, g.Source, "spec.rootVolumeType",
+			g.Spec.RootVolumeType, g.Spec.RootVolumeSize, defaultRootVolumeGiB, g.Spec.RootVolumeIOPS, g.Spec.RootVolumeThroughput)
+		for i, volume := range g.Spec.Volumes {
+			if volume.Type == "st1" || volume.Type == "sc1" { // HDD types are only allowed for additional volumes
+				if volume.Size < minHardDiskGiB || volume.Size > maxHardDiskGiB {
+					r.errorf(g.Source, itemPath("spec.volumes", i)+".type",
+						"%d GiB is not a valid size for a %s volume; use %d to %d",
+						volume.Size, volume.Type, minHardDiskGiB, maxHardDiskGiB)
 				}
 				continue
 			}
-			checkDisk(r, g.Source, itemPath("spec.volumes", i)+".type", v.Type, v.Size, 0, v.IOPS, v.Throughput)
+			checkDisk(r, g.Source, itemPath("spec.volumes", i)+".type", volume.Type, volume.Size, 0, volume.IOPS, volume.Throughput)
 		}
 	}
 }
@@ -227,7 +243,9 @@ func deviceRule(m manifest, r *report) {
 			device := "/dev/" + strings.TrimPrefix(v.Device, "/dev/")
 			switch path := itemPath("spec.volumes", i) + ".device"; {
 			case !deviceName.MatchString(v.Device):
-				r.errorf(g.Source, path, "%q is not a valid device name for an EBS volume; write one such as /dev/xvdd or /dev/sdf", v.Device)
+				r.errorf(g.Source, path,
+					"%q is not a valid device name for an EBS volume; write one such as /dev/xvdd or /dev/sdf",
+					v.Device)
 			case slices.Contains(taken, device):
 				r.errorf(g.Source, path, "%s is already used by the root volume or another volume; choose another device", v.Device)
 			}

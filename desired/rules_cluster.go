@@ -43,9 +43,12 @@ func clusterNameRule(m manifest, r *report) {
 	case slices.ContainsFunc(labels, func(l string) bool { return !dnsLabel.MatchString(l) }):
 		r.errorf(m.Source, path, "%q is not a DNS name; use lower-case letters, digits, dashes and dots", name)
 	case len(name) > maxClusterName:
-		r.errorf(m.Source, path, "the name has %d characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, has room for %d; shorten it", len(name), maxClusterName)
+		r.errorf(m.Source, path,
+			"the name has %d characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, has room for %d; shorten it",
+			len(name), maxClusterName)
 	case m.usesGossip():
-		r.warnf(m.Source, path, "a name ending in .k8s.local means gossip DNS, which kops 1.37 refuses; once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
+		r.warnf(m.Source, path,
+			"a name ending in .k8s.local means gossip DNS, which kops 1.37 refuses; once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
 	}
 }
 
@@ -60,7 +63,9 @@ func cloudRule(m manifest, r *report) {
 // versionRule checks only the syntax of spec.kubernetesVersion. kops decides which versions it supports.
 func versionRule(m manifest, r *report) {
 	if !kubernetesVersionSyntax.MatchString(m.Spec.KubernetesVersion) {
-		r.errorf(m.Source, "spec.kubernetesVersion", "%q is not a Kubernetes version, so upgrades cannot be ordered; write one such as v1.34.2", m.Spec.KubernetesVersion)
+		r.errorf(m.Source, "spec.kubernetesVersion",
+			"%q is not a Kubernetes version, so upgrades cannot be ordered; write one such as v1.34.2",
+			m.Spec.KubernetesVersion)
 	}
 }
 
@@ -75,30 +80,38 @@ func kopsVersionRule(m manifest, r *report) {
 func stateStoreRule(m manifest, r *report) {
 	base := strings.TrimSuffix(m.Spec.ConfigBase, "/")
 	if base == "" {
-		r.errorf(m.Source, "spec.configBase", "the cluster has no state store; write s3://BUCKET/%s here, or stateStore: s3://BUCKET in quorate.yaml, or give --state-store as kops's --state", m.Name())
+		r.errorf(m.Source, "spec.configBase",
+			"the cluster has no state store; write s3://BUCKET/%s here, or stateStore: s3://BUCKET in quorate.yaml, or give --state-store as kops's --state",
+			m.Name())
 		return
 	}
 	if !isStoreURL(base) {
 		r.errorf(m.Source, "spec.configBase", "%q is not a state store; write s3://BUCKET/%s", m.Spec.ConfigBase, m.Name())
 		return
 	}
+
 	// A copied manifest that keeps the old configBase would use another cluster's keys and backups.
 	store, folder := path.Split(base)
 	isBucketRoot := strings.HasSuffix(store, "://")
 	bothAreDNSNames := strings.Contains(folder, ".") && strings.Contains(m.Name(), ".")
 	if bothAreDNSNames && !isBucketRoot && folder != m.Name() {
-		r.errorf(m.Source, "spec.configBase", "this is the folder of a cluster named %s; write %s%s, or correct metadata.name", folder, store, m.Name())
+		r.errorf(m.Source, "spec.configBase",
+			"this is the folder of a cluster named %s; write %s%s, or correct metadata.name",
+			folder, store, m.Name())
 	}
 }
 
 // pluginRule warns if no network plugin is set, and rejects kubenet in private subnets.
 func pluginRule(m manifest, r *report) {
 	if len(m.Plugins()) == 0 {
-		r.warnf(m.Source, "spec.networking", "no network plugin is chosen, so no node becomes ready until you install one; write one, such as cilium: {}")
+		r.warnf(m.Source, "spec.networking",
+			"no network plugin is chosen, so no node becomes ready until you install one; write one, such as cilium: {}")
 	}
+
 	for i, s := range m.Spec.Subnets {
 		if m.networkPlugin() == "kubenet" && s.Type == "Private" {
-			r.errorf(m.Source, subnetPath(i, "type"), "kubenet does not work in private subnets, because it supports one route table and they need several; choose another network plugin, such as cilium")
+			r.errorf(m.Source, subnetPath(i, "type"),
+				"kubenet does not work in private subnets, because it supports one route table and they need several; choose another network plugin, such as cilium")
 		}
 	}
 }
@@ -111,9 +124,11 @@ func loadBalancerRule(m manifest, r *report) {
 	switch lb := m.apiBalancer(); {
 	case lb == nil || lb.Class != classClassic:
 	case m.usesGossip():
-		r.warnf(m.Source, path, "kops has deprecated Classic load balancers, and Quorate cannot replace one in a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
+		r.warnf(m.Source, path,
+			"kops has deprecated Classic load balancers, and Quorate cannot replace one in a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
 	default:
-		r.warnf(m.Source, path, "kops has deprecated Classic load balancers, which are also its default if no class is set; set class: Network to migrate without API downtime")
+		r.warnf(m.Source, path,
+			"kops has deprecated Classic load balancers, which are also its default if no class is set; set class: Network to migrate without API downtime")
 	}
 }
 
@@ -125,12 +140,17 @@ func recordRule(m manifest, r *report) {
 	if !m.publishesDNS() {
 		return
 	}
+
 	if zone := m.hostedZone(); zone.IsID() && !zoneID.MatchString(zone.Name) && m.Spec.DNSZone != "" {
-		r.errorf(m.Source, "spec.dnsZone", "%q is neither the name of a hosted zone, such as example.com, nor its id, such as Z0123456789ABCDEFGHIJ", zone.Name)
+		r.errorf(m.Source, "spec.dnsZone",
+			"%q is neither the name of a hosted zone, such as example.com, nor its id, such as Z0123456789ABCDEFGHIJ",
+			zone.Name)
 	}
+
 	names := []string{m.qualifiedName("api.internal"), m.qualifiedName("kops-controller.internal")}
 	for _, given := range []struct{ path, name string }{
-		{"spec.masterPublicName", m.publicName()}, {"spec.topology.bastion.bastionPublicName", m.Spec.Topology.Bastion.PublicName},
+		{"spec.masterPublicName", m.publicName()},
+		{"spec.topology.bastion.bastionPublicName", m.Spec.Topology.Bastion.PublicName},
 	} {
 		name := normalizeDNSName(given.name)
 		if slices.Contains(names, name) {
@@ -150,7 +170,9 @@ func sshKeyRule(m manifest, r *report) {
 		if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(k.Spec.PublicKey)); err != nil {
 			r.errorf(k.Source, "spec.publicKey", "this is not a public key; copy the whole line of the .pub file")
 		} else if !slices.Contains(ec2KeyTypes, key.Type()) {
-			r.errorf(k.Source, "spec.publicKey", "EC2 imports RSA and ED25519 keys, not %s; create one with ssh-keygen -t ed25519", key.Type())
+			r.errorf(k.Source, "spec.publicKey",
+				"EC2 imports RSA and ED25519 keys, not %s; create one with ssh-keygen -t ed25519",
+				key.Type())
 		}
 		if i > 0 {
 			r.errorf(k.Source, "metadata.name", "AWS instances take one SSH key, and the cluster has %d; keep one", len(m.sshKeys))

@@ -37,7 +37,9 @@ func etcdMainRule(m manifest, r *report) {
 func etcdCountRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
 		if n := len(e.Members); n > maxEtcdMembers {
-			r.warnf(m.Source, etcdPath(i, "etcdMembers"), "etcd cluster %s has %d members, and more than %d only make it slower; use 3 or 5", e.Name, n, maxEtcdMembers)
+			r.warnf(m.Source, etcdPath(i, "etcdMembers"),
+				"etcd cluster %s has %d members, and more than %d only make it slower; use 3 or 5",
+				e.Name, n, maxEtcdMembers)
 		}
 	}
 }
@@ -49,12 +51,17 @@ func etcdMemberRule(m manifest, r *report) {
 			if !groupNameSyntax.MatchString(member.Name) { // kops names members after groups and subnets, and they cannot be renamed
 				r.errorf(m.Source, memberPath(i, j, "name"), "%q cannot be part of a host name; use letters, digits and dashes", member.Name)
 			}
+
 			switch g := m.findGroup(member.InstanceGroup); {
 			case member.InstanceGroup == "": // kops reports it
 			case g.Name() == "":
-				r.errorf(m.Source, memberPath(i, j, "instanceGroup"), "there is no instance group %q; name a control-plane group", member.InstanceGroup)
+				r.errorf(m.Source, memberPath(i, j, "instanceGroup"),
+					"there is no instance group %q; name a control-plane group",
+					member.InstanceGroup)
 			case g.Role() != kopsspec.ControlPlane:
-				r.errorf(m.Source, memberPath(i, j, "instanceGroup"), "group %s has the role %s, and etcd runs on control-plane groups; name one of those", g.Name(), g.Spec.Role)
+				r.errorf(m.Source, memberPath(i, j, "instanceGroup"),
+					"group %s has the role %s, and etcd runs on control-plane groups; name one of those",
+					g.Name(), g.Spec.Role)
 			}
 		}
 	}
@@ -64,9 +71,12 @@ func etcdMemberRule(m manifest, r *report) {
 func etcdSpreadRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
 		for j, member := range e.Members {
-			other := slices.IndexFunc(e.Members[:j], func(other kopsspec.EtcdMember) bool { return other.InstanceGroup == member.InstanceGroup })
+			other := slices.IndexFunc(e.Members[:j], func(other kopsspec.EtcdMember) bool {
+				return other.InstanceGroup == member.InstanceGroup
+			})
 			if other >= 0 && member.InstanceGroup != "" {
-				r.errorf(m.Source, memberPath(i, j, "instanceGroup"), "members %s and %s of etcd cluster %s are on one instance, group %s, and would fail together; give each its own group",
+				r.errorf(m.Source, memberPath(i, j, "instanceGroup"),
+					"members %s and %s of etcd cluster %s are on one instance, group %s, and would fail together; give each its own group",
 					e.Members[other].Name, member.Name, e.Name, member.InstanceGroup)
 			}
 		}
@@ -81,8 +91,11 @@ func etcdBackupRule(m manifest, r *report) {
 		if store == "" {
 			continue // kops's default is different for each etcd cluster
 		}
+
 		if other, taken := stores[store]; taken {
-			r.errorf(m.Source, etcdPath(i, "backups.backupStore"), "etcd clusters %s and %s would overwrite each other's backups; give each its own place", other, e.Name)
+			r.errorf(m.Source, etcdPath(i, "backups.backupStore"),
+				"etcd clusters %s and %s would overwrite each other's backups; give each its own place",
+				other, e.Name)
 		}
 		stores[store] = e.Name
 	}
@@ -97,11 +110,13 @@ func etcdZoneRule(m manifest, r *report) {
 				membersByZone[zone]++
 			}
 		}
+
 		for _, zone := range slices.Sorted(maps.Keys(membersByZone)) {
 			n := membersByZone[zone]
 			total := len(e.Members)
 			if quorum := total/2 + 1; total > 1 && total-n < quorum {
-				r.warnf(m.Source, etcdPath(i, "etcdMembers"), "when zone %s fails, %d of the %d members of etcd cluster %s fail with it, the other %d are not a majority, and the API stops accepting writes; spread the control-plane nodes over three zones",
+				r.warnf(m.Source, etcdPath(i, "etcdMembers"),
+					"when zone %s fails, %d of the %d members of etcd cluster %s fail with it, the other %d are not a majority, and the API stops accepting writes; spread the control-plane nodes over three zones",
 					zone, n, total, e.Name, total-n)
 			}
 		}

@@ -28,14 +28,19 @@ func zoneRule(m manifest, r *report) {
 	if m.region == "" {
 		r.errorf(m.Source, "spec.subnets", "the cluster has no subnet with a zone; list at least one, with name, type and zone")
 	}
+
 	for i, s := range m.Spec.Subnets {
 		switch path := subnetPath(i, "zone"); {
 		case s.Zone == "":
-			r.errorf(m.Source, path, "subnet %s has no zone, and kops needs one even for a subnet given by id; write one such as us-east-1a", s.Name)
+			r.errorf(m.Source, path,
+				"subnet %s has no zone, and kops needs one even for a subnet given by id; write one such as us-east-1a",
+				s.Name)
 		case !zoneName.MatchString(s.Zone):
 			r.errorf(m.Source, path, "%q is not an availability zone; write one such as us-east-1a", s.Zone)
 		case regionOf(s.Zone) != m.region:
-			r.errorf(m.Source, path, "zone %s is not in region %s, where the cluster's first subnet is; a cluster cannot span regions", s.Zone, m.region)
+			r.errorf(m.Source, path,
+				"zone %s is not in region %s, where the cluster's first subnet is; a cluster cannot span regions",
+				s.Zone, m.region)
 		}
 	}
 }
@@ -63,16 +68,21 @@ func cidrRule(m manifest, r *report) {
 			subnets = append(subnets, cidrField{subnetPath(i, "cidr"), s.CIDR}, cidrField{subnetPath(i, "ipv6CIDR"), s.IPv6CIDR})
 		}
 	}
+
 	for _, fields := range [][]cidrField{network, subnets} {
 		for i, field := range fields {
 			if field.cidr == "" {
 				continue
 			}
 			if isRejectedByAWS(field.cidr) {
-				r.errorf(m.Source, field.path, "%s is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28, IPv6 ranges from /44 to /64 in steps of four, and /64#0 to /64#ff of its own", field.cidr)
+				r.errorf(m.Source, field.path,
+					"%s is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28, IPv6 ranges from /44 to /64 in steps of four, and /64#0 to /64#ff of its own",
+					field.cidr)
 			}
 			if other := slices.IndexFunc(fields[:i], field.overlaps); other >= 0 {
-				r.errorf(m.Source, field.path, "%s overlaps %s of %s; AWS does not allow overlapping ranges", field.cidr, fields[other].cidr, fields[other].path)
+				r.errorf(m.Source, field.path,
+					"%s overlaps %s of %s; AWS does not allow overlapping ranges",
+					field.cidr, fields[other].cidr, fields[other].path)
 			}
 		}
 	}
@@ -103,7 +113,9 @@ const maxServiceHostBits = 20
 func serviceRangeRule(m manifest, r *report) {
 	services := parseCIDR(m.Spec.ServiceClusterIPRange)
 	if minPrefixLength := services.Addr().BitLen() - maxServiceHostBits; services.IsValid() && services.Bits() < minPrefixLength {
-		r.errorf(m.Source, "spec.serviceClusterIPRange", "%s is larger than the API server supports; use /%d or smaller", services, minPrefixLength)
+		r.errorf(m.Source, "spec.serviceClusterIPRange",
+			"%s is larger than the API server supports; use /%d or smaller",
+			services, minPrefixLength)
 	}
 }
 
@@ -120,7 +132,9 @@ func publicIPRule(m manifest, r *report) {
 	zones := map[string]string{}
 	for i, s := range m.Spec.Subnets {
 		if other, taken := zones[s.PublicIP]; s.PublicIP != "" && taken && other != s.Zone {
-			r.errorf(m.Source, subnetPath(i, "publicIP"), "%s is already the address of the NAT gateway of zone %s; give each its own", s.PublicIP, other)
+			r.errorf(m.Source, subnetPath(i, "publicIP"),
+				"%s is already the address of the NAT gateway of zone %s; give each its own",
+				s.PublicIP, other)
 		}
 		zones[s.PublicIP] = s.Zone
 	}

@@ -13,9 +13,11 @@ func scalingRoleRule(m manifest, r *report) {
 		if _, hasTarget := g.Metadata.Annotations[annotationPrefix+cpuTarget]; !hasTarget {
 			continue
 		}
+
 		switch {
 		case g.Role() == kopsspec.ControlPlane:
-			r.errorf(g.Source, annotationPath(cpuTarget), "control-plane instances run etcd members, so they must not be scaled by load; remove the annotation")
+			r.errorf(g.Source, annotationPath(cpuTarget),
+				"control-plane instances run etcd members, so they must not be scaled by load; remove the annotation")
 		case g.UsesKarpenter():
 			r.errorf(g.Source, annotationPath(cpuTarget), "Karpenter scales this group, which has no Auto Scaling group; remove the annotation")
 		}
@@ -30,9 +32,12 @@ func scalingRangeRule(m manifest, r *report) {
 		if g.Role() == kopsspec.Bastion || g.Role() == kopsspec.ControlPlane {
 			defaultSize = 1
 		}
+
 		maxSize := intOrDefault(g.Spec.MaxSize, defaultSize)
 		if hasTarget && intOrDefault(g.Spec.MinSize, defaultSize) == maxSize {
-			r.warnf(g.Source, annotationPath(cpuTarget), "minSize and maxSize are both %d, so the group cannot scale on CPU; raise maxSize", maxSize)
+			r.warnf(g.Source, annotationPath(cpuTarget),
+				"minSize and maxSize are both %d, so the group cannot scale on CPU; raise maxSize",
+				maxSize)
 		}
 	}
 }

@@ -18,6 +18,7 @@ func (m manifest) scalingPolicies() []topology.Resource {
 		if !isSet {
 			continue
 		}
+
 		target, _ := parseCPUTarget(text)
 		policies = append(policies, topology.ScalingPolicy{
 			Name:      topology.CPUPolicyName,

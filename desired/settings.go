@@ -22,13 +22,16 @@ type Settings struct {
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
 	// KopsVersion is the kops version that the manifests were applied with.
 	KopsVersion string `json:"kopsVersion,omitempty"`
+
 	APIEndpoint
 	// PreviousAPI is the API endpoint from before a change that is still in progress, or nil.
 	PreviousAPI *APIEndpoint `json:"previousAPI,omitempty"`
+
 	// BackupStores has a URL for each etcd cluster, by name.
 	BackupStores map[string]string `json:"backupStores,omitempty"`
 	// VerifyBackups is how often the etcd backups are tested, in nanoseconds; zero for never.
 	VerifyBackups time.Duration `json:"verifyBackups,omitempty"`
+
 	// Paused is the user's reason for pausing changes to the cluster (quorate.dev/paused), or empty.
 	Paused string `json:"paused,omitempty"`
 	// WaitingRestore is the value of quorate.dev/restore while that etcd restore has not started.
@@ -37,6 +40,7 @@ type Settings struct {
 	Confirmations confirm.Record `json:"confirmations,omitzero"`
 	// Stopped is true if all control-plane groups are scaled to zero.
 	Stopped bool `json:"stopped,omitempty"`
+
 	// Etcd has the defragmentation settings, storage quotas and backup intervals of etcd.
 	Etcd EtcdPolicy `json:"etcd,omitzero"`
 	// Images has the AMI that each Auto Scaling group is pinned to, and the image name that it was resolved from.
@@ -47,6 +51,7 @@ type Settings struct {
 	// VolumeSizes has a size in GiB for each etcd volume, by ID: the size it had when it was first seen, or the largest that the
 	// manifests have requested since, whichever is larger.
 	VolumeSizes map[string]int `json:"volumeSizes,omitempty"`
+
 	// Digest is a hash of the manifests' content, and Rolling has the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
@@ -71,7 +76,7 @@ type APIEndpoint struct {
 // KopsVersion, Images and Inventory, when it saves them.
 func (c Cluster) Settings() Settings {
 	spec := c.manifest.Spec
-	s := Settings{
+	settings := Settings{
 		Name:              c.Name,
 		Region:            c.Region,
 		ConfigBase:        c.ConfigBase,
@@ -86,21 +91,22 @@ func (c Cluster) Settings() Settings {
 		Rolling:           c.Rolling,
 		Etcd:              c.Policy.Etcd,
 	}
-	s.VerifyBackups = c.Policy.VerifyBackups
+	settings.VerifyBackups = c.Policy.VerifyBackups
+
 	if lb := c.manifest.apiBalancer(); lb != nil {
-		s.LoadBalancerClass = lb.Class
-		s.SSLCertificate = lb.SSLCertificate
+		settings.LoadBalancerClass = lb.Class
+		settings.SSLCertificate = lb.SSLCertificate
 	}
 	for _, e := range spec.EtcdClusters {
-		s.BackupStores[e.Name] = c.BackupStore(e.Name)
+		settings.BackupStores[e.Name] = c.BackupStore(e.Name)
 	}
-	return s
+	return settings
 }
 
 // Cluster returns a [Cluster] with enough data to connect to it and read its resources from AWS. The result has no manifests, so
 // kops cannot compute its desired resources.
 func (s Settings) Cluster() Cluster {
-	c := Cluster{
+	cluster := Cluster{
 		Name:              s.Name,
 		Region:            s.Region,
 		ConfigBase:        s.ConfigBase,
@@ -110,17 +116,19 @@ func (s Settings) Cluster() Cluster {
 		Digest:            s.Digest,
 		Rolling:           s.Rolling,
 	}
-	c.Policy.VerifyBackups = s.VerifyBackups
-	spec := &c.manifest.Spec
+	cluster.Policy.VerifyBackups = s.VerifyBackups
+
+	spec := &cluster.manifest.Spec
 	spec.KeyStore = s.KeyStore
 	spec.SecretStore = s.SecretStore
 	if s.LoadBalancerClass != "" {
 		spec.API.LoadBalancer = &kopsspec.APILoadBalancer{Class: s.LoadBalancerClass, SSLCertificate: s.SSLCertificate}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(s.BackupStores)) {
-		e := kopsspec.EtcdCluster{Name: name}
-		e.Backups.Store = s.BackupStores[name]
-		spec.EtcdClusters = append(spec.EtcdClusters, e)
+		etcd := kopsspec.EtcdCluster{Name: name}
+		etcd.Backups.Store = s.BackupStores[name]
+		spec.EtcdClusters = append(spec.EtcdClusters, etcd)
 	}
-	return c
+	return cluster
 }

@@ -22,7 +22,7 @@ const fallbackNetworkCIDR = "198.18.0.0/15"
 // account ID, which manifests do not contain.
 func (c Cluster) SketchRequest(account string) rendering.Request {
 	m := c.manifest
-	r := rendering.Request{
+	request := rendering.Request{
 		Sketch:        true,
 		Manifests:     c.Documents(),
 		StateStore:    c.StateStore(),
@@ -31,38 +31,42 @@ func (c Cluster) SketchRequest(account string) rendering.Request {
 		Profiles:      map[string]string{},
 		InstanceTypes: m.placeholderTypes(),
 	}
+
 	for _, s := range m.Spec.Subnets {
-		r.Account.Zones = append(r.Account.Zones, s.Zone)
+		request.Account.Zones = append(request.Account.Zones, s.Zone)
 	}
-	slices.Sort(r.Account.Zones)
-	r.Account.Zones = slices.Compact(r.Account.Zones)
+	slices.Sort(request.Account.Zones)
+	request.Account.Zones = slices.Compact(request.Account.Zones)
+
 	if m.Spec.NetworkID != "" {
-		r.Network = m.sketchExistingNetwork()
+		request.Network = m.sketchExistingNetwork()
 	}
 	if m.publishesDNS() {
 		zone := m.hostedZone()
-		r.HostedZone = rendering.HostedZone{ID: topology.ZoneIDPlaceholder, Name: m.Name(), Private: zone.Private}
+		request.HostedZone = rendering.HostedZone{ID: topology.ZoneIDPlaceholder, Name: m.Name(), Private: zone.Private}
 		if zone.IsID() {
-			r.HostedZone.ID = zone.Name
+			request.HostedZone.ID = zone.Name
 		}
 	}
-	for _, g := range m.groups {
-		if profile := g.Spec.IAM.Profile; profile != "" {
+
+	for _, group := range m.groups {
+		if profile := group.Spec.IAM.Profile; profile != "" {
 			name := profile[strings.LastIndex(profile, "/")+1:]
-			r.Profiles[name] = name
+			request.Profiles[name] = name
 		}
-		if g.Spec.Image == "" {
+
+		if group.Spec.Image == "" {
 			continue
 		}
-		if _, listed := firstListedType(g); listed || r.Images[g.Spec.Image].ID == "" {
-			r.Images[g.Spec.Image] = rendering.Image{
-				ID:           g.Spec.Image,
+		if _, listed := firstListedType(group); listed || request.Images[group.Spec.Image].ID == "" {
+			request.Images[group.Spec.Image] = rendering.Image{
+				ID:           group.Spec.Image,
 				RootDevice:   rendering.DefaultRootDevice,
-				Architecture: m.guessArchitecture(g),
+				Architecture: m.guessArchitecture(group),
 			}
 		}
 	}
-	return r
+	return request
 }
 
 // StateStore returns the URL of the state store that contains the cluster's folder, as for kops's --state.
@@ -79,13 +83,17 @@ func (c Cluster) StateStore() string {
 func (m manifest) sketchExistingNetwork() rendering.Network {
 	vpcCIDR := cmp.Or(m.Spec.NetworkCIDR, m.placeholderNetwork())
 	network := rendering.Network{ID: m.Spec.NetworkID, CIDR: vpcCIDR}
+
 	free := splitCIDR(vpcCIDR)
 	for _, s := range m.Spec.Subnets {
 		if s.ID == "" {
 			continue
 		}
+
 		for s.CIDR == "" && len(free) > 0 {
-			if !slices.ContainsFunc(m.Spec.Subnets, func(other kopsspec.Subnet) bool { return parseCIDR(other.CIDR).Overlaps(free[0]) }) {
+			if !slices.ContainsFunc(m.Spec.Subnets, func(other kopsspec.Subnet) bool {
+				return parseCIDR(other.CIDR).Overlaps(free[0])
+			}) {
 				s.CIDR = free[0].String()
 			}
 			free = free[1:]
@@ -107,14 +115,18 @@ func (m manifest) placeholderNetwork() string {
 	for _, s := range m.Spec.Subnets {
 		subnet := parseCIDR(s.CIDR)
 		hasSubnetWithoutCIDR = hasSubnetWithoutCIDR || s.CIDR == ""
-		if !subnet.Addr().Is4() || slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(text string) bool { return parseCIDR(text).Overlaps(subnet) }) {
+		if !subnet.Addr().Is4() ||
+			slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(text string) bool { return parseCIDR(text).Overlaps(subnet) }) {
 			continue
 		}
+
 		network = cmp.Or(network, subnet)
+		// Widen the range until it contains the subnet.
 		for network.Bits() > minVPCPrefixLength && (network.Bits() > subnet.Bits() || !network.Contains(subnet.Addr())) {
 			network = netip.PrefixFrom(network.Addr(), network.Bits()-1).Masked()
 		}
 	}
+
 	switch {
 	case !network.IsValid():
 		return fallbackNetworkCIDR
@@ -133,9 +145,11 @@ func (c Cluster) HidePlaceholders(text string) string {
 	if m.Spec.NetworkID == "" {
 		return text
 	}
+
 	network := m.sketchExistingNetwork()
 	inManifests := ipv4Range.FindAllString(strings.Join(c.Documents(), "\n"), -1)
 	vpcCIDR := parseCIDR(network.CIDR)
+
 	return ipv4Range.ReplaceAllStringFunc(text, func(found string) string {
 		isDerived := m.Spec.NetworkCIDR == "" && vpcCIDR.Overlaps(parseCIDR(found)) && vpcCIDR.Bits() <= parseCIDR(found).Bits()
 		isSubnet := slices.ContainsFunc(network.Subnets, func(s rendering.Subnet) bool { return s.CIDR == found })
@@ -153,6 +167,7 @@ func splitCIDR(cidr string) []netip.Prefix {
 	if !p.IsValid() || !p.Addr().Is4() || bits > 32 {
 		return nil
 	}
+
 	first := p.Masked().Addr().As4()
 	var parts []netip.Prefix
 	for i := range uint32(64) {

@@ -22,7 +22,8 @@ func (m manifest) isStopped() bool {
 
 // allowsDowntime reports whether g is a control-plane group with quorate.dev/allow-downtime on itself or on the Cluster.
 func (m manifest) allowsDowntime(g kopsspec.InstanceGroup) bool {
-	return g.Role() == kopsspec.ControlPlane && (m.Metadata.Annotations[AllowDowntime] == "true" || g.Metadata.Annotations[AllowDowntime] == "true")
+	return g.Role() == kopsspec.ControlPlane &&
+		(m.Metadata.Annotations[AllowDowntime] == "true" || g.Metadata.Annotations[AllowDowntime] == "true")
 }
 
 // stopRule checks a cluster whose control plane is scaled to zero. It needs quorate.dev/allow-downtime, and its worker and API
@@ -31,14 +32,20 @@ func stopRule(m manifest, r *report) {
 	if !m.isStopped() {
 		return
 	}
+
 	groups := m.controlPlaneGroups()
 	if i := slices.IndexFunc(groups, func(g kopsspec.InstanceGroup) bool { return !m.allowsDowntime(g) }); i >= 0 {
-		r.errorf(groups[i].Source, "spec.maxSize", `set %s: "true" on the Cluster to stop it: all control-plane groups are at zero, which takes the API and etcd down`, AllowDowntime)
+		r.errorf(groups[i].Source, "spec.maxSize",
+			`set %s: "true" on the Cluster to stop it: all control-plane groups are at zero, which takes the API and etcd down`,
+			AllowDowntime)
 	}
+
 	for _, g := range m.groups {
 		isNode := g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer
 		if isNode && !g.UsesKarpenter() && intOrDefault(g.Spec.MinSize, 1) != 0 {
-			r.errorf(g.Source, "spec.minSize", "the control plane is at zero, and group %s cannot run without it; write minSize: 0 and maxSize: 0", g.Name())
+			r.errorf(g.Source, "spec.minSize",
+				"the control plane is at zero, and group %s cannot run without it; write minSize: 0 and maxSize: 0",
+				g.Name())
 		}
 	}
 }
@@ -47,6 +54,7 @@ func stopRule(m manifest, r *report) {
 // [AllowDowntime].
 func StopsWithoutAllowDowntime(files []File) bool {
 	return slices.ContainsFunc(assembleManifests("", files, nil, &report{}), func(m manifest) bool {
-		return m.isStopped() && slices.ContainsFunc(m.controlPlaneGroups(), func(g kopsspec.InstanceGroup) bool { return !m.allowsDowntime(g) })
+		return m.isStopped() &&
+			slices.ContainsFunc(m.controlPlaneGroups(), func(g kopsspec.InstanceGroup) bool { return !m.allowsDowntime(g) })
 	})
 }

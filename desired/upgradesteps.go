@@ -28,7 +28,8 @@ func validateUpgradeSteps(m manifest, value string) string {
 	targetMinor, known := topology.MinorVersion(m.Spec.KubernetesVersion)
 	for _, minor := range slices.Sorted(maps.Keys(upgradeSteps)) {
 		if known && minor >= targetMinor {
-			return fmt.Sprintf("%s is not on the way to %s; write versions of older minor versions only", upgradeSteps[minor], m.Spec.KubernetesVersion)
+			return fmt.Sprintf("%s is not on the way to %s; write versions of older minor versions only",
+				upgradeSteps[minor], m.Spec.KubernetesVersion)
 		}
 	}
 	return problem

@@ -21,6 +21,7 @@ func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 		resources = append(resources, m.customizeResource(r))
 	}
 	resources = slices.Concat(resources, m.dnsRecords(rendered), m.zoneAssociations(), m.scalingPolicies(), m.buildAlarms(rendered))
+
 	var err error
 	c.Topology, err = topology.New(resources...)
 	return c, err
