@@ -54,10 +54,12 @@ func (c Channel) RecommendedPatch(version string) string {
 	if err != nil {
 		return ""
 	}
+
 	for _, entry := range c.spec.KubernetesVersions {
 		if !inRange(entry.Range, current) {
 			continue
 		}
+
 		recommended, err := semver.ParseTolerant(entry.Recommended)
 		if err != nil || recommended.Major != current.Major || recommended.Minor != current.Minor {
 			return ""
@@ -74,6 +76,7 @@ func (c Channel) RecommendedImage(architecture, version string) string {
 	if err != nil {
 		return ""
 	}
+
 	for _, image := range c.spec.Images {
 		matchesArchitecture := image.Architecture == "" || image.Architecture == architecture
 		if image.Provider == "aws" && matchesArchitecture && inRange(image.Range, kubernetes) {
@@ -96,6 +99,7 @@ func (c Channel) IsStockImage(image string) bool {
 	if match == nil {
 		return false
 	}
+
 	for _, listed := range c.spec.Images {
 		if other := ubuntuImage.FindStringSubmatch(listed.Name); other != nil && other[1] == match[1] {
 			return true

@@ -38,6 +38,7 @@ func Resolve(location string) (string, error) {
 	if location == None {
 		return "", nil
 	}
+
 	base, _ := url.Parse(Base)
 	address, err := url.Parse(cmp.Or(location, Default))
 	if err != nil {
@@ -58,6 +59,7 @@ func (fetch Fetch) Load(ctx context.Context, location string) (Channel, error) {
 	if err != nil || address == "" {
 		return Channel{}, err
 	}
+
 	text, err := fetch(ctx, address)
 	if err != nil {
 		return Channel{}, err
@@ -79,6 +81,7 @@ func NewFetcher(region string, hosts ...string) Fetch {
 			return checkAllowed(next.URL, hosts)
 		},
 	}
+
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
 		if err != nil {
@@ -87,12 +90,14 @@ func NewFetcher(region string, hosts ...string) Fetch {
 		if err := checkAllowed(u, hosts); err != nil {
 			return "", fmt.Errorf("fetch the channel %s: %w", u.Redacted(), err)
 		}
+
 		// A path with ".." could reach other endpoints of the simulator.
 		if region != "" && !strings.Contains(u.Path, "..") {
 			if text, err := downloadChannel(ctx, client, strings.TrimRight(region, "/")+publishedPathPrefix+u.Host+u.EscapedPath()); err == nil {
 				return text, nil
 			}
 		}
+
 		text, err := downloadChannel(ctx, client, address)
 		if err != nil {
 			return "", fmt.Errorf("fetch the channel %s: %w", address, err)
@@ -108,7 +113,8 @@ func checkAllowed(u *url.URL, hosts []string) error {
 	isDefaultHost := u.Host == Host && u.Scheme == "https"
 	allowed := isOperatorHost || isDefaultHost
 	if !allowed || u.User != nil {
-		return fmt.Errorf("channels are fetched only from %s; QUORATE_CHECKSUM_HOSTS allows other hosts", strings.Join(append([]string{"https://" + Host}, hosts...), ", "))
+		return fmt.Errorf("channels are fetched only from %s; QUORATE_CHECKSUM_HOSTS allows other hosts",
+			strings.Join(append([]string{"https://" + Host}, hosts...), ", "))
 	}
 	return nil
 }
@@ -119,6 +125,7 @@ func downloadChannel(ctx context.Context, client *http.Client, address string) (
 	if err != nil {
 		return "", err
 	}
+
 	response, err := client.Do(request)
 	if err != nil {
 		return "", cmp.Or(errors.Unwrap(err), err) // without the URL, which the caller adds
@@ -127,6 +134,7 @@ func downloadChannel(ctx context.Context, client *http.Client, address string) (
 	if response.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("HTTP status %d", response.StatusCode)
 	}
+
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxSize+1))
 	if err != nil {
 		return "", err
@@ -134,6 +142,7 @@ func downloadChannel(ctx context.Context, client *http.Client, address string) (
 	if len(text) > maxSize {
 		return "", fmt.Errorf("it is larger than %d KiB", maxSize>>10)
 	}
+
 	// Hide the parser's error: it could reveal parts of the response to the author of a pull request.
 	if _, err := Parse(string(text)); err != nil {
 		return "", errors.New("the response is not a kops channel")
