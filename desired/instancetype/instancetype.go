@@ -54,6 +54,7 @@ var loadTypes = sync.OnceValue(func() []Type {
 		}
 		types = append(types, t)
 	}
+
 	slices.SortFunc(types, func(a, b Type) int { return strings.Compare(a.Name, b.Name) })
 	return types
 })
@@ -71,13 +72,26 @@ func Find(name string) (Type, bool) {
 }
 
 // Columns are the columns of types.csv, whose lines [Type.Line] writes.
-var Columns = []string{"type", "architectures", "vcpus", "memory-mib", "gpus", "nitro", "bare-metal", "burstable", "interfaces", "addresses-each", "disks"}
+var Columns = []string{
+	"type",
+	"architectures",
+	"vcpus",
+	"memory-mib",
+	"gpus",
+	"nitro",
+	"bare-metal",
+	"burstable",
+	"interfaces",
+	"addresses-each",
+	"disks",
+}
 
 // Line formats the type as a line of types.csv, without a newline.
 func (t Type) Line() string {
 	return strings.Join([]string{
 		t.Name, strings.Join(t.Architectures, " "), strconv.Itoa(t.VCPUs), strconv.Itoa(t.MemoryMiB), strconv.Itoa(t.GPUs),
-		formatBool(t.Nitro), formatBool(t.BareMetal), formatBool(t.Burstable), strconv.Itoa(t.Interfaces), strconv.Itoa(t.AddressesEach), strconv.Itoa(t.Disks),
+		formatBool(t.Nitro), formatBool(t.BareMetal), formatBool(t.Burstable),
+		strconv.Itoa(t.Interfaces), strconv.Itoa(t.AddressesEach), strconv.Itoa(t.Disks),
 	}, ",")
 }
 
@@ -91,11 +105,15 @@ func formatBool(b bool) string {
 // parseLine is the inverse of [Type.Line].
 func parseLine(line string) (t Type, err error) {
 	var architectures string
+	// Sscanln splits at spaces, so those between the architectures become plus signs first.
 	_, err = fmt.Sscanln(strings.NewReplacer(" ", "+", ",", " ").Replace(line),
-		&t.Name, &architectures, &t.VCPUs, &t.MemoryMiB, &t.GPUs, &t.Nitro, &t.BareMetal, &t.Burstable, &t.Interfaces, &t.AddressesEach, &t.Disks)
+		&t.Name, &architectures, &t.VCPUs, &t.MemoryMiB, &t.GPUs,
+		&t.Nitro, &t.BareMetal, &t.Burstable,
+		&t.Interfaces, &t.AddressesEach, &t.Disks)
 	if err != nil {
 		return Type{}, fmt.Errorf("%q: %w", line, err)
 	}
+
 	t.Architectures = strings.Split(architectures, "+")
 	return t, nil
 }
