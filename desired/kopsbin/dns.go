@@ -9,12 +9,14 @@ func answerDNS(query []byte) []byte {
 	if message.Unpack(query) != nil || len(message.Questions) != 1 {
 		return nil
 	}
+
 	question := message.Questions[0]
 	answer := dnsmessage.Message{Questions: message.Questions}
 	answer.ID = message.ID
 	answer.Response = true
 	answer.Authoritative = true
 	answer.RCode = dnsmessage.RCodeNameError
+
 	if question.Type == dnsmessage.TypeNS {
 		answer.RCode = dnsmessage.RCodeSuccess
 		answer.Answers = []dnsmessage.Resource{{
@@ -22,6 +24,7 @@ func answerDNS(query []byte) []byte {
 			Body:   &dnsmessage.NSResource{NS: dnsmessage.MustNewName("ns.invalid.")},
 		}}
 	}
+
 	packed, _ := answer.Pack() // on error the answer is nil, and the lookup fails
 	return packed
 }

@@ -53,12 +53,14 @@ func (f *Finder) downloadBinary(ctx context.Context, version string) (Binary, er
 	if f.config.Cache == "" {
 		return Binary{}, errors.New("a download needs a cache directory: set XDG_CACHE_HOME")
 	}
+
 	entry, _ := f.downloads.LoadOrStore(version, &downloadAttempt{})
 	last := entry.(*downloadAttempt)
 	if err := last.LockContext(ctx); err != nil {
 		return Binary{}, fmt.Errorf("wait for another download: %w", err)
 	}
 	defer last.Unlock()
+
 	path := f.downloadPath(version)
 	if binary, err := f.inspectBinary(ctx, path); err == nil && binary.Version == version {
 		return binary, nil // a concurrent call has downloaded it
@@ -66,6 +68,7 @@ func (f *Finder) downloadBinary(ctx context.Context, version string) (Binary, er
 	if last.err != nil && time.Since(last.failedAt) < retryDownloadAfter {
 		return Binary{}, last.err
 	}
+
 	var binary Binary
 	err := f.saveRelease(ctx, releaseURL(f.config.Mirror, version), path)
 	if err == nil {
@@ -78,8 +81,10 @@ func (f *Finder) downloadBinary(ctx context.Context, version string) (Binary, er
 		pruneDownloads(filepath.Dir(path))
 		return binary, nil
 	}
+
 	_ = os.Remove(path)
 	err = fmt.Errorf("the download failed: %w", err)
+	// A cancelled download says nothing about the mirror, so it does not delay the next attempt.
 	if ctx.Err() == nil {
 		last.err = err
 		last.failedAt = time.Now()
@@ -105,6 +110,7 @@ func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 	if len(f.config.Digests) > 0 && !slices.Contains(f.config.Digests, want) {
 		return fmt.Errorf("its digest %s is not allowed", want)
 	}
+
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -113,6 +119,7 @@ func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 		return err
 	}
 	defer os.Remove(file.Name()) //nolint:errcheck // it is gone after the rename
+
 	sum := sha256.New()
 	if err := errors.Join(copyURL(ctx, io.MultiWriter(file, sum), from, maxDownloadBytes), file.Sync(), file.Close()); err != nil {
 		return err
@@ -120,6 +127,7 @@ func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 	if got := fmt.Sprintf("%x", sum.Sum(nil)); got != want {
 		return fmt.Errorf("it has the digest %s, and %s is published", got, want)
 	}
+
 	if err := os.Chmod(file.Name(), 0o500); err != nil {
 		return err
 	}
@@ -143,6 +151,7 @@ func copyURL(ctx context.Context, to io.Writer, from string, limit int64) error 
 	if err != nil {
 		return errors.New("the mirror is not a URL")
 	}
+
 	name := filepath.Base(request.URL.Path) + " from " + request.URL.Host
 	response, err := downloadClient.Do(request)
 	if failure, is := errors.AsType[*url.Error](err); is {
@@ -152,6 +161,7 @@ func copyURL(ctx context.Context, to io.Writer, from string, limit int64) error 
 		return fmt.Errorf("get %s: %w", name, err)
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("get %s: HTTP %d", name, response.StatusCode)
 	}
@@ -175,6 +185,7 @@ func pruneDownloads(dir string) {
 			_ = os.Remove(filepath.Join(dir, entry.Name()))
 		}
 	}
+
 	slices.SortFunc(complete, func(a, b os.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	for _, info := range complete[min(len(complete), maxDownloads):] {
 		_ = os.Remove(filepath.Join(dir, info.Name()))

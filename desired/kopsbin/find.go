@@ -75,6 +75,7 @@ func (c Config) Validate() error {
 			return fmt.Errorf("%q is not a SHA-256 digest: write the 64 hex digits that sha256sum prints", digest)
 		}
 	}
+
 	if c.Mirror == "" {
 		return nil
 	}
@@ -180,6 +181,7 @@ func (f *Finder) Find(ctx context.Context, version string) (Binary, error) {
 	if err := CheckVersion(version); err != nil {
 		return Binary{}, err
 	}
+
 	notFound := &NotFoundError{Version: version}
 	for _, path := range f.candidatePaths(version) {
 		switch binary, err := f.inspectBinary(ctx, path); {
@@ -194,6 +196,7 @@ func (f *Finder) Find(ctx context.Context, version string) (Binary, error) {
 			notFound.Rejected = append(notFound.Rejected, path+" is kops "+binary.Version)
 		}
 	}
+
 	if f.config.Mirror != "" {
 		binary, err := f.downloadBinary(ctx, version)
 		if err == nil || ctx.Err() != nil {
@@ -201,6 +204,7 @@ func (f *Finder) Find(ctx context.Context, version string) (Binary, error) {
 		}
 		notFound.Rejected = append(notFound.Rejected, err.Error())
 	}
+
 	notFound.Installed = f.installedVersions(ctx)
 	notFound.Remedy = f.installInstructions(version)
 	return Binary{}, notFound

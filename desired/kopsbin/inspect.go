@@ -50,19 +50,24 @@ func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error)
 	if path, err = filepath.Abs(path); err != nil {
 		return Binary{}, err
 	}
+
 	fingerprint, err := fileFingerprint(path)
 	if err != nil {
 		return Binary{}, err
 	}
+
 	entry, _ := f.inspections.LoadOrStore(fingerprint, &inspection{})
 	cached := entry.(*inspection)
 	cached.Lock()
 	defer cached.Unlock()
+
 	if cached.digest == "" {
 		if cached.digest, err = f.loadDigest(path, fingerprint); err != nil {
 			return Binary{}, err
 		}
 	}
+
+	// The allow-list is checked first, because asking for the version runs the file.
 	binary := Binary{Path: path, Digest: cached.digest}
 	if len(f.config.Digests) > 0 {
 		binary.pinnedFingerprint = fingerprint
@@ -70,6 +75,7 @@ func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error)
 			return Binary{}, fmt.Errorf("%s has the digest %s, which is not allowed", path, cached.digest)
 		}
 	}
+
 	if cached.version == "" && cached.err == nil {
 		cached.version, err = f.loadVersion(ctx, binary)
 		if _, exited := errors.AsType[ExitError](err); exited || errors.As(err, new(sandbox.LimitError)) {
@@ -78,6 +84,7 @@ func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error)
 	} else {
 		err = cached.err
 	}
+
 	binary.Version = cached.version
 	return binary, err
 }
@@ -88,15 +95,18 @@ func (f *Finder) loadDigest(path, fingerprint string) (string, error) {
 	if digest := f.readCache("digests", fingerprint); digestPattern.MatchString(digest) && len(f.config.Digests) == 0 {
 		return digest, nil
 	}
+
 	file, err := os.Open(path)
 	if err != nil {
 		return "", err
 	}
 	defer file.Close()
+
 	sum := sha256.New()
 	if _, err := io.Copy(sum, file); err != nil {
 		return "", err
 	}
+
 	digest := fmt.Sprintf("%x", sum.Sum(nil))
 	f.writeCache("digests", fingerprint, digest)
 	return digest, nil
@@ -107,13 +117,15 @@ func (f *Finder) loadVersion(ctx context.Context, binary Binary) (string, error)
 	if version := f.readCache("versions", binary.Digest); versionPattern.MatchString(version) {
 		return version, nil
 	}
-	w, err := binary.NewWorkspace()
+
+	workspace, err := binary.NewWorkspace()
 	if err != nil {
 		return "", err
 	}
-	defer w.Close()
+	defer workspace.Close()
+
 	// Bypass the limit on concurrent kops processes: this runs once per binary, and other callers are waiting for the result.
-	out, err := w.runInSandbox(ctx, sandbox.Limits{CPUTime: 10 * time.Second, WallTime: time.Minute}, "version", "--short")
+	out, err := workspace.runInSandbox(ctx, sandbox.Limits{CPUTime: 10 * time.Second, WallTime: time.Minute}, "version", "--short")
 	version := strings.TrimSpace(string(out.Stdout))
 	if err == nil && !versionPattern.MatchString(version) {
 		err = ExitError{fmt.Sprintf("it prints %.40q", version)}
@@ -121,6 +133,7 @@ func (f *Finder) loadVersion(ctx context.Context, binary Binary) (string, error)
 	if err != nil {
 		return "", fmt.Errorf("%s does not report a version: %w", binary.Path, err)
 	}
+
 	f.writeCache("versions", binary.Digest, version)
 	return version, nil
 }

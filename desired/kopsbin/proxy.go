@@ -30,6 +30,7 @@ var loadAuthority = sync.OnceValues(func() (*certificateAuthority, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// The validity does not depend on the clock: the process may run for years.
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: "quorate proxy"},
@@ -43,6 +44,7 @@ var loadAuthority = sync.OnceValues(func() (*certificateAuthority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the certificate of kops's proxy: %w", err)
 	}
+
 	certificate, err := x509.ParseCertificate(der)
 	return &certificateAuthority{certificate, key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}, err
 })
@@ -68,6 +70,7 @@ func (a *certificateAuthority) newProxy(handler http.Handler, abort func(error))
 		CurvePreferences: []tls.CurveID{tls.X25519},
 		MinVersion:       tls.VersionTLS13,
 	}
+
 	return func(listener net.Listener) {
 		tunnels := &tunnelListener{Listener: listener, conns: make(chan net.Conn), closed: make(chan struct{})}
 		server := &http.Server{ReadHeaderTimeout: time.Minute, ErrorLog: log.New(io.Discard, "", 0)}
@@ -83,6 +86,7 @@ func (a *certificateAuthority) newProxy(handler http.Handler, abort func(error))
 				tunnels.enqueue(tunnel)
 			}
 		})
+
 		go server.Serve(tunnels)
 		_ = server.Serve(listener)
 		_ = server.Close()

@@ -40,6 +40,7 @@ func (b Binary) NewWorkspace() (*Workspace, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a scratch directory for kops: %w", err)
 	}
+
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		_ = os.Remove(dir)
@@ -54,6 +55,7 @@ func (w *Workspace) Close() error {
 	if os.RemoveAll(w.Name()) == nil {
 		return nil
 	}
+
 	// kops may have created directories that cannot be listed.
 	_ = filepath.WalkDir(w.Name(), func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() {
@@ -99,6 +101,7 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 			return sandbox.Output{}, fmt.Errorf("%s has changed since its digest was checked", w.binary.Path)
 		}
 	}
+
 	command := sandbox.Command{
 		Limits: limits,
 		Path:   w.binary.Path,
@@ -116,8 +119,10 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 			fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
 		}, w.Env...),
 	}
+
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
+
 	if w.Network != nil {
 		ca, err := loadAuthority()
 		if err != nil {
@@ -126,15 +131,23 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 		if err := w.Write(caFile, ca.pem); err != nil {
 			return sandbox.Output{}, err
 		}
+
 		caPath := filepath.Join(w.Name(), caFile)
-		command.Env = append(command.Env, "AWS_CA_BUNDLE="+caPath, "SSL_CERT_FILE="+caPath, "SSL_CERT_DIR="+filepath.Join(w.Name(), "none"))
+		command.Env = append(
+			command.Env,
+			"AWS_CA_BUNDLE="+caPath,
+			"SSL_CERT_FILE="+caPath,
+			"SSL_CERT_DIR="+filepath.Join(w.Name(), "none"),
+		)
 		command.Proxy = ca.newProxy(w.Network, abort)
 		command.Resolver = answerDNS
 	}
+
 	if len(args) > 0 && runCounts[args[0]] != nil {
 		runCounts[args[0]].Add(1)
 	}
 	out, err := sandbox.Run(ctx, command)
+
 	if cause := context.Cause(ctx); errors.Is(cause, ErrProxyDistrusted) {
 		err = fmt.Errorf("%w; "+distrustRemedy, cause, w.binary.Version)
 	}

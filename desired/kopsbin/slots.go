@@ -54,11 +54,13 @@ func acquireSlot(ctx context.Context) (release func(), err error) {
 	if err := CheckSandbox(); err != nil && t.fork {
 		return nil, fmt.Errorf("kops does not run for a fork, because the sandbox is not enforced: %w", err)
 	}
+
 	release = func() {
 		for _, slots := range t.slots[:taken] {
 			<-slots
 		}
 	}
+
 	for _, slots := range t.slots {
 		select {
 		case slots <- struct{}{}:
