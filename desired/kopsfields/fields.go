@@ -52,6 +52,7 @@ func (p *Prober) Schema(ctx context.Context, version string, documents []kopsspe
 	if err != nil {
 		return kopsspec.Schema{}, fmt.Errorf("%w: %w", ErrNoKops, err)
 	}
+
 	known := p.loadFields(binary)
 	session := probeSession{prober: p, binary: binary, fields: maps.Clone(known)}
 	for runs := 0; ; runs++ {
@@ -62,6 +63,7 @@ func (p *Prober) Schema(ctx context.Context, version string, documents []kopsspe
 		if runs == maxRuns {
 			return kopsspec.Schema{}, kopsspec.ErrTooManyFields
 		}
+
 		if err := probeFields(ctx, binary, toProbe, session.fields); err != nil {
 			return kopsspec.Schema{}, fmt.Errorf("ask kops %s about the fields of the manifests: %w", binary.Version, err)
 		}
@@ -69,6 +71,7 @@ func (p *Prober) Schema(ctx context.Context, version string, documents []kopsspe
 			session.fields.Add(field, kopsspec.TypeUnknown)
 		}
 	}
+
 	if !maps.Equal(known, session.fields) {
 		p.saveFields(binary, session.fields)
 	}
@@ -111,10 +114,12 @@ func (s *probeSession) similarFields(unknown kopsspec.Field) (similar []kopsspec
 			s.prober.Cache.Store("names-"+s.binary.Digest, s.candidateNames)
 		}
 	}
+
 	parent := unknown[:len(unknown)-1]
 	key := unknown.Key()
 	for _, name := range s.candidateNames {
-		if _, isSimilar := kopsspec.SuggestName(key, slices.Values([]string{name})); isSimilar && s.fields[parent.Child(name).String()] == "" {
+		if _, isSimilar := kopsspec.SuggestName(key, slices.Values([]string{name})); isSimilar &&
+			s.fields[parent.Child(name).String()] == "" {
 			similar = append(similar, parent.Child(name))
 		}
 	}
@@ -126,9 +131,11 @@ func (s *probeSession) similarFields(unknown kopsspec.Field) (similar []kopsspec
 func (p *Prober) loadFields(binary kopsbin.Binary) kopsspec.Fields {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.fieldsByDigest == nil {
 		p.fieldsByDigest = map[string]kopsspec.Fields{}
 	}
+
 	fields := p.fieldsByDigest[binary.Digest]
 	if fields == nil {
 		if !p.Cache.Load(binary.Digest, &fields) || fields == nil {
@@ -143,11 +150,13 @@ func (p *Prober) loadFields(binary kopsbin.Binary) kopsspec.Fields {
 func (p *Prober) saveFields(binary kopsbin.Binary, fields kopsspec.Fields) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	all := maps.Clone(p.fieldsByDigest[binary.Digest])
 	maps.Copy(all, fields)
 	if len(all) > maxCachedFields {
 		maps.DeleteFunc(all, func(_, typ string) bool { return typ == kopsspec.TypeNone || typ == kopsspec.TypeUnknown })
 	}
+
 	p.fieldsByDigest[binary.Digest] = all
 	p.Cache.Store(binary.Digest, all)
 }

@@ -43,10 +43,12 @@ func probeFields(ctx context.Context, binary kopsbin.Binary, fields []kopsspec.F
 			}
 		}
 	}
+
 	parseErrors, err := parseWithKops(ctx, binary, documents)
 	if err != nil {
 		return err
 	}
+
 	for i, field := range fields {
 		typ := inferType(parseErrors[probeName(i, 0)], parseErrors[probeName(i, 1)], parseErrors[probeName(i, 2)])
 		if last := field[len(field)-1]; typ == kopsspec.TypeNone && (last == kopsspec.EachItem || last == kopsspec.EachValue) {
@@ -88,17 +90,21 @@ func parseWithKops(ctx context.Context, binary kopsbin.Binary, documents map[str
 	if len(documents) == 0 {
 		return parseErrors, nil
 	}
+
 	workspace, err := binary.NewWorkspace()
 	if err != nil {
 		return nil, err
 	}
 	defer workspace.Close()
+
 	for name, document := range documents {
 		if err := workspace.Write("state/"+name+"/config", []byte(document)); err != nil {
 			return nil, err
 		}
 	}
-	out, err := workspace.Run(ctx, "get", "clusters", "--state=file://"+filepath.Join(workspace.Name(), "state")) // always fails: there is no valid cluster
+
+	// kops always fails here, because there is no valid cluster. Its error only matters if a document has gone unreported.
+	out, err := workspace.Run(ctx, "get", "clusters", "--state=file://"+filepath.Join(workspace.Name(), "state"))
 	for _, match := range parseErrorLine.FindAllStringSubmatch(string(out.Stderr), -1) {
 		message := match[2]
 		if sentinelItemError.MatchString(message) {
@@ -106,8 +112,10 @@ func parseWithKops(ctx context.Context, binary kopsbin.Binary, documents map[str
 		}
 		parseErrors[match[1]] = message
 	}
+
 	if len(parseErrors) != len(documents) {
-		return nil, fmt.Errorf("kops reported on %d of %d documents: %w", len(parseErrors), len(documents), cmp.Or(err, io.ErrUnexpectedEOF))
+		return nil, fmt.Errorf("kops reported on %d of %d documents: %w",
+			len(parseErrors), len(documents), cmp.Or(err, io.ErrUnexpectedEOF))
 	}
 	return parseErrors, nil
 }
@@ -121,6 +129,7 @@ func inferType(boolError, stringError, mappingError string) string {
 		}
 		return ""
 	}
+
 	switch typ := expectedType(boolError); {
 	case boolError == "" && stringError == "":
 		return kopsspec.TypeNone
@@ -158,6 +167,8 @@ func extractJSONTagNames(program string) []string {
 		return nil
 	}
 	defer f.Close()
+
+	// The blocks overlap, so that a tag on the border between two is still read whole.
 	const blockBytes, overlapBytes = 1 << 20, 128
 	names := map[string]bool{}
 	block := make([]byte, blockBytes+overlapBytes)
