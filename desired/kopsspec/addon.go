@@ -48,6 +48,7 @@ func (d *decoder) checkAddon(v *value) bool {
 	if isSchedulerConfiguration(v) {
 		return true
 	}
+
 	before := len(d.problems)
 	d.checkAPIObject(v)
 	return len(d.problems) == before
@@ -98,7 +99,9 @@ func isConfigurationFile(v *value) bool {
 		return slices.Contains(coreConfigurationKinds, v.lookup("kind").text)
 	}
 	group := readAPIGroup(v)
-	return slices.ContainsFunc(configurationGroups, func(known string) bool { return group == known || strings.HasSuffix(group, "."+known) })
+	return slices.ContainsFunc(configurationGroups, func(known string) bool {
+		return group == known || strings.HasSuffix(group, "."+known)
+	})
 }
 
 func readAPIGroup(v *value) string {

@@ -47,12 +47,14 @@ func (c *checker) checkValue(v *value, s *schema, path string) any {
 	if v.isNull() {
 		return nil
 	}
+
 	if v.kind == yaml.ScalarNode || c.positions[path].Line == 0 {
 		c.positions[path] = Position{c.file, v.line, v.column}
 	}
 	if v.kind == yaml.ScalarNode {
 		c.scalars[path] = v
 	}
+
 	switch {
 	case s.listItem != nil:
 		return c.checkList(v, s, path)
@@ -73,6 +75,7 @@ func (c *checker) checkList(v *value, s *schema, path string) any {
 		c.errorf(v, path, "expected a list, found %s; start each item with a dash", v.describe())
 		return nil
 	}
+
 	list := make([]any, len(v.items))
 	for i, item := range v.items {
 		list[i] = c.checkValue(item, s.listItem, fmt.Sprintf("%s[%d]", path, i))
@@ -85,6 +88,7 @@ func (c *checker) checkMap(v *value, s *schema, path string) any {
 		c.errorf(v, path, "expected a mapping of names to values, found %s", v.describe())
 		return nil
 	}
+
 	entries := map[string]any{}
 	for _, f := range v.fields {
 		at := JoinYAMLPath(path, f.key)
@@ -101,22 +105,24 @@ func (c *checker) checkObject(v *value, s *schema, path string) any {
 		c.errorf(v, path, "expected a mapping of fields, found %s", v.describe())
 		return nil
 	}
+
 	object := map[string]any{}
-	for _, f := range v.fields {
-		at := JoinYAMLPath(path, f.key)
-		known, ok := s.fields[f.key]
+	for _, entry := range v.fields {
+		at := JoinYAMLPath(path, entry.key)
+		known, ok := s.fields[entry.key]
 		if !ok && s.open {
 			known = untypedSchema.mapValue
 		} else if !ok {
-			c.reportUnknownField(f, s, at)
+			c.reportUnknownField(entry, s, at)
 			continue
 		}
-		if !f.value.isNull() {
+
+		if !entry.value.isNull() {
 			// A list or mapping starts on the line after its key; the key is what authors search for.
-			c.positions[at] = Position{c.file, f.line, f.column}
+			c.positions[at] = Position{c.file, entry.line, entry.column}
 		}
-		if got := c.checkValue(f.value, known, at); got != nil || f.value.isNull() {
-			object[f.key] = got
+		if got := c.checkValue(entry.value, known, at); got != nil || entry.value.isNull() {
+			object[entry.key] = got
 		}
 	}
 	return object
@@ -130,6 +136,7 @@ const maxSuggestions = 1000
 // resembles a known field, or in strict mode. Otherwise it is a warning.
 func (c *checker) reportUnknownField(f field, s *schema, path string) {
 	at := &value{line: f.line, column: f.column}
+
 	// Manifests from older kops versions have many obsolete fields, which have no effect on the cluster.
 	severity := Warning
 	format := "kops v1alpha2"
@@ -139,12 +146,14 @@ func (c *checker) reportUnknownField(f field, s *schema, path string) {
 		format = "Quorate"
 		remedy = "remove it"
 	}
+
 	if len(c.problems) < maxSuggestions {
 		if name, ok := SuggestName(f.key, maps.Keys(s.fields)); ok {
 			severity = Error
 			remedy = fmt.Sprintf("did you mean %q?", name)
 		}
 	}
+
 	c.report(severity, at, path, fmt.Sprintf("%s has no field %q here; %s", format, truncate(f.key), remedy))
 	c.problems[len(c.problems)-1].UnknownField = true
 }
@@ -157,6 +166,7 @@ func (v *value) describe() string {
 	case yaml.SequenceNode:
 		return "a list"
 	}
+
 	switch v.scalar.(type) {
 	case bool:
 		return "the boolean " + truncate(v.text)

@@ -37,11 +37,13 @@ func Decode(file string, data []byte) (Documents, []Problem) {
 	if p, bad := checkSizeAndEncoding(file, data); bad {
 		return Documents{}, []Problem{p}
 	}
+
 	for c := range splitDocuments(data) {
 		if !d.decodeChunk(c) {
 			break
 		}
 	}
+
 	SortProblems(d.problems)
 	if p, is := explainTemplate(data, d.problems); is {
 		return Documents{}, []Problem{p}
@@ -65,12 +67,14 @@ func (d *decoder) decodeChunk(c chunk) bool {
 			d.problems = append(d.problems, syntaxProblem(d.file, c.lineOffset, err))
 			return true
 		}
+
 		e := expander{file: d.file, lineOffset: c.lineOffset, maxValues: MaxValues}
 		v := e.expand(node, 0)
 		d.problems = append(d.problems, e.problems...)
 		if e.limitExceeded || v.isNull() {
 			continue
 		}
+
 		d.documentCount++
 		if d.documentCount > MaxDocuments {
 			d.errorf(v, "", "the file has more than %d documents; split it by cluster", MaxDocuments)
@@ -102,16 +106,23 @@ func (d *decoder) decodeDocument(v *value) {
 	if !ok {
 		return
 	}
+
 	start := Position{d.file, v.line, v.column}
 	if !isKopsAPIVersion(v.get("apiVersion").text) {
 		d.docs.Objects = append(d.docs.Objects, Object{
-			kind, v.lookup("metadata", "namespace").text, v.lookup("metadata", "name").text, plainValue(v), Source{file: d.file, start: start},
+			kind,
+			v.lookup("metadata", "namespace").text,
+			v.lookup("metadata", "name").text,
+			plainValue(v),
+			Source{file: d.file, start: start},
 		})
 		return
 	}
+
 	if d.reportPlaceholder(v) {
 		return
 	}
+
 	c := newChecker(d.file)
 	c.start = start
 	c.kind = kind
@@ -128,6 +139,7 @@ func (d *decoder) readKind(v *value) (string, bool) {
 		d.errorf(v, "", "a document must be a mapping that starts with apiVersion and kind, found %s", v.describe())
 		return "", false
 	}
+
 	version := v.get("apiVersion")
 	kind := v.get("kind")
 	if version == nil || kind == nil {
@@ -135,6 +147,7 @@ func (d *decoder) readKind(v *value) (string, bool) {
 			"if the file is not a manifest, list it in .quorateignore")
 		return "", false
 	}
+
 	if !isKopsAPIVersion(version.text) {
 		return kind.text, d.checkForeignDocument(v, version, kind) && d.checkAddon(v)
 	}
@@ -159,11 +172,14 @@ func (d *decoder) checkForeignDocument(v, version, kind *value) bool {
 			return false
 		}
 	}
+
 	switch group, _, _ := strings.Cut(version.text, "/"); {
 	case version.text == "" || kind.text == "":
 		d.errorf(version, "apiVersion", "the document has an empty apiVersion or kind; write both, such as v1 and ConfigMap")
 	case group == "quorate.dev":
-		d.errorf(version, "apiVersion", "%q is not read here; rules belong in quorate.yaml at the root of the repository", truncate(version.text))
+		d.errorf(version, "apiVersion",
+			"%q is not read here; rules belong in quorate.yaml at the root of the repository",
+			truncate(version.text))
 	case resemblesKops(v):
 		d.errorf(version, "apiVersion", "%q is not the version of a kops document; write kops.k8s.io/v1alpha2", truncate(version.text))
 	case slices.ContainsFunc(v.lookup("items").items, resemblesKops):
@@ -179,7 +195,9 @@ func (d *decoder) checkVersion(v *value) bool {
 	if v.text == "kops.k8s.io/v1alpha2" || v.text == "kops/v1alpha2" {
 		return true
 	}
-	d.errorf(v, "apiVersion", "version %q is not read; write the document as kops.k8s.io/v1alpha2, the form that `kops get -o yaml` prints", truncate(v.text))
+	d.errorf(v, "apiVersion",
+		"version %q is not read; write the document as kops.k8s.io/v1alpha2, the form that `kops get -o yaml` prints",
+		truncate(v.text))
 	return false
 }
 
@@ -189,6 +207,7 @@ func (d *decoder) checkKind(v *value) bool {
 	if _, ok := names[v.text]; ok {
 		return true
 	}
+
 	known := strings.Join(slices.Sorted(maps.Keys(names)), ", ")
 	if name, ok := SuggestName(v.text, maps.Keys(names)); ok {
 		d.errorf(v, "kind", "unknown kind %q; did you mean %q?", truncate(v.text), name)
@@ -202,6 +221,7 @@ func (d *decoder) checkKind(v *value) bool {
 func (d *decoder) addKopsDocument(kind string, tree map[string]any, source Source) {
 	raw, _ := tree["spec"].(map[string]any)
 	tree, _ = dropUnknownFields(tree, kindSchemas()[kind]).(map[string]any)
+
 	var err error
 	switch kind {
 	case "Cluster":
@@ -236,6 +256,7 @@ func dropUnknownFields(v any, s *schema) any {
 		if s.fields == nil {
 			return v
 		}
+
 		object := map[string]any{}
 		for key, value := range v {
 			if known := s.fields[key]; known != nil {

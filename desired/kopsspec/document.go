@@ -63,6 +63,7 @@ func parseDocuments(text []byte) iter.Seq2[*yaml.Node, error] {
 			yield(nil, err)
 			return
 		}
+
 		for {
 			var doc yaml.Node
 			err := loader.Load(&doc)
@@ -82,6 +83,7 @@ func syntaxProblem(file string, lineOffset int, err error) Problem {
 		p.Message = fmt.Sprintf("this is not valid YAML: %v", err)
 		return p
 	}
+
 	p.Line = lineOffset + max(loadErr.Mark.Line, 1)
 	p.Column = max(loadErr.Mark.Column, 1)
 	p.Message = "this is not valid YAML: " + loadErr.Message
@@ -98,6 +100,7 @@ func checkSizeAndEncoding(file string, data []byte) (Problem, bool) {
 		p.Message = fmt.Sprintf("the file has %d bytes and may have at most %d; split it by cluster", len(data), MaxBytes)
 		return p, true
 	}
+
 	for i := 0; i < len(data); {
 		r, size := utf8.DecodeRune(data[i:])
 		if r == utf8.RuneError && size == 1 {

@@ -70,6 +70,7 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 				queue = append(queue, fieldValue{Field{d.kind}, d.root})
 			}
 		}
+
 		seen := map[string]bool{}
 		for ; len(queue) > 0; queue = queue[1:] {
 			current := queue[0]
@@ -79,6 +80,7 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 			if isMissing && !seen[key] && !yield(current.field) {
 				return
 			}
+
 			seen[key] = true
 			queue = append(queue, current.children(typ)...)
 		}
@@ -98,6 +100,7 @@ func (v fieldValue) children(typ string) (children []fieldValue) {
 			children = append(children, fieldValue{v.field.withStep(EachItem), item})
 		}
 	}
+
 	for _, child := range v.value.fields {
 		switch typ {
 		case TypeMap:
@@ -127,6 +130,7 @@ func (f Fields) Add(field Field, typ string) {
 	case EachValue:
 		parentType = TypeMap
 	}
+
 	if f.typeOf(field[:len(field)-1]) == parentType {
 		f[field.String()] = typ
 	}
@@ -147,30 +151,32 @@ func (f Fields) Schema() Schema {
 		root.fields[kind] = &schema{fields: map[string]*schema{}}
 		byKey[kind] = root.fields[kind]
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(f)) { // a parent is a prefix, so it comes first
-		s := &schema{}
+		child := &schema{}
 		lastSpace := strings.LastIndexByte(key, ' ')
 		switch f[key] {
 		case TypeNone, TypeUnknown:
 			continue
 		case TypeObject:
-			s.fields = map[string]*schema{}
+			child.fields = map[string]*schema{}
 		case TypeList:
-			s.listItem = &schema{scalar: TypeAny}
+			child.listItem = &schema{scalar: TypeAny}
 		case TypeMap:
-			s.mapValue = &schema{scalar: TypeAny}
+			child.mapValue = &schema{scalar: TypeAny}
 		default:
-			s.scalar = f[key]
+			child.scalar = f[key]
 		}
-		byKey[key] = s
+
+		byKey[key] = child
 		switch parent := byKey[key[:max(lastSpace, 0)]]; {
 		case parent == nil:
 		case parent.listItem != nil:
-			parent.listItem = s
+			parent.listItem = child
 		case parent.mapValue != nil:
-			parent.mapValue = s
+			parent.mapValue = child
 		case parent.fields != nil:
-			parent.fields[key[lastSpace+1:]] = s
+			parent.fields[key[lastSpace+1:]] = child
 		}
 	}
 	return Schema{root}
@@ -181,6 +187,7 @@ func (s Schema) Check(document Source) (spec map[string]any, problems []Problem)
 	if document.root == nil {
 		return nil, nil
 	}
+
 	c := newChecker(document.file)
 	tree, _ := c.checkValue(document.root, s.kinds.fields[document.kind], "").(map[string]any)
 	spec, _ = tree["spec"].(map[string]any)

@@ -48,15 +48,22 @@ func identifyYAML(c chunk) (found []Identity, ok bool) {
 		if err != nil {
 			return nil, false
 		}
+
 		e := expander{lineOffset: c.lineOffset, maxValues: MaxValues}
 		top := e.expand(node, 0)
 		if len(e.problems) > 0 {
 			return nil, false
 		}
+
 		// kops prints several documents as a JSON array, kubectl as a List.
 		for _, v := range slices.Concat([]*value{top}, top.items, top.lookup("items").items) {
 			if resemblesKops(v) {
-				found = append(found, newIdentity(v.lookup("kind").text, v.lookup("metadata", "name").text, v.lookup("metadata", "labels", ClusterLabel).text, v.line))
+				found = append(found, newIdentity(
+					v.lookup("kind").text,
+					v.lookup("metadata", "name").text,
+					v.lookup("metadata", "labels", ClusterLabel).text,
+					v.line,
+				))
 			}
 		}
 	}
@@ -86,10 +93,12 @@ func identifyText(c chunk) (Identity, bool) {
 		}
 		return ""
 	}
+
 	_, metadata, _ := bytes.Cut(text, []byte("metadata"))
 	kind := firstMatch(kindText, text)
 	label := firstMatch(labelText, text)
-	return newIdentity(kind, firstMatch(nameText, metadata), label, c.lineOffset+1), isKopsType(firstMatch(versionText, text), kind, label)
+	return newIdentity(kind, firstMatch(nameText, metadata), label, c.lineOffset+1),
+		isKopsType(firstMatch(versionText, text), kind, label)
 }
 
 func newIdentity(kind, name, label string, line int) Identity {
@@ -120,7 +129,9 @@ func isKopsType(version, kind, clusterLabel string) bool {
 
 // IsTypo reports whether two names differ by at most two edits.
 func IsTypo(a, b string) bool {
-	return max(len(a)-len(b), len(b)-len(a)) <= maxTypoEdits && max(len(a), len(b)) <= maxNameLength && editDistance(a, b) <= maxTypoEdits
+	return max(len(a)-len(b), len(b)-len(a)) <= maxTypoEdits &&
+		max(len(a), len(b)) <= maxNameLength &&
+		editDistance(a, b) <= maxTypoEdits
 }
 
 // maxNameLength is the maximum length of a DNS name. It bounds the work of [IsTypo].

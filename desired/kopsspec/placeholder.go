@@ -39,6 +39,7 @@ func (d *decoder) reportPlaceholder(v *value) bool {
 		}
 		return true
 	}
+
 	return slices.ContainsFunc(v.items, d.reportPlaceholder) ||
 		slices.ContainsFunc(v.fields, func(f field) bool { return !freeText.MatchString(f.key) && d.reportPlaceholder(f.value) })
 }
@@ -49,10 +50,12 @@ func explainTemplate(data []byte, problems []Problem) (Problem, bool) {
 	if len(problems) == 0 || !bytes.Contains(data, []byte("{{")) {
 		return Problem{}, false
 	}
+
 	var hasAction []bool
 	for line := range bytes.Lines(data) {
 		hasAction = append(hasAction, templateAction.Match(line) && !bytes.HasPrefix(bytes.TrimSpace(line), []byte("#")))
 	}
+
 	for _, p := range problems {
 		if p.Path == "" && p.Line <= len(hasAction) && slices.Contains(hasAction[max(p.Line-2, 0):p.Line], true) {
 			return Problem{

@@ -68,7 +68,18 @@ func (s Source) Problem(severity Severity, path, message string) Problem {
 
 // pathNormalizer makes lower-case field paths comparable. kops's errors use the paths of its newest API version, which groups
 // and spells some fields differently than v1alpha2.
-var pathNormalizer = strings.NewReplacer("spec.", "", "networking.", "", "cloudprovider.aws.", "", "cloudconfig.", "", "objectmeta", "metadata", "aws", "", ".", "", "[", "", "]", "", `"`, "")
+var pathNormalizer = strings.NewReplacer(
+	"spec.", "",
+	"networking.", "",
+	"cloudprovider.aws.", "",
+	"cloudconfig.", "",
+	"objectmeta", "metadata",
+	"aws", "",
+	".", "",
+	"[", "",
+	"]", "",
+	`"`, "",
+)
 
 // TranslateKopsPath translates a field path from an error of kops to the YAML path in this document. It translates the longest
 // prefix that the document has, and keeps the rest unchanged.
@@ -93,7 +104,11 @@ func (s Source) FindQuotedPath(message string) string {
 		paths := slices.Collect(maps.Keys(s.scalars))
 		if paths = slices.DeleteFunc(paths, func(path string) bool { return s.scalars[path].text != match[1] }); len(paths) > 0 {
 			return slices.MinFunc(paths, func(a, b string) int {
-				return cmp.Or(cmp.Compare(s.positions[a].Line, s.positions[b].Line), cmp.Compare(s.positions[a].Column, s.positions[b].Column), cmp.Compare(a, b))
+				return cmp.Or(
+					cmp.Compare(s.positions[a].Line, s.positions[b].Line),
+					cmp.Compare(s.positions[a].Column, s.positions[b].Column),
+					cmp.Compare(a, b),
+				)
 			})
 		}
 	}

@@ -16,28 +16,31 @@ const maxStrictValues = 20_000
 // DecodeStrict decodes one of Quorate's own files, such as quorate.yaml, into a struct with yaml tags. Like [Decode], it checks
 // size, encoding, syntax and value types, but every unknown field is an error, and so is a second document.
 func DecodeStrict(file string, data []byte, into any) (Source, []Problem) {
-	c := newChecker(file)
-	c.strict = true
-	node, problems := parseSingleDocument(c.Source, data)
+	check := newChecker(file)
+	check.strict = true
+	node, problems := parseSingleDocument(check.Source, data)
 	if problems != nil {
-		return c.Source, problems
+		return check.Source, problems
 	}
-	e := expander{file: file, maxValues: maxStrictValues, ownFile: true}
-	v := e.expand(node, 0)
-	s := strictSchemaOf(reflect.TypeOf(into).Elem())
-	if e.problems != nil || v == nil {
-		return c.Source, e.problems
+
+	expansion := expander{file: file, maxValues: maxStrictValues, ownFile: true}
+	root := expansion.expand(node, 0)
+	rootSchema := strictSchemaOf(reflect.TypeOf(into).Elem())
+	if expansion.problems != nil || root == nil {
+		return check.Source, expansion.problems
 	}
-	c.start = Position{file, v.line, v.column}
-	c.positions[""] = c.start // also if it is null
-	c.checkValue(v, s, "")
-	if c.problems != nil {
-		return c.Source, c.problems
+
+	check.start = Position{file, root.line, root.column}
+	check.positions[""] = check.start // also if it is null
+	check.checkValue(root, rootSchema, "")
+	if check.problems != nil {
+		return check.Source, check.problems
 	}
+
 	if err := node.Load(into); err != nil {
-		return c.Source, []Problem{syntaxProblem(file, 0, err)}
+		return check.Source, []Problem{syntaxProblem(file, 0, err)}
 	}
-	return c.Source, nil
+	return check.Source, nil
 }
 
 // A Report collects the problems of a file that [DecodeStrict] has decoded.
@@ -67,6 +70,7 @@ func parseSingleDocument(s Source, data []byte) (node *yaml.Node, problems []Pro
 	if p, bad := checkSizeAndEncoding(s.file, data); bad {
 		return nil, []Problem{p}
 	}
+
 	for n, err := range parseDocuments(data) {
 		if err != nil {
 			return nil, []Problem{syntaxProblem(s.file, 0, err)}
@@ -77,6 +81,7 @@ func parseSingleDocument(s Source, data []byte) (node *yaml.Node, problems []Pro
 		}
 		node = n
 	}
+
 	if node == nil {
 		return nil, []Problem{s.Problem(Error, "", "it is empty")}
 	}

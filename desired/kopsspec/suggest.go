@@ -17,6 +17,7 @@ func SuggestName(name string, known iter.Seq[string]) (string, bool) {
 	if len(name) > maxTypoLength {
 		return "", false
 	}
+
 	best := ""
 	bestDistance := (len(name)+2)/3 + 1
 	suffixMatch := ""
@@ -24,10 +25,13 @@ func SuggestName(name string, known iter.Seq[string]) (string, bool) {
 		if strings.EqualFold(candidate, name) {
 			return candidate, true
 		}
+
 		endsWithName := len(name) > 3 && strings.HasSuffix(strings.ToLower(candidate), strings.ToLower(name))
 		if endsWithName && (suffixMatch == "" || isShorter(candidate, suffixMatch)) {
 			suffixMatch = candidate
 		}
+
+		// The edit distance is at least the difference in length.
 		if lengthDiff := len(candidate) - len(name); lengthDiff > bestDistance || -lengthDiff > bestDistance {
 			continue
 		}
@@ -38,6 +42,7 @@ func SuggestName(name string, known iter.Seq[string]) (string, bool) {
 			bestDistance = distance
 		}
 	}
+
 	if best == "" || (suffixMatch != "" && bestDistance > maxTypoEdits) {
 		best = suffixMatch
 	}
@@ -53,6 +58,7 @@ func editDistance(a, b string) int {
 	for j := range row {
 		row[j] = j
 	}
+
 	for i := range len(a) {
 		diagonal := row[0]
 		row[0] = i + 1

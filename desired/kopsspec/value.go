@@ -104,6 +104,7 @@ func (e *expander) expand(n *yaml.Node, depth int) *value {
 		e.reportLimit(n, "values are nested more than %d deep", MaxDepth)
 		return v
 	}
+
 	switch n.Kind {
 	case yaml.DocumentNode:
 		return e.expand(n.Content[0], depth)
