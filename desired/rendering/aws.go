@@ -39,6 +39,7 @@ func (p *proxy) serveAWS(w http.ResponseWriter, r *http.Request) {
 	service, _, _ := strings.Cut(r.Host, ".")
 	action := r.PostFormValue("Action")
 	handler := queryActions[service+" "+action]
+
 	switch {
 	case p.validatesOnly && service == "sts": // kops's first call after the validation
 		p.abortKops(w, errValidated)
@@ -55,13 +56,16 @@ func (p *proxy) serveAWS(w http.ResponseWriter, r *http.Request) {
 			writeXML(w, http.StatusOK, element(action+"Response", element(action+"Result", result)))
 			return
 		}
-		message := element("Message", "there is no instance profile "+r.PostFormValue("InstanceProfileName")) // only GetInstanceProfile returns nothing
+
+		// Only the handler of GetInstanceProfile can return nothing.
+		message := element("Message", "there is no instance profile "+r.PostFormValue("InstanceProfileName"))
 		writeXML(w, http.StatusNotFound, element("ErrorResponse", element("Error", element("Code", "NoSuchEntity"), message)))
 	}
 }
 
 func (p *proxy) unknownCall(call string) error {
-	return fmt.Errorf("kops %s calls %.80q, which this version of Quorate cannot answer; update Quorate, or use an older kops", p.job.kops.Version, call)
+	return fmt.Errorf("kops %s calls %.80q, which this version of Quorate cannot answer; update Quorate, or use an older kops",
+		p.job.kops.Version, call)
 }
 
 func (p *proxy) getCallerIdentity(url.Values) xmlText {
@@ -97,24 +101,31 @@ func (p *proxy) describeOfferings(form url.Values) xmlText {
 
 func (p *proxy) describeInstanceTypes(form url.Values) xmlText {
 	name := form.Get("InstanceType.1")
-	t, found := p.InstanceTypes[name]
+	instanceType, found := p.InstanceTypes[name]
 	if !found {
-		if t, found = instancetype.Find(name); !found {
+		if instanceType, found = instancetype.Find(name); !found {
 			return element("instanceTypeSet")
 		}
 	}
+
 	var architectures xmlText
-	for _, architecture := range t.Architectures {
+	for _, architecture := range instanceType.Architectures {
 		architectures += element("item", architecture)
 	}
-	info := element("instanceType", name) + element("processorInfo", element("supportedArchitectures", architectures)) +
-		element("vCpuInfo", element("defaultVCpus", t.VCPUs)) + element("memoryInfo", element("sizeInMiB", t.MemoryMiB)) +
-		element("networkInfo", element("maximumNetworkInterfaces", t.Interfaces), element("ipv4AddressesPerInterface", t.AddressesEach))
-	if t.GPUs > 0 {
+
+	info := element("instanceType", name) +
+		element("processorInfo", element("supportedArchitectures", architectures)) +
+		element("vCpuInfo", element("defaultVCpus", instanceType.VCPUs)) +
+		element("memoryInfo", element("sizeInMiB", instanceType.MemoryMiB)) +
+		element("networkInfo",
+			element("maximumNetworkInterfaces", instanceType.Interfaces),
+			element("ipv4AddressesPerInterface", instanceType.AddressesEach))
+	if instanceType.GPUs > 0 {
 		info += element("gpuInfo")
 	}
-	if t.Disks > 0 { // kops uses only the number of disks
-		info += element("instanceStorageInfo", element("disks", element("item", element("count", t.Disks), element("sizeInGB", 1))))
+	if instanceType.Disks > 0 { // kops uses only the number of disks
+		info += element("instanceStorageInfo",
+			element("disks", element("item", element("count", instanceType.Disks), element("sizeInGB", 1))))
 	}
 	return element("instanceTypeSet", element("item", info))
 }
@@ -134,6 +145,7 @@ func (p *proxy) findImage(name string) (image Image, found bool) {
 			break
 		}
 	}
+
 	if !found && p.Sketch { // the channel's default image
 		image = placeholderImage(name, "x86_64")
 		found = true
@@ -141,6 +153,7 @@ func (p *proxy) findImage(name string) (image Image, found bool) {
 			image.Architecture = "arm64"
 		}
 	}
+
 	if found {
 		p.updateRecorded(func(o *updateOutput) { o.Images[image.ID] = cmp.Or(o.Images[image.ID], name) })
 	}
@@ -153,13 +166,17 @@ func (p *proxy) describeImages(form url.Values) xmlText {
 	if !found {
 		return element("imagesSet")
 	}
-	return element("imagesSet", element("item", element("imageId", image.ID), element("architecture", image.Architecture), element("rootDeviceName", image.RootDevice)))
+	return element("imagesSet", element("item",
+		element("imageId", image.ID),
+		element("architecture", image.Architecture),
+		element("rootDeviceName", image.RootDevice)))
 }
 
 // getParameter answers SSM's GetParameter, which kops calls for an image named "ssm:PARAMETER".
 func (p *proxy) getParameter(w http.ResponseWriter, r *http.Request) {
 	var request struct{ Name string }
 	_ = json.NewDecoder(r.Body).Decode(&request) // a malformed request gets ParameterNotFound
+
 	var response any = map[string]string{"__type": "ParameterNotFound", "message": "there is no parameter " + request.Name}
 	if image, found := p.findImage("ssm:" + request.Name); found {
 		response = map[string]any{"Parameter": map[string]string{"Value": image.ID}}
@@ -190,7 +207,8 @@ func (p *proxy) describeInternetGateways(url.Values) xmlText {
 
 func (p *proxy) describeEgressOnlyGateways(url.Values) xmlText {
 	attachment := element("attachmentSet", element("item", element("vpcId", p.Network.ID)))
-	return element("egressOnlyInternetGatewaySet", element("item", element("egressOnlyInternetGatewayId", "eigw-"+placeholder), attachment))
+	return element("egressOnlyInternetGatewaySet",
+		element("item", element("egressOnlyInternetGatewayId", "eigw-"+placeholder), attachment))
 }
 
 // isClassic reports whether a request is for the Classic ELB API, which has the same host and action names as ELBv2.
@@ -199,8 +217,12 @@ func isClassic(form url.Values) bool { return form.Get("Version") == "2012-06-01
 func (p *proxy) describeLoadBalancers(form url.Values) xmlText {
 	var members xmlText
 	if lb := p.LoadBalancer; lb.DNSName != "" && lb.Classic == isClassic(form) {
-		members = element("member", element("LoadBalancerName", placeholder), element("LoadBalancerArn", placeholder), element("DNSName", lb.DNSName))
+		members = element("member",
+			element("LoadBalancerName", placeholder),
+			element("LoadBalancerArn", placeholder),
+			element("DNSName", lb.DNSName))
 	}
+
 	if isClassic(form) {
 		return element("LoadBalancerDescriptions", members)
 	}
@@ -212,7 +234,10 @@ func (p *proxy) describeLoadBalancerTags(url.Values) xmlText {
 	cluster := p.job.documents.cluster.name()
 	tags := element("member", element("Key", topology.TagName), element("Value", "api."+cluster)) +
 		element("member", element("Key", topology.TagCluster), element("Value", cluster))
-	return element("TagDescriptions", element("member", element("LoadBalancerName", placeholder), element("ResourceArn", placeholder), element("Tags", tags)))
+	return element("TagDescriptions", element("member",
+		element("LoadBalancerName", placeholder),
+		element("ResourceArn", placeholder),
+		element("Tags", tags)))
 }
 
 // describeNetworkInterfaces returns one interface for each address of the API load balancer. It ignores the request's filter,
@@ -229,6 +254,7 @@ func (p *proxy) describeNetworkInterfaces(url.Values) xmlText {
 func (p *proxy) serveRoute53(w http.ResponseWriter, r *http.Request) {
 	cluster := p.job.documents.cluster
 	spec := parseObject(cluster.String()).mapField("spec")
+
 	id := cmp.Or(p.HostedZone.ID, topology.ZoneIDPlaceholder)
 	// kops resolves the zone's NS records, and reaches real DNS if there is no sandbox. The top-level domain has NS records.
 	name := strings.TrimPrefix(path.Ext(cluster.name()), ".")
@@ -237,8 +263,12 @@ func (p *proxy) serveRoute53(w http.ResponseWriter, r *http.Request) {
 	} else if given != "" {
 		id = given
 	}
+
 	private := strings.EqualFold(spec.mapField("topology").mapField("dns").stringField("type"), "Private")
-	zone := element("HostedZone", element("Id", "/hostedzone/"+id), element("Name", name+"."), element("Config", element("PrivateZone", private)))
+	zone := element("HostedZone",
+		element("Id", "/hostedzone/"+id),
+		element("Name", name+"."),
+		element("Config", element("PrivateZone", private)))
 	if strings.Contains(r.URL.Path, "/hostedzone/") {
 		writeXML(w, http.StatusOK, element("GetHostedZoneResponse", zone))
 		return

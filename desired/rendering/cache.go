@@ -62,6 +62,7 @@ func (c *cache) read(cluster, name string) []byte {
 		defer c.mu.Unlock()
 		return c.inMemory[path]
 	}
+
 	data, _ := os.ReadFile(path)
 	_ = unix.Utimes(path, nil) // mark the entry as used, so that prune keeps it
 	return data
@@ -78,6 +79,7 @@ func (c *cache) save(cluster, name string, value any) {
 	if err != nil || bytes.Equal(data, c.read(cluster, name)) {
 		return
 	}
+
 	if c.dir == "" {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -87,6 +89,7 @@ func (c *cache) save(cluster, name string, value any) {
 		c.inMemory[c.entryPath(cluster, name)] = data
 		return
 	}
+
 	_ = os.MkdirAll(c.dir, 0o700)
 	file, err := os.CreateTemp(c.dir, "new-*.json")
 	if err != nil {
@@ -104,11 +107,13 @@ func (c *cache) lock(cluster, name string) (unlock func()) {
 	if c.dir == "" || os.MkdirAll(c.dir, 0o700) != nil {
 		return func() {}
 	}
+
 	path := c.entryPath(cluster, name) + ".lock"
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDONLY, 0o600)
 	if err != nil {
 		return func() {}
 	}
+
 	for errors.Is(unix.Flock(int(file.Fd()), unix.LOCK_EX), unix.EINTR) {
 		continue
 	}
@@ -127,12 +132,14 @@ func (c *cache) prune() {
 		c.pruned = time.Now()
 	}
 	c.mu.Unlock()
+
 	// The file system's clock may differ from this process's. The caller has just written to the directory, so its mtime is
 	// "now".
 	dir, err := os.Stat(c.dir)
 	if !due || err != nil {
 		return
 	}
+
 	paths, _ := filepath.Glob(filepath.Join(c.dir, "*.json*"))
 	for _, path := range paths {
 		if info, err := os.Stat(path); err == nil && dir.ModTime().Sub(info.ModTime()) > cacheLifetime {
@@ -142,10 +149,17 @@ func (c *cache) prune() {
 }
 
 // loadOrRun returns the cached output of kops for a key, or runs kops and caches the output.
-func loadOrRun[T interface{ problems() []Problem }](j *job, command string, key any, isCurrent func(T) bool, run func() (T, error)) (T, error) {
+func loadOrRun[T interface{ problems() []Problem }](
+	j *job,
+	command string,
+	key any,
+	isCurrent func(T) bool,
+	run func() (T, error),
+) (T, error) {
 	cluster := j.documents.configBase
 	name := command + "-" + hashOf(j.kops.Digest, key)
 	j.entries = append(j.entries, name)
+
 	load := func() (output T, found bool) {
 		found = j.cache.load(cluster, name, &output) && (isCurrent == nil || isCurrent(output))
 		return output, found
@@ -153,10 +167,13 @@ func loadOrRun[T interface{ problems() []Problem }](j *job, command string, key 
 	if output, found := load(); found {
 		return output, nil
 	}
+
+	// Another caller may run kops while this one waits for the lock, so look again afterwards.
 	defer j.cache.lock(cluster, name)()
 	if output, found := load(); found {
 		return output, nil
 	}
+
 	output, err := run()
 	// Do not cache a problem that names no field. It may be caused by this host, for example by a lack of memory.
 	if err == nil && !slices.ContainsFunc(output.problems(), func(p Problem) bool { return p.Path == "" }) {
@@ -198,6 +215,7 @@ func (r *Renderer) Export(configBase string, manifests []string) ([]byte, error)
 			entries[name] = data
 		}
 	}
+
 	var archive bytes.Buffer
 	writer := gzip.NewWriter(&archive)
 	err := errors.Join(json.NewEncoder(writer).Encode(entries), writer.Close())
@@ -216,10 +234,12 @@ func (r *Renderer) Import(configBase string, archive []byte) error {
 	if err != nil {
 		return err
 	}
+
 	var entries map[string]json.RawMessage
 	if err := json.NewDecoder(io.LimitReader(reader, maxOutputBytes)).Decode(&entries); err != nil {
 		return err
 	}
+
 	for name, data := range entries {
 		if !entryNamePattern.MatchString(name) || len(entries) > maxExportedEntries {
 			return errors.New("it is not an export of kops's output")

@@ -25,10 +25,12 @@ func (j *job) collectResult(ctx context.Context, created createOutput, output up
 	if err != nil {
 		return Result{}, err
 	}
+
 	files, err := replacePlaceholders(output.Files, j.placeholderPairs())
 	if err != nil {
 		return Result{}, err
 	}
+
 	converted, err := terraform.Convert(terraform.Input{
 		Files:     files,
 		Manifests: manifests,
@@ -38,10 +40,12 @@ func (j *job) collectResult(ctx context.Context, created createOutput, output up
 	if err != nil {
 		return Result{}, fmt.Errorf("kops %s: %w", j.kops.Version, err)
 	}
+
 	result := Result{KopsVersion: j.kops.Version, Topology: converted.Topology}
 	if j.request.Sketch {
 		return result, nil
 	}
+
 	if result.Files, err = j.manifestFiles(ctx, created); err != nil {
 		return Result{}, err
 	}
@@ -62,16 +66,22 @@ func (j *job) collectFiles(result *Result, converted terraform.Output) {
 			result.Public[path] = true
 		}
 	}
+
 	if spec := parseObject(result.Files[specFile]); spec != nil && j.request.Store[clusterFile] != "" {
 		copyStoreMetadata(spec.mapField("metadata"), parseObject(result.Files[clusterFile]).mapField("metadata"))
 		result.Files[specFile] = spec.String()
 	}
+
 	for _, template := range topology.Of[topology.LaunchTemplate](result.Topology) {
 		name := template.Tags[topology.TagGroup]
-		g := Group{Template: template.Name, UserData: converted.UserData[template.Name], Files: maps.Clone(result.Files)}
-		maps.DeleteFunc(g.Files, func(path, _ string) bool { return !isGroupFile(path, name) })
+		group := Group{
+			Template: template.Name,
+			UserData: converted.UserData[template.Name],
+			Files:    maps.Clone(result.Files),
+		}
+		maps.DeleteFunc(group.Files, func(path, _ string) bool { return !isGroupFile(path, name) })
 		maps.DeleteFunc(result.Files, func(path, _ string) bool { return isGroupFile(path, name) })
-		result.Groups[name] = g
+		result.Groups[name] = group
 	}
 }
 
@@ -93,6 +103,7 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	if err != nil {
 		return err
 	}
+
 	var pending []string
 	result.Secrets = slices.Clone(output.Secrets)
 	for _, path := range output.Secrets {
@@ -101,6 +112,7 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 			pending = append(pending, "the keyset "+name+" is not made yet")
 		}
 	}
+
 	if j.documents.cluster.mapField("spec")["encryptionConfig"] == true {
 		result.Secrets = append(result.Secrets, topology.EncryptionConfig)
 		if j.request.Store[topology.EncryptionConfig] == "" {
@@ -108,6 +120,7 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 			pending = append(pending, "the digest of "+topology.EncryptionConfig+" is not published yet")
 		}
 	}
+
 	// The certificate of the API servers names the load balancer. An instance that booted without it would have to be replaced.
 	api := "api." + j.documents.cluster.name()
 	_, wantsNLB := result.Topology.Get(topology.Ref{Kind: topology.KindLoadBalancer, Name: api})
@@ -120,6 +133,7 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	case output.NeedsAddresses && len(lb.Addresses) == 0:
 		pending = append(pending, "the load balancer of the API servers has no address yet")
 	}
+
 	slices.Sort(result.Secrets)
 	slices.Sort(result.MissingSecrets)
 	if len(pending) > 0 {

@@ -33,6 +33,7 @@ func (j *job) areDownloadsCurrent(ctx context.Context, d downloads) bool {
 			return false
 		}
 	}
+
 	for image, pin := range j.resolvePins(ctx, slices.Collect(maps.Keys(d.Digests))) {
 		if pin.Digest != d.Digests[image] {
 			return false
@@ -51,8 +52,9 @@ func (p *proxy) serveDownload(w http.ResponseWriter, r *http.Request) {
 		url = "http://" + r.Host + r.URL.Path
 	}
 	repository, tag, isImage := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v2/"), "/manifests/")
-	switch d := p.recordedOutput().Downloads; {
-	case len(d.Checksums) > maxDownloads || len(d.Digests) > maxDownloads:
+
+	switch recorded := p.recordedOutput().Downloads; {
+	case len(recorded.Checksums) > maxDownloads || len(recorded.Digests) > maxDownloads:
 		p.abortKops(w, fmt.Errorf("kops asks for more than %d images or checksums", maxDownloads))
 	case r.URL.Path == "/v2/": // a registry client's ping, which needs only status 200
 	case isImage:
@@ -82,6 +84,7 @@ func (p *proxy) serveChecksum(w http.ResponseWriter, r *http.Request, url string
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
+
 	text, err := p.job.fetchChecksum(r.Context(), url)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -124,6 +127,7 @@ func (p *proxy) serveDigest(w http.ResponseWriter, r *http.Request, image string
 		w.WriteHeader(http.StatusNotFound)
 		return
 	}
+
 	w.Header().Set("Docker-Content-Digest", digest)
 	w.Header().Set("Content-Type", "application/vnd.oci.image.index.v1+json")
 	w.Header().Set("Content-Length", "1")
@@ -141,6 +145,7 @@ func (j *job) resolvePins(ctx context.Context, images []string) map[string]Pin {
 			unknown = append(unknown, image)
 		}
 	}
+
 	if len(unknown) > 0 && j.request.Registries != nil {
 		maps.Copy(pins, j.request.Registries(ctx, unknown))
 	}
@@ -151,17 +156,20 @@ func (j *job) resolvePins(ctx context.Context, images []string) map[string]Pin {
 func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
 	r := j.Renderer
 	url = strings.Replace(url, mirrorPlaceholder, j.loopbackMirror(), 1)
+
 	r.mu.Lock()
 	text, known := r.checksums[url]
 	r.mu.Unlock()
 	if known {
 		return text, nil
 	}
+
 	name := "checksum-" + hashOf(r.config.Region, url)
 	if !r.cache.load("", name, &text) || !checksumPattern.MatchString(text) {
 		if r.config.Checksum == nil {
 			return "", errors.New("nothing is downloaded here")
 		}
+
 		fetched, err := r.config.Checksum(ctx, url)
 		if err != nil {
 			return "", err
@@ -171,6 +179,7 @@ func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
 		}
 		r.cache.save("", name, text)
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.checksums[url] = text
@@ -194,6 +203,7 @@ func (j *job) channelImages(ctx context.Context) (string, error) {
 	if !slices.ContainsFunc(j.documents.groups, func(g object) bool { return g.mapField("spec").stringField("image") == "" }) {
 		return "", nil
 	}
+
 	spec := j.documents.cluster.mapField("spec")
 	recommend := func(architecture, _ string) string { return "channel/default-image-" + architecture }
 	if j.config.Channel != nil {
@@ -203,12 +213,14 @@ func (j *job) channelImages(ctx context.Context) (string, error) {
 		}
 		recommend = loaded.RecommendedImage
 	}
+
 	var images []map[string]string
 	for _, architecture := range []string{"amd64", "arm64"} {
 		if name := recommend(architecture, spec.stringField("kubernetesVersion")); name != "" {
 			images = append(images, map[string]string{"providerID": "aws", "architectureID": architecture, "name": name})
 		}
 	}
+
 	text, err := json.Marshal(map[string]any{
 		"apiVersion": "kops.k8s.io/v1alpha2",
 		"kind":       "Channel",
@@ -226,6 +238,7 @@ func (r *Renderer) fetchChannel(ctx context.Context, url string) (string, error)
 	if known.text != "" && time.Since(known.fetchedAt) < channelLifetime {
 		return known.text, nil
 	}
+
 	name := "channel-" + hashOf(r.config.Region, url)
 	text, err := r.config.Channel(ctx, url)
 	if err == nil {
@@ -233,6 +246,7 @@ func (r *Renderer) fetchChannel(ctx context.Context, url string) (string, error)
 	} else if !r.cache.load("", name, &text) {
 		return "", err
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.channels[url] = fetchedChannel{text, time.Now()}

@@ -40,11 +40,14 @@ var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 func NewChecksumFetcher(region string, extraHosts ...string) Fetch {
 	allowed := slices.Concat(extraHosts, defaultChecksumHosts)
 	client := http.Client{Transport: netutil.Transport, Timeout: fetchTimeout}
+
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
 		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {
-			return "", fmt.Errorf("kops wants %s, and this service fetches checksums only from %s; QUORATE_CHECKSUM_HOSTS allows others", address, strings.Join(allowed, ", "))
+			return "", fmt.Errorf("kops wants %s, and this service fetches checksums only from %s; QUORATE_CHECKSUM_HOSTS allows others",
+				address, strings.Join(allowed, ", "))
 		}
+
 		if region != "" && !strings.HasPrefix(u.Path, PublishedPathPrefix) {
 			text, err := httpGet(ctx, client, strings.TrimRight(region, "/")+PublishedPathPrefix+u.Host+u.Path)
 			if err == nil && checksumPattern.MatchString(text) {
@@ -61,11 +64,13 @@ func httpGet(ctx context.Context, client http.Client, address string) (string, e
 	if err != nil {
 		return "", err
 	}
+
 	response, err := client.Do(request)
 	if err != nil {
 		return "", err
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("fetch %s: %s", address, response.Status)
 	}

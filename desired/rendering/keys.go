@@ -22,6 +22,7 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	if err != nil {
 		return nil, err
 	}
+
 	images, err := j.channelImages(ctx)
 	if err != nil {
 		return nil, err
@@ -30,6 +31,7 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	if err != nil {
 		return nil, err
 	}
+
 	in, problems, err := j.newUpdateInput(created, images)
 	problems = append(problems, created.Problems...)
 	if err == nil && len(problems) > 0 {
@@ -38,11 +40,13 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	if err != nil {
 		return nil, err
 	}
+
 	// kops update generates the keys that the store lacks. It spends most of its time on the groups, so limit it to one.
 	p := j.newProxy(in.Facts, in.Files)
 	if _, err := j.runUpdate(ctx, p, "--instance-group="+j.documents.firstControlPlane().name()); err != nil {
 		return nil, fmt.Errorf("generate keys: %w", err)
 	}
+
 	generated := p.writtenFiles()
 	maps.DeleteFunc(generated, func(path, _ string) bool { return !slices.Contains(request.Generate, path) })
 	return generated, nil
@@ -67,27 +71,34 @@ func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation
 	if err != nil {
 		return nil, err
 	}
+
 	verb := strings.Replace(rotation.Step, "add", "create", 1)
 	changed := map[string]string{}
 	for name, document := range rotation.Keysets {
-		var k keyset
-		if yaml.Unmarshal([]byte(document), &k) != nil || len(k.Spec.Keys) == 0 {
+		var parsed keyset
+		if yaml.Unmarshal([]byte(document), &parsed) != nil || len(parsed.Spec.Keys) == 0 {
 			return nil, fmt.Errorf("the keyset %s cannot be read", name) // the error may quote a key
 		}
-		if verb == "create" && k.hasStagedKey() {
+		if verb == "create" && parsed.hasStagedKey() {
 			continue
 		}
-		p := j.newProxy(facts{Account: Account{Region: "us-east-1"}}, map[string]string{clusterFile: j.documents.cluster.String(), keysetPath(name): document})
-		w, err := j.newWorkspace(p)
+
+		p := j.newProxy(
+			facts{Account: Account{Region: "us-east-1"}},
+			map[string]string{clusterFile: j.documents.cluster.String(), keysetPath(name): document},
+		)
+		workspace, err := j.newWorkspace(p)
 		if err != nil {
 			return nil, err
 		}
-		err = errors.Join(p.runKops(ctx, w, verb, "keypair", name, "--name="+j.documents.cluster.name()), w.Close())
+
+		err = errors.Join(p.runKops(ctx, workspace, verb, "keypair", name, "--name="+j.documents.cluster.name()), workspace.Close())
 		if _, failed := errors.AsType[kopsbin.ExitError](err); failed { // its message may quote a key
 			return nil, fmt.Errorf("kops %s keypair %s failed; run it by hand to see why", verb, name)
 		} else if err != nil {
 			return nil, err
 		}
+
 		if written := p.writtenFiles()[keysetPath(name)]; written != "" {
 			changed[name] = written
 		}

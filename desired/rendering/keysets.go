@@ -53,15 +53,17 @@ func formatKeyset(name, primary string, keys []keypair) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	k := keyset{APIVersion: "kops.k8s.io/v1alpha2", Kind: "Keyset"}
-	k.Metadata.Name = name
-	k.Spec.Type = "Keypair"
-	k.Spec.PrimaryID = primary
+
+	document := keyset{APIVersion: "kops.k8s.io/v1alpha2", Kind: "Keyset"}
+	document.Metadata.Name = name
+	document.Spec.Type = "Keypair"
+	document.Spec.PrimaryID = primary
 	for _, key := range keys {
 		key.Private = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
-		k.Spec.Keys = append(k.Spec.Keys, key)
+		document.Spec.Keys = append(document.Spec.Keys, key)
 	}
-	text, err := json.Marshal(k)
+
+	text, err := json.Marshal(document)
 	return string(text), err
 }
 
@@ -104,11 +106,13 @@ func publicKeysets(store map[string]string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for path, text := range store {
 		name := topology.StoreSecret{Path: path}.Keyset()
 		if name == "" {
 			continue
 		}
+
 		var published keyset
 		if err = yaml.Unmarshal([]byte(text), &published); err == nil {
 			keysets[path], err = formatKeyset(name, published.Spec.PrimaryID, published.Spec.Keys)
@@ -134,12 +138,14 @@ func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 			}
 		}
 	}
+
 	keysets := map[string]string{}
 	for name, primary := range config.KeypairIDs {
 		bundle := config.CAs[name]
 		if name == serviceAccountKeyset {
 			bundle = cmp.Or(config.APIServerConfig.ServiceAccountPublicKeys, bundle)
 		}
+
 		keys, err := parseBundle(bundle, primary)
 		if err == nil && len(keys) > 0 {
 			keysets[keysetPath(name)], err = formatKeyset(name, primary, keys)
@@ -159,6 +165,7 @@ func parseBundle(bundle, primary string) (keys []keypair, err error) {
 	if !isNumber {
 		return nil, nil
 	}
+
 	for block, rest := pem.Decode([]byte(bundle)); block != nil; block, rest = pem.Decode(rest) {
 		following := big.NewInt(int64(strings.Count(string(rest), "-----BEGIN")))
 		key := keypair{ID: new(big.Int).Sub(id, following).String(), Public: pem.EncodeToMemory(block)}

@@ -86,38 +86,48 @@ func normalizeURL(url string) string {
 
 // parseDocuments sorts the request's manifests by kind. It sets the Cluster's configBase, and labels the other kops objects with
 // the cluster's name.
-func parseDocuments(r Request) (d documents, err error) {
-	for i, text := range r.Manifests {
-		if r.Sketch {
+func parseDocuments(request Request) (docs documents, err error) {
+	for i, text := range request.Manifests {
+		if request.Sketch {
 			text = strings.ReplaceAll(text, "memfs://", "s3://")
 		}
-		switch o := parseObject(text); {
-		case o == nil: // to skip it could delete an instance group
-			return d, fmt.Errorf("kops cannot read document %d of the manifests; look for a key of over 1,000 characters", i+1)
-		case !strings.HasPrefix(o.stringField("apiVersion"), "kops") || (o["kind"] != "Cluster" && o["kind"] != "InstanceGroup"):
-			d.others = append(d.others, o)
-		case o["kind"] == "Cluster":
-			d.cluster = o
+		switch doc := parseObject(text); {
+		case doc == nil: // skipping it could delete an instance group
+			return docs, fmt.Errorf("kops cannot read document %d of the manifests; look for a key of over 1,000 characters", i+1)
+		case !strings.HasPrefix(doc.stringField("apiVersion"), "kops") || (doc["kind"] != "Cluster" && doc["kind"] != "InstanceGroup"):
+			docs.others = append(docs.others, doc)
+		case doc["kind"] == "Cluster":
+			docs.cluster = doc
 		default:
-			d.groups = append(d.groups, o)
+			docs.groups = append(docs.groups, doc)
 		}
 	}
-	if d.cluster == nil {
-		return d, errors.New("no manifest is of a Cluster")
+
+	if docs.cluster == nil {
+		return docs, errors.New("no manifest is of a Cluster")
 	}
-	spec := d.cluster.mapField("spec")
-	spec["configBase"] = cmp.Or(spec.stringField("configBase"), cmp.Or(normalizeURL(r.StateStore), placeholderStateStore)+"/"+d.cluster.name())
+
+	spec := docs.cluster.mapField("spec")
+	spec["configBase"] = cmp.Or(
+		spec.stringField("configBase"),
+		cmp.Or(normalizeURL(request.StateStore), placeholderStateStore)+"/"+docs.cluster.name(),
+	)
 	if !strings.HasPrefix(spec.stringField("configBase"), "s3://") {
-		return d, fmt.Errorf("the state store is %s, and only s3:// can be read by the instances of a cluster on AWS", spec["configBase"])
+		return docs, fmt.Errorf("the state store is %s, and only s3:// can be read by the instances of a cluster on AWS",
+			spec["configBase"])
 	}
-	d.configBase = normalizeURL(spec.stringField("configBase"))
-	d.externalStores = map[string]string{"pki": normalizeURL(spec.stringField("keyStore")), "secrets": normalizeURL(spec.stringField("secretStore"))}
-	for _, o := range slices.Concat(d.groups, d.others) {
-		if strings.HasPrefix(o.stringField("apiVersion"), "kops") {
-			o.mapField("metadata").mapField("labels")[clusterLabel] = d.cluster.name()
+	docs.configBase = normalizeURL(spec.stringField("configBase"))
+	docs.externalStores = map[string]string{
+		"pki":     normalizeURL(spec.stringField("keyStore")),
+		"secrets": normalizeURL(spec.stringField("secretStore")),
+	}
+
+	for _, doc := range slices.Concat(docs.groups, docs.others) {
+		if strings.HasPrefix(doc.stringField("apiVersion"), "kops") {
+			doc.mapField("metadata").mapField("labels")[clusterLabel] = docs.cluster.name()
 		}
 	}
-	return d, nil
+	return docs, nil
 }
 
 func (d documents) hasRole(role string) bool {
@@ -153,63 +163,68 @@ type createOutput struct {
 func (c createOutput) problems() []Problem { return c.Problems }
 
 // createManifests returns the output of `kops create -f` for the documents, from the cache if possible.
-func (j *job) createManifests(ctx context.Context, d documents) (createOutput, error) {
+func (j *job) createManifests(ctx context.Context, docs documents) (createOutput, error) {
 	account := j.request.Account
 	facts := facts{
 		Account:     Account{Region: account.Region, Zones: account.Zones},
 		Network:     j.request.Network,
 		Environment: j.kopsEnvironment(),
 	}
-	return loadOrRun(j, "create", []any{d.cluster, d.groups, d.others, facts}, nil, func() (createOutput, error) {
-		var c createOutput
+
+	return loadOrRun(j, "create", []any{docs.cluster, docs.groups, docs.others, facts}, nil, func() (createOutput, error) {
+		var output createOutput
 		// kops stops at the first invalid group. Run it again with the groups after that one, so that all problems are reported.
-		for groups := d.groups; len(c.Problems) < maxProblems; {
-			files, message, err := j.runCreate(ctx, facts, slices.Concat([]object{d.cluster}, groups, d.others))
-			if err != nil || (message == "" && len(c.Problems) == 0) {
+		for groups := docs.groups; len(output.Problems) < maxProblems; {
+			files, message, err := j.runCreate(ctx, facts, slices.Concat([]object{docs.cluster}, groups, docs.others))
+			if err != nil || (message == "" && len(output.Problems) == 0) {
 				return createOutput{Files: files}, err
 			}
+
 			failed := slices.IndexFunc(groups, func(g object) bool { return files[groupsFolder+g.name()] == "" })
 			if files[clusterFile] == "" || failed < 0 {
-				return createOutput{Problems: append(c.Problems, j.parseProblems("", message)...)}, nil
+				return createOutput{Problems: append(output.Problems, j.parseProblems("", message)...)}, nil
 			}
-			c.Problems = append(c.Problems, j.parseProblems(groups[failed].name(), message)...)
+			output.Problems = append(output.Problems, j.parseProblems(groups[failed].name(), message)...)
 			groups = groups[failed+1:]
 		}
-		return c, nil
+		return output, nil
 	})
 }
 
 // runCreate returns what kops wrote, and its error message if it failed.
 func (j *job) runCreate(ctx context.Context, facts facts, objects []object) (files map[string]string, message string, err error) {
 	var texts []string
-	for _, o := range objects {
-		text, err := json.Marshal(o)
+	for _, doc := range objects {
+		text, err := json.Marshal(doc)
 		if err != nil {
 			return nil, "", err
 		}
 		texts = append(texts, string(text))
 	}
+
 	p := j.newProxy(facts, nil)
-	w, err := j.newWorkspace(p)
+	workspace, err := j.newWorkspace(p)
 	if err != nil {
 		return nil, "", err
 	}
-	defer w.Close()
-	if err := w.Write("manifests.yaml", []byte(strings.Join(texts, "\n---\n"))); err != nil {
+	defer workspace.Close()
+
+	if err := workspace.Write("manifests.yaml", []byte(strings.Join(texts, "\n---\n"))); err != nil {
 		return nil, "", err
 	}
-	err = p.runKops(ctx, w, "create", "-f", "manifests.yaml")
+	err = p.runKops(ctx, workspace, "create", "-f", "manifests.yaml")
 	if exit, exited := errors.AsType[kopsbin.ExitError](err); exited {
 		message = cmp.Or(exit.Message, "kops failed without a message")
 		err = nil
 	}
+
 	files = p.writtenFiles()
 	for path, text := range files {
 		if path == clusterFile || strings.HasPrefix(path, groupsFolder) {
-			o := parseObject(text)
-			delete(o.mapField("metadata"), "creationTimestamp")
-			delete(o.mapField("metadata"), "generation")
-			files[path] = o.String()
+			doc := parseObject(text)
+			delete(doc.mapField("metadata"), "creationTimestamp")
+			delete(doc.mapField("metadata"), "generation")
+			files[path] = doc.String()
 		}
 	}
 	return files, message, err
@@ -232,6 +247,7 @@ func (j *job) manifestFiles(ctx context.Context, created createOutput) (map[stri
 			if err != nil {
 				return nil, err
 			}
+
 			files[path] = mergeStoredMetadata(wanted, old, unchanged).String()
 			if files[path] == old.String() {
 				files[path] = stored
@@ -250,6 +266,7 @@ func (j *job) isSameSpec(ctx context.Context, wanted, stored object) (bool, erro
 	if wanted["kind"] != "Cluster" || !isSubset(stored["spec"], wanted["spec"]) {
 		return false, nil
 	}
+
 	// Let kops assign its values to the stored spec, and compare again.
 	d := j.documents
 	d.cluster = maps.Clone(wanted)
@@ -296,6 +313,7 @@ func mergeStoredMetadata(wanted, stored object, sameSpec bool) object {
 	if created, has := old["creationTimestamp"]; has { // it may be null
 		metadata["creationTimestamp"] = created
 	}
+
 	if sameSpec {
 		wanted["spec"] = stored["spec"]
 	} else {
@@ -303,6 +321,7 @@ func mergeStoredMetadata(wanted, stored object, sameSpec bool) object {
 		generation, _ := number.Int64()
 		metadata["generation"] = generation + 1
 	}
+
 	oldLabels, _ := old["labels"].(map[string]any)
 	if labels, has := metadata["labels"].(map[string]any); has && oldLabels[clusterLabel] == nil && wanted["kind"] != "Cluster" {
 		delete(labels, clusterLabel)
@@ -321,6 +340,7 @@ func copyStoreMetadata(to, from object) {
 			to[name] = from[name]
 		}
 	}
+
 	annotations, _ := from["annotations"].(map[string]any)
 	for name, value := range annotations {
 		if strings.HasPrefix(name, annotationPrefix) {

@@ -61,12 +61,17 @@ func (j *job) baseURL() string {
 
 // placeholderPairs returns each placeholder followed by its real value, as strings.NewReplacer expects.
 func (j *job) placeholderPairs() []string {
-	pairs := []string{natInstanceAlias, "", mirrorPlaceholder, j.loopbackMirror(), channelPlaceholder, j.loopbackChannel()}
+	pairs := []string{
+		natInstanceAlias, "",
+		mirrorPlaceholder, j.loopbackMirror(),
+		channelPlaceholder, j.loopbackChannel(),
+	}
 	for name, placeholder := range envPlaceholders {
 		if value := j.request.Environment[name]; value != "" {
 			pairs = append(pairs, placeholder, value)
 		}
 	}
+
 	// kops gives instances the digest of the encryption config. The request has only that digest, not the secret.
 	if digest := j.request.Store[topology.EncryptionConfig]; digest != "" {
 		sum := sha256.Sum256([]byte(secretPlaceholder))
@@ -93,6 +98,7 @@ func replacePlaceholders(files map[string]string, pairs []string) (map[string]st
 				pairs = append(pairs, checksumPairs(text, changed)...)
 			}
 		}
+
 		if len(pairs) == 0 {
 			break
 		}
@@ -122,6 +128,7 @@ func replaceInFile(text string, replacer *strings.Replacer) (string, error) {
 	if !strings.Contains(text, "gzip -d > conf/kube_env.yaml") {
 		return text, nil
 	}
+
 	for _, match := range compressedUserData.FindAllStringSubmatch(text, -1) {
 		reader, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(match[1])))
 		if err != nil {
@@ -132,11 +139,13 @@ func replaceInFile(text string, replacer *strings.Replacer) (string, error) {
 		if err != nil {
 			return "", err
 		}
+
 		changed := replacer.Replace(string(plain))
 		if changed == string(plain) {
 			continue
 		}
-		// Written, flushed and closed as kops does it, so that the bytes are the same.
+
+		// Write, flush and close as kops does, so that the bytes are the same.
 		var recompressed bytes.Buffer
 		writer := gzip.NewWriter(&recompressed)
 		_, err = io.WriteString(writer, changed)

@@ -27,12 +27,15 @@ func (j *job) explainFailure(ctx context.Context, in updateInput, message string
 	if clusterError, err := j.validateGroups(ctx, in, nil); err != nil || clusterError == message || len(j.documents.groups) == 0 {
 		return j.parseProblems("", message), err
 	}
+
+	// An error that the minimal groups cause by themselves must not be blamed on the groups that are validated with them.
 	companions := j.minimalGroups()
 	in.Facts.Images = mergeMaps(in.Facts.Images, map[string]Image{minimalImage: placeholderImage(minimalImage, "x86_64")})
 	baseline, err := j.validateGroups(ctx, in, companions)
 	if err != nil {
 		return nil, err
 	}
+
 	var problems []Problem
 	explained := false
 	for _, g := range j.documents.groups[:min(len(j.documents.groups), maxValidatedGroups)] {
@@ -46,6 +49,7 @@ func (j *job) explainFailure(ctx context.Context, in updateInput, message string
 			explained = explained || groupError == message
 		}
 	}
+
 	if !explained {
 		problems = append(j.parseProblems("", message), problems...)
 	}
@@ -78,7 +82,9 @@ func (d documents) firstSubnet() []any {
 
 // firstControlPlane returns the first control-plane group, or the first group if there is none. d.groups must not be empty.
 func (d documents) firstControlPlane() object {
-	return d.groups[max(0, slices.IndexFunc(d.groups, func(g object) bool { return g.mapField("spec").stringField("role") == "Master" }))]
+	return d.groups[max(0, slices.IndexFunc(d.groups, func(g object) bool {
+		return g.mapField("spec").stringField("role") == "Master"
+	}))]
 }
 
 // selfContainedFields matches the instance group fields whose errors do not depend on the cluster's other settings.
@@ -91,6 +97,7 @@ func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelI
 	if len(problems) == 0 || !j.request.Sketch || len(j.request.Account.Zones) == 0 {
 		return problems
 	}
+
 	minimal := *j
 	minimal.entries = nil
 	minimal.request.Network = Network{}
@@ -99,19 +106,23 @@ func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelI
 	if err != nil || len(created.Problems) > 0 {
 		return problems
 	}
+
 	in, _, _ := minimal.newUpdateInput(created, channelImages) // with Sketch, there are no stored files that could fail to parse
 	message, _ := minimal.validateGroups(ctx, in, in.Files)
 	if message == "" {
 		return problems
 	}
+
 	more, _ := minimal.explainFailure(ctx, in, message)
-	return slices.Concat(problems, slices.DeleteFunc(more, func(p Problem) bool { return p.Group == "" || !selfContainedFields.MatchString(p.Path) }))
+	return slices.Concat(problems, slices.DeleteFunc(more, func(p Problem) bool {
+		return p.Group == "" || !selfContainedFields.MatchString(p.Path)
+	}))
 }
 
 // minimalDocuments returns a minimal valid cluster with the real subnet names. It has a worker group with the image and the
 // selfContainedFields of each real group, except for groups that already have a problem in those fields.
 func (j *job) minimalDocuments(problems []Problem) documents {
-	d := documents{configBase: j.documents.configBase}
+	docs := documents{configBase: j.documents.configBase}
 	var subnets []any
 	listed, _ := j.documents.cluster.mapField("spec")["subnets"].([]any)
 	for i, subnet := range listed {
@@ -123,11 +134,12 @@ func (j *job) minimalDocuments(problems []Problem) documents {
 			"cidr": fmt.Sprintf("10.0.%d.0/24", i),
 		})
 	}
+
 	const controlPlane = placeholder + "-control-plane"
 	members := []object{{"name": "a", "instanceGroup": controlPlane}}
-	d.cluster = newDocument("Cluster", placeholder+".invalid", map[string]any{
+	docs.cluster = newDocument("Cluster", placeholder+".invalid", map[string]any{
 		"cloudProvider":     "aws",
-		"configBase":        d.configBase,
+		"configBase":        docs.configBase,
 		"kubernetesVersion": semver.MajorMinor("v"+j.kops.Version) + ".0",
 		"networkCIDR":       "10.0.0.0/16",
 		"subnets":           subnets,
@@ -136,11 +148,14 @@ func (j *job) minimalDocuments(problems []Problem) documents {
 		"api":               object{"loadBalancer": object{"class": "Network", "type": "Public"}},
 		"etcdClusters":      []object{{"name": "main", "etcdMembers": members}, {"name": "events", "etcdMembers": members}},
 	})
-	d.groups = []object{newMinimalGroup(controlPlane, "Master", d.firstSubnet())}
-	for _, g := range j.documents.groups {
-		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Group == g.name() && selfContainedFields.MatchString(p.Path) }) {
-			spec := g.mapField("spec")
-			d.groups = append(d.groups, newDocument("InstanceGroup", g.name(), map[string]any{
+
+	docs.groups = []object{newMinimalGroup(controlPlane, "Master", docs.firstSubnet())}
+	for _, group := range j.documents.groups {
+		if !slices.ContainsFunc(problems, func(p Problem) bool {
+			return p.Group == group.name() && selfContainedFields.MatchString(p.Path)
+		}) {
+			spec := group.mapField("spec")
+			docs.groups = append(docs.groups, newDocument("InstanceGroup", group.name(), map[string]any{
 				"role":                 "Node",
 				"image":                spec["image"],
 				"machineType":          spec["machineType"],
@@ -149,10 +164,11 @@ func (j *job) minimalDocuments(problems []Problem) documents {
 			}))
 		}
 	}
-	for _, g := range d.groups {
-		g.mapField("metadata").mapField("labels")[clusterLabel] = d.cluster.name()
+
+	for _, group := range docs.groups {
+		group.mapField("metadata").mapField("labels")[clusterLabel] = docs.cluster.name()
 	}
-	return d
+	return docs
 }
 
 // zoneInRegion returns the first zone in the cluster's region, or else the account's first zone.
@@ -189,11 +205,13 @@ func (j *job) validateGroups(ctx context.Context, in updateInput, groups map[str
 	files := maps.Clone(in.Files)
 	maps.DeleteFunc(files, func(path, _ string) bool { return strings.HasPrefix(path, groupsFolder) })
 	maps.Copy(files, groups)
+
 	p := j.newProxy(in.Facts, files)
 	p.validatesOnly = true
 	_, err := j.runUpdate(ctx, p)
 	if exit, exited := errors.AsType[kopsbin.ExitError](err); exited {
-		if strings.Contains(exit.Message, "could not find") && strings.HasSuffix(exit.Message, " secret") { // kops checks secrets after the validation
+		// kops checks secrets after the validation, so a missing one means that the manifests are valid.
+		if strings.Contains(exit.Message, "could not find") && strings.HasSuffix(exit.Message, " secret") {
 			return "", nil
 		}
 		return exit.Message, nil
@@ -218,9 +236,15 @@ var rewordings = []struct {
 		regexp.MustCompile(`("[^"]*": specified image "[^"]*" is invalid: )?(could not find Image for "([^"]*)"|failed to get value for SSM parameter: there is no parameter ([^\s,\]]*))`),
 		`image "$3$4" was not found in {region}`,
 	},
-	{regexp.MustCompile(`^(error (creating (cluster|instanceGroup)|populating configuration)|error parsing file "manifests.yaml"): `), ""},
+	{
+		regexp.MustCompile(`^(error (creating (cluster|instanceGroup)|populating configuration)|error parsing file "manifests.yaml"): `),
+		"",
+	},
 	{regexp.MustCompile(natInstanceAlias), ""},
-	{regexp.MustCompile(`.*unable to determine default image.*`), "the group has no spec.image, and the channel has no default for it; set spec.image"},
+	{
+		regexp.MustCompile(`.*unable to determine default image.*`),
+		"the group has no spec.image, and the channel has no default for it; set spec.image",
+	},
 }
 
 // knownErrors maps kops errors that name no field, and for which kops prints its own remedy, to problems with Quorate's remedy.
@@ -249,9 +273,11 @@ func (j *job) parseProblems(group, message string) (problems []Problem) {
 	if p, isKnown := knownErrors[message]; isKnown {
 		return []Problem{p}
 	}
+
 	for _, r := range rewordings {
 		message = r.pattern.ReplaceAllString(message, strings.ReplaceAll(r.replacement, "{region}", j.request.Account.Region))
 	}
+
 	matches := fieldError.FindAllStringSubmatchIndex(message, -1)
 	if len(matches) == 0 && message != "" {
 		return []Problem{{Group: group, Message: message}}
@@ -259,6 +285,7 @@ func (j *job) parseProblems(group, message string) (problems []Problem) {
 	if len(matches) > 1 {
 		message = strings.TrimSuffix(message, "]")
 	}
+
 	for i, match := range matches {
 		end := len(message)
 		if i+1 < len(matches) {
@@ -267,6 +294,7 @@ func (j *job) parseProblems(group, message string) (problems []Problem) {
 		path := message[match[2]:match[3]]
 		kind := message[match[4]:match[5]]
 		detail := message[min(match[1], end):end]
+
 		p := Problem{Group: group, Path: strings.TrimPrefix(path, group+"."), Message: describeFieldError(kind, detail)}
 		if !slices.Contains(problems, p) {
 			problems = append(problems, p)

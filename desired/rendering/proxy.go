@@ -55,7 +55,11 @@ type proxy struct {
 // newProxy returns a proxy whose state store contains files, which are by their path below the cluster's folder.
 func (j *job) newProxy(f facts, files map[string]string) *proxy {
 	p := &proxy{facts: f, job: j, objects: map[string]string{}, written: map[string]string{}}
-	p.output = updateOutput{Images: map[string]string{}, Downloads: downloads{Checksums: map[string]string{}, Digests: map[string]string{}}}
+	p.output = updateOutput{
+		Images:    map[string]string{},
+		Downloads: downloads{Checksums: map[string]string{}, Digests: map[string]string{}},
+	}
+
 	for path, text := range files {
 		p.objects[j.documents.urlOf(path)] = text
 	}
@@ -64,17 +68,20 @@ func (j *job) newProxy(f facts, files map[string]string) *proxy {
 
 // runKops runs kops with the arguments. If the proxy aborts kops, or kops is stopped because its log shows that it is about to
 // retry failed tasks, it returns that cause.
-func (p *proxy) runKops(ctx context.Context, w *kopsbin.Workspace, args ...string) error {
+func (p *proxy) runKops(ctx context.Context, workspace *kopsbin.Workspace, args ...string) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+
 	p.mu.Lock()
 	p.stop = stop
 	p.mu.Unlock()
-	w.Log = &retryWatcher{stop: stop, failed: taskError{}}
-	_, err := w.Run(ctx, args...)
+
+	workspace.Log = &retryWatcher{stop: stop, failed: taskError{}}
+	_, err := workspace.Run(ctx, args...)
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
+
 	if download := p.firstFailedDownload(); err != nil && download != nil && missingChecksum.MatchString(err.Error()) {
 		return download // kops's error omits the cause, and the manifests may be valid
 	}
@@ -103,6 +110,7 @@ func (p *proxy) writtenFiles() map[string]string {
 func (p *proxy) recordedOutput() updateOutput {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	o := p.output
 	o.Secrets = slices.Clone(o.Secrets)
 	o.Images = maps.Clone(o.Images)

@@ -43,6 +43,7 @@ func NewRegistries(transport http.RoundTripper, extraHosts ...string) Registries
 	var mu sync.Mutex
 	cached := map[string]Pin{}
 	cachedSince := time.Now()
+
 	return func(ctx context.Context, images []string) map[string]Pin {
 		pins := map[string]Pin{}
 		var lookups errgroup.Group
@@ -56,9 +57,11 @@ func NewRegistries(transport http.RoundTripper, extraHosts ...string) Registries
 				}
 				pin, found := cached[image]
 				mu.Unlock()
+
 				if !found {
 					pin = fetchDigest(ctx, transport, hosts, image)
 				}
+
 				mu.Lock()
 				defer mu.Unlock()
 				pins[image] = pin
@@ -68,6 +71,7 @@ func NewRegistries(transport http.RoundTripper, extraHosts ...string) Registries
 				return nil
 			})
 		}
+
 		_ = lookups.Wait() // failures are in the pins
 		return pins
 	}
@@ -84,9 +88,15 @@ func fetchDigest(ctx context.Context, transport http.RoundTripper, hosts []strin
 	if !slices.Contains(hosts, ref.RegistryStr()) {
 		return Pin{Failure: ref.RegistryStr() + " is not in QUORATE_CHECKSUM_HOSTS"}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	options := []remote.Option{remote.WithContext(ctx), remote.WithTransport(transport), remote.WithAuthFromKeychain(authn.DefaultKeychain)}
+
+	options := []remote.Option{
+		remote.WithContext(ctx),
+		remote.WithTransport(transport),
+		remote.WithAuthFromKeychain(authn.DefaultKeychain),
+	}
 	if head, err := remote.Head(ref, options...); err == nil {
 		return Pin{Digest: head.Digest.String()}
 	}

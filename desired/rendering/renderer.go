@@ -97,6 +97,8 @@ func (r *Renderer) Render(ctx context.Context, version string, request Request) 
 	if err != nil {
 		return Result{}, err
 	}
+
+	// If the predicted request fails, the prediction may be at fault, so the job's own request is still rendered.
 	if full, known := j.predictRequest(); known {
 		predicted := *j
 		predicted.request = full
@@ -104,6 +106,7 @@ func (r *Renderer) Render(ctx context.Context, version string, request Request) 
 			return Result{KopsVersion: result.KopsVersion, Topology: result.Topology}, nil
 		}
 	}
+
 	result, err := j.renderCached(ctx)
 	if err == nil && !request.Sketch && len(result.Problems) == 0 {
 		j.saveFacts()
@@ -117,15 +120,18 @@ func (j *job) renderCached(ctx context.Context) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+
 	key := hashOf(j.kops.Digest, j.request, images)
 	j.mu.Lock()
 	cached, found := j.recent[key]
 	j.mu.Unlock()
+
 	expired := !cached.expires.IsZero() && time.Now().After(cached.expires)
 	if !found || expired || !j.areDownloadsCurrent(ctx, cached.downloads) {
 		if cached, err = j.renderWithKops(ctx, images); err != nil {
 			return Result{}, err
 		}
+
 		j.mu.Lock()
 		if len(j.recent) >= maxRecentResults {
 			clear(j.recent)
@@ -133,6 +139,7 @@ func (j *job) renderCached(ctx context.Context) (Result, error) {
 		j.recent[key] = cached
 		j.mu.Unlock()
 	}
+
 	j.entries = cached.entries
 	cached.result.Pins = j.resolvePins(ctx, slices.Collect(maps.Keys(cached.downloads.Digests)))
 	return cached.result, nil
@@ -141,16 +148,22 @@ func (j *job) renderCached(ctx context.Context) (Result, error) {
 // renderWithKops runs `kops create` and `kops update`, or loads their cached output, and converts that output to a result.
 func (j *job) renderWithKops(ctx context.Context, channelImages string) (recentResult, error) {
 	refuse := func(problems []Problem) recentResult {
-		return recentResult{result: Result{KopsVersion: j.kops.Version, Problems: problems}, expires: time.Now().Add(refusalLifetime)}
+		return recentResult{
+			result:  Result{KopsVersion: j.kops.Version, Problems: problems},
+			expires: time.Now().Add(refusalLifetime),
+		}
 	}
+
 	created, err := j.createManifests(ctx, j.documents)
 	if err != nil || len(created.Problems) > 0 {
 		return refuse(j.addGroupProblems(ctx, created.Problems, channelImages)), err
 	}
+
 	input, problems, err := j.newUpdateInput(created, channelImages)
 	if err != nil || len(problems) > 0 {
 		return refuse(problems), err
 	}
+
 	output, err := j.updateCluster(ctx, input)
 	if !slices.ContainsFunc(output.Problems, func(p Problem) bool { return p.Group != "" }) {
 		output.Problems = j.addGroupProblems(ctx, output.Problems, channelImages)
@@ -158,6 +171,7 @@ func (j *job) renderWithKops(ctx context.Context, channelImages string) (recentR
 	if err != nil || len(output.Problems) > 0 {
 		return refuse(output.Problems), err
 	}
+
 	result, err := j.collectResult(ctx, created, output)
 	return recentResult{result: result, downloads: output.Downloads, entries: j.entries}, err
 }
@@ -179,12 +193,14 @@ func (j *job) saveFacts() {
 	for _, name := range []string{latestFactsEntry, factsEntry(j.request.Manifests)} {
 		j.cache.save(j.documents.configBase, name, facts)
 	}
+
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.entriesByManifests) >= maxEntryLists {
 		clear(j.entriesByManifests)
 	}
-	j.entriesByManifests[hashOf(j.documents.configBase, j.request.Manifests)] = append(slices.Clone(j.entries), latestFactsEntry, factsEntry(j.request.Manifests))
+	j.entriesByManifests[hashOf(j.documents.configBase, j.request.Manifests)] = append(
+		slices.Clone(j.entries), latestFactsEntry, factsEntry(j.request.Manifests))
 }
 
 // predictRequest guesses the full request that will follow a sketch, from the facts of the last full request. Planning a
@@ -199,6 +215,7 @@ func (j *job) predictRequest() (full Request, known bool) {
 	if full, known = j.loadFacts(); !known {
 		return full, false
 	}
+
 	full.Manifests = sketch.Manifests
 	full.Environment = sketch.Environment
 	full.Registries = sketch.Registries
@@ -207,6 +224,7 @@ func (j *job) predictRequest() (full Request, known bool) {
 	full.Images = mergeMaps(sketch.Images, full.Images)
 	full.Profiles = mergeMaps(sketch.Profiles, full.Profiles)
 	full.InstanceTypes = mergeMaps(sketch.InstanceTypes, full.InstanceTypes)
+
 	isNew := func(s Subnet) bool {
 		return !slices.ContainsFunc(full.Network.Subnets, func(seen Subnet) bool { return seen.ID == s.ID })
 	}
@@ -221,6 +239,7 @@ func (j *job) loadFacts() (facts Request, known bool) {
 			return facts, true
 		}
 	}
+
 	facts, err := j.request.Predict()
 	return facts, err == nil // the full request reports the error
 }
@@ -235,20 +254,24 @@ func mergeMaps[V any](a, b map[string]V) map[string]V {
 
 // newWorkspace prepares a sandbox whose only network is the proxy.
 func (j *job) newWorkspace(p *proxy) (*kopsbin.Workspace, error) {
-	w, err := j.kops.NewWorkspace()
+	workspace, err := j.kops.NewWorkspace()
 	if err != nil {
 		return nil, err
 	}
-	w.Network = p
-	w.Env = []string{
-		"KOPS_STATE_STORE=" + placeholderStateStore, "AWS_REGION=" + p.Account.Region, "AWS_EC2_METADATA_DISABLED=true",
-		"AWS_ACCESS_KEY_ID=" + placeholder, "AWS_SECRET_ACCESS_KEY=" + placeholder,
+
+	workspace.Network = p
+	workspace.Env = []string{
+		"KOPS_STATE_STORE=" + placeholderStateStore,
+		"AWS_REGION=" + p.Account.Region,
+		"AWS_EC2_METADATA_DISABLED=true",
+		"AWS_ACCESS_KEY_ID=" + placeholder,
+		"AWS_SECRET_ACCESS_KEY=" + placeholder,
 		"KOPS_RUN_OBSOLETE_VERSION=1", // accept the Kubernetes version that the manifest names
 	}
 	for name, value := range p.Environment {
-		w.Env = append(w.Env, fmt.Sprintf("%s=%s", name, value))
+		workspace.Env = append(workspace.Env, fmt.Sprintf("%s=%s", name, value))
 	}
-	return w, nil
+	return workspace, nil
 }
 
 // kopsEnvironment returns the environment variables for kops. Credentials are replaced by placeholders, and are put back into
@@ -269,6 +292,7 @@ func (j *job) kopsEnvironment() map[string]string {
 			env[name] = value
 		}
 	}
+
 	if j.documents.hasRole("APIServer") {
 		flags = append(flags, "+APIServerNodes") // kops cannot have created such a cluster without it
 	}
@@ -279,6 +303,7 @@ func (j *job) kopsEnvironment() map[string]string {
 	if j.request.Sketch || !canResolveDigests {
 		flags = append(flags, "-ImageDigest") // every lookup would fail
 	}
+
 	if len(flags) > 0 {
 		env[featureFlagsVariable] = strings.Join(flags, ",")
 	}

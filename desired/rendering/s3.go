@@ -54,6 +54,7 @@ func writeS3Error(w http.ResponseWriter, code string) {
 func (p *proxy) getObject(url string) (text string, found bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	text, found = p.objects[url]
 	path := p.job.documents.pathOf(url)
 	if name := (topology.StoreSecret{Path: path}).Keyset(); name != "" && p.inventsKeysets {
@@ -78,8 +79,10 @@ func (p *proxy) putObject(url string, r *http.Request) error {
 	if err != nil {
 		return fmt.Errorf("read what kops writes to %s: %w", url, err)
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	size := len(data)
 	for path, text := range p.written {
 		size += len(path) + len(text)
@@ -87,6 +90,7 @@ func (p *proxy) putObject(url string, r *http.Request) error {
 	if size > maxOutputBytes {
 		return fmt.Errorf("kops writes more than %d MiB to the state store", maxOutputBytes>>20)
 	}
+
 	content := string(data)
 	p.objects[url] = content
 	p.written[p.job.documents.pathOf(url)] = content
@@ -96,9 +100,11 @@ func (p *proxy) putObject(url string, r *http.Request) error {
 func (p *proxy) listObjects(bucket, prefix, delimiter string) xmlText {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	var contents xmlText
 	for _, url := range slices.Sorted(maps.Keys(p.objects)) {
-		if rest, hasPrefix := strings.CutPrefix(url, bucket+prefix); hasPrefix && (delimiter == "" || !strings.Contains(rest, delimiter)) {
+		if rest, hasPrefix := strings.CutPrefix(url, bucket+prefix); hasPrefix &&
+			(delimiter == "" || !strings.Contains(rest, delimiter)) {
 			contents += element("Contents", element("Key", prefix+rest))
 		}
 	}

@@ -47,6 +47,7 @@ func (w *retryWatcher) Write(data []byte) (int, error) {
 			w.stop(maps.Clone(w.failed))
 		}
 	}
+
 	w.partial = w.partial[end:]
 	return len(data), nil
 }

@@ -42,34 +42,39 @@ func (o updateOutput) problems() []Problem { return o.Problems }
 // newUpdateInput builds the AWS data (Facts) and the state store for `kops update cluster`, with placeholders for all secrets. It
 // returns a problem if a manifest contains the reserved secretPlaceholder.
 func (j *job) newUpdateInput(created createOutput, channelImages string) (updateInput, []Problem, error) {
-	r := j.request
+	request := j.request
 	in := updateInput{
 		Files: maps.Clone(created.Files),
 		Facts: facts{
-			Account:         r.Account,
-			Network:         r.Network,
-			LoadBalancer:    r.LoadBalancer,
-			HostedZone:      r.HostedZone,
-			DiscoveryRegion: r.DiscoveryRegion,
+			Account:         request.Account,
+			Network:         request.Network,
+			LoadBalancer:    request.LoadBalancer,
+			HostedZone:      request.HostedZone,
+			DiscoveryRegion: request.DiscoveryRegion,
 			Images:          j.usedImages(),
-			InstanceTypes:   r.InstanceTypes,
-			Profiles:        r.Profiles,
+			InstanceTypes:   request.InstanceTypes,
+			Profiles:        request.Profiles,
 			Environment:     j.kopsEnvironment(),
 			Channel:         channelImages,
-			Sketch:          r.Sketch,
+			Sketch:          request.Sketch,
 		},
 	}
+
 	for _, text := range created.Files {
 		if strings.Contains(text, secretPlaceholder) {
 			return in, []Problem{{Message: fmt.Sprintf("%q is reserved; write another value", secretPlaceholder)}}, nil
 		}
 	}
+
 	in.Files[clusterFile] = natInstance.ReplaceAllString(in.Files[clusterFile], "${1}"+natInstanceAlias+"${2}")
 	if origin := j.loopbackChannel(); origin != "" {
 		in.Files[clusterFile] = strings.Replace(in.Files[clusterFile], "\n  channel: "+origin, "\n  channel: "+channelPlaceholder, 1)
 	}
-	hasSSHKey := slices.ContainsFunc(slices.Collect(maps.Keys(created.Files)), func(path string) bool { return strings.HasPrefix(path, sshFolder) })
-	for path, text := range r.Store { // as after `kops replace -f`, these stay if the manifests have none
+
+	hasSSHKey := slices.ContainsFunc(slices.Collect(maps.Keys(created.Files)), func(path string) bool {
+		return strings.HasPrefix(path, sshFolder)
+	})
+	for path, text := range request.Store { // as after `kops replace -f`, these stay if the manifests have none
 		keepsSSHKey := strings.HasPrefix(path, sshFolder) && !hasSSHKey
 		if in.Files[path] == "" && (path == addonsFile || keepsSSHKey) {
 			in.Files[path] = text
@@ -77,16 +82,18 @@ func (j *job) newUpdateInput(created createOutput, channelImages string) (update
 	}
 	for path, text := range in.Files {
 		if strings.HasPrefix(path, sshFolder) {
-			in.Files[path] = cmp.Or(r.Store[path], text)
+			in.Files[path] = cmp.Or(request.Store[path], text)
 		}
 	}
-	if _, exists := r.Store[topology.CiliumPassword]; exists || r.Sketch {
+
+	if _, exists := request.Store[topology.CiliumPassword]; exists || request.Sketch {
 		in.Files[topology.CiliumPassword] = formatSecret(topology.IPsecPlaceholder)
 	}
-	if _, exists := r.Store[topology.EncryptionConfig]; exists || r.Sketch {
+	if _, exists := request.Store[topology.EncryptionConfig]; exists || request.Sketch {
 		in.Files[topology.EncryptionConfig] = formatSecret(secretPlaceholder)
 	}
-	keysets, err := publicKeysets(r.Store)
+
+	keysets, err := publicKeysets(request.Store)
 	maps.Copy(in.Files, keysets)
 	return in, nil, err
 }
@@ -132,6 +139,7 @@ func (j *job) updateCluster(ctx context.Context, in updateInput) (updateOutput, 
 		}
 		return output, err
 	})
+
 	if task, ok := errors.AsType[taskError](err); ok {
 		return updateOutput{Problems: j.parseProblems("", task.Error())}, nil
 	}
@@ -149,12 +157,15 @@ func (j *job) renderTerraform(ctx context.Context, in updateInput) (updateOutput
 	if err != nil {
 		return updateOutput{Downloads: output.Downloads}, err
 	}
+
 	for path := range p.writtenFiles() {
 		if !strings.HasPrefix(path, "secrets/") {
-			return output, fmt.Errorf("kops %s wants to rewrite %s, which Quorate does not do; run kops update cluster --yes once", j.kops.Version, path)
+			return output, fmt.Errorf("kops %s wants to rewrite %s, which Quorate does not do; run kops update cluster --yes once",
+				j.kops.Version, path)
 		}
 		output.Secrets = append(output.Secrets, path)
 	}
+
 	slices.Sort(output.Secrets)
 	output.Files = files
 	output.Secrets = slices.Compact(output.Secrets)
@@ -164,16 +175,24 @@ func (j *job) renderTerraform(ctx context.Context, in updateInput) (updateOutput
 // runUpdate runs `kops update cluster --target=terraform` against the proxy, which stands in for AWS, and returns the files by
 // their path below --out.
 func (j *job) runUpdate(ctx context.Context, p *proxy, flags ...string) (map[string]string, error) {
-	w, err := j.newWorkspace(p)
+	workspace, err := j.newWorkspace(p)
 	if err != nil {
 		return nil, err
 	}
-	defer w.Close()
-	args := []string{"update", "cluster", "--name=" + j.documents.cluster.name(), "--target=terraform", "--out=" + outDir, "--create-kube-config=false"}
-	if err := p.runKops(ctx, w, append(args, flags...)...); err != nil {
+	defer workspace.Close()
+
+	args := []string{
+		"update", "cluster",
+		"--name=" + j.documents.cluster.name(),
+		"--target=terraform",
+		"--out=" + outDir,
+		"--create-kube-config=false",
+	}
+	if err := p.runKops(ctx, workspace, append(args, flags...)...); err != nil {
 		return nil, err
 	}
-	files, err := readOutput(w.FS())
+
+	files, err := readOutput(workspace.FS())
 	if err != nil {
 		return nil, fmt.Errorf("read the output of kops %s: %w", j.kops.Version, err)
 	}
@@ -191,15 +210,18 @@ func readOutput(workspace fs.FS) (map[string]string, error) {
 	if info, err := fs.Lstat(workspace, outDir); err != nil || !info.IsDir() {
 		return nil, errors.New("there is none")
 	}
+
 	return files, fs.WalkDir(workspace, outDir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
+
 		file, err := workspace.Open(path)
 		if err != nil {
 			return err
 		}
 		defer file.Close()
+
 		data, err := io.ReadAll(io.LimitReader(file, remaining))
 		remaining -= int64(len(data))
 		if remaining == 0 {
