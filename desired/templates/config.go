@@ -85,36 +85,45 @@ func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
 	if problems != nil {
 		return in, nil, problems
 	}
+
 	in.KopsVersion = doc.KopsVersion
 	in.AllowMissing = doc.FailOnMissing != nil && !*doc.FailOnMissing
-	r := kopsspec.Report{Source: source}
-	r.ExpectKind("Template", doc.APIVersion, doc.Kind)
+
+	report := kopsspec.Report{Source: source}
+	report.ExpectKind("Template", doc.APIVersion, doc.Kind)
 	if in.Cluster == "" {
-		r.Errorf("cluster", "write the DNS name of the cluster, as in cluster: dev.example.com")
+		report.Errorf("cluster", "write the DNS name of the cluster, as in cluster: dev.example.com")
 	}
 	if len(doc.Templates) == 0 {
-		r.Errorf("templates", "list at least one template, as in templates: [../../templates/cluster.yaml]")
+		report.Errorf("templates", "list at least one template, as in templates: [../../templates/cluster.yaml]")
 	}
 	if doc.KopsVersion != "" && !kopsVersionSyntax.MatchString(doc.KopsVersion) {
-		r.Errorf("kopsVersion", "write a whole version of kops, such as 1.36.2")
+		report.Errorf("kopsVersion", "write a whole version of kops, such as 1.36.2")
 	}
+
 	var references []Reference
 	add := func(key string, paths []string, into *[]File) {
 		if len(paths) > maxReferences {
-			r.Errorf(key, "there are more than %d paths; name their folder", maxReferences)
+			report.Errorf(key, "there are more than %d paths; name their folder", maxReferences)
 			return
 		}
+
 		for i, written := range paths {
 			at := fmt.Sprintf("%s[%d]", key, i)
 			if written == "" || strings.HasPrefix(written, "/") {
-				r.Errorf(at, "write the path relative to this file, as in ../../templates/cluster.yaml")
+				report.Errorf(at, "write the path relative to this file, as in ../../templates/cluster.yaml")
 				continue
 			}
-			references = append(references, Reference{path.Join(path.Dir(config.Path), written), into, source.Problem(kopsspec.Error, at, "")})
+			references = append(references, Reference{
+				path.Join(path.Dir(config.Path), written),
+				into,
+				source.Problem(kopsspec.Error, at, ""),
+			})
 		}
 	}
+
 	add("templates", doc.Templates, &in.Templates)
 	add("values", doc.Values, &in.Values)
 	add("snippets", doc.Snippets, &in.Snippets)
-	return in, references, r.Problems
+	return in, references, report.Problems
 }

@@ -59,20 +59,22 @@ func (e *Expander) Expand(ctx context.Context, in Input) ([]byte, []kopsspec.Pro
 	if problems := checkFunctions(in); len(problems) > 0 {
 		return nil, problems, nil
 	}
+
 	binary, err := e.Find(ctx, in.KopsVersion)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	encoded, _ := json.Marshal(in) // it is plain data
 	key := fmt.Sprintf("%x", sha256.Sum256(append(encoded, binary.Digest...)))
-	var r result
-	if !e.Cache.Load(key, &r) {
-		if r, err = e.runWithBackoff(ctx, key, binary, in); err != nil {
+	var expanded result
+	if !e.Cache.Load(key, &expanded) {
+		if expanded, err = e.runWithBackoff(ctx, key, binary, in); err != nil {
 			return nil, nil, err
 		}
-		e.Cache.Store(key, r)
+		e.Cache.Store(key, expanded)
 	}
-	return r.Text, r.Problems, nil
+	return expanded.Text, expanded.Problems, nil
 }
 
 // runWithBackoff runs kops. If a run with the same cache key failed recently, it returns that error instead.
@@ -84,7 +86,8 @@ func (e *Expander) runWithBackoff(ctx context.Context, key string, binary kopsbi
 	if start.Before(last.retryAt) {
 		return result{}, last.err
 	}
-	r, err := runKops(ctx, binary, in)
+
+	expanded, err := runKops(ctx, binary, in)
 	if err != nil && ctx.Err() == nil {
 		const maxFailures = 1000
 		e.mu.Lock()
@@ -94,7 +97,7 @@ func (e *Expander) runWithBackoff(ctx context.Context, key string, binary kopsbi
 		}
 		e.failures[key] = failure{err, time.Now().Add(retryFactor * time.Since(start))}
 	}
-	return r, err
+	return expanded, err
 }
 
 // runKops runs kops toolbox template in a sandbox with no network, no channel, and only the files of the input. Template errors
@@ -106,7 +109,13 @@ func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, erro
 	}
 	defer workspace.Close()
 	workspace.Timeout = expandTimeout
-	args := []string{"toolbox", "template", "--name=" + in.Cluster, "--channel=none", fmt.Sprint("--fail-on-missing=", !in.AllowMissing)}
+
+	args := []string{
+		"toolbox", "template",
+		"--name=" + in.Cluster,
+		"--channel=none",
+		fmt.Sprint("--fail-on-missing=", !in.AllowMissing),
+	}
 	for flag, files := range in.filesByFlag() {
 		if len(files) > 0 && flag != "values" {
 			args = append(args, "--"+flag+"="+flag)
@@ -123,6 +132,7 @@ func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, erro
 			}
 		}
 	}
+
 	out, err := workspace.Run(ctx, args...)
 	if exitErr, exited := errors.AsType[kopsbin.ExitError](err); exited && strings.HasPrefix(exitErr.Message, "unable ") {
 		return result{Problems: []kopsspec.Problem{in.problemFromKopsError(exitErr.Message)}}, nil
@@ -152,6 +162,7 @@ func (in Input) problemFromKopsError(message string) kopsspec.Problem {
 		n, _ := strconv.Atoi(digits) // 0 if it is absent
 		return n
 	}
+
 	file := in.Config
 	isValues := false
 	if match := workspaceFile.FindStringSubmatch(message); match != nil {
@@ -161,16 +172,19 @@ func (in Input) problemFromKopsError(message string) kopsspec.Problem {
 			message = match[3]
 		}
 	}
+
 	if isValues {
 		if match := yamlPosition.FindStringSubmatch(message); match != nil {
 			return newProblem(file, number(match[1]), 1, "this is not valid YAML: "+match[2])
 		}
 		return newProblem(file, 1, 1, "kops cannot read these values, which must be a mapping: "+message)
 	}
+
 	match := templatePosition.FindStringSubmatch(message)
 	if match == nil {
 		return newProblem(file, 1, 1, "kops cannot expand this for "+in.Cluster+": "+message)
 	}
+
 	for _, snippet := range slices.Backward(in.Snippets) {
 		if path.Base(snippet.Path) == match[1] {
 			file = snippet.Path

@@ -23,45 +23,63 @@ var unstableFunctions = []struct {
 	name        *regexp.Regexp
 	explanation string
 }{
-	{regexp.MustCompile(`^Channel`), "reads kops's channel, which changes outside Git; write the version or image in a values file"},
-	{regexp.MustCompile(`^(env|expandenv)$`), "reads the environment, which is not in Git; write the value in a values file"},
-	{regexp.MustCompile(`^getHostByName$`), "reads DNS, which is not in Git; write the address in a values file"},
-	{regexp.MustCompile(`^(now|ago|date|dateInZone|date_in_zone|htmlDate|htmlDateInZone|durationRound)$`), "reads the clock; write the value in a values file"},
-	{regexp.MustCompile(`^(rand[A-Z].*|gen[A-Z].*|uuidv4|shuffle|bcrypt|htpasswd|encryptAES)$`), "has a random result; write the value in a values file"},
+	{
+		regexp.MustCompile(`^Channel`),
+		"reads kops's channel, which changes outside Git; write the version or image in a values file",
+	},
+	{
+		regexp.MustCompile(`^(env|expandenv)$`),
+		"reads the environment, which is not in Git; write the value in a values file",
+	},
+	{
+		regexp.MustCompile(`^getHostByName$`),
+		"reads DNS, which is not in Git; write the address in a values file",
+	},
+	{
+		regexp.MustCompile(`^(now|ago|date|dateInZone|date_in_zone|htmlDate|htmlDateInZone|durationRound)$`),
+		"reads the clock; write the value in a values file",
+	},
+	{
+		regexp.MustCompile(`^(rand[A-Z].*|gen[A-Z].*|uuidv4|shuffle|bcrypt|htpasswd|encryptAES)$`),
+		"has a random result; write the value in a values file",
+	},
 }
 
 // checkFunctions reports everything that could make two expansions of the same files differ: unstable functions, unsorted keys
 // or values, and templates that are defined twice. It also reports files that do not parse.
 func checkFunctions(in Input) (problems []kopsspec.Problem) {
 	definedIn := map[string]string{}
-	for i, f := range slices.Concat(in.Templates, in.Snippets) {
+	for i, file := range slices.Concat(in.Templates, in.Snippets) {
 		isSnippet := i >= len(in.Templates)
 		name := mainTemplate
 		if isSnippet {
-			name = path.Base(f.Path)
+			name = path.Base(file.Path)
 		}
+
 		trees := map[string]*parse.Tree{}
 		top := &parse.Tree{Name: name, Mode: parse.SkipFuncCheck}
-		if _, err := top.Parse(string(f.Data), "", "", trees); err != nil {
-			problems = append(problems, syntaxProblem(f.Path, err.Error()))
+		if _, err := top.Parse(string(file.Data), "", "", trees); err != nil {
+			problems = append(problems, syntaxProblem(file.Path, err.Error()))
 			continue
 		}
-		c := functionChecker{file: f}
+
+		checker := functionChecker{file: file}
 		for _, defined := range slices.Sorted(maps.Keys(trees)) {
 			root := trees[defined].Root
-			c.walk(root)
+			checker.walk(root)
 			if !isSnippet {
 				continue
 			}
+
 			// kops parses snippets in no fixed order, and the last definition wins.
 			other, isDefined := definedIn[defined]
 			if defined == mainTemplate || (isDefined && path.Base(other) != name) {
-				c.report(root, fmt.Sprintf("%.60q is defined in another file, too; rename it", defined))
+				checker.report(root, fmt.Sprintf("%.60q is defined in another file, too; rename it", defined))
 			} else {
-				definedIn[defined] = f.Path
+				definedIn[defined] = file.Path
 			}
 		}
-		problems = append(problems, c.problems...)
+		problems = append(problems, checker.problems...)
 	}
 	return problems[:min(len(problems), maxProblems)]
 }
@@ -103,7 +121,8 @@ type functionChecker struct {
 func (c *functionChecker) report(at parse.Node, message string) {
 	if len(c.problems) < maxProblems {
 		before := string(c.file.Data[:at.Position()])
-		c.problems = append(c.problems, newProblem(c.file.Path, 1+strings.Count(before, "\n"), len(before)-strings.LastIndex(before, "\n"), message))
+		c.problems = append(c.problems,
+			newProblem(c.file.Path, 1+strings.Count(before, "\n"), len(before)-strings.LastIndex(before, "\n"), message))
 	}
 }
 
@@ -144,6 +163,7 @@ func (c *functionChecker) walkPipeline(n *parse.PipeNode) {
 	if n == nil {
 		return
 	}
+
 	if slices.ContainsFunc(n.Cmds, func(command *parse.CommandNode) bool {
 		function, ok := command.Args[0].(*parse.IdentifierNode)
 		return ok && function.Ident == "sortAlpha"
@@ -151,6 +171,7 @@ func (c *functionChecker) walkPipeline(n *parse.PipeNode) {
 		c.sortAlphaDepth++
 		defer func() { c.sortAlphaDepth-- }()
 	}
+
 	for _, command := range n.Cmds {
 		for _, argument := range command.Args {
 			c.walk(argument)
