@@ -10,7 +10,7 @@ import (
 )
 
 func convertAutoScalingGroup(b *block) topology.Resource {
-	g := topology.AutoScalingGroup{
+	group := topology.AutoScalingGroup{
 		Name:                 b.resourceName(),
 		Min:                  b.intAttr("min_size"),
 		Max:                  b.intAttr("max_size"),
@@ -26,31 +26,35 @@ func convertAutoScalingGroup(b *block) topology.Resource {
 		Ownership:            topology.Owned,
 	}
 	b.expectValue("metrics_granularity", "1Minute")
+
 	for _, tag := range b.nestedBlocks("tag") {
 		tag.expectValue("propagate_at_launch", "true")
-		g.Tags[tag.stringAttr("key")] = tag.stringAttr("value")
+		group.Tags[tag.stringAttr("key")] = tag.stringAttr("value")
 	}
-	g.Role = topology.RoleOf(g.Tags)
-	for _, s := range b.Manifests.cluster.Spec.Subnets {
-		if slices.Contains(g.Subnets, b.subnetRef(s)) {
-			g.Zones = append(g.Zones, s.Zone)
+	group.Role = topology.RoleOf(group.Tags)
+
+	for _, subnet := range b.Manifests.cluster.Spec.Subnets {
+		if slices.Contains(group.Subnets, b.subnetRef(subnet)) {
+			group.Zones = append(group.Zones, subnet.Zone)
 		}
 	}
-	g.Zones = slices.Compact(sortedCopy(g.Zones))
+	group.Zones = slices.Compact(sortedCopy(group.Zones))
+
 	template := b.nestedBlock("launch_template")
 	template.markRead("version") // always the latest; Quorate decides when a group gets a new version
-	g.LaunchTemplate = template.refAttr("id", nil)
+	group.LaunchTemplate = template.refAttr("id", nil)
 	if policy := b.nestedBlock("mixed_instances_policy"); !policy.isEmpty() {
-		g.LaunchTemplate, g.Mixed = convertMixedInstances(policy, b.Manifests.groups[g.Tags[topology.TagGroup]])
+		group.LaunchTemplate, group.Mixed = convertMixedInstances(policy, b.Manifests.groups[group.Tags[topology.TagGroup]])
 	}
+
 	if pool := b.nestedBlock("warm_pool"); !pool.isEmpty() {
-		g.WarmPool = topology.WarmPool{
+		group.WarmPool = topology.WarmPool{
 			State:       topology.WarmPoolStopped,
 			MinSize:     pool.intAttr("min_size"),
 			MaxPrepared: pool.intAttrOr("max_group_prepared_capacity", topology.GroupMaximum),
 		}
 	}
-	return g
+	return group
 }
 
 // convertMixedInstances returns the launch template and the settings of a mixed instances policy. Attributes that kops leaves
@@ -58,31 +62,35 @@ func convertAutoScalingGroup(b *block) topology.Resource {
 func convertMixedInstances(policy *block, group groupSpec) (topology.Ref, topology.MixedInstances) {
 	distribution := policy.nestedBlock("instances_distribution")
 	template := policy.nestedBlock("launch_template")
-	m := topology.MixedInstances{
+	mixed := topology.MixedInstances{
 		OnDemandBase:    distribution.intAttr("on_demand_base_capacity"),
 		OnDemandPercent: distribution.intAttrOr("on_demand_percentage_above_base_capacity", topology.DefaultOnDemandPercent),
 		SpotStrategy:    cmp.Or(distribution.stringAttr("spot_allocation_strategy"), topology.DefaultSpotStrategy),
 		SpotMaxPrice:    distribution.stringAttr("spot_max_price"),
 	}
-	if r := group.MixedInstancesPolicy.InstanceRequirements; r != nil {
-		m.Overrides = append(m.Overrides, topology.InstanceOverride{Requirements: topology.InstanceRequirements{
-			VCPUs:     r.CPU.toBounds(0),
-			MemoryMiB: r.Memory.toBounds(resource.Mega),
-			Excluded:  sortedCopy(r.ExcludedInstanceTypes),
+
+	if requirements := group.MixedInstancesPolicy.InstanceRequirements; requirements != nil {
+		mixed.Overrides = append(mixed.Overrides, topology.InstanceOverride{Requirements: topology.InstanceRequirements{
+			VCPUs:     requirements.CPU.toBounds(0),
+			MemoryMiB: requirements.Memory.toBounds(resource.Mega),
+			Excluded:  sortedCopy(requirements.ExcludedInstanceTypes),
 			Burstable: "included",
 		}})
 	}
 	for _, override := range template.nestedBlocks("override") {
-		m.Overrides = append(m.Overrides, topology.InstanceOverride{InstanceType: override.stringAttr("instance_type")})
+		mixed.Overrides = append(mixed.Overrides, topology.InstanceOverride{InstanceType: override.stringAttr("instance_type")})
 	}
-	m.OnDemandStrategy = cmp.Or(distribution.stringAttr("on_demand_allocation_strategy"), m.DefaultOnDemandStrategy())
+
+	// The default strategy depends on the overrides, so it is set after them.
+	mixed.OnDemandStrategy = cmp.Or(distribution.stringAttr("on_demand_allocation_strategy"), mixed.DefaultOnDemandStrategy())
 	pools := distribution.intAttr("spot_instance_pools") // read it in any case, or it is reported as unsupported
-	if m.SpotStrategy == topology.SpotLowestPrice {
-		m.SpotPools = cmp.Or(pools, topology.DefaultSpotPools)
+	if mixed.SpotStrategy == topology.SpotLowestPrice {
+		mixed.SpotPools = cmp.Or(pools, topology.DefaultSpotPools)
 	}
+
 	specification := template.nestedBlock("launch_template_specification")
 	specification.markRead("version")
-	return specification.refAttr("launch_template_id", nil), m
+	return specification.refAttr("launch_template_id", nil), mixed
 }
 
 // instanceRequirements are read from the manifest, because kops's Terraform output leaves them out.

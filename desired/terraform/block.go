@@ -43,6 +43,7 @@ func (b *block) reportUnread() {
 		b.problems = append(b.problems, "the resource "+b.address())
 		return
 	}
+
 	for name := range b.body.Attributes {
 		if !b.read[name] {
 			b.problems = append(b.problems, "the attribute "+b.path+"."+name)
@@ -53,6 +54,7 @@ func (b *block) reportUnread() {
 			b.problems = append(b.problems, "the block "+b.path+"."+nested.Type)
 		}
 	}
+
 	for _, nested := range b.nested {
 		nested.reportUnread()
 	}
@@ -111,6 +113,7 @@ func evaluateConstant[T any](b *block, name string, e hclsyntax.Expression, want
 	if e == nil {
 		return result
 	}
+
 	value, diagnostics := e.Value(nil)
 	if diagnostics.HasErrors() {
 		b.reportUnsupportedValue(name)
@@ -125,9 +128,11 @@ func evaluateConstant[T any](b *block, name string, e hclsyntax.Expression, want
 func (b *block) stringAttr(name string) string {
 	return evaluateConstant[string](b, name, b.expression(name), cty.String)
 }
+
 func (b *block) intAttr(name string) int {
 	return evaluateConstant[int](b, name, b.expression(name), cty.Number)
 }
+
 func (b *block) boolAttr(name string) bool {
 	return evaluateConstant[bool](b, name, b.expression(name), cty.Bool)
 }
@@ -160,6 +165,7 @@ func (b *block) fileAttr(name string) string {
 	if e == nil {
 		return ""
 	}
+
 	call, isCall := e.(*hclsyntax.FunctionCallExpr)
 	readsFile := isCall && (call.Name == "file" || call.Name == "filebase64")
 	if readsFile && len(call.Args) == 1 {
@@ -168,6 +174,7 @@ func (b *block) fileAttr(name string) string {
 			return content
 		}
 	}
+
 	b.reportUnsupportedValue(name)
 	return ""
 }

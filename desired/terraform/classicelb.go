@@ -33,18 +33,20 @@ func convertClassicELB(b *block) topology.Resource {
 		Tags:      b.tags(),
 		Ownership: topology.Owned,
 	}
+
 	log.expectValue("enabled", "true")
 	timeout := b.intAttr("connection_draining_timeout") // read it in any case, or it is reported as unsupported
 	if b.boolAttr("connection_draining") {
 		lb.DrainingTimeout = timeout
 	}
-	for _, l := range b.nestedBlocks("listener") {
+
+	for _, listener := range b.nestedBlocks("listener") {
 		lb.Listeners = append(lb.Listeners, topology.ClassicListener{
-			Port:             l.intAttr("lb_port"),
-			Protocol:         l.stringAttr("lb_protocol"),
-			InstancePort:     l.intAttr("instance_port"),
-			InstanceProtocol: l.stringAttr("instance_protocol"),
-			Certificate:      l.stringAttr("ssl_certificate_id"),
+			Port:             listener.intAttr("lb_port"),
+			Protocol:         listener.stringAttr("lb_protocol"),
+			InstancePort:     listener.intAttr("instance_port"),
+			InstanceProtocol: listener.stringAttr("instance_protocol"),
+			Certificate:      listener.stringAttr("ssl_certificate_id"),
 		})
 	}
 	slices.SortFunc(lb.Listeners, func(a, b topology.ClassicListener) int { return cmp.Compare(a.Port, b.Port) })

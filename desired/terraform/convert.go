@@ -95,6 +95,7 @@ func Convert(in Input) (Output, error) {
 	if err := c.parse(); err != nil {
 		return Output{}, err
 	}
+
 	out := Output{UserData: c.userData}
 	c.addSharedVPC()
 	c.addSharedSubnets()
@@ -110,13 +111,17 @@ func Convert(in Input) (Output, error) {
 			}
 		}
 	}
+
+	// This needs a pass of its own, because a converter also reads the resources that refer to its own.
 	for _, b := range c.resources {
 		b.reportUnread()
 	}
 	if len(c.problems) > 0 {
 		slices.Sort(c.problems)
-		return Output{}, fmt.Errorf("this version of Quorate cannot apply %s; update Quorate, or use an older kops", strings.Join(slices.Compact(c.problems), ", "))
+		return Output{}, fmt.Errorf("this version of Quorate cannot apply %s; update Quorate, or use an older kops",
+			strings.Join(slices.Compact(c.problems), ", "))
 	}
+
 	var resources []topology.Resource
 	for _, r := range c.converted {
 		resources = append(resources, r)
@@ -147,14 +152,22 @@ func (c *config) parse() error {
 	if value, found := c.Manifests.findUnescaped(text); found {
 		return fmt.Errorf("the value %.60q cannot be passed to AWS; remove its quotation marks", value)
 	}
+
 	file, diagnostics := hclsyntax.ParseConfig([]byte(escapeTemplates.Replace(text)), ConfigFile, hcl.InitialPos)
 	if diagnostics.HasErrors() {
 		return fmt.Errorf("parse kops's Terraform output: %w; check tags and ARNs for line breaks and backslashes", diagnostics)
 	}
+
 	for _, b := range file.Body.(*hclsyntax.Body).Blocks {
 		switch {
 		case b.Type == "resource" && len(b.Labels) == 2:
-			resource := &block{config: c, resourceType: b.Labels[0], label: b.Labels[1], path: b.Labels[0], body: b.Body}
+			resource := &block{
+				config:       c,
+				resourceType: b.Labels[0],
+				label:        b.Labels[1],
+				path:         b.Labels[0],
+				body:         b.Body,
+			}
 			c.resources = append(c.resources, resource)
 			c.byAddress[resource.address()] = resource
 		case !slices.Contains([]string{"data", "locals", "output", "provider", "terraform"}, b.Type): // these create nothing

@@ -9,10 +9,12 @@ func checkDNS(b *block) {
 		b.markRead("vpc_id")
 		return
 	}
+
 	b.markRead("name")
 	if kind := b.stringAttr("type"); kind != "A" && kind != "AAAA" {
 		b.reportUnsupportedValue("type")
 	}
+
 	alias := b.nestedBlock("alias")
 	alias.markRead("name", "zone_id")
 	alias.expectValue("evaluate_target_health", "false")

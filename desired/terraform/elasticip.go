@@ -7,6 +7,7 @@ import "github.com/quorate/quorate/topology"
 func convertElasticIP(b *block) topology.Resource {
 	b.expectValue("domain", "vpc")
 	b.expectValue("vpc", "true")
+
 	ip := topology.ElasticIP{Name: b.resourceName(), Tags: b.tags(), Ownership: topology.Owned}
 	if ip.Tags[topology.TagName] == "" {
 		ip.Ownership = topology.Shared

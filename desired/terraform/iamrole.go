@@ -18,9 +18,12 @@ func convertIAMRole(b *block) topology.Resource {
 		Tags:                b.tags(),
 		Ownership:           topology.Owned,
 	}
+
 	trust := b.fileAttr("assume_role_policy")
 	// Without enableAWSOIDCProvider the provider is the operator's, and its ARN stays as it is.
-	ownsProvider := slices.ContainsFunc(b.resources, func(other *block) bool { return other.resourceType == "aws_iam_openid_connect_provider" })
+	ownsProvider := slices.ContainsFunc(b.resources, func(other *block) bool {
+		return other.resourceType == "aws_iam_openid_connect_provider"
+	})
 	var err error
 	if found := providerARN.FindStringSubmatch(trust); found != nil && ownsProvider {
 		trust = providerARN.ReplaceAllString(trust, "$1")
@@ -32,12 +35,17 @@ func convertIAMRole(b *block) topology.Resource {
 	if err != nil {
 		b.reportUnsupportedValue("assume_role_policy")
 	}
+
 	for _, policy := range b.findReferrers("aws_iam_role_policy", "role", b) {
-		role.InlinePolicies = append(role.InlinePolicies, topology.InlinePolicy{Name: policy.stringAttr("name"), Document: policy.fileAttr("policy")})
+		role.InlinePolicies = append(role.InlinePolicies, topology.InlinePolicy{
+			Name:     policy.stringAttr("name"),
+			Document: policy.fileAttr("policy"),
+		})
 	}
 	for _, attachment := range b.findReferrers("aws_iam_role_policy_attachment", "role", b) {
 		role.ManagedPolicies = append(role.ManagedPolicies, attachment.stringAttr("policy_arn"))
 	}
+
 	slices.SortFunc(role.InlinePolicies, func(a, b topology.InlinePolicy) int { return cmp.Compare(a.Name, b.Name) })
 	role.ManagedPolicies = slices.Compact(sortedCopy(role.ManagedPolicies))
 	return role

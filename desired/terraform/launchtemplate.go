@@ -16,7 +16,8 @@ func convertLaunchTemplate(b *block) topology.Resource {
 	tags := b.tags()
 	ami := b.stringAttr("image_id")
 	group := b.Manifests.groups[tags[topology.TagGroup]]
-	lt := topology.LaunchTemplate{
+
+	template := topology.LaunchTemplate{
 		Name:              b.resourceName(),
 		Image:             cmp.Or(group.Image, b.Images[ami], ami),
 		InstanceType:      b.stringAttr("instance_type"),
@@ -41,10 +42,12 @@ func convertLaunchTemplate(b *block) topology.Resource {
 		Tags:         tags,
 		Ownership:    topology.Owned,
 	}
+
 	b.markRead("lifecycle") // it tells Terraform in which order to replace the resource
 	network.expectValue("delete_on_termination", "true")
 	metadata.expectValue("http_endpoint", "enabled")
 	market.expectValue("market_type", "spot")
+
 	var tagged []string
 	for _, specification := range b.nestedBlocks("tag_specifications") {
 		tagged = append(tagged, specification.stringAttr("resource_type"))
@@ -52,12 +55,13 @@ func convertLaunchTemplate(b *block) topology.Resource {
 			b.reportUnsupportedValue("tag_specifications")
 		}
 	}
-	lt.UntaggedInterfaces = slices.Equal(sortedCopy(tagged), []string{"instance", "volume"})
-	if !lt.UntaggedInterfaces && !slices.Equal(sortedCopy(tagged), []string{"instance", "network-interface", "volume"}) {
+	template.UntaggedInterfaces = slices.Equal(sortedCopy(tagged), []string{"instance", "volume"})
+	if !template.UntaggedInterfaces && !slices.Equal(sortedCopy(tagged), []string{"instance", "network-interface", "volume"}) {
 		b.reportUnsupportedValue("tag_specifications")
 	}
-	b.userData[lt.Name] = b.fileAttr("user_data")
-	return lt
+
+	b.userData[template.Name] = b.fileAttr("user_data")
+	return template
 }
 
 // convertBlockDevices returns the root device, which kops writes first, followed by the other devices sorted by name.
@@ -75,6 +79,7 @@ func convertBlockDevices(b *block, group groupSpec) (devices []topology.BlockDev
 			KMSKey:              ebs.stringAttr("kms_key_id"),
 			DeleteOnTermination: ebs.boolAttr("delete_on_termination"),
 		}
+
 		if len(devices) == 0 {
 			device.Device = topology.RootDevice
 		}
@@ -85,6 +90,7 @@ func convertBlockDevices(b *block, group groupSpec) (devices []topology.BlockDev
 		}
 		devices = append(devices, device)
 	}
+
 	slices.SortFunc(devices[min(1, len(devices)):], func(a, b topology.BlockDevice) int { return cmp.Compare(a.Device, b.Device) })
 	return devices
 }

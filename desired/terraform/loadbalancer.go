@@ -20,13 +20,15 @@ func convertLoadBalancer(b *block) topology.Resource {
 		Tags:           b.tags(),
 		Ownership:      topology.Owned,
 	}
+
 	b.expectValue("load_balancer_type", "network")
 	log.expectValue("enabled", "true")
-	for _, m := range b.nestedBlocks("subnet_mapping") {
+
+	for _, mapping := range b.nestedBlocks("subnet_mapping") {
 		lb.Subnets = append(lb.Subnets, topology.SubnetMapping{
-			Subnet:      m.refAttr("subnet_id", byID(topology.KindSubnet)),
-			PrivateIPv4: m.stringAttr("private_ipv4_address"),
-			Allocation:  m.refAttr("allocation_id", topology.Given),
+			Subnet:      mapping.refAttr("subnet_id", byID(topology.KindSubnet)),
+			PrivateIPv4: mapping.stringAttr("private_ipv4_address"),
+			Allocation:  mapping.refAttr("allocation_id", topology.Given),
 		})
 	}
 	slices.SortFunc(lb.Subnets, func(a, b topology.SubnetMapping) int { return topology.CompareRefs(a.Subnet, b.Subnet) })

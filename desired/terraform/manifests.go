@@ -50,6 +50,7 @@ func ParseManifests(cluster string, groups map[string]string) (Manifests, error)
 	if err := m.decodeManifest(cluster, &m.cluster); err != nil {
 		return m, fmt.Errorf("read the Cluster that kops stored: %w", err)
 	}
+
 	for name, text := range groups {
 		var group struct{ Spec groupSpec }
 		if err := m.decodeManifest(text, &group); err != nil {

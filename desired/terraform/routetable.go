@@ -13,13 +13,20 @@ func convertRouteTable(b *block) topology.Resource {
 		table.Routes = append(table.Routes, topology.Route{
 			Destination: parsePrefix(cmp.Or(r.stringAttr("destination_ipv6_cidr_block"), r.stringAttr("destination_cidr_block"))),
 			Target: cmp.Or(
-				r.refAttr("gateway_id", b.sharedInternetGateway), r.refAttr("egress_only_gateway_id", b.sharedEgressOnlyGateway), r.refAttr("nat_gateway_id", b.sharedNATGateway),
-				r.refAttr("instance_id", topology.Given), r.refAttr("transit_gateway_id", topology.Given), r.refAttr("vpc_peering_connection_id", topology.Given)),
+				r.refAttr("gateway_id", b.sharedInternetGateway),
+				r.refAttr("egress_only_gateway_id", b.sharedEgressOnlyGateway),
+				r.refAttr("nat_gateway_id", b.sharedNATGateway),
+				r.refAttr("instance_id", topology.Given),
+				r.refAttr("transit_gateway_id", topology.Given),
+				r.refAttr("vpc_peering_connection_id", topology.Given),
+			),
 		})
 	}
+
 	for _, association := range b.findReferrers("aws_route_table_association", "route_table_id", b) {
 		table.Subnets = append(table.Subnets, association.refAttr("subnet_id", byID(topology.KindSubnet)))
 	}
+
 	table.Routes = topology.SortRoutes(table.Routes)
 	table.Subnets = topology.SortRefs(table.Subnets)
 	return table

@@ -34,6 +34,7 @@ func (c *config) overrideTasks(id string) map[string]topology.Tags {
 		tasks[name] = topology.BaseTags(c.clusterName(), name)
 		maps.Copy(tasks[name], spec.CloudLabels)
 	}
+
 	for _, g := range c.Manifests.groups {
 		switch {
 		case g.SecurityGroupOverride != id:

@@ -12,7 +12,7 @@ import (
 // convertSecurityGroupRule converts a rule. It represents "all ports" as -1, as AWS reports it.
 func convertSecurityGroupRule(b *block) topology.Resource {
 	cidr := cmp.Or(b.singleItemAttr("cidr_blocks"), b.singleItemAttr("ipv6_cidr_blocks"))
-	r := topology.SecurityGroupRule{
+	rule := topology.SecurityGroupRule{
 		Group:      b.refAttr("security_group_id", b.sharedSecurityGroup),
 		Direction:  topology.Ingress,
 		Protocol:   b.stringAttr("protocol"),
@@ -24,19 +24,21 @@ func convertSecurityGroupRule(b *block) topology.Resource {
 		Ownership:  topology.Owned,
 	}
 	if b.stringAttr("type") == "egress" {
-		r.Direction = topology.Egress
+		rule.Direction = topology.Egress
 	}
+
 	const lastPort = 65535
-	protocolHasPorts := r.Protocol == "tcp" || r.Protocol == "udp"
-	coversAllPorts := r.FromPort == 0 && r.ToPort == lastPort
-	if r.Protocol == "-1" || (!protocolHasPorts && coversAllPorts) {
-		r.FromPort = -1
-		r.ToPort = -1
+	protocolHasPorts := rule.Protocol == "tcp" || rule.Protocol == "udp"
+	coversAllPorts := rule.FromPort == 0 && rule.ToPort == lastPort
+	if rule.Protocol == "-1" || (!protocolHasPorts && coversAllPorts) {
+		rule.FromPort = -1
+		rule.ToPort = -1
 	}
+
 	if strings.HasPrefix(b.label, "from-") {
-		r.Tags = ruleTags(b, r, cidr)
+		rule.Tags = ruleTags(b, rule, cidr)
 	}
-	return r
+	return rule
 }
 
 // singleItemAttr returns the only item of a list attribute, or "" if the list is empty. More than one item is a problem.
@@ -51,21 +53,24 @@ func (b *block) singleItemAttr(name string) string {
 // ruleTags returns the tags of a rule, which kops's Terraform output leaves out. kops tags each rule whose task is named from-…
 // with its group's tags and the task's name. The Terraform label has lost that name's punctuation, so this function builds the
 // candidate names and compares their labels.
-func ruleTags(b *block, r topology.SecurityGroupRule, cidr string) topology.Tags {
+func ruleTags(b *block, rule topology.SecurityGroupRule, cidr string) topology.Tags {
 	peers := map[string]topology.Tags{cmp.Or(cidr, "0.0.0.0/0"): nil}
-	if !r.Peer.IsZero() {
+	if !rule.Peer.IsZero() {
 		peers = b.groupTasks("source_security_group_id")
 	}
-	protocol := strings.Replace(r.Protocol, "-1", "all", 1)
+
+	protocol := strings.Replace(rule.Protocol, "-1", "all", 1)
 	for group, groupTags := range b.groupTasks("security_group_id") {
 		for peer := range peers {
 			from := peer
 			to := group
-			if r.Direction == topology.Egress {
+			if rule.Direction == topology.Egress {
 				from, to = to, from
 			}
-			for _, ports := range []string{fmt.Sprintf("%dto%d", r.FromPort, r.ToPort), "0to0"} {
-				if name := fmt.Sprintf("from-%s-%s-%s-%s-%s", from, b.stringAttr("type"), protocol, ports, to); labelOf(name) == b.label {
+
+			for _, ports := range []string{fmt.Sprintf("%dto%d", rule.FromPort, rule.ToPort), "0to0"} {
+				if name := fmt.Sprintf("from-%s-%s-%s-%s-%s",
+					from, b.stringAttr("type"), protocol, ports, to); labelOf(name) == b.label {
 					tags := topology.Tags{}
 					maps.Copy(tags, groupTags)
 					tags[topology.TagName] = name
@@ -74,6 +79,7 @@ func ruleTags(b *block, r topology.SecurityGroupRule, cidr string) topology.Tags
 			}
 		}
 	}
+
 	b.problems = append(b.problems, "the tags of "+b.address())
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 
 func convertSubnet(b *block) topology.Resource {
 	spec := subnetSpecOf(b)
-	s := topology.Subnet{
+	subnet := topology.Subnet{
 		Name:             b.resourceName(),
 		VPC:              b.vpcAttr(),
 		Zone:             b.stringAttr("availability_zone"),
@@ -24,13 +24,15 @@ func convertSubnet(b *block) topology.Resource {
 		Tags:             b.tags(),
 		Ownership:        topology.Owned,
 	}
+
 	// ipv6_cidr_block is an expression for the manifest's /64#N, which is used instead. ipv6_native only says that cidr_block is
 	// unset.
 	b.markRead("ipv6_cidr_block", "ipv6_native")
-	if len(s.Tags) == 0 { // DisableSubnetTags is set, but kops and Quorate need the base tags to find the subnet again
-		s.Tags = topology.BaseTags(b.clusterName(), s.Name)
+
+	if len(subnet.Tags) == 0 { // DisableSubnetTags is set, but kops and Quorate need the base tags to find the subnet again
+		subnet.Tags = topology.BaseTags(b.clusterName(), subnet.Name)
 	}
-	return s
+	return subnet
 }
 
 // subnetSpecOf returns the entry of spec.subnets for an aws_subnet resource, and records a problem if there is none.
@@ -70,27 +72,34 @@ func (c *config) addSharedSubnets() {
 
 // sharedSubnetTags returns the tags that kops puts on a shared subnet. They tell load balancer controllers and Karpenter which
 // subnets to use.
-func (c *config) sharedSubnetTags(s subnetSpec) topology.Tags {
+func (c *config) sharedSubnetTags(subnet subnetSpec) topology.Tags {
 	spec := c.Manifests.cluster.Spec
 	if spec.DisableSubnetTags {
 		return topology.Tags{}
 	}
+
 	tags := c.sharedTags()
-	tags["SubnetType"] = s.Type
+	tags["SubnetType"] = subnet.Type
+
 	internal := true
-	switch s.Type {
+	switch subnet.Type {
 	case "Public", "Utility":
 		tags["kubernetes.io/role/elb"] = "1"
-		hasPrivate := slices.ContainsFunc(spec.Subnets, func(other subnetSpec) bool { return other.Type == "Private" || other.Type == "DualStack" })
+		hasPrivate := slices.ContainsFunc(spec.Subnets, func(other subnetSpec) bool {
+			return other.Type == "Private" || other.Type == "DualStack"
+		})
 		internal = !hasPrivate && !strings.Contains(spec.NonMasqueradeCIDR, ":")
 	case "Private":
-		internal = !slices.ContainsFunc(spec.Subnets, func(other subnetSpec) bool { return other.Type == "DualStack" && other.Zone == s.Zone })
+		internal = !slices.ContainsFunc(spec.Subnets, func(other subnetSpec) bool {
+			return other.Type == "DualStack" && other.Zone == subnet.Zone
+		})
 	}
 	if internal {
 		tags["kubernetes.io/role/internal-elb"] = "1"
 	}
-	for name, g := range c.Manifests.groups {
-		if g.Manager == "Karpenter" && slices.Contains(g.Subnets, s.Name) {
+
+	for name, group := range c.Manifests.groups {
+		if group.Manager == "Karpenter" && slices.Contains(group.Subnets, subnet.Name) {
 			tags["kops.k8s.io/instance-group/"+name] = "true"
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // convertVolume converts an etcd volume. kops's etcd tag has the value MEMBER/MEMBER,MEMBER,…: the volume's own member, and then
 // all members.
 func convertVolume(b *block) topology.Resource {
-	v := topology.Volume{
+	volume := topology.Volume{
 		Name:       b.resourceName(),
 		Zone:       b.stringAttr("availability_zone"),
 		Type:       b.stringAttr("type"),
@@ -21,13 +21,14 @@ func convertVolume(b *block) topology.Resource {
 		Tags:       b.tags(),
 		Ownership:  topology.Owned,
 	}
-	for key, value := range v.Tags {
+
+	for key, value := range volume.Tags {
 		if etcd, isEtcdTag := strings.CutPrefix(key, topology.TagEtcdPrefix); isEtcdTag {
 			member, members, _ := strings.Cut(value, "/")
-			v.EtcdCluster = etcd
-			v.Member = member
-			v.Members = sortedCopy(strings.Split(members, ","))
+			volume.EtcdCluster = etcd
+			volume.Member = member
+			volume.Members = sortedCopy(strings.Split(members, ","))
 		}
 	}
-	return v
+	return volume
 }

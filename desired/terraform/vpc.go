@@ -16,6 +16,7 @@ func convertVPC(b *block) topology.Resource {
 		Tags:         b.tags(),
 		Ownership:    topology.Owned,
 	}
+
 	for _, association := range b.findReferrers("aws_vpc_dhcp_options_association", "vpc_id", b) {
 		vpc.DHCPOptions = association.refAttr("dhcp_options_id", nil)
 	}
