@@ -5,6 +5,7 @@ type Alarm struct {
 	// Name is unique in the account and region, and starts with [AlarmPrefix].
 	Name        string `json:"name"`
 	Description string `json:"description"`
+
 	// Watches is the Auto Scaling group or target group that the metric measures. For a target group, LoadBalancer is the load
 	// balancer in front of it.
 	Watches      Ref `json:"watches"`
@@ -13,6 +14,7 @@ type Alarm struct {
 	Namespace string `json:"namespace"`
 	Metric    string `json:"metric"`
 	Statistic string `json:"statistic"`
+
 	// Comparison is the CloudWatch comparison operator that is true while the metric breaches the threshold.
 	Comparison string  `json:"comparison"`
 	Threshold  float64 `json:"threshold"`
@@ -23,6 +25,7 @@ type Alarm struct {
 	Datapoints int `json:"datapoints"`
 	// MissingData is CloudWatch's TreatMissingData setting, such as "breaching".
 	MissingData string `json:"missingData"`
+
 	// AlarmActions, OKActions and NoDataActions are the sorted ARNs to notify when the alarm enters each state.
 	AlarmActions  []string `json:"alarmActions"`
 	OKActions     []string `json:"okActions"`

@@ -5,6 +5,7 @@ package topology
 type AutoScalingGroup struct {
 	Name string `json:"name"`
 	Role Role   `json:"role"`
+
 	// LaunchTemplate is the template for new instances. Template is the content hash ([LaunchTemplate.Digest]) of the version
 	// that the group launches.
 	LaunchTemplate Ref    `json:"launchTemplate"`
@@ -13,6 +14,7 @@ type AutoScalingGroup struct {
 	// digest of the version that the alias currently resolves to. Follows is empty if the group is pinned to a version number,
 	// and is only set on a group that was read from AWS.
 	Follows string `json:"follows,omitempty"`
+
 	// KubernetesVersion is the version that new instances run, without the "v" prefix. It is read from the nodeup configuration
 	// in BootFiles.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
@@ -24,6 +26,7 @@ type AutoScalingGroup struct {
 	// BootHash is the hash of the nodeup configuration that the user data of that template version expects. It is empty if
 	// the user data has no hash, and is only set on a group that was read from AWS.
 	BootHash string `json:"bootHash,omitempty"`
+
 	// Mixed is the mixed instances policy, or zero if the group has none.
 	Mixed   MixedInstances `json:"mixed,omitzero"`
 	Min     int            `json:"min"`
@@ -35,6 +38,7 @@ type AutoScalingGroup struct {
 	// ClassicLoadBalancers are the Classic load balancers that instances register with, sorted. Those that the cluster does not
 	// own are referred to by their AWS name ([Given]).
 	ClassicLoadBalancers []Ref `json:"classicLoadBalancers,omitempty"`
+
 	// Metrics are the CloudWatch group metrics collected each minute, sorted.
 	Metrics            []string `json:"metrics"`
 	ProtectFromScaleIn bool     `json:"protectFromScaleIn"`
@@ -47,6 +51,7 @@ type AutoScalingGroup struct {
 	BalancerHealth bool `json:"balancerHealth,omitempty"`
 	// WarmPool is zero for a group without one.
 	WarmPool WarmPool `json:"warmPool,omitzero"`
+
 	// FormerTags are the sorted keys of Tags that an older template version in use has, and the latest lacks. That tells a tag
 	// which the manifests have lost from one that a user added. It is only set on a group that was read from AWS.
 	FormerTags []string `json:"formerTags,omitempty"`

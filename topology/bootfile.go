@@ -81,6 +81,7 @@ func EtcdManagerVersion(files []BootFile) (oldest string) {
 		if !strings.HasPrefix(f.Path, "manifests/etcd/") {
 			continue
 		}
+
 		match := etcdManagerImage.FindStringSubmatch(f.Content)
 		if match == nil {
 			return ""

@@ -13,6 +13,7 @@ import (
 type Instance struct {
 	// ID is the EC2 instance ID.
 	ID string `json:"id"`
+
 	// Group is the instance's Auto Scaling group, or zero if it is in none.
 	Group Ref `json:"group"`
 	// Detached is the group that the instance was detached from to make the group launch a replacement, or zero.
@@ -23,10 +24,12 @@ type Instance struct {
 	NodePool string `json:"nodePool,omitempty"`
 	// Pool is the [NodePool] of such an instance, or zero. As in kops, it is named by [TagGroup], which differs from NodePool if a
 	// user has written the pool.
-	Pool   Ref    `json:"pool,omitzero"`
+	Pool Ref `json:"pool,omitzero"`
+
 	Role   Role   `json:"role"`
 	Zone   string `json:"zone"`
 	Subnet Ref    `json:"-"`
+
 	// InstanceType is the actual type, which may differ from the type that the group launches now.
 	InstanceType string `json:"instanceType,omitempty"`
 	// Template is the content hash ([LaunchTemplate.Digest]) of the launch template version that the instance was launched from.
@@ -39,6 +42,7 @@ type Instance struct {
 	// KubernetesVersion is the version that the instance's launch template version installs. It is empty if unknown, for
 	// example because the template version was deleted or another tool wrote its user data.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
+
 	// State is EC2's instance state: pending, running, shutting-down, stopping, …
 	State string `json:"state"`
 	// Lifecycle is the Auto Scaling lifecycle state: Pending, InService, Terminating, …
@@ -48,7 +52,8 @@ type Instance struct {
 	// Healthy is the health status that Auto Scaling reports.
 	Healthy   bool       `json:"healthy"`
 	PrivateIP netip.Addr `json:"privateIP"`
-	Launched  time.Time  `json:"launched"`
+
+	Launched time.Time `json:"launched"`
 	// ReadyAfter is the time from launch until the instance was first seen ready ([TagReadyAfter]), or zero if it has not been
 	// seen ready.
 	ReadyAfter time.Duration `json:"readyAfter,omitzero"`
@@ -78,6 +83,7 @@ func (m Instance) IsGone() bool {
 	if m.IsInWarmPool() { // being stopped is normal in a warm pool
 		return strings.HasPrefix(m.Lifecycle, "Warmed:Terminat") || m.State == "shutting-down" || m.State == "terminated"
 	}
+
 	switch m.State {
 	case "shutting-down", "terminated", "stopping", "stopped":
 		return true
@@ -103,11 +109,13 @@ const TagMountedSize = "quorate.dev/mounted-size/"
 
 // ActiveInstances returns the instances of a group that are neither gone nor in its warm pool.
 func ActiveInstances(group Ref, instances []Instance) []Instance {
-	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return cmp.Or(m.Group, m.Pool) != group || m.IsGone() || m.IsInWarmPool() })
+	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool {
+		return cmp.Or(m.Group, m.Pool) != group || m.IsGone() || m.IsInWarmPool()
+	})
 }
 
-// IsActiveLifecycle reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating, terminated, detaching
-// or detached.
+// IsActiveLifecycle reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating,
+// terminated, detaching or detached.
 func IsActiveLifecycle(lifecycle string) bool {
 	return !strings.HasPrefix(lifecycle, "Terminat") && !IsDetaching(lifecycle)
 }

@@ -14,6 +14,7 @@ type LaunchTemplate struct {
 	// the manifest's name for it.
 	Image        string `json:"image"`
 	InstanceType string `json:"instanceType"`
+
 	// KeyPair and InstanceProfile are zero when there is none.
 	KeyPair           Ref   `json:"keyPair,omitzero"`
 	InstanceProfile   Ref   `json:"instanceProfile,omitzero"`
@@ -22,16 +23,19 @@ type LaunchTemplate struct {
 	IPv6Addresses     int   `json:"ipv6Addresses"`
 	// BlockDevices has the root device first, then the others sorted by device.
 	BlockDevices []BlockDevice `json:"blockDevices"`
+
 	// HTTPTokens is "required" or "optional".
 	HTTPTokens   string `json:"httpTokens"`
 	HTTPHopLimit int    `json:"httpHopLimit"`
 	MetadataIPv6 bool   `json:"metadataIPv6"`
+
 	Monitoring   bool   `json:"monitoring"`
 	EBSOptimized bool   `json:"ebsOptimized"`
 	CPUCredits   string `json:"cpuCredits,omitempty"`
 	Tenancy      string `json:"tenancy,omitempty"`
 	// Spot is zero for on-demand instances.
 	Spot SpotOptions `json:"spot,omitzero"`
+
 	// UserData is the decoded user data. It is empty if there is none, or if kops has not generated it yet.
 	UserData string `json:"userData,omitempty"`
 	// UserDataPending is the reason why UserData cannot be computed yet, such as an address that AWS has not assigned or keys
@@ -41,6 +45,7 @@ type LaunchTemplate struct {
 	// affect the user data. Including it makes a change to them roll the control plane. It is stored in the template version's
 	// description, which kops ignores.
 	EtcdSetup string `json:"etcdSetup,omitempty"`
+
 	// Tags apply to the template, and to the instances, volumes and network interfaces launched from it.
 	Tags Tags `json:"tags"`
 	// UntaggedInterfaces omits Tags from network interfaces, as kops 1.33 and older do.

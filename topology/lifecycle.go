@@ -65,7 +65,9 @@ var tasks = []Task{
 	{"InternetGateway", KindInternetGateway, nil},
 	{"LaunchTemplate", KindLaunchTemplate, nil},
 	// kops groups use the latest template version, so the LaunchTemplate task decides what a group launches.
-	{"LaunchTemplate", KindAutoScalingGroup, []string{"launchTemplate", "template", "follows", "kubernetesVersion", "bootFiles", "bootFilesPending", "bootHash"}},
+	{"LaunchTemplate", KindAutoScalingGroup, []string{
+		"launchTemplate", "template", "follows", "kubernetesVersion", "bootFiles", "bootFilesPending", "bootHash",
+	}},
 	{"NatGateway", KindNATGateway, nil},
 	{"NetworkLoadBalancer", KindLoadBalancer, nil},
 	{"NetworkLoadBalancerListener", KindListener, nil},
@@ -125,6 +127,7 @@ func (all LifecycleOverrides) Find(task, name string) LifecycleOverride {
 		if o.Task != task {
 			continue
 		}
+
 		isDefault := o.Name == "" && found.Name == "" // never replaces an override that matched by name
 		matchesName := o.Name != "" && MatchName(o.Name, name)
 		if isDefault || matchesName {
@@ -142,6 +145,7 @@ func (all LifecycleOverrides) Of(ref Ref, field string) LifecycleOverride {
 		if t.Kind != ref.Kind {
 			continue
 		}
+
 		isFallback := t.Fields == nil && task == ""
 		if slices.Contains(t.Fields, field) || isFallback {
 			task = t.Name

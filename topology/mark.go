@@ -63,6 +63,7 @@ type Mark struct {
 	At     time.Time
 	// Instance is an EC2 instance id.
 	Instance string
+
 	// Version is a launch template version; LastGoodVersion is the one that worked before it.
 	Version, LastGoodVersion string
 	// Accepted is the newest version that Auto Scaling has accepted for the group. Refused is a version that AWS would not launch
@@ -70,10 +71,12 @@ type Mark struct {
 	Accepted, Refused string
 	// Image is the AMI id of Version.
 	Image string
+
 	// Count is how many instances were terminated in a row, or how often a halted group's template was rolled back.
 	Count int
 	// Limit is how long an instance may take to become ready (quorate.dev/ready-within), as set when the rollout began.
 	Limit time.Duration
+
 	// Inconclusive is set while it is unknown whether the instance is broken.
 	Inconclusive bool
 	// Irreversible is set on the mark of a rollout that cannot be rolled back once it has launched an instance, and on that
@@ -89,14 +92,23 @@ func (m Mark) IsSet() bool { return !m.At.IsZero() }
 // String returns the tag value: key=value pairs separated by spaces. AWS allows at most 256 characters.
 func (m Mark) String() string {
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
-	for _, w := range []struct{ key, value string }{
-		{"for", m.Digest}, {"addons", m.Addons}, {"instance", m.Instance}, {"version", m.Version}, {"good", m.LastGoodVersion}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
-		{"limit", m.Limit.String()}, {"accepted", m.Accepted}, {"refused", m.Refused},
+	for _, pair := range []struct{ key, value string }{
+		{"for", m.Digest},
+		{"addons", m.Addons},
+		{"instance", m.Instance},
+		{"version", m.Version},
+		{"good", m.LastGoodVersion},
+		{"image", m.Image},
+		{"count", strconv.Itoa(m.Count)},
+		{"limit", m.Limit.String()},
+		{"accepted", m.Accepted},
+		{"refused", m.Refused},
 	} {
-		if w.value != "" && w.value != "0" && w.value != "0s" {
-			words = append(words, w.key+"="+w.value)
+		if pair.value != "" && pair.value != "0" && pair.value != "0s" {
+			words = append(words, pair.key+"="+pair.value)
 		}
 	}
+
 	if m.Inconclusive {
 		words = append(words, "doubt=true")
 	}
@@ -153,6 +165,7 @@ func ParseMarks(tags Tags) Marks {
 		Terminated: parseMark(tags[TagTerminated]),
 		Unhealthy:  parseMark(tags[TagUnhealthy]),
 	}
+
 	for _, key := range MarkTags {
 		if _, marked := tags[key]; marked {
 			m.TagKeys = append(m.TagKeys, key)

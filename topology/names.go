@@ -42,6 +42,7 @@ func MinorVersion(version string) (minor int, ok bool) {
 	if !ok {
 		return 0, false
 	}
+
 	text, _, _ = strings.Cut(text, ".")
 	minor, err := strconv.Atoi(strings.TrimRight(text, "+"))
 	return minor, err == nil

@@ -16,6 +16,7 @@ func CanonicalPolicy(document string) (string, error) {
 	if err := json.Unmarshal([]byte(document), &policy); err != nil {
 		return "", fmt.Errorf("policy is not JSON: %w", err)
 	}
+
 	canonical, err := json.Marshal(canonicalValue(policy, ""))
 	return string(canonical), err
 }
@@ -42,12 +43,14 @@ func canonicalList(list []any, key string) any {
 	for i := range list {
 		list[i] = canonicalValue(list[i], "")
 	}
+
 	if key == "Statement" {
 		return list
 	}
 	if len(list) == 1 {
 		return list[0]
 	}
+
 	slices.SortFunc(list, func(a, b any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	return list
 }

@@ -16,6 +16,7 @@ type RollingUpdate struct {
 	MaxUnavailable Count `json:"maxUnavailable,omitzero"`
 	// Held corresponds to drainAndTerminate: false: outdated instances are not replaced. Stored settings have it as surgeOnly.
 	Held bool `json:"surgeOnly,omitzero"`
+
 	// Unmanaged allows a drain to evict pods that no controller would recreate.
 	Unmanaged bool `json:"unmanaged,omitzero"`
 	// CloudOnly lets workers be terminated undrained if there is no access to Kubernetes.
@@ -23,12 +24,14 @@ type RollingUpdate struct {
 	// ForceAfter is the drain timeout. After it, the remaining pods are deleted regardless of their disruption budgets, and the
 	// drain stops waiting. Zero means no timeout.
 	ForceAfter time.Duration `json:"forceAfter,omitzero"`
+
 	// RollAt is a sorted list of times. Once a time is reached, the instances launched before it are replaced.
 	RollAt []time.Time `json:"rollAt,omitzero"`
 	// FollowImage replaces the instances whenever a newer image is published.
 	FollowImage bool `json:"followImage,omitzero"`
 	// MaxAge is the age at which an instance is replaced. Zero means no limit.
 	MaxAge time.Duration `json:"maxAge,omitzero"`
+
 	// ReadyWithin is how long a new instance may take to become ready before Quorate stops replacing instances (a halt). Zero
 	// means [DefaultReadyWithin].
 	ReadyWithin time.Duration `json:"readyWithin,omitzero"`
@@ -56,6 +59,7 @@ func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 	_, earlierUnavailable := earlier.SurgeAndUnavailable(size)
 	isNewlyIgnored := func(id string) bool { return !slices.Contains(earlier.IgnoreHealth, id) }
 	isNewRollTime := func(at time.Time) bool { return !slices.ContainsFunc(earlier.RollAt, at.Equal) }
+
 	switch {
 	case u.AllowDowntime && !earlier.AllowDowntime,
 		u.Unmanaged && !earlier.Unmanaged,

@@ -10,21 +10,22 @@ import "slices"
 func EtcdVolumesByGroup(t Topology, attachedGroup func(Volume) Ref) map[Ref][]Volume {
 	byGroup := map[Ref][]Volume{}
 	var unattached []Volume
-	for _, v := range EtcdVolumes(t) {
-		if group := attachedGroup(v); !group.IsZero() {
-			byGroup[group] = append(byGroup[group], v)
+	for _, volume := range EtcdVolumes(t) {
+		if group := attachedGroup(volume); !group.IsZero() {
+			byGroup[group] = append(byGroup[group], volume)
 		} else {
-			unattached = append(unattached, v)
+			unattached = append(unattached, volume)
 		}
 	}
+
 	groups := ControlPlaneGroups(t)
-	for _, v := range unattached {
-		isSameEtcdCluster := func(other Volume) bool { return other.EtcdCluster == v.EtcdCluster }
+	for _, volume := range unattached {
+		isSameEtcdCluster := func(other Volume) bool { return other.EtcdCluster == volume.EtcdCluster }
 		i := slices.IndexFunc(groups, func(g AutoScalingGroup) bool {
-			return slices.Contains(g.Zones, v.Zone) && !slices.ContainsFunc(byGroup[g.Ref()], isSameEtcdCluster)
+			return slices.Contains(g.Zones, volume.Zone) && !slices.ContainsFunc(byGroup[g.Ref()], isSameEtcdCluster)
 		})
 		if i >= 0 {
-			byGroup[groups[i].Ref()] = append(byGroup[groups[i].Ref()], v)
+			byGroup[groups[i].Ref()] = append(byGroup[groups[i].Ref()], volume)
 		}
 	}
 	return byGroup

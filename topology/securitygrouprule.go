@@ -48,6 +48,7 @@ func (r SecurityGroupRule) formatPorts() string {
 	if protocol == "-1" {
 		protocol = "all"
 	}
+
 	switch {
 	case r.FromPort == -1:
 		return protocol

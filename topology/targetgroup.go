@@ -7,6 +7,7 @@ type TargetGroup struct {
 	VPC      Ref    `json:"vpc"`
 	Port     int    `json:"port"`
 	Protocol string `json:"protocol"`
+
 	// HealthProtocol is TCP or HTTPS; HealthPath is empty for TCP.
 	HealthProtocol string `json:"healthProtocol"`
 	HealthPath     string `json:"healthPath,omitempty"`
@@ -14,6 +15,7 @@ type TargetGroup struct {
 	HealthInterval     int `json:"healthInterval"`
 	HealthyThreshold   int `json:"healthyThreshold"`
 	UnhealthyThreshold int `json:"unhealthyThreshold"`
+
 	// DeregistrationDelay is in seconds.
 	DeregistrationDelay   int       `json:"deregistrationDelay"`
 	ConnectionTermination bool      `json:"connectionTermination"`

@@ -31,6 +31,7 @@ func New(resources ...Resource) (Topology, error) {
 		t.refs = append(t.refs, ref)
 	}
 	slices.SortFunc(t.refs, CompareRefs)
+
 	for ref, r := range t.All() {
 		for _, need := range Dependencies(r) {
 			if _, ok := t.byRef[need]; !ok && need.Kind != KindGiven {
@@ -38,6 +39,7 @@ func New(resources ...Resource) (Topology, error) {
 			}
 		}
 	}
+
 	if len(problems) > 0 {
 		return Topology{}, errors.Join(problems...)
 	}
@@ -110,6 +112,7 @@ func (t *Topology) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &entries); err != nil {
 		return err
 	}
+
 	resources := make([]Resource, 0, len(entries))
 	for _, e := range entries {
 		r, err := decodeResource(e.Ref.Kind, e.Resource)
@@ -118,6 +121,7 @@ func (t *Topology) UnmarshalJSON(text []byte) error {
 		}
 		resources = append(resources, r)
 	}
+
 	var err error
 	*t, err = New(resources...)
 	return err

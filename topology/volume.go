@@ -14,6 +14,7 @@ type Volume struct {
 	// the list in a tag of every volume.
 	Members []string `json:"members"`
 	Zone    string   `json:"zone"`
+
 	// Type is gp2, gp3, io1, io2 or standard.
 	Type    string `json:"type"`
 	SizeGiB int    `json:"sizeGiB"`
