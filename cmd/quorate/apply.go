@@ -48,22 +48,26 @@ Stopping it at any point loses nothing: run it again to continue. Exits 0 on
 success, and 1 if a step failed, a change is forbidden, or there was no progress
 for the time given by --progress-deadline.`,
 	}
+
 	selected.addFlags(c)
 	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "apply without asking for confirmation")
 	addConfirmFlag(c, &a.confirmed)
 	c.Flags().DurationVar(&a.interval, "interval", 5*time.Second, "shortest interval between reconciles while waiting")
 	c.Flags().DurationVar(&a.progressDeadline, "progress-deadline", 20*time.Minute, "give up after this long without progress")
 	accessConfig := addAccessFlags(c, true)
+
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		a.cmd = c
 		if err := a.createService(accessConfig()); err != nil {
 			return err
 		}
+
 		clusters, warnings, err := selected.loadClusters(c.Context(), c.ErrOrStderr())
 		if err != nil {
 			return err
 		}
 		a.warnings = warnings
+
 		for _, cluster := range clusters {
 			a.cluster = withConfirmations(cluster, a.confirmed)
 			if err := a.applyCluster(c.Context()); err != nil {
@@ -97,6 +101,7 @@ func (a *applyOptions) createService(accessConfig access.Config) error {
 	if err != nil {
 		return err
 	}
+
 	log := slog.New(slog.DiscardHandler) // the progress display replaces the log
 	a.service, err = sync.New(sync.Config{
 		Access:  accessConfig,
@@ -122,6 +127,7 @@ func (a *applyOptions) applyCluster(ctx context.Context) error {
 		return explainAWSError(err)
 	}
 	defer session.Close(ctx)
+
 	planned, err := session.Plan(ctx, a.cluster)
 	if err != nil {
 		return explainAWSError(err)
@@ -129,6 +135,7 @@ func (a *applyOptions) applyCluster(ctx context.Context) error {
 	if agreed, err := a.confirmPlan(ctx, planned); !agreed || err != nil {
 		return err
 	}
+
 	return a.converge(ctx, session)
 }
 
@@ -137,6 +144,7 @@ func (a *applyOptions) converge(ctx context.Context, session *sync.Session) erro
 	a.progress = newProgress(a.cmd.OutOrStdout(), isTerminal(a.cmd))
 	result, err := a.reconcileUntilDone(ctx, session)
 	a.progress.stop()
+
 	if last := result.Planned.LastRestore(); last.Phase == restore.Finished && last.Request == a.cluster.Policy.Restore.Text {
 		fmt.Fprintf(a.cmd.OutOrStdout(), "etcd: %s.\n", last.Describe())
 	}
@@ -153,11 +161,13 @@ func (a *applyOptions) giveBack(ctx context.Context, session *sync.Session) {
 	if !a.removesWorkers {
 		return
 	}
+
 	if ctx.Err() != nil {
 		fmt.Fprintln(a.cmd.OutOrStdout(), "A node that was being drained stays cordoned. To return it to service, use kubectl uncordon.")
 	}
 	if err := session.GiveBack(ctx, a.cluster); err != nil {
-		fmt.Fprintf(a.cmd.ErrOrStderr(), "warning: Launch may stay suspended, and nodes tainted, until you run the command again: %v\n", explainAWSError(err))
+		fmt.Fprintf(a.cmd.ErrOrStderr(), "warning: Launch may stay suspended, and nodes tainted, until you run the command again: %v\n",
+			explainAWSError(err))
 	}
 }
 
@@ -171,31 +181,34 @@ func (a *applyOptions) printSuccess(planned reconcile.Planned) {
 		fmt.Fprintf(out, "Applied, apart from drift that is only reported: %s.\n", drift)
 		return
 	}
-	fmt.Fprintf(out, "Converged: %d resources as the manifest says, with %d AWS calls.\n", planned.State.Topology.Len(), a.service.AWSRequestCount())
+	fmt.Fprintf(out, "Converged: %d resources as the manifest says, with %d AWS calls.\n",
+		planned.State.Topology.Len(), a.service.AWSRequestCount())
 }
 
 // confirmPlan prints the plan and reports whether to apply it. It prompts unless the plan is empty or --yes was given. It fails
 // without a prompt if the plan has a forbidden change, or an action that needs --confirm.
-func (a *applyOptions) confirmPlan(ctx context.Context, p reconcile.Planned) (bool, error) {
-	if err := a.printAllowedPlan(p); err != nil {
+func (a *applyOptions) confirmPlan(ctx context.Context, planned reconcile.Planned) (bool, error) {
+	if err := a.printAllowedPlan(planned); err != nil {
 		return false, err
 	}
-	if why := p.UnconfirmedAction(); why.Code != "" {
+	if why := planned.UnconfirmedAction(); why.Code != "" {
 		return false, unconfirmedError(why)
 	}
-	if a.yes || p.Plan.Empty() {
+
+	if a.yes || planned.Plan.Empty() {
 		return true, nil
 	}
 	return a.askForConfirmation(ctx, "Apply?")
 }
 
 // printAllowedPlan prints the plan, and fails if it has a forbidden change.
-func (a *applyOptions) printAllowedPlan(p reconcile.Planned) error {
-	if err := render.Text(a.cmd.OutOrStdout(), p.Render(a.warnings...), effectPainter(a.cmd)); err != nil {
+func (a *applyOptions) printAllowedPlan(planned reconcile.Planned) error {
+	if err := render.Text(a.cmd.OutOrStdout(), planned.Render(a.warnings...), effectPainter(a.cmd)); err != nil {
 		return err
 	}
-	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
-		return errors.New(strings.TrimSpace(fmt.Sprintf("nothing was changed: %s is not allowed: %s\n%s", forbidden[0].Ref, forbidden[0].Reason, p.OverrideHint())))
+	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
+		return errors.New(strings.TrimSpace(fmt.Sprintf("nothing was changed: %s is not allowed: %s\n%s",
+			forbidden[0].Ref, forbidden[0].Reason, planned.OverrideHint())))
 	}
 	return nil
 }
@@ -205,7 +218,8 @@ func unconfirmedError(why condition.Condition) error {
 }
 
 func addConfirmFlag(c *cobra.Command, ids *[]string) {
-	c.Flags().StringSliceVar(ids, "confirm", nil, "confirm one action by the `ID` that the plan prints, as quorate.dev/confirm does; can be repeated")
+	c.Flags().StringSliceVar(ids, "confirm", nil,
+		"confirm one action by the `ID` that the plan prints, as quorate.dev/confirm does; can be repeated")
 }
 
 // withConfirmations returns a copy of c with ids added, as if they were in the annotation quorate.dev/confirm. Each ID
@@ -223,6 +237,8 @@ const promptTimeout = 5 * time.Minute
 func (a *applyOptions) askForConfirmation(ctx context.Context, question string) (bool, error) {
 	out := a.cmd.OutOrStdout()
 	fmt.Fprint(out, question+" Only 'yes' is accepted: ")
+
+	// A read cannot be canceled, so it runs in a goroutine.
 	answers := make(chan string, 1)
 	go func() {
 		defer close(answers)
@@ -230,6 +246,7 @@ func (a *applyOptions) askForConfirmation(ctx context.Context, question string) 
 			answers <- line
 		}
 	}()
+
 	select {
 	case answer, given := <-answers:
 		if !given {
@@ -244,6 +261,7 @@ func (a *applyOptions) askForConfirmation(ctx context.Context, question string) 
 		return false, fmt.Errorf("nothing was changed: there was no answer within %s; run it again", printable.Duration(promptTimeout))
 	case <-ctx.Done():
 	}
+
 	fmt.Fprintln(out, "Nothing was changed.")
 	return false, nil
 }
@@ -265,6 +283,7 @@ func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 		case !result.Status.Operation.InFlight: // a started node replacement must go on, even if the plan is refused
 			return result, describeStop(result)
 		}
+
 		why := result.Status.SyncReason()
 		a.progress.recordWait(why)
 

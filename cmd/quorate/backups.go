@@ -48,12 +48,14 @@ holds all Secrets of the cluster. The result is printed and not stored.
 Exits 1 if --verify finds a corrupt backup or cannot verify one, and 2 if
 the command line or the manifest is invalid.`,
 	}
+
 	f := c.Flags()
 	f.BoolVar(&x.verify, "verify", false, "download and verify the newest backup of each etcd cluster")
 	f.StringVar(&x.backup, "backup", "", "show or verify only the backup with this name")
 	f.BoolVar(&x.all, "all", false, "show all backups, not only the newest and those with a verification result")
 	x.addHealthFlags(c)
 	cli.AddOutputFlag(c, &x.output, "text", "json")
+
 	x.runForEachCluster(c, x.run)
 	return c
 }
@@ -94,13 +96,14 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 	if err != nil {
 		return explainAWSError(err)
 	}
+
 	list := backupList{Cluster: cluster.Name, At: client.Now(), Backups: []backupRow{}, Snapshots: []actual.Snapshot{}}
 	verified := true
-	for _, s := range stores {
-		if problem := s.Problem(list.At, cluster.Policy.Stopped); problem.Code != "" {
+	for _, store := range stores {
+		if problem := store.Problem(list.At, cluster.Policy.Stopped); problem.Code != "" {
 			list.Problems = append(list.Problems, problem.String())
 		}
-		rows := x.listRows(ctx, client, s)
+		rows := x.listRows(ctx, client, store)
 		if x.hasFailedVerification(rows) {
 			verified = false
 		}
@@ -109,6 +112,7 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 	if x.backup != "" && len(list.Backups) == 0 {
 		return fmt.Errorf("%s has no backup %q; list them with --all", cluster.Name, x.backup)
 	}
+
 	if x.backup == "" {
 		snapshots, err := x.access().EtcdSnapshots(ctx, cluster)
 		if err != nil { // still list the backups, which matter most when EC2 is down
@@ -116,9 +120,11 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 		}
 		list.Snapshots = append(list.Snapshots, snapshots...)
 	}
+
 	if list.Restore, err = x.buildRestoreOffer(ctx, cluster, list.Backups); err != nil {
 		list.Problems = append(list.Problems, "cannot print the confirmation of a restore: "+explainAWSError(err).Error())
 	}
+
 	if err := x.printList(c.OutOrStdout(), list); err != nil {
 		return err
 	}
@@ -156,6 +162,7 @@ func (x *backupsOptions) buildRestoreOffer(ctx context.Context, cluster desired.
 	if i < 0 {
 		return nil, nil
 	}
+
 	planner, err := x.access().Planner(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -173,6 +180,7 @@ func (x *backupsOptions) listRows(ctx context.Context, client backups.Client, s 
 		if x.backup != "" && b.Name != x.backup {
 			continue
 		}
+
 		row := backupRow{Etcd: s.Etcd, Store: s.Store, Name: b.Name, Time: b.Time, Size: b.Size}
 		if x.verify && len(rows) == 0 {
 			v, _ := client.Verify(ctx, s.Store, b)
@@ -189,6 +197,7 @@ func (l backupList) writeText(w io.Writer, all bool) error {
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "%s\n\nETCD\tBACKUP\tAGE\tSIZE\tVERIFICATION\n", l.Cluster)
+
 	count := map[string]int{}
 	hidden := 0
 	for _, b := range l.Backups {
@@ -197,28 +206,39 @@ func (l backupList) writeText(w io.Writer, all bool) error {
 			hidden++
 			continue
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", b.Etcd, printable.Line(b.Name), printable.Age(max(l.At.Sub(b.Time), 0)), humanize.IBytes(uint64(b.Size)), describeVerification(b.Verification))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n",
+			b.Etcd,
+			printable.Line(b.Name),
+			printable.Age(max(l.At.Sub(b.Time), 0)),
+			humanize.IBytes(uint64(b.Size)),
+			describeVerification(b.Verification))
 	}
 	if hidden > 0 {
 		fmt.Fprintf(table, "%s; see them with --all\n", printable.Count(hidden, "older backup"))
 	}
+
 	if len(l.Snapshots) > 0 {
 		fmt.Fprint(table, "\nETCD\tSNAPSHOT\tAGE\tVOLUME SIZE\tMEMBER\tSTATE\n")
 	}
 	for _, s := range l.Snapshots {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d GiB\t%s\t%s\n", printable.Line(s.Etcd), s.ID, printable.Age(max(l.At.Sub(s.Time), 0)), s.SizeGiB, printable.Line(s.Member), s.State)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d GiB\t%s\t%s\n",
+			printable.Line(s.Etcd), s.ID, printable.Age(max(l.At.Sub(s.Time), 0)), s.SizeGiB, printable.Line(s.Member), s.State)
 	}
 	_ = table.Flush() // writing to a strings.Builder cannot fail
+
 	for _, problem := range l.Problems {
 		fmt.Fprintf(&text, "\nwarning: %s\n", printable.Line(problem))
 	}
+
 	if offer := l.Restore; offer != nil {
 		for _, request := range offer.Confirmations {
 			fmt.Fprintf(&text, "\nTo %s, commit this under metadata.annotations of the Cluster within four hours:\n", request.Effect)
 			fmt.Fprintf(&text, "    quorate.dev/restore: %q\n    %s\n", offer.Backup, request.Line())
 		}
-		fmt.Fprintln(&text, "\nWithout Git, give the two values to quorate restore as --from and --confirm. For another backup, use --backup NAME.")
+		fmt.Fprintln(&text,
+			"\nWithout Git, give the two values to quorate restore as --from and --confirm. For another backup, use --backup NAME.")
 	}
+
 	_, err := io.WriteString(w, text.String())
 	return err
 }

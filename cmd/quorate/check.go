@@ -45,6 +45,7 @@ cluster is healthy.
 If the manifests are missing or invalid, the last accepted settings are used:
 quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	}
+
 	f := c.Flags()
 	f.DurationVar(&x.wait, "wait", 0, "retry until the cluster is healthy, for at most this long, e.g. 10m")
 	f.DurationVar(&x.every, "every", 10*time.Second, "interval between retries with --wait")
@@ -52,6 +53,7 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	x.addHealthFlags(c)
 	cli.AddOutputFlag(c, &x.output, "text", "wide", "json")
 	x.service.addFlags(c)
+
 	x.runForEachCluster(c, x.checkCluster)
 	runLocally := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -60,6 +62,7 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 		}
 		return x.runRemotely(c, args)
 	}
+
 	cli.AddCheck(c, func() error {
 		for _, name := range x.without {
 			if !slices.Contains(findings.Checks(), name) {
@@ -85,10 +88,12 @@ func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
 	if err := x.service.selectCluster(c, args, x.name); err != nil {
 		return err
 	}
+
 	all, err := x.service.fetchStatuses(c.Context(), c.ErrOrStderr())
 	if len(all) > 0 && x.wait > 0 {
 		all = awaitReady(c.Context(), c.ErrOrStderr(), x.service.fetchStatuses, all, x.wait)
 	}
+
 	for i, s := range all {
 		if i > 0 && x.output != "json" {
 			fmt.Fprintln(c.OutOrStdout())
@@ -105,6 +110,7 @@ func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
 			return fmt.Errorf("print the status of %s: %w", s.Name, err)
 		}
 	}
+
 	switch {
 	case len(all) == 0:
 		return err
@@ -119,6 +125,7 @@ func (x *checkOptions) checkCluster(ctx context.Context, c *cobra.Command, clust
 	if err != nil {
 		return err
 	}
+
 	if err := x.printReport(c, report); err != nil {
 		return err
 	}
@@ -139,6 +146,7 @@ func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, 
 		if isHealthy || time.Now().After(deadline) || ctx.Err() != nil {
 			return report, err
 		}
+
 		var text string
 		if err != nil {
 			text = err.Error()
@@ -149,6 +157,7 @@ func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, 
 			fmt.Fprintf(c.ErrOrStderr(), "… %s\n", text)
 			lastPrinted = text
 		}
+
 		sleep(ctx, min(x.every, time.Until(deadline)))
 	}
 }
@@ -165,11 +174,14 @@ func (x *checkOptions) printReport(c *cobra.Command, report findings.Report) err
 	if x.output == "json" {
 		return writeJSON(c.OutOrStdout(), report)
 	}
+
 	write := findings.WriteBrief
 	if x.output == "wide" {
 		write = findings.WriteText
 	}
-	return write(c.OutOrStdout(), report, func(s findings.Severity, text string) string { return colorize(c, severityColors[s], text) })
+	return write(c.OutOrStdout(), report, func(s findings.Severity, text string) string {
+		return colorize(c, severityColors[s], text)
+	})
 }
 
 var severityColors = map[findings.Severity]color.Attribute{

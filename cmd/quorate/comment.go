@@ -22,12 +22,14 @@ type commenter struct {
 
 func (m *commenter) addFlags(c *cobra.Command) {
 	addGroupedFlags(c, groupPullRequests, func(f *pflag.FlagSet) {
-		f.IntVar(&m.number, "pull-request", 0, "post the plan as a comment on this pull request or merge request, or update the comment that is there")
+		f.IntVar(&m.number, "pull-request", 0,
+			"post the plan as a comment on this pull request or merge request, or update the comment that is there")
 		f.StringVar(&m.host.Repository, "repo", "", "URL of the repository, for --pull-request")
 		f.StringVar((*string)(&m.host.Kind), "host", "", "type of Git host, such as github, gitlab or gitea (default detected from --repo)")
 		f.StringVar(&m.host.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
 		f.StringVar(&m.host.TokenFile, "host-token-file", "", "file with an access token that can comment")
 	})
+
 	cli.AddCheck(c, func() error {
 		if m.number == 0 && m.host == (host.Config{}) {
 			return nil
@@ -35,6 +37,7 @@ func (m *commenter) addFlags(c *cobra.Command) {
 		if m.number <= 0 || m.host.Repository == "" || m.host.TokenFile == "" {
 			return errors.New("to post a comment, give all of --pull-request, --repo and --host-token-file")
 		}
+
 		kind, _, err := host.Locate(m.host)
 		if err != nil {
 			return err
@@ -58,6 +61,7 @@ func (m *commenter) postPlans(ctx context.Context, plans []render.Plan, problems
 		body.WriteString("\n")
 	}
 	_ = render.Markdown(&body, plans...) // writing to a strings.Builder cannot fail
+
 	target, err := host.Open(m.host)
 	if err == nil {
 		err = target.UpsertComment(ctx, m.number, host.StickyComment{Name: "ci-plan", Body: body.String()})

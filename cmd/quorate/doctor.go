@@ -45,6 +45,7 @@ Run it where the service will run, with the same credentials and flags.
 Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 2 if the command line or a manifest is invalid.`,
 	}
+
 	d.selection.addFlags(c)
 	config := addAccessFlags(c, true)
 	d.access = func() *access.Provider {
@@ -52,12 +53,14 @@ Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 		cfg.ReadOnly = true
 		return access.New(cfg)
 	}
+
 	c.Flags().BoolVar(&d.planOnly, "plan-only", false, "check only what quorate plan and quorate run --plan-only need")
 	addRepositoryFlags(c, &d.repository)
 	addGroupedFlags(c, groupRepository, func(f *pflag.FlagSet) {
 		f.StringVar(&d.shard, "shard", "", "name of the service, if it is one of several")
 	})
 	cli.AddOutputFlag(c, &d.output, "text", "json")
+
 	d.runForEachCluster(c, d.diagnoseCluster)
 	d.addBundleFlag(c)
 	return c
@@ -84,6 +87,7 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 		Findings: provider.Diagnose(ctx, cluster, d.planOnly),
 		At:       provider.Now(),
 	}
+
 	nearest, problems := findNearestRules(d.paths[0])
 	for _, p := range problems {
 		report.Findings = append(report.Findings, findings.Finding{
@@ -93,6 +97,7 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 			Message:  p.String(),
 		})
 	}
+
 	if d.repository.Git.URL != "" && !d.planOnly {
 		report.Findings = append(report.Findings, d.checkNotes(ctx))
 	}
@@ -109,7 +114,9 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 		return ctx.Err()
 	}
 
-	report.Healthy = !slices.ContainsFunc(report.Findings, func(f findings.Finding) bool { return f.Severity == findings.Failure || f.Severity == findings.Unknown })
+	report.Healthy = !slices.ContainsFunc(report.Findings, func(f findings.Finding) bool {
+		return f.Severity == findings.Failure || f.Severity == findings.Unknown
+	})
 	if err := d.printReport(c, report); err != nil {
 		return err
 	}
@@ -140,6 +147,7 @@ func (d *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 		finding.Action = "give --repo and the service's flags for the Git host"
 		return finding
 	}
+
 	why, err := sync.CheckEnforcement(ctx, d.repository, d.shard)
 	if err != nil {
 		finding.Severity = findings.Failure
@@ -151,6 +159,7 @@ func (d *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 		finding.Message = "the branch requires Quorate's approvals status"
 		return finding
 	}
+
 	if why.Code != condition.EnforcementUnknown {
 		finding.Severity = findings.Failure
 	}
@@ -165,12 +174,15 @@ func (d *doctorOptions) printReport(c *cobra.Command, report findings.Report) er
 	if d.output == "json" {
 		return writeJSON(w, report)
 	}
+
 	for _, f := range report.Findings {
-		fmt.Fprintf(w, "%s  %-11s  %s\n", colorize(c, severityColors[f.Severity], fmt.Sprintf("%-7s", f.Severity)), f.Check, printable.Line(f.Message))
+		fmt.Fprintf(w, "%s  %-11s  %s\n",
+			colorize(c, severityColors[f.Severity], fmt.Sprintf("%-7s", f.Severity)), f.Check, printable.Line(f.Message))
 		if f.Action != "" {
 			fmt.Fprintf(w, "%22s→ %s\n", "", printable.Line(f.Action))
 		}
 	}
+
 	verdict := "can"
 	if !report.Healthy {
 		verdict = "cannot yet"

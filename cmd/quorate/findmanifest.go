@@ -31,17 +31,20 @@ func findManifest(ctx context.Context, cluster string, paths []string) (found ma
 		if err != nil {
 			return found, err
 		}
+
 		for _, file := range files {
 			for _, document := range documentSeparator.Split(string(readIfMentions(ctx, cluster, file)), -1) {
-				m := summarizeManifest(document)
-				if m.name != cluster {
+				summary := summarizeManifest(document)
+				if summary.name != cluster {
 					continue
 				}
-				m.file = file
-				if found.file != "" && found.configBase != m.configBase {
-					return found, fmt.Errorf("%s and %s put %s into different state stores; choose one with --file or --state-store", found.file, file, cluster)
+
+				summary.file = file
+				if found.file != "" && found.configBase != summary.configBase {
+					return found, fmt.Errorf("%s and %s put %s into different state stores; choose one with --file or --state-store",
+						found.file, file, cluster)
 				}
-				found = m
+				found = summary
 			}
 		}
 	}
@@ -55,6 +58,7 @@ func readIfMentions(ctx context.Context, cluster, file string) []byte {
 	if !strings.Contains(string(data), cluster) {
 		return nil
 	}
+
 	if filepath.Base(file) != templates.ConfigFile {
 		return data
 	}
@@ -105,6 +109,7 @@ func summarizeManifest(document string) manifestSummary {
 		}
 		return ""
 	}
+
 	var doc struct {
 		Kind     string
 		Metadata struct {
@@ -120,6 +125,7 @@ func summarizeManifest(document string) manifestSummary {
 		doc.Metadata.Name = match(nameLine)
 		doc.Spec.ConfigBase = match(configBaseLine)
 	}
+
 	if doc.Kind != "Cluster" {
 		return manifestSummary{}
 	}

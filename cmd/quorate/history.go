@@ -24,6 +24,7 @@ func readAuditLog(dir string) (audit.Trail, *gitrepo.Archive, error) {
 	if strings.Contains(dir, "://") { // the error omits the URL, which may contain a password
 		return audit.Trail{}, nil, errors.New("--repo takes the folder of a clone, not a URL; clone the repository, and fetch its notes")
 	}
+
 	archive, err := gitrepo.OpenArchive(dir)
 	if err != nil {
 		return audit.Trail{}, nil, err
@@ -32,6 +33,7 @@ func readAuditLog(dir string) (audit.Trail, *gitrepo.Archive, error) {
 	if err != nil {
 		return audit.Trail{}, nil, err
 	}
+
 	trail, err := audit.Load(notes)
 	return trail, archive, err
 }
@@ -75,6 +77,7 @@ docs/reference/audit-log.md lists what it can and cannot detect.`,
 			return o.verifyAuditLog(c.OutOrStdout())
 		},
 	}
+
 	f := c.Flags()
 	f.StringVar(&o.repo, "repo", ".", "a clone of the repository, with its notes: git fetch origin 'refs/notes/*:refs/notes/*'")
 	f.StringVar(&o.since, "since", "", "only entries that ended after this: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
@@ -90,6 +93,8 @@ func (o *historyOptions) printHistory(w io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
+
+	// A path in place of a cluster is reported first, because it may be why no audit log was found.
 	trail, _, err := readAuditLog(o.repo)
 	if len(args) == 1 && isPathArgument(args[0], trail, err) {
 		return errors.New("name a cluster, not a path; give the folder of the clone in --repo")
@@ -100,10 +105,12 @@ func (o *historyOptions) printHistory(w io.Writer, args []string) error {
 	if recorded := recordedClusters(trail); len(args) == 1 && !slices.Contains(recorded, args[0]) {
 		return fmt.Errorf("the audit log has no cluster %s, only: %s", args[0], printable.Line(strings.Join(recorded, ", ")))
 	}
+
 	entries := slices.DeleteFunc(trail.Entries(), func(e audit.Entry) bool {
 		isOtherCluster := len(args) == 1 && e.Cluster != args[0]
 		return e.Ended.Before(since) || isOtherCluster
 	})
+
 	if o.output == "json" {
 		return writeJSON(w, nonNil(entries))
 	}
@@ -115,6 +122,7 @@ func (o *historyOptions) printHistory(w io.Writer, args []string) error {
 		_, err := fmt.Fprintf(w, "No record%s in this time.\n", ofCluster)
 		return err
 	}
+
 	for _, e := range entries {
 		printEntry(w, e, o.steps)
 	}
@@ -149,6 +157,7 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
+
 	if d, err := time.ParseDuration(text); err == nil {
 		return now.Add(-d), nil
 	}
@@ -169,8 +178,10 @@ func printEntry(w io.Writer, e audit.Entry, steps bool) {
 	if e.Author != "" {
 		author = "  (" + e.Author + ")"
 	}
-	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s", e.Ended.Format(time.RFC3339), e.Cluster, e.Sequence, e.Commit, e.Result, author, describeEntry(e))
+	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s",
+		e.Ended.Format(time.RFC3339), e.Cluster, e.Sequence, e.Commit, e.Result, author, describeEntry(e))
 	fmt.Fprintln(w, printable.StripUnprintable(line))
+
 	if !steps {
 		return
 	}
@@ -183,40 +194,42 @@ func printEntry(w io.Writer, e audit.Entry, steps bool) {
 
 // describeEntry summarizes a rollout: its change, result, duration and approver. For other entries, and for a rollout that
 // has no summary yet, it counts the steps of the latest reconcile.
-func describeEntry(e audit.Entry) string {
-	s := e.Summary
+func describeEntry(entry audit.Entry) string {
+	summary := entry.Summary
 	switch {
-	case s == nil && len(e.Reconciles) > 0:
-		return summarizeSteps(e.Reconciles[len(e.Reconciles)-1])
-	case s == nil:
-		return summarizeSteps(e.Record)
+	case summary == nil && len(entry.Reconciles) > 0:
+		return summarizeSteps(entry.Reconciles[len(entry.Reconciles)-1])
+	case summary == nil:
+		return summarizeSteps(entry.Record)
 	}
-	r := rollouts.Record{
-		Started:      e.Began,
-		Ended:        e.Ended,
-		Instances:    s.Instances,
-		Replaced:     s.Replaced,
-		Removes:      s.Removed,
-		Rollbacks:    s.Rollbacks,
-		LowestQuorum: rollouts.Quorum{Healthy: s.LowestHealthy, Members: s.Members},
+
+	rollout := rollouts.Record{
+		Started:      entry.Began,
+		Ended:        entry.Ended,
+		Instances:    summary.Instances,
+		Replaced:     summary.Replaced,
+		Removes:      summary.Removed,
+		Rollbacks:    summary.Rollbacks,
+		LowestQuorum: rollouts.Quorum{Healthy: summary.LowestHealthy, Members: summary.Members},
 	}
-	parts := []string{s.Change, appendCode(e.Reason, e.Code), "took " + r.Duration(), r.Statistics()}
-	if e.Approver != "" {
-		parts = append(parts, "approved by "+e.Approver)
+	parts := []string{summary.Change, appendCode(entry.Reason, entry.Code), "took " + rollout.Duration(), rollout.Statistics()}
+	if entry.Approver != "" {
+		parts = append(parts, "approved by "+entry.Approver)
 	}
-	return strings.Join(slices.DeleteFunc(append(parts, e.PullRequest), func(part string) bool { return part == "" }), "; ")
+	return strings.Join(slices.DeleteFunc(append(parts, entry.PullRequest), func(part string) bool { return part == "" }), "; ")
 }
 
 // formatStep returns one indented line with a step's result, its check of etcd quorum and its AWS request IDs.
-func formatStep(s audit.Step) string {
-	parts := []string{fmt.Sprintf("    %s %s: %s", s.Effect, s.Ref, s.State)}
-	if s.Reason != "" {
-		parts[0] += ", " + appendCode(s.Reason, s.Code)
+func formatStep(step audit.Step) string {
+	parts := []string{fmt.Sprintf("    %s %s: %s", step.Effect, step.Ref, step.State)}
+	if step.Reason != "" {
+		parts[0] += ", " + appendCode(step.Reason, step.Code)
 	}
-	if q := s.Quorum; q != nil {
-		parts = append(parts, fmt.Sprintf("etcd-%s: %s, %d of %d healthy, %d after, %d needed", q.Cluster, q.Answer, q.HealthyNow, q.Voters, q.HealthyAfter, q.Majority))
+	if q := step.Quorum; q != nil {
+		parts = append(parts, fmt.Sprintf("etcd-%s: %s, %d of %d healthy, %d after, %d needed",
+			q.Cluster, q.Answer, q.HealthyNow, q.Voters, q.HealthyAfter, q.Majority))
 	}
-	for _, request := range s.Requests {
+	for _, request := range step.Requests {
 		parts = append(parts, request.Operation+" "+request.ID)
 	}
 	return strings.Join(parts, "; ")
@@ -226,16 +239,17 @@ func formatStep(s audit.Step) string {
 func appendCode(reason, code string) string { return strings.TrimSuffix(reason+" ["+code+"]", " []") }
 
 // summarizeSteps counts a record's steps by state, and adds its reason, as in "3 done, 1 waiting".
-func summarizeSteps(r audit.Record) string {
+func summarizeSteps(record audit.Record) string {
 	counts := map[string]int{}
-	for _, s := range r.Steps {
-		if s.Code == string(condition.GroupStepsBack) || s.Code == string(condition.RollHalts) {
-			return "rollback: " + appendCode(s.Reason, s.Code)
+	for _, step := range record.Steps {
+		if step.Code == string(condition.GroupStepsBack) || step.Code == string(condition.RollHalts) {
+			return "rollback: " + appendCode(step.Reason, step.Code)
 		}
-		counts[s.State]++
+		counts[step.State]++
 	}
+
 	var parts []string
-	if r.CorrectsDrift {
+	if record.CorrectsDrift {
 		parts = append(parts, "drift correction")
 	}
 	for _, state := range []string{"done", "waiting", "failed", "refused", "unknown"} {
@@ -243,11 +257,11 @@ func summarizeSteps(r audit.Record) string {
 			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
 		}
 	}
-	if r.StepsBehind > 0 {
-		parts = append(parts, fmt.Sprintf("%d not started", r.StepsBehind))
+	if record.StepsBehind > 0 {
+		parts = append(parts, fmt.Sprintf("%d not started", record.StepsBehind))
 	}
-	if r.Reason != "" {
-		parts = append(parts, appendCode(r.Reason, r.Code))
+	if record.Reason != "" {
+		parts = append(parts, appendCode(record.Reason, record.Code))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -258,6 +272,7 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	losses, err := archive.FindLosses(audit.Ref, audit.Root)
 	if err != nil {
 		return err
@@ -266,6 +281,7 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 		trail.Losses = append(trail.Losses, audit.LostFile(l))
 	}
 	trail.HasCommit = archive.HasCommit
+
 	findings := trail.Verify()
 	if err := printVerification(w, o.output, findings, trail.Heads()); err != nil {
 		return err
@@ -282,6 +298,7 @@ func printVerification(w io.Writer, output string, findings []audit.Finding, hea
 	if output == "json" {
 		return writeJSON(w, map[string]any{"findings": nonNil(findings), "heads": nonNil(heads)})
 	}
+
 	for _, f := range findings {
 		fmt.Fprintln(w, printable.Line(f.Text))
 	}

@@ -26,7 +26,7 @@ type iamPolicyOptions struct {
 }
 
 func iamPolicyCommand() *cobra.Command {
-	r := iamPolicyOptions{selection: selection{renderOffline: true}}
+	opts := iamPolicyOptions{selection: selection{renderOffline: true}}
 	var files *[]string
 	c := &cobra.Command{
 		Use:     "iam-policy --plan | --apply [PATH…]",
@@ -44,23 +44,25 @@ A managed policy is limited to 6,144 characters, so --apply produces several.
 They are printed one after another, or with --dir written to separate files.
 --output cloudformation prints a template of the whole role instead.`,
 		RunE: func(c *cobra.Command, paths []string) error {
-			r.paths = append(paths, *files...)
-			if len(r.paths) > 0 && r.cluster != "" {
+			opts.paths = append(paths, *files...)
+			if len(opts.paths) > 0 && opts.cluster != "" {
 				return errors.New("use either --cluster (if there is no manifest yet) or paths, not both")
 			}
-			return r.run(c)
+			return opts.run(c)
 		},
 	}
+
 	files = addFileFlag(c)
 	f := c.Flags()
-	f.BoolVar(&r.plan, "plan", false, "print the policy for a read-only role that only plans")
-	f.BoolVar(&r.apply, "apply", false, "print the policy for a role that also applies changes")
-	f.StringVar(&r.cluster, "cluster", "", "cluster name, if there is no manifest yet")
-	f.StringVar(&r.region, "region", "", "region of the cluster named by --cluster")
-	f.StringVar(&r.account, "account", "", "12-digit AWS account ID")
-	f.StringVar(&r.dir, "dir", "", "write the policies to this folder (quorate-plan-1.json and so on) instead of printing them")
-	addStateStoreFlag(c, &r.store)
-	cli.AddOutputFlag(c, &r.output, "json", "cloudformation")
+	f.BoolVar(&opts.plan, "plan", false, "print the policy for a read-only role that only plans")
+	f.BoolVar(&opts.apply, "apply", false, "print the policy for a role that also applies changes")
+	f.StringVar(&opts.cluster, "cluster", "", "cluster name, if there is no manifest yet")
+	f.StringVar(&opts.region, "region", "", "region of the cluster named by --cluster")
+	f.StringVar(&opts.account, "account", "", "12-digit AWS account ID")
+	f.StringVar(&opts.dir, "dir", "", "write the policies to this folder (quorate-plan-1.json and so on) instead of printing them")
+	addStateStoreFlag(c, &opts.store)
+	cli.AddOutputFlag(c, &opts.output, "json", "cloudformation")
+
 	c.MarkFlagsMutuallyExclusive("dir", "output")
 	c.MarkFlagsOneRequired("plan", "apply")
 	c.MarkFlagsMutuallyExclusive("plan", "apply")
@@ -73,6 +75,7 @@ func (r iamPolicyOptions) run(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	buildPolicies := permissions.Plan
 	name := "plan"
 	if r.apply {
@@ -87,12 +90,14 @@ func (r iamPolicyOptions) run(c *cobra.Command) error {
 		fmt.Fprintln(c.ErrOrStderr(), "warning: this role can make itself an administrator of the account, by way of the nodes' roles;",
 			"to prevent that, set spec.iam.permissionsBoundary in each cluster, and run this command on the manifests")
 	}
+
 	if r.output == "cloudformation" {
 		return permissions.WriteCloudFormation(c.OutOrStdout(), policies...)
 	}
 	if r.dir == "" {
 		return permissions.Write(c.OutOrStdout(), policies...)
 	}
+
 	if err := os.MkdirAll(r.dir, 0o750); err != nil {
 		return err
 	}
@@ -121,6 +126,7 @@ func (r iamPolicyOptions) buildScope(c *cobra.Command) (permissions.Scope, error
 		scope.Clusters = []permissions.Cluster{{Name: r.cluster, Region: r.region, Folder: folder}}
 		return scope, nil
 	}
+
 	clusters, _, err := r.loadClusters(c.Context(), c.ErrOrStderr())
 	if err != nil {
 		return scope, err
@@ -154,6 +160,7 @@ func (r iamPolicyOptions) describeCluster(c *cobra.Command, cluster desired.Clus
 	if !r.apply {
 		return described
 	}
+
 	var err error
 	described.ProfileRoles, err = access.New(access.Config{ReadOnly: true}).ReadProfileRoles(c.Context(), cluster)
 	if err != nil {

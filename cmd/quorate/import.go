@@ -28,7 +28,7 @@ type importOptions struct {
 }
 
 func importCommand() *cobra.Command {
-	i := importOptions{}
+	opts := importOptions{}
 	c := &cobra.Command{
 		Use:     "import --state-store s3://BUCKET/PREFIX --cluster NAME",
 		Short:   "Export the manifests of an existing kops cluster",
@@ -39,17 +39,19 @@ in the state store or in AWS is changed, and keys and secrets are not read.
 
 Exits 1 if the manifests need a correction; the files are still written.`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return i.run(c.Context(), c) },
+		RunE: func(c *cobra.Command, _ []string) error { return opts.run(c.Context(), c) },
 	}
+
 	f := c.Flags()
-	f.StringVar(&i.store, "state-store", "", "state store: s3://bucket/prefix, or a folder with a copy of one (default $KOPS_STATE_STORE)")
-	f.StringVar(&i.name, "cluster", "", "cluster to import (default $KOPS_CLUSTER_NAME; without either, list them)")
-	f.StringVar(&i.dir, "dir", ".", "folder in which to create the cluster's folder")
-	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region in which to look up the bucket's location")
-	f.BoolVar(&i.force, "force", false, "overwrite existing files that differ")
-	f.StringVar(&i.role, "role-arn", "", "IAM role to assume for the state store's account")
-	f.StringVar(&i.externalID, "external-id", "", externalIDUsage)
-	f.StringSliceVar(&i.overrides, "lifecycle-overrides", nil, "lifecycle overrides that you use with kops update cluster, such as IAMRole=ExistsAndWarnIfChanges (default: $KOPS_LIFECYCLE_OVERRIDES)")
+	f.StringVar(&opts.store, "state-store", "", "state store: s3://bucket/prefix, or a folder with a copy of one (default $KOPS_STATE_STORE)")
+	f.StringVar(&opts.name, "cluster", "", "cluster to import (default $KOPS_CLUSTER_NAME; without either, list them)")
+	f.StringVar(&opts.dir, "dir", ".", "folder in which to create the cluster's folder")
+	f.StringVar(&opts.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region in which to look up the bucket's location")
+	f.BoolVar(&opts.force, "force", false, "overwrite existing files that differ")
+	f.StringVar(&opts.role, "role-arn", "", "IAM role to assume for the state store's account")
+	f.StringVar(&opts.externalID, "external-id", "", externalIDUsage)
+	f.StringSliceVar(&opts.overrides, "lifecycle-overrides", nil,
+		"lifecycle overrides that you use with kops update cluster, such as IAMRole=ExistsAndWarnIfChanges (default: $KOPS_LIFECYCLE_OVERRIDES)")
 	return c
 }
 
@@ -62,10 +64,12 @@ func (i importOptions) lifecycleOverrides() (string, error) {
 		value = os.Getenv("KOPS_LIFECYCLE_OVERRIDES")
 		source = "KOPS_LIFECYCLE_OVERRIDES"
 	}
+
 	overrides, problems := desired.ParseLifecycleOverrides(value)
 	if len(problems) > 0 {
 		return "", fmt.Errorf("%s: %s", source, strings.Join(problems, "; "))
 	}
+
 	var entries []string
 	for _, o := range overrides {
 		entries = append(entries, o.String())
@@ -84,7 +88,10 @@ func (i importOptions) run(ctx context.Context, c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	store, err := access.New(access.Config{Role: i.role, ExternalID: i.externalID}).Buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.store)
+
+	store, err := access.New(access.Config{Role: i.role, ExternalID: i.externalID}).
+		Buckets(desired.Cluster{Name: i.name, Region: i.region}).
+		Open(ctx, i.store)
 	if err != nil {
 		return explainAWSError(err)
 	}
@@ -98,22 +105,26 @@ func (i importOptions) run(ctx context.Context, c *cobra.Command) error {
 		}
 		return nil
 	}
+
 	cluster, err := kopsstore.Read(ctx, store, i.name)
 	if err != nil {
 		return explainAWSError(err)
 	}
+
 	if overrides != "" {
 		if err := cluster.Annotate(desired.LifecycleAnnotation, overrides); err != nil {
 			return err
 		}
 		fmt.Fprintf(c.OutOrStdout(), "set %s: %s\n", desired.LifecycleAnnotation, overrides)
 	}
+
 	// Commands that do not read the state store would otherwise ask for the default kops.
 	if version := cluster.KopsVersion; version != kopsbin.DefaultVersion && kopsbin.CheckVersion(version) == nil {
 		if err := cluster.Annotate("quorate.dev/kops-version", version); err != nil {
 			return fmt.Errorf("record the version of kops: %w", err)
 		}
 	}
+
 	return i.writeAndValidate(c, cluster)
 }
 
@@ -126,6 +137,7 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 	for _, f := range cluster.Files {
 		files = append(files, desired.File{Name: filepath.Join(dir, f.Name), Data: f.Data})
 	}
+
 	if desired.StopsWithoutAllowDowntime(files) {
 		if err := cluster.Annotate(desired.AllowDowntime, "true"); err != nil {
 			return err
@@ -133,6 +145,7 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 		files[0].Data = cluster.Files[0].Data
 		fmt.Fprintf(w, "the cluster is stopped, so its manifest gets %s\n", desired.AllowDowntime)
 	}
+
 	if err := i.writeFiles(dir, files); err != nil {
 		return err
 	}
@@ -142,6 +155,7 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 	if len(cluster.Omitted) > 0 {
 		fmt.Fprintf(w, "not taken, and not opened: %s\n", strings.Join(cluster.Omitted, ", "))
 	}
+
 	binary, findKopsErr := access.FindKops(c.Context(), cluster.KopsVersion)
 	if findKopsErr != nil {
 		fmt.Fprintln(w, "the cluster needs the kops that last updated it:", findKopsErr)
@@ -149,21 +163,24 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 	} else if cluster.KopsVersion != "" {
 		fmt.Fprintf(w, "the cluster needs kops %s, found at %s\n", binary.Version, binary.Path)
 	}
+
 	var clusters []desired.Cluster
 	var problems []desired.Problem
 	err := withKops(c.Context(), true, func(judge desired.ValidateFunc) error {
-		clusters, problems = desired.BuildChecked("", files, access.KopsSchema(c.Context()), func(built desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
-			if findKopsErr != nil {
-				return built, nil
-			}
-			built.Policy.KopsVersion = cmp.Or(built.Policy.KopsVersion, binary.Version) // another kops may reject what this one wrote
-			return judge(built, refused)
-		})
+		clusters, problems = desired.BuildChecked("", files, access.KopsSchema(c.Context()),
+			func(built desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
+				if findKopsErr != nil {
+					return built, nil
+				}
+				built.Policy.KopsVersion = cmp.Or(built.Policy.KopsVersion, binary.Version) // another kops may reject what this one wrote
+				return judge(built, refused)
+			})
 		return nil
 	})
 	if err != nil {
 		return err
 	}
+
 	if err := printProblems(c, "text", clusters, problems); err != nil {
 		return err
 	}
@@ -189,6 +206,7 @@ func (i importOptions) writeFiles(dir string, files []desired.File) error {
 			return fmt.Errorf("%s exists and differs; --force overwrites it", f.Name)
 		}
 	}
+
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("import %s: %w", i.name, err)
 	}

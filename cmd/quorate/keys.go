@@ -39,6 +39,7 @@ func (x *clusterOptions) configureStoreEdit(c *cobra.Command, choices []string, 
 		}
 		return parsePaths(c, args[1:])
 	}
+
 	c.RunE = func(c *cobra.Command, args []string) error {
 		cluster, _, err := x.loadSingleCluster(c.Context(), c.ErrOrStderr())
 		if err != nil {
@@ -60,6 +61,7 @@ does not have to exist yet. The next reconcile applies the secret, except for
 dockerconfig: instances read that at boot, so replace them by setting
 quorate.dev/roll-at.`,
 	}
+
 	x.addClusterFlags(c)
 	for _, name := range []string{"keys-from-state", "kubeconfig", "proxy"} { // this command never connects to the cluster
 		cobra.CheckErr(c.Flags().MarkHidden(name))
@@ -67,25 +69,29 @@ quorate.dev/roll-at.`,
 	from := c.Flags().String("from", "", "`FILE` with the secret, or - for standard input")
 	force := c.Flags().Bool("force", false, "replace the secret if it exists")
 	cobra.CheckErr(c.MarkFlagRequired("from"))
-	return x.configureStoreEdit(c, kopskeys.Secrets, func(ctx context.Context, name string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
-		data, err := os.ReadFile(*from)
-		if *from == "-" {
-			data, err = io.ReadAll(c.InOrStdin())
-		}
-		if err != nil {
-			return fmt.Errorf("--from: %w", err)
-		}
-		url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "secrets/")
-		err = kopskeys.PutSecret(ctx, stores, url, name, data, *force)
-		if errors.Is(err, fs.ErrExist) {
-			return fmt.Errorf("%s%s exists; --force replaces it, and keeps no copy", url, name)
-		}
-		if err != nil {
-			return fmt.Errorf("%s is not written: %w", name, explainAWSError(err))
-		}
-		fmt.Fprintln(c.OutOrStdout(), "wrote", url+name)
-		return nil
-	})
+
+	return x.configureStoreEdit(c, kopskeys.Secrets,
+		func(ctx context.Context, name string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
+			data, err := os.ReadFile(*from)
+			if *from == "-" {
+				data, err = io.ReadAll(c.InOrStdin())
+			}
+			if err != nil {
+				return fmt.Errorf("--from: %w", err)
+			}
+
+			url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "secrets/")
+			err = kopskeys.PutSecret(ctx, stores, url, name, data, *force)
+			if errors.Is(err, fs.ErrExist) {
+				return fmt.Errorf("%s%s exists; --force replaces it, and keeps no copy", url, name)
+			}
+			if err != nil {
+				return fmt.Errorf("%s is not written: %w", name, explainAWSError(err))
+			}
+
+			fmt.Fprintln(c.OutOrStdout(), "wrote", url+name)
+			return nil
+		})
 }
 
 func rotateCommand() *cobra.Command {
@@ -105,29 +111,39 @@ changes nothing.`,
 	}
 	x.addClusterFlags(c)
 	keyset := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
-	return x.configureStoreEdit(c, rendering.RotationSteps, func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
-		url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "pki/")
-		written, err := kopskeys.Rotate(ctx, stores, url, *keyset, func(keysets map[string]string) (map[string]string, error) {
-			return rotateKeysets(ctx, x.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
+
+	return x.configureStoreEdit(c, rendering.RotationSteps,
+		func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
+			url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "pki/")
+			written, err := kopskeys.Rotate(ctx, stores, url, *keyset, func(keysets map[string]string) (map[string]string, error) {
+				return rotateKeysets(ctx, x.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
+			})
+
+			// Some keysets may have been written before an error.
+			for _, name := range written {
+				fmt.Fprintln(c.OutOrStdout(), "wrote", name)
+			}
+			if err != nil {
+				return explainAWSError(err)
+			}
+
+			if len(written) == 0 {
+				fmt.Fprintln(c.OutOrStdout(), "no keyset has a key pair to", step)
+			} else {
+				fmt.Fprintln(c.OutOrStdout(), "next: let the service or quorate apply replace the instances")
+			}
+			return nil
 		})
-		for _, name := range written {
-			fmt.Fprintln(c.OutOrStdout(), "wrote", name)
-		}
-		if err != nil {
-			return explainAWSError(err)
-		}
-		if len(written) == 0 {
-			fmt.Fprintln(c.OutOrStdout(), "no keyset has a key pair to", step)
-		} else {
-			fmt.Fprintln(c.OutOrStdout(), "next: let the service or quorate apply replace the instances")
-		}
-		return nil
-	})
 }
 
 // rotateKeysets runs one step of a rotation with kops, and returns the new keysets. It refuses unless every instance has booted with
 // the current keysets.
-func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desired.Cluster, rotation rendering.Rotation) (map[string]string, error) {
+func rotateKeysets(
+	ctx context.Context,
+	provider *access.Provider,
+	cluster desired.Cluster,
+	rotation rendering.Rotation,
+) (map[string]string, error) {
 	planner, err := provider.Planner(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -136,8 +152,10 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if err != nil {
 		return nil, err
 	}
+
 	if !planned.Plan.Empty() {
-		return nil, fmt.Errorf("no keyset is changed while the plan has %s; let the service or quorate apply finish first", printable.Count(len(planned.Plan.Changes), "change"))
+		return nil, fmt.Errorf("no keyset is changed while the plan has %s; let the service or quorate apply finish first",
+			printable.Count(len(planned.Plan.Changes), "change"))
 	}
 	if outdated := condition.First(planned.Plan.HeldNotice(), planned.Plan.KarpenterNotice()); outdated.IsSet() {
 		return nil, fmt.Errorf("no keyset is changed while nodes may lack the last step of a rotation: %s", outdated)
@@ -153,6 +171,7 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), isRolling) {
 		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate check")
 	}
+
 	kops, err := provider.InstalledKopsRenderer()
 	if err != nil {
 		return nil, err

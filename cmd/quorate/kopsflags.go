@@ -12,13 +12,19 @@ import (
 func addKopsFlags(root *cobra.Command) {
 	flags := []struct{ name, variable, usage string }{
 		{"kops-dir", access.KopsDirVariable, "directory to search first for kops and kops-VERSION"},
-		{"kops-sources", access.KopsSourcesVariable, "where else to find kops: bundled (beside quorate), path, download, or none; by default " + access.DefaultKopsSources},
+		{
+			"kops-sources",
+			access.KopsSourcesVariable,
+			"where else to find kops: bundled (beside quorate), path, download, or none; by default " + access.DefaultKopsSources,
+		},
 		{"kops-mirror", access.KopsMirrorVariable, "URL to download kops from, instead of its GitHub releases"},
 		{"kops-sha256", access.KopsDigestsVariable, "comma-separated SHA-256 digests of the kops binaries that are allowed to run"},
 	}
 	for _, f := range flags {
 		root.PersistentFlags().Var(&environmentFlag{variable: f.variable}, f.name, f.usage+" ($"+f.variable+")")
 	}
+
+	// Invalid settings are rejected before any command runs.
 	root.PersistentPreRunE = func(*cobra.Command, []string) error {
 		_, err := access.NewKopsFinder()
 		return err

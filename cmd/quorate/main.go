@@ -55,6 +55,7 @@ func run(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
+
 	if ctx.Err() != nil { // the signal caused the error
 		if !errors.Is(err, errStopped) {
 			err = errors.New("interrupted")
@@ -62,11 +63,13 @@ func run(ctx context.Context, args []string) int {
 		fmt.Fprintln(os.Stderr, "quorate:", err)
 		return cli.ExitInterrupted
 	}
+
 	code, isReported := errors.AsType[exitError](err)
 	if !isReported {
 		fmt.Fprintln(os.Stderr, "quorate:", err)
 		code = exitFailure
 	}
+
 	_, isClusterError := errors.AsType[clusterError](err)
 	if !isClusterError && c.Annotations[usageExitAnnotation] != "" {
 		return exitUsage

@@ -30,24 +30,26 @@ func readManifests(ctx context.Context, store string, judge desired.ValidateFunc
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
+
 	reader := manifests.Reader{
 		Validate: judge,
 		Expand:   access.ExpandTemplates(ctx),
 		Schema:   access.KopsSchema(ctx),
 		Parallel: runtime.GOMAXPROCS(0),
 	}
-	m := localManifests{units: reader.Read(listing, store), rules: rules}
-	m.clusters, m.problems = manifests.ValidClusters(m.units)
-	for _, r := range listing.Refused {
-		if gitrepo.IsYAML(r.Path) {
-			m.problems = append(m.problems, desired.Problem{
-				File:     listing.LocalName(r.Path),
+	local := localManifests{units: reader.Read(listing, store), rules: rules}
+	local.clusters, local.problems = manifests.ValidClusters(local.units)
+
+	for _, refused := range listing.Refused {
+		if gitrepo.IsYAML(refused.Path) {
+			local.problems = append(local.problems, desired.Problem{
+				File:     listing.LocalName(refused.Path),
 				Severity: desired.Warning,
-				Message:  "not read: " + r.Reason,
+				Message:  "not read: " + refused.Reason,
 			})
 		}
 	}
-	return m, nil
+	return local, nil
 }
 
 // withKops calls build with a function that validates clusters by running kops offline. If renderAll is set, kops runs for
@@ -57,6 +59,7 @@ func withKops(ctx context.Context, renderAll bool, build func(desired.ValidateFu
 	if err != nil {
 		return err
 	}
+
 	var kopsErr error
 	var once sync.Once // clusters are validated in parallel
 	err = build(bootfiles.NewValidator(ctx, kops, renderAll, func(err error) { once.Do(func() { kopsErr = err }) }))
@@ -73,5 +76,6 @@ func noClusterError(paths []string, warnings []desired.Problem) error {
 	for _, w := range warnings {
 		fmt.Fprint(&details, "\n", w)
 	}
-	return fmt.Errorf("no cluster in %s; a manifest is a .yaml file with a kops document of kind Cluster%s", strings.Join(paths, ", "), details.String())
+	return fmt.Errorf("no cluster in %s; a manifest is a .yaml file with a kops document of kind Cluster%s",
+		strings.Join(paths, ", "), details.String())
 }

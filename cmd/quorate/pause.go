@@ -42,6 +42,7 @@ to stop. The service records the pause in the audit log.
 
 ` + stateStoreHelp,
 	}
+
 	c.Flags().StringVar(&reason, "reason", "", "reason for the pause, shown in the cluster's status (required)")
 	cli.AddCheck(c, func() error {
 		if strings.TrimSpace(reason) == "" {
@@ -49,17 +50,20 @@ to stop. The service records the pause in the audit log.
 		}
 		return nil
 	})
+
 	target.configureCommand(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
 		previous, err := found.store.SetPause(ctx, state.Request{Reason: reason, By: found.caller, Source: "cli"})
 		if err != nil {
 			return fmt.Errorf("%s may not be paused: %w", found.name, err)
 		}
+
 		fmt.Fprintf(out, "%s is paused. No new change starts; a node that is being replaced is brought to a safe point.\n", found.name)
 		if previous != nil {
 			fmt.Fprintf(out, "It was already paused: %s\n", previous)
 		}
 		if found.isNew {
-			fmt.Fprintf(out, "Warning: %s has nothing else of this cluster. If the cluster exists, check configBase in %s.\n", found.storeURL, found.manifest.file)
+			fmt.Fprintf(out, "Warning: %s has nothing else of this cluster. If the cluster exists, check configBase in %s.\n",
+				found.storeURL, found.manifest.file)
 		}
 		fmt.Fprintf(out, "To continue: quorate resume %s --state-store %s\n", found.name, found.storeURL)
 		return nil
@@ -80,11 +84,13 @@ need a commit.
 
 ` + stateStoreHelp,
 	}
+
 	target.configureCommand(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
 		ended, err := found.store.Resume(ctx, state.Request{By: found.caller, Source: "cli"})
 		if err != nil {
 			return fmt.Errorf("%s may still be paused: %w", found.name, err)
 		}
+
 		if ended != nil {
 			fmt.Fprintf(out, "Ended the pause of %s: %s\n", found.name, ended)
 		} else {
@@ -119,9 +125,11 @@ func (t *pauseTarget) configureCommand(c *cobra.Command, run func(context.Contex
 	f := c.Flags()
 	t.files = f.StringSliceP("file", "f", nil, "manifest or folder of manifests (default the current folder)")
 	f.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; with it, no manifest is needed")
-	f.StringVar(&t.region, "region", "", "region in which to look up the bucket's location (default the manifest's region, then $AWS_REGION, then us-east-1)")
+	f.StringVar(&t.region, "region", "",
+		"region in which to look up the bucket's location (default the manifest's region, then $AWS_REGION, then us-east-1)")
 	f.StringVar(&t.access.Role, "role-arn", "", "IAM role to assume for the cluster's account")
 	f.StringVar(&t.access.ExternalID, "external-id", "", externalIDUsage)
+
 	c.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) != 1 || !clusterNamePattern.MatchString(args[0]) {
 			return fmt.Errorf("name one cluster, as in: quorate %s ha.example.com", c.Name())
@@ -131,6 +139,7 @@ func (t *pauseTarget) configureCommand(c *cobra.Command, run func(context.Contex
 	c.ValidArgsFunction = func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		return listClusterNames(c.Context(), []string{"."}), cobra.ShellCompDirectiveNoFileComp
 	}
+
 	c.RunE = func(c *cobra.Command, args []string) error {
 		found, err := t.locateCluster(c.Context(), args[0])
 		if err == nil {
@@ -153,17 +162,21 @@ func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCl
 	if len(paths) == 0 {
 		paths = []string{"."}
 	}
+
 	var err error
 	if len(*t.files) > 0 || t.stateStore == "" {
 		if found.manifest, err = findManifest(ctx, name, paths); err != nil {
 			return found, err
 		}
 	}
+
 	base := resolveConfigBase(t.stateStore, found.manifest.configBase, cmp.Or(found.manifest.file, paths[0]), name)
 	if base == "" {
-		return found, fmt.Errorf("no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET", strings.Join(paths, ", "), name)
+		return found, fmt.Errorf("no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET",
+			strings.Join(paths, ", "), name)
 	}
 	found.storeURL = topology.ParentFolder(base)
+
 	cluster := desired.Cluster{
 		Name:       name,
 		ConfigBase: base,
@@ -175,11 +188,13 @@ func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCl
 		return found, err
 	}
 	found.isNew = !exists
+
 	hasManifest := found.manifest.file != ""
 	manifestNamesOtherStore := found.manifest.configBase != "" && found.manifest.configBase != base
 	if !exists && (!hasManifest || manifestNamesOtherStore) {
 		return found, fmt.Errorf("there is no cluster %s in %s; check the name and the state store", name, found.storeURL)
 	}
+
 	found.caller = callerIdentity(ctx, provider, cluster.Region)
 	found.store, err = provider.ClusterStore(ctx, cluster)
 	return found, err
@@ -193,6 +208,7 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 	if arn, err := provider.CallerARN(ctx, region); err == nil {
 		return arn
 	}
+
 	name := "unknown"
 	if u, err := user.Current(); err == nil {
 		name = u.Username
@@ -206,19 +222,25 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 func (c locatedCluster) reportRemainingBlockers(ctx context.Context, out io.Writer) error {
 	accepted, _, err := reconcile.AcceptedSettings(ctx, c.store)
 	if accepted.WaitingRestore != "" {
-		fmt.Fprintf(out, "Warning: the manifests ask to restore etcd from %s. That begins now if its confirmation is still valid; see quorate status.\n", printable.Line(accepted.WaitingRestore))
+		fmt.Fprintf(out, "Warning: the manifests ask to restore etcd from %s. That begins now if its confirmation is still valid; see quorate status.\n",
+			printable.Line(accepted.WaitingRestore))
 	}
+
 	switch {
 	case accepted.Paused != "":
-		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from the manifest, and push or apply that", c.name, printable.Line(accepted.Paused))
+		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from the manifest, and push or apply that",
+			c.name, printable.Line(accepted.Paused))
 	case c.manifest.paused != "":
-		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from %s, and push or apply that", c.name, printable.Line(c.manifest.paused), c.manifest.file)
+		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from %s, and push or apply that",
+			c.name, printable.Line(c.manifest.paused), c.manifest.file)
 	case err != nil:
 		return fmt.Errorf("cannot tell whether the annotation quorate.dev/paused still pauses %s: %w", c.name, err)
 	}
+
 	stored, _, _ := state.Get[status.Stored](ctx, c.store, status.StoredFileName) // only a hint, so an error is ignored
 	if stored.Status.Operation.Halted {
-		return fmt.Errorf("the rollout of %s has halted, and quorate resume does not end that: %s", c.name, printable.Line(stored.Status.Operation.Halt.WithRemedy()))
+		return fmt.Errorf("the rollout of %s has halted, and quorate resume does not end that: %s",
+			c.name, printable.Line(stored.Status.Operation.Halt.WithRemedy()))
 	}
 	return nil
 }

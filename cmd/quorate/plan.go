@@ -32,16 +32,19 @@ drift, and 1 on an error or a forbidden change.
 Credentials come from the AWS SDK's default chain: environment variables, shared
 config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 	}
+
 	p.selection.addFlags(c)
 	p.comment.addFlags(c)
 	addConfirmFlag(c, &p.confirmed)
 	accessConfig := addAccessFlags(c, false)
 	cli.AddOutputFlag(c, &p.output, "text", "json", "markdown")
+
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		priceTable, err := prices.Bundled()
 		if err != nil {
 			return err
 		}
+
 		cfg := accessConfig()
 		cfg.ReadOnly = true
 		p.access = access.New(cfg)
@@ -67,12 +70,14 @@ func (p *planOptions) planAll(ctx context.Context, c *cobra.Command, priceTable 
 	if p.comment.number != 0 {
 		c.SetErr(io.MultiWriter(c.ErrOrStderr(), &problems))
 	}
+
 	err := p.forEachCluster(ctx, c, func(cluster desired.Cluster, warnings []desired.Problem) error {
 		return p.planCluster(ctx, c, cluster, priceTable, warnings)
 	})
 	if p.comment.number == 0 || ctx.Err() != nil {
 		return err
 	}
+
 	_, isReported := errors.AsType[exitError](err)
 	if err != nil && !isReported {
 		fmt.Fprintln(&problems, err)
@@ -84,7 +89,13 @@ func (p *planOptions) planAll(ctx context.Context, c *cobra.Command, priceTable 
 }
 
 // planCluster prints one cluster's plan. It returns an [exitError] if the plan has changes, drift or a forbidden change.
-func (p *planOptions) planCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster, priceTable prices.Table, warnings []desired.Problem) error {
+func (p *planOptions) planCluster(
+	ctx context.Context,
+	c *cobra.Command,
+	cluster desired.Cluster,
+	priceTable prices.Table,
+	warnings []desired.Problem,
+) error {
 	planner, err := p.access.Planner(ctx, cluster)
 	if err != nil {
 		return err
@@ -94,11 +105,13 @@ func (p *planOptions) planCluster(ctx context.Context, c *cobra.Command, cluster
 	if err != nil {
 		return explainAWSError(err)
 	}
+
 	rendered := planned.Render(warnings...)
 	p.plans = append(p.plans, rendered)
 	if err := printPlan(c, p.output, rendered); err != nil {
 		return err
 	}
+
 	switch {
 	case len(planned.Plan.Forbidden()) > 0:
 		return errProblems

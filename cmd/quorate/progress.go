@@ -45,6 +45,7 @@ func newProgress(w io.Writer, terminal bool, options ...mpb.ContainerOption) *pr
 func (p *progress) formatCount(decor.Statistics) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.steps == 0 {
 		return fmt.Sprintf("reconcile %d: all made, coming up", p.reconciles)
 	}
@@ -55,6 +56,7 @@ func (p *progress) formatCount(decor.Statistics) string {
 func (p *progress) formatReason(s decor.Statistics) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	available := s.AvailableWidth - barWidth - 4
 	if p.reason == "" || available < 10 {
 		return ""
@@ -73,6 +75,7 @@ func (p *progress) update(change func() (line string)) {
 		done = 1
 	}
 	p.mu.Unlock()
+
 	if line != "" {
 		fmt.Fprintf(p.w, "  %s\n", line)
 	}

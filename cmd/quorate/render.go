@@ -40,6 +40,7 @@ to supply it.`,
 			return renderManifests(c, &selected)
 		},
 	}
+
 	selected.addFlags(c)
 	c.Flags().BoolVar(&resources, "resources", false, "print the cluster's AWS resources instead of its manifests")
 	cli.AddOutputFlag(c, &output, "text", "json")
@@ -55,25 +56,28 @@ to supply it.`,
 
 // renderManifests prints the expanded manifests of the selected clusters, even if they are invalid, and then their errors.
 func renderManifests(c *cobra.Command, selected *selection) error {
-	m, err := readManifests(c.Context(), resolveStateStore(selected.store, selected.paths[0]), nil, selected.paths...)
+	local, err := readManifests(c.Context(), resolveStateStore(selected.store, selected.paths[0]), nil, selected.paths...)
 	if err != nil {
 		return err
 	}
+
 	var files []desired.File
 	var problems []desired.Problem
-	for _, path := range slices.Sorted(maps.Keys(m.units)) {
-		unit := m.units[path]
+	for _, path := range slices.Sorted(maps.Keys(local.units)) {
+		unit := local.units[path]
 		if selected.name == "" || slices.Contains(unit.Names, selected.name) {
 			files = append(files, unit.Files...)
 			problems = append(problems, unit.Errors()...)
 		}
 	}
+
 	if err := printDocuments(c.OutOrStdout(), files); err != nil {
 		return err
 	}
 	for _, p := range problems {
 		fmt.Fprintln(c.ErrOrStderr(), p)
 	}
+
 	switch {
 	case len(problems) > 0:
 		return errProblems
@@ -82,7 +86,7 @@ func renderManifests(c *cobra.Command, selected *selection) error {
 	case selected.name != "":
 		return fmt.Errorf("no cluster %s can be read in %s", selected.name, selected.describePaths())
 	}
-	return noClusterError(selected.paths, m.problems)
+	return noClusterError(selected.paths, local.problems)
 }
 
 // printDocuments writes files as one YAML stream. There is no separator before the first file, so its line numbers stay the same.
@@ -97,6 +101,7 @@ func printDocuments(w io.Writer, files []desired.File) error {
 			out.WriteByte('\n')
 		}
 	}
+
 	_, err := out.WriteTo(w)
 	return err
 }

@@ -25,6 +25,7 @@ func renderResources(c *cobra.Command, selected *selection, output string) error
 	for _, warning := range warnings {
 		fmt.Fprintln(c.ErrOrStderr(), warning)
 	}
+
 	kops, err := access.NewOfflineRenderer()
 	if err != nil {
 		return err
@@ -33,6 +34,7 @@ func renderResources(c *cobra.Command, selected *selection, output string) error
 	if cluster, err = bootfiles.Sketch(c.Context(), kops, cluster, account); err != nil {
 		return err
 	}
+
 	var text strings.Builder
 	if err := printResources(&text, output, cluster); err != nil {
 		return err
@@ -45,6 +47,7 @@ func printResources(w io.Writer, output string, cluster desired.Cluster) error {
 	if output == "json" {
 		return writeJSON(w, cluster.Topology)
 	}
+
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "KIND\tNAME\tWHAT")
 	for ref, r := range cluster.Topology.All() {

@@ -38,12 +38,14 @@ ask. --yes is enough only if quorum is lost, and --from was never restored.
 Ctrl-C cancels the restore if it has not begun. After that, run the command
 again, or leave the rest to the service.`,
 	}
+
 	selected.addFlags(c)
 	c.Flags().StringVar(&from, "from", "", "a backup of etcd main as quorate backups lists it, or a time to restore the last backup before it")
 	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "restore without asking, if etcd has lost quorum")
 	addConfirmFlag(c, &a.confirmed)
 	c.Flags().DurationVar(&a.interval, "interval", 5*time.Second, "shortest interval between reconciles while waiting")
 	accessConfig := addAccessFlags(c, true)
+
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		if from == "" {
 			return errors.New("--from is required: give a backup that quorate backups lists, or a time such as 2026-11-21T22:00:00Z")
@@ -54,6 +56,7 @@ again, or leave the rest to the service.`,
 		if a.cluster.Policy.Restore, err = a.cluster.ParseRestore(from); err != nil {
 			return fmt.Errorf("--from: %w", err)
 		}
+
 		a.cmd = c
 		if err := a.createService(accessConfig()); err != nil {
 			return err
@@ -62,6 +65,7 @@ again, or leave the rest to the service.`,
 		if err != nil {
 			return explainAWSError(err)
 		}
+
 		a.cluster = withConfirmations(a.cluster, a.confirmed)
 		id, err := a.startRestore(c.Context(), planner)
 		if id != "" && err == nil {
@@ -83,16 +87,19 @@ func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Plann
 	if err != nil {
 		return "", explainAWSError(err)
 	}
+
 	isSameBackup := last.Request == a.cluster.Policy.Restore.Text
 	isSameConfirmation := len(a.confirmed) == 0 || slices.Contains(a.confirmed, last.Confirmation)
 	if isSameBackup && isSameConfirmation && last.InProgress() {
 		fmt.Fprintf(a.cmd.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
 		return last.Confirmation, nil
 	}
+
 	planned, id, err := a.planConfirmedRestore(ctx, planner)
 	if id == "" || err != nil {
 		return "", err
 	}
+
 	fmt.Fprintln(a.cmd.OutOrStdout(), "Verifying the backups.")
 	if err := planner.QueueRestore(ctx, &planned, func(context.Context) error { return nil }); err != nil {
 		return id, explainAWSError(err)
@@ -100,6 +107,7 @@ func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Plann
 	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
 		return "", fmt.Errorf("nothing was changed: %s", forbidden[0].Reason)
 	}
+
 	fmt.Fprintln(a.cmd.OutOrStdout(), "The backups are good. Starting the restore.")
 	return id, nil
 }
@@ -111,16 +119,19 @@ func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconci
 	if planned, err = planner.Plan(ctx, request); err != nil {
 		return planned, "", explainAWSError(err)
 	}
+
 	if err := a.printAllowedPlan(planned); err != nil {
 		return planned, "", err
 	}
 	if why := planned.Cluster.Policy.Paused; why != "" {
 		return planned, "", fmt.Errorf("nothing was changed: the cluster is paused (%s); run quorate resume, or remove quorate.dev/paused", why)
 	}
+
 	if !listRestoreRequests(planned)[0].Confirmed {
 		if id, err = a.askToRestore(ctx, planned); id == "" || err != nil {
 			return planned, "", err
 		}
+
 		a.cluster = withConfirmations(a.cluster, []string{id})
 		request = withConfirmations(request, []string{id})
 		if planned, err = planner.Plan(ctx, request); err != nil { // plan again, because the prompt may have taken minutes
@@ -130,6 +141,7 @@ func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconci
 			return planned, "", a.printAllowedPlan(planned)
 		}
 	}
+
 	if why := planned.UnconfirmedAction(); why.Code != "" {
 		return planned, "", unconfirmedError(why)
 	}
@@ -150,16 +162,19 @@ func (a *applyOptions) askToRestore(ctx context.Context, planned reconcile.Plann
 	first := requests[0]
 	switch {
 	case len(requests) > 1:
-		return "", fmt.Errorf("nothing was changed: whether etcd has quorum cannot be seen from here; if it has lost quorum, add --confirm %s; if not, add --confirm %s", first.ID, requests[1].ID)
+		return "",
+			fmt.Errorf("nothing was changed: whether etcd has quorum cannot be seen from here; if it has lost quorum, add --confirm %s; if not, add --confirm %s", first.ID, requests[1].ID)
 	case len(a.confirmed) > 0:
 		return "", fmt.Errorf("nothing was changed: %s; use --confirm %s", planned.UnconfirmedAction().Cause(), first.ID)
 	case a.yes && planned.WasRestored():
-		return "", fmt.Errorf("nothing was changed: %s was already restored. To finish replacing the workers, run quorate apply; to restore it again, add --confirm %s", a.cluster.Policy.Restore.Text, first.ID)
+		return "",
+			fmt.Errorf("nothing was changed: %s was already restored. To finish replacing the workers, run quorate apply; to restore it again, add --confirm %s", a.cluster.Policy.Restore.Text, first.ID)
 	case a.yes && first.Action == confirm.Overwrite:
 		return "", fmt.Errorf("nothing was changed: etcd has quorum; to overwrite its data, add --confirm %s", first.ID)
 	case a.yes:
 		return first.ID, nil
 	}
+
 	if agreed, err := a.askForConfirmation(ctx, "Do you want to "+first.Effect+"?"); !agreed || err != nil {
 		return "", err
 	}
@@ -174,11 +189,13 @@ const cancelTimeout = 20 * time.Second
 func (a *applyOptions) cancelRestore(ctx context.Context, planner reconcile.Planner, id string, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
 	defer cancel()
+
 	switch err := planner.CancelRestore(ctx, a.cluster, id); {
 	case err == nil:
 		fmt.Fprintln(a.cmd.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
 	case errors.Is(err, restore.ErrAlreadyStarted):
-		fmt.Fprintln(a.cmd.ErrOrStderr(), "The restore has begun, and cannot be canceled. Run this command again, or the service continues at its next drift check.")
+		fmt.Fprintln(a.cmd.ErrOrStderr(),
+			"The restore has begun, and cannot be canceled. Run this command again, or the service continues at its next drift check.")
 	default:
 		fmt.Fprintf(a.cmd.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)
 	}
@@ -197,6 +214,7 @@ func (a *applyOptions) followRestore(ctx context.Context, planner reconcile.Plan
 		if !errors.Is(leaseErr, lease.ErrHeld) {
 			return explainAWSError(leaseErr)
 		}
+
 		last, err := planner.LoadLastRestore(ctx, a.cluster)
 		switch {
 		case err != nil:

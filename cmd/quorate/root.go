@@ -23,11 +23,14 @@ without losing etcd quorum.`,
 	}
 	root.Version = versionText()
 	root.SetVersionTemplate("quorate {{.Version}}\n")
+
 	for _, g := range []struct {
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand()}},
+		{"Plan and apply manifests:", []*cobra.Command{
+			importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand(),
+		}},
 		{"Run the service, and read its audit log:", []*cobra.Command{runCommand(), historyCommand()}},
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), backupsCommand()}},
 		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},
@@ -41,6 +44,7 @@ without losing etcd quorum.`,
 			root.AddCommand(c)
 		}
 	}
+
 	root.AddCommand(versionCommand(), manCommand())
 	root.InitDefaultCompletionCmd()
 	addKopsFlags(root)

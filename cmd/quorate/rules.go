@@ -10,19 +10,21 @@ import (
 
 // checkRules returns the problems of quorate.yaml files: invalid rules, and environments that match none of the clusters.
 func checkRules(files []gitrepo.File, clusters []desired.Cluster) (problems []desired.Problem) {
-	for _, f := range files {
-		parsed, fileProblems := rules.Read(f.Data)
+	for _, file := range files {
+		parsed, fileProblems := rules.Read(file.Data)
+
 		manifests := map[string]string{}
-		for _, c := range clusters {
-			if path, err := filepath.Rel(filepath.Dir(f.Path), c.File); err == nil && filepath.IsLocal(path) {
-				manifests[c.Name] = filepath.ToSlash(path)
+		for _, cluster := range clusters {
+			if path, err := filepath.Rel(filepath.Dir(file.Path), cluster.File); err == nil && filepath.IsLocal(path) {
+				manifests[cluster.Name] = filepath.ToSlash(path)
 			}
 		}
-		for _, p := range append(fileProblems, parsed.FindUnmatchedEnvironments(manifests)...) {
-			if p.File == rules.File {
-				p.File = f.Path
+
+		for _, problem := range append(fileProblems, parsed.FindUnmatchedEnvironments(manifests)...) {
+			if problem.File == rules.File {
+				problem.File = file.Path
 			}
-			problems = append(problems, p)
+			problems = append(problems, problem)
 		}
 	}
 	return problems

@@ -38,16 +38,20 @@ For HTTPS, the token comes from $QUORATE_GIT_TOKEN, a file, or the Git host's
 credentials. SSH uses the agent or --ssh-key, and known_hosts.`,
 		Args: cobra.NoArgs,
 	}
+
 	addServiceFlags(c, &cfg)
 	ui.addFlags(c)
 	accessConfig := addAccessFlags(c, true)
 	rateLimit := addRateLimitFlag(c)
+
 	addServiceChecks(c, &cfg)
 	cli.AddCheck(c, func() error { return checkPlanRoles(accessConfig().Roles, cfg.PullRequests) })
+
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		if cfg.Log, err = cli.NewLogger(c); err != nil {
 			return err
 		}
+
 		cfg.Repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
 		cfg.Access = accessConfig()
 		cfg.Access.RateLimit = *rateLimit
@@ -56,6 +60,7 @@ credentials. SSH uses the agent or --ssh-key, and known_hosts.`,
 		if cfg.Prices, err = prices.Bundled(); err != nil {
 			return err
 		}
+
 		service, err := sync.New(cfg)
 		if err != nil {
 			return err
@@ -92,11 +97,14 @@ func addServiceFlags(c *cobra.Command, cfg *sync.Config) {
 	addPullRequestFlags(c, &cfg.PullRequests)
 	addGroupedFlags(c, groupService, func(f *pflag.FlagSet) {
 		f.BoolVar(&cfg.PlanOnly, "plan-only", false, "report planned changes and drift, but change nothing")
-		f.StringVar(&cfg.StateDir, "cache-dir", "", "cache folder for Git mirrors and the UI; safe to delete at any time (default in the user's cache folder)")
-		f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET; used to find the service's state if Git is down and --cache-dir is empty")
+		f.StringVar(&cfg.StateDir, "cache-dir", "",
+			"cache folder for Git mirrors and the UI; safe to delete at any time (default in the user's cache folder)")
+		f.StringVar(&cfg.StateStore, "state-store", "",
+			"state store of the clusters, s3://BUCKET; used to find the service's state if Git is down and --cache-dir is empty")
 	})
 	addGroupedFlags(c, groupRepository, func(f *pflag.FlagSet) {
-		f.StringVar(&cfg.Shard, "shard", "", "name of this service among several that each manage one --path of the repository; see docs/how-to/shard-a-repository.md")
+		f.StringVar(&cfg.Shard, "shard", "",
+			"name of this service among several that each manage one --path of the repository; see docs/how-to/shard-a-repository.md")
 	})
 	addGroupedFlags(c, groupGitHost, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address to listen on for the Git host's webhooks, such as :8080 (default none)")
@@ -109,7 +117,8 @@ func addServiceFlags(c *cobra.Command, cfg *sync.Config) {
 		cobra.CheckErr(f.MarkHidden("soon")) // for tests, which cannot wait that long
 	})
 	addGroupedFlags(c, groupNotifications, func(f *pflag.FlagSet) {
-		f.StringVar(&cfg.NotifyFile, "notify-file", "", "file of notification targets, one per line: slack, teams, webhook or email, then a space and the address (default the lines in $QUORATE_NOTIFY)")
+		f.StringVar(&cfg.NotifyFile, "notify-file", "",
+			"file of notification targets, one per line: slack, teams, webhook or email, then a space and the address (default the lines in $QUORATE_NOTIFY)")
 	})
 }
 
@@ -119,14 +128,17 @@ func addRateLimitFlag(c *cobra.Command) *float64 {
 	const name, variable = "aws-rate-limit", "QUORATE_AWS_RATE_LIMIT"
 	share := new(float64)
 	addGroupedFlags(c, groupAWSAccess, func(f *pflag.FlagSet) {
-		f.Float64Var(share, name, 0.5, "share of AWS's default request rates to use in each account and region, also read from $"+variable+"; 0 for no limit")
+		f.Float64Var(share, name, 0.5,
+			"share of AWS's default request rates to use in each account and region, also read from $"+variable+"; 0 for no limit")
 	})
+
 	cli.AddCheck(c, func() (err error) {
 		if text := os.Getenv(variable); text != "" && !c.Flags().Changed(name) {
 			if *share, err = strconv.ParseFloat(text, 64); err != nil || *share < 0 {
 				return fmt.Errorf("$%s is %q: write a share such as 0.5, or 0 for no limit", variable, text)
 			}
 		}
+
 		isTooHigh := *share > 10                // a value such as 50 was meant as a percentage, and would in effect turn the limit off
 		isTooLow := 0 < *share && *share < 0.01 // one reconcile would take minutes
 		if math.IsNaN(*share) || isTooHigh || isTooLow {

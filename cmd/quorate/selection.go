@@ -87,17 +87,19 @@ func (s *selection) loadManifests(ctx context.Context) (m localManifests, err er
 // loadClusters returns the selected clusters and the warnings, and prints errors in the manifests to w. If some manifests are
 // invalid, it returns the valid clusters together with errProblems. If --cluster names a valid cluster, all problems are ignored.
 func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desired.Cluster, warnings []desired.Problem, err error) {
-	m, err := s.loadManifests(ctx)
+	local, err := s.loadManifests(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	s.warnOfUnknownClusters(w, m)
-	found = m.clusters
+	s.warnOfUnknownClusters(w, local)
+
+	found = local.clusters
 	isSelected := func(c desired.Cluster) bool { return c.Name == s.name }
 	if i := slices.IndexFunc(found, isSelected); i >= 0 {
 		return found[i : i+1], nil, nil
 	}
-	for _, p := range m.problems {
+
+	for _, p := range local.problems {
 		if p.Severity == desired.Warning {
 			warnings = append(warnings, p)
 			continue
@@ -105,13 +107,15 @@ func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desi
 		err = errProblems
 		fmt.Fprintln(w, p)
 	}
+
 	if s.healthAccess != nil {
-		accepted := s.loadAcceptedClusters(ctx, w, m)
+		accepted := s.loadAcceptedClusters(ctx, w, local)
 		if s.name != "" && len(accepted) > 0 {
 			return accepted, nil, nil
 		}
 		found = append(found, accepted...)
 	}
+
 	switch {
 	case s.name != "":
 		return nil, nil, fmt.Errorf("no cluster %s can be read in %s", s.name, s.describePaths())
@@ -121,13 +125,14 @@ func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desi
 	return found, warnings, err
 }
 
-// warnOfUnknownClusters prints a warning for each CLUSTER=VALUE flag that names none of the clusters in m. With a typo in the
+// warnOfUnknownClusters prints a warning for each CLUSTER=VALUE flag that names none of the clusters in local. With a typo in the
 // name, the cluster would silently get the default role or proxy.
-func (s *selection) warnOfUnknownClusters(w io.Writer, m localManifests) {
+func (s *selection) warnOfUnknownClusters(w io.Writer, local localManifests) {
 	var known []string
-	for _, u := range m.units {
+	for _, u := range local.units {
 		known = append(known, u.Names...)
 	}
+
 	for _, flag := range []string{"cluster-role-arn", "cluster-external-id", "proxy"} {
 		for _, name := range clustersNamedBy(s.flags, flag) {
 			if !slices.Contains(known, name) {
@@ -145,6 +150,7 @@ func clustersNamedBy(flags *pflag.FlagSet, flag string) (names []string) {
 	if values, err := flags.GetStringToString(flag); err == nil {
 		return slices.Sorted(maps.Keys(values))
 	}
+
 	values, _ := flags.GetStringArray(flag)
 	for _, value := range values {
 		if name, _, found := strings.Cut(value, "="); found && clusterNamePattern.MatchString(name) {
@@ -156,23 +162,25 @@ func clustersNamedBy(flags *pflag.FlagSet, flag string) (names []string) {
 
 // loadAcceptedClusters loads the selected clusters that have no valid manifests from their last accepted settings in the state
 // store. It prints a notice or an error for each to w.
-func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, m localManifests) (found []desired.Cluster) {
+func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local localManifests) (found []desired.Cluster) {
 	wanted := []string{s.name}
 	if s.name == "" {
 		wanted = nil
-		for _, u := range m.units {
+		for _, u := range local.units {
 			if len(u.Errors()) > 0 {
 				wanted = append(wanted, u.Names...)
 			}
 		}
 		slices.Sort(wanted)
 	}
+
 	for _, name := range slices.Compact(wanted) {
 		manifest, _ := findManifest(ctx, name, s.paths) // conflicting manifests were already printed as problems
 		base := resolveConfigBase(s.store, manifest.configBase, s.paths[0], name)
 		if !strings.HasPrefix(base, "s3://") || !clusterNamePattern.MatchString(name) {
 			continue
 		}
+
 		store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{
 			Name:       name,
 			ConfigBase: base,
@@ -182,6 +190,7 @@ func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, m loc
 		if err == nil {
 			settings, _, err = reconcile.AcceptedSettings(ctx, store)
 		}
+
 		switch {
 		case err != nil:
 			fmt.Fprintf(w, "%s has no valid manifests, and its last accepted settings cannot be read: %v\n", name, explainAWSError(err))
@@ -217,6 +226,7 @@ func (s *selection) forEachCluster(ctx context.Context, c *cobra.Command, do fun
 	if err == nil && len(found) == 1 {
 		return asClusterError(do(found[0], warnings))
 	}
+
 	for _, warning := range warnings {
 		fmt.Fprintln(c.ErrOrStderr(), warning)
 	}
@@ -225,6 +235,7 @@ func (s *selection) forEachCluster(ctx context.Context, c *cobra.Command, do fun
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+
 		_, isReported := errors.AsType[exitError](clusterErr)
 		if clusterErr != nil && !isReported {
 			fmt.Fprintf(c.ErrOrStderr(), "quorate: %s: %v\n", cluster.Name, clusterErr)
@@ -264,6 +275,8 @@ const usageExitAnnotation = "usage-exit"
 func (x *clusterOptions) runForEachCluster(c *cobra.Command, run func(context.Context, *cobra.Command, desired.Cluster) error) {
 	c.Annotations = map[string]string{usageExitAnnotation: "true"}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return x.forEachCluster(c.Context(), c, func(cluster desired.Cluster, _ []desired.Problem) error { return run(c.Context(), c, cluster) })
+		return x.forEachCluster(c.Context(), c, func(cluster desired.Cluster, _ []desired.Problem) error {
+			return run(c.Context(), c, cluster)
+		})
 	}
 }

@@ -34,13 +34,17 @@ func demoCommand() *cobra.Command {
 // delegateToSim makes c replace this process with the same command of quorate-sim. The process id stays, so signals
 // and exit codes need no forwarding.
 func delegateToSim(c *cobra.Command) *cobra.Command {
-	c.Long += fmt.Sprintf("\n\nThis runs the program %s, which must be in the folder of quorate or on\nthe PATH. To list the flags: quorate %s --help", simProgram, c.Name())
+	c.Long += fmt.Sprintf("\n\nThis runs the program %s, which must be in the folder of quorate or on\nthe PATH. To list the flags: quorate %s --help",
+		simProgram, c.Name())
 	c.DisableFlagParsing = true
+
 	c.RunE = func(c *cobra.Command, args []string) error {
 		program, err := findSim()
 		if err != nil {
 			return err
 		}
+
+		// Exec returns only if it fails.
 		return fmt.Errorf("run %s: %w", program, syscall.Exec(program, append([]string{program, c.Name()}, args...), os.Environ()))
 	}
 	return c
@@ -55,11 +59,13 @@ func findSim() (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	folder := filepath.Dir(self)
 	for _, candidate := range []string{filepath.Join(folder, simProgram), simProgram} {
 		if program, err := exec.LookPath(candidate); err == nil {
 			return program, nil
 		}
 	}
-	return "", fmt.Errorf("%s is neither in %s nor on the PATH; build it with make build, or take it from a release for Linux", simProgram, folder)
+	return "",
+		fmt.Errorf("%s is neither in %s nor on the PATH; build it with make build, or take it from a release for Linux", simProgram, folder)
 }

@@ -14,7 +14,8 @@ import (
 
 // addStateStoreFlag adds --state-store, which is like kops's --state. It is used for manifests without configBase.
 func addStateStoreFlag(c *cobra.Command, store *string) {
-	c.Flags().StringVar(store, "state-store", "", "state store (s3://BUCKET) for manifests without configBase (default stateStore in quorate.yaml, then $KOPS_STATE_STORE)")
+	c.Flags().StringVar(store, "state-store", "",
+		"state store (s3://BUCKET) for manifests without configBase (default stateStore in quorate.yaml, then $KOPS_STATE_STORE)")
 }
 
 // resolveStateStore returns the first that is set: the flag, stateStore in the quorate.yaml for the path of the manifests, or
@@ -35,6 +36,7 @@ func findNearestRules(manifests string) (rules.Rules, []desired.Problem) {
 		if data, err := os.ReadFile(filepath.Join(folder, rules.File)); err == nil {
 			return rules.Read(data)
 		}
+
 		_, err := os.Stat(filepath.Join(folder, ".git"))
 		isRepositoryRoot := err == nil
 		parent := filepath.Dir(folder)

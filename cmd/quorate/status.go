@@ -47,10 +47,13 @@ Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 --wait, also exits 1 if one is not Healthy, Synced and watched by a running
 service in time. The lines below the table name each cluster's service.`,
 	}
+
 	x.addHealthFlags(c)
 	cli.AddOutputFlag(c, &output, "text", "json")
-	c.Flags().DurationVar(&timeout, "wait", 0, "wait at most this long for all clusters to be Healthy and Synced; progress goes to standard error")
+	c.Flags().DurationVar(&timeout, "wait", 0,
+		"wait at most this long for all clusters to be Healthy and Synced; progress goes to standard error")
 	service.addFlags(c)
+
 	c.RunE = func(c *cobra.Command, args []string) error {
 		observe := x.observeStatuses
 		now := awsapi.Now
@@ -61,6 +64,7 @@ service in time. The lines below the table name each cluster's service.`,
 			observe = service.fetchStatuses
 			now = time.Now
 		}
+
 		all, err := observe(c.Context(), c.ErrOrStderr())
 		if len(all) == 0 {
 			return err
@@ -71,6 +75,7 @@ service in time. The lines below the table name each cluster's service.`,
 		if c.Context().Err() != nil {
 			return c.Context().Err()
 		}
+
 		timedOut := timeout > 0 && !areReady(all)
 		if slices.ContainsFunc(all, isUnhealthy) || timedOut {
 			err = errProblems
@@ -119,6 +124,7 @@ const maxParallelObservations = 4
 // manifests to problems, and may return both statuses and an error.
 func (x *clusterOptions) observeStatuses(ctx context.Context, problems io.Writer) ([]status.Status, error) {
 	clusters, _, err := x.loadClusters(ctx, problems)
+
 	all := make([]status.Status, len(clusters))
 	var observers errgroup.Group
 	observers.SetLimit(maxParallelObservations)
@@ -131,6 +137,7 @@ func (x *clusterOptions) observeStatuses(ctx context.Context, problems io.Writer
 		})
 	}
 	_ = observers.Wait() // errors are reported in each status
+
 	slices.SortStableFunc(all, status.Compare)
 	return all, err
 }
@@ -140,7 +147,13 @@ const statusPollInterval = 5 * time.Second
 
 // awaitReady polls observe until all clusters are ready or the timeout expires, and returns the last statuses. It prints a line
 // whenever the state or the reason of a cluster that is not ready changes.
-func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, io.Writer) ([]status.Status, error), all []status.Status, timeout time.Duration) []status.Status {
+func awaitReady(
+	ctx context.Context,
+	w io.Writer,
+	observe func(context.Context, io.Writer) ([]status.Status, error),
+	all []status.Status,
+	timeout time.Duration,
+) []status.Status {
 	printed := map[string]string{}
 	for deadline := time.Now().Add(timeout); ctx.Err() == nil; {
 		for _, s := range all {
@@ -150,9 +163,11 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 				fmt.Fprintln(w, describeUnready(s))
 			}
 		}
+
 		if areReady(all) || time.Now().After(deadline) {
 			break
 		}
+
 		sleep(ctx, statusPollInterval)
 		if fresh, err := observe(ctx, io.Discard); len(fresh) > 0 {
 			all = fresh
@@ -201,11 +216,13 @@ func (r *serviceClient) fetchStatuses(ctx context.Context, problems io.Writer) (
 	if err := r.getClusters(ctx, &response); err != nil {
 		return nil, fmt.Errorf("cannot get the status from --server: %w; without --server, this command observes the clusters itself", err)
 	}
+
 	for _, c := range response.Clusters {
 		if r.cluster == "" || r.cluster == c.Name {
 			all = append(all, c.Summarize())
 		}
 	}
+
 	head := response.Head
 	if w := head.Warning; w != nil {
 		fmt.Fprintf(problems, "warning: %s; %s [%s]\n", printable.Line(w.Message), printable.Line(w.Remedy), printable.Line(string(w.Code)))
@@ -214,6 +231,7 @@ func (r *serviceClient) fetchStatuses(ctx context.Context, problems io.Writer) (
 		fmt.Fprintf(problems, "commit %.7s: %s\n", head.Commit.Hash, problem)
 		err = errProblems
 	}
+
 	if len(all) == 0 {
 		return nil, fmt.Errorf("the service knows no cluster %s", cmp.Or(r.cluster, "yet"))
 	}
@@ -236,6 +254,7 @@ func (r *serviceClient) getClusters(ctx context.Context, into any) error {
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
+
 	// Do not follow redirects, so that the token is sent only to this address.
 	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	response, err := (&http.Client{Timeout: 30 * time.Second, CheckRedirect: noRedirects}).Do(request)
@@ -243,9 +262,11 @@ func (r *serviceClient) getClusters(ctx context.Context, into any) error {
 		return err
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode == http.StatusOK {
 		return json.NewDecoder(response.Body).Decode(into)
 	}
+
 	body, _ := io.ReadAll(io.LimitReader(response.Body, 1000)) // on an error, the HTTP status alone is reported
 	err = fmt.Errorf("%s: %s", response.Status, printable.Shorten(strings.TrimSpace(string(body)), 200))
 	if response.StatusCode == http.StatusUnauthorized {

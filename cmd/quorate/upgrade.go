@@ -33,8 +33,10 @@ It only edits files, and needs no AWS access: commit the edits to apply them.
 Exits 1 if an edit cannot be made.`,
 		RunE: func(c *cobra.Command, _ []string) error { return u.run(c.Context(), c) },
 	}
+
 	u.addFlags(c)
-	c.Flags().StringVar(&u.version, "kubernetes-version", "", "upgrade to this version, such as 1.35.4, or 1.35 for the patch that the channel recommends")
+	c.Flags().StringVar(&u.version, "kubernetes-version", "",
+		"upgrade to this version, such as 1.35.4, or 1.35 for the patch that the channel recommends")
 	c.Flags().BoolVar(&u.dryRun, "dry-run", false, "print the changes without editing files")
 	cli.AddOutputFlag(c, &u.output, "text", "json")
 	return c
@@ -67,11 +69,13 @@ func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	recommended := upgrade.Recommend(ctx, access.NewChannelFetcher(), clusters, u.version)
 	edits := editor.Edit(recommended.Changes)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	report := upgradeReport{
 		Changes: nonNil(edits.Changes),
 		Skipped: nonNil(recommended.Skipped),
@@ -88,6 +92,7 @@ func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
 			return err
 		}
 	}
+
 	if err := u.printReport(c, report); err != nil {
 		return err
 	}
@@ -101,12 +106,14 @@ func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
 // share files with other clusters.
 func (u *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error) {
 	editor := upgrade.Editor{Reader: &manifests.Reader{Expand: access.ExpandTemplates(ctx)}, Store: resolveStateStore(u.store, u.paths[0])}
+
 	paths := slices.Clone(u.paths)
 	for _, path := range u.paths {
 		absolute, err := filepath.Abs(path)
 		if err != nil {
 			return editor, err
 		}
+
 		root, found := gitrepo.FindWorkingCopy(absolute)
 		if !found {
 			editor.Partial = true
@@ -117,6 +124,7 @@ func (u *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error)
 			paths = append(paths, root)
 		}
 	}
+
 	var err error
 	editor.Listing, _, err = gitrepo.ListLocal(paths...)
 	return editor, err
@@ -135,6 +143,7 @@ func (u *upgradeOptions) printReport(c *cobra.Command, report upgradeReport) err
 	if u.output == "json" {
 		return writeJSON(w, report)
 	}
+
 	for _, change := range report.Changes {
 		fmt.Fprintln(w, change)
 	}
@@ -144,6 +153,7 @@ func (u *upgradeOptions) printReport(c *cobra.Command, report upgradeReport) err
 	for _, note := range report.Failed {
 		fmt.Fprintln(c.ErrOrStderr(), "quorate:", note)
 	}
+
 	verb := "Edited"
 	if u.dryRun {
 		verb = "Would edit"

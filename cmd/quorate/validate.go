@@ -31,18 +31,19 @@ processor. What kops says is cached in the user's cache directory, by the
 content of the manifests and the kops binary, so kops runs again only for
 clusters that have changed.`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			m, err := selected.loadManifests(kopsbin.WithProcesses(c.Context(), runtime.GOMAXPROCS(0)))
+			local, err := selected.loadManifests(kopsbin.WithProcesses(c.Context(), runtime.GOMAXPROCS(0)))
 			if err != nil {
 				return err
 			}
-			if len(m.clusters) == 0 && len(m.rules) == 0 && !slices.ContainsFunc(m.problems, isError) {
-				return noClusterError(selected.paths, m.problems)
+			if len(local.clusters) == 0 && len(local.rules) == 0 && !slices.ContainsFunc(local.problems, isError) {
+				return noClusterError(selected.paths, local.problems)
 			}
-			problems := checkRules(m.rules, m.clusters)
-			if len(m.rules) == 0 { // it is above the paths, so its other clusters are unknown
+
+			problems := checkRules(local.rules, local.clusters)
+			if len(local.rules) == 0 { // any quorate.yaml is above the paths, so its other clusters are unknown
 				_, problems = findNearestRules(selected.paths[0])
 			}
-			return printProblems(c, output, m.clusters, append(problems, m.problems...))
+			return printProblems(c, output, local.clusters, append(problems, local.problems...))
 		},
 	}
 	selected.addPathFlags(c)
@@ -59,6 +60,7 @@ func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, 
 	} else {
 		writeValidationText(c.OutOrStdout(), clusters, problems)
 	}
+
 	if slices.ContainsFunc(problems, isError) {
 		return errProblems
 	}
@@ -74,6 +76,7 @@ func writeValidationJSON(w io.Writer, clusters []desired.Cluster, problems []des
 			addons[cluster.Name] = clusterAddons
 		}
 	}
+
 	out := map[string]any{"clusters": names, "problems": nonNil(problems)}
 	if len(addons) > 0 {
 		out["addons"] = addons
