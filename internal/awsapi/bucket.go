@@ -24,6 +24,7 @@ func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, e
 	if err != nil {
 		return "", fmt.Errorf("find the region of bucket %s: %w", bucket, err)
 	}
+
 	if location.LocationConstraint == types.BucketLocationConstraintEu {
 		return "eu-west-1", nil
 	}

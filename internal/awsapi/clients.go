@@ -48,20 +48,24 @@ type Options struct {
 	ExternalID string
 	// SessionName is how CloudTrail shows the assumed role's session.
 	SessionName string
+
 	// Guard is called before every mutating call, and an error stops the call. A nil Guard rejects every mutating call, so that
 	// a planner cannot change anything by mistake. Dry runs change nothing and skip the guard.
 	Guard Guard
 	// LeaseDeadline, if set, returns when this process's lock on the cluster (its lease) expires unless it is renewed. After that
 	// time no mutating request or retry is sent, and one in flight is canceled.
 	LeaseDeadline func() time.Time
+
 	// Calls, if set, counts the requests.
 	Calls *Calls
 	// OnResponse, if set, is called after every request, possibly from many goroutines at once.
 	OnResponse func(RequestOutcome)
+
 	// MaxAttempts and MaxBackoff bound the retries of one call. Zero means 6
 	// attempts and 20 s, which rides out the usual throttling of a minute.
 	MaxAttempts int
 	MaxBackoff  time.Duration
+
 	// Pool is shared with other clients. If it is nil, the clients get their own pool, without a rate limit.
 	Pool *Pool
 	// HTTP replaces the SDK's HTTP client; for tests. It must be the same for all clients of a pool.
@@ -103,10 +107,12 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 	if o.Region == "" {
 		return Clients{}, fmt.Errorf("no AWS region")
 	}
+
 	o.clients = new(Clients)
 	if o.Pool == nil {
 		o.Pool = NewPool(0)
 	}
+
 	cfg, err := o.Pool.loadConfig(ctx, o)
 	if err != nil {
 		return Clients{}, err

@@ -24,12 +24,17 @@ func isPastDeadline(ctx context.Context) bool {
 // Signing, connecting and queuing in net/http happen after the call has been authorized, and the process can be suspended during
 // any of them. AWS has no fencing token, so the gap between this check and the system call cannot be closed.
 func enforceDeadline(stack *middleware.Stack) error {
-	check := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (out middleware.DeserializeOutput, metadata middleware.Metadata, err error) {
+	check := func(
+		ctx context.Context,
+		in middleware.DeserializeInput,
+		next middleware.DeserializeHandler,
+	) (out middleware.DeserializeOutput, metadata middleware.Metadata, err error) {
 		if request, isHTTP := in.Request.(*smithyhttp.Request); isHTTP && request.GetStream() != nil {
 			if in.Request, err = request.SetStream(deadlineBody{request.GetStream(), func() bool { return isPastDeadline(ctx) }}); err != nil {
 				return out, metadata, err
 			}
 		}
+
 		var conn atomic.Pointer[net.Conn]
 		return next.HandleDeserialize(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 			GotConn: func(got httptrace.GotConnInfo) { conn.Store(&got.Conn) },
@@ -40,6 +45,7 @@ func enforceDeadline(stack *middleware.Stack) error {
 			},
 		}), in)
 	}
+
 	return stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("quorate/punctual", check), middleware.After)
 }
 

@@ -36,9 +36,11 @@ func IsThrottled(err error) bool {
 	return ok
 }
 
-var notFoundCodes = codeSet("NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound", "NatGatewayNotFound", "InvalidKeyPair.NotFound",
+var notFoundCodes = codeSet("NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound",
+	"NatGatewayNotFound", "InvalidKeyPair.NotFound",
 	"InvalidLaunchTemplateId.VersionNotFound", "InvalidAMIID.Unavailable",
-	"AWS.SimpleQueueService.NonExistentQueue", "QueueDoesNotExist", "ResourceNotFound", "NoSuchHostedZone", "VPCAssociationNotFound", "ParameterNotFound", "ParameterVersionNotFound", "InvalidVPCId",
+	"AWS.SimpleQueueService.NonExistentQueue", "QueueDoesNotExist", "ResourceNotFound", "NoSuchHostedZone",
+	"VPCAssociationNotFound", "ParameterNotFound", "ParameterVersionNotFound", "InvalidVPCId",
 	"SubnetNotFound", "AllocationIdNotFound",
 	"NoSuchKey")
 
@@ -130,7 +132,8 @@ func IsDryRunSuccess(err error) bool { return Code(err) == "DryRunOperation" }
 var (
 	deniedCodes = []string{"UnauthorizedOperation", "AccessDenied", "AccessDeniedException", "AuthorizationError", "UnauthorizedAccess",
 		"Forbidden"} // from S3, if the response has no body
-	badCredentialCodes  = []string{"InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "ExpiredTokenException", "UnrecognizedClientException", "InvalidAccessKeyId"}
+	badCredentialCodes = []string{"InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "ExpiredTokenException",
+		"UnrecognizedClientException", "InvalidAccessKeyId"}
 	deniedActionPattern = regexp.MustCompile(`to perform:? ([a-z0-9-]+:[A-Za-z]+)`) // STS omits the colon for a web identity
 )
 
@@ -140,6 +143,7 @@ func DeniedAction(err error) (action string, denied bool) {
 	if !slices.Contains(deniedCodes, Code(err)) {
 		return "", false
 	}
+
 	if match := deniedActionPattern.FindStringSubmatch(err.Error()); match != nil {
 		return match[1], true
 	}

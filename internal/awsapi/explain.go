@@ -36,10 +36,12 @@ func Reason(err error) condition.Condition {
 	if len(denials) > 0 {
 		reasons = append(reasons, rankedReason{rankDenied, explainDenials(denials)})
 	}
+
 	slices.SortFunc(reasons, func(a, b rankedReason) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.String(), b.String()))
 	})
 	reasons = slices.CompactFunc(reasons, rankedReason.hasSameCause)
+
 	if more := len(reasons) - 1; more > 0 {
 		return reasons[0].Suffix(" (" + printable.AndMore(more) + ")")
 	}
@@ -77,6 +79,7 @@ func explainError(err error) rankedReason {
 	missing, isMissing := errors.AsType[*NoPermitError](err)
 	wait, isWait := errors.AsType[*condition.WaitError](err)
 	_, inCall := errors.AsType[*smithy.OperationError](err)
+
 	switch {
 	case isWait && inCall: // Quorate itself deferred the call
 		return rankedReason{rankThrottled, wait.Reason}
@@ -136,6 +139,7 @@ func splitJoinedErrors(err error) []error {
 		if !ok {
 			continue
 		}
+
 		var parts []error
 		for _, part := range list.Unwrap() {
 			parts = append(parts, splitJoinedErrors(part)...)
@@ -162,16 +166,19 @@ func explainDenials(denials []error) condition.Condition {
 		if resources[action] != "" {
 			continue
 		}
+
 		resources[action] = ""
 		if match := deniedResource.FindStringSubmatch(err.Error()); match != nil {
 			resources[action] = " on " + match[1] + match[2]
 		}
 	}
+
 	actions := slices.Sorted(maps.Keys(resources))
 	remedy := AccessDeniedRemedy(actions...)
 	if secretObject.MatchString(resources["s3:GetObject"]) {
 		remedy = "grant what quorate iam-policy --apply prints"
 	}
+
 	var described []string
 	for _, action := range actions {
 		described = append(described, action+resources[action])

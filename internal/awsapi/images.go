@@ -16,7 +16,9 @@ func Images(ctx context.Context, api *ec2.Client, in *ec2.DescribeImagesInput) (
 	out, err := api.DescribeImages(ctx, in)
 	switch {
 	case err == nil:
-		return slices.DeleteFunc(slices.Clone(out.Images), func(i ec2types.Image) bool { return i.State != "" && i.State != ec2types.ImageStateAvailable }), nil
+		return slices.DeleteFunc(slices.Clone(out.Images), func(i ec2types.Image) bool {
+			return i.State != "" && i.State != ec2types.ImageStateAvailable
+		}), nil
 	case IsNotFound(err), Code(err) == "InvalidAMIID.Unavailable":
 		return nil, nil
 	}

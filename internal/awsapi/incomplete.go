@@ -28,17 +28,27 @@ func (e *IncompleteError) RetryableError() bool { return true }
 // rejectIncompleteResponses adds middleware that turns an incomplete response into an [IncompleteError].
 func rejectIncompleteResponses(stack *middleware.Stack) error {
 	var isSpecific bool // each call has a stack of its own
-	inspectRequest := func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+	inspectRequest := func(
+		ctx context.Context,
+		in middleware.InitializeInput,
+		next middleware.InitializeHandler,
+	) (middleware.InitializeOutput, middleware.Metadata, error) {
 		isSpecific = requestsSpecificResources(in.Parameters)
 		return next.HandleInitialize(ctx, in)
 	}
-	checkResponse := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (middleware.DeserializeOutput, middleware.Metadata, error) {
+
+	checkResponse := func(
+		ctx context.Context,
+		in middleware.DeserializeInput,
+		next middleware.DeserializeHandler,
+	) (middleware.DeserializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleDeserialize(ctx, in)
 		if operation := awsmiddleware.GetOperationName(ctx); err == nil && isIncomplete(awsmiddleware.GetServiceID(ctx), operation, isSpecific, out) {
 			err = &IncompleteError{operation}
 		}
 		return out, metadata, err
 	}
+
 	return errors.Join(
 		stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/names", inspectRequest), middleware.After),
 		stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("quorate/completeAnswers", checkResponse), middleware.Before),
@@ -55,7 +65,8 @@ func requestsSpecificResources(request any) bool {
 		return len(in.Names)+len(in.TargetGroupArns) > 0
 	case *classicelb.DescribeLoadBalancersInput:
 		return len(in.LoadBalancerNames) > 0
-	case *elb.CreateLoadBalancerInput, *elb.CreateTargetGroupInput, *elb.CreateListenerInput, *elb.DescribeTagsInput, *classicelb.DescribeTagsInput:
+	case *elb.CreateLoadBalancerInput, *elb.CreateTargetGroupInput, *elb.CreateListenerInput,
+		*elb.DescribeTagsInput, *classicelb.DescribeTagsInput:
 		return true
 	}
 	return false
@@ -87,10 +98,12 @@ func isIncomplete(service, operation string, isSpecific bool, out middleware.Des
 		expectsBody := response.Request != nil && response.Request.Method != http.MethodHead
 		return expectsBody && response.ContentLength == 0
 	}
+
 	counts := countFields(out.Result)
 	if isSpecific {
 		return counts.entries == 0
 	}
+
 	allFieldsMissing := counts.fields > 0 && counts.filled == 0
 	if strings.HasPrefix(operation, "Describe") || strings.HasPrefix(operation, "List") {
 		allListsMissing := counts.lists > 0 && counts.filledLists == 0
@@ -116,10 +129,12 @@ func countFields(output any) (c fieldCounts) {
 	if v.Kind() != reflect.Struct {
 		return c
 	}
+
 	for i := range v.NumField() {
 		if field := v.Type().Field(i); !field.IsExported() || field.Name == "ResultMetadata" {
 			continue
 		}
+
 		filled := 0
 		if !v.Field(i).IsZero() {
 			filled = 1

@@ -97,10 +97,13 @@ var conditional = map[string]func(input any, group asgtypes.AutoScalingGroup) bo
 // describes the group itself rather than trust the caller's view.
 func isHarmlessNow(ctx context.Context, api *autoscaling.Client, operation string, input any) (bool, error) {
 	name, _ := reflect.TypeAssert[*string](reflect.ValueOf(input).Elem().FieldByName("AutoScalingGroupName"))
-	out, err := api.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{aws.ToString(name)}})
+	out, err := api.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{
+		AutoScalingGroupNames: []string{aws.ToString(name)},
+	})
 	if err != nil || len(out.AutoScalingGroups) != 1 { // a group that is not listed may still have instances
 		return false, err
 	}
+
 	group := out.AutoScalingGroups[0]
 	return len(group.Instances) == 0 || conditional[operation](input, group), nil
 }
@@ -112,6 +115,7 @@ func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
 	rest := *input.(*autoscaling.UpdateAutoScalingGroupInput)
 	rest.AutoScalingGroupName = nil
 	rest.NewInstancesProtectedFromScaleIn = nil
+
 	if aws.ToInt32(rest.MinSize) >= aws.ToInt32(group.MinSize) {
 		rest.MinSize = nil
 	}
@@ -125,6 +129,7 @@ func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
 		rest.LaunchTemplate = nil
 		rest.MixedInstancesPolicy = nil
 	}
+
 	return reflect.ValueOf(rest).IsZero()
 }
 
@@ -163,5 +168,7 @@ func resumesOnlyLaunches(input any, _ asgtypes.AutoScalingGroup) bool {
 // releasesNoInstance reports whether no instance is waiting at a lifecycle hook. AWS terminates waiting instances when the hook
 // is deleted.
 func releasesNoInstance(_ any, group asgtypes.AutoScalingGroup) bool {
-	return !slices.ContainsFunc(group.Instances, func(i asgtypes.Instance) bool { return strings.HasSuffix(string(i.LifecycleState), ":Wait") })
+	return !slices.ContainsFunc(group.Instances, func(i asgtypes.Instance) bool {
+		return strings.HasSuffix(string(i.LifecycleState), ":Wait")
+	})
 }

@@ -42,7 +42,11 @@ func MapToStrings[Item any](list []Item, field func(Item) *string) []string {
 
 // MapConcurrently calls fetch for all items concurrently, and returns the results in the order of the items. It waits for all calls and
 // joins their errors.
-func MapConcurrently[Item, Result any](ctx context.Context, items []Item, fetch func(context.Context, Item) (Result, error)) ([]Result, error) {
+func MapConcurrently[Item, Result any](
+	ctx context.Context,
+	items []Item,
+	fetch func(context.Context, Item) (Result, error),
+) ([]Result, error) {
 	results := make([]Result, len(items))
 	calls := make([]func() error, len(items))
 	for i, item := range items {
@@ -88,6 +92,10 @@ func Instances(ctx context.Context, api *ec2.Client, in *ec2.DescribeInstancesIn
 
 // OwnSnapshots returns the account's own EBS snapshots that match the filters. It requests 1000 per page, the maximum.
 func OwnSnapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, filters ...ec2types.Filter) ([]ec2types.Snapshot, error) {
-	pages := ec2.NewDescribeSnapshotsPaginator(api, &ec2.DescribeSnapshotsInput{OwnerIds: []string{"self"}, MaxResults: aws.Int32(1000), Filters: filters})
+	pages := ec2.NewDescribeSnapshotsPaginator(api, &ec2.DescribeSnapshotsInput{
+		OwnerIds:   []string{"self"},
+		MaxResults: aws.Int32(1000),
+		Filters:    filters,
+	})
 	return CollectPages(ctx, pages, func(p *ec2.DescribeSnapshotsOutput) []ec2types.Snapshot { return p.Snapshots })
 }

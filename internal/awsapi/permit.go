@@ -45,6 +45,7 @@ func (o Options) authorize(ctx context.Context, operation string, input any) (ex
 	if class == Harmless {
 		return time.Time{}, nil
 	}
+
 	permit, found := ctx.Value(permitKey{}).(Permit)
 	switch {
 	case !found && o.External:
@@ -52,11 +53,13 @@ func (o Options) authorize(ctx context.Context, operation string, input any) (ex
 	case !found:
 		permit = noPermit{}
 	}
+
 	if class == Conditional {
 		if harmless, err := isHarmlessNow(ctx, o.clients.AutoScaling, operation, input); err != nil || harmless {
 			return time.Now().Add(PermitTTL), err
 		}
 	}
+
 	if expires, err = permit.Redeem(ctx, operation); err == nil && !time.Now().Before(expires) {
 		err = &ExpiredPermitError{Operation: operation}
 	}

@@ -49,6 +49,7 @@ func NewPool(rateShare float64) *Pool {
 func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if cfg, found := p.configs[o.Region]; found {
 		return cfg, nil
 	}
@@ -62,6 +63,7 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 	if o.HTTP != nil {
 		client = o.HTTP
 	}
+
 	// The SDK's default logger writes debug lines to stderr, between the structured lines of the service's log.
 	cfg, err := config.LoadDefaultConfig(ctx,
 		config.WithRegion(o.Region),
@@ -72,6 +74,7 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 	if err != nil {
 		return cfg, fmt.Errorf("load AWS configuration: %w", err)
 	}
+
 	if buildable, is := cfg.HTTPClient.(*awshttp.BuildableClient); is {
 		// Without Freeze, each SDK client would copy it and open its own connections. A total timeout would cut off a large backup.
 		shared := buildable.WithTimeout(0).Freeze()
@@ -79,6 +82,7 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 			return netutil.SendWithIdleTimeout(shared.Do, request, idleTimeout)
 		})
 	}
+
 	p.configs[o.Region] = cfg
 	return cfg, nil
 }
@@ -87,10 +91,12 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 func (p *Pool) assumeRole(cfg aws.Config, o Options) aws.CredentialsProvider {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	key := [4]string{o.Region, o.RoleARN, o.ExternalID, o.SessionName}
 	if cached, found := p.sessions.Get(key); found {
 		return cached.(aws.CredentialsProvider)
 	}
+
 	credentials := aws.NewCredentialsCache(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), o.RoleARN, func(p *stscreds.AssumeRoleOptions) {
 		p.RoleSessionName = o.SessionName
 		p.ExternalID = StringOrNil(o.ExternalID)

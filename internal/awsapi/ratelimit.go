@@ -92,15 +92,18 @@ func (l *limiters) forOperation(o Options, service, operation string) (found []*
 	if l.share <= 0 {
 		return nil
 	}
+
 	account := "default"
 	if role, err := arn.Parse(o.RoleARN); err == nil {
 		account = role.AccountID
 	}
+
 	for _, f := range familiesOf(service, operation) {
 		bucket := Bucket{account, o.Region, f.name}
 		if f.global {
 			bucket.Region = "global"
 		}
+
 		stored, exists := l.buckets.Load(bucket)
 		if !exists {
 			ceiling := rate.Limit(f.refill * l.share)
@@ -142,6 +145,7 @@ func (l *limiter) wait(ctx context.Context, urgent bool) (time.Duration, error) 
 	if urgent || delay == 0 {
 		return 0, nil
 	}
+
 	select {
 	case <-time.After(delay):
 		return delay, nil
@@ -156,6 +160,7 @@ func (l *limiter) wait(ctx context.Context, urgent bool) (time.Duration, error) 
 func (l *limiter) adjustLimit(throttled bool) float64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	now := time.Now()
 	limit := l.tokens.Limit()
 	switch {
@@ -166,6 +171,7 @@ func (l *limiter) adjustLimit(throttled bool) float64 {
 		l.slowedAt = now
 		l.tokens.AllowN(now, max(0, int(l.tokens.TokensAt(now)))) // AWS's bucket is empty, so ours must allow no burst
 	}
+
 	l.adjusted = now
 	l.tokens.SetLimitAt(now, limit)
 	return float64(limit)

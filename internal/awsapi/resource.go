@@ -46,6 +46,7 @@ func isIdentifier(field string) bool {
 	case "Bucket", "Key", "Delete", "Objects", "Instances", "QueueUrl", "Resources", "Rule", "Tags", "TagSpecifications", "Targets":
 		return true
 	}
+
 	singular := strings.TrimSuffix(field, "s")
 	return slices.ContainsFunc([]string{"Id", "Name", "Arn", "ARN"}, func(suffix string) bool { return strings.HasSuffix(singular, suffix) })
 }

@@ -37,6 +37,7 @@ func isDryRun(input any) bool {
 	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
 		return false
 	}
+
 	field := v.Elem().FieldByName("DryRun")
 	if !field.IsValid() {
 		return false
@@ -72,7 +73,11 @@ var errReadOnly = errors.New("these AWS clients are read-only")
 // SDK's retry loop and sends each attempt through [Options.sendAttempt].
 func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 	var operation, resource string // each call has a stack of its own
-	guard := middleware.InitializeMiddlewareFunc("quorate/guard", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+	guard := middleware.InitializeMiddlewareFunc("quorate/guard", func(
+		ctx context.Context,
+		in middleware.InitializeInput,
+		next middleware.InitializeHandler,
+	) (middleware.InitializeOutput, middleware.Metadata, error) {
 		operation = awsmiddleware.GetOperationName(ctx)
 		if isDryRun(in.Parameters) {
 			operation = dryRunPrefix + operation
@@ -87,9 +92,15 @@ func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 		}
 		return next.HandleInitialize(ctx, in)
 	})
-	attempt := middleware.FinalizeMiddlewareFunc("quorate/attempt", func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (middleware.FinalizeOutput, middleware.Metadata, error) {
+
+	attempt := middleware.FinalizeMiddlewareFunc("quorate/attempt", func(
+		ctx context.Context,
+		in middleware.FinalizeInput,
+		next middleware.FinalizeHandler,
+	) (middleware.FinalizeOutput, middleware.Metadata, error) {
 		return o.sendAttempt(ctx, operation, resource, in, next)
 	})
+
 	return errors.Join(
 		stack.Initialize.Add(guard, middleware.After),
 		stack.Finalize.Insert(attempt, "Retry", middleware.After),
@@ -98,12 +109,18 @@ func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 
 // sendAttempt sends one attempt of a call. It waits for the rate limiters, enforces the deadlines of the permit and the lease,
 // and records the request. If a retry would be unsafe, it returns an error that the SDK does not retry.
-func (o Options) sendAttempt(ctx context.Context, operation, resource string, in middleware.FinalizeInput, next middleware.FinalizeHandler) (out middleware.FinalizeOutput, metadata middleware.Metadata, err error) {
+func (o Options) sendAttempt(
+	ctx context.Context,
+	operation, resource string,
+	in middleware.FinalizeInput,
+	next middleware.FinalizeHandler,
+) (out middleware.FinalizeOutput, metadata middleware.Metadata, err error) {
 	result := RequestOutcome{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
 	needsPermit := Classify(operation) != Harmless
 	if needsPermit && isPastDeadline(ctx) {
 		return out, metadata, &ExpiredPermitError{operation}
 	}
+
 	rateTicket, err := o.waitForRateLimits(ctx, result.Service, result.Operation, needsPermit)
 	if err == nil && IsMutating(operation) && slices.ContainsFunc(rateTicket.limits, func(l RateLimit) bool { return l.Waited > 0 }) {
 		err = o.checkGuard(ctx, operation) // the lease may have been lost during the wait; the guard also records the call's time
@@ -111,15 +128,18 @@ func (o Options) sendAttempt(ctx context.Context, operation, resource string, in
 	if err != nil {
 		return out, metadata, noRetryError{err}
 	}
+
 	ctx, cancel, err := o.withLeaseDeadline(ctx, operation)
 	if err != nil {
 		return out, metadata, err
 	}
 	defer cancel()
+
 	o.Calls.add(operation)
 	out, metadata, err = next.HandleFinalize(ctx, in)
 	updateClockSkew(metadata)
 	recordRequest(ctx, operation, metadata, err)
+
 	if IsMutating(operation) {
 		result.Write = &Write{
 			Resource:  resource,
@@ -132,6 +152,7 @@ func (o Options) sendAttempt(ctx context.Context, operation, resource string, in
 	if o.OnResponse != nil {
 		o.OnResponse(result)
 	}
+
 	switch {
 	case err == nil:
 	case isUnsafeToRetry(operation) && isOutcomeUnknown(err), errors.Is(context.Cause(ctx), errLeaseExpired):
@@ -147,6 +168,7 @@ func (o Options) checkLeaseAndPermit(ctx context.Context, operation string, para
 	if err := o.checkGuard(ctx, operation); err != nil {
 		return ctx, nil, err
 	}
+
 	expires, err := o.authorize(ctx, operation, parameters)
 	if err != nil || expires.IsZero() {
 		return ctx, func() {}, err
@@ -164,6 +186,7 @@ func (o Options) withLeaseDeadline(ctx context.Context, operation string) (conte
 	if o.LeaseDeadline == nil || !IsMutating(operation) {
 		return ctx, func() {}, nil
 	}
+
 	until := o.LeaseDeadline()
 	if !time.Now().Before(until) {
 		return nil, nil, noRetryError{errors.New(operation + " was not sent: the lease could not be renewed in time")}
@@ -240,6 +263,7 @@ func (c *Calls) add(operation string) {
 	if c == nil {
 		return
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.count == nil {
