@@ -43,11 +43,14 @@ func (w *Window) Collect(key string) bool {
 	if w == nil {
 		return false
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	now := time.Now()
 	w.recent = slices.DeleteFunc(w.recent, func(old write) bool { return old.key == key || now.Sub(old.at) > busyTime })
 	w.recent = append(w.recent[max(0, len(w.recent)-maxDirectKeys):], write{key, now})
+
 	if !w.collecting && len(w.recent) > maxDirectKeys {
 		w.collecting = true
 		time.AfterFunc(collectTime, w.endBatch)
