@@ -44,6 +44,7 @@ func AddOutputFlag(c *cobra.Command, value *string, choices ...string) {
 	c.Flags().StringVarP(value, "output", "o", choices[0], "how to print: "+strings.Join(choices, ", "))
 	complete := cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)
 	cobra.CheckErr(c.RegisterFlagCompletionFunc("output", complete))
+
 	AddCheck(c, func() error {
 		if slices.Contains(choices, *value) {
 			return nil
@@ -69,6 +70,7 @@ func addCommonChecks(c *cobra.Command) {
 		c.Args = cobra.NoArgs
 		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}
+
 	AddCheck(c, func() error {
 		var errs error
 		if when := c.Flag("color").Value.String(); !slices.Contains([]string{"auto", "always", "never"}, when) {
@@ -79,6 +81,7 @@ func addCommonChecks(c *cobra.Command) {
 		c.Flags().Visit(func(f *pflag.Flag) { errs = errors.Join(errs, checkMinimum(f)) })
 		return errs
 	})
+
 	for _, subcommand := range c.Commands() {
 		addCommonChecks(subcommand)
 	}

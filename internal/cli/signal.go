@@ -20,11 +20,14 @@ const (
 // ends the process at once. If run returns [ExitInterrupted] after a SIGTERM, the code is [ExitTerminated].
 func Main(run func(ctx context.Context, args []string) int) int {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go would log errors that it also returns
+
+	// The context ends on either signal, so this channel tells them apart.
 	terminated := make(chan os.Signal, 1)
 	signal.Notify(terminated, syscall.SIGTERM)
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	stop := func() { cancel(); signal.Stop(terminated) }
 	context.AfterFunc(ctx, stop)
+
 	code := run(ctx, os.Args[1:])
 	stop()
 	if code == ExitInterrupted && len(terminated) > 0 {
