@@ -68,6 +68,7 @@ func (l *Ledger) RequestOnce(action Action, effect string, items ...string) Requ
 			unconfirmed = append(unconfirmed, hash)
 		}
 	}
+
 	request := Request{Action: action, Effect: effect, Confirmed: true}
 	if len(unconfirmed) > 0 {
 		request = l.Add(l.Request(action, effect, l.serialFact(), ListFact(unconfirmed)))
@@ -88,6 +89,7 @@ func (l *Ledger) Record(now time.Time, newManifests bool) Record {
 		InProgress: slices.Compact(slices.Sorted(slices.Values(l.inProgress))),
 		Override:   l.previous.Override,
 	}
+
 	usesID := slices.ContainsFunc(next.InProgress, func(hash string) bool { return !slices.Contains(l.previous.InProgress, hash) })
 	if newManifests || usesID {
 		next.Serial = next.nextSerial(now)
