@@ -12,11 +12,13 @@ func WriteCache(root, file string, data []byte) error {
 	if err := MakeCacheDir(root, filepath.Dir(file)); err != nil {
 		return err
 	}
+
 	for _, name := range []string{file, file + TempSuffix} {
 		if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 			_ = os.RemoveAll(name) // if this fails, the write reports the error
 		}
 	}
+
 	if err := os.WriteFile(file+TempSuffix, data, 0o600); err != nil {
 		return err
 	}
@@ -28,6 +30,7 @@ func MakeCacheDir(root, dir string) error {
 	if os.MkdirAll(dir, 0o700) == nil {
 		return nil
 	}
+
 	rootPrefix := filepath.Clean(root) + string(filepath.Separator)
 	for current := filepath.Clean(dir); strings.HasPrefix(current, rootPrefix); current = filepath.Dir(current) {
 		if info, err := os.Lstat(current); err == nil && !info.IsDir() {

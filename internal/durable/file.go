@@ -58,6 +58,7 @@ func ReadJSON(file string, value any) error {
 	if err != nil {
 		return err
 	}
+
 	if err := json.Unmarshal(data, value); err != nil {
 		return fmt.Errorf("%s is damaged; remove it: %w", file, err)
 	}
@@ -77,6 +78,7 @@ func writeSynced(file string, data []byte) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = f.Write(data)
 	if err == nil {
 		err = f.Sync()

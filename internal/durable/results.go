@@ -36,6 +36,7 @@ const (
 func (c *Cache) Load(key string, value any) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	data, found := c.memory[key]
 	if !found && c.Dir != "" {
 		data, _ = os.ReadFile(filepath.Join(c.Dir, key)) // a failed read fails to decode below, which is a cache miss
@@ -43,6 +44,7 @@ func (c *Cache) Load(key string, value any) bool {
 	if json.Unmarshal(data, value) != nil {
 		return false
 	}
+
 	c.storeInMemory(key, data)
 	return true
 }
@@ -53,12 +55,15 @@ func (c *Cache) Store(key string, value any) {
 	if err != nil {
 		return
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.storeInMemory(key, data)
 	if c.Dir == "" || WriteCache(c.Dir, filepath.Join(c.Dir, key), data) != nil {
 		return
 	}
+
 	c.bytesUntilPrune -= max(int64(len(data)), blockBytes)
 	if c.bytesUntilPrune < 0 {
 		c.pruneDir()
@@ -80,6 +85,7 @@ func (c *Cache) storeInMemory(key string, data []byte) {
 func (c *Cache) pruneDir() {
 	limit := cmp.Or(c.MaxBytes, maxDiskBytes)
 	c.bytesUntilPrune = limit / 16
+
 	entries, _ := os.ReadDir(c.Dir) // files that cannot be listed are kept
 	var files []os.FileInfo
 	for _, e := range entries {
@@ -88,6 +94,7 @@ func (c *Cache) pruneDir() {
 		}
 	}
 	slices.SortFunc(files, func(a, b os.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
+
 	var total int64
 	for _, f := range files {
 		total += max(f.Size(), blockBytes)

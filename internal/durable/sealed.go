@@ -26,6 +26,7 @@ func (c EncryptedCache) Load(key string) (data []byte, found bool) {
 	if err != nil || c.Cache == nil || !c.Cache.Load(name, &sealed) {
 		return nil, false
 	}
+
 	if data, err = aead.Open(nil, nil, sealed, nil); err == nil {
 		data, err = io.ReadAll(flate.NewReader(bytes.NewReader(data)))
 	}
@@ -38,6 +39,7 @@ func (c EncryptedCache) Store(key string, data []byte) {
 	if err != nil || c.Cache == nil {
 		return
 	}
+
 	var compressed bytes.Buffer
 	w, _ := flate.NewWriter(&compressed, flate.BestSpeed) // the level is valid, and writing to a buffer cannot fail
 	_, _ = w.Write(data)
