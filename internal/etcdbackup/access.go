@@ -15,10 +15,12 @@ func CheckAccess(ctx context.Context, store kopsstore.Store) (exists bool, err e
 	if err != nil {
 		return false, fmt.Errorf("list the backups: %w", err)
 	}
+
 	for _, key := range slices.Backward(keys) {
 		if path.Base(key) != "etcd.backup.gz" {
 			continue
 		}
+
 		body, err := kopsstore.OpenBackup(ctx, store, key)
 		if err != nil {
 			return true, fmt.Errorf("open the newest backup: %w", err)

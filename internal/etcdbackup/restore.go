@@ -71,16 +71,20 @@ func restoreSnapshot(reportOnCrash func(report)) report {
 	if err != nil {
 		return report{Failure: err.Error()}
 	}
+
 	database := backend.NewDefaultBackend(zap.NewNop(), datadir.ToBackendFileName(dataDir), backend.WithMmapSize(0))
 	store := mvcc.NewStore(zap.NewNop(), database, &lease.FakeLessor{}, mvcc.StoreConfig{})
 	all, err := store.Range(context.Background(), []byte{}, []byte{}, mvcc.RangeOptions{CountOnly: true})
 	if err != nil {
 		return report{Failure: "count the keys: " + err.Error()}
 	}
+
 	// The revision is higher than that of the last key if that key was deleted and compacted.
 	if all.Count != status.TotalKey || all.Rev < status.Revision {
-		return report{Corrupt: fmt.Sprintf("the snapshot has %d keys at revision %d, but restores %d keys at revision %d", status.TotalKey, status.Revision, all.Count, all.Rev)}
+		return report{Corrupt: fmt.Sprintf("the snapshot has %d keys at revision %d, but restores %d keys at revision %d",
+			status.TotalKey, status.Revision, all.Count, all.Rev)}
 	}
+
 	sample, err := sampleKeys(store)
 	if err != nil {
 		return report{Failure: "sample the keys: " + err.Error()}
@@ -110,6 +114,7 @@ func checkBuckets() error {
 		return err
 	}
 	defer db.Close()
+
 	return db.View(func(tx *bolt.Tx) error {
 		if tx.Bucket(schema.Key.Name()) == nil || tx.Bucket(schema.Meta.Name()) == nil {
 			return errors.New("a bucket is missing")

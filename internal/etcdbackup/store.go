@@ -50,10 +50,12 @@ func (s Store) List(ctx context.Context) ([]Backup, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	byKey := map[string]kopsstore.Object{}
 	for _, o := range objects {
 		byKey[o.Key] = o
 	}
+
 	var backups []Backup
 	for _, meta := range objects {
 		name, isMeta := strings.CutSuffix(meta.Key, "/"+metaObject)
@@ -61,9 +63,11 @@ func (s Store) List(ctx context.Context) ([]Backup, error) {
 		if !isMeta || err != nil || strings.Contains(name, "/") {
 			continue
 		}
+
 		data := byKey[name+"/"+dataObject]
 		backups = append(backups, Backup{Name: name, Time: taken, Size: data.Size, Version: meta.Digest + "/" + data.Digest})
 	}
+
 	slices.SortFunc(backups, func(a, b Backup) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Name, b.Name)) })
 	return backups, nil
 }

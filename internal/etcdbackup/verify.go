@@ -62,12 +62,14 @@ func (s Store) VerifyAndSample(ctx context.Context, name string) (Result, keysam
 	if name != path.Base(name) || name == "." || name == ".." {
 		return Result{}, nil, fmt.Errorf("%q is not the name of a backup", name)
 	}
+
 	select {
 	case verifySemaphore <- struct{}{}:
 		defer func() { <-verifySemaphore }()
 	case <-ctx.Done():
 		return Result{}, nil, fmt.Errorf("wait for another verification: %w", ctx.Err())
 	}
+
 	result, err := s.downloadAndRestore(ctx, name)
 	if corrupt, is := errors.AsType[*CorruptError](err); is {
 		corrupt.Name = name
@@ -89,17 +91,21 @@ func (s Store) downloadAndRestore(ctx context.Context, name string) (_ sampledRe
 	if err != nil {
 		return sampledResult{}, err
 	}
+
 	RemoveLeftovers()
 	dir, err := os.MkdirTemp("", scratchPrefix)
 	if err != nil {
 		return sampledResult{}, fmt.Errorf("create a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
+	// The lock keeps RemoveLeftovers in another process from removing the directory.
 	unlock, err := durable.Lock(dir)
 	if err != nil {
 		return sampledResult{}, err
 	}
 	defer unlock()
+
 	size, err := s.downloadSnapshot(ctx, name, filepath.Join(dir, snapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		// etcd-manager may have just pruned the backup.
@@ -110,6 +116,7 @@ func (s Store) downloadAndRestore(ctx context.Context, name string) (_ sampledRe
 	if err != nil {
 		return sampledResult{}, err
 	}
+
 	result, err := restoreInSandbox(ctx, dir, size)
 	result.EtcdVersion = version
 	result.DatabaseSize = size
@@ -137,10 +144,12 @@ func (s Store) readEtcdVersion(ctx context.Context, name string) (string, error)
 		return "", err
 	}
 	defer body.Close()
+
 	text, err := io.ReadAll(io.LimitReader(body, kopsstore.MaxObject))
 	if err != nil {
 		return "", err
 	}
+
 	var meta struct {
 		EtcdVersion string `json:"etcdVersion"`
 	}
@@ -171,11 +180,13 @@ func (s Store) downloadSnapshot(ctx context.Context, name, destination string) (
 		return 0, err
 	}
 	defer body.Close()
+
 	file, err := os.OpenFile(destination, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return 0, err
 	}
 	defer file.Close()
+
 	source := &errorReader{Reader: body}
 	unpacked := &errorReader{}
 	var size int64
@@ -183,6 +194,8 @@ func (s Store) downloadSnapshot(ctx context.Context, name, destination string) (
 	if unpacked.err == nil {
 		size, err = io.Copy(file, io.LimitReader(unpacked, MaxSize+1))
 	}
+
+	// A failed download also fails the decompression, so it is ruled out before the backup is called corrupt.
 	switch {
 	case source.err != nil:
 		return 0, fmt.Errorf("download: %w", source.err)
@@ -204,6 +217,7 @@ func checkDigest(file *os.File, size int64) error {
 	if size <= 0 || size%512 != 0 {
 		return &CorruptError{Reason: "the snapshot has no SHA-256 at its end: it is truncated, or not a snapshot of etcd"}
 	}
+
 	hash := sha256.New()
 	want := make([]byte, sha256.Size)
 	if _, err := io.Copy(hash, io.NewSectionReader(file, 0, size)); err != nil {
@@ -212,6 +226,7 @@ func checkDigest(file *os.File, size int64) error {
 	if _, err := file.ReadAt(want, size); err != nil {
 		return err
 	}
+
 	if !bytes.Equal(hash.Sum(nil), want) {
 		return &CorruptError{Reason: "the snapshot does not match its SHA-256"}
 	}
@@ -225,6 +240,7 @@ func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResul
 	if err != nil {
 		return sampledResult{}, err
 	}
+
 	const memory = 1 << 30
 	out, err := sandbox.Run(ctx, sandbox.Command{
 		Path: self,
@@ -244,6 +260,7 @@ func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResul
 	if err != nil {
 		return sampledResult{}, fmt.Errorf("restore into a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
 	}
+
 	var last report
 	for reports := json.NewDecoder(bytes.NewReader(out.Stdout)); reports.More(); {
 		last = report{}
@@ -251,6 +268,7 @@ func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResul
 			return sampledResult{}, errors.New("the restore process wrote an unreadable report")
 		}
 	}
+
 	switch {
 	case last.Corrupt != "":
 		return sampledResult{}, &CorruptError{Reason: last.Corrupt}
