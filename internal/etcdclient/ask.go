@@ -64,6 +64,7 @@ type session struct {
 // connect dials all members that have an address, concurrently. The caller must close the session.
 func (p Prober) connect(ctx context.Context, c Cluster) *session {
 	s := &session{cluster: c, prober: p, clients: map[string]*clientv3.Client{}, connectErrors: map[string]error{}}
+
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, m := range c.Members {
@@ -72,6 +73,7 @@ func (p Prober) connect(ctx context.Context, c Cluster) *session {
 		}
 		wg.Go(func() {
 			conn, err := p.dialMember(ctx, c, m)
+
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -86,6 +88,7 @@ func (p Prober) connect(ctx context.Context, c Cluster) *session {
 		})
 	}
 	wg.Wait()
+
 	if len(s.clients) == 0 && p.Forward == nil {
 		s.addRouteHint()
 	}
@@ -111,13 +114,23 @@ func (p Prober) newClient(m Member, conn net.Conn) (_ *clientv3.Client, err erro
 		Endpoints:       []string{"http://" + m.Address.String()}, // the connection has its TLS already
 		Logger:          zap.NewNop(),                             // errors are returned instead
 		MaxUnaryRetries: 1,                                        // counts attempts, so this means no retry
-		DialOptions:     []grpc.DialOption{grpc.WithChainUnaryInterceptor(fence.interceptor(p.Guard), failFast), grpc.WithContextDialer(singleUseDialer(fence))},
+		DialOptions: []grpc.DialOption{
+			grpc.WithChainUnaryInterceptor(fence.interceptor(p.Guard), failFast),
+			grpc.WithContextDialer(singleUseDialer(fence)),
+		},
 	})
 }
 
 // failFast turns off gRPC's wait-for-ready, which the etcd client turns on. A call to a member that refuses the connection then
 // fails at once with the real error, instead of timing out.
-func failFast(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+func failFast(
+	ctx context.Context,
+	method string,
+	req, reply any,
+	cc *grpc.ClientConn,
+	invoke grpc.UnaryInvoker,
+	opts ...grpc.CallOption,
+) error {
 	return invoke(ctx, method, req, reply, cc, append(opts, grpc.WaitForReady(false))...)
 }
 
@@ -137,46 +150,51 @@ func (s *session) probeAll(ctx context.Context) round {
 	for name, err := range s.connectErrors {
 		answers[name] = memberStatus{err: err}
 	}
+
 	var wg sync.WaitGroup
-	for name, c := range s.clients {
+	for name, client := range s.clients {
 		wg.Go(func() {
-			a := s.probeMember(ctx, name, c)
+			answer := s.probeMember(ctx, name, client)
 			mu.Lock()
 			defer mu.Unlock()
-			answers[name] = a
+			answers[name] = answer
 		})
 	}
 	wg.Wait()
+
 	answers.normalizeNames(s.cluster)
 	return answers
 }
 
 // probeMember reads the status of a member. If that fails because the member requires TLS and the prober has no certificate, the
 // error is errNoKey.
-func (s *session) probeMember(ctx context.Context, name string, c *clientv3.Client) (a memberStatus) {
-	defer condition.Recover(&a.err)
-	if a = s.readMemberStatus(ctx, c); a.err != nil && s.prober.TLS == nil && s.prober.requiresTLS(ctx, s.cluster.findMember(name)) {
-		a.err = errNoKey
+func (s *session) probeMember(ctx context.Context, name string, client *clientv3.Client) (answer memberStatus) {
+	defer condition.Recover(&answer.err)
+	if answer = s.readMemberStatus(ctx, client); answer.err != nil && s.prober.TLS == nil && s.prober.requiresTLS(ctx, s.cluster.findMember(name)) {
+		answer.err = errNoKey
 	}
-	return a
+	return answer
 }
 
 // readMemberStatus requests the linearizable member list and then the member's status. The order matters: a removed member fails
 // the first request, whereas etcd panics if it is asked for the status of a removed member that has not stopped yet. A learner
 // cannot serve the member list, and is only asked for its status.
-func (s *session) readMemberStatus(ctx context.Context, c *clientv3.Client) memberStatus {
+func (s *session) readMemberStatus(ctx context.Context, client *clientv3.Client) memberStatus {
 	ctx, cancel := context.WithTimeout(ctx, s.prober.requestTimeout())
 	defer cancel()
-	list, err := c.MemberList(ctx)
+
+	list, err := client.MemberList(ctx)
 	if err != nil && !errors.Is(err, rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)) {
 		return memberStatus{err: err}
 	}
+
 	// The client's own Status would open another connection.
-	status, err := etcdserverpb.NewMaintenanceClient(c.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
+	status, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
 	if err != nil {
 		return memberStatus{err: err}
 	}
-	a := memberStatus{
+
+	answer := memberStatus{
 		id:       status.Header.GetMemberId(),
 		cluster:  status.Header.GetClusterId(),
 		leader:   status.Leader,
@@ -187,20 +205,21 @@ func (s *session) readMemberStatus(ctx context.Context, c *clientv3.Client) memb
 		size:     Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota},
 		revision: status.Header.GetRevision(),
 	}
-	if a.learner || list == nil {
-		a.learner = true // it may have been promoted between the two requests; the next round shows that
-		return a
+	if answer.learner || list == nil {
+		answer.learner = true // it may have been promoted between the two requests; the next round shows that
+		return answer
 	}
+
 	for _, m := range list.Members {
-		a.members = append(a.members, memberEntry{
+		answer.members = append(answer.members, memberEntry{
 			id:      m.GetID(),
 			name:    m.GetName(),
 			peer:    cmp.Or(m.GetPeerURLs()...),
 			learner: m.GetIsLearner(),
 		})
 	}
-	slices.SortFunc(a.members, func(x, y memberEntry) int { return cmp.Compare(x.id, y.id) })
-	return a
+	slices.SortFunc(answer.members, func(x, y memberEntry) int { return cmp.Compare(x.id, y.id) })
+	return answer
 }
 
 // readAlarms lists the alarms from the first voter that answers. The request goes through raft, so an answer also proves that a
@@ -223,10 +242,12 @@ func (s *session) readAlarms(ctx context.Context, r round) alarms {
 func (s *session) listAlarms(ctx context.Context, c *clientv3.Client) (alarms, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.prober.requestTimeout())
 	defer cancel()
+
 	resp, err := c.AlarmList(ctx)
 	if err != nil {
 		return alarms{}, err
 	}
+
 	raised := alarms{byMember: map[uint64]string{}}
 	for _, a := range resp.Alarms {
 		switch a.GetAlarm() {

@@ -27,7 +27,14 @@ var readOnlyMethods = map[string]bool{
 }
 
 // intercept is a gRPC interceptor that checks the guard before each call that changes something, including retries.
-func (g Guard) intercept(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+func (g Guard) intercept(
+	ctx context.Context,
+	method string,
+	req, reply any,
+	cc *grpc.ClientConn,
+	invoke grpc.UnaryInvoker,
+	opts ...grpc.CallOption,
+) error {
 	if !isReadOnlyCall(method, req) {
 		if g == nil {
 			return errReadOnly
@@ -65,7 +72,14 @@ func (f *fencedConn) Write(b []byte) (int, error) {
 // interceptor returns [Guard.intercept] for this connection. From the first call that changes something, it also makes every
 // network write check the guard.
 func (f *fencedConn) interceptor(g Guard) grpc.UnaryClientInterceptor {
-	return func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	return func(
+		ctx context.Context,
+		method string,
+		req, reply any,
+		cc *grpc.ClientConn,
+		invoke grpc.UnaryInvoker,
+		opts ...grpc.CallOption,
+	) error {
 		if g != nil && !isReadOnlyCall(method, req) {
 			f.check.Store(new(func() error { return g(ctx, path.Base(method)) }))
 		}

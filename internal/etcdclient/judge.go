@@ -17,48 +17,52 @@ const maxLag = 100
 
 // buildReport derives the health of each member from two rounds of probes, in each of which every member was asked for its
 // status. It trusts only what a majority of the voters agrees on.
-func buildReport(c Cluster, first, second round, raised alarms) Report {
+func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 	before := findConsensus(first)
 	after := findConsensus(second)
-	t := evaluation{before: before, after: after, first: first, second: second, alarms: raised}
-	t.instability = describeInstability(before, after, raised)
-	r := Report{
-		EtcdCluster:  topology.EtcdCluster{Name: c.Name},
+	eval := evaluation{before: before, after: after, first: first, second: second, alarms: raised}
+	eval.instability = describeInstability(before, after, raised)
+
+	report := Report{
+		EtcdCluster:  topology.EtcdCluster{Name: cluster.Name},
 		Reasons:      map[string]string{},
 		Unresponsive: map[string]bool{},
 		Sizes:        map[string]Size{},
 		RaftLag:      map[string]uint64{},
 	}
-	r.NoSpace = raised.noSpace
-	r.ClusterID = cmp.Or(after.cluster, before.cluster)
-	r.Leaderless = first.isLeaderless() && second.isLeaderless()
-	if t.instability == "" {
-		r.Leader = after.memberName(after.leader)
-		r.Listed = after.memberNames()
-		r.Corrupt = after.corruptMembers(raised)
-		r.OrphanedAlarm = len(after.orphanedAlarmIDs(raised)) > 0
+	report.NoSpace = raised.noSpace
+	report.ClusterID = cmp.Or(after.cluster, before.cluster)
+	report.Leaderless = first.isLeaderless() && second.isLeaderless()
+	if eval.instability == "" {
+		report.Leader = after.memberName(after.leader)
+		report.Listed = after.memberNames()
+		report.Corrupt = after.corruptMembers(raised)
+		report.OrphanedAlarm = len(after.orphanedAlarmIDs(raised)) > 0
 	}
-	for _, m := range c.Members {
-		verdict, reason := t.memberHealth(m)
+
+	for _, member := range cluster.Members {
+		verdict, reason := eval.memberHealth(member)
 		if reason != "" {
-			r.Reasons[m.Name] = reason
+			report.Reasons[member.Name] = reason
 		}
-		if m.Address.IsValid() && t.describeSilence(m) != "" {
-			r.Unresponsive[m.Name] = true
+		if member.Address.IsValid() && eval.describeSilence(member) != "" {
+			report.Unresponsive[member.Name] = true
 		}
-		if a, answered := second[m.Name]; answered && a.err == nil {
-			r.Sizes[m.Name] = a.size
-			r.RaftLag[m.Name] = after.index - min(a.applied, after.index)
-			r.Revision = max(r.Revision, a.revision)
-			r.Versions = slices.Compact(slices.Sorted(slices.Values(append(r.Versions, a.version))))
+
+		if answer, answered := second[member.Name]; answered && answer.err == nil {
+			report.Sizes[member.Name] = answer.size
+			report.RaftLag[member.Name] = after.index - min(answer.applied, after.index)
+			report.Revision = max(report.Revision, answer.revision)
+			report.Versions = slices.Compact(slices.Sorted(slices.Values(append(report.Versions, answer.version))))
 		}
-		r.Members = append(r.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: verdict, Learner: after.isLearner(m.Name)})
+		report.Members = append(report.Members, topology.EtcdMember{Name: member.Name, Zone: member.Zone, Health: verdict, Learner: after.isLearner(member.Name)})
 	}
-	for _, l := range after.unexpectedMembers(c) {
-		r.Reasons[l.name] = "etcd lists it as a member, and the cluster's manifest does not"
-		r.Members = append(r.Members, topology.EtcdMember{Name: l.name, Learner: l.learner})
+
+	for _, entry := range after.unexpectedMembers(cluster) {
+		report.Reasons[entry.name] = "etcd lists it as a member, and the cluster's manifest does not"
+		report.Members = append(report.Members, topology.EtcdMember{Name: entry.name, Learner: entry.learner})
 	}
-	return r
+	return report
 }
 
 // isLeaderless reports that some member has answered, and that none of those has a leader.
@@ -83,39 +87,41 @@ type consensus struct {
 
 // findConsensus returns what a majority of the voters agrees on, measured against the member list that they report. If two
 // different majorities exist, the members have split into two clusters, and it returns the zero consensus.
-func findConsensus(r round) consensus {
+func findConsensus(answers round) consensus {
 	var found consensus
-	for _, a := range r {
-		if a.err != nil || a.learner || a.leader == 0 {
+	for _, answer := range answers {
+		if answer.err != nil || answer.learner || answer.leader == 0 {
 			continue
 		}
-		v := consensus{cluster: a.cluster, leader: a.leader, members: a.members}
-		if !v.hasMajority(r) {
+
+		candidate := consensus{cluster: answer.cluster, leader: answer.leader, members: answer.members}
+		if !candidate.hasMajority(answers) {
 			continue
 		}
-		if !found.isZero() && !found.equal(v) {
+		if !found.isZero() && !found.equal(candidate) {
 			return consensus{}
 		}
-		found = v
+		found = candidate
 	}
-	for _, a := range r {
-		if !found.isZero() && found.isSharedBy(a) {
-			found.index = max(found.index, a.index)
+
+	for _, answer := range answers {
+		if !found.isZero() && found.isSharedBy(answer) {
+			found.index = max(found.index, answer.index)
 		}
 	}
 	return found
 }
 
 // hasMajority reports whether a majority of the voters in v's member list agrees with v.
-func (v consensus) hasMajority(r round) bool {
+func (v consensus) hasMajority(answers round) bool {
 	voters := 0
 	sharing := 0
-	for _, l := range v.members {
-		if l.learner {
+	for _, entry := range v.members {
+		if entry.learner {
 			continue
 		}
 		voters++
-		if a, ok := findStatusByID(r, l.id); ok && v.isSharedBy(a) {
+		if answer, ok := findStatusByID(answers, entry.id); ok && v.isSharedBy(answer) {
 			sharing++
 		}
 	}
@@ -208,6 +214,7 @@ type evaluation struct {
 func (t evaluation) memberHealth(m Member) (topology.MemberHealth, string) {
 	reason := cmp.Or(t.describeSilence(m), t.describeFault(m))
 	_, panicked := errors.AsType[*condition.FailureError](errors.Join(t.first[m.Name].err, t.second[m.Name].err))
+
 	switch {
 	case !m.Address.IsValid():
 		return topology.MemberUnhealthy, "it has no running instance"
@@ -255,16 +262,17 @@ func (t evaluation) describeFault(m Member) string {
 	if t.instability != "" {
 		return ""
 	}
+
 	first := t.first[m.Name]
 	second := t.second[m.Name]
-	l, known := t.after.findMember(m.Name)
+	entry, known := t.after.findMember(m.Name)
 	switch {
-	case !known || first.id != l.id || second.id != l.id:
+	case !known || first.id != entry.id || second.id != entry.id:
 		return "etcd does not list it as a member that has started"
 	case !t.before.isSharedBy(first) || !t.after.isSharedBy(second):
 		return "it does not agree with the majority on leader and member list"
-	case t.alarms.byMember[l.id] != "":
-		return "it has raised the alarm " + t.alarms.byMember[l.id]
+	case t.alarms.byMember[entry.id] != "":
+		return "it has raised the alarm " + t.alarms.byMember[entry.id]
 	case second.applied+maxLag < t.after.index:
 		return fmt.Sprintf("it is %d log entries behind", t.after.index-second.applied)
 	case second.applied < t.before.index:

@@ -66,11 +66,13 @@ const commitsUntilFree = 6
 func (p Prober) Compact(ctx context.Context, c Cluster, revision int64) (compacted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
+
 	s := p.connect(ctx, c)
 	defer s.close()
 	for name, err := range s.connectErrors {
 		return false, fmt.Errorf("member %s: %w", name, err)
 	}
+
 	// A physical compaction waits only on the member that gets the request, and commits there even if there is nothing to
 	// compact.
 	for _, name := range slices.Repeat(slices.Sorted(maps.Keys(s.clients)), commitsUntilFree) {
@@ -87,6 +89,7 @@ func (p Prober) Compact(ctx context.Context, c Cluster, revision int64) (compact
 func (p Prober) Defragment(ctx context.Context, c Cluster, member string) error {
 	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
+
 	c.Members = []Member{c.findMember(member)}
 	s := p.connect(ctx, c)
 	defer s.close()
@@ -94,6 +97,7 @@ func (p Prober) Defragment(ctx context.Context, c Cluster, member string) error 
 	if !reached {
 		return cmp.Or(s.connectErrors[member], errors.New("it has no running instance"))
 	}
+
 	// The client's own Defragment would open another connection.
 	if _, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Defragment(ctx, &etcdserverpb.DefragmentRequest{}); err != nil {
 		return errors.New(trimGRPCError(err))
@@ -105,8 +109,10 @@ func (p Prober) Defragment(ctx context.Context, c Cluster, member string) error 
 func (p Prober) Disarm(ctx context.Context, c Cluster, ids []uint64) error {
 	s := p.connect(ctx, c)
 	defer s.close()
+
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(len(ids)+1)*p.requestTimeout())
 	defer cancel()
+
 	lastErr := errors.New("no member can be reached")
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
 		if lastErr = disarmNoSpace(ctx, s.clients[name], ids); lastErr == nil {
@@ -157,15 +163,21 @@ func (s *session) scrapeQuotas(ctx context.Context, r round) map[string]int64 {
 func (p Prober) scrapeQuota(ctx context.Context, c Cluster, m Member) int64 {
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
+
 	p.protocol = "http/1.1"
 	conn, err := p.dialMember(ctx, c, m)
 	if err != nil {
 		return 0
 	}
 	defer conn.Close()
+
 	dial := singleUseDialer(conn)
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) }}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.Address.String()+"/metrics", nil) // the connection has its TLS already
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) },
+	}
+	// The scheme is http, because the connection has its TLS already.
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.Address.String()+"/metrics", nil)
 	if err != nil {
 		return 0
 	}
@@ -174,6 +186,7 @@ func (p Prober) scrapeQuota(ctx context.Context, c Cluster, m Member) int64 {
 		return 0
 	}
 	defer response.Body.Close()
+
 	for lines := bufio.NewScanner(io.LimitReader(response.Body, 8<<20)); lines.Scan(); {
 		if value, found := strings.CutPrefix(lines.Text(), "etcd_server_quota_backend_bytes "); found {
 			quota, _ := strconv.ParseFloat(value, 64)

@@ -12,7 +12,8 @@ import (
 // it cannot tell whose data is wrong.
 func (v consensus) orphanedAlarmIDs(raised alarms) (ids []uint64) {
 	for id, alarm := range raised.byMember {
-		if id != 0 && alarm == etcdserverpb.AlarmType_CORRUPT.String() && !slices.ContainsFunc(v.members, func(l memberEntry) bool { return l.id == id }) {
+		if id != 0 && alarm == etcdserverpb.AlarmType_CORRUPT.String() &&
+			!slices.ContainsFunc(v.members, func(l memberEntry) bool { return l.id == id }) {
 			ids = append(ids, id)
 		}
 	}
@@ -23,12 +24,14 @@ func (v consensus) orphanedAlarmIDs(raised alarms) (ids []uint64) {
 func (p Prober) DisarmOrphanedAlarms(ctx context.Context, c Cluster) error {
 	s := p.connect(ctx, c)
 	defer s.close()
+
 	raised := s.readAlarms(ctx, s.probeAll(ctx))
 	current := findConsensus(s.probeAll(ctx)) // after the alarms, so that it has every member that could have raised one
 	leader, reachable := s.clients[current.memberName(current.leader)]
 	if current.isZero() || !reachable {
 		return errors.New("no majority agrees on a leader that can be reached")
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
 	for _, id := range current.orphanedAlarmIDs(raised) {

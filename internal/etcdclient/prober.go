@@ -74,6 +74,7 @@ type Member struct {
 // health.
 type Report struct {
 	topology.EtcdCluster
+
 	// ClusterID is etcd's; 0 unless a majority agreed on a leader in one of the two rounds.
 	ClusterID uint64
 	// Leaderless is set if a member has answered in both rounds, and had no leader in either.
@@ -87,6 +88,7 @@ type Report struct {
 	// without a name appears as its hexadecimal ID. A desired member that is not listed counts in Members as a voter that is
 	// down.
 	Listed []string
+
 	// Corrupt names the members that have raised etcd's alarm CORRUPT: their data differs from the others'.
 	Corrupt []string
 	// OrphanedAlarm reports that a member which has been removed left the alarm CORRUPT behind.
@@ -94,6 +96,7 @@ type Report struct {
 	// NoSpace are the ids of the members that have raised the alarm NOSPACE, which may have left since. While there is one, all
 	// members reject writes.
 	NoSpace []uint64
+
 	// Revision is the newest that a member has applied.
 	Revision int64
 	Sizes    map[string]Size // by member, of those that answered
@@ -136,15 +139,19 @@ func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
 // observeCluster runs both rounds of probes for one cluster. It only returns an error if it recovered from a panic.
 func (p Prober) observeCluster(ctx context.Context, c Cluster) (_ Report, panicErr error) {
 	defer condition.Recover(&panicErr)
+
 	s := p.connect(ctx, c)
 	defer s.close()
+
 	first := s.probeAll(ctx)
+	// The pause starts first, so that the time for reading the quotas counts towards it.
 	pause := time.After(cmp.Or(p.ProbeInterval, time.Second))
 	quotas := s.scrapeQuotas(ctx, first)
 	select {
 	case <-pause:
 	case <-ctx.Done():
 	}
+
 	second := s.probeAll(ctx)
 	for name, a := range second {
 		a.size.Quota = cmp.Or(a.size.Quota, quotas[name])
@@ -153,6 +160,7 @@ func (p Prober) observeCluster(ctx context.Context, c Cluster) (_ Report, panicE
 		}
 		second[name] = a
 	}
+
 	alarms := s.readAlarms(ctx, second)
 	return buildReport(c, first, second, alarms), nil
 }

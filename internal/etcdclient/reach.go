@@ -40,6 +40,7 @@ func (p Prober) routesTo(c Cluster, m Member) []route {
 	if p.Forward == nil {
 		return []route{direct}
 	}
+
 	forward := func(ctx context.Context, port uint16) (net.Conn, error) {
 		return p.Forward(ctx, c.Name, m.Instance, port)
 	}
@@ -60,6 +61,7 @@ func (p Prober) directRoute(m Member) route {
 // dialMember connects to a member over the first route that reaches its instance. The error lists every route that was tried.
 func (p Prober) dialMember(ctx context.Context, c Cluster, m Member) (_ net.Conn, err error) {
 	defer condition.Recover(&err)
+
 	var tried []string
 	for _, r := range p.routesTo(c, m) {
 		conn, err := p.dialRoute(ctx, r, m.Address.Port())
@@ -88,6 +90,7 @@ func (p Prober) explainRefusal(ctx context.Context, c Cluster, r route, refusal 
 	if port == 0 {
 		return refusal
 	}
+
 	conn, err := p.dialRoute(ctx, r, port)
 	if err != nil {
 		return refusal
@@ -102,10 +105,12 @@ func (p Prober) requestTimeout() time.Duration { return cmp.Or(p.Timeout, 2*time
 func (p Prober) dialRoute(ctx context.Context, r route, port uint16) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
+
 	conn, err := r.dial(ctx, port)
 	if err != nil || p.TLS == nil {
 		return conn, err
 	}
+
 	config := p.TLS.Clone()
 	config.ServerName = r.server
 	config.NextProtos = []string{cmp.Or(p.protocol, "h2")}

@@ -27,6 +27,7 @@ type Restored struct {
 func (p Prober) FinishRestore(ctx context.Context, main Cluster, sample keysample.Sample) (r Restored, err error) {
 	s := p.connect(ctx, main)
 	defer s.close()
+
 	err = errors.New("no member can be reached")
 	for _, client := range s.clients {
 		if r.Mismatches, err = p.countMismatches(ctx, client, sample); err != nil {
@@ -43,6 +44,7 @@ func (p Prober) FinishRestore(ctx context.Context, main Cluster, sample keysampl
 func (p Prober) countMismatches(ctx context.Context, client *clientv3.Client, sample keysample.Sample) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*p.requestTimeout())
 	defer cancel()
+
 	var found []keysample.Key
 	for _, r := range keysample.Ranges {
 		list, err := client.Get(ctx, r.From, clientv3.WithRange(r.To))
@@ -60,15 +62,20 @@ func (p Prober) countMismatches(ctx context.Context, client *clientv3.Client, sa
 func (p Prober) removeStaleLeases(ctx context.Context, client *clientv3.Client) (revision int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*p.requestTimeout())
 	defer cancel()
+
 	for _, prefix := range apiServerLeases {
 		list, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
 		if err != nil {
 			return 0, fmt.Errorf("list %s: %w", prefix, err)
 		}
 		revision = list.Header.Revision
+
 		for _, kv := range list.Kvs {
 			key := string(kv.Key)
-			done, err := client.Txn(ctx).If(clientv3.Compare(clientv3.LeaseValue(key), "=", clientv3.NoLease)).Then(clientv3.OpDelete(key)).Commit()
+			done, err := client.Txn(ctx).
+				If(clientv3.Compare(clientv3.LeaseValue(key), "=", clientv3.NoLease)).
+				Then(clientv3.OpDelete(key)).
+				Commit()
 			if err != nil {
 				return 0, fmt.Errorf("delete %s: %w", key, err)
 			}

@@ -19,6 +19,7 @@ var errNoTransferee = errors.New("no other voter agrees with the majority and ha
 func (p Prober) TransferLeadership(ctx context.Context, c Cluster, member string, attempt int) error {
 	s := p.connect(ctx, c)
 	defer s.close()
+
 	answers := s.probeAll(ctx)
 	current := findConsensus(answers)
 	if current.isZero() {
@@ -27,6 +28,7 @@ func (p Prober) TransferLeadership(ctx context.Context, c Cluster, member string
 	if current.memberName(current.leader) != member {
 		return nil
 	}
+
 	candidates := findTransferees(c, member, current, answers)
 	if len(candidates) == 0 {
 		return errNoTransferee
@@ -35,6 +37,7 @@ func (p Prober) TransferLeadership(ctx context.Context, c Cluster, member string
 	if !reachable {
 		return fmt.Errorf("member %s leads and has no address", member)
 	}
+
 	to := candidates[attempt%len(candidates)]
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
