@@ -82,6 +82,7 @@ func parseAuthority(data []byte, purpose Purpose) (Authority, error) {
 	if err != nil {
 		return Authority{}, err
 	}
+
 	a := Authority{purpose: purpose}
 	if a.trusted, a.certificate, err = k.trustedCertificates(); err != nil {
 		return Authority{}, err
@@ -89,6 +90,7 @@ func parseAuthority(data []byte, purpose Purpose) (Authority, error) {
 	if a.certificate == nil {
 		return Authority{}, errors.New("it has no certificate under its primaryId")
 	}
+
 	if a.key, err = k.primarySigner(); err != nil {
 		return Authority{}, err
 	}
@@ -104,6 +106,7 @@ func (a Authority) issueClientCertificate(now time.Time) (tls.Certificate, error
 	if err != nil {
 		return tls.Certificate{}, err
 	}
+
 	template := &x509.Certificate{
 		Subject:     a.purpose.subject,
 		NotBefore:   now.Add(-5 * time.Minute), // allow for clock skew
@@ -131,6 +134,7 @@ type certificateCache struct {
 func (c *certificateCache) currentCertificate(now time.Time) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if age := now.Sub(c.issued); c.cached == nil || age < 0 || age > c.purpose.lifetime/2 {
 		fresh, err := c.issueClientCertificate(now)
 		if err != nil {
@@ -153,6 +157,7 @@ func ClientTLSConfig(now func() time.Time, authorities ...Authority) *tls.Config
 			roots.AddCert(c)
 		}
 	}
+
 	return &tls.Config{
 		RootCAs:    roots,
 		MinVersion: tls.VersionTLS12,
@@ -179,6 +184,7 @@ func (a Authority) PEMSource(now func() time.Time) func() (trusted, certificate,
 		if err != nil {
 			return nil, nil, nil, err
 		}
+
 		der, err := x509.MarshalPKCS8PrivateKey(client.PrivateKey)
 		for _, c := range a.trusted {
 			trusted = append(trusted, encodePEM("CERTIFICATE", c.Raw)...)

@@ -27,6 +27,7 @@ func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string,
 	if !isYAMLMapping || (name == "dockerconfig" && !json.Valid(data)) {
 		return errors.New("it must be a YAML document with fields, or JSON for dockerconfig")
 	}
+
 	document, err := json.Marshal(struct{ Data []byte }{data})
 	if err == nil && "secrets/"+name == topology.CiliumPassword {
 		_, err = CiliumIPsecYAML(string(document))
@@ -34,10 +35,12 @@ func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string,
 	if err != nil {
 		return err
 	}
+
 	folder, err := stores.OpenUnrestricted(ctx, url)
 	if err != nil {
 		return err
 	}
+
 	etag := ""
 	if replace {
 		etag = kopsstore.AnyETag
@@ -52,7 +55,12 @@ func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string,
 //
 // Writes are conditional on the ETag, so edit's checks hold for what is written. If another writer has changed a keyset
 // meanwhile, Rotate leaves that keyset alone and stops with an error.
-func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, edit func(map[string]string) (map[string]string, error)) (written []string, err error) {
+func Rotate(
+	ctx context.Context,
+	stores *kopsstore.Buckets,
+	url, only string,
+	edit func(map[string]string) (map[string]string, error),
+) (written []string, err error) {
 	folder, err := stores.OpenUnrestricted(ctx, url)
 	if err != nil {
 		return nil, err
@@ -61,6 +69,7 @@ func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, ed
 	if err != nil {
 		return nil, err
 	}
+
 	keysets := map[string]string{}
 	etags := map[string]string{}
 	for _, o := range objects {
@@ -70,6 +79,7 @@ func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, ed
 		if !isRotatable || !isSelected {
 			continue
 		}
+
 		data, etag, err := folder.Get(ctx, o.Key)
 		if err != nil {
 			return nil, err
@@ -80,9 +90,11 @@ func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, ed
 	if len(keysets) == 0 {
 		return nil, fmt.Errorf("%sprivate has no such keyset; those of certificate authorities and service-account can be rotated", url)
 	}
+
 	if keysets, err = edit(keysets); err != nil {
 		return nil, err
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(keysets)) {
 		if _, err = folder.Put(ctx, "private/"+name+"/keyset.yaml", []byte(keysets[name]), etags[name]); errors.Is(err, fs.ErrExist) {
 			return written, fmt.Errorf("another writer changed the keyset %s meanwhile; run the command again", name)

@@ -58,6 +58,7 @@ func StripPrivateKeys(document string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	for i := range k.Spec.Keys {
 		k.Spec.Keys[i].Private = ""
 	}
@@ -91,6 +92,7 @@ func CiliumIPsecYAML(document string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	var keys map[string]map[string]any
 	if kopsyaml.Unmarshal(append([]byte("stringData:\n  "), data...), &keys) != nil || len(keys) != 1 {
 		return "", errors.New("it is not of the form keys: KEY; write one that is: quorate secret ciliumpassword --from FILE --force")
@@ -112,6 +114,7 @@ func (k keyset) trustedCertificates() (all []*x509.Certificate, primary *x509.Ce
 		if pair.Distrusted != "" || pair.Public == "" {
 			continue
 		}
+
 		pemData, err := base64.StdEncoding.DecodeString(pair.Public)
 		if err != nil {
 			return nil, nil, fmt.Errorf("certificate %s: it is not base64", pair.ID)
@@ -120,6 +123,7 @@ func (k keyset) trustedCertificates() (all []*x509.Certificate, primary *x509.Ce
 		if err != nil {
 			return nil, nil, fmt.Errorf("certificate %s: %w", pair.ID, err)
 		}
+
 		all = append(all, parsed[0])
 		if pair.ID == k.Spec.PrimaryID {
 			primary = parsed[0]
@@ -134,6 +138,7 @@ func (k keyset) primarySigner() (crypto.Signer, error) {
 		if pair.ID != k.Spec.PrimaryID || pair.Private == "" {
 			continue
 		}
+
 		pemData, err := base64.StdEncoding.DecodeString(pair.Private)
 		if err != nil {
 			return nil, fmt.Errorf("private key %s: it is not base64", pair.ID)
@@ -159,6 +164,7 @@ func ReadCACertificates(ctx context.Context, s kopsstore.Store) ([]*x509.Certifi
 	if len(files) == 0 {
 		return nil, errors.New("the state store has nothing below " + folder)
 	}
+
 	data, err := s.Read(ctx, files[0])
 	if err != nil {
 		return nil, err
@@ -169,6 +175,7 @@ func ReadCACertificates(ctx context.Context, s kopsstore.Store) ([]*x509.Certifi
 	if err := yaml.Unmarshal(data, &config); err != nil {
 		return nil, fmt.Errorf("read %s: %w", files[0], err)
 	}
+
 	all, err := cert.ParseCertsPEM([]byte(config.CAs["kubernetes-ca"]))
 	if err != nil {
 		return nil, fmt.Errorf("%s names no authority of Kubernetes: %w", files[0], err)

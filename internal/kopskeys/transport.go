@@ -26,7 +26,12 @@ type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 // certificate after half the certificate's lifetime.
 //
 // The server's certificate must have serverName or, if that is empty, the host of the request.
-func (a Authority) Transport(serverName string, dial Dial, proxy func(*http.Request) (*url.URL, error), now func() time.Time) http.RoundTripper {
+func (a Authority) Transport(
+	serverName string,
+	dial Dial,
+	proxy func(*http.Request) (*url.URL, error),
+	now func() time.Time,
+) http.RoundTripper {
 	return &renewingTransport{authority: a, serverName: serverName, dial: dial, proxy: proxy, now: now}
 }
 
@@ -54,10 +59,12 @@ func (r *renewingTransport) CloseIdleConnections() { r.currentTransport().CloseI
 func (r *renewingTransport) currentTransport() *http.Transport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	now := r.now()
 	if r.current != nil && now.Before(r.renewAt) {
 		return r.current
 	}
+
 	if r.current != nil {
 		r.current.CloseIdleConnections() // requests in progress keep their connections
 	}
