@@ -47,25 +47,27 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 	if err != nil {
 		return Cluster{}, err
 	}
-	var c Cluster
+
+	var cluster Cluster
 	var others []File
 	sshKeys := 0
 	for _, key := range keys {
 		rest := strings.TrimPrefix(key, name+"/")
 		top, below, _ := strings.Cut(rest, "/")
 		if !isUserDocument(rest) {
-			if top != "cluster.spec" && top != "cluster-completed.spec" && !slices.Contains(c.Omitted, top) {
-				c.Omitted = append(c.Omitted, top)
+			if top != "cluster.spec" && top != "cluster-completed.spec" && !slices.Contains(cluster.Omitted, top) {
+				cluster.Omitted = append(cluster.Omitted, top)
 			}
 			continue
 		}
+
 		data, err := s.Read(ctx, key)
 		if err != nil {
 			return Cluster{}, err
 		}
 		switch top {
 		case "config":
-			c.Files = append(c.Files, File{"cluster.yaml", data})
+			cluster.Files = append(cluster.Files, File{"cluster.yaml", data})
 		case "instancegroup":
 			others = append(others, File{"instancegroup-" + path.Base(below) + ".yaml", withClusterLabel(name, data)})
 		case "clusteraddons":
@@ -81,12 +83,13 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 			others = append(others, File{file, sshCredentialManifest(name, data)})
 		}
 	}
-	if len(c.Files) == 0 {
+
+	if len(cluster.Files) == 0 {
 		return Cluster{}, fmt.Errorf("the store has no cluster %s: there is no %s/config", name, name)
 	}
-	c.Files = append(c.Files, others...)
-	c.KopsVersion, err = readKopsVersion(ctx, s, name, keys)
-	return c, err
+	cluster.Files = append(cluster.Files, others...)
+	cluster.KopsVersion, err = readKopsVersion(ctx, s, name, keys)
+	return cluster, err
 }
 
 // isUserDocument reports whether a key, relative to the cluster's folder, holds a manifest or the SSH public key.
@@ -134,9 +137,12 @@ func addMetadata(data []byte, section, key, value string) (_ []byte, ok bool) {
 	if !found {
 		return data, false
 	}
+
 	entry := "    " + key + ": " + value + "\n"
 	heading := "  " + section + ":"
 	metadata := indentedBlock.Find(after)
+
+	// The entry goes below the section's heading, which is added if it is missing.
 	offset := 0
 	text := heading + "\n" + entry
 	if i := bytes.Index(append([]byte("\n"), metadata...), []byte("\n"+heading+"\n")); i >= 0 {

@@ -27,6 +27,7 @@ func (m Mounts) Open(ctx context.Context, url string) (Store, error) {
 	if err != nil || url != m.Base || len(m.CustomStores) == 0 {
 		return home, err
 	}
+
 	all := mountedStore{unguardedStore(home), map[string]Store{}}
 	for name, url := range m.CustomStores {
 		store, err := m.Stores.Open(ctx, url)
@@ -35,6 +36,7 @@ func (m Mounts) Open(ctx context.Context, url string) (Store, error) {
 		}
 		all.folders[name] = unguardedStore(store)
 	}
+
 	// The URL must differ from that of the plain folder, because cached responses are keyed by URL.
 	return guardedStore{all, fmt.Sprintf("%s (with %v)/", url, m.CustomStores)}, nil
 }
@@ -70,7 +72,9 @@ func (m mountedStore) Objects(ctx context.Context, prefix, after string) ([]Obje
 	if err != nil {
 		return nil, err
 	}
+
 	for name, store := range m.folders {
+		// A mount hides what the cluster's folder has under the same name.
 		all = slices.DeleteFunc(all, func(o Object) bool { return strings.HasPrefix(o.Key, name+"/") })
 		objects, err := store.Objects(ctx, "", "")
 		if err != nil {
@@ -83,6 +87,7 @@ func (m mountedStore) Objects(ctx context.Context, prefix, after string) ([]Obje
 			}
 		}
 	}
+
 	slices.SortFunc(all, func(a, b Object) int { return strings.Compare(a.Key, b.Key) })
 	return all, nil
 }

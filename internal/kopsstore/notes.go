@@ -47,6 +47,7 @@ func (b *Buckets) OpenUnrestricted(ctx context.Context, url string) (Notes, erro
 	if !isS3 {
 		return nil, fmt.Errorf("%s is no folder of a bucket, and nothing is written elsewhere", url)
 	}
+
 	name, folder, _ := strings.Cut(rest, "/")
 	client, err := b.clientFor(ctx, name)
 	if err != nil {
@@ -92,6 +93,7 @@ func (n bucketNotes) Put(ctx context.Context, key string, data []byte, tag strin
 	default:
 		in.IfMatch = aws.String(tag)
 	}
+
 	out, err := n.client.PutObject(ctx, in)
 	if err != nil {
 		// The object has changed (412), is being written concurrently (409), or was deleted (404).

@@ -50,7 +50,10 @@ type snapshotKey struct{}
 // cached.
 func WithSnapshot(ctx context.Context, cache durable.EncryptedCache, cluster string) context.Context {
 	url := folderURL(cluster)
-	return context.WithValue(ctx, snapshotKey{}, &snapshot{cache: cache, listings: []*listing{{url: url, prefix: AddonsFolder}, {url: url, after: AfterBackups}}})
+	return context.WithValue(ctx, snapshotKey{}, &snapshot{
+		cache:    cache,
+		listings: []*listing{{url: url, prefix: AddonsFolder}, {url: url, after: AfterBackups}},
+	})
 }
 
 func folderURL(url string) string { return strings.TrimRight(url, "/") + "/" }
@@ -77,12 +80,14 @@ func requestOnce[T any](ctx context.Context, request string, send func() (T, err
 func (s *snapshot) findListing(url, prefix, after string, add bool) *listing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for _, l := range s.listings {
 		startsEarlyEnough := l.after <= after || l.after < prefix
 		if l.url == url && strings.HasPrefix(prefix, l.prefix) && startsEarlyEnough {
 			return l
 		}
 	}
+
 	if !add {
 		return nil
 	}
@@ -120,6 +125,7 @@ func (c guardedStore) readListed(ctx context.Context, key string) ([]byte, error
 	if covering == nil {
 		return c.Store.Read(ctx, key)
 	}
+
 	cacheKey := func(etag string) string { return c.url + key + "\x00" + etag }
 	if objects, err := covering.load(ctx, c.Store); err == nil {
 		i := slices.IndexFunc(objects, func(o Object) bool { return o.Key == key })
@@ -130,6 +136,7 @@ func (c guardedStore) readListed(ctx context.Context, key string) ([]byte, error
 			return data, nil
 		}
 	}
+
 	data, etag, err := readWithETag(ctx, c.Store, key) // it may have changed since it was listed
 	if err == nil && etag != "" {
 		s.cache.Store(cacheKey(etag), data)

@@ -82,6 +82,7 @@ func (c guardedStore) Read(ctx context.Context, key string) ([]byte, error) {
 			return nil, fmt.Errorf("read %s: %w", key, ErrSecret)
 		}
 	}
+
 	return requestOnce(ctx, "read "+c.url+key, func() ([]byte, error) { return c.readListed(ctx, key) })
 }
 
@@ -135,6 +136,7 @@ func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 	if !isS3 {
 		return guardedStore{localStore{os.DirFS(strings.TrimPrefix(url, "file://"))}, folderURL(url)}, nil
 	}
+
 	name, prefix, _ := strings.Cut(rest, "/")
 	client, err := b.clientFor(ctx, name)
 	if err != nil {
@@ -163,6 +165,7 @@ func (b *Buckets) clientFor(ctx context.Context, name string) (*s3.Client, error
 	}
 	entry := b.locations[name]
 	b.mu.Unlock()
+
 	select {
 	case entry.lock <- struct{}{}: // tried on its own first, so that a known bucket can be opened even after ctx has ended
 	default:
@@ -173,9 +176,11 @@ func (b *Buckets) clientFor(ctx context.Context, name string) (*s3.Client, error
 		}
 	}
 	defer func() { <-entry.lock }()
+
 	if entry.client != nil {
 		return entry.client, nil
 	}
+
 	clients, err := b.load(ctx, b.region)
 	if err != nil {
 		return nil, err
@@ -189,6 +194,7 @@ func (b *Buckets) clientFor(ctx context.Context, name string) (*s3.Client, error
 			return nil, err
 		}
 	}
+
 	entry.client = clients.S3
 	return clients.S3, nil
 }
@@ -214,6 +220,7 @@ func (f localStore) List(_ context.Context, below string) ([]string, error) {
 }
 
 func (f localStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
+	// The prefix may end in the middle of a name, so the whole folder of such a name is listed.
 	keys, err := f.List(ctx, path.Dir(prefix+"x"))
 	var found []Object
 	for _, key := range keys {
@@ -260,10 +267,12 @@ func (b bucket) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	if after != "" {
 		in.StartAfter = aws.String(b.fullKey(after))
 	}
-	listed, err := awsapi.CollectPages(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.Object { return p.Contents })
+	listed, err := awsapi.CollectPages(ctx, s3.NewListObjectsV2Paginator(b.client, in),
+		func(p *s3.ListObjectsV2Output) []s3types.Object { return p.Contents })
 	if err != nil {
 		return nil, b.wrapError("list", prefix, err)
 	}
+
 	var found []Object
 	for _, o := range listed {
 		key := strings.TrimPrefix(strings.TrimPrefix(aws.ToString(o.Key), b.prefix), "/")
@@ -278,11 +287,14 @@ func Folders(ctx context.Context, s Store) ([]string, error) {
 	if !isBucket {
 		return nil, nil
 	}
+
 	in := &s3.ListObjectsV2Input{Bucket: aws.String(b.name), Prefix: aws.String(b.fullKey("")), Delimiter: aws.String("/")}
-	listed, err := awsapi.CollectPages(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.CommonPrefix { return p.CommonPrefixes })
+	listed, err := awsapi.CollectPages(ctx, s3.NewListObjectsV2Paginator(b.client, in),
+		func(p *s3.ListObjectsV2Output) []s3types.CommonPrefix { return p.CommonPrefixes })
 	if err != nil {
 		return nil, b.wrapError("list", "", err)
 	}
+
 	var names []string
 	for _, p := range listed {
 		names = append(names, path.Base(aws.ToString(p.Prefix)))
@@ -329,6 +341,7 @@ func (b bucket) Get(ctx context.Context, key string) (data []byte, etag string, 
 		return nil, "", b.wrapError("read", key, wrapNotExist(err))
 	}
 	defer out.Body.Close()
+
 	data, err = io.ReadAll(http.MaxBytesReader(nil, out.Body, MaxObject))
 	return data, aws.ToString(out.ETag), err
 }

@@ -36,12 +36,14 @@ func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versionin
 	if !isS3 {
 		return Versioning{}, fmt.Errorf("%s is not in a bucket", cluster)
 	}
+
 	var v Versioning
 	v.Bucket, v.Prefix, _ = strings.Cut(location, "/")
 	client, err := b.clientFor(ctx, v.Bucket)
 	if err != nil {
 		return Versioning{}, err
 	}
+
 	versioning, err := client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: aws.String(v.Bucket)})
 	if err != nil {
 		return Versioning{}, fmt.Errorf("read the versioning of s3://%s: %w", v.Bucket, err)
@@ -50,6 +52,7 @@ func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versionin
 	if !v.Enabled {
 		return v, nil
 	}
+
 	lifecycle, err := client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: aws.String(v.Bucket)})
 	if awsapi.Code(err) == "NoSuchLifecycleConfiguration" {
 		return v, nil
@@ -57,6 +60,7 @@ func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versionin
 	if err != nil {
 		return Versioning{}, fmt.Errorf("read the lifecycle rules of s3://%s: %w", v.Bucket, err)
 	}
+
 	v.HasRules = true
 	v.Expires = slices.ContainsFunc(lifecycle.Rules, func(r s3types.LifecycleRule) bool { return expiresOldVersions(r, v.Prefix) })
 	v.LegacyRules = slices.ContainsFunc(lifecycle.Rules, func(r s3types.LifecycleRule) bool { return r.Filter == nil })
@@ -88,6 +92,7 @@ func selectsAll(filter s3types.LifecycleRuleFilter, prefix string) bool {
 			ObjectSizeLessThan:    and.ObjectSizeLessThan,
 		}
 	}
+
 	if filter.Tag != nil {
 		return false
 	}
