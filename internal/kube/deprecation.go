@@ -51,7 +51,7 @@ type Deprecations struct {
 
 // ReadDeprecations reads the metrics of the API server on each instance, because each server counts only its own requests. If
 // no port can be forwarded, it falls back to the one server that the load balancer picks.
-func (p PortForwarder) ReadDeprecations(ctx context.Context, instances []string) (d Deprecations) {
+func (p PortForwarder) ReadDeprecations(ctx context.Context, instances []string) (result Deprecations) {
 	found := make([][]DeprecatedAPI, len(instances))
 	failures := make([]error, len(instances))
 	var tasks errgroup.Group
@@ -61,26 +61,29 @@ func (p PortForwarder) ReadDeprecations(ctx context.Context, instances []string)
 			return failures[i]
 		})
 	}
-	d.Err = tasks.Wait()
+	result.Err = tasks.Wait()
+
 	for i := range instances {
 		if failures[i] == nil {
-			d.APIs = append(d.APIs, found[i]...)
-			d.Servers++
+			result.APIs = append(result.APIs, found[i]...)
+			result.Servers++
 		}
 	}
-	if d.Servers == 0 {
+
+	if result.Servers == 0 {
 		var err error
-		if d.APIs, err = readDeprecations(ctx, p.api); err != nil {
+		if result.APIs, err = readDeprecations(ctx, p.api); err != nil {
 			return Deprecations{Err: err}
 		}
-		d.Servers = 1
+		result.Servers = 1
 		if len(instances) <= 1 {
-			d.Err = nil
+			result.Err = nil
 		}
 	}
-	slices.SortFunc(d.APIs, func(a, b DeprecatedAPI) int { return strings.Compare(a.Name, b.Name) })
-	d.APIs = slices.Compact(d.APIs)
-	return d
+
+	slices.SortFunc(result.APIs, func(a, b DeprecatedAPI) int { return strings.Compare(a.Name, b.Name) })
+	result.APIs = slices.Compact(result.APIs)
+	return result
 }
 
 // readDeprecationsOf reads the metrics of one instance's API server through a forwarded port. It keeps the cluster's address in
@@ -90,11 +93,13 @@ func (p PortForwarder) readDeprecationsOf(ctx context.Context, instance string) 
 	if err != nil {
 		return nil, err
 	}
+
 	conn, err := p.dialPod(ctx, "kube-apiserver", instance, apiServerPort)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
+
 	config = rest.CopyConfig(config)
 	config.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
 	config.Dial = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
@@ -115,6 +120,7 @@ func readDeprecations(ctx context.Context, api kubernetes.Interface) ([]Deprecat
 		return nil, fmt.Errorf("read /metrics: %w", err)
 	}
 	defer metrics.Close()
+
 	return parseDeprecations(io.LimitReader(metrics, maxMetricsBytes))
 }
 
@@ -128,11 +134,13 @@ func parseDeprecations(metrics io.Reader) (apis []DeprecatedAPI, err error) {
 			text.WriteString(lines.Text() + "\n")
 		}
 	}
+
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(&text)
 	if err = errors.Join(lines.Err(), err); err != nil {
 		return nil, fmt.Errorf("read /metrics: %w", err)
 	}
+
 	for _, series := range families[deprecationMetric].GetMetric() {
 		labels := map[string]string{}
 		for _, label := range series.GetLabel() {

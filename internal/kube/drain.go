@@ -32,6 +32,7 @@ type Progress struct {
 	Kept KeptPods
 	// Blocked lists the pods that cannot be evicted now.
 	Blocked []BlockedPod
+
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
 	Balancer string
 	// Overdue is set by the caller of Drain once the drain has exceeded its group's time limit and will not be forced.
@@ -46,12 +47,27 @@ type Progress struct {
 // blocked forever, it includes a remedy for an operator.
 func (p Progress) WaitCondition(instance, zone string) condition.Condition {
 	if p.Overdue {
-		return condition.Of(condition.DrainOverdue, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", p.remedy())
+		return condition.Of(condition.DrainOverdue,
+			"instance", instance,
+			"zone", zone,
+			"left", p.Describe(),
+			"remedy", p.remedy(),
+		)
 	}
 	if p.BlockedForever {
-		return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", p.remedy()).WithActor(condition.Operator)
+		return condition.Of(condition.InstanceDraining,
+			"instance", instance,
+			"zone", zone,
+			"left", p.Describe(),
+			"remedy", p.remedy(),
+		).WithActor(condition.Operator)
 	}
-	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", "").WithPeriod(time.Time{}, p.EndsBy)
+	return condition.Of(condition.InstanceDraining,
+		"instance", instance,
+		"zone", zone,
+		"left", p.Describe(),
+		"remedy", "",
+	).WithPeriod(time.Time{}, p.EndsBy)
 }
 
 // remedy returns what an operator can do to unblock the drain, or "" if nothing is left.
@@ -60,6 +76,7 @@ func (p Progress) remedy() string {
 		namespace, name, _ := strings.Cut(pod, "/")
 		return "kubectl -n " + namespace + " delete pod " + name
 	}
+
 	switch {
 	case p.Balancer != "":
 		return "shorten the deregistration delay of " + p.Balancer
@@ -156,9 +173,11 @@ func (b BlockedPod) String() string {
 // As with kubectl drain, only the pods that the first call found are evicted, because a pod that tolerates the cordon could be
 // recreated on the node forever. DaemonSet pods and static pods stay. Data in emptyDir volumes is lost.
 func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Progress, error) {
+	// The cordon comes first, so that the scheduler adds no pod after the pods are listed.
 	if err := c.cordon(ctx, &node); err != nil {
 		return Progress{}, err
 	}
+
 	pods, err := c.listPodsToEvict(ctx, node.Name)
 	if err != nil {
 		return Progress{}, fmt.Errorf("list the pods of node %s: %w", node.Name, err)
@@ -166,6 +185,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 	if pods, err = c.keepFirstListed(ctx, node, pods); err != nil {
 		return Progress{}, err
 	}
+
 	var forcedAt time.Time
 	if at := node.Draining.Add(options.ForceAfter); options.ForceAfter > 0 && !c.now().Before(at) {
 		forcedAt = at
@@ -243,6 +263,7 @@ func (c Cluster) evictPods(ctx context.Context, node Node, pods []corev1.Pod, op
 			progress.Terminating = append(progress.Terminating, namespacedName(pod))
 		}
 	}
+
 	progress.BlockedForever = options.ForceAfter == 0 && c.canNeverEvict(ctx, refused, options)
 	slices.Sort(progress.Terminating)
 	slices.SortFunc(progress.Blocked, func(a, b BlockedPod) int { return strings.Compare(a.Pod, b.Pod) })
@@ -255,10 +276,12 @@ func (c Cluster) canNeverEvict(ctx context.Context, pods []corev1.Pod, options D
 	if len(pods) == 0 {
 		return false
 	}
+
 	isUnmanaged := func(pod corev1.Pod) bool { return metav1.GetControllerOf(&pod) == nil }
 	if !options.Unmanaged && slices.ContainsFunc(pods, isUnmanaged) {
 		return true
 	}
+
 	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return false
@@ -276,6 +299,8 @@ func (c Cluster) isAbandoned(pod corev1.Pod, node Node, forcedAt time.Time) bool
 	if forcedAt.IsZero() {
 		return graceIsOver && (!node.Ready || node.Stale) // a dead kubelet never confirms the termination
 	}
+
+	// The wait counts from when the drain was forced or the pod was deleted, whichever is later.
 	since := forcedAt
 	if grace := pod.DeletionGracePeriodSeconds; grace != nil {
 		deleted := pod.DeletionTimestamp.Add(-time.Duration(*grace) * time.Second)
@@ -290,6 +315,7 @@ func (c Cluster) keepFirstListed(ctx context.Context, node Node, pods []corev1.P
 	if node.podsToEvict != nil {
 		return slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return !slices.Contains(node.podsToEvict, hashPod(pod)) }), nil
 	}
+
 	var hashes []string
 	for _, pod := range pods {
 		hashes = append(hashes, hashPod(pod))
@@ -314,6 +340,7 @@ func (c Cluster) listPodsToEvict(ctx context.Context, node string) (pods []corev
 		if err != nil {
 			return nil, err
 		}
+
 		for _, pod := range page.Items {
 			stays, err := c.staysOnNode(ctx, pod)
 			if err != nil {
@@ -323,6 +350,7 @@ func (c Cluster) listPodsToEvict(ctx context.Context, node string) (pods []corev
 				pods = append(pods, pod)
 			}
 		}
+
 		if options.Continue = page.Continue; options.Continue == "" {
 			return pods, nil
 		}
@@ -334,6 +362,7 @@ func (c Cluster) staysOnNode(ctx context.Context, pod corev1.Pod) (bool, error) 
 	if _, static := pod.Annotations[corev1.MirrorPodAnnotationKey]; static {
 		return true, nil
 	}
+
 	owner := metav1.GetControllerOf(&pod)
 	if owner == nil || isFinished(pod) {
 		return false, nil
@@ -341,6 +370,7 @@ func (c Cluster) staysOnNode(ctx context.Context, pod corev1.Pod) (bool, error) 
 	if owner.APIVersion != "apps/v1" || owner.Kind != "DaemonSet" {
 		return false, nil
 	}
+
 	_, err := c.api.AppsV1().DaemonSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return false, nil
@@ -361,6 +391,7 @@ func (c Cluster) cordon(ctx context.Context, node *Node) error {
 	if !node.Draining.IsZero() && !node.Schedulable {
 		return nil
 	}
+
 	if node.Draining.IsZero() {
 		node.Draining = c.now().UTC().Truncate(time.Second)
 	}
@@ -373,6 +404,7 @@ func (c Cluster) cordon(ctx context.Context, node *Node) error {
 	if node.priorCordon != "" {
 		annotations[priorCordonAnnotation] = node.priorCordon
 	}
+
 	if err := c.patchNode(ctx, *node, annotations, "", true); err != nil {
 		return fmt.Errorf("cordon node %s: %w", node.Name, err)
 	}
@@ -406,6 +438,7 @@ func (c Cluster) uncordon(ctx context.Context, node Node, postponed any) error {
 	if !node.hadBeforeDrain(scaleDownDisabledAnnotation) {
 		annotations[scaleDownDisabledAnnotation] = nil
 	}
+
 	if err := c.patchNode(ctx, node, annotations, nil, node.hadBeforeDrain(unschedulable)); err != nil {
 		return fmt.Errorf("uncordon node %s: %w", node.Name, err)
 	}
@@ -430,6 +463,7 @@ func (c Cluster) patchNode(ctx context.Context, node Node, annotations map[strin
 	if err != nil {
 		return err
 	}
+
 	return c.sendGuarded(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
 		_, err := c.api.CoreV1().Nodes().Patch(ctx, node.Name, types.MergePatchType, body, metav1.PatchOptions{})
 		return err
@@ -442,10 +476,14 @@ func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOpti
 	name := namespacedName(pod)
 	switch {
 	case metav1.GetControllerOf(&pod) == nil && !options.Unmanaged && !isFinished(pod):
-		return &BlockedPod{Pod: name, Reason: "no controller would recreate it elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
+		return &BlockedPod{
+			Pod:    name,
+			Reason: "no controller would recreate it elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group",
+		}, nil
 	case options.DisableEviction:
 		return nil, ignoreNotFound(c.api.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{}), "delete pod "+name)
 	}
+
 	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}
 	err := c.api.PolicyV1().Evictions(pod.Namespace).Evict(ctx, eviction)
 	switch {

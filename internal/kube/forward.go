@@ -49,11 +49,14 @@ func (p PortForwarder) dialPod(ctx context.Context, component, instance string, 
 	if err != nil {
 		return nil, err
 	}
+
 	target := p.api.CoreV1().RESTClient().Post().Resource("pods").Namespace(metav1.NamespaceSystem).Name(pod).SubResource("portforward").URL()
 	upgraded, err := dialStreamConnection(ctx, config, target)
 	if err != nil {
 		return nil, explainForbidden(err)
 	}
+
+	// Opening a stream takes no context, so closing the connection is what interrupts it.
 	stop := context.AfterFunc(ctx, func() { upgraded.Close() })
 	defer stop()
 	conn, err := forwardPort(upgraded, port)
@@ -79,6 +82,7 @@ func (p PortForwarder) findStaticPod(ctx context.Context, component, instance st
 	if err != nil {
 		return "", explainForbidden(fmt.Errorf("list the pods of %s: %w", component, err))
 	}
+
 	for _, pod := range pods.Items {
 		host, err := p.findInstanceOf(ctx, pod.Spec.NodeName)
 		if err != nil {
@@ -119,8 +123,10 @@ func dialStreamConnection(ctx context.Context, config *rest.Config, target *url.
 	if err != nil {
 		return nil, err
 	}
-	dialer := portforward.NewFallbackDialerForStreaming(websocketDialer, spdy.NewDialerForStreaming(upgrader, &http.Client{Transport: transport}, http.MethodPost, target),
+	dialer := portforward.NewFallbackDialerForStreaming(websocketDialer,
+		spdy.NewDialerForStreaming(upgrader, &http.Client{Transport: transport}, http.MethodPost, target),
 		func(err error) bool { return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err) })
+
 	type dialResult struct {
 		conn httpstream.Connection
 		err  error
@@ -132,6 +138,7 @@ func dialStreamConnection(ctx context.Context, config *rest.Config, target *url.
 		defer condition.Recover(&result.err)
 		result.conn, _, result.err = dialer.Dial(portforward.PortForwardProtocolV1Name)
 	}()
+
 	select {
 	case result := <-results:
 		return result.conn, result.err
@@ -151,12 +158,14 @@ func forwardPort(conn httpstream.Connection, port uint16) (net.Conn, error) {
 	headers := http.Header{}
 	headers.Set(corev1.PortHeader, strconv.Itoa(int(port)))
 	headers.Set(corev1.PortForwardRequestIDHeader, "0")
+
 	headers.Set(corev1.StreamType, corev1.StreamTypeError)
 	errorStream, err := conn.CreateStream(headers)
 	if err != nil {
 		return nil, err
 	}
 	errorStream.Close() // we write nothing to it
+
 	headers.Set(corev1.StreamType, corev1.StreamTypeData)
 	dataStream, err := conn.CreateStream(headers)
 	if err != nil {

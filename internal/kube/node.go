@@ -56,8 +56,10 @@ func (c Cluster) sendGuarded(ctx context.Context, operation string, send func(co
 	if err := c.guard(ctx, operation); err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithDeadline(ctx, c.until())
 	defer cancel()
+
 	var conn atomic.Pointer[net.Conn]
 	return send(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(got httptrace.GotConnInfo) { conn.Store(&got.Conn) },
@@ -74,6 +76,7 @@ type Node struct {
 	Name string
 	// Instance is the EC2 instance id, the last part of the node's provider id.
 	Instance string
+
 	// Ready is true only if the kubelet says so, and the node's network is not reported as unavailable.
 	Ready bool
 	// WasReady is set for a node that is not ready, and is known to have been.
@@ -84,10 +87,12 @@ type Node struct {
 	Since time.Time
 	// Reason says why a node is not ready.
 	Reason string
+
 	// Schedulable is false for a cordoned node.
 	Schedulable bool
 	// Version is the kubelet's version.
 	Version string
+
 	// Draining is when Quorate began to drain the node; zero if it did not.
 	Draining time.Time
 	// DrainPostponed is set if the node could not be drained, and is retried after the other nodes.
@@ -99,6 +104,7 @@ type Node struct {
 	// Stale is set by package apply/node for a node that predates a restore of etcd. A restore resets revisions, so the kubelet
 	// may be watching from a revision far in the future. It then reports Ready, but neither starts nor stops pods.
 	Stale bool
+
 	// Labels and Taints are those of the Node object. Callers must not modify them.
 	Labels map[string]string
 	Taints []corev1.Taint
@@ -134,16 +140,19 @@ func (c Cluster) Nodes(ctx context.Context) (map[string]Node, error) {
 		if err != nil {
 			return nil, fmt.Errorf("list nodes: %w", err)
 		}
+
 		for _, n := range page.Items {
 			node := convertNode(n)
 			if node.Instance == "" {
 				continue
 			}
 			if other, duplicate := nodes[node.Instance]; duplicate {
-				return nil, fmt.Errorf("nodes %s and %s both say that they are instance %s; delete the one that is not", other.Name, node.Name, node.Instance)
+				return nil, fmt.Errorf("nodes %s and %s both say that they are instance %s; delete the one that is not",
+					other.Name, node.Name, node.Instance)
 			}
 			nodes[node.Instance] = node
 		}
+
 		if page.Continue == "" {
 			return nodes, nil
 		}
@@ -164,6 +173,7 @@ func (c Cluster) listNodes(ctx context.Context, options metav1.ListOptions) (*co
 	if at := c.timedOut.Load(); at == nil || time.Since(*at) > hungAPIRetryDelay {
 		limited, cancel := context.WithTimeout(ctx, c.pageTimeout)
 		defer cancel()
+
 		page, err := c.api.CoreV1().Nodes().List(limited, options)
 		if err == nil || limited.Err() == nil || ctx.Err() != nil {
 			return page, err
@@ -184,6 +194,7 @@ func convertNode(n corev1.Node) Node {
 		Labels:      n.Labels,
 		Taints:      n.Spec.Taints,
 	}
+
 	for _, condition := range n.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
 			node.Ready = condition.Status == corev1.ConditionTrue
@@ -196,8 +207,10 @@ func convertNode(n corev1.Node) Node {
 		node.Ready = false
 		node.Reason = "its network is unavailable"
 	}
+
 	node.Deleting = n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, isRemovalTaint)
 	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)
+
 	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSinceAnnotation])
 	if hashes, has := n.Annotations[drainingPodsAnnotation]; has {
 		node.podsToEvict = strings.Split(hashes, ",")
@@ -207,6 +220,8 @@ func convertNode(n corev1.Node) Node {
 	}
 	node.DrainPostponed = n.Annotations[drainPostponedAnnotation] != ""
 	_, node.NeedsUpdate = n.Annotations[needsUpdateAnnotation]
+
+	// During a drain the node carries Quorate's own cordon, so only the annotation knows what it had before.
 	node.priorCordon = n.Annotations[priorCordonAnnotation]
 	if node.Draining.IsZero() {
 		node.priorCordon = cordonParts(n)

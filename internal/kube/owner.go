@@ -23,10 +23,12 @@ func (c Cluster) Owners(ctx context.Context, pods []string) ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("find the owner of pod %s: %w", name, err)
 		}
+
 		if owner := c.ownerOf(ctx, *found); owner != "" {
 			owners = append(owners, owner)
 		}
 	}
+
 	slices.Sort(owners)
 	return slices.Compact(owners), nil
 }

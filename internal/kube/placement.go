@@ -43,6 +43,7 @@ func (p Placement) RejectionReason(node Node) string {
 			return "it does not tolerate the taint " + taint.ToString()
 		}
 	}
+
 	object := &corev1.Node{}
 	object.Name = node.Name
 	object.Labels = node.Labels
@@ -69,7 +70,9 @@ func Tolerating(node Node) (p Placement) {
 // isStateTaint reports whether the taint reflects a node's temporary state. Kubernetes, the cluster autoscaler and the node
 // termination handler set such taints.
 func isStateTaint(t corev1.Taint) bool {
-	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasSuffix(t.Key, "ClusterAutoscaler") || strings.HasPrefix(t.Key, "aws-node-termination-handler/")
+	return strings.HasPrefix(t.Key, "node.kubernetes.io/") ||
+		strings.HasSuffix(t.Key, "ClusterAutoscaler") ||
+		strings.HasPrefix(t.Key, "aws-node-termination-handler/")
 }
 
 // zoneLabels are the node labels whose value is the name of the node's zone.
@@ -90,6 +93,7 @@ func (n Node) Successor(from, to topology.AutoScalingGroup, zone string) Node {
 			next.Labels[key] = value
 		}
 	}
+
 	next.Labels[topology.TagGroup] = to.Tags[topology.TagGroup]
 	for _, tag := range slices.Sorted(maps.Keys(to.Tags)) {
 		if key, isLabel := strings.CutPrefix(tag, labelTagPrefix); isLabel {
@@ -120,6 +124,7 @@ func (c Cluster) ZonalClaims(ctx context.Context) (map[string]bool, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list persistentvolumes: %w", err)
 	}
+
 	zonal := map[string]bool{}
 	for _, v := range volumes.Items {
 		if claim := v.Spec.ClaimRef; claim != nil && isZonal(v.Spec.NodeAffinity) {

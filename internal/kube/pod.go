@@ -19,6 +19,7 @@ type Pod struct {
 	// Name is NAMESPACE/NAME. Node is empty until the pod is scheduled.
 	Name, Node string
 	Created    time.Time
+
 	// Workload is NAMESPACE/KIND/NAME of what users manage, such as kube-system/Deployment/coredns. For a static pod it is
 	// the same on every node: kube-system/Pod/kube-scheduler.
 	Workload string
@@ -35,6 +36,7 @@ type Pod struct {
 	RunsQuorate bool
 	// Critical is set for the priority classes system-cluster-critical and system-node-critical.
 	Critical bool
+
 	// Ready is false for a pod that is terminating, or may be between two crashes.
 	Ready bool
 	// Problem says why the pod does not work, as in "is not ready: dns (CrashLoopBackOff)", and State is the same in one
@@ -42,6 +44,7 @@ type Pod struct {
 	Problem, State string
 	// Restarting is set if a container has restarted several times and did so recently, even if it runs now.
 	Restarting bool
+
 	// Placement is set only for a movable pod.
 	Placement Placement
 }
@@ -67,6 +70,7 @@ func (c Cluster) Pods(ctx context.Context, namespace string) ([]Pod, error) {
 		if err != nil {
 			return nil, fmt.Errorf("list pods: %w", err)
 		}
+
 		for _, pod := range page.Items {
 			pods = append(pods, convertPod(pod, c.now()))
 		}
@@ -79,7 +83,7 @@ func (c Cluster) Pods(ctx context.Context, namespace string) ([]Pod, error) {
 
 // convertPod extracts a [Pod] from the API object.
 func convertPod(pod corev1.Pod, now time.Time) Pod {
-	p := Pod{
+	result := Pod{
 		Name:        namespacedName(pod),
 		Node:        pod.Spec.NodeName,
 		Created:     pod.CreationTimestamp.Time,
@@ -90,37 +94,40 @@ func convertPod(pod corev1.Pod, now time.Time) Pod {
 		Ready:       pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
 	}
 	if pod.Namespace == metav1.NamespaceSystem {
-		p.Component = pod.Labels["k8s-app"]
+		result.Component = pod.Labels["k8s-app"]
 	}
-	p.Problem, p.State = diagnosePod(pod)
-	if crash := describeRecentCrash(pod, now); p.Ready && crash != "" {
-		p.Ready = false
-		p.Problem = "has restarted: " + crash
-		p.State = "restarted"
+
+	result.Problem, result.State = diagnosePod(pod)
+	if crash := describeRecentCrash(pod, now); result.Ready && crash != "" {
+		result.Ready = false
+		result.Problem = "has restarted: " + crash
+		result.State = "restarted"
 	}
+
 	id := func(kind, name string) string { return pod.Namespace + "/" + kind + "/" + name }
 	owner := metav1.GetControllerOf(&pod)
 	hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
 	switch {
 	case pod.Annotations[corev1.MirrorPodAnnotationKey] != "":
-		p.Workload = id("Pod", strings.TrimSuffix(pod.Name, "-"+p.Node))
-		p.PerNode = true
+		result.Workload = id("Pod", strings.TrimSuffix(pod.Name, "-"+result.Node))
+		result.PerNode = true
 	case owner == nil:
-		p.Workload = id("Pod", pod.Name)
+		result.Workload = id("Pod", pod.Name)
 	case owner.Kind == KindDaemonSet, owner.Kind == "Job":
-		p.Workload = id(owner.Kind, owner.Name)
-		p.PerNode = owner.Kind == KindDaemonSet
+		result.Workload = id(owner.Kind, owner.Name)
+		result.PerNode = owner.Kind == KindDaemonSet
 	case owner.Kind == "ReplicaSet" && hash != "":
-		p.Workload = id(KindDeployment, strings.TrimSuffix(owner.Name, "-"+hash))
-		p.Movable = true
+		result.Workload = id(KindDeployment, strings.TrimSuffix(owner.Name, "-"+hash))
+		result.Movable = true
 	default:
-		p.Workload = id(owner.Kind, owner.Name)
-		p.Movable = pod.Spec.RestartPolicy != corev1.RestartPolicyNever && pod.Spec.RestartPolicy != corev1.RestartPolicyOnFailure
+		result.Workload = id(owner.Kind, owner.Name)
+		result.Movable = pod.Spec.RestartPolicy != corev1.RestartPolicyNever && pod.Spec.RestartPolicy != corev1.RestartPolicyOnFailure
 	}
-	if p.Movable {
-		p.Placement = placementOf(pod)
+
+	if result.Movable {
+		result.Placement = placementOf(pod)
 	}
-	return p
+	return result
 }
 
 func isInGracePeriod(pod corev1.Pod, now time.Time) bool {
@@ -153,6 +160,7 @@ func describeRecentCrash(pod corev1.Pod, now time.Time) string {
 		if last == nil || running == nil || last.ExitCode == 0 {
 			continue
 		}
+
 		if ran := last.FinishedAt.Sub(last.StartedAt.Time); ran <= shortRun && now.Sub(running.StartedAt.Time) < 2*ran {
 			return fmt.Sprintf("%s exited with code %d after %s", c.Name, last.ExitCode, ran.Round(time.Second))
 		}
@@ -165,6 +173,7 @@ func diagnosePod(pod corev1.Pod) (problem, state string) {
 	if pod.DeletionTimestamp != nil {
 		return "", ""
 	}
+
 	containers, state := unreadyContainers(pod)
 	switch pod.Status.Phase {
 	case corev1.PodSucceeded:
@@ -197,6 +206,7 @@ func unreadyContainers(pod corev1.Pod) (list, state string) {
 		} else if c.State.Terminated != nil {
 			reason = c.State.Terminated.Reason
 		}
+
 		switch {
 		case c.Ready:
 		case reason == "":

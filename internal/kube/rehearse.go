@@ -59,6 +59,7 @@ func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]Drain
 	if err != nil {
 		return nil, err
 	}
+
 	obstacles := make([][]DrainBlocker, len(groups))
 	for i, group := range groups {
 		obstacles[i] = findDrainBlockers(pods[i], list.Items, group.Settings)
@@ -87,15 +88,18 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 			options.FieldSelector = "spec.nodeName=" + node.Name
 		}
 	}
+	// A field selector can name only one node. For several, the pods of all nodes are listed.
 	if len(groupOf) != 1 {
 		options.FieldSelector = "status.phase!=Succeeded,status.phase!=Failed"
 	}
+
 	evictions := make([][]eviction, len(groups))
 	for {
 		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
 		if err != nil {
 			return nil, fmt.Errorf("list pods: %w", err)
 		}
+
 		for _, pod := range page.Items {
 			if i, drained := groupOf[pod.Spec.NodeName]; drained && needsEviction(pod) {
 				evictions[i] = append(evictions[i], eviction{
@@ -106,6 +110,7 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 				})
 			}
 		}
+
 		if options.Continue = page.Continue; page.Continue == "" {
 			return evictions, nil
 		}
@@ -137,6 +142,7 @@ func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, 
 		if pod.doNotDisrupt {
 			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Reason: doNotDisruptReason})
 		}
+
 		podBudgets := pod.budgets
 		if len(podBudgets) > 1 {
 			obstacles = append(obstacles, DrainBlocker{
@@ -150,6 +156,7 @@ func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, 
 			covered[b] = append(covered[b], pod.pod)
 		}
 	}
+
 	obstacles = append(obstacles, budgetBlockers(budgets, covered)...)
 	slices.SortStableFunc(obstacles, func(a, b DrainBlocker) int {
 		return cmp.Or(cmp.Compare(sortRank(a), sortRank(b)), strings.Compare(a.Budget+a.Pods[0], b.Budget+b.Pods[0]))
@@ -217,7 +224,9 @@ func budgetBlockReason(b policyv1.PodDisruptionBudget) (reason string, never boo
 	case s.ExpectedPods == 0 || s.DisruptionsAllowed > 0:
 		return "", false
 	case s.DesiredHealthy >= s.ExpectedPods:
-		return fmt.Sprintf("it wants %d of %d pods healthy at all times, so none can ever be evicted; run more pods or allow one to be unavailable", s.DesiredHealthy, s.ExpectedPods), true
+		return fmt.Sprintf("it wants %d of %d pods healthy at all times, so none can ever be evicted; run more pods or allow one to be unavailable",
+			s.DesiredHealthy, s.ExpectedPods), true
 	}
-	return fmt.Sprintf("%d of %d pods are healthy and it wants %d, so none can be evicted now", s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy), false
+	return fmt.Sprintf("%d of %d pods are healthy and it wants %d, so none can be evicted now",
+		s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy), false
 }

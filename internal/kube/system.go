@@ -27,6 +27,7 @@ func (c Cluster) InstalledAddons(ctx context.Context) (map[string]string, error)
 	if err != nil {
 		return nil, fmt.Errorf("get namespace %s: %w", metav1.NamespaceSystem, err)
 	}
+
 	hashes := map[string]string{}
 	for key, value := range namespace.Annotations {
 		var installed struct {

@@ -33,10 +33,12 @@ func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
 	if tainted == node.Tainted {
 		return nil
 	}
+
 	current, err := c.api.CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 	if err != nil {
 		return ignoreNotFound(err, "get node "+node.Name)
 	}
+
 	taints := slices.DeleteFunc(current.Spec.Taints, func(t corev1.Taint) bool {
 		return t.MatchTaint(&updateTaint) || t.MatchTaint(&staleTaint)
 	})
@@ -46,11 +48,16 @@ func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
 	if tainted && node.Stale {
 		taints = append(taints, staleTaint)
 	}
+
 	// A patch replaces the whole list, so it must be based on the version that was read.
-	body, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": current.ResourceVersion}, "spec": map[string]any{"taints": taints}})
+	body, err := json.Marshal(map[string]any{
+		"metadata": map[string]any{"resourceVersion": current.ResourceVersion},
+		"spec":     map[string]any{"taints": taints},
+	})
 	if err != nil {
 		return err
 	}
+
 	err = c.sendGuarded(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
 		_, err := c.api.CoreV1().Nodes().Patch(ctx, node.Name, types.MergePatchType, body, metav1.PatchOptions{})
 		return err

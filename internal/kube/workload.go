@@ -36,6 +36,7 @@ func (c Cluster) CriticalWorkloads(ctx context.Context, namespace string) ([]Wor
 	if err != nil {
 		return nil, fmt.Errorf("list daemonsets: %w", err)
 	}
+
 	var workloads []Workload
 	add := func(kind string, meta metav1.ObjectMeta, pods corev1.PodTemplateSpec, replicas int32) {
 		if !isCritical(pods.Spec) || meta.DeletionTimestamp != nil {
@@ -49,6 +50,7 @@ func (c Cluster) CriticalWorkloads(ctx context.Context, namespace string) ([]Wor
 			IsDNS:     pods.Labels["k8s-app"] == "kube-dns",
 		})
 	}
+
 	for _, d := range deployments.Items {
 		add(KindDeployment, d.ObjectMeta, d.Spec.Template, *d.Spec.Replicas) // the API server sets the default
 	}
@@ -72,6 +74,7 @@ func (c Cluster) Replicas(ctx context.Context) (map[string]int, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list statefulsets: %w", err)
 	}
+
 	replicas := map[string]int{}
 	for _, d := range deployments.Items {
 		replicas[d.Namespace+"/Deployment/"+d.Name] = int(*d.Spec.Replicas)
