@@ -19,12 +19,14 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 		id, _ := ids.ID(ref)
 		return awsapi.StringOrNil(id)
 	}
+
 	var groups []string
 	for _, group := range want.SecurityGroups {
 		if id := idOf(group); id != nil {
 			groups = append(groups, *id)
 		}
 	}
+
 	data := &ec2types.RequestLaunchTemplateData{
 		ImageId:      &ami,
 		InstanceType: ec2types.InstanceType(want.InstanceType),
@@ -42,6 +44,7 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 		TagSpecifications:   instanceTags(want),
 		UserData:            awsapi.StringOrNil(base64.StdEncoding.EncodeToString([]byte(want.UserData))),
 	}
+
 	if want.EBSOptimized {
 		data.EbsOptimized = aws.Bool(true) // like kops, omit the field instead of sending false
 	}
@@ -94,6 +97,7 @@ func blockDevices(devices []topology.BlockDevice, root string) []ec2types.Launch
 		if d.Device == topology.RootDevice {
 			mapping.DeviceName = aws.String(root)
 		}
+
 		if d.Ephemeral != "" {
 			mapping.VirtualName = aws.String(d.Ephemeral)
 		} else {
@@ -118,8 +122,13 @@ func instanceTags(want topology.LaunchTemplate) []ec2types.LaunchTemplateTagSpec
 	if len(want.Tags) == 0 {
 		return nil
 	}
+
 	var specs []ec2types.LaunchTemplateTagSpecificationRequest
-	for _, resourceType := range []ec2types.ResourceType{ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume, ec2types.ResourceTypeNetworkInterface} {
+	for _, resourceType := range []ec2types.ResourceType{
+		ec2types.ResourceTypeInstance,
+		ec2types.ResourceTypeVolume,
+		ec2types.ResourceTypeNetworkInterface,
+	} {
 		if resourceType != ec2types.ResourceTypeNetworkInterface || !want.UntaggedInterfaces {
 			specs = append(specs, ec2types.LaunchTemplateTagSpecificationRequest{ResourceType: resourceType, Tags: awsapi.EC2Tags(want.Tags)})
 		}
