@@ -14,7 +14,11 @@ import (
 
 // SendWithIdleTimeout sends a request, and fails with [os.ErrDeadlineExceeded] if the server is silent for timeout in any phase,
 // including a read of the response's body. Unlike [http.Client.Timeout], it does not limit a transfer that makes progress.
-func SendWithIdleTimeout(send func(*http.Request) (*http.Response, error), request *http.Request, timeout time.Duration) (*http.Response, error) {
+func SendWithIdleTimeout(
+	send func(*http.Request) (*http.Response, error),
+	request *http.Request,
+	timeout time.Duration,
+) (*http.Response, error) {
 	watchdog.Heartbeat(request.Context())
 	ctx, cancel := context.WithCancel(request.Context())
 	idle := &idleTimer{timeout: timeout, cancel: cancel}
