@@ -32,6 +32,7 @@ func WriteCloudFormation(w io.Writer, documents ...Document) error {
 			template = fmt.Appendf(template, "          - %s\n", text)
 		}
 	}
+
 	_, err := w.Write(template)
 	return err
 }

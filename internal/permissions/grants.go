@@ -207,9 +207,13 @@ var planGrants = []grant{
 		sid:     "ReadState",
 		actions: "s3:GetObject",
 		resources: stateStoreARNs([]string{
-			"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*.spec", "clusteraddons/*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
+			"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*.spec", "clusteraddons/*", "config",
+			"igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
 			"pki/issued/*", "pki/ssh/public/*",
-		}, []string{"drift.json", "identity.json", "lease.json", "pause.json", "pki/*", "rendering.json", "restore.json", "rollout.json", "settings.json", "status.json"}),
+		}, []string{
+			"drift.json", "identity.json", "lease.json", "pause.json", "pki/*",
+			"rendering.json", "restore.json", "rollout.json", "settings.json", "status.json",
+		}),
 	},
 	{
 		sid:     "ReadLeader",
@@ -306,6 +310,7 @@ var applyGrants = []grant{
 			if c.Name == "" {
 				return []string{"listener/*"}
 			}
+
 			names := []string{"listener/net/" + topology.LoadBalancerName("api", c.Name) + "/*"}
 			for _, l := range topology.Of[topology.LoadBalancer](c.Topology) {
 				names = append(names, "listener/net/"+l.AWSName+"/*")
@@ -330,7 +335,8 @@ var applyGrants = []grant{
 	{
 		sid: "BuildInWhatIsGiven",
 		resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string {
-			return append(append(c.sharedResources("vpc", "vpc"), c.sharedResources("subnet", "subnet")...), c.sharedResources("eipalloc", "elastic-ip")...)
+			return append(append(c.sharedResources("vpc", "vpc"), c.sharedResources("subnet", "subnet")...),
+				c.sharedResources("eipalloc", "elastic-ip")...)
 		})),
 		actions: `ec2:AssociateRouteTable ec2:CreateEgressOnlyInternetGateway ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSubnet`,
 	},
@@ -350,6 +356,7 @@ var applyGrants = []grant{
 			for _, role := range c.roleNames() {
 				names = append(names, "instance-profile/"+role, "role/"+role)
 			}
+
 			provider := "oidc-provider/*"
 			if c.Name != "" {
 				provider += c.Name + "*"
@@ -381,6 +388,7 @@ var applyGrants = []grant{
 					names = append(names, p.Name)
 				}
 			}
+
 			for i := range names {
 				names[i] = "role/" + names[i]
 			}
@@ -396,7 +404,9 @@ var applyGrants = []grant{
 		actions:   "iam:CreateServiceLinkedRole",
 		resources: serviceARNs("iam", fixedNames("role/aws-service-role/*")),
 		conditions: func(Scope) Conditions {
-			return Conditions{"StringEquals": {"iam:AWSServiceName": {"autoscaling.amazonaws.com", "elasticloadbalancing.amazonaws.com", "spot.amazonaws.com"}}}
+			return Conditions{"StringEquals": {
+				"iam:AWSServiceName": {"autoscaling.amazonaws.com", "elasticloadbalancing.amazonaws.com", "spot.amazonaws.com"},
+			}}
 		},
 	},
 	{
@@ -428,6 +438,7 @@ var applyGrants = []grant{
 				}
 				return patternAndUnmatched("*."+c.Name, names...)
 			})
+
 			if len(s.clusterNames()) == 0 {
 				return nil
 			}

@@ -85,6 +85,7 @@ func packDocuments(s Scope, grants []grant) ([]Document, error) {
 			statements = append(statements, splitStatement(statement)...)
 		}
 	}
+
 	var documents []Document
 	for _, statement := range statements {
 		if last := len(documents) - 1; last >= 0 {
@@ -95,9 +96,11 @@ func packDocuments(s Scope, grants []grant) ([]Document, error) {
 				continue
 			}
 		}
+
 		alone := Document{"2012-10-17", []Statement{statement}}
 		if n := policySize(alone); n > MaxSize {
-			return nil, fmt.Errorf("the statement %s has %d characters for that many clusters, and IAM takes %d in a policy; make roles for fewer of them", statement.Sid, n, MaxSize)
+			return nil, fmt.Errorf("the statement %s has %d characters for that many clusters, and IAM takes %d in a policy; make roles for fewer of them",
+				statement.Sid, n, MaxSize)
 		}
 		documents = append(documents, alone)
 	}
@@ -109,6 +112,7 @@ func splitStatement(s Statement) []Statement {
 	if len(s.Resource) == 1 || policySize(Document{"2012-10-17", []Statement{s}}) <= MaxSize {
 		return []Statement{s}
 	}
+
 	first := s
 	second := s
 	half := len(s.Resource) / 2

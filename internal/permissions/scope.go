@@ -49,6 +49,7 @@ func (s Scope) collectFromClusters(valuesOf func(Cluster) []string) []string {
 	if len(clusters) == 0 {
 		clusters = []Cluster{{}}
 	}
+
 	var all []string
 	for _, c := range clusters {
 		all = append(all, valuesOf(c)...)
@@ -58,11 +59,13 @@ func (s Scope) collectFromClusters(valuesOf func(Cluster) []string) []string {
 }
 
 func (s Scope) clusterNames() []string {
-	return slices.DeleteFunc(s.collectFromClusters(func(c Cluster) []string { return []string{c.Name} }), func(name string) bool { return name == "" })
+	return slices.DeleteFunc(s.collectFromClusters(func(c Cluster) []string { return []string{c.Name} }),
+		func(name string) bool { return name == "" })
 }
 
 func (s Scope) regions() []string {
-	return slices.DeleteFunc(s.collectFromClusters(func(c Cluster) []string { return []string{c.Region} }), func(name string) bool { return name == "" })
+	return slices.DeleteFunc(s.collectFromClusters(func(c Cluster) []string { return []string{c.Region} }),
+		func(name string) bool { return name == "" })
 }
 
 // arnBuilder returns a function that turns a cluster's resource names into ARNs of the service. An unknown region or account
@@ -78,12 +81,14 @@ func (s Scope) arnBuilder(service string, names func(Cluster) []string) func(Clu
 			region = ""
 			account = ""
 		}
+
 		var arns []string
 		for _, name := range names(c) {
 			if strings.HasPrefix(name, "arn:") {
 				arns = append(arns, name)
 				continue
 			}
+
 			owner := account
 			if s.Account != "" && hasNoAccountInARN(service, name) {
 				owner = ""
@@ -129,6 +134,7 @@ func (c Cluster) roleNames() []string {
 	if c.Name == "" {
 		return []string{"*"}
 	}
+
 	var names []string
 	for _, prefix := range []string{"masters", "nodes", "bastions", "apiservers"} {
 		names = append(names, topology.IAMName(prefix+"."+c.Name))
@@ -145,6 +151,7 @@ func (c Cluster) sharedResources(prefix, resourceType string) []string {
 	if c.Topology.Len() == 0 {
 		return []string{resourceType + "/*"}
 	}
+
 	var found []string
 	for _, r := range c.Topology.All() {
 		for _, ref := range append(topology.Dependencies(r), r.Ref()) {
@@ -162,6 +169,7 @@ func (c Cluster) kmsKeys() []string {
 	if c.Topology.Len() == 0 {
 		return []string{"key/*"}
 	}
+
 	var keys []string
 	add := func(key string) {
 		owner, _, isAlias := strings.Cut(key, "alias/")
@@ -174,6 +182,7 @@ func (c Cluster) kmsKeys() []string {
 			keys = append(keys, "key/"+key)
 		}
 	}
+
 	for _, v := range topology.Of[topology.Volume](c.Topology) {
 		add(v.KMSKey)
 	}
@@ -191,12 +200,14 @@ func (c Cluster) acmCertificates() []string {
 	if c.Topology.Len() == 0 {
 		return []string{"certificate/*"}
 	}
+
 	var found []string
 	add := func(arn string) {
 		if _, id, is := strings.Cut(arn, ":certificate/"); is {
 			found = append(found, "certificate/"+id)
 		}
 	}
+
 	for _, l := range topology.Of[topology.Listener](c.Topology) {
 		add(l.Certificate)
 	}
@@ -213,6 +224,7 @@ func (c Cluster) accessLogBuckets() []string {
 	if c.Topology.Len() == 0 {
 		return []string{"*"}
 	}
+
 	var found []string
 	for _, b := range topology.Of[topology.LoadBalancer](c.Topology) {
 		found = append(found, b.AccessLog.Bucket)
@@ -269,6 +281,7 @@ func (c Cluster) backupObjects() (names []string) {
 		folder, _ := c.stateFolders()
 		stores = []string{folder + "/backups/etcd"}
 	}
+
 	for _, store := range stores {
 		folder := strings.TrimPrefix(store, "s3://")
 		names = append(names, path.Join(folder, "*/etcd.backup.gz"), path.Join(folder, "*/_etcd_backup.meta"))
