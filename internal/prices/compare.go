@@ -33,11 +33,13 @@ func (t Table) Compare(region string, want, have topology.Topology, kept []topol
 			after = append(after, g)
 		}
 	}
+
 	for _, g := range listGroups(want, instances) {
 		g.size = max(g.Min, min(g.Max, g.size))
 		g.running = nil // the plan replaces those of another type
 		after = append(after, g)
 	}
+
 	prices := t.Regions[region]
 	monthly, known := prices.monthlyDifference(before, after)
 	return Comparison{
@@ -65,6 +67,7 @@ func listGroups(resources topology.Topology, instances []topology.Instance) []gr
 		if topology.OwnershipOf(g) != topology.Owned {
 			continue
 		}
+
 		template, _ := topology.Find[topology.LaunchTemplate](resources, g.LaunchTemplate)
 		running := topology.ActiveInstances(g.Ref(), instances)
 		groups = append(groups, group{
@@ -99,6 +102,7 @@ func (r Region) monthlyDifference(before, after []group) (amount float64, known 
 			added[o]--
 		}
 	}
+
 	for o, count := range added {
 		if count == 0 {
 			continue
@@ -118,6 +122,7 @@ func (g group) listOfferings() []offering {
 	if g.template.Spot != (topology.SpotOptions{}) {
 		onDemand = 0
 	}
+
 	offerings := make([]offering, g.size)
 	for i := range offerings {
 		spot := i >= onDemand

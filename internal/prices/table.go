@@ -46,6 +46,7 @@ func Parse(data []byte) (Table, error) {
 	if err := json.Unmarshal(data, &t); err != nil {
 		return Table{}, fmt.Errorf("read prices: %w", err)
 	}
+
 	if len(t.Regions) == 0 {
 		return Table{}, errors.New("read prices: there is no region")
 	}

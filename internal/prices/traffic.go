@@ -16,10 +16,12 @@ func estimateNewTraffic(before, after []group) Traffic {
 	if zones < 2 || zones <= countZones(before) {
 		return Traffic{}
 	}
+
 	total := 0
 	for _, g := range after {
 		total += g.size * trafficPerInstance
 	}
+
 	// If traffic is spread evenly over the zones, all but one zone's share crosses a boundary.
 	return Traffic{
 		Zones:      zones,
