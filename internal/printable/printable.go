@@ -39,6 +39,7 @@ func Shorten(text string, limit int) string {
 	if utf8.RuneCountInString(text) <= limit {
 		return text
 	}
+
 	kept := string([]rune(text)[:limit-1])
 	// If the second half has no space, truncate inside the word rather than drop most of the text.
 	if space := strings.LastIndexByte(kept, ' '); space > len(kept)/2 {
@@ -61,6 +62,7 @@ func JoinFirst[T any](items []T, limit int, separator string) string {
 	for _, item := range items[:min(limit, len(items))] {
 		names = append(names, fmt.Sprint(item))
 	}
+
 	text := strings.Join(names, separator)
 	if more := len(items) - limit; more > 0 {
 		text += strings.TrimPrefix(separator, ",") + AndMore(more)
