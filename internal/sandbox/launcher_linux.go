@@ -44,6 +44,7 @@ func init() { //nolint:gochecknoinits // see above
 	if len(os.Args) != 1 || os.Args[0] != launcherName {
 		return
 	}
+
 	runtime.LockOSThread() // the restrictions apply to this thread, and exec ends the others
 	if err := launchProgram(); err != nil {
 		_, _ = unix.Write(controlFD, []byte(err.Error()))
@@ -54,24 +55,28 @@ func init() { //nolint:gochecknoinits // see above
 
 // launchProgram confines this process and execs the program. It returns only on failure, or if there is no program.
 func launchProgram() error {
-	var l launchSpec
-	if err := json.Unmarshal([]byte(os.Getenv(launchVariable)), &l); err != nil {
+	var spec launchSpec
+	if err := json.Unmarshal([]byte(os.Getenv(launchVariable)), &spec); err != nil {
 		return err
 	}
+
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // best effort: the OOM killer should pick the program, not the service
 	if err := dropPrivileges(); err != nil {
 		return err
 	}
-	if err := restrictFiles(l); err != nil {
+	if err := restrictFiles(spec); err != nil {
 		return err
 	}
 	if err := unix.CloseRange(controlFD, math.MaxUint32, unix.CLOSE_RANGE_CLOEXEC); err != nil {
 		return fmt.Errorf("close inherited file descriptors: %w", err)
 	}
-	if err := restrictSyscalls(l); err != nil || l.Path == "" {
+	// The system calls are restricted last, because the allowlist lacks those of the steps above.
+	if err := restrictSyscalls(spec); err != nil || spec.Path == "" {
 		return err
 	}
-	return fmt.Errorf("execute %s: %w", l.Path, unix.Exec(l.Path, append([]string{l.Path}, l.Args...), l.Env))
+
+	// Exec returns only if it fails.
+	return fmt.Errorf("execute %s: %w", spec.Path, unix.Exec(spec.Path, append([]string{spec.Path}, spec.Args...), spec.Env))
 }
 
 // dropPrivileges gives up all capabilities. With no_new_privs, root does not get them back from exec.
@@ -79,6 +84,7 @@ func dropPrivileges() error {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("set no_new_privs: %w", err)
 	}
+
 	var have, none [2]unix.CapUserData
 	header := &unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	if unix.Capget(header, &have[0]) == nil && have == none {
@@ -98,15 +104,17 @@ const (
 	accessReadWrite = accessRead | unix.LANDLOCK_ACCESS_FS_WRITE_FILE
 	// accessWorkDir does not allow executing files, or creating links, pipes, sockets or devices.
 	accessWorkDir = accessReadWrite | unix.LANDLOCK_ACCESS_FS_READ_DIR | unix.LANDLOCK_ACCESS_FS_REFER |
-		unix.LANDLOCK_ACCESS_FS_MAKE_REG | unix.LANDLOCK_ACCESS_FS_MAKE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_FILE | unix.LANDLOCK_ACCESS_FS_REMOVE_DIR
+		unix.LANDLOCK_ACCESS_FS_MAKE_REG | unix.LANDLOCK_ACCESS_FS_MAKE_DIR |
+		unix.LANDLOCK_ACCESS_FS_REMOVE_FILE | unix.LANDLOCK_ACCESS_FS_REMOVE_DIR
 )
 
 // restrictFiles uses Landlock to limit file access to the working directory, /dev/null, the program and its shared libraries.
-func restrictFiles(l launchSpec) error {
+func restrictFiles(spec launchSpec) error {
 	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
 	if errno != 0 {
 		return fmt.Errorf("it needs Linux 5.13 or later with Landlock enabled, and a seccomp profile that allows Landlock: %w", errno)
 	}
+
 	handled := uint64(landlockV1)
 	if version >= 2 {
 		handled |= unix.LANDLOCK_ACCESS_FS_REFER
@@ -115,8 +123,9 @@ func restrictFiles(l launchSpec) error {
 	if errno != 0 {
 		return fmt.Errorf("create a Landlock ruleset: %w", errno)
 	}
-	rules := map[string]uint64{".": accessWorkDir, os.DevNull: accessReadWrite, l.Path: accessExecute}
-	if l.Dynamic {
+
+	rules := map[string]uint64{".": accessWorkDir, os.DevNull: accessReadWrite, spec.Path: accessExecute}
+	if spec.Dynamic {
 		rules["/etc/ld.so.cache"] = accessRead
 		for _, dir := range []string{"/lib", "/lib64", "/usr/lib", "/usr/lib64", "/nix/store"} {
 			rules[dir] = accessExecute
@@ -127,6 +136,7 @@ func restrictFiles(l launchSpec) error {
 			return fmt.Errorf("allow access to %s: %w", path, err)
 		}
 	}
+
 	if _, _, errno := unix.Syscall(unix.SYS_LANDLOCK_RESTRICT_SELF, ruleset, 0, 0); errno != 0 {
 		return fmt.Errorf("enforce the Landlock ruleset: %w", errno)
 	}
@@ -140,8 +150,10 @@ func allowPath(ruleset uintptr, path string, access uint64) error {
 		return err
 	}
 	defer unix.Close(fd)
+
 	rule := unix.LandlockPathBeneathAttr{Allowed_access: access, Parent_fd: int32(fd)}
-	if _, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, ruleset, unix.LANDLOCK_RULE_PATH_BENEATH, uintptr(unsafe.Pointer(&rule)), 0, 0, 0); errno != 0 {
+	if _, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, ruleset, unix.LANDLOCK_RULE_PATH_BENEATH,
+		uintptr(unsafe.Pointer(&rule)), 0, 0, 0); errno != 0 {
 		return errno
 	}
 	return nil
@@ -150,18 +162,20 @@ func allowPath(ruleset uintptr, path string, access uint64) error {
 // restrictSyscalls installs two seccomp filters. The first forwards some calls to the supervisor, and the second is the
 // allowlist. They are separate because the allowlist forbids the sendmsg that hands the first filter's listener to the
 // supervisor.
-func restrictSyscalls(l launchSpec) error {
+func restrictSyscalls(spec launchSpec) error {
 	listener, err := installFilter(supervisedCalls(), allow, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER)
 	if err != nil {
 		return fmt.Errorf("install a seccomp filter with user notification: %w", err)
 	}
+
 	err = unix.Sendmsg(controlFD, []byte(listenerMessage), unix.UnixRights(listener), nil, 0)
 	_ = unix.Close(listener) // once the supervisor is gone, supervised calls fail instead of waiting
 	if err != nil {
 		return fmt.Errorf("send the seccomp listener: %w", err)
 	}
-	rules := allowedCalls(uint32(os.Getpid()), l.MaxMapping)
-	if l.MapsFiles {
+
+	rules := allowedCalls(uint32(os.Getpid()), spec.MaxMapping)
+	if spec.MapsFiles {
 		rules = append(databaseCalls(), rules...)
 	}
 	// Go and the C library fall back to older calls on ENOSYS.

@@ -37,6 +37,7 @@ var probe struct {
 func Check() error {
 	probe.Lock()
 	defer probe.Unlock()
+
 	if !probe.done {
 		err := setUpEmptySandbox()
 		// Any other failure, such as a lack of memory, must not turn the sandbox off.
@@ -62,6 +63,7 @@ func runConfined(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
+
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return fmt.Errorf("create the sandbox's control socket: %w", err)
@@ -78,6 +80,7 @@ func runConfined(ctx context.Context, r *run) error {
 	command.Stderr = &r.stderr
 	command.ExtraFiles = []*os.File{launcherEnd}
 	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+
 	runtime.LockOSThread() // Pdeathsig is sent when the thread that started the process ends
 	defer runtime.UnlockOSThread()
 	err = command.Start()
@@ -85,6 +88,7 @@ func runConfined(ctx context.Context, r *run) error {
 	if err != nil {
 		return fmt.Errorf("start the sandbox: %w", err)
 	}
+
 	var supervising sync.WaitGroup
 	supervising.Go(func() {
 		if err := supervise(r, command.Process.Pid, control); err != nil {
@@ -93,6 +97,7 @@ func runConfined(ctx context.Context, r *run) error {
 	})
 	err = command.Wait()
 	supervising.Wait()
+
 	if _, failure := receiveFromLauncher(control); failure != nil {
 		return failure
 	}
@@ -102,22 +107,24 @@ func runConfined(ctx context.Context, r *run) error {
 // encodeLaunch returns, as JSON, what the launcher needs to know: the program, its arguments, environment and mapping limits. It
 // fails if the program is not an ELF binary.
 func encodeLaunch(r *run) (string, error) {
-	l := launchSpec{
+	launch := launchSpec{
 		Path:       r.Path,
 		Args:       r.Args,
 		Env:        r.environment(proxyAddress),
 		MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31)),
 		MapsFiles:  r.Limits.MappedFiles > 0,
 	}
+
 	if r.Path != "" {
 		program, err := elf.Open(r.Path)
 		if err != nil {
 			return "", fmt.Errorf("%s is not a Linux binary (a wrapper script cannot run in the sandbox): %w", r.Path, err)
 		}
 		defer program.Close()
-		l.Dynamic = slices.ContainsFunc(program.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
+		launch.Dynamic = slices.ContainsFunc(program.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
 	}
-	spec, err := json.Marshal(l)
+
+	spec, err := json.Marshal(launch)
 	return string(spec), err
 }
 
@@ -129,6 +136,7 @@ func receiveFromLauncher(control int) (int, error) {
 	if err != nil || n == 0 {
 		return -1, nil //nolint:nilerr // there is no message
 	}
+
 	if messages, _ := unix.ParseSocketControlMessage(rights[:rightsLen]); len(messages) == 1 {
 		if fds, _ := unix.ParseUnixRights(&messages[0]); len(fds) == 1 {
 			return fds[0], nil
@@ -150,12 +158,14 @@ func (r *run) explainExit(err error) error {
 	if !failed {
 		return err
 	}
+
 	limit := r.Limits.CPUTime.Truncate(time.Second)
 	// The kernel enforces the limit in clock ticks but reports the exact time, which can be below the limit.
 	isNearCPULimit := exit.UserTime()+exit.SystemTime() > limit/2
 	if !exit.Exited() && isNearCPULimit && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return LimitError{"CPU time", limit.String()}
 	}
+
 	if exit.ExitCode() != 1 && outOfMemoryMessage.Match(r.stderr.data.Bytes()) {
 		return sizeLimitError("memory", r.Limits.Memory)
 	}

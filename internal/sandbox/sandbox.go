@@ -116,11 +116,13 @@ type run struct {
 func runAndCapture(ctx context.Context, c Command, execute func(context.Context, *run) error) (Output, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+
 	c.Limits = c.Limits.withDefaults()
 	r := &run{Command: c, stop: stop}
 	r.stdout.run = r
 	r.stderr.run = r
 	r.stderr.log = c.Log
+
 	err := execute(ctx, r)
 	out := Output{Stdout: r.stdout.data.Bytes(), Stderr: r.stderr.data.Bytes()}
 	if exit, exited := errors.AsType[*exec.ExitError](err); exited && exit.Exited() {
@@ -155,6 +157,7 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 		b.run.stop(err)
 		return 0, err
 	}
+
 	if b.log != nil {
 		_, _ = b.log.Write(p) // the copy must not stop the program
 	}
@@ -173,7 +176,9 @@ func runUnconfined(ctx context.Context, r *run) error {
 		go r.Proxy(listener)
 		proxy = listener.Addr()
 	}
+
 	defer time.AfterFunc(r.Limits.WallTime, func() { r.stop(LimitError{"wall time", r.Limits.WallTime.String()}) }).Stop()
+
 	command := exec.CommandContext(ctx, r.Path, r.Args...)
 	command.Dir = r.Dir
 	command.Env = r.environment(proxy)

@@ -54,7 +54,8 @@ func argHigh(i uint32, test bpf.JumpTest, value uint32) condition {
 func supervisedCalls() []rule {
 	rules := []rule{newRule(unix.SYS_OPENAT, notify, argLow(2, bpf.JumpBitsSet, unix.O_CREAT|unix.O_TMPFILE&^unix.O_DIRECTORY))}
 	for _, call := range []uint32{
-		unix.SYS_EXECVE, unix.SYS_CLONE, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_MKDIRAT, unix.SYS_SOCKET, unix.SYS_CONNECT, unix.SYS_GETSOCKNAME,
+		unix.SYS_EXECVE, unix.SYS_CLONE, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_MKDIRAT,
+		unix.SYS_SOCKET, unix.SYS_CONNECT, unix.SYS_GETSOCKNAME,
 	} {
 		rules = append(rules, newRule(call, notify))
 	}
@@ -65,11 +66,14 @@ func supervisedCalls() []rule {
 var harmlessCalls = []uint32{
 	unix.SYS_FUTEX, unix.SYS_READ, unix.SYS_EPOLL_PWAIT, unix.SYS_NANOSLEEP, unix.SYS_SCHED_YIELD, unix.SYS_RT_SIGRETURN,
 	// Supervised.
-	unix.SYS_EXECVE, unix.SYS_CLONE, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_MKDIRAT, unix.SYS_OPENAT, unix.SYS_CONNECT, unix.SYS_GETSOCKNAME,
+	unix.SYS_EXECVE, unix.SYS_CLONE, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_MKDIRAT,
+	unix.SYS_OPENAT, unix.SYS_CONNECT, unix.SYS_GETSOCKNAME,
 	// Files and sockets.
 	unix.SYS_CLOSE, unix.SYS_PREAD64, unix.SYS_READV, unix.SYS_LSEEK, unix.SYS_FSTAT, unix.SYS_NEWFSTATAT, unix.SYS_STATX, unix.SYS_GETDENTS64,
-	unix.SYS_GETCWD, unix.SYS_CHDIR, unix.SYS_FCHDIR, unix.SYS_READLINKAT, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2, unix.SYS_UNLINKAT, unix.SYS_RENAMEAT,
-	unix.SYS_FTRUNCATE, unix.SYS_UMASK, unix.SYS_PIPE2, unix.SYS_DUP, unix.SYS_DUP3, unix.SYS_EVENTFD2, unix.SYS_EPOLL_CREATE1, unix.SYS_EPOLL_CTL,
+	unix.SYS_GETCWD, unix.SYS_CHDIR, unix.SYS_FCHDIR, unix.SYS_READLINKAT,
+	unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2, unix.SYS_UNLINKAT, unix.SYS_RENAMEAT,
+	unix.SYS_FTRUNCATE, unix.SYS_UMASK, unix.SYS_PIPE2, unix.SYS_DUP, unix.SYS_DUP3,
+	unix.SYS_EVENTFD2, unix.SYS_EPOLL_CREATE1, unix.SYS_EPOLL_CTL,
 	unix.SYS_PPOLL, unix.SYS_PSELECT6, unix.SYS_GETSOCKOPT, unix.SYS_SHUTDOWN,
 	// Memory, threads, signals and time.
 	unix.SYS_BRK, unix.SYS_MUNMAP, unix.SYS_MADVISE, unix.SYS_EXIT, unix.SYS_EXIT_GROUP, unix.SYS_SET_TID_ADDRESS,
@@ -81,6 +85,7 @@ var harmlessCalls = []uint32{
 // allowedCalls returns the allowlist for the program with the given process ID. maxMapping bounds a writable mapping, in bytes.
 func allowedCalls(pid, maxMapping uint32) []rule {
 	writable := argLow(2, bpf.JumpBitsSet, unix.PROT_WRITE)
+
 	// Before Linux 6.2, Landlock lets a file that may only be read be truncated.
 	rules := []rule{
 		newRule(unix.SYS_OPENAT, allow, argLow(2, bpf.JumpBitsSet, unix.O_WRONLY), argLow(2, bpf.JumpBitsNotSet, unix.O_RDWR)),
@@ -90,10 +95,12 @@ func allowedCalls(pid, maxMapping uint32) []rule {
 	for _, call := range slices.Concat(harmlessCalls, harmlessArchCalls) {
 		rules = append(rules, newRule(call, allow))
 	}
+
 	// Allow only these fcntl commands. F_SETOWN could send signals, and locks and leases could block other processes.
 	for _, command := range []uint32{unix.F_GETFD, unix.F_SETFD, unix.F_GETFL, unix.F_SETFL, unix.F_DUPFD, unix.F_DUPFD_CLOEXEC} {
 		rules = append(rules, newRule(unix.SYS_FCNTL, allow, argLow(1, bpf.JumpEqual, command)))
 	}
+
 	return append(rules,
 		// RLIMIT_DATA does not count shared memory or stacks, and notices a mapping that replaces a reservation only at the next one.
 		newRule(unix.SYS_MMAP, failWith(unix.EPERM), argLow(3, bpf.JumpBitsSet, unix.MAP_SHARED|unix.MAP_GROWSDOWN|unix.MAP_HUGETLB)),
@@ -119,7 +126,9 @@ func allowedCalls(pid, maxMapping uint32) []rule {
 // databaseCalls returns the rules that bbolt and etcd's write-ahead log need in addition to [allowedCalls].
 func databaseCalls() []rule {
 	return []rule{
-		newRule(unix.SYS_MMAP, allow, argLow(2, bpf.JumpEqual, unix.PROT_READ), argLow(3, bpf.JumpBitsNotSet, unix.MAP_ANONYMOUS|unix.MAP_GROWSDOWN|unix.MAP_HUGETLB)),
+		newRule(unix.SYS_MMAP, allow,
+			argLow(2, bpf.JumpEqual, unix.PROT_READ),
+			argLow(3, bpf.JumpBitsNotSet, unix.MAP_ANONYMOUS|unix.MAP_GROWSDOWN|unix.MAP_HUGETLB)),
 		newRule(unix.SYS_FLOCK, ignore),
 		newRule(unix.SYS_FDATASYNC, ignore),
 		newRule(unix.SYS_FALLOCATE, failWith(unix.EOPNOTSUPP)), // it would take disk space that the supervisor does not count
@@ -134,9 +143,11 @@ func compileFilter(rules []rule, defaultAction uint32) ([]bpf.RawInstruction, er
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: auditArch, SkipTrue: 1},
 		bpf.RetConstant{Val: unix.SECCOMP_RET_KILL_PROCESS},
 	}
+
 	for _, r := range rules {
 		conditions := append([]condition{{callOffset, bpf.JumpEqual, r.call}}, r.when...)
 		for i, c := range conditions {
+			// A mismatch skips the two instructions of each remaining condition, and the rule's return.
 			toNextRule := uint8(2*(len(conditions)-i) - 1)
 			program = append(program, bpf.LoadAbsolute{Off: c.offset, Size: 4}, bpf.JumpIf{Cond: c.test, Val: c.value, SkipFalse: toNextRule})
 		}
@@ -151,6 +162,7 @@ func installFilter(rules []rule, defaultAction uint32, flags uintptr) (int, erro
 	if err != nil {
 		return -1, err
 	}
+
 	program := unix.SockFprog{Len: uint16(len(code)), Filter: (*unix.SockFilter)(unsafe.Pointer(&code[0]))}
 	fd, _, errno := unix.RawSyscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {

@@ -70,6 +70,7 @@ func supervise(r *run, pid, control int) error {
 	if listener < 0 {
 		return err
 	}
+
 	s := &supervisor{
 		run:      r,
 		pid:      pid,
@@ -77,10 +78,12 @@ func supervise(r *run, pid, control int) error {
 		proxy:    &proxyListener{conns: make(chan net.Conn, 256), closed: make(chan struct{})},
 	}
 	defer s.close()
+
 	_ = unix.IoctlSetInt(listener, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP) // faster since Linux 6.6
 	if r.Proxy != nil {
 		go r.Proxy(s.proxy)
 	}
+
 	for {
 		ready, err := r.waitForInput(listener, deadline)
 		if ready {
@@ -118,6 +121,7 @@ func (r *run) waitForInput(fd int, deadline time.Duration) (bool, error) {
 		if err != nil && !errors.Is(err, unix.EINTR) {
 			return false, fmt.Errorf("wait for the sandbox: %w", err)
 		}
+
 		// The listener reports POLLERR if a signal interrupts its lock.
 		if n > 0 && fds[0].Revents != unix.POLLERR {
 			return fds[0].Revents&unix.POLLIN != 0, nil
@@ -144,10 +148,12 @@ func (s *supervisor) handleNotification() error {
 	} else if errno != 0 {
 		return fmt.Errorf("receive a system call from the sandbox: %w", errno)
 	}
+
 	reply, err := s.decideSyscall(&n)
 	if err != nil {
 		return err
 	}
+
 	reply.id = n.id
 	_, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply))
 	if errno != 0 && errno != unix.ENOENT {
@@ -199,6 +205,7 @@ func (s *supervisor) chargeThread(flags uint64) error {
 	if flags&unix.CLONE_THREAD == 0 {
 		return LimitError{"processes", "1"}
 	}
+
 	s.threads++
 	if s.threads > s.Limits.Threads {
 		return LimitError{"threads", strconv.FormatInt(s.Limits.Threads, 10)}
@@ -246,17 +253,20 @@ func (s *supervisor) openSocket(n *notification) response {
 	case kind != unix.SOCK_STREAM || s.Proxy == nil:
 		return errnoResponse(unix.EACCES)
 	}
+
 	pair, err := unix.Socketpair(unix.AF_UNIX, kind|flags|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return errnoResponse(unix.EMFILE)
 	}
 	defer unix.Close(pair[0])
+
 	file := os.NewFile(uintptr(pair[1]), "proxy")
 	defer file.Close()
 	conn, err := net.FileConn(file)
 	if err != nil || !serve(conn) {
 		return errnoResponse(unix.EMFILE)
 	}
+
 	fd, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_ADDFD, unsafe.Pointer(&addFD{id: n.id, source: uint32(pair[0]), openFlags: unix.O_CLOEXEC}))
 	if errno != 0 {
 		return errnoResponse(errno)
@@ -292,7 +302,9 @@ func (s *supervisor) emulateConnect(n *notification) response {
 	const dnsPort = 53         // on the proxy's IP, which is the default without /etc/resolv.conf
 	resolver := proxySockaddr()
 	binary.BigEndian.PutUint16(resolver[2:], dnsPort)
-	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err == nil && !bytes.HasPrefix(proxySockaddr(), address) && !bytes.HasPrefix(resolver, address) {
+
+	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err == nil &&
+		!bytes.HasPrefix(proxySockaddr(), address) && !bytes.HasPrefix(resolver, address) {
 		return errnoResponse(unix.EACCES)
 	}
 	return response{}
@@ -304,10 +316,12 @@ func (s *supervisor) getSocketName(n *notification) response {
 	address := proxySockaddr()
 	size := make([]byte, 4)
 	address[2]++ // another port than the proxy's
+
 	memory := s.openMemory(n)
 	if _, err := memory.ReadAt(size, int64(n.args[2])); err != nil || int(binary.NativeEndian.Uint32(size)) < len(address) {
 		return errnoResponse(unix.EINVAL)
 	}
+
 	// This could write to read-only mappings, whose copies RLIMIT_DATA does not count.
 	if s.chargeWrite(2*blockSize) != nil {
 		return errnoResponse(unix.ENOBUFS)
