@@ -50,18 +50,20 @@ func Assess(t topology.Topology, desired map[topology.Ref]int) (impacts []Impact
 	for _, s := range topology.Of[topology.Subnet](t) {
 		zoneOf[s.Ref()] = s.Zone
 	}
+
 	for _, zone := range slices.Compact(slices.Sorted(maps.Values(zoneOf))) {
 		if zone == "" {
 			continue
 		}
-		i := Impact{
+
+		impact := Impact{
 			Zone:              zone,
 			Etcd:              assessEtcd(t, zone),
 			LosesLoadBalancer: losesLoadBalancer(t, zoneOf, zone),
 			NATFor:            zonesUsingNATIn(t, zoneOf, zone),
 		}
-		i.countInstances(t, desired)
-		impacts = append(impacts, i)
+		impact.countInstances(t, desired)
+		impacts = append(impacts, impact)
 	}
 	return impacts
 }
@@ -77,6 +79,7 @@ func assessEtcd(t topology.Topology, zone string) (all []Quorum) {
 		}
 		byName[v.EtcdCluster] = q
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		q := byName[name]
 		q.Name = name
@@ -100,6 +103,7 @@ func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]in
 		if slices.Contains(g.Zones, i.Zone) {
 			lost = float64(size) / float64(len(g.Zones))
 		}
+
 		switch g.Role {
 		case topology.ControlPlane, topology.APIServer:
 			i.APIServers += size
@@ -113,6 +117,7 @@ func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]in
 		default:
 		}
 	}
+
 	if i.Workers > 0 {
 		i.WorkerPercent = int(math.Round(100 * lostWorkers / float64(i.Workers)))
 		i.Shortfall = max(0, i.Workers-capacityElsewhere)
@@ -134,6 +139,7 @@ func losesLoadBalancer(t topology.Topology, zoneOf map[topology.Ref]string, zone
 			subnets = append(subnets, b.Subnets...)
 		}
 	}
+
 	return len(subnets) > 0 && !slices.ContainsFunc(subnets, func(s topology.Ref) bool { return zoneOf[s] != zone })
 }
 
@@ -143,10 +149,12 @@ func zonesUsingNATIn(t topology.Topology, zoneOf map[topology.Ref]string, zone s
 	for _, g := range topology.Of[topology.AutoScalingGroup](t) {
 		instanceSubnets = append(instanceSubnets, g.Subnets...)
 	}
+
 	targetsNATInZone := func(r topology.Route) bool {
 		nat, found := topology.Find[topology.NATGateway](t, r.Target)
 		return found && zoneOf[nat.Subnet] == zone
 	}
+
 	for _, table := range topology.Of[topology.RouteTable](t) {
 		for _, subnet := range table.Subnets {
 			other := zoneOf[subnet]
@@ -156,6 +164,7 @@ func zonesUsingNATIn(t topology.Topology, zoneOf map[topology.Ref]string, zone s
 			}
 		}
 	}
+
 	slices.Sort(zones)
 	return slices.Compact(zones)
 }
@@ -181,6 +190,7 @@ func (i Impact) Cells() []string {
 	api := fmt.Sprintf("%d of %d left", i.APIServersLeft, i.APIServers)
 	nat := "-"
 	growth := "yes"
+
 	if len(i.Etcd) > 0 {
 		worst := slices.MinFunc(i.Etcd, func(a, b Quorum) int { return (a.Left - a.Members/2) - (b.Left - b.Members/2) })
 		quorum = "kept"
@@ -198,6 +208,7 @@ func (i Impact) Cells() []string {
 	if i.Shortfall > 0 {
 		growth = fmt.Sprintf("no, %d short at maxSize", i.Shortfall)
 	}
+
 	return []string{quorum, api, nat, fmt.Sprintf("%d%% of %d", i.WorkerPercent, i.Workers), growth}
 }
 
@@ -211,7 +222,10 @@ func Regressions(before, after []Impact) string {
 	if len(before) == 0 || len(before[0].Etcd) == 0 {
 		return ""
 	}
+
 	largestShare := slices.MaxFunc(before, func(a, b Impact) int { return a.WorkerPercent - b.WorkerPercent }).WorkerPercent
+
+	// Zones with the same regressions share one phrase.
 	var texts []string
 	zones := map[string][]string{}
 	for _, now := range after {
@@ -226,6 +240,7 @@ func Regressions(before, after []Impact) string {
 			zones[text] = append(zones[text], now.Zone)
 		}
 	}
+
 	for i, text := range texts {
 		texts[i] = "losing " + strings.Join(zones[text], " or ") + " would " + text
 	}
