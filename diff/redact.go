@@ -83,6 +83,10 @@ func redactValue(key string, value any) any {
 			return redacted
 		}
 		return redactText(value)
+	case int, int64, uint64, float64: // a password without quotes
+		if secretKeyPattern.MatchString(key) {
+			return redacted
+		}
 	case map[any]any: // a map with non-string keys
 		fields := map[string]any{}
 		for k, v := range value {

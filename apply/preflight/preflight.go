@@ -100,7 +100,7 @@ func Check(ctx context.Context, clients awsapi.Clients, in Input) (Findings, err
 		return ctx.Err()
 	})
 	if err != nil {
-		return Findings{}, fmt.Errorf("preflight: %w", ctx.Err())
+		return Findings{}, fmt.Errorf("preflight: %w", cmp.Or(ctx.Err(), err))
 	}
 
 	slices.SortStableFunc(findings.Problems, func(a, b Finding) int {
@@ -111,10 +111,12 @@ func Check(ctx context.Context, clients awsapi.Clients, in Input) (Findings, err
 
 // checkConcurrently calls run for all items concurrently, and appends their findings to f in the order of the items.
 func checkConcurrently[T any](ctx context.Context, items []T, f *Findings, run func(context.Context, T, *Findings) error) error {
-	results, err := awsapi.MapConcurrently(ctx, items, func(ctx context.Context, item T) (*Findings, error) {
+	results, err := awsapi.MapConcurrently(ctx, items, func(ctx context.Context, item T) (Findings, error) {
 		var itemFindings Findings
-		return &itemFindings, run(ctx, item, &itemFindings)
+		err := run(ctx, item, &itemFindings)
+		return itemFindings, err
 	})
+
 	for _, itemFindings := range results {
 		f.Problems = append(f.Problems, itemFindings.Problems...)
 		f.Warnings = append(f.Warnings, itemFindings.Warnings...)

@@ -16,11 +16,14 @@ type scaleUp struct {
 func findScaleUps(in Input) []scaleUp {
 	var list []scaleUp
 	for _, c := range changesOf[topology.AutoScalingGroup](in) {
-		if c.isDelete() || c.want.Min <= c.have.Min {
+		// An autoscaler may have launched the instances already.
+		present := max(c.have.Min, len(topology.ActiveInstances(c.want.Ref(), in.Have.Instances)))
+		if c.isDelete() || c.want.Min <= present {
 			continue
 		}
+
 		template, _ := topology.Find[topology.LaunchTemplate](in.Want, c.want.LaunchTemplate)
-		list = append(list, scaleUp{c.want, template, c.want.Min - c.have.Min})
+		list = append(list, scaleUp{c.want, template, c.want.Min - present})
 	}
 	return list
 }

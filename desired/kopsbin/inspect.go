@@ -78,7 +78,7 @@ func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error)
 
 	if cached.version == "" && cached.err == nil {
 		cached.version, err = f.loadVersion(ctx, binary)
-		if _, exited := errors.AsType[ExitError](err); exited || errors.As(err, new(sandbox.LimitError)) {
+		if isFaultOfBinary(err) {
 			cached.err = err
 		}
 	} else {
@@ -155,4 +155,14 @@ func (f *Finder) writeCache(kind, key, value string) {
 	if dir := filepath.Join(f.config.Cache, kind); f.config.Cache != "" && os.MkdirAll(dir, 0o700) == nil {
 		_ = os.WriteFile(filepath.Join(dir, key), []byte(value+"\n"), 0o600)
 	}
+}
+
+// isFaultOfBinary reports whether running the same file again would fail again. A busy host can make any program too slow.
+func isFaultOfBinary(err error) bool {
+	if limit, exceeded := errors.AsType[sandbox.LimitError](err); exceeded {
+		return limit.Resource != "wall time"
+	}
+
+	_, exited := errors.AsType[ExitError](err)
+	return exited
 }

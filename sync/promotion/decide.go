@@ -35,21 +35,21 @@ type Decision struct {
 // Decide decides whether the plan may be applied now. If so, the cluster counts as busy until [Promotion.Record] reports that
 // nothing is left to apply.
 func (p *Promotion) Decide(request Request) Decision {
+	// One lock covers all steps. Otherwise invalid rules could arrive after their check, or two clusters could take the last slot.
 	p.mu.Lock()
-	cluster := p.findCluster(request.Cluster)
-	book := p.book
-	head := p.head
-	p.mu.Unlock()
+	defer p.mu.Unlock()
 
-	if cluster.Digest != request.Digest || head.Hash != request.Commit {
+	cluster := p.findCluster(request.Cluster)
+	if cluster.Digest != request.Digest || p.head.Hash != request.Commit {
 		return Decision{Verdict: rules.Verdict{
 			Answer: rules.Wait,
 			Reason: condition.Of(condition.NewerCommit),
 			Until:  time.Now(),
 		}}
 	}
-	if why := book.InvalidReason(); why.Code != "" {
-		return p.block(request.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: why})
+	if why := p.book.InvalidReason(); why.IsSet() {
+		p.blocked[request.Cluster] = true
+		return Decision{Verdict: rules.Verdict{Answer: rules.Refuse, Reason: why}}
 	}
 
 	ruleRequest := rules.Request{
@@ -65,12 +65,8 @@ func (p *Promotion) Decide(request Request) Decision {
 	return Decision{Verdict: p.admit(ruleRequest, request.Digest)}
 }
 
-// admit evaluates the rules, and marks the cluster busy if they allow the change. It does so under one lock, so that concurrent
-// calls cannot exceed a concurrency limit.
+// admit evaluates the rules, and marks the cluster busy if they allow the change. The caller holds p.mu.
 func (p *Promotion) admit(request rules.Request, digest string) rules.Verdict {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
 	progress := p.progress[request.Cluster]
 	request.PartlyApplied = progress.Busy != "" && progress.Busy == digest
 	request.RiskInProgress = progress.Risk
@@ -91,14 +87,6 @@ func (p *Promotion) admit(request rules.Request, digest string) rules.Verdict {
 		p.setProgress(request.Cluster, progress)
 	}
 	return verdict
-}
-
-// block marks the cluster as blocked and returns the verdict as a Decision.
-func (p *Promotion) block(cluster string, verdict rules.Verdict) Decision {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.blocked[cluster] = true
-	return Decision{Verdict: verdict}
 }
 
 // describeOtherClusters returns the state of every cluster but one, as input for the rules. It includes clusters whose manifests

@@ -299,6 +299,7 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *dra
 
 	planned.Rollout = describeRollout(planned.Planned)
 	planned.warnOfZoneLoss()
+	planned.warnOfKarpenterNodes(nodeInfo)
 	planned.Cost = p.estimateCost(planned.Planned)
 
 	if stale := planned.StaleRead(); stale.Code != "" {
@@ -422,7 +423,6 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft, nodes nodeList
 		planned.refuseUpgrade(policy.Blocked)
 		planned.checkStop(policy.Blocked)
 		planned.addImageNotes()
-		planned.warnOfKarpenterNodes(nodes)
 	}
 
 	planned.Plan.Cluster = c.Name

@@ -95,7 +95,8 @@ func (m mailReceiver) Send(ctx context.Context, n Notice) error {
 	}
 
 	if err := client.DialAndSendWithContext(ctx, message); err != nil {
-		if failed, ok := errors.AsType[*mail.SendError](err); ok && !failed.IsTemp() {
+		// Only a reply of 5xx is final (RFC 5321, section 4.2.1). A lost connection has no code.
+		if failed, ok := errors.AsType[*mail.SendError](err); ok && failed.ErrorCode() >= 500 {
 			return fmt.Errorf("email through %s: %w: %w", m.host, ErrRefused, err)
 		}
 		return fmt.Errorf("email through %s: %w", m.host, err)
