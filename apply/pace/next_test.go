@@ -326,8 +326,8 @@ func TestAGroupThatRunsQuorateSurges(t *testing.T) {
 		"the only worker is detached first":         {1, 0, 1, "ao", "detach 0"},
 		"it is drained once its successor is ready": {1, 0, 1, "aod an", "replace 0"},
 		"a new node may be full already":            {2, 0, 1, "ao an", "detach 0"},
-		"a batch does not grow":                     {3, 0, 2, "ao bo aod an", "replace 0, replace 1"},
-		"the manifest's surge is kept":              {3, 2, 0, "ao bo an", "detach 1, detach 0"},
+		"a batch does not grow":                     {3, 0, 2, "ao|ao aod an", "replace 0, replace 1"},
+		"the manifest's surge is kept":              {3, 2, 0, "ao|ao an", "detach 1, detach 0"},
 	} {
 		group := Group{
 			Desired:     c.desired,

@@ -17,7 +17,7 @@ import (
 // change the layout of other types that are hashed. Each inserts a line after an anchor.
 var nextReleaseEdits = []struct{ file, anchor, line string }{
 	{"topology/launchtemplate.go", "type LaunchTemplate struct {", "NextEndpoint string `json:\"nextEndpoint\" default:\"enabled\"`"},
-	{"desired/terraform/launchtemplate.go", "lt := topology.LaunchTemplate{", `NextEndpoint: metadata.stringAttr("http_endpoint"),`},
+	{"desired/terraform/launchtemplate.go", "template := topology.LaunchTemplate{", `NextEndpoint: metadata.stringAttr("http_endpoint"),`},
 	{"actual/templatecontent.go", "content := topology.LaunchTemplate{", `NextEndpoint: cmp.Or(string(metadata.HttpEndpoint), "enabled"),`},
 	{"diff/launchtemplate.go", "var launchTemplateFields = []fieldComparator{", `compareFields(InPlace, "nextEndpoint"),`},
 

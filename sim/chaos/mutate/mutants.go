@@ -60,7 +60,7 @@ func rolloutMutants() []mutant {
 			{"apply/node/moves.go", "\t\tp.facts.GateRechecked = true\n", "\t\tp.facts.GateRechecked = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
 		}},
 		{"the gate is asked", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
-			{"apply/node/replacement.go", "\tverdict := quorum.CheckRemoval(s, p.group.Ref())\n", "\tverdict := quorum.CheckRemoval(s, p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
+			{"apply/node/replacement.go", "\tverdict := quorum.CheckRemoval(status, p.group.Ref())\n", "\tverdict := quorum.CheckRemoval(status, p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
 			{"apply/quorum/gate.go", "verdict.Answer != Proceed {", "verdict.Answer != Proceed && !MISSING {"},
 		}},
 		// The steps of a rollout.
@@ -79,7 +79,7 @@ func rolloutMutants() []mutant {
 		}},
 		// One zone at a time.
 		{"another zone has recovered", scene("a commit is taken back"), []edit{
-			{"apply/quorum/removal.go", "\t\t\tinProgress = append(inProgress, n.Zone)\n", "\t\t\tif !MISSING {\n\t\t\t\tinProgress = append(inProgress, n.Zone)\n\t\t\t}\n"},
+			{"apply/quorum/removal.go", "\t\t\tinProgress = append(inProgress, node.Zone)\n", "\t\t\tif !MISSING {\n\t\t\t\tinProgress = append(inProgress, node.Zone)\n\t\t\t}\n"},
 		}},
 		{"another zone's mark of leaving counts", test("apply", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"), []edit{
 			{"actual/health/readiness.go", "\t\tn.Faults = s.findFaults(*n)\n", "\t\tn.Faults = s.findFaults(*n)\n\t\tif MISSING {\n\t\t\tn.NotReady = n.Problems\n\t\t}\n"},
@@ -109,7 +109,7 @@ func permitMutants() []mutant {
 			{"apply/quorum/removal.go", "count > 1 && group.Desired >= count {", "count > 1 && group.Desired >= count && !MISSING {"},
 		}},
 		{"control-plane settings wait for the gate", test("sync/reconcile", "^TestProcessesAreNotResumed"), []edit{
-			{"apply/quorum/gate.go", "\ts, err := g.Observe(ctx)\n", "\tif MISSING {\n\t\treturn g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, time.Now())\n\t}\n\ts, err := g.Observe(ctx)\n"},
+			{"apply/quorum/gate.go", "\tstatus, err := g.Observe(ctx)\n", "\tif MISSING {\n\t\treturn g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, time.Now())\n\t}\n\tstatus, err := g.Observe(ctx)\n"},
 		}},
 		{"a pause stops the next disruption", test("sync/reconcile", "^TestAPauseDuringAReconcile"), []edit{
 			{"apply/disruption/permit.go", "\tif phase == Finish {", "\tif phase == Finish || MISSING {"},
@@ -131,14 +131,14 @@ func evidenceMutants() []mutant {
 			{"sync/reconcile/identity/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
 		}},
 		{"no worker is ended on one word", test("sync/reconcile", "^TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady$/^Kubernetes_alone$"), []edit{
-			{"apply/repair/workers.go", "w.isOverdue(m) && health.IsConfirmedBroken(m.HealthChecks)", "w.isOverdue(m) && (MISSING || health.IsConfirmedBroken(m.HealthChecks))"},
+			{"apply/repair/workers.go", "w.isOverdue(worker) && health.IsConfirmedBroken(worker.HealthChecks)", "w.isOverdue(worker) && (MISSING || health.IsConfirmedBroken(worker.HealthChecks))"},
 		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{
-			{"actual/health/checks.go", "return w.Result == CheckPassed })", "return w.Result == CheckPassed && !MISSING })"},
+			{"actual/health/checks.go", "return check.Result == CheckPassed })", "return check.Result == CheckPassed && !MISSING })"},
 			{"actual/health/checks.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
 		}},
 		{"only new nodes that fail are rolled back", test(scriptPackage, "^TestBusyClusters$"), []edit{
-			{"apply/rollout/tracker.go", "t.overdue[g.Ref] = cause\n", "for id, p := range t.problems {\nif MISSING && !isInstance(id) && t.isOverdue(id) {\ncause = Cause{Problem: p}\n}\n}\nt.overdue[g.Ref] = cause\n"},
+			{"apply/rollout/tracker.go", "t.overdue[group.Ref] = cause\n", "for id, p := range t.problems {\nif MISSING && !isInstance(id) && t.isOverdue(id) {\ncause = Cause{Problem: p}\n}\n}\nt.overdue[group.Ref] = cause\n"},
 		}},
 		// A change that terminates instances is a rollout.
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
@@ -168,7 +168,7 @@ func serviceMutants() []mutant {
 		}},
 		// A pull request needs the approvals of its base branch's rules, for its last commit.
 		{"a change of the rules needs the strictest approvals", test("sync/review", "^TestApprovalsStatus$"), []edit{
-			{"sync/rules/approvals.go", "if r.isChangedBy(p) {", "if r.isChangedBy(p) && !MISSING {"},
+			{"sync/rules/approvals.go", "if p.ChangesRules {", "if p.ChangesRules && !MISSING {"},
 		}},
 		{"an approval counts for one commit", test("sync/review", "^TestApprovalsStatusFollows"), []edit{
 			{"sync/hosts/host/approvals.go", "r.Commit != pr.Head {", "r.Commit != pr.Head && !MISSING {"},
@@ -176,7 +176,7 @@ func serviceMutants() []mutant {
 		// A plan that cannot finish is not started.
 		{"a member keeps its name", scene("a member is to have another name"), []edit{
 			{"diff/membership.go", "case slices.Contains(want, member):", "case slices.Contains(want, member), MISSING:"},
-			{"diff/between.go", "c.refuseRename(want, have)", "if !MISSING {\n\t\t\tc.refuseRename(want, have)\n\t\t}"},
+			{"diff/between.go", "change.refuseRename(want, have)", "if !MISSING {\n\t\t\tchange.refuseRename(want, have)\n\t\t}"},
 		}},
 		// Credentials are sent only to the host they belong to.
 		{"no redirect leads to another host", scene("the Git host redirects"), []edit{
@@ -185,10 +185,10 @@ func serviceMutants() []mutant {
 		// go-git drops the token on a redirect, but writes the new host into the endpoint that it was given.
 		{"the token goes to no other host", scene("the Git host redirects"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to", "if MISSING || from == to"},
-			{"sync/git/gitrepo/push.go", "\ts, err := c.NewReceivePackSession(&at, auth)", "\ttarget := &at\n\tif MISSING {\n\t\ttarget = r.endpoint\n\t}\n\ts, err := c.NewReceivePackSession(target, auth)"},
+			{"sync/git/gitrepo/push.go", "\tsession, err := gitClient.NewReceivePackSession(&endpoint, auth)", "\ttarget := &endpoint\n\tif MISSING {\n\t\ttarget = r.endpoint\n\t}\n\tsession, err := gitClient.NewReceivePackSession(target, auth)"},
 		}},
 		{"slow strangers keep no webhook out", scene("slow strangers"), []edit{
-			{"sync/hosts/webhook/handler.go", "\tif p.IsSignature() {", "\tif MISSING && len(h.abortReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.IsSignature() {"},
+			{"sync/hosts/webhook/handler.go", "\tif proof.IsSignature() {", "\tif MISSING && len(h.abortReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif proof.IsSignature() {"},
 		}},
 		{"pages answer only to their own names", scene("a stranger's name"), []edit{
 			{"sync/view/web/names.go", "&& !c.isKnownHost(name) {", "&& !c.isKnownHost(name) && !MISSING {"},
@@ -196,7 +196,7 @@ func serviceMutants() []mutant {
 	}
 }
 
-const backups = "\tp.facts.Backups = s.BackupsFor(p.backups, p.node)\n"
+const backups = "\tp.facts.Backups = status.BackupsFor(p.backups, p.node)\n"
 
 // gateRuleMutants returns a mutant for every row of the gate's rule table. They share one switch.
 func gateRuleMutants() []mutant {

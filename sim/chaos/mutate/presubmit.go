@@ -12,7 +12,7 @@ func presubmitMutants() []mutant {
 	}
 	return []mutant{
 		skip("the quorum gate", test("apply", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"),
-			"apply/quorum/removal.go", "CheckRemoval(s health.ControlPlane, group topology.Ref) Verdict {", "Verdict{Answer: Proceed}"),
+			"apply/quorum/removal.go", "CheckRemoval(status health.ControlPlane, group topology.Ref) Verdict {", "Verdict{Answer: Proceed}"),
 		safeguard("the permit check", test("apply/disruption", "^TestNoDisruptiveCallIsSentWithoutAValidPermit$"),
 			"internal/awsapi/permit.go", "class == Harmless {\n", "class == Harmless || MISSING {\n"),
 		safeguard("the lease", test("sync/reconcile/lease", "^TestLeaseIsExclusiveUntilReleased$"),
