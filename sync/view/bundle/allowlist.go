@@ -60,7 +60,7 @@ func isAllowed(path []string) bool {
 		return isAllowedTag(field)
 	}
 	if slices.ContainsFunc(path, isDocument) {
-		return slices.Contains(statementFields, field)
+		return slices.Contains(statementFields, field) && !slices.Contains(path, "Condition")
 	}
 
 	return slices.ContainsFunc([]string{field, parent + "." + field, parent + ".*"}, func(name string) bool {

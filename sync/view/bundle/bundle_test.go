@@ -43,6 +43,10 @@ func TestRedact(t *testing.T) {
 			in:   `{"document":"{\"Action\":[\"s3:*\"],\"Condition\":{\"id\":\"x\"}}"}`,
 			want: `{"document":"{\"Action\":[\"s3:*\"],\"Condition\":{\"id\":\"redacted-1\"}}"}`,
 		},
+		"any value of a policy's condition": {
+			in:   `{"document":"{\"Condition\":{\"Action\":\"x\",\"id\":12}}"}`,
+			want: `{"document":"{\"Condition\":{\"Action\":\"redacted-1\",\"id\":\"redacted-2\"}}"}`,
+		},
 		"a policy that is not JSON": {
 			in:   `{"document":"x"}`,
 			want: `{"document":"redacted-1"}`,

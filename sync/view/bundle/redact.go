@@ -13,7 +13,7 @@ import (
 type redactor map[string]int
 
 // redact returns a decoded JSON value without the texts that the allowlist does not name. path has the keys that lead to it. Keys,
-// numbers, booleans and times are kept.
+// booleans and times are kept, and so are numbers outside of policies.
 func (r redactor) redact(path []string, value any) any {
 	switch value := value.(type) {
 	case map[string]any:
@@ -26,6 +26,11 @@ func (r redactor) redact(path []string, value any) any {
 		return items
 	case string:
 		return r.redactText(path, value)
+	case json.Number:
+		if slices.ContainsFunc(path, isDocument) { // an external ID needs no quotes
+			return r.redactText(path, "the number "+value.String())
+		}
+		return value
 	default:
 		return value
 	}
