@@ -23,7 +23,7 @@ with = $(shell grep -rlE --include='*_test.go' $(1) . | xargs -r -n1 dirname | s
 
 .PHONY: help
 help: ## List the targets
-	@awk 'BEGIN {FS = ":.*## "} /^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z][a-z0-9-]*:.*## / {printf "  %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "} /^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z][a-z0-9-]*:.*## / {printf "  %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ##@ Build
 
@@ -72,6 +72,19 @@ lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/tools/lint-cache$(CURDIR)
 lint: $(LINTER) ## Run the linters in .golangci.yml
 	$(LINTER) run ./...
 	for module in hack/image hack/tools/firing; do (cd $$module && $(CURDIR)/$(LINTER) run ./...); done
+
+.PHONY: govulncheck
+govulncheck: bin/govulncheck/govulncheck ## Check the released programs of this module for known vulnerabilities; needs vuln.go.dev
+	$< ./cmd/quorate ./sim/cmd/quorate-sim
+
+.PHONY: test-newest-kops
+test-newest-kops: ## Adopt and roll a cluster that the newest release of kops has created
+	newest=$$(go list -m -f '{{.Version}}' k8s.io/kops@latest); \
+	KOPS_VERSIONS=$${newest#v} KOPS_UPGRADES= hack/test.sh soak kops-versions
+
+.PHONY: ci-runner
+ci-runner: ## Prepare a GitHub-hosted runner for the other targets
+	hack/ci-runner.sh
 
 .PHONY: e2e-aws
 e2e-aws: build ## In a real AWS account, for about a dollar: create, roll and delete a cluster; ACCOUNT=123456789012 STATE_STORE=s3://bucket
@@ -167,3 +180,7 @@ release: build $(PROGRAMS) $(if $(LINUX),image) $(HELM) bin/release/nfpm ## Make
 .PHONY: release-test
 release-test: ## As root, after make release: verify its files, and install and run the package on a bare Debian
 	hack/release/test.sh
+
+.PHONY: publish
+publish: ## After make release: push the image to ghcr.io, and create the GitHub release; needs GH_REPO and GH_TOKEN
+	hack/release/publish.sh

@@ -50,6 +50,9 @@ $(LINTER): hack/tools/lint/go.mod hack/tools/lint/go.sum
 
 endif
 
+bin/govulncheck/govulncheck: hack/tools/govulncheck/go.mod hack/tools/govulncheck/go.sum
+	$(call compile,$(<D)) golang.org/x/vuln/cmd/govulncheck
+
 # The part of Prometheus that evaluates the chart's alerts.
 bin/prometheus/firing: hack/tools/firing/main.go hack/tools/firing/go.mod hack/tools/firing/go.sum
 	$(call compile,$(<D)) -gcflags='github.com/prometheus/prometheus/...=-N -l' .
