@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// detachCases lists, for each instance state, whether a volume may be detached, and whether by force (ADR 14).
+// detachCases lists, for each instance state, whether a volume may be detached, and whether by force.
 var detachCases = []struct {
 	state         string
 	attached      time.Time

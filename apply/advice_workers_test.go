@@ -179,7 +179,7 @@ func wantAllAdvised(t *testing.T, advised map[action.Verb]bool, verbs ...action.
 	}
 }
 
-// workerRules restates ADR 14 as unordered invariants, as an independent check of NextAction.
+// workerRules restates the rules for workers as unordered invariants, as an independent check of NextAction.
 func workerRules(w input.WorkerGroup, a action.Advice) []rule {
 	var target health.Worker
 	var proven, isBooting bool

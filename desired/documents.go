@@ -13,8 +13,8 @@ import (
 )
 
 // Documents returns the manifests as input for kops, one JSON text per document, with the values that kops would read from the
-// files. docs/adr/0067 lists the edits. One is that spec.kubernetesVersion is replaced by c.KubernetesVersion, which may be an
-// intermediate version of an upgrade.
+// files. docs/adr/manifest-parsing.md lists the edits. One is that spec.kubernetesVersion is replaced by
+// c.KubernetesVersion, which may be an intermediate version of an upgrade.
 func (c Cluster) Documents() []string {
 	spec := maps.Clone(c.manifest.Raw)
 	if spec == nil {

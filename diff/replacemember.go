@@ -14,7 +14,7 @@ import (
 const MinMembersToReplace = 3
 
 // A MemberReplacement gives the etcd members of one control-plane node new, empty volumes under the same names. The changes to
-// those volumes have the effect [Replace], and point to the same MemberReplacement. See ADR 46.
+// those volumes have the effect [Replace], and point to the same MemberReplacement. See docs/adr/etcd-membership.md.
 type MemberReplacement struct {
 	// From is the group that runs the members now, in its actual state.
 	From topology.AutoScalingGroup

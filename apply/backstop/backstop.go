@@ -6,7 +6,7 @@
 //   - Progress has a deadline (progress.go).
 //
 // A reconcile calls [Record.Observe] and [Record.Enforce] before its operations, and [Record.Conclude] after them. The operations
-// see only the resulting [input.Limits]. The package does no I/O. See docs/adr/0059-three-backstops.md.
+// see only the resulting [input.Limits]. The package does no I/O. See docs/adr/backstops.md.
 package backstop
 
 import (

@@ -2,7 +2,7 @@
 //
 // AWS's reads are eventually consistent, so a plan can ask for a resource that already exists. The applier therefore records
 // every creation in a [Log] in the state store, and the planner removes the entry with [Log.Prune] once AWS shows the resource.
-// See docs/adr/0031-eventual-consistency-and-preflight.md. The package does no I/O.
+// See docs/adr/eventual-consistency.md. The package does no I/O.
 package creation
 
 import (

@@ -8,6 +8,6 @@
 //	})
 //
 // permit.go has the permits and the pause check. changes.go lists the changes that are harmless; all others are
-// disruptive. docs/adr/0025-no-permit-no-disruption.md gives the reasons.
+// disruptive. docs/adr/disruption-permits.md gives the reasons.
 // irreversible.go identifies the changes that cannot be undone.
 package disruption

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// The step of a node's first volume gives all its members new, empty volumes (ADR 46):
+// The step of a node's first volume gives all its members new, empty volumes (docs/adr/etcd-membership.md):
 //
 //  1. [AdmitReplacement]. The node is then taken out of service, once etcd keeps its quorum without it.
 //  2. [StopGroup] and [TerminateMembers].

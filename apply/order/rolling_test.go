@@ -118,7 +118,7 @@ func TestControlPlaneNodesInOneZoneAreRolledSequentially(t *testing.T) {
 	}
 }
 
-// ADR 3: the order alone is sufficient, even without the quorum gate.
+// The order alone is sufficient, even without the quorum gate.
 func TestNoTwoControlPlaneGroupsCanRollAtOnceWhateverIsObserved(t *testing.T) {
 	leads := []string{"main"}
 	states := []Node{{}, {Leaving: true}, {LedEtcdClusters: leads}, {Unhealthy: "down"}, {Unhealthy: "down", Leaving: true, LedEtcdClusters: leads}}

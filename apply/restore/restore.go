@@ -2,7 +2,7 @@
 //
 // [Next] advances the newest [Restore] of the [Log], which sync/reconcile/restore.go has queued. Nothing is validated, repaired
 // or drained meanwhile, because there is no Kubernetes API. A pause does not stop a restore that has started: the cluster works
-// again only when it ends. ADRs 44 and 51 explain the design.
+// again only when it ends. docs/adr/etcd-restore.md explains the design.
 package restore
 
 import (

@@ -4,7 +4,7 @@
 //   - [Track] compares nodes, pods and checks with the cluster before the rollout. Its state between reconciles is a [Record].
 //   - decideHalt, in halt.go, halts a group. rollback.go then takes it back to its last launch template that worked.
 //
-// See docs/how-to/protect-workloads.md and ADR 28.
+// See docs/how-to/protect-workloads.md and docs/adr/halts-and-rollbacks.md.
 package rollout
 
 import (

@@ -2,7 +2,7 @@
 //
 // kops cannot print its schema, and ignores unknown fields. But it rejects a value of the wrong type, and names the type that
 // it expected. A [Prober] uses those errors to probe the fields that manifests use, and caches the results for each kops binary
-// (ADR 38).
+// (docs/adr/manifest-schema.md).
 package kopsfields
 
 import (

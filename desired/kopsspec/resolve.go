@@ -15,7 +15,7 @@ import (
 )
 
 // kops reads YAML 1.1, in which on is a boolean and 0644 is 420. Its parser reports no positions, so another one reads the
-// structure of a document, and this file asks kops's parser what each scalar means. See docs/adr/0067.
+// structure of a document, and this file asks kops's parser what each scalar means. See docs/adr/manifest-parsing.md.
 
 // mayBeTyped matches every unquoted scalar that could be null, a boolean or a number, and some strings.
 var mayBeTyped = regexp.MustCompile(`^(?i:|~|[ynotf][a-z]{0,4}|[0-9]|[-+.0-9][-+.\w]+)$`)

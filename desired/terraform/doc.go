@@ -3,5 +3,5 @@
 // Terraform itself is never run. [Convert] reads every resource and attribute, with one file for each kind. It fails on any that
 // it does not know, so that the output of a newer kops is never applied in part. Some things that kops does when it changes AWS
 // itself are missing from this output, such as the tags of shared subnets. They are derived from the manifests, and listed in
-// docs/adr/0035-kops-runs-unmodified.md.
+// docs/adr/unmodified-kops.md.
 package terraform

@@ -36,18 +36,18 @@ func TestEveryPageIsInAnIndex(t *testing.T) {
 		}
 	}
 	decisions := readDocsFile(t, "adr/index.md")
-	for _, name := range globDocs(t, "adr/[0-9]*.md") {
-		if !strings.Contains(decisions, "]("+strings.TrimPrefix(name, "adr/")+")") {
+	for _, name := range globDocs(t, "adr/*.md") {
+		if name != "adr/index.md" && !strings.Contains(decisions, "]("+strings.TrimPrefix(name, "adr/")+")") {
 			t.Errorf("docs/adr/index.md has no link to %s", name)
 		}
 	}
 }
 
-// listSitePages returns the sorted paths of the pages below docs. The index of the decision records stands for all of them.
+// listSitePages returns the sorted paths of the pages in the site's navigation, which leaves out the decision records.
 func listSitePages(t *testing.T) []string {
 	t.Helper()
 	return slices.DeleteFunc(globDocs(t, "*/*.md"), func(name string) bool {
-		return strings.HasPrefix(name, "adr/") && name != "adr/index.md"
+		return strings.HasPrefix(name, "adr/")
 	})
 }
 

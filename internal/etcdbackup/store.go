@@ -1,7 +1,7 @@
 // Package etcdbackup lists etcd-manager's backups, and verifies that a backup can be restored.
 //
 // Start with [Open]. A backup holds every Secret of its cluster, so [Store.List] reads no object, and [Store.Verify] returns
-// only numbers and hashes. ADR 45 has the design.
+// only numbers and hashes. docs/adr/backup-verification.md has the design.
 package etcdbackup
 
 import (

@@ -1,7 +1,8 @@
 // Package sandbox runs a program on untrusted input, confined by the Linux kernel.
 //
 // The program can use its working directory and its proxy, and nothing else. That needs no privilege and no namespace:
-// Landlock restricts files, seccomp restricts system calls, and rlimits restrict memory and CPU time. ADR 0036 has the design.
+// Landlock restricts files, seccomp restricts system calls, and rlimits restrict memory and CPU time.
+// docs/adr/kops-sandbox.md has the design.
 //
 // Where the kernel cannot do this, [Check] says why, and [Run] applies only the limits on wall time and output.
 package sandbox

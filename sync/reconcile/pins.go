@@ -28,7 +28,7 @@ type GroupImage struct {
 // Outdated reports whether the name resolves to another AMI than the pinned one.
 func (g GroupImage) Outdated() bool { return g.Latest != "" && g.Latest != g.Pin.AMI }
 
-// imagePinner decides which AMI each group gets. It does no I/O. See docs/adr/0032-images-are-pinned.md.
+// imagePinner decides which AMI each group gets. It does no I/O. See docs/adr/image-pinning.md.
 type imagePinner struct {
 	state actual.State
 	// oldPins are the pins from before this plan, by Auto Scaling group. For a group without a stored pin, it is derived from the
