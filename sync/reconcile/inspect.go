@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/rules"
@@ -60,6 +61,9 @@ func (p Planner) Inspect(ctx context.Context, c desired.Cluster, findProcesses f
 	i.Input = i.Planned.Input(c)
 	i.Input.Cluster = i.Input.WithMode(input.ModePlanOnly)
 	i.Input = reconcileRun{Request: Request{Cluster: c}, planner: p, inspects: true}.observe(ctx, i.Input, nil)
+	if reason := findNewerState(i.Input); reason.IsSet() {
+		i.Planned.PlanFailure = reason
+	}
 
 	i.Repairs = apply.PredictRepairs(i.Input)
 	if api, ok := p.Observer.Kubernetes.(actual.DrainInspector); ok {
@@ -102,7 +106,11 @@ func (p Planner) planOrObserve(ctx context.Context, c desired.Cluster) (Planned,
 	if !planned.State.HasControlPlane() {
 		return Planned{}, planErr // there is no cluster to report on
 	}
-	planned.PlanFailure = condition.Of(condition.PlanFailed, "why", apply.ReasonOf(planErr))
+
+	planned.PlanFailure = apply.ReasonOf(planErr)
+	if !format.IsTooNew(planErr) {
+		planned.PlanFailure = condition.Of(condition.PlanFailed, "why", planned.PlanFailure)
+	}
 	return planned, nil
 }
 
@@ -250,6 +258,8 @@ func (i Inspection) isServiceCurrent() bool {
 	switch {
 	case !i.isServiceRunning(), service.Status.Sync == status.Synced, i.Holder.ByCommand:
 		return false
+	case i.Planned.PlanFailure.Code == condition.StateTooNew:
+		return false // a service of this release no longer stores its status
 	case service.Paused != (i.Planned.Cluster.Policy.Paused != ""):
 		return false
 	}
