@@ -31,6 +31,9 @@ func TestNewerStateStopsEveryChange(t *testing.T) {
 			if reason := n.last.Status.SyncReason(); reason.Code != condition.StateTooNew || !strings.Contains(reason.String(), what) {
 				t.Errorf("%s: the status says %q", what, reason)
 			}
+			if shown := n.statusText(); !strings.Contains(shown, "Failed") || !strings.Contains(shown, what) {
+				t.Errorf("%s: quorate check says:\n%s", what, shown)
+			}
 			if n.last.Mode != input.ModePlanOnly {
 				t.Errorf("%s: the mode is %s", what, n.last.Mode)
 			}
