@@ -86,6 +86,7 @@ func (p Policy) addChange(plan *Plan, c Change, instances []topology.Instance) {
 		return
 	}
 
+	p.refuseOrphanedPools(&c, instances)
 	c.Disrupted = countDisrupted(c, instances)
 	plan.noteKarpenter(c, instances)
 	plan.Changes = append(plan.Changes, c)

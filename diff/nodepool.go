@@ -63,6 +63,25 @@ func (p Policy) planPoolDeletion(plan *Plan, pool topology.NodePool, instances [
 	}
 }
 
+// refuseOrphanedPools forbids switching Karpenter off while a deleted group has instances. Only its addon records such a group, so
+// no later plan would drain them or mention them.
+func (p Policy) refuseOrphanedPools(c *Change, instances []topology.Instance) {
+	want, _ := c.Want.(topology.StoreFile)
+	have, _ := c.Have.(topology.StoreFile)
+	if want.Path != clusterFile || !disablesKarpenter(want, have) {
+		return
+	}
+
+	for _, instance := range instances {
+		_, isWanted := p.Rolling[instance.Pool]
+		if !instance.Pool.IsZero() && !instance.IsGone() && !isWanted {
+			c.Effect = Forbid
+			c.Reason = condition.Of(condition.KarpenterStillNeeded, "group", instance.Pool.Name)
+			return
+		}
+	}
+}
+
 // countDisrupted returns how many instances Karpenter replaces or removes by itself, once the change has written its addon.
 func countDisrupted(c Change, instances []topology.Instance) (count int) {
 	if !c.ReplacesKarpenterNodes() {
