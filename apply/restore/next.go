@@ -106,8 +106,8 @@ func leaveQueue(in Input, record Restore) Decision {
 }
 
 // IsForOutage reports whether the restore was confirmed on the condition that etcd has lost quorum.
-func (record Restore) IsForOutage() bool {
-	confirmed, _, _ := ParseID(record.Confirmation)
+func (r Restore) IsForOutage() bool {
+	confirmed, _, _ := ParseID(r.Confirmation)
 	return confirmed == confirm.Restore
 }
 
