@@ -61,6 +61,11 @@ func TestApprovalsStatus(t *testing.T) {
 			approver: "ada",
 			want:     "pending: the risk is unknown",
 		},
+		"the first approval rule is mistaken": {
+			base: files{rules.File: "apiVersion: quorate.dev/v1\nkind: Rules\n"},
+			head: files{rules.File: rulesWithApproval("acme/ser")},
+			want: "pending: the risk is unknown",
+		},
 		"new rules name a team": {
 			head:     files{rules.File: rulesWithApproval("acme/sre")},
 			approver: "ada",

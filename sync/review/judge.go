@@ -189,8 +189,10 @@ func (res reviewResult) unknownRisk() condition.Condition {
 		return condition.Of(condition.BaseRulesInvalid, "branch", res.pr.Base)
 	}
 
+	// Once invalid rules are merged, every pull request is blocked, even if none needed an approval before.
+	needsPlan := res.impact.baseRules.HasApprovals() || res.impact.rulesChanged
 	planState, _ := res.rollUpStatus()
-	if res.impact.baseRules.HasApprovals() && planState != commitstatus.Success {
+	if needsPlan && planState != commitstatus.Success {
 		return condition.Of(condition.RiskUnknown)
 	}
 	return condition.Condition{}
