@@ -369,11 +369,28 @@ func (k *karpenter) difference() string {
 
 func hidesDriftedNode(w *world, i *instance) string {
 	shown := w.service.status
-	isMentioned := slices.ContainsFunc(shown.Conditions, func(c condition.Condition) bool {
+	isMentioned := slices.ContainsFunc(shown.Notices, func(c condition.Condition) bool {
 		return c.Code == condition.NodesLeftToKarpenter || (c.Code == condition.NodesHeld && i.needsUpdate)
 	})
 	if !i.isDrifted() || shown.Sync != status.Synced || isMentioned || !w.isAPIUp() {
 		return ""
 	}
 	return "the cluster is Synced, and does not mention that " + i.name + " has drifted"
+}
+
+// deleteNodesLeftToKarpenter runs kubectl delete node, as the status suggests. Karpenter can deadlock by itself: it drains one node
+// at a time, and a pod that crashes on the next one can use up the application's disruption budget.
+func (o *operator) deleteNodesLeftToKarpenter() {
+	w := o.world
+	for _, notice := range w.service.status.Notices {
+		if notice.Code != condition.NodesLeftToKarpenter {
+			continue
+		}
+
+		for _, i := range w.instances {
+			if i.isDrifted() && strings.Contains(notice.Cause(), i.ID) && w.karpenter.hasRoom(i.group) {
+				w.karpenter.disrupt(i)
+			}
+		}
+	}
 }

@@ -211,6 +211,7 @@ func (o *operator) confirm(actions ...string) {
 func (o *operator) followRunbook() {
 	o.confirm("retry", "drift", "replace", "restore", "overwrite")
 	o.releaseUpgrade()
+	o.deleteNodesLeftToKarpenter()
 
 	w := o.world
 	terminateFor := []condition.Code{condition.WorkerDown, condition.NoWorkerReady, condition.NodeInDoubt, condition.RestoreOverdue}
