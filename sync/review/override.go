@@ -51,18 +51,22 @@ func (e exemptions) adjustWaits(waits []string) []string {
 
 // writeOverrides writes the annotation that overrides the rules, for each plan that they may delay.
 func (res reviewResult) writeOverrides(b *strings.Builder, plans []clusterPlan) {
-	var list strings.Builder
+	var lines []string
 	for _, plan := range plans {
 		hasEffect := plan.state == commitstatus.Success && plan.risk != diff.RiskNothing
 		isExempt := plan.exemptions.overridden || plan.exemptions.onlyAddsCapacity
 		if hasEffect && !isExempt && len(res.impact.baseRules.DescribeWaits(plan.file, res.at)) > 0 {
-			fmt.Fprintf(&list, "- %s: %s\n", codeSpan(plan.name), codeSpan(plan.exemptions.annotation))
+			lines = append(lines, codeSpan(plan.name)+": "+codeSpan(plan.exemptions.annotation))
 		}
 	}
-	if list.Len() == 0 {
+	if len(lines) == 0 {
 		return
 	}
 
-	b.WriteString("\nIf the whole plan is too urgent to wait, add this to the Cluster's annotations in this pull request:\n\n")
-	b.WriteString(list.String())
+	b.WriteString("\nIf the whole plan is too urgent to wait, add this to the Cluster's annotations in this pull request")
+	if len(lines) == 1 {
+		fmt.Fprintf(b, ", for %s\n", lines[0])
+		return
+	}
+	fmt.Fprintf(b, ":\n\n- %s\n", strings.Join(lines, "\n- "))
 }
