@@ -91,7 +91,8 @@ func (m *removal) prepareReplacement(ctx context.Context, w worker, taintOld fun
 	}
 
 	// A node that has just joined works, although it is not validated yet.
-	if hasTemplate && !hasNewNode && (w.Ready || w.node.Ready) {
+	isWorking := w.Ready || w.node.Ready
+	if hasTemplate && !hasNewNode && isWorking {
 		if err := m.cfg.SpendCanary(ctx, m.group.Ref(), w.ID); err != nil {
 			return fmt.Errorf("record the first node to go: %w", err)
 		}

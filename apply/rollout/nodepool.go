@@ -56,7 +56,10 @@ func goAheadIfPoolsFail(in input.Cluster, t *Tracker, c diff.Change, inOrder Tur
 // hasFailingPool reports whether Karpenter's nodes or their pods have a problem that time alone will not solve.
 func (t *Tracker) hasFailingPool() bool {
 	for id, problem := range t.problems {
-		if t.Record.Watches[id] != nil && t.isOfNodePools(id) && (!problem.Starting || t.isOverdue(id)) {
+		if t.Record.Watches[id] == nil || !t.isOfNodePools(id) {
+			continue
+		}
+		if !problem.Starting || t.isOverdue(id) {
 			return true
 		}
 	}
