@@ -151,7 +151,7 @@ func zoneVisibility(z topology.HostedZone) string {
 // convertHostedZone records the ID of the cluster's hosted zone, or the reason why no zone matches, for an operator to fix.
 func convertHostedZone(o *discovery) {
 	ref := topology.HostedZoneRef(o.scope.Cluster)
-	if o.zone.problem.Code != "" {
+	if o.zone.problem.IsSet() {
 		o.addUnmetPrerequisite(ref, o.zone.problem)
 	}
 	if o.zone.id != "" {

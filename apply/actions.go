@@ -22,7 +22,7 @@ func (e *executor) execute(ctx context.Context, operation string, d action.Decis
 }
 
 func (e *executor) logDecision(operation string, subject any, actions string, reason condition.Condition) {
-	if actions != "" || reason.Code != "" {
+	if actions != "" || reason.IsSet() {
 		e.in.Log.Debug("decision", "operation", operation, "subject", subject, "actions", actions, "reason", reason.String())
 	}
 }

@@ -120,7 +120,7 @@ func TestInstanceIsTerminatedOnlyIfBrokenForTheWholeGracePeriod(t *testing.T) {
 			{"only the instance that was observed is ended", terminates && a.Instance != s.instance.ID},
 			{"the marks go as soon as it is well, and only then", (a.Verb == action.VerbClearMarks) != (last == 'w' && len(s.tags) > 0)},
 			{"without a roll nothing halts", a.Verb == action.VerbHalt || a.Verb == action.VerbRollBackGroup},
-			{"an outage is reported once the instance had its time to boot", last != 'w' && s.now.Sub(s.instance.Launched) > 15*time.Minute && a.Reason.Code == ""},
+			{"an outage is reported once the instance had its time to boot", last != 'w' && s.now.Sub(s.instance.Launched) > 15*time.Minute && !a.Reason.IsSet()},
 			{"an advice names its group", !a.IsEmpty() && (a.Group != group || a.Reason.About != group.String())},
 		}
 	})
@@ -141,7 +141,7 @@ func TestRolloutHaltsOnceAndRollsBackOnce(t *testing.T) {
 			{"the group steps back right after the halt, whatever is observed", (a.Verb == action.VerbRollBackGroup) != (s.halts > 0 && s.pinned == "7")},
 			{"then the instance of the bad version is ended if two witnesses agree, and no other",
 				s.pinned == "6" && (a.Verb == action.VerbTerminate) != (s.instance.Version == "7" && (failing || last == 'z'))},
-			{"a halt is always reported, and never forgotten", s.halts > 0 && (a.Reason.Code == "" || a.Verb == action.VerbClearMarks)},
+			{"a halt is always reported, and never forgotten", s.halts > 0 && (!a.Reason.IsSet() || a.Verb == action.VerbClearMarks)},
 			{"a template that worked once leaves no way back", s.halts == 0 && strings.Contains(s.history[:len(s.history)-1], "w") && n.Marks.RolledFrom.IsSet()},
 		}
 	})

@@ -16,7 +16,7 @@ import (
 // minimum size. It returns none while a step of a running plan is unfinished.
 func (p *planRun) listPendingInstances(ctx context.Context, report Report) (reasons []condition.Condition) {
 	isDone := report.State() == Done
-	if isPaused := p.in.Paused.Code != "" && p.in.HasControlPlane(); !isDone && !isPaused {
+	if isPaused := p.in.Paused.IsSet() && p.in.HasControlPlane(); !isDone && !isPaused {
 		return nil
 	}
 

@@ -47,7 +47,7 @@ func (e *executor) maintainEtcd(ctx context.Context) *maintenanceRun {
 		if len(report.NoSpace) == 0 {
 			continue
 		}
-		if reason := run.runTasks(ctx, report.Name, etcd.Progress{HadAlarm: true}); reason.Code != "" {
+		if reason := run.runTasks(ctx, report.Name, etcd.Progress{HadAlarm: true}); reason.IsSet() {
 			run.alarms = append(run.alarms, newWait(reason))
 		}
 	}
@@ -86,13 +86,13 @@ func (m *maintenanceRun) runTasks(ctx context.Context, name string, done etcd.Pr
 		}
 
 		done.Obstacle = m.checkAllowed(ctx, task.Phase)
-		if done.Obstacle.Code == "" && task.Member != "" && m.current.IsStale() { // the quorum gate needs a fresh answer
+		if !done.Obstacle.IsSet() && task.Member != "" && m.current.IsStale() { // the quorum gate needs a fresh answer
 			done.Obstacle = m.refresh(ctx)
 			continue
 		}
 
 		done.Tried = append(done.Tried, task)
-		if done.Obstacle.Code == "" {
+		if !done.Obstacle.IsSet() {
 			failure := m.runTask(ctx, name, task)
 			unobserved := m.refresh(ctx)
 			done.Obstacle = condition.First(failure, unobserved)

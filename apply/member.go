@@ -34,9 +34,9 @@ func (p *planRun) replaceMembers(ctx context.Context, replacement diff.MemberRep
 	}
 
 	hold := condition.First(p.blocked, p.in.FindLostImage(replacement.From))
-	if hold.Code == "" && current.Node(group).Leaving.IsZero() {
+	if !hold.IsSet() && current.Node(group).Leaving.IsZero() {
 		err := p.execute(ctx, memberReplacement, etcd.AdmitReplacement(p.in.Plan, current, group), out)
-		if hold = condition.WaitReason(err); err != nil && hold.Code == "" {
+		if hold = condition.WaitReason(err); err != nil && !hold.IsSet() {
 			return err
 		}
 	}
@@ -76,7 +76,7 @@ func (e *executor) checkRunningEtcdManagers(ctx context.Context, current health.
 			if err != nil {
 				return fmt.Errorf("read the boot files of %s: %w", instance.ID, err)
 			}
-			if refusal := diff.CheckEtcdManager(group.Tags[topology.TagGroup], files); refusal.Code != "" {
+			if refusal := diff.CheckEtcdManager(group.Tags[topology.TagGroup], files); refusal.IsSet() {
 				return condition.Fail(refusal)
 			}
 		}

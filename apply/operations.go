@@ -101,7 +101,7 @@ func (r Report) withHold(in Input) Report {
 	endsUnattended := func(c condition.Condition) bool { return !c.Who.IsPerson() || !c.Until.IsZero() }
 	r.Recovering = r.Recovering || r.Acted() || slices.ContainsFunc(r.WaitReasons(), endsUnattended)
 
-	if stale := in.Proposed.StaleRead(in.Created); stale.Code != "" { // the next plan may have no forbidden change
+	if stale := in.Proposed.StaleRead(in.Created); stale.IsSet() { // the next plan may have no forbidden change
 		r.Recovering = true
 		r.NotReady = slices.Insert(r.NotReady, 0, stale)
 		return r

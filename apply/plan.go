@@ -148,7 +148,7 @@ func (p *planRun) doInStep(ctx context.Context, current health.ControlPlane, a a
 		result, err := p.controlPlaneNodes(ctx).Replace(ctx, current, a)
 		out.Verdict = result.Verdict
 		out.Acted = result.Acted
-		if cause := rollout.AwaitEmptyGroups(p.in.Cluster); cause.Code != "" && condition.IsWait(err) && !result.Acted {
+		if cause := rollout.AwaitEmptyGroups(p.in.Cluster); cause.IsSet() && condition.IsWait(err) && !result.Acted {
 			return condition.Wait(cause)
 		}
 		return err

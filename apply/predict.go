@@ -40,7 +40,7 @@ func PredictRepairs(in Input) (all []Repair) {
 		add(group.Group, repair.ApplyGate(*in.Health, adviseControlPlane(group), false))
 	}
 	for _, group := range in.WorkerGroups(tracker.Validation) {
-		add(group.Group, adviseWorkers(group, in.Paused.Code != ""))
+		add(group.Group, adviseWorkers(group, in.Paused.IsSet()))
 	}
 
 	if tracker.IsTracking() && len(all) == 0 && in.Health.Ready() {

@@ -127,7 +127,7 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 
 	for _, group := range in.WorkerGroups(e.validationOf) {
 		group.Group = e.withAnswer(group.Group)
-		advice := e.requireImage(ctx, group.Group, adviseWorkers(group, in.Paused.Code != ""))
+		advice := e.requireImage(ctx, group.Group, adviseWorkers(group, in.Paused.IsSet()))
 		result.add(group.Group, e.followAdvice(ctx, group.Group, advice))
 	}
 
@@ -173,7 +173,7 @@ func (e *executor) requireImage(ctx context.Context, group input.Group, advice a
 		action.VerbRollBackGroup:     group.Marks.Halt.LastGoodVersion,
 	}
 	if version := versionToLaunch[advice.Verb]; version != "" {
-		if why := node.CheckImage(ctx, e.reader, e.in.Bindings, group.Want, version); why.Code != "" {
+		if why := node.CheckImage(ctx, e.reader, e.in.Bindings, group.Want, version); why.IsSet() {
 			return advice.WaitFor(why)
 		}
 	}
@@ -299,7 +299,7 @@ func reportDeadNodes(in input.Cluster) (waits []Repair) {
 	}
 
 	for _, dead := range all {
-		if why := dead.Wait(); why.Code != "" {
+		if why := dead.Wait(); why.IsSet() {
 			waits = append(waits, newWait(why))
 		}
 	}

@@ -138,17 +138,17 @@ func (r Report) MainCondition() condition.Condition {
 	wait := r.firstReason(Waiting)
 
 	switch {
-	case failure.Code != "":
+	case failure.IsSet():
 		return failure
-	case r.Paused.Code != "" && len(r.Repairs) > 0:
+	case r.Paused.IsSet() && len(r.Repairs) > 0:
 		return r.Paused.Suffix("; " + r.Repairs[0].Reason.String())
-	case r.Paused.Code != "":
+	case r.Paused.IsSet():
 		return r.Paused
 	case len(r.Repairs) > 0 && (wait.Code == condition.UpgradeGated || wait.Code == condition.EtcdGrowthGated):
 		return wait.Suffix("; " + r.Repairs[0].Reason.String()) // the commit may contain the fix that the repair needs
 	case len(r.Repairs) > 0:
 		return r.Repairs[0].Reason
-	case wait.Code == "" && len(r.NotReady) > 0:
+	case !wait.IsSet() && len(r.NotReady) > 0:
 		return r.NotReady[0]
 	}
 	return r.withWaitingFix(wait)
@@ -244,7 +244,7 @@ func (done Repair) withError(err error) Repair {
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
 	case err == nil:
-	case waits && done.Reason.Code == "":
+	case waits && !done.Reason.IsSet():
 		done.Reason = wait.Reason
 	case waits && needsOperator(wait.Reason):
 		done.Reason = wait.Reason.WithSubject(done.Group).Prefix(done.Reason.String() + "; ")

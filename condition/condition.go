@@ -290,7 +290,7 @@ func (c *Condition) UnmarshalJSON(data []byte) error {
 
 // First returns the first of the conditions that is not zero, or the zero condition.
 func First(all ...Condition) Condition {
-	if i := slices.IndexFunc(all, func(c Condition) bool { return c.Code != "" }); i >= 0 {
+	if i := slices.IndexFunc(all, Condition.IsSet); i >= 0 {
 		return all[i]
 	}
 	return Condition{}

@@ -22,7 +22,7 @@ func Wait(reason Condition) error { return &WaitError{Reason: reason} }
 
 // WaitIdle is like [Wait], for an operation that has changed nothing. It returns nil if reason is the zero value.
 func WaitIdle(reason Condition) error {
-	if reason.Code == "" {
+	if !reason.IsSet() {
 		return nil
 	}
 	return &WaitError{Reason: reason, Idle: true}

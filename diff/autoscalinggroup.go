@@ -62,7 +62,7 @@ func classifyDetachments(want, have []topology.Ref) (Effect, condition.Condition
 func bootFilesChange(want, have topology.AutoScalingGroup) []FieldChange {
 	changes := bootChanges(want, have)
 	reason := checkVersionSkew(want.KubernetesVersion, have.KubernetesVersion)
-	if reason.Code != "" && len(changes) > 0 && servesAPI(want) {
+	if reason.IsSet() && len(changes) > 0 && servesAPI(want) {
 		changes[0].forbid(reason)
 	}
 	return changes

@@ -231,7 +231,7 @@ func (p Policy) planDeletion(plan *Plan, have topology.Resource) {
 	switch {
 	case topology.OwnershipOf(have) == topology.Shared:
 		return
-	case refusal.Code != "":
+	case refusal.IsSet():
 		change.Effect = Forbid
 		change.Reason = refusal
 	case keep:

@@ -10,7 +10,7 @@ import (
 // image is deregistered, if its template was changed outside Git and that drift is only reported, or if it is a bastion that
 // keeps running while the cluster is scaled to zero.
 func (p Policy) isFrozen(group topology.AutoScalingGroup) bool {
-	if p.Blocked[group.Ref()].Code != "" || slices.Contains(p.KeptDrift[group.Ref()], TemplatePart) {
+	if p.Blocked[group.Ref()].IsSet() || slices.Contains(p.KeptDrift[group.Ref()], TemplatePart) {
 		return true
 	}
 	return p.Stopped && staysUpWhenStopped(group)
@@ -32,7 +32,7 @@ func (p Policy) noteBlocked(plan *Plan, have topology.Topology, instances []topo
 	for _, group := range topology.Of[topology.AutoScalingGroup](p.want) {
 		current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
 		reason := p.Blocked[group.Ref()]
-		if !exists || reason.Code == "" {
+		if !exists || !reason.IsSet() {
 			continue
 		}
 

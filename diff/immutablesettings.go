@@ -46,7 +46,7 @@ func refuseImmutableSettings(changes []FieldChange) []FieldChange {
 			reason = condition.Of(condition.IssuerChanged, "new", field.Want, "old", field.Have)
 		}
 
-		if reason.Code != "" {
+		if reason.IsSet() {
 			changes[i].forbid(reason)
 		}
 	}

@@ -55,7 +55,7 @@ func (c *Change) refuseVersionSkips(instances []topology.Instance) {
 		if instance.IsGone() || (instance.Group != group.Ref() && instance.Detached != group.Ref()) {
 			continue
 		}
-		if reason := checkVersionSkew(group.KubernetesVersion, instance.KubernetesVersion); reason.Code != "" {
+		if reason := checkVersionSkew(group.KubernetesVersion, instance.KubernetesVersion); reason.IsSet() {
 			c.Fields[i].forbid(reason.Prefix("instance " + instance.ID + " still runs " + instance.KubernetesVersion + ": "))
 			c.updateEffect()
 			return

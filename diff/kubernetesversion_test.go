@@ -31,7 +31,7 @@ func TestKubernetesUpgradesOneMinorVersionAtATime(t *testing.T) {
 		{topology.Worker, "1.32.0", "1.34.2", Roll, ""},
 	} {
 		got := Policy{}.Between(newTopology(t, groupAtVersion(c.role, c.to)), newTopology(t, groupAtVersion(c.role, c.from)), nil).Changes
-		if len(got) != 1 || got[0].Effect != c.wantEffect || !strings.Contains(got[0].Reason.String(), c.wantReason) || (c.wantReason == "") != (got[0].Reason.Code == "") {
+		if len(got) != 1 || got[0].Effect != c.wantEffect || !strings.Contains(got[0].Reason.String(), c.wantReason) || (c.wantReason == "") != (!got[0].Reason.IsSet()) {
 			t.Errorf("%s from %s to %s: changes = %+v, want one with the effect and reason in the test case", c.role, c.from, c.to, got)
 		}
 	}

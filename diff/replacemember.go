@@ -139,7 +139,7 @@ func (p Policy) hasMembersToSpare(have topology.Topology) bool {
 // possible, their changes stay forbidden and get the reason.
 func (p Policy) planNodeReplacement(plan *Plan, have topology.Topology, from topology.AutoScalingGroup, volumes []topology.Volume) {
 	to, refusal := p.findDestinationGroup(*plan, from, volumes)
-	if refusal.Code == "" {
+	if !refusal.IsSet() {
 		refusal = p.checkReplacement(*plan, have, from, to)
 	}
 
@@ -151,11 +151,11 @@ func (p Policy) planNodeReplacement(plan *Plan, have topology.Topology, from top
 		isForbiddenGroupChange := change.Ref == from.Ref() && change.Effect == Forbid
 
 		switch {
-		case needsReplacement && refusal.Code == "":
+		case needsReplacement && !refusal.IsSet():
 			change.allowAs(Replace)
 			change.Reason = describeReplacement(*change, *member)
 			change.Member = member
-		case refusal.Code != "" && (needsReplacement || isForbiddenGroupChange):
+		case refusal.IsSet() && (needsReplacement || isForbiddenGroupChange):
 			change.Reason = refusal
 			for j := range change.Fields {
 				change.Fields[j].Reason = condition.Condition{}
@@ -251,7 +251,7 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 		groups = append(slices.DeleteFunc(groups, func(g topology.AutoScalingGroup) bool { return g.Name == from.Name }), to)
 	}
 	for _, g := range groups {
-		if refusal := CheckEtcdManager(g.Tags[topology.TagGroup], g.BootFiles); refusal.Code != "" {
+		if refusal := CheckEtcdManager(g.Tags[topology.TagGroup], g.BootFiles); refusal.IsSet() {
 			return refusal
 		}
 	}

@@ -51,7 +51,7 @@ func (p *Plan) explainCancelledTeardown(have topology.Topology) {
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		switch {
-		case !teardownStarted || c.Ref.Kind != topology.KindVolume || c.Reason.Code != "":
+		case !teardownStarted || c.Ref.Kind != topology.KindVolume || c.Reason.IsSet():
 		case c.Effect == Create:
 			c.Reason = condition.Of(condition.VolumeRecreated, "tag", topology.TagRetired)
 		case c.Effect == InPlace:

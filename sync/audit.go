@@ -142,7 +142,7 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 	}
 
 	for _, repair := range result.Report.Repairs {
-		if repair.Acted && repair.Err == nil && repair.Reason.Code != "" {
+		if repair.Acted && repair.Err == nil && repair.Reason.IsSet() {
 			step := auditStepOf(apply.Outcome{Ref: repair.Group, State: apply.Done, Reason: repair.Reason, Acted: true}, false)
 			step.Effect = "repair"
 			changed = true

@@ -133,7 +133,7 @@ func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report
 
 		// A new cluster has no backup until its first node has booted.
 		isNew := problem.Code == condition.BackupMissing && latest.Outcome == ""
-		if !isNew && (report.problem.Code == "" || problem.Code == condition.BackupCorrupt) {
+		if !isNew && (!report.problem.IsSet() || problem.Code == condition.BackupCorrupt) {
 			report.problem = problem
 		}
 

@@ -109,7 +109,7 @@ func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result re
 	name := t.cluster.Name
 	entry, listed := set.inventory[name]
 	hasValidManifests := t.skipErr == nil && set.clusters[name] == managed
-	accepted := result.Mode != "" && result.Hold.Code == ""
+	accepted := result.Mode != "" && !result.Hold.IsSet()
 	observed := result.Report.ControlPlane != nil
 	isFirstEntry := !listed && (result.Err == nil || observed)
 

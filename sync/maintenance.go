@@ -74,7 +74,7 @@ func (s *controller) trackMaintenance(managed *managedCluster, cluster desired.C
 		)
 	}
 
-	if why := maintenance.Postponed; why.Code != "" && !why.HasSameCodeAndSubject(managed.postponed) {
+	if why := maintenance.Postponed; why.IsSet() && !why.HasSameCodeAndSubject(managed.postponed) {
 		s.cfg.Log.Info("etcd maintenance postponed", "cluster", cluster.Name, "reason", why.String(), "code", why.Code)
 	}
 	managed.postponed = maintenance.Postponed

@@ -56,7 +56,7 @@ type headVerdict struct {
 
 // findUnreportedProblems returns a condition for the errors that are in the status of no cluster, or zero if there are none.
 func (p *poller) findUnreportedProblems() condition.Condition {
-	if why := p.cfg.Promotion.CurrentRulebook().InvalidReason(); why.Code != "" {
+	if why := p.cfg.Promotion.CurrentRulebook().InvalidReason(); why.IsSet() {
 		return why
 	}
 
@@ -95,11 +95,11 @@ func (p *poller) advanceHead(ctx context.Context, commit gitrepo.Commit) (change
 	}
 
 	book, unreadable := p.readRules(ctx, commit)
-	if unreadable.Code != "" {
+	if unreadable.IsSet() {
 		return nil, unreadable
 	}
 	changed, unreadable = p.acceptCommit(ctx, commit, book)
-	if unreadable.Code != "" {
+	if unreadable.IsSet() {
 		return nil, unreadable
 	}
 	return changed, refused

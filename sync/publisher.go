@@ -296,7 +296,7 @@ func (p *publisher) auditEvent(current status.Status, event status.Event) {
 // writeToStateStore saves a changed status in the cluster's state store, where commands without --server read it. A failed write
 // is retried with the next update.
 func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, current status.Status) {
-	isRefused := p.currentRefusal().Code != ""
+	isRefused := p.currentRefusal().IsSet()
 	key := fmt.Sprint(entry.digest, entry.paused, isRefused, statusFingerprint(current))
 	if entry.storeTarget.Name == "" || key == entry.storedKey || ctx.Err() != nil {
 		return

@@ -223,7 +223,7 @@ func statusContext(path string) string {
 func (cr *commitReporter) reportDrift(
 	ctx context.Context, managed *managedCluster, commit string, want desired.Cluster, result reconcile.Result,
 ) {
-	if why := result.Planned.KopsDrift; why.Code != "" && result.Err == nil {
+	if why := result.Planned.KopsDrift; why.IsSet() && result.Err == nil {
 		managed.noDriftCommit = ""
 		cr.recordDrift(managed, want.Name, commit, commitstatus.Failure)
 		cr.poster.postStatus(ctx, commitstatus.Status{
@@ -240,7 +240,7 @@ func (cr *commitReporter) reportDrift(
 		return
 	}
 	isApplied := report.PreviouslyApplied || result.Status.Applied
-	if !isApplied && result.Planned.ReportedDrift().Code == "" {
+	if !isApplied && !result.Planned.ReportedDrift().IsSet() {
 		return
 	}
 

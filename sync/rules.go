@@ -62,7 +62,7 @@ func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotio
 	switch before := p.cfg.Promotion.CurrentRulebook(); {
 	case len(book.Problems) > 0:
 		p.poster.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.InvalidReason())
-	case unenforced.Code != "": // not a failure, because the commit is applied
+	case unenforced.IsSet():
 		p.cfg.Log.Warn("approvals may not be enforced", "why", unenforced.String(), "code", unenforced.Code)
 		p.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      commit.Hash,

@@ -470,7 +470,7 @@ func (f *fakeCluster) Run(_ context.Context, in apply.Input) apply.Report {
 		return apply.Report{}
 	case in.Plan.Risk() >= diff.RiskRolling && !in.Plan.IsTeardown():
 		return f.roll(in)
-	case in.Paused.Code != "":
+	case in.Paused.IsSet():
 		return f.waitingReport(in, in.Paused, false)
 	}
 	f.have.Topology = in.Want
@@ -499,7 +499,7 @@ func (f *fakeCluster) roll(in apply.Input) apply.Report {
 		return completedReport(in.Plan)
 	case !f.zoneDownUntil.IsZero():
 		return f.waitingReport(in, newReason(fmt.Sprintf("zone %d of 3 comes back", f.rolledZones+1)), false)
-	case in.Paused.Code != "":
+	case in.Paused.IsSet():
 		return f.waitingReport(in, in.Paused, false)
 	case f.unhealthyReason != "":
 		return apply.Report{Halted: true, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: newReason("halted: " + f.unhealthyReason).WithActor(condition.Author)}}}

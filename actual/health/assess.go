@@ -27,7 +27,7 @@ func assess(observed evidence, previous Report) Report {
 		shortSince: map[topology.Ref]time.Time{},
 	}
 
-	hasDowntime := observed.Intent.Downtime.Code != ""
+	hasDowntime := observed.Intent.Downtime.IsSet()
 	if len(observed.ControlPlane) == 0 && hasDowntime {
 		return a.reportDowntime()
 	}
@@ -58,7 +58,7 @@ func assess(observed evidence, previous Report) Report {
 	if a.canReadKubernetes() {
 		a.checkReadyCounts() // after the other checks, so that it repeats none of their findings
 	}
-	if observed.FailingCheck.Code != "" {
+	if observed.FailingCheck.IsSet() {
 		a.addFinding(Degraded, observed.FailingCheck)
 	}
 
@@ -238,7 +238,7 @@ func (a *assessment) addPending(c condition.Condition) {
 
 // wasReported reports whether the previous report had the finding, and it was not expected. Only evidence of a recovery ends it.
 func (a *assessment) wasReported(c condition.Condition) bool {
-	return findSame(a.previous.Findings, c).Code != "" && !a.previous.Expected
+	return findSame(a.previous.Findings, c).IsSet() && !a.previous.Expected
 }
 
 // isWithin reports whether a finding is younger than the limit.

@@ -151,7 +151,7 @@ func (s ControlPlane) checkKubelet(n Node) Check {
 		check.Reason = "there is no access to Kubernetes"
 	case s.KubeError != "":
 		check.Reason = condition.Of(condition.KubernetesSilent, "why", s.KubeError).String()
-	case n.KubeProblem.Code == "":
+	case !n.KubeProblem.IsSet():
 		check.Result = CheckPassed
 		check.Reason = "its node is ready"
 	default:

@@ -180,7 +180,7 @@ func (s ControlPlane) setMemberHealth(m *Member) {
 // nodeProblems returns the problems of a node in AWS, etcd and Kubernetes, without those that its removal from service caused.
 func (s ControlPlane) nodeProblems(n Node) []condition.Condition {
 	reasons := slices.Concat(n.awsProblems, s.MemberProblems(n))
-	if n.KubeProblem.Code != "" {
+	if n.KubeProblem.IsSet() {
 		reasons = append(reasons, n.KubeProblem)
 	}
 	return reasons

@@ -167,7 +167,7 @@ func (a *assessment) isBooting(instance topology.Instance, finding condition.Con
 	if a.Nodes[instance.ID].WasReady || instance.ReadyAfter > 0 || a.previous.readyInstances[instance.ID] {
 		return false
 	}
-	return a.isRecentlyLaunched(instance) && findSame(a.previous.Findings, finding).Code == ""
+	return a.isRecentlyLaunched(instance) && !findSame(a.previous.Findings, finding).IsSet()
 }
 
 // listReadyInstances returns the IDs of the recently launched instances that are ready now or were ready earlier.

@@ -40,9 +40,9 @@ func (d Decision) ThenWait(why condition.Condition) Decision { return d.Then(Wai
 // Err returns a [*condition.FailureError], a [*condition.WaitError], or nil if the work is complete after the actions.
 func (d Decision) Err() error {
 	switch {
-	case d.Failure.Code != "":
+	case d.Failure.IsSet():
 		return condition.Fail(d.Failure)
-	case d.Wait.Code != "":
+	case d.Wait.IsSet():
 		return condition.Wait(d.Wait)
 	}
 	return nil
@@ -53,9 +53,9 @@ func (d Decision) Err() error {
 func (d Decision) String() string {
 	words := listNames(d.Actions)
 	switch {
-	case d.Failure.Code != "":
+	case d.Failure.IsSet():
 		words = append(words, "fail:"+string(d.Failure.Code))
-	case d.Wait.Code != "":
+	case d.Wait.IsSet():
 		words = append(words, "wait:"+string(d.Wait.Code))
 	}
 	return strings.Join(words, " ")

@@ -63,7 +63,7 @@ func TestNext(t *testing.T) {
 			got = append(got, strings.TrimSpace(task.Operation+" "+task.Member))
 			done.Tried = append(done.Tried, task)
 		}
-		if task.Reason.Code != "" {
+		if task.Reason.IsSet() {
 			got = append(got, string(task.Reason.Code))
 		}
 		if strings.Join(got, ", ") != c.want {

@@ -77,7 +77,7 @@ func Next(in Input, etcd string, done Progress) Task {
 	if done.HadAlarm {
 		return repairNoSpace(in, etcd, done)
 	}
-	if done.Obstacle.Code != "" {
+	if done.Obstacle.IsSet() {
 		return Task{Reason: done.Obstacle}
 	}
 
@@ -114,7 +114,7 @@ func defragmentNext(
 		return Task{}
 	}
 
-	if wait := gate(report.Name, member); wait.Code != "" {
+	if wait := gate(report.Name, member); wait.IsSet() {
 		return Task{Reason: wait}
 	}
 	if member == report.Leader && len(report.Members) > 1 && !done.hasTried(MoveLeader) {
@@ -164,7 +164,7 @@ func (p MaintenancePolicy) isDue(s etcdclient.Size) bool {
 // no rollout may be in progress, all nodes must be ready, and every etcd cluster must keep its quorum without the member's node.
 func (in Input) mayDefragment(etcd, member string) condition.Condition {
 	current := in.Current
-	if in.Policy.Hold.Code != "" {
+	if in.Policy.Hold.IsSet() {
 		return in.Policy.Hold
 	}
 
@@ -213,7 +213,7 @@ func (m Maintenance) Compacted(etcd string) bool {
 
 // Unfinished reports that a round of defragmentation has begun, and stopped before its last member.
 func (m Maintenance) Unfinished() bool {
-	return m.Postponed.Code != "" && slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool {
+	return m.Postponed.IsSet() && slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool {
 		return a.Operation == Defragment && !a.Failed
 	})
 }

@@ -33,7 +33,7 @@ func repairNoSpace(in Input, etcd string, done Progress) Task {
 		return Task{Operation: Disarm, Phase: disruption.Repair, Reason: disarmed}
 	case raisesQuota:
 		return Task{Reason: in.awaitRoute()}
-	case task.Reason.Code != "":
+	case task.Reason.IsSet():
 		return Task{Reason: task.Reason.Prefix("etcd " + etcd + " rejects writes (NOSPACE): ")}
 	}
 	return Task{Reason: diagnosis}
@@ -43,7 +43,7 @@ func repairNoSpace(in Input, etcd string, done Progress) Task {
 func reclaimSpace(in Input, r etcdclient.Report, done Progress, raisesQuota bool) Task {
 	size := r.WorstSize()
 	switch _, isRolling := in.Current.FindUnreadyNode(topology.Ref{}); {
-	case done.Obstacle.Code != "":
+	case done.Obstacle.IsSet():
 		return Task{Reason: done.Obstacle}
 	case done.hasTried(Compact):
 		return defragmentNext(r, done, isWorthDefragmenting, in.mayDefragmentFull)
@@ -150,7 +150,7 @@ func allMembersHaveSpace(r etcdclient.Report) bool {
 
 // replacesNodes reports whether the plan replaces a control-plane node and the cluster is not paused.
 func (in Input) replacesNodes() bool {
-	return in.Paused.Code == "" && slices.ContainsFunc(in.Current.Nodes, func(n health.Node) bool {
+	return !in.Paused.IsSet() && slices.ContainsFunc(in.Current.Nodes, func(n health.Node) bool {
 		_, old := in.OutdatedInstance(n.Group)
 		return old
 	})

@@ -220,7 +220,7 @@ func RetryTransfer(scope confirm.Scope, n health.Node) (request confirm.Request,
 // TransferAttempts returns the attempts to move etcd leadership off the node. Used-up attempts are reset if a user has confirmed
 // a retry and the cluster is not paused.
 func (in Cluster) TransferAttempts(n health.Node) actual.TransferAttempts {
-	if retry, stuck := RetryTransfer(in.Confirmations, n); stuck && retry.Confirmed && in.Paused.Code == "" {
+	if retry, stuck := RetryTransfer(in.Confirmations, n); stuck && retry.Confirmed && !in.Paused.IsSet() {
 		return actual.TransferAttempts{}
 	}
 	return n.Transfers

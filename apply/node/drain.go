@@ -38,7 +38,7 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 	// A stale kubelet may never stop an evicted pod, so waiting for its successor could take for ever.
 	var keep kube.KeptPods
 	if w.node.Ready && !w.node.Stale {
-		if wait := Ask(r.cfg.Recorder, (*rollout.Tracker).AwaitEvidence); wait.Code != "" {
+		if wait := Ask(r.cfg.Recorder, (*rollout.Tracker).AwaitEvidence); wait.IsSet() {
 			return kube.Progress{}, condition.Wait(wait)
 		}
 		keep = Ask(r.cfg.Recorder, func(t *rollout.Tracker) kube.KeptPods { return t.ClaimEvictions(w.ID) })

@@ -108,7 +108,7 @@ func (c ControlPlane) clearTransferAttempts(ctx context.Context, s health.Contro
 	for _, n := range s.Nodes {
 		_, isOld := c.Input.OutdatedInstance(n.Group)
 		isReplaced := isOld || slices.Contains(c.Broken, n.Group) || c.Input.Plan.ReplacesMembersOf(n.Group)
-		if n.Transfers.Count > 0 && !isReplaced && c.Input.Paused.Code == "" {
+		if n.Transfers.Count > 0 && !isReplaced && !c.Input.Paused.IsSet() {
 			err = errors.Join(err, c.Do(ctx, action.UntagInstance{Instance: n.Instance, Key: topology.TagLeadershipTransfer}))
 		}
 	}

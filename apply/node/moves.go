@@ -143,7 +143,7 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 	if !p.drainProgress.IsDrained() {
 		p.facts.Node.RemainingPods = p.drainProgress.WaitCondition(p.facts.ID, p.facts.Zone)
 	}
-	if p.Input.Paused.Code == "" || p.broken != nil || !p.drainProgress.IsStuck() {
+	if !p.Input.Paused.IsSet() || p.broken != nil || !p.drainProgress.IsStuck() {
 		return nil
 	}
 

@@ -127,7 +127,7 @@ func (r Replacement) Next() Move {
 		return Move{Verb: UpdateGroup}
 	case r.ID == "":
 		return Move{}
-	case r.missingBackup().Code != "":
+	case r.missingBackup().IsSet():
 		return Move{Wait: r.missingBackup()}
 	case !r.GroupUpdated:
 		return Move{Verb: UpdateGroup}
@@ -143,7 +143,7 @@ func (r Replacement) nextForDownNode() Move {
 		return Move{Verb: TakeBackup}
 	case !r.GateOpen:
 		return Move{Wait: r.GateReason}
-	case r.missingBackup().Code != "":
+	case r.missingBackup().IsSet():
 		return Move{Wait: r.missingBackup()}
 	case !r.GateRechecked:
 		return Move{Verb: RecheckGate}
@@ -170,7 +170,7 @@ func (r Replacement) nextToTakeOutOfService() Move {
 		return Move{Verb: Drain}
 	}
 
-	if wait := r.pendingDrains(); wait.Code != "" {
+	if wait := r.pendingDrains(); wait.IsSet() {
 		return Move{Wait: wait}
 	}
 	return r.nextToTerminate()
@@ -187,13 +187,13 @@ func (r Replacement) nextForStuckDrain() Move {
 // nextToTerminate returns the next move for an instance that is out of service: transfer leadership, check again, terminate. A
 // broken instance is terminated even if the transfer fails, because an election costs less than a node that is never repaired.
 func (r Replacement) nextToTerminate() Move {
-	if r.Transfer.Failure.Code != "" && r.mayCauseElection() {
+	if r.Transfer.Failure.IsSet() && r.mayCauseElection() {
 		r.TransferAttempted = true
 		r.HostsLeader = false
 	}
 
 	switch {
-	case r.Transfer.Backoff.Code != "" && !r.TransferAttempted:
+	case r.Transfer.Backoff.IsSet() && !r.TransferAttempted:
 		return Move{Wait: r.Transfer.Backoff}
 	case !r.TransferAttempted:
 		return Move{Verb: TransferLeadership}
@@ -208,7 +208,7 @@ func (r Replacement) nextToTerminate() Move {
 // LeaderStuck reports that a rollout leaves the instance in service, because all attempts to move etcd leadership off it have
 // failed.
 func (r Replacement) LeaderStuck() bool {
-	return r.ID != "" && r.Transfer.Failure.Code != "" && !r.mayCauseElection()
+	return r.ID != "" && r.Transfer.Failure.IsSet() && !r.mayCauseElection()
 }
 
 // mayCauseElection reports whether the instance is terminated even if it still leads after the last attempt at a transfer.
@@ -298,7 +298,7 @@ func (r Replacement) pendingDrains() condition.Condition {
 	switch {
 	case r.Node.RemainingPods.Code == condition.DrainOverdue:
 		return r.Node.RemainingPods
-	case r.Node.RemainingPods.Code != "":
+	case r.Node.RemainingPods.IsSet():
 		waits = append(waits, r.Node.RemainingPods)
 	case r.Node.Error != "" && !mayCauseAPIOutage:
 		waits = append(waits, condition.Of(condition.DrainUnknown, "instance", r.ID, "zone", r.Zone, "why", r.Node.Error))

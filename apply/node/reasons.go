@@ -187,7 +187,7 @@ func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGrou
 	if isEmpty || isBeingDeleted {
 		return nil
 	}
-	if hold.Code != "" {
+	if hold.IsSet() {
 		return condition.WaitIdle(hold)
 	}
 
@@ -278,7 +278,7 @@ func (r *Remover) ReplaceUnjoined(
 // restrictIfPaused returns the decision unchanged unless the cluster is paused. During a pause, it keeps only the actions on
 // workers that are already draining or detached.
 func (r *Remover) restrictIfPaused(decision pace.Decision, workers []worker) pace.Decision {
-	if r.in.Paused.Code == "" {
+	if !r.in.Paused.IsSet() {
 		return decision
 	}
 

@@ -99,7 +99,7 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 		}
 	}
 
-	if m.decision.Wait.Code != "" {
+	if m.decision.Wait.IsSet() {
 		m.waits = append(m.waits, m.decision.Wait)
 	}
 	if len(m.waits) == 0 && len(m.spares) > 0 {
@@ -146,7 +146,7 @@ func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pa
 		return verb, err
 	}
 
-	if wait := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ClaimBudget(w.ID) }); wait.Code != "" {
+	if wait := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ClaimBudget(w.ID) }); wait.IsSet() {
 		m.budgetWanted.Store(true)
 		return verb, condition.WaitIdle(wait)
 	}

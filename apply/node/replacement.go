@@ -49,9 +49,9 @@ func (p *replacement) run(ctx context.Context, status health.ControlPlane, insta
 	switch {
 	case instance != "" && p.node.Instance != instance:
 		return condition.WaitIdle(condition.Of(condition.InstanceLeft, "instance", instance).Prefix(p.progressPrefix()))
-	case hold.Code != "" && p.facts.Leaving && !slices.Contains(p.Broken, p.group.Ref()): // a broken node stays out for its repair
+	case hold.IsSet() && p.facts.Leaving && !slices.Contains(p.Broken, p.group.Ref()): // a broken node stays out for its repair
 		return errors.Join(p.returnToService(ctx, p.node), condition.WaitIdle(hold))
-	case hold.Code != "":
+	case hold.IsSet():
 		return condition.WaitIdle(hold)
 	}
 
@@ -209,7 +209,7 @@ func (p *replacement) checkAgain(ctx context.Context) error {
 // waitError turns the reason for waiting into the error of the step, and adds timing and progress. It returns nil for the zero
 // reason, and a [*condition.FailureError] if waiting cannot help.
 func (p *replacement) waitError(reason condition.Condition) error {
-	if reason.Code == "" {
+	if !reason.IsSet() {
 		return nil
 	}
 	if p.facts.LeaderStuck() {
@@ -260,7 +260,7 @@ func (p *replacement) disruptionPhase() disruption.Phase {
 	switch {
 	case p.facts.Leaving:
 		return disruption.Finish
-	case p.broken != nil, p.Input.Paused.Code != "" && p.facts.Unhealthy: // the rollout takes the place of a repair here
+	case p.broken != nil, p.Input.Paused.IsSet() && p.facts.Unhealthy: // the rollout takes the place of a repair here
 		return disruption.Repair
 	}
 	return disruption.Start

@@ -105,7 +105,7 @@ func Next(group Group) Decision {
 		decision.Actions = append(decision.Actions, state.startCanary()...)
 	}
 
-	if len(decision.Actions) == 0 && decision.Wait.Code == "" {
+	if len(decision.Actions) == 0 && !decision.Wait.IsSet() {
 		decision.Wait = state.waitReason()
 	}
 	return decision

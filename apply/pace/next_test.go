@@ -35,7 +35,7 @@ func formatDecision(d Decision) string {
 	for _, a := range d.Actions {
 		words = append(words, string(a.Verb)+" "+a.Instance)
 	}
-	if d.Wait.Code != "" {
+	if d.Wait.IsSet() {
 		words = append(words, "wait: "+d.Wait.String())
 	}
 	return strings.Join(words, ", ")
@@ -281,7 +281,7 @@ func TestRetireRespectsRollingUpdateSettings(t *testing.T) {
 }
 
 // done reports whether the decision has no action and no reason to wait.
-func (d Decision) done() bool { return len(d.Actions) == 0 && d.Wait.Code == "" }
+func (d Decision) done() bool { return len(d.Actions) == 0 && !d.Wait.IsSet() }
 
 func TestAGroupGivesUpOneInstanceForACanary(t *testing.T) {
 	for name, tc := range map[string]struct{ instances, want string }{

@@ -108,7 +108,7 @@ func (g *Gate) PermitStaleTermination(ctx context.Context, instance string) (*di
 		if err != nil {
 			return nil, err
 		}
-		if why := checkQuorumWithout(status, instance); why.Code != "" {
+		if why := checkQuorumWithout(status, instance); why.IsSet() {
 			return nil, condition.Wait(why)
 		}
 		observedAt = status.ProbedAt

@@ -310,7 +310,7 @@ func TestStrictest(t *testing.T) {
 			}
 		})
 	}
-	if v := Strictest(); v.Answer != Refuse || v.Reason.Code == "" {
+	if v := Strictest(); v.Answer != Refuse || !v.Reason.IsSet() {
 		t.Errorf("Strictest() = %+v without verdicts, want a refusal with a reason", v)
 	}
 }

@@ -42,7 +42,7 @@ func CheckRemoval(status health.ControlPlane, group topology.Ref) Verdict {
 	if verdict.Answer != Proceed && status.IsOnlyNode(candidate) {
 		return applyDowntimePolicy(status, verdict, candidate)
 	}
-	if reason := etcdUpgradeInProgress(status); verdict.Answer == Proceed && reason.Code != "" {
+	if reason := etcdUpgradeInProgress(status); verdict.Answer == Proceed && reason.IsSet() {
 		verdict.Answer = Wait
 		verdict.Reason = reason
 	}

@@ -217,7 +217,7 @@ func (h handler[T]) runDelete(ctx context.Context, have topology.Resource, known
 
 // waitIfNotReady turns a "busy" or "not found" error into a wait error, if the handler has a notReady reason.
 func (h handler[T]) waitIfNotReady(err error) error {
-	if h.notReady.Code == "" {
+	if !h.notReady.IsSet() {
 		return err
 	}
 	return WaitIfBusy(err, h.notReady)

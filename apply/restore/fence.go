@@ -15,7 +15,7 @@ import (
 // etcd-manager has deleted all commands, which it does after copying the last key. It records IDs, so that a replacement is never
 // mistaken for its predecessor.
 func planFence(in Input, record Restore) Decision {
-	if wait := condition.First(awaitQuorum(in, record), awaitJoining(in, record)); wait.Code != "" {
+	if wait := condition.First(awaitQuorum(in, record), awaitJoining(in, record)); wait.IsSet() {
 		return Decision{Decision: action.Wait(wait)}
 	}
 
@@ -88,7 +88,7 @@ func enforceFence(in Input, record Restore) (decision Decision) {
 			record.Fence.At,
 		)
 	}
-	decision.Verify = decision.Wait.Code == ""
+	decision.Verify = !decision.Wait.IsSet()
 	return decision
 }
 

@@ -95,7 +95,7 @@ func leaveQueue(in Input, record Restore) Decision {
 	if !resolved {
 		return Decision{Decision: action.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))}
 	}
-	if wait := condition.First(in.PauseCheck, awaitBackups(in, record)); wait.Code != "" {
+	if wait := condition.First(in.PauseCheck, awaitBackups(in, record)); wait.IsSet() {
 		return Decision{Decision: action.Wait(wait)}
 	}
 
@@ -160,7 +160,7 @@ func awaitBackups(in Input, record Restore) condition.Condition {
 // stopControlPlane writes the restore commands once no etcd-manager is left that could execute them, and no old volume.
 func stopControlPlane(in Input, record Restore) Decision {
 	decision := action.Wait(awaitBackups(in, record)).Then(terminateAPIServers(in, record)).Then(retireVolumes(in, record))
-	if decision.Wait.Code != "" {
+	if decision.Wait.IsSet() {
 		return Decision{Decision: decision}
 	}
 
@@ -248,7 +248,7 @@ func startControlPlane(in Input, record Restore) Decision {
 		decision.Actions = []action.Action{action.BestEffort(start)}
 		return decision
 	}
-	if gone := awaitBackups(in, record); gone.Code != "" {
+	if gone := awaitBackups(in, record); gone.IsSet() {
 		return Decision{Decision: action.Do(action.BestEffort(start)).ThenWait(gone)}
 	}
 

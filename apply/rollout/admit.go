@@ -42,7 +42,7 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	if t.isFromEarlierCommit(instance) && len(t.problems) > 0 {
 		return condition.Condition{} // replacing it may be the fix, and no new node can prove healthy until the fix is complete
 	}
-	if wait := t.awaitOtherGroups(tracked); wait.Code != "" {
+	if wait := t.awaitOtherGroups(tracked); wait.IsSet() {
 		return wait
 	}
 	return t.awaitCanary(tracked, id, drains)
@@ -79,12 +79,12 @@ func (t *Tracker) awaitOtherGroups(group trackedGroup) condition.Condition {
 			if other.RolloutStarted {
 				rolling++
 			}
-		case wait.Code == "":
+		case !wait.IsSet():
 		case other.Role != topology.Worker || group.Role != topology.Worker:
 			return wait
 		default:
 			rolling++
-			if first.Code == "" {
+			if !first.IsSet() {
 				first = wait
 			}
 		}
@@ -190,7 +190,7 @@ func (t *Tracker) awaitGroupSize(group trackedGroup, minimum int) condition.Cond
 		return condition.Condition{}
 	}
 
-	if wait := t.awaitNewInstances(group.Ref); wait.Code != "" {
+	if wait := t.awaitNewInstances(group.Ref); wait.IsSet() {
 		return wait
 	}
 	return condition.Of(condition.GroupShort, "group", group.Ref, "count", have, "least", needed).WithSubject(group.Ref)
@@ -267,7 +267,7 @@ func (t *Tracker) isGroupValidated(ref topology.Ref) bool {
 	if c := t.Record.Canaries[g.Role]; c != nil && c.Group == ref && !c.Passed {
 		return false
 	}
-	return t.in.Err == nil && len(t.replacementBlockers(topology.Instance{})) == 0 && t.awaitGroupSize(g, 0).Code == ""
+	return t.in.Err == nil && len(t.replacementBlockers(topology.Instance{})) == 0 && !t.awaitGroupSize(g, 0).IsSet()
 }
 
 // Validation returns whether a group's rollout has proven healthy, which problem has outlasted its time limit, and which one
@@ -276,7 +276,7 @@ func (t *Tracker) Validation(group topology.Ref) input.Validation {
 	overdue := t.overdue[group]
 	halt := t.Record.Causes[group]
 	return input.Validation{
-		Unvalidated: t.StoreFailure.Code != "" || !t.isGroupValidated(group),
+		Unvalidated: t.StoreFailure.IsSet() || !t.isGroupValidated(group),
 		Overdue:     overdue.Text,
 		Instance:    overdue.Instance,
 		Since:       overdue.Since,
@@ -294,7 +294,7 @@ func (t *Tracker) ExplainWait(group topology.Ref, wait condition.Condition) cond
 	switch why := t.awaitNewInstances(group); {
 	case why.Who.IsPerson(), t.hasFailingPod(group): // returned alone: a commit status would truncate a suffix
 		return why
-	case why.Code != "":
+	case why.IsSet():
 		return wait.Suffix(": "+why.String()).WithPeriod(why.Since, why.Until)
 	}
 	return wait
@@ -302,7 +302,7 @@ func (t *Tracker) ExplainWait(group topology.Ref, wait condition.Condition) cond
 
 // WaitReasons returns what keeps a rollout whose plan has been applied from being complete.
 func (t *Tracker) WaitReasons() []condition.Condition {
-	if t.StoreFailure.Code != "" {
+	if t.StoreFailure.IsSet() {
 		return []condition.Condition{t.StoreFailure}
 	}
 	if !t.Record.Active {
@@ -321,7 +321,7 @@ func (t *Tracker) WaitReasons() []condition.Condition {
 			waits = append(waits, t.describeCanary(c))
 		}
 	}
-	return slices.DeleteFunc(waits, func(c condition.Condition) bool { return c.Code == "" })
+	return slices.DeleteFunc(waits, func(c condition.Condition) bool { return !c.IsSet() })
 }
 
 // Finish marks the rollout as complete, and keeps only its hash and its baseline, the state of the cluster before it began. Call
@@ -357,7 +357,7 @@ func (t *Tracker) Summarize() Summary {
 		problem := t.problems[id]
 		booting := problem.Starting && t.isRecentlyLaunched(id)
 		transient := problem.Starting || problem.Unknown
-		isWorst := summary.Problem.Code == "" || (summary.Transient && !transient)
+		isWorst := !summary.Problem.IsSet() || (summary.Transient && !transient)
 
 		if !booting && isWorst {
 			summary.Problem = condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)

@@ -26,7 +26,7 @@ func TestAKeyPairStaysWhileAGroupCanRollBack(t *testing.T) {
 		in.Facts.Marks = map[topology.Ref]topology.Tags{group.Ref(): c.marks}
 		in.Facts.Desired = map[topology.Ref]int{group.Ref(): c.desired}
 		d := keepForRollback(in, diff.Change{Ref: topology.KeyPair{Name: "old"}.Ref(), Effect: diff.Delete})
-		if waits := d.Wait.Code != ""; waits != c.waits {
+		if waits := d.Wait.IsSet(); waits != c.waits {
 			t.Errorf("%s: waits = %t, want %t", name, waits, c.waits)
 		}
 	}

@@ -48,7 +48,7 @@ func NeedsControlPlane(c diff.Change) bool {
 // admitStep returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
 // resource, only creations and updates may. During a pause only rolls continue, to finish the replacements that have begun.
 func admitStep(in input.Cluster, c diff.Change) condition.Condition {
-	if stale := in.StaleRead(in.Created); stale.Code != "" && c.Effect != diff.Create && c.Effect != diff.InPlace {
+	if stale := in.StaleRead(in.Created); stale.IsSet() && c.Effect != diff.Create && c.Effect != diff.InPlace {
 		return stale
 	}
 	if in.Paused.IsSet() && in.Plan.Change(c.Ref).Effect != diff.Roll {

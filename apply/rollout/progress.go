@@ -15,14 +15,14 @@ import (
 // DescribeProgress counts the replaced instances, and says whether etcd can spare the next control-plane node. It returns
 // nothing for a rollout that has halted.
 func DescribeProgress(in input.Cluster) (all []condition.Condition) {
-	if in.Halt().Code != "" {
+	if in.Halt().IsSet() {
 		return nil
 	}
 
 	if done, total := countUpdatedInstances(in, true); done < total {
 		gate, refusal := describeGate(in)
 		progress := condition.Of(condition.RollProgress, "what", "control plane", "done", done, "total", total, "gate", gate)
-		if refusal.Code != "" { // waiting will not help, and the refusal says who must act
+		if refusal.IsSet() { // waiting will not help, and the refusal says who must act
 			progress = refusal.Prefix(progress.String())
 		}
 		all = append(all, progress)

@@ -74,7 +74,7 @@ func (t *Tracker) updateRemoval() {
 		*removal = Removal{Capacity: t.in.Capacity, Drains: removal.Drains, Ready: removal.Ready}
 	}
 
-	if t.findShortGroup().Code == "" {
+	if !t.findShortGroup().IsSet() {
 		removal.ShortSince = time.Time{}
 	}
 	if !removal.Halt.At.IsZero() && t.isHaltCauseGone() {
@@ -200,7 +200,7 @@ func (t *Tracker) isHaltCauseGone() bool {
 	case t.acceptsPendingPods():
 		return false // the confirmation refers to this halt, and must stay valid until the removal ends
 	case removal.Halt.Workload == "":
-		return t.findShortGroup().Code == ""
+		return !t.findShortGroup().IsSet()
 	case t.isFailing(removal.Halt.Workload):
 		return false
 	case len(t.remainingNodes()) > removal.HaltedWith:
@@ -229,7 +229,7 @@ func (t *Tracker) AwaitCapacity() condition.Condition {
 		return t.healthUnknown()
 	case !removal.Halt.At.IsZero():
 		return t.RemovalHalt()
-	case t.findShortGroup().Code == "":
+	case !t.findShortGroup().IsSet():
 		return condition.Condition{}
 	}
 
@@ -252,7 +252,7 @@ func (t *Tracker) AwaitLastBatch() condition.Condition {
 
 	wait := t.RemovalHalt()
 	for _, id := range slices.Sorted(maps.Keys(t.Record.Removal.Drains)) {
-		if wait.Code == "" {
+		if !wait.IsSet() {
 			wait = t.AwaitEvictedPods(id)
 		}
 	}

@@ -111,7 +111,7 @@ func awaitFirstReplacement(in Input, tracker *Tracker, change diff.Change) (wait
 	}
 
 	for _, instance := range change.Old {
-		if wait = tracker.MayReplace(change.Ref, instance.ID, false); wait.Code == "" {
+		if wait = tracker.MayReplace(change.Ref, instance.ID, false); !wait.IsSet() {
 			break
 		}
 	}
@@ -224,7 +224,7 @@ func isIrreversible(in Input, group topology.AutoScalingGroup) bool {
 // updateGroup writes the launch template and the settings of a group. A lower maxSize or a shorter maxInstanceLifetime would
 // make AWS terminate instances without a drain, so these two settings are postponed until the affected instances are gone.
 func updateGroup(in Input, group topology.AutoScalingGroup) (decision action.Decision) {
-	if in.Paused.Code != "" {
+	if in.Paused.IsSet() {
 		return decision // the remaining changes belong to a commit that may not proceed
 	}
 

@@ -389,7 +389,7 @@ func (t *Tracker) updateCanaries() {
 		group := t.findGroup(canary.Group)
 
 		// If the old instance was detached before the record began, its replacement is in the baseline and is never validated.
-		replaced := t.awaitGroupSize(group, 0).Code == "" ||
+		replaced := !t.awaitGroupSize(group, 0).IsSet() ||
 			slices.ContainsFunc(members, func(m topology.Instance) bool { return t.Record.Validated[m.ID] && !t.in.Old[m.ID] })
 
 		switch {

@@ -307,7 +307,7 @@ func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
 	r.Finish()
 	r.save()
 	r.in.HasChanges = false
-	if r.reconcile(1); r.Summarize().Problem.Code != "" || len(r.Summarize().Warnings) != 1 {
+	if r.reconcile(1); r.Summarize().Problem.IsSet() || len(r.Summarize().Warnings) != 1 {
 		t.Errorf("with only the baseline failure: summary = %+v, want one warning and no problem", r.Summarize())
 	}
 	r.setPodState(crashLoop, "agent-i-b1")

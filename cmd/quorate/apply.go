@@ -177,7 +177,7 @@ func (a *applyOptions) printSuccess(planned reconcile.Planned) {
 		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", planned.DescribeLeftovers(), a.service.AWSRequestCount())
 		return
 	}
-	if drift := planned.ReportedDrift(); drift.Code != "" {
+	if drift := planned.ReportedDrift(); drift.IsSet() {
 		fmt.Fprintf(out, "Applied, apart from drift that is only reported: %s.\n", drift)
 		return
 	}
@@ -191,7 +191,7 @@ func (a *applyOptions) confirmPlan(ctx context.Context, planned reconcile.Planne
 	if err := a.printAllowedPlan(planned); err != nil {
 		return false, err
 	}
-	if why := planned.UnconfirmedAction(); why.Code != "" {
+	if why := planned.UnconfirmedAction(); why.IsSet() {
 		return false, unconfirmedError(why)
 	}
 

@@ -100,7 +100,7 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 	list := backupList{Cluster: cluster.Name, At: client.Now(), Backups: []backupRow{}, Snapshots: []actual.Snapshot{}}
 	verified := true
 	for _, store := range stores {
-		if problem := store.Problem(list.At, cluster.Policy.Stopped); problem.Code != "" {
+		if problem := store.Problem(list.At, cluster.Policy.Stopped); problem.IsSet() {
 			list.Problems = append(list.Problems, problem.String())
 		}
 		rows := x.listRows(ctx, client, store)

@@ -154,7 +154,7 @@ func (d *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 		finding.Message = err.Error()
 		return finding
 	}
-	if why.Code == "" {
+	if !why.IsSet() {
 		finding.Severity = findings.OK
 		finding.Message = "the branch requires Quorate's approvals status"
 		return finding

@@ -116,7 +116,7 @@ func (p *progress) recordOutcome(o apply.Outcome) {
 func (p *progress) recordWait(why condition.Condition) {
 	p.update(func() string {
 		p.reason = why.String()
-		if why.Code == "" || why.HasSameCodeAndSubject(p.lastPrinted) {
+		if !why.IsSet() || why.HasSameCodeAndSubject(p.lastPrinted) {
 			return ""
 		}
 		p.lastPrinted = why

@@ -142,7 +142,7 @@ func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconci
 		}
 	}
 
-	if why := planned.UnconfirmedAction(); why.Code != "" {
+	if why := planned.UnconfirmedAction(); why.IsSet() {
 		return planned, "", unconfirmedError(why)
 	}
 	return planned, listRestoreRequests(planned)[0].ID, nil

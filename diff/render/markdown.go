@@ -134,7 +134,7 @@ func markdownChanges(p Plan) string {
 		fmt.Fprintf(b, "%d. %s `%s`\n", i+1, line.Change.Effect, EscapeCode(line.Change.Ref.String()))
 
 		details := fieldLines(line.Change.Fields)
-		if line.Change.Reason.Code != "" && line.Change.Effect != diff.Delete {
+		if line.Change.Reason.IsSet() && line.Change.Effect != diff.Delete {
 			details = append(details, EscapeProse(line.reason()))
 		}
 		if cause := p.FirstPlan.describeCause(line.Change.Ref); cause != "" {

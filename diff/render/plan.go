@@ -136,7 +136,7 @@ func (p Plan) Irreversible() bool {
 
 // reason returns the reason of the change if it has one, and otherwise the reason for its position in the order.
 func (l Line) reason() string {
-	if l.Change.Reason.Code != "" {
+	if l.Change.Reason.IsSet() {
 		return l.Change.Reason.String()
 	}
 	return l.OrderReason

@@ -75,7 +75,7 @@ func (x Inspector) collectTopology(ctx context.Context, cluster desired.Cluster,
 		collected.Plan[change.Ref] = change.Effect.String()
 	}
 
-	if planned.PlanFailure.Code != "" {
+	if planned.PlanFailure.IsSet() {
 		collected.Gaps = append(collected.Gaps, bundle.Gap{Name: "the plan", Code: planned.PlanFailure.Code})
 	}
 	return nil

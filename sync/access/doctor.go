@@ -441,7 +441,7 @@ func (d *doctor) checkPlan(ctx context.Context) (found []findings.Finding) {
 		return found
 	}
 
-	if why := planned.AwaitsConfirmation(); why.Code != "" {
+	if why := planned.AwaitsConfirmation(); why.IsSet() {
 		return []findings.Finding{{Severity: findings.Warning, Message: why.Cause(), Code: why.Code, Action: why.Remedy()}}
 	}
 	return okFinding("%s", planned.Render().Summary())

@@ -62,7 +62,7 @@ func (b Rulebook) Summary() string {
 
 // HealthChecks returns the health checks of the cluster whose manifest is at path. It returns an error if the rules are invalid.
 func (b Rulebook) HealthChecks(path string) (rules.HealthChecks, error) {
-	if why := b.InvalidReason(); why.Code != "" {
+	if why := b.InvalidReason(); why.IsSet() {
 		return rules.HealthChecks{}, errors.New(why.Cause())
 	}
 	return b.Rules.EnvironmentFor(path).Health, nil
@@ -71,7 +71,7 @@ func (b Rulebook) HealthChecks(path string) (rules.HealthChecks, error) {
 // CheckWindow returns the zero condition if the windows and freezes allow maintenance of the cluster whose manifest is at path.
 // Otherwise the condition's Until is when to check again.
 func (b Rulebook) CheckWindow(path string, now time.Time) condition.Condition {
-	if why := b.InvalidReason(); why.Code != "" {
+	if why := b.InvalidReason(); why.IsSet() {
 		return why
 	}
 	verdict := b.Rules.DecideOnTime(path, now)

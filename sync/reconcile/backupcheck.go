@@ -35,7 +35,7 @@ func (p Planner) checkBackups(ctx context.Context, c desired.Cluster, planned Pl
 		block(condition.Of(condition.BackupsUnknown, "why", awsapi.Explain(err)))
 	}
 	for _, s := range all {
-		if why := s.Problem(p.Now(), settings.Stopped); why.Code != "" && why.Code != condition.BackupUnverified {
+		if why := s.Problem(p.Now(), settings.Stopped); why.IsSet() && why.Code != condition.BackupUnverified {
 			block(why)
 		}
 	}

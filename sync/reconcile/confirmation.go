@@ -39,7 +39,7 @@ func (p Planned) Confirmations() []confirm.Request { return p.confirmations.Requ
 
 // AwaitsConfirmation returns why the whole plan must wait for a user's confirmation, or the zero condition if it need not.
 func (p Planned) AwaitsConfirmation() condition.Condition {
-	if why := p.unconfirmedFirstPlan(); why.Code != "" {
+	if why := p.unconfirmedFirstPlan(); why.IsSet() {
 		return why
 	}
 	return p.UnconfirmedAction()
@@ -51,11 +51,11 @@ func (p Planned) UnconfirmedAction() condition.Condition {
 	switch {
 	case p.Plan.IsTeardown():
 		return condition.Condition{}
-	case p.restore.unconfirmed.Code != "":
+	case p.restore.unconfirmed.IsSet():
 		return p.restore.unconfirmed
-	case p.restore.alert.Code != "":
+	case p.restore.alert.IsSet():
 		return p.restore.alert
-	case p.stranded.Code != "":
+	case p.stranded.IsSet():
 		return p.stranded
 	case p.Drift != nil:
 		return p.Drift.Conflict(p.Cluster.Name)
@@ -65,10 +65,10 @@ func (p Planned) UnconfirmedAction() condition.Condition {
 
 // requireConfirmation returns a decision that blocks the plan if a confirmation is missing, and otherwise nil.
 func requireConfirmation(source Source, p Planned) *promotion.Decision {
-	if why := p.unconfirmedFirstPlan(); why.Code != "" && !source.ConfirmsPlans() {
+	if why := p.unconfirmedFirstPlan(); why.IsSet() && !source.ConfirmsPlans() {
 		return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
 	}
-	if why := p.UnconfirmedAction(); why.Code != "" {
+	if why := p.UnconfirmedAction(); why.IsSet() {
 		return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Refuse, Reason: why}}
 	}
 	return nil

@@ -51,7 +51,7 @@ func TestTerraformIsRecognizedByPinnedGroups(t *testing.T) {
 	}
 	p := newFirstPlan(t, "", "i-1")
 	p.FirstPlan = reviewFirstPlan(p)
-	if cause := p.FirstPlan.Causes[p.Plan.Changes[0].Ref]; !p.FirstPlan.Terraform || !strings.Contains(cause, "rolling-update") || p.AwaitsConfirmation().Code == "" {
+	if cause := p.FirstPlan.Causes[p.Plan.Changes[0].Ref]; !p.FirstPlan.Terraform || !strings.Contains(cause, "rolling-update") || !p.AwaitsConfirmation().IsSet() {
 		t.Errorf("first plan = %+v, want it to detect Terraform, mention rolling-update and await confirmation", p.FirstPlan)
 	}
 }
@@ -62,7 +62,7 @@ func TestOnlyAFirstPlanThatDoesMoreThanAddNeedsAConfirmation(t *testing.T) {
 		p := newFirstPlan(t, topology.LatestVersion, "i-1")
 		p.Plan.Changes = []diff.Change{{Ref: rule, Effect: effect, Have: topology.SecurityGroupRule{}}}
 		p.FirstPlan = reviewFirstPlan(p)
-		if got := p.unconfirmedFirstPlan().Code != ""; got != want {
+		if got := p.unconfirmedFirstPlan().IsSet(); got != want {
 			t.Errorf("%s: needs a confirmation = %t, want %t", effect, got, want)
 		}
 	}

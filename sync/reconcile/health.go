@@ -99,12 +99,12 @@ func (p Planner) assessHealth(in apply.Input, result Result, last healthFacts) (
 	if errors.Is(result.Err, lease.ErrHeld) { // another process, such as quorate apply, is changing the cluster
 		intent.Changing = true
 	}
-	if downtime := plannedDowntime(result); downtime.Code != "" || result.Err == nil {
+	if downtime := plannedDowntime(result); downtime.IsSet() || result.Err == nil {
 		intent.Downtime = downtime // if planning failed, an earlier stop or deletion still counts
 	}
 
 	switch {
-	case intent.Downtime.Code != "", in.ControlPlane != nil:
+	case intent.Downtime.IsSet(), in.ControlPlane != nil:
 	case !in.HasControlPlane() && result.Err != nil:
 		return last, false // the credentials may be those of another account
 	case in.HasControlPlane() && p.CanProbeEtcd:
@@ -157,7 +157,7 @@ func plannedDowntime(result Result) condition.Condition {
 	planned := result.Planned
 	deletionStarted := result.Mode == input.ModeTeardown || planned.Identity.DeletionBegan() || planned.IsDeleted()
 	switch {
-	case planned.Restoring().Code != "":
+	case planned.Restoring().IsSet():
 		return planned.Restoring()
 	case planned.Plan.IsTeardown() && deletionStarted:
 		return condition.Of(condition.ClusterEnds)

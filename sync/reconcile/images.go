@@ -45,7 +45,7 @@ func (p Planner) pinImages(
 	pins := imagePinner{state: *state, oldPins: map[topology.Ref]desired.ImagePin{}}
 	// A rollout of these manifests keeps the image that it started with.
 	isRollingOut := accepted.Digest == c.Digest && isRolling(c, *state)
-	pins.mayFollow = p.imageWait.Code == "" && !c.Policy.Stopped && !isRollingOut
+	pins.mayFollow = !p.imageWait.IsSet() && !c.Policy.Stopped && !isRollingOut
 
 	maps.Copy(pins.oldPins, accepted.Images)
 	for _, request := range requests {
@@ -163,7 +163,7 @@ func (p Planned) DeregisteredImages() []condition.Condition {
 // newerImages returns a condition for each newer AMI that an image name resolves to, but that its groups do not use yet. Updates
 // that wait under quorate.dev/follow-image come first.
 func (p Planned) newerImages() []condition.Condition {
-	isWaiting := func(g GroupImage) bool { return g.Follow && p.imageWait.Code != "" }
+	isWaiting := func(g GroupImage) bool { return g.Follow && p.imageWait.IsSet() }
 	waiting := p.describeImages(
 		func(g GroupImage) string { return onlyIf(g.Outdated() && isWaiting(g), g.Latest) },
 		func(ami string, groups condition.Long) condition.Condition {
@@ -200,7 +200,7 @@ func (p Planned) Notices() (notices []condition.Condition) {
 	if held := p.Plan.HeldNotice(); held.IsSet() {
 		notices = append(notices, held)
 	}
-	if unused := p.unusedConfirmations(); unused.Code != "" {
+	if unused := p.unusedConfirmations(); unused.IsSet() {
 		notices = append(notices, unused)
 	}
 	return append(notices, p.newerImages()...)
@@ -249,7 +249,7 @@ func (w reconcileRun) planWithImageUpdates(ctx context.Context) (Planned, error)
 	if decision != nil && decision.Answer != rules.Proceed {
 		why = decision.Reason
 	}
-	if why.Code == "" {
+	if !why.IsSet() {
 		return planned, nil
 	}
 

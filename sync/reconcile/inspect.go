@@ -117,10 +117,10 @@ func (p Planner) planOrObserve(ctx context.Context, c desired.Cluster) (Planned,
 // predictResult returns the result that a reconcile would have before changing anything.
 func (p Planner) predictResult(i Inspection) Result {
 	result := Result{Planned: i.Planned, Report: i.predictReport(), Decision: requireConfirmation(Operator{}, i.Planned)}
-	if failure := i.Planned.PlanFailure; failure.Code != "" {
+	if failure := i.Planned.PlanFailure; failure.IsSet() {
 		result.Err = condition.Fail(failure)
 	}
-	if why := condition.First(i.Planned.unconfirmedFirstPlan(), i.unattendedReason()); result.Decision == nil && why.Code != "" {
+	if why := condition.First(i.Planned.unconfirmedFirstPlan(), i.unattendedReason()); result.Decision == nil && why.IsSet() {
 		result.Decision = &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
 	}
 
@@ -157,7 +157,7 @@ func (i Inspection) predictReport() apply.Report {
 	}
 
 	switch restoring := i.Planned.Restoring(); {
-	case restoring.Code != "": // the control plane is down on purpose
+	case restoring.IsSet():
 		report.NotReady = append([]condition.Condition{restoring}, lease...)
 	case i.Planned.Plan.IsTeardown():
 		report.NotReady = slices.Concat(lease, i.deletionWaits(), i.pendingChangeWaits())
@@ -184,7 +184,7 @@ func (i Inspection) deletionWaits() (all []condition.Condition) {
 // will, or if the changes wait for a pause to end or for a user's confirmation.
 func (i Inspection) pendingChangeWaits() []condition.Condition {
 	switch changes := i.describeSteps(); {
-	case changes == "", i.Planned.Cluster.Policy.Paused != "", i.Planned.AwaitsConfirmation().Code != "":
+	case changes == "", i.Planned.Cluster.Policy.Paused != "", i.Planned.AwaitsConfirmation().IsSet():
 	case i.Holder.Text != "":
 		return []condition.Condition{condition.Of(condition.ChangesAtWork, "changes", changes, "holder", i.Holder.Text)}
 	case i.isServiceRunning():

@@ -95,7 +95,7 @@ func (p *draft) refuseMissingKops(err error) error {
 		)
 	}
 
-	if why.Code == "" {
+	if !why.IsSet() {
 		return explainKopsError(err)
 	}
 	p.Plan = diff.Plan{Cluster: p.Cluster.Name, Region: p.Cluster.Region}

@@ -19,9 +19,9 @@ func decideMode(result Result, writable bool) (input.Mode, condition.Condition) 
 		return input.ModePlanOnly, reason // even a repair could undo what the newer release has begun
 	case !writable, result.Decision != nil && result.Decision.Reason.Code == condition.PlanUnconfirmed:
 		return input.ModePlanOnly, reason
-	case reason.Code == "" && planned.Plan.IsTeardown():
+	case !reason.IsSet() && planned.Plan.IsTeardown():
 		return input.ModeTeardown, reason
-	case reason.Code == "":
+	case !reason.IsSet():
 		return input.ModeApply, reason
 	case len(planned.Identity.Refused) > 0, planned.Plan.IsTeardown() && planned.Identity.DeletionBegan():
 		return input.ModePlanOnly, reason // parts of the cluster are gone, so a repair cannot make it healthy

@@ -42,7 +42,7 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 				n.sim.unblockDrains()
 				c.hold(n)
 				n.reconcileForMinutes(30)
-				if got := n.last; got.Mode != input.ModeFinishInFlight || got.Hold.Code == "" || c.code != "" && got.Hold.Code != c.code || got.Report.ControlPlane == nil {
+				if got := n.last; got.Mode != input.ModeFinishInFlight || !got.Hold.IsSet() || c.code != "" && got.Hold.Code != c.code || got.Report.ControlPlane == nil {
 					t.Errorf("got mode %s, health known: %v, hold %s: %s; want FinishInFlight with known health and the expected hold", got.Mode, (got.Report.ControlPlane != nil), got.Hold.Code, got.Hold)
 				}
 				for _, etcd := range n.last.Health.Etcd {

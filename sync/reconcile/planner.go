@@ -302,7 +302,7 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *dra
 	planned.warnOfKarpenterNodes(nodeInfo)
 	planned.Cost = p.estimateCost(planned.Planned)
 
-	if stale := planned.StaleRead(); stale.Code != "" {
+	if stale := planned.StaleRead(); stale.IsSet() {
 		planned.Warnings = append(planned.Warnings, stale.String()+", which Quorate has just created; this plan may be out of date")
 	}
 	if nodeInfo.err != nil {
@@ -592,14 +592,14 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		Confirmations: p.Confirmations(),
 		Drift:         p.listReportedDrift(),
 	}
-	if unused := p.unusedConfirmations(); unused.Code != "" {
+	if unused := p.unusedConfirmations(); unused.IsSet() {
 		out.Warnings = append(out.Warnings, unused.String())
 	}
 	out.Risk = p.Plan.Risk()
 	out.DeletesCluster = p.Plan.IsTeardown()
 
 	out.Blockers = p.listBlockers()
-	if why := p.AwaitsConfirmation(); why.Code != "" {
+	if why := p.AwaitsConfirmation(); why.IsSet() {
 		out.Blockers = slices.Concat([]string{why.Cause()}, out.Blockers)
 	}
 	if p.Halted() {

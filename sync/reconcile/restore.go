@@ -93,7 +93,7 @@ func (p Planner) reviewRestore(
 		review.confirmation = verdict.Confirmed()
 		review.newRefusals = verdict.Refusals
 		review.requested = isNew || review.confirmation != ""
-		if review.requested && review.refusal.Code == "" {
+		if review.requested && !review.refusal.IsSet() {
 			review.unconfirmed = addRestoreRequests(verdict, ledger)
 		}
 	}
@@ -115,7 +115,7 @@ func (p Planner) reviewRequest(
 ) (verdict restore.Verdict, err error) {
 	var newest time.Time
 	review.main, newest, review.refusal, err = p.chooseBackup(ctx, c, "main")
-	if err != nil || review.refusal.Code != "" {
+	if err != nil || review.refusal.IsSet() {
 		return verdict, err
 	}
 
@@ -129,7 +129,7 @@ func (p Planner) reviewRequest(
 
 	if verdict = situation.Review(printAt); verdict.Confirmed() == "" {
 		for _, id := range c.Policy.Confirm {
-			if why := review.log.Refusals[id]; why.Code != "" {
+			if why := review.log.Refusals[id]; why.IsSet() {
 				review.refusal = why
 			}
 		}
@@ -314,7 +314,7 @@ func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmComm
 	if err != nil {
 		return fmt.Errorf("nothing was changed: cannot verify the backups: %w", err)
 	}
-	if refusal.Code != "" {
+	if refusal.IsSet() {
 		planned.Plan.Refuse(restore.Ref(c.Name), refusal)
 		if refusal.Code == condition.RestoreBackupCorrupt {
 			// Record the refusal, or every reconcile would download the backup again.

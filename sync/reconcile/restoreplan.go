@@ -34,7 +34,7 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *dr
 	refusal := planned.findRestoreConflict(c)
 	plan.Changes = listChangesBesideRestore(*plan)
 
-	if refusal.Code == "" && planned.restore.requested {
+	if !refusal.IsSet() && planned.restore.requested {
 		var err error
 		if refusal, err = p.completeRestore(ctx, c, planned); err != nil {
 			return err
@@ -42,7 +42,7 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *dr
 	}
 
 	switch next := planned.restore.next; {
-	case refusal.Code != "":
+	case refusal.IsSet():
 		plan.Refuse(ref, refusal)
 	case planned.restore.requested:
 		change := diff.Change{
@@ -103,7 +103,7 @@ func (p Planned) findRestoreConflict(c desired.Cluster) condition.Condition {
 	}
 
 	switch {
-	case p.restore.requested && p.restore.refusal.Code != "":
+	case p.restore.requested && p.restore.refusal.IsSet():
 		return p.restore.refusal
 	case !p.restore.requested && slices.ContainsFunc(p.LastRestore().Volumes, isMoved):
 		return condition.Of(condition.RestoreKeepsZones)
@@ -136,7 +136,7 @@ func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned
 	for _, etcd := range etcdNames(next.Volumes) {
 		backup := planned.restore.main // the confirmation covers this backup, so do not choose again
 		if etcd != "main" {
-			if backup, _, refusal, err = p.chooseBackup(ctx, c, etcd); err != nil || refusal.Code != "" {
+			if backup, _, refusal, err = p.chooseBackup(ctx, c, etcd); err != nil || refusal.IsSet() {
 				return refusal, err
 			}
 		}
@@ -145,7 +145,7 @@ func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned
 	}
 
 	deregistered := blockedGroups(planned.Images)
-	if why := findLostMajority(want, func(group topology.Ref) condition.Condition { return deregistered[group] }); why.Code != "" {
+	if why := findLostMajority(want, func(group topology.Ref) condition.Condition { return deregistered[group] }); why.IsSet() {
 		return why, nil // this failure is certain, so a user cannot override it
 	}
 
@@ -158,7 +158,7 @@ func findLostMajority(want topology.Topology, problemOf func(group topology.Ref)
 	groups := topology.ControlPlaneGroups(want)
 	var problems []condition.Condition
 	for _, group := range groups {
-		if why := problemOf(group.Ref()); why.Code != "" {
+		if why := problemOf(group.Ref()); why.IsSet() {
 			problems = append(problems, why)
 		}
 	}
@@ -210,7 +210,7 @@ func (p Planner) preflightRestore(ctx context.Context, planned Planned) (found p
 	for _, b := range next.Backups {
 		refusals = append(refusals, checkEtcdutl(want, b))
 	}
-	if i := slices.IndexFunc(refusals, func(why condition.Condition) bool { return why.Code != "" }); i >= 0 {
+	if i := slices.IndexFunc(refusals, func(why condition.Condition) bool { return why.IsSet() }); i >= 0 {
 		found.Problems = []preflight.Finding{{Ref: restore.Ref(planned.Cluster.Name), Reason: refusals[i]}}
 	}
 	return found, nil

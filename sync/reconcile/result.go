@@ -69,7 +69,7 @@ func (r Result) StatusInput() status.Input {
 		ExternalWait:     planned.karpenterWait(),
 		Summary:          buildSummary(planned, r.Report),
 	}
-	if in.Restore.Code == "" {
+	if !in.Restore.IsSet() {
 		in.Restore = planned.WaitingRestore()
 	}
 
@@ -124,7 +124,7 @@ func listRegressions(report apply.Report, current health.Report) []condition.Con
 		return nil // the health findings already report it
 	}
 	summary := report.Rollout
-	if !summary.Observed || summary.RolloutActive || summary.Problem.Code == "" {
+	if !summary.Observed || summary.RolloutActive || !summary.Problem.IsSet() {
 		return nil
 	}
 	return []condition.Condition{summary.Problem}

@@ -50,7 +50,7 @@ func (w reconcileRun) enforceRules(ctx context.Context, result *Result) error {
 // proceed. It returns nil if the plan has no effect, or if it is already refused or paused.
 func evaluateRules(req Request, planned Planned, overridden bool) *promotion.Decision {
 	hasEffect := len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0
-	if !hasEffect || holdReason(Result{Planned: planned}).Code != "" {
+	if !hasEffect || holdReason(Result{Planned: planned}).IsSet() {
 		return nil
 	}
 

@@ -24,7 +24,7 @@ func (p *draft) checkStop(blocked map[topology.Ref]condition.Condition) {
 
 	p.Cluster.Warnings = append(slices.Clip(p.Cluster.Warnings), condition.Of(condition.ClusterStops).String())
 	for _, c := range slices.Clone(p.Plan.Changes) {
-		if why := blocked[c.Ref]; why.Code != "" && c.Stops() && c.Has("max") {
+		if why := blocked[c.Ref]; why.IsSet() && c.Stops() && c.Has("max") {
 			p.Plan.Refuse(c.Ref, why)
 		}
 	}
@@ -46,7 +46,7 @@ func (p *draft) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
 			continue
 		}
 
-		if why := blocked[want.Ref()]; why.Code != "" {
+		if why := blocked[want.Ref()]; why.IsSet() {
 			p.Plan.Refuse(want.Ref(), why)
 		} else if p.Cluster.Policy.Stopped {
 			p.Plan.Refuse(want.Ref(), condition.Of(condition.StoppedCannotChange))

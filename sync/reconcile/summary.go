@@ -60,7 +60,7 @@ func describeCaveats(planned Planned, report apply.Report) string {
 	if last := planned.LastRestore(); last.Phase == restore.Finished && last.Request == planned.Cluster.Policy.Restore.Text {
 		text += fmt.Sprintf("; restored %s, revision %d", last.Backups[0].Name, last.Revision)
 	}
-	if unused := planned.unusedConfirmations(); unused.Code != "" {
+	if unused := planned.unusedConfirmations(); unused.IsSet() {
 		text += "; quorate.dev/confirm can be removed"
 	}
 
@@ -91,7 +91,7 @@ func describeEtcdUsage(report apply.Report) (text string) {
 		switch {
 		case u.NoSpace: // only reached if the service may not repair it; otherwise it reports no success
 			text += "; etcd " + u.Name + " rejects writes (NOSPACE): see quorate check"
-		case u.Warning.Code != "":
+		case u.Warning.IsSet():
 			text += "; " + u.Warning.String()
 		}
 	}

@@ -18,7 +18,7 @@ const approvalsContext = "quorate/approvals"
 // showPlan writes the plan comment, and returns the reviews of the pull request with what each reviewer could see.
 func (s *Service) showPlan(ctx context.Context, res reviewResult) (reviewedPull, error) {
 	// A plan that fails for a moment leaves the record as it is, and so voids no approval.
-	if res.unknownRisk().Code != "" {
+	if res.unknownRisk().IsSet() {
 		return reviewedPull{}, s.updateComment(ctx, res.pullState, res)
 	}
 

@@ -58,7 +58,7 @@ func unknownVerdict(err error) verdict {
 // judge decides whether a plan has the approvals that the rules of the base branch ask for. pulls are the pull requests that the
 // planned commit merges: one, or several in a merge queue.
 func (s *Service) judge(ctx context.Context, res reviewResult, pulls []reviewedPull) verdict {
-	if why := res.unknownRisk(); why.Code != "" {
+	if why := res.unknownRisk(); why.IsSet() {
 		return verdict{state: commitstatus.Pending, why: why}
 	}
 
@@ -87,7 +87,7 @@ func (s *Service) judge(ctx context.Context, res reviewResult, pulls []reviewedP
 func checkRequirements(required []rules.Requirement, approvers []rules.Approver, unreadable map[string]error) verdict {
 	for _, requirement := range required {
 		missing := requirement.Check(approvers)
-		if missing.Code == "" {
+		if !missing.IsSet() {
 			continue
 		}
 

@@ -325,7 +325,7 @@ func (s *Service) mayPlan(pr host.PullRequest, pull *pullState) bool {
 
 // reloadIfNeeded loads a pull request again if its templates may now be expanded, or if kops could not be run last time.
 func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull *pullState, moved bool) error {
-	awaitsExpansion := pull.impact.notExpanded > 0 && pull.refused.Code == ""
+	awaitsExpansion := pull.impact.notExpanded > 0 && !pull.refused.IsSet()
 	kopsFailedEarlier := pull.impact.retry && !moved
 	needsReload := awaitsExpansion || kopsFailedEarlier
 	if !needsReload || !s.mayPlan(pr, pull) {
@@ -343,14 +343,14 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull 
 // planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
 func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullState) reviewResult {
 	result := reviewResult{pullState: pull, pr: pr, at: time.Now()}
-	if !s.mayPlan(pr, pull) && len(pull.impact.changes) > 0 && pull.refused.Code == "" {
+	if !s.mayPlan(pr, pull) && len(pull.impact.changes) > 0 && !pull.refused.IsSet() {
 		result.blocked = condition.Of(condition.ForkNotPlanned)
 	}
-	if result.blocked.Code != "" && s.cfg.NoSandbox != nil {
+	if result.blocked.IsSet() && s.cfg.NoSandbox != nil {
 		result.blocked = condition.Of(condition.ForkNeedsSandbox,
 			"why", condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"})
 	}
-	if len(pull.impact.changes) == 0 || pull.refused.Code != "" || result.blocked.Code != "" {
+	if len(pull.impact.changes) == 0 || pull.refused.IsSet() || result.blocked.IsSet() {
 		pull.plans = nil
 		return result
 	}
@@ -385,7 +385,7 @@ func (s *Service) updateComment(ctx context.Context, pull *pullState, result rev
 		return nil
 	}
 
-	if result.impact.isEmpty() && result.refused.Code == "" && pull.lastComment == "" {
+	if result.impact.isEmpty() && !result.refused.IsSet() && pull.lastComment == "" {
 		ownComments, err := s.cfg.Host.StickyComments(ctx, result.pr.Number)
 		if _, hasComment := ownComments[commentName]; err != nil || !hasComment {
 			return err

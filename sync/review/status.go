@@ -71,11 +71,11 @@ func (res reviewResult) sortedPlans() []clusterPlan {
 // cluster has a plan that can be applied, or if no cluster changes.
 func (res reviewResult) rollUpStatus() (commitstatus.State, condition.Condition) {
 	switch problems := res.impact.errorProblems(); {
-	case res.refused.Code != "":
+	case res.refused.IsSet():
 		return commitstatus.Failure, res.refused
 	case len(problems) > 0:
 		return commitstatus.Failure, condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(problems))
-	case res.blocked.Code != "":
+	case res.blocked.IsSet():
 		return commitstatus.Pending, res.blocked
 	}
 

@@ -133,7 +133,7 @@ environments:
 
 			var got string
 			for _, requirement := range r.RequiredApprovals(c.proposal) {
-				if missing := requirement.Check(approvers); missing.Code != "" {
+				if missing := requirement.Check(approvers); missing.IsSet() {
 					got += missing.String() + "\n"
 				}
 			}

@@ -79,7 +79,7 @@ func runScript(t *testing.T, file string) {
 // String formats the verdict as it appears in the scripts.
 func (v Verdict) String() string {
 	text := v.Answer.String()
-	if v.Reason.Code != "" {
+	if v.Reason.IsSet() {
 		text += ": " + v.Reason.String()
 	}
 	if !v.Until.IsZero() {

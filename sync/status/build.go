@@ -110,7 +110,7 @@ func Build(in Input) Status {
 	}
 	s.Drifted = in.Drift.Findings
 	s.NoUsablePlan = in.hasFailure() || in.isRefused()
-	s.Converged = s.Applied && in.Drift.Reported.Code == ""
+	s.Converged = s.Applied && !in.Drift.Reported.IsSet()
 
 	// The progress deadline reads the sync state, and may replace it.
 	s.Sync = in.classifySync(s)
@@ -157,7 +157,7 @@ func (in Input) classifySync(s Status) Sync {
 		return Blocked
 	case in.hasFailure():
 		return Failed
-	case in.isRefused() && in.StaleRead.Code != "":
+	case in.isRefused() && in.StaleRead.IsSet():
 		return Waiting
 	case in.isRefused(), why.Code == condition.EtcdLeaderStuck:
 		return Blocked
@@ -262,7 +262,7 @@ func (in Input) listWaits() []condition.Condition {
 // uniqueConditions returns the conditions without zero values and duplicates.
 func uniqueConditions(all []condition.Condition) (kept []condition.Condition) {
 	for _, c := range all {
-		if c.Code != "" && !slices.ContainsFunc(kept, c.HasSameCodeAndSubject) {
+		if c.IsSet() && !slices.ContainsFunc(kept, c.HasSameCodeAndSubject) {
 			kept = append(kept, c)
 		}
 	}
@@ -275,7 +275,7 @@ func (in Input) mainReason() condition.Condition {
 	switch {
 	case in.hasFailure():
 		return in.Failure
-	case in.isRefused() && in.StaleRead.Code != "":
+	case in.isRefused() && in.StaleRead.IsSet():
 		return in.StaleRead
 	case in.isRefused():
 		return in.Refusals[0]
@@ -283,7 +283,7 @@ func (in Input) mainReason() condition.Condition {
 		why = in.holdReason()
 	case in.hasOnlyBlockedWork():
 		return in.Plan.Blocked[0]
-	case in.Report.State() == apply.Done && in.ExternalWait.Code != "":
+	case in.Report.State() == apply.Done && in.ExternalWait.IsSet():
 		return in.ExternalWait
 	}
 
@@ -322,13 +322,13 @@ func (in Input) deletionBlockers() (blockers []string) {
 	return blockers
 }
 
-func (in Input) hasFailure() bool { return in.Failure.Code != "" }
+func (in Input) hasFailure() bool { return in.Failure.IsSet() }
 
 func (in Input) isRefused() bool { return len(in.Refusals) > 0 }
 
 // isPaused reports whether a pause is what keeps the plan from running. It is false if a failure or a refusal would do so
 // anyway.
-func (in Input) isPaused() bool { return in.Pause.Code != "" && !in.hasFailure() && !in.isRefused() }
+func (in Input) isPaused() bool { return in.Pause.IsSet() && !in.hasFailure() && !in.isRefused() }
 
 // isPlanDone reports whether nothing is left to change, regardless of the cluster's health.
 func (in Input) isPlanDone() bool {
@@ -430,7 +430,7 @@ func (in Input) operationKind() OperationKind {
 	switch {
 	case in.Plan.IsTeardown() && !in.Deleted:
 		return Teardown
-	case in.Restore.Code != "":
+	case in.Restore.IsSet():
 		return Restore
 	case in.Plan.Stops():
 		return Stop

@@ -65,7 +65,7 @@ func (p problem) isRefusal() bool { return p.source == sourceReconcile && p.kind
 // listProblems returns all problems of the status.
 func (s Status) listProblems() []problem {
 	var problems []problem
-	if s.Operation.Halt.Code != "" {
+	if s.Operation.Halt.IsSet() {
 		problems = append(problems, problem{kind: EventHalted, source: sourceHalt, why: s.Operation.Halt})
 	}
 

@@ -132,7 +132,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Refused:  in.isRefused() || in.Hold.Refused,
 		Stuck:    in.isStuck(),
 		Observed: !in.hasFailure() || in.State.Topology.Len() > 0,
-		Paused:   in.Pause.Code != "",
+		Paused:   in.Pause.IsSet(),
 		Stopped:  in.Stopped,
 		Deleted:  in.Deleted,
 		Drift:    in.countDrift(),

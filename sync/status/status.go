@@ -167,7 +167,7 @@ func (s Status) WithRepositoryFailure(why condition.Condition) Status {
 // WithRefusedHead returns the status with the reason why the head of the branch is not applied, if there is one. A synced cluster
 // becomes [Blocked].
 func (s Status) WithRefusedHead(why condition.Condition) Status {
-	if why.Code != "" && s.SyncReason().Code == condition.RepositoryUnavailable { // the refusal is why there is no commit
+	if why.IsSet() && s.SyncReason().Code == condition.RepositoryUnavailable { // the refusal is why there is no commit
 		s.Sync = Blocked
 		s.Conditions = slices.Concat([]condition.Condition{why}, s.Conditions[1:])
 		return s
@@ -177,7 +177,7 @@ func (s Status) WithRefusedHead(why condition.Condition) Status {
 
 func (s Status) withUnappliedHead(sync Sync, why condition.Condition) Status {
 	switch {
-	case why.Code == "", s.SyncReason().Code == condition.RepositoryUnavailable:
+	case !why.IsSet(), s.SyncReason().Code == condition.RepositoryUnavailable:
 	case s.Sync == Synced:
 		s.Sync = sync
 		s.Conditions = slices.Concat([]condition.Condition{why}, s.Conditions)

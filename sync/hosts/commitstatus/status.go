@@ -117,7 +117,7 @@ const minCause, minCauseBesideID = 50, 20
 // remedy), and the code. If that is too long, the texts in omit are removed first. A remedy is never truncated. If it does not
 // fit, it is replaced by the command that prints it.
 func Describe(why condition.Condition, omit ...string) string {
-	if why.Code == "" {
+	if !why.IsSet() {
 		return why.String()
 	}
 

@@ -23,7 +23,7 @@ func checkEtcd(f Facts) []Finding {
 	}
 
 	var found []Finding
-	if f.Restoring.Code != "" {
+	if f.Restoring.IsSet() {
 		found = append(found, failureFinding("restore",
 			f.Restoring.String(),
 			"wait for the commit status; see docs/how-to/restore-etcd.md",

@@ -27,7 +27,7 @@ func checkManifest(f Facts) []Finding {
 			"when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
 	}
 	for _, why := range f.PlanWarnings {
-		if why.Code != "" {
+		if why.IsSet() {
 			found = append(found, warningFinding("", why.Cause(), "").withCondition(why))
 		}
 	}

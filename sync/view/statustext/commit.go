@@ -36,7 +36,7 @@ func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, st
 		return commitstatus.Pending, describe("blocked: ") // the commit is valid, and will be applied unchanged
 	case s.Sync == status.Blocked:
 		return commitstatus.Failure, describe("")
-	case why.Code == "":
+	case !why.IsSet():
 		return commitstatus.Pending, upgradeStepPrefix(s) + s.Summary
 	case reconcile.Gated, reconcile.Refused, reconcile.Outcome == status.OutcomeLocked:
 		return commitstatus.Pending, describe("waiting: ")

@@ -50,7 +50,7 @@ func Reason(s status.Status) string {
 		parts = append(parts, restore.Cause())
 	}
 	switch why := s.MainCondition(); {
-	case why.Code != "":
+	case why.IsSet():
 		parts = append(parts, why.Cause())
 		parts = append(parts, describeMissingService(s, why)...)
 	case len(s.Notices) > 0:
@@ -159,7 +159,7 @@ func writeCauses(b *strings.Builder, prefix string, conditions []condition.Condi
 // writeConditions writes conditions (reasons why a cluster is unhealthy or waits), each with its details.
 func writeConditions(b *strings.Builder, now time.Time, conditions ...condition.Condition) {
 	for _, c := range conditions {
-		if c.Code == "" {
+		if !c.IsSet() {
 			continue
 		}
 		fmt.Fprintf(b, "  %s\n", printable.Line(c.Cause()))

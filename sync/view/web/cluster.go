@@ -39,7 +39,7 @@ type Commit struct {
 // Reason returns the one problem to show for the cluster: its worst health problem, or else the main reason why AWS does not
 // match the manifests. It returns nil if there is neither.
 func (c Cluster) Reason() *condition.Condition {
-	if why := c.MainCondition(); why.Code != "" {
+	if why := c.MainCondition(); why.IsSet() {
 		return &why
 	}
 	return nil

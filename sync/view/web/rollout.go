@@ -25,7 +25,7 @@ func (b *Board) SetRollouts(cluster string, records []rollouts.Record) {
 // SetAuditFailure shows why the audit log cannot be pushed; the zero condition clears it.
 func (b *Board) SetAuditFailure(why condition.Condition) {
 	var warning *Warning
-	if why.Code != "" {
+	if why.IsSet() {
 		warning = &Warning{
 			Code:    why.Code,
 			Message: why.Cause(),
