@@ -2,9 +2,7 @@ package diff
 
 import (
 	"encoding/json"
-	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/topology"
@@ -14,13 +12,13 @@ import (
 // capacity. Overwriting a value does not count as adding. The exception is a state store file, which may be rewritten as long
 // as that replaces no nodes.
 func (p Plan) OnlyAdds(c Change) bool {
-	switch {
-	case p.RiskOf(c) > RiskInPlace: // it replaces instances, affects etcd quorum, or destroys something
+	if p.RiskOf(c) > RiskInPlace { // it replaces instances, affects etcd quorum, or destroys something
 		return false
-	case c.Effect == Create, c.Effect == InPlace && c.Ref.Kind == topology.KindStoreFile:
-		return true
 	}
-	return c.Effect == InPlace && !slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return !f.onlyAdds() })
+	if c.Effect != InPlace {
+		return c.Effect == Create
+	}
+	return c.Ref.Kind == topology.KindStoreFile || every(c.Fields, FieldChange.onlyAdds)
 }
 
 // capacityFields are the numeric fields in which an increase only adds capacity.
@@ -33,15 +31,18 @@ func (f FieldChange) onlyAdds() bool {
 	}
 
 	if slices.Contains(capacityFields, f.Path) {
-		want, wantErr := strconv.Atoi(f.Want)
-		have, haveErr := strconv.Atoi(f.Have)
-		return wantErr == nil && haveErr == nil && want > have
+		want, have, areNumbers := f.intValues()
+		return areNumbers && want > have
 	}
 
 	var want, have any
-	return json.Unmarshal([]byte(f.Want), &want) == nil &&
-		json.Unmarshal([]byte(f.Have), &have) == nil &&
-		containsJSON(want, have)
+	if err := json.Unmarshal([]byte(f.Want), &want); err != nil {
+		return false
+	}
+	if err := json.Unmarshal([]byte(f.Have), &have); err != nil {
+		return false
+	}
+	return containsJSON(want, have)
 }
 
 // containsJSON reports whether the decoded JSON value want has every field and every list item of have.
@@ -51,9 +52,7 @@ func containsJSON(want, have any) bool {
 		return true
 	case []any:
 		items, _ := want.([]any)
-		return !slices.ContainsFunc(have, func(h any) bool {
-			return !slices.ContainsFunc(items, func(w any) bool { return reflect.DeepEqual(w, h) })
-		})
+		return every(have, func(item any) bool { return containsValue(items, item) })
 	case map[string]any:
 		fields, _ := want.(map[string]any)
 		for key, value := range have {

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"fmt"
 	"slices"
 
 	"go.yaml.in/yaml/v4"
@@ -31,7 +32,7 @@ func parseChannelEntries(r topology.Resource) []channelEntry {
 	var channel struct {
 		Spec struct{ Addons []channelEntry }
 	}
-	if yaml.Unmarshal([]byte(file.Content), &channel) != nil {
+	if err := yaml.Unmarshal([]byte(file.Content), &channel); err != nil {
 		return nil
 	}
 	return channel.Spec.Addons
@@ -83,15 +84,20 @@ func (e channelEntry) marksNodesOf(group topology.InstanceGroup) bool {
 	return group.InstanceRole() != topology.Bastion // bastions are not nodes
 }
 
+// replacementReason returns the [OldInstance.Reason] of an instance whose node the addon has marked.
+func (e channelEntry) replacementReason() string {
+	return fmt.Sprintf("running before the update of addon %s (needsRollingUpdate: %s)", e.Name, e.NeedsRollingUpdate)
+}
+
 // predictAddonRolls returns the rolling updates that will be planned once the plan's addon updates have marked nodes. It
 // returns only those that replace more instances than the plan already does.
 func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances []topology.Instance) []Change {
 	p.markedByAddon = map[string]string{}
 	for _, addon := range addonsNeedingRoll(plan.Change(channelRef)) {
 		for _, instance := range instances {
-			if group, found := findGroupOf(have, instance); found && !instance.IsInWarmPool() && addon.marksNodesOf(group) {
-				p.markedByAddon[instance.ID] = "running before the update of addon " + addon.Name +
-					" (needsRollingUpdate: " + addon.NeedsRollingUpdate + ")"
+			group, found := findGroupOf(have, instance)
+			if found && !instance.IsInWarmPool() && addon.marksNodesOf(group) {
+				p.markedByAddon[instance.ID] = addon.replacementReason()
 			}
 		}
 	}
@@ -100,7 +106,8 @@ func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances [
 	}
 
 	// Plan again, as if the addons had already marked those nodes.
-	return slices.DeleteFunc(p.buildPlan(have, instances).Changes, func(c Change) bool {
+	marked := p.buildPlan(have, instances)
+	return slices.DeleteFunc(marked.Changes, func(c Change) bool {
 		return c.Effect != Roll || len(c.Old) <= len(plan.Change(c.Ref).Old)
 	})
 }
@@ -114,7 +121,8 @@ func findGroupOf(have topology.Topology, instance topology.Instance) (topology.I
 
 // HasAddonRolls reports whether the plan's addon updates will replace instances that the plan itself does not.
 func (p Plan) HasAddonRolls() bool {
-	return len(p.addonRolls) > 0 && p.Change(channelRef).Effect == InPlace // the change is absent if it is drift that is only reported
+	// The change to the channel is absent if it is drift that is only reported.
+	return len(p.addonRolls) > 0 && p.Change(channelRef).Effect == InPlace
 }
 
 // WithAddonRolls returns the plan with the rollouts that its addon updates will cause. The result is for display and risk
@@ -124,26 +132,28 @@ func (p Plan) WithAddonRolls() Plan {
 		return p
 	}
 
-	changes := slices.Clone(p.Changes)
+	p.Changes = slices.Clone(p.Changes)
 	for _, roll := range p.addonRolls {
 		if p.Change(roll.Ref).Effect != Forbid {
-			changes = append(slices.DeleteFunc(changes, func(c Change) bool { return c.Ref == roll.Ref }), roll)
+			p.setChange(roll)
 		}
 	}
-	slices.SortFunc(changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
+	slices.SortFunc(p.Changes, compareChanges)
 
-	p.Changes = changes
 	p.addonRolls = nil
 	return p
 }
 
 // addonRisk returns the highest risk (degree of disruption) among the rolling updates that c causes by updating addons.
 func (p Plan) addonRisk(c Change) Risk {
+	if c.Ref != channelRef || c.Effect != InPlace {
+		return RiskNothing
+	}
+
+	const hasControlPlane = true // only a running cluster has nodes to mark
 	risk := RiskNothing
-	if c.Ref == channelRef && c.Effect == InPlace {
-		for _, roll := range p.addonRolls {
-			risk = max(risk, roll.baseRisk(true))
-		}
+	for _, roll := range p.addonRolls {
+		risk = max(risk, roll.baseRisk(hasControlPlane))
 	}
 	return risk
 }

@@ -26,7 +26,9 @@ const (
 
 // apiAccess describes how nodes and clients reach the Kubernetes API.
 type apiAccess struct {
-	cluster, dnsType, dnsProvider string
+	cluster     string
+	dnsType     string
+	dnsProvider string
 	// certificate is the load balancer's certificate, if any. With a certificate, the load balancer terminates TLS on port 443.
 	certificate string
 	// workersUseBalancer is false if workers connect to the addresses of the control-plane nodes.
@@ -36,7 +38,11 @@ type apiAccess struct {
 // readAPIAccess extracts the API access settings from the completed cluster spec. It returns false if that file is missing or
 // invalid.
 func readAPIAccess(t topology.Topology) (apiAccess, bool) {
-	file, found := topology.Find[topology.StoreFile](t, topology.StoreFile{Path: clusterFile}.Ref())
+	file, found := topology.Find[topology.StoreFile](t, clusterFileRef)
+	if !found {
+		return apiAccess{}, false
+	}
+
 	var cluster struct {
 		Metadata struct{ Name string }
 		Spec     struct {
@@ -50,7 +56,10 @@ func readAPIAccess(t topology.Topology) (apiAccess, bool) {
 			Topology    struct{ DNS struct{ Type string } }
 		}
 	}
-	if !found || yaml.Unmarshal([]byte(file.Content), &cluster) != nil {
+	if err := yaml.Unmarshal([]byte(file.Content), &cluster); err != nil {
+		return apiAccess{}, false
+	}
+	if cluster.Metadata.Name == "" {
 		return apiAccess{}, false
 	}
 
@@ -65,7 +74,7 @@ func readAPIAccess(t topology.Topology) (apiAccess, bool) {
 		dnsProvider:        cluster.Spec.ExternalDNS.Provider,
 		certificate:        cluster.Spec.API.LoadBalancer.SSLCertificate,
 		workersUseBalancer: cluster.Spec.API.LoadBalancer.UseForInternalAPI || servesWorkers,
-	}, cluster.Metadata.Name != ""
+	}, true
 }
 
 // updatesRecords reports whether a controller in the cluster keeps the addresses of the API servers in Route 53.
@@ -83,7 +92,7 @@ func (a apiAccess) blocksWorkers() bool { return a.certificate != "" && a.worker
 // Kubernetes API. It gives each a message that explains the loss, and moves it to the front of c.Fields. Changes to other
 // resources are left alone.
 func (p Policy) classifyAPIAccess(c *Change) {
-	if c.Ref != (topology.StoreFile{Path: clusterFile}).Ref() || len(c.Fields) == 0 {
+	if c.Ref != clusterFileRef || len(c.Fields) == 0 {
 		return
 	}
 
@@ -93,9 +102,10 @@ func (p Policy) classifyAPIAccess(c *Change) {
 		return
 	}
 
-	for _, classified := range slices.Concat(p.classifyDNSChange(want, have), classifyCertificateChange(want, have)) {
-		c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Setting == classified.Setting })
-		c.Fields = slices.Insert(c.Fields, 0, classified)
+	losses := slices.Concat(p.classifyDNSChange(want, have), classifyCertificateChange(want, have))
+	for _, loss := range losses {
+		c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool { return f.Setting == loss.Setting })
+		c.Fields = slices.Insert(c.Fields, 0, loss)
 	}
 }
 
@@ -109,8 +119,7 @@ func classifyCertificateChange(want, have apiAccess) []FieldChange {
 	field := newSettingChange(certificateSetting, want.certificate, have.certificate)
 	switch {
 	case want.blocksWorkers() && !have.blocksWorkers():
-		field.Effect = Forbid
-		field.Reason = condition.Of(condition.WorkersBehindTLS)
+		field.forbid(condition.Of(condition.WorkersBehindTLS))
 	case want.certificate != "" && have.certificate == "":
 		field.Reason = condition.Of(condition.APICertificateAdded)
 	case want.certificate == "" && have.certificate != "":
@@ -155,15 +164,20 @@ func (p Policy) confirmStaleRecord(record string) (Effect, condition.Condition) 
 	if p.ConfirmNetwork == nil {
 		return Forbid, goesStale
 	}
-	value, confirmed := p.ConfirmNetwork("managed DNS records", "none")
+
+	id, confirmed := p.ConfirmNetwork("managed DNS records", "none")
 	if !confirmed {
-		return Forbid, condition.Of(condition.APIRecordWouldGoStale, "record", record, "confirm", value)
+		return Forbid, condition.Of(condition.APIRecordWouldGoStale, "record", record, "confirm", id)
 	}
 	return InPlace, goesStale
 }
 
+// apiAccessLosses are the reasons of the field changes that cut nodes or clients off from the Kubernetes API.
 var apiAccessLosses = []condition.Code{
-	condition.APICertificateAdded, condition.APICertificateRemoved, condition.APIRecordGoesStale, condition.APIZoneChanged,
+	condition.APICertificateAdded,
+	condition.APICertificateRemoved,
+	condition.APIRecordGoesStale,
+	condition.APIZoneChanged,
 }
 
 // CutsAPIAccess reports whether nodes or clients lose access to the Kubernetes API when the field change is applied.

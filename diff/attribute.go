@@ -29,12 +29,15 @@ func Attribute(merged, base Plan) (own, pending Plan) {
 		pending.addUnlessZero(pendingPart)
 	}
 
-	pending.Security, own.Security = partition(merged.Security, func(f SecurityFinding) bool { return slices.Contains(base.Security, f) })
+	pending.Security, own.Security = partition(merged.Security, func(f SecurityFinding) bool {
+		return slices.Contains(base.Security, f)
+	})
 	pending.relaxedGroups, own.relaxedGroups = partition(merged.relaxedGroups, func(group topology.InstanceGroup) bool {
 		return slices.ContainsFunc(base.relaxedGroups, func(other topology.InstanceGroup) bool { return other.Ref() == group.Ref() })
 	})
 
-	if merged.UpgradeStep != nil && base.UpgradeStep != nil && merged.UpgradeStep.String() == base.UpgradeStep.String() {
+	bothUpgrade := merged.UpgradeStep != nil && base.UpgradeStep != nil
+	if bothUpgrade && merged.UpgradeStep.String() == base.UpgradeStep.String() {
 		pending.UpgradeStep = merged.UpgradeStep
 		own.UpgradeStep = nil
 	}
@@ -65,11 +68,15 @@ func rollsForPending(merged, base Plan, group topology.Ref) bool {
 		return false
 	}
 
-	c := merged.Change(group)
-	isPending := matchPending(c, base.Change(group))
-	_, template := attributeChange(merged.TemplateChange(group), base.TemplateChange(group))
-	return template.Effect != None || slices.ContainsFunc(c.Differences(), func(d Difference) bool {
-		return isPending(d) && c.PartOf(FieldChange{Path: d.Path}) == TemplatePart
+	_, pendingTemplate := attributeChange(merged.TemplateChange(group), base.TemplateChange(group))
+	if pendingTemplate.Effect != None {
+		return true
+	}
+
+	change := merged.Change(group)
+	isPending := matchPending(change, base.Change(group))
+	return slices.ContainsFunc(change.Differences(), func(d Difference) bool {
+		return isPending(d) && change.PartOf(FieldChange{Path: d.Path}) == TemplatePart
 	})
 }
 
@@ -91,21 +98,23 @@ func compareDesired(merged, base Change) Change {
 // applied, or adopts drift. The arguments are those of [Attribute].
 func Canceled(merged, base Plan) Plan {
 	var canceled Plan
-	for _, c := range base.Changes {
-		other := merged.Change(c.Ref)
-		if other.Effect == None {
-			canceled.addUnlessZero(c)
+	for _, change := range base.Changes {
+		afterMerge := merged.Change(change.Ref)
+		if afterMerge.Effect == None {
+			canceled.addUnlessZero(change)
 			continue
 		}
 
 		// The fields of a file are abridged, so one that is not listed may still change.
-		remaining := other.Differences()
-		for _, f := range c.Fields {
-			if IsDocument(c.Ref, c.PartOf(f)) && other.WithOnlyParts([]string{c.PartOf(f)}).Effect != None {
-				remaining = append(remaining, c.fieldDifference(f))
+		remaining := afterMerge.Differences()
+		for _, field := range change.Fields {
+			part := change.PartOf(field)
+			if IsDocument(change.Ref, part) && afterMerge.WithOnlyParts([]string{part}).Effect != None {
+				remaining = append(remaining, change.fieldDifference(field))
 			}
 		}
-		_, dropped := c.Split(func(d Difference) bool { return hasPath(remaining, d.Path) })
+
+		_, dropped := change.Split(func(d Difference) bool { return hasPath(remaining, d.Path) })
 		canceled.addUnlessZero(dropped)
 	}
 	return canceled
@@ -115,15 +124,4 @@ func (p *Plan) addUnlessZero(c Change) {
 	if c.Effect != None {
 		p.Changes = append(p.Changes, c)
 	}
-}
-
-func partition[T any](all []T, matches func(T) bool) (matching, rest []T) {
-	for _, item := range all {
-		if matches(item) {
-			matching = append(matching, item)
-		} else {
-			rest = append(rest, item)
-		}
-	}
-	return matching, rest
 }

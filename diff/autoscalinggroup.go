@@ -79,12 +79,16 @@ func subnetChange(want, have topology.AutoScalingGroup) []FieldChange {
 
 // warmPoolChange compares the warm pool of a group. Every change is in place, because warm instances run no workloads.
 func warmPoolChange(want, have topology.AutoScalingGroup) []FieldChange {
-	w := want.WarmPool
-	h := have.WarmPool
-	if w == h {
+	if want.WarmPool == have.WarmPool {
 		return nil
 	}
-	return []FieldChange{{Path: "warmPool", Have: formatWarmPool(h), Want: formatWarmPool(w), Effect: InPlace}}
+
+	return []FieldChange{{
+		Path:   "warmPool",
+		Have:   formatWarmPool(have.WarmPool),
+		Want:   formatWarmPool(want.WarmPool),
+		Effect: InPlace,
+	}}
 }
 
 func formatWarmPool(p topology.WarmPool) string {

@@ -45,7 +45,12 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 		change.refuseVersionSkips(instances)
 		plan.checkSpotShare(&change, instances)
 		change.refuseRename(want, have)
-		if differs && change.dropExpectedDifferences(have) {
+		if !differs {
+			continue
+		}
+
+		change.dropExpectedDifferences(have)
+		if change.Effect != None {
 			p.addChange(&plan, change, instances)
 		}
 	}
@@ -65,7 +70,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	plan.markRevocations(want, instances)
 	plan.explainCancelledTeardown(have)
 	plan.describeUserDataChanges(want, have)
-	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
+	slices.SortFunc(plan.Changes, compareChanges)
 
 	plan.NeedlessPins = p.listNeedlessPins()
 	plan.ParallelGroups = p.maxParallelGroups()
@@ -132,20 +137,23 @@ func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topolog
 // resource does not exist in AWS.
 func (p Policy) diffResource(want, have topology.Resource, found bool, instances []topology.Instance) (Change, bool) {
 	change := Change{Ref: want.Ref(), Want: want, Have: have}
+	isShared := topology.OwnershipOf(want) == topology.Shared
 	switch {
-	case topology.OwnershipOf(want) == topology.Shared:
-		return diffSharedResource(change, found)
+	case isShared && found:
+		return diffSharedResource(change)
+	case isShared:
+		return Change{Ref: change.Ref, Effect: Forbid, Want: want, Reason: condition.Of(condition.SharedResourceMissing)}, true
 	case !found:
-		change.Effect = Create
-		change.Have = nil
-		return change, true
+		return Change{Ref: change.Ref, Effect: Create, Want: want}, true
 	}
 
-	change.Fields = append(p.requestedReplacement(change.Ref), kindRules[change.Ref.Kind].compare(p.resolveKeyAlias(want), have)...)
+	differences := kindRules[change.Ref.Kind].compare(p.resolveKeyAlias(want), have)
+	change.Fields = append(p.requestedReplacement(change.Ref), differences...)
 	p.confirmNetworkSwitch(change.Fields)
 	p.classifyAPIAccess(&change)
 
-	if group, ok := want.(topology.AutoScalingGroup); ok && !p.Stopped && !p.isFrozen(group) {
+	group, isGroup := want.(topology.AutoScalingGroup)
+	if isGroup && !p.Stopped && !p.isFrozen(group) {
 		change.Old = p.findOldInstances(group, instances)
 		change.Old = append(change.Old, p.findExpiredInstances(change, instances)...)
 		change.Fields = append(change.Fields, oldInstancesChange(group, change.Old)...)
@@ -156,11 +164,11 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 }
 
 // dropExpectedDifferences removes the differences of an Auto Scaling group that need no correction: tags that record that
-// scaling policies or alarms exist while they still do, and tags that a user added. It reports whether any change remains.
-func (c *Change) dropExpectedDifferences(have topology.Topology) bool {
+// scaling policies or alarms exist while they still do, and tags that a user added. The effect is None if nothing remains.
+func (c *Change) dropExpectedDifferences(have topology.Topology) {
 	group, ok := c.Have.(topology.AutoScalingGroup)
 	if !ok || len(c.Fields) == 0 {
-		return true
+		return
 	}
 
 	markerInUse := map[string]bool{
@@ -172,29 +180,34 @@ func (c *Change) dropExpectedDifferences(have topology.Topology) bool {
 		return f.Want == "" && (markerInUse[f.Path] || isUserAddedTag(f.Path, group, template))
 	})
 	c.recomputeEffect()
-	return c.Effect != None
 }
 
 // isUserAddedTag reports whether path, such as "tags[team]", names a group tag that a user added by hand. Kubernetes does not
 // read such a tag, and it is missing from the launch template, which gets all the tags that the manifests give the group.
 func isUserAddedTag(path string, group topology.AutoScalingGroup, template topology.LaunchTemplate) bool {
 	key, isTag := strings.CutPrefix(path, "tags[")
+	if !isTag {
+		return false
+	}
 	key = strings.TrimSuffix(key, "]")
+
 	_, onTemplate := template.Tags[key]
 	isFromManifests := onTemplate || slices.Contains(group.FormerTags, key)
-	return isTag && !isFromManifests && !topology.IsSystemTag(key)
+	return !isFromManifests && !topology.IsSystemTag(key)
 }
 
 // updateEffect raises c.Effect to the strongest effect among c.Fields (in place < roll < replace < forbid), and takes the reason
 // from that field.
 func (c *Change) updateEffect() {
 	for _, f := range c.Fields {
-		if f.Effect > c.Effect {
-			c.Effect = f.Effect
-			c.Reason = f.Reason
-			if f.CutsAccess() {
-				c.Reason = condition.Condition{} // this reason is shown next to the field instead
-			}
+		if f.Effect <= c.Effect {
+			continue
+		}
+
+		c.Effect = f.Effect
+		c.Reason = f.Reason
+		if f.CutsAccess() {
+			c.Reason = condition.Condition{} // this reason is shown next to the field instead
 		}
 	}
 }
@@ -223,23 +236,24 @@ func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
 // those added outside Quorate unless the user asked to remove them. It forbids unsafe deletions, and lists the resource in
 // plan.Kept if there is a reason to keep it.
 func (p Policy) planDeletion(plan *Plan, have topology.Resource) {
+	if topology.OwnershipOf(have) == topology.Shared {
+		return
+	}
+
 	change := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
 	refusal := checkDeletion(have, p.want)
 	keepReason := p.keepReason(p.want, have)
 	unmanaged, keep := p.classifyItem(Item{Ref: change.Ref})
 
 	switch {
-	case topology.OwnershipOf(have) == topology.Shared:
-		return
 	case refusal.IsSet():
-		change.Effect = Forbid
-		change.Reason = refusal
+		change.forbid(refusal)
 	case keep:
 		return
 	case unmanaged:
 		change.Reason = condition.Of(condition.UnmanagedRemovalRequested)
 	case keepReason != "":
-		plan.Kept = append(plan.Kept, Kept{change.Ref, keepReason})
+		plan.Kept = append(plan.Kept, Kept{Ref: change.Ref, Reason: keepReason})
 		return
 	}
 

@@ -36,8 +36,9 @@ func (p Policy) noteBlocked(plan *Plan, have topology.Topology, instances []topo
 			continue
 		}
 
-		outdated := len(p.findOldInstances(group, instances)) > 0 && !p.Rolling[group.Ref()].Held
-		if outdated || group.Template != current.Template || !slices.Equal(group.BootFiles, current.BootFiles) {
+		hasOldInstances := len(p.findOldInstances(group, instances)) > 0 && !p.Rolling[group.Ref()].Held
+		hasNewTemplate := group.Template != current.Template || !slices.Equal(group.BootFiles, current.BootFiles)
+		if hasOldInstances || hasNewTemplate {
 			plan.Blocked = append(plan.Blocked, reason.WithSubject(group.Ref()))
 			plan.addNote(group.Ref(), "its rollout is halted, and its changes are not in this plan, because its image is deregistered")
 		}

@@ -3,7 +3,6 @@ package diff
 import (
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/topology"
@@ -12,7 +11,9 @@ import (
 // AddsCapacity reports whether the plan raises the minimum or maximum size of an existing worker group, in AWS or in the state
 // store.
 func (p Plan) AddsCapacity() bool {
-	return slices.ContainsFunc(p.Changes, func(c Change) bool { return slices.ContainsFunc(c.Fields, c.raisesWorkerSize) })
+	return slices.ContainsFunc(p.Changes, func(c Change) bool {
+		return slices.ContainsFunc(c.Fields, c.raisesWorkerSize)
+	})
 }
 
 // OnlyAddsCapacity reports whether the plan does nothing but raise the sizes of existing worker groups.
@@ -27,8 +28,7 @@ func (p Plan) OnlyAddsCapacity() bool {
 			return false
 		}
 
-		changesMore := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return !c.raisesWorkerSize(f) })
-		if changesMore && !c.onlyResizesAutoscaler() {
+		if !every(c.Fields, c.raisesWorkerSize) && !c.onlyResizesAutoscaler() {
 			return false
 		}
 	}
@@ -37,9 +37,8 @@ func (p Plan) OnlyAddsCapacity() bool {
 
 // raisesWorkerSize reports whether a field of the change raises a size of a worker group, or of its stored InstanceGroup.
 func (c Change) raisesWorkerSize(f FieldChange) bool {
-	from, fromErr := strconv.Atoi(f.Have)
-	to, toErr := strconv.Atoi(f.Want)
-	if fromErr != nil || toErr != nil || to <= from {
+	to, from, areNumbers := f.intValues()
+	if !areNumbers || to <= from {
 		return false
 	}
 

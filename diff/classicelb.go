@@ -22,19 +22,19 @@ var classicELBFields = []fieldComparator{
 // classifyClassicListeners allows adding and removing listeners, and changing a certificate. It forbids any other change to an
 // existing listener, because the port would have to be closed and reopened.
 func classifyClassicListeners(want, have []topology.ClassicListener) (Effect, condition.Condition) {
-	for _, w := range want {
-		for _, h := range have {
-			w.Certificate = ""
-			h.Certificate = ""
-			if w.Port == h.Port && w != h {
+	for _, wanted := range want {
+		for _, current := range have {
+			current.Certificate = wanted.Certificate // the only setting that AWS can change on an open port
+			if wanted.Port == current.Port && wanted != current {
 				return Forbid, condition.Of(condition.ClassicImmutable)
 			}
 		}
 	}
 
-	for _, h := range have {
-		if !slices.ContainsFunc(want, func(w topology.ClassicListener) bool { return w.Port == h.Port }) {
-			return InPlace, condition.Of(condition.LoadBalancerDetached, "balancers", fmt.Sprint("port ", h.Port))
+	for _, current := range have {
+		staysOpen := slices.ContainsFunc(want, func(wanted topology.ClassicListener) bool { return wanted.Port == current.Port })
+		if !staysOpen {
+			return InPlace, condition.Of(condition.LoadBalancerDetached, "balancers", fmt.Sprintf("port %d", current.Port))
 		}
 	}
 	return InPlace, condition.Condition{}
@@ -81,5 +81,6 @@ func checkDeletion(have topology.Resource, want topology.Topology) condition.Con
 
 // hasAliasRecord reports whether a desired DNS record is an alias of the load balancer.
 func hasAliasRecord(want topology.Topology, balancer topology.Ref) bool {
-	return slices.ContainsFunc(topology.Of[topology.DNSRecord](want), func(r topology.DNSRecord) bool { return r.Alias == balancer })
+	records := topology.Of[topology.DNSRecord](want)
+	return slices.ContainsFunc(records, func(r topology.DNSRecord) bool { return r.Alias == balancer })
 }

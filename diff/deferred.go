@@ -31,7 +31,8 @@ func (p Policy) keepCurrentTemplate(want, have topology.Resource) topology.Resou
 // isCreationDeferred reports whether a resource must not be created yet: it is a deferred group that does not exist, or it
 // depends on such a group.
 func (p Policy) isCreationDeferred(want topology.Resource, have topology.Topology) bool {
-	return slices.ContainsFunc(append(topology.Dependencies(want), want.Ref()), func(ref topology.Ref) bool {
+	refs := append(topology.Dependencies(want), want.Ref())
+	return slices.ContainsFunc(refs, func(ref topology.Ref) bool {
 		_, exists := have.Get(ref)
 		return p.Deferred[ref] != "" && !exists
 	})

@@ -3,6 +3,9 @@ package diff
 import "github.com/quorate/quorate/condition"
 
 var dhcpOptionsFields = []fieldComparator{
-	forbidChanges(condition.Of(condition.NotAdoptable, "change", "change the values of a DHCP option set"), "domainName", "domainNameServers"),
+	forbidChanges(
+		condition.Of(condition.NotAdoptable, "change", "change the values of a DHCP option set"),
+		"domainName", "domainNameServers",
+	),
 	missingTags,
 }

@@ -12,8 +12,9 @@ import (
 // A Difference is the smallest piece of a change that can have a cause of its own: a field, a setting of a manifest, or the
 // creation or deletion of a resource. Want holds no secret, so it can be equal for two secrets.
 type Difference struct {
-	Ref        topology.Ref
-	Path, Want string
+	Ref  topology.Ref
+	Path string
+	Want string
 }
 
 // Differences lists the pieces of the change. It is empty for the zero Change.
@@ -35,19 +36,23 @@ func (c Change) Differences() []Difference {
 
 	switch want := c.Want.(type) {
 	case topology.StoreFile: // its fields are abridged, so they may not show that two files differ
-		all = append(all, Difference{c.Ref, "(content)", fmt.Sprintf("%.8x", sha256.Sum256([]byte(want.Content)))})
+		hash := fmt.Sprintf("%.8x", sha256.Sum256([]byte(want.Content)))
+		all = append(all, Difference{Ref: c.Ref, Path: "(content)", Want: hash})
 	case topology.AutoScalingGroup:
 		all = append(all, c.nodeDifferences(want)...)
 	}
 	return all
 }
 
+// isIndivisible reports whether the change concerns the resource as a whole, as its creation or deletion does.
 func (c Change) isIndivisible() bool { return c.Want == nil || c.Have == nil || len(c.Fields) == 0 }
 
-func (c Change) fieldDifference(f FieldChange) Difference { return Difference{c.Ref, f.Path, f.Want} }
+func (c Change) fieldDifference(f FieldChange) Difference {
+	return Difference{Ref: c.Ref, Path: f.Path, Want: f.Want}
+}
 
 func (c Change) settingDifference(s Setting) Difference {
-	return Difference{c.Ref, "(setting) " + s.Path, s.Want}
+	return Difference{Ref: c.Ref, Path: "(setting) " + s.Path, Want: s.Want}
 }
 
 // The paths of what a group's nodes still lack once its launch template is written. No field shows that.
@@ -56,6 +61,7 @@ const (
 	nodeTypePath    = "(node type)"
 )
 
+// nodeDifferences returns the Kubernetes version and the instance type that some of the group's nodes do not have yet.
 func (c Change) nodeDifferences(want topology.AutoScalingGroup) []Difference {
 	var all []Difference
 
@@ -64,12 +70,13 @@ func (c Change) nodeDifferences(want topology.AutoScalingGroup) []Difference {
 	differs := func(version string) bool {
 		return version != "" && wanted != "" && strings.TrimPrefix(version, "v") != wanted
 	}
-	if differs(have.KubernetesVersion) || slices.ContainsFunc(c.Old, func(m OldInstance) bool { return differs(m.KubernetesVersion) }) {
-		all = append(all, Difference{c.Ref, nodeVersionPath, wanted})
+	hasOldNode := slices.ContainsFunc(c.Old, func(old OldInstance) bool { return differs(old.KubernetesVersion) })
+	if differs(have.KubernetesVersion) || hasOldNode {
+		all = append(all, Difference{Ref: c.Ref, Path: nodeVersionPath, Want: wanted})
 	}
 
-	if i := slices.IndexFunc(c.Old, func(m OldInstance) bool { return m.NewType != "" }); i >= 0 {
-		all = append(all, Difference{c.Ref, nodeTypePath, c.Old[i].NewType})
+	if i := slices.IndexFunc(c.Old, func(old OldInstance) bool { return old.NewType != "" }); i >= 0 {
+		all = append(all, Difference{Ref: c.Ref, Path: nodeTypePath, Want: c.Old[i].NewType})
 	}
 	return all
 }
@@ -77,16 +84,14 @@ func (c Change) nodeDifferences(want topology.AutoScalingGroup) []Difference {
 // Split divides the change into the differences that match and the rest. A side without differences is the zero Change. The
 // results are for display, and must not be applied.
 func (c Change) Split(matches func(Difference) bool) (matching, rest Change) {
-	all := c.Differences()
-	others := slices.DeleteFunc(slices.Clone(all), matches)
-
-	switch len(others) {
-	case 0:
+	matched, others := partition(c.Differences(), matches)
+	if len(others) == 0 {
 		return c, Change{}
-	case len(all):
+	}
+	if len(matched) == 0 {
 		return Change{}, c
 	}
-	return c.withOnly(slices.DeleteFunc(all, func(d Difference) bool { return !matches(d) })), c.withOnly(others)
+	return c.withOnly(matched), c.withOnly(others)
 }
 
 // withOnly returns the change as if it had only the given differences.
@@ -109,8 +114,8 @@ func (c Change) withOnly(kept []Difference) Change {
 	}
 
 	if only.Effect >= Roll {
-		only.Old = slices.DeleteFunc(slices.Clone(c.Old), func(m OldInstance) bool {
-			if m.Surplus {
+		only.Old = slices.DeleteFunc(slices.Clone(c.Old), func(old OldInstance) bool {
+			if old.Surplus {
 				return c.Has(SurplusField) && !only.Has(SurplusField)
 			}
 			return c.Has(InstancesField) && !only.Has(InstancesField)

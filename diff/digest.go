@@ -14,15 +14,14 @@ import (
 // whatever order the changes are listed. Any other change, value or effect gives a different digest. Reasons and notes are not
 // included.
 func (p Plan) Digest() string {
-	changes := slices.SortedFunc(slices.Values(p.Changes), func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
-	sum := sha256.New()
-	encoder := json.NewEncoder(sum)
-
 	parts := []any{p.Cluster, p.Region, p.isTeardown}
-	for _, c := range changes {
-		parts = append(parts, c.Ref.String(), c.Effect, fieldDigests(c.Fields), json.RawMessage(topology.StableJSON(c.Want)))
+	for _, c := range slices.SortedFunc(slices.Values(p.Changes), compareChanges) {
+		want := json.RawMessage(topology.StableJSON(c.Want))
+		parts = append(parts, c.Ref.String(), c.Effect, fieldDigests(c.Fields), want)
 	}
 
+	sum := sha256.New()
+	encoder := json.NewEncoder(sum)
 	for _, part := range parts {
 		if err := encoder.Encode(part); err != nil {
 			// Resources are plain values, so a value that JSON cannot encode is hashed as text.

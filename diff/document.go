@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -33,7 +32,7 @@ func documentChanges(file, want, have string) []FieldChange {
 	wantDocument, wantOK := readDocument(want)
 	haveDocument, haveOK := readDocument(have)
 	if wantOK && haveOK {
-		differ.isSecret = strings.HasPrefix(itemName(wantDocument), "Secret ") || strings.HasPrefix(itemName(haveDocument), "Secret ")
+		differ.isSecret = isSecretObject(wantDocument) || isSecretObject(haveDocument)
 		differ.diffValues(nil, wantDocument, haveDocument)
 		if len(differ.changes) == 0 && strings.HasSuffix(file, "/control/etcd-cluster-spec") {
 			return nil // etcd-manager reformats this file whenever it creates or restores a cluster
@@ -49,6 +48,8 @@ func documentChanges(file, want, have string) []FieldChange {
 	return differ.changes
 }
 
+func isSecretObject(document any) bool { return strings.HasPrefix(itemName(document), "Secret ") }
+
 // isDerivedSetting reports whether a setting is a generation counter or a hash, which only changes because other settings did.
 func isDerivedSetting(c FieldChange) bool {
 	return c.Setting == "metadata.generation" || strings.HasSuffix(c.Setting, ".manifestHash")
@@ -58,21 +59,24 @@ func formatLength(text string) string { return fmt.Sprintf("%d bytes", len(text)
 
 // readDocument parses a YAML file into maps, slices and strings, and reports whether it is valid. A file with one document
 // yields that document. A file with several yields a slice of them.
-func readDocument(text string) (any, bool) {
+func readDocument(text string) (document any, valid bool) {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	var all []any
 	for {
 		var node yaml.Node
 		if err := decoder.Decode(&node); err != nil {
-			if len(all) == 1 {
-				return all[0], errors.Is(err, io.EOF)
-			}
-			return all, errors.Is(err, io.EOF)
+			valid = errors.Is(err, io.EOF)
+			break
 		}
 		if doc := decodeNode(&node); doc != "" {
 			all = append(all, doc)
 		}
 	}
+
+	if len(all) == 1 {
+		return all[0], valid
+	}
+	return all, valid
 }
 
 // decodeNode converts a YAML node into maps, slices and strings. Scalars stay strings, so that version 1.10 does not become
@@ -85,8 +89,9 @@ func decodeNode(node *yaml.Node) any {
 		}
 	case yaml.MappingNode:
 		fields := map[string]any{}
-		for i := 0; i+1 < len(node.Content); i += 2 {
-			fields[node.Content[i].Value] = decodeNode(node.Content[i+1])
+		for i := 0; i+1 < len(node.Content); i += 2 { // keys and values alternate
+			key := node.Content[i].Value
+			fields[key] = decodeNode(node.Content[i+1])
 		}
 		return fields
 	case yaml.SequenceNode:
@@ -119,10 +124,9 @@ func (c *documentDiff) diffValues(keyPath []string, want, have any) {
 		return
 	}
 
-	keys := maps.Clone(wantChildren)
-	maps.Copy(keys, haveChildren)
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		c.diffValues(append(slices.Clone(keyPath), key), wantChildren[key], haveChildren[key])
+	for _, key := range unionKeys(wantChildren, haveChildren) {
+		childPath := append(slices.Clone(keyPath), key)
+		c.diffValues(childPath, wantChildren[key], haveChildren[key])
 	}
 }
 
@@ -138,6 +142,7 @@ func namedChildren(value any) (map[string]any, bool) {
 	if fields, ok := value.(map[string]any); ok {
 		return fields, true
 	}
+
 	items, _ := value.([]any)
 	named := map[string]any{}
 	for _, item := range items {
@@ -188,7 +193,7 @@ func (c *documentDiff) addChange(keyPath []string, want, have any) {
 
 	// Values that are hidden or only counted can look the same although they differ.
 	if change.Have == change.Want && change.Have != "" {
-		change.Want += ", changed"
+		change.Want += changedSuffix
 	}
 
 	haveWithoutDigest := imageDigestPattern.ReplaceAllString(change.Have, "")
@@ -201,12 +206,20 @@ func (c *documentDiff) addChange(keyPath []string, want, have any) {
 		c.labelImageTagChange(&change)
 	}
 
-	if !slices.ContainsFunc(c.changes, func(f FieldChange) bool {
+	isDuplicate := slices.ContainsFunc(c.changes, func(f FieldChange) bool {
 		return f.Path == change.Path && f.Have == change.Have && f.Want == change.Want
-	}) {
+	})
+	if !isDuplicate {
 		c.changes = append(c.changes, change)
 	}
 }
+
+const (
+	// hiddenValue stands for a value that may be a secret.
+	hiddenValue = "(not shown)"
+	// changedSuffix is appended to a new value that would otherwise look like the old one.
+	changedSuffix = ", changed"
+)
 
 // imageDigestPattern matches the digest of a container image. Digests are only shown if nothing else in the value differs.
 var imageDigestPattern = regexp.MustCompile(`@sha256:[0-9a-f]{64}`)
@@ -258,21 +271,32 @@ func formatSetting(keyPath []string, value any) string {
 		}
 		return formatSetting(keyPath, strings.Join(texts, ", "))
 	case string:
-		// These two settings say where secrets are stored, and are not secret themselves.
-		isStoreLocation := slices.Contains([]string{keyStoreSetting, secretStoreSetting}, strings.Join(keyPath, "."))
-		if !isStoreLocation && (secretPattern.MatchString(value) || slices.ContainsFunc(keyPath, secretPattern.MatchString)) {
-			return "(not shown)"
+		if mayBeSecret(keyPath, value) {
+			return hiddenValue
 		}
 		return value
 	}
 	return fmt.Sprint(value)
 }
 
+func mayBeSecret(keyPath []string, value string) bool {
+	// These two settings say where secrets are stored, and are not secret themselves.
+	if setting := strings.Join(keyPath, "."); setting == keyStoreSetting || setting == secretStoreSetting {
+		return false
+	}
+	return secretPattern.MatchString(value) || slices.ContainsFunc(keyPath, secretPattern.MatchString)
+}
+
 const kubernetesTopic = "Kubernetes"
 
-// settingLabels maps path prefixes in the files that kops writes to the names that users know those settings by. Changes are
-// listed in the order of this table.
-var settingLabels = []struct{ path, name string }{
+// A settingLabel is the name by which users know the settings below a path, in the files that kops writes.
+type settingLabel struct {
+	path string
+	name string
+}
+
+// settingLabels are in the order in which changes are listed.
+var settingLabels = []settingLabel{
 	{"KubernetesVersion", kubernetesTopic},
 	{"spec.kubernetesVersion", kubernetesTopic},
 	{"KubeletConfig", "kubelet"},
@@ -333,12 +357,15 @@ var derivedSettingPattern = regexp.MustCompile(`^(Assets\b|spec\.addons\..*\.man
 // summarizeChanges returns the most important changes, up to maxListedChanges, followed by a count of the rest. It leaves out
 // derived settings and values that merely repeat the new Kubernetes version, unless nothing else would remain.
 func summarizeChanges(changes []FieldChange) []FieldChange {
-	version := slices.IndexFunc(changes, func(f FieldChange) bool { return f.Topic == kubernetesTopic })
+	var version FieldChange
+	if i := slices.IndexFunc(changes, func(f FieldChange) bool { return f.Topic == kubernetesTopic }); i >= 0 {
+		version = changes[i]
+	}
 	repeatsVersion := func(f FieldChange) bool {
-		if version < 0 || f.Topic == kubernetesTopic || changes[version].Have == "" {
+		if version.Have == "" || f.Topic == kubernetesTopic {
 			return false
 		}
-		return strings.ReplaceAll(f.Have, changes[version].Have, changes[version].Want) == f.Want
+		return strings.ReplaceAll(f.Have, version.Have, version.Want) == f.Want
 	}
 
 	listed := slices.DeleteFunc(slices.Clone(changes), func(f FieldChange) bool {
@@ -360,7 +387,7 @@ func displayRank(f FieldChange) int {
 	if f.Effect == Forbid {
 		return -1
 	}
-	at := slices.IndexFunc(settingLabels, func(n struct{ path, name string }) bool { return f.Topic == n.name })
+	at := slices.IndexFunc(settingLabels, func(label settingLabel) bool { return f.Topic == label.name })
 	if at < 0 {
 		return len(settingLabels)
 	}
@@ -382,7 +409,8 @@ func bootChanges(want, have topology.AutoScalingGroup) []FieldChange {
 }
 
 // fileChanges compares each file in want with the file of the same path in have. Files that are only in have are ignored.
-func fileChanges(want, have []topology.BootFile) (all []FieldChange) {
+func fileChanges(want, have []topology.BootFile) []FieldChange {
+	var all []FieldChange
 	for _, file := range want {
 		i := slices.IndexFunc(have, func(f topology.BootFile) bool { return f.Path == file.Path })
 		if i < 0 {

@@ -9,17 +9,28 @@ func EditedManifests(documents []string, have topology.Topology) map[string]bool
 	edited := map[string]bool{}
 	for _, text := range documents {
 		document := readFields(text)
-		metadata, _ := document["metadata"].(map[string]any)
-		name, _ := metadata["name"].(string)
-		kind, _ := document["kind"].(string)
-		path := map[string]string{"Cluster": "config", "InstanceGroup": "instancegroup/" + name}[kind]
+		path := storePathOf(document)
+		if path == "" {
+			continue
+		}
 
 		stored, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: path}.Ref())
-		if path != "" && !equalAsText(document["spec"], readFields(stored.Content)["spec"]) {
+		if !equalAsText(document["spec"], readFields(stored.Content)["spec"]) {
 			edited[path] = true
 		}
 	}
 	return edited
+}
+
+// storePathOf returns where the state store keeps a Cluster or an InstanceGroup, or "" for a document of any other kind.
+func storePathOf(document map[string]any) string {
+	switch stringAt(document, "kind") {
+	case kindCluster:
+		return "config"
+	case kindGroup:
+		return "instancegroup/" + stringAt(document, "metadata", "name")
+	}
+	return ""
 }
 
 // readFields returns the top-level fields of a single YAML document, or nil.

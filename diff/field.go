@@ -5,7 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"sync"
+	"strconv"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -41,12 +41,13 @@ func forbidChanges(reason condition.Condition, names ...string) fieldComparator 
 }
 
 func compareWithReason(effect Effect, reason condition.Condition, names []string) fieldComparator {
+	classify := func(_, _ any) (Effect, condition.Condition) { return effect, reason }
+
 	return func(want, have topology.Resource) []FieldChange {
 		var changes []FieldChange
 		for _, name := range names {
-			changes = append(changes, classifyField(name, func(_, _ any) (Effect, condition.Condition) {
-				return effect, reason
-			})(want, have)...)
+			compare := classifyField(name, classify)
+			changes = append(changes, compare(want, have)...)
 		}
 		return changes
 	}
@@ -55,33 +56,22 @@ func compareWithReason(effect Effect, reason condition.Condition, names []string
 // classifyField returns a comparator for one field whose effect depends on the old and new values.
 func classifyField[V any](name string, classify changeClassifier[V]) fieldComparator {
 	return func(want, have topology.Resource) []FieldChange {
-		w := fieldValue(want, name)
-		h := fieldValue(have, name)
-		if reflect.DeepEqual(w, h) || cmp.Equal(w, h, equalOptions) { // DeepEqual is much cheaper, and most fields are equal
+		wanted := fieldValue(want, name)
+		current := fieldValue(have, name)
+		// DeepEqual goes first, because it is much cheaper, and most fields are equal.
+		if reflect.DeepEqual(wanted, current) || cmp.Equal(wanted, current, equalOptions) {
 			return nil
 		}
 
-		effect, reason := classify(w.(V), h.(V))
-		return []FieldChange{{Path: name, Have: formatValue(h), Want: formatValue(w), Effect: effect, Reason: reason}}
+		effect, reason := classify(wanted.(V), current.(V))
+		return []FieldChange{{
+			Path:   name,
+			Have:   formatValue(current),
+			Want:   formatValue(wanted),
+			Effect: effect,
+			Reason: reason,
+		}}
 	}
-}
-
-type fieldKey struct {
-	resource reflect.Type
-	name     string
-}
-
-// fieldIndexes caches the struct field index for each fieldKey. Without it, parsing struct tags took a third of a comparison's
-// time.
-var fieldIndexes sync.Map
-
-// fieldValue returns the value of the field with the given JSON name. It panics if there is no such field.
-func fieldValue(r topology.Resource, name string) any {
-	index := findField(r, name)
-	if index < 0 {
-		panic(fmt.Sprintf("%T has no field %s", r, name))
-	}
-	return reflect.ValueOf(r).Field(index).Interface()
 }
 
 // compareWith adapts a comparison function for one resource type to a fieldComparator.
@@ -92,43 +82,37 @@ func compareWith[T topology.Resource](compare func(want, have T) []FieldChange) 
 // missingTags reports tags that are missing or have a different value. It ignores extra tags, because both kops and Kubernetes
 // tag networking resources.
 func missingTags(want, have topology.Resource) []FieldChange {
-	return tagChanges(topology.TagsOf(want), topology.TagsOf(have), false)
+	wantTags := topology.TagsOf(want)
+	return tagChanges(slices.Sorted(maps.Keys(wantTags)), wantTags, topology.TagsOf(have))
 }
 
 // exactTags reports every tag that is missing, extra, or has a different value.
 func exactTags(want, have topology.Resource) []FieldChange {
-	return tagChanges(topology.TagsOf(want), topology.TagsOf(have), true)
+	wantTags := topology.TagsOf(want)
+	haveTags := topology.TagsOf(have)
+	return tagChanges(unionKeys(wantTags, haveTags), wantTags, haveTags)
 }
 
-func tagChanges(want, have topology.Tags, exact bool) []FieldChange {
-	keys := maps.Clone(want)
-	if exact {
-		keys = want.With(have)
-	}
-
+// tagChanges compares the tags with the given keys.
+func tagChanges(keys []string, want, have topology.Tags) []FieldChange {
 	var changes []FieldChange
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		wantValue, wanted := want[key]
-		haveValue, found := have[key]
-		if wanted == found && wantValue == haveValue {
-			continue
+	for _, key := range keys {
+		wanted := formatTag(want, key)
+		current := formatTag(have, key)
+		if wanted != current {
+			changes = append(changes, FieldChange{Path: "tags[" + key + "]", Have: current, Want: wanted, Effect: InPlace})
 		}
-
-		changes = append(changes, FieldChange{
-			Path:   "tags[" + key + "]",
-			Have:   quoteIf(found, haveValue),
-			Want:   quoteIf(wanted, wantValue),
-			Effect: InPlace,
-		})
 	}
 	return changes
 }
 
-func quoteIf(present bool, s string) string {
-	if !present {
+// formatTag returns the value of a tag in quotes, so that an empty value differs from a missing tag, for which it returns "".
+func formatTag(tags topology.Tags, key string) string {
+	value, found := tags[key]
+	if !found {
 		return ""
 	}
-	return fmt.Sprintf("%q", s)
+	return strconv.Quote(value)
 }
 
 // formatValue formats a value for display: strings and fmt.Stringers as they are, everything else as JSON. Confirmation IDs and
@@ -146,7 +130,7 @@ func formatValue(v any) string {
 // forbidRemovals returns a classifier for a list to which items can be added in place, but from which none can be removed.
 func forbidRemovals[T comparable](reason condition.Condition) changeClassifier[[]T] {
 	return func(want, have []T) (Effect, condition.Condition) {
-		if slices.ContainsFunc(have, func(v T) bool { return !slices.Contains(want, v) }) {
+		if removed := subtract(have, want); len(removed) > 0 {
 			return Forbid, reason
 		}
 		return InPlace, condition.Condition{}

@@ -1,26 +1,27 @@
 package diff
 
-import (
-	"github.com/quorate/quorate/topology"
-)
+import "github.com/quorate/quorate/topology"
 
 // TemplateChange returns the change of a launch template that takes effect in the group at once, because the group follows the
 // template's newest version. It must wait for the group's turn. For any other group or resource it returns the zero Change.
 func (p Plan) TemplateChange(group topology.Ref) Change {
-	c := p.Change(group)
-	have, _ := c.Have.(topology.AutoScalingGroup)
-	if have.Follows == "" || !c.Has("template") || c.Has("launchTemplate") {
+	change := p.Change(group)
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	getsNewVersion := change.Has("template") && !change.Has("launchTemplate")
+	if change.Effect != Roll || have.Follows == "" || !getsNewVersion {
 		return Change{}
 	}
 
-	if template := p.Change(have.LaunchTemplate); template.Effect == InPlace && c.Effect == Roll {
-		return template
+	template := p.Change(have.LaunchTemplate)
+	if template.Effect != InPlace {
+		return Change{}
 	}
-	return Change{}
+	return template
 }
 
 // listNeedlessPins returns the groups that are pinned to a template version, although $Latest has the same, desired content.
-func (p Policy) listNeedlessPins() (groups []topology.Ref) {
+func (p Policy) listNeedlessPins() []topology.Ref {
+	var groups []topology.Ref
 	for _, want := range topology.Of[topology.AutoScalingGroup](p.want) {
 		have, exists := topology.Find[topology.AutoScalingGroup](p.have, want.Ref())
 		if !exists || have.Follows != "" || p.isFrozen(want) {
@@ -29,7 +30,8 @@ func (p Policy) listNeedlessPins() (groups []topology.Ref) {
 
 		latest, _ := topology.Find[topology.LaunchTemplate](p.have, have.LaunchTemplate)
 		isManaged := p.Lifecycles.Manages(want.Ref()) && p.Lifecycles.Manages(want.LaunchTemplate)
-		if isManaged && have.Template == want.Template && latest.Digest() == want.Template {
+		isUpToDate := have.Template == want.Template && latest.Digest() == want.Template
+		if isManaged && isUpToDate {
 			groups = append(groups, want.Ref())
 		}
 	}

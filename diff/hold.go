@@ -11,8 +11,8 @@ import (
 )
 
 // holdInstances moves the old instances of a group with drainAndTerminate: false from the change to [Plan.Held]. Surplus instances
-// stay in the change, because the manifest asks for their removal. So do those in a warm pool,
-// and those that have failed to start: they run no pods.
+// stay in the change, because the manifest asks for their removal. So do those in a warm pool, and those that have failed to
+// start: they run no pods.
 func (p *Plan) holdInstances(c *Change, policy Policy) {
 	var held, idle []OldInstance
 	for _, instance := range c.Old {
@@ -46,13 +46,14 @@ func (p *Plan) holdInstances(c *Change, policy Policy) {
 
 // hasFailedToStart reports whether an outdated control-plane instance has attached no etcd volume in its time to become ready.
 // Without quorum, no repair would replace it.
-func (p Policy) hasFailedToStart(m OldInstance) bool {
-	if m.Role != topology.ControlPlane || !m.Outdated || p.Now.IsZero() {
+func (p Policy) hasFailedToStart(old OldInstance) bool {
+	if old.Role != topology.ControlPlane || !old.Outdated || p.Now.IsZero() {
 		return false
 	}
 
-	hasVolume := slices.Contains(slices.Collect(maps.Values(p.AttachedTo)), m.ID)
-	return !hasVolume && p.Now.Sub(m.Launched) > p.Rolling[m.Group].RecoveryLimit()
+	hasVolume := slices.Contains(slices.Collect(maps.Values(p.AttachedTo)), old.ID)
+	isOverdue := p.Now.Sub(old.Launched) > p.Rolling[old.Group].RecoveryLimit()
+	return !hasVolume && isOverdue
 }
 
 func (c *Change) dropField(path string) {
@@ -76,12 +77,12 @@ func (p *Plan) noteHeld() {
 		for _, instance := range p.Held[group] {
 			ids = append(ids, instance.ID)
 			if p.Change(instance.Subnet).Effect == Delete {
-				p.Warnings = append(p.Warnings,
-					instance.Subnet.String()+" cannot be deleted until a commit releases the held instance "+instance.ID)
+				p.warnf("%s cannot be deleted until a commit releases the held instance %s", instance.Subnet, instance.ID)
 			}
 		}
-		p.addNote(group, "its outdated instances are held until a commit removes drainAndTerminate: false: "+
-			printable.JoinFirst(ids, 5, ", "))
+
+		names := printable.JoinFirst(ids, 5, ", ")
+		p.addNote(group, "its outdated instances are held until a commit removes drainAndTerminate: false: "+names)
 	}
 }
 
@@ -90,12 +91,13 @@ func (p Plan) heldGroups() []topology.Ref {
 }
 
 // IsHeld reports whether an instance is in [Plan.Held].
-func (p Plan) IsHeld(m topology.Instance) bool {
-	return ContainsInstance(p.Held[m.Owner()], m)
+func (p Plan) IsHeld(instance topology.Instance) bool {
+	return ContainsInstance(p.Held[instance.Owner()], instance)
 }
 
 // CountHeld returns the number of instances in [Plan.Held].
-func (p Plan) CountHeld() (count int) {
+func (p Plan) CountHeld() int {
+	count := 0
 	for _, instances := range p.Held {
 		count += len(instances)
 	}
@@ -113,6 +115,7 @@ func (p Plan) HeldNotice() condition.Condition {
 		name := strings.TrimSuffix(group.Name, "."+p.Cluster)
 		groups = append(groups, strings.TrimSuffix(name, ".masters"))
 	}
+
 	nodes := printable.Count(p.CountHeld(), "outdated node is", "outdated nodes are")
 	return condition.Of(condition.NodesHeld, "nodes", nodes, "groups", printable.JoinFirst(groups, 3, ", "))
 }

@@ -10,23 +10,31 @@ import (
 )
 
 var iamRoleFields = []fieldComparator{
-	classifyField("trustPolicy", func(want, have string) (Effect, condition.Condition) {
-		return InPlace, permissionsRemoved(lostActions(parseGrants(want), parseGrants(have)))
-	}),
+	classifyField("trustPolicy", classifyTrustPolicy),
 	compareFields(InPlace, "provider"),
 	compareWith(inlinePolicyChanges),
-	classifyField("managedPolicies", func(want, have []string) (Effect, condition.Condition) {
-		return InPlace, permissionsRemoved(slices.DeleteFunc(slices.Clone(have), func(arn string) bool {
-			return slices.Contains(want, arn)
-		}))
-	}),
-	classifyField("permissionsBoundary", func(want, _ string) (Effect, condition.Condition) {
-		if want == "" {
-			return InPlace, condition.Condition{}
-		}
-		return InPlace, permissionsRemoved([]string{"what the new boundary does not allow"})
-	}),
+	classifyField("managedPolicies", classifyManagedPolicies),
+	classifyField("permissionsBoundary", classifyPermissionsBoundary),
 	exactTags,
+}
+
+// Every change to a role is made in place. These classifiers name the permissions that it removes, which makes it destructive.
+
+func classifyTrustPolicy(want, have string) (Effect, condition.Condition) {
+	lost := lostActions(parseGrants(want), parseGrants(have))
+	return InPlace, permissionsRemoved(lost)
+}
+
+func classifyManagedPolicies(want, have []string) (Effect, condition.Condition) {
+	detached := subtract(have, want)
+	return InPlace, permissionsRemoved(detached)
+}
+
+func classifyPermissionsBoundary(want, _ string) (Effect, condition.Condition) {
+	if want == "" {
+		return InPlace, condition.Condition{}
+	}
+	return InPlace, permissionsRemoved([]string{"what the new boundary does not allow"})
 }
 
 // permissionsRemoved returns a condition that lists the removed permissions, or the zero condition if there are none.
@@ -41,45 +49,49 @@ func permissionsRemoved(names []string) condition.Condition {
 func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
 	wantPolicies := inlinePoliciesByName(want)
 	havePolicies := inlinePoliciesByName(have)
-
-	var changes []FieldChange
-	if name := topology.RetainedPolicy; wantPolicies[name] != havePolicies[name] { // the loss is reported once, where it begins
-		changes = append(changes, FieldChange{
+	changeOf := func(name string) FieldChange {
+		return FieldChange{
 			Path:   "inlinePolicies[" + name + "]",
 			Have:   havePolicies[name],
 			Want:   wantPolicies[name],
 			Effect: InPlace,
-		})
+		}
+	}
+
+	// The retained policy reports no lost permissions. Their loss is reported once, for the policy that first had them.
+	var changes []FieldChange
+	if retained := changeOf(topology.RetainedPolicy); retained.Want != retained.Have {
+		changes = append(changes, retained)
 	}
 	delete(wantPolicies, topology.RetainedPolicy)
 	delete(havePolicies, topology.RetainedPolicy)
 
-	names := maps.Clone(wantPolicies)
-	maps.Copy(names, havePolicies)
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if wantPolicies[name] != havePolicies[name] {
-			// A statement may move from one policy to another, so allows are searched in all desired policies. Denies only
-			// count if they are in this policy.
-			after := parseGrants(slices.Collect(maps.Values(wantPolicies))...)
-			before := parseGrants(havePolicies[name])
-			after = slices.DeleteFunc(after, func(g grant) bool { return g.deny && !slices.Contains(parseGrants(wantPolicies[name]), g) })
-
-			changes = append(changes, FieldChange{
-				Path:   "inlinePolicies[" + name + "]",
-				Have:   havePolicies[name],
-				Want:   wantPolicies[name],
-				Effect: InPlace,
-				Reason: permissionsRemoved(lostActions(after, before)),
-			})
+	for _, name := range unionKeys(wantPolicies, havePolicies) {
+		change := changeOf(name)
+		if change.Want == change.Have {
+			continue
 		}
+
+		lost := lostActions(grantsInPlaceOf(name, wantPolicies), parseGrants(change.Have))
+		change.Reason = permissionsRemoved(lost)
+		changes = append(changes, change)
 	}
 	return changes
 }
 
-func inlinePoliciesByName(r topology.IAMRole) map[string]string {
+// grantsInPlaceOf returns the grants that succeed those of the named policy. A statement may move from one policy to another, so
+// they include the allows of all policies. Denies only count if they are in the named policy.
+func grantsInPlaceOf(name string, policies map[string]string) []grant {
+	own := parseGrants(policies[name])
+	all := parseGrants(slices.Collect(maps.Values(policies))...)
+	return slices.DeleteFunc(all, func(g grant) bool { return g.deny && !slices.Contains(own, g) })
+}
+
+// inlinePoliciesByName returns the canonical document of each inline policy.
+func inlinePoliciesByName(role topology.IAMRole) map[string]string {
 	byName := map[string]string{}
-	for _, p := range r.InlinePolicies {
-		byName[p.Name] = canonicalize(p.Document, topology.CanonicalPolicy)
+	for _, policy := range role.InlinePolicies {
+		byName[policy.Name] = canonicalize(policy.Document, topology.CanonicalPolicy)
 	}
 	return byName
 }

@@ -15,6 +15,8 @@ import (
 // in, on every update.
 const clusterFile = "cluster-completed.spec"
 
+var clusterFileRef = topology.StoreFile{Path: clusterFile}.Ref()
+
 // immutableSettings are the settings that a running cluster cannot change freely, by their path in the completed cluster spec.
 // Each function returns the reason why the change is impossible, or the zero condition if this particular change is safe.
 var immutableSettings = map[string]func(want, have string) condition.Condition{
@@ -26,7 +28,10 @@ var immutableSettings = map[string]func(want, have string) condition.Condition{
 	ciliumIPAMSetting:            checkIPAMChange,
 }
 
-const keyStoreSetting, secretStoreSetting = "spec.keyStore", "spec.secretStore"
+const (
+	keyStoreSetting    = "spec.keyStore"
+	secretStoreSetting = "spec.secretStore"
+)
 
 // ciliumIPAMSetting determines where pods get their addresses, so changing it is as disruptive as switching the network plugin.
 const ciliumIPAMSetting = "spec.networking.cilium.ipam"
@@ -78,12 +83,15 @@ func checkEtcdClusterChange(path string, f FieldChange) condition.Condition {
 // to the same or the next minor version. Versions that cannot be parsed are accepted.
 func isSupportedEtcdUpgrade(want, have string) bool {
 	var to, from struct{ major, minor int }
-	_, wantErr := fmt.Sscanf(want, "%d.%d", &to.major, &to.minor)
-	_, haveErr := fmt.Sscanf(have, "%d.%d", &from.major, &from.minor)
+	if _, err := fmt.Sscanf(want, "%d.%d", &to.major, &to.minor); err != nil {
+		return true
+	}
+	if _, err := fmt.Sscanf(have, "%d.%d", &from.major, &from.minor); err != nil {
+		return true
+	}
 
-	unparsable := wantErr != nil || haveErr != nil
-	sameOrNextMinor := to.major == from.major && (to.minor == from.minor || to.minor == from.minor+1)
-	return unparsable || sameOrNextMinor
+	isSameOrNextMinor := to.minor == from.minor || to.minor == from.minor+1
+	return to.major == from.major && isSameOrNextMinor
 }
 
 // issuerSetting is the issuer of service account tokens. API servers also accept the issuers in
@@ -118,9 +126,9 @@ func checkClusterDomainChange(_, have string) condition.Condition {
 // checkServiceRangeChange only allows the service CIDR to grow with the same first address, because the addresses of the API
 // and DNS services are derived from that address.
 func checkServiceRangeChange(want, have string) condition.Condition {
-	w := parseCIDR(want)
-	h := parseCIDR(have)
-	if w.Addr() == h.Addr() && w.Bits() <= h.Bits() {
+	newRange := parseCIDR(want)
+	oldRange := parseCIDR(have)
+	if newRange.Addr() == oldRange.Addr() && newRange.Bits() <= oldRange.Bits() {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.ServiceRangeMoved, "old", have)
@@ -128,9 +136,7 @@ func checkServiceRangeChange(want, have string) condition.Condition {
 
 // checkPodRangeChange only allows the pod CIDR to grow. kube-controller-manager exits if a node's CIDR is outside the range.
 func checkPodRangeChange(want, have string) condition.Condition {
-	w := parseCIDR(want)
-	h := parseCIDR(have)
-	if w.Contains(h.Addr()) && w.Bits() <= h.Bits() {
+	if containsRange(parseCIDR(want), parseCIDR(have)) {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.PodRangeMoved, "old", have)
@@ -144,33 +150,38 @@ func parseCIDR(text string) netip.Prefix {
 	return p.Masked()
 }
 
+func containsRange(wide, narrow netip.Prefix) bool {
+	return wide.Contains(narrow.Addr()) && wide.Bits() <= narrow.Bits()
+}
+
 // networkPluginChange forbids another network plugin in the completed cluster spec, until confirmNetworkSwitch allows it.
 func networkPluginChange(want, have string) []FieldChange {
-	f := newSettingChange("spec.networking", networkPlugin(want), networkPlugin(have))
-	if f.Want == f.Have || f.Have == "" { // see refuseUnknownSpec
+	field := newSettingChange("spec.networking", networkPlugin(want), networkPlugin(have))
+	if field.Want == field.Have || field.Have == "" { // see refuseUnknownSpec
 		return nil
 	}
-	f.forbid(condition.Of(condition.NetworkIsCut))
-	return []FieldChange{f}
+
+	field.forbid(condition.Of(condition.NetworkIsCut))
+	return []FieldChange{field}
 }
 
 func networkPlugin(completedSpec string) string {
-	spec, _ := readFields(completedSpec)["spec"].(map[string]any)
-	plugins, _ := spec["networking"].(map[string]any)
+	plugins, _ := valueAt(readFields(completedSpec), "spec", "networking").(map[string]any)
 	return strings.Join(slices.Sorted(maps.Keys(plugins)), " and ")
 }
 
 // refuseUnknownSpec forbids a change of the nodes of a running cluster whose completed spec is missing or damaged, because none of
 // the guards in this file can compare with it.
 func (p Policy) refuseUnknownSpec(plan *Plan) {
-	ref := topology.StoreFile{Path: clusterFile}.Ref()
-	applied, _ := topology.Find[topology.StoreFile](p.have, ref)
-	if plan.Change(ref).Want == nil || p.Restoring || len(topology.ControlPlaneGroups(p.have)) == 0 {
+	writesSpec := plan.Change(clusterFileRef).Want != nil
+	isRunning := len(topology.ControlPlaneGroups(p.have)) > 0
+	if !writesSpec || !isRunning || p.Restoring {
 		return
 	}
 
+	applied, _ := topology.Find[topology.StoreFile](p.have, clusterFileRef)
 	if networkPlugin(applied.Content) == "" && writesTemplate(p.want, p.have) {
-		plan.Refuse(ref, condition.Of(condition.AppliedSpecUnknown))
+		plan.Refuse(clusterFileRef, condition.Of(condition.AppliedSpecUnknown))
 	}
 }
 
@@ -181,10 +192,12 @@ func (p Policy) confirmNetworkSwitch(fields []FieldChange) {
 		if f.Reason.Code != condition.NetworkIsCut || p.ConfirmNetwork == nil {
 			continue
 		}
-		if value, confirmed := p.ConfirmNetwork(f.Have, f.Want); confirmed {
+
+		id, confirmed := p.ConfirmNetwork(f.Have, f.Want)
+		if confirmed {
 			fields[i].Effect = InPlace
 		} else {
-			fields[i].Reason = condition.Of(condition.NetworkWouldBeCut, "confirm", value, "old", f.Have)
+			fields[i].Reason = condition.Of(condition.NetworkWouldBeCut, "confirm", id, "old", f.Have)
 		}
 	}
 }

@@ -45,10 +45,11 @@ type kindRule struct {
 	keepReason string
 }
 
+// compare returns the differences between two states of a resource, in the order of the kind's table.
 func (r kindRule) compare(want, have topology.Resource) []FieldChange {
 	var changes []FieldChange
-	for _, f := range r.fields {
-		changes = append(changes, f(want, have)...)
+	for _, compareField := range r.fields {
+		changes = append(changes, compareField(want, have)...)
 	}
 	return changes
 }

@@ -43,8 +43,8 @@ func (c *Change) allowUnlaunchedRevert(unlaunched bool) {
 // while its instances were never replaced.
 func (c *Change) refuseVersionSkips(instances []topology.Instance) {
 	group, ok := c.Want.(topology.AutoScalingGroup)
-	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == InstancesField })
-	if !ok || i < 0 {
+	field := c.field(InstancesField)
+	if !ok || field == nil {
 		return
 	}
 	if !servesAPI(group) || c.Effect == Forbid {
@@ -52,11 +52,13 @@ func (c *Change) refuseVersionSkips(instances []topology.Instance) {
 	}
 
 	for _, instance := range instances {
-		if instance.IsGone() || (instance.Group != group.Ref() && instance.Detached != group.Ref()) {
+		belongsToGroup := instance.Group == group.Ref() || instance.Detached == group.Ref()
+		if instance.IsGone() || !belongsToGroup {
 			continue
 		}
+
 		if reason := checkVersionSkew(group.KubernetesVersion, instance.KubernetesVersion); reason.IsSet() {
-			c.Fields[i].forbid(reason.Prefix("instance " + instance.ID + " still runs " + instance.KubernetesVersion + ": "))
+			field.forbid(reason.Prefix("instance " + instance.ID + " still runs " + instance.KubernetesVersion + ": "))
 			c.updateEffect()
 			return
 		}

@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/topology"
@@ -44,8 +43,12 @@ func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 // new template version. The change to the group already describes the difference in a readable form.
 func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
 	change := FieldChange{Path: "etcdSetup", Have: have.EtcdSetup, Want: want.EtcdSetup, Effect: InPlace}
+	if change.Have == change.Want {
+		return nil
+	}
+
 	have.EtcdSetup = want.EtcdSetup
-	if change.Have == change.Want || want.Digest() != have.Digest() {
+	if hasOtherChanges := want.Digest() != have.Digest(); hasOtherChanges {
 		return nil
 	}
 	return []FieldChange{change}
@@ -55,18 +58,21 @@ func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
 // that the group's instances boot from. The user data itself contains only a hash of those files.
 func (p *Plan) describeUserDataChanges(want, have topology.Topology) {
 	for _, change := range p.Changes {
-		i := slices.IndexFunc(change.Fields, func(f FieldChange) bool { return f.Path == "userData" })
-		template, ok := change.Want.(topology.LaunchTemplate)
-		if !ok || i < 0 || template.UserDataPending != "" {
+		template, isTemplate := change.Want.(topology.LaunchTemplate)
+		userData := change.field("userData")
+		if !isTemplate || userData == nil || template.UserDataPending != "" {
 			continue
 		}
 
 		for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 			current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
-			changes := bootChanges(group, current)
-			if exists && group.LaunchTemplate == change.Ref && len(changes) > 0 {
-				change.Fields[i].Have = joinFieldValues(changes, func(f FieldChange) string { return f.Have })
-				change.Fields[i].Want = joinFieldValues(changes, func(f FieldChange) string { return f.Want })
+			if !exists || group.LaunchTemplate != change.Ref {
+				continue
+			}
+
+			if settings := bootChanges(group, current); len(settings) > 0 {
+				userData.Have = joinFieldValues(settings, func(f FieldChange) string { return f.Have })
+				userData.Want = joinFieldValues(settings, func(f FieldChange) string { return f.Want })
 			}
 		}
 	}

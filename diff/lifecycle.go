@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 
@@ -12,27 +11,35 @@ import (
 
 // applyLifecycles applies the lifecycle overrides (as in kops update cluster --lifecycle-overrides) to one resource. It returns
 // want with the actual values in the fields that Quorate does not manage, and adds a warning or a forbidden change to the plan if
-// those fields differ. have is nil if the resource does not exist. ok is false if there is nothing more to plan for the resource.
-func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ topology.Resource, ok bool) {
-	ref := want.Ref()
-	if len(p.Lifecycles) == 0 || (have == nil && topology.OwnershipOf(want) == topology.Shared) {
+// those fields differ. have is nil if the resource does not exist. It returns false if there is nothing more to plan.
+func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (topology.Resource, bool) {
+	isMissing := have == nil
+	if len(p.Lifecycles) == 0 {
 		return want, true
 	}
-	if override := p.Lifecycles.Of(ref, ""); have == nil && !override.Lifecycle.Manages() {
+	if isMissing && topology.OwnershipOf(want) == topology.Shared {
+		return want, true
+	}
+
+	ref := want.Ref()
+	if override := p.Lifecycles.Of(ref, ""); isMissing && !override.Lifecycle.Manages() {
 		plan.reportOverridden(Change{Ref: ref, Want: want}, override)
 		return nil, false
 	}
 
 	for _, task := range topology.TasksOf(ref.Kind) {
 		override := p.Lifecycles.Find(task.Name, ref.Name)
-		if override.Lifecycle.Manages() || (have == nil && task.Name == "LaunchTemplate") { // a new group needs a template
+		isNeededToCreate := isMissing && task.Name == "LaunchTemplate" // a new group needs a template
+		if override.Lifecycle.Manages() || isNeededToCreate {
 			continue
 		}
 
 		adjusted := p.withActualTaskFields(want, have, task)
-		fields := listDifferences(want, adjusted)
-		if len(fields) > 0 && plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, override) {
-			return nil, false
+		if fields := listDifferences(want, adjusted); len(fields) > 0 {
+			refused := plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, override)
+			if refused {
+				return nil, false
+			}
 		}
 		want = adjusted
 	}
@@ -43,11 +50,13 @@ func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ top
 // values if have is nil.
 func (p Policy) withActualTaskFields(want, have topology.Resource, task topology.Task) topology.Resource {
 	return rewriteFields(want, func(name string, field reflect.Value) {
-		switch {
-		case name == "ownership" || p.Lifecycles.Of(want.Ref(), name).Task != task.Name:
-		case have == nil:
+		if name == "ownership" || p.Lifecycles.Of(want.Ref(), name).Task != task.Name {
+			return
+		}
+
+		if have == nil {
 			field.SetZero()
-		default:
+		} else {
 			field.Set(reflect.ValueOf(fieldValue(have, name)))
 		}
 	})
@@ -57,8 +66,8 @@ func (p Policy) withActualTaskFields(want, have topology.Resource, task topology
 // fields and the desired tags count.
 func listDifferences(want, have topology.Resource) []FieldChange {
 	if topology.OwnershipOf(want) == topology.Shared {
-		c, _ := diffSharedResource(Change{Ref: want.Ref(), Want: want, Have: have}, true)
-		return c.Fields
+		change, _ := diffSharedResource(Change{Ref: want.Ref(), Want: want, Have: have})
+		return change.Fields
 	}
 	return kindRules[want.Ref().Kind].compare(want, have)
 }
@@ -76,13 +85,12 @@ func (p *Plan) reportOverridden(c Change, override topology.LifecycleOverride) (
 	}
 
 	if override.Lifecycle == topology.ExistsAndValidates {
-		c.Effect = Forbid
-		c.Reason = condition.Of(condition.LifecycleValidationFailed, "problem", problem, "override", override)
+		c.forbid(condition.Of(condition.LifecycleValidationFailed, "problem", problem, "override", override))
 		p.Changes = append(p.Changes, c)
 		return true
 	}
 	if override.Lifecycle == topology.ExistsAndWarnIfChanges {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s %s (%s)", c.Ref, problem, override))
+		p.warnf("%s %s (%s)", c.Ref, problem, override)
 	}
 	return false
 }
@@ -94,13 +102,11 @@ func (p Policy) refuseMissingDependencies(plan *Plan, have topology.Topology) {
 		if c.Want == nil || c.Effect == Forbid {
 			continue
 		}
+
 		for _, ref := range topology.Dependencies(c.Want) {
 			if _, exists := have.Get(ref); !exists && !p.Lifecycles.Manages(ref) {
-				plan.Changes[i].Effect = Forbid
-				plan.Changes[i].Reason = condition.Of(condition.LifecycleDependencyMissing,
-					"resource", ref,
-					"override", p.Lifecycles.Of(ref, ""),
-				)
+				override := p.Lifecycles.Of(ref, "")
+				plan.Changes[i].forbid(condition.Of(condition.LifecycleDependencyMissing, "resource", ref, "override", override))
 			}
 		}
 	}
@@ -109,19 +115,18 @@ func (p Policy) refuseMissingDependencies(plan *Plan, have topology.Topology) {
 // warnOfUnusedOverrides warns about lifecycle overrides whose name matches no resource. The name probably has a typo, so
 // Quorate would manage the resource that the user meant to exclude.
 func (p Policy) warnOfUnusedOverrides(plan *Plan, have topology.Topology) {
-	for _, o := range p.Lifecycles {
-		namesResource := o.Name != "" && o.Name != "*"
-		if namesResource && !matchesAnyResource(o, p.want) && !matchesAnyResource(o, have) {
-			plan.Warnings = append(plan.Warnings,
-				fmt.Sprintf("the lifecycle override %s matches no resource; use a name that quorate render --resources lists", o))
+	for _, override := range p.Lifecycles {
+		namesResource := override.Name != "" && override.Name != "*"
+		if namesResource && !matchesAnyResource(override, p.want) && !matchesAnyResource(override, have) {
+			plan.warnf("the lifecycle override %s matches no resource; use a name that quorate render --resources lists", override)
 		}
 	}
 }
 
-func matchesAnyResource(o topology.LifecycleOverride, t topology.Topology) bool {
-	for ref := range t.All() {
-		if topology.MatchName(o.Name, ref.Name) &&
-			slices.ContainsFunc(topology.TasksOf(ref.Kind), func(task topology.Task) bool { return task.Name == o.Task }) {
+func matchesAnyResource(override topology.LifecycleOverride, resources topology.Topology) bool {
+	isOverriddenTask := func(task topology.Task) bool { return task.Name == override.Task }
+	for ref := range resources.All() {
+		if topology.MatchName(override.Name, ref.Name) && slices.ContainsFunc(topology.TasksOf(ref.Kind), isOverriddenTask) {
 			return true
 		}
 	}
@@ -158,7 +163,7 @@ func (p *Plan) cancelProtectedDeletions(overrides topology.LifecycleOverrides, u
 			kept[change.Ref] = p.ruleKeepReason(rule, kept)
 		}
 		if reason := kept[change.Ref]; reason != "" && overrides.Of(change.Ref, "").Lifecycle != topology.Ignore {
-			p.Kept = append(p.Kept, Kept{change.Ref, reason})
+			p.Kept = append(p.Kept, Kept{Ref: change.Ref, Reason: reason})
 		}
 	}
 
@@ -168,8 +173,12 @@ func (p *Plan) cancelProtectedDeletions(overrides topology.LifecycleOverrides, u
 // keepDependencies records in kept, with a reason, each dependency of r that the plan would delete. Child resources such as
 // listeners and rules do not protect their parents.
 func (p *Plan) keepDependencies(r topology.Resource, kept map[topology.Ref]string) {
+	if isChild(r) {
+		return
+	}
+
 	for _, need := range topology.Dependencies(r) {
-		if !isChild(r) && p.Change(need).Effect == Delete {
+		if p.Change(need).Effect == Delete {
 			kept[need] = r.Ref().String() + " uses it, and is not deleted"
 		}
 	}
@@ -178,12 +187,13 @@ func (p *Plan) keepDependencies(r topology.Resource, kept map[topology.Ref]strin
 // ruleKeepReason returns the reason to keep a security group rule, or "" to delete it. A rule that refers to a security group
 // that is being deleted is never kept, because AWS would refuse to delete that group.
 func (p *Plan) ruleKeepReason(rule topology.SecurityGroupRule, kept map[topology.Ref]string) string {
-	switch {
-	case slices.ContainsFunc(topology.Dependencies(rule), func(group topology.Ref) bool {
-		return p.Change(group).Effect == Delete && kept[group] == ""
-	}):
+	isDeleted := func(group topology.Ref) bool { return p.Change(group).Effect == Delete && kept[group] == "" }
+	if slices.ContainsFunc(topology.Dependencies(rule), isDeleted) {
 		return ""
-	case p.isTeardown && kept[rule.Group] != "" && len(rule.Tags) == 0: // a user may have added an untagged rule
+	}
+
+	mayBeUserAdded := len(rule.Tags) == 0
+	if p.isTeardown && kept[rule.Group] != "" && mayBeUserAdded {
 		return "its security group is not deleted"
 	}
 	return kept[rule.Ref()]

@@ -17,7 +17,9 @@ var loadBalancerFields = []fieldComparator{
 // classifySecurityGroups enforces an AWS restriction: a network load balancer that was created without security groups cannot
 // get any, and one that was created with them cannot lose them all.
 func classifySecurityGroups(want, have []topology.Ref) (Effect, condition.Condition) {
-	if (len(want) == 0) != (len(have) == 0) {
+	wantsGroups := len(want) > 0
+	hasGroups := len(have) > 0
+	if wantsGroups != hasGroups {
 		return Forbid, condition.Of(condition.LoadBalancerGroups)
 	}
 	return InPlace, condition.Condition{}

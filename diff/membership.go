@@ -12,16 +12,15 @@ import (
 
 // classifyMemberList allows adding etcd members. It forbids removing or renaming one.
 func classifyMemberList(want, have []string) (Effect, condition.Condition) {
-	for _, member := range have {
-		switch {
-		case slices.Contains(want, member):
-		case len(want) < len(have):
-			return Forbid, condition.Of(condition.EtcdScaleDown)
-		default:
-			return Forbid, condition.Of(condition.EtcdMemberRenamed, "member", member)
-		}
+	removed := subtract(have, want)
+	if len(removed) == 0 {
+		return InPlace, condition.Condition{}
 	}
-	return InPlace, condition.Condition{}
+
+	if len(want) < len(have) {
+		return Forbid, condition.Of(condition.EtcdScaleDown)
+	}
+	return Forbid, condition.Of(condition.EtcdMemberRenamed, "member", removed[0])
 }
 
 // refuseRename forbids creating an etcd volume that only renames the member of an existing control-plane node. The name is
@@ -51,8 +50,7 @@ func (c *Change) refuseRename(want, have topology.Topology) {
 	}
 
 	if oldName != "" {
-		c.Effect = Forbid
-		c.Reason = condition.Of(condition.EtcdMemberRenamed, "member", oldName)
+		c.forbid(condition.Of(condition.EtcdMemberRenamed, "member", oldName))
 	}
 }
 

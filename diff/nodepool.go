@@ -30,36 +30,40 @@ func (p Policy) planNodePools(plan *Plan, instances []topology.Instance) {
 		if instance.Pool.IsZero() || instance.IsGone() || isPlanned {
 			continue
 		}
-		if p.Drifted[instance.ID] || p.requestedReason(topology.NodePool{Name: instance.Pool.Name}, instance) != "" {
+
+		pool := topology.NodePool{Name: instance.Pool.Name}
+		if p.Drifted[instance.ID] || p.requestedReason(pool, instance) != "" {
 			plan.LeftToKarpenter = append(plan.LeftToKarpenter, instance.ID)
 		}
 	}
 }
 
+// planPoolRoll plans the replacement of the instances that are outdated for a reason that Karpenter does not know.
 func (p Policy) planPoolRoll(plan *Plan, pool topology.NodePool, instances []topology.Instance) {
-	c := Change{Ref: pool.Ref(), Want: pool, Have: pool}
-	for _, instance := range slices.SortedFunc(slices.Values(topology.ActiveInstances(c.Ref, instances)), compareByAge) {
+	members := topology.ActiveInstances(pool.Ref(), instances)
+	change := Change{Ref: pool.Ref(), Want: pool, Have: pool}
+	for _, instance := range slices.SortedFunc(slices.Values(members), compareByAge) {
 		if why := p.requestedReason(pool, instance); why != "" {
-			c.Old = append(c.Old, OldInstance{Instance: instance, Reason: why})
+			change.Old = append(change.Old, OldInstance{Instance: instance, Reason: why})
 		}
 	}
 
-	c.Fields = oldInstancesChange(pool, c.Old)
-	c.updateEffect()
-	p.addChange(plan, c, instances)
+	change.Fields = oldInstancesChange(pool, change.Old)
+	change.updateEffect()
+	p.addChange(plan, change, instances)
 }
 
 // planPoolDeletion plans the drain of a deleted group's instances. The first plan without them takes the pool out of the addon.
 func (p Policy) planPoolDeletion(plan *Plan, pool topology.NodePool, instances []topology.Instance) {
 	if p.KeepUnwanted {
-		plan.Kept = append(plan.Kept, Kept{pool.Ref(), pruneDisabledReason})
+		plan.Kept = append(plan.Kept, Kept{Ref: pool.Ref(), Reason: pruneDisabledReason})
 		return
 	}
 
-	c := Change{Ref: pool.Ref(), Effect: Delete, Have: pool, Reason: condition.Of(condition.NoLongerWanted)}
-	c.drainFirst(karpenter.InstancesOf(pool, instances))
-	if len(c.Old) > 0 {
-		plan.Changes = append(plan.Changes, c)
+	change := Change{Ref: pool.Ref(), Effect: Delete, Have: pool, Reason: condition.Of(condition.NoLongerWanted)}
+	change.drainFirst(karpenter.InstancesOf(pool, instances))
+	if len(change.Old) > 0 {
+		plan.Changes = append(plan.Changes, change)
 	}
 }
 
@@ -75,15 +79,14 @@ func (p Policy) refuseOrphanedPools(c *Change, instances []topology.Instance) {
 	for _, instance := range instances {
 		_, isWanted := p.Rolling[instance.Pool]
 		if !instance.Pool.IsZero() && !instance.IsGone() && !isWanted {
-			c.Effect = Forbid
-			c.Reason = condition.Of(condition.KarpenterStillNeeded, "group", instance.Pool.Name)
+			c.forbid(condition.Of(condition.KarpenterStillNeeded, "group", instance.Pool.Name))
 			return
 		}
 	}
 }
 
 // countDisrupted returns how many instances Karpenter replaces or removes by itself, once the change has written its addon.
-func countDisrupted(c Change, instances []topology.Instance) (count int) {
+func countDisrupted(c Change, instances []topology.Instance) int {
 	if !c.ReplacesKarpenterNodes() {
 		return 0
 	}
@@ -91,6 +94,8 @@ func countDisrupted(c Change, instances []topology.Instance) (count int) {
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
 	stored := karpenter.ParseAddon(have.Content)
+
+	count := 0
 	for _, pool := range karpenter.ParseAddon(want.Content).Pools() {
 		size := len(karpenter.InstancesOf(pool, instances))
 		if pool.Template != stored.Pool(pool.Name).Template {
@@ -115,5 +120,6 @@ func (p Plan) KarpenterNotice() condition.Condition {
 	}
 
 	nodes := printable.Count(len(p.LeftToKarpenter), "outdated node is", "outdated nodes are")
-	return condition.Of(condition.NodesLeftToKarpenter, "nodes", nodes, "instances", printable.JoinFirst(p.LeftToKarpenter, 3, ", "))
+	instances := printable.JoinFirst(p.LeftToKarpenter, 3, ", ")
+	return condition.Of(condition.NodesLeftToKarpenter, "nodes", nodes, "instances", instances)
 }

@@ -30,14 +30,14 @@ type OldInstance struct {
 	EnlargedVolumes []topology.Volume
 }
 
-// ContainsInstance reports whether old contains the instance m.
-func ContainsInstance(old []OldInstance, m topology.Instance) bool {
-	return slices.ContainsFunc(old, func(o OldInstance) bool { return o.ID == m.ID })
+// ContainsInstance reports whether old contains the instance.
+func ContainsInstance(old []OldInstance, instance topology.Instance) bool {
+	return slices.ContainsFunc(old, func(o OldInstance) bool { return o.ID == instance.ID })
 }
 
 // Rejects reports whether the change replaces an instance for another reason than that it is detached.
-func (c Change) Rejects(m topology.Instance) bool {
-	return slices.ContainsFunc(c.Old, func(old OldInstance) bool { return old.ID == m.ID && !old.OnlyDetached })
+func (c Change) Rejects(instance topology.Instance) bool {
+	return slices.ContainsFunc(c.Old, func(old OldInstance) bool { return old.ID == instance.ID && !old.OnlyDetached })
 }
 
 // InstancesField is the path of the pseudo-field that lists the instances of a group that are to be replaced.
@@ -48,15 +48,18 @@ const InstancesField = "instances"
 func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []topology.Instance) []OldInstance {
 	var old []OldInstance
 	for _, instance := range instances {
-		if why := p.replacementReason(group, instance); why != "" && !instance.IsGone() {
-			old = append(old, OldInstance{
-				Instance:        instance,
-				Reason:          why,
-				Outdated:        instance.Detached != group.Ref() && instance.Template != group.Template,
-				OnlyDetached:    p.outdatedReason(group, instance) == "" && !p.exceedsLifetime(group, instance),
-				EnlargedVolumes: p.grownVolumes(instance),
-			})
+		why := p.replacementReason(group, instance)
+		if why == "" || instance.IsGone() {
+			continue
 		}
+
+		old = append(old, OldInstance{
+			Instance:        instance,
+			Reason:          why,
+			Outdated:        instance.Detached != group.Ref() && instance.Template != group.Template,
+			OnlyDetached:    p.outdatedReason(group, instance) == "" && !p.exceedsLifetime(group, instance),
+			EnlargedVolumes: p.grownVolumes(instance),
+		})
 	}
 
 	template, _ := topology.Find[topology.LaunchTemplate](p.want, group.LaunchTemplate)
@@ -89,7 +92,9 @@ func (p Policy) outdatedReason(group topology.AutoScalingGroup, instance topolog
 	if isOutsideGroupZones(group, instance) {
 		return "in " + instance.Zone + ", which the group no longer uses"
 	}
-	if _, stays := p.want.Get(instance.Subnet); instance.Subnet.Kind == topology.KindSubnet && !stays && !p.KeepUnwanted {
+
+	_, isSubnetWanted := p.want.Get(instance.Subnet)
+	if instance.Subnet.Kind == topology.KindSubnet && !isSubnetWanted && !p.KeepUnwanted {
 		return "in " + instance.Subnet.String() + ", which is removed" // AWS cannot delete a subnet that has instances
 	}
 	return p.requestedReason(group, instance)
@@ -168,12 +173,14 @@ func oldInstancesChange(group topology.InstanceGroup, old []OldInstance) []Field
 	}
 
 	ids := map[string][]string{}
-	for _, m := range old {
-		ids[m.Reason] = append(ids[m.Reason], m.ID)
+	for _, instance := range old {
+		ids[instance.Reason] = append(ids[instance.Reason], instance.ID)
 	}
+
 	var have []string
 	for _, why := range slices.Sorted(maps.Keys(ids)) {
-		have = append(have, strings.Join(slices.Sorted(slices.Values(ids[why])), ", ")+" "+why)
+		slices.Sort(ids[why])
+		have = append(have, strings.Join(ids[why], ", ")+" "+why)
 	}
 
 	want := "new ones, as Karpenter needs them"
@@ -185,20 +192,30 @@ func oldInstancesChange(group topology.InstanceGroup, old []OldInstance) []Field
 
 // noteScheduledRolls adds a note for each future quorate.dev/roll-at time, with the instances that will be replaced then.
 func (p Policy) noteScheduledRolls(plan *Plan, instances []topology.Instance) {
+	if p.Now.IsZero() {
+		return
+	}
+
 	for _, group := range slices.SortedFunc(maps.Keys(p.Rolling), topology.CompareRefs) {
 		for _, at := range p.Rolling[group].RollAt {
-			var ids []string
-			for _, instance := range instances {
-				if instance.Owner() == group && !instance.IsGone() && instance.Launched.Before(at) {
-					ids = append(ids, instance.ID)
-				}
-			}
-
-			if !p.Now.IsZero() && at.After(p.Now) && len(ids) > 0 {
-				slices.Sort(ids)
+			ids := listLaunchedBefore(at, group, instances)
+			if at.After(p.Now) && len(ids) > 0 {
 				plan.addNote(group, "from "+formatTime(at)+
 					" on its instances launched before are replaced (quorate.dev/roll-at), among them "+strings.Join(ids, ", "))
 			}
 		}
 	}
+}
+
+// listLaunchedBefore returns the sorted IDs of the group's instances that were launched before a time.
+func listLaunchedBefore(at time.Time, group topology.Ref, instances []topology.Instance) []string {
+	var ids []string
+	for _, instance := range instances {
+		if instance.Owner() == group && !instance.IsGone() && instance.Launched.Before(at) {
+			ids = append(ids, instance.ID)
+		}
+	}
+
+	slices.Sort(ids)
+	return ids
 }

@@ -21,13 +21,16 @@ const (
 
 // PartOf returns the part that a field of the change belongs to.
 func (c Change) PartOf(f FieldChange) string {
-	isGroup := c.Ref.Kind == topology.KindAutoScalingGroup
-	switch {
-	case c.Ref.Kind == topology.KindStoreFile:
+	if c.Ref.Kind == topology.KindStoreFile {
 		return contentPart
-	case !isGroup:
+	}
+	if c.Ref.Kind != topology.KindAutoScalingGroup {
 		return f.Path
-	case f.Path == SurplusField, f.Path == stopField, f.Path == "suspendedProcesses" && c.Has(SurplusField):
+	}
+
+	suspendsForScaleDown := f.Path == "suspendedProcesses" && c.Has(SurplusField)
+	switch {
+	case f.Path == SurplusField, f.Path == stopField, suspendsForScaleDown:
 		return "max" // these changes result from a lower maximum size
 	case f.Path == "launchTemplate", f.Path == "bootFiles":
 		return TemplatePart
@@ -71,8 +74,8 @@ func (c Change) WithOnlyParts(parts []string) Change {
 		return c
 	}
 
-	only.Old = slices.DeleteFunc(slices.Clone(c.Old), func(m OldInstance) bool {
-		if m.Surplus {
+	only.Old = slices.DeleteFunc(slices.Clone(c.Old), func(old OldInstance) bool {
+		if old.Surplus {
 			return !only.Has(SurplusField)
 		}
 		return !only.Has(InstancesField)
@@ -89,12 +92,11 @@ func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
 		return want
 	}
 
-	merged := reflect.New(reflect.TypeOf(want)).Elem()
-	merged.Set(reflect.ValueOf(want))
 	if slices.Contains(parts, "subnets") {
 		parts = append(slices.Clone(parts), "zones") // otherwise the instances in a manually added subnet would be replaced
 	}
 
+	merged := settableCopy(want)
 	for _, part := range parts {
 		index := findField(want, part)
 		if index < 0 || part == TemplatePart { // keepCurrentTemplate handles TemplatePart
@@ -120,21 +122,4 @@ func copyTag(to, from topology.Tags, key string) topology.Tags {
 		tags[key] = value
 	}
 	return tags
-}
-
-// findField returns the index of the struct field that a path such as "max" or "tags[Name]" begins with, or -1.
-func findField(r topology.Resource, path string) int {
-	name, _, _ := strings.Cut(path, "[")
-	key := fieldKey{reflect.TypeOf(r), name}
-	if index, found := fieldIndexes.Load(key); found {
-		return index.(int)
-	}
-
-	for field := range key.resource.Fields() {
-		if tag, _, _ := strings.Cut(field.Tag.Get("json"), ","); tag == name {
-			fieldIndexes.Store(key, field.Index[0])
-			return field.Index[0]
-		}
-	}
-	return -1
 }

@@ -2,6 +2,7 @@ package diff
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,8 +11,9 @@ import (
 
 // A grant is one action on one resource in a statement of an IAM policy.
 type grant struct {
-	deny             bool
-	action, resource string
+	deny     bool
+	action   string
+	resource string
 	// rest is the remainder of the statement as JSON, such as its Condition and Principal.
 	rest string
 }
@@ -25,40 +27,57 @@ func (g grant) covers(other grant) bool {
 	if g.rest != other.rest && g.rest != "{}" { // g has a condition or principal that other does not share
 		return false
 	}
-	return topology.MatchName(strings.ToLower(g.action), strings.ToLower(other.action)) && topology.MatchName(g.resource, other.resource)
+
+	// IAM ignores the case of actions, but not that of resources.
+	coversAction := topology.MatchName(strings.ToLower(g.action), strings.ToLower(other.action))
+	return coversAction && topology.MatchName(g.resource, other.resource)
+}
+
+// isCoveredBy reports whether one of the grants covers g.
+func (g grant) isCoveredBy(grants []grant) bool {
+	return slices.ContainsFunc(grants, func(other grant) bool { return other.covers(g) })
 }
 
 // parseGrants expands IAM policy documents into one grant for each action and resource. An invalid document yields no grants,
 // since IAM would reject it.
-func parseGrants(documents ...string) (grants []grant) {
+func parseGrants(documents ...string) []grant {
+	var grants []grant
 	for _, document := range documents {
+		canonical := canonicalize(document, topology.CanonicalPolicy)
 		var policy struct{ Statement any }
-		_ = json.Unmarshal([]byte(canonicalize(document, topology.CanonicalPolicy)), &policy)
-		for _, s := range asList(policy.Statement) {
-			statement, ok := s.(map[string]any)
-			if !ok {
-				continue
-			}
+		if err := json.Unmarshal([]byte(canonical), &policy); err != nil {
+			continue
+		}
 
-			deny := statement["Effect"] == "Deny"
-			actions := asList(statement["Action"])
-			resources := asList(statement["Resource"])
-			for _, key := range []string{"Sid", "Effect", "Action", "Resource"} {
-				delete(statement, key)
-			}
-
-			for _, action := range actions {
-				for _, resource := range resources {
-					a, _ := action.(string)
-					r, _ := resource.(string)
-					grants = append(grants, grant{deny, a, r, formatValue(statement)})
-				}
+		for _, item := range asList(policy.Statement) {
+			if statement, ok := item.(map[string]any); ok {
+				grants = append(grants, expandStatement(statement)...)
 			}
 		}
 	}
 	return grants
 }
 
+// expandStatement returns one grant for each action and resource of a decoded statement.
+func expandStatement(statement map[string]any) []grant {
+	rest := maps.Clone(statement)
+	for _, key := range []string{"Sid", "Effect", "Action", "Resource"} {
+		delete(rest, key)
+	}
+
+	var grants []grant
+	for _, action := range asList(statement["Action"]) {
+		for _, resource := range asList(statement["Resource"]) {
+			g := grant{deny: statement["Effect"] == "Deny", rest: formatValue(rest)}
+			g.action, _ = action.(string)
+			g.resource, _ = resource.(string)
+			grants = append(grants, g)
+		}
+	}
+	return grants
+}
+
+// asList returns a list as it is, and any other value as a list of one.
 func asList(v any) []any {
 	if list, ok := v.([]any); ok {
 		return list
@@ -68,15 +87,16 @@ func asList(v any) []any {
 
 // lostActions returns the sorted actions that the change from have to want takes away: those that are no longer allowed, and
 // those that are newly denied.
-func lostActions(want, have []grant) (actions []string) {
+func lostActions(want, have []grant) []string {
+	var actions []string
 	for _, g := range have {
-		if !g.deny && !slices.ContainsFunc(want, func(w grant) bool { return w.covers(g) }) {
+		if !g.deny && !g.isCoveredBy(want) {
 			actions = append(actions, g.action)
 		}
 	}
 
 	for _, g := range want {
-		if g.deny && !slices.ContainsFunc(have, func(h grant) bool { return h.covers(g) }) {
+		if g.deny && !g.isCoveredBy(have) {
 			actions = append(actions, g.action)
 		}
 	}

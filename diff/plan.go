@@ -1,7 +1,9 @@
 package diff
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
@@ -38,8 +40,8 @@ type Plan struct {
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
 
-	// Held lists, by group, the instances that would be replaced if the group did not have drainAndTerminate:
-	// false. They are not in [Change.Old]. A group without such instances has no entry.
+	// Held lists, by group, the instances that would be replaced if the group did not have drainAndTerminate: false.
+	// They are not in [Change.Old]. A group without such instances has no entry.
 	Held map[topology.Ref][]OldInstance
 	// LeftToKarpenter has the IDs of Karpenter's outdated instances that the plan neither replaces nor holds: Karpenter has found
 	// them drifted, or they belong to no group of the manifests.
@@ -114,6 +116,21 @@ func (f *FieldChange) forbid(reason condition.Condition) {
 	f.Reason = reason
 }
 
+func (f FieldChange) isTag() bool { return strings.HasPrefix(f.Path, "tags[") }
+
+// intValues returns both values as numbers. ok is false unless both are integers.
+func (f FieldChange) intValues() (want, have int, ok bool) {
+	want, err := strconv.Atoi(f.Want)
+	if err != nil {
+		return 0, 0, false
+	}
+	have, err = strconv.Atoi(f.Have)
+	if err != nil {
+		return 0, 0, false
+	}
+	return want, have, true
+}
+
 // Kept is a resource that is no longer in the manifests but is not deleted.
 type Kept struct {
 	Ref    topology.Ref `json:"ref"`
@@ -123,10 +140,17 @@ type Kept struct {
 // Refuse adds a forbidden change for ref, which blocks the plan until an operator has fixed the cause. It replaces any existing
 // change for ref. There need not be one, for example for a missing hosted zone.
 func (p *Plan) Refuse(ref topology.Ref, reason condition.Condition) {
-	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return c.Ref == ref })
-	p.Changes = append(p.Changes, Change{Ref: ref, Effect: Forbid, Reason: reason})
-	slices.SortFunc(p.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
+	p.setChange(Change{Ref: ref, Effect: Forbid, Reason: reason})
+	slices.SortFunc(p.Changes, compareChanges)
 }
+
+// setChange appends a change, and removes any other for the same resource. The caller sorts the changes afterwards.
+func (p *Plan) setChange(change Change) {
+	p.Changes = slices.DeleteFunc(p.Changes, func(other Change) bool { return other.Ref == change.Ref })
+	p.Changes = append(p.Changes, change)
+}
+
+func compareChanges(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) }
 
 // Empty reports whether there is nothing to change.
 func (p Plan) Empty() bool { return len(p.Changes) == 0 }
@@ -147,10 +171,10 @@ func (p Plan) Change(ref topology.Ref) Change {
 
 // Partial returns the in-place change from c.Have to want, which is an intermediate state between c.Have and c.Want.
 func (c Change) Partial(want topology.Resource) Change {
+	fields := kindRules[c.Ref.Kind].compare(want, c.Have)
+
 	// Keep only the fields that c has. The plan may have dropped a difference, such as a tag that a user added.
-	fields := slices.DeleteFunc(kindRules[c.Ref.Kind].compare(want, c.Have), func(f FieldChange) bool {
-		return f.Effect != InPlace || !c.Has(f.Path)
-	})
+	fields = slices.DeleteFunc(fields, func(f FieldChange) bool { return f.Effect != InPlace || !c.Has(f.Path) })
 	return Change{Ref: c.Ref, Effect: InPlace, Want: want, Have: c.Have, Fields: fields}
 }
 
@@ -174,4 +198,25 @@ func (c Change) HasPrefix(prefix string) bool {
 	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return strings.HasPrefix(f.Path, prefix) })
 }
 
-func (p *Plan) addNote(ref topology.Ref, text string) { p.Notes = append(p.Notes, Note{ref, text}) }
+// field returns the element of c.Fields with this path, so that the caller can modify it, or nil if there is none.
+func (c Change) field(path string) *FieldChange {
+	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
+	if i < 0 {
+		return nil
+	}
+	return &c.Fields[i]
+}
+
+// forbid marks the change as refused for the given reason.
+func (c *Change) forbid(reason condition.Condition) {
+	c.Effect = Forbid
+	c.Reason = reason
+}
+
+func (p *Plan) addNote(ref topology.Ref, text string) {
+	p.Notes = append(p.Notes, Note{Ref: ref, Text: text})
+}
+
+func (p *Plan) warnf(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+}

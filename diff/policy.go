@@ -63,9 +63,10 @@ type Policy struct {
 	// template, and none of its instances is replaced.
 	Blocked map[topology.Ref]condition.Condition
 
-	// ReplaceVolumes maps the etcd volumes that the user asked to replace to their volume IDs. AttachedTo maps etcd volumes to the
-	// IDs of the instances that they are attached to.
-	ReplaceVolumes, AttachedTo map[topology.Ref]string
+	// ReplaceVolumes maps the etcd volumes that the user asked to replace to their volume IDs.
+	ReplaceVolumes map[topology.Ref]string
+	// AttachedTo maps etcd volumes to the IDs of the instances that they are attached to.
+	AttachedTo map[topology.Ref]string
 	// ScheduledActions has the scheduled actions of each group. A minimum or maximum size that they set is left as it is.
 	ScheduledActions map[topology.Ref][]topology.ScheduledAction
 	// Stopped is set if the manifests scale the whole cluster to zero.
@@ -76,15 +77,23 @@ type Policy struct {
 	markedByAddon map[string]string
 }
 
-const pruneDisabledReason = "it belongs to the cluster, and is no longer in the manifest, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"
+const pruneDisabledReason = "it belongs to the cluster, and is no longer in the manifest, but quorate.dev/prune is \"false\"; " +
+	"remove it by hand, or the annotation"
 
 // keepReason returns the reason to keep a resource that is no longer desired, or "" if it can be deleted.
 func (p Policy) keepReason(want topology.Topology, have topology.Resource) string {
-	reason := cmp.Or(kindRules[have.Ref().Kind].keepReason, recordKeepReason(have))
-	if reason == "" && p.KeepUnwanted && !isSetting(want, have) {
-		reason = pruneDisabledReason
+	if reason := alwaysKeptReason(have); reason != "" {
+		return reason
 	}
-	return reason
+	if p.KeepUnwanted && !isSetting(want, have) {
+		return pruneDisabledReason
+	}
+	return ""
+}
+
+// alwaysKeptReason returns the reason to keep a resource even if pruning is enabled, or "" if there is none.
+func alwaysKeptReason(have topology.Resource) string {
+	return cmp.Or(kindRules[have.Ref().Kind].keepReason, recordKeepReason(have))
 }
 
 // isSetting reports whether a resource is only a setting of a parent resource that stays, such as a rule of a security group.

@@ -15,7 +15,8 @@ import (
 const redacted = "(redacted)"
 
 const (
-	secretWordPattern = `(?:password|passwd|passphrase|token|secret|credentials?|licen[cs]e|(?:api|access|secret|private|licen[cs]e|auth)[-_]?key)`
+	secretWordPattern = `(?:password|passwd|passphrase|token|secret|credentials?|licen[cs]e|` +
+		`(?:api|access|secret|private|licen[cs]e|auth)[-_]?key)`
 	// secretValuePattern stops at shell metacharacters, so that a pull request cannot hide a command by labelling it a
 	// password.
 	secretValuePattern = "[^\\s\"'`$;|&<>()\\\\]+"
@@ -58,7 +59,10 @@ func formatRedacted(path []string, value any) string {
 	var b strings.Builder
 	encoder := yaml.NewEncoder(&b)
 	encoder.SetIndent(2)
-	if encoder.Encode(value) != nil || encoder.Close() != nil {
+	if err := encoder.Encode(value); err != nil {
+		return fmt.Sprint(value)
+	}
+	if err := encoder.Close(); err != nil {
 		return fmt.Sprint(value)
 	}
 	return strings.TrimSuffix(b.String(), "\n")
@@ -70,14 +74,7 @@ func redactValue(key string, value any) any {
 	case map[string]any:
 		return redactFields(value)
 	case []any:
-		items := make([]any, len(value))
-		for i, item := range value {
-			items[i] = redactValue(key, item)
-			if flag, _ := value[max(i-1, 0)].(string); i > 0 && strings.HasPrefix(flag, "-") { // args: [--token, VALUE]
-				items[i] = redactValue(flag, item)
-			}
-		}
-		return items
+		return redactItems(key, value)
 	case string:
 		if secretKeyPattern.MatchString(key) {
 			return redacted
@@ -97,15 +94,30 @@ func redactValue(key string, value any) any {
 	return value
 }
 
+// redactItems returns a copy of a list with secrets redacted. An item that follows a flag counts as the value of that flag, as in
+// args: [--token, VALUE].
+func redactItems(key string, original []any) []any {
+	items := make([]any, len(original))
+	previous := ""
+	for i, item := range original {
+		if strings.HasPrefix(previous, "-") {
+			items[i] = redactValue(previous, item)
+		} else {
+			items[i] = redactValue(key, item)
+		}
+		previous, _ = item.(string)
+	}
+	return items
+}
+
 // redactFields returns a copy of a map with secrets redacted, including the data of a Kubernetes Secret.
 func redactFields(original map[string]any) map[string]any {
 	fields := maps.Clone(original)
 
 	// A file asset is shown decoded: a reviewer cannot read base64, and it could hold a private key.
-	text, err := base64.StdEncoding.DecodeString(stringAt(fields, "content"))
-	if fields["isBase64"] == true && err == nil && utf8.Valid(text) {
+	if text, ok := decodeFileAsset(fields); ok {
 		delete(fields, "content")
-		fields["content (decoded)"] = string(text)
+		fields["content (decoded)"] = text
 	}
 
 	for key, value := range fields {
@@ -126,6 +138,19 @@ func redactFields(original map[string]any) map[string]any {
 		}
 	}
 	return fields
+}
+
+// decodeFileAsset returns the content of a file asset that is text in base64. It returns false for any other map.
+func decodeFileAsset(fields map[string]any) (string, bool) {
+	if fields["isBase64"] != true {
+		return "", false
+	}
+
+	content, err := base64.StdEncoding.DecodeString(stringAt(fields, "content"))
+	if err != nil {
+		return "", false
+	}
+	return string(content), utf8.Valid(content)
 }
 
 func redactText(text string) string {

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,12 +27,16 @@ type MemberReplacement struct {
 // ReplacesMembersOf reports whether the plan replaces the etcd members on the group's node, which takes that node out of
 // service.
 func (p Plan) ReplacesMembersOf(group topology.Ref) bool {
-	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Member != nil && c.Member.From.Ref() == group })
+	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.replacesMemberOf(group) })
 }
 
 // ReplacedVolumes returns the changes that replace etcd volumes on the group's node.
 func (p Plan) ReplacedVolumes(group topology.Ref) []Change {
-	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return c.Member == nil || c.Member.From.Ref() != group })
+	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return !c.replacesMemberOf(group) })
+}
+
+func (c Change) replacesMemberOf(group topology.Ref) bool {
+	return c.Member != nil && c.Member.From.Ref() == group
 }
 
 // BeforeReplacements returns want with the pending member replacements undone, so that those control-plane groups and volumes are
@@ -48,7 +53,8 @@ func (p Plan) BeforeReplacements(want topology.Topology) topology.Topology {
 		for _, volume := range topology.EtcdVolumes(want) {
 			// A volume that was lost, or that was replaced before a crash, is put in the same zone as the other volumes of its
 			// node.
-			if volume.Ref() == change.Ref || (volume.Member == old.Member && slices.Contains(change.Member.To.Zones, volume.Zone)) {
+			isOnSameNode := volume.Member == old.Member && slices.Contains(change.Member.To.Zones, volume.Zone)
+			if volume.Ref() == change.Ref || isOnSameNode {
 				volume.Zone = old.Zone
 				want = want.Swap(volume.Ref(), volume)
 			}
@@ -87,11 +93,14 @@ func (p Policy) needsNewVolume(c Change) bool {
 		return false
 	}
 
-	return !slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
-		fixedByNewVolume := slices.Contains([]string{"id", "zone", "sizeGiB", "kmsKey"}, f.Path) ||
-			(f.Path == "encrypted" && want.Encrypted)
-		return f.Effect == Forbid && !fixedByNewVolume
-	})
+	for _, f := range c.Fields {
+		addsEncryption := f.Path == "encrypted" && want.Encrypted
+		isFixedByNewVolume := addsEncryption || slices.Contains([]string{"id", "zone", "sizeGiB", "kmsKey"}, f.Path)
+		if f.Effect == Forbid && !isFixedByNewVolume {
+			return false
+		}
+	}
+	return true
 }
 
 // planMemberReplacements turns the changes that AWS cannot apply to an existing volume into etcd member replacements, where that
@@ -99,26 +108,29 @@ func (p Policy) needsNewVolume(c Change) bool {
 func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	if p.Restoring {
 		for i := range plan.Changes {
-			p.allowVacatedGroup(plan, &plan.Changes[i], have, instances)
-			if c := &plan.Changes[i]; p.needsNewVolume(*c) {
-				c.allowAs(Replace) // the restore replaces the volume
+			change := &plan.Changes[i]
+			p.allowVacatedGroup(plan, change, have, instances)
+			if p.needsNewVolume(*change) {
+				change.allowAs(Replace) // the restore replaces the volume
 			}
 		}
+		return
 	}
-	if p.Restoring || !p.hasMembersToSpare(have) {
+	if !hasMembersToSpare(have) {
 		return
 	}
 
 	volumesByGroup := topology.EtcdVolumesByGroup(have, func(v topology.Volume) topology.Ref {
-		i := slices.IndexFunc(instances, func(m topology.Instance) bool { return m.ID == p.AttachedTo[v.Ref()] })
+		i := slices.IndexFunc(instances, func(instance topology.Instance) bool { return instance.ID == p.AttachedTo[v.Ref()] })
 		if i >= 0 && instances[i].Role == topology.ControlPlane {
 			return instances[i].Group
 		}
 		return topology.Ref{}
 	})
+	mustBeReplaced := func(v topology.Volume) bool { return p.needsNewVolume(plan.Change(v.Ref())) }
 	for _, ref := range slices.SortedFunc(maps.Keys(volumesByGroup), topology.CompareRefs) {
 		from, _ := topology.Find[topology.AutoScalingGroup](have, ref)
-		if slices.ContainsFunc(volumesByGroup[ref], func(v topology.Volume) bool { return p.needsNewVolume(plan.Change(v.Ref())) }) {
+		if slices.ContainsFunc(volumesByGroup[ref], mustBeReplaced) {
 			p.planNodeReplacement(plan, have, from, volumesByGroup[ref])
 		}
 	}
@@ -130,9 +142,9 @@ func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, insta
 }
 
 // hasMembersToSpare reports whether every etcd cluster is large enough to have a member replaced.
-func (p Policy) hasMembersToSpare(have topology.Topology) bool {
+func hasMembersToSpare(have topology.Topology) bool {
 	volumes := topology.EtcdVolumes(have)
-	return len(volumes) > 0 && !slices.ContainsFunc(volumes, func(v topology.Volume) bool { return len(v.Members) < MinMembersToReplace })
+	return len(volumes) > 0 && every(volumes, func(v topology.Volume) bool { return len(v.Members) >= MinMembersToReplace })
 }
 
 // planNodeReplacement plans the replacement of those volumes of one control-plane node that need it. If the replacement is not
@@ -175,9 +187,14 @@ func (c *Change) allowAs(effect Effect) {
 	c.recomputeEffect()
 }
 
-func describeReplacement(c Change, m MemberReplacement) condition.Condition {
-	old, _ := c.Have.(topology.Volume)
-	return condition.Of(condition.MemberReplaced, "member", old.Member, "etcd", old.EtcdCluster, "from", old.Zone, "to", m.To.Zones[0])
+func describeReplacement(change Change, replacement MemberReplacement) condition.Condition {
+	old, _ := change.Have.(topology.Volume)
+	return condition.Of(condition.MemberReplaced,
+		"member", old.Member,
+		"etcd", old.EtcdCluster,
+		"from", old.Zone,
+		"to", replacement.To.Zones[0],
+	)
 }
 
 // findDestinationGroup returns the control-plane group that will run the members on the given volumes. It goes by zone, not by
@@ -196,7 +213,10 @@ func (p Policy) findDestinationGroup(
 		}
 	}
 
-	mustMoveTogether := condition.Of(condition.MembersMoveTogether, "group", from.Tags[topology.TagGroup], "members", formatValue(members))
+	mustMoveTogether := condition.Of(condition.MembersMoveTogether,
+		"group", from.Tags[topology.TagGroup],
+		"members", formatValue(members),
+	)
 	if len(slices.Compact(zones)) != 1 {
 		return topology.AutoScalingGroup{}, mustMoveTogether
 	}
@@ -237,18 +257,15 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 		return condition.Of(condition.MemberReplacementMixed, "what", "stops or starts the cluster")
 	case from.Name != to.Name && minor > newestMinor:
 		return condition.Of(condition.MemberReplacementMixed, "what", "upgrades Kubernetes")
-	case slices.ContainsFunc(plan.Changes, func(c Change) bool {
-		return slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
-			return c.Ref.Kind == topology.KindStoreFile && f.Setting == "etcdVersion"
-		})
-	}):
+	case slices.ContainsFunc(plan.Changes, func(c Change) bool { return c.etcdVersionField() != nil }):
 		return condition.Of(condition.MemberReplacementMixed, "what", "changes the version of etcd")
 	}
 
 	// Any node can be the etcd-manager leader, so all groups are checked. A group that stays launches the new instance from its
 	// current template.
 	if from.Name != to.Name {
-		groups = append(slices.DeleteFunc(groups, func(g topology.AutoScalingGroup) bool { return g.Name == from.Name }), to)
+		groups = slices.DeleteFunc(groups, func(g topology.AutoScalingGroup) bool { return g.Name == from.Name })
+		groups = append(groups, to)
 	}
 	for _, g := range groups {
 		if refusal := CheckEtcdManager(g.Tags[topology.TagGroup], g.BootFiles); refusal.IsSet() {
@@ -261,21 +278,16 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 // CheckEtcdManager returns a condition if the etcd-manager version in files, which a group's instances boot from, is unknown, or
 // too old to replace a member whose volume is empty. Otherwise it returns the zero condition.
 func CheckEtcdManager(instanceGroup string, files []topology.BootFile) condition.Condition {
-	switch version := topology.EtcdManagerVersion(files); {
-	case version == "":
-		return condition.Of(condition.EtcdManagerTooOld,
-			"group", instanceGroup,
-			"version", "of an unknown version",
-			"least", topology.EtcdManagerReplacesMembers,
-		)
-	case version < topology.EtcdManagerReplacesMembers:
-		return condition.Of(condition.EtcdManagerTooOld,
-			"group", instanceGroup,
-			"version", version,
-			"least", topology.EtcdManagerReplacesMembers,
-		)
+	version := topology.EtcdManagerVersion(files)
+	if version != "" && version >= topology.EtcdManagerReplacesMembers {
+		return condition.Condition{}
 	}
-	return condition.Condition{}
+
+	return condition.Of(condition.EtcdManagerTooOld,
+		"group", instanceGroup,
+		"version", cmp.Or(version, "of an unknown version"),
+		"least", topology.EtcdManagerReplacesMembers,
+	)
 }
 
 // allowVacatedGroup lifts the ban on moving a control-plane group to another zone, or on deleting it, if its etcd members are
@@ -318,7 +330,7 @@ func (p Policy) allowVacatedGroup(plan *Plan, change *Change, have topology.Topo
 // has not moved, and only the group was edited in AWS.
 func hasInstanceInWantedZone(want topology.Resource, instances []topology.Instance) bool {
 	group, _ := want.(topology.AutoScalingGroup)
-	return slices.ContainsFunc(topology.ActiveInstances(group.Ref(), instances), func(m topology.Instance) bool {
-		return slices.Contains(group.Zones, m.Zone)
+	return slices.ContainsFunc(topology.ActiveInstances(group.Ref(), instances), func(instance topology.Instance) bool {
+		return slices.Contains(group.Zones, instance.Zone)
 	})
 }

@@ -13,6 +13,7 @@ func (c Change) AfterRestore(restoredAt time.Time) Change {
 	if c.IsNodePool() {
 		reduced = Change{Ref: c.Ref, Want: c.Have, Have: c.Have}
 	}
+
 	group, isWorkerGroup := reduced.Want.(topology.InstanceGroup)
 	if !isWorkerGroup {
 		return Change{}
@@ -33,6 +34,10 @@ func restoredReason(at time.Time) string {
 	return "launched before etcd was restored at " + formatTime(at)
 }
 
-func (p Policy) predatesRestore(group topology.InstanceGroup, m topology.Instance) bool {
-	return group.InstanceRole() == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt)
+// predatesRestore reports whether an instance is a worker that has seen data which the last etcd restore has discarded.
+func (p Policy) predatesRestore(group topology.InstanceGroup, instance topology.Instance) bool {
+	if group.InstanceRole() != topology.Worker || instance.Launched.IsZero() {
+		return false
+	}
+	return instance.Launched.Before(p.RestoredAt)
 }

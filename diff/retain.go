@@ -2,7 +2,6 @@ package diff
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -37,9 +36,9 @@ func RetainPermissions(want, have topology.Topology, marks map[topology.Ref]topo
 			needed = append(needed, policies[role.Name])
 		}
 
-		document := subtractPolicy(needed, inlinePoliciesByName(role)[role.Name])
-		size := len(document) + len(strings.Join(slices.Collect(maps.Values(inlinePoliciesByName(role))), ""))
-		if document == "" || size > maxInlinePolicyBytes-len(document) { // for a moment, the old policy has them too
+		wanted := inlinePoliciesByName(role)
+		document := subtractPolicy(needed, wanted[role.Name])
+		if document == "" || !fitsBeside(document, wanted) {
 			continue
 		}
 
@@ -52,6 +51,16 @@ func RetainPermissions(want, have topology.Topology, marks map[topology.Ref]topo
 	return want
 }
 
+// fitsBeside reports whether IAM's quota has room for the retained document beside a role's other policies. The document counts
+// twice, because for a moment the old policy has its statements too.
+func fitsBeside(document string, policies map[string]string) bool {
+	size := 2 * len(document)
+	for _, policy := range policies {
+		size += len(policy)
+	}
+	return size <= maxInlinePolicyBytes
+}
+
 func isInstanceRole(role topology.IAMRole) bool {
 	return slices.Contains(instanceRoles(role.Tags[topology.TagCluster]), role.Name)
 }
@@ -60,7 +69,12 @@ func isInstanceRole(role topology.IAMRole) bool {
 func canLaunchOldTemplate(want, have topology.Topology, marks map[topology.Ref]topology.Tags) bool {
 	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](want), func(group topology.AutoScalingGroup) bool {
 		current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
-		return exists && (current.Template != group.Template || topology.ParseMarks(marks[group.Ref()]).RolledFrom.IsSet())
+		if !exists {
+			return false
+		}
+
+		mayRollBack := topology.ParseMarks(marks[group.Ref()]).RolledFrom.IsSet()
+		return current.Template != group.Template || mayRollBack
 	})
 }
 
@@ -78,8 +92,7 @@ func subtractPolicy(old []string, document string) string {
 	allowed := parseGrants(document)
 	actions := map[grant][]string{} // by resource and condition
 	for _, g := range parseGrants(old...) {
-		isAllowed := slices.ContainsFunc(allowed, func(other grant) bool { return other.covers(g) })
-		if !g.deny && !isAllowed && !strings.HasPrefix(g.action, "ecr:") {
+		if !g.deny && !g.isCoveredBy(allowed) && !strings.HasPrefix(g.action, "ecr:") {
 			scope := grant{resource: g.resource, rest: g.rest}
 			actions[scope] = append(actions[scope], g.action)
 		}
@@ -97,7 +110,8 @@ func subtractPolicy(old []string, document string) string {
 	}
 
 	slices.Sort(statements)
-	return canonicalize(`{"Version":"2012-10-17","Statement":[`+strings.Join(statements, ",")+`]}`, topology.CanonicalPolicy)
+	policy := `{"Version":"2012-10-17","Statement":[` + strings.Join(statements, ",") + `]}`
+	return canonicalize(policy, topology.CanonicalPolicy)
 }
 
 // RetainsPermissions reports whether a resource is a role with the policy of [RetainPermissions].
@@ -123,10 +137,8 @@ func (p *Plan) noteLostPermissions() {
 			p.addNote(c.Ref, "the policy "+topology.RetainedPolicy+" keeps what old nodes need, until no group can launch them")
 		}
 		if lost := listLostPermissions(want, have); len(lost) > 0 {
-			p.Warnings = append(p.Warnings, fmt.Sprintf(
-				"%s loses %s at once; if old nodes need that to boot, neither a waiting group nor a rollback can launch one, "+
-					"so remove it in a later commit",
-				c.Ref, printable.JoinFirst(lost, 3, ", ")))
+			p.warnf("%s loses %s at once; if old nodes need that to boot, neither a waiting group nor a rollback can launch one, "+
+				"so remove it in a later commit", c.Ref, printable.JoinFirst(lost, 3, ", "))
 		}
 	}
 }
@@ -134,9 +146,7 @@ func (p *Plan) noteLostPermissions() {
 func listLostPermissions(want, have topology.IAMRole) []string {
 	after := parseGrants(slices.Collect(maps.Values(inlinePoliciesByName(want)))...)
 	before := parseGrants(slices.Collect(maps.Values(inlinePoliciesByName(have)))...)
-	detached := slices.DeleteFunc(slices.Clone(have.ManagedPolicies), func(arn string) bool {
-		return slices.Contains(want.ManagedPolicies, arn)
-	})
+	detached := subtract(have.ManagedPolicies, want.ManagedPolicies)
 	return append(lostActions(after, before), detached...)
 }
 

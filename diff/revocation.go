@@ -23,17 +23,22 @@ func (p *Plan) markRevocations(want topology.Topology, instances []topology.Inst
 			continue
 		}
 
-		unmanaged := c.Reason.Code == condition.UnmanagedRemovalRequested
-		p.Changes[i].Revokes = !isUsedByNodes(rule, wanted, instances) && (unmanaged || !hasMoved(rule, wanted))
-		if isAPIRule(rule) && !hasMoved(rule, wanted) && describeExposure(rule, want) != "" {
+		// Clients need a rule that has moved until they have moved too, unless the user has asked to remove it.
+		moved := hasMoved(rule, wanted)
+		isRemovalRequested := c.Reason.Code == condition.UnmanagedRemovalRequested
+		isNeededByClients := moved && !isRemovalRequested
+		p.Changes[i].Revokes = !isNeededByClients && !isUsedByNodes(rule, wanted, instances)
+
+		if isAPIRule(rule) && !moved && describeExposure(rule, want) != "" {
 			apiSources = append(apiSources, cmp.Or(rule.PrefixList, rule.CIDR.String()))
 		}
 	}
 
-	slices.Sort(apiSources)
 	if len(apiSources) > 0 {
-		p.Warnings = append(p.Warnings, "the Kubernetes API is closed to "+strings.Join(slices.Compact(apiSources), ", ")+
-			"; if Quorate connects from there, it loses its access, and replaces no node until kubernetesApiAccess has its address again")
+		slices.Sort(apiSources)
+		sources := strings.Join(slices.Compact(apiSources), ", ")
+		p.warnf("the Kubernetes API is closed to %s; if Quorate connects from there, it loses its access, "+
+			"and replaces no node until kubernetesApiAccess has its address again", sources)
 	}
 }
 
@@ -50,14 +55,14 @@ func isAPIRule(rule topology.SecurityGroupRule) bool {
 // that of a new load balancer, or on the API's main port. Clients need the old rule until the DNS record or listener has moved
 // too.
 func hasMoved(rule topology.SecurityGroupRule, wanted []topology.SecurityGroupRule) bool {
-	return slices.ContainsFunc(wanted, func(w topology.SecurityGroupRule) bool {
-		if !coversSource(w, rule) {
+	return slices.ContainsFunc(wanted, func(successor topology.SecurityGroupRule) bool {
+		if !coversSource(successor, rule) {
 			return false
 		}
-		if w.Group != rule.Group {
-			return coversPorts(w, rule)
+		if successor.Group != rule.Group {
+			return coversPorts(successor, rule)
 		}
-		return isPassthroughRule(rule) && w.Direction == topology.Ingress && allowsPort(w, apiPort)
+		return isPassthroughRule(rule) && successor.Direction == topology.Ingress && allowsPort(successor, apiPort)
 	})
 }
 
@@ -70,17 +75,24 @@ func isPassthroughRule(rule topology.SecurityGroupRule) bool {
 // gives it the same access. Rules for SSH or for the whole internet never count: nodes do not need SSH, and kops does not admit
 // nodes through a /0 range.
 func isUsedByNodes(rule topology.SecurityGroupRule, wanted []topology.SecurityGroupRule, instances []topology.Instance) bool {
-	const sshPort = 22
-	if rule.CIDR.Bits() <= 0 || (rule.FromPort == sshPort && rule.ToPort == sshPort) {
+	isSSH := rule.FromPort == sshPort && rule.ToPort == sshPort
+	if rule.CIDR.Bits() <= 0 || isSSH {
 		return false
 	}
 
-	return slices.ContainsFunc(instances, func(m topology.Instance) bool {
-		admitsInstance := func(w topology.SecurityGroupRule) bool {
-			return w.Group == rule.Group && coversPorts(w, rule) && w.CIDR.Contains(m.PrivateIP)
+	for _, instance := range instances {
+		if instance.IsGone() || !rule.CIDR.Contains(instance.PrivateIP) {
+			continue
 		}
-		return !m.IsGone() && rule.CIDR.Contains(m.PrivateIP) && !slices.ContainsFunc(wanted, admitsInstance)
-	})
+
+		staysAdmitted := slices.ContainsFunc(wanted, func(other topology.SecurityGroupRule) bool {
+			return other.Group == rule.Group && coversPorts(other, rule) && other.CIDR.Contains(instance.PrivateIP)
+		})
+		if !staysAdmitted {
+			return true
+		}
+	}
+	return false
 }
 
 // coversPorts reports whether rule wide includes the direction, protocol and ports of rule narrow.
@@ -88,7 +100,7 @@ func coversPorts(wide, narrow topology.SecurityGroupRule) bool {
 	if wide.Direction != narrow.Direction {
 		return false
 	}
-	if wide.Protocol == "-1" { // all protocols and ports
+	if wide.Protocol == allProtocols {
 		return true
 	}
 	return wide.Protocol == narrow.Protocol && wide.FromPort <= narrow.FromPort && narrow.ToPort <= wide.ToPort

@@ -43,9 +43,14 @@ func (r Risk) String() string { return riskNames[r] }
 func (r Risk) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
 // UnmarshalText parses a risk's name.
-func (r *Risk) UnmarshalText(text []byte) (err error) {
-	*r, err = ParseRisk(string(text))
-	return err
+func (r *Risk) UnmarshalText(text []byte) error {
+	risk, err := ParseRisk(string(text))
+	if err != nil {
+		return err
+	}
+
+	*r = risk
+	return nil
 }
 
 // ParseRisk returns the risk with the given name, or an error that lists the valid names.
@@ -82,12 +87,10 @@ func (p Plan) RiskLabel() string {
 // they are new, or were never recorded.
 func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
 	record := func(group topology.InstanceGroup, maxSize int) {
-		if earlier, recorded := approved[group.Ref()]; recorded && rolling[group.Ref()].Relaxes(earlier, maxSize) {
+		earlier, recorded := approved[group.Ref()]
+		if recorded && rolling[group.Ref()].Relaxes(earlier, maxSize) {
 			p.relaxedGroups = append(p.relaxedGroups, group)
-			p.Notes = append(p.Notes, Note{
-				Ref:  group.Ref(),
-				Text: "its rollingUpdate or annotations allow more than before, which needs the approval of a roll",
-			})
+			p.addNote(group.Ref(), "its rollingUpdate or annotations allow more than before, which needs the approval of a roll")
 		}
 	}
 
@@ -114,7 +117,8 @@ func (p Plan) Risks() map[Risk]int {
 
 	counts := map[Risk]int{}
 	for _, c := range p.Changes {
-		counts[max(c.baseRisk(hasControlPlane), p.scaleInRisk(c))]++
+		risk := max(c.baseRisk(hasControlPlane), p.scaleInRisk(c))
+		counts[risk]++
 		if c.Member != nil { // a member replacement is destructive, but approval rules for quorum must apply too
 			counts[RiskQuorum]++
 		}
@@ -133,7 +137,8 @@ func (p Plan) Risks() map[Risk]int {
 
 	for _, group := range p.relaxedGroups {
 		if p.Change(group.Ref()).Effect != Roll {
-			counts[Change{Effect: Roll, Want: group}.baseRisk(hasControlPlane)]++
+			roll := Change{Effect: Roll, Want: group}
+			counts[roll.baseRisk(hasControlPlane)]++
 		}
 	}
 	return counts
@@ -157,12 +162,8 @@ func (p Plan) scaleInRisk(c Change) Risk {
 	case topology.ScalingPolicy:
 		group = want.Group
 	case topology.AutoScalingGroup:
-		have, _ := c.Have.(topology.AutoScalingGroup)
-		from := have.MaxInstanceLifetime
-		to := want.MaxInstanceLifetime
-		shortensLifetime := to > 0 && (from == 0 || to < from) // zero means unlimited
 		changesShare := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Code == condition.SpotShareChanged })
-		if shortensLifetime || changesShare {
+		if c.ShortensLifetime() || changesShare {
 			group = c.Ref
 		}
 	}
@@ -203,7 +204,10 @@ func isEtcdVolume(r topology.Resource) bool {
 }
 
 // Destroys reports whether the change deletes or replaces a resource that holds state, instances or addresses.
-func (c Change) Destroys() bool { return c.Effect >= Replace && c.baseRisk(false) == RiskDestructive }
+func (c Change) Destroys() bool {
+	const hasControlPlane = false // it only matters for a creation
+	return c.Effect >= Replace && c.baseRisk(hasControlPlane) == RiskDestructive
+}
 
 // CutsAccess reports whether the field detaches a load balancer, removes a permission, or cuts access to the API.
 func (f FieldChange) CutsAccess() bool {
@@ -233,7 +237,7 @@ func (c Change) baseRisk(hasControlPlane bool) Risk {
 		}
 		return RiskInPlace
 	case InPlace:
-		if len(c.Fields) > 0 && !slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return !strings.HasPrefix(f.Path, "tags[") }) {
+		if len(c.Fields) > 0 && every(c.Fields, FieldChange.isTag) {
 			return RiskMetadata
 		}
 		return RiskInPlace
@@ -246,9 +250,10 @@ func (c Change) baseRisk(hasControlPlane bool) Risk {
 		if settingKinds[c.Ref.Kind] {
 			return RiskInPlace
 		}
-	case Retire:
+		return RiskDestructive
+	default:
+		return RiskDestructive
 	}
-	return RiskDestructive
 }
 
 func isControlPlaneGroup(r topology.Resource) bool {

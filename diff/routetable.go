@@ -1,8 +1,6 @@
 package diff
 
 import (
-	"slices"
-
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -18,30 +16,32 @@ var routeTableFields = []fieldComparator{
 // Kubernetes cloud controller adds pod routes, and users add routes for VPC peering.
 func routeChanges(want, have topology.RouteTable) []FieldChange {
 	targets := map[string]string{}
-	for _, r := range have.Routes {
-		targets[r.Destination.String()] = r.Target.String()
+	for _, route := range have.Routes {
+		targets[route.Destination.String()] = route.Target.String()
 	}
 
 	var changes []FieldChange
-	for _, r := range want.Routes {
-		if got := targets[r.Destination.String()]; got != r.Target.String() {
-			changes = append(changes, FieldChange{
-				Path:   "routes[" + r.Destination.String() + "]",
-				Have:   got,
-				Want:   r.Target.String(),
-				Effect: InPlace,
-			})
+	for _, route := range want.Routes {
+		destination := route.Destination.String()
+		if targets[destination] == route.Target.String() {
+			continue
 		}
+
+		changes = append(changes, FieldChange{
+			Path:   "routes[" + destination + "]",
+			Have:   targets[destination],
+			Want:   route.Target.String(),
+			Effect: InPlace,
+		})
 	}
 	return changes
 }
 
+// associationChanges returns the desired subnets that are not associated with the table. Other associations are left alone.
 func associationChanges(want, have topology.RouteTable) []FieldChange {
 	var changes []FieldChange
-	for _, s := range want.Subnets {
-		if !slices.Contains(have.Subnets, s) {
-			changes = append(changes, FieldChange{Path: "subnets[" + s.Name + "]", Want: "associated", Effect: InPlace})
-		}
+	for _, subnet := range subtract(want.Subnets, have.Subnets) {
+		changes = append(changes, FieldChange{Path: "subnets[" + subnet.Name + "]", Want: "associated", Effect: InPlace})
 	}
 	return changes
 }

@@ -16,5 +16,6 @@ var scalingPolicyFields = []fieldComparator{
 // with the tag [topology.TagScaling], so that tag must stay until the policy is deleted. Otherwise an interrupted reconcile would
 // leave behind a policy that Quorate can no longer discover.
 func hasScalingPolicy(group topology.Ref, have topology.Topology) bool {
-	return slices.ContainsFunc(topology.Of[topology.ScalingPolicy](have), func(p topology.ScalingPolicy) bool { return p.Group == group })
+	policies := topology.Of[topology.ScalingPolicy](have)
+	return slices.ContainsFunc(policies, func(p topology.ScalingPolicy) bool { return p.Group == group })
 }

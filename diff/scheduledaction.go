@@ -76,9 +76,8 @@ func (p Policy) noteScheduledActions(plan *Plan) {
 		names := "scheduled actions: " + listActions(actions)
 		switch {
 		case group.Role == topology.ControlPlane:
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf(
-				"%s has %s; AWS runs them without regard to etcd's quorum, and the sizes that they set are drift; delete them",
-				group.Ref(), names))
+			plan.warnf("%s has %s; AWS runs them without regard to etcd's quorum, and the sizes that they set are drift; delete them",
+				group.Ref(), names)
 		case !p.followsSchedule(group):
 			plan.addNote(group.Ref(), names+"; minSize and maxSize override them while the cluster is stopped, and when it starts")
 		default:

@@ -49,40 +49,18 @@ const maxSummary = 100
 func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 	have := parseManifests(applied)
 	want := parseManifests(wanted)
-	newCluster := have.cluster == nil
 
-	findings := classifier{
-		kind:       kindCluster,
-		title:      kindCluster,
-		isNew:      newCluster,
-		newCluster: newCluster,
-	}.classifyDocument(have.cluster, want.cluster)
+	findings := classifyCluster(have, want)
 	for _, name := range slices.Sorted(maps.Keys(want.groups)) {
 		findings = append(findings, classifyGroup(name, have, want)...)
 	}
-
-	for _, c := range p.Changes {
-		key, isKeyPair := c.Want.(topology.KeyPair)
-		if !isKeyPair || newCluster || key.Ownership != topology.Owned {
-			continue
-		}
-		if c.Effect == Create || c.Effect == Replace {
-			findings = append(findings, SecurityFinding{
-				Category: authentication,
-				Summary:  "A new SSH key can log in to the nodes",
-				Path:     "SSHCredential",
-				After:    key.PublicKey,
-			})
-		}
+	if have.cluster != nil {
+		findings = append(findings, classifyKeyPairs(p.Changes)...)
 	}
-
 	findings = append(findings, classifyObjects(have.objects, want.objects)...)
 
-	for i, f := range findings {
-		findings[i].Summary = printable.Line(f.Summary)
-		if runes := []rune(findings[i].Summary); len(runes) > maxSummary {
-			findings[i].Summary = string(runes[:maxSummary-1]) + "…"
-		}
+	for i, finding := range findings {
+		findings[i].Summary = shortenSummary(finding.Summary)
 	}
 
 	// Unclassified findings come last, because a pull request comment only has room for the first few.
@@ -92,6 +70,43 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 	p.Security = findings
 }
 
+func classifyCluster(have, want parsedManifests) []SecurityFinding {
+	isNew := have.cluster == nil
+	c := classifier{kind: kindCluster, title: kindCluster, isNew: isNew, newCluster: isNew}
+	return c.classifyDocument(have.cluster, want.cluster)
+}
+
+// classifyKeyPairs returns a finding for each SSH key that the changes import.
+func classifyKeyPairs(changes []Change) []SecurityFinding {
+	var findings []SecurityFinding
+	for _, change := range changes {
+		key, isKeyPair := change.Want.(topology.KeyPair)
+		if !isKeyPair || key.Ownership != topology.Owned {
+			continue
+		}
+
+		if change.Effect == Create || change.Effect == Replace {
+			findings = append(findings, SecurityFinding{
+				Category: authentication,
+				Summary:  "A new SSH key can log in to the nodes",
+				Path:     "SSHCredential",
+				After:    key.PublicKey,
+			})
+		}
+	}
+	return findings
+}
+
+// shortenSummary returns the summary as one line of at most maxSummary characters.
+func shortenSummary(summary string) string {
+	line := []rune(printable.Line(summary))
+	if len(line) <= maxSummary {
+		return string(line)
+	}
+	return string(line[:maxSummary-1]) + "…"
+}
+
+// parsedManifests are the decoded documents of [Manifests].
 type parsedManifests struct {
 	cluster map[string]any
 	groups  map[string]map[string]any // by name
@@ -123,16 +138,21 @@ func parseManifests(m Manifests) parsedManifests {
 
 // decodeDocuments parses the YAML documents in a file. At a parse error it stops and adds a placeholder object of an unknown
 // kind with the file's hash, so that any change to an invalid file is reported as sensitive.
-func decodeDocuments(file string) (docs []map[string]any) {
+func decodeDocuments(file string) []map[string]any {
+	var docs []map[string]any
 	decoder := yaml.NewDecoder(strings.NewReader(file))
 	for {
 		var doc map[string]any
-		switch err := decoder.Decode(&doc); {
-		case errors.Is(err, io.EOF):
+		err := decoder.Decode(&doc)
+		if errors.Is(err, io.EOF) {
 			return docs
-		case err != nil:
-			return append(docs, map[string]any{"kind": "Unreadable", "sha256": fmt.Sprintf("%x", sha256.Sum256([]byte(file)))})
-		case len(doc) > 0:
+		}
+		if err != nil {
+			hash := fmt.Sprintf("%x", sha256.Sum256([]byte(file)))
+			return append(docs, map[string]any{"kind": "Unreadable", "sha256": hash})
+		}
+
+		if len(doc) > 0 {
 			docs = append(docs, doc)
 		}
 	}
@@ -179,10 +199,12 @@ func classifyGroup(name string, have, want parsedManifests) []SecurityFinding {
 	c.isNew = true
 	fewest := c.classifyDocument(nil, group)
 	for _, other := range slices.Sorted(maps.Keys(have.groups)) {
-		if peer := have.groups[other]; stringAt(peer, "spec", "role") == stringAt(group, "spec", "role") {
-			if findings := c.classifyDocument(peer, group); len(findings) < len(fewest) {
-				fewest = findings
-			}
+		peer := have.groups[other]
+		if stringAt(peer, "spec", "role") != stringAt(group, "spec", "role") {
+			continue
+		}
+		if findings := c.classifyDocument(peer, group); len(findings) < len(fewest) {
+			fewest = findings
 		}
 	}
 	return fewest
@@ -190,13 +212,18 @@ func classifyGroup(name string, have, want parsedManifests) []SecurityFinding {
 
 // A classifier finds the security-sensitive differences between two versions of one document.
 type classifier struct {
-	// kind selects the rules that apply. title is the prefix of each finding's path. owner is the name of the instance group,
-	// or empty for other documents.
-	kind, title, owner string
-	// isNew is set if the document did not exist before, so a field that it lacks does not count as removed. newCluster is set
-	// if the whole cluster is new.
-	isNew, newCluster bool
-	have, want        parsedManifests
+	// kind selects the rules that apply.
+	kind string
+	// title is the prefix of each finding's path.
+	title string
+	// owner is the name of the instance group, or empty for other documents.
+	owner string
+	// isNew is set if the document did not exist before, so a field that it lacks does not count as removed.
+	isNew bool
+	// newCluster is set if the whole cluster is new.
+	newCluster bool
+
+	have, want parsedManifests
 }
 
 // A fieldEdit is a field whose value differs. before is nil if the field is added, and after is nil if it is removed.
@@ -207,13 +234,15 @@ type fieldEdit struct {
 }
 
 func (c classifier) classifyDocument(before, after map[string]any) []SecurityFinding {
-	return fieldEdit{classifier: c, before: before, after: after}.classify(securityRule{category: unclassified})
+	root := fieldEdit{classifier: c, before: before, after: after}
+	return root.classify(securityRule{category: unclassified})
 }
 
 // classify returns the findings for the field and everything below it. Each field uses its own rule if it has one, and
 // otherwise the rule of its parent, which is the argument.
-func (e fieldEdit) classify(rule securityRule) (findings []SecurityFinding) {
-	if reflect.DeepEqual(e.before, e.after) || (e.isNew && e.after == nil) {
+func (e fieldEdit) classify(rule securityRule) []SecurityFinding {
+	isUnsetInNewDocument := e.isNew && e.after == nil
+	if isUnsetInNewDocument || reflect.DeepEqual(e.before, e.after) {
 		return nil
 	}
 
@@ -224,14 +253,21 @@ func (e fieldEdit) classify(rule securityRule) (findings []SecurityFinding) {
 
 	flagsEveryEdit := rule.check == nil && rule.category != harmless
 	if before, after, ok := e.children(); ok && (hasChildRules || flagsEveryEdit) {
+		var findings []SecurityFinding
 		for _, key := range unionKeys(before, after) {
-			child := fieldEdit{e.classifier, append(slices.Clone(e.path), key), before[key], after[key]}
+			child := fieldEdit{
+				classifier: e.classifier,
+				path:       append(slices.Clone(e.path), key),
+				before:     before[key],
+				after:      after[key],
+			}
 			findings = append(findings, child.classify(rule)...)
 		}
 		return findings
 	}
 
-	if hasChildRules && !isEmpty(e.before, e.after) { // the value has no children to which those rules could be applied
+	hasValue := !isEmpty(e.before) || !isEmpty(e.after)
+	if hasChildRules && hasValue { // the value has no children to which those rules could be applied
 		rule = securityRule{category: unclassified}
 	}
 	return e.toFindings(rule)
@@ -239,7 +275,10 @@ func (e fieldEdit) classify(rule securityRule) (findings []SecurityFinding) {
 
 // toFindings applies the rule to the edit as a whole, and returns one finding or none.
 func (e fieldEdit) toFindings(rule securityRule) []SecurityFinding {
-	if rule.category == harmless || (e.newCluster && isExpectedInNewCluster(rule.category, e.path)) {
+	if rule.category == harmless {
+		return nil
+	}
+	if e.newCluster && isExpectedInNewCluster(rule.category, e.path) {
 		return nil
 	}
 
@@ -271,8 +310,13 @@ func (e fieldEdit) children() (before, after map[string]any, ok bool) {
 		if value == nil {
 			return nil, true
 		}
-		if items, isList := value.([]any); isList && (len(items) == 0 || !isNamedList) {
-			return nil, len(items) == 0
+
+		items, isList := value.([]any)
+		if isList && len(items) == 0 {
+			return nil, true
+		}
+		if isList && !isNamedList {
+			return nil, false
 		}
 		return namedChildren(value)
 	}
@@ -318,15 +362,12 @@ func isCollection(value any) bool {
 	return kind == reflect.Map || kind == reflect.Slice
 }
 
-// isEmpty reports whether every value is nil or an empty collection.
-func isEmpty(values ...any) bool {
-	return !slices.ContainsFunc(values, func(v any) bool { return v != nil && (!isCollection(v) || reflect.ValueOf(v).Len() > 0) })
-}
-
-func unionKeys[V any](a, b map[string]V) []string {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
-	slices.Sort(keys)
-	return slices.Compact(keys)
+// isEmpty reports whether a value is nil or an empty collection.
+func isEmpty(value any) bool {
+	if value == nil {
+		return true
+	}
+	return isCollection(value) && reflect.ValueOf(value).Len() == 0
 }
 
 // valueAt returns the value at a path of keys in nested maps, or nil.

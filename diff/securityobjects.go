@@ -2,6 +2,7 @@ package diff
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -9,12 +10,23 @@ import (
 
 // grantingKinds are the Kubernetes kinds that only grant or run something, so removing such an object narrows access. Removing
 // any other object, such as a NetworkPolicy or an admission webhook, may widen it.
-var grantingKinds = strings.Fields(workloadKinds + ` batch/Job batch/CronJob /Pod /Service /Secret networking.k8s.io/Ingress
-	rbac.authorization.k8s.io/Role rbac.authorization.k8s.io/RoleBinding rbac.authorization.k8s.io/ClusterRole rbac.authorization.k8s.io/ClusterRoleBinding`)
+var grantingKinds = slices.Concat(workloadKinds, []string{
+	"batch/Job",
+	"batch/CronJob",
+	"/Pod",
+	"/Service",
+	"/Secret",
+	"networking.k8s.io/Ingress",
+	"rbac.authorization.k8s.io/Role",
+	"rbac.authorization.k8s.io/RoleBinding",
+	"rbac.authorization.k8s.io/ClusterRole",
+	"rbac.authorization.k8s.io/ClusterRoleBinding",
+})
 
 // classifyObjects compares the Kubernetes objects among the manifests (addons), and returns one finding for each object with a
 // change that is not known to be harmless. The finding shows the whole object.
-func classifyObjects(have, want map[string]map[string]any) (findings []SecurityFinding) {
+func classifyObjects(have, want map[string]map[string]any) []SecurityFinding {
+	var findings []SecurityFinding
 	for _, key := range unionKeys(have, want) {
 		before := have[key]
 		after := want[key]
@@ -24,7 +36,8 @@ func classifyObjects(have, want map[string]map[string]any) (findings []SecurityF
 		}
 
 		kind := groupKind(object)
-		if reflect.DeepEqual(before, after) || (after == nil && slices.Contains(grantingKinds, kind)) {
+		narrowsAccess := after == nil && slices.Contains(grantingKinds, kind)
+		if narrowsAccess || reflect.DeepEqual(before, after) {
 			continue
 		}
 
@@ -34,14 +47,15 @@ func classifyObjects(have, want map[string]map[string]any) (findings []SecurityF
 			continue
 		}
 
-		finding := SecurityFinding{
-			Path:   objectTitle(object),
-			Before: formatRedacted(nil, before),
-			After:  formatRedacted(nil, after),
-		}
-		finding.Category, finding.Summary = describeObject(before, after)
-		finding.Summary = finding.Path + " " + finding.Summary
-		findings = append(findings, finding)
+		title := objectTitle(object)
+		category, predicate := describeObject(before, after)
+		findings = append(findings, SecurityFinding{
+			Category: category,
+			Summary:  title + " " + predicate,
+			Path:     title,
+			Before:   formatRedacted(nil, before),
+			After:    formatRedacted(nil, after),
+		})
 	}
 	return findings
 }
@@ -66,8 +80,10 @@ func configuresCode(configMap map[string]any, objects map[string]map[string]any)
 	if strings.HasPrefix(stringAt(configMap, "metadata", "namespace"), "kube-") {
 		return true
 	}
+
+	name := stringAt(configMap, "metadata", "name")
 	for _, other := range objects {
-		if groupKind(other) != "/ConfigMap" && strings.Contains(fmt.Sprint(other["spec"]), stringAt(configMap, "metadata", "name")) {
+		if groupKind(other) != "/ConfigMap" && strings.Contains(fmt.Sprint(other["spec"]), name) {
 			return true
 		}
 	}
@@ -77,11 +93,8 @@ func configuresCode(configMap map[string]any, objects map[string]map[string]any)
 // describeObject returns the category of a changed addon object, and a phrase that completes a sentence about it, such as
 // "grants cluster-admin to ci".
 func describeObject(before, after map[string]any) (category, predicate string) {
-	verb := "is changed"
 	if after == nil {
 		return unclassified, "is removed"
-	} else if before == nil {
-		verb = "is added"
 	}
 
 	if role := stringAt(after, "roleRef", "name"); role != "" {
@@ -92,24 +105,17 @@ func describeObject(before, after map[string]any) (category, predicate string) {
 		return privilegedObject, "grants " + role + " to " + strings.Join(subjects, ", ")
 	}
 
-	var privileges, images []string
-	visitFields(after, func(key string, value any) {
-		switch {
-		case value == true && slices.Contains([]string{"privileged", "hostPID", "hostIPC", "hostNetwork"}, key), key == "hostPath":
-			privileges = append(privileges, key)
-		case key == "capabilities" && valueAt(value, "add") != nil:
-			privileges = append(privileges, "added capabilities")
-		case key == "image":
-			images = append(images, redactText(fmt.Sprint(value)))
-		}
-	})
-	slices.Sort(privileges)
+	verb := "is changed"
+	if before == nil {
+		verb = "is added"
+	}
 
+	privileges, images := findPrivilegesAndImages(after)
 	kind := groupKind(after)
 	namespace := stringAt(after, "metadata", "namespace")
 	switch {
 	case len(privileges) > 0:
-		return privilegedObject, "runs with access to the node: " + strings.Join(slices.Compact(privileges), ", ")
+		return privilegedObject, "runs with access to the node: " + strings.Join(privileges, ", ")
 	case len(images) > 0:
 		return codeOnNodes, "runs " + strings.Join(images, ", ")
 	case slices.Contains([]string{"/Service", "networking.k8s.io/Ingress", "networking.k8s.io/NetworkPolicy"}, kind):
@@ -120,11 +126,34 @@ func describeObject(before, after map[string]any) (category, predicate string) {
 	return unclassified, verb
 }
 
+// findPrivilegesAndImages returns the kinds of access to the node that an object's pods get, sorted, and the images that they run.
+func findPrivilegesAndImages(object map[string]any) (privileges, images []string) {
+	visitFields(object, func(key string, value any) {
+		switch key {
+		case "privileged", "hostPID", "hostIPC", "hostNetwork":
+			if value == true {
+				privileges = append(privileges, key)
+			}
+		case "hostPath":
+			privileges = append(privileges, key)
+		case "capabilities":
+			if valueAt(value, "add") != nil {
+				privileges = append(privileges, "added capabilities")
+			}
+		case "image":
+			images = append(images, redactText(fmt.Sprint(value)))
+		}
+	})
+
+	slices.Sort(privileges)
+	return slices.Compact(privileges), images
+}
+
 // visitFields calls visit for each field at any depth, in the order of their keys.
 func visitFields(value any, visit func(key string, value any)) {
 	switch value := value.(type) {
 	case map[string]any:
-		for _, key := range unionKeys(value, nil) {
+		for _, key := range slices.Sorted(maps.Keys(value)) {
 			visit(key, value[key])
 			visitFields(value[key], visit)
 		}

@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,24 +37,26 @@ func (c Change) Settings() []Setting {
 		group = ""
 	}
 
-	settings := compareSettings(group, []string{"spec"}, readFields(want.Content)["spec"], readFields(have.Content)["spec"])
+	wantSpec := readFields(want.Content)["spec"]
+	haveSpec := readFields(have.Content)["spec"]
+	settings := compareSettings(group, []string{"spec"}, wantSpec, haveSpec)
 	return slices.DeleteFunc(settings, func(s Setting) bool { return slices.Contains(c.OmittedSettings, s.Path) })
 }
 
 // compareSettings recursively compares the values at keyPath, and returns a Setting for each leaf that differs.
-func compareSettings(group string, keyPath []string, want, have any) (found []Setting) {
+func compareSettings(group string, keyPath []string, want, have any) []Setting {
 	if equalAsText(want, have) {
 		return nil
 	}
 
 	wantChildren, wantHasChildren := settingChildren(want)
 	haveChildren, haveHasChildren := settingChildren(have)
-	keys := map[string]any{}
-	maps.Copy(keys, wantChildren)
-	maps.Copy(keys, haveChildren)
+	keys := unionKeys(wantChildren, haveChildren)
 	if wantHasChildren && haveHasChildren && len(keys) > 0 {
-		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			found = append(found, compareSettings(group, append(slices.Clone(keyPath), key), wantChildren[key], haveChildren[key])...)
+		var found []Setting
+		for _, key := range keys {
+			childPath := append(slices.Clone(keyPath), key)
+			found = append(found, compareSettings(group, childPath, wantChildren[key], haveChildren[key])...)
 		}
 		return found
 	}
@@ -67,7 +68,7 @@ func compareSettings(group string, keyPath []string, want, have any) (found []Se
 		Want:  formatSettingValue(keyPath, want),
 	}
 	if setting.Have == setting.Want {
-		setting.Want += ", changed"
+		setting.Want += changedSuffix
 	}
 	return []Setting{setting}
 }

@@ -29,7 +29,7 @@ func suspendRebalanceIfNeeded(want, have topology.Resource, instances []topology
 	zonesChange := formatValue(group.Zones) != formatValue(current.Zones)
 	alreadySuspended := slices.Contains(current.SuspendedProcesses, azRebalance)
 	if (zonesChange || alreadySuspended) && !isBalancedAcrossZones(group, instances) {
-		return withSuspendedProcess(group, azRebalance)
+		return withRebalanceSuspended(group)
 	}
 	return want
 }
@@ -38,11 +38,12 @@ func suspendRebalanceIfNeeded(want, have topology.Resource, instances []topology
 func (c Change) OnlySuspendsRebalance() bool {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	return c.Has("suspendedProcesses") && slices.Equal(want.SuspendedProcesses, withSuspendedProcess(have, azRebalance).SuspendedProcesses)
+	suspended := withRebalanceSuspended(have)
+	return c.Has("suspendedProcesses") && slices.Equal(want.SuspendedProcesses, suspended.SuspendedProcesses)
 }
 
-func withSuspendedProcess(group topology.AutoScalingGroup, process string) topology.AutoScalingGroup {
-	group.SuspendedProcesses = append(slices.Clone(group.SuspendedProcesses), process)
+func withRebalanceSuspended(group topology.AutoScalingGroup) topology.AutoScalingGroup {
+	group.SuspendedProcesses = append(slices.Clone(group.SuspendedProcesses), azRebalance)
 	slices.Sort(group.SuspendedProcesses)
 	group.SuspendedProcesses = slices.Compact(group.SuspendedProcesses)
 	return group
@@ -55,11 +56,11 @@ func isBalancedAcrossZones(group topology.AutoScalingGroup, instances []topology
 	for _, zone := range group.Zones {
 		perZone[zone] = 0
 	}
-	for _, m := range topology.ActiveInstances(group.Ref(), instances) {
-		if isOutsideGroupZones(group, m) {
+	for _, instance := range topology.ActiveInstances(group.Ref(), instances) {
+		if isOutsideGroupZones(group, instance) {
 			return false
 		}
-		perZone[m.Zone]++
+		perZone[instance.Zone]++
 	}
 
 	counts := slices.Collect(maps.Values(perZone))
@@ -68,11 +69,13 @@ func isBalancedAcrossZones(group topology.AutoScalingGroup, instances []topology
 
 // isOutsideGroupZones reports whether an instance runs in a zone that its group does not use. It is always false for a
 // control-plane node, which only moves together with its etcd members.
-func isOutsideGroupZones(group topology.AutoScalingGroup, m topology.Instance) bool {
+func isOutsideGroupZones(group topology.AutoScalingGroup, instance topology.Instance) bool {
 	if group.Role == topology.ControlPlane {
 		return false
 	}
-	return len(group.Zones) > 0 && m.Zone != "" && !slices.Contains(group.Zones, m.Zone)
+
+	zonesAreKnown := len(group.Zones) > 0 && instance.Zone != ""
+	return zonesAreKnown && !slices.Contains(group.Zones, instance.Zone)
 }
 
 // planGroupDrains marks the instances of each deleted non-control-plane group as surplus (terminated without a replacement), so
@@ -91,11 +94,13 @@ func (p *Plan) planGroupDrains(instances []topology.Instance) {
 // drainFirst adds the running instances of the group that c deletes to c.Old.
 func (c *Change) drainFirst(instances []topology.Instance) {
 	var ids []string
-	for _, m := range instances {
-		if m.Owner() == c.Ref && !m.IsGone() && !m.IsInWarmPool() {
-			c.Old = append(c.Old, OldInstance{Instance: m, Reason: "in a group that the manifest no longer has", Surplus: true})
-			ids = append(ids, m.ID)
+	for _, instance := range instances {
+		if instance.Owner() != c.Ref || instance.IsGone() || instance.IsInWarmPool() {
+			continue
 		}
+
+		c.Old = append(c.Old, OldInstance{Instance: instance, Reason: "in a group that the manifest no longer has", Surplus: true})
+		ids = append(ids, instance.ID)
 	}
 
 	if len(ids) > 0 {

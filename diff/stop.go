@@ -57,16 +57,17 @@ func (p *Plan) planStop(want, have topology.Topology, instances []topology.Insta
 			Have:   strings.Join(ids, ", "),
 			Want:   "no instances",
 		})
-		p.Changes = append(slices.DeleteFunc(p.Changes, func(other Change) bool { return other.Ref == ref }), change)
+		p.setChange(change)
 	}
 }
 
 // instanceIDsToStop returns the IDs of a group's instances, including detached ones but not those in its warm pool.
 func instanceIDsToStop(group topology.Ref, instances []topology.Instance) []string {
 	var ids []string
-	for _, m := range instances {
-		if (m.Group == group || m.Detached == group) && !m.IsInWarmPool() {
-			ids = append(ids, m.ID)
+	for _, instance := range instances {
+		belongsToGroup := instance.Group == group || instance.Detached == group
+		if belongsToGroup && !instance.IsInWarmPool() {
+			ids = append(ids, instance.ID)
 		}
 	}
 	return ids

@@ -3,7 +3,6 @@ package diff
 import (
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
@@ -29,7 +28,18 @@ func storeFileChanges(want, have topology.StoreFile) []FieldChange {
 			Effect: InPlace,
 		})
 	}
-	return summarizeChanges(append(changes, fileChanges(want.With, have.With)...))
+
+	changes = append(changes, fileChanges(want.With, have.With)...)
+	return summarizeChanges(changes)
+}
+
+// etcdVersionField returns the field that tells etcd-manager to run another version of etcd, or nil if the change has none.
+func (c Change) etcdVersionField() *FieldChange {
+	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Setting == "etcdVersion" })
+	if c.Ref.Kind != topology.KindStoreFile || i < 0 {
+		return nil
+	}
+	return &c.Fields[i]
 }
 
 // IsSSHKeyFile reports whether ref is a public SSH key in the state store. One that the manifests replace is always deleted, because
@@ -41,16 +51,15 @@ func IsSSHKeyFile(ref topology.Ref) bool {
 // refuseLowerMemberCount forbids lowering the memberCount that etcd-manager reads. It modifies and returns changes.
 func refuseLowerMemberCount(changes []FieldChange) []FieldChange {
 	for i, f := range changes {
-		want, wantErr := strconv.Atoi(f.Want)
-		have, haveErr := strconv.Atoi(f.Have)
-		decreases := wantErr == nil && haveErr == nil && want < have
-		if f.Setting == "memberCount" && decreases {
+		want, have, areNumbers := f.intValues()
+		if f.Setting == "memberCount" && areNumbers && want < have {
 			changes[i].forbid(condition.Of(condition.EtcdScaleDown))
 		}
 	}
 	return changes
 }
 
+// karpenterEnabledPattern matches spec.karpenter.enabled: true in the completed cluster spec, as kops formats it.
 var karpenterEnabledPattern = regexp.MustCompile(`(?m)^  karpenter:\n(?:    .*\n)*?    enabled: true$`)
 
 // noteKarpenter adds a note if a change makes Karpenter replace its nodes, or leaves them without it.
@@ -71,7 +80,9 @@ func disablesKarpenter(want, have topology.StoreFile) bool {
 }
 
 func hasKarpenterInstances(instances []topology.Instance) bool {
-	return slices.ContainsFunc(instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.IsGone() })
+	return slices.ContainsFunc(instances, func(instance topology.Instance) bool {
+		return instance.NodePool != "" && !instance.IsGone()
+	})
 }
 
 // ReplacesKarpenterNodes reports whether the change writes a file from which Karpenter launches nodes, which makes Karpenter replace

@@ -15,7 +15,7 @@ const SurplusField = "surplus"
 
 // Surplus returns the instances that the change terminates without a replacement.
 func (c Change) Surplus() []OldInstance {
-	return slices.DeleteFunc(slices.Clone(c.Old), func(m OldInstance) bool { return !m.Surplus })
+	return slices.DeleteFunc(slices.Clone(c.Old), func(old OldInstance) bool { return !old.Surplus })
 }
 
 // planScaleDown adds the instances that exceed a group's new maxSize to c.Old as surplus, so that they are drained first.
@@ -27,9 +27,10 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Po
 	}
 
 	surplus := selectSurplusInstances(group, instances, c.Old, policy.Usefulness)
-	if staying := len(topology.ActiveInstances(c.Ref, instances)) - len(surplus); staying > group.Max {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("%s keeps %d instances with scale-in protection, although its maxSize is %d; "+
-			"remove the protection before this change to have them drained", c.Ref, staying, group.Max))
+	staying := len(topology.ActiveInstances(c.Ref, instances)) - len(surplus)
+	if staying > group.Max {
+		p.warnf("%s keeps %d instances with scale-in protection, although its maxSize is %d; "+
+			"remove the protection before this change to have them drained", c.Ref, staying, group.Max)
 	}
 	if len(surplus) == 0 {
 		return
@@ -44,8 +45,8 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Po
 	}
 
 	var ids []string
-	for _, m := range surplus {
-		ids = append(ids, m.ID)
+	for _, instance := range surplus {
+		ids = append(ids, instance.ID)
 	}
 	c.Fields = append(c.Fields, FieldChange{
 		Path:   SurplusField,
@@ -69,16 +70,16 @@ func selectSurplusInstances(
 	var surplus []OldInstance
 	for len(remaining) > group.Max {
 		perZone := map[string]int{}
-		for _, m := range remaining {
-			perZone[m.Zone]++
+		for _, instance := range remaining {
+			perZone[instance.Zone]++
 		}
 
 		next := slices.MinFunc(remaining, func(a, b topology.Instance) int {
 			return cmp.Or(
-				cmp.Compare(boolToInt(a.Protected), boolToInt(b.Protected)),
-				cmp.Compare(boolToInt(a.InService()), boolToInt(b.InService())),
+				falseFirst(a.Protected, b.Protected),
+				falseFirst(a.InService(), b.InService()),
 				cmp.Compare(usefulness[a.ID], usefulness[b.ID]),
-				cmp.Compare(boolToInt(ContainsInstance(old, b)), boolToInt(ContainsInstance(old, a))),
+				falseFirst(!ContainsInstance(old, a), !ContainsInstance(old, b)),
 				cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
 				compareByAge(a, b),
 			)
@@ -87,7 +88,7 @@ func selectSurplusInstances(
 			break // protected instances sort last, so no other is left
 		}
 
-		remaining = slices.DeleteFunc(remaining, func(m topology.Instance) bool { return m.ID == next.ID })
+		remaining = slices.DeleteFunc(remaining, func(instance topology.Instance) bool { return instance.ID == next.ID })
 		surplus = append(surplus, OldInstance{
 			Instance: next,
 			Reason:   fmt.Sprintf("exceeds maxSize %d", group.Max),
@@ -97,11 +98,15 @@ func selectSurplusInstances(
 	return surplus
 }
 
-func boolToInt(b bool) int {
-	if b {
-		return 1
+// falseFirst is a comparison function that sorts false before true.
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
 	}
-	return 0
+	return 1
 }
 
 // checkSpotShare warns of a mixed instances policy that changes how many of the running instances are on-demand. Auto Scaling then
@@ -109,20 +114,22 @@ func boolToInt(b bool) int {
 func (p *Plan) checkSpotShare(c *Change, instances []topology.Instance) {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == "mixed" })
-	if i < 0 || want.Mixed.IsZero() {
+	field := c.field("mixed")
+	if field == nil || want.Mixed.IsZero() {
 		return
 	}
-	if n := len(topology.ActiveInstances(want.Ref(), instances)); want.Mixed.OnDemandCount(n) == have.Mixed.OnDemandCount(n) {
+
+	running := len(topology.ActiveInstances(want.Ref(), instances))
+	if want.Mixed.OnDemandCount(running) == have.Mixed.OnDemandCount(running) {
 		return
 	}
 
 	if want.Role == topology.ControlPlane {
-		c.Fields[i].forbid(condition.Of(condition.SpotControlPlane))
+		field.forbid(condition.Of(condition.SpotControlPlane))
 		c.updateEffect()
 		return
 	}
 
-	c.Fields[i].Reason = condition.Of(condition.SpotShareChanged)
-	p.Warnings = append(p.Warnings, fmt.Sprintf("%s: %s; only the node termination handler drains them", c.Ref, c.Fields[i].Reason))
+	field.Reason = condition.Of(condition.SpotShareChanged)
+	p.warnf("%s: %s; only the node termination handler drains them", c.Ref, field.Reason)
 }

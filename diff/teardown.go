@@ -7,14 +7,23 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-const storeKeptReason = "the cluster's folder in the state store stays, with its keys and the backups of etcd; kops delete cluster removes it"
+const storeKeptReason = "the cluster's folder in the state store stays, with its keys and the backups of etcd; " +
+	"kops delete cluster removes it"
 
 // Teardown returns the plan that deletes a cluster with all the resources that it owns. Resources that it does not own, the state
 // store and a snapshot of each etcd volume are kept. No other plan deletes an etcd volume.
 func Teardown(have topology.Topology, instances []topology.Instance) Plan {
 	plan := Plan{Instances: instances, isTeardown: true}
 	for ref, resource := range have.All() {
-		if topology.OwnershipOf(resource) == topology.Shared || plan.keepIfInStateStore(ref) {
+		if topology.OwnershipOf(resource) == topology.Shared {
+			continue
+		}
+
+		// The state store has the keys and backups needed to use the snapshots. Its first file stands for all of them.
+		if ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret {
+			if len(plan.Kept) == 0 {
+				plan.Kept = []Kept{{Ref: ref, Reason: storeKeptReason}}
+			}
 			continue
 		}
 
@@ -22,23 +31,13 @@ func Teardown(have topology.Topology, instances []topology.Instance) Plan {
 		switch ref.Kind {
 		case topology.KindVolume:
 			change.Effect = Retire
-			change.Reason = condition.Of(condition.ClusterEnds).Suffix("; the volume is deleted last, after a final snapshot, which is kept")
+			change.Reason = change.Reason.Suffix("; the volume is deleted last, after a final snapshot, which is kept")
 		case topology.KindAutoScalingGroup:
-			change.Reason = condition.Of(condition.ClusterEnds).Suffix(" with all its instances; etcd quorum is no longer protected")
+			change.Reason = change.Reason.Suffix(" with all its instances; etcd quorum is no longer protected")
 		}
 		plan.Changes = append(plan.Changes, change)
 	}
 	return plan
-}
-
-// keepIfInStateStore reports whether ref is a file or secret in the state store, and adds the first such ref to p.Kept to stand
-// for them all. The state store is kept because it has the keys and backups needed to use the snapshots.
-func (p *Plan) keepIfInStateStore(ref topology.Ref) bool {
-	stored := ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret
-	if stored && len(p.Kept) == 0 {
-		p.Kept = append(p.Kept, Kept{ref, storeKeptReason})
-	}
-	return stored
 }
 
 // explainCancelledTeardown adds a message to the changes of etcd volumes if a volume's tag shows that Quorate had started to
@@ -47,15 +46,20 @@ func (p *Plan) explainCancelledTeardown(have topology.Topology) {
 	teardownStarted := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool {
 		return v.Tags[topology.TagRetired] != ""
 	})
+	if !teardownStarted {
+		return
+	}
 
 	for i := range p.Changes {
-		c := &p.Changes[i]
-		switch {
-		case !teardownStarted || c.Ref.Kind != topology.KindVolume || c.Reason.IsSet():
-		case c.Effect == Create:
-			c.Reason = condition.Of(condition.VolumeRecreated, "tag", topology.TagRetired)
-		case c.Effect == InPlace:
-			c.Reason = condition.Of(condition.DeletionTakenBack)
+		change := &p.Changes[i]
+		if change.Ref.Kind != topology.KindVolume || change.Reason.IsSet() {
+			continue
+		}
+
+		if change.Effect == Create {
+			change.Reason = condition.Of(condition.VolumeRecreated, "tag", topology.TagRetired)
+		} else if change.Effect == InPlace {
+			change.Reason = condition.Of(condition.DeletionTakenBack)
 		}
 	}
 }

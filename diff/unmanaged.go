@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -63,7 +62,8 @@ func isExclusive(want topology.Resource, i Item) bool {
 }
 
 // instanceRoles returns the names of the IAM roles that kops creates for the cluster's instances.
-func instanceRoles(cluster string) (names []string) {
+func instanceRoles(cluster string) []string {
+	var names []string
 	for _, prefix := range []string{"masters", "nodes", "bastions", "apiservers"} {
 		names = append(names, topology.IAMName(prefix+"."+cluster))
 	}
@@ -72,20 +72,20 @@ func instanceRoles(cluster string) (names []string) {
 
 // entryKeys returns the key of each entry in a list, a tag set or a policy document. Any other value counts as one entry with
 // an empty key, unless it is zero.
-func entryKeys(field reflect.Value) (keys []string) {
+func entryKeys(field reflect.Value) []string {
 	if _, statements := parsePolicy(field); statements != nil {
 		field = reflect.ValueOf(statements)
 	}
-
-	tags, isTags := reflect.TypeAssert[topology.Tags](field)
-	switch {
-	case isTags:
+	if tags, isTags := reflect.TypeAssert[topology.Tags](field); isTags {
 		return slices.Sorted(maps.Keys(tags))
-	case field.Kind() == reflect.Slice:
+	}
+
+	var keys []string
+	if field.Kind() == reflect.Slice {
 		for _, entry := range field.Seq2() {
 			keys = append(keys, entryKey(entry))
 		}
-	case !field.IsZero():
+	} else if !field.IsZero() {
 		keys = []string{""}
 	}
 	return keys
@@ -107,7 +107,13 @@ func entryKey(entry reflect.Value) string {
 
 // parsePolicy decodes a field that holds a JSON policy document. It returns nil for any other field.
 func parsePolicy(field reflect.Value) (document map[string]any, statements []any) {
-	if field.Kind() != reflect.String || json.Unmarshal([]byte(field.String()), &document) != nil || document == nil {
+	if field.Kind() != reflect.String {
+		return nil, nil
+	}
+	if err := json.Unmarshal([]byte(field.String()), &document); err != nil {
+		return nil, nil
+	}
+	if document == nil {
 		return nil, nil
 	}
 	return document, asList(document["Statement"])
@@ -117,8 +123,9 @@ func parsePolicy(field reflect.Value) (document map[string]any, statements []any
 func itemsOf(r topology.Resource) []Item {
 	items := []Item{{Ref: r.Ref()}}
 	for _, field := range additiveFields[r.Ref().Kind] {
-		for _, key := range entryKeys(reflect.ValueOf(fieldValue(r, field))) {
-			items = append(items, Item{r.Ref(), field, key})
+		entries := reflect.ValueOf(fieldValue(r, field))
+		for _, key := range entryKeys(entries) {
+			items = append(items, Item{Ref: r.Ref(), Field: field, Key: key})
 		}
 	}
 	return items
@@ -132,8 +139,11 @@ type Inventory []string
 func (inv Inventory) With(want topology.Topology, overrides topology.LifecycleOverrides) Inventory {
 	next := slices.Clone(inv)
 	for _, r := range want.All() {
+		if topology.OwnershipOf(r) != topology.Owned {
+			continue
+		}
 		for _, item := range itemsOf(r) {
-			if topology.OwnershipOf(r) == topology.Owned && overrides.Of(item.Ref, item.Field).Lifecycle.Manages() {
+			if overrides.Of(item.Ref, item.Field).Lifecycle.Manages() {
 				next = append(next, item.String())
 			}
 		}
@@ -176,33 +186,44 @@ func (u Unmanaged) IsDrift() bool {
 func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []string) []Unmanaged {
 	var found []Unmanaged
 	for ref, actual := range have.All() {
-		desired, wanted := want.Get(ref)
-		var candidates []Item
-		if wanted && topology.OwnershipOf(desired) == topology.Owned {
-			desiredItems := itemsOf(desired)
-			candidates = slices.DeleteFunc(itemsOf(actual), func(item Item) bool {
-				return slices.Contains(desiredItems, item) || isExclusive(desired, item)
-			})
-		} else if !wanted && topology.OwnershipOf(actual) == topology.Owned &&
-			cmp.Or(kindRules[ref.Kind].keepReason, recordKeepReason(actual)) == "" {
-			candidates = []Item{{Ref: ref}}
-		}
-
-		for _, item := range candidates {
+		for _, item := range listUndesiredItems(want, actual) {
 			if inventory.contains(item.String()) || IsSSHKeyFile(ref) {
 				continue
 			}
 
 			unmanaged := Unmanaged{Item: item, Exposes: describeExposure(actual, want)}
-			unmanaged.Remove = slices.ContainsFunc(remove, func(pattern string) bool {
-				return (pattern == "exposed" && unmanaged.Exposes != "") || topology.MatchName(pattern, item.String())
-			})
+			unmanaged.Remove = slices.ContainsFunc(remove, unmanaged.matches)
 			found = append(found, unmanaged)
 		}
 	}
 
 	removeWithGroups(found, have)
 	return found
+}
+
+// listUndesiredItems returns the items of an owned resource that the manifests do not have, and that kops would not remove.
+func listUndesiredItems(want topology.Topology, actual topology.Resource) []Item {
+	desired, wanted := want.Get(actual.Ref())
+	if !wanted {
+		if topology.OwnershipOf(actual) != topology.Owned || alwaysKeptReason(actual) != "" {
+			return nil
+		}
+		return []Item{{Ref: actual.Ref()}}
+	}
+
+	if topology.OwnershipOf(desired) != topology.Owned {
+		return nil
+	}
+	extra := subtract(itemsOf(actual), itemsOf(desired))
+	return slices.DeleteFunc(extra, func(item Item) bool { return isExclusive(desired, item) })
+}
+
+// matches reports whether an entry of quorate.dev/remove-unmanaged selects the item.
+func (u Unmanaged) matches(entry string) bool {
+	if entry == "exposed" && u.Exposes != "" {
+		return true
+	}
+	return topology.MatchName(entry, u.String())
 }
 
 // removeWithGroups sets Remove on the launch template and the stored InstanceGroup manifest of each unmanaged group that is
@@ -227,7 +248,10 @@ func removeWithGroups(found []Unmanaged, have topology.Topology) {
 // classifyItem reports whether an item is unmanaged, and whether it is an unmanaged item that must be kept.
 func (p Policy) classifyItem(i Item) (unmanaged, keep bool) {
 	at := slices.IndexFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Item == i })
-	return at >= 0, at >= 0 && !p.Unmanaged[at].Remove
+	if at < 0 {
+		return false, false
+	}
+	return true, !p.Unmanaged[at].Remove
 }
 
 // keepUnmanagedEntries returns want plus the unmanaged entries of have that must be kept, so that an update does not remove
@@ -239,38 +263,52 @@ func (p Policy) keepUnmanagedEntries(want, have topology.Resource) topology.Reso
 	}
 
 	return rewriteFields(want, func(name string, field reflect.Value) {
-		if slices.Contains(additiveFields[ref.Kind], name) {
-			field.Set(mergeEntries(field, reflect.ValueOf(fieldValue(have, name)), func(key string) bool {
-				_, keep := p.classifyItem(Item{ref, name, key})
-				return keep
-			}))
+		if !slices.Contains(additiveFields[ref.Kind], name) {
+			return
 		}
+
+		mustKeep := func(key string) bool {
+			_, keep := p.classifyItem(Item{Ref: ref, Field: name, Key: key})
+			return keep
+		}
+		actual := reflect.ValueOf(fieldValue(have, name))
+		field.Set(mergeEntries(field, actual, mustKeep))
 	})
 }
 
-// mergeEntries returns want plus the entries of have for which keep returns true. A merged list follows the order of have, so
-// that the two compare equal if nothing else differs.
+// mergeEntries returns want plus the entries of have for which keep returns true. Both are a tag set, a policy document, a list
+// or a single value.
 func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.Value {
-	haveKeys := entryKeys(have)
-	document, statements := parsePolicy(have)
-	tags, isTags := reflect.TypeAssert[topology.Tags](have)
-	switch {
-	case !slices.ContainsFunc(haveKeys, keep):
+	if !slices.ContainsFunc(entryKeys(have), keep) {
 		return want
-	case isTags:
-		tags = maps.Clone(tags)
-		maps.DeleteFunc(tags, func(key, _ string) bool { return !keep(key) })
-		return reflect.ValueOf(tags.With(want.Interface().(topology.Tags)))
-	case document != nil:
-		_, wanted := parsePolicy(want)
-		document["Statement"] = mergeEntries(reflect.ValueOf(wanted), reflect.ValueOf(statements), keep).Interface()
-		return reflect.ValueOf(formatValue(document))
-	case have.Kind() != reflect.Slice:
-		return have
 	}
 
-	merged := reflect.Zero(want.Type())
+	if tags, isTags := reflect.TypeAssert[topology.Tags](have); isTags {
+		kept := maps.Clone(tags)
+		maps.DeleteFunc(kept, func(key, _ string) bool { return !keep(key) })
+		return reflect.ValueOf(kept.With(want.Interface().(topology.Tags)))
+	}
+
+	if document, haveStatements := parsePolicy(have); document != nil {
+		_, wantStatements := parsePolicy(want)
+		merged := mergeLists(reflect.ValueOf(wantStatements), reflect.ValueOf(haveStatements), keep)
+		document["Statement"] = merged.Interface()
+		return reflect.ValueOf(formatValue(document))
+	}
+
+	if have.Kind() == reflect.Slice {
+		return mergeLists(want, have, keep)
+	}
+	return have
+}
+
+// mergeLists is [mergeEntries] for lists. The result follows the order of have, so that the two compare equal if nothing else
+// differs.
+func mergeLists(want, have reflect.Value, keep func(key string) bool) reflect.Value {
 	wantKeys := entryKeys(want)
+	haveKeys := entryKeys(have)
+
+	merged := reflect.Zero(want.Type())
 	for i, key := range haveKeys {
 		if at := slices.Index(wantKeys, key); at >= 0 {
 			merged = reflect.Append(merged, want.Index(at))
@@ -287,11 +325,12 @@ func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.
 }
 
 // unmanagedResources returns the unmanaged items that are whole resources and must be kept.
-func (p Policy) unmanagedResources(have topology.Topology) (resources []topology.Resource) {
-	for _, u := range p.Unmanaged {
-		r, _ := have.Get(u.Ref)
-		if u.Field == "" && !u.Remove {
-			resources = append(resources, r)
+func (p Policy) unmanagedResources(have topology.Topology) []topology.Resource {
+	var resources []topology.Resource
+	for _, unmanaged := range p.Unmanaged {
+		if unmanaged.Field == "" && !unmanaged.Remove {
+			resource, _ := have.Get(unmanaged.Ref)
+			resources = append(resources, resource)
 		}
 	}
 	return resources

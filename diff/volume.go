@@ -7,7 +7,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-const volumeKeptReason = "Quorate keeps etcd volumes, so that a member that is added again finds its data; to remove it, delete the volume by hand in EC2 once it is detached and its member has left etcd"
+const volumeKeptReason = "Quorate keeps etcd volumes, so that a member that is added again finds its data; " +
+	"to remove it, delete the volume by hand in EC2 once it is detached and its member has left etcd"
 
 // Changes that AWS cannot apply to a volume are forbidden here. planMemberReplacements later allows them if the etcd member can
 // get a new, empty volume instead. Tags must match exactly, as in kops: an extra k8s.io/etcd tag would make etcd-manager treat
@@ -24,6 +25,7 @@ var volumeFields = []fieldComparator{
 	exactTags,
 }
 
+// classifyVolumeSize allows a volume to grow. AWS cannot shrink one.
 func classifyVolumeSize(want, have int) (Effect, condition.Condition) {
 	if want > have {
 		return InPlace, condition.Condition{}

@@ -175,7 +175,7 @@ func serviceMutants() []mutant {
 		}},
 		// A plan that cannot finish is not started.
 		{"a member keeps its name", scene("a member is to have another name"), []edit{
-			{"diff/membership.go", "case slices.Contains(want, member):", "case slices.Contains(want, member), MISSING:"},
+			{"diff/membership.go", "if len(removed) == 0 {", "if len(removed) == 0 || MISSING {"},
 			{"diff/between.go", "change.refuseRename(want, have)", "if !MISSING {\n\t\t\tchange.refuseRename(want, have)\n\t\t}"},
 		}},
 		// Credentials are sent only to the host they belong to.
