@@ -13,23 +13,29 @@ import (
 // writeConfirmations writes, for each action that needs the user's consent in the annotation quorate.dev/confirm, that it is
 // confirmed, or else the annotation to paste.
 func writeConfirmations(b *strings.Builder, requests []confirm.Request) {
-	for _, r := range requests {
-		if r.Confirmed {
-			fmt.Fprintf(b, "Confirmed by %s: %s.\n", r.ID, r.Effect)
+	for _, request := range requests {
+		if request.Confirmed {
+			fmt.Fprintf(b, "Confirmed by %s: %s.\n", request.ID, request.Effect)
 		} else {
-			fmt.Fprintf(b, "To %s, commit this under metadata.annotations of the Cluster:\n    %s\n", r.Effect, r.Line())
+			fmt.Fprintf(b, "To %s, commit this under metadata.annotations of the Cluster:\n    %s\n", request.Effect, request.Line())
 		}
 	}
 }
 
 // listOpenRequests returns one sentence for each unconfirmed request, which says how to confirm it.
-func (p Plan) listOpenRequests() (sentences []string) {
-	for _, r := range p.Confirmations {
-		if !r.Confirmed {
-			sentences = append(sentences, "To "+r.Effect+", annotate the Cluster with "+r.Line())
+func (p Plan) listOpenRequests() []string {
+	var sentences []string
+	for _, request := range p.Confirmations {
+		if !request.Confirmed {
+			sentences = append(sentences, "To "+request.Effect+", annotate the Cluster with "+request.Line())
 		}
 	}
 	return sentences
+}
+
+// hasRequestFor reports whether the plan asks the user to confirm the action.
+func (p Plan) hasRequestFor(action confirm.Action) bool {
+	return slices.ContainsFunc(p.Confirmations, func(request confirm.Request) bool { return request.Action == action })
 }
 
 const (
@@ -41,33 +47,38 @@ const (
 
 // lacksDriftID reports whether there is drift, but no ID that the user could put in quorate.dev/confirm to have it corrected.
 func (p Plan) lacksDriftID() bool {
-	return len(p.Drift) > 0 &&
-		!slices.ContainsFunc(p.Confirmations, func(r confirm.Request) bool { return r.Action == confirm.CorrectDrift })
+	return len(p.Drift) > 0 && !p.hasRequestFor(confirm.CorrectDrift)
 }
 
 // listDrift returns one sentence for each drifted field, and for each missing or extra resource.
-func (p Plan) listDrift() (sentences []string) {
-	for _, c := range p.Drift {
-		switch c.Effect {
+func (p Plan) listDrift() []string {
+	var sentences []string
+	for _, change := range p.Drift {
+		switch change.Effect {
 		case diff.Create:
-			sentences = append(sentences, c.Ref.String()+" is missing")
+			sentences = append(sentences, change.Ref.String()+" is missing")
 		case diff.Delete:
-			sentences = append(sentences, c.Ref.String()+" is not in the manifests")
+			sentences = append(sentences, change.Ref.String()+" is not in the manifests")
 		default:
-			for _, f := range c.Fields {
-				have, want := truncateValues(f.Have, f.Want)
-				sentences = append(sentences,
-					fmt.Sprintf("%s %s: is %s, and the manifests say %s", c.Ref, printable.Line(f.Path), have, want))
+			for _, field := range change.Fields {
+				sentences = append(sentences, change.Ref.String()+" "+describeDriftedField(field))
 			}
 		}
 	}
 	return sentences
 }
 
+func describeDriftedField(field diff.FieldChange) string {
+	have, want := truncateValues(field.Have, field.Want)
+	return fmt.Sprintf("%s: is %s, and the manifests say %s", printable.Line(field.Path), have, want)
+}
+
 func writeDrift(b *strings.Builder, p Plan) {
-	if len(p.Drift) > 0 {
-		b.WriteString("  " + driftHeading + ":\n")
+	if len(p.Drift) == 0 {
+		return
 	}
+
+	b.WriteString("  " + driftHeading + ":\n")
 	for _, sentence := range p.listDrift() {
 		b.WriteString("      " + sentence + "\n")
 	}

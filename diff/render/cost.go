@@ -22,7 +22,7 @@ func (p Plan) CostChange() string {
 	return fmt.Sprintf("%s%s%.2f", sign, currencySymbols[p.Cost.Currency], math.Abs(p.Cost.Monthly))
 }
 
-// costLine says that it covers only instances, because the plan may also add volumes or gateways.
+// costLine returns the text of the Cost row. It says that it covers only instances, because the plan may also add volumes or gateways.
 func (p Plan) costLine() string {
 	switch {
 	case !p.Cost.Known:
@@ -33,6 +33,7 @@ func (p Plan) costLine() string {
 	return p.CostChange() + " a month for instances."
 }
 
+// trafficLine returns the text of the Traffic row, or "" if the plan adds no zone.
 func (p Plan) trafficLine() string {
 	traffic := p.Cost.Traffic
 	if traffic.Zones == 0 {

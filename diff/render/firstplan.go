@@ -3,7 +3,6 @@ package render
 import (
 	"slices"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -20,32 +19,36 @@ type FirstPlan struct {
 
 // describeCause returns the line that explains why a resource differs. It returns "" if f is nil or has no cause for ref.
 func (f *FirstPlan) describeCause(ref topology.Ref) string {
-	switch {
-	case f == nil || f.Causes[ref] == "":
+	if f == nil || f.Causes[ref] == "" {
 		return ""
-	case slices.Contains(f.Disruptive, ref):
+	}
+	if slices.Contains(f.Disruptive, ref) {
 		return "disruptive; cause: " + f.Causes[ref]
 	}
 	return "cause: " + f.Causes[ref]
 }
 
+const terraformAdvice = "This cluster seems to be made with kops update cluster --target terraform. " +
+	"Once Quorate manages it, do not run terraform apply or destroy on it: see docs/how-to/adopt-from-terraform.md."
+
 // firstPlanText returns the advice that is printed below the plan of an existing cluster that Quorate has never applied. It
 // returns nil for other plans.
-func (p Plan) firstPlanText() (sentences []string) {
+func (p Plan) firstPlanText() []string {
 	first := p.FirstPlan
 	if first == nil {
 		return nil
 	}
 
+	var sentences []string
 	if first.Terraform {
-		sentences = append(sentences, "This cluster seems to be made with kops update cluster --target terraform. Once Quorate manages it, do not run terraform apply or destroy on it: see docs/how-to/adopt-from-terraform.md.")
+		sentences = append(sentences, terraformAdvice)
+	}
+	if len(p.Lines) == 0 || p.isRefused() {
+		return sentences
 	}
 
 	const intro = "Quorate has never applied this cluster, and this first plan "
-	switch {
-	case len(p.Lines) == 0 || p.countByEffect()[diff.Forbid] > 0:
-		return sentences
-	case len(first.Disruptive) == 0:
+	if len(first.Disruptive) == 0 {
 		return append(sentences, intro+"only adds, so it needs no confirmation.")
 	}
 	return append(sentences, intro+"removes, replaces or overwrites something in "+printable.Count(len(first.Disruptive), "change")+

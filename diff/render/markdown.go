@@ -14,32 +14,32 @@ import (
 // Markdown writes plans for a pull request. It writes one overview table for each set of clusters whose change has the same
 // one-line description, followed by the collapsed details of each plan.
 func Markdown(w io.Writer, plans ...Plan) error {
-	var headlines, parts []string
-	clusters := map[string][]string{}
-	summaries := map[string][]Summary{}
+	var byHeadline orderedGroups[string, Plan]
 	for _, plan := range plans {
-		summary := Summarize(plan)
-		if clusters[summary.Headline] == nil {
-			headlines = append(headlines, summary.Headline)
+		byHeadline.add(plan.Headline(), plan)
+	}
+
+	var tables []string
+	for _, group := range byHeadline.all() {
+		var clusters []string
+		var summaries []Summary
+		for _, plan := range group {
+			clusters = append(clusters, plan.Cluster)
+			summaries = append(summaries, Summarize(plan))
 		}
-		clusters[summary.Headline] = append(clusters[summary.Headline], plan.Cluster)
-		summaries[summary.Headline] = append(summaries[summary.Headline], summary)
+		tables = append(tables, Merge(clusters, summaries).Markdown(strings.Join(clusters, ", ")))
 	}
 
-	for _, headline := range headlines {
-		parts = append(parts, Merge(clusters[headline], summaries[headline]).Markdown(strings.Join(clusters[headline], ", ")))
-	}
-	parts = []string{strings.Join(parts, "\n")}
-
+	text := strings.Join(tables, "\n")
 	for _, plan := range plans {
 		if len(plans) == 1 {
-			parts = append(parts, Details(plan))
+			text += Details(plan)
 		} else {
-			parts = append(parts, FoldDetails(plan.Cluster, Details(plan)))
+			text += FoldDetails(plan.Cluster, Details(plan))
 		}
 	}
 
-	_, err := io.WriteString(w, strings.Join(parts, ""))
+	_, err := io.WriteString(w, text)
 	return err
 }
 
@@ -103,27 +103,32 @@ func securityDiff(findings []diff.SecurityFinding) string {
 	return b.String()
 }
 
-// writeDiff writes the old value of a field as "-" lines and the new value as "+" lines. An empty value is skipped.
+// writeDiff writes the old value of a field as "-" lines and the new value as "+" lines.
 func writeDiff(b *strings.Builder, path, have, want string) {
-	for _, side := range [][2]string{{"-", have}, {"+", want}} {
-		sign := side[0]
-		value := strings.TrimRight(side[1], "\n")
-		if value == "" {
-			continue
-		}
+	writeDiffSide(b, "-", path, have)
+	writeDiffSide(b, "+", path, want)
+}
 
-		if !strings.Contains(value, "\n") {
-			fmt.Fprintf(b, "%s %s: %s\n", sign, printable.Line(path), printable.StripUnprintable(value))
-			continue
-		}
+// writeDiffSide writes a value as YAML, with the sign before each line. It writes nothing for an empty value.
+func writeDiffSide(b *strings.Builder, sign, path, value string) {
+	value = strings.TrimRight(value, "\n")
+	if value == "" {
+		return
+	}
 
-		fmt.Fprintf(b, "%s %s: |\n", sign, printable.Line(path))
-		for line := range strings.SplitSeq(value, "\n") {
-			fmt.Fprintf(b, "%s   %s\n", sign, printable.StripUnprintable(strings.ReplaceAll(line, "\t", "  ")))
-		}
+	if !strings.Contains(value, "\n") {
+		fmt.Fprintf(b, "%s %s: %s\n", sign, printable.Line(path), printable.StripUnprintable(value))
+		return
+	}
+
+	fmt.Fprintf(b, "%s %s: |\n", sign, printable.Line(path))
+	for line := range strings.SplitSeq(value, "\n") {
+		line = strings.ReplaceAll(line, "\t", "  ")
+		fmt.Fprintf(b, "%s   %s\n", sign, printable.StripUnprintable(line))
 	}
 }
 
+// markdownChanges formats the changes as a numbered list, each with its details in a nested list.
 func markdownChanges(p Plan) string {
 	if len(p.Lines) == 0 {
 		return ""
@@ -131,7 +136,8 @@ func markdownChanges(p Plan) string {
 
 	b := &strings.Builder{}
 	for i, line := range p.Lines {
-		fmt.Fprintf(b, "%d. %s `%s`\n", i+1, line.Change.Effect, EscapeCode(line.Change.Ref.String()))
+		marker := fmt.Sprintf("%d. ", i+1)
+		fmt.Fprintf(b, "%s%s %s\n", marker, line.Change.Effect, codeSpan(line.Change.Ref.String()))
 
 		details := fieldLines(line.Change.Fields)
 		if line.Change.Reason.IsSet() && line.Change.Effect != diff.Delete {
@@ -143,9 +149,10 @@ func markdownChanges(p Plan) string {
 		if line.Irreversible {
 			details = append(details, "**Cannot be undone:** "+irreversibleNote)
 		}
+
+		indent := strings.Repeat(" ", len(marker)) // a nested list must be indented by the width of its parent's marker
 		for _, detail := range details {
-			// A nested list must be indented by the width of "N. ".
-			fmt.Fprintf(b, "%*s- %s\n", len(fmt.Sprint(i+1))+2, "", detail)
+			fmt.Fprintf(b, "%s- %s\n", indent, detail)
 		}
 	}
 
@@ -158,23 +165,30 @@ func markdownChanges(p Plan) string {
 // internalField matches the fields that Markdown output omits: hashes, and fields that the rollout order already shows.
 var internalField = regexp.MustCompile(`^(template|etcdSetup|follows|` + diff.InstancesField + `)$|[hH]ash$`)
 
-func fieldLines(fields []diff.FieldChange) (lines []string) {
-	for _, f := range fields {
-		have, want := truncateValues(f.Have, f.Want)
-		switch {
-		case internalField.MatchString(f.Path):
-		case f.Have == "" && f.Want == "": // "and 3 more"
-			lines = append(lines, EscapeProse(f.Path))
-		case strings.HasPrefix(f.Have, diff.OpaqueUserData):
-			lines = append(lines, "`userData` changes")
-		default:
-			lines = append(lines, fmt.Sprintf("`%s`: `%s` → `%s`", EscapeCode(f.Path), EscapeCode(have), EscapeCode(want)))
+// fieldLines returns a line of Markdown for each field that a reviewer needs to see, and for each loss of access.
+func fieldLines(fields []diff.FieldChange) []string {
+	var lines []string
+	for _, field := range fields {
+		if !internalField.MatchString(field.Path) {
+			lines = append(lines, markdownField(field))
 		}
-		if f.CutsAccess() {
-			lines = append(lines, "**Destructive:** "+EscapeProse(f.Reason.String()))
+		if field.CutsAccess() {
+			lines = append(lines, "**Destructive:** "+EscapeProse(field.Reason.String()))
 		}
 	}
 	return lines
+}
+
+func markdownField(field diff.FieldChange) string {
+	if field.Have == "" && field.Want == "" { // "and 3 more"
+		return EscapeProse(field.Path)
+	}
+	if strings.HasPrefix(field.Have, diff.OpaqueUserData) {
+		return "`userData` changes"
+	}
+
+	have, want := truncateValues(field.Have, field.Want)
+	return fmt.Sprintf("%s: %s → %s", codeSpan(field.Path), codeSpan(have), codeSpan(want))
 }
 
 // markdownNotes returns a bullet list of everything in the plan that is not a change, including the warnings and the reasons to
@@ -183,12 +197,12 @@ func markdownNotes(p Plan) string {
 	notes := p.firstPlanText()
 	for _, request := range p.Confirmations {
 		if !request.Confirmed {
-			notes = append(notes,
-				"To "+EscapeProse(request.Effect)+", commit this under metadata.annotations of the Cluster: `"+EscapeCode(request.Line())+"`")
+			instruction := "To " + EscapeProse(request.Effect) + ", commit this under metadata.annotations of the Cluster: "
+			notes = append(notes, instruction+codeSpan(request.Line()))
 		}
 	}
 	for _, sentence := range p.listDrift() {
-		notes = append(notes, driftHeading+": `"+EscapeCode(sentence)+"`")
+		notes = append(notes, driftHeading+": "+codeSpan(sentence))
 	}
 
 	if all := append(p.listBlockers(), p.allWarnings()...); len(all) > maxRowLines {
@@ -200,23 +214,19 @@ func markdownNotes(p Plan) string {
 	}
 
 	for _, kept := range p.Kept {
-		notes = append(notes, fmt.Sprintf("`%s` stays: %s", EscapeCode(kept.Ref.String()), EscapeProse(kept.Reason)))
+		notes = append(notes, codeSpan(kept.Ref.String())+" stays: "+EscapeProse(kept.Reason))
 	}
 	for _, unmanaged := range p.Unmanaged {
-		notes = append(notes, fmt.Sprintf("Unmanaged (not in the manifests, and kept): `%s`", EscapeCode(unmanaged.String())))
+		notes = append(notes, "Unmanaged (not in the manifests, and kept): "+codeSpan(unmanaged.String()))
 	}
 
 	// Resources with the same note share one bullet.
-	var texts []string
-	refs := map[string][]string{}
+	var refsByNote orderedGroups[string, string]
 	for _, note := range p.Notes {
-		if refs[note.Text] == nil {
-			texts = append(texts, note.Text)
-		}
-		refs[note.Text] = append(refs[note.Text], "`"+EscapeCode(note.Ref.String())+"`")
+		refsByNote.add(note.Text, codeSpan(note.Ref.String()))
 	}
-	for _, text := range texts {
-		notes = append(notes, printable.JoinFirst(refs[text], maxRowLines, ", ")+": "+EscapeProse(text))
+	for text, refs := range refsByNote.all() {
+		notes = append(notes, printable.JoinFirst(refs, maxRowLines, ", ")+": "+EscapeProse(text))
 	}
 
 	for _, leftover := range p.leftoversWithAge() {
@@ -258,3 +268,5 @@ var codeEscapes = strings.NewReplacer(`\|`, `\ \|`, "|", `\|`, "\n", " ", "\r", 
 
 // EscapeCode escapes text for use inside a Markdown code span, including one in a table cell.
 func EscapeCode(text string) string { return codeEscapes.Replace(printable.StripUnprintable(text)) }
+
+func codeSpan(text string) string { return "`" + EscapeCode(text) + "`" }

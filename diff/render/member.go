@@ -13,22 +13,26 @@ func replacesMember(c diff.Change) bool { return c.Member != nil }
 
 // memberPhrases returns phrases for the plan's one-line description. They name the control-plane nodes that move to another zone,
 // and count the etcd volumes that are replaced within their zone.
-func (p Plan) memberPhrases() (phrases []string) {
-	inPlace := 0
+func (p Plan) memberPhrases() []string {
+	var phrases []string
+	withinZone := 0
 	for _, line := range p.Lines {
-		switch member := line.Change.Member; {
-		case member == nil:
-		case line.Change.Has("zone"):
+		member := line.Change.Member
+		if member == nil {
+			continue
+		}
+
+		if line.Change.Has("zone") {
 			phrases = append(phrases, fmt.Sprintf("move the control-plane node in %s to %s", member.From.Zones[0], member.To.Zones[0]))
-		default:
-			inPlace++
+		} else {
+			withinZone++
 		}
 	}
 
-	if inPlace > 0 {
-		phrases = append(phrases, "replace "+printable.Count(inPlace, "etcd volume"))
+	if withinZone > 0 {
+		phrases = append(phrases, "replace "+printable.Count(withinZone, "etcd volume"))
 	}
-	return slices.Compact(phrases)
+	return slices.Compact(phrases) // the volumes of one node move together
 }
 
 // countMemberNodes counts the control-plane nodes whose etcd members get new, empty volumes.
@@ -51,7 +55,9 @@ func (p Plan) memberAvailability() string {
 			members = len(old.Members)
 		}
 	}
-	return fmt.Sprintf("etcd runs on %d of %d members until a new one has copied the data.", members-1, members) + p.apiDowntimeNote()
+
+	text := fmt.Sprintf("etcd runs on %d of %d members until a new one has copied the data.", members-1, members)
+	return text + p.apiDowntimeNote()
 }
 
 // canReplaceMember reports whether c changes a volume of an etcd cluster that is large enough to have a member replaced.

@@ -1,8 +1,6 @@
 package render
 
-import (
-	"time"
-)
+import "time"
 
 // Page is the full plan of one cluster for a pull request, for when it does not fit in the comment. It holds nothing more
 // sensitive than the comment does.

@@ -1,9 +1,7 @@
 package render
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -18,8 +16,9 @@ import (
 
 // Plan holds everything that is displayed about the plan of one cluster.
 type Plan struct {
-	Cluster, Region string
-	Lines           []Line
+	Cluster string
+	Region  string
+	Lines   []Line
 	// Risk says how disruptive the riskiest change is, such as "rolling" or "destructive".
 	Risk diff.Risk
 	// DeletesCluster is set if the plan deletes the whole cluster.
@@ -61,14 +60,22 @@ type Plan struct {
 
 // allWarnings returns a warning for each security group rule that was added outside Quorate and exposes a service such as SSH,
 // followed by p.Warnings.
-func (p Plan) allWarnings() (warnings []string) {
-	for _, u := range p.Unmanaged {
-		if u.Exposes != "" {
-			warnings = append(warnings, fmt.Sprintf("the unmanaged %s exposes %s. Revoke it, set quorate.dev/remove-unmanaged: exposed, "+
-				"or accept it with SecurityGroupRule/%s=Ignore in quorate.dev/lifecycle-overrides", u.Ref, u.Exposes, u.Ref.Name))
+func (p Plan) allWarnings() []string {
+	const exposure = "the unmanaged %s exposes %s. Revoke it, set quorate.dev/remove-unmanaged: exposed, " +
+		"or accept it with SecurityGroupRule/%s=Ignore in quorate.dev/lifecycle-overrides"
+
+	var warnings []string
+	for _, unmanaged := range p.Unmanaged {
+		if unmanaged.Exposes != "" {
+			warnings = append(warnings, fmt.Sprintf(exposure, unmanaged.Ref, unmanaged.Exposes, unmanaged.Ref.Name))
 		}
 	}
 	return append(warnings, p.Warnings...)
+}
+
+// isRefused reports whether any change is forbidden. No part of such a plan is applied.
+func (p Plan) isRefused() bool {
+	return p.anyChange(func(c diff.Change) bool { return c.Effect == diff.Forbid })
 }
 
 // A Leftover is an AWS resource that has the cluster's tags but that no plan changes. It is only reported.
@@ -143,23 +150,23 @@ func (l Line) reason() string {
 }
 
 // formatInstance returns "ID (ZONE, ROLE)".
-func formatInstance(m topology.Instance) string {
-	text := m.ID + " (" + m.Zone
-	if m.Role != "" {
-		text += ", " + string(m.Role)
+func formatInstance(instance topology.Instance) string {
+	if instance.Role == "" {
+		return fmt.Sprintf("%s (%s)", instance.ID, instance.Zone)
 	}
-	return text + ")"
+	return fmt.Sprintf("%s (%s, %s)", instance.ID, instance.Zone, instance.Role)
 }
 
 // Summary counts the changes by effect, such as "12 create, 3 roll".
 func (p Plan) Summary() string {
 	counts := p.countByEffect()
 	var parts []string
-	for e := diff.Create; e <= diff.Forbid; e++ {
-		if n := counts[e]; n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, e))
+	for effect := diff.Create; effect <= diff.Forbid; effect++ {
+		if n := counts[effect]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, effect))
 		}
 	}
+
 	if len(parts) == 0 {
 		return "no changes"
 	}
@@ -172,106 +179,4 @@ func (p Plan) countByEffect() map[diff.Effect]int {
 		counts[l.Change.Effect]++
 	}
 	return counts
-}
-
-type jsonChange struct {
-	Ref    topology.Ref       `json:"ref"`
-	Effect diff.Effect        `json:"effect"`
-	Zone   string             `json:"zone,omitempty"`
-	Fields []diff.FieldChange `json:"fields"`
-	After  []topology.Ref     `json:"after"`
-	Reason string             `json:"reason"`
-	// Code is the condition code of the reason, if it has one.
-	Code         condition.Code `json:"code,omitempty"`
-	Irreversible bool           `json:"irreversible,omitempty"`
-	// Cause is why the resource differs. It is only set for an existing cluster that Quorate has never applied.
-	Cause string `json:"cause,omitempty"`
-}
-
-type jsonPlan struct {
-	Cluster   string           `json:"cluster"`
-	Region    string           `json:"region"`
-	Overview  Summary          `json:"overview"`
-	Changes   []jsonChange     `json:"changes"`
-	Rollout   *Rollout         `json:"rollout,omitempty"`
-	Instances []string         `json:"instances,omitempty"`
-	Kept      []diff.Kept      `json:"kept,omitempty"`
-	Unmanaged []diff.Unmanaged `json:"unmanaged,omitempty"`
-	Notes     []diff.Note      `json:"notes,omitempty"`
-	Leftover  []Leftover       `json:"leftovers,omitempty"`
-	Warnings  []string         `json:"warnings,omitempty"`
-	Summary   map[string]int   `json:"summary"`
-	FirstPlan *FirstPlan       `json:"firstPlan,omitempty"`
-
-	Security      []diff.SecurityFinding `json:"security,omitempty"`
-	Drift         []jsonDrift            `json:"drift,omitempty"`
-	Confirmations []confirm.Request      `json:"confirmations,omitempty"`
-}
-
-// jsonDrift is a drifted resource. Effect is the effect that correcting it would have.
-type jsonDrift struct {
-	Ref    topology.Ref       `json:"ref"`
-	Effect diff.Effect        `json:"effect"`
-	Fields []diff.FieldChange `json:"fields"`
-}
-
-// JSON writes the plan as one indented JSON object. Lists are never null.
-func JSON(w io.Writer, p Plan) error {
-	out := jsonPlan{
-		Cluster:       p.Cluster,
-		Region:        p.Region,
-		Overview:      Summarize(p),
-		Changes:       []jsonChange{},
-		Kept:          p.Kept,
-		Notes:         p.Notes,
-		Leftover:      p.leftoversWithAge(),
-		Warnings:      p.allWarnings(),
-		Unmanaged:     p.Unmanaged,
-		Summary:       map[string]int{},
-		FirstPlan:     p.FirstPlan,
-		Security:      p.Security,
-		Confirmations: p.Confirmations,
-	}
-
-	for _, c := range p.Drift {
-		out.Drift = append(out.Drift, jsonDrift{c.Ref, c.Effect, orEmpty(c.Fields)})
-	}
-	for _, line := range p.Lines {
-		out.Changes = append(out.Changes, jsonChange{
-			Ref:          line.Change.Ref,
-			Effect:       line.Change.Effect,
-			Zone:         line.Zone,
-			Fields:       orEmpty(line.Change.Fields),
-			After:        orEmpty(line.After),
-			Reason:       line.reason(),
-			Code:         line.Change.Reason.Code,
-			Irreversible: line.Irreversible,
-		})
-		if p.FirstPlan != nil {
-			out.Changes[len(out.Changes)-1].Cause = p.FirstPlan.Causes[line.Change.Ref]
-		}
-	}
-
-	if len(p.Rollout.Stages) > 0 || p.Rollout.UpgradeStep != nil {
-		out.Rollout = &p.Rollout
-		out.Rollout.Stages = orEmpty(p.Rollout.Stages)
-	}
-	for _, instance := range p.Instances {
-		out.Instances = append(out.Instances, instance.ID)
-	}
-	for effect, n := range p.countByEffect() {
-		out.Summary[effect.String()] = n
-	}
-
-	encoder := json.NewEncoder(w)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	return encoder.Encode(out)
-}
-
-func orEmpty[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
 }

@@ -87,9 +87,30 @@ type Margin struct {
 	After    int `json:"after"`
 }
 
+// String formats the margin, such as "main 3/3 → 2/3 → 3/3, majority 2".
 func (m Margin) String() string {
 	return fmt.Sprintf("%s %d/%d → %d/%d → %d/%d, majority %d",
 		m.Etcd, m.Before, m.Voters, m.During, m.Voters, m.After, m.Voters, m.Majority)
+}
+
+// spare returns how many more members could fail during the stage before etcd loses quorum.
+func (m Margin) spare() int { return m.During - m.Majority }
+
+// LowestMargin returns the member counts of the etcd cluster that comes closest to losing quorum during the rollout. It returns
+// false if the rollout affects no etcd member.
+func (r Rollout) LowestMargin() (Margin, bool) {
+	var all []Margin
+	for _, stage := range r.Stages {
+		all = append(all, stage.Margins...)
+	}
+	return lowestMargin(all)
+}
+
+func lowestMargin(margins []Margin) (Margin, bool) {
+	if len(margins) == 0 {
+		return Margin{}, false
+	}
+	return slices.MinFunc(margins, func(a, b Margin) int { return a.spare() - b.spare() }), true
 }
 
 // A Pace is how many instances of a group are replaced at the same time.
@@ -102,6 +123,7 @@ type Pace struct {
 	Canary  bool `json:"canary"`
 }
 
+// String formats the pace, such as "1 extra instance at a time, 3 batches".
 func (p Pace) String() string {
 	var parts []string
 	if p.Surge > 0 {
@@ -145,16 +167,20 @@ func (s Stage) describeDuration() string {
 	if s.SampleSize > 0 {
 		basis = "as " + printable.Count(s.SampleSize, "instance") + " of this role took"
 	}
-	text := FormatEstimate(s.Seconds)
+
+	estimate := FormatEstimate(s.Seconds)
 	if len(s.Instances) > 1 {
-		text += ", " + FormatEstimate(s.SecondsPerInstance) + " each"
+		estimate += ", " + FormatEstimate(s.SecondsPerInstance) + " each"
 	}
-	return text + " (" + basis + "); halts if one is not ready within " + printable.Duration(time.Duration(s.ReadyWithin)*time.Second)
+
+	timeout := printable.Duration(time.Duration(s.ReadyWithin) * time.Second)
+	return fmt.Sprintf("%s (%s); halts if one is not ready within %s", estimate, basis, timeout)
 }
 
 // FormatEstimate formats an estimated number of seconds as "about" and a duration, rounded up to whole minutes.
 func FormatEstimate(seconds int) string {
-	return "about " + printable.Duration(time.Duration((seconds+59)/60)*time.Minute)
+	minutes := (seconds + 59) / 60
+	return "about " + printable.Duration(time.Duration(minutes)*time.Minute)
 }
 
 // maxListedInstances is how many instances the text output names for each reason. The JSON output has all of them.
@@ -163,8 +189,8 @@ const maxListedInstances = 12
 // instanceLines returns one line for each replacement reason, with the instances that it applies to, and one for the warm pool.
 func (s Stage) instanceLines() []string {
 	ids := map[string][]string{}
-	for _, m := range s.Instances {
-		ids[m.Reason] = append(ids[m.Reason], m.ID+" ("+m.Zone+")")
+	for _, instance := range s.Instances {
+		ids[instance.Reason] = append(ids[instance.Reason], instance.ID+" ("+instance.Zone+")")
 	}
 
 	var lines []string
@@ -223,17 +249,15 @@ func markdownRollout(rollout Rollout) string {
 	}
 
 	for i, stage := range rollout.Stages {
-		facts := []string{
-			printable.Count(len(stage.Instances)+stage.Warm, string(stage.Role)+" instance") + " in " + strings.Join(stage.Zones, ", "),
-			FormatEstimate(stage.Seconds),
-		}
-		if margin, has := (Rollout{Stages: []Stage{stage}}).LowestMargin(); has {
+		instances := printable.Count(len(stage.Instances)+stage.Warm, string(stage.Role)+" instance")
+		facts := []string{instances + " in " + strings.Join(stage.Zones, ", "), FormatEstimate(stage.Seconds)}
+		if margin, touchesEtcd := lowestMargin(stage.Margins); touchesEtcd {
 			facts = append(facts, fmt.Sprintf("etcd at %d of %d members", margin.During, margin.Voters))
 		}
 		if stage.Pace != nil && len(stage.Instances) > 0 {
 			facts = append(facts, stage.Pace.String())
 		}
-		fmt.Fprintf(b, "%d. `%s`: %s\n", i+1, EscapeCode(stage.Group.Name), EscapeProse(strings.Join(facts, "; ")))
+		fmt.Fprintf(b, "%d. %s: %s\n", i+1, codeSpan(stage.Group.Name), EscapeProse(strings.Join(facts, "; ")))
 	}
 	return b.String()
 }

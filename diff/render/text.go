@@ -31,7 +31,8 @@ func Plain(_ diff.Effect, text string) string { return text }
 // change are the fields that differ and, if it replaces or deletes something or is refused, the reason.
 func Text(w io.Writer, p Plan, paint Painter) error {
 	b := &strings.Builder{}
-	if len(p.Lines)+len(p.Security) > p.countByEffect()[diff.Forbid] {
+	hasAllowedChange := p.anyChange(func(c diff.Change) bool { return c.Effect != diff.Forbid })
+	if hasAllowedChange || len(p.Security) > 0 {
 		summary := Summarize(p)
 		printedInFull := []string{"Warnings", "Refused", "Drift", "Confirm"}
 		summary.Rows = slices.DeleteFunc(summary.Rows, func(r Row) bool { return slices.Contains(printedInFull, r.Label) })
@@ -59,7 +60,20 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 
 	writeRollout(b, p.Rollout)
 	writeDrift(b, p)
+	writeNotes(b, p, paint)
 
+	for _, sentence := range p.firstPlanText() {
+		fmt.Fprintln(b, sentence)
+	}
+	writeConfirmations(b, p.Confirmations)
+
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// writeNotes writes what a plan has besides its changes: what it keeps, its notes, and the instances and leftovers of a cluster
+// that is deleted.
+func writeNotes(b *strings.Builder, p Plan, paint Painter) {
 	for _, kept := range p.Kept {
 		fmt.Fprintf(b, "  = %s stays: %s\n", kept.Ref, printable.Line(kept.Reason))
 	}
@@ -79,19 +93,13 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	for _, leftover := range p.leftoversWithAge() {
 		fmt.Fprintf(b, "  ? %s\n", printable.Line(leftover.String()))
 	}
-
-	for _, sentence := range p.firstPlanText() {
-		fmt.Fprintln(b, sentence)
-	}
-	writeConfirmations(b, p.Confirmations)
-
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
+// writeChange writes one change, with its fields and its reason below it.
 func writeChange(b *strings.Builder, line Line, paint Painter) {
 	effect := line.Change.Effect
-	fmt.Fprintf(b, "  %s\n", paint(effect, fmt.Sprintf("%s %-8s %s", effectSymbols[effect], effect, line.Change.Ref)))
+	title := fmt.Sprintf("%s %-8s %s", effectSymbols[effect], effect, line.Change.Ref)
+	fmt.Fprintf(b, "  %s\n", paint(effect, title))
 
 	for _, field := range line.Change.Fields {
 		if field.Have == "" && field.Want == "" { // "and 3 more"
@@ -119,7 +127,7 @@ const maxTextValueLength = 96
 
 // truncateValues formats the old and new value of a field for display. Long values are truncated so that the point where they
 // start to differ stays visible.
-func truncateValues(have, want string) (string, string) {
+func truncateValues(have, want string) (shortHave, shortWant string) {
 	haveRunes := []rune(printable.Line(have))
 	wantRunes := []rune(printable.Line(want))
 	common := 0 // length of the common prefix

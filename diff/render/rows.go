@@ -1,0 +1,372 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// This file has the texts of the rows that [Summarize] puts together.
+
+// listRefusals returns one line for each distinct reason among the forbidden changes, with the resources that it applies to.
+func (p Plan) listRefusals() []string {
+	var refsByReason orderedGroups[string, topology.Ref]
+	for _, line := range p.Lines {
+		if line.Change.Effect == diff.Forbid {
+			refsByReason.add(line.reason(), line.Change.Ref)
+		}
+	}
+
+	var lines []string
+	for reason, refs := range refsByReason.all() {
+		lines = append(lines, printable.JoinFirst(refs, 1, ", ")+": "+reason)
+	}
+	return lines
+}
+
+var riskMeanings = map[diff.Risk]string{
+	diff.RiskMetadata:    "only tags change",
+	diff.RiskInPlace:     "no running node is touched",
+	diff.RiskRolling:     "workers can be replaced or terminated",
+	diff.RiskQuorum:      "etcd members are replaced or added",
+	diff.RiskDestructive: "something that may be in use is removed",
+}
+
+// riskLines returns the lines of the Risk row. They repeat the warnings from later rows that a reviewer must not miss.
+func (p Plan) riskLines() []string {
+	lines := []string{p.riskLine()}
+	if p.Irreversible() || p.DeletesCluster {
+		lines = append(lines, "⚠ cannot be undone")
+	}
+	if len(p.listBlockers()) > 0 {
+		lines = append(lines, "⚠ would not finish now: see Blockers")
+	}
+	return lines
+}
+
+func (p Plan) riskLine() string {
+	switch {
+	case p.Risk == diff.RiskNothing:
+		return ""
+	case len(p.Security) > 0:
+		return fmt.Sprintf("⚠ %s, %s: review the security changes below", diff.RiskSecurity, p.Risk)
+	case p.anyChange(replacesMember):
+		return fmt.Sprintf("%s, %s: etcd members get empty volumes", p.Risk, diff.RiskQuorum)
+	}
+	return fmt.Sprintf("%s: %s", p.Risk, riskMeanings[p.Risk])
+}
+
+// countNodes counts, by role, the nodes that the plan replaces and those that it removes without a replacement.
+func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
+	replaced = map[topology.Role]int{}
+	removed = map[topology.Role]int{}
+	for _, line := range p.Lines {
+		group, drains := line.Change.DrainedGroup()
+		if !drains {
+			continue
+		}
+
+		drained, surplus := countDrained(line.Change)
+		replaced[group.InstanceRole()] += drained - surplus
+		removed[group.InstanceRole()] += surplus
+	}
+
+	if n := p.countMemberNodes(); n > 0 {
+		replaced[topology.ControlPlane] += n
+	}
+	return replaced, removed
+}
+
+// countDrained counts the nodes that a change drains, and those among them that get no replacement.
+func countDrained(change diff.Change) (drained, surplus int) {
+	for _, old := range change.Old {
+		if !old.IsInWarmPool() {
+			drained++
+		}
+	}
+	if change.Effect == diff.Delete {
+		return drained, drained
+	}
+
+	for _, field := range change.Fields {
+		if field.Path == diff.SurplusField {
+			return drained, len(strings.Split(field.Have, ", "))
+		}
+	}
+	return drained, 0
+}
+
+// formatNodeCounts returns phrases such as "3 workers", in the order in which the roles are rolled.
+func formatNodeCounts(counts map[topology.Role]int) []string {
+	roles := []struct {
+		role topology.Role
+		name string
+	}{
+		{topology.Bastion, "bastion"},
+		{topology.ControlPlane, "control-plane node"},
+		{topology.APIServer, "API server node"},
+		{topology.Worker, "worker"},
+	}
+
+	var parts []string
+	for _, role := range roles {
+		n := counts[role.role]
+		if n > 1 && role.role == topology.ControlPlane {
+			parts = append(parts, printable.Count(n, role.name)+" (one zone at a time)")
+		} else if n > 0 {
+			parts = append(parts, printable.Count(n, role.name))
+		}
+	}
+	return parts
+}
+
+// isOutage reports whether the plan takes the whole cluster down, by deleting it or scaling it to zero.
+func (p Plan) isOutage() bool { return p.DeletesCluster || p.anyChange(diff.Change.Stops) }
+
+// replacesLine returns the text of the Replaces row: which nodes are replaced, and how long that takes. It returns "" if the plan
+// creates, stops or deletes the cluster.
+func (p Plan) replacesLine() string {
+	if p.isOutage() || p.createsCluster() {
+		return ""
+	}
+
+	replaced, _ := p.countNodes()
+	parts := formatNodeCounts(replaced)
+	if len(parts) == 0 {
+		return p.replacesNothingLine()
+	}
+
+	text := strings.Join(parts, ", then ") + "."
+	if p.Rollout.Seconds > 0 {
+		text += " Takes " + FormatEstimate(p.Rollout.Seconds) + "."
+	}
+	if step := p.Rollout.UpgradeStep; step != nil {
+		text += " That is " + step.String() + "."
+	}
+	return text
+}
+
+// replacesNothingLine returns the text of the Replaces row if Quorate itself replaces no node.
+func (p Plan) replacesNothingLine() string {
+	if p.karpenterLine() != "" {
+		return ""
+	}
+	if p.anyChange(diff.Change.ReplacesKarpenterNodes) && !p.anyChange(diff.Change.DeletesNodePool) {
+		return "Karpenter replaces its nodes at its own pace."
+	}
+	return "No nodes."
+}
+
+// karpenterLine counts the workers that the plan makes Karpenter replace or remove. It returns "" if there are none.
+func (p Plan) karpenterLine() string {
+	for _, l := range p.Lines {
+		if l.Change.Disrupted > 0 {
+			return "Karpenter replaces or removes up to " + printable.Count(l.Change.Disrupted, "worker") + " at its own pace."
+		}
+	}
+	return ""
+}
+
+// deletesLines returns the lines of the Deletes row: the nodes, access and resources that the plan removes.
+func (p Plan) deletesLines() []string {
+	if p.DeletesCluster {
+		text := printable.Count(len(p.Lines), "resource")
+		if len(p.Instances) > 0 {
+			text += " and " + printable.Count(len(p.Instances), "instance")
+		}
+		return []string{text + "."}
+	}
+
+	var lines []string
+	_, removed := p.countNodes()
+	if nodes := formatNodeCounts(removed); len(nodes) > 0 {
+		lines = append(lines, strings.Join(nodes, " and ")+", drained first.")
+	}
+
+	var refs []topology.Ref
+	for _, line := range p.Lines {
+		change := line.Change
+		if change.Destroys() && !replacesMember(change) { // the old volume is kept
+			refs = append(refs, change.Ref)
+		}
+		for _, field := range change.Fields {
+			if field.CutsAccess() && !field.CutsAPIAccess() { // a loss of API access is listed under Availability
+				lines = append(lines, change.Ref.String()+": "+field.Reason.String())
+			}
+		}
+	}
+	return append(lines, printable.JoinFirst(refs, maxRowLines, ", "))
+}
+
+// listAPIAccessLosses returns a warning for each change that cuts nodes or clients off from the Kubernetes API, although the
+// API stays up.
+func (p Plan) listAPIAccessLosses() []string {
+	var lines []string
+	for _, l := range p.Lines {
+		for _, f := range l.Change.Fields {
+			if f.CutsAPIAccess() {
+				lines = append(lines, "⚠ "+f.Reason.String()+".")
+			}
+		}
+	}
+	return lines
+}
+
+// apiDowntimeNote returns a sentence, with a leading space, that says that no API downtime is expected. It returns "" if the
+// plan cuts access to the API.
+func (p Plan) apiDowntimeNote() string {
+	if len(p.listAPIAccessLosses()) > 0 {
+		return ""
+	}
+	return " No API downtime is expected."
+}
+
+// availabilityLine returns the text of the Availability row: what the plan means for the API and for running pods.
+func (p Plan) availabilityLine() string {
+	switch {
+	case p.isOutage():
+		return "The API and all workloads go down."
+	case p.Rollout.VolumesLost:
+		return "⚠ The API is down, and this plan does not bring the cluster's data back."
+	case p.createsCluster() || p.anyChange(startsControlPlane):
+		return ""
+	}
+
+	if text := strings.TrimSpace(p.apiAvailability() + " " + p.podAvailability()); text != "" {
+		return text
+	}
+
+	deletesRule := func(c diff.Change) bool {
+		return c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.Delete
+	}
+	switch {
+	case p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys):
+		return "Whatever still uses the removed resources stops working."
+	case len(p.Security) == 0 && p.anyChange(deletesRule):
+		return "No downtime is expected. Clients that rely on a deleted security group rule lose access."
+	}
+	return "No downtime is expected."
+}
+
+// apiAvailability says what the plan means for etcd and the API. It returns "" if they are up, and the plan does not touch them.
+func (p Plan) apiAvailability() string {
+	margin, touchesEtcd := p.Rollout.LowestMargin()
+	switch {
+	case p.anyChange(replacesMember):
+		return p.memberAvailability()
+	case p.Rollout.QuorumLost:
+		return "etcd has lost quorum, and the API is down now."
+	case p.hasRequestFor(confirm.ReplaceNode):
+		return "etcd is not seen with quorum, so the API may be down now."
+	case !touchesEtcd:
+		return ""
+	case margin.spare() < 0:
+		return "The API is down while the control-plane node is replaced: etcd has no member to spare."
+	}
+	return fmt.Sprintf("etcd stays at %d of %d members or better.", margin.During, margin.Voters) + p.apiDowntimeNote()
+}
+
+// podAvailability says what the plan means for running pods. It returns "" if none is evicted.
+func (p Plan) podAvailability() string {
+	unavailable := 0
+	for _, stage := range p.Rollout.Stages {
+		if stage.Pace != nil && stage.Role == topology.Worker && len(stage.Instances) > 0 {
+			unavailable = max(unavailable, stage.Pace.Unavailable)
+		}
+	}
+
+	replaced, removed := p.countNodes()
+	switch {
+	case replaced[topology.Worker] > 0 && unavailable > 0:
+		return "Pods are evicted, with up to " + printable.Count(unavailable, "worker") + " of a group out of service."
+	case replaced[topology.Worker] > 0:
+		return "Pods are evicted; each new worker starts before an old one is drained."
+	case removed[topology.Worker] > 0:
+		return "Pods are evicted. Check that they fit on the remaining workers."
+	case p.karpenterLine() != "":
+		return "Karpenter evicts pods."
+	}
+	return ""
+}
+
+// rollbackLine returns the text of the Rollback row: whether and how the plan can be undone.
+func (p Plan) rollbackLine() string {
+	replaced, _ := p.countNodes()
+	changesVolume := func(matches func(diff.Change) bool) bool {
+		return p.anyChange(func(c diff.Change) bool { return c.Ref.Kind == topology.KindVolume && matches(c) })
+	}
+
+	switch {
+	case p.DeletesCluster:
+		return "Not possible. A snapshot of each etcd volume is kept."
+	case p.createsCluster():
+		return ""
+	case p.Irreversible() && slices.ContainsFunc(p.versionPhrases(), func(s string) bool { return strings.Contains(s, "Kubernetes") }):
+		return "Not possible after the first control-plane node: Kubernetes cannot be downgraded."
+	case p.Irreversible():
+		return "Not possible once it has started: etcd cannot be downgraded."
+	case changesVolume(func(c diff.Change) bool { return replacesMember(c) && c.Has("encrypted") }):
+		return "Not possible: encryption is never removed from an etcd volume. The old volumes are kept."
+	case changesVolume(replacesMember):
+		return "A revert does not bring a replaced member back. The old volumes are kept, and no instance attaches them."
+	case changesVolume(func(c diff.Change) bool { return c.Effect == diff.Create }):
+		return "Not possible: etcd members cannot be removed again."
+	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") && canReplaceMember(c) }):
+		return "A volume cannot shrink, so a revert replaces each etcd member in turn."
+	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") }):
+		return "Not possible: a volume cannot shrink again."
+	case p.anyChange(diff.Change.Destroys):
+		return "A revert creates the deleted resources again, but not their data or addresses."
+	case len(formatNodeCounts(replaced)) > 0 && p.anyChange(rollsScalingGroup):
+		return "A group rolls back automatically if its new nodes are unhealthy. To undo a finished rollout, revert the commit."
+	}
+	return "Revert the commit."
+}
+
+func rollsScalingGroup(c diff.Change) bool { return c.Effect == diff.Roll && !c.IsNodePool() }
+
+// listBlockers returns what the plan would wait for if it started now.
+func (p Plan) listBlockers() []string {
+	lines := slices.Clone(p.Blockers)
+	if p.Rollout.VolumesLost && !p.isOutage() && !p.anyChange(diff.Change.RestoresEtcd) {
+		lines = append(lines, "most etcd volumes are deleted: run quorate backups, and follow docs/how-to/restore-etcd.md")
+	}
+
+	for _, stage := range p.Rollout.Stages {
+		if stage.Now != "" && stage.Now != GateOpen {
+			lines = append(lines, "the control plane is not ready: "+stage.Now)
+		}
+	}
+	return lines
+}
+
+// securityLines returns a line of the Security row for each security finding.
+func (p Plan) securityLines() []string {
+	var lines []string
+	for _, f := range p.Security {
+		lines = append(lines, "⚠ "+f.Summary+".")
+	}
+	return lines
+}
+
+// accessLine returns the text of the Security row for a plan without security findings. It returns "" for any other plan.
+func (p Plan) accessLine() string {
+	controlsAccess := func(c diff.Change) bool {
+		return c.Ref.Kind == topology.KindSecurityGroupRule || c.Ref.Kind == topology.KindIAMRole
+	}
+
+	switch {
+	case len(p.Security) > 0, p.isOutage():
+		return ""
+	case p.createsCluster():
+		return "The network access and images of a new cluster are not checked. Review them in its manifests."
+	case p.anyChange(controlsAccess):
+		return "Security group rules or IAM roles change, but no field of the manifests widens access."
+	}
+	return "No change in access."
+}
