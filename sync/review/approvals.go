@@ -19,7 +19,7 @@ const approvalsContext = "quorate/approvals"
 func (s *Service) showPlan(ctx context.Context, res reviewResult) (reviewedPull, error) {
 	// A plan that fails for a moment leaves the record as it is, and so voids no approval.
 	if res.unknownRisk().IsSet() {
-		return reviewedPull{}, s.updateComment(ctx, res.pullState, res)
+		return reviewedPull{}, s.updateComment(ctx, res)
 	}
 
 	// The reviews are read first, so that an approval of the new comment is never taken for an older one.
@@ -27,12 +27,13 @@ func (s *Service) showPlan(ctx context.Context, res reviewResult) (reviewedPull,
 	subjects := res.subjects()
 	if len(subjects) > 0 {
 		var err error
-		if reviews, err = s.cfg.Host.Reviews(ctx, res.pr.Number); err != nil {
+		reviews, err = s.cfg.Host.Reviews(ctx, res.pr.Number)
+		if err != nil {
 			return reviewedPull{}, err
 		}
 	}
 
-	if err := s.updateComment(ctx, res.pullState, res); err != nil {
+	if err := s.updateComment(ctx, res); err != nil {
 		return reviewedPull{}, err
 	}
 	if err := s.cfg.Shown.record(res.pr, subjects, reviews); err != nil {
@@ -83,13 +84,14 @@ func (s *Service) findPullsWithSameHead(pr host.PullRequest) []int {
 
 // currentVerdict returns the verdict on an open pull request, or the zero value if its head or base has moved since.
 func (s *Service) currentVerdict(number int) verdict {
-	p := s.pulls[number]
-	if p.hasMoved(s.open[number]) {
+	pull := s.pulls[number]
+	if pull.hasMoved(s.open[number]) {
 		return verdict{}
 	}
-	return p.verdict
+	return pull.verdict
 }
 
+// orPending returns a pending verdict in place of the zero value.
 func (v verdict) orPending() verdict {
 	if v.state == "" {
 		return verdict{state: commitstatus.Pending, why: condition.Of(condition.RiskUnknown)}
@@ -100,14 +102,14 @@ func (v verdict) orPending() verdict {
 // enforcementWarning returns a prefix for the approvals status if the branch is not known to require it.
 func (s *Service) enforcementWarning(ctx context.Context) string {
 	why := CheckEnforcement(ctx, s.cfg.Host, s.cfg.Branch, s.cfg.Shard)
-	switch why.Code {
-	case "":
+	if !why.IsSet() {
 		return ""
-	case condition.ApprovalsNotEnforced:
-		return fmt.Sprintf("(%s does not require this status) ", s.cfg.Branch)
-	default:
-		return fmt.Sprintf("(%s may not require this status) ", s.cfg.Branch)
 	}
+
+	if why.Code == condition.ApprovalsNotEnforced {
+		return fmt.Sprintf("(%s does not require this status) ", s.cfg.Branch)
+	}
+	return fmt.Sprintf("(%s may not require this status) ", s.cfg.Branch)
 }
 
 // CheckEnforcement returns the zero condition if the branch requires the approvals status of the shard, which may be empty.
@@ -132,16 +134,16 @@ func CheckEnforcement(ctx context.Context, h host.Host, branch, shard string) co
 // can require name the branch, unless it is main, and the shard. So no service can post the status of another.
 //
 // The branch is not a suffix, because a pattern such as quorate/approvals* in the protection of main would match that.
-func scopeContext(context, branch, shard string) string {
-	if context != rollUpContext && context != approvalsContext {
-		return context
+func scopeContext(name, branch, shard string) string {
+	if name != rollUpContext && name != approvalsContext {
+		return name
 	}
 
 	if branch != "main" {
-		context = strings.Replace(context, "/", ":"+branch+"/", 1)
+		name = strings.Replace(name, "/", ":"+branch+"/", 1)
 	}
 	if shard != "" {
-		context += "@" + shard
+		name += "@" + shard
 	}
-	return context
+	return name
 }

@@ -12,7 +12,12 @@ import (
 // finishClosedPulls forgets the pull requests that are no longer open, and makes sure that none of their statuses stays pending.
 func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullRequest) {
 	for number := range s.pulls {
-		if _, isOpen := open[number]; !isOpen && !s.deferPoll(number) {
+		if _, isOpen := open[number]; isOpen {
+			continue
+		}
+
+		// A review in progress still uses its entry. The poll after that review removes it.
+		if isRunning := s.deferPoll(number); !isRunning {
 			delete(s.pulls, number)
 		}
 	}
@@ -26,23 +31,16 @@ func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.P
 	for _, pr := range open {
 		heads[pr.Head] = true
 	}
-	for _, r := range s.running {
-		heads[r.head] = true
+	for _, review := range s.running {
+		heads[review.head] = true
 	}
 	for _, group := range s.mergeGroups {
 		heads[group.listed.Head] = true
 	}
 
 	for _, status := range s.cfg.PendingStatuses() {
-		var why condition.Condition
-		switch {
-		case heads[status.Commit]:
-			continue
-		case status.Context == scopeContext(approvalsContext, s.cfg.Branch, s.cfg.Shard):
-			why = condition.Of(condition.NeverApproved)
-		case status.Context == scopeContext(rollUpContext, s.cfg.Branch, s.cfg.Shard), strings.HasPrefix(status.Context, rollUpContext+"/"):
-			why = condition.Of(condition.NeverPlanned)
-		default:
+		why := s.abandonedReason(status.Context)
+		if heads[status.Commit] || !why.IsSet() {
 			continue
 		}
 
@@ -53,4 +51,19 @@ func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.P
 			Description: commitstatus.Describe(why),
 		})
 	}
+}
+
+// abandonedReason returns why a pending status will never succeed once its commit is abandoned. It returns the zero condition if
+// the status is not one of a pull request.
+func (s *Service) abandonedReason(statusContext string) condition.Condition {
+	if statusContext == scopeContext(approvalsContext, s.cfg.Branch, s.cfg.Shard) {
+		return condition.Of(condition.NeverApproved)
+	}
+
+	isRollUp := statusContext == scopeContext(rollUpContext, s.cfg.Branch, s.cfg.Shard)
+	isOfCluster := strings.HasPrefix(statusContext, rollUpContext+"/")
+	if isRollUp || isOfCluster {
+		return condition.Of(condition.NeverPlanned)
+	}
+	return condition.Condition{}
 }

@@ -41,31 +41,33 @@ func parseCommand(body string) (command string, isCommand bool) {
 func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, pull *pullState) error {
 	ownComments, err := s.cfg.Host.StickyComments(ctx, pr.Number)
 	if err != nil {
-		return err
+		return fmt.Errorf("find the commands that are answered: %w", err)
 	}
-	cc := commandContext{pr, pull, ownComments}
+	cc := commandContext{pr: pr, state: pull, ownComments: ownComments}
 	cc.restoreForkPermission()
 
 	comments, err := s.cfg.Host.Comments(ctx, pr.Number, time.Time{})
 	if err != nil {
-		return err
+		return fmt.Errorf("find new commands: %w", err)
 	}
 
 	answers := len(ownComments)
 	for _, comment := range comments {
 		name := fmt.Sprintf("answer-%d", comment.ID)
 		command, isCommand := parseCommand(comment.Body)
-		if _, answered := ownComments[name]; !isCommand || answered || answers >= maxAnswers {
+		_, answered := ownComments[name]
+		if !isCommand || answered || answers >= maxAnswers {
 			continue
 		}
 
 		text, err := s.executeCommand(ctx, cc, comment, command)
 		if err != nil {
-			return err
+			return fmt.Errorf("run the command in comment %d: %w", comment.ID, err)
 		}
+
 		reply := host.StickyComment{Name: name, Body: codeSpan(comment.Author) + ": " + text + "\n"}
 		if err := s.cfg.Host.UpsertComment(ctx, pr.Number, reply); err != nil {
-			return err
+			return fmt.Errorf("answer the command in comment %d: %w", comment.ID, err)
 		}
 		answers++
 		s.cfg.Log.Info("command", "number", pr.Number, "by", comment.Author, "verb", shortenText(command), "comment", comment.ID)
@@ -81,7 +83,7 @@ func (s *Service) executeCommand(ctx context.Context, cc commandContext, comment
 
 	role, err := s.cfg.Host.Role(ctx, comment.Author)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("check the permission of %s: %w", comment.Author, err)
 	}
 	if refusal := s.findPlanRefusal(cc, comment, role); refusal != "" {
 		return codeSpan(refusal), nil
@@ -136,8 +138,13 @@ var permittedHeadMark = regexp.MustCompile(`(?m)^<!-- plans ([0-9a-f]{40}) -->\s
 // restoreForkPermission permits planning a fork's head if one of the service's earlier replies shows that a reviewer asked for
 // it.
 func (cc commandContext) restoreForkPermission() {
-	for name, c := range cc.ownComments {
-		if m := permittedHeadMark.FindStringSubmatch(c.Body); m != nil && m[1] == cc.pr.Head && strings.HasPrefix(name, "answer-") {
+	for name, comment := range cc.ownComments {
+		if !strings.HasPrefix(name, "answer-") {
+			continue
+		}
+
+		mark := permittedHeadMark.FindStringSubmatch(comment.Body)
+		if mark != nil && mark[1] == cc.pr.Head {
 			cc.state.permittedHead = cc.pr.Head
 		}
 	}

@@ -20,6 +20,8 @@ const (
 	commentName = "plan"
 	// maxPlanBytes is the space that all plans in one comment share. GitHub limits a comment to 65,536 characters.
 	maxPlanBytes = 50_000
+	// minDetailsBytes is the space that the details of each plan get, however many plans there are.
+	minDetailsBytes = 500
 	// maxListed limits the number of items in a list, such as problems or cluster names.
 	maxListed = 50
 	// maxSpan limits a text that comes from a manifest, from AWS or from a user, in characters.
@@ -36,7 +38,7 @@ func (res reviewResult) renderComment() string {
 	state, why := res.rollUpStatus()
 	b.WriteString(headMark(res.pr.Head) + "\n")
 	if len(res.plans) == 0 || len(res.impact.errorProblems()) > 0 {
-		fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", commentTitle(state), codeSpan(why.String()))
+		fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", commentTitles[state], codeSpan(why.String()))
 	}
 	if len(res.impact.invalidClusters) > 0 {
 		fmt.Fprintf(&b, "\nNot planned, because the manifests are invalid: %s.\n", codeSpanList(res.impact.invalidClusters))
@@ -50,32 +52,36 @@ func (res reviewResult) renderComment() string {
 	res.writeRuleChanges(&b)
 
 	// All summaries come before any details, so that the host's limit on a comment never hides one.
-	bytesPerPlan := max(500, (maxPlanBytes-b.Len())/max(1, len(res.plans)))
+	share := (maxPlanBytes - b.Len()) / max(1, len(res.plans))
 	for _, plan := range slices.Concat(groups...) {
-		plan.writeDetails(&b, bytesPerPlan, len(res.plans) > 1)
+		details := plan.truncateDetails(max(share, minDetailsBytes))
+		if len(res.plans) > 1 {
+			details = render.FoldDetails(plan.name, details)
+		}
+		b.WriteString(details)
 	}
 
 	res.writeFooter(&b)
 	return b.String()
 }
 
-func commentTitle(state commitstatus.State) string {
-	return map[commitstatus.State]string{
-		commitstatus.Success: "no cluster changes",
-		commitstatus.Pending: "not planned yet",
-		commitstatus.Failure: "fix this before merging",
-		commitstatus.Error:   "planning failed",
-	}[state]
+// commentTitles has the title of a comment without plans, by the state of the pull request's status.
+var commentTitles = map[commitstatus.State]string{
+	commitstatus.Success: "no cluster changes",
+	commitstatus.Pending: "not planned yet",
+	commitstatus.Failure: "fix this before merging",
+	commitstatus.Error:   "planning failed",
 }
 
 // groupByHeadline groups the plans that have the same headline and state. Groups that block the merge come first, then the
 // riskiest.
-func (res reviewResult) groupByHeadline() (groups [][]clusterPlan) {
+func (res reviewResult) groupByHeadline() [][]clusterPlan {
 	plans := res.sortedPlans()
 	slices.SortStableFunc(plans, func(a, b clusterPlan) int {
 		return cmp.Or(severity(b.state)-severity(a.state), cmp.Compare(b.risk, a.risk))
 	})
 
+	var groups [][]clusterPlan
 	for _, plan := range plans {
 		i := slices.IndexFunc(groups, func(g []clusterPlan) bool {
 			return g[0].summary.Headline == plan.summary.Headline && g[0].state == plan.state
@@ -94,18 +100,22 @@ func (res reviewResult) listRequirements(plan clusterPlan) []string {
 	approvals := res.impact.baseRules.DescribeApprovals(plan.file, plan.risks)
 	waits := plan.exemptions.adjustWaits(res.impact.baseRules.DescribeWaits(plan.file, res.at))
 
-	lines := []string{strings.Join(slices.Concat(approvals, waits), " ")}
+	var lines []string
 	if res.changesEnvironment(plan) && res.impact.baseRules.HasApprovals() {
-		return append([]string{"⚠ The cluster moves to another environment, which needs the approvals of a change of the rules."}, lines...)
+		lines = append(lines, "⚠ The cluster moves to another environment, which needs the approvals of a change of the rules.")
 	}
-	return lines
+	return append(lines, strings.Join(slices.Concat(approvals, waits), " "))
 }
 
 // changesEnvironment reports whether the pull request moves the cluster to another environment.
 func (res reviewResult) changesEnvironment(plan clusterPlan) bool {
-	r := res.impact.baseRules
 	before, exists := res.impact.baseManifests[plan.name]
-	return exists && r.EnvironmentFor(before).Name != r.EnvironmentFor(plan.file).Name
+	if !exists {
+		return false
+	}
+
+	baseRules := res.impact.baseRules
+	return baseRules.EnvironmentFor(before).Name != baseRules.EnvironmentFor(plan.file).Name
 }
 
 // writeSummary writes one merged summary for a group of plans, followed by their distinct notes.
@@ -128,7 +138,8 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 		}
 	}
 
-	b.WriteString("\n" + render.Merge(names, summaries).Markdown(strings.Join(names, ", ")))
+	merged := render.Merge(names, summaries)
+	b.WriteString("\n" + merged.Markdown(strings.Join(names, ", ")))
 	for _, note := range notes {
 		fmt.Fprintf(b, "\n%s\n", render.EscapeProse(printable.Shorten(note, maxNote)))
 	}
@@ -147,22 +158,27 @@ func (res reviewResult) writeProblems(b *strings.Builder) {
 
 	fmt.Fprintf(b, "\n**%s in the manifests**\n\n", printable.Count(len(all), "problem"))
 	for _, problem := range all[:min(len(all), maxListed)] {
-		location := problem.File
-		if problem.Line > 0 {
-			location = fmt.Sprintf("%s:%d", problem.File, problem.Line)
-		}
-		if problem.Path != "" {
-			location = location + " " + problem.Path
-		}
-		warning := ""
-		if problem.Severity != desired.Error {
-			warning = "warning, "
-		}
-		fmt.Fprintf(b, "- %s%s: %s\n", warning, codeSpan(location), codeSpan(problem.Message))
+		fmt.Fprintf(b, "- %s\n", formatProblem(problem))
 	}
 	if more := len(all) - maxListed; more > 0 {
 		fmt.Fprintf(b, "- %s; `quorate validate` lists them all\n", printable.AndMore(more))
 	}
+}
+
+func formatProblem(problem desired.Problem) string {
+	location := problem.File
+	if problem.Line > 0 {
+		location += fmt.Sprintf(":%d", problem.Line)
+	}
+	if problem.Path != "" {
+		location += " " + problem.Path
+	}
+
+	text := codeSpan(location) + ": " + codeSpan(problem.Message)
+	if problem.Severity != desired.Error {
+		return "warning, " + text
+	}
+	return text
 }
 
 // writeRuleChanges lists how a change to quorate.yaml affects the rules of each cluster.
@@ -176,17 +192,19 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 	}
 
 	b.WriteString("\n**The rules change**\n\n")
-	for _, c := range res.impact.ruleChanges[:min(len(res.impact.ruleChanges), maxListed)] {
+	changes := res.impact.ruleChanges
+	for _, change := range changes[:min(len(changes), maxListed)] {
 		scope := "of all clusters together"
-		if len(c.Clusters) > 0 {
-			scope = "of " + codeSpanList(c.Clusters)
+		if len(change.Clusters) > 0 {
+			scope = "of " + codeSpanList(change.Clusters)
 		}
+
 		fmt.Fprintf(b, "- %s\n", scope)
-		for _, line := range c.Differences {
+		for _, line := range change.Differences {
 			fmt.Fprintf(b, "  - %s\n", codeSpan(line))
 		}
 	}
-	if more := len(res.impact.ruleChanges) - maxListed; more > 0 {
+	if more := len(changes) - maxListed; more > 0 {
 		fmt.Fprintf(b, "- %s\n", printable.AndMore(more))
 	}
 
@@ -196,20 +214,15 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 	}
 }
 
-// writeDetails writes the plan's collapsible sections, truncated at a line boundary to maxBytes. With foldByCluster, it wraps
-// them in one more collapsible section that is named after the cluster.
-func (plan clusterPlan) writeDetails(b *strings.Builder, maxBytes int, foldByCluster bool) {
+// truncateDetails returns the plan's collapsible sections, truncated at a line boundary to maxBytes.
+func (plan clusterPlan) truncateDetails(maxBytes int) string {
 	if plan.details == "" {
-		return
+		return ""
 	}
 
-	body := host.TruncateMarkdown(plan.details, maxBytes, func(kept, lines int) string {
+	return host.TruncateMarkdown(plan.details, maxBytes, func(kept, lines int) string {
 		return fmt.Sprintf("**Truncated** after %d of %d lines. %s.", kept, lines, plan.fullPlanHint())
 	})
-	if foldByCluster {
-		body = render.FoldDetails(plan.name, body)
-	}
-	b.WriteString(body)
 }
 
 // fullPlanHint returns a link to the full plan, or the command that prints it.
@@ -220,8 +233,8 @@ func (plan clusterPlan) fullPlanHint() string {
 	return fmt.Sprintf("For the full plan, run `quorate plan` on %s at this commit", codeSpan(plan.path))
 }
 
-// writeFooter names the planned commit. It has no timestamp, so that the same plan yields the same
-// comment. An edit would make a /quorate plan seem older than the comment.
+// writeFooter names the planned commit. It has no timestamp, so that the same plan yields the same comment. An edit would make a
+// /quorate plan seem older than the comment.
 func (res reviewResult) writeFooter(b *strings.Builder) {
 	link := ""
 	if res.indexURL != "" {

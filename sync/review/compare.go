@@ -11,9 +11,11 @@ import (
 	"github.com/quorate/quorate/sync/rules"
 )
 
-// change is what a pull request does to one cluster.
+// A change is what a pull request does to one cluster.
 type change struct {
-	name, path string
+	name string
+	// path is the folder or file that holds the cluster's manifests.
+	path string
 	// want is the cluster in the merge result. For a removed cluster, it is the cluster on the base branch.
 	want desired.Cluster
 	// removed is true if the merge result has no manifest of the cluster.
@@ -68,6 +70,11 @@ func (impact pullImpact) isEmpty() bool {
 	return len(impact.changes) == 0 && len(impact.problems) == 0 && !impact.rulesChanged
 }
 
+// countClusters returns how many clusters the pull request changes, including those whose templates are not expanded yet.
+func (impact pullImpact) countClusters() int {
+	return max(len(impact.changes), impact.notExpanded)
+}
+
 // errorProblems returns the problems of severity Error, which prevent planning.
 func (impact pullImpact) errorProblems() []desired.Problem {
 	return slices.DeleteFunc(slices.Clone(impact.problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
@@ -77,8 +84,16 @@ func (impact pullImpact) errorProblems() []desired.Problem {
 // unit, the folder or file that holds a cluster's manifests.
 func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 	impact := pullImpact{baseClusters: manifests.Clusters(branch), baseManifests: manifestPaths(branch)}
-	mergedPaths := manifests.Paths(merged)
+	impact.addEditedClusters(branch, merged)
+	impact.addRemovedClusters(branch, merged)
 
+	impact.sortAndDeduplicate()
+	impact.addBases(branch)
+	return impact
+}
+
+// addEditedClusters adds the clusters and the problems of each unit that the merge adds or edits.
+func (impact *pullImpact) addEditedClusters(branch, merged map[string]manifests.Unit) {
 	for _, path := range slices.Sorted(maps.Keys(merged)) {
 		unit := merged[path]
 		if unit.Hash == branch[path].Hash {
@@ -94,21 +109,27 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 		}
 
 		for _, cluster := range unit.Clusters {
+			base := impact.baseClusters[cluster.Name]
 			impact.changes = append(impact.changes, change{
 				name:               cluster.Name,
 				path:               path,
 				want:               cluster,
-				addedConfirmations: findAddedConfirmations(impact.baseClusters[cluster.Name].Policy.Confirm, cluster.Policy.Confirm),
+				addedConfirmations: findAddedConfirmations(base.Policy.Confirm, cluster.Policy.Confirm),
 				filesHash:          unit.Hash,
 			})
 		}
 	}
+}
 
-	// A cluster counts as removed only if no unit has it any more. One that is missing from invalid files may still be meant to stay.
+// addRemovedClusters adds the clusters that no unit has any more. One that is missing from invalid files may still be meant to
+// stay, so it does not count.
+func (impact *pullImpact) addRemovedClusters(branch, merged map[string]manifests.Unit) {
+	mergedPaths := manifests.Paths(merged)
 	for _, path := range slices.Sorted(maps.Keys(branch)) {
 		if merged[path].Hash == branch[path].Hash || len(merged[path].Errors()) > 0 {
 			continue
 		}
+
 		for _, cluster := range branch[path].Clusters {
 			if len(mergedPaths[cluster.Name]) == 0 {
 				impact.changes = append(impact.changes, change{
@@ -121,28 +142,27 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 			}
 		}
 	}
-
-	impact.sortAndDeduplicate()
-	impact.addBases(branch)
-	return impact
 }
 
 // addProblems adds the problems of one folder or file of manifests, and notes whether kops has yet to be run on it.
-func (impact *pullImpact) addProblems(u manifests.Unit) {
-	impact.problems = append(impact.problems, u.Problems...)
-	impact.retry = impact.retry || u.Retry
-	if u.NotExpanded {
+func (impact *pullImpact) addProblems(unit manifests.Unit) {
+	impact.problems = append(impact.problems, unit.Problems...)
+	if unit.Retry {
+		impact.retry = true
+	}
+	if unit.NotExpanded {
 		impact.notExpanded++
 	}
 }
 
 // addBases gives each change what the base branch has of its cluster. Invalid files in its place may describe it too.
-func (impact pullImpact) addBases(branch map[string]manifests.Unit) {
+func (impact *pullImpact) addBases(branch map[string]manifests.Unit) {
 	for _, path := range slices.Sorted(maps.Keys(branch)) {
-		u := branch[path]
+		unit := branch[path]
 		for i, c := range impact.changes {
-			if slices.Contains(u.Names, c.name) || (path == c.path && len(u.Errors()) > 0) {
-				impact.changes[i].baseHash += u.Hash
+			isInvalidInItsPlace := path == c.path && len(unit.Errors()) > 0
+			if slices.Contains(unit.Names, c.name) || isInvalidInItsPlace {
+				impact.changes[i].baseHash += unit.Hash
 			}
 		}
 	}
@@ -156,7 +176,7 @@ func (impact pullImpact) addBases(branch map[string]manifests.Unit) {
 
 // markTrustedStores marks the changes whose state stores the base branch names, either as defaultStore or in one of its clusters.
 // No other store may be read, because a malicious manifest could name any bucket.
-func (impact pullImpact) markTrustedStores(defaultStore string) {
+func (impact *pullImpact) markTrustedStores(defaultStore string) {
 	trusted := map[string]bool{strings.TrimSuffix(defaultStore, "/"): true}
 	for _, c := range impact.baseClusters {
 		trusted[storeOf(c)] = true
@@ -166,21 +186,33 @@ func (impact pullImpact) markTrustedStores(defaultStore string) {
 	}
 
 	for i, c := range impact.changes {
-		impact.changes[i].trustedStore = trusted[storeOf(c.want)]
-		for _, url := range c.want.CustomStores() {
-			impact.changes[i].trustedStore = impact.changes[i].trustedStore && (trusted[url] || strings.HasPrefix(url, storeOf(c.want)+"/"))
+		impact.changes[i].trustedStore = usesOnlyStores(c.want, trusted)
+	}
+}
+
+// usesOnlyStores reports whether the cluster's state store is trusted, and each of its other stores is trusted or lies within it.
+func usesOnlyStores(cluster desired.Cluster, trusted map[string]bool) bool {
+	store := storeOf(cluster)
+	for _, url := range cluster.CustomStores() {
+		if !trusted[url] && !strings.HasPrefix(url, store+"/") {
+			return false
 		}
 	}
+	return trusted[store]
 }
 
 // storeOf returns the URL of the cluster's state store: its configBase without the cluster's own folder.
 func storeOf(c desired.Cluster) string {
-	return strings.TrimSuffix(strings.TrimSuffix(c.ConfigBase, "/"), "/"+c.Name)
+	folder := strings.TrimSuffix(c.ConfigBase, "/")
+	return strings.TrimSuffix(folder, "/"+c.Name)
 }
 
 func (impact *pullImpact) sortAndDeduplicate() {
-	slices.SortFunc(impact.changes, func(a, b change) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.path, b.path)) })
+	slices.SortFunc(impact.changes, func(a, b change) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.path, b.path))
+	})
 	impact.changes = slices.CompactFunc(impact.changes, func(a, b change) bool { return a.name == b.name })
+
 	slices.Sort(impact.invalidClusters)
 	impact.invalidClusters = slices.Compact(impact.invalidClusters)
 }
@@ -198,6 +230,7 @@ func manifestPaths(units map[string]manifests.Unit) map[string]string {
 		}
 	}
 
+	// Valid manifests know the exact file, so they come last.
 	for _, u := range units {
 		if len(u.Errors()) > 0 {
 			continue

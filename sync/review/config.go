@@ -26,8 +26,10 @@ type Repository interface {
 type Config struct {
 	// Shard, if set, names this service among several that share the repository. It is appended to the contexts of the commit
 	// statuses that are about a whole pull request.
-	Shard      string
+	Shard string
+
 	Host       host.Host
+	Poster     commitstatus.Poster
 	Repository Repository
 	// Path is the folder of the repository that holds the clusters. Empty means the whole repository.
 	Path string
@@ -37,8 +39,7 @@ type Config struct {
 	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
 	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
 	// base is the cluster on the base branch, or nil.
-	Plan   func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error)
-	Poster commitstatus.Poster
+	Plan func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error)
 	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
 	Kops func(ctx context.Context) manifests.Kops
 	// CheckManaged returns an error for a cluster that exists outside the repository. described is true if the base branch has
@@ -72,5 +73,6 @@ type Config struct {
 	MaxClusters int
 	// Parallel limits how many clusters of a pull request are planned concurrently.
 	Parallel int
-	Log      *slog.Logger
+
+	Log *slog.Logger
 }

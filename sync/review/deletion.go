@@ -2,7 +2,6 @@ package review
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
@@ -10,13 +9,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// maxListedResources limits the resources that one sentence names.
+const maxListedResources = 10
+
 // describeDeletion returns sentences that say what is deleted with a cluster, what is kept, and what an operator must remove.
 func describeDeletion(planned reconcile.Planned) []string {
 	deleted := map[topology.Kind]int{}
 	for _, c := range planned.Plan.Changes {
 		deleted[c.Ref.Kind]++
 	}
-	sentences := []string{fmt.Sprintf("The cluster will be deleted, with %s.", formatKindCounts(deleted, len(planned.Plan.Instances)))}
+	counts := formatKindCounts(deleted, len(planned.Plan.Instances))
+	sentences := []string{"The cluster will be deleted, with " + counts + "."}
 
 	var shared, blocking, leftovers []string
 	for ref, resource := range planned.State.Topology.All() {
@@ -33,21 +36,17 @@ func describeDeletion(planned reconcile.Planned) []string {
 		}
 	}
 
-	for _, group := range []struct {
-		title     string
-		resources []string
-	}{
-		{"Shared, and kept", shared},
-		{"Blocks the deletion; remove it yourself", blocking},
-		{"Has the cluster's tag and is kept; remove it yourself", leftovers},
-	} {
-		if len(group.resources) > 0 {
-			sentences = append(sentences, group.title+": "+printable.JoinFirst(group.resources, 10, ", ")+".")
+	addList := func(title string, resources []string) {
+		if len(resources) > 0 {
+			sentences = append(sentences, title+": "+printable.JoinFirst(resources, maxListedResources, ", ")+".")
 		}
 	}
+	addList("Shared, and kept", shared)
+	addList("Blocks the deletion; remove it yourself", blocking)
+	addList("Has the cluster's tag and is kept; remove it yourself", leftovers)
 
-	return append(sentences,
-		"The deletion starts with the merge. Remove the folder in a second pull request, once the status says that the cluster is deleted.")
+	return append(sentences, "The deletion starts with the merge. "+
+		"Remove the folder in a second pull request, once the status says that the cluster is deleted.")
 }
 
 // formatKindCounts lists the number of resources of each kind, in the order of [topology.Kinds], and then the number of
@@ -59,5 +58,7 @@ func formatKindCounts(counts map[topology.Kind]int, instances int) string {
 			parts = append(parts, fmt.Sprintf("%d %s", n, kind))
 		}
 	}
-	return strings.Join(slices.Concat(parts, []string{fmt.Sprintf("%d instances", instances)}), ", ")
+
+	parts = append(parts, printable.Count(instances, "instance"))
+	return strings.Join(parts, ", ")
 }

@@ -3,6 +3,7 @@ package review
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -47,6 +48,7 @@ func (s *Service) newReviewedPull(pr host.PullRequest, reviews []host.Review) re
 	return reviewedPull{pr: pr, reviews: reviews, seen: seen}
 }
 
+// unknownVerdict returns the verdict for a commit whose approvals could not be read.
 func unknownVerdict(err error) verdict {
 	return verdict{
 		state: commitstatus.Error,
@@ -122,7 +124,7 @@ func (s *Service) findApprovers(ctx context.Context, pulls []reviewedPull) ([]ru
 	for _, pull := range pulls {
 		names, err := host.ApproversAmong(ctx, s.cfg.Host, pull.pr, pull.reviews)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("find who approved #%d: %w", pull.pr.Number, err)
 		}
 		for _, name := range names {
 			seen[name] = append(seen[name], pull.seen[name]...)
@@ -171,7 +173,9 @@ func (s *Service) isOutdated(ctx context.Context, v verdict) bool {
 		if _, isOpen := s.open[pull.pr.Number]; !isOpen {
 			return false
 		}
-		if len(pull.reviews) > 0 && time.Since(v.at) >= permissionsMaxAge {
+
+		permissionsMayHaveChanged := time.Since(v.at) >= permissionsMaxAge
+		if len(pull.reviews) > 0 && permissionsMayHaveChanged {
 			return true
 		}
 

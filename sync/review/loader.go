@@ -1,7 +1,6 @@
 package review
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +27,6 @@ type loader struct {
 // loadPull fetches a pull request and finds what merging it would change. A problem that the author must fix is recorded in the
 // result's refused field, and is not returned as an error.
 func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pullState, error) {
-	pull := &pullState{}
 	if err := l.fetchRef(ctx, "refs/heads/"+pr.Base, pr.BaseCommit); err != nil {
 		return nil, err
 	}
@@ -38,33 +36,40 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 	}
 
 	impact, err := l.computeImpact(ctx, pr, book, mayPlan)
-	impact.baseRulebook = book // also for a pull request that is refused, so that it does not count as needing no approval
-	switch {
-	case errors.Is(err, gitrepo.ErrTooLarge):
-		pull.refused = condition.Of(condition.PullRequestTooLarge, "why", gitrepo.DescribeExcess(err))
-	case errors.Is(err, gitrepo.ErrMalformed):
-		pull.refused = condition.Of(condition.PullRequestMalformed)
-	case errors.Is(err, gitrepo.ErrUnrelated):
-		pull.refused = condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
-	case err != nil:
+	refused := refusalFor(pr, err)
+	if err != nil && !refused.IsSet() {
 		return nil, err
 	}
+	impact.baseRulebook = book // also for a pull request that is refused, so that it does not count as needing no approval
 
-	if touched := max(len(impact.changes), impact.notExpanded); touched > l.cfg.MaxClusters {
-		pull.refused = condition.Of(condition.PullRequestTooLarge,
-			"why", fmt.Sprintf("it touches %d clusters, and the limit is %d", touched, l.cfg.MaxClusters))
+	if touched := impact.countClusters(); touched > l.cfg.MaxClusters {
+		why := fmt.Sprintf("it touches %d clusters, and the limit is %d", touched, l.cfg.MaxClusters)
+		refused = condition.Of(condition.PullRequestTooLarge, "why", why)
 		impact.changes = nil
 	}
 
-	pull.impact = impact
 	if len(impact.conflicts) > 0 {
 		files := condition.Long{
 			Whole: printable.JoinFirst(impact.conflicts, 5, ", "),
 			Short: printable.Count(len(impact.conflicts), "file"),
 		}
-		pull.refused = condition.Of(condition.MergeConflict, "base", pr.Base, "files", files)
+		refused = condition.Of(condition.MergeConflict, "base", pr.Base, "files", files)
 	}
-	return pull, nil
+	return &pullState{impact: impact, refused: refused}, nil
+}
+
+// refusalFor returns the condition for an error that the author of the pull request must fix. It returns the zero condition for
+// any other error, and for nil.
+func refusalFor(pr host.PullRequest, err error) condition.Condition {
+	switch {
+	case errors.Is(err, gitrepo.ErrTooLarge):
+		return condition.Of(condition.PullRequestTooLarge, "why", gitrepo.DescribeExcess(err))
+	case errors.Is(err, gitrepo.ErrMalformed):
+		return condition.Of(condition.PullRequestMalformed)
+	case errors.Is(err, gitrepo.ErrUnrelated):
+		return condition.Of(condition.PullRequestUnrelated, "base", pr.Base)
+	}
+	return condition.Condition{}
 }
 
 // fetchRef fetches a ref into the mirror. It fails if the ref is no longer at the commit that the Git host listed.
@@ -80,6 +85,7 @@ func (l *loader) fetchRef(ctx context.Context, ref, want string) error {
 }
 
 // computeImpact fetches the head of a pull request, and finds what merging it would change. Its base must be in the mirror.
+// If only quorate.yaml cannot be read, it returns the changes to the clusters together with the error.
 func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book baseRulebook, mayPlan bool) (pullImpact, error) {
 	if err := l.fetchRef(ctx, pr.HeadRef, pr.Head); err != nil {
 		return pullImpact{}, err
@@ -96,7 +102,7 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 	impact := compareUnits(branch, merged)
 	impact.alreadyMerged = result.AlreadyMerged
 	impact.markTrustedStores(l.stateStore(pr.BaseCommit))
-	l.markDescribed(impact, pr.BaseCommit)
+	impact.markDescribed(l.readRules(pr.BaseCommit).Adopt)
 
 	impact.conflicts = result.Conflicts
 	if len(impact.conflicts) > 0 {
@@ -104,22 +110,30 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 		return impact, nil
 	}
 
-	if impact.rulesChanged, err = l.haveRulesChanged(pr.BaseCommit, result.Commit); err != nil {
+	impact.rulesChanged, err = l.haveRulesChanged(pr.BaseCommit, result.Commit)
+	if err != nil {
 		return impact, err
 	}
-	if impact.rulesChanged {
-		impact.problems = append(impact.problems, l.cfg.Rules(result.Commit)...)
+	if !impact.rulesChanged {
+		return impact, nil
 	}
-	if impact.rulesChanged && len(impact.errorProblems()) == 0 {
-		after := l.readRules(result.Commit)
-		impact.ruleChanges = book.diffRules(after, manifestPaths(merged))
-		impact.problems = append(impact.problems, after.FindUnmatchedEnvironments(manifestPaths(merged))...)
 
-		if mayPlan { // a stranger must not learn which teams exist
-			problems := l.checkNewTeams(ctx, book.baseRules, after)
-			impact.problems = append(impact.problems, problems...)
-			impact.retry = impact.retry || len(problems) > 0
-		}
+	impact.problems = append(impact.problems, l.cfg.Rules(result.Commit)...)
+	if len(impact.errorProblems()) > 0 {
+		return impact, nil
+	}
+
+	after := l.readRules(result.Commit)
+	paths := manifestPaths(merged)
+	impact.ruleChanges = book.diffRules(after, paths)
+	impact.problems = append(impact.problems, after.FindUnmatchedEnvironments(paths)...)
+
+	if !mayPlan { // a stranger must not learn which teams exist
+		return impact, nil
+	}
+	if problems := l.checkNewTeams(ctx, book.baseRules, after); len(problems) > 0 {
+		impact.problems = append(impact.problems, problems...)
+		impact.retry = true
 	}
 	return impact, nil
 }
@@ -144,30 +158,42 @@ func (l *loader) readUnits(
 	pr host.PullRequest,
 	mayPlan bool,
 ) (branch, merged map[string]manifests.Unit, err error) {
-	kops := func(ctx context.Context) manifests.Kops {
-		if l.cfg.Kops == nil {
-			return manifests.Kops{}
-		}
-		return l.unlockDuringKops(pr, l.cfg.Kops(ctx))
-	}
-
-	if branch, err = l.readUnitsAt(pr.BaseCommit, kops(ctx)); err != nil {
+	branch, err = l.readUnitsAt(pr.BaseCommit, l.kopsFor(ctx, pr))
+	if err != nil {
 		return nil, nil, err
 	}
 
 	// The merge result is read without kops first, to count the clusters that change.
-	if merged, err = l.readUnitsAt(commit, manifests.Kops{}); err != nil {
+	merged, err = l.readUnitsAt(commit, manifests.Kops{})
+	if err != nil {
 		return nil, nil, err
 	}
-	if impact := compareUnits(branch, merged); max(impact.notExpanded, len(impact.changes)) <= l.cfg.MaxClusters {
+
+	if compareUnits(branch, merged).countClusters() <= l.cfg.MaxClusters {
 		limited, cancel := context.WithTimeout(ctx, kopsTimeout)
 		defer cancel()
 
-		mergeKops := kops(limited)
+		kops := l.kopsFor(limited, pr)
 		if !mayPlan {
-			mergeKops.Expand = nil // the check for unknown fields can stay, because kops sees only field names
+			kops.Expand = nil // the check for unknown fields can stay, because kops sees only field names
 		}
-		merged, err = l.readUnitsAt(commit, mergeKops)
+		merged, err = l.readUnitsAt(commit, kops)
+		if err != nil {
+			return nil, nil, err
+		}
 	}
-	return branch, merged, cmp.Or(err, ctx.Err())
+
+	// Manifests whose kops run was interrupted would appear to be invalid.
+	if err := ctx.Err(); err != nil {
+		return nil, nil, err
+	}
+	return branch, merged, nil
+}
+
+// kopsFor returns the functions that run kops on the manifests of a pull request, until ctx ends.
+func (l *loader) kopsFor(ctx context.Context, pr host.PullRequest) manifests.Kops {
+	if l.cfg.Kops == nil {
+		return manifests.Kops{}
+	}
+	return l.unlockDuringKops(pr, l.cfg.Kops(ctx))
 }

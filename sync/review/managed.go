@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// markDescribed marks the clusters that the base branch has at the same configBase, or that its quorate.yaml lists under adopt,
-// as existing clusters that a pull request may add.
-func (l *loader) markDescribed(impact pullImpact, base string) {
-	adoptable := l.readRules(base).Adopt
+// markDescribed marks the clusters that the base branch has in the same state store, and those that are adoptable: its
+// quorate.yaml lists them as existing clusters that a pull request may add.
+func (impact *pullImpact) markDescribed(adoptable []string) {
 	for i, c := range impact.changes {
 		onBase, found := impact.baseClusters[c.name]
-		impact.changes[i].described = (found && storeOf(onBase) == storeOf(c.want)) || slices.Contains(adoptable, c.name)
+		isOnBase := found && storeOf(onBase) == storeOf(c.want)
+		impact.changes[i].described = isOnBase || slices.Contains(adoptable, c.name)
 	}
 }
 

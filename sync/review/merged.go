@@ -2,6 +2,7 @@ package review
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -38,11 +39,14 @@ func (p *progressCommenter) followMerged(ctx context.Context) {
 	}
 
 	byNumber := p.rolloutsByPullRequest(ctx)
-	maps.DeleteFunc(byNumber, func(_ int, records []rollouts.Record) bool { return !slices.ContainsFunc(records, needsComment) })
+	maps.DeleteFunc(byNumber, func(_ int, records []rollouts.Record) bool {
+		return !slices.ContainsFunc(records, needsComment)
+	})
 	maps.DeleteFunc(p.written, func(number int, _ string) bool { return byNumber[number] == nil })
 
 	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
-		if err := p.updateProgress(ctx, number, byNumber[number]); err != nil && ctx.Err() == nil {
+		err := p.updateProgress(ctx, number, byNumber[number])
+		if err != nil && ctx.Err() == nil {
 			p.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
 		}
 	}
@@ -52,18 +56,19 @@ func (p *progressCommenter) followMerged(ctx context.Context) {
 // sorted by cluster, and reduced to the pull request's own change.
 func (p *progressCommenter) rolloutsByPullRequest(ctx context.Context) map[int][]rollouts.Record {
 	tracker := p.cfg.Rollouts.Tracker
-	for _, r := range tracker.All() {
-		if needsComment(r.OfOwnChange()) {
-			p.cfg.Rollouts.FindPullRequest(ctx, r)
+	for _, record := range tracker.All() {
+		if needsComment(record.OfOwnChange()) {
+			p.cfg.Rollouts.FindPullRequest(ctx, record)
 		}
 	}
 
 	// The records are read again, because FindPullRequest may have filled in their numbers.
 	byNumber := map[int][]rollouts.Record{}
-	for _, r := range tracker.All() {
-		number := r.PullRequest.Number
-		if number > 0 && !slices.ContainsFunc(byNumber[number], func(newer rollouts.Record) bool { return newer.Cluster == r.Cluster }) {
-			byNumber[number] = append(byNumber[number], r.OfOwnChange())
+	for _, record := range tracker.All() {
+		number := record.PullRequest.Number
+		hasNewer := slices.ContainsFunc(byNumber[number], func(newer rollouts.Record) bool { return newer.Cluster == record.Cluster })
+		if number > 0 && !hasNewer {
+			byNumber[number] = append(byNumber[number], record.OfOwnChange())
 		}
 	}
 	return byNumber
@@ -71,14 +76,18 @@ func (p *progressCommenter) rolloutsByPullRequest(ctx context.Context) map[int][
 
 // needsComment reports whether a rollout is still running, or has ended recently and its result has not been posted.
 func needsComment(r rollouts.Record) bool {
-	return r.IsOpen() || (!r.Published.Comment && time.Since(r.Ended) < followLimit)
+	if r.IsOpen() {
+		return true
+	}
+	return !r.Published.Comment && time.Since(r.Ended) < followLimit
 }
 
 // updateProgress writes the progress comment if its text has changed, and marks the ended rollouts as published.
 func (p *progressCommenter) updateProgress(ctx context.Context, number int, records []rollouts.Record) error {
 	if body := progressComment(records); body != p.written[number] {
-		if err := p.cfg.Host.UpsertComment(ctx, number, host.StickyComment{Name: progressCommentName, Body: body}); err != nil {
-			return err
+		comment := host.StickyComment{Name: progressCommentName, Body: body}
+		if err := p.cfg.Host.UpsertComment(ctx, number, comment); err != nil {
+			return fmt.Errorf("show the progress of the rollout: %w", err)
 		}
 		p.written[number] = body
 	}
@@ -86,6 +95,7 @@ func (p *progressCommenter) updateProgress(ctx context.Context, number int, reco
 	for _, shown := range records {
 		if needsComment(shown) && !shown.IsOpen() {
 			p.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) {
+				// The rollout may have been resumed, or have ended again, since it was read.
 				r.Published.Comment = r.OfOwnChange().Ended.Equal(shown.Ended)
 			})
 		}

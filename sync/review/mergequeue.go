@@ -36,7 +36,11 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 	}
 
 	// The ref of a group can outlive its pull request.
-	listed = slices.DeleteFunc(listed, func(pr host.PullRequest) bool { return open[pr.Number].Number == 0 })
+	listed = slices.DeleteFunc(listed, func(pr host.PullRequest) bool {
+		_, isOpen := open[pr.Number]
+		return !isOpen
+	})
+
 	// A ref does not say which other pull requests the group includes, so one queued fork makes every group count as a fork.
 	hasFork := slices.ContainsFunc(listed, func(pr host.PullRequest) bool { return open[pr.Number].Fork })
 
@@ -57,6 +61,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 	s.mergeGroups = groups
 }
 
+// groupNeedsReview reports whether the last review of a merge group may be out of date.
 func (s *Service) groupNeedsReview(ctx context.Context, group *mergeGroup) bool {
 	if group.planned == nil || group.planned.lastSeen != group.listed {
 		return true
@@ -90,7 +95,7 @@ func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry 
 	permitted := &pullState{permittedHead: pr.Head}
 	pull, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, permitted))
 	if err != nil {
-		return false, err
+		return false, fmt.Errorf("read the merge group: %w", err)
 	}
 
 	pull.lastSeen = pr
@@ -126,13 +131,15 @@ func (s *Service) judgeMergeGroup(ctx context.Context, group *mergeGroup, result
 		}
 	}
 
+	members := slices.Collect(maps.Values(group.members))
+	judged := s.judge(ctx, result, members)
+
 	// No one can approve the commit of a queue, so a pending status would only hold up the pull requests behind it.
-	v := s.judge(ctx, result, slices.Collect(maps.Values(group.members)))
-	if v.unapproved != "" {
-		v.state = commitstatus.Failure
-		v.why = condition.Of(condition.QueuedPlanNotApproved, "subject", v.unapproved)
+	if judged.unapproved != "" {
+		judged.state = commitstatus.Failure
+		judged.why = condition.Of(condition.QueuedPlanNotApproved, "subject", judged.unapproved)
 	}
-	return v
+	return judged
 }
 
 // readMembers adds the open pull requests of a merge group to its members, with their current reviews.
@@ -169,14 +176,18 @@ func (s *Service) findQueuedPulls(group host.PullRequest) []host.PullRequest {
 	delete(byHead, group.BaseCommit)
 
 	var pulls []host.PullRequest
-	for found := true; found; {
+	for {
 		if pr, isOpen := s.open[group.Number]; isOpen {
 			pulls = append(pulls, pr)
 		}
-
 		delete(byHead, group.Head) // forged refs could form a circle
+
 		parent := group.HeadRef[strings.LastIndex(group.HeadRef, "-")+1:]
-		group, found = byHead[parent]
+		ahead, found := byHead[parent]
+		if !found {
+			break
+		}
+		group = ahead
 	}
 
 	slices.Reverse(pulls)
@@ -213,6 +224,7 @@ func (l *loader) haveSameFiles(one, other string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	units, err := l.readUnitsAt(one, manifests.Kops{})
 	if err != nil {
 		return false, err

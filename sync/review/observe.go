@@ -47,18 +47,20 @@ const digestChanging = "changing"
 // Observe must be called with the result of every reconcile. If the cluster has changed since its previous reconcile, the pull
 // requests that change it are planned again.
 func (w *ClusterWatch) Observe(cluster string, result reconcile.Result) {
+	// The lock is not held while the digests are computed, because every cluster's reconcile comes through here.
 	w.mu.Lock()
 	last := w.observations[cluster]
 	w.mu.Unlock()
 
 	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(result)}
+	hasDigest := last.aws != "" && last.aws != digestChanging
 	switch {
 	case isMakingProgress(result.Status):
 		next.aws = digestChanging
 		next.at = time.Time{}
 	case result.Err != nil:
 		return // a failed reconcile says nothing about the cluster
-	case next.aws == "" || next.aws == digestChanging || !result.Planned.At.Equal(last.at):
+	case !hasDigest || !result.Planned.At.Equal(last.at):
 		next.aws = digestAWSState(result.Planned)
 		next.at = result.Planned.At
 	}
@@ -130,14 +132,15 @@ func (s *Service) unwatchClusters() {
 	}
 
 	touched := map[string]bool{}
-	for _, p := range pulls {
-		for _, c := range p.impact.changes {
+	for _, pull := range pulls {
+		for _, c := range pull.impact.changes {
 			touched[c.name] = true
 		}
 	}
 	s.Clusters.watchOnly(touched)
 }
 
+// watchOnly stops watching all clusters but the touched ones.
 func (w *ClusterWatch) watchOnly(touched map[string]bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

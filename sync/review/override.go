@@ -16,8 +16,13 @@ type exemptions struct {
 	annotation string
 	overridden bool
 
-	addsCapacity, onlyAddsCapacity bool
-	restores, canRestoreAlone      bool
+	// Worker groups grow without waiting. If that is all that the plan does, nothing waits.
+	addsCapacity     bool
+	onlyAddsCapacity bool
+
+	// A restore of etcd does not wait either, unless it needs other changes of the plan.
+	restores        bool
+	canRestoreAlone bool
 }
 
 func findExemptions(p reconcile.Planned) exemptions {
@@ -55,7 +60,8 @@ func (res reviewResult) writeOverrides(b *strings.Builder, plans []clusterPlan) 
 	for _, plan := range plans {
 		hasEffect := plan.state == commitstatus.Success && plan.risk != diff.RiskNothing
 		isExempt := plan.exemptions.overridden || plan.exemptions.onlyAddsCapacity
-		if hasEffect && !isExempt && len(res.impact.baseRules.DescribeWaits(plan.file, res.at)) > 0 {
+		mayWait := len(res.impact.baseRules.DescribeWaits(plan.file, res.at)) > 0
+		if hasEffect && mayWait && !isExempt {
 			lines = append(lines, codeSpan(plan.name)+": "+codeSpan(plan.exemptions.annotation))
 		}
 	}

@@ -36,7 +36,8 @@ func (plan *clusterPlan) separatePending(proposal reconcile.Proposal) {
 
 	ownRisks := proposal.Own.Plan.Risks()
 	for _, risk := range plan.risks {
-		if pendingRisks[risk] > 0 && ownRisks[risk] == 0 && !slices.Contains(plan.confirmedRisks, risk) {
+		isOwn := ownRisks[risk] > 0 || slices.Contains(plan.confirmedRisks, risk)
+		if pendingRisks[risk] > 0 && !isOwn {
 			plan.pending.risks = append(plan.pending.risks, risk)
 		}
 	}
@@ -59,7 +60,8 @@ func (plan clusterPlan) listRisks() []string {
 	}
 
 	var lines []string
-	if len(plan.risks) > max(1, len(plan.pending.risks)) || len(plan.confirmedRisks) > 0 {
+	hasUnnamedRisks := len(plan.risks) > max(1, len(plan.pending.risks))
+	if hasUnnamedRisks || len(plan.confirmedRisks) > 0 {
 		lines = append(lines, "all risks: "+joinRisks(plan.risks))
 	}
 	if len(plan.pending.risks) > 0 {
@@ -83,7 +85,11 @@ func writePending(b *strings.Builder, plans []clusterPlan) {
 	summaries := map[string][]render.Summary{}
 	for _, plan := range plans {
 		headline := plan.pending.summary.Headline
-		if headline != "" && !slices.Contains(headlines, headline) {
+		if headline == "" {
+			continue
+		}
+
+		if !slices.Contains(headlines, headline) {
 			headlines = append(headlines, headline)
 		}
 		names[headline] = append(names[headline], plan.name)
@@ -92,9 +98,11 @@ func writePending(b *strings.Builder, plans []clusterPlan) {
 
 	for _, headline := range headlines {
 		title := "Also pending in " + strings.Join(names[headline], ", ")
-		b.WriteString("\n" + render.Merge(names[headline], summaries[headline]).Markdown(title))
+		merged := render.Merge(names[headline], summaries[headline])
+		b.WriteString("\n" + merged.Markdown(title))
 	}
 	if len(headlines) > 0 {
-		b.WriteString("\nWhat is also pending comes from drift or earlier commits. It is part of the same plan, so an approval covers it too.\n")
+		b.WriteString("\nWhat is also pending comes from drift or earlier commits. " +
+			"It is part of the same plan, so an approval covers it too.\n")
 	}
 }

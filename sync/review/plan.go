@@ -27,16 +27,18 @@ const planTimeout = 3 * time.Minute
 
 // A clusterPlan is the result of planning one cluster, in the form that the comment and the commit status show.
 type clusterPlan struct {
-	name, path string
-	state      commitstatus.State
-	why        condition.Condition // the description of the commit status; on success it has a text but no code
-	file       string              // the file with the Cluster document, which selects the rules
+	name string
+	path string // the folder or file that holds the manifests
+	file string // the file with the Cluster document, which selects the rules
 
-	risk  diff.Risk
-	risks []diff.Risk // the risks of all changes, highest first; each needs its own approvals
-	// targets are what each risk is about. confirmedRisks are the risks of the confirmations that the pull request adds.
-	targets        map[diff.Risk][]string
-	confirmedRisks []diff.Risk
+	state commitstatus.State
+	why   condition.Condition // the description of the commit status; on success it has a text but no code
+	retry bool                // planning failed, and a retry may succeed without any change to the pull request
+
+	risk           diff.Risk
+	risks          []diff.Risk            // the risks of all changes, highest first; each needs its own approvals
+	targets        map[diff.Risk][]string // what each risk is about
+	confirmedRisks []diff.Risk            // the risks of the confirmations that the pull request adds
 	exemptions     exemptions
 
 	summary  render.Summary // of the pull request's own changes
@@ -45,16 +47,33 @@ type clusterPlan struct {
 	details  string   // the collapsible sections, in Markdown
 	fullText string   // the plan as "quorate plan" prints it
 
-	// url links to the plan's page, and indexURL to all plans of the commit publishedHead. They are empty if there is no page.
-	url, indexURL, publishedHead string
-	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
-	planDigest, awsDigest string
-	plannedAt             time.Time
+	// These are empty if the plan has no page in the web UI.
+	url           string // of the plan's page
+	indexURL      string // of the list of all plans for publishedHead
+	publishedHead string
 
-	// filesHash identifies the planned files, baseHash those of the base branch, and rulesKey the state store and whether it may
-	// be read. The plan is redone if any of them changes.
-	filesHash, baseHash, rulesKey string
-	retry                         bool // planning failed, and a retry may succeed without any change to the pull request
+	planDigest string // of the planned changes
+	awsDigest  string // of the AWS state that they were planned against
+	plannedAt  time.Time
+
+	// inputs are what the plan was made from. It is redone if they change.
+	inputs planInputs
+}
+
+// planInputs identify everything in Git that a plan depends on.
+type planInputs struct {
+	filesHash string // of the planned files
+	baseHash  string // of the cluster's files on the base branch
+	// access encodes the cluster's state store, whether it may be read, and which confirmations are new.
+	access string
+}
+
+func (c change) inputs() planInputs {
+	return planInputs{
+		filesHash: c.filesHash,
+		baseHash:  c.baseHash,
+		access:    fmt.Sprint(c.want.ConfigBase, c.trustedStore, c.described, c.addedConfirmations),
+	}
 }
 
 // A clusterPlanner plans the clusters that a pull request changes, and reuses the plans that are still current.
@@ -91,16 +110,12 @@ func (cp *clusterPlanner) planClusters(ctx context.Context, changes []change, pr
 // isPlanCurrent reports whether a plan can be reused: it did not fail, its files and state store are the same, it has not
 // expired, and the cluster has not been seen to change in AWS since.
 func (cp *clusterPlanner) isPlanCurrent(plan clusterPlan, c change) bool {
-	expired := cp.cfg.MaxAge > 0 && time.Since(plan.plannedAt) >= cp.cfg.MaxAge
-	sameInputs := plan.filesHash == c.filesHash && plan.baseHash == c.baseHash && plan.rulesKey == c.rulesKey()
-	stale := expired || cp.watch.changedSince(c.name, plan.plannedAt)
-	return !plan.retry && sameInputs && !stale
-}
+	if plan.retry || plan.inputs != c.inputs() {
+		return false
+	}
 
-// rulesKey encodes the plan inputs that depend on the base branch: the cluster's state store, whether it may be read, and which
-// confirmations are new.
-func (c change) rulesKey() string {
-	return fmt.Sprint(c.want.ConfigBase, c.trustedStore, c.described, c.addedConfirmations)
+	expired := cp.cfg.MaxAge > 0 && time.Since(plan.plannedAt) >= cp.cfg.MaxAge
+	return !expired && !cp.watch.changedSince(c.name, plan.plannedAt)
 }
 
 // planCluster plans one cluster. Errors and panics become a failed plan.
@@ -115,14 +130,14 @@ func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clu
 				"detail", "the effect of this change is unknown",
 			))
 		}
-		result.filesHash = c.filesHash
-		result.baseHash = c.baseHash
-		result.rulesKey = c.rulesKey()
+
+		result.inputs = c.inputs()
 		result.plannedAt = startedAt
 	}()
 
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
+
 	proposal, err := cp.planManaged(ctx, c)
 	if err != nil {
 		return planFromError(c, err)
@@ -184,12 +199,20 @@ func removalPlan(c change, remaining reconcile.Planned) clusterPlan {
 	}
 
 	plan.state = commitstatus.Failure
-	plan.why = condition.Of(condition.OrphansCluster, "resources", len(remaining.Plan.Changes), "instances", len(remaining.Plan.Instances))
-	advice := "To delete the cluster, first commit the annotation quorate.dev/deletion with its name, and remove the folder when it is deleted."
+	plan.why = condition.Of(condition.OrphansCluster,
+		"resources", len(remaining.Plan.Changes),
+		"instances", len(remaining.Plan.Instances),
+	)
+
+	advice := "To delete the cluster, first commit the annotation quorate.dev/deletion with its name, " +
+		"and remove the folder when it is deleted."
 	if c.want.Policy.Deletion {
 		advice = "Its deletion is not finished: remove the folder when the status says that it is."
 	}
-	plan.notes = append(plan.notes, "Removing the folder destroys nothing: the resources listed below would keep running, unmanaged.", advice)
+	plan.notes = append(plan.notes,
+		"Removing the folder destroys nothing: the resources listed below would keep running, unmanaged.",
+		advice,
+	)
 	return plan
 }
 
@@ -215,11 +238,15 @@ func renderPlan(c change, planned reconcile.Planned) clusterPlan {
 func (plan clusterPlan) statusText(riskLabel string, planned reconcile.Planned) string {
 	const maxHeadline = 80 // a host shows 140 characters
 	rendered := planned.Render()
-	parts := []string{riskLabel + ": " + printable.Shorten(rendered.Headline(), maxHeadline)}
 
-	if len(plan.confirmedRisks) > 0 && slices.Max(plan.confirmedRisks) > planned.Plan.Risk() {
-		parts = slices.Insert(parts, 0, "adds a "+slices.Max(plan.confirmedRisks).String()+" confirmation")
+	var parts []string
+	if len(plan.confirmedRisks) > 0 {
+		if highest := slices.Max(plan.confirmedRisks); highest > planned.Plan.Risk() {
+			parts = append(parts, "adds a "+highest.String()+" confirmation")
+		}
 	}
+	parts = append(parts, riskLabel+": "+printable.Shorten(rendered.Headline(), maxHeadline))
+
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}
@@ -238,7 +265,7 @@ func digestAWSState(planned reconcile.Planned) string {
 	sum := sha256.New()
 	encoder := json.NewEncoder(sum)
 	write := func(value any) {
-		if encoder.Encode(value) != nil {
+		if err := encoder.Encode(value); err != nil {
 			fmt.Fprintf(sum, "%+v\n", value) // fall back to text for values that JSON cannot encode
 		}
 	}

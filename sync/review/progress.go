@@ -19,8 +19,20 @@ const (
 
 // inlineEscapes keep text from a manifest or a user from becoming markup, a link, a mention or a reference.
 var inlineEscapes = strings.NewReplacer(
-	"&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "www.", "www\u200b.",
-	"`", "&#96;", "[", "&#91;", "*", "&#42;", "_", "&#95;", "~", "&#126;", "\\", "&#92;", "$", "&#36;",
+	"&", "&amp;",
+	"<", "&lt;",
+	">", "&gt;",
+	"@", "@\u200b",
+	"#", "#\u200b",
+	"://", ":\u200b//",
+	"www.", "www\u200b.",
+	"`", "&#96;",
+	"[", "&#91;",
+	"*", "&#42;",
+	"_", "&#95;",
+	"~", "&#126;",
+	"\\", "&#92;",
+	"$", "&#36;",
 )
 
 func escapeInline(text string) string { return inlineEscapes.Replace(printable.Line(text)) }
@@ -29,17 +41,19 @@ func escapeInline(text string) string { return inlineEscapes.Replace(printable.L
 // change. Its text does not depend on the current time, so the comment is edited only when a rollout changes.
 func progressComment(records []rollouts.Record) string {
 	var b strings.Builder
-	for _, r := range records {
-		title := fmt.Sprintf("%s: rollout %s", escapeInline(r.Cluster), r.State)
-		if len(records) > maxUnfolded && (r.State == rollouts.Succeeded || r.State == rollouts.Waiting) {
-			fmt.Fprintf(&b, "<details><summary>%s</summary>\n\n%s\n</details>\n\n", title, describeRollout(r))
+	for _, record := range records {
+		title := fmt.Sprintf("%s: rollout %s", escapeInline(record.Cluster), record.State)
+		needsNoAttention := record.State == rollouts.Succeeded || record.State == rollouts.Waiting
+		if needsNoAttention && len(records) > maxUnfolded {
+			fmt.Fprintf(&b, "<details><summary>%s</summary>\n\n%s\n</details>\n\n", title, describeRollout(record))
 		} else {
-			fmt.Fprintf(&b, "### %s\n\n%s\n", title, describeRollout(r))
+			fmt.Fprintf(&b, "### %s\n\n%s\n", title, describeRollout(record))
 		}
 	}
 	return b.String()
 }
 
+// describeRollout returns the progress bar of a rollout, and a list of what is known about it.
 func describeRollout(record rollouts.Record) string {
 	var b strings.Builder
 	writeField := func(label, text string) {
@@ -50,7 +64,8 @@ func describeRollout(record rollouts.Record) string {
 
 	if record.Instances > 0 {
 		filled := barWidth * record.Replaced / record.Instances
-		fmt.Fprintf(&b, "`%s%s` %s\n\n", strings.Repeat("█", filled), strings.Repeat("░", barWidth-filled), record.Progress())
+		bar := strings.Repeat("█", filled) + strings.Repeat("░", barWidth-filled)
+		fmt.Fprintf(&b, "`%s` %s\n\n", bar, record.Progress())
 	}
 
 	writeField("Change", record.Change)

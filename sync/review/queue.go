@@ -29,6 +29,7 @@ type urgentFirst struct {
 	isUrgent func(workItem) bool
 }
 
+// Touch does nothing, because Pop finds out which items are urgent.
 func (q *urgentFirst) Touch(workItem) {}
 
 func (q *urgentFirst) Push(item workItem) { q.items = append(q.items, item) }
@@ -36,12 +37,17 @@ func (q *urgentFirst) Push(item workItem) { q.items = append(q.items, item) }
 func (q *urgentFirst) Len() int { return len(q.items) }
 
 func (q *urgentFirst) Pop() workItem {
-	i := max(0, slices.IndexFunc(q.items, q.isUrgent))
+	i := slices.IndexFunc(q.items, q.isUrgent)
+	if i < 0 {
+		i = 0 // nothing is urgent, so the oldest item goes first
+	}
+
 	item := q.items[i]
 	q.items = slices.Delete(q.items, i, i+1)
 	return item
 }
 
 func newQueue(isUrgent func(workItem) bool) workqueue.TypedInterface[workItem] {
-	return workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[workItem]{Queue: &urgentFirst{isUrgent: isUrgent}})
+	order := &urgentFirst{isUrgent: isUrgent}
+	return workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[workItem]{Queue: order})
 }

@@ -51,7 +51,8 @@ func (plan *clusterPlan) assessRisks(c change, planned reconcile.Planned) {
 	requests := slices.Concat(planned.Confirmations(), []confirm.Request{planned.OverrideRequest()})
 	for _, id := range c.addedConfirmations {
 		matches := slices.ContainsFunc(requests, func(r confirm.Request) bool { return r.ID == id })
-		risks := confirmationRisks(id, matches && planned.Plan.Risk() != diff.RiskNothing)
+		matchesPlan := matches && planned.Plan.Risk() != diff.RiskNothing
+		risks := confirmationRisks(id, matchesPlan)
 		if len(risks) == 0 {
 			continue
 		}
@@ -60,7 +61,6 @@ func (plan *clusterPlan) assessRisks(c change, planned reconcile.Planned) {
 			counts[risk]++
 		}
 		plan.confirmedRisks = append(plan.confirmedRisks, risks...)
-
 		plan.notes = append(plan.notes, describeConfirmation(id, risks, matches))
 	}
 

@@ -21,40 +21,51 @@ type baseRulebook struct {
 
 // readRulebook reads quorate.yaml at the base of a pull request.
 func (l *loader) readRulebook(base string) (baseRulebook, error) {
-	var book baseRulebook
 	text, err := l.cfg.Repository.File(base, rules.File)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		return baseRulebook{}, nil
 	case errors.Is(err, gitrepo.ErrTooLarge):
-		book.baseRulesInvalid = true
+		return baseRulebook{baseRulesInvalid: true}, nil
 	case err != nil:
-		return book, fmt.Errorf("read %s: %w", rules.File, err)
-	default:
-		parsed, problems := rules.Read(text)
-		book.baseRules = parsed
-		book.baseRulesInvalid = len(problems) > 0
+		return baseRulebook{}, fmt.Errorf("read %s: %w", rules.File, err)
 	}
-	return book, nil
+
+	parsed, problems := rules.Read(text)
+	if len(problems) > 0 {
+		return baseRulebook{baseRulesInvalid: true}, nil
+	}
+	return baseRulebook{baseRules: parsed}, nil
 }
 
 // haveRulesChanged reports whether quorate.yaml differs between two commits. An empty file differs from none, because it is invalid.
 func (l *loader) haveRulesChanged(before, after string) (bool, error) {
-	var texts []string
-	for _, commit := range []string{before, after} {
-		data, err := l.cfg.Repository.File(commit, rules.File)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return false, fmt.Errorf("read %s: %w", rules.File, err)
-		}
-		texts = append(texts, string(data))
+	oldFile, err := l.readRulesFile(before)
+	if err != nil {
+		return false, err
 	}
+	newFile, err := l.readRulesFile(after)
+	if err != nil {
+		return false, err
+	}
+	return oldFile != newFile, nil
+}
 
-	if len(texts) == 2 {
-		return texts[0] != texts[1], nil
+// A rulesFile is quorate.yaml at one commit.
+type rulesFile struct {
+	exists bool
+	text   string
+}
+
+func (l *loader) readRulesFile(commit string) (rulesFile, error) {
+	data, err := l.cfg.Repository.File(commit, rules.File)
+	if errors.Is(err, fs.ErrNotExist) {
+		return rulesFile{}, nil
 	}
-	return len(texts) == 1, nil
+	if err != nil {
+		return rulesFile{}, fmt.Errorf("read %s: %w", rules.File, err)
+	}
+	return rulesFile{exists: true, text: string(data)}, nil
 }
 
 // stateStore returns the default state store from quorate.yaml at a commit.
@@ -62,8 +73,12 @@ func (l *loader) stateStore(commit string) string { return l.readRules(commit).S
 
 // readRules returns the rules at a commit, or the zero value if quorate.yaml is missing or invalid.
 func (l *loader) readRules(commit string) rules.Rules {
-	data, _ := l.cfg.Repository.File(commit, rules.File)
-	parsed, _ := rules.Read(data)
+	data, err := l.cfg.Repository.File(commit, rules.File)
+	if err != nil {
+		return rules.Rules{}
+	}
+
+	parsed, _ := rules.Read(data) // Config.Rules reports the problems
 	return parsed
 }
 
@@ -81,9 +96,8 @@ func (book baseRulebook) diffRules(after rules.Rules, manifests map[string]strin
 func (l *loader) checkNewTeams(ctx context.Context, before, after rules.Rules) []desired.Problem {
 	everyRule := rules.Proposal{ChangesRules: true}
 	known := rules.Teams(before.RequiredApprovals(everyRule))
-	added := slices.DeleteFunc(rules.Teams(after.RequiredApprovals(everyRule)), func(team string) bool {
-		return slices.Contains(known, team)
-	})
+	teams := rules.Teams(after.RequiredApprovals(everyRule))
+	added := slices.DeleteFunc(teams, func(team string) bool { return slices.Contains(known, team) })
 
 	var problems []desired.Problem
 	for _, team := range added[:min(len(added), maxListed)] {

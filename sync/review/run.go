@@ -42,7 +42,9 @@ func (s *Service) Run(ctx context.Context) {
 		workers.Go(func() { s.runWorker(ctx, queue, backoff) })
 	}
 
-	wait.Until(func() { queue.Add(pollItem) }, cmp.Or(s.cfg.Poll, defaultPoll), ctx.Done())
+	interval := cmp.Or(s.cfg.Poll, defaultPoll)
+	wait.Until(func() { queue.Add(pollItem) }, interval, ctx.Done())
+
 	queue.ShutDown()
 	workers.Wait()
 }
@@ -125,6 +127,7 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 		return s.reviewMergeGroup(ctx, item.mergeGroup)
 	}
 
+	// The listing of the last poll is good enough, unless a webhook has announced something newer.
 	polled, wasPolled := s.polled[item.number]
 	delete(s.polled, item.number)
 	if _, hasNews := s.notified.Load(item); wasPolled && !hasNews {
@@ -132,22 +135,26 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 	}
 
 	open, err := s.listOpenPulls(ctx)
-	pr, isOpen := open[item.number]
-	switch {
-	case ctx.Err() != nil:
-	case err != nil:
+	if ctx.Err() != nil {
+		return false
+	}
+	if err != nil {
 		s.cfg.Log.Warn("cannot list the pull requests", "error", err)
-		return item != pollItem
-	case item == pollItem:
+		return item != pollItem // the next poll comes anyway
+	}
+
+	if item == pollItem {
 		s.syncMergeGroups(ctx, open)
 		s.enqueueChangedPulls(ctx, open)
 		s.progress.followMerged(ctx)
-	case isOpen:
-		return s.runReview(ctx, pr)
-	default:
-		s.notified.Delete(item)
-		s.finishClosedPulls(ctx, open)
+		return false
 	}
+	if pr, isOpen := open[item.number]; isOpen {
+		return s.runReview(ctx, pr)
+	}
+
+	s.notified.Delete(item)
+	s.finishClosedPulls(ctx, open)
 	return false
 }
 
@@ -166,9 +173,9 @@ func (s *Service) runReview(ctx context.Context, pr host.PullRequest) (retry boo
 
 // deferPoll reports whether a pull request is being reviewed. If so, it schedules another poll for after that review.
 func (s *Service) deferPoll(number int) bool {
-	r, running := s.running[number]
+	review, running := s.running[number]
 	if running {
-		r.pollAfter = true
+		review.pollAfter = true
 	}
 	return running
 }

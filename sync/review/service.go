@@ -1,9 +1,9 @@
 package review
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -141,7 +141,7 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 
 	s.polled = map[int]host.PullRequest{}
 	for number, pr := range open {
-		if s.deferPoll(number) {
+		if isRunning := s.deferPoll(number); isRunning {
 			continue
 		}
 		if s.needsReview(ctx, pr) {
@@ -219,6 +219,7 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 	log := s.cfg.Log.With("number", pr.Number, "head", pr.Head)
 	switch {
 	case ctx.Err() != nil:
+		log.Debug("the review of a pull request was interrupted")
 	case err != nil:
 		log.Warn("pull request", "error", err)
 	case retry:
@@ -238,13 +239,13 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, pull))
 		if err != nil {
 			s.postLoadError(ctx, pr, err)
-			return false, err
-		}
-		if pull != nil && fresh.impact.alreadyMerged {
-			return false, nil // keep the statuses that allowed the merge
+			return false, fmt.Errorf("read the pull request: %w", err)
 		}
 
 		if pull != nil {
+			if fresh.impact.alreadyMerged {
+				return false, nil // keep the statuses that allowed the merge
+			}
 			fresh.plans = pull.plans
 			fresh.lastComment = pull.lastComment
 			fresh.permittedHead = pull.permittedHead
@@ -269,7 +270,8 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 		return false, ctx.Err() // do not report plans that were canceled
 	}
 
-	return pull.needsRetry(), errors.Join(commandErr, s.reportPull(ctx, result))
+	reportErr := s.reportPull(ctx, result)
+	return pull.needsRetry(), errors.Join(commandErr, reportErr)
 }
 
 // reportPull writes the plan comment, and posts the commit statuses.
@@ -290,7 +292,14 @@ func (s *Service) reportPull(ctx context.Context, result reviewResult) error {
 
 	s.postVerdict(ctx, result)
 	s.postStatuses(ctx, result.commitStatuses()...)
-	return cmp.Or(showErr, result.verdict.err)
+
+	if showErr != nil {
+		return fmt.Errorf("show the plan: %w", showErr)
+	}
+	if err := result.verdict.err; err != nil {
+		return fmt.Errorf("check the approvals: %w", err)
+	}
+	return nil
 }
 
 // postLoadError reports that a pull request could not be read. Otherwise its author would wait without a reason, and a success
@@ -333,25 +342,25 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull 
 	}
 
 	fresh, err := s.loader.loadPull(ctx, pr, true)
-	if err == nil {
-		pull.impact = fresh.impact
-		pull.refused = fresh.refused
+	if err != nil {
+		return fmt.Errorf("read the pull request again with kops: %w", err)
 	}
-	return err
+
+	pull.impact = fresh.impact
+	pull.refused = fresh.refused
+	return nil
 }
 
 // planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
 func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullState) reviewResult {
 	result := reviewResult{pullState: pull, pr: pr, at: time.Now()}
-	if !s.mayPlan(pr, pull) && len(pull.impact.changes) > 0 && !pull.refused.IsSet() {
-		result.blocked = condition.Of(condition.ForkNotPlanned)
-	}
-	if result.blocked.IsSet() && s.cfg.NoSandbox != nil {
-		result.blocked = condition.Of(condition.ForkNeedsSandbox,
-			"why", condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"})
-	}
-	if len(pull.impact.changes) == 0 || pull.refused.IsSet() || result.blocked.IsSet() {
+	if len(pull.impact.changes) == 0 || pull.refused.IsSet() {
 		pull.plans = nil
+		return result
+	}
+	if !s.mayPlan(pr, pull) {
+		pull.plans = nil
+		result.blocked = s.forkBlockedReason()
 		return result
 	}
 
@@ -373,32 +382,49 @@ func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullS
 	return result
 }
 
+// forkBlockedReason returns why a pull request from a fork is not planned.
+func (s *Service) forkBlockedReason() condition.Condition {
+	if s.cfg.NoSandbox == nil {
+		return condition.Of(condition.ForkNotPlanned)
+	}
+
+	why := condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"}
+	return condition.Of(condition.ForkNeedsSandbox, "why", why)
+}
+
 // isFullyPlanned reports whether every changed cluster has a plan for its current files.
 func (p *pullState) isFullyPlanned() bool {
-	return !slices.ContainsFunc(p.impact.changes, func(c change) bool { return p.plans[c.name].filesHash != c.filesHash })
+	for _, c := range p.impact.changes {
+		if p.plans[c.name].inputs.filesHash != c.filesHash {
+			return false
+		}
+	}
+	return true
 }
 
 // updateComment creates or updates the plan comment. A pull request that has never changed a cluster gets no comment.
-func (s *Service) updateComment(ctx context.Context, pull *pullState, result reviewResult) error {
+func (s *Service) updateComment(ctx context.Context, result reviewResult) error {
 	body := result.renderComment()
-	if body == pull.lastComment || result.impact.alreadyMerged {
+	if body == result.lastComment || result.impact.alreadyMerged {
 		return nil
 	}
 
-	if result.impact.isEmpty() && !result.refused.IsSet() && pull.lastComment == "" {
+	hasNothingToShow := result.impact.isEmpty() && !result.refused.IsSet()
+	if hasNothingToShow && result.lastComment == "" {
+		// An earlier process may have written a comment, which must not keep showing an old plan.
 		ownComments, err := s.cfg.Host.StickyComments(ctx, result.pr.Number)
-		if _, hasComment := ownComments[commentName]; err != nil || !hasComment {
+		if err != nil {
 			return err
+		}
+		if _, hasComment := ownComments[commentName]; !hasComment {
+			return nil
 		}
 	}
 
-	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, host.StickyComment{
-		Name:        commentName,
-		Body:        body,
-		FullTextURL: result.indexURL,
-	}); err != nil {
+	comment := host.StickyComment{Name: commentName, Body: body, FullTextURL: result.indexURL}
+	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, comment); err != nil {
 		return err
 	}
-	pull.lastComment = body
+	result.lastComment = body
 	return nil
 }

@@ -60,9 +60,10 @@ func (s *ShownPlans) record(pr host.PullRequest, subjects []rules.Subject, revie
 		after[subject] = prior
 	}
 
-	s.plans[pr.Number] = shownPlan{Head: pr.Head, Base: pr.Base, Subjects: after}
 	if len(after) == 0 {
 		delete(s.plans, pr.Number)
+	} else {
+		s.plans[pr.Number] = shownPlan{Head: pr.Head, Base: pr.Base, Subjects: after}
 	}
 	return s.save()
 }
@@ -78,6 +79,7 @@ func (s *ShownPlans) seenBy(pr host.PullRequest, review host.Review) []rules.Sub
 	return seen
 }
 
+// subjectsOf returns what the comment shows for the current head and base of a pull request, or nil.
 func (s *ShownPlans) subjectsOf(pr host.PullRequest) map[rules.Subject]priorReviews {
 	shown := s.plans[pr.Number]
 	if shown.Head != pr.Head || shown.Base != pr.Base {

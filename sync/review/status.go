@@ -70,7 +70,8 @@ func (res reviewResult) sortedPlans() []clusterPlan {
 // rollUpStatus returns the state and description of the status for the whole pull request. It is a success only if every changed
 // cluster has a plan that can be applied, or if no cluster changes.
 func (res reviewResult) rollUpStatus() (commitstatus.State, condition.Condition) {
-	switch problems := res.impact.errorProblems(); {
+	problems := res.impact.errorProblems()
+	switch {
 	case res.refused.IsSet():
 		return commitstatus.Failure, res.refused
 	case len(problems) > 0:
@@ -93,9 +94,12 @@ func (res reviewResult) rollUpStatus() (commitstatus.State, condition.Condition)
 // noCondition wraps plain text as a condition without a code, for the description of a successful status.
 func noCondition(text string) condition.Condition { return condition.Condition{Before: text} }
 
-// severity ranks commit states from Success, the lowest, to Error, the highest.
-func severity(s commitstatus.State) int {
-	return slices.Index([]commitstatus.State{commitstatus.Success, commitstatus.Pending, commitstatus.Failure, commitstatus.Error}, s)
+// statesBySeverity are the commit states from the best to the worst.
+var statesBySeverity = []commitstatus.State{commitstatus.Success, commitstatus.Pending, commitstatus.Failure, commitstatus.Error}
+
+// severity ranks a commit state: the worse it is, the higher.
+func severity(state commitstatus.State) int {
+	return slices.Index(statesBySeverity, state)
 }
 
 // successText returns the description of a successful roll-up status.
@@ -111,10 +115,19 @@ func (res reviewResult) successText() string {
 		return plan.name + ": " + plan.why.String()
 	}
 
-	// Compare all of a plan's risks, so that a cluster with a security change is the one that is named.
-	highest := func(plan clusterPlan) diff.Risk { return slices.Max(append([]diff.Risk{plan.risk}, plan.risks...)) }
-	riskiest := slices.MaxFunc(res.sortedPlans(), func(a, b clusterPlan) int { return cmp.Compare(highest(a), highest(b)) })
+	riskiest := slices.MaxFunc(res.sortedPlans(), func(a, b clusterPlan) int {
+		return cmp.Compare(a.highestRisk(), b.highestRisk())
+	})
 	return fmt.Sprintf("%d clusters are planned; the riskiest is %s: %s", len(res.plans), riskiest.name, riskiest.why)
+}
+
+// highestRisk returns the highest of all of a plan's risks. Unlike plan.risk, it can be the risk of a security change.
+func (plan clusterPlan) highestRisk() diff.Risk {
+	highest := plan.risk
+	for _, risk := range plan.risks {
+		highest = max(highest, risk)
+	}
+	return highest
 }
 
 // summarizeRuleChanges returns a clause for the roll-up status that says how many clusters get different rules.
