@@ -67,6 +67,7 @@ func (r Rules) Subjects(p Proposal) []Subject {
 	return subjects
 }
 
+// subjects returns one subject for the risk itself, and one for each of its targets.
 func (c ClusterChange) subjects(risk diff.Risk) []Subject {
 	prefix := c.Cluster + ": " + risk.String()
 
@@ -98,32 +99,36 @@ func (r Rules) ruleChanges(p Proposal) []Subject {
 func (r Rules) RequiredApprovals(p Proposal) []Requirement {
 	var required []Requirement
 
-	// Whoever changes the rules could then make any change, so every rule applies.
+	// An author who changes the rules could then make any change, so every rule applies.
 	ruleChanges := r.ruleChanges(p)
 	for _, env := range r.Environments {
-		for _, a := range env.Approvals {
-			required = append(required, a.require("a change of the rules", ruleChanges)...)
+		for _, approval := range env.Approvals {
+			required = append(required, approval.require("a change of the rules", ruleChanges)...)
 		}
 	}
 
-	for _, c := range p.Changes {
-		required = append(required, r.EnvironmentFor(c.Path).requiredApprovals(c)...)
+	for _, change := range p.Changes {
+		env := r.EnvironmentFor(change.Path)
+		required = append(required, env.requiredApprovals(change)...)
 	}
 	return required
 }
 
-func (e Environment) requiredApprovals(c ClusterChange) []Requirement {
+// requiredApprovals returns the requirements of the environment's rules for a change to one of its clusters.
+func (e Environment) requiredApprovals(change ClusterChange) []Requirement {
 	var required []Requirement
-	for _, a := range e.Approvals {
-		for _, risk := range c.Risks {
-			if a.appliesTo(risk) {
-				required = append(required, a.require(describeRisk(risk)+" in "+e.Name, c.subjects(risk))...)
+	for _, approval := range e.Approvals {
+		for _, risk := range change.Risks {
+			if approval.appliesTo(risk) {
+				description := describeRisk(risk) + " in " + e.Name
+				required = append(required, approval.require(description, change.subjects(risk))...)
 			}
 		}
 	}
 	return required
 }
 
+// require returns the rule as one requirement for each subject.
 func (a Approval) require(description string, subjects []Subject) []Requirement {
 	var required []Requirement
 	for _, subject := range subjects {
@@ -190,6 +195,7 @@ func (r Requirement) Check(approvers []Approver) condition.Condition {
 	return condition.Of(condition.ApprovalsMissing, "subject", r.Description, "needed", needed, "has", len(counted))
 }
 
+// accepts reports whether the approver is among the users or in one of the teams that the requirement names.
 func (r Requirement) accepts(approver Approver) bool {
 	if len(r.From) == 0 {
 		return true

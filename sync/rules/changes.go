@@ -29,26 +29,27 @@ func Changes(before, after Rules, manifests map[string]string) []Change {
 	}
 
 	for _, cluster := range slices.Sorted(maps.Keys(manifests)) {
-		diffs := diffSummaries(
-			before.EnvironmentFor(manifests[cluster]).summarizeRules(),
-			after.EnvironmentFor(manifests[cluster]).summarizeRules(),
-		)
+		path := manifests[cluster]
+		diffs := diffSummaries(before.EnvironmentFor(path).summarizeRules(), after.EnvironmentFor(path).summarizeRules())
 		if len(diffs) == 0 {
 			continue
 		}
 
 		i := slices.IndexFunc(changes, func(c Change) bool { return slices.Equal(c.Differences, diffs) })
-		if i < 0 {
-			i = len(changes)
-			changes = append(changes, Change{Differences: diffs})
+		if i >= 0 {
+			changes[i].Clusters = append(changes[i].Clusters, cluster)
+		} else {
+			changes = append(changes, Change{Clusters: []string{cluster}, Differences: diffs})
 		}
-		changes[i].Clusters = append(changes[i].Clusters, cluster)
 	}
 	return changes
 }
 
 // A ruleSummary is the name of a rule and its value as text.
-type ruleSummary struct{ name, value string }
+type ruleSummary struct {
+	name  string
+	value string
+}
 
 // diffSummaries returns a line such as "soak: 2 h → 30 min" for each rule that differs. Both lists must have the same rules in
 // the same order.
@@ -65,10 +66,10 @@ func diffSummaries(before, after []ruleSummary) []string {
 // summarizeGlobalRules describes the rules that apply across all environments.
 func (r Rules) summarizeGlobalRules() []ruleSummary {
 	return []ruleSummary{
-		{"clusters at once", formatLimit(r.MaxConcurrent)},
-		{"quorum-affecting changes at once", formatLimit(r.MaxConcurrentQuorum)},
-		{"state store of manifests without configBase", cmp.Or(r.StateStore, "none")},
-		{"clusters that may be adopted", cmp.Or(strings.Join(r.Adopt, ", "), "none")},
+		{name: "clusters at once", value: formatLimit(r.MaxConcurrent)},
+		{name: "quorum-affecting changes at once", value: formatLimit(r.MaxConcurrentQuorum)},
+		{name: "state store of manifests without configBase", value: cmp.Or(r.StateStore, "none")},
+		{name: "clusters that may be adopted", value: cmp.Or(strings.Join(r.Adopt, ", "), "none")},
 	}
 }
 
@@ -91,16 +92,16 @@ func (e Environment) summarizeRules() []ruleSummary {
 	}
 
 	return []ruleSummary{
-		{"environment", cmp.Or(e.Name, "none, every change proceeds at once")},
-		{"after", cmp.Or(strings.Join(e.After, ", "), "nothing")},
-		{"soak", printable.Duration(e.Soak)},
-		{"windows", cmp.Or(joinFunc(e.Windows, Window.String, "; "), "always open") + zone},
-		{"overrun", cmp.Or(string(e.Overrun), string(StopAtSafePoint))},
-		{"freezes", cmp.Or(joinFunc(e.Freezes, Freeze.String, "; "), "none")},
-		{"approvals", cmp.Or(joinFunc(e.Approvals, Approval.String, "; "), "none")},
-		{"health checks", e.Health.String()},
-		{"destroy at most", destroy},
-		{"clusters of the environment at once", formatLimit(e.MaxConcurrent)},
+		{name: "environment", value: cmp.Or(e.Name, "none, every change proceeds at once")},
+		{name: "after", value: cmp.Or(strings.Join(e.After, ", "), "nothing")},
+		{name: "soak", value: printable.Duration(e.Soak)},
+		{name: "windows", value: cmp.Or(joinFunc(e.Windows, Window.String, "; "), "always open") + zone},
+		{name: "overrun", value: cmp.Or(string(e.Overrun), string(StopAtSafePoint))},
+		{name: "freezes", value: cmp.Or(joinFunc(e.Freezes, Freeze.String, "; "), "none")},
+		{name: "approvals", value: cmp.Or(joinFunc(e.Approvals, Approval.String, "; "), "none")},
+		{name: "health checks", value: e.Health.String()},
+		{name: "destroy at most", value: destroy},
+		{name: "clusters of the environment at once", value: formatLimit(e.MaxConcurrent)},
 	}
 }
 
@@ -113,17 +114,21 @@ func joinFunc[T any](items []T, format func(T) string, separator string) string 
 	return strings.Join(texts, separator)
 }
 
+// String formats the window without its time zone, such as "Mon Tue 09:00-16:00".
 func (w Window) String() string {
 	days := joinFunc(w.Days, func(d time.Weekday) string { return d.String()[:3] }, " ")
 	return fmt.Sprintf("%s %02d:%02d-%02d:%02d", days, w.From/60, w.From%60, w.To/60, w.To%60)
 }
 
+// String formats the period of the freeze, followed by its reason.
 func (f Freeze) String() string {
 	const layout = "Mon 2 Jan 2006 15:04 MST" // includes the year, because a freeze can be far in the past or future
 	return fmt.Sprintf("%s to %s%s", f.From.Format(layout), f.To.Format(layout), reasonSuffix(f.Reason))
 }
 
+// String formats the rule, such as "2 from ann, acme/sre for destructive".
 func (a Approval) String() string {
+	reviewers := cmp.Or(strings.Join(a.From, ", "), "everyone who may write")
 	risks := joinFunc(a.Risks, diff.Risk.String, ", ")
-	return fmt.Sprintf("%d from %s for %s", a.Count, cmp.Or(strings.Join(a.From, ", "), "everyone who may write"), risks)
+	return fmt.Sprintf("%d from %s for %s", a.Count, reviewers, risks)
 }

@@ -25,9 +25,11 @@ type Check struct {
 	Name string
 	// Alarm is the name of a CloudWatch alarm in the cluster's account and region.
 	Alarm string
+
 	// Prometheus is the base URL of a server. The check fails if Query returns a value above Max.
-	Prometheus, Query string
-	Max               float64
+	Prometheus string
+	Query      string
+	Max        float64
 }
 
 // clusterVariable is the placeholder for the cluster name in a check.
@@ -35,25 +37,21 @@ const clusterVariable = "${cluster}"
 
 // ForCluster returns the check with ${cluster} replaced by the cluster name.
 func (c Check) ForCluster(cluster string) Check {
-	for _, field := range []*string{&c.Alarm, &c.Prometheus, &c.Query} {
-		*field = strings.ReplaceAll(*field, clusterVariable, cluster)
-	}
+	c.Alarm = strings.ReplaceAll(c.Alarm, clusterVariable, cluster)
+	c.Prometheus = strings.ReplaceAll(c.Prometheus, clusterVariable, cluster)
+	c.Query = strings.ReplaceAll(c.Query, clusterVariable, cluster)
 	return c
 }
 
 var checkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
-func (r *reader) parseHealthChecks(at string, env environmentDocument) (health HealthChecks) {
-	if env.Bake != "" {
-		var err error
-		if health.Bake, err = time.ParseDuration(env.Bake); err != nil || health.Bake < 0 {
-			r.Errorf(at+".bake", "%q is not a duration; write one such as 10m", env.Bake)
-		}
-	}
+func (r *reader) parseHealthChecks(at string, env environmentDocument) HealthChecks {
+	health := HealthChecks{Bake: r.parseDuration(at+".bake", env.Bake, "10m")}
 
 	for i, doc := range env.Checks {
-		path := fmt.Sprintf("%s.checks[%d]", at, i)
-		if !checkName.MatchString(doc.Name) || slices.ContainsFunc(health.Checks, func(other Check) bool { return other.Name == doc.Name }) {
+		path := itemPath(at+".checks", i)
+		isDuplicate := slices.ContainsFunc(health.Checks, func(other Check) bool { return other.Name == doc.Name })
+		if isDuplicate || !checkName.MatchString(doc.Name) {
 			r.Errorf(path+".name", "%q is not a unique name of letters, digits and dashes; write one such as error-rate", doc.Name)
 		}
 		health.Checks = append(health.Checks, r.parseHealthCheck(path, doc))
@@ -66,10 +64,10 @@ func (r *reader) parseHealthCheck(at string, doc checkDocument) Check {
 	hasAlarm := doc.Alarm != ""
 	hasAnyQueryField := doc.Prometheus != "" || doc.Query != "" || doc.Max != nil
 	hasAllQueryFields := doc.Prometheus != "" && doc.Query != "" && doc.Max != nil
-	switch {
-	case hasAlarm && !hasAnyQueryField:
+	if hasAlarm && !hasAnyQueryField {
 		return check
-	case hasAlarm || !hasAllQueryFields:
+	}
+	if hasAlarm || !hasAllQueryFields {
 		r.Errorf(at, "write either alarm, or all of prometheus, query and max")
 		return check
 	}
@@ -94,10 +92,12 @@ func isBaseURL(address string) bool {
 	return u.Host != "" && u.User == nil && u.RawQuery == ""
 }
 
+// String lists the checks and the bake time.
 func (h HealthChecks) String() string {
 	return cmp.Or(joinFunc(h.Checks, Check.String, "; "), "none") + ", bake " + printable.Duration(h.Bake)
 }
 
+// String names the check, and its alarm or its query.
 func (c Check) String() string {
 	if c.Alarm != "" {
 		return c.Name + " (alarm " + c.Alarm + ")"

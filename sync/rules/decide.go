@@ -66,7 +66,14 @@ const (
 	Proceed
 )
 
-func (a Answer) String() string { return [...]string{"refuse", "wait", "proceed"}[a] }
+var answerNames = map[Answer]string{
+	Refuse:  "refuse",
+	Wait:    "wait",
+	Proceed: "proceed",
+}
+
+// String returns the answer's name.
+func (a Answer) String() string { return answerNames[a] }
 
 // A Verdict answers a Request.
 type Verdict struct {
@@ -96,11 +103,11 @@ func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
 	return e.checkWindows()
 }
 
-// Decide checks the rules in a fixed order, and returns the verdict of the first one that
-// blocks the change. A plan that changes nothing is always allowed.
+// Decide checks the rules in a fixed order, and returns the verdict of the first one that blocks the change. A plan that changes
+// nothing is always allowed.
 func (r Rules) Decide(request Request) Verdict {
 	if request.Risk == diff.RiskNothing {
-		return Verdict{Answer: Proceed}
+		return proceed
 	}
 
 	e := r.newEvaluation(request)
@@ -113,5 +120,5 @@ func (r Rules) Decide(request Request) Verdict {
 			return verdict
 		}
 	}
-	return Verdict{Answer: Proceed}
+	return proceed
 }

@@ -35,8 +35,8 @@ type evaluation struct {
 	env   Environment
 }
 
-func (r Rules) newEvaluation(q Request) evaluation {
-	return evaluation{Request: q, rules: r, env: r.EnvironmentFor(q.Path)}
+func (r Rules) newEvaluation(request Request) evaluation {
+	return evaluation{Request: request, rules: r, env: r.EnvironmentFor(request.Path)}
 }
 
 var proceed = Verdict{Answer: Proceed}
@@ -44,7 +44,10 @@ var proceed = Verdict{Answer: Proceed}
 // checkDestroyLimit refuses a change that removes a larger share of the cluster's resources than the environment allows.
 func (e evaluation) checkDestroyLimit() Verdict {
 	maxPercent := e.env.Destroy
-	if maxPercent == 0 || e.DeletesCluster || e.DestroyCount*100 <= maxPercent*e.Resources {
+	if maxPercent == 0 || e.DeletesCluster {
+		return proceed
+	}
+	if e.DestroyCount*100 <= maxPercent*e.Resources {
 		return proceed
 	}
 
@@ -64,42 +67,21 @@ func (e evaluation) checkDestroyLimit() Verdict {
 // last.
 func (e evaluation) checkEnvironmentOrder() Verdict {
 	soak := proceed
-	for _, name := range e.env.After {
-		// The order has no short form: a commit status that also shows a confirmation ID has room only for what is wrong.
-		order := condition.Long{Whole: e.env.Name + " comes after " + name + ", and "}
-		for _, other := range e.clustersIn(name) {
-			switch ready := other.Healthy.Add(e.env.Soak); {
-			case other.Unmanaged:
-				return Verdict{
-					Answer: Refuse,
-					Reason: condition.Of(condition.EarlierUnmanaged, "order", order, "cluster", other.Cluster),
-				}
-			case !other.UpToDate:
-				return Verdict{
-					Answer: Wait,
-					Reason: condition.Of(condition.EarlierLacksChange,
-						"order", order,
-						"cluster", other.Cluster,
-						"why", reasonSuffix(other.UnhealthyReason),
-					),
-				}
-			case other.Healthy.IsZero():
-				return Verdict{
-					Answer: Wait,
-					Reason: condition.Of(condition.EarlierUnhealthy,
-						"order", order,
-						"cluster", other.Cluster,
-						"why", reasonSuffix(other.UnhealthyReason),
-					),
-				}
-			case e.Now.Before(ready) && ready.After(soak.Until):
+	for _, earlier := range e.env.After {
+		for _, other := range e.clustersIn(earlier) {
+			if verdict := e.checkEarlierCluster(earlier, other); verdict.Answer != Proceed {
+				return verdict
+			}
+
+			ready := other.Healthy.Add(e.env.Soak)
+			if e.Now.Before(ready) && ready.After(soak.Until) {
 				soak = Verdict{
 					Answer: Wait,
 					Until:  ready,
 					Reason: condition.Of(condition.ChangeSoaks,
 						"environment", e.env.Name,
 						"soak", e.env.Soak,
-						"earlier", name,
+						"earlier", earlier,
 						"ready", formatTime(ready),
 						"cluster", other.Cluster,
 						"since", formatTime(other.Healthy),
@@ -111,6 +93,32 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 	return soak
 }
 
+// checkEarlierCluster blocks a change until a cluster of an earlier environment has it, and is healthy with it.
+func (e evaluation) checkEarlierCluster(environment string, other OtherCluster) Verdict {
+	// The order has no short form: a commit status that also shows a confirmation ID has room only for what is wrong.
+	order := condition.Long{Whole: e.env.Name + " comes after " + environment + ", and "}
+	why := reasonSuffix(other.UnhealthyReason)
+
+	switch {
+	case other.Unmanaged:
+		return Verdict{
+			Answer: Refuse,
+			Reason: condition.Of(condition.EarlierUnmanaged, "order", order, "cluster", other.Cluster),
+		}
+	case !other.UpToDate:
+		return Verdict{
+			Answer: Wait,
+			Reason: condition.Of(condition.EarlierLacksChange, "order", order, "cluster", other.Cluster, "why", why),
+		}
+	case other.Healthy.IsZero():
+		return Verdict{
+			Answer: Wait,
+			Reason: condition.Of(condition.EarlierUnhealthy, "order", order, "cluster", other.Cluster, "why", why),
+		}
+	}
+	return proceed
+}
+
 // checkPeerHealth stops a change from spreading within an environment once another cluster there is stuck or unhealthy with it.
 // It does not stop a change that has begun on this cluster.
 func (e evaluation) checkPeerHealth() Verdict {
@@ -120,20 +128,23 @@ func (e evaluation) checkPeerHealth() Verdict {
 
 	for _, other := range e.clustersIn(e.env.Name) {
 		finishedChange := other.UpToDate && !other.Busy
-		if other.Healthy.IsZero() && (other.Halted || finishedChange) {
-			how := "has the change and is not healthy with it"
-			if !other.UpToDate {
-				how = "does not get on with the change"
-			}
-			return Verdict{
-				Answer: Wait,
-				Reason: condition.Of(condition.NeighbourUnhealthy,
-					"cluster", other.Cluster,
-					"how", how,
-					"why", reasonSuffix(other.UnhealthyReason),
-					"environment", e.env.Name,
-				),
-			}
+		hasTriedChange := finishedChange || other.Halted
+		if !hasTriedChange || !other.Healthy.IsZero() {
+			continue
+		}
+
+		how := "has the change and is not healthy with it"
+		if !other.UpToDate {
+			how = "does not get on with the change"
+		}
+		return Verdict{
+			Answer: Wait,
+			Reason: condition.Of(condition.NeighbourUnhealthy,
+				"cluster", other.Cluster,
+				"how", how,
+				"why", reasonSuffix(other.UnhealthyReason),
+				"environment", e.env.Name,
+			),
 		}
 	}
 	return proceed
@@ -198,52 +209,60 @@ func (e evaluation) checkWindows() Verdict {
 // keeps its slot. It can be blocked only by the quorum limit, which counts changes to etcd members, and only if its change has
 // newly become one.
 func (e evaluation) checkConcurrency() Verdict {
-	if e.RiskInProgress >= diff.RiskQuorum {
-		return proceed
-	}
-
-	// A limit of zero is not enforced. A cluster that has a slot is exempt from the two general limits, and a change that affects
-	// no quorum is exempt from the quorum limit.
-	atOnce := e.rules.MaxConcurrent
-	environmentAtOnce := e.env.MaxConcurrent
-	quorumAtOnce := e.rules.MaxConcurrentQuorum
-	if e.RiskInProgress > diff.RiskNothing {
-		atOnce = 0
-		environmentAtOnce = 0
-	}
-	if e.Risk < diff.RiskQuorum {
-		quorumAtOnce = 0
-	}
-
-	affectsQuorum := func(o OtherCluster) bool { return o.Risk >= diff.RiskQuorum }
-	inSameEnvironment := func(o OtherCluster) bool { return e.rules.EnvironmentFor(o.Path).Name == e.env.Name }
-	for _, limit := range []struct {
-		most            int
-		counts          func(OtherCluster) bool
-		noun, qualifier string
-	}{
-		{atOnce, func(OtherCluster) bool { return true }, "cluster", ""},
-		{environmentAtOnce, inSameEnvironment, "cluster", " of " + e.env.Name},
-		{quorumAtOnce, affectsQuorum, "change", " that touches a quorum"},
-	} {
+	for _, limit := range e.concurrencyLimits() {
 		var busy []string
-		for _, o := range e.Others {
-			if o.Busy && limit.counts(o) {
-				busy = append(busy, o.Cluster)
+		for _, other := range limit.among {
+			if other.Busy {
+				busy = append(busy, other.Cluster)
 			}
 		}
 
 		if limit.most > 0 && len(busy) >= limit.most {
 			return Verdict{
 				Answer: Wait,
-				Reason: condition.Of(condition.ClustersAtWork,
-					"most", formatCount(limit.most, limit.noun)+limit.qualifier,
-					"busy", strings.Join(busy, ", "),
-				),
+				Reason: condition.Of(condition.ClustersAtWork, "most", limit.description, "busy", strings.Join(busy, ", ")),
 			}
 		}
 	}
 	return proceed
+}
+
+// A concurrencyLimit says how many clusters among some may change at the same time.
+type concurrencyLimit struct {
+	// most is zero if there is no limit.
+	most  int
+	among []OtherCluster
+	// description is the limit in a message, such as "2 clusters of prod".
+	description string
+}
+
+// concurrencyLimits returns the limits under which the change still needs a slot.
+func (e evaluation) concurrencyLimits() []concurrencyLimit {
+	var limits []concurrencyLimit
+
+	if e.RiskInProgress == diff.RiskNothing {
+		limits = append(limits,
+			concurrencyLimit{
+				most:        e.rules.MaxConcurrent,
+				among:       e.Others,
+				description: formatCount(e.rules.MaxConcurrent, "cluster"),
+			},
+			concurrencyLimit{
+				most:        e.env.MaxConcurrent,
+				among:       e.clustersIn(e.env.Name),
+				description: formatCount(e.env.MaxConcurrent, "cluster") + " of " + e.env.Name,
+			},
+		)
+	}
+
+	if e.Risk >= diff.RiskQuorum && e.RiskInProgress < diff.RiskQuorum {
+		limits = append(limits, concurrencyLimit{
+			most:        e.rules.MaxConcurrentQuorum,
+			among:       slices.DeleteFunc(slices.Clone(e.Others), func(o OtherCluster) bool { return o.Risk < diff.RiskQuorum }),
+			description: formatCount(e.rules.MaxConcurrentQuorum, "change") + " that touches a quorum",
+		})
+	}
+	return limits
 }
 
 // formatCount returns a phrase such as "one cluster" or "3 clusters".

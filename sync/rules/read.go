@@ -54,36 +54,51 @@ func (r *reader) parseDocument(doc document) {
 		r.Errorf("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
 	}
 
-	for i, e := range doc.Environments {
-		r.rules.Environments = append(r.rules.Environments, r.parseEnvironment(fmt.Sprintf("environments[%d]", i), e, r.rules.Environments))
+	for i, envDoc := range doc.Environments {
+		env := r.parseEnvironment(itemPath("environments", i), envDoc)
+		r.rules.Environments = append(r.rules.Environments, env)
 	}
+}
+
+// itemPath returns the YAML path of an item in a list.
+func itemPath(list string, i int) string { return fmt.Sprintf("%s[%d]", list, i) }
+
+// hasEnvironment reports whether an environment that has been parsed so far has this name.
+func (r *reader) hasEnvironment(name string) bool {
+	return slices.ContainsFunc(r.rules.Environments, func(env Environment) bool { return env.Name == name })
 }
 
 func (r *reader) parseLimit(at string, n int) int {
 	if n < 0 {
-		r.Errorf(at, "%d is no number of clusters; write 1 or more, or leave it out for no bound", n)
+		r.Errorf(at, "%d is not a number of clusters; write 1 or more, or omit it for no limit", n)
 	}
 	return n
 }
 
-func (r *reader) parseEnvironment(at string, doc environmentDocument, earlier []Environment) Environment {
-	if doc.Name == "" || slices.ContainsFunc(earlier, func(other Environment) bool { return other.Name == doc.Name }) {
-		r.Errorf(at+".name", "%q is no name of its own; give every environment one", doc.Name)
+// checkPlacement checks the fields that place an environment among the others: its name, its paths, and what it comes after.
+func (r *reader) checkPlacement(at string, doc environmentDocument) {
+	if doc.Name == "" || r.hasEnvironment(doc.Name) {
+		r.Errorf(at+".name", "%q is not a unique name; give each environment a name of its own", doc.Name)
 	}
+
 	if len(doc.Paths) == 0 {
-		r.Errorf(at+".paths", "no manifest belongs to it; write patterns such as clusters/%s/**", doc.Name)
+		r.Errorf(at+".paths", "the environment has no paths; write patterns such as clusters/%s/**", doc.Name)
 	}
 	for i, pattern := range doc.Paths {
 		if err := pathpattern.Check(pattern); err != nil {
-			r.Errorf(fmt.Sprintf("%s.paths[%d]", at, i), "%q %v", pattern, err)
+			r.Errorf(itemPath(at+".paths", i), "%q %v", pattern, err)
 		}
 	}
+
 	for i, name := range doc.After {
-		if !slices.ContainsFunc(earlier, func(other Environment) bool { return other.Name == name }) {
-			r.Errorf(fmt.Sprintf("%s.after[%d]", at, i),
-				"no environment above is named %q; an environment comes after ones that stand before it", name)
+		if !r.hasEnvironment(name) {
+			r.Errorf(itemPath(at+".after", i), "no environment above is named %q; name one that is listed before this one", name)
 		}
 	}
+}
+
+func (r *reader) parseEnvironment(at string, doc environmentDocument) Environment {
+	r.checkPlacement(at, doc)
 
 	zone := r.parseTimeZone(at+".timeZone", doc)
 	env := Environment{
@@ -94,17 +109,18 @@ func (r *reader) parseEnvironment(at string, doc environmentDocument, earlier []
 		Overrun:       r.parseOverrun(at+".overrun", doc.Overrun),
 		MaxConcurrent: r.parseLimit(at+".atOnce", doc.AtOnce),
 		Destroy:       r.parsePercent(at+".destroy", doc.Destroy),
-	}
-	env.Health = r.parseHealthChecks(at, doc)
-	for i, w := range doc.Windows {
-		env.Windows = append(env.Windows, r.parseWindow(fmt.Sprintf("%s.windows[%d]", at, i), w, zone))
-	}
-	for i, f := range doc.Freezes {
-		env.Freezes = append(env.Freezes, r.parseFreeze(fmt.Sprintf("%s.freezes[%d]", at, i), f, zone))
+		Health:        r.parseHealthChecks(at, doc),
 	}
 
-	for i, a := range doc.Approvals {
-		env.Approvals = append(env.Approvals, r.parseApproval(fmt.Sprintf("%s.approvals[%d]", at, i), a))
+	for i, window := range doc.Windows {
+		env.Windows = append(env.Windows, r.parseWindow(itemPath(at+".windows", i), window, zone))
+	}
+	for i, freeze := range doc.Freezes {
+		env.Freezes = append(env.Freezes, r.parseFreeze(itemPath(at+".freezes", i), freeze, zone))
+	}
+
+	for i, approval := range doc.Approvals {
+		env.Approvals = append(env.Approvals, r.parseApproval(itemPath(at+".approvals", i), approval))
 	}
 	applyToSecurityRisk(env.Approvals)
 	return env
@@ -126,56 +142,79 @@ func applyToSecurityRisk(approvals []Approval) {
 
 // parseTimeZone returns the environment's time zone. It is required if there are weekly windows or freezes (periods without
 // changes), whose times are ambiguous without it.
-func (r *reader) parseTimeZone(at string, e environmentDocument) *time.Location {
-	if e.TimeZone == "" && len(e.Windows)+len(e.Freezes) == 0 {
+func (r *reader) parseTimeZone(at string, doc environmentDocument) *time.Location {
+	if doc.TimeZone == "" {
+		if len(doc.Windows) > 0 || len(doc.Freezes) > 0 {
+			r.Errorf(at, "windows and freezes need a time zone; write one such as Europe/Berlin or UTC")
+		}
 		return time.UTC
 	}
 
-	zone, err := time.LoadLocation(e.TimeZone)
-	if err != nil || e.TimeZone == "" || e.TimeZone == "Local" {
-		r.Errorf(at, "%q is no time zone; windows and freezes need one such as Europe/Berlin or UTC", e.TimeZone)
+	const invalid = "%q is not a time zone; write one such as Europe/Berlin or UTC"
+	if doc.TimeZone == "Local" { // it would depend on where the service runs
+		r.Errorf(at, invalid, doc.TimeZone)
+		return time.UTC
+	}
+
+	zone, err := time.LoadLocation(doc.TimeZone)
+	if err != nil {
+		r.Errorf(at, invalid, doc.TimeZone)
 		return time.UTC
 	}
 	return zone
 }
 
 // parseSoak parses how long the earlier environments must be healthy with a change before this one gets it.
-func (r *reader) parseSoak(at string, e environmentDocument) time.Duration {
-	if e.Soak == "" {
+func (r *reader) parseSoak(at string, doc environmentDocument) time.Duration {
+	soak := r.parseDuration(at, doc.Soak, "2h")
+	if doc.Soak != "" && len(doc.After) == 0 {
+		r.Errorf(at, "soak needs an earlier environment in which the change can soak; add after: [NAME]")
+	}
+	return soak
+}
+
+// parseDuration parses an optional duration. example is a valid value, for the message.
+func (r *reader) parseDuration(at, value, example string) time.Duration {
+	if value == "" {
 		return 0
 	}
 
-	d, err := time.ParseDuration(e.Soak)
-	if err != nil || d < 0 {
-		r.Errorf(at, "%q is no time; write one such as 2h", e.Soak)
+	duration, err := time.ParseDuration(value)
+	if err != nil {
+		r.Errorf(at, "%q is not a duration; write one such as %s", value, example)
+		return 0
 	}
-	if len(e.After) == 0 {
-		r.Errorf(at, "it soaks in the environments that it comes after, and there are none; write after: [name]")
+	if duration < 0 {
+		r.Errorf(at, "%q is negative; write a duration such as %s", value, example)
+		return 0
 	}
-	return d
+	return duration
 }
 
 // parseOverrun parses whether a change stops or finishes when its time window closes. The default is to stop.
 func (r *reader) parseOverrun(at, value string) Overrun {
-	o := Overrun(cmp.Or(value, string(StopAtSafePoint)))
-	if o != StopAtSafePoint && o != Finish {
+	overrun := Overrun(cmp.Or(value, string(StopAtSafePoint)))
+	if overrun != StopAtSafePoint && overrun != Finish {
 		r.Errorf(at, "%q is neither stop nor finish", value)
 	}
-	return o
+	return overrun
 }
+
+// percentPattern matches the percentages from 1% to 100%.
+var percentPattern = regexp.MustCompile(`^\+?0*([1-9][0-9]?|100)%$`)
 
 func (r *reader) parsePercent(at, value string) int {
 	if value == "" {
 		return 0
 	}
 
-	digits, hasPercentSign := strings.CutSuffix(value, "%")
-	n, err := strconv.Atoi(digits)
-	inRange := 1 <= n && n <= 100
-	if err != nil || !inRange || !hasPercentSign {
-		r.Errorf(at, "%q is no share; write one from 1%% to 100%%", value)
+	if !percentPattern.MatchString(value) {
+		r.Errorf(at, "%q is not a percentage; write one from 1%% to 100%%", value)
+		return 0
 	}
-	return n
+
+	percent, _ := strconv.Atoi(strings.TrimSuffix(value, "%")) // the pattern has checked the digits
+	return percent
 }
 
 func (r *reader) parseWindow(at string, w windowDocument, zone *time.Location) Window {
@@ -198,19 +237,19 @@ func (r *reader) parseWeekdays(at, value string) []time.Weekday {
 		if !isRange {
 			last = first
 		}
+
 		from := slices.Index(weekdays, first)
 		to := slices.Index(weekdays, last)
 		if from < 0 || to < 0 {
-			r.Errorf(at, "%q are no days; write them as Mon-Thu or Mon, Wed", value)
+			r.Errorf(at, `%q is not a list of days; write one such as "Mon-Thu" or "Mon, Wed"`, value)
 			return nil
 		}
 
-		for d := from; ; d = (d + 1) % len(weekdays) {
-			days = append(days, time.Weekday(d))
-			if d == to {
-				break
-			}
+		// A range such as Fri-Mon wraps around the end of the week.
+		for day := from; day != to; day = (day + 1) % len(weekdays) {
+			days = append(days, time.Weekday(day))
 		}
+		days = append(days, time.Weekday(to))
 	}
 
 	slices.Sort(days)
@@ -221,52 +260,59 @@ func (r *reader) parseWeekdays(at, value string) []time.Weekday {
 func (r *reader) parseTimeOfDay(at, value string) int {
 	t, err := time.Parse("15:04", value)
 	if err != nil {
-		r.Errorf(at, "%q is no time of day; write one such as \"09:00\"", value)
+		r.Errorf(at, `%q is not a time of day; write one such as "09:00"`, value)
+		return 0
 	}
 	return t.Hour()*60 + t.Minute()
 }
 
 // parseFreeze parses a freeze. A date without a time includes that whole day, also as the end of the freeze.
-func (r *reader) parseFreeze(at string, f freezeDocument, zone *time.Location) Freeze {
-	out := Freeze{
-		From:   r.parseDateTime(at+".from", f.From, zone, 0),
-		To:     r.parseDateTime(at+".to", f.To, zone, 1),
-		Reason: f.Reason,
+func (r *reader) parseFreeze(at string, doc freezeDocument, zone *time.Location) Freeze {
+	from, _ := r.parseDateTime(at+".from", doc.From, zone)
+	to, isWholeDay := r.parseDateTime(at+".to", doc.To, zone)
+	if isWholeDay {
+		to = to.AddDate(0, 0, 1)
 	}
-	if !out.From.IsZero() && !out.To.IsZero() && !out.From.Before(out.To) {
-		r.Errorf(at+".to", "it ends before it begins")
+
+	bothAreValid := !from.IsZero() && !to.IsZero()
+	if bothAreValid && !from.Before(to) {
+		r.Errorf(at+".to", "the freeze ends before it begins")
 	}
-	return out
+	return Freeze{From: from, To: to, Reason: doc.Reason}
 }
 
-// parseDateTime parses "2006-01-02 15:04" or "2006-01-02". A date without a time yields midnight, addDays days later.
-func (r *reader) parseDateTime(at, value string, zone *time.Location, addDays int) time.Time {
-	if t, err := time.ParseInLocation("2006-01-02", value, zone); err == nil {
-		return t.AddDate(0, 0, addDays)
+// parseDateTime parses "2006-01-02 15:04", or "2006-01-02" for a whole day, whose start it returns.
+func (r *reader) parseDateTime(at, value string, zone *time.Location) (t time.Time, isWholeDay bool) {
+	if day, err := time.ParseInLocation(time.DateOnly, value, zone); err == nil {
+		return day, true
 	}
+
 	t, err := time.ParseInLocation("2006-01-02 15:04", value, zone)
 	if err != nil {
-		r.Errorf(at, "%q is not a valid time; write a day such as 2026-12-20, or a day with its time such as \"2026-12-20 18:00\"", value)
+		r.Errorf(at, `%q is not a valid time; write a day such as 2026-12-20, or a day with its time such as "2026-12-20 18:00"`, value)
+		return time.Time{}, false
 	}
-	return t
+	return t, false
 }
 
 func (r *reader) parseApproval(at string, doc approvalDocument) Approval {
 	approval := Approval{Count: doc.Count}
 	for i, name := range doc.From {
-		approval.From = append(approval.From, r.parseReviewer(fmt.Sprintf("%s.from[%d]", at, i), name))
+		approval.From = append(approval.From, r.parseReviewer(itemPath(at+".from", i), name))
 	}
 
 	if doc.Count < 1 {
-		r.Errorf(at+".count", "%d approvals are no rule; write 1 or more", doc.Count)
+		r.Errorf(at+".count", "the rule must require at least one approval; write a count of 1 or more")
 	}
+
 	if len(doc.Risks) == 0 {
-		r.Errorf(at+".risks", "it applies to nothing; write risks such as [quorum-affecting, destructive]")
+		r.Errorf(at+".risks", "the rule has no risks; write a list such as [quorum-affecting, destructive]")
 	}
 	for i, name := range doc.Risks {
 		risk, err := diff.ParseRisk(name)
 		if err != nil {
-			r.Errorf(fmt.Sprintf("%s.risks[%d]", at, i), "%v", err)
+			r.Errorf(itemPath(at+".risks", i), "%v", err)
+			continue
 		}
 		approval.Risks = append(approval.Risks, risk)
 	}
@@ -282,7 +328,8 @@ func (r *reader) parseReviewer(at, value string) string {
 
 	switch {
 	case strings.EqualFold(name, "codeowners"):
-		r.Errorf(at, "Quorate does not read CODEOWNERS; name users or teams (@org/team) here, and have your Git host require the code owners")
+		r.Errorf(at, "Quorate does not read CODEOWNERS; name users or teams (@org/team) here, "+
+			"and have your Git host require the code owners")
 	case !reviewerPattern.MatchString(name):
 		r.Errorf(at, "%q is not a user or a team; write a login such as ann, or a team such as @acme/sre", value)
 	}

@@ -38,20 +38,25 @@ func (r Rules) DescribeApprovals(path string, risks []diff.Risk) (sentences []st
 
 // DescribeWaits describes, in sentences, what a merged change to the manifest at path waits for: earlier environments, a time
 // window, and the end of any freeze that is active now.
-func (r Rules) DescribeWaits(path string, now time.Time) (sentences []string) {
+func (r Rules) DescribeWaits(path string, now time.Time) []string {
 	env := r.EnvironmentFor(path)
-	if after := strings.Join(env.After, " and "); after != "" && env.Soak > 0 {
-		sentences = append(sentences, fmt.Sprintf("Starts after %s has been healthy with it for %s.", after, printable.Duration(env.Soak)))
-	} else if after != "" {
-		sentences = append(sentences, "Starts after "+after+" has the change.")
+	var sentences []string
+
+	earlier := strings.Join(env.After, " and ")
+	if earlier != "" && env.Soak > 0 {
+		sentences = append(sentences, fmt.Sprintf("Starts after %s has been healthy with it for %s.", earlier, printable.Duration(env.Soak)))
+	} else if earlier != "" {
+		sentences = append(sentences, "Starts after "+earlier+" has the change.")
 	}
 
 	if len(env.Windows) > 0 {
-		sentences = append(sentences, fmt.Sprintf("Starts in a window: %s %s.", joinFunc(env.Windows, Window.String, "; "), env.Windows[0].Zone))
+		windows := joinFunc(env.Windows, Window.String, "; ")
+		sentences = append(sentences, fmt.Sprintf("Starts in a window: %s %s.", windows, env.Windows[0].Zone))
 	}
-	for _, f := range env.Freezes {
-		if f.isActive(now) {
-			sentences = append(sentences, "Changes are frozen from "+f.String()+".")
+
+	for _, freeze := range env.Freezes {
+		if freeze.isActive(now) {
+			sentences = append(sentences, "Changes are frozen from "+freeze.String()+".")
 		}
 	}
 	return sentences
@@ -59,20 +64,26 @@ func (r Rules) DescribeWaits(path string, now time.Time) (sentences []string) {
 
 // FindUnmatchedEnvironments warns of likely typos in path patterns. It reports each environment that has no cluster, provided that
 // some cluster has no environment. manifests maps each cluster name to the path of its manifest.
-func (r Rules) FindUnmatchedEnvironments(manifests map[string]string) (warnings []desired.Problem) {
+func (r Rules) FindUnmatchedEnvironments(manifests map[string]string) []desired.Problem {
 	members := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(manifests)) {
 		environment := r.EnvironmentFor(manifests[name]).Name
 		members[environment] = append(members[environment], name)
 	}
 
-	for _, e := range r.Environments {
-		if len(members[e.Name]) == 0 && len(members[""]) > 0 {
+	unruled := members[""]
+	if len(unruled) == 0 {
+		return nil
+	}
+
+	var warnings []desired.Problem
+	for _, env := range r.Environments {
+		if len(members[env.Name]) == 0 {
 			warnings = append(warnings, desired.Problem{
 				File:     File,
 				Severity: desired.Warning,
 				Message: fmt.Sprintf("environment %s matches no manifest, and no rules apply to %s; check its paths",
-					e.Name, printable.JoinFirst(members[""], 3, ", ")),
+					env.Name, printable.JoinFirst(unruled, 3, ", ")),
 			})
 		}
 	}

@@ -15,9 +15,12 @@ const File = "quorate.yaml"
 type Rules struct {
 	// Environments are in file order. A cluster belongs to the first one whose Paths match its manifest.
 	Environments []Environment
-	// MaxConcurrent limits how many clusters may change at the same time, across all environments. MaxConcurrentQuorum limits how
-	// many of those changes may stop, add or remove etcd members. Zero means no limit.
-	MaxConcurrent, MaxConcurrentQuorum int
+
+	// MaxConcurrent limits how many clusters may change at the same time, across all environments. Zero means no limit.
+	MaxConcurrent int
+	// MaxConcurrentQuorum limits how many of those changes may stop, add or remove etcd members. Zero means no limit.
+	MaxConcurrentQuorum int
+
 	// StateStore is the default for manifests without configBase. It has the form s3://BUCKET, like kops's --state.
 	StateStore string
 	// Adopt names the existing clusters outside the repository that a pull request may add and plan.

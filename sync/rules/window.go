@@ -24,7 +24,8 @@ func (w Window) isOpen(t time.Time) bool {
 	}
 
 	// The window spans midnight.
-	openedYesterday := slices.Contains(w.Days, (t.Weekday()+6)%7)
+	yesterday := (t.Weekday() + 6) % 7
+	openedYesterday := slices.Contains(w.Days, yesterday)
 	return openedToday || (openedYesterday && minute < w.To)
 }
 
@@ -36,11 +37,11 @@ func isAnyOpen(windows []Window, t time.Time) bool {
 // nextOpening returns the first minute after t at which a window is open. Windows repeat weekly, so it searches eight days and
 // returns the zero time if it finds none.
 func nextOpening(windows []Window, t time.Time) time.Time {
-	t = t.Truncate(time.Minute)
-	for end := t.AddDate(0, 0, 8); t.Before(end); {
-		t = t.Add(time.Minute)
-		if isAnyOpen(windows, t) {
-			return t.In(windows[0].Zone)
+	start := t.Truncate(time.Minute)
+	end := start.AddDate(0, 0, 8)
+	for at := start.Add(time.Minute); !at.After(end); at = at.Add(time.Minute) {
+		if isAnyOpen(windows, at) {
+			return at.In(windows[0].Zone)
 		}
 	}
 	return time.Time{}
