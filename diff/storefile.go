@@ -42,6 +42,16 @@ func (c Change) etcdVersionField() *FieldChange {
 	return &c.Fields[i]
 }
 
+// EtcdVersions returns the version of etcd before and after the change. Both are empty unless the change tells etcd-manager to
+// run another version.
+func (c Change) EtcdVersions() (from, to string) {
+	field := c.etcdVersionField()
+	if field == nil {
+		return "", ""
+	}
+	return field.Have, field.Want
+}
+
 // IsSSHKeyFile reports whether ref is a public SSH key in the state store. One that the manifests replace is always deleted, because
 // kops refuses to work with two.
 func IsSSHKeyFile(ref topology.Ref) bool {

@@ -306,7 +306,7 @@ func (p Plan) rollbackLine() string {
 		return "Not possible. A snapshot of each etcd volume is kept."
 	case p.createsCluster():
 		return ""
-	case p.Irreversible() && slices.ContainsFunc(p.versionPhrases(), func(s string) bool { return strings.Contains(s, "Kubernetes") }):
+	case slices.ContainsFunc(p.Lines, upgradesAPIServers):
 		return "Not possible after the first control-plane node: Kubernetes cannot be downgraded."
 	case p.Irreversible():
 		return "Not possible once it has started: etcd cannot be downgraded."
@@ -326,6 +326,11 @@ func (p Plan) rollbackLine() string {
 		return "A group rolls back automatically if its new nodes are unhealthy. To undo a finished rollout, revert the commit."
 	}
 	return "Revert the commit."
+}
+
+// upgradesAPIServers reports whether a line takes a group to a Kubernetes version from which there is no way back.
+func upgradesAPIServers(line Line) bool {
+	return line.Irreversible && line.Change.Ref.Kind == topology.KindAutoScalingGroup
 }
 
 func rollsScalingGroup(c diff.Change) bool { return c.Effect == diff.Roll && !c.IsNodePool() }

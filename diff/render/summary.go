@@ -12,7 +12,7 @@ import (
 // A Summary is the overview of a plan for a reviewer: a headline and a table of rows such as Risk, Availability and Cost. All
 // of its text is plain and printable.
 type Summary struct {
-	// Headline describes the change in one line, such as "upgrade Kubernetes 1.34.8 → 1.35.5".
+	// Headline is the result of [Plan.Headline].
 	Headline string `json:"headline"`
 	// Rows is empty for a plan without changes and warnings.
 	Rows []Row `json:"rows,omitempty"`
@@ -49,7 +49,7 @@ func Summarize(p Plan) Summary {
 		summary.Add("Security", slices.Insert(p.securityLines(), 0, "Secrets and RBAC also return to the state of the backup.")...)
 	case len(p.Lines) > 0 || len(p.Security) > 0:
 		summary.Add("Risk", p.riskLines()...)
-		summary.Add("Replaces", p.replacesLine(), p.karpenterLine())
+		summary.Add("Replaces", p.replacesLine(), p.karpenterLine(), p.etcdVersionLine())
 		summary.Add("Deletes", p.deletesLines()...)
 		summary.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
 		summary.Add("Rollback", p.rollbackLine())

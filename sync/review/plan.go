@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -245,7 +244,7 @@ func (plan clusterPlan) statusText(riskLabel string, planned reconcile.Planned) 
 			parts = append(parts, "adds a "+highest.String()+" confirmation")
 		}
 	}
-	parts = append(parts, riskLabel+": "+printable.Shorten(rendered.Headline(), maxHeadline))
+	parts = append(parts, riskLabel+": "+rendered.ShortHeadline(maxHeadline))
 
 	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")

@@ -1,0 +1,125 @@
+package render
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// planOf returns the plan that turns the resources in have into those in want.
+func planOf(t *testing.T, have, want []topology.Resource) Plan {
+	t.Helper()
+	before, err := topology.New(have...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	after, err := topology.New(want...)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var plan Plan
+	for _, change := range (diff.Policy{}).Between(after, before, nil).Changes {
+		plan.Lines = append(plan.Lines, Line{Change: change})
+	}
+	return plan
+}
+
+// stored returns a state store with a Cluster that has the spec, and two etcd clusters of the version.
+func stored(spec, etcdVersion string) []topology.Resource {
+	files := []topology.Resource{topology.StoreFile{Path: "config", Content: "spec: " + spec, Ownership: topology.Owned}}
+	for _, etcd := range []string{"main", "events"} {
+		files = append(files, topology.StoreFile{
+			Path:      "backups/etcd/" + etcd + "/control/etcd-cluster-spec",
+			Content:   `{"etcdVersion": "` + etcdVersion + `"}`,
+			Ownership: topology.Owned,
+		})
+	}
+	return files
+}
+
+func TestTheHeadlineNamesTheMainEditAndCountsTheOthers(t *testing.T) {
+	const etcdUpgrade = "etcd is upgraded from 3.5.31 to 3.6.12."
+	for name, c := range map[string]struct {
+		have, want  string
+		etcdVersion string
+		headline    string
+	}{
+		"an upgrade among other edits": {
+			have:        "{channel: alpha, kubernetesVersion: v1.33.4}",
+			want:        "{channel: stable, kubernetesVersion: v1.34.3, sshKeyName: ops}",
+			etcdVersion: "3.5.31",
+			headline:    "upgrade Kubernetes from 1.33.4 to 1.34.3, and 2 other changes",
+		},
+		"an upgrade with a new default of etcd": {
+			have:        "{kubernetesVersion: v1.33.4}",
+			want:        "{kubernetesVersion: v1.34.3}",
+			etcdVersion: "3.6.12",
+			headline:    "upgrade Kubernetes from 1.33.4 to 1.34.3",
+		},
+		"an upgrade of both etcd clusters": {
+			have:        "{channel: alpha, etcdClusters: [{name: main}, {name: events}]}",
+			want:        "{channel: stable, etcdClusters: [{name: main, version: 3.6.12}, {name: events, version: 3.6.12}]}",
+			etcdVersion: "3.6.12",
+			headline:    "upgrade etcd from 3.5.31 to 3.6.12, and 1 other change",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			summary := Summarize(planOf(t, stored(c.have, "3.5.31"), stored(c.want, c.etcdVersion)))
+			if summary.Headline != c.headline {
+				t.Errorf("the headline is %q, want %q", summary.Headline, c.headline)
+			}
+
+			wantMentions := 0
+			if c.etcdVersion != "3.5.31" {
+				wantMentions = 1
+			}
+			if table := summary.Markdown("ha"); strings.Count(table, etcdUpgrade) != wantMentions {
+				t.Errorf("want %q %d times in:\n%s", etcdUpgrade, wantMentions, table)
+			}
+		})
+	}
+}
+
+func TestTheHeadlineNamesTheMostDisruptiveChange(t *testing.T) {
+	nodes := topology.AutoScalingGroup{Name: "nodes", Min: 1, Max: 1}
+	grown := topology.AutoScalingGroup{Name: "nodes", Min: 1, Max: 3}
+	batch := topology.AutoScalingGroup{Name: "batch"}
+
+	resize := diff.Change{Ref: nodes.Ref(), Effect: diff.InPlace, Have: nodes, Want: grown, Fields: []diff.FieldChange{{Path: "max"}}}
+	roll := diff.Change{Ref: batch.Ref(), Effect: diff.Roll, Have: batch, Want: batch, Fields: []diff.FieldChange{{Path: "template"}}}
+	remove := diff.Change{Ref: batch.Ref(), Effect: diff.Delete, Have: batch}
+	edit := planOf(t, stored("{kubelet: {maxPods: 110}}", ""), stored("{kubelet: {maxPods: 200}}", "")).Lines[0].Change
+	change := func(effect diff.Effect, kind topology.Kind, name string) diff.Change {
+		return diff.Change{Ref: topology.Ref{Kind: kind, Name: name}, Effect: effect}
+	}
+
+	for want, changes := range map[string][]diff.Change{
+		"delete group batch, and 1 other change":                     {resize, remove},
+		"change kubelet.maxPods from 110 to 200, and 1 other change": {resize, edit, roll},
+		"resize group nodes from 1 to 1–3 nodes, and 1 other change": {edit, resize},
+		"replace the nodes of group batch, and 1 other change":       {change(diff.Create, topology.KindSubnet, "a"), roll},
+		"delete NAT gateway a, and 1 other change":                   {roll, change(diff.Delete, topology.KindNATGateway, "a")},
+		"create 2 DNS records, and 2 other changes": {
+			change(diff.InPlace, topology.KindIAMRole, "a"),
+			change(diff.InPlace, topology.KindIAMRole, "b"),
+			change(diff.Create, topology.KindDNSRecord, "a"),
+			change(diff.Create, topology.KindDNSRecord, "b"),
+		},
+	} {
+		if got := HeadlineOf(changes); got != want {
+			t.Errorf("the headline is %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAShortHeadlineKeepsTheCount(t *testing.T) {
+	plan := planOf(t, stored("{}", ""), stored("{channel: 'https://example.com/channels/stable', dnsZone: a}", ""))
+
+	const want = "set channel to…, and 1 other change"
+	if got := plan.ShortHeadline(40); got != want {
+		t.Errorf("ShortHeadline(40) = %q, want %q", got, want)
+	}
+}
