@@ -23,7 +23,7 @@ func classifyAliasChange(want, _ topology.Ref) (Effect, condition.Condition) {
 // recordKeepReason returns the reason to keep a non-alias DNS record for the life of the cluster, or "" for any other resource.
 func recordKeepReason(have topology.Resource) string {
 	if r, ok := have.(topology.DNSRecord); ok && r.Alias.IsZero() {
-		return "the cluster's dns-controller keeps it"
+		return "the cluster's dns-controller manages this record"
 	}
 	return ""
 }

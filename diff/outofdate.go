@@ -200,8 +200,8 @@ func (p Policy) noteScheduledRolls(plan *Plan, instances []topology.Instance) {
 		for _, at := range p.Rolling[group].RollAt {
 			ids := listLaunchedBefore(at, group, instances)
 			if at.After(p.Now) && len(ids) > 0 {
-				plan.addNote(group, "from "+formatTime(at)+
-					" on its instances launched before are replaced (quorate.dev/roll-at), among them "+strings.Join(ids, ", "))
+				plan.addNote(group, fmt.Sprintf("at %s, quorate.dev/roll-at replaces its older instances, including %s",
+					formatTime(at), strings.Join(ids, ", ")))
 			}
 		}
 	}

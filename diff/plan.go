@@ -116,6 +116,11 @@ func (f *FieldChange) forbid(reason condition.Condition) {
 	f.Reason = reason
 }
 
+// IsOpaque reports whether the old and the new value of a setting look the same: both are hidden, counted or empty.
+func (f FieldChange) IsOpaque() bool {
+	return f.Setting != "" && strings.TrimSuffix(f.Want, changedSuffix) == f.Have
+}
+
 func (f FieldChange) isTag() bool { return strings.HasPrefix(f.Path, "tags[") }
 
 // intValues returns both values as numbers. ok is false unless both are integers.

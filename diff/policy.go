@@ -78,7 +78,7 @@ type Policy struct {
 }
 
 const pruneDisabledReason = "it belongs to the cluster, and is no longer in the manifest, but quorate.dev/prune is \"false\"; " +
-	"remove it by hand, or the annotation"
+	"delete it by hand, or remove the annotation"
 
 // keepReason returns the reason to keep a resource that is no longer desired, or "" if it can be deleted.
 func (p Policy) keepReason(want topology.Topology, have topology.Resource) string {

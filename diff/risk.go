@@ -58,7 +58,7 @@ func ParseRisk(name string) (Risk, error) {
 	if i := slices.Index(riskNames, name); i >= 0 {
 		return Risk(i), nil
 	}
-	return 0, fmt.Errorf("no risk is named %q; they are %s", name, strings.Join(riskNames, ", "))
+	return 0, fmt.Errorf("%q is not a risk; write one of: %s", name, strings.Join(riskNames, ", "))
 }
 
 // Risk returns the risk of the most disruptive change. A plan that has only security findings counts as [RiskInPlace].
@@ -90,7 +90,7 @@ func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved m
 		earlier, recorded := approved[group.Ref()]
 		if recorded && rolling[group.Ref()].Relaxes(earlier, maxSize) {
 			p.relaxedGroups = append(p.relaxedGroups, group)
-			p.addNote(group.Ref(), "its rollingUpdate or annotations allow more than before, which needs the approval of a roll")
+			p.addNote(group.Ref(), "its rolling update settings become less strict, which needs the same approvals as replacing its nodes")
 		}
 	}
 

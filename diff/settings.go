@@ -23,6 +23,11 @@ type Setting struct {
 // IsGroupSize reports whether the setting is the minimum or maximum size of an InstanceGroup.
 func (s Setting) IsGroupSize() bool { return s.Path == "spec.minSize" || s.Path == "spec.maxSize" }
 
+// IsOpaque reports whether Have and Want do not show how the setting changes, because the value may be a secret.
+func (s Setting) IsOpaque() bool {
+	return s.Have == hiddenValue || s.Want == hiddenValue || s.Want == s.Have+changedSuffix
+}
+
 // Settings returns the manifest fields that the change edits, sorted by path. It returns nil unless the change is to the
 // Cluster or an InstanceGroup in the state store.
 func (c Change) Settings() []Setting {
@@ -90,9 +95,22 @@ func settingChildren(value any) (map[string]any, bool) {
 	return indexed, len(items) > 0 && len(indexed) == len(items)
 }
 
+// formatSettingValue is like [formatSetting], but writes an empty value as YAML does, because "" means that a field is not set.
 func formatSettingValue(keyPath []string, value any) string {
-	if fields, ok := value.(map[string]any); ok && len(fields) == 0 {
-		return "{}"
+	switch value := value.(type) {
+	case map[string]any:
+		if len(value) == 0 {
+			return "{}"
+		}
+	case []any:
+		if len(value) == 0 {
+			return "[]"
+		}
 	}
-	return formatSetting(keyPath, value)
+
+	text := formatSetting(keyPath, value)
+	if text == "" && value != nil {
+		return `""`
+	}
+	return text
 }

@@ -105,7 +105,7 @@ func (c *Change) drainFirst(instances []topology.Instance) {
 
 	if len(ids) > 0 {
 		slices.Sort(ids)
-		c.Reason = c.Reason.Suffix("; its instances are drained first, at its pace: " + strings.Join(ids, ", "))
+		c.Reason = c.Reason.Suffix("; its instances are drained first, as in a rolling update: " + strings.Join(ids, ", "))
 	}
 }
 

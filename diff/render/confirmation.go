@@ -69,6 +69,13 @@ func (p Plan) listDrift() []string {
 }
 
 func describeDriftedField(field diff.FieldChange) string {
+	if isCountOfMore(field) {
+		return "differs in further settings"
+	}
+	if field.IsOpaque() {
+		return printable.Line(field.Path) + " differs from the manifests"
+	}
+
 	have, want := truncateValues(field.Have, field.Want)
 	return fmt.Sprintf("%s: is %s, and the manifests say %s", printable.Line(field.Path), have, want)
 }

@@ -28,7 +28,7 @@ func (f *FirstPlan) describeCause(ref topology.Ref) string {
 	return "cause: " + f.Causes[ref]
 }
 
-const terraformAdvice = "This cluster seems to be made with kops update cluster --target terraform. " +
+const terraformAdvice = "This cluster appears to have been created with kops update cluster --target terraform. " +
 	"Once Quorate manages it, do not run terraform apply or destroy on it: see docs/how-to/adopt-from-terraform.md."
 
 // firstPlanText returns the advice that is printed below the plan of an existing cluster that Quorate has never applied. It

@@ -180,15 +180,13 @@ func fieldLines(fields []diff.FieldChange) []string {
 }
 
 func markdownField(field diff.FieldChange) string {
-	if field.Have == "" && field.Want == "" { // "and 3 more"
+	if isCountOfMore(field) {
 		return EscapeProse(field.Path)
 	}
 	if strings.HasPrefix(field.Have, diff.OpaqueUserData) {
 		return "`userData` changes"
 	}
-
-	have, want := truncateValues(field.Have, field.Want)
-	return fmt.Sprintf("%s: %s → %s", codeSpan(field.Path), codeSpan(have), codeSpan(want))
+	return describeField(field, codeSpan)
 }
 
 // markdownNotes returns a bullet list of everything in the plan that is not a change, including the warnings and the reasons to

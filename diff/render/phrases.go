@@ -247,6 +247,10 @@ func settingPhrases(settings []diff.Setting) []string {
 		switch {
 		case setting.Want == "":
 			list.add("remove "+field, setting.Group, "")
+		case setting.IsOpaque() && setting.Have == "":
+			list.add("set "+field, setting.Group, "")
+		case setting.IsOpaque():
+			list.add("change "+field, setting.Group, "")
 		case setting.Have == "":
 			list.add("set "+field, setting.Group, " to "+shortenValue(setting.Want))
 		default:

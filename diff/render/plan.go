@@ -113,11 +113,11 @@ func (l Leftover) String() string {
 	case l.Age != "":
 		text += ", " + l.Age + " old,"
 	case !l.Created.IsZero():
-		text += " of " + l.Created.UTC().Format(time.DateOnly)
+		text += ", created on " + l.Created.UTC().Format(time.DateOnly) + ","
 	}
 
 	if l.InTheWay {
-		return text + " is in the way: " + l.Reason
+		return text + " blocks the deletion: " + l.Reason
 	}
 	return text + " is left over: " + l.Reason
 }
@@ -134,7 +134,7 @@ type Line struct {
 }
 
 // irreversibleNote is shown with each change that cannot be undone.
-const irreversibleNote = "no rollback and no revert returns to the old version; a failure must be fixed forward"
+const irreversibleNote = "neither a rollback nor a revert restores the old version, so a failure must be fixed forward"
 
 // Irreversible reports whether any change cannot be undone.
 func (p Plan) Irreversible() bool {

@@ -66,7 +66,7 @@ type Stage struct {
 }
 
 // GateOpen is the value of [Stage.Now] if the instance could be replaced right now.
-const GateOpen = "it may go"
+const GateOpen = "the node can be replaced"
 
 // OutgoingInstance is an instance that is to be replaced.
 type OutgoingInstance struct {
@@ -135,7 +135,7 @@ func (p Pace) String() string {
 
 	text := strings.Join(parts, " and ") + " at a time, " + printable.Count(p.Batches, "batch", "batches")
 	if p.Canary {
-		text += ", beginning with one instance alone"
+		text += ", starting with a single instance"
 	}
 	return text
 }
@@ -157,15 +157,15 @@ func (r Rollout) title() string {
 // describeDuration returns the expected duration of the stage, the basis of that estimate, and the readiness timeout.
 func (s Stage) describeDuration() string {
 	if len(s.Instances) == 0 && s.Held > 0 {
-		return printable.Count(s.Held, "instance is", "instances are") + " held; only new ones are made from the new template"
+		return printable.Count(s.Held, "instance is", "instances are") + " held; only new instances launch from the new template"
 	}
 	if len(s.Instances) == 0 {
-		return "no instance runs; the next one is made from the new template"
+		return "no instance is running; the next one launches from the new template"
 	}
 
-	basis := "a guess, as no instance has told yet"
+	basis := "a default, because no instance has been timed yet"
 	if s.SampleSize > 0 {
-		basis = "as " + printable.Count(s.SampleSize, "instance") + " of this role took"
+		basis = "measured on " + printable.Count(s.SampleSize, "instance") + " of this role"
 	}
 
 	estimate := FormatEstimate(s.Seconds)
@@ -198,7 +198,7 @@ func (s Stage) instanceLines() []string {
 		lines = append(lines, printable.JoinFirst(ids[why], maxListedInstances, ", ")+": "+why)
 	}
 	if s.Warm > 0 {
-		lines = append(lines, printable.Count(s.Warm, "instance")+" of the warm pool: at once")
+		lines = append(lines, printable.Count(s.Warm, "instance")+" in the warm pool: replaced immediately")
 	}
 	return lines
 }

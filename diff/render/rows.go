@@ -232,7 +232,7 @@ func (p Plan) availabilityLine() string {
 	case p.isOutage():
 		return "The API and all workloads go down."
 	case p.Rollout.VolumesLost:
-		return "⚠ The API is down, and this plan does not bring the cluster's data back."
+		return "⚠ The API is down, and this plan does not restore the cluster's data."
 	case p.createsCluster() || p.anyChange(startsControlPlane):
 		return ""
 	}
@@ -262,7 +262,7 @@ func (p Plan) apiAvailability() string {
 	case p.Rollout.QuorumLost:
 		return "etcd has lost quorum, and the API is down now."
 	case p.hasRequestFor(confirm.ReplaceNode):
-		return "etcd is not seen with quorum, so the API may be down now."
+		return "Quorate cannot confirm that etcd has quorum, so the API may be down now."
 	case !touchesEtcd:
 		return ""
 	case margin.spare() < 0:
@@ -313,7 +313,7 @@ func (p Plan) rollbackLine() string {
 	case changesVolume(func(c diff.Change) bool { return replacesMember(c) && c.Has("encrypted") }):
 		return "Not possible: encryption is never removed from an etcd volume. The old volumes are kept."
 	case changesVolume(replacesMember):
-		return "A revert does not bring a replaced member back. The old volumes are kept, and no instance attaches them."
+		return "A revert does not restore a replaced member. The old volumes are kept, and no instance attaches them."
 	case changesVolume(func(c diff.Change) bool { return c.Effect == diff.Create }):
 		return "Not possible: etcd members cannot be removed again."
 	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") && canReplaceMember(c) }):

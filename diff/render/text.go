@@ -102,13 +102,12 @@ func writeChange(b *strings.Builder, line Line, paint Painter) {
 	fmt.Fprintf(b, "  %s\n", paint(effect, title))
 
 	for _, field := range line.Change.Fields {
-		if field.Have == "" && field.Want == "" { // "and 3 more"
+		if isCountOfMore(field) {
 			fmt.Fprintf(b, "      %s\n", field.Path)
 			continue
 		}
 
-		have, want := truncateValues(field.Have, field.Want)
-		fmt.Fprintf(b, "      %s: %s → %s\n", printable.Line(field.Path), have, want)
+		fmt.Fprintf(b, "      %s\n", describeField(field, printable.Line))
 		if field.CutsAccess() {
 			fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "destructive: "+printable.Line(field.Reason.String())))
 		}
@@ -120,45 +119,4 @@ func writeChange(b *strings.Builder, line Line, paint Painter) {
 	if line.Irreversible {
 		fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "cannot be undone: "+irreversibleNote))
 	}
-}
-
-// maxTextValueLength is the length in characters at which a displayed value is truncated. The JSON output has the full value.
-const maxTextValueLength = 96
-
-// truncateValues formats the old and new value of a field for display. Long values are truncated so that the point where they
-// start to differ stays visible.
-func truncateValues(have, want string) (shortHave, shortWant string) {
-	haveRunes := []rune(printable.Line(have))
-	wantRunes := []rune(printable.Line(want))
-	common := 0 // length of the common prefix
-	for common < min(len(haveRunes), len(wantRunes)) && haveRunes[common] == wantRunes[common] {
-		common++
-	}
-
-	const leadingContext = maxTextValueLength / 4
-	start := common - leadingContext
-	if max(len(haveRunes), len(wantRunes)) <= maxTextValueLength || common < maxTextValueLength/2 {
-		start = 0
-	}
-	return truncateFrom(haveRunes, start), truncateFrom(wantRunes, start)
-}
-
-// truncateFrom returns up to maxTextValueLength characters of value, starting at index from, with an ellipsis wherever text was
-// cut. It returns "(none)" for an empty value.
-func truncateFrom(value []rune, from int) string {
-	if len(value) == 0 {
-		return "(none)"
-	}
-
-	before := ""
-	after := ""
-	if from > 0 {
-		before = "…"
-		value = value[from:]
-	}
-	if len(value) > maxTextValueLength {
-		value = value[:maxTextValueLength-1]
-		after = "…"
-	}
-	return before + string(value) + after
 }

@@ -131,7 +131,7 @@ func (c *changeScript) plan() string {
 }
 
 // volatileText matches what differs between runs: instance IDs, template digests and estimated recovery times.
-var volatileText = regexp.MustCompile(`\bi-[0-9a-f]{17}(, i-[0-9a-f]{17})*|\b[0-9a-f]{12}\b|about \d+ min|\(as \d+ instances? of this role took\)|\(a guess, as no instance has told yet\)`)
+var volatileText = regexp.MustCompile(`\bi-[0-9a-f]{17}(, i-[0-9a-f]{17})*|\b[0-9a-f]{12}\b|about \d+ min|\(measured on \d+ instances? of this role\)|\(a default, because no instance has been timed yet\)`)
 
 // applyAndDiff applies the manifest until the plan is empty, and returns the difference in the inventory.
 func (c *changeScript) applyAndDiff() string {

@@ -160,7 +160,7 @@ func TestPlanShowsTheQuorumMarginsOfARollout(t *testing.T) {
 			t.Fatal(err)
 		}
 		stages := planned.Rollout.Stages
-		if len(stages) != 3 || stages[0].Now != "it may go" || stages[1].Now != "" || !strings.HasPrefix(planned.Rollout.Members, "members as etcd answered at ") {
+		if len(stages) != 3 || stages[0].Now != "the node can be replaced" || stages[1].Now != "" || !strings.HasPrefix(planned.Rollout.Members, "members as etcd answered at ") {
 			t.Fatalf("rollout = %+v, want three stages, a verdict only for the first, and observed members", planned.Rollout)
 		}
 		for _, s := range stages {

@@ -86,7 +86,7 @@ func TestPlanDescribesEveryRolloutStage(t *testing.T) {
 	controlPlane := stageSummary{Role: topology.ControlPlane, Instances: 1, Each: 360, Seconds: 360, Learned: 2, Margins: full}
 	want := []stageSummary{controlPlane, controlPlane, controlPlane, {
 		Role: topology.Worker, Instances: 6, Each: 120, Seconds: 720, Learned: 3,
-		Pace: "1 extra instance at a time, 6 batches, beginning with one instance alone",
+		Pace: "1 extra instance at a time, 6 batches, starting with a single instance",
 	}}
 	if diff := cmp.Diff(want, summarizeStages(got)); diff != "" {
 		t.Error(diff)

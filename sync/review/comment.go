@@ -104,7 +104,7 @@ func (res reviewResult) listRequirements(plan clusterPlan) []string {
 	if res.changesEnvironment(plan) && res.impact.baseRules.HasApprovals() {
 		lines = append(lines, "⚠ The cluster moves to another environment, which needs the approvals of a change of the rules.")
 	}
-	return append(lines, strings.Join(slices.Concat(approvals, waits), " "))
+	return append(lines, strings.Join(slices.Insert(waits, 0, approvals), " "))
 }
 
 // changesEnvironment reports whether the pull request moves the cluster to another environment.
@@ -194,9 +194,9 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 	b.WriteString("\n**The rules change**\n\n")
 	changes := res.impact.ruleChanges
 	for _, change := range changes[:min(len(changes), maxListed)] {
-		scope := "of all clusters together"
+		scope := "For all clusters together:"
 		if len(change.Clusters) > 0 {
-			scope = "of " + codeSpanList(change.Clusters)
+			scope = "For " + codeSpanList(change.Clusters) + ":"
 		}
 
 		fmt.Fprintf(b, "- %s\n", scope)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
@@ -41,9 +42,9 @@ func describeDeletion(planned reconcile.Planned) []string {
 			sentences = append(sentences, title+": "+printable.JoinFirst(resources, maxListedResources, ", ")+".")
 		}
 	}
-	addList("Shared, and kept", shared)
-	addList("Blocks the deletion; remove it yourself", blocking)
-	addList("Has the cluster's tag and is kept; remove it yourself", leftovers)
+	addList("Shared resources are kept", shared)
+	addList("Remove these yourself, because they block the deletion", blocking)
+	addList("These have the cluster's tag but are not deleted, so remove them yourself", leftovers)
 
 	return append(sentences, "The deletion starts with the merge. "+
 		"Remove the folder in a second pull request, once the status says that the cluster is deleted.")
@@ -55,7 +56,7 @@ func formatKindCounts(counts map[topology.Kind]int, instances int) string {
 	var parts []string
 	for _, kind := range topology.Kinds() {
 		if n := counts[kind]; n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, kind))
+			parts = append(parts, render.CountResources(n, kind))
 		}
 	}
 

@@ -23,7 +23,8 @@ type alsoPending struct {
 func (plan *clusterPlan) separatePending(proposal reconcile.Proposal) {
 	if proposal.Undivided != nil {
 		plan.notes = append(plan.notes, fmt.Sprintf(
-			"This plan may include drift and earlier commits, which cannot be told from this pull request: %v.", proposal.Undivided))
+			"This plan may include drift and earlier commits, which could not be separated from this pull request: %v.",
+			proposal.Undivided))
 	}
 	if !proposal.Canceled.Empty() {
 		plan.notes = append(plan.notes, "No longer pending after the merge: "+render.HeadlineOf(proposal.Canceled.Changes)+".")

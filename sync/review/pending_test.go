@@ -42,11 +42,11 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 		},
 		"an invalid base": {
 			base: applied + "\n\t:", merged: grow(applied),
-			want: []string{resize, "cannot be told from this pull request: the manifests of the base branch are invalid"}, unwanted: "Also pending",
+			want: []string{resize, "could not be separated from this pull request: the manifests of the base branch are invalid"}, unwanted: "Also pending",
 		},
 		"a base that kops refuses": {
 			base: strings.Replace(applied, "  networkCIDR:", "  kubeAPIServer: {logFormat: none}\n  networkCIDR:", 1), merged: grow(applied),
-			want: []string{resize, "cannot be told from this pull request: render the base branch"}, unwanted: "Also pending",
+			want: []string{resize, "could not be separated from this pull request: render the base branch"}, unwanted: "Also pending",
 		},
 	} {
 		run := func(t *testing.T) {

@@ -123,7 +123,7 @@ func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clu
 	startedAt := time.Now() // so that a change in AWS during the planning makes the plan stale
 	defer func() {
 		if bug := recover(); bug != nil {
-			cp.cfg.Log.Error("planning ended in a bug", "cluster", c.name, "bug", bug)
+			cp.cfg.Log.Error("planning panicked", "cluster", c.name, "bug", bug)
 			result = failedPlan(c, condition.Of(condition.ReconcileCrashed,
 				"what", "planning failed",
 				"detail", "the effect of this change is unknown",

@@ -86,7 +86,7 @@ func (l *loader) readRules(commit string) rules.Rules {
 // cluster name to the path of its manifest.
 func (book baseRulebook) diffRules(after rules.Rules, manifests map[string]string) []rules.Change {
 	if book.baseRulesInvalid {
-		return []rules.Change{{Differences: []string{"the rules before this cannot be read, and hold everything back; with these it goes on"}}}
+		return []rules.Change{{Differences: []string{"the current rules are invalid and block all changes; the new rules end that"}}}
 	}
 	return rules.Changes(book.baseRules, after, manifests)
 }

@@ -260,8 +260,8 @@ func TestRemovedFoldersAndDeletionsAreExplained(t *testing.T) {
 		wantContains(t, "gone", d.status("b", "quorate/plan/one.example.com"), "failure: removing the folder destroys nothing")
 		wantContains(t, "ends", d.status("b", "quorate/plan/two.example.com"), "success: destructive: ")
 		wantContains(t, "comment", d.stickyComment(7, "plan"), "### one.example.com: remove the manifests", "first commit the annotation quorate.dev/deletion",
-			"### two.example.com: delete the cluster", "| Risk | destructive: ", "The cluster will be deleted, with ", " 1 vpc, ", " 6 volume, ", ", 0 instances.",
-			"Not possible. A snapshot of each etcd volume is kept.", "Blocks the deletion; remove it yourself: network-interface eni-1.",
+			"### two.example.com: delete the cluster", "| Risk | destructive: ", "The cluster will be deleted, with ", " 1 VPC, ", " 6 volumes, ", ", 0 instances.",
+			"Not possible. A snapshot of each etcd volume is kept.", "Remove these yourself, because they block the deletion: network-interface eni-1.",
 			"Remove the folder in a second pull request", "`vpc/two.example.com`")
 	})
 }
@@ -428,7 +428,7 @@ func TestRulesChangeListsTheAffectedClusters(t *testing.T) {
 		})
 		advance(time.Second)
 		wantContains(t, "valid", d.status("b", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and changes the rules of one cluster")
-		wantContains(t, "valid", d.stickyComment(7, "plan"), "**The rules change**\n\n- of `two.example.com`\n  - `environment: prod → '\\|prod`\n  - `soak: 2 h → 30 min`\n")
+		wantContains(t, "valid", d.stickyComment(7, "plan"), "**The rules change**\n\n- For `two.example.com`:\n  - `environment: prod → '\\|prod`\n  - `soak: 2 h → 30 min`\n")
 		wantContains(t, "broken", d.status("c", "quorate/plan"), "failure: quorate.yaml:")
 		if text := d.stickyComment(8, "plan"); strings.Contains(text, "The rules change") {
 			t.Errorf("the comment reports a rules change for an invalid rules file:\n%s", text)

@@ -141,7 +141,7 @@ func (impact pullImpact) summarizeRuleChanges() string {
 	case len(impact.ruleChanges) == 0:
 		return ", and means the same as before"
 	case clusters == 0:
-		return ", and changes rules of all clusters together"
+		return ", and changes the global rules"
 	case clusters == 1:
 		return ", and changes the rules of one cluster"
 	}

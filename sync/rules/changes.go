@@ -128,7 +128,7 @@ func (f Freeze) String() string {
 
 // String formats the rule, such as "2 from ann, acme/sre for destructive".
 func (a Approval) String() string {
-	reviewers := cmp.Or(strings.Join(a.From, ", "), "everyone who may write")
+	reviewers := cmp.Or(strings.Join(a.From, ", "), "any user with write access")
 	risks := joinFunc(a.Risks, diff.Risk.String, ", ")
 	return fmt.Sprintf("%d from %s for %s", a.Count, reviewers, risks)
 }

@@ -135,7 +135,7 @@ func (e evaluation) checkPeerHealth() Verdict {
 
 		how := "has the change and is not healthy with it"
 		if !other.UpToDate {
-			how = "does not get on with the change"
+			how = "is stuck applying the change"
 		}
 		return Verdict{
 			Answer: Wait,
@@ -196,7 +196,7 @@ func (e evaluation) checkWindows() Verdict {
 	next := nextOpening(e.env.Windows, e.Now)
 	how := condition.Long{Whole: "outside the windows of " + e.env.Name, Short: "no window is open"}
 	if e.PartlyApplied {
-		how.Whole = "the window of " + e.env.Name + " has closed on a change that is in progress"
+		how.Whole = "the window of " + e.env.Name + " closed while the change was in progress"
 	}
 	return Verdict{
 		Answer: Wait,
@@ -259,7 +259,7 @@ func (e evaluation) concurrencyLimits() []concurrencyLimit {
 		limits = append(limits, concurrencyLimit{
 			most:        e.rules.MaxConcurrentQuorum,
 			among:       slices.DeleteFunc(slices.Clone(e.Others), func(o OtherCluster) bool { return o.Risk < diff.RiskQuorum }),
-			description: formatCount(e.rules.MaxConcurrentQuorum, "change") + " that touches a quorum",
+			description: formatCount(e.rules.MaxConcurrentQuorum, "quorum-affecting change"),
 		})
 	}
 	return limits
@@ -276,7 +276,7 @@ func formatCount(n int, noun string) string {
 // formatTime formats t for a status message. It includes the time zone, because readers may be in another one.
 func formatTime(t time.Time) string {
 	if t.IsZero() {
-		return "a time that the rules do not tell"
+		return "an unknown time"
 	}
 	return t.Format("Mon 2 Jan 15:04 MST")
 }

@@ -58,7 +58,7 @@ func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
 		{"overrun: finish", "overrun: go", `environments[1].overrun: "go" is neither stop nor finish`},
 		{"to: 2027-01-06", "to: 2026-01-06", `environments[1].freezes[0].to: the freeze ends before it begins`},
 		{"from: 2026-12-20", "from: christmas", `environments[1].freezes[0].from: "christmas" is not a valid time`},
-		{"quorum-affecting", "dangerous", `environments[1].approvals[0].risks[0]: no risk is named "dangerous"`},
+		{"quorum-affecting", "dangerous", `environments[1].approvals[0].risks[0]: "dangerous" is not a risk`},
 		{"[ann]", "[ann, codeowners]", `quorate.yaml:17:65: environments[1].approvals[0].from[1]: Quorate does not read CODEOWNERS; name users or teams`},
 		{"[ann]", "[ann@example.com]", `environments[1].approvals[0].from[0]: "ann@example.com" is not a user or a team`},
 		{"count: 2", "count: 0", `environments[1].approvals[0].count: the rule must require at least one approval`},

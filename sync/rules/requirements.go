@@ -12,28 +12,54 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// DescribeApprovals describes, in sentences, the approvals that a change to the manifest at path needs. risks are its risks,
-// highest first.
-func (r Rules) DescribeApprovals(path string, risks []diff.Risk) (sentences []string) {
-	for _, a := range r.EnvironmentFor(path).Approvals {
-		i := slices.IndexFunc(risks, a.appliesTo)
-		if i < 0 {
+// DescribeApprovals says in one sentence which approvals a change to the manifest at path needs. risks are its risks, highest
+// first. It leaves out each rule that the approvals for another rule meet too.
+func (r Rules) DescribeApprovals(path string, risks []diff.Risk) string {
+	var needed []Approval
+	for _, approval := range r.EnvironmentFor(path).Approvals {
+		isImplied := slices.ContainsFunc(needed, func(other Approval) bool { return other.implies(approval) })
+		if isImplied || !slices.ContainsFunc(risks, approval.appliesTo) {
 			continue
 		}
 
-		from := ""
-		if len(a.From) > 1 {
-			from = " from among " + strings.Join(a.From, ", ")
-		} else if len(a.From) == 1 {
-			from = " from " + a.From[0]
-		}
-		sentences = append(sentences, fmt.Sprintf("%s%s for %s.", printable.Count(a.Count, "approval"), from, describeRisk(risks[i])))
+		needed = slices.DeleteFunc(needed, approval.implies)
+		needed = append(needed, approval)
+	}
+	if len(needed) == 0 {
+		return "No approval."
 	}
 
-	if len(sentences) == 0 {
-		return []string{"No approval."}
+	var clauses []string
+	for _, approval := range needed {
+		highest := risks[slices.IndexFunc(risks, approval.appliesTo)]
+		clauses = append(clauses, approval.describeReviewers()+" for "+describeRisk(highest))
 	}
-	return sentences
+	return strings.Join(clauses, ", and ") + "."
+}
+
+// implies reports whether any reviewers who meet the rule also meet the other one.
+func (a Approval) implies(other Approval) bool {
+	if a.Count < other.Count {
+		return false
+	}
+	if len(other.From) == 0 {
+		return true
+	}
+
+	acceptsMore := len(a.From) == 0 || slices.ContainsFunc(a.From, func(name string) bool { return !slices.Contains(other.From, name) })
+	return !acceptsMore
+}
+
+// describeReviewers returns a phrase such as "2 approvals from among ada, bob".
+func (a Approval) describeReviewers() string {
+	count := printable.Count(a.Count, "approval")
+	switch len(a.From) {
+	case 0:
+		return count
+	case 1:
+		return count + " from " + a.From[0]
+	}
+	return count + " from among " + strings.Join(a.From, ", ")
 }
 
 // DescribeWaits describes, in sentences, what a merged change to the manifest at path waits for: earlier environments, a time
