@@ -36,9 +36,9 @@ const (
 // ciliumIPAMSetting determines where pods get their addresses, so changing it is as disruptive as switching the network plugin.
 const ciliumIPAMSetting = "spec.networking.cilium.ipam"
 
-// refuseImmutableSettings forbids the changes to the completed cluster spec whose rollout could start but never succeed. It
-// modifies and returns changes.
-func refuseImmutableSettings(changes []FieldChange) []FieldChange {
+// refuseImmutableSettings forbids the changes from the completed cluster spec have to want whose rollout could start but never
+// succeed. It modifies and returns changes.
+func refuseImmutableSettings(changes []FieldChange, want, have string) []FieldChange {
 	for i, field := range changes {
 		reason := condition.Condition{}
 		if check := immutableSettings[field.Setting]; check != nil && field.Have != "" {
@@ -47,7 +47,7 @@ func refuseImmutableSettings(changes []FieldChange) []FieldChange {
 		if etcdPath, ok := strings.CutPrefix(field.Setting, "spec.etcdClusters."); ok {
 			reason = checkEtcdClusterChange(etcdPath, field)
 		}
-		if field.Setting == issuerSetting && field.Have != "" && !isSafeIssuerSwap(changes, field) {
+		if field.Setting == issuerSetting && field.Have != "" && !isSafeIssuerSwap(want, have) {
 			reason = condition.Of(condition.IssuerChanged, "new", field.Want, "old", field.Have)
 		}
 
@@ -98,14 +98,20 @@ func isSupportedEtcdUpgrade(want, have string) bool {
 // additionalServiceAccountIssuers.
 const issuerSetting = "spec.kubeAPIServer.serviceAccountIssuer"
 
-// isSafeIssuerSwap reports whether the issuer change f keeps all tokens valid: the API servers already accept the new issuer as
-// an additional one, and will keep accepting the old one.
-func isSafeIssuerSwap(changes []FieldChange, f FieldChange) bool {
-	return slices.ContainsFunc(changes, func(other FieldChange) bool {
-		return other.Setting == "spec.kubeAPIServer.additionalServiceAccountIssuers" &&
-			strings.Contains(other.Have, f.Want) &&
-			strings.Contains(other.Want, f.Have)
-	})
+// isSafeIssuerSwap reports whether a change of the issuer between two completed cluster specs keeps all tokens valid: the API
+// servers already accept the new issuer as an additional one, and will keep accepting the old one. It reads the specs, because a
+// [FieldChange] may hide the values.
+func isSafeIssuerSwap(want, have string) bool {
+	newServer := valueAt(readFields(want), "spec", "kubeAPIServer")
+	oldServer := valueAt(readFields(have), "spec", "kubeAPIServer")
+	return acceptsTokensOf(oldServer, newServer) && acceptsTokensOf(newServer, oldServer)
+}
+
+// acceptsTokensOf reports whether an API server has the issuer of another among its additional issuers. Both are decoded
+// kubeAPIServer settings.
+func acceptsTokensOf(server, other any) bool {
+	additional, _ := valueAt(server, "additionalServiceAccountIssuers").([]any)
+	return containsValue(additional, stringAt(other, "serviceAccountIssuer"))
 }
 
 // checkSecretStoreChange refuses to move the key store or secret store. kops would find nothing at the new location, and would

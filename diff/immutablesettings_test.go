@@ -40,3 +40,29 @@ func TestGuardsCompareWithTheAppliedSpec(t *testing.T) {
 		})
 	}
 }
+
+func TestAnIssuerSwapNeedsExactlyTheseIssuers(t *testing.T) {
+	spec := func(issuer, additional string) topology.Topology {
+		return newTopology(t, topology.StoreFile{
+			Path:      clusterFile,
+			Content:   "spec: {kubeAPIServer: {serviceAccountIssuer: '" + issuer + "', additionalServiceAccountIssuers: ['" + additional + "']}}",
+			Ownership: topology.Owned,
+		})
+	}
+
+	for name, c := range map[string]struct {
+		have, want topology.Topology
+		refused    bool
+	}{
+		"they are exchanged":                    {spec("https://old", "https://new"), spec("https://new", "https://old"), false},
+		"they are exchanged, and one is hidden": {spec("https://old", "https://keys"), spec("https://keys", "https://old"), false},
+		"only a longer URL was accepted":        {spec("https://old", "https://new/prod"), spec("https://new", "https://old"), true},
+		"only a longer URL stays accepted":      {spec("https://old", "https://new"), spec("https://new", "https://old/prod"), true},
+		"another hidden URL stays accepted":     {spec("https://keys", "https://new"), spec("https://new", "https://tokens"), true},
+	} {
+		plan := Policy{}.Between(c.want, c.have, nil)
+		if refused := len(plan.Forbidden()) > 0; refused != c.refused {
+			t.Errorf("%s: refused = %t, want %t", name, refused, c.refused)
+		}
+	}
+}

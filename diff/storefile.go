@@ -15,7 +15,8 @@ var storeFileFields = []fieldComparator{compareWith(storeFileChanges)}
 func storeFileChanges(want, have topology.StoreFile) []FieldChange {
 	changes := documentChanges(want.Path, want.Content, have.Content)
 	if want.Path == clusterFile && len(changes) > 0 {
-		changes = append(networkPluginChange(want.Content, have.Content), refuseImmutableSettings(changes)...)
+		changes = refuseImmutableSettings(changes, want.Content, have.Content)
+		changes = append(networkPluginChange(want.Content, have.Content), changes...)
 	}
 	changes = refuseLowerMemberCount(changes)
 
