@@ -14,7 +14,7 @@ import (
 const (
 	// maxCommandAge is the age above which a command is refused, so that commands written during an outage do not run much later.
 	maxCommandAge = time.Hour
-	// maxAnswers limits the number of replies on one pull request.
+	// maxAnswers is the number of replies on one pull request beyond which only users with write permission get one.
 	maxAnswers = 100
 )
 
@@ -24,6 +24,8 @@ type commandContext struct {
 	state *pullState
 	// ownComments are the service's comments on the pull request, by name.
 	ownComments map[string]host.Comment
+	// roles caches the role of each author, so that a flood of commands costs one request to the Git host.
+	roles map[string]host.Role
 }
 
 // parseCommand returns the words after "/quorate" in the first line of a comment, and whether the line starts with it. Later
@@ -43,7 +45,7 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, pull *pu
 	if err != nil {
 		return fmt.Errorf("find the commands that are answered: %w", err)
 	}
-	cc := commandContext{pr: pr, state: pull, ownComments: ownComments}
+	cc := commandContext{pr: pr, state: pull, ownComments: ownComments, roles: map[string]host.Role{}}
 	cc.restoreForkPermission()
 
 	comments, err := s.cfg.Host.Comments(ctx, pr.Number, time.Time{})
@@ -53,26 +55,74 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, pull *pu
 
 	answers := len(ownComments)
 	for _, comment := range comments {
-		name := fmt.Sprintf("answer-%d", comment.ID)
 		command, isCommand := parseCommand(comment.Body)
-		_, answered := ownComments[name]
-		if !isCommand || answered || answers >= maxAnswers {
+		_, answered := ownComments[answerName(comment)]
+		if !isCommand || answered {
 			continue
 		}
 
-		text, err := s.executeCommand(ctx, cc, comment, command)
-		if err != nil {
-			return fmt.Errorf("run the command in comment %d: %w", comment.ID, err)
+		if answers >= maxAnswers {
+			isExempt, err := s.isExemptFromLimit(ctx, cc, comment)
+			if err != nil {
+				return err
+			}
+			if !isExempt {
+				continue
+			}
 		}
 
-		reply := host.StickyComment{Name: name, Body: codeSpan(comment.Author) + ": " + text + "\n"}
-		if err := s.cfg.Host.UpsertComment(ctx, pr.Number, reply); err != nil {
-			return fmt.Errorf("answer the command in comment %d: %w", comment.ID, err)
+		if err := s.answerCommand(ctx, cc, comment, command); err != nil {
+			return err
 		}
 		answers++
-		s.cfg.Log.Info("command", "number", pr.Number, "by", comment.Author, "verb", shortenText(command), "comment", comment.ID)
 	}
 	return nil
+}
+
+// answerName returns the name of the service's reply to a comment.
+func answerName(comment host.Comment) string { return fmt.Sprintf("answer-%d", comment.ID) }
+
+// answerCommand runs a command, and posts the reply.
+func (s *Service) answerCommand(ctx context.Context, cc commandContext, comment host.Comment, command string) error {
+	text, err := s.executeCommand(ctx, cc, comment, command)
+	if err != nil {
+		return fmt.Errorf("run the command in comment %d: %w", comment.ID, err)
+	}
+
+	reply := host.StickyComment{Name: answerName(comment), Body: codeSpan(comment.Author) + ": " + text + "\n"}
+	if err := s.cfg.Host.UpsertComment(ctx, cc.pr.Number, reply); err != nil {
+		return fmt.Errorf("answer the command in comment %d: %w", comment.ID, err)
+	}
+
+	s.cfg.Log.Info("command", "number", cc.pr.Number, "by", comment.Author, "verb", shortenText(command), "comment", comment.ID)
+	return nil
+}
+
+// isExemptFromLimit reports whether a command is answered even beyond maxAnswers, so that strangers cannot silence a reviewer.
+func (s *Service) isExemptFromLimit(ctx context.Context, cc commandContext, comment host.Comment) (bool, error) {
+	// Every review reads the unanswered commands again. The old ones must not keep costing requests.
+	if time.Since(comment.At) > maxCommandAge {
+		return false, nil
+	}
+
+	role, err := s.findRole(ctx, cc, comment.Author)
+	if err != nil {
+		return false, err
+	}
+	return role >= host.Write, nil
+}
+
+func (s *Service) findRole(ctx context.Context, cc commandContext, user string) (host.Role, error) {
+	if role, known := cc.roles[user]; known {
+		return role, nil
+	}
+
+	role, err := s.cfg.Host.Role(ctx, user)
+	if err != nil {
+		return host.None, fmt.Errorf("check the permission of %s: %w", user, err)
+	}
+	cc.roles[user] = role
+	return role, nil
 }
 
 // executeCommand runs a command and returns the reply, which may be a refusal. It returns an error only if a retry could help.
@@ -81,9 +131,9 @@ func (s *Service) executeCommand(ctx context.Context, cc commandContext, comment
 		return "the only command is `/quorate plan`.", nil
 	}
 
-	role, err := s.cfg.Host.Role(ctx, comment.Author)
+	role, err := s.findRole(ctx, cc, comment.Author)
 	if err != nil {
-		return "", fmt.Errorf("check the permission of %s: %w", comment.Author, err)
+		return "", err
 	}
 	if refusal := s.findPlanRefusal(cc, comment, role); refusal != "" {
 		return codeSpan(refusal), nil

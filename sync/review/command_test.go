@@ -64,6 +64,26 @@ func TestCommandsRunOnceAndRequirePermission(t *testing.T) {
 	}
 }
 
+func TestAFloodOfCommandsDoesNotSilenceAReviewer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := envWithPullRequest(t)
+		d.startService(t)
+		var lastRefused int64
+		for range maxAnswers + 1 {
+			lastRefused = d.addComment(7, "mallory", "/quorate plan")
+		}
+		advance(time.Minute)
+
+		id := d.addComment(7, "ada", "/quorate plan")
+		advance(time.Minute)
+
+		wantContains(t, "the reply to the reviewer", d.stickyComment(7, fmt.Sprintf("answer-%d", id)), "is planned")
+		if reply := d.stickyComment(7, fmt.Sprintf("answer-%d", lastRefused)); reply != "" {
+			t.Errorf("replied %q to a stranger, want no more than %d replies", reply, maxAnswers)
+		}
+	})
+}
+
 // filesWithMaxSize returns the files of a commit in which the cluster's workers have maxSize n.
 func filesWithMaxSize(n int) map[string]string {
 	return map[string]string{"one": strings.Replace(clusterManifest("one.example.com"), "maxSize: 6", fmt.Sprintf("maxSize: %d", n), 1)}
