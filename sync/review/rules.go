@@ -71,7 +71,7 @@ func (l *loader) readRulesFile(commit string) (rulesFile, error) {
 // stateStore returns the default state store from quorate.yaml at a commit.
 func (l *loader) stateStore(commit string) string { return l.readRules(commit).StateStore }
 
-// readRules returns the rules at a commit, or the zero value if quorate.yaml is missing or invalid.
+// readRules returns the rules at a commit, or none if quorate.yaml is missing or invalid. See [rules.Read].
 func (l *loader) readRules(commit string) rules.Rules {
 	data, err := l.cfg.Repository.File(commit, rules.File)
 	if err != nil {

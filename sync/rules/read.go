@@ -3,11 +3,14 @@ package rules
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"go.yaml.in/yaml/v4"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsspec"
@@ -15,8 +18,11 @@ import (
 	"github.com/quorate/quorate/internal/pathpattern"
 )
 
-// Read decodes and validates quorate.yaml. If there is any problem, it returns the zero Rules, which the caller must not use: a
-// misspelled rule would silently be a missing rule.
+const stateStoreScheme = "s3://"
+
+// Read decodes and validates quorate.yaml. If there is any problem, the caller must not decide by the result: a misspelled rule
+// would silently be a missing rule. The result then has only StateStore, without which the one mistake would also make every
+// manifest without configBase invalid.
 func Read(data []byte) (Rules, []desired.Problem) {
 	r := &reader{}
 	var doc document
@@ -31,9 +37,28 @@ func Read(data []byte) (Rules, []desired.Problem) {
 		r.parseDocument(doc)
 	}
 	if len(r.Problems) > 0 {
-		return Rules{}, r.Problems
+		return Rules{StateStore: findStateStore(r.Source, data)}, r.Problems
 	}
 	return r.rules, nil
+}
+
+// findStateStore returns the state store that an invalid file names, even under a misspelled key, or "".
+func findStateStore(source kopsspec.Source, data []byte) string {
+	// The source has no root if the file is not YAML, or exceeds the limits for untrusted input.
+	if !source.Has("") {
+		return ""
+	}
+
+	var fields map[string]yaml.Node
+	if err := yaml.Unmarshal(data, &fields); err != nil {
+		return ""
+	}
+
+	key, _ := kopsspec.SuggestName("stateStore", maps.Keys(fields))
+	if store := fields[key].Value; strings.HasPrefix(store, stateStoreScheme) {
+		return store
+	}
+	return ""
 }
 
 // A reader converts a document to Rules and collects the problems. In its methods, the parameter at is the YAML path that a
@@ -50,7 +75,7 @@ func (r *reader) parseDocument(doc document) {
 	r.rules.MaxConcurrentQuorum = r.parseLimit("quorumAtOnce", doc.QuorumAtOnce)
 	r.rules.Adopt = doc.Adopt
 	r.rules.StateStore = doc.StateStore
-	if doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {
+	if doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, stateStoreScheme) {
 		r.Errorf("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
 	}
 

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -84,6 +85,24 @@ func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
 	}
 	if _, problems := Read([]byte(validRules)); len(problems) > 0 {
 		t.Error(problems)
+	}
+}
+
+// Without the state store, every manifest that relies on it would be reported as invalid too.
+func TestAMisspeltKeyGivesOneErrorAndKeepsTheStateStore(t *testing.T) {
+	for _, c := range []struct{ key, typo, want string }{
+		{"kind:", "knd:", `quorate.yaml:2:1: knd: Quorate has no field "knd" here; did you mean "kind"?`},
+		{"- name: dev", "- nme: dev", `quorate.yaml:4:3: environments[0].nme: Quorate has no field "nme" here; did you mean "name"?`},
+		{"timeZone:", "timezone:", `quorate.yaml:10:3: environments[1].timezone: Quorate has no field "timezone" here; did you mean "timeZone"?`},
+		{"stateStore:", "stateStor:", `quorate.yaml:22:1: stateStor: Quorate has no field "stateStor" here; did you mean "stateStore"?`},
+	} {
+		rules, problems := Read([]byte(strings.Replace(validRules+"stateStore: s3://state\n", c.key, c.typo, 1)))
+		if len(problems) != 1 || problems[0].String() != c.want {
+			t.Errorf("%s: got problems %v, want only %s", c.typo, problems, c.want)
+		}
+		if want := (Rules{StateStore: "s3://state"}); !reflect.DeepEqual(rules, want) {
+			t.Errorf("%s: got rules %+v, want only the state store", c.typo, rules)
+		}
 	}
 }
 
