@@ -2,7 +2,7 @@ package kopsstore
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"io"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -12,15 +12,19 @@ import (
 // OpenBackup streams an object of an etcd backup, which holds every Secret of its cluster. Only internal/etcdbackup calls it.
 // The error wraps [io/fs.ErrNotExist] if there is no such object.
 func OpenBackup(ctx context.Context, s Store, key string) (io.ReadCloser, error) {
-	switch s := unguardedStore(s).(type) {
+	switch store := unguardedStore(s).(type) {
 	case localStore:
-		return s.root.Open(key)
+		return store.root.Open(key)
 	case bucket:
-		out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(s.name), Key: aws.String(s.fullKey(key))})
+		out, err := store.client.GetObject(ctx, &s3.GetObjectInput{
+			Bucket: aws.String(store.name),
+			Key:    aws.String(store.fullKey(key)),
+		})
 		if err != nil {
-			return nil, s.wrapError("read", key, wrapNotExist(err))
+			return nil, store.wrapError("read", key, wrapNotExist(err))
 		}
 		return out.Body, nil
+	default:
+		return nil, fmt.Errorf("read %s: backups can only be read from a bucket or a directory", key)
 	}
-	return nil, errors.New("this store holds no backups")
 }

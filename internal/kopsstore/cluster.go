@@ -31,13 +31,17 @@ type Cluster struct {
 // Clusters returns the names of the clusters in a store, sorted.
 func Clusters(ctx context.Context, s Store) ([]string, error) {
 	keys, err := s.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+
 	var names []string
 	for _, key := range keys {
-		if cluster, file := path.Split(key); file == "config" && strings.Count(cluster, "/") == 1 {
-			names = append(names, strings.TrimSuffix(cluster, "/"))
+		if cluster, file, _ := strings.Cut(key, "/"); file == "config" {
+			names = append(names, cluster)
 		}
 	}
-	return names, err
+	return names, nil
 }
 
 // Read returns the manifests of a cluster as the user wrote them. It skips the completed spec, which has kops's defaults filled
@@ -55,7 +59,8 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 		rest := strings.TrimPrefix(key, name+"/")
 		top, below, _ := strings.Cut(rest, "/")
 		if !isUserDocument(rest) {
-			if top != "cluster.spec" && top != "cluster-completed.spec" && !slices.Contains(cluster.Omitted, top) {
+			isCompletedSpec := top == "cluster.spec" || top == "cluster-completed.spec"
+			if !isCompletedSpec && !slices.Contains(cluster.Omitted, top) {
 				cluster.Omitted = append(cluster.Omitted, top)
 			}
 			continue
@@ -65,22 +70,20 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 		if err != nil {
 			return Cluster{}, err
 		}
+
 		switch top {
 		case "config":
-			cluster.Files = append(cluster.Files, File{"cluster.yaml", data})
+			cluster.Files = append(cluster.Files, File{Name: "cluster.yaml", Data: data})
 		case "instancegroup":
-			others = append(others, File{"instancegroup-" + path.Base(below) + ".yaml", withClusterLabel(name, data)})
+			file := "instancegroup-" + path.Base(below) + ".yaml"
+			others = append(others, File{Name: file, Data: withClusterLabel(name, data)})
 		case "clusteraddons":
 			if len(bytes.TrimSpace(data)) > 0 { // kops writes this file even if there are no additional objects
-				others = append(others, File{"additional-objects.yaml", data})
+				others = append(others, File{Name: "additional-objects.yaml", Data: data})
 			}
 		default: // an SSH public key; a cluster uses only one, but all are returned for the user to choose from
-			file := "sshcredential-admin.yaml"
 			sshKeys++
-			if sshKeys > 1 {
-				file = fmt.Sprintf("sshcredential-admin-%d.yaml", sshKeys)
-			}
-			others = append(others, File{file, sshCredentialManifest(name, data)})
+			others = append(others, File{Name: sshCredentialFileName(sshKeys), Data: sshCredentialManifest(name, data)})
 		}
 	}
 
@@ -88,8 +91,12 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 		return Cluster{}, fmt.Errorf("the store has no cluster %s: there is no %s/config", name, name)
 	}
 	cluster.Files = append(cluster.Files, others...)
+
 	cluster.KopsVersion, err = readKopsVersion(ctx, s, name, keys)
-	return cluster, err
+	if err != nil {
+		return Cluster{}, err
+	}
+	return cluster, nil
 }
 
 // isUserDocument reports whether a key, relative to the cluster's folder, holds a manifest or the SSH public key.
@@ -105,16 +112,24 @@ func readKopsVersion(ctx context.Context, s Store, name string, keys []string) (
 	if !slices.Contains(keys, key) {
 		return "", nil
 	}
+
 	version, err := s.Read(ctx, key)
-	return strings.TrimSpace(string(version)), err
+	if err != nil {
+		return "", err
+	}
+	return strings.TrimSpace(string(version)), nil
 }
 
 // Annotate sets an annotation on the Cluster document, and keeps the rest of its text.
 func (c Cluster) Annotate(key, value string) error {
-	data := regexp.MustCompile(`(?m)^    `+regexp.QuoteMeta(key)+`:.*\n(?:     .*\n)*`).ReplaceAll(c.Files[0].Data, nil)
+	// An existing value may continue on lines that are indented further.
+	existing := regexp.MustCompile(`(?m)^    ` + regexp.QuoteMeta(key) + `:.*\n(?:     .*\n)*`)
+	data := existing.ReplaceAll(c.Files[0].Data, nil)
+
 	data, ok := addMetadata(data, "annotations", key, strconv.Quote(value))
 	if !ok {
-		return fmt.Errorf("the metadata of the stored Cluster is not in kops's layout; write it again with kops edit cluster, or add the annotation %s there", key)
+		return fmt.Errorf("the metadata of the stored Cluster is not in kops's layout; "+
+			"write it again with kops edit cluster, or add the annotation %s there", key)
 	}
 	c.Files[0].Data = data
 	return nil
@@ -133,31 +148,50 @@ func withClusterLabel(cluster string, data []byte) []byte {
 
 // addMetadata adds an entry to the labels or annotations of a document. It changes nothing unless the layout is kops's.
 func addMetadata(data []byte, section, key, value string) (_ []byte, ok bool) {
-	before, after, found := bytes.Cut(data, []byte("\nmetadata:\n"))
+	const metadataLine = "\nmetadata:\n"
+	before, after, found := bytes.Cut(data, []byte(metadataLine))
 	if !found {
 		return data, false
 	}
 
 	entry := "    " + key + ": " + value + "\n"
 	heading := "  " + section + ":"
-	metadata := indentedBlock.Find(after)
+	metadata := string(indentedBlock.Find(after))
 
-	// The entry goes below the section's heading, which is added if it is missing.
-	offset := 0
-	text := heading + "\n" + entry
-	if i := bytes.Index(append([]byte("\n"), metadata...), []byte("\n"+heading+"\n")); i >= 0 {
-		offset = i + len(heading+"\n")
-		text = entry
-	} else if bytes.Contains(metadata, []byte(heading)) {
+	insertAt := func(offset int, text string) []byte {
+		return slices.Concat(before, []byte(metadataLine), after[:offset], []byte(text), after[offset:])
+	}
+
+	if i := strings.Index("\n"+metadata, "\n"+heading+"\n"); i >= 0 {
+		return insertAt(i+len(heading+"\n"), entry), true
+	}
+	if strings.Contains(metadata, heading) { // the section has another layout, such as {a: b}
 		return data, false
 	}
-	return slices.Concat(before, []byte("\nmetadata:\n"), after[:offset], []byte(text), after[offset:]), true
+	return insertAt(0, heading+"\n"+entry), true
 }
+
+// sshCredentialFileName returns the file name for the n-th SSH key, counted from 1.
+func sshCredentialFileName(n int) string {
+	if n == 1 {
+		return "sshcredential-admin.yaml"
+	}
+	return fmt.Sprintf("sshcredential-admin-%d.yaml", n)
+}
+
+const sshCredentialTemplate = `apiVersion: kops.k8s.io/v1alpha2
+kind: SSHCredential
+metadata:
+  labels:
+    kops.k8s.io/cluster: %s
+  name: admin
+spec:
+  publicKey: %q
+`
 
 // sshCredentialManifest returns an SSHCredential document for a public key, which the store holds as an authorized_keys line.
 func sshCredentialManifest(cluster string, line []byte) []byte {
-	return fmt.Appendf(nil, "apiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata:\n  labels:\n    kops.k8s.io/cluster: %s\n  name: admin\nspec:\n  publicKey: %q\n",
-		cluster, bytes.TrimSpace(line))
+	return fmt.Appendf(nil, sshCredentialTemplate, cluster, bytes.TrimSpace(line))
 }
 
 // indentedBlock matches the lines of a block, up to the first that is not indented.

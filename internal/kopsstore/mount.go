@@ -24,21 +24,24 @@ type Mounts struct {
 // Open returns the store at a URL. The store refuses to read secrets, including those in the mounted folders.
 func (m Mounts) Open(ctx context.Context, url string) (Store, error) {
 	home, err := m.Stores.Open(ctx, url)
-	if err != nil || url != m.Base || len(m.CustomStores) == 0 {
-		return home, err
+	if err != nil {
+		return nil, err
+	}
+	if url != m.Base || len(m.CustomStores) == 0 {
+		return home, nil
 	}
 
-	all := mountedStore{unguardedStore(home), map[string]Store{}}
-	for name, url := range m.CustomStores {
-		store, err := m.Stores.Open(ctx, url)
+	mounted := mountedStore{Store: unguardedStore(home), folders: map[string]Store{}}
+	for name, customURL := range m.CustomStores {
+		store, err := m.Stores.Open(ctx, customURL)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("open the custom %s store: %w", name, err)
 		}
-		all.folders[name] = unguardedStore(store)
+		mounted.folders[name] = unguardedStore(store)
 	}
 
 	// The URL must differ from that of the plain folder, because cached responses are keyed by URL.
-	return guardedStore{all, fmt.Sprintf("%s (with %v)/", url, m.CustomStores)}, nil
+	return guardedStore{Store: mounted, url: fmt.Sprintf("%s (with %v)/", url, m.CustomStores)}, nil
 }
 
 // mountedStore is a store with other stores mounted at some of its top-level folders. List ignores the mounts.
@@ -49,22 +52,35 @@ type mountedStore struct {
 
 // resolve returns the store that holds a key, and the key within that store.
 func (m mountedStore) resolve(key string) (Store, string) {
-	if name, rest, _ := strings.Cut(key, "/"); m.folders[name] != nil {
-		return m.folders[name], rest
+	folder, innerKey, _ := strings.Cut(key, "/")
+	if store, isMounted := m.folders[folder]; isMounted {
+		return store, innerKey
 	}
 	return m.Store, key
 }
 
+// resolveMount is like [mountedStore.resolve], for a store that may have no mounts.
+func resolveMount(s Store, key string) (Store, string) {
+	if mounted, hasMounts := s.(mountedStore); hasMounts {
+		return mounted.resolve(key)
+	}
+	return s, key
+}
+
 func (m mountedStore) Read(ctx context.Context, key string) ([]byte, error) {
-	store, key := m.resolve(key)
-	return store.Read(ctx, key)
+	store, innerKey := m.resolve(key)
+	return store.Read(ctx, innerKey)
 }
 
 func (m mountedStore) Stat(ctx context.Context, key string) (Object, error) {
 	store, innerKey := m.resolve(key)
-	o, err := store.Stat(ctx, innerKey)
-	o.Key = key
-	return o, err
+	object, err := store.Stat(ctx, innerKey)
+	if err != nil {
+		return Object{}, err
+	}
+
+	object.Key = key
+	return object, nil
 }
 
 func (m mountedStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
@@ -76,13 +92,14 @@ func (m mountedStore) Objects(ctx context.Context, prefix, after string) ([]Obje
 	for name, store := range m.folders {
 		// A mount hides what the cluster's folder has under the same name.
 		all = slices.DeleteFunc(all, func(o Object) bool { return strings.HasPrefix(o.Key, name+"/") })
+
 		objects, err := store.Objects(ctx, "", "")
 		if err != nil {
 			return nil, err
 		}
 		for _, o := range objects {
 			o.Key = name + "/" + o.Key
-			if strings.HasPrefix(o.Key, prefix) && o.Key > after {
+			if isInRange(o.Key, prefix, after) {
 				all = append(all, o)
 			}
 		}

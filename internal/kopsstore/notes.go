@@ -3,11 +3,9 @@ package kopsstore
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -45,7 +43,7 @@ func (b *Buckets) Notes(ctx context.Context, cluster string) (Notes, error) {
 func (b *Buckets) OpenUnrestricted(ctx context.Context, url string) (Notes, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
-		return nil, fmt.Errorf("%s is no folder of a bucket, and nothing is written elsewhere", url)
+		return nil, fmt.Errorf("%s is not an s3:// URL, and Quorate can only write to S3", url)
 	}
 
 	name, folder, _ := strings.Cut(rest, "/")
@@ -53,7 +51,9 @@ func (b *Buckets) OpenUnrestricted(ctx context.Context, url string) (Notes, erro
 	if err != nil {
 		return nil, err
 	}
-	return bucketNotes{bucket{client, name, strings.TrimPrefix(path.Clean(folder), "/")}}, nil
+
+	prefix := strings.TrimPrefix(path.Clean(folder), "/")
+	return bucketNotes{bucket{client: client, name: name, prefix: prefix}}, nil
 }
 
 // A Note refers to one document in a [Notes] store.
@@ -86,24 +86,35 @@ func (n bucketNotes) Put(ctx context.Context, key string, data []byte, tag strin
 		Body:   bytes.NewReader(data),
 		ACL:    awsapi.StateACL(),
 	}
-	switch tag {
-	case "":
+	if tag == "" {
 		in.IfNoneMatch = aws.String("*")
-	case AnyETag:
-	default:
+	} else if tag != AnyETag {
 		in.IfMatch = aws.String(tag)
 	}
 
 	out, err := n.client.PutObject(ctx, in)
 	if err != nil {
-		// The object has changed (412), is being written concurrently (409), or was deleted (404).
-		if slices.Contains([]string{"PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"}, awsapi.Code(err)) {
-			err = errors.Join(fs.ErrExist, err)
-		}
-		return "", n.wrapError("write", key, err)
+		return "", n.wrapError("write", key, wrapConflict(err))
 	}
 	return aws.ToString(out.ETag), nil
 }
+
+// wrapConflict makes S3's errors for a failed condition match [fs.ErrExist]: the object has changed (412), is being written
+// concurrently (409), or was deleted (404).
+func wrapConflict(err error) error {
+	switch awsapi.Code(err) {
+	case "PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey":
+		return conflictError{cause: err}
+	default:
+		return err
+	}
+}
+
+// A conflictError matches [fs.ErrExist] without its text, which would be wrong for an object that was changed or deleted.
+type conflictError struct{ cause error }
+
+func (e conflictError) Error() string   { return "another writer has changed it: " + e.cause.Error() }
+func (e conflictError) Unwrap() []error { return []error{fs.ErrExist, e.cause} }
 
 func (n bucketNotes) Delete(ctx context.Context, key string) error {
 	_, err := n.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(n.name), Key: aws.String(n.fullKey(key))})

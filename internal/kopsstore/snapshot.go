@@ -71,28 +71,41 @@ func requestOnce[T any](ctx context.Context, request string, send func() (T, err
 	if s == nil {
 		return send()
 	}
-	response, _ := s.responses.LoadOrStore(request, sync.OnceValues(send))
-	return response.(func() (T, error))()
+
+	stored, _ := s.responses.LoadOrStore(request, sync.OnceValues(send))
+	sendOnce := stored.(func() (T, error))
+	return sendOnce()
 }
 
-// findListing returns a listing that covers the requested keys. If there is none, it registers a new one if add is set, and
-// returns nil otherwise.
-func (s *snapshot) findListing(url, prefix, after string, add bool) *listing {
+// findListing returns a listing that covers the requested keys, or nil if there is none.
+func (s *snapshot) findListing(url, prefix, after string) *listing {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.findListingLocked(url, prefix, after)
+}
+
+// findOrAddListing returns a listing that covers the requested keys, and registers a new one if there is none.
+func (s *snapshot) findOrAddListing(url, prefix, after string) *listing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	if found := s.findListingLocked(url, prefix, after); found != nil {
+		return found
+	}
+
+	added := &listing{url: url, prefix: prefix, after: after}
+	s.listings = append(s.listings, added)
+	return added
+}
+
+func (s *snapshot) findListingLocked(url, prefix, after string) *listing {
 	for _, l := range s.listings {
 		startsEarlyEnough := l.after <= after || l.after < prefix
 		if l.url == url && strings.HasPrefix(prefix, l.prefix) && startsEarlyEnough {
 			return l
 		}
 	}
-
-	if !add {
-		return nil
-	}
-	s.listings = append(s.listings, &listing{url: url, prefix: prefix, after: after})
-	return s.listings[len(s.listings)-1]
+	return nil
 }
 
 // load sends the list request on the first call, and returns the same result on every call.
@@ -101,58 +114,69 @@ func (l *listing) load(ctx context.Context, store Store) ([]Object, error) {
 	return l.objects, l.err
 }
 
-func (c guardedStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
-	s := snapshotOf(ctx)
-	if s == nil {
-		return c.Store.Objects(ctx, prefix, after)
+func (g guardedStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
+	snap := snapshotOf(ctx)
+	if snap == nil {
+		return g.Store.Objects(ctx, prefix, after)
 	}
-	objects, err := s.findListing(c.url, prefix, after, true).load(ctx, c.Store)
-	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return !strings.HasPrefix(o.Key, prefix) || o.Key <= after }), err
+
+	covering := snap.findOrAddListing(g.url, prefix, after)
+	objects, err := covering.load(ctx, g.Store)
+	if err != nil {
+		return nil, err
+	}
+
+	// The listing is shared, and may cover more keys than were asked for.
+	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return !isInRange(o.Key, prefix, after) }), nil
 }
 
-func (c guardedStore) Stat(ctx context.Context, key string) (Object, error) {
-	return requestOnce(ctx, "stat "+c.url+key, func() (Object, error) { return c.Store.Stat(ctx, key) })
+func (g guardedStore) Stat(ctx context.Context, key string) (Object, error) {
+	return requestOnce(ctx, "stat "+g.url+key, func() (Object, error) { return g.Store.Stat(ctx, key) })
 }
 
 // readListed reads an object that the caller has checked is not a secret. It uses the cache only for the ETag that the
 // context's snapshot has listed, so it never returns an outdated version.
-func (c guardedStore) readListed(ctx context.Context, key string) ([]byte, error) {
-	var covering *listing
-	s := snapshotOf(ctx)
-	if s != nil {
-		covering = s.findListing(c.url, key, "", false)
+func (g guardedStore) readListed(ctx context.Context, key string) ([]byte, error) {
+	snap := snapshotOf(ctx)
+	if snap == nil {
+		return g.Store.Read(ctx, key)
 	}
+	covering := snap.findListing(g.url, key, "")
 	if covering == nil {
-		return c.Store.Read(ctx, key)
+		return g.Store.Read(ctx, key)
 	}
 
-	cacheKey := func(etag string) string { return c.url + key + "\x00" + etag }
-	if objects, err := covering.load(ctx, c.Store); err == nil {
+	// The listing only saves a download, so the object is read even if the listing has failed.
+	cacheKey := func(etag string) string { return g.url + key + "\x00" + etag }
+	if objects, err := covering.load(ctx, g.Store); err == nil {
 		i := slices.IndexFunc(objects, func(o Object) bool { return o.Key == key })
 		if i < 0 {
-			return nil, fmt.Errorf("read %s%s: %w", c.url, key, fs.ErrNotExist)
+			return nil, fmt.Errorf("read %s: %w", g.objectURL(key), fs.ErrNotExist)
 		}
-		if data, found := s.cache.Load(cacheKey(objects[i].Digest)); found {
+		if data, found := snap.cache.Load(cacheKey(objects[i].Digest)); found {
 			return data, nil
 		}
 	}
 
-	data, etag, err := readWithETag(ctx, c.Store, key) // it may have changed since it was listed
-	if err == nil && etag != "" {
-		s.cache.Store(cacheKey(etag), data)
+	// The object may have changed since it was listed, so it is cached under the ETag of the download.
+	data, etag, err := readWithETag(ctx, g.Store, key)
+	if err != nil {
+		return nil, err
 	}
-	return data, err
+	if etag != "" {
+		snap.cache.Store(cacheKey(etag), data)
+	}
+	return data, nil
 }
 
 // readWithETag returns the content of an object and its ETag without quotes. The ETag is empty for a local store.
 func readWithETag(ctx context.Context, s Store, key string) (data []byte, etag string, err error) {
-	if m, is := s.(mountedStore); is {
-		s, key = m.resolve(key)
+	store, innerKey := resolveMount(s, key)
+	if b, isBucket := store.(bucket); isBucket {
+		data, etag, err = b.Get(ctx, innerKey)
+		return data, unquoteETag(etag), err
 	}
-	if b, is := s.(bucket); is {
-		data, etag, err = b.Get(ctx, key)
-		return data, strings.Trim(etag, `"`), err
-	}
-	data, err = s.Read(ctx, key)
+
+	data, err = store.Read(ctx, innerKey)
 	return data, "", err
 }

@@ -3,7 +3,6 @@ package kopsstore
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -37,35 +36,45 @@ func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versionin
 		return Versioning{}, fmt.Errorf("%s is not in a bucket", cluster)
 	}
 
-	var v Versioning
-	v.Bucket, v.Prefix, _ = strings.Cut(location, "/")
-	client, err := b.clientFor(ctx, v.Bucket)
+	var settings Versioning
+	settings.Bucket, settings.Prefix, _ = strings.Cut(location, "/")
+	client, err := b.clientFor(ctx, settings.Bucket)
 	if err != nil {
 		return Versioning{}, err
 	}
 
-	versioning, err := client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: aws.String(v.Bucket)})
+	versioning, err := client.GetBucketVersioning(ctx, &s3.GetBucketVersioningInput{Bucket: aws.String(settings.Bucket)})
 	if err != nil {
-		return Versioning{}, fmt.Errorf("read the versioning of s3://%s: %w", v.Bucket, err)
+		return Versioning{}, fmt.Errorf("read the versioning of s3://%s: %w", settings.Bucket, err)
 	}
-	v.Enabled = versioning.Status == s3types.BucketVersioningStatusEnabled
-	if !v.Enabled {
-		return v, nil
+	settings.Enabled = versioning.Status == s3types.BucketVersioningStatusEnabled
+	if !settings.Enabled {
+		return settings, nil
 	}
 
-	lifecycle, err := client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: aws.String(v.Bucket)})
+	lifecycle, err := client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{
+		Bucket: aws.String(settings.Bucket),
+	})
 	if awsapi.Code(err) == "NoSuchLifecycleConfiguration" {
-		return v, nil
+		return settings, nil
 	}
 	if err != nil {
-		return Versioning{}, fmt.Errorf("read the lifecycle rules of s3://%s: %w", v.Bucket, err)
+		return Versioning{}, fmt.Errorf("read the lifecycle rules of s3://%s: %w", settings.Bucket, err)
 	}
 
-	v.HasRules = true
-	v.Expires = slices.ContainsFunc(lifecycle.Rules, func(r s3types.LifecycleRule) bool { return expiresOldVersions(r, v.Prefix) })
-	v.LegacyRules = slices.ContainsFunc(lifecycle.Rules, func(r s3types.LifecycleRule) bool { return r.Filter == nil })
-	v.TransitionsSmallObjects = lifecycle.TransitionDefaultMinimumObjectSize == s3types.TransitionDefaultMinimumObjectSizeVariesByStorageClass
-	return v, nil
+	settings.HasRules = true
+	for _, rule := range lifecycle.Rules {
+		if expiresOldVersions(rule, settings.Prefix) {
+			settings.Expires = true
+		}
+		if rule.Filter == nil {
+			settings.LegacyRules = true
+		}
+	}
+
+	minimumSize := lifecycle.TransitionDefaultMinimumObjectSize
+	settings.TransitionsSmallObjects = minimumSize == s3types.TransitionDefaultMinimumObjectSizeVariesByStorageClass
+	return settings, nil
 }
 
 // expiresOldVersions reports whether a lifecycle rule deletes the noncurrent versions of all objects under the prefix.
