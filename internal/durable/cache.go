@@ -13,21 +13,22 @@ func WriteCache(root, file string, data []byte) error {
 		return err
 	}
 
-	for _, name := range []string{file, file + TempSuffix} {
+	temporary := file + TempSuffix
+	for _, name := range []string{file, temporary} {
 		if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 			_ = os.RemoveAll(name) // if this fails, the write reports the error
 		}
 	}
 
-	if err := os.WriteFile(file+TempSuffix, data, 0o600); err != nil {
+	if err := os.WriteFile(temporary, data, 0o600); err != nil {
 		return err
 	}
-	return os.Rename(file+TempSuffix, file)
+	return os.Rename(temporary, file)
 }
 
 // MakeCacheDir creates dir. Files below root that are in the way are removed; root itself never is.
 func MakeCacheDir(root, dir string) error {
-	if os.MkdirAll(dir, 0o700) == nil {
+	if err := os.MkdirAll(dir, 0o700); err == nil {
 		return nil
 	}
 

@@ -2,6 +2,8 @@
 //
 // Start with [WriteFile]. lock.go has a lock between processes. cache.go, results.go and sealed.go cache data that can be
 // rebuilt.
+//
+// Errors of package os are returned unwrapped, because they name the operation and the file.
 package durable
 
 import (
@@ -20,12 +22,15 @@ const TempSuffix = ".new"
 // WriteFile atomically replaces a file and syncs it to disk. After a crash the file has either its old content or all of data.
 // The file's mode is 0600. Its directory must exist, and the same file must not be written concurrently.
 func WriteFile(file string, data []byte) error {
-	if err := writeSynced(file+TempSuffix, data); err != nil {
+	temporary := file + TempSuffix
+	if err := writeSynced(temporary, data); err != nil {
 		return err
 	}
-	if err := os.Rename(file+TempSuffix, file); err != nil {
+	if err := os.Rename(temporary, file); err != nil {
 		return err
 	}
+
+	// The rename survives a power failure only once the directory is on disk too.
 	return syncDir(filepath.Dir(file))
 }
 
@@ -41,8 +46,9 @@ func Remove(file string) error {
 func WriteJSON(file string, value any) error {
 	data, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
-		return fmt.Errorf("%s: %w", file, err)
+		return fmt.Errorf("encode %s: %w", file, err)
 	}
+
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return err
 	}
@@ -66,22 +72,27 @@ func ReadJSON(file string, value any) error {
 }
 
 func syncDir(path string) error {
-	f, err := os.Open(path)
+	dir, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Sync(), f.Close())
+	return syncAndClose(dir)
 }
 
-func writeSynced(file string, data []byte) error {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+func writeSynced(path string, data []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
 
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Sync()
+	if _, err := file.Write(data); err != nil {
+		return errors.Join(err, file.Close())
 	}
-	return errors.Join(err, f.Close())
+	return syncAndClose(file)
+}
+
+func syncAndClose(file *os.File) error {
+	syncErr := file.Sync()
+	closeErr := file.Close()
+	return errors.Join(syncErr, closeErr)
 }

@@ -17,23 +17,27 @@ func Lock(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	f, err := os.Open(dir)
+	handle, err := os.Open(dir)
 	if err != nil {
 		return nil, err
 	}
 
-	for {
-		err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if !errors.Is(err, unix.EINTR) {
-			break
-		}
-	}
-	if err != nil {
-		_ = f.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			err = ErrLocked
-		}
+	if err := tryLock(handle); err != nil {
+		_ = handle.Close()
 		return nil, fmt.Errorf("lock %s: %w", dir, err)
 	}
-	return func() { _ = f.Close() }, nil // closing releases the lock
+	return func() { _ = handle.Close() }, nil // closing releases the lock
+}
+
+// tryLock takes an exclusive lock on an open file, or returns [ErrLocked].
+func tryLock(file *os.File) error {
+	for {
+		err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		if errors.Is(err, unix.EWOULDBLOCK) {
+			return ErrLocked
+		}
+		if !errors.Is(err, unix.EINTR) {
+			return err
+		}
+	}
 }

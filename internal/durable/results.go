@@ -41,7 +41,7 @@ func (c *Cache) Load(key string, value any) bool {
 	if !found && c.Dir != "" {
 		data, _ = os.ReadFile(filepath.Join(c.Dir, key)) // a failed read fails to decode below, which is a cache miss
 	}
-	if json.Unmarshal(data, value) != nil {
+	if err := json.Unmarshal(data, value); err != nil {
 		return false
 	}
 
@@ -60,7 +60,10 @@ func (c *Cache) Store(key string, value any) {
 	defer c.mu.Unlock()
 
 	c.storeInMemory(key, data)
-	if c.Dir == "" || WriteCache(c.Dir, filepath.Join(c.Dir, key), data) != nil {
+	if c.Dir == "" {
+		return
+	}
+	if err := WriteCache(c.Dir, filepath.Join(c.Dir, key), data); err != nil {
 		return
 	}
 
@@ -84,22 +87,24 @@ func (c *Cache) storeInMemory(key string, data []byte) {
 // on every write.
 func (c *Cache) pruneDir() {
 	limit := cmp.Or(c.MaxBytes, maxDiskBytes)
-	c.bytesUntilPrune = limit / 16
+	headroom := limit / 16
+	c.bytesUntilPrune = headroom
 
 	entries, _ := os.ReadDir(c.Dir) // files that cannot be listed are kept
 	var files []os.FileInfo
-	for _, e := range entries {
-		if info, err := e.Info(); err == nil {
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil {
 			files = append(files, info)
 		}
 	}
-	slices.SortFunc(files, func(a, b os.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
+	newestFirst := func(a, b os.FileInfo) int { return b.ModTime().Compare(a.ModTime()) }
+	slices.SortFunc(files, newestFirst)
 
 	var total int64
-	for _, f := range files {
-		total += max(f.Size(), blockBytes)
-		if total > limit-c.bytesUntilPrune {
-			_ = os.Remove(filepath.Join(c.Dir, f.Name())) // the next call tries again
+	for _, file := range files {
+		total += max(file.Size(), blockBytes)
+		if total > limit-headroom {
+			_ = os.Remove(filepath.Join(c.Dir, file.Name())) // the next call tries again
 		}
 	}
 }

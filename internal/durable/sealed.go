@@ -7,6 +7,7 @@ import (
 	"crypto/cipher"
 	"crypto/sha512"
 	"encoding/hex"
+	"fmt"
 	"io"
 )
 
@@ -21,38 +22,64 @@ type EncryptedCache struct {
 
 // Load returns the data that was stored under the key. A corrupt entry is a cache miss.
 func (c EncryptedCache) Load(key string) (data []byte, found bool) {
-	var sealed []byte
+	if c.Cache == nil {
+		return nil, false
+	}
 	name, aead, err := c.deriveCipher(key)
-	if err != nil || c.Cache == nil || !c.Cache.Load(name, &sealed) {
+	if err != nil {
 		return nil, false
 	}
 
-	if data, err = aead.Open(nil, nil, sealed, nil); err == nil {
-		data, err = io.ReadAll(flate.NewReader(bytes.NewReader(data)))
+	var sealed []byte
+	if !c.Cache.Load(name, &sealed) {
+		return nil, false
 	}
-	return data, err == nil
+
+	compressed, err := aead.Open(nil, nil, sealed, nil)
+	if err != nil {
+		return nil, false
+	}
+	data, err = io.ReadAll(flate.NewReader(bytes.NewReader(compressed)))
+	if err != nil {
+		return nil, false
+	}
+	return data, true
 }
 
 // Store saves data under the key.
 func (c EncryptedCache) Store(key string, data []byte) {
+	if c.Cache == nil {
+		return
+	}
 	name, aead, err := c.deriveCipher(key)
-	if err != nil || c.Cache == nil {
+	if err != nil {
 		return
 	}
 
+	sealed := aead.Seal(nil, nil, compress(data), nil)
+	c.Cache.Store(name, sealed)
+}
+
+// compress cannot fail: the level is valid, and a buffer accepts every write.
+func compress(data []byte) []byte {
 	var compressed bytes.Buffer
-	w, _ := flate.NewWriter(&compressed, flate.BestSpeed) // the level is valid, and writing to a buffer cannot fail
+	w, _ := flate.NewWriter(&compressed, flate.BestSpeed)
 	_, _ = w.Write(data)
 	_ = w.Close()
-	c.Cache.Store(name, aead.Seal(nil, nil, compressed.Bytes(), nil))
+	return compressed.Bytes()
 }
 
 // deriveCipher hashes the scope and the key. One half of the hash is the entry's file name, and the other half is its AES key.
 func (c EncryptedCache) deriveCipher(key string) (name string, aead cipher.AEAD, err error) {
 	sum := sha512.Sum512([]byte(c.Scope + "\x00" + key))
+
 	block, err := aes.NewCipher(sum[32:])
-	if err == nil {
-		aead, err = cipher.NewGCMWithRandomNonce(block)
+	if err != nil {
+		return "", nil, fmt.Errorf("create an AES cipher: %w", err)
 	}
-	return hex.EncodeToString(sum[:32]), aead, err
+	aead, err = cipher.NewGCMWithRandomNonce(block)
+	if err != nil {
+		return "", nil, fmt.Errorf("create a GCM cipher: %w", err)
+	}
+	return hex.EncodeToString(sum[:32]), aead, nil
 }

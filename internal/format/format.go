@@ -35,7 +35,7 @@ const (
 func Marshal(value any) ([]byte, error) {
 	data, err := json.Marshal(value)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("encode %T: %w", value, err)
 	}
 
 	members, isObject := bytes.CutPrefix(data, []byte("{"))
@@ -50,7 +50,7 @@ func Marshal(value any) ([]byte, error) {
 	return fmt.Appendf(nil, "{%q:%d%s%s", versionKey, Version, separator, members), nil
 }
 
-// MarshalIndent is like [Marshal], for a document that people read.
+// MarshalIndent is like [Marshal], for a document that users read.
 func MarshalIndent(value any) ([]byte, error) {
 	data, err := Marshal(value)
 	if err != nil {
@@ -60,7 +60,7 @@ func MarshalIndent(value any) ([]byte, error) {
 }
 
 // Unmarshal decodes a document into value. If a newer release wrote it, value is unchanged, and the error names the document and
-// satisfies [IsTooNew]. Any other error means that the document is damaged.
+// satisfies [IsTooNew]. Any other error is that of encoding/json, and means that the document is damaged.
 func Unmarshal[T any](name string, data []byte, value *T) error {
 	// The version comes first, because the rest of a newer document may have any shape.
 	var header struct {
@@ -116,7 +116,9 @@ func FindNewerTag(owner string, tags map[string]string) condition.Condition {
 	return condition.Condition{}
 }
 
-func tagVersion(value string) (version int) {
+// tagVersion returns the format of a tag's value, which is 1 unless the value starts with format=N.
+func tagVersion(value string) int {
+	var version int
 	if _, err := fmt.Sscanf(value, "format=%d", &version); err != nil {
 		return 1
 	}
