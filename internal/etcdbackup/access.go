@@ -13,19 +13,23 @@ import (
 func CheckAccess(ctx context.Context, store kopsstore.Store) (exists bool, err error) {
 	keys, err := store.List(ctx, "")
 	if err != nil {
-		return false, fmt.Errorf("list the backups: %w", err)
+		return false, err
 	}
 
+	// The name of a backup starts with its time, so the newest sorts last.
 	for _, key := range slices.Backward(keys) {
-		if path.Base(key) != "etcd.backup.gz" {
+		if path.Base(key) != dataObject {
 			continue
 		}
 
 		body, err := kopsstore.OpenBackup(ctx, store, key)
 		if err != nil {
-			return true, fmt.Errorf("open the newest backup: %w", err)
+			return false, fmt.Errorf("open the newest backup: %w", err)
 		}
-		return true, body.Close()
+		if err := body.Close(); err != nil {
+			return false, fmt.Errorf("close the newest backup, %s: %w", key, err)
+		}
+		return true, nil
 	}
 	return false, nil
 }

@@ -37,8 +37,10 @@ func init() { //nolint:gochecknoinits // see above
 	if len(os.Args) != 2 || os.Args[1] != childArgument {
 		return
 	}
-	send := func(r report) { _ = json.NewEncoder(os.Stdout).Encode(r) }
-	send(restoreSnapshot(send))
+
+	send := func(r report) { _ = json.NewEncoder(os.Stdout).Encode(r) } // the parent notices a missing report
+	final := restoreSnapshot(send)
+	send(final)
 	syscall.Exit(0)
 }
 
@@ -47,19 +49,23 @@ func init() { //nolint:gochecknoinits // see above
 func restoreSnapshot(reportOnCrash func(report)) report {
 	damaged := report{Corrupt: "the database fails etcd's integrity check"}
 	reportOnCrash(damaged)
+
 	manager := snapshot.NewV3(zap.NewNop())
-	status, err := manager.Status(snapshotFile)
-	if err == nil {
-		err = checkBuckets()
-	}
-	if errno, is := errors.AsType[syscall.Errno](err); is {
+	status, err := checkIntegrity(manager)
+	if errno, isSystemError := errors.AsType[syscall.Errno](err); isSystemError {
 		return report{Failure: "open the snapshot: " + errno.Error()}
-	} else if err != nil {
+	}
+	if err != nil {
 		return damaged // the error quotes keys and values
 	}
 
+	// The database is sound, so a later crash says nothing about the backup.
 	reportOnCrash(report{})
-	const dataDir, peer = "restored", "http://127.0.0.1:2380"
+
+	const (
+		dataDir = "restored"
+		peer    = "http://127.0.0.1:2380"
+	)
 	err = manager.Restore(snapshot.RestoreConfig{
 		SnapshotPath:        snapshotFile,
 		OutputDataDir:       dataDir,
@@ -89,14 +95,29 @@ func restoreSnapshot(reportOnCrash func(report)) report {
 	if err != nil {
 		return report{Failure: "sample the keys: " + err.Error()}
 	}
-	return report{Result: &sampledResult{Result{Revision: all.Rev, Keys: int64(all.Count)}, sample}}
+	return report{Result: &sampledResult{
+		Result: Result{Revision: all.Rev, Keys: int64(all.Count)},
+		Sample: sample,
+	}}
+}
+
+// checkIntegrity checks that the snapshot is a sound etcd database, and returns its revision and its number of keys.
+func checkIntegrity(manager snapshot.Manager) (snapshot.Status, error) {
+	status, err := manager.Status(snapshotFile)
+	if err != nil {
+		return snapshot.Status{}, fmt.Errorf("read the status of the snapshot: %w", err)
+	}
+	if err := checkBuckets(); err != nil {
+		return snapshot.Status{}, fmt.Errorf("check the buckets of the snapshot: %w", err)
+	}
+	return status, nil
 }
 
 // sampleKeys returns a sample of the restored keys that Kubernetes rarely rewrites: namespaces, and keys outside /registry/.
 func sampleKeys(store mvcc.ReadView) (keysample.Sample, error) {
 	var keys []keysample.Key
-	for _, r := range keysample.Ranges {
-		found, err := store.Range(context.Background(), []byte(r.From), []byte(r.To), mvcc.RangeOptions{})
+	for _, keyRange := range keysample.Ranges {
+		found, err := store.Range(context.Background(), []byte(keyRange.From), []byte(keyRange.To), mvcc.RangeOptions{})
 		if err != nil {
 			return nil, err
 		}

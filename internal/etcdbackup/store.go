@@ -41,7 +41,10 @@ type Store struct {
 // Open opens a backup store by its URL, such as s3://bucket/cluster/backups/etcd/main. It reads no object.
 func Open(ctx context.Context, buckets kopsstore.Opener, url string) (Store, error) {
 	objects, err := buckets.Open(ctx, url)
-	return Store{strings.TrimRight(url, "/"), objects}, err
+	if err != nil {
+		return Store{}, err
+	}
+	return Store{url: strings.TrimRight(url, "/"), objects: objects}, nil
 }
 
 // List returns the backups that have a metadata object and a name in etcd-manager's format, oldest first.
@@ -59,26 +62,50 @@ func (s Store) List(ctx context.Context) ([]Backup, error) {
 	var backups []Backup
 	for _, meta := range objects {
 		name, isMeta := strings.CutSuffix(meta.Key, "/"+metaObject)
-		taken, err := time.Parse(time.RFC3339, name[:max(strings.LastIndexByte(name, '-'), 0)])
-		if !isMeta || err != nil || strings.Contains(name, "/") {
+		if !isMeta || strings.Contains(name, "/") {
+			continue
+		}
+		taken, isBackup := parseBackupTime(name)
+		if !isBackup {
 			continue
 		}
 
 		data := byKey[name+"/"+dataObject]
-		backups = append(backups, Backup{Name: name, Time: taken, Size: data.Size, Version: meta.Digest + "/" + data.Digest})
+		backups = append(backups, Backup{
+			Name:    name,
+			Time:    taken,
+			Size:    data.Size,
+			Version: meta.Digest + "/" + data.Digest,
+		})
 	}
 
 	slices.SortFunc(backups, func(a, b Backup) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Name, b.Name)) })
 	return backups, nil
 }
 
+// parseBackupTime returns the time in a backup's name, which etcd-manager writes as TIME-SEQUENCE.
+func parseBackupTime(name string) (taken time.Time, ok bool) {
+	dash := strings.LastIndexByte(name, '-')
+	if dash < 0 {
+		return time.Time{}, false
+	}
+
+	taken, err := time.Parse(time.RFC3339, name[:dash])
+	return taken, err == nil
+}
+
 // ListCommands returns the paths, below the store, of the commands that etcd-manager has not executed yet.
-func (s Store) ListCommands(ctx context.Context) (paths []string, err error) {
+func (s Store) ListCommands(ctx context.Context) ([]string, error) {
 	objects, err := s.objects.Objects(ctx, "control/", "")
-	for _, o := range objects {
-		if strings.HasSuffix(o.Key, "/_command.json") {
-			paths = append(paths, o.Key)
+	if err != nil {
+		return nil, err
+	}
+
+	var paths []string
+	for _, object := range objects {
+		if strings.HasSuffix(object.Key, "/_command.json") {
+			paths = append(paths, object.Key)
 		}
 	}
-	return paths, err
+	return paths, nil
 }

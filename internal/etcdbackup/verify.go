@@ -71,12 +71,14 @@ func (s Store) VerifyAndSample(ctx context.Context, name string) (Result, keysam
 	}
 
 	result, err := s.downloadAndRestore(ctx, name)
-	if corrupt, is := errors.AsType[*CorruptError](err); is {
+	if corrupt, isCorrupt := errors.AsType[*CorruptError](err); isCorrupt {
 		corrupt.Name = name
-	} else if err != nil {
-		err = fmt.Errorf("verify backup %s/%s: %w", s.url, name, err)
+		return Result{}, nil, err
 	}
-	return result.Result, result.Sample, err
+	if err != nil {
+		return Result{}, nil, fmt.Errorf("verify backup %s/%s: %w", s.url, name, err)
+	}
+	return result.Result, result.Sample, nil
 }
 
 // sampledResult is the outcome of a successful restore in the child process.
@@ -108,19 +110,24 @@ func (s Store) downloadAndRestore(ctx context.Context, name string) (_ sampledRe
 
 	size, err := s.downloadSnapshot(ctx, name, filepath.Join(dir, snapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		// etcd-manager may have just pruned the backup.
-		if _, err = s.readEtcdVersion(ctx, name); err == nil {
-			err = &CorruptError{Reason: dataObject + " is missing"}
+		// etcd-manager may have just pruned the backup. It is corrupt only if its metadata still exists.
+		if _, err := s.readEtcdVersion(ctx, name); err != nil {
+			return sampledResult{}, err
 		}
+		return sampledResult{}, &CorruptError{Reason: dataObject + " is missing"}
 	}
 	if err != nil {
 		return sampledResult{}, err
 	}
 
 	result, err := restoreInSandbox(ctx, dir, size)
+	if err != nil {
+		return sampledResult{}, err
+	}
+
 	result.EtcdVersion = version
 	result.DatabaseSize = size
-	return result, err
+	return result, nil
 }
 
 // RemoveLeftovers removes the scratch directories of processes that died during a verification. [Store.Verify] calls it too.
@@ -128,10 +135,14 @@ func RemoveLeftovers() {
 	// A directory is locked before anything is written to it, so one that is still empty is left alone.
 	files, _ := filepath.Glob(filepath.Join(os.TempDir(), scratchPrefix+"*", "*"))
 	for _, file := range files {
-		if unlock, err := durable.Lock(filepath.Dir(file)); err == nil {
-			_ = os.RemoveAll(filepath.Dir(file)) // it may belong to another user
-			unlock()
+		dir := filepath.Dir(file)
+		unlock, err := durable.Lock(dir)
+		if err != nil {
+			continue // its process is still running
 		}
+
+		_ = os.RemoveAll(dir) // it may belong to another user
+		unlock()
 	}
 }
 
@@ -139,7 +150,8 @@ var etcdVersionPattern = regexp.MustCompile(`^v?3\.\d+\.\d+[-+.\w]{0,32}$`)
 
 // readEtcdVersion returns the etcd version from a backup's metadata object.
 func (s Store) readEtcdVersion(ctx context.Context, name string) (string, error) {
-	body, err := kopsstore.OpenBackup(ctx, s.objects, name+"/"+metaObject)
+	key := name + "/" + metaObject
+	body, err := kopsstore.OpenBackup(ctx, s.objects, key)
 	if err != nil {
 		return "", err
 	}
@@ -147,14 +159,17 @@ func (s Store) readEtcdVersion(ctx context.Context, name string) (string, error)
 
 	text, err := io.ReadAll(io.LimitReader(body, kopsstore.MaxObject))
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("read %s/%s: %w", s.url, key, err)
 	}
 
 	var meta struct {
 		EtcdVersion string `json:"etcdVersion"`
 	}
-	if json.Unmarshal(text, &meta) != nil || !etcdVersionPattern.MatchString(meta.EtcdVersion) {
-		return "", &CorruptError{Reason: metaObject + " is not JSON with the etcdVersion of an etcd 3"}
+	if err := json.Unmarshal(text, &meta); err != nil {
+		return "", &CorruptError{Reason: metaObject + " is not JSON in etcd-manager's format"}
+	}
+	if !etcdVersionPattern.MatchString(meta.EtcdVersion) {
+		return "", &CorruptError{Reason: metaObject + " has no etcdVersion of the form 3.x.y"}
 	}
 	return meta.EtcdVersion, nil
 }
@@ -175,7 +190,8 @@ func (r *errorReader) Read(p []byte) (int, error) {
 
 // downloadSnapshot decompresses a backup into a file, checks its checksums, and returns the size of the database.
 func (s Store) downloadSnapshot(ctx context.Context, name, destination string) (int64, error) {
-	body, err := kopsstore.OpenBackup(ctx, s.objects, name+"/"+dataObject)
+	key := name + "/" + dataObject
+	body, err := kopsstore.OpenBackup(ctx, s.objects, key)
 	if err != nil {
 		return 0, err
 	}
@@ -187,44 +203,70 @@ func (s Store) downloadSnapshot(ctx context.Context, name, destination string) (
 	}
 	defer file.Close()
 
-	source := &errorReader{Reader: body}
-	unpacked := &errorReader{}
-	var size int64
-	unpacked.Reader, unpacked.err = gzip.NewReader(source)
-	if unpacked.err == nil {
-		size, err = io.Copy(file, io.LimitReader(unpacked, MaxSize+1))
+	// A failed download also fails the decompression, so it is ruled out before the backup is called corrupt.
+	download := &errorReader{Reader: body}
+	written, err := decompress(file, download)
+	if download.err != nil {
+		return 0, fmt.Errorf("read %s/%s: %w", s.url, key, download.err)
+	}
+	if err != nil {
+		return 0, err
 	}
 
-	// A failed download also fails the decompression, so it is ruled out before the backup is called corrupt.
-	switch {
-	case source.err != nil:
-		return 0, fmt.Errorf("download: %w", source.err)
-	case errors.Is(unpacked.err, io.ErrUnexpectedEOF) || errors.Is(unpacked.err, io.EOF):
-		return 0, &CorruptError{Reason: dataObject + " ends too early: it is truncated or damaged"}
-	case unpacked.err != nil:
-		return 0, &CorruptError{Reason: dataObject + " is damaged (" + unpacked.err.Error() + ")"}
-	case err != nil:
+	size := written - sha256.Size
+	if err := checkDigest(file, size); err != nil {
 		return 0, err
-	case size > MaxSize:
+	}
+	return size, nil
+}
+
+// decompress unpacks a gzip stream into a file, and returns the number of bytes written. The error is a [*CorruptError] if the
+// stream cannot be read.
+func decompress(file *os.File, compressed io.Reader) (int64, error) {
+	unzipper, err := gzip.NewReader(compressed)
+	if err != nil {
+		return 0, newGzipError(err)
+	}
+
+	// io.Copy does not say whether the read or the write has failed, and a full disk says nothing about the backup.
+	unpacked := &errorReader{Reader: unzipper}
+	written, err := io.Copy(file, io.LimitReader(unpacked, MaxSize+1))
+	if unpacked.err != nil {
+		return 0, newGzipError(unpacked.err)
+	}
+	if err != nil {
+		return 0, err
+	}
+
+	if written > MaxSize {
 		return 0, fmt.Errorf("the database is larger than %d GiB", MaxSize>>30)
 	}
-	return size - sha256.Size, checkDigest(file, size-sha256.Size)
+	return written, nil
+}
+
+func newGzipError(err error) error {
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
+		return &CorruptError{Reason: dataObject + " ends too early: it is truncated or damaged"}
+	}
+	return &CorruptError{Reason: dataObject + " is damaged (" + err.Error() + ")"}
 }
 
 // checkDigest compares a database with the SHA-256 that etcd appends to it. etcd's restore does the same, but its
 // error cannot be distinguished from a full disk.
 func checkDigest(file *os.File, size int64) error {
-	if size <= 0 || size%512 != 0 {
+	const sectorSize = 512 // the size of a database is a multiple of this
+	if size <= 0 || size%sectorSize != 0 {
 		return &CorruptError{Reason: "the snapshot has no SHA-256 at its end: it is truncated, or not a snapshot of etcd"}
 	}
 
 	hash := sha256.New()
-	want := make([]byte, sha256.Size)
 	if _, err := io.Copy(hash, io.NewSectionReader(file, 0, size)); err != nil {
-		return err
+		return fmt.Errorf("hash the snapshot: %w", err)
 	}
+
+	want := make([]byte, sha256.Size)
 	if _, err := file.ReadAt(want, size); err != nil {
-		return err
+		return fmt.Errorf("read the SHA-256 of the snapshot: %w", err)
 	}
 
 	if !bytes.Equal(hash.Sum(nil), want) {
@@ -238,7 +280,7 @@ func checkDigest(file *os.File, size int64) error {
 func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResult, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return sampledResult{}, err
+		return sampledResult{}, fmt.Errorf("find this executable: %w", err)
 	}
 
 	const memory = 1 << 30
@@ -261,12 +303,9 @@ func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResul
 		return sampledResult{}, fmt.Errorf("restore into a scratch directory: %v", err) //nolint:errorlint // ErrNotExist is about the backup
 	}
 
-	var last report
-	for reports := json.NewDecoder(bytes.NewReader(out.Stdout)); reports.More(); {
-		last = report{}
-		if err := reports.Decode(&last); err != nil {
-			return sampledResult{}, errors.New("the restore process wrote an unreadable report")
-		}
+	last, err := decodeLastReport(out.Stdout)
+	if err != nil {
+		return sampledResult{}, err
 	}
 
 	switch {
@@ -278,4 +317,18 @@ func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResul
 		return sampledResult{}, fmt.Errorf("the restore process exited with code %d; check the free space in %s", out.ExitCode, os.TempDir())
 	}
 	return *last.Result, nil
+}
+
+// decodeLastReport returns the last report in the child's output, or a zero report if there is none.
+func decodeLastReport(output []byte) (report, error) {
+	var last report
+	decoder := json.NewDecoder(bytes.NewReader(output))
+	for decoder.More() {
+		var next report
+		if err := decoder.Decode(&next); err != nil {
+			return report{}, errors.New("the restore process wrote an unreadable report") // err may quote the output
+		}
+		last = next
+	}
+	return last, nil
 }
