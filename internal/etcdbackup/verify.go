@@ -76,7 +76,8 @@ func (s Store) VerifyAndSample(ctx context.Context, name string) (Result, keysam
 		return Result{}, nil, err
 	}
 	if err != nil {
-		return Result{}, nil, fmt.Errorf("verify backup %s/%s: %w", s.url, name, err)
+		// No URL is added, because a denial is explained by the first one in the text, which must be that of the object.
+		return Result{}, nil, fmt.Errorf("verify backup %s: %w", name, err)
 	}
 	return result.Result, result.Sample, nil
 }
