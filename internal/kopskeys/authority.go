@@ -1,7 +1,6 @@
 package kopskeys
 
 import (
-	"cmp"
 	"context"
 	"crypto"
 	"crypto/ecdsa"
@@ -62,49 +61,71 @@ func (a Authority) GoString() string { return a.String() }
 
 // Open reads a certificate authority and its private key from the cluster's folder in the state store. If no keyset of the
 // purpose can be read, it returns the error of the first.
-func Open(ctx context.Context, s kopsstore.Store, folder string, purpose Purpose) (a Authority, firstErr error) {
+func Open(ctx context.Context, s kopsstore.Store, folder string, purpose Purpose) (Authority, error) {
+	var firstErr error
 	for _, name := range purpose.keysets {
-		data, err := kopsstore.ReadPrivateKeyset(ctx, s, folder, name)
+		authority, err := readAuthority(ctx, s, folder, name, purpose)
 		if err == nil {
-			if a, err = parseAuthority(data, purpose); err == nil {
-				return a, nil
-			}
-			err = fmt.Errorf("read keyset %s: %w", name, err)
+			return authority, nil
 		}
-		firstErr = cmp.Or(firstErr, err)
+		if firstErr == nil {
+			firstErr = err
+		}
 	}
 	return Authority{}, firstErr
 }
 
+// readAuthority reads the certificate authority in the named keyset.
+func readAuthority(ctx context.Context, s kopsstore.Store, folder, name string, purpose Purpose) (Authority, error) {
+	data, err := kopsstore.ReadPrivateKeyset(ctx, s, folder, name)
+	if err != nil {
+		return Authority{}, err // it names the object's URL
+	}
+
+	authority, err := parseAuthority(data, purpose)
+	if err != nil {
+		return Authority{}, fmt.Errorf("read keyset %s: %w", name, err)
+	}
+	return authority, nil
+}
+
 // parseAuthority parses a Keyset document, and checks that its primary key matches its primary certificate.
 func parseAuthority(data []byte, purpose Purpose) (Authority, error) {
-	k, err := parseKeyset(data)
+	keys, err := parseKeyset(data)
 	if err != nil {
 		return Authority{}, err
 	}
 
-	a := Authority{purpose: purpose}
-	if a.trusted, a.certificate, err = k.trustedCertificates(); err != nil {
+	trusted, primary, err := keys.trustedCertificates()
+	if err != nil {
 		return Authority{}, err
 	}
-	if a.certificate == nil {
+	if primary == nil {
 		return Authority{}, errors.New("it has no certificate under its primaryId")
 	}
 
-	if a.key, err = k.primarySigner(); err != nil {
+	signer, err := keys.primarySigner()
+	if err != nil {
 		return Authority{}, err
 	}
-	if publicKey, ok := a.key.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok || !publicKey.Equal(a.certificate.PublicKey) {
+	if !isKeyOf(signer, primary) {
 		return Authority{}, errors.New("its private key does not belong to its certificate")
 	}
-	return a, nil
+
+	return Authority{purpose: purpose, certificate: primary, key: signer, trusted: trusted}, nil
+}
+
+// isKeyOf reports whether a private key belongs to a certificate.
+func isKeyOf(key crypto.Signer, certificate *x509.Certificate) bool {
+	publicKey, canCompare := key.Public().(interface{ Equal(crypto.PublicKey) bool })
+	return canCompare && publicKey.Equal(certificate.PublicKey)
 }
 
 // issueClientCertificate generates a key and signs a client certificate for it. The key never leaves the process.
 func (a Authority) issueClientCertificate(now time.Time) (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return tls.Certificate{}, err
+		return tls.Certificate{}, fmt.Errorf("generate a client key: %w", err)
 	}
 
 	template := &x509.Certificate{
@@ -135,26 +156,29 @@ func (c *certificateCache) currentCertificate(now time.Time) (*tls.Certificate, 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if age := now.Sub(c.issued); c.cached == nil || age < 0 || age > c.purpose.lifetime/2 {
-		fresh, err := c.issueClientCertificate(now)
-		if err != nil {
-			return nil, err
-		}
-		c.cached = &fresh
-		c.issued = now
+	age := now.Sub(c.issued)
+	if c.cached != nil && age >= 0 && age <= c.purpose.lifetime/2 {
+		return c.cached, nil
 	}
+
+	fresh, err := c.issueClientCertificate(now)
+	if err != nil {
+		return nil, err
+	}
+	c.cached = &fresh
+	c.issued = now
 	return c.cached, nil
 }
 
-// ClientTLSConfig returns a client configuration that trusts the authorities. Each connection presents a client certificate from the first
-// authority that its server accepts.
+// ClientTLSConfig returns a client configuration that trusts the authorities. Each connection presents a client certificate from
+// the first authority that its server accepts.
 func ClientTLSConfig(now func() time.Time, authorities ...Authority) *tls.Config {
 	roots := x509.NewCertPool()
 	var caches []*certificateCache
-	for _, a := range authorities {
-		caches = append(caches, &certificateCache{Authority: a})
-		for _, c := range a.trusted {
-			roots.AddCert(c)
+	for _, authority := range authorities {
+		caches = append(caches, &certificateCache{Authority: authority})
+		for _, certificate := range authority.trusted {
+			roots.AddCert(certificate)
 		}
 	}
 
@@ -163,16 +187,26 @@ func ClientTLSConfig(now func() time.Time, authorities ...Authority) *tls.Config
 		MinVersion: tls.VersionTLS12,
 		Time:       now,
 		GetClientCertificate: func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			certificate := &tls.Certificate{} // if the server accepts none, send the last, so that the server reports why
-			for _, cache := range caches {
-				var err error
-				if certificate, err = cache.currentCertificate(now()); err != nil || request.SupportsCertificate(certificate) == nil {
-					return certificate, err
-				}
-			}
-			return certificate, nil
+			return chooseCertificate(caches, request, now)
 		},
 	}
+}
+
+// chooseCertificate returns the first client certificate that the server accepts. If it accepts none, the last one is returned, so
+// that the server reports why.
+func chooseCertificate(caches []*certificateCache, request *tls.CertificateRequestInfo, now func() time.Time) (*tls.Certificate, error) {
+	last := &tls.Certificate{}
+	for _, cache := range caches {
+		certificate, err := cache.currentCertificate(now())
+		if err != nil {
+			return nil, err
+		}
+		if request.SupportsCertificate(certificate) == nil {
+			return certificate, nil
+		}
+		last = certificate
+	}
+	return last, nil
 }
 
 // PEMSource returns a function that gives the trusted CA certificates, a current client certificate and its key, all PEM-encoded. It
@@ -186,10 +220,14 @@ func (a Authority) PEMSource(now func() time.Time) func() (trusted, certificate,
 		}
 
 		der, err := x509.MarshalPKCS8PrivateKey(client.PrivateKey)
-		for _, c := range a.trusted {
-			trusted = append(trusted, encodePEM("CERTIFICATE", c.Raw)...)
+		if err != nil {
+			return nil, nil, nil, fmt.Errorf("encode the client key: %w", err)
 		}
-		return trusted, encodePEM("CERTIFICATE", client.Certificate[0]), encodePEM("PRIVATE KEY", der), err
+
+		for _, ca := range a.trusted {
+			trusted = append(trusted, encodePEM("CERTIFICATE", ca.Raw)...)
+		}
+		return trusted, encodePEM("CERTIFICATE", client.Certificate[0]), encodePEM("PRIVATE KEY", der), nil
 	}
 }
 

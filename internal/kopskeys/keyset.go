@@ -43,11 +43,24 @@ type keyPair struct {
 	Private    string `yaml:"privateMaterial,omitempty"`
 }
 
+// secret is kops's JSON document for a secret.
+type secret struct{ Data []byte }
+
+// These errors stand in for those of the parsers, which may quote a private key or a secret.
+var (
+	errNotKeyset     = errors.New("it is not a kops Keyset document")
+	errNotSecret     = errors.New("it is not a secret in kops's format")
+	errNotCiliumKeys = errors.New("it is not of the form keys: KEY; replace it with quorate secret ciliumpassword --from FILE --force")
+)
+
 // parseKeyset parses a Keyset document. Its errors never quote the document, which may contain private keys.
 func parseKeyset(data []byte) (keyset, error) {
 	var k keyset
-	if err := yaml.Unmarshal(data, &k); err != nil || k.Kind != "Keyset" {
-		return keyset{}, errors.New("it is no Keyset document as kops writes it")
+	if err := yaml.Unmarshal(data, &k); err != nil {
+		return keyset{}, errNotKeyset
+	}
+	if k.Kind != "Keyset" {
+		return keyset{}, errNotKeyset
 	}
 	return k, nil
 }
@@ -62,17 +75,24 @@ func StripPrivateKeys(document string) (string, error) {
 	for i := range k.Spec.Keys {
 		k.Spec.Keys[i].Private = ""
 	}
+
 	text, err := yaml.Marshal(k)
-	return string(text), err
+	if err != nil {
+		return "", fmt.Errorf("encode the keyset: %w", err)
+	}
+	return string(text), nil
 }
 
 // parseSecret returns the data of a kops secret document.
 func parseSecret(document string) ([]byte, error) {
-	var secret struct{ Data []byte }
-	if json.Unmarshal([]byte(document), &secret) != nil || len(secret.Data) == 0 {
-		return nil, errors.New("it is no secret as kops writes it") // never quote the secret
+	var parsed secret
+	if err := json.Unmarshal([]byte(document), &parsed); err != nil {
+		return nil, errNotSecret
 	}
-	return secret.Data, nil
+	if len(parsed.Data) == 0 {
+		return nil, errNotSecret
+	}
+	return parsed.Data, nil
 }
 
 // SecretDigest returns the hash of a secret that kops puts in the configuration of instances, given the secret's document.
@@ -93,17 +113,26 @@ func CiliumIPsecYAML(document string) (string, error) {
 		return "", err
 	}
 
-	var keys map[string]map[string]any
-	if kopsyaml.Unmarshal(append([]byte("stringData:\n  "), data...), &keys) != nil || len(keys) != 1 {
-		return "", errors.New("it is not of the form keys: KEY; write one that is: quorate secret ciliumpassword --from FILE --force")
+	// Only the first line is indented, so a second field of the secret would end up beside stringData.
+	embedded := append([]byte("stringData:\n  "), data...)
+	var fields map[string]map[string]any
+	if err := kopsyaml.Unmarshal(embedded, &fields); err != nil {
+		return "", errNotCiliumKeys
 	}
-	text, err := kopsyaml.Marshal(keys)
-	return string(text), err
+	if len(fields) != 1 {
+		return "", errNotCiliumKeys
+	}
+
+	text, err := kopsyaml.Marshal(fields)
+	if err != nil {
+		return "", fmt.Errorf("encode Cilium's keys: %w", err)
+	}
+	return string(text), nil
 }
 
-// PublicPath returns the key under which Quorate stores the result of [StripPrivateKeys] or [SecretDigest] for the document with the given S3
-// ETag. The key is outside the cluster's folder, because kops refuses to delete a cluster whose folder has unknown files. The
-// ETag distinguishes the keysets of successive clusters with the same name.
+// PublicPath returns the key under which Quorate stores the result of [StripPrivateKeys] or [SecretDigest] for the document with
+// the given S3 ETag. The key is outside the cluster's folder, because kops refuses to delete a cluster whose folder has unknown
+// files. The ETag distinguishes the keysets of successive clusters with the same name.
 func PublicPath(cluster, name, etag string) string {
 	return path.Join(".quorate", cluster, "pki", name+"-"+strings.Trim(etag, `"`)+".yaml")
 }
@@ -117,11 +146,11 @@ func (k keyset) trustedCertificates() (all []*x509.Certificate, primary *x509.Ce
 
 		pemData, err := base64.StdEncoding.DecodeString(pair.Public)
 		if err != nil {
-			return nil, nil, fmt.Errorf("certificate %s: it is not base64", pair.ID)
+			return nil, nil, fmt.Errorf("certificate %s is not base64", pair.ID)
 		}
 		parsed, err := cert.ParseCertsPEM(pemData)
 		if err != nil {
-			return nil, nil, fmt.Errorf("certificate %s: %w", pair.ID, err)
+			return nil, nil, fmt.Errorf("parse certificate %s: %w", pair.ID, err)
 		}
 
 		all = append(all, parsed[0])
@@ -141,12 +170,16 @@ func (k keyset) primarySigner() (crypto.Signer, error) {
 
 		pemData, err := base64.StdEncoding.DecodeString(pair.Private)
 		if err != nil {
-			return nil, fmt.Errorf("private key %s: it is not base64", pair.ID)
+			return nil, fmt.Errorf("private key %s is not base64", pair.ID)
 		}
 		key, err := keyutil.ParsePrivateKeyPEM(pemData)
-		signer, ok := key.(crypto.Signer)
-		if err != nil || !ok {
-			return nil, fmt.Errorf("private key %s: it is in no form that is known", pair.ID)
+		if err != nil {
+			return nil, fmt.Errorf("private key %s is not in a known PEM format", pair.ID)
+		}
+
+		signer, canSign := key.(crypto.Signer)
+		if !canSign {
+			return nil, fmt.Errorf("private key %s cannot sign certificates", pair.ID)
 		}
 		return signer, nil
 	}
@@ -162,23 +195,24 @@ func ReadCACertificates(ctx context.Context, s kopsstore.Store) ([]*x509.Certifi
 		return nil, err
 	}
 	if len(files) == 0 {
-		return nil, errors.New("the state store has nothing below " + folder)
+		return nil, errors.New("the state store has no nodeup configuration in " + folder)
 	}
 
 	data, err := s.Read(ctx, files[0])
 	if err != nil {
 		return nil, err
 	}
+
 	var config struct {
 		CAs map[string]string `yaml:"CAs"`
 	}
 	if err := yaml.Unmarshal(data, &config); err != nil {
-		return nil, fmt.Errorf("read %s: %w", files[0], err)
+		return nil, fmt.Errorf("parse %s: %w", files[0], err)
 	}
 
 	all, err := cert.ParseCertsPEM([]byte(config.CAs["kubernetes-ca"]))
 	if err != nil {
-		return nil, fmt.Errorf("%s names no authority of Kubernetes: %w", files[0], err)
+		return nil, fmt.Errorf("parse the certificate of kubernetes-ca in %s: %w", files[0], err)
 	}
 	return all, nil
 }

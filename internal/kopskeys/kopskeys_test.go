@@ -322,7 +322,7 @@ func TestOpenReadsValidKeysetsAndRejectsInvalidOnes(t *testing.T) {
 		"an elliptic key of another":     {map[string]string{"private/kubernetes-ca": keysetDocument("1", keysetEntry("1", ca.public(), encodeMaterial("EC PRIVATE KEY", ecDER), ""))}, "does not belong"},
 		"no key under the primary":       {map[string]string{"private/kubernetes-ca": keysetDocument("2", keysetEntry("1", old.public(), old.private(), ""), keysetEntry("2", ca.public(), "", ""))}, "no private key under its primaryId"},
 		"a distrusted primary":           {map[string]string{"private/kubernetes-ca": keysetDocument("1", keysetEntry("1", ca.public(), ca.private(), "2026-01-01T00:00:00Z"))}, "no certificate under its primaryId"},
-		"a bundle of another kind":       {map[string]string{"private/kubernetes-ca": "kind: Secret\n"}, "no Keyset document"},
+		"a bundle of another kind":       {map[string]string{"private/kubernetes-ca": "kind: Secret\n"}, "not a kops Keyset document"},
 		"a key that is not base64":       {map[string]string{"private/kubernetes-ca": keysetDocument("1", keysetEntry("1", ca.public(), "***", ""))}, "not base64"},
 		"nothing":                        {nil, "kubernetes-ca"},
 	} {
