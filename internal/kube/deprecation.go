@@ -13,10 +13,10 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
-	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
@@ -51,38 +51,54 @@ type Deprecations struct {
 
 // ReadDeprecations reads the metrics of the API server on each instance, because each server counts only its own requests. If
 // no port can be forwarded, it falls back to the one server that the load balancer picks.
-func (p PortForwarder) ReadDeprecations(ctx context.Context, instances []string) (result Deprecations) {
-	found := make([][]DeprecatedAPI, len(instances))
-	failures := make([]error, len(instances))
-	var tasks errgroup.Group
-	for i, instance := range instances {
-		tasks.Go(func() error {
-			found[i], failures[i] = p.readDeprecationsOf(ctx, instance)
-			return failures[i]
-		})
-	}
-	result.Err = tasks.Wait()
-
-	for i := range instances {
-		if failures[i] == nil {
-			result.APIs = append(result.APIs, found[i]...)
-			result.Servers++
-		}
-	}
+func (p PortForwarder) ReadDeprecations(ctx context.Context, instances []string) Deprecations {
+	result := p.readDeprecationsOfEach(ctx, instances)
 
 	if result.Servers == 0 {
-		var err error
-		if result.APIs, err = readDeprecations(ctx, p.api); err != nil {
+		apis, err := readDeprecations(ctx, p.api)
+		if err != nil {
 			return Deprecations{Err: err}
 		}
+
+		result.APIs = apis
 		result.Servers = 1
 		if len(instances) <= 1 {
-			result.Err = nil
+			result.Err = nil // the load balancer can only have picked that server
 		}
 	}
 
 	slices.SortFunc(result.APIs, func(a, b DeprecatedAPI) int { return strings.Compare(a.Name, b.Name) })
 	result.APIs = slices.Compact(result.APIs)
+	return result
+}
+
+// readDeprecationsOfEach reads the metrics of all instances concurrently. Err is that of the first instance in the list that
+// has failed, so that the same failures give the same message.
+func (p PortForwarder) readDeprecationsOfEach(ctx context.Context, instances []string) Deprecations {
+	type answer struct {
+		apis []DeprecatedAPI
+		err  error
+	}
+	answers := make([]answer, len(instances))
+
+	var wg sync.WaitGroup
+	for i, instance := range instances {
+		wg.Go(func() {
+			apis, err := p.readDeprecationsOf(ctx, instance)
+			answers[i] = answer{apis: apis, err: err}
+		})
+	}
+	wg.Wait()
+
+	var result Deprecations
+	for _, answer := range answers {
+		if answer.err == nil {
+			result.APIs = append(result.APIs, answer.apis...)
+			result.Servers++
+		} else if result.Err == nil {
+			result.Err = answer.err
+		}
+	}
 	return result
 }
 
@@ -100,19 +116,29 @@ func (p PortForwarder) readDeprecationsOf(ctx context.Context, instance string) 
 	}
 	defer conn.Close()
 
+	// The forwarded connection replaces both the proxy and the dial.
 	config = rest.CopyConfig(config)
 	config.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
 	config.Dial = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 	api, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("create a client for the API server on instance %s: %w", instance, err)
 	}
-	return readDeprecations(ctx, api)
+
+	apis, err := readDeprecations(ctx, api)
+	if err != nil {
+		return nil, fmt.Errorf("the API server on instance %s: %w", instance, err)
+	}
+	return apis, nil
 }
 
 // readDeprecations reads /metrics from the API server that api connects to, and returns the deprecated APIs in it.
 func readDeprecations(ctx context.Context, api kubernetes.Interface) ([]DeprecatedAPI, error) {
-	metrics, err := api.CoreV1().RESTClient().Get().AbsPath("/metrics").SetHeader("Accept", "text/plain").MaxRetries(0).Stream(ctx)
+	metrics, err := api.CoreV1().RESTClient().Get().
+		AbsPath("/metrics").
+		SetHeader("Accept", "text/plain").
+		MaxRetries(0).
+		Stream(ctx)
 	if apierrors.IsForbidden(err) {
 		return nil, errors.New("the credentials lack get on the nonResourceURL /metrics")
 	}
@@ -126,7 +152,7 @@ func readDeprecations(ctx context.Context, api kubernetes.Interface) ([]Deprecat
 
 // parseDeprecations extracts the deprecated APIs from Prometheus text. It parses only the lines of deprecationMetric, because
 // parsing all metrics would take hundreds of megabytes.
-func parseDeprecations(metrics io.Reader) (apis []DeprecatedAPI, err error) {
+func parseDeprecations(metrics io.Reader) ([]DeprecatedAPI, error) {
 	var text bytes.Buffer
 	lines := bufio.NewScanner(metrics)
 	for lines.Scan() {
@@ -134,20 +160,26 @@ func parseDeprecations(metrics io.Reader) (apis []DeprecatedAPI, err error) {
 			text.WriteString(lines.Text() + "\n")
 		}
 	}
-
-	parser := expfmt.NewTextParser(model.UTF8Validation)
-	families, err := parser.TextToMetricFamilies(&text)
-	if err = errors.Join(lines.Err(), err); err != nil {
+	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("read /metrics: %w", err)
 	}
 
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(&text)
+	if err != nil {
+		return nil, fmt.Errorf("parse /metrics: %w", err)
+	}
+
+	var apis []DeprecatedAPI
 	for _, series := range families[deprecationMetric].GetMetric() {
 		labels := map[string]string{}
 		for _, label := range series.GetLabel() {
 			labels[label.GetName()] = printable.Line(label.GetValue())
 		}
-		name := path.Join(labels["group"], labels["version"]) + " " + path.Join(labels["resource"], labels["subresource"])
-		apis = append(apis, DeprecatedAPI{name, labels["removed_release"]})
+
+		groupVersion := path.Join(labels["group"], labels["version"])
+		resource := path.Join(labels["resource"], labels["subresource"])
+		apis = append(apis, DeprecatedAPI{Name: groupVersion + " " + resource, RemovedRelease: labels["removed_release"]})
 	}
 	return apis, nil
 }

@@ -24,7 +24,8 @@ import (
 )
 
 // errPortForwardForbidden means that Quorate's Kubernetes credentials lack the RBAC permissions for port forwarding.
-var errPortForwardForbidden = errors.New("Kubernetes does not allow it: in kube-system Quorate needs list on pods, and create and get on pods/portforward") //nolint:staticcheck // a name
+var errPortForwardForbidden = errors.New(
+	"the request is forbidden: in kube-system Quorate needs list on pods, and create and get on pods/portforward")
 
 // PortForwarder connects to ports on 127.0.0.1 of control-plane instances. It port-forwards through static pods, such as
 // etcd-manager's, which use the host network.
@@ -45,12 +46,27 @@ func (p PortForwarder) dialPod(ctx context.Context, component, instance string, 
 	if err != nil {
 		return nil, err
 	}
+
+	conn, err := p.openPortForward(ctx, pod, port)
+	if err != nil {
+		return nil, fmt.Errorf("forward port %d of pod %s: %w", port, pod, err)
+	}
+	return conn, nil
+}
+
+// openPortForward connects to a port of the named pod in kube-system.
+func (p PortForwarder) openPortForward(ctx context.Context, pod string, port uint16) (net.Conn, error) {
 	config, err := p.Config(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	target := p.api.CoreV1().RESTClient().Post().Resource("pods").Namespace(metav1.NamespaceSystem).Name(pod).SubResource("portforward").URL()
+	target := p.api.CoreV1().RESTClient().Post().
+		Namespace(metav1.NamespaceSystem).
+		Resource("pods").
+		Name(pod).
+		SubResource("portforward").
+		URL()
 	upgraded, err := dialStreamConnection(ctx, config, target)
 	if err != nil {
 		return nil, explainForbidden(err)
@@ -59,10 +75,11 @@ func (p PortForwarder) dialPod(ctx context.Context, component, instance string, 
 	// Opening a stream takes no context, so closing the connection is what interrupts it.
 	stop := context.AfterFunc(ctx, func() { upgraded.Close() })
 	defer stop()
+
 	conn, err := forwardPort(upgraded, port)
 	if err != nil {
 		upgraded.Close()
-		return nil, fmt.Errorf("forward port %d of pod %s: %w", port, pod, err)
+		return nil, err
 	}
 	return conn, nil
 }
@@ -80,7 +97,7 @@ func explainForbidden(err error) error {
 func (p PortForwarder) findStaticPod(ctx context.Context, component, instance string) (string, error) {
 	pods, err := p.api.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=" + component})
 	if err != nil {
-		return "", explainForbidden(fmt.Errorf("list the pods of %s: %w", component, err))
+		return "", fmt.Errorf("list the pods of %s: %w", component, explainForbidden(err))
 	}
 
 	for _, pod := range pods.Items {
@@ -92,7 +109,7 @@ func (p PortForwarder) findStaticPod(ctx context.Context, component, instance st
 			return pod.Name, nil
 		}
 	}
-	return "", fmt.Errorf("Kubernetes has no pod of %s on instance %s, which may still be booting", component, instance) //nolint:staticcheck // a name
+	return "", fmt.Errorf("there is no %s pod on instance %s, which may still be booting", component, instance)
 }
 
 // findInstanceOf returns the ID of a node's instance, or "" if Kubernetes does not know it. kops names a node after that ID, or
@@ -117,15 +134,16 @@ func (p PortForwarder) findInstanceOf(ctx context.Context, nodeName string) (str
 func dialStreamConnection(ctx context.Context, config *rest.Config, target *url.URL) (httpstream.Connection, error) {
 	websocketDialer, err := portforward.NewSPDYOverWebsocketDialerForStreaming(target, config)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("create a WebSocket dialer: %w", err)
 	}
 	transport, upgrader, err := spdy.RoundTripperFor(config)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("create a SPDY transport: %w", err)
 	}
-	dialer := portforward.NewFallbackDialerForStreaming(websocketDialer,
-		spdy.NewDialerForStreaming(upgrader, &http.Client{Transport: transport}, http.MethodPost, target),
-		func(err error) bool { return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err) })
+
+	spdyDialer := spdy.NewDialerForStreaming(upgrader, &http.Client{Transport: transport}, http.MethodPost, target)
+	shouldFallBack := func(err error) bool { return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err) }
+	dialer := portforward.NewFallbackDialerForStreaming(websocketDialer, spdyDialer, shouldFallBack)
 
 	type dialResult struct {
 		conn httpstream.Connection
@@ -143,6 +161,7 @@ func dialStreamConnection(ctx context.Context, config *rest.Config, target *url.
 	case result := <-results:
 		return result.conn, result.err
 	case <-ctx.Done():
+		// The dial may still succeed, and its connection must not leak.
 		go func() {
 			if late := <-results; late.err == nil {
 				late.conn.Close()
@@ -162,16 +181,16 @@ func forwardPort(conn httpstream.Connection, port uint16) (net.Conn, error) {
 	headers.Set(corev1.StreamType, corev1.StreamTypeError)
 	errorStream, err := conn.CreateStream(headers)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("open the error stream: %w", err)
 	}
 	errorStream.Close() // we write nothing to it
 
 	headers.Set(corev1.StreamType, corev1.StreamTypeData)
 	dataStream, err := conn.CreateStream(headers)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("open the data stream: %w", err)
 	}
-	return &forwardedConn{dataStream, errorStream, conn}, nil
+	return &forwardedConn{dataStream: dataStream, errorStream: errorStream, conn: conn}, nil
 }
 
 // forwardedConn is a [net.Conn] to a forwarded port.

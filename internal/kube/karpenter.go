@@ -25,7 +25,9 @@ const doNotDisruptReason = "it has the annotation " + doNotDisruptAnnotation
 // refusesDisruption reports whether Karpenter's own drain of the node would wait for a pod. The annotation is "true", or a duration
 // from the pod's start.
 func refusesDisruption(pod corev1.Pod, node Node, now time.Time) bool {
-	if node.Labels[nodePoolLabel] == "" || !node.Ready || node.Stale || isFinished(pod) {
+	isKarpenterNode := node.Labels[nodePoolLabel] != ""
+	kubeletWorks := node.Ready && !node.Stale
+	if !isKarpenterNode || !kubeletWorks || isFinished(pod) {
 		return false
 	}
 
@@ -39,7 +41,10 @@ func refusesDisruption(pod corev1.Pod, node Node, now time.Time) bool {
 // DriftedInstances returns the IDs of the EC2 instances that Karpenter means to replace, because they differ from their node pool.
 // It returns none if Karpenter is not installed.
 func (c Cluster) DriftedInstances(ctx context.Context) (map[string]bool, error) {
-	body, err := c.api.CoreV1().RESTClient().Get().AbsPath(nodeClaimsPath).SetHeader("Accept", "application/json").DoRaw(ctx)
+	body, err := c.api.CoreV1().RESTClient().Get().
+		AbsPath(nodeClaimsPath).
+		SetHeader("Accept", "application/json").
+		DoRaw(ctx)
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}

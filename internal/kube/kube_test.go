@@ -192,7 +192,7 @@ func testBlockingBudgetIsReported(t *testing.T, k8s *kubetest.ControlPlane) {
 	pod := s.namespace + "/" + s.podsOn(letter)[0]
 	blockers := s.dryRunDrain(s.node("a"), s.node("b"))
 	want := []kube.DrainBlocker{{Budget: s.namespace + "/db", Pods: []string{pod}, Permanent: true,
-		Reason: "it wants 1 of 1 pods healthy at all times, so none can ever be evicted; run more pods or allow one to be unavailable"}}
+		Reason: "it requires 1 of 1 pods to be healthy at all times, so none can ever be evicted; run more pods or allow one to be unavailable"}}
 	if d := cmp.Diff(want, blockers); d != "" {
 		t.Error(d)
 	}
@@ -329,7 +329,7 @@ func testOverlappingBudgets(t *testing.T, k8s *kubetest.ControlPlane) {
 	_, err := k8s.Client.PolicyV1().PodDisruptionBudgets(s.namespace).Create(t.Context(), second, metav1.CreateOptions{})
 	s.must(err)
 	blockers := s.dryRunDrain(s.node("a"))
-	if len(blockers) != 2 || !blockers[0].Permanent || !strings.Contains(blockers[0].Reason, "several budgets") {
+	if len(blockers) != 2 || !blockers[0].Permanent || !strings.Contains(blockers[0].Reason, "several PodDisruptionBudgets") {
 		t.Errorf("blockers = %v, want 2 permanent ones because of several budgets", blockers)
 	}
 	progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})

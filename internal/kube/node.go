@@ -21,10 +21,13 @@ import (
 
 // Cluster is the Kubernetes API of one cluster.
 type Cluster struct {
-	api   kubernetes.Interface
-	now   func() time.Time
-	guard func(ctx context.Context, operation string) error // nil allows everything
+	api kubernetes.Interface
+	now func() time.Time
+
+	// guard and until are set by [Cluster.WithGuard]. A nil guard allows everything.
+	guard func(ctx context.Context, operation string) error
 	until func() time.Time
+
 	// pageTimeout bounds each request that lists nodes. timedOut is when such a request last timed out.
 	pageTimeout time.Duration
 	timedOut    *atomic.Pointer[time.Time]
@@ -61,14 +64,21 @@ func (c Cluster) sendGuarded(ctx context.Context, operation string, send func(co
 	defer cancel()
 
 	var conn atomic.Pointer[net.Conn]
-	return send(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+	trace := &httptrace.ClientTrace{
 		GotConn: func(got httptrace.GotConnInfo) { conn.Store(&got.Conn) },
 		WroteHeaders: func() {
-			if open := conn.Load(); open != nil && c.guard(ctx, operation) != nil {
+			open := conn.Load()
+			if open == nil {
+				return
+			}
+
+			// A trace cannot fail a request. Closing the connection keeps the body from being sent.
+			if err := c.guard(ctx, operation); err != nil {
 				_ = (*open).Close()
 			}
 		},
-	}))
+	}
+	return send(httptrace.WithClientTrace(ctx, trace))
 }
 
 // Node is the status of the Kubernetes node that runs on an EC2 instance.
@@ -147,7 +157,7 @@ func (c Cluster) Nodes(ctx context.Context) (map[string]Node, error) {
 				continue
 			}
 			if other, duplicate := nodes[node.Instance]; duplicate {
-				return nil, fmt.Errorf("nodes %s and %s both say that they are instance %s; delete the one that is not",
+				return nil, fmt.Errorf("nodes %s and %s both have the provider ID of instance %s; delete the stale node",
 					other.Name, node.Name, node.Instance)
 			}
 			nodes[node.Instance] = node
@@ -170,17 +180,27 @@ const (
 
 // listNodes returns one page of nodes. It fails without a request if one has timed out within hungAPIRetryDelay.
 func (c Cluster) listNodes(ctx context.Context, options metav1.ListOptions) (*corev1.NodeList, error) {
-	if at := c.timedOut.Load(); at == nil || time.Since(*at) > hungAPIRetryDelay {
-		limited, cancel := context.WithTimeout(ctx, c.pageTimeout)
-		defer cancel()
-
-		page, err := c.api.CoreV1().Nodes().List(limited, options)
-		if err == nil || limited.Err() == nil || ctx.Err() != nil {
-			return page, err
-		}
-		c.timedOut.Store(new(time.Now()))
+	if at := c.timedOut.Load(); at != nil && time.Since(*at) <= hungAPIRetryDelay {
+		return nil, c.timeoutError()
 	}
-	return nil, fmt.Errorf("the Kubernetes API did not answer within %s", printable.Duration(c.pageTimeout))
+
+	limited, cancel := context.WithTimeout(ctx, c.pageTimeout)
+	defer cancel()
+
+	page, err := c.api.CoreV1().Nodes().List(limited, options)
+	if err != nil {
+		// If the caller's context has ended too, the API server is not to blame.
+		if limited.Err() != nil && ctx.Err() == nil {
+			c.timedOut.Store(new(time.Now()))
+			return nil, c.timeoutError()
+		}
+		return nil, err
+	}
+	return page, nil
+}
+
+func (c Cluster) timeoutError() error {
+	return fmt.Errorf("the Kubernetes API did not answer within %s", printable.Duration(c.pageTimeout))
 }
 
 // convertNode extracts a [Node] from the API object.
@@ -195,11 +215,11 @@ func convertNode(n corev1.Node) Node {
 		Taints:      n.Spec.Taints,
 	}
 
-	for _, condition := range n.Status.Conditions {
-		if condition.Type == corev1.NodeReady {
-			node.Ready = condition.Status == corev1.ConditionTrue
-			node.Reason = notReadyReason(condition)
-			node.Since = condition.LastTransitionTime.Time
+	for _, reported := range n.Status.Conditions {
+		if reported.Type == corev1.NodeReady {
+			node.Ready = reported.Status == corev1.ConditionTrue
+			node.Reason = notReadyReason(reported)
+			node.Since = reported.LastTransitionTime.Time
 			node.WasReady = !node.Ready && node.Since.Sub(n.CreationTimestamp.Time) > registrationTime
 		}
 	}
@@ -211,7 +231,7 @@ func convertNode(n corev1.Node) Node {
 	node.Deleting = n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, isRemovalTaint)
 	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)
 
-	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSinceAnnotation])
+	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSinceAnnotation]) // zero without the annotation
 	if hashes, has := n.Annotations[drainingPodsAnnotation]; has {
 		node.podsToEvict = strings.Split(hashes, ",")
 	}
@@ -282,9 +302,9 @@ func notReadyReason(c corev1.NodeCondition) string {
 		return ""
 	case corev1.ConditionUnknown:
 		return "its kubelet stopped reporting"
-	case corev1.ConditionFalse:
+	default:
+		return "its kubelet says " + strings.TrimSpace(c.Reason+" "+c.Message)
 	}
-	return "its kubelet says " + strings.TrimSpace(c.Reason+" "+c.Message)
 }
 
 // parseInstanceID returns the instance ID in a provider ID such as aws:///us-east-1a/i-0123456789abcdef0. It returns "" for

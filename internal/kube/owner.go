@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -21,7 +22,7 @@ func (c Cluster) Owners(ctx context.Context, pods []string) ([]string, error) {
 			continue
 		}
 		if err != nil {
-			return nil, fmt.Errorf("find the owner of pod %s: %w", name, err)
+			return nil, fmt.Errorf("get pod %s to find its controller: %w", name, err)
 		}
 
 		if owner := c.ownerOf(ctx, *found); owner != "" {
@@ -31,4 +32,27 @@ func (c Cluster) Owners(ctx context.Context, pods []string) ([]string, error) {
 
 	slices.Sort(owners)
 	return slices.Compact(owners), nil
+}
+
+// ownerOf returns KIND/NAME of the pod's controller, or "" if it has none. It resolves a ReplicaSet to its Deployment, which is
+// the object that users manage.
+func (c Cluster) ownerOf(ctx context.Context, pod corev1.Pod) string {
+	owner := metav1.GetControllerOf(&pod)
+	if owner == nil {
+		return ""
+	}
+
+	name := owner.Kind + "/" + owner.Name
+	if owner.Kind != "ReplicaSet" {
+		return name
+	}
+
+	set, err := c.api.AppsV1().ReplicaSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
+	if err != nil {
+		return name // good enough for a message
+	}
+	if deployment := metav1.GetControllerOf(set); deployment != nil {
+		return deployment.Kind + "/" + deployment.Name
+	}
+	return name
 }

@@ -25,33 +25,42 @@ type Placement struct {
 }
 
 func placementOf(pod corev1.Pod) Placement {
-	p := Placement{NodeSelector: pod.Spec.NodeSelector, Affinity: pod.Spec.Affinity, Tolerations: pod.Spec.Tolerations}
-	for _, v := range pod.Spec.Volumes {
-		if v.PersistentVolumeClaim != nil {
-			p.Claims = append(p.Claims, pod.Namespace+"/"+v.PersistentVolumeClaim.ClaimName)
+	placement := Placement{NodeSelector: pod.Spec.NodeSelector, Affinity: pod.Spec.Affinity, Tolerations: pod.Spec.Tolerations}
+	for _, volume := range pod.Spec.Volumes {
+		if volume.PersistentVolumeClaim != nil {
+			placement.Claims = append(placement.Claims, pod.Namespace+"/"+volume.PersistentVolumeClaim.ClaimName)
 		}
 	}
-	return p
+	return placement
 }
 
 // RejectionReason returns why the scheduler would never put the pod on the node, or "" if it might. Free resources, volumes, other
 // pods and taints that follow a node's state are not considered.
 func (p Placement) RejectionReason(node Node) string {
 	for _, taint := range node.Taints {
-		tolerates := func(t corev1.Toleration) bool { return t.ToleratesTaint(klog.Logger{}, &taint, true) }
-		if taint.Effect != corev1.TaintEffectPreferNoSchedule && !isStateTaint(taint) && !slices.ContainsFunc(p.Tolerations, tolerates) {
+		keepsPodsOff := taint.Effect != corev1.TaintEffectPreferNoSchedule && !isStateTaint(taint)
+		if keepsPodsOff && !p.tolerates(taint) {
 			return "it does not tolerate the taint " + taint.ToString()
 		}
 	}
 
-	object := &corev1.Node{}
-	object.Name = node.Name
-	object.Labels = node.Labels
-	required := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: corev1.PodSpec{NodeSelector: p.NodeSelector, Affinity: p.Affinity}})
-	if matches, err := required.Match(object); err == nil && !matches {
+	pod := &corev1.Pod{Spec: corev1.PodSpec{NodeSelector: p.NodeSelector, Affinity: p.Affinity}}
+	candidate := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node.Name, Labels: node.Labels}}
+	matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(candidate)
+	if err != nil {
+		return "" // an affinity that cannot be evaluated proves nothing
+	}
+	if !matches {
 		return "its node selector or affinity does not match"
 	}
 	return ""
+}
+
+func (p Placement) tolerates(taint corev1.Taint) bool {
+	const enableComparisonOperators = true // Gt and Lt
+	return slices.ContainsFunc(p.Tolerations, func(toleration corev1.Toleration) bool {
+		return toleration.ToleratesTaint(klog.Logger{}, &taint, enableComparisonOperators)
+	})
 }
 
 // FitsAny reports whether the scheduler might put the pod on one of the nodes.
@@ -60,11 +69,12 @@ func (p Placement) FitsAny(nodes []Node) bool {
 }
 
 // Tolerating returns the placement of a pod that tolerates the taints of a node, and selects no labels.
-func Tolerating(node Node) (p Placement) {
+func Tolerating(node Node) Placement {
+	var tolerations []corev1.Toleration
 	for _, taint := range node.Taints {
-		p.Tolerations = append(p.Tolerations, corev1.Toleration{Key: taint.Key, Value: taint.Value, Effect: taint.Effect})
+		tolerations = append(tolerations, corev1.Toleration{Key: taint.Key, Value: taint.Value, Effect: taint.Effect})
 	}
-	return p
+	return Placement{Tolerations: tolerations}
 }
 
 // isStateTaint reports whether the taint reflects a node's temporary state. Kubernetes, the cluster autoscaler and the node
@@ -126,19 +136,22 @@ func (c Cluster) ZonalClaims(ctx context.Context) (map[string]bool, error) {
 	}
 
 	zonal := map[string]bool{}
-	for _, v := range volumes.Items {
-		if claim := v.Spec.ClaimRef; claim != nil && isZonal(v.Spec.NodeAffinity) {
+	for _, volume := range volumes.Items {
+		if claim := volume.Spec.ClaimRef; claim != nil && isZonal(volume.Spec.NodeAffinity) {
 			zonal[claim.Namespace+"/"+claim.Name] = true
 		}
 	}
 	return zonal, nil
 }
 
+// isZonal reports whether a volume's node affinity allows exactly one zone.
 func isZonal(affinity *corev1.VolumeNodeAffinity) bool {
 	if affinity == nil || affinity.Required == nil || len(affinity.Required.NodeSelectorTerms) != 1 {
 		return false
 	}
-	return slices.ContainsFunc(affinity.Required.NodeSelectorTerms[0].MatchExpressions, func(r corev1.NodeSelectorRequirement) bool {
+
+	requirements := affinity.Required.NodeSelectorTerms[0].MatchExpressions
+	return slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool {
 		return slices.Contains(zoneLabels, r.Key) && r.Operator == corev1.NodeSelectorOpIn && len(r.Values) == 1
 	})
 }

@@ -68,17 +68,29 @@ func (c Cluster) Pods(ctx context.Context, namespace string) ([]Pod, error) {
 	for {
 		page, err := c.api.CoreV1().Pods(namespace).List(ctx, options)
 		if err != nil {
-			return nil, fmt.Errorf("list pods: %w", err)
+			return nil, fmt.Errorf("list pods in %s: %w", describeNamespace(namespace), err)
 		}
 
 		for _, pod := range page.Items {
 			pods = append(pods, convertPod(pod, c.now()))
 		}
-		if options.Continue = page.Continue; page.Continue == "" {
-			slices.SortFunc(pods, func(a, b Pod) int { return strings.Compare(a.Name, b.Name) })
-			return pods, nil
+
+		if page.Continue == "" {
+			break
 		}
+		options.Continue = page.Continue
 	}
+
+	slices.SortFunc(pods, func(a, b Pod) int { return strings.Compare(a.Name, b.Name) })
+	return pods, nil
+}
+
+// describeNamespace names the scope of a list request, for its error.
+func describeNamespace(namespace string) string {
+	if namespace == metav1.NamespaceAll {
+		return "all namespaces"
+	}
+	return "namespace " + namespace
 }
 
 // convertPod extracts a [Pod] from the API object.
@@ -104,30 +116,39 @@ func convertPod(pod corev1.Pod, now time.Time) Pod {
 		result.State = "restarted"
 	}
 
-	id := func(kind, name string) string { return pod.Namespace + "/" + kind + "/" + name }
-	owner := metav1.GetControllerOf(&pod)
-	hash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
-	switch {
-	case pod.Annotations[corev1.MirrorPodAnnotationKey] != "":
-		result.Workload = id("Pod", strings.TrimSuffix(pod.Name, "-"+result.Node))
-		result.PerNode = true
-	case owner == nil:
-		result.Workload = id("Pod", pod.Name)
-	case owner.Kind == KindDaemonSet, owner.Kind == "Job":
-		result.Workload = id(owner.Kind, owner.Name)
-		result.PerNode = owner.Kind == KindDaemonSet
-	case owner.Kind == "ReplicaSet" && hash != "":
-		result.Workload = id(KindDeployment, strings.TrimSuffix(owner.Name, "-"+hash))
-		result.Movable = true
-	default:
-		result.Workload = id(owner.Kind, owner.Name)
-		result.Movable = pod.Spec.RestartPolicy != corev1.RestartPolicyNever && pod.Spec.RestartPolicy != corev1.RestartPolicyOnFailure
-	}
-
+	result.setWorkload(pod)
 	if result.Movable {
 		result.Placement = placementOf(pod)
 	}
 	return result
+}
+
+// setWorkload sets Workload, PerNode and Movable from the controller of the API object.
+func (p *Pod) setWorkload(pod corev1.Pod) {
+	id := func(kind, name string) string { return workloadID(pod.Namespace, kind, name) }
+	owner := metav1.GetControllerOf(&pod)
+	templateHash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+
+	switch {
+	case pod.Annotations[corev1.MirrorPodAnnotationKey] != "": // the kubelet appends the node's name to that of a static pod
+		p.Workload = id("Pod", strings.TrimSuffix(pod.Name, "-"+pod.Spec.NodeName))
+		p.PerNode = true
+	case owner == nil:
+		p.Workload = id("Pod", pod.Name)
+	case owner.Kind == KindDaemonSet:
+		p.Workload = id(owner.Kind, owner.Name)
+		p.PerNode = true
+	case owner.Kind == "Job":
+		p.Workload = id(owner.Kind, owner.Name)
+	case owner.Kind == "ReplicaSet" && templateHash != "": // a Deployment appends the hash to the name of its ReplicaSet
+		p.Workload = id(KindDeployment, strings.TrimSuffix(owner.Name, "-"+templateHash))
+		p.Movable = true
+	default:
+		policy := pod.Spec.RestartPolicy
+		runsToCompletion := policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
+		p.Workload = id(owner.Kind, owner.Name)
+		p.Movable = !runsToCompletion
+	}
 }
 
 func isInGracePeriod(pod corev1.Pod, now time.Time) bool {
@@ -154,15 +175,17 @@ const shortRun = 2 * time.Minute
 // It returns "" if there is none. Without a readiness probe, a container that crashes after a minute is ready for that minute,
 // which would be enough for validation to succeed.
 func describeRecentCrash(pod corev1.Pod, now time.Time) string {
-	for _, c := range pod.Status.ContainerStatuses {
-		last := c.LastTerminationState.Terminated
-		running := c.State.Running
+	for _, container := range pod.Status.ContainerStatuses {
+		last := container.LastTerminationState.Terminated
+		running := container.State.Running
 		if last == nil || running == nil || last.ExitCode == 0 {
 			continue
 		}
 
-		if ran := last.FinishedAt.Sub(last.StartedAt.Time); ran <= shortRun && now.Sub(running.StartedAt.Time) < 2*ran {
-			return fmt.Sprintf("%s exited with code %d after %s", c.Name, last.ExitCode, ran.Round(time.Second))
+		lastRun := last.FinishedAt.Sub(last.StartedAt.Time)
+		currentRun := now.Sub(running.StartedAt.Time)
+		if lastRun <= shortRun && currentRun < 2*lastRun {
+			return fmt.Sprintf("%s exited with code %d after %s", container.Name, last.ExitCode, lastRun.Round(time.Second))
 		}
 	}
 	return ""
@@ -179,7 +202,8 @@ func diagnosePod(pod corev1.Pod) (problem, state string) {
 	case corev1.PodSucceeded:
 		return "", ""
 	case corev1.PodPending:
-		return strings.TrimSuffix("is pending: "+cmp.Or(schedulerMessage(pod), containers), ": "), cmp.Or(state, "Pending")
+		detail := cmp.Or(schedulerMessage(pod), containers)
+		return withDetail("is pending", detail), cmp.Or(state, "Pending")
 	case corev1.PodFailed:
 		if owner := metav1.GetControllerOf(&pod); owner != nil && owner.Kind == "ReplicaSet" {
 			return "", "" // left over from an eviction by the kubelet; another pod has replaced it
@@ -189,31 +213,44 @@ func diagnosePod(pod corev1.Pod) (problem, state string) {
 		if podutils.IsPodReady(&pod) {
 			return "", ""
 		}
-		return strings.TrimSuffix("is not ready: "+containers, ": "), cmp.Or(state, "not ready")
+		return withDetail("is not ready", containers), cmp.Or(state, "not ready")
 	default:
 		return "is in an unknown phase", "Unknown"
 	}
+}
+
+// withDetail appends a detail to a text, after a colon, unless the detail is empty.
+func withDetail(text, detail string) string {
+	if detail == "" {
+		return text
+	}
+	return text + ": " + detail
 }
 
 // unreadyContainers lists the containers that are not ready, as in "dns (CrashLoopBackOff), sidecar". state is the first reason
 // in the list.
 func unreadyContainers(pod corev1.Pod) (list, state string) {
 	var names []string
-	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		reason := ""
-		if c.State.Waiting != nil {
-			reason = c.State.Waiting.Reason
-		} else if c.State.Terminated != nil {
-			reason = c.State.Terminated.Reason
+	for _, container := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if container.Ready {
+			continue
 		}
 
-		switch {
-		case c.Ready:
-		case reason == "":
-			names = append(names, c.Name)
-		default:
-			names = append(names, c.Name+" ("+reason+")")
-			state = cmp.Or(state, reason)
+		reason := ""
+		if container.State.Waiting != nil {
+			reason = container.State.Waiting.Reason
+		} else if container.State.Terminated != nil {
+			reason = container.State.Terminated.Reason
+		}
+
+		if reason == "" {
+			names = append(names, container.Name)
+			continue
+		}
+
+		names = append(names, container.Name+" ("+reason+")")
+		if state == "" {
+			state = reason
 		}
 	}
 	return strings.Join(names, ", "), state

@@ -30,8 +30,9 @@ const healthcheckUser = "kube-apiserver-healthcheck"
 // Readiness checks the API server of a node, through the pod proxy of any reachable API server. If the proxy cannot reach the
 // node, the node's server counts as not ready, because both are in the same network.
 func (c Cluster) Readiness(ctx context.Context, node string) Readiness {
-	body, err := c.api.CoreV1().Pods(metav1.NamespaceSystem).ProxyGet("", "kube-apiserver-"+node, healthcheckPort, "readyz", nil).DoRaw(ctx)
-	var status apierrors.APIStatus
+	pods := c.api.CoreV1().Pods(metav1.NamespaceSystem)
+	body, err := pods.ProxyGet("", "kube-apiserver-"+node, healthcheckPort, "readyz", nil).DoRaw(ctx)
+
 	switch {
 	case err == nil:
 		return Readiness{Known: true, Ready: true}
@@ -39,17 +40,25 @@ func (c Cluster) Readiness(ctx context.Context, node string) Readiness {
 		return Readiness{Known: true, Reason: "its API server is starting, and cannot authorize requests yet"}
 	case apierrors.IsForbidden(err):
 		return Readiness{Reason: "Kubernetes denies the health check of its API server: in kube-system Quorate needs get on pods/proxy"}
-	case errors.As(err, &status) && status.Status().Code >= http.StatusInternalServerError:
-		return Readiness{Known: true, Reason: "its API server is not ready: " + cmp.Or(failedChecks(string(body)), err.Error())}
+	case isServerError(err):
+		why := cmp.Or(failedChecks(string(body)), err.Error())
+		return Readiness{Known: true, Reason: "its API server is not ready: " + why}
+	default:
+		return Readiness{Reason: "its API server could not be checked: " + err.Error()}
 	}
-	return Readiness{Reason: "its API server could not be checked: " + err.Error()}
+}
+
+// isServerError reports whether the API has answered with a status code of 500 or above.
+func isServerError(err error) bool {
+	var status apierrors.APIStatus
+	return errors.As(err, &status) && status.Status().Code >= http.StatusInternalServerError
 }
 
 // failedChecks returns the names of the checks that a /readyz response marks with "[-]", separated by commas.
 func failedChecks(body string) string {
 	var names []string
 	for line := range strings.Lines(body) {
-		if check, is := strings.CutPrefix(line, "[-]"); is {
+		if check, failed := strings.CutPrefix(line, "[-]"); failed {
 			name, _, _ := strings.Cut(check, " ")
 			names = append(names, name)
 		}

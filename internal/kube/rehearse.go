@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,15 +28,15 @@ type DrainBlocker struct {
 	Reason    string
 }
 
-func (o DrainBlocker) String() string {
-	what := "pod " + o.Pods[0]
-	if o.Budget != "" {
-		what = "PodDisruptionBudget " + o.Budget
+func (b DrainBlocker) String() string {
+	what := "pod " + b.Pods[0]
+	if b.Budget != "" {
+		what = "PodDisruptionBudget " + b.Budget
 	}
-	if n := len(o.Pods); n > 1 || o.Budget != "" {
-		what += fmt.Sprintf(" (pods %s)", printable.JoinFirst(o.Pods, 3, ", "))
+	if len(b.Pods) > 1 || b.Budget != "" {
+		what += fmt.Sprintf(" (pods %s)", printable.JoinFirst(b.Pods, 3, ", "))
 	}
-	return what + ": " + o.Reason
+	return what + ": " + b.Reason
 }
 
 // A NodeGroup is a set of nodes that are drained with the same settings.
@@ -47,8 +48,8 @@ type NodeGroup struct {
 // dryRunPageSize is the number of pods in one response. With Kubernetes' limit of 110 pods per node, 1,000 nodes take 22 requests.
 const dryRunPageSize = 5000
 
-// DryRunDrain finds what would block draining the nodes one at a time, and changes nothing. It returns the obstacles of each
-// group, in the order of the groups, with permanent obstacles first. It lists the PodDisruptionBudgets and the pods only once,
+// DryRunDrain finds what would block draining the nodes one at a time, and changes nothing. It returns the blockers of each
+// group, in the order of the groups, with permanent blockers first. It lists the PodDisruptionBudgets and the pods only once,
 // however many nodes and groups there are.
 func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]DrainBlocker, error) {
 	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
@@ -60,16 +61,16 @@ func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]Drain
 		return nil, err
 	}
 
-	obstacles := make([][]DrainBlocker, len(groups))
+	blockers := make([][]DrainBlocker, len(groups))
 	for i, group := range groups {
-		obstacles[i] = findDrainBlockers(pods[i], list.Items, group.Settings)
+		blockers[i] = findDrainBlockers(pods[i], list.Items, group.Settings)
 	}
-	return obstacles, nil
+	return blockers, nil
 }
 
 // An eviction is what a dry run keeps of a pod. Full pod objects would take gigabytes in a large cluster.
 type eviction struct {
-	pod       string
+	name      string // NAMESPACE/NAME of the pod
 	unmanaged bool
 	budgets   []string
 	// doNotDisrupt is set while Karpenter's annotation protects the pod.
@@ -80,30 +81,28 @@ type eviction struct {
 func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets budgetIndex) ([][]eviction, error) {
 	groupOf := map[string]int{}
 	nodes := map[string]Node{}
-	options := metav1.ListOptions{Limit: dryRunPageSize}
 	for i, group := range groups {
 		for _, node := range group.Nodes {
 			groupOf[node.Name] = i
 			nodes[node.Name] = node
-			options.FieldSelector = "spec.nodeName=" + node.Name
 		}
-	}
-	// A field selector can name only one node. For several, the pods of all nodes are listed.
-	if len(groupOf) != 1 {
-		options.FieldSelector = "status.phase!=Succeeded,status.phase!=Failed"
 	}
 
 	evictions := make([][]eviction, len(groups))
+	options := metav1.ListOptions{
+		Limit:         dryRunPageSize,
+		FieldSelector: podSelectorFor(slices.Collect(maps.Keys(nodes))),
+	}
 	for {
 		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
 		if err != nil {
-			return nil, fmt.Errorf("list pods: %w", err)
+			return nil, fmt.Errorf("list the pods that a drain would evict: %w", err)
 		}
 
 		for _, pod := range page.Items {
 			if i, drained := groupOf[pod.Spec.NodeName]; drained && needsEviction(pod) {
 				evictions[i] = append(evictions[i], eviction{
-					pod:          namespacedName(pod),
+					name:         namespacedName(pod),
 					unmanaged:    metav1.GetControllerOf(&pod) == nil,
 					budgets:      budgets.budgetsCovering(pod),
 					doNotDisrupt: refusesDisruption(pod, nodes[pod.Spec.NodeName], c.now()),
@@ -111,10 +110,20 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 			}
 		}
 
-		if options.Continue = page.Continue; page.Continue == "" {
+		if page.Continue == "" {
 			return evictions, nil
 		}
+		options.Continue = page.Continue
 	}
+}
+
+// podSelectorFor returns a field selector that covers the pods of the named nodes. It can name only one node, so for several it
+// selects the unfinished pods of all nodes.
+func podSelectorFor(nodes []string) string {
+	if len(nodes) == 1 {
+		return "spec.nodeName=" + nodes[0]
+	}
+	return "status.phase!=Succeeded,status.phase!=Failed"
 }
 
 // needsEviction reports whether a drain would have to evict the pod. Static and DaemonSet pods stay, and terminating or
@@ -122,51 +131,51 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 func needsEviction(pod corev1.Pod) bool {
 	_, static := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	owner := metav1.GetControllerOf(&pod)
-	isPerNode := static || (owner != nil && owner.Kind == "DaemonSet")
+	isPerNode := static || (owner != nil && owner.Kind == KindDaemonSet)
 	return !isPerNode && pod.DeletionTimestamp == nil && !isFinished(pod)
 }
 
 // findDrainBlockers returns what would block evicting the pods: a missing controller, overlapping budgets, or a budget that allows
-// no disruption. Permanent obstacles come first.
+// no disruption. Permanent blockers come first.
 func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, settings topology.RollingUpdate) []DrainBlocker {
-	var obstacles []DrainBlocker
+	var blockers []DrainBlocker
 	covered := map[string][]string{} // budget → pods
 	for _, pod := range pods {
 		if pod.unmanaged && !settings.Unmanaged {
-			obstacles = append(obstacles, DrainBlocker{
-				Pods:      []string{pod.pod},
+			blockers = append(blockers, DrainBlocker{
+				Pods:      []string{pod.name},
 				Permanent: true,
-				Reason:    "no controller would recreate it elsewhere",
+				Reason:    unmanagedReason,
 			})
 		}
 		if pod.doNotDisrupt {
-			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Reason: doNotDisruptReason})
+			blockers = append(blockers, DrainBlocker{Pods: []string{pod.name}, Reason: doNotDisruptReason})
 		}
 
-		podBudgets := pod.budgets
-		if len(podBudgets) > 1 {
-			obstacles = append(obstacles, DrainBlocker{
-				Pods:      []string{pod.pod},
+		if len(pod.budgets) > 1 {
+			names := strings.Join(pod.budgets, " and ")
+			blockers = append(blockers, DrainBlocker{
+				Pods:      []string{pod.name},
 				Permanent: true,
-				Reason:    "several budgets cover it, " + strings.Join(podBudgets, " and ") + ", and Kubernetes then evicts nothing; keep one",
+				Reason:    "Kubernetes cannot evict it, because several PodDisruptionBudgets select it (" + names + "); keep only one",
 			})
 			continue
 		}
-		for _, b := range podBudgets {
-			covered[b] = append(covered[b], pod.pod)
+		for _, budget := range pod.budgets {
+			covered[budget] = append(covered[budget], pod.name)
 		}
 	}
 
-	obstacles = append(obstacles, budgetBlockers(budgets, covered)...)
-	slices.SortStableFunc(obstacles, func(a, b DrainBlocker) int {
+	blockers = append(blockers, budgetBlockers(budgets, covered)...)
+	slices.SortStableFunc(blockers, func(a, b DrainBlocker) int {
 		return cmp.Or(cmp.Compare(sortRank(a), sortRank(b)), strings.Compare(a.Budget+a.Pods[0], b.Budget+b.Pods[0]))
 	})
-	return obstacles
+	return blockers
 }
 
-// sortRank sorts permanent obstacles before temporary ones.
-func sortRank(o DrainBlocker) int {
-	if o.Permanent {
+// sortRank sorts permanent blockers before temporary ones.
+func sortRank(blocker DrainBlocker) int {
+	if blocker.Permanent {
 		return 0
 	}
 	return 1
@@ -177,12 +186,12 @@ type budgetIndex map[string]map[string]labels.Selector
 
 func indexBudgets(budgets []policyv1.PodDisruptionBudget) budgetIndex {
 	index := budgetIndex{}
-	for _, b := range budgets {
-		if index[b.Namespace] == nil {
-			index[b.Namespace] = map[string]labels.Selector{}
+	for _, budget := range budgets {
+		if index[budget.Namespace] == nil {
+			index[budget.Namespace] = map[string]labels.Selector{}
 		}
-		if selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector); err == nil {
-			index[b.Namespace][b.Name] = selector
+		if selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector); err == nil {
+			index[budget.Namespace][budget.Name] = selector
 		}
 	}
 	return index
@@ -200,33 +209,33 @@ func (index budgetIndex) budgetsCovering(pod corev1.Pod) []string {
 	return names
 }
 
-// budgetBlockers returns an obstacle for each budget that allows no disruption and covers a pod to evict. covered maps each
+// budgetBlockers returns a blocker for each budget that allows no disruption and covers a pod to evict. covered maps each
 // budget's NAMESPACE/NAME to those pods.
 func budgetBlockers(budgets []policyv1.PodDisruptionBudget, covered map[string][]string) []DrainBlocker {
-	var obstacles []DrainBlocker
-	for _, b := range budgets {
-		name := b.Namespace + "/" + b.Name
-		if reason, never := budgetBlockReason(b); reason != "" && len(covered[name]) > 0 {
+	var blockers []DrainBlocker
+	for _, budget := range budgets {
+		name := budget.Namespace + "/" + budget.Name
+		if reason, never := budgetBlockReason(budget); reason != "" && len(covered[name]) > 0 {
 			slices.Sort(covered[name])
-			obstacles = append(obstacles, DrainBlocker{Budget: name, Pods: covered[name], Permanent: never, Reason: reason})
+			blockers = append(blockers, DrainBlocker{Budget: name, Pods: covered[name], Permanent: never, Reason: reason})
 		}
 	}
-	return obstacles
+	return blockers
 }
 
 // budgetBlockReason returns why a budget allows no eviction, or "" if it allows one. never is true if it would allow none even
 // with all its pods healthy.
-func budgetBlockReason(b policyv1.PodDisruptionBudget) (reason string, never bool) {
-	s := b.Status
+func budgetBlockReason(budget policyv1.PodDisruptionBudget) (reason string, never bool) {
+	status := budget.Status
 	switch {
-	case s.ObservedGeneration < b.Generation:
+	case status.ObservedGeneration < budget.Generation:
 		return "Kubernetes has not yet computed its allowed disruptions", false
-	case s.ExpectedPods == 0 || s.DisruptionsAllowed > 0:
+	case status.ExpectedPods == 0 || status.DisruptionsAllowed > 0:
 		return "", false
-	case s.DesiredHealthy >= s.ExpectedPods:
-		return fmt.Sprintf("it wants %d of %d pods healthy at all times, so none can ever be evicted; run more pods or allow one to be unavailable",
-			s.DesiredHealthy, s.ExpectedPods), true
+	case status.DesiredHealthy >= status.ExpectedPods:
+		return fmt.Sprintf("it requires %d of %d pods to be healthy at all times, so none can ever be evicted; "+
+			"run more pods or allow one to be unavailable", status.DesiredHealthy, status.ExpectedPods), true
 	}
-	return fmt.Sprintf("%d of %d pods are healthy and it wants %d, so none can be evicted now",
-		s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy), false
+	return fmt.Sprintf("%d of %d pods are healthy and it requires %d, so none can be evicted now",
+		status.CurrentHealthy, status.ExpectedPods, status.DesiredHealthy), false
 }

@@ -13,7 +13,7 @@ import (
 func (c Cluster) ServerVersion() (string, error) {
 	version, err := c.api.Discovery().ServerVersion()
 	if err != nil {
-		return "", fmt.Errorf("ask for the version of the API server: %w", err)
+		return "", fmt.Errorf("get the version of the API server: %w", err)
 	}
 	return version.GitVersion, nil
 }
@@ -30,12 +30,18 @@ func (c Cluster) InstalledAddons(ctx context.Context) (map[string]string, error)
 
 	hashes := map[string]string{}
 	for key, value := range namespace.Annotations {
+		name, isAddon := strings.CutPrefix(key, addonPrefix)
+		if !isAddon {
+			continue
+		}
+
 		var installed struct {
 			ManifestHash string `json:"manifestHash"`
 		}
-		if name, is := strings.CutPrefix(key, addonPrefix); is && json.Unmarshal([]byte(value), &installed) == nil {
-			hashes[name] = installed.ManifestHash
+		if err := json.Unmarshal([]byte(value), &installed); err != nil {
+			continue // kops did not write this annotation
 		}
+		hashes[name] = installed.ManifestHash
 	}
 	return hashes, nil
 }

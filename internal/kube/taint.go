@@ -2,14 +2,12 @@ package kube
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 )
 
 // updateTaint has the key that kops rolling-update uses. Its value shows that Quorate set it and may remove it.
@@ -44,26 +42,21 @@ func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
 	})
 	if tainted {
 		taints = append(taints, updateTaint)
-	}
-	if tainted && node.Stale {
-		taints = append(taints, staleTaint)
+		if node.Stale {
+			taints = append(taints, staleTaint)
+		}
 	}
 
 	// A patch replaces the whole list, so it must be based on the version that was read.
-	body, err := json.Marshal(map[string]any{
+	err = c.sendNodePatch(ctx, node.Name, map[string]any{
 		"metadata": map[string]any{"resourceVersion": current.ResourceVersion},
 		"spec":     map[string]any{"taints": taints},
 	})
-	if err != nil {
-		return err
+	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
+		return nil
 	}
-
-	err = c.sendGuarded(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
-		_, err := c.api.CoreV1().Nodes().Patch(ctx, node.Name, types.MergePatchType, body, metav1.PatchOptions{})
-		return err
-	})
-	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("taint node %s: %w", node.Name, err)
+	if err != nil {
+		return fmt.Errorf("update the taints of node %s: %w", node.Name, err)
 	}
 	return nil
 }

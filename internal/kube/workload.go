@@ -24,17 +24,19 @@ const (
 )
 
 // ID returns the value that its pods have in [Pod.Workload].
-func (w Workload) ID() string { return w.Namespace + "/" + w.Kind + "/" + w.Name }
+func (w Workload) ID() string { return workloadID(w.Namespace, w.Kind, w.Name) }
+
+func workloadID(namespace, kind, name string) string { return namespace + "/" + kind + "/" + name }
 
 // CriticalWorkloads returns the workloads whose pods have a system-critical priority class. An empty namespace means all.
 func (c Cluster) CriticalWorkloads(ctx context.Context, namespace string) ([]Workload, error) {
 	deployments, err := c.api.AppsV1().Deployments(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list deployments: %w", err)
+		return nil, fmt.Errorf("list deployments in %s: %w", describeNamespace(namespace), err)
 	}
 	daemonSets, err := c.api.AppsV1().DaemonSets(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list daemonsets: %w", err)
+		return nil, fmt.Errorf("list daemonsets in %s: %w", describeNamespace(namespace), err)
 	}
 
 	var workloads []Workload
@@ -77,10 +79,10 @@ func (c Cluster) Replicas(ctx context.Context) (map[string]int, error) {
 
 	replicas := map[string]int{}
 	for _, d := range deployments.Items {
-		replicas[d.Namespace+"/Deployment/"+d.Name] = int(*d.Spec.Replicas)
+		replicas[workloadID(d.Namespace, KindDeployment, d.Name)] = int(*d.Spec.Replicas)
 	}
 	for _, s := range sets.Items {
-		replicas[s.Namespace+"/StatefulSet/"+s.Name] = int(*s.Spec.Replicas)
+		replicas[workloadID(s.Namespace, "StatefulSet", s.Name)] = int(*s.Spec.Replicas)
 	}
 	return replicas, nil
 }
