@@ -61,30 +61,41 @@ type session struct {
 	connectErrors map[string]error // by name, for the members that cannot be reached
 }
 
+// errNoMemberReachable is the error of an operation that needs any one member, if the session has none.
+var errNoMemberReachable = errors.New("no member can be reached")
+
 // connect dials all members that have an address, concurrently. The caller must close the session.
-func (p Prober) connect(ctx context.Context, c Cluster) *session {
-	s := &session{cluster: c, prober: p, clients: map[string]*clientv3.Client{}, connectErrors: map[string]error{}}
+func (p Prober) connect(ctx context.Context, cluster Cluster) *session {
+	s := &session{
+		cluster:       cluster,
+		prober:        p,
+		clients:       map[string]*clientv3.Client{},
+		connectErrors: map[string]error{},
+	}
 
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for _, m := range c.Members {
-		if !m.Address.IsValid() {
+	for _, member := range cluster.Members {
+		if !member.Address.IsValid() {
 			continue
 		}
 		wg.Go(func() {
-			conn, err := p.dialMember(ctx, c, m)
+			conn, err := p.dialMember(ctx, cluster, member)
 
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				s.connectErrors[m.Name] = err
+				s.connectErrors[member.Name] = err
 				return
 			}
 			s.conns = append(s.conns, conn)
-			if s.clients[m.Name], err = p.newClient(m, conn); err != nil {
-				s.connectErrors[m.Name] = err
-				delete(s.clients, m.Name)
+
+			client, err := p.newClient(member, conn)
+			if err != nil {
+				s.connectErrors[member.Name] = fmt.Errorf("create an etcd client: %w", err)
+				return
 			}
+			s.clients[member.Name] = client
 		})
 	}
 	wg.Wait()
@@ -94,6 +105,9 @@ func (p Prober) connect(ctx context.Context, c Cluster) *session {
 	}
 	return s
 }
+
+// reachedMembers returns the names of the members that the session has a client for, sorted.
+func (s *session) reachedMembers() []string { return slices.Sorted(maps.Keys(s.clients)) }
 
 // addRouteHint adds advice on network access to the connection errors. It is for when no member could be reached. A refused
 // connection gets no hint, because it shows that there is a route.
@@ -107,13 +121,14 @@ func (s *session) addRouteHint() {
 
 // newClient returns an etcd client that uses only conn, and that calls p.Guard before each write, to check that this process may
 // still change etcd.
-func (p Prober) newClient(m Member, conn net.Conn) (_ *clientv3.Client, err error) {
+func (p Prober) newClient(member Member, conn net.Conn) (_ *clientv3.Client, err error) {
 	defer condition.Recover(&err)
+
 	fence := &fencedConn{Conn: conn}
 	return clientv3.New(clientv3.Config{
-		Endpoints:       []string{"http://" + m.Address.String()}, // the connection has its TLS already
-		Logger:          zap.NewNop(),                             // errors are returned instead
-		MaxUnaryRetries: 1,                                        // counts attempts, so this means no retry
+		Endpoints:       []string{"http://" + member.Address.String()}, // the connection has its TLS already
+		Logger:          zap.NewNop(),                                  // errors are returned instead
+		MaxUnaryRetries: 1,                                             // counts attempts, so this means no retry
 		DialOptions: []grpc.DialOption{
 			grpc.WithChainUnaryInterceptor(fence.interceptor(p.Guard), failFast),
 			grpc.WithContextDialer(singleUseDialer(fence)),
@@ -135,11 +150,11 @@ func failFast(
 }
 
 func (s *session) close() {
-	for _, c := range s.clients {
-		c.Close()
+	for _, client := range s.clients {
+		client.Close()
 	}
-	for _, c := range s.conns {
-		c.Close() // gRPC may not have taken it
+	for _, conn := range s.conns {
+		conn.Close() // gRPC may not have taken it
 	}
 }
 
@@ -170,7 +185,10 @@ func (s *session) probeAll(ctx context.Context) round {
 // error is errNoKey.
 func (s *session) probeMember(ctx context.Context, name string, client *clientv3.Client) (answer memberStatus) {
 	defer condition.Recover(&answer.err)
-	if answer = s.readMemberStatus(ctx, client); answer.err != nil && s.prober.TLS == nil && s.prober.requiresTLS(ctx, s.cluster.findMember(name)) {
+
+	answer = s.readMemberStatus(ctx, client)
+	failedInPlainText := answer.err != nil && s.prober.TLS == nil
+	if failedInPlainText && s.prober.requiresTLS(ctx, s.cluster.findMember(name)) {
 		answer.err = errNoKey
 	}
 	return answer
@@ -184,12 +202,14 @@ func (s *session) readMemberStatus(ctx context.Context, client *clientv3.Client)
 	defer cancel()
 
 	list, err := client.MemberList(ctx)
-	if err != nil && !errors.Is(err, rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)) {
+	refusedAsLearner := errors.Is(err, rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner))
+	if err != nil && !refusedAsLearner {
 		return memberStatus{err: err}
 	}
 
 	// The client's own Status would open another connection.
-	status, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
+	maintenance := etcdserverpb.NewMaintenanceClient(client.ActiveConnection())
+	status, err := maintenance.Status(ctx, &etcdserverpb.StatusRequest{})
 	if err != nil {
 		return memberStatus{err: err}
 	}
@@ -205,7 +225,7 @@ func (s *session) readMemberStatus(ctx context.Context, client *clientv3.Client)
 		size:     Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota},
 		revision: status.Header.GetRevision(),
 	}
-	if answer.learner || list == nil {
+	if answer.learner || refusedAsLearner {
 		answer.learner = true // it may have been promoted between the two requests; the next round shows that
 		return answer
 	}
@@ -224,38 +244,41 @@ func (s *session) readMemberStatus(ctx context.Context, client *clientv3.Client)
 
 // readAlarms lists the alarms from the first voter that answers. The request goes through raft, so an answer also proves that a
 // majority can commit. Asking the other members would add nothing.
-func (s *session) readAlarms(ctx context.Context, r round) alarms {
-	lastErr := errors.New("no voter to ask")
-	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
-		if a := r[name]; a.err != nil || a.learner {
+func (s *session) readAlarms(ctx context.Context, answers round) alarms {
+	lastErr := errors.New("no voting member has answered")
+	for _, name := range s.reachedMembers() {
+		isAnsweringVoter := answers[name].err == nil && !answers[name].learner
+		if !isAnsweringVoter {
 			continue
 		}
-		found, err := s.listAlarms(ctx, s.clients[name])
+
+		raised, err := s.listAlarms(ctx, s.clients[name])
 		if err == nil {
-			return found
+			return raised
 		}
-		lastErr = err
+		lastErr = fmt.Errorf("member %s did not list the alarms: %w", name, err)
 	}
 	return alarms{err: lastErr}
 }
 
-func (s *session) listAlarms(ctx context.Context, c *clientv3.Client) (alarms, error) {
+func (s *session) listAlarms(ctx context.Context, client *clientv3.Client) (alarms, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.prober.requestTimeout())
 	defer cancel()
 
-	resp, err := c.AlarmList(ctx)
+	response, err := client.AlarmList(ctx)
 	if err != nil {
 		return alarms{}, err
 	}
 
 	raised := alarms{byMember: map[uint64]string{}}
-	for _, a := range resp.Alarms {
-		switch a.GetAlarm() {
+	for _, alarm := range response.Alarms {
+		switch alarm.GetAlarm() {
 		case etcdserverpb.AlarmType_NONE:
+			continue
 		case etcdserverpb.AlarmType_NOSPACE:
-			raised.noSpace = append(raised.noSpace, a.GetMemberID())
+			raised.noSpace = append(raised.noSpace, alarm.GetMemberID())
 		default:
-			raised.byMember[a.GetMemberID()] = a.GetAlarm().String()
+			raised.byMember[alarm.GetMemberID()] = alarm.GetAlarm().String()
 		}
 	}
 	return raised, nil

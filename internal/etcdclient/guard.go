@@ -16,7 +16,7 @@ import (
 type Guard func(ctx context.Context, operation string) error
 
 // errReadOnly is returned for every call that changes something if the Prober has no Guard.
-var errReadOnly = errors.New("it is read-only")
+var errReadOnly = errors.New("this etcd client is read-only")
 
 // readOnlyMethods are the gRPC methods that change nothing. Every method that is not listed needs the guard's approval.
 var readOnlyMethods = map[string]bool{
@@ -35,13 +35,15 @@ func (g Guard) intercept(
 	invoke grpc.UnaryInvoker,
 	opts ...grpc.CallOption,
 ) error {
-	if !isReadOnlyCall(method, req) {
-		if g == nil {
-			return errReadOnly
-		}
-		if err := g(ctx, path.Base(method)); err != nil {
-			return err
-		}
+	if isReadOnlyCall(method, req) {
+		return invoke(ctx, method, req, reply, cc, opts...)
+	}
+
+	if g == nil {
+		return errReadOnly
+	}
+	if err := g(ctx, path.Base(method)); err != nil {
+		return err
 	}
 	return invoke(ctx, method, req, reply, cc, opts...)
 }
@@ -71,7 +73,7 @@ func (f *fencedConn) Write(b []byte) (int, error) {
 
 // interceptor returns [Guard.intercept] for this connection. From the first call that changes something, it also makes every
 // network write check the guard.
-func (f *fencedConn) interceptor(g Guard) grpc.UnaryClientInterceptor {
+func (f *fencedConn) interceptor(guard Guard) grpc.UnaryClientInterceptor {
 	return func(
 		ctx context.Context,
 		method string,
@@ -80,9 +82,10 @@ func (f *fencedConn) interceptor(g Guard) grpc.UnaryClientInterceptor {
 		invoke grpc.UnaryInvoker,
 		opts ...grpc.CallOption,
 	) error {
-		if g != nil && !isReadOnlyCall(method, req) {
-			f.check.Store(new(func() error { return g(ctx, path.Base(method)) }))
+		if guard != nil && !isReadOnlyCall(method, req) {
+			check := func() error { return guard(ctx, path.Base(method)) }
+			f.check.Store(&check)
 		}
-		return g.intercept(ctx, method, req, reply, cc, invoke, opts...)
+		return guard.intercept(ctx, method, req, reply, cc, invoke, opts...)
 	}
 }

@@ -20,20 +20,26 @@ const maxLag = 100
 func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 	before := findConsensus(first)
 	after := findConsensus(second)
-	eval := evaluation{before: before, after: after, first: first, second: second, alarms: raised}
-	eval.instability = describeInstability(before, after, raised)
+	eval := evaluation{
+		before:      before,
+		after:       after,
+		first:       first,
+		second:      second,
+		alarms:      raised,
+		instability: describeInstability(before, after, raised),
+	}
 
 	report := Report{
 		EtcdCluster:  topology.EtcdCluster{Name: cluster.Name},
+		ClusterID:    cmp.Or(after.cluster, before.cluster),
+		Leaderless:   first.isLeaderless() && second.isLeaderless(),
+		NoSpace:      raised.noSpace,
 		Reasons:      map[string]string{},
 		Unresponsive: map[string]bool{},
 		Sizes:        map[string]Size{},
 		RaftLag:      map[string]uint64{},
 	}
-	report.NoSpace = raised.noSpace
-	report.ClusterID = cmp.Or(after.cluster, before.cluster)
-	report.Leaderless = first.isLeaderless() && second.isLeaderless()
-	if eval.instability == "" {
+	if eval.isStable() {
 		report.Leader = after.memberName(after.leader)
 		report.Listed = after.memberNames()
 		report.Corrupt = after.corruptMembers(raised)
@@ -41,7 +47,13 @@ func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 	}
 
 	for _, member := range cluster.Members {
-		verdict, reason := eval.memberHealth(member)
+		health, reason := eval.memberHealth(member)
+		report.Members = append(report.Members, topology.EtcdMember{
+			Name:    member.Name,
+			Zone:    member.Zone,
+			Health:  health,
+			Learner: after.isLearner(member.Name),
+		})
 		if reason != "" {
 			report.Reasons[member.Name] = reason
 		}
@@ -49,13 +61,9 @@ func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 			report.Unresponsive[member.Name] = true
 		}
 
-		if answer, answered := second[member.Name]; answered && answer.err == nil {
-			report.Sizes[member.Name] = answer.size
-			report.RaftLag[member.Name] = after.index - min(answer.applied, after.index)
-			report.Revision = max(report.Revision, answer.revision)
-			report.Versions = slices.Compact(slices.Sorted(slices.Values(append(report.Versions, answer.version))))
+		if answer, asked := second[member.Name]; asked && answer.err == nil {
+			report.addMeasurements(member.Name, answer, after.index)
 		}
-		report.Members = append(report.Members, topology.EtcdMember{Name: member.Name, Zone: member.Zone, Health: verdict, Learner: after.isLearner(member.Name)})
 	}
 
 	for _, entry := range after.unexpectedMembers(cluster) {
@@ -65,14 +73,30 @@ func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 	return report
 }
 
-// isLeaderless reports that some member has answered, and that none of those has a leader.
+// addMeasurements records the size, lag, revision and version of a member that has answered. committed is the majority's commit
+// index.
+func (r *Report) addMeasurements(member string, answer memberStatus, committed uint64) {
+	r.Sizes[member] = answer.size
+	r.RaftLag[member] = committed - min(answer.applied, committed)
+	r.Revision = max(r.Revision, answer.revision)
+
+	if !slices.Contains(r.Versions, answer.version) {
+		r.Versions = append(r.Versions, answer.version)
+		slices.Sort(r.Versions)
+	}
+}
+
+// isLeaderless reports whether some member has answered, and none of those has a leader.
 func (r round) isLeaderless() bool {
 	answered := false
-	for _, a := range r {
-		if a.err == nil && a.leader != 0 {
+	for _, answer := range r {
+		if answer.err != nil {
+			continue
+		}
+		if answer.leader != 0 {
 			return false
 		}
-		answered = answered || a.err == nil
+		answered = true
 	}
 	return answered
 }
@@ -90,7 +114,10 @@ type consensus struct {
 func findConsensus(answers round) consensus {
 	var found consensus
 	for _, answer := range answers {
-		if answer.err != nil || answer.learner || answer.leader == 0 {
+		if answer.err != nil {
+			continue
+		}
+		if answer.learner || answer.leader == 0 {
 			continue
 		}
 
@@ -103,88 +130,94 @@ func findConsensus(answers round) consensus {
 		}
 		found = candidate
 	}
+	if found.isZero() {
+		return consensus{}
+	}
 
 	for _, answer := range answers {
-		if !found.isZero() && found.isSharedBy(answer) {
+		if found.isSharedBy(answer) {
 			found.index = max(found.index, answer.index)
 		}
 	}
 	return found
 }
 
-// hasMajority reports whether a majority of the voters in v's member list agrees with v.
-func (v consensus) hasMajority(answers round) bool {
+// hasMajority reports whether a majority of the voters in c's member list agrees with c.
+func (c consensus) hasMajority(answers round) bool {
 	voters := 0
 	sharing := 0
-	for _, entry := range v.members {
+	for _, entry := range c.members {
 		if entry.learner {
 			continue
 		}
 		voters++
-		if answer, ok := findStatusByID(answers, entry.id); ok && v.isSharedBy(answer) {
+		if answer, ok := findStatusByID(answers, entry.id); ok && c.isSharedBy(answer) {
 			sharing++
 		}
 	}
 	return sharing > voters/2
 }
 
-func findStatusByID(r round, id uint64) (memberStatus, bool) {
-	for _, a := range r {
-		if a.err == nil && a.id == id {
-			return a, true
+func findStatusByID(answers round, id uint64) (memberStatus, bool) {
+	for _, answer := range answers {
+		if answer.err == nil && answer.id == id {
+			return answer, true
 		}
 	}
 	return memberStatus{}, false
 }
 
-func (v consensus) isZero() bool { return v.leader == 0 }
+func (c consensus) isZero() bool { return c.leader == 0 }
 
-func (v consensus) equal(w consensus) bool {
-	return v.cluster == w.cluster && v.leader == w.leader && slices.Equal(v.members, w.members)
+func (c consensus) equal(other consensus) bool {
+	return c.cluster == other.cluster && c.leader == other.leader && slices.Equal(c.members, other.members)
 }
 
 // isSharedBy reports whether a member reported the same cluster ID, leader and member list. A learner reports no list, so only
 // its cluster ID and leader are compared.
-func (v consensus) isSharedBy(a memberStatus) bool {
-	if a.err != nil || a.cluster != v.cluster || a.leader != v.leader {
+func (c consensus) isSharedBy(answer memberStatus) bool {
+	if answer.err != nil {
 		return false
 	}
-	return a.learner || slices.Equal(a.members, v.members)
+	if answer.cluster != c.cluster || answer.leader != c.leader {
+		return false
+	}
+	return answer.learner || slices.Equal(answer.members, c.members)
 }
 
-func (v consensus) findMember(name string) (memberEntry, bool) {
-	i := slices.IndexFunc(v.members, func(l memberEntry) bool { return l.name == name })
+func (c consensus) findMember(name string) (memberEntry, bool) {
+	i := slices.IndexFunc(c.members, func(entry memberEntry) bool { return entry.name == name })
 	if i < 0 {
 		return memberEntry{}, false
 	}
-	return v.members[i], true
+	return c.members[i], true
 }
 
-func (v consensus) isLearner(name string) bool {
-	l, _ := v.findMember(name)
-	return l.learner
+func (c consensus) isLearner(name string) bool {
+	entry, _ := c.findMember(name)
+	return entry.learner
 }
 
 // memberName returns the name of the member with the given ID, or "" if it is not listed or has no name.
-func (v consensus) memberName(id uint64) string {
-	for _, l := range v.members {
-		if l.id == id {
-			return l.name
+func (c consensus) memberName(id uint64) string {
+	for _, entry := range c.members {
+		if entry.id == id {
+			return entry.name
 		}
 	}
 	return ""
 }
 
-// unexpectedMembers returns the listed members that are not in c. One that has never started is named by its ID.
-func (v consensus) unexpectedMembers(c Cluster) []memberEntry {
-	var rest []memberEntry
-	for _, l := range v.members {
-		l.name = l.displayName()
-		if !slices.ContainsFunc(c.Members, func(m Member) bool { return m.Name == l.name }) {
-			rest = append(rest, l)
+// unexpectedMembers returns the listed members that the cluster does not want. One that has never started is named by its ID.
+func (c consensus) unexpectedMembers(cluster Cluster) []memberEntry {
+	var unexpected []memberEntry
+	for _, entry := range c.members {
+		entry.name = entry.displayName()
+		if !slices.ContainsFunc(cluster.Members, func(m Member) bool { return m.Name == entry.name }) {
+			unexpected = append(unexpected, entry)
 		}
 	}
-	return rest
+	return unexpected
 }
 
 // describeInstability returns why the two rounds allow no conclusion about the members that have an instance, or "" if they do.
@@ -207,42 +240,63 @@ type evaluation struct {
 	before, after consensus
 	first, second round
 	alarms        alarms
-	instability   string
+	// instability is the result of [describeInstability].
+	instability string
 }
 
-// memberHealth returns the health of a member, and the reason unless it is healthy.
-func (t evaluation) memberHealth(m Member) (topology.MemberHealth, string) {
-	reason := cmp.Or(t.describeSilence(m), t.describeFault(m))
-	_, panicked := errors.AsType[*condition.FailureError](errors.Join(t.first[m.Name].err, t.second[m.Name].err))
+// isStable reports whether the two rounds allow a conclusion about the members that have an instance.
+func (e evaluation) isStable() bool { return e.instability == "" }
 
-	switch {
-	case !m.Address.IsValid():
+// memberHealth returns the health of a member, and the reason unless it is healthy.
+func (e evaluation) memberHealth(member Member) (health topology.MemberHealth, reason string) {
+	if !member.Address.IsValid() {
 		return topology.MemberUnhealthy, "it has no running instance"
-	case panicked, errors.Is(t.first[m.Name].err, errQuarantined):
+	}
+
+	reason = e.describeSilence(member)
+	if reason == "" {
+		reason = e.describeFault(member)
+	}
+
+	firstErr := e.first[member.Name].err
+	secondErr := e.second[member.Name].err
+	switch {
+	case isRecoveredPanic(firstErr), isRecoveredPanic(secondErr), errors.Is(firstErr, errQuarantined):
 		return topology.MemberUnknown, reason
-	case t.instability != "" && reason != "":
-		return topology.MemberUnknown, t.instability + "; " + reason
-	case t.instability != "":
-		return topology.MemberUnknown, t.instability
+	case !e.isStable() && reason != "":
+		return topology.MemberUnknown, e.instability + "; " + reason
+	case !e.isStable():
+		return topology.MemberUnknown, e.instability
 	case reason != "":
 		return topology.MemberUnhealthy, reason
 	}
 	return topology.MemberHealthy, ""
 }
 
+// isRecoveredPanic reports whether a probe has failed because of a fault in Quorate, which says nothing about the member.
+func isRecoveredPanic(err error) bool {
+	_, isFailure := errors.AsType[*condition.FailureError](err)
+	return isFailure
+}
+
 // describeSilence returns why there is no answer from the member itself, or "" if there is one. An answer from another member or
 // cluster at its address does not count.
-func (t evaluation) describeSilence(m Member) string {
-	for _, a := range []memberStatus{t.first[m.Name], t.second[m.Name]} {
-		responder := t.after.memberName(a.id)
-		switch {
-		case a.err != nil:
-			return fmt.Sprintf("%s does not answer: %s", m.Address, printable.WithoutDialErrors(trimGRPCError(a.err)))
-		case t.instability != "": // the other cases need a stable consensus
-		case a.cluster != t.after.cluster:
-			return fmt.Sprintf("another etcd cluster answers at %s", m.Address)
-		case responder != "" && responder != m.Name:
-			return fmt.Sprintf("another member answers at %s: %s", m.Address, responder)
+func (e evaluation) describeSilence(member Member) string {
+	for _, answer := range []memberStatus{e.first[member.Name], e.second[member.Name]} {
+		if answer.err != nil {
+			why := printable.WithoutDialErrors(trimGRPCError(answer.err))
+			return fmt.Sprintf("%s does not answer: %s", member.Address, why)
+		}
+
+		// Only a stable consensus says who should have answered.
+		if !e.isStable() {
+			continue
+		}
+		if answer.cluster != e.after.cluster {
+			return fmt.Sprintf("another etcd cluster answers at %s", member.Address)
+		}
+		if responder := e.after.memberName(answer.id); responder != "" && responder != member.Name {
+			return fmt.Sprintf("another member answers at %s: %s", member.Address, responder)
 		}
 	}
 	return ""
@@ -258,24 +312,24 @@ func trimGRPCError(err error) string {
 }
 
 // describeFault returns why a member that answered is unhealthy, or "" if it is healthy or the cluster was not stable.
-func (t evaluation) describeFault(m Member) string {
-	if t.instability != "" {
+func (e evaluation) describeFault(member Member) string {
+	if !e.isStable() {
 		return ""
 	}
 
-	first := t.first[m.Name]
-	second := t.second[m.Name]
-	entry, known := t.after.findMember(m.Name)
+	first := e.first[member.Name]
+	second := e.second[member.Name]
+	entry, known := e.after.findMember(member.Name)
 	switch {
 	case !known || first.id != entry.id || second.id != entry.id:
 		return "etcd does not list it as a member that has started"
-	case !t.before.isSharedBy(first) || !t.after.isSharedBy(second):
+	case !e.before.isSharedBy(first) || !e.after.isSharedBy(second):
 		return "it does not agree with the majority on leader and member list"
-	case t.alarms.byMember[entry.id] != "":
-		return "it has raised the alarm " + t.alarms.byMember[entry.id]
-	case second.applied+maxLag < t.after.index:
-		return fmt.Sprintf("it is %d log entries behind", t.after.index-second.applied)
-	case second.applied < t.before.index:
+	case e.alarms.byMember[entry.id] != "":
+		return "it has raised the alarm " + e.alarms.byMember[entry.id]
+	case second.applied+maxLag < e.after.index:
+		return fmt.Sprintf("it is %d log entries behind", e.after.index-second.applied)
+	case second.applied < e.before.index:
 		return "it has not applied the entries that were committed when the check began"
 	}
 	return ""

@@ -200,7 +200,7 @@ func TestQuarantinedMemberIsDetectedOnTheQuarantinePort(t *testing.T) {
 	p.TLS = clients.clientTLS(t, &x509.Certificate{})
 	report := p.Observe(t.Context(), []Cluster{events})[0]
 	for _, m := range report.Members {
-		if m.Health != topology.MemberUnknown || !strings.Contains(report.Reasons[m.Name], "in quarantine") {
+		if m.Health != topology.MemberUnknown || !strings.Contains(report.Reasons[m.Name], "has quarantined it") {
 			t.Errorf("member %s is %s: %s; want unknown because it is in quarantine", m.Name, m.Health, report.Reasons[m.Name])
 		}
 	}

@@ -9,13 +9,14 @@ import (
 
 // normalizeNames replaces the names in all member lists with those of the manifest. A member that has not started has no name,
 // and is matched by its peer URL.
-func (r round) normalizeNames(c Cluster) {
-	for _, a := range r {
-		for i, l := range a.members {
-			if l.name == "" {
-				a.members[i].name = c.nameByPeerURL(l.peer)
+func (r round) normalizeNames(cluster Cluster) {
+	for _, answer := range r {
+		for i := range answer.members {
+			entry := &answer.members[i]
+			if entry.name == "" {
+				entry.name = cluster.nameByPeerURL(entry.peer)
 			} else {
-				a.members[i].name = c.manifestName(l.name)
+				entry.name = cluster.manifestName(entry.name)
 			}
 		}
 	}
@@ -23,40 +24,44 @@ func (r round) normalizeNames(c Cluster) {
 
 // nameByPeerURL returns the name of the desired member with the given peer URL, or "".
 func (c Cluster) nameByPeerURL(peerURL string) string {
-	u, err := url.Parse(peerURL)
-	if err != nil || u.Host == "" {
+	parsed, err := url.Parse(peerURL)
+	if err != nil {
 		return ""
 	}
-	for _, m := range c.Members {
-		if strings.EqualFold(m.Peer, u.Host) {
-			return m.Name
+	if parsed.Host == "" {
+		return "" // it would match a member without a peer address
+	}
+
+	for _, member := range c.Members {
+		if strings.EqualFold(member.Peer, parsed.Host) {
+			return member.Name
 		}
 	}
 	return ""
 }
 
 // displayName returns the member's name, or its hexadecimal ID if it has none.
-func (l memberEntry) displayName() string {
-	if l.name == "" {
-		return fmt.Sprintf("%x", l.id)
+func (e memberEntry) displayName() string {
+	if e.name == "" {
+		return fmt.Sprintf("%x", e.id)
 	}
-	return l.name
+	return e.name
 }
 
-func (v consensus) memberNames() []string {
-	list := make([]string, 0, len(v.members))
-	for _, l := range v.members {
-		list = append(list, l.displayName())
+func (c consensus) memberNames() []string {
+	names := make([]string, 0, len(c.members))
+	for _, entry := range c.members {
+		names = append(names, entry.displayName())
 	}
-	return list
+	return names
 }
 
 // corruptMembers returns the names of the members that have raised the CORRUPT alarm.
-func (v consensus) corruptMembers(raised alarms) []string {
+func (c consensus) corruptMembers(raised alarms) []string {
 	var names []string
-	for _, l := range v.members {
-		if raised.byMember[l.id] == "CORRUPT" {
-			names = append(names, l.displayName())
+	for _, entry := range c.members {
+		if raised.byMember[entry.id] == "CORRUPT" {
+			names = append(names, entry.displayName())
 		}
 	}
 	return names
@@ -64,5 +69,6 @@ func (v consensus) corruptMembers(raised alarms) []string {
 
 // findMember returns the member with the given name, which must exist.
 func (c Cluster) findMember(name string) Member {
-	return c.Members[slices.IndexFunc(c.Members, func(m Member) bool { return m.Name == name })]
+	i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Name == name })
+	return c.Members[i]
 }

@@ -12,17 +12,19 @@ type ports struct {
 	quarantine uint16
 }
 
+// portsOf has the ports of each etcd cluster that kops knows, by its name.
 var portsOf = map[string]ports{
-	"main":   {4001, 2380, 3994},
-	"events": {4002, 2381, 3995},
-	"cilium": {4003, 2382, 3992},
-	"leases": {4004, 2383, 4005},
+	"main":   {client: 4001, peer: 2380, quarantine: 3994},
+	"events": {client: 4002, peer: 2381, quarantine: 3995},
+	"cilium": {client: 4003, peer: 2382, quarantine: 3992},
+	"leases": {client: 4004, peer: 2383, quarantine: 4005},
 }
 
 // MemberEndpoints returns the client port of an etcd member, and the host and port of its peer URL, following the conventions of kops.
 func MemberEndpoints(cluster, etcd, member string) (client uint16, peer string) {
-	at := portsOf[etcd]
-	return at.client, net.JoinHostPort(etcdManagerName(etcd, member)+".internal."+cluster, strconv.Itoa(int(at.peer)))
+	assigned := portsOf[etcd]
+	host := etcdManagerName(etcd, member) + ".internal." + cluster
+	return assigned.client, net.JoinHostPort(host, strconv.Itoa(int(assigned.peer)))
 }
 
 // etcdManagerName returns etcd-manager's name for a member. Member "a" of the manifest is etcd-a, or etcd-events-a.

@@ -79,8 +79,10 @@ type Report struct {
 	ClusterID uint64
 	// Leaderless is set if a member has answered in both rounds, and had no leader in either.
 	Leaderless bool
-	Leader     string            // name, if a majority agrees on one
-	Reasons    map[string]string // by member: what keeps it from being healthy
+	// Leader is the name of the leader, if a majority agrees on one.
+	Leader string
+	// Reasons says what keeps each member from being healthy, by name.
+	Reasons map[string]string
 	// Unresponsive is the set of members that did not answer, by name. Such a member may be reported as unhealthy only because
 	// Quorate's own connection to it is down, so callers need another check before they act on it.
 	Unresponsive map[string]bool
@@ -99,7 +101,8 @@ type Report struct {
 
 	// Revision is the newest that a member has applied.
 	Revision int64
-	Sizes    map[string]Size // by member, of those that answered
+	// Sizes has the database size of each member that answered, by name.
+	Sizes map[string]Size
 	// RaftLag is how many raft log entries each member has yet to apply. It only has the members that answered.
 	RaftLag map[string]uint64
 	// Versions are the distinct etcd versions that the members run, sorted.
@@ -121,29 +124,37 @@ type Size struct {
 func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
 	reports := make([]Report, len(clusters))
 	var wg sync.WaitGroup
-	for i, c := range clusters {
+	for i, cluster := range clusters {
 		wg.Go(func() {
-			var panicErr error
-			if reports[i], panicErr = p.observeCluster(ctx, c); panicErr != nil {
-				reports[i] = buildReport(c, nil, nil, alarms{}) // as if no member had answered
-				for name := range reports[i].Reasons {
-					reports[i].Reasons[name] = panicErr.Error()
-				}
+			report, panicErr := p.observeCluster(ctx, cluster)
+			if panicErr != nil {
+				report = reportAfterPanic(cluster, panicErr)
 			}
+			reports[i] = report
 		})
 	}
 	wg.Wait()
 	return reports
 }
 
+// reportAfterPanic returns a report as if no member had answered, with the panic as the reason for each.
+func reportAfterPanic(cluster Cluster, panicErr error) Report {
+	report := buildReport(cluster, nil, nil, alarms{})
+	for name := range report.Reasons {
+		report.Reasons[name] = panicErr.Error()
+	}
+	return report
+}
+
 // observeCluster runs both rounds of probes for one cluster. It only returns an error if it recovered from a panic.
-func (p Prober) observeCluster(ctx context.Context, c Cluster) (_ Report, panicErr error) {
+func (p Prober) observeCluster(ctx context.Context, cluster Cluster) (_ Report, panicErr error) {
 	defer condition.Recover(&panicErr)
 
-	s := p.connect(ctx, c)
+	s := p.connect(ctx, cluster)
 	defer s.close()
 
 	first := s.probeAll(ctx)
+
 	// The pause starts first, so that the time for reading the quotas counts towards it.
 	pause := time.After(cmp.Or(p.ProbeInterval, time.Second))
 	quotas := s.scrapeQuotas(ctx, first)
@@ -153,14 +164,14 @@ func (p Prober) observeCluster(ctx context.Context, c Cluster) (_ Report, panicE
 	}
 
 	second := s.probeAll(ctx)
-	for name, a := range second {
-		a.size.Quota = cmp.Or(a.size.Quota, quotas[name])
-		if a.size.Quota < 0 { // a negative quota turns the limit off
-			a.size.Quota = math.MaxInt64
+	for name, answer := range second {
+		answer.size.Quota = cmp.Or(answer.size.Quota, quotas[name])
+		if answer.size.Quota < 0 { // a negative quota turns the limit off
+			answer.size.Quota = math.MaxInt64
 		}
-		second[name] = a
+		second[name] = answer
 	}
 
-	alarms := s.readAlarms(ctx, second)
-	return buildReport(c, first, second, alarms), nil
+	raised := s.readAlarms(ctx, second)
+	return buildReport(cluster, first, second, raised), nil
 }

@@ -18,12 +18,15 @@ import (
 // loopback is in the certificate of every member that etcd-manager runs.
 const loopback = "127.0.0.1"
 
-// Messages for an operator who has to grant access first.
+// Reasons why a member cannot be asked. They follow the member's address in a message.
 var (
-	errNoKey            = errors.New("it requires a client certificate from etcd-clients-ca, and Quorate has none: allow it to read that key in the state store (--keys-from-state)")
-	errNoRoute          = errors.New("kops opens the ports of etcd to the control plane only: give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), or a way to the instances (--proxy)")
-	errQuarantined      = errors.New("etcd-manager keeps it in quarantine, as for a restore or an upgrade, and opens it again by itself")
-	errConnectionClosed = errors.New("the connection to it ended")
+	errNoKey = errors.New("it requires a client certificate from etcd-clients-ca, and Quorate has none: " +
+		"allow it to read that key in the state store (--keys-from-state)")
+	errNoRoute = errors.New("kops opens the ports of etcd to the control plane only: " +
+		"give Quorate access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), " +
+		"or a route to the instances (--proxy)")
+	errQuarantined      = errors.New("etcd-manager has quarantined it, as it does during a restore or an upgrade, and will release it")
+	errConnectionClosed = errors.New("the connection to it was closed")
 )
 
 // A route is one way to connect to the ports of a member's instance: by port-forward, or directly.
@@ -35,43 +38,53 @@ type route struct {
 }
 
 // routesTo returns the routes to a member, in the order in which they are tried.
-func (p Prober) routesTo(c Cluster, m Member) []route {
-	direct := p.directRoute(m)
+func (p Prober) routesTo(cluster Cluster, member Member) []route {
+	direct := p.directRoute(member)
 	if p.Forward == nil {
 		return []route{direct}
 	}
 
-	forward := func(ctx context.Context, port uint16) (net.Conn, error) {
-		return p.Forward(ctx, c.Name, m.Instance, port)
+	forwarded := route{
+		name:   "through Kubernetes",
+		server: loopback,
+		dial: func(ctx context.Context, port uint16) (net.Conn, error) {
+			return p.Forward(ctx, cluster.Name, member.Instance, port)
+		},
 	}
-	return []route{{"through Kubernetes", loopback, forward}, direct}
+	return []route{forwarded, direct}
 }
 
-func (p Prober) directRoute(m Member) route {
-	host, _, _ := net.SplitHostPort(m.Peer) // without a peer address the host is empty
-	return route{"directly", cmp.Or(host, loopback), func(ctx context.Context, port uint16) (net.Conn, error) {
-		dial := p.Dial
-		if dial == nil {
-			dial = (&net.Dialer{}).DialContext
-		}
-		return dial(ctx, "tcp", netip.AddrPortFrom(m.Address.Addr(), port).String())
-	}}
+func (p Prober) directRoute(member Member) route {
+	dial := p.Dial
+	if dial == nil {
+		dial = (&net.Dialer{}).DialContext
+	}
+
+	host, _, _ := net.SplitHostPort(member.Peer) // without a peer address the host is empty
+	return route{
+		name:   "directly",
+		server: cmp.Or(host, loopback),
+		dial: func(ctx context.Context, port uint16) (net.Conn, error) {
+			address := netip.AddrPortFrom(member.Address.Addr(), port)
+			return dial(ctx, "tcp", address.String())
+		},
+	}
 }
 
 // dialMember connects to a member over the first route that reaches its instance. The error lists every route that was tried.
-func (p Prober) dialMember(ctx context.Context, c Cluster, m Member) (_ net.Conn, err error) {
+func (p Prober) dialMember(ctx context.Context, cluster Cluster, member Member) (_ net.Conn, err error) {
 	defer condition.Recover(&err)
 
 	var tried []string
-	for _, r := range p.routesTo(c, m) {
-		conn, err := p.dialRoute(ctx, r, m.Address.Port())
+	for _, via := range p.routesTo(cluster, member) {
+		conn, err := p.dialRoute(ctx, via, member.Address.Port())
 		if err == nil {
 			return conn, nil
 		}
 		if isConnectionRefused(err) && !isKubeletUnreachable(err) { // the port was reached, so another route would not help
-			return nil, p.explainRefusal(ctx, c, r, err)
+			return nil, p.explainRefusal(ctx, cluster, via, err)
 		}
-		tried = append(tried, r.name+": "+err.Error())
+		tried = append(tried, via.name+": "+err.Error())
 	}
 	return nil, errors.New(strings.Join(tried, "; "))
 }
@@ -85,13 +98,13 @@ func isKubeletUnreachable(err error) bool {
 
 // explainRefusal is called when the client port refuses connections. It returns errQuarantined if etcd serves at the quarantine
 // port instead, and otherwise the refusal.
-func (p Prober) explainRefusal(ctx context.Context, c Cluster, r route, refusal error) error {
-	port := portsOf[c.Name].quarantine
+func (p Prober) explainRefusal(ctx context.Context, cluster Cluster, via route, refusal error) error {
+	port := portsOf[cluster.Name].quarantine
 	if port == 0 {
 		return refusal
 	}
 
-	conn, err := p.dialRoute(ctx, r, port)
+	conn, err := p.dialRoute(ctx, via, port)
 	if err != nil {
 		return refusal
 	}
@@ -102,18 +115,22 @@ func (p Prober) explainRefusal(ctx context.Context, c Cluster, r route, refusal 
 func (p Prober) requestTimeout() time.Duration { return cmp.Or(p.Timeout, 2*time.Second) }
 
 // dialRoute opens one connection over a route, with TLS if the prober has a TLS configuration.
-func (p Prober) dialRoute(ctx context.Context, r route, port uint16) (net.Conn, error) {
+func (p Prober) dialRoute(ctx context.Context, via route, port uint16) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
 
-	conn, err := r.dial(ctx, port)
-	if err != nil || p.TLS == nil {
-		return conn, err
+	conn, err := via.dial(ctx, port)
+	if err != nil {
+		return nil, err
+	}
+	if p.TLS == nil {
+		return conn, nil
 	}
 
 	config := p.TLS.Clone()
-	config.ServerName = r.server
+	config.ServerName = via.server
 	config.NextProtos = []string{cmp.Or(p.protocol, "h2")}
+
 	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
@@ -129,8 +146,8 @@ type alertReportingConn struct{ net.Conn }
 func (c alertReportingConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	if err != nil {
-		if _, why := c.Read(make([]byte, 1)); why != nil {
-			err = why
+		if _, alert := c.Read(make([]byte, 1)); alert != nil {
+			return n, alert
 		}
 	}
 	return n, err
@@ -138,15 +155,21 @@ func (c alertReportingConn) Write(b []byte) (int, error) {
 
 // requiresTLS reports whether the member presents a certificate in a TLS handshake. It is for a member that did not answer in
 // plain text.
-func (p Prober) requiresTLS(ctx context.Context, m Member) (shown bool) {
+func (p Prober) requiresTLS(ctx context.Context, member Member) bool {
+	sawCertificate := false
 	p.TLS = &tls.Config{
 		InsecureSkipVerify: true, //nolint:gosec // no data is sent or trusted
-		VerifyConnection:   func(tls.ConnectionState) error { shown = true; return nil },
+		VerifyConnection: func(tls.ConnectionState) error {
+			sawCertificate = true
+			return nil
+		},
 	}
-	if conn, err := p.dialRoute(ctx, p.directRoute(m), m.Address.Port()); err == nil {
+
+	// The handshake may fail for lack of a client certificate, but only after the member has presented its own.
+	if conn, err := p.dialRoute(ctx, p.directRoute(member), member.Address.Port()); err == nil {
 		conn.Close()
 	}
-	return shown
+	return sawCertificate
 }
 
 // singleUseDialer returns a dialer that returns conn once, and fails afterwards. Without reconnects, all responses in a session

@@ -2,7 +2,6 @@ package etcdclient
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -24,20 +23,33 @@ type Restored struct {
 // FinishRestore compares etcd main with a sample of its backup, and deletes the entries of API servers that the restore has brought
 // back. etcd-manager restores keys without their leases, so these entries would never expire, and pods would keep connecting to
 // addresses that are gone. The entry of a running API server has a lease, and stays.
-func (p Prober) FinishRestore(ctx context.Context, main Cluster, sample keysample.Sample) (r Restored, err error) {
+func (p Prober) FinishRestore(ctx context.Context, main Cluster, sample keysample.Sample) (Restored, error) {
 	s := p.connect(ctx, main)
 	defer s.close()
 
-	err = errors.New("no member can be reached")
-	for _, client := range s.clients {
-		if r.Mismatches, err = p.countMismatches(ctx, client, sample); err != nil {
-			continue
+	lastErr := errNoMemberReachable
+	for name, client := range s.clients {
+		restored, err := p.finishRestoreOn(ctx, client, sample)
+		if err == nil {
+			return restored, nil
 		}
-		if r.Revision, err = p.removeStaleLeases(ctx, client); err == nil {
-			break
-		}
+		lastErr = fmt.Errorf("member %s: %w", name, err)
 	}
-	return r, err
+	return Restored{}, lastErr
+}
+
+// finishRestoreOn does the work of [Prober.FinishRestore] through one member.
+func (p Prober) finishRestoreOn(ctx context.Context, client *clientv3.Client, sample keysample.Sample) (Restored, error) {
+	mismatches, err := p.countMismatches(ctx, client, sample)
+	if err != nil {
+		return Restored{}, err
+	}
+
+	revision, err := p.removeStaleLeases(ctx, client)
+	if err != nil {
+		return Restored{}, err
+	}
+	return Restored{Revision: revision, Mismatches: mismatches}, nil
 }
 
 // countMismatches reads the sampled key ranges, and counts the keys that differ from the sample.
@@ -46,8 +58,8 @@ func (p Prober) countMismatches(ctx context.Context, client *clientv3.Client, sa
 	defer cancel()
 
 	var found []keysample.Key
-	for _, r := range keysample.Ranges {
-		list, err := client.Get(ctx, r.From, clientv3.WithRange(r.To))
+	for _, keyRange := range keysample.Ranges {
+		list, err := client.Get(ctx, keyRange.From, clientv3.WithRange(keyRange.To))
 		if err != nil {
 			return 0, fmt.Errorf("read the restored keys: %w", err)
 		}

@@ -16,8 +16,8 @@ var errNoTransferee = errors.New("no other voter agrees with the majority and ha
 //
 // If a leader dies instead, the writes in flight hang until their clients time out, and an election follows. A transfer
 // avoids both.
-func (p Prober) TransferLeadership(ctx context.Context, c Cluster, member string, attempt int) error {
-	s := p.connect(ctx, c)
+func (p Prober) TransferLeadership(ctx context.Context, cluster Cluster, member string, attempt int) error {
+	s := p.connect(ctx, cluster)
 	defer s.close()
 
 	answers := s.probeAll(ctx)
@@ -29,34 +29,35 @@ func (p Prober) TransferLeadership(ctx context.Context, c Cluster, member string
 		return nil
 	}
 
-	candidates := findTransferees(c, member, current, answers)
+	candidates := findTransferees(cluster, member, current, answers)
 	if len(candidates) == 0 {
 		return errNoTransferee
 	}
 	leader, reachable := s.clients[member]
 	if !reachable {
-		return fmt.Errorf("member %s leads and has no address", member)
+		return fmt.Errorf("member %s is the leader, but has no address", member)
 	}
 
-	to := candidates[attempt%len(candidates)]
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
-	if _, err := leader.MoveLeader(ctx, answers[to].id); err != nil {
-		return fmt.Errorf("from member %s to %s: %w", member, to, err)
+
+	transferee := candidates[attempt%len(candidates)]
+	if _, err := leader.MoveLeader(ctx, answers[transferee].id); err != nil {
+		return fmt.Errorf("member %s did not hand over to member %s: %w", member, transferee, err)
 	}
 	return nil
 }
 
-// findTransferees returns the other voters that agree with the majority and have caught up, in the order of c.Members.
-func findTransferees(c Cluster, member string, current consensus, answers round) (names []string) {
-	for _, m := range c.Members {
-		a, asked := answers[m.Name]
-		if !asked || m.Name == member || a.learner {
+// findTransferees returns the other voters that agree with the majority and have caught up, in the order of cluster.Members.
+func findTransferees(cluster Cluster, leader string, current consensus, answers round) (names []string) {
+	for _, candidate := range cluster.Members {
+		answer, asked := answers[candidate.Name]
+		if !asked || candidate.Name == leader || answer.learner {
 			continue
 		}
-		caughtUp := a.applied+maxLag >= current.index
-		if current.isSharedBy(a) && caughtUp && current.memberName(a.id) == m.Name {
-			names = append(names, m.Name)
+		caughtUp := answer.applied+maxLag >= current.index
+		if current.isSharedBy(answer) && caughtUp && current.memberName(answer.id) == candidate.Name {
+			names = append(names, candidate.Name)
 		}
 	}
 	return names
