@@ -3,7 +3,6 @@ package permissions
 import (
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -18,136 +17,8 @@ type grant struct {
 	conditions func(Scope) Conditions
 }
 
-// requireClusterTag returns a condition that the cluster tag names one of the clusters that the role is for (its scope), or just
-// exists if the scope names none. key is aws:ResourceTag for existing resources, and aws:RequestTag for new ones.
-func requireClusterTag(key string) func(Scope) Conditions {
-	key += "/" + topology.TagCluster
-	return func(s Scope) Conditions {
-		if names := s.clusterNames(); len(names) > 0 {
-			return Conditions{"StringEquals": {key: names}}
-		}
-		return Conditions{"Null": {key: {"false"}}}
-	}
-}
-
-// requireTagOnCreate returns a condition that allows tagging a resource only while it is created. A role that could add the
-// cluster tag to existing resources would gain control over them. createActionKey is the service's condition key, such as
-// ec2:CreateAction.
-func requireTagOnCreate(createActionKey string) func(Scope) Conditions {
-	return func(s Scope) Conditions {
-		conditions := requireClusterTag("aws:RequestTag")(s)
-		conditions["StringLike"] = map[string]List{createActionKey: {"*"}}
-		return conditions
-	}
-}
-
-// serviceARNs returns a function that lists the ARNs in a service for all clusters of a scope. names returns the resource part
-// of each ARN. A cluster with an empty name stands for any cluster.
-func serviceARNs(service string, names func(Cluster) []string) func(Scope) []string {
-	return func(s Scope) []string { return s.collectFromClusters(s.arnBuilder(service, names)) }
-}
-
-// ofAnyAccount returns the ARNs with a wildcard for the account. AWS checks a shared subnet under its owner's ARN, and its ID is
-// unique without that.
-func ofAnyAccount(arns func(Scope) []string) func(Scope) []string {
-	return func(s Scope) []string {
-		s.Account = ""
-		return arns(s)
-	}
-}
-
-// roleARNs returns patterns for the roles of the clusters that have a permissions boundary, or of those that have none.
-func roleARNs(bounded bool) func(Scope) []string {
-	return serviceARNs("iam", func(c Cluster) (names []string) {
-		if (c.Boundary() != "") != bounded {
-			return nil
-		}
-		for _, role := range c.roleNames() {
-			names = append(names, "role/"+role)
-		}
-		return names
-	})
-}
-
-func requireBoundary(s Scope) Conditions {
-	boundaries := s.collectFromClusters(func(c Cluster) []string { return strings.Fields(c.Boundary()) })
-	return Conditions{"StringEquals": {"iam:PermissionsBoundary": boundaries}}
-}
-
 // empoweringActions decide what a role may do, and who may assume it.
 const empoweringActions = "iam:AttachRolePolicy iam:CreateRole iam:PutRolePermissionsBoundary iam:PutRolePolicy iam:UpdateAssumeRolePolicy"
-
-var writtenStateARNs = joinARNs(
-	stateStoreARNs([]string{"*"}, []string{"*"}),
-	serviceARNs("s3", Cluster.secretStores),
-	serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("cluster-spec") }),
-)
-
-var serviceStateARNs = serviceARNs("s3", func(c Cluster) []string {
-	_, quorateFolder := c.stateFolders()
-	return []string{path.Join(path.Dir(quorateFolder), "services/*")}
-})
-
-// aclARNs returns all that is written with an ACL, for which S3 checks a second action.
-func aclARNs(s Scope) []string {
-	if !s.WritesACL {
-		return nil
-	}
-	return joinARNs(writtenStateARNs, serviceStateARNs, serviceARNs("s3", Cluster.restoreCommands))(s)
-}
-
-// fixedNames returns a function that gives the same resource names for every cluster.
-func fixedNames(names ...string) func(Cluster) []string {
-	return func(Cluster) []string { return names }
-}
-
-// allEC2ARNs returns patterns for all EC2 resources. Snapshot ARNs have no account, so a policy for one account must list them
-// separately.
-func allEC2ARNs(s Scope) []string {
-	if s.Account == "" {
-		return serviceARNs("ec2", fixedNames("*"))(s)
-	}
-	return serviceARNs("ec2", fixedNames("*", "snapshot/*"))(s)
-}
-
-// taggedServiceARNs returns patterns for all resources of the services in which access is restricted by tags.
-var taggedServiceARNs = joinARNs(allEC2ARNs, serviceARNs("autoscaling", fixedNames("*")), serviceARNs("elasticloadbalancing", fixedNames("*")))
-
-// joinARNs returns a function that concatenates the ARNs of all parts.
-func joinARNs(parts ...func(Scope) []string) func(Scope) []string {
-	return func(s Scope) []string {
-		var all []string
-		for _, part := range parts {
-			all = append(all, part(s)...)
-		}
-		return all
-	}
-}
-
-// stateStoreARNs returns a function that lists S3 object ARNs. clusterKeys are relative to the cluster's folder, and
-// quorateKeys to the cluster's folder under .quorate.
-func stateStoreARNs(clusterKeys, quorateKeys []string) func(Scope) []string {
-	return serviceARNs("s3", func(c Cluster) []string {
-		folder, quorateFolder := c.stateFolders()
-		var names []string
-		for _, name := range clusterKeys {
-			names = append(names, strings.TrimPrefix(topology.StoreURL(folder, c.CustomStores, name), "s3://"))
-		}
-		for _, name := range quorateKeys {
-			names = append(names, quorateFolder+"/"+name)
-		}
-		return names
-	})
-}
-
-// requireClusterRegion returns a condition that restricts calls to the clusters' regions, or nil if those are unknown. It is
-// for actions that do not support resource-level permissions.
-func requireClusterRegion(s Scope) Conditions {
-	if regions := s.regions(); len(regions) > 0 {
-		return Conditions{"StringEquals": {"aws:RequestedRegion": regions}}
-	}
-	return nil
-}
 
 // planGrants are the permissions needed to plan. None of them allows a change, or reading a private key, a secret or a backup.
 // The one exception is the copy of Cilium's IPsec keys that kops puts into an addon.
@@ -159,13 +30,15 @@ var planGrants = []grant{
 		autoscaling:DescribeAutoScalingGroups autoscaling:DescribeLifecycleHooks autoscaling:DescribePolicies
 		autoscaling:DescribeScalingActivities autoscaling:DescribeScheduledActions autoscaling:DescribeWarmPool
 		cloudwatch:DescribeAlarms cloudwatch:ListTagsForResource
-		ec2:DescribeAccountAttributes ec2:DescribeAddresses ec2:DescribeAvailabilityZones ec2:DescribeDhcpOptions ec2:DescribeEgressOnlyInternetGateways ec2:DescribeImages
-		ec2:DescribeInstanceStatus ec2:DescribeInstanceTypeOfferings ec2:DescribeInstanceTypes ec2:DescribeInstances ec2:DescribeInternetGateways ec2:DescribeKeyPairs
+		ec2:DescribeAccountAttributes ec2:DescribeAddresses ec2:DescribeAvailabilityZones ec2:DescribeDhcpOptions
+		ec2:DescribeEgressOnlyInternetGateways ec2:DescribeImages ec2:DescribeInstanceStatus ec2:DescribeInstanceTypeOfferings
+		ec2:DescribeInstanceTypes ec2:DescribeInstances ec2:DescribeInternetGateways ec2:DescribeKeyPairs
 		ec2:DescribeLaunchTemplateVersions ec2:DescribeLaunchTemplates ec2:DescribeNatGateways ec2:DescribeNetworkInterfaces
-		ec2:DescribeRouteTables ec2:DescribeSecurityGroupRules ec2:DescribeSecurityGroups ec2:DescribeSnapshots ec2:DescribeSubnets
-		ec2:DescribeVolumes ec2:DescribeVolumesModifications ec2:DescribeVpcAttribute ec2:DescribeVpcs
-		elasticloadbalancing:DescribeInstanceHealth elasticloadbalancing:DescribeListeners elasticloadbalancing:DescribeLoadBalancerAttributes
-		elasticloadbalancing:DescribeLoadBalancers elasticloadbalancing:DescribeTags elasticloadbalancing:DescribeTargetGroupAttributes
+		ec2:DescribeRouteTables ec2:DescribeSecurityGroupRules ec2:DescribeSecurityGroups ec2:DescribeSnapshots
+		ec2:DescribeSubnets ec2:DescribeVolumes ec2:DescribeVolumesModifications ec2:DescribeVpcAttribute ec2:DescribeVpcs
+		elasticloadbalancing:DescribeInstanceHealth elasticloadbalancing:DescribeListeners
+		elasticloadbalancing:DescribeLoadBalancerAttributes elasticloadbalancing:DescribeLoadBalancers
+		elasticloadbalancing:DescribeTags elasticloadbalancing:DescribeTargetGroupAttributes
 		elasticloadbalancing:DescribeTargetGroups elasticloadbalancing:DescribeTargetHealth
 		events:DescribeRule events:ListRuleNamesByTarget events:ListRules events:ListTagsForResource events:ListTargetsByRule
 		servicequotas:GetAWSDefaultServiceQuota servicequotas:GetServiceQuota
@@ -239,9 +112,10 @@ var applyGrants = []grant{
 		conditions: requireClusterTag("aws:RequestTag"),
 		actions: `
 		autoscaling:CreateAutoScalingGroup
-		ec2:AllocateAddress ec2:AuthorizeSecurityGroupEgress ec2:AuthorizeSecurityGroupIngress ec2:CreateDhcpOptions ec2:CreateEgressOnlyInternetGateway
-		ec2:CreateInternetGateway ec2:CreateLaunchTemplate ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSnapshot
-		ec2:CreateSubnet ec2:CreateVolume ec2:CreateVpc ec2:ImportKeyPair ec2:RunInstances
+		ec2:AllocateAddress ec2:AuthorizeSecurityGroupEgress ec2:AuthorizeSecurityGroupIngress ec2:CreateDhcpOptions
+		ec2:CreateEgressOnlyInternetGateway ec2:CreateInternetGateway ec2:CreateLaunchTemplate ec2:CreateNatGateway
+		ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSnapshot ec2:CreateSubnet ec2:CreateVolume ec2:CreateVpc
+		ec2:ImportKeyPair ec2:RunInstances
 		elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:CreateTargetGroup`,
 	},
 	{
@@ -270,29 +144,33 @@ var applyGrants = []grant{
 		conditions: requireClusterTag("aws:ResourceTag"),
 		actions: `
 		autoscaling:AttachInstances autoscaling:AttachLoadBalancerTargetGroups autoscaling:AttachLoadBalancers
-		autoscaling:CompleteLifecycleAction autoscaling:CreateAutoScalingGroup
-		autoscaling:CreateOrUpdateTags autoscaling:DeleteAutoScalingGroup autoscaling:DeleteLifecycleHook autoscaling:DeletePolicy
-		autoscaling:DeleteTags autoscaling:DeleteWarmPool autoscaling:DetachInstances
-		autoscaling:DetachLoadBalancerTargetGroups autoscaling:DetachLoadBalancers autoscaling:DisableMetricsCollection
-		autoscaling:EnableMetricsCollection autoscaling:PutLifecycleHook autoscaling:PutScalingPolicy
-		autoscaling:PutWarmPool autoscaling:ResumeProcesses autoscaling:SuspendProcesses autoscaling:TerminateInstanceInAutoScalingGroup
-		autoscaling:UpdateAutoScalingGroup
-		ec2:AssociateDhcpOptions ec2:AssociateRouteTable ec2:AssociateSubnetCidrBlock ec2:AssociateVpcCidrBlock ec2:AttachInternetGateway
-		ec2:AuthorizeSecurityGroupEgress ec2:AuthorizeSecurityGroupIngress ec2:CreateEgressOnlyInternetGateway ec2:CreateLaunchTemplateVersion
-		ec2:CreateNatGateway ec2:CreateRoute ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSnapshot ec2:CreateSubnet ec2:CreateTags
-		ec2:DeleteDhcpOptions ec2:DeleteEgressOnlyInternetGateway ec2:DeleteInternetGateway ec2:DeleteKeyPair ec2:DeleteLaunchTemplate
-		ec2:DeleteNatGateway ec2:DeleteRouteTable ec2:DeleteSecurityGroup ec2:DeleteSnapshot ec2:DeleteSubnet ec2:DeleteTags ec2:DeleteVolume
-		ec2:DeleteVpc ec2:DetachInternetGateway ec2:DetachVolume ec2:DisassociateRouteTable ec2:DisassociateVpcCidrBlock ec2:ModifyLaunchTemplate
-		ec2:ModifySubnetAttribute ec2:ModifyVolume ec2:ModifyVpcAttribute ec2:ReleaseAddress ec2:ReplaceRoute ec2:ReplaceRouteTableAssociation
-		ec2:RevokeSecurityGroupEgress ec2:RevokeSecurityGroupIngress ec2:RunInstances ec2:TerminateInstances
-		elasticloadbalancing:AddTags elasticloadbalancing:ApplySecurityGroupsToLoadBalancer elasticloadbalancing:AttachLoadBalancerToSubnets
-		elasticloadbalancing:ConfigureHealthCheck elasticloadbalancing:CreateListener elasticloadbalancing:CreateLoadBalancerListeners
-		elasticloadbalancing:DeleteLoadBalancer elasticloadbalancing:DeleteLoadBalancerListeners elasticloadbalancing:DeleteTargetGroup
-		elasticloadbalancing:DeregisterInstancesFromLoadBalancer elasticloadbalancing:DeregisterTargets
-		elasticloadbalancing:ModifyLoadBalancerAttributes elasticloadbalancing:ModifyTargetGroup
-		elasticloadbalancing:ModifyTargetGroupAttributes elasticloadbalancing:RegisterInstancesWithLoadBalancer elasticloadbalancing:RegisterTargets
-		elasticloadbalancing:RemoveTags elasticloadbalancing:SetIpAddressType elasticloadbalancing:SetLoadBalancerListenerSSLCertificate
-		elasticloadbalancing:SetSecurityGroups elasticloadbalancing:SetSubnets`,
+		autoscaling:CompleteLifecycleAction autoscaling:CreateAutoScalingGroup autoscaling:CreateOrUpdateTags
+		autoscaling:DeleteAutoScalingGroup autoscaling:DeleteLifecycleHook autoscaling:DeletePolicy autoscaling:DeleteTags
+		autoscaling:DeleteWarmPool autoscaling:DetachInstances autoscaling:DetachLoadBalancerTargetGroups
+		autoscaling:DetachLoadBalancers autoscaling:DisableMetricsCollection autoscaling:EnableMetricsCollection
+		autoscaling:PutLifecycleHook autoscaling:PutScalingPolicy autoscaling:PutWarmPool autoscaling:ResumeProcesses
+		autoscaling:SuspendProcesses autoscaling:TerminateInstanceInAutoScalingGroup autoscaling:UpdateAutoScalingGroup
+		ec2:AssociateDhcpOptions ec2:AssociateRouteTable ec2:AssociateSubnetCidrBlock ec2:AssociateVpcCidrBlock
+		ec2:AttachInternetGateway ec2:AuthorizeSecurityGroupEgress ec2:AuthorizeSecurityGroupIngress
+		ec2:CreateEgressOnlyInternetGateway ec2:CreateLaunchTemplateVersion ec2:CreateNatGateway ec2:CreateRoute
+		ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSnapshot ec2:CreateSubnet ec2:CreateTags ec2:DeleteDhcpOptions
+		ec2:DeleteEgressOnlyInternetGateway ec2:DeleteInternetGateway ec2:DeleteKeyPair ec2:DeleteLaunchTemplate
+		ec2:DeleteNatGateway ec2:DeleteRouteTable ec2:DeleteSecurityGroup ec2:DeleteSnapshot ec2:DeleteSubnet ec2:DeleteTags
+		ec2:DeleteVolume ec2:DeleteVpc ec2:DetachInternetGateway ec2:DetachVolume ec2:DisassociateRouteTable
+		ec2:DisassociateVpcCidrBlock ec2:ModifyLaunchTemplate ec2:ModifySubnetAttribute ec2:ModifyVolume ec2:ModifyVpcAttribute
+		ec2:ReleaseAddress ec2:ReplaceRoute ec2:ReplaceRouteTableAssociation ec2:RevokeSecurityGroupEgress
+		ec2:RevokeSecurityGroupIngress ec2:RunInstances ec2:TerminateInstances
+		elasticloadbalancing:AddTags elasticloadbalancing:ApplySecurityGroupsToLoadBalancer
+		elasticloadbalancing:AttachLoadBalancerToSubnets elasticloadbalancing:ConfigureHealthCheck
+		elasticloadbalancing:CreateListener elasticloadbalancing:CreateLoadBalancerListeners
+		elasticloadbalancing:DeleteLoadBalancer elasticloadbalancing:DeleteLoadBalancerListeners
+		elasticloadbalancing:DeleteTargetGroup elasticloadbalancing:DeregisterInstancesFromLoadBalancer
+		elasticloadbalancing:DeregisterTargets elasticloadbalancing:ModifyLoadBalancerAttributes
+		elasticloadbalancing:ModifyTargetGroup elasticloadbalancing:ModifyTargetGroupAttributes
+		elasticloadbalancing:RegisterInstancesWithLoadBalancer elasticloadbalancing:RegisterTargets
+		elasticloadbalancing:RemoveTags elasticloadbalancing:SetIpAddressType
+		elasticloadbalancing:SetLoadBalancerListenerSSLCertificate elasticloadbalancing:SetSecurityGroups
+		elasticloadbalancing:SetSubnets`,
 	},
 	// A node leaves its target groups before it is drained.
 	{
@@ -304,19 +182,9 @@ var applyGrants = []grant{
 	},
 	// Neither kops nor Quorate tags listeners, so they are selected by the load balancer's name.
 	{
-		sid:     "ChangeListeners",
-		actions: "elasticloadbalancing:DeleteListener elasticloadbalancing:ModifyListener",
-		resources: serviceARNs("elasticloadbalancing", func(c Cluster) []string {
-			if c.Name == "" {
-				return []string{"listener/*"}
-			}
-
-			names := []string{"listener/net/" + topology.LoadBalancerName("api", c.Name) + "/*"}
-			for _, l := range topology.Of[topology.LoadBalancer](c.Topology) {
-				names = append(names, "listener/net/"+l.AWSName+"/*")
-			}
-			return names
-		}),
+		sid:       "ChangeListeners",
+		actions:   "elasticloadbalancing:DeleteListener elasticloadbalancing:ModifyListener",
+		resources: serviceARNs("elasticloadbalancing", Cluster.listeners),
 	},
 	// Auto Scaling checks that the creator of a group may start its instances.
 	{
@@ -335,10 +203,15 @@ var applyGrants = []grant{
 	{
 		sid: "BuildInWhatIsGiven",
 		resources: ofAnyAccount(serviceARNs("ec2", func(c Cluster) []string {
-			return append(append(c.sharedResources("vpc", "vpc"), c.sharedResources("subnet", "subnet")...),
-				c.sharedResources("eipalloc", "elastic-ip")...)
+			return slices.Concat(
+				c.sharedResources("vpc", "vpc"),
+				c.sharedResources("subnet", "subnet"),
+				c.sharedResources("eipalloc", "elastic-ip"),
+			)
 		})),
-		actions: `ec2:AssociateRouteTable ec2:CreateEgressOnlyInternetGateway ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSubnet`,
+		actions: `
+		ec2:AssociateRouteTable ec2:CreateEgressOnlyInternetGateway ec2:CreateNatGateway ec2:CreateRouteTable
+		ec2:CreateSecurityGroup ec2:CreateSubnet`,
 	},
 	// Kubernetes finds subnets by their tags. On shared subnets the role may write only these tag keys.
 	{
@@ -350,50 +223,21 @@ var applyGrants = []grant{
 		},
 	},
 	{
-		sid: "ChangeRoles",
-		resources: serviceARNs("iam", func(c Cluster) []string {
-			var names []string
-			for _, role := range c.roleNames() {
-				names = append(names, "instance-profile/"+role, "role/"+role)
-			}
-
-			provider := "oidc-provider/*"
-			if c.Name != "" {
-				provider += c.Name + "*"
-			}
-			names = append(names, provider)
-			for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
-				if !strings.Contains(p.Issuer, c.Name) {
-					names = append(names, "oidc-provider/"+strings.TrimPrefix(topology.WithWildcardRegion(p.Issuer), "https://"))
-				}
-			}
-			return names
-		}),
+		sid:       "ChangeRoles",
+		resources: serviceARNs("iam", Cluster.iamResources),
 		actions: `
-		iam:AddClientIDToOpenIDConnectProvider iam:AddRoleToInstanceProfile iam:CreateInstanceProfile iam:CreateOpenIDConnectProvider
-		iam:DeleteInstanceProfile iam:DeleteOpenIDConnectProvider iam:DeleteRole iam:DeleteRolePolicy
-		iam:DetachRolePolicy iam:RemoveClientIDFromOpenIDConnectProvider
-		iam:RemoveRoleFromInstanceProfile iam:TagInstanceProfile iam:TagOpenIDConnectProvider iam:TagRole iam:UntagInstanceProfile
-		iam:UntagOpenIDConnectProvider iam:UntagRole iam:UpdateOpenIDConnectProviderThumbprint`,
+		iam:AddClientIDToOpenIDConnectProvider iam:AddRoleToInstanceProfile iam:CreateInstanceProfile
+		iam:CreateOpenIDConnectProvider iam:DeleteInstanceProfile iam:DeleteOpenIDConnectProvider iam:DeleteRole
+		iam:DeleteRolePolicy iam:DetachRolePolicy iam:RemoveClientIDFromOpenIDConnectProvider iam:RemoveRoleFromInstanceProfile
+		iam:TagInstanceProfile iam:TagOpenIDConnectProvider iam:TagRole iam:UntagInstanceProfile iam:UntagOpenIDConnectProvider
+		iam:UntagRole iam:UpdateOpenIDConnectProviderThumbprint`,
 	},
-	{sid: "GrantWithinBoundary", actions: empoweringActions, resources: roleARNs(true), conditions: requireBoundary},
-	{sid: "GrantAnything", actions: empoweringActions + " iam:DeleteRolePermissionsBoundary", resources: roleARNs(false)},
+	{sid: "GrantWithinBoundary", actions: empoweringActions, resources: boundedRoleARNs, conditions: requireBoundary},
+	{sid: "GrantAnything", actions: empoweringActions + " iam:DeleteRolePermissionsBoundary", resources: unboundedRoleARNs},
 	{
-		sid:     "GiveInstancesTheirRoles",
-		actions: "iam:PassRole",
-		resources: serviceARNs("iam", func(c Cluster) []string {
-			names := c.roleNames()
-			for _, p := range topology.Of[topology.InstanceProfile](c.Topology) {
-				if topology.OwnershipOf(p) == topology.Shared && c.ProfileRoles == nil { // a profile's role usually has the same name
-					names = append(names, p.Name)
-				}
-			}
-
-			for i := range names {
-				names[i] = "role/" + names[i]
-			}
-			return append(names, c.ProfileRoles...)
-		}),
+		sid:       "GiveInstancesTheirRoles",
+		actions:   "iam:PassRole",
+		resources: serviceARNs("iam", Cluster.instanceRoles),
 		conditions: func(Scope) Conditions {
 			return Conditions{"StringLike": {"iam:PassedToService": {"ec2.amazonaws.com*"}}}
 		},
@@ -427,23 +271,10 @@ var applyGrants = []grant{
 		sqs:CreateQueue sqs:DeleteQueue sqs:SetQueueAttributes sqs:TagQueue`,
 	},
 	{
-		sid:       "ChangeNames",
-		actions:   "route53:ChangeResourceRecordSets",
-		resources: serviceARNs("route53", fixedNames("hostedzone/*")),
-		conditions: func(s Scope) Conditions {
-			names := s.collectFromClusters(func(c Cluster) []string {
-				var names []string
-				for _, r := range topology.Of[topology.DNSRecord](c.Topology) {
-					names = append(names, strings.ToLower(r.Name))
-				}
-				return patternAndUnmatched("*."+c.Name, names...)
-			})
-
-			if len(s.clusterNames()) == 0 {
-				return nil
-			}
-			return Conditions{"ForAllValues:StringLike": {"route53:ChangeResourceRecordSetsNormalizedRecordNames": names}}
-		},
+		sid:        "ChangeNames",
+		actions:    "route53:ChangeResourceRecordSets",
+		resources:  serviceARNs("route53", fixedNames("hostedzone/*")),
+		conditions: requireClusterRecords,
 	},
 	{
 		sid:       "ChangeWhoSeesNames",
@@ -492,15 +323,4 @@ var applyGrants = []grant{
 			return bucketsOf([]string{folder})
 		}),
 	},
-}
-
-// prefixedNames returns a function that gives the pattern for resources of a kind whose names start with a cluster-specific
-// prefix.
-func prefixedNames(kind string, prefix func(cluster string) string) func(Cluster) []string {
-	return func(c Cluster) []string {
-		if c.Name == "" {
-			return []string{kind + "*"}
-		}
-		return []string{kind + prefix(c.Name) + "*"}
-	}
 }

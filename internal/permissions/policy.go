@@ -11,10 +11,17 @@ import (
 // MaxSize is how many characters a managed policy may have, white space not counted. IAM has no higher quota.
 const MaxSize = 6144
 
+// policyVersion is the current version of IAM's policy language.
+const policyVersion = "2012-10-17"
+
 // A Document is an IAM managed policy in IAM's JSON format.
 type Document struct {
 	Version   string
 	Statement []Statement
+}
+
+func newDocument(statements ...Statement) Document {
+	return Document{Version: policyVersion, Statement: statements}
 }
 
 // A Statement allows actions on resources, under conditions.
@@ -49,15 +56,18 @@ func Apply(s Scope) ([]Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	more, err := packDocuments(s, applyGrants)
-	return append(plan, more...), err
+	apply, err := packDocuments(s, applyGrants)
+	if err != nil {
+		return nil, err
+	}
+	return append(plan, apply...), nil
 }
 
 // CanEscalate reports whether the policies let their role give any permission to a role that it can then assume.
 func CanEscalate(documents []Document) bool {
-	for _, d := range documents {
-		for _, s := range d.Statement {
-			if s.Condition == nil && slices.Contains(s.Action, "iam:PutRolePolicy") {
+	for _, document := range documents {
+		for _, statement := range document.Statement {
+			if statement.Condition == nil && slices.Contains(statement.Action, "iam:PutRolePolicy") {
 				return true
 			}
 		}
@@ -69,9 +79,9 @@ func CanEscalate(documents []Document) bool {
 func Write(w io.Writer, documents ...Document) error {
 	encoder := json.NewEncoder(w)
 	encoder.SetIndent("", "  ")
-	for _, d := range documents {
-		if err := encoder.Encode(d); err != nil {
-			return err
+	for _, document := range documents {
+		if err := encoder.Encode(document); err != nil {
+			return fmt.Errorf("write a policy: %w", err)
 		}
 	}
 	return nil
@@ -97,10 +107,10 @@ func packDocuments(s Scope, grants []grant) ([]Document, error) {
 			}
 		}
 
-		alone := Document{"2012-10-17", []Statement{statement}}
-		if n := policySize(alone); n > MaxSize {
-			return nil, fmt.Errorf("the statement %s has %d characters for that many clusters, and IAM takes %d in a policy; make roles for fewer of them",
-				statement.Sid, n, MaxSize)
+		alone := newDocument(statement)
+		if size := policySize(alone); size > MaxSize {
+			return nil, fmt.Errorf("the statement %s needs %d characters for these clusters, but IAM allows %d in a policy; "+
+				"make roles for fewer of them", statement.Sid, size, MaxSize)
 		}
 		documents = append(documents, alone)
 	}
@@ -109,17 +119,20 @@ func packDocuments(s Scope, grants []grant) ([]Document, error) {
 
 // splitStatement divides the resources of a statement that does not fit into one policy. It cannot divide conditions.
 func splitStatement(s Statement) []Statement {
-	if len(s.Resource) == 1 || policySize(Document{"2012-10-17", []Statement{s}}) <= MaxSize {
+	if len(s.Resource) == 1 || policySize(newDocument(s)) <= MaxSize {
 		return []Statement{s}
 	}
 
-	first := s
-	second := s
 	half := len(s.Resource) / 2
+
+	first := s
 	first.Sid = s.Sid + "1"
 	first.Resource = s.Resource[:half]
+
+	second := s
 	second.Sid = s.Sid + "2"
 	second.Resource = s.Resource[half:]
+
 	return append(splitStatement(first), splitStatement(second)...)
 }
 

@@ -58,14 +58,22 @@ func (s Scope) collectFromClusters(valuesOf func(Cluster) []string) []string {
 	return slices.Compact(all)
 }
 
+// clusterNames returns the names of the clusters, or none if the scope covers any cluster.
 func (s Scope) clusterNames() []string {
-	return slices.DeleteFunc(s.collectFromClusters(func(c Cluster) []string { return []string{c.Name} }),
-		func(name string) bool { return name == "" })
+	return s.collectFromClusters(func(c Cluster) []string { return listOfNonEmpty(c.Name) })
 }
 
+// regions returns the known regions of the clusters.
 func (s Scope) regions() []string {
-	return slices.DeleteFunc(s.collectFromClusters(func(c Cluster) []string { return []string{c.Region} }),
-		func(name string) bool { return name == "" })
+	return s.collectFromClusters(func(c Cluster) []string { return listOfNonEmpty(c.Region) })
+}
+
+// listOfNonEmpty returns a list of the value, or none if the value is empty.
+func listOfNonEmpty(value string) []string {
+	if value == "" {
+		return nil
+	}
+	return []string{value}
 }
 
 // arnBuilder returns a function that turns a cluster's resource names into ARNs of the service. An unknown region or account
@@ -145,6 +153,63 @@ func (c Cluster) roleNames() []string {
 	return patternAndUnmatched("*."+c.Name, names...)
 }
 
+// iamResources returns patterns for the cluster's instance profiles, roles and OIDC providers.
+func (c Cluster) iamResources() []string {
+	names := slices.Concat(withPrefix("instance-profile/", c.roleNames()), withPrefix("role/", c.roleNames()))
+
+	providerPattern := "oidc-provider/*"
+	if c.Name != "" {
+		providerPattern += c.Name + "*"
+	}
+	names = append(names, providerPattern)
+
+	for _, provider := range topology.Of[topology.OIDCProvider](c.Topology) {
+		if !strings.Contains(provider.Issuer, c.Name) {
+			issuer := topology.WithWildcardRegion(provider.Issuer)
+			names = append(names, "oidc-provider/"+strings.TrimPrefix(issuer, "https://"))
+		}
+	}
+	return names
+}
+
+// instanceRoles returns patterns or ARNs for the roles that the cluster's instances run as.
+func (c Cluster) instanceRoles() []string {
+	names := withPrefix("role/", c.roleNames())
+	if c.ProfileRoles != nil {
+		return append(names, c.ProfileRoles...)
+	}
+
+	// The roles of shared profiles are unknown, but a profile's role usually has the same name.
+	for _, profile := range topology.Of[topology.InstanceProfile](c.Topology) {
+		if topology.OwnershipOf(profile) == topology.Shared {
+			names = append(names, "role/"+profile.Name)
+		}
+	}
+	return names
+}
+
+// listeners returns patterns for the listeners of the cluster's network load balancers.
+func (c Cluster) listeners() []string {
+	if c.Name == "" {
+		return []string{"listener/*"}
+	}
+
+	names := []string{"listener/net/" + topology.LoadBalancerName("api", c.Name) + "/*"}
+	for _, balancer := range topology.Of[topology.LoadBalancer](c.Topology) {
+		names = append(names, "listener/net/"+balancer.AWSName+"/*")
+	}
+	return names
+}
+
+// recordNames returns a pattern for the cluster's DNS records, and the names that it misses.
+func (c Cluster) recordNames() []string {
+	var names []string
+	for _, record := range topology.Of[topology.DNSRecord](c.Topology) {
+		names = append(names, strings.ToLower(record.Name))
+	}
+	return patternAndUnmatched("*."+c.Name, names...)
+}
+
 // sharedResources returns "resourceType/ID" for each resource that the manifests refer to by ID and that the cluster does not
 // own. prefix is the start of such IDs, such as "sg". Without manifests it returns a wildcard.
 func (c Cluster) sharedResources(prefix, resourceType string) []string {
@@ -153,9 +218,10 @@ func (c Cluster) sharedResources(prefix, resourceType string) []string {
 	}
 
 	var found []string
-	for _, r := range c.Topology.All() {
-		for _, ref := range append(topology.Dependencies(r), r.Ref()) {
-			if strings.HasPrefix(ref.Name, prefix+"-") && (ref.Kind == topology.KindGiven || topology.OwnershipOf(r) == topology.Shared) {
+	for _, resource := range c.Topology.All() {
+		for _, ref := range append(topology.Dependencies(resource), resource.Ref()) {
+			isShared := ref.Kind == topology.KindGiven || topology.OwnershipOf(resource) == topology.Shared
+			if isShared && strings.HasPrefix(ref.Name, prefix+"-") {
 				found = append(found, resourceType+"/"+ref.Name)
 			}
 		}
@@ -183,12 +249,12 @@ func (c Cluster) kmsKeys() []string {
 		}
 	}
 
-	for _, v := range topology.Of[topology.Volume](c.Topology) {
-		add(v.KMSKey)
+	for _, volume := range topology.Of[topology.Volume](c.Topology) {
+		add(volume.KMSKey)
 	}
-	for _, t := range topology.Of[topology.LaunchTemplate](c.Topology) {
-		for _, d := range t.BlockDevices {
-			add(d.KMSKey)
+	for _, template := range topology.Of[topology.LaunchTemplate](c.Topology) {
+		for _, device := range template.BlockDevices {
+			add(device.KMSKey)
 		}
 	}
 	return keys
@@ -203,17 +269,17 @@ func (c Cluster) acmCertificates() []string {
 
 	var found []string
 	add := func(arn string) {
-		if _, id, is := strings.Cut(arn, ":certificate/"); is {
+		if _, id, isACM := strings.Cut(arn, ":certificate/"); isACM {
 			found = append(found, "certificate/"+id)
 		}
 	}
 
-	for _, l := range topology.Of[topology.Listener](c.Topology) {
-		add(l.Certificate)
+	for _, listener := range topology.Of[topology.Listener](c.Topology) {
+		add(listener.Certificate)
 	}
-	for _, b := range topology.Of[topology.ClassicELB](c.Topology) {
-		for _, l := range b.Listeners {
-			add(l.Certificate)
+	for _, balancer := range topology.Of[topology.ClassicELB](c.Topology) {
+		for _, listener := range balancer.Listeners {
+			add(listener.Certificate)
 		}
 	}
 	return found
@@ -226,11 +292,11 @@ func (c Cluster) accessLogBuckets() []string {
 	}
 
 	var found []string
-	for _, b := range topology.Of[topology.LoadBalancer](c.Topology) {
-		found = append(found, b.AccessLog.Bucket)
+	for _, balancer := range topology.Of[topology.LoadBalancer](c.Topology) {
+		found = append(found, balancer.AccessLog.Bucket)
 	}
-	for _, b := range topology.Of[topology.ClassicELB](c.Topology) {
-		found = append(found, b.AccessLog.Bucket)
+	for _, balancer := range topology.Of[topology.ClassicELB](c.Topology) {
+		found = append(found, balancer.AccessLog.Bucket)
 	}
 	return slices.DeleteFunc(found, func(bucket string) bool { return bucket == "" })
 }
@@ -238,20 +304,24 @@ func (c Cluster) accessLogBuckets() []string {
 // imageParameters returns the SSM parameters that hold image IDs: AWS's public ones, and those that the manifests name. Other
 // parameters are not granted, because they may hold secrets.
 func (c Cluster) imageParameters() []string {
-	found := []string{"parameter/aws/service/*"}
+	var named []string
 	for _, image := range c.Images {
-		if name, is := strings.CutPrefix(image, "ssm:"); is {
-			found = append(found, patternAndUnmatched(found[0], "parameter/"+strings.TrimPrefix(name, "/"))[1:]...)
+		if name, isParameter := strings.CutPrefix(image, "ssm:"); isParameter {
+			named = append(named, "parameter/"+strings.TrimPrefix(name, "/"))
 		}
 	}
-	return found
+	return patternAndUnmatched("parameter/aws/service/*", named...)
 }
 
 // stateFolders returns the cluster's folder in the state store, and Quorate's folder for the cluster under .quorate. Both have
 // the form BUCKET/PATH, with wildcards for unknown parts.
 func (c Cluster) stateFolders() (folder, quorateFolder string) {
-	folder = cmp.Or(strings.Trim(strings.TrimPrefix(c.Folder, "s3://"), "/"), "*/"+cmp.Or(c.Name, "*"))
-	return folder, topology.DocumentURL(folder, cmp.Or(c.Name, "*"))
+	name := cmp.Or(c.Name, "*")
+	folder = strings.Trim(strings.TrimPrefix(c.Folder, "s3://"), "/")
+	if folder == "" {
+		folder = "*/" + name
+	}
+	return folder, topology.DocumentURL(folder, name)
 }
 
 // secretStores returns patterns for all objects in a keyStore or secretStore outside of the cluster's folder.
@@ -317,10 +387,12 @@ func (c Cluster) discoveryObjects() []string {
 	return nil
 }
 
-// bucketsOf replaces each BUCKET/KEY by its bucket, in place, and returns the slice.
+// bucketsOf returns the bucket of each BUCKET/KEY.
 func bucketsOf(objects []string) []string {
-	for i, name := range objects {
-		objects[i], _, _ = strings.Cut(name, "/")
+	var buckets []string
+	for _, object := range objects {
+		bucket, _, _ := strings.Cut(object, "/")
+		buckets = append(buckets, bucket)
 	}
-	return objects
+	return buckets
 }
