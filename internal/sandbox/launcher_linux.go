@@ -57,10 +57,12 @@ func init() { //nolint:gochecknoinits // see above
 func launchProgram() error {
 	var spec launchSpec
 	if err := json.Unmarshal([]byte(os.Getenv(launchVariable)), &spec); err != nil {
-		return err
+		return fmt.Errorf("parse %s: %w", launchVariable, err)
 	}
 
-	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // best effort: the OOM killer should pick the program, not the service
+	// The OOM killer should pick the program, not the service. The sandbox also works without that.
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
+
 	if err := dropPrivileges(); err != nil {
 		return err
 	}
@@ -70,13 +72,18 @@ func launchProgram() error {
 	if err := unix.CloseRange(controlFD, math.MaxUint32, unix.CLOSE_RANGE_CLOEXEC); err != nil {
 		return fmt.Errorf("close inherited file descriptors: %w", err)
 	}
+
 	// The system calls are restricted last, because the allowlist lacks those of the steps above.
-	if err := restrictSyscalls(spec); err != nil || spec.Path == "" {
+	if err := restrictSyscalls(spec); err != nil {
 		return err
 	}
+	if spec.Path == "" {
+		return nil
+	}
 
-	// Exec returns only if it fails.
-	return fmt.Errorf("execute %s: %w", spec.Path, unix.Exec(spec.Path, append([]string{spec.Path}, spec.Args...), spec.Env))
+	argv := append([]string{spec.Path}, spec.Args...)
+	err := unix.Exec(spec.Path, argv, spec.Env) // returns only if it fails
+	return fmt.Errorf("execute %s: %w", spec.Path, err)
 }
 
 // dropPrivileges gives up all capabilities. With no_new_privs, root does not get them back from exec.
@@ -152,8 +159,9 @@ func allowPath(ruleset uintptr, path string, access uint64) error {
 	defer unix.Close(fd)
 
 	rule := unix.LandlockPathBeneathAttr{Allowed_access: access, Parent_fd: int32(fd)}
-	if _, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, ruleset, unix.LANDLOCK_RULE_PATH_BENEATH,
-		uintptr(unsafe.Pointer(&rule)), 0, 0, 0); errno != 0 {
+	_, _, errno := unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE,
+		ruleset, unix.LANDLOCK_RULE_PATH_BENEATH, uintptr(unsafe.Pointer(&rule)), 0, 0, 0)
+	if errno != 0 {
 		return errno
 	}
 	return nil

@@ -38,13 +38,15 @@ func Check() error {
 	probe.Lock()
 	defer probe.Unlock()
 
-	if !probe.done {
-		err := setUpEmptySandbox()
-		// Any other failure, such as a lack of memory, must not turn the sandbox off.
-		if _, refused := errors.AsType[setupError](err); refused || err == nil {
-			probe.done = true
-			probe.err = err
-		}
+	if probe.done {
+		return probe.err
+	}
+
+	// Only the kernel's refusal is final. Any other failure, such as a lack of memory, must not turn the sandbox off.
+	err := setUpEmptySandbox()
+	if _, refused := errors.AsType[setupError](err); refused || err == nil {
+		probe.done = true
+		probe.err = err
 	}
 	return probe.err
 }
@@ -83,6 +85,7 @@ func runConfined(ctx context.Context, r *run) error {
 
 	runtime.LockOSThread() // Pdeathsig is sent when the thread that started the process ends
 	defer runtime.UnlockOSThread()
+
 	err = command.Start()
 	_ = launcherEnd.Close()
 	if err != nil {
@@ -98,6 +101,7 @@ func runConfined(ctx context.Context, r *run) error {
 	err = command.Wait()
 	supervising.Wait()
 
+	// The launcher may have failed after it sent the listener, as when the exec fails.
 	if _, failure := receiveFromLauncher(control); failure != nil {
 		return failure
 	}
@@ -125,16 +129,25 @@ func encodeLaunch(r *run) (string, error) {
 	}
 
 	spec, err := json.Marshal(launch)
-	return string(spec), err
+	if err != nil {
+		return "", fmt.Errorf("encode the command for the sandbox: %w", err)
+	}
+	return string(spec), nil
 }
 
-// receiveFromLauncher returns the seccomp listener or the launcher's error. If the launcher is gone, it returns -1 and nil.
-func receiveFromLauncher(control int) (int, error) {
+// noListener stands for the seccomp listener if the launcher has sent none.
+const noListener = -1
+
+// receiveFromLauncher returns the seccomp listener or the launcher's error. If the launcher is gone, it returns noListener and nil.
+func receiveFromLauncher(control int) (listener int, err error) {
 	text := make([]byte, 4096)
 	rights := make([]byte, unix.CmsgSpace(4))
 	n, rightsLen, _, _, err := unix.Recvmsg(control, text, rights, unix.MSG_CMSG_CLOEXEC|unix.MSG_DONTWAIT)
-	if err != nil || n == 0 {
-		return -1, nil //nolint:nilerr // there is no message
+	if err != nil {
+		return noListener, nil //nolint:nilerr // there is no message
+	}
+	if n == 0 {
+		return noListener, nil
 	}
 
 	if messages, _ := unix.ParseSocketControlMessage(rights[:rightsLen]); len(messages) == 1 {
@@ -142,10 +155,12 @@ func receiveFromLauncher(control int) (int, error) {
 			return fds[0], nil
 		}
 	}
+
+	// The kernel delivers the message without its descriptor if this process cannot open another.
 	if string(text[:n]) == listenerMessage {
-		return -1, errors.New("receive the seccomp listener: too many open files")
+		return noListener, errors.New("receive the seccomp listener: too many open files")
 	}
-	return -1, setupError(text[:n])
+	return noListener, setupError(text[:n])
 }
 
 // outOfMemoryMessage matches the Go runtime's message for a failed allocation. The kernel reports the memory limit only to the
@@ -162,10 +177,12 @@ func (r *run) explainExit(err error) error {
 	limit := r.Limits.CPUTime.Truncate(time.Second)
 	// The kernel enforces the limit in clock ticks but reports the exact time, which can be below the limit.
 	isNearCPULimit := exit.UserTime()+exit.SystemTime() > limit/2
-	if !exit.Exited() && isNearCPULimit && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
-		return LimitError{"CPU time", limit.String()}
+	wasKilled := !exit.Exited() && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL
+	if wasKilled && isNearCPULimit {
+		return LimitError{Resource: "CPU time", Limit: limit.String()}
 	}
 
+	// Out of memory, the Go runtime exits with 2. A program that exits with 1 has only printed such a message.
 	if exit.ExitCode() != 1 && outOfMemoryMessage.Match(r.stderr.data.Bytes()) {
 		return sizeLimitError("memory", r.Limits.Memory)
 	}

@@ -67,10 +67,14 @@ var DefaultLimits = Limits{
 }
 
 func (l Limits) withDefaults() Limits {
-	d := DefaultLimits
 	return Limits{
-		cmp.Or(l.Memory, d.Memory), cmp.Or(l.CPUTime, d.CPUTime), cmp.Or(l.WallTime, d.WallTime),
-		cmp.Or(l.Output, d.Output), cmp.Or(l.Writes, d.Writes), cmp.Or(l.Threads, d.Threads), l.MappedFiles,
+		Memory:      cmp.Or(l.Memory, DefaultLimits.Memory),
+		CPUTime:     cmp.Or(l.CPUTime, DefaultLimits.CPUTime),
+		WallTime:    cmp.Or(l.WallTime, DefaultLimits.WallTime),
+		Output:      cmp.Or(l.Output, DefaultLimits.Output),
+		Writes:      cmp.Or(l.Writes, DefaultLimits.Writes),
+		Threads:     cmp.Or(l.Threads, DefaultLimits.Threads),
+		MappedFiles: l.MappedFiles,
 	}
 }
 
@@ -87,7 +91,11 @@ func (e LimitError) Error() string {
 }
 
 func sizeLimitError(resource string, limit int64) LimitError {
-	return LimitError{resource, fmt.Sprintf("%g MiB", float64(limit)/(1<<20))}
+	return LimitError{Resource: resource, Limit: fmt.Sprintf("%g MiB", float64(limit)/(1<<20))}
+}
+
+func (l Limits) wallTimeError() LimitError {
+	return LimitError{Resource: "wall time", Limit: l.WallTime.String()}
 }
 
 // Output is what a program wrote, and how it exited.
@@ -97,7 +105,8 @@ type Output struct {
 }
 
 // Run runs the command and waits for it to exit. A nonzero exit code is not an error. Run returns an error if the program
-// cannot be started, exceeds a limit (a [LimitError]) or is killed.
+// cannot be started, exceeds a limit (a [LimitError]) or is killed. The output so far is returned beside the error,
+// with the exit code -1.
 func Run(ctx context.Context, c Command) (Output, error) {
 	if Check() != nil {
 		return runAndCapture(ctx, c, runUnconfined)
@@ -130,7 +139,12 @@ func runAndCapture(ctx context.Context, c Command, execute func(context.Context,
 		out.ExitCode = exit.ExitCode()
 		err = nil
 	}
-	if err = cmp.Or(context.Cause(ctx), err); err != nil {
+
+	// The reason for stopping the program says more than the signal that ended it.
+	if cause := context.Cause(ctx); cause != nil {
+		err = cause
+	}
+	if err != nil {
 		out.ExitCode = -1
 	}
 	return out, err
@@ -171,14 +185,16 @@ func runUnconfined(ctx context.Context, r *run) error {
 	if r.Proxy != nil {
 		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 		if err != nil {
-			return err
+			return fmt.Errorf("start the proxy: %w", err)
 		}
 		defer listener.Close()
+
 		go r.Proxy(listener)
 		proxy = listener.Addr()
 	}
 
-	defer time.AfterFunc(r.Limits.WallTime, func() { r.stop(LimitError{"wall time", r.Limits.WallTime.String()}) }).Stop()
+	timer := time.AfterFunc(r.Limits.WallTime, func() { r.stop(r.Limits.wallTimeError()) })
+	defer timer.Stop()
 
 	command := exec.CommandContext(ctx, r.Path, r.Args...)
 	command.Dir = r.Dir

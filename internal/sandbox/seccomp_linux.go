@@ -3,6 +3,7 @@
 package sandbox
 
 import (
+	"fmt"
 	"slices"
 	"unsafe"
 
@@ -29,30 +30,39 @@ const (
 	notify = unix.SECCOMP_RET_USER_NOTIF
 	// ignore reports success and does nothing.
 	ignore = unix.SECCOMP_RET_ERRNO
+)
 
-	// Offsets in struct seccomp_data. Both architectures are little-endian.
-	callOffset, archOffset, argsOffset = 0, 4, 16
+// Offsets in struct seccomp_data. Both architectures are little-endian.
+const (
+	callOffset = 0
+	archOffset = 4
+	argsOffset = 16
 )
 
 // failWith returns the seccomp action that fails a system call with errno.
 func failWith(errno unix.Errno) uint32 { return unix.SECCOMP_RET_ERRNO | uint32(errno) }
 
-func newRule(call, action uint32, when ...condition) rule { return rule{call, action, when} }
+func newRule(call, action uint32, when ...condition) rule {
+	return rule{call: call, action: action, when: when}
+}
 
 // argLow returns a condition on the low 32 bits of argument i.
 func argLow(i uint32, test bpf.JumpTest, value uint32) condition {
-	return condition{argsOffset + 8*i, test, value}
+	return condition{offset: argsOffset + 8*i, test: test, value: value}
 }
 
 // argHigh returns a condition on the high 32 bits of argument i.
 func argHigh(i uint32, test bpf.JumpTest, value uint32) condition {
-	return condition{argsOffset + 8*i + 4, test, value}
+	return condition{offset: argsOffset + 8*i + 4, test: test, value: value}
 }
 
 // supervisedCalls returns the rules that forward system calls to the supervisor: the parent process, which counts them against
 // the limits or emulates them.
 func supervisedCalls() []rule {
-	rules := []rule{newRule(unix.SYS_OPENAT, notify, argLow(2, bpf.JumpBitsSet, unix.O_CREAT|unix.O_TMPFILE&^unix.O_DIRECTORY))}
+	// O_TMPFILE includes the bit of O_DIRECTORY, which by itself creates nothing.
+	const createsFile = unix.O_CREAT | (unix.O_TMPFILE &^ unix.O_DIRECTORY)
+	rules := []rule{newRule(unix.SYS_OPENAT, notify, argLow(2, bpf.JumpBitsSet, createsFile))}
+
 	for _, call := range []uint32{
 		unix.SYS_EXECVE, unix.SYS_CLONE, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_MKDIRAT,
 		unix.SYS_SOCKET, unix.SYS_CONNECT, unix.SYS_GETSOCKNAME,
@@ -69,7 +79,8 @@ var harmlessCalls = []uint32{
 	unix.SYS_EXECVE, unix.SYS_CLONE, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_MKDIRAT,
 	unix.SYS_OPENAT, unix.SYS_CONNECT, unix.SYS_GETSOCKNAME,
 	// Files and sockets.
-	unix.SYS_CLOSE, unix.SYS_PREAD64, unix.SYS_READV, unix.SYS_LSEEK, unix.SYS_FSTAT, unix.SYS_NEWFSTATAT, unix.SYS_STATX, unix.SYS_GETDENTS64,
+	unix.SYS_CLOSE, unix.SYS_PREAD64, unix.SYS_READV, unix.SYS_LSEEK,
+	unix.SYS_FSTAT, unix.SYS_NEWFSTATAT, unix.SYS_STATX, unix.SYS_GETDENTS64,
 	unix.SYS_GETCWD, unix.SYS_CHDIR, unix.SYS_FCHDIR, unix.SYS_READLINKAT,
 	unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2, unix.SYS_UNLINKAT, unix.SYS_RENAMEAT,
 	unix.SYS_FTRUNCATE, unix.SYS_UMASK, unix.SYS_PIPE2, unix.SYS_DUP, unix.SYS_DUP3,
@@ -77,9 +88,12 @@ var harmlessCalls = []uint32{
 	unix.SYS_PPOLL, unix.SYS_PSELECT6, unix.SYS_GETSOCKOPT, unix.SYS_SHUTDOWN,
 	// Memory, threads, signals and time.
 	unix.SYS_BRK, unix.SYS_MUNMAP, unix.SYS_MADVISE, unix.SYS_EXIT, unix.SYS_EXIT_GROUP, unix.SYS_SET_TID_ADDRESS,
-	unix.SYS_SET_ROBUST_LIST, unix.SYS_RSEQ, unix.SYS_SCHED_GETAFFINITY, unix.SYS_RT_SIGACTION, unix.SYS_RT_SIGPROCMASK, unix.SYS_SIGALTSTACK,
-	unix.SYS_RESTART_SYSCALL, unix.SYS_CLOCK_GETTIME, unix.SYS_CLOCK_GETRES, unix.SYS_CLOCK_NANOSLEEP, unix.SYS_GETTIMEOFDAY, unix.SYS_GETRANDOM,
-	unix.SYS_GETPID, unix.SYS_GETPPID, unix.SYS_GETTID, unix.SYS_GETUID, unix.SYS_GETEUID, unix.SYS_GETGID, unix.SYS_GETEGID, unix.SYS_UNAME,
+	unix.SYS_SET_ROBUST_LIST, unix.SYS_RSEQ, unix.SYS_SCHED_GETAFFINITY,
+	unix.SYS_RT_SIGACTION, unix.SYS_RT_SIGPROCMASK, unix.SYS_SIGALTSTACK,
+	unix.SYS_RESTART_SYSCALL, unix.SYS_CLOCK_GETTIME, unix.SYS_CLOCK_GETRES, unix.SYS_CLOCK_NANOSLEEP,
+	unix.SYS_GETTIMEOFDAY, unix.SYS_GETRANDOM,
+	unix.SYS_GETPID, unix.SYS_GETPPID, unix.SYS_GETTID,
+	unix.SYS_GETUID, unix.SYS_GETEUID, unix.SYS_GETGID, unix.SYS_GETEGID, unix.SYS_UNAME,
 }
 
 // allowedCalls returns the allowlist for the program with the given process ID. maxMapping bounds a writable mapping, in bytes.
@@ -145,11 +159,15 @@ func compileFilter(rules []rule, defaultAction uint32) ([]bpf.RawInstruction, er
 	}
 
 	for _, r := range rules {
-		conditions := append([]condition{{callOffset, bpf.JumpEqual, r.call}}, r.when...)
+		isCall := condition{offset: callOffset, test: bpf.JumpEqual, value: r.call}
+		conditions := append([]condition{isCall}, r.when...)
 		for i, c := range conditions {
 			// A mismatch skips the two instructions of each remaining condition, and the rule's return.
 			toNextRule := uint8(2*(len(conditions)-i) - 1)
-			program = append(program, bpf.LoadAbsolute{Off: c.offset, Size: 4}, bpf.JumpIf{Cond: c.test, Val: c.value, SkipFalse: toNextRule})
+			program = append(program,
+				bpf.LoadAbsolute{Off: c.offset, Size: 4},
+				bpf.JumpIf{Cond: c.test, Val: c.value, SkipFalse: toNextRule},
+			)
 		}
 		program = append(program, bpf.RetConstant{Val: r.action})
 	}
@@ -160,13 +178,13 @@ func compileFilter(rules []rule, defaultAction uint32) ([]bpf.RawInstruction, er
 func installFilter(rules []rule, defaultAction uint32, flags uintptr) (int, error) {
 	code, err := compileFilter(rules, defaultAction)
 	if err != nil {
-		return -1, err
+		return noListener, fmt.Errorf("compile the filter: %w", err)
 	}
 
 	program := unix.SockFprog{Len: uint16(len(code)), Filter: (*unix.SockFilter)(unsafe.Pointer(&code[0]))}
 	fd, _, errno := unix.RawSyscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
-		return -1, errno
+		return noListener, errno
 	}
 	return int(fd), nil
 }

@@ -67,8 +67,11 @@ func supervise(r *run, pid, control int) error {
 		return err
 	}
 	listener, err := receiveFromLauncher(control)
-	if listener < 0 {
+	if err != nil {
 		return err
+	}
+	if listener == noListener {
+		return nil
 	}
 
 	s := &supervisor{
@@ -79,20 +82,32 @@ func supervise(r *run, pid, control int) error {
 	}
 	defer s.close()
 
-	_ = unix.IoctlSetInt(listener, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP) // faster since Linux 6.6
+	// This only speeds up the calls, and needs Linux 6.6.
+	_ = unix.IoctlSetInt(listener, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP)
+
 	if r.Proxy != nil {
 		go r.Proxy(s.proxy)
 	}
 
+	if err := s.handleNotifications(deadline); err != nil {
+		r.stop(err) // kill first: once the listener is closed, the program would fail with a misleading error
+		return err
+	}
+	return nil
+}
+
+// handleNotifications answers the program's system calls until it has exited, or must be killed.
+func (s *supervisor) handleNotifications(deadline time.Duration) error {
 	for {
-		ready, err := r.waitForInput(listener, deadline)
-		if ready {
-			err = s.handleNotification()
-		}
+		ready, err := s.waitForInput(s.listener, deadline)
 		if err != nil {
-			r.stop(err) // kill first: once the listener is closed, the program would fail with a misleading error
+			return err
 		}
-		if err != nil || !ready {
+		if !ready {
+			return nil
+		}
+
+		if err := s.handleNotification(); err != nil {
 			return err
 		}
 	}
@@ -127,13 +142,14 @@ func (r *run) waitForInput(fd int, deadline time.Duration) (bool, error) {
 			return fds[0].Revents&unix.POLLIN != 0, nil
 		}
 	}
-	return false, LimitError{"wall time", r.Limits.WallTime.String()}
+	return false, r.Limits.wallTimeError()
 }
 
 // ioctl calls ioctl on the seccomp listener, and retries on EINTR.
 func (s *supervisor) ioctl(request uintptr, argument unsafe.Pointer) (int64, unix.Errno) {
 	for {
-		if result, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(s.listener), request, uintptr(argument)); errno != unix.EINTR {
+		result, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(s.listener), request, uintptr(argument))
+		if errno != unix.EINTR {
 			return int64(result), errno
 		}
 	}
@@ -143,9 +159,11 @@ func (s *supervisor) ioctl(request uintptr, argument unsafe.Pointer) (int64, uni
 // the call, which the program will repeat.
 func (s *supervisor) handleNotification() error {
 	var n notification
-	if _, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&n)); errno == unix.ENOENT {
+	_, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&n))
+	if errno == unix.ENOENT {
 		return nil
-	} else if errno != 0 {
+	}
+	if errno != 0 {
 		return fmt.Errorf("receive a system call from the sandbox: %w", errno)
 	}
 
@@ -155,7 +173,7 @@ func (s *supervisor) handleNotification() error {
 	}
 
 	reply.id = n.id
-	_, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply))
+	_, errno = s.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&reply))
 	if errno != 0 && errno != unix.ENOENT {
 		return fmt.Errorf("answer a system call from the sandbox: %w", errno)
 	}
@@ -169,7 +187,7 @@ func (s *supervisor) decideSyscall(n *notification) (response, error) {
 	proceed := response{flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 	switch n.call {
 	case unix.SYS_WRITE, unix.SYS_PWRITE64:
-		return proceed, s.chargeWrite((int64(min(n.args[2], 1<<40)) + blockSize - 1) / blockSize * blockSize)
+		return proceed, s.chargeWrite(roundUpToBlocks(n.args[2]))
 	case unix.SYS_OPENAT, unix.SYS_MKDIRAT:
 		return proceed, s.chargeWrite(entrySize)
 	case unix.SYS_CLONE:
@@ -181,13 +199,21 @@ func (s *supervisor) decideSyscall(n *notification) (response, error) {
 		}
 		return proceed, s.setRlimits()
 	case unix.SYS_SOCKET:
-		return s.openSocket(n), s.chargeWrite(entrySize)
+		reply := s.openSocket(n)
+		return reply, s.chargeWrite(entrySize)
 	case unix.SYS_CONNECT:
 		return s.emulateConnect(n), nil
 	case unix.SYS_GETSOCKNAME:
 		return s.getSocketName(n), nil
 	}
 	return errnoResponse(unix.ENOSYS), nil
+}
+
+// roundUpToBlocks returns the disk space that a write of size bytes can take.
+func roundUpToBlocks(size uint64) int64 {
+	const maxSize = 1 << 40 // the program chooses the size, which must not overflow
+	blocks := (int64(min(size, maxSize)) + blockSize - 1) / blockSize
+	return blocks * blockSize
 }
 
 // chargeWrite counts size bytes against the limit on writes, and returns a [LimitError] once it is exceeded.
@@ -203,12 +229,12 @@ func (s *supervisor) chargeWrite(size int64) error {
 // counts all processes of a user and does not apply to root.
 func (s *supervisor) chargeThread(flags uint64) error {
 	if flags&unix.CLONE_THREAD == 0 {
-		return LimitError{"processes", "1"}
+		return LimitError{Resource: "processes", Limit: "1"}
 	}
 
 	s.threads++
 	if s.threads > s.Limits.Threads {
-		return LimitError{"threads", strconv.FormatInt(s.Limits.Threads, 10)}
+		return LimitError{Resource: "threads", Limit: strconv.FormatInt(s.Limits.Threads, 10)}
 	}
 	return nil
 }
@@ -216,27 +242,36 @@ func (s *supervisor) chargeThread(flags uint64) error {
 // setRlimits sets the program's rlimits while the launcher (the child process that sets up the sandbox) is blocked in exec. They
 // cannot be set earlier, because the launcher itself may need more than the program gets.
 func (s *supervisor) setRlimits() error {
-	for resource, value := range map[int]int64{
+	// The limit on the address space bounds the page tables. It is generous, because Go reserves over 1 GiB that it never uses.
+	addressSpace := s.Limits.Memory + s.Limits.MappedFiles + 4<<30
+
+	limits := map[int]int64{
 		unix.RLIMIT_DATA:       s.Limits.Memory,
-		unix.RLIMIT_AS:         s.Limits.Memory + s.Limits.MappedFiles + 4<<30, // Go reserves over 1 GiB that it never uses; this bounds page tables
-		unix.RLIMIT_STACK:      2 << 20,                                        // the C library gives every thread as much
+		unix.RLIMIT_AS:         addressSpace,
+		unix.RLIMIT_STACK:      2 << 20, // the C library gives every thread as much
 		unix.RLIMIT_CPU:        int64(s.Limits.CPUTime / time.Second),
 		unix.RLIMIT_FSIZE:      s.Limits.Writes / 4, // for sparse files, which the caller may read
 		unix.RLIMIT_NOFILE:     512,
 		unix.RLIMIT_SIGPENDING: 4096,
 		unix.RLIMIT_CORE:       0,
-	} {
-		var limit unix.Rlimit
-		err := unix.Prlimit(s.pid, resource, nil, &limit)
-		if err == nil {
-			lower := min(limit.Max, uint64(value))
-			err = unix.Prlimit(s.pid, resource, &unix.Rlimit{Cur: lower, Max: lower}, nil)
-		}
-		if err != nil {
+	}
+	for resource, value := range limits {
+		if err := lowerRlimit(s.pid, resource, uint64(value)); err != nil {
 			return fmt.Errorf("set rlimit %d of the sandbox: %w", resource, err)
 		}
 	}
 	return nil
+}
+
+// lowerRlimit sets the soft and the hard limit of a process to value, or to the current hard limit if that is lower.
+func lowerRlimit(pid, resource int, value uint64) error {
+	var current unix.Rlimit
+	if err := unix.Prlimit(pid, resource, nil, &current); err != nil {
+		return err
+	}
+
+	limit := min(current.Max, value)
+	return unix.Prlimit(pid, resource, &unix.Rlimit{Cur: limit, Max: limit}, nil)
 }
 
 // openSocket emulates socket(2). Instead of a TCP or UDP socket, the program gets one end of a Unix socket pair, and the proxy
@@ -244,13 +279,16 @@ func (s *supervisor) setRlimits() error {
 func (s *supervisor) openSocket(n *notification) response {
 	kind := int(uint32(n.args[1]))
 	flags := kind & (unix.SOCK_NONBLOCK | unix.SOCK_CLOEXEC)
-	serve := s.proxy.add
 	kind &^= flags
+
+	var serve func(net.Conn) bool
 	switch {
+	case kind == unix.SOCK_STREAM && s.Proxy != nil:
+		serve = s.proxy.add
 	case kind == unix.SOCK_DGRAM && s.Resolver != nil:
 		kind = unix.SOCK_SEQPACKET // keeps message boundaries like SOCK_DGRAM, and also reports when the program closes its end
 		serve = s.serveDNSQuery
-	case kind != unix.SOCK_STREAM || s.Proxy == nil:
+	default:
 		return errnoResponse(unix.EACCES)
 	}
 
@@ -258,16 +296,23 @@ func (s *supervisor) openSocket(n *notification) response {
 	if err != nil {
 		return errnoResponse(unix.EMFILE)
 	}
-	defer unix.Close(pair[0])
 
-	file := os.NewFile(uintptr(pair[1]), "proxy")
-	defer file.Close()
-	conn, err := net.FileConn(file)
-	if err != nil || !serve(conn) {
+	// Both ends are duplicated below, so the originals are always closed.
+	programEnd := pair[0]
+	defer unix.Close(programEnd)
+	serverEnd := os.NewFile(uintptr(pair[1]), "proxy")
+	defer serverEnd.Close()
+
+	conn, err := net.FileConn(serverEnd)
+	if err != nil {
+		return errnoResponse(unix.EMFILE)
+	}
+	if accepted := serve(conn); !accepted {
 		return errnoResponse(unix.EMFILE)
 	}
 
-	fd, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_ADDFD, unsafe.Pointer(&addFD{id: n.id, source: uint32(pair[0]), openFlags: unix.O_CLOEXEC}))
+	request := addFD{id: n.id, source: uint32(programEnd), openFlags: unix.O_CLOEXEC}
+	fd, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_ADDFD, unsafe.Pointer(&request))
 	if errno != 0 {
 		return errnoResponse(errno)
 	}
@@ -286,11 +331,11 @@ func (s *supervisor) serveDNSQuery(conn net.Conn) bool {
 	return true
 }
 
-// proxySockaddr returns the proxy's address as a struct sockaddr_in.
-func proxySockaddr() []byte {
+// sockaddr returns a port at the proxy's IP address as a struct sockaddr_in.
+func sockaddr(port int) []byte {
 	address := make([]byte, unix.SizeofSockaddrInet4)
 	binary.NativeEndian.PutUint16(address, unix.AF_INET)
-	binary.BigEndian.PutUint16(address[2:], uint16(proxyAddress.Port))
+	binary.BigEndian.PutUint16(address[2:], uint16(port))
 	copy(address[4:], proxyAddress.IP)
 	return address
 }
@@ -299,12 +344,14 @@ func proxySockaddr() []byte {
 // the kernel. It reports EACCES for any other address, and success otherwise.
 func (s *supervisor) emulateConnect(n *notification) response {
 	address := make([]byte, 8) // family, port and IP
-	const dnsPort = 53         // on the proxy's IP, which is the default without /etc/resolv.conf
-	resolver := proxySockaddr()
-	binary.BigEndian.PutUint16(resolver[2:], dnsPort)
+	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err != nil {
+		return response{} // safe, because the address only decides what the program is told
+	}
 
-	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err == nil &&
-		!bytes.HasPrefix(proxySockaddr(), address) && !bytes.HasPrefix(resolver, address) {
+	const dnsPort = 53 // on the proxy's IP, which is the default without /etc/resolv.conf
+	isProxy := bytes.HasPrefix(sockaddr(proxyAddress.Port), address)
+	isResolver := bytes.HasPrefix(sockaddr(dnsPort), address)
+	if !isProxy && !isResolver {
 		return errnoResponse(unix.EACCES)
 	}
 	return response{}
@@ -313,17 +360,19 @@ func (s *supervisor) emulateConnect(n *notification) response {
 // getSocketName emulates getsockname(2) and reports a TCP address. Without one, Go dials three times before it accepts the
 // connection.
 func (s *supervisor) getSocketName(n *notification) response {
-	address := proxySockaddr()
-	size := make([]byte, 4)
-	address[2]++ // another port than the proxy's
-
+	address := sockaddr(proxyAddress.Port + 256) // any port but the proxy's, which Go would take for a connection to itself
 	memory := s.openMemory(n)
-	if _, err := memory.ReadAt(size, int64(n.args[2])); err != nil || int(binary.NativeEndian.Uint32(size)) < len(address) {
+
+	bufferSize := make([]byte, 4)
+	if _, err := memory.ReadAt(bufferSize, int64(n.args[2])); err != nil {
+		return errnoResponse(unix.EINVAL)
+	}
+	if int(binary.NativeEndian.Uint32(bufferSize)) < len(address) {
 		return errnoResponse(unix.EINVAL)
 	}
 
 	// This could write to read-only mappings, whose copies RLIMIT_DATA does not count.
-	if s.chargeWrite(2*blockSize) != nil {
+	if err := s.chargeWrite(2 * blockSize); err != nil {
 		return errnoResponse(unix.ENOBUFS)
 	}
 	if _, err := memory.WriteAt(address, int64(n.args[1])); err != nil {
