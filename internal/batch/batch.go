@@ -49,7 +49,12 @@ func (w *Window) Collect(key string) bool {
 
 	now := time.Now()
 	w.recent = slices.DeleteFunc(w.recent, func(old write) bool { return old.key == key || now.Sub(old.at) > busyTime })
-	w.recent = append(w.recent[max(0, len(w.recent)-maxDirectKeys):], write{key, now})
+
+	// One key more than maxDirectKeys is enough to tell that the window is busy.
+	if excess := len(w.recent) - maxDirectKeys; excess > 0 {
+		w.recent = w.recent[excess:]
+	}
+	w.recent = append(w.recent, write{key: key, at: now})
 
 	if !w.collecting && len(w.recent) > maxDirectKeys {
 		w.collecting = true
@@ -62,6 +67,7 @@ func (w *Window) Collect(key string) bool {
 func (w *Window) endBatch() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.collecting = false
 	select {
 	case w.due <- struct{}{}:

@@ -21,9 +21,14 @@ import (
 func Setup(root *cobra.Command) {
 	root.SilenceUsage = true
 	root.SilenceErrors = true
+
 	root.PersistentFlags().String("color", "auto", "colour the text output: auto (on a terminal), always, never")
 	root.PersistentFlags().String("log-level", "info", "minimum level of the log on standard error: debug, info, warn, error")
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "FlagUsages ", "FlagUsagesWrapped 80 "))
+
+	// cobra has no setting for the width of the help.
+	wrapped := strings.ReplaceAll(root.UsageTemplate(), "FlagUsages ", "FlagUsagesWrapped 80 ")
+	root.SetUsageTemplate(wrapped)
+
 	addCommonChecks(root)
 }
 
@@ -35,7 +40,9 @@ func AddCheck(c *cobra.Command, check func() error) {
 		if previous == nil {
 			return check()
 		}
-		return errors.Join(previous(c, args), check())
+
+		previousErr := previous(c, args)
+		return errors.Join(previousErr, check())
 	}
 }
 
@@ -71,20 +78,29 @@ func addCommonChecks(c *cobra.Command) {
 		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}
 
-	AddCheck(c, func() error {
-		var errs error
-		if when := c.Flag("color").Value.String(); !slices.Contains([]string{"auto", "always", "never"}, when) {
-			errs = fmt.Errorf("--color %q: use auto, always or never", when)
-		}
-		_, levelErr := NewLogger(c)
-		errs = errors.Join(errs, levelErr)
-		c.Flags().Visit(func(f *pflag.Flag) { errs = errors.Join(errs, checkMinimum(f)) })
-		return errs
-	})
+	AddCheck(c, func() error { return checkCommonFlags(c) })
 
 	for _, subcommand := range c.Commands() {
 		addCommonChecks(subcommand)
 	}
+}
+
+// checkCommonFlags returns all problems with --color, --log-level and the numeric flags that were given.
+func checkCommonFlags(c *cobra.Command) error {
+	var errs []error
+	if when := c.Flag("color").Value.String(); !slices.Contains([]string{"auto", "always", "never"}, when) {
+		errs = append(errs, fmt.Errorf("--color %q: use auto, always or never", when))
+	}
+	if _, err := NewLogger(c); err != nil {
+		errs = append(errs, err)
+	}
+
+	c.Flags().Visit(func(f *pflag.Flag) {
+		if err := checkMinimum(f); err != nil {
+			errs = append(errs, err)
+		}
+	})
+	return errors.Join(errs...)
 }
 
 // checkMinimum rejects a negative duration or number. It also rejects zero if the default is positive, unless the flag's usage
@@ -93,6 +109,7 @@ func checkMinimum(f *pflag.Flag) error {
 	allowsZero := strings.Contains(f.Usage, "; 0 ")
 	value := parseAmount(f, f.Value.String())
 	defaultValue := parseAmount(f, f.DefValue)
+
 	switch {
 	case value < 0 && (defaultValue == 0 || allowsZero):
 		return fmt.Errorf("--%s %s: it cannot be less than 0", f.Name, f.Value)

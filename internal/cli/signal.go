@@ -25,11 +25,17 @@ func Main(run func(ctx context.Context, args []string) int) int {
 	terminated := make(chan os.Signal, 1)
 	signal.Notify(terminated, syscall.SIGTERM)
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	stop := func() { cancel(); signal.Stop(terminated) }
+
+	// Once both handlers are removed, the next signal has its default effect.
+	stop := func() {
+		cancel()
+		signal.Stop(terminated)
+	}
 	context.AfterFunc(ctx, stop)
 
 	code := run(ctx, os.Args[1:])
 	stop()
+
 	if code == ExitInterrupted && len(terminated) > 0 {
 		return ExitTerminated
 	}

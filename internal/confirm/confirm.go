@@ -72,10 +72,14 @@ func (s Scope) Request(action Action, effect string, facts ...string) Request {
 	return s.newRequest(action, effect, s.computeID(action, facts))
 }
 
+// stampBase is the base in which an ID encodes Unix seconds.
+const stampBase = 36
+
 // RequestAt is like [Scope.Request], but encodes a time in the ID, in whole seconds.
 func (s Scope) RequestAt(at time.Time, action Action, effect string, facts ...string) Request {
-	stamp := strconv.FormatInt(at.Unix(), 36)
-	return s.newRequest(action, effect, s.computeID(action, append(facts, stamp))+"-"+stamp)
+	stamp := strconv.FormatInt(at.Unix(), stampBase)
+	id := s.computeID(action, append(facts, stamp))
+	return s.newRequest(action, effect, id+"-"+stamp)
 }
 
 // TimeFact returns a time as a fact of a request, in Unix seconds.
@@ -90,12 +94,22 @@ func TimeOf(id string) (at time.Time, found bool) {
 	if len(words) != 3 {
 		return time.Time{}, false
 	}
-	seconds, err := strconv.ParseInt(words[2], 36, 64)
-	return time.Unix(seconds, 0).UTC(), err == nil
+
+	seconds, err := strconv.ParseInt(words[2], stampBase, 64)
+	if err != nil {
+		return time.Time{}, false
+	}
+	return time.Unix(seconds, 0).UTC(), true
 }
 
 func (s Scope) newRequest(action Action, effect, id string) Request {
-	return Request{Action: action, ID: id, Value: id, Effect: effect, Confirmed: slices.Contains(s.ConfirmationIDs, id)}
+	return Request{
+		Action:    action,
+		ID:        id,
+		Value:     id,
+		Effect:    effect,
+		Confirmed: slices.Contains(s.ConfirmationIDs, id),
+	}
 }
 
 // computeID returns "ACTION-HASH", where the hash covers the cluster, the action and the facts.

@@ -35,25 +35,30 @@ func NewLedger(scope Scope, previous Record) *Ledger {
 
 // Add adds a request, and returns it with the IDs of the earlier confirmed requests appended to its Value. If the ledger
 // already has the ID, Add returns the existing request.
-func (l *Ledger) Add(r Request) Request {
-	r = l.withConfirmedIDs(r)
-	if !slices.ContainsFunc(l.requests, func(other Request) bool { return other.ID == r.ID }) {
-		l.requests = append(l.requests, r)
+func (l *Ledger) Add(request Request) Request {
+	request = l.withConfirmedIDs(request)
+	if !l.hasRequest(request.ID) {
+		l.requests = append(l.requests, request)
 	}
-	return r
+	return request
 }
 
-func (l *Ledger) withConfirmedIDs(r Request) Request {
-	r.Value = r.ID
+func (l *Ledger) hasRequest(id string) bool {
+	return slices.ContainsFunc(l.requests, func(request Request) bool { return request.ID == id })
+}
+
+// withConfirmedIDs returns what [Ledger.Add] would return, without adding the request.
+func (l *Ledger) withConfirmedIDs(request Request) Request {
+	request.Value = request.ID
 	for _, other := range l.requests {
-		if other.ID == r.ID {
+		if other.ID == request.ID {
 			return other
 		}
 		if other.Confirmed {
-			r.Value += "," + other.ID
+			request.Value += "," + other.ID
 		}
 	}
-	return r
+	return request
 }
 
 // RequestOnce adds the request for a situation that could recur with the same items. The ID includes [Record.Serial], so it stops
@@ -71,7 +76,8 @@ func (l *Ledger) RequestOnce(action Action, effect string, items ...string) Requ
 
 	request := Request{Action: action, Effect: effect, Confirmed: true}
 	if len(unconfirmed) > 0 {
-		request = l.Add(l.Request(action, effect, l.serialFact(), ListFact(unconfirmed)))
+		request = l.Request(action, effect, l.serialFact(), ListFact(unconfirmed))
+		request = l.Add(request)
 	}
 	if request.Confirmed {
 		l.inProgress = append(l.inProgress, hashes...)
@@ -109,10 +115,10 @@ func (l *Ledger) Requests() []Request {
 }
 
 // Find returns the first request for an action.
-func (l *Ledger) Find(action Action) (r Request, found bool) {
-	for _, r := range l.Requests() {
-		if r.Action == action {
-			return r, true
+func (l *Ledger) Find(action Action) (Request, bool) {
+	for _, request := range l.Requests() {
+		if request.Action == action {
+			return request, true
 		}
 	}
 	return Request{}, false
@@ -123,7 +129,5 @@ func (l *Ledger) Unused() []string {
 	if l == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(l.ConfirmationIDs), func(id string) bool {
-		return slices.ContainsFunc(l.requests, func(r Request) bool { return r.ID == id })
-	})
+	return slices.DeleteFunc(slices.Clone(l.ConfirmationIDs), l.hasRequest)
 }

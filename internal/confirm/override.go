@@ -21,6 +21,8 @@ func (l *Ledger) OverrideRequest(manifests string) Request {
 
 	const effect = "apply this whole plan without waiting for a window, a freeze or an earlier environment"
 	request := l.Request(OverrideRules, effect, l.serialFact(), manifests)
+
+	// The start has changed the serial, so a plan that is already running keeps the ID that it started with.
 	if started := l.previous.Override; started.ID != "" && started.Manifests == manifests {
 		request.ID = started.ID
 		request.Confirmed = true

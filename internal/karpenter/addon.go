@@ -29,6 +29,7 @@ const (
 // An Addon has the NodePools and EC2NodeClasses of the addon's manifest.
 type Addon struct{ objects []object }
 
+// An object is one document of the manifest, both parsed and as text.
 type object struct {
 	Kind     string
 	Metadata struct{ Name string }
@@ -48,7 +49,8 @@ func ReadAddon(t topology.Topology) Addon {
 }
 
 // ParseAddon parses the addon's manifest. It skips invalid documents, which the control plane cannot have applied.
-func ParseAddon(manifest string) (a Addon) {
+func ParseAddon(manifest string) Addon {
+	var addon Addon
 	for text := range strings.SplitSeq(manifest, separator) {
 		// The CRDs are too large to be parsed in every plan.
 		hasKind := func(kind string) bool { return strings.Contains(text, "\nkind: "+kind+"\n") }
@@ -56,14 +58,18 @@ func ParseAddon(manifest string) (a Addon) {
 			continue
 		}
 
-		o := object{text: strings.TrimSpace(text) + "\n"}
-		if yaml.Unmarshal([]byte(o.text), &o) == nil && o.Spec != nil {
-			a.objects = append(a.objects, o)
+		document := object{text: strings.TrimSpace(text) + "\n"}
+		if err := yaml.Unmarshal([]byte(document.text), &document); err != nil {
+			continue
+		}
+		if document.Spec != nil {
+			addon.objects = append(addon.objects, document)
 		}
 	}
-	return a
+	return addon
 }
 
+// find returns the object with this kind and name, or the zero object.
 func (a Addon) find(kind, name string) object {
 	for _, o := range a.objects {
 		if o.Kind == kind && o.Metadata.Name == name {
@@ -88,8 +94,11 @@ func (a Addon) Pool(name string) topology.NodePool {
 	spec := a.find(kindNodePool, name).Spec
 	replicas, _ := spec["replicas"].(int)
 	limits, _ := spec["limits"].(map[string]any)
-	maxNodes, _ := strconv.Atoi(fmt.Sprint(limits["nodes"]))
-	template := fmt.Append(nil, spec["template"], a.find(kindNodeClass, name).Spec)
+	maxNodes, _ := strconv.Atoi(fmt.Sprint(limits["nodes"])) // a quantity may be written as a number or a string
+
+	// fmt prints maps sorted by key, so equal specs have the same hash.
+	nodeClass := a.find(kindNodeClass, name)
+	template := fmt.Append(nil, spec["template"], nodeClass.Spec)
 
 	return topology.NodePool{
 		Name:      name,
@@ -138,5 +147,6 @@ func (a Addon) ClosedDocuments(name string) (string, error) {
 
 // InstancesOf returns the active instances that Karpenter would terminate if a pool of the addon were deleted.
 func InstancesOf(pool topology.NodePool, instances []topology.Instance) []topology.Instance {
-	return slices.DeleteFunc(topology.ActiveInstances(pool.Ref(), instances), func(m topology.Instance) bool { return m.NodePool != pool.Name })
+	active := topology.ActiveInstances(pool.Ref(), instances)
+	return slices.DeleteFunc(active, func(instance topology.Instance) bool { return instance.NodePool != pool.Name })
 }

@@ -15,9 +15,9 @@ type Range struct{ From, To string }
 
 // Ranges cover the keys that are compared. "0" is the character after "/".
 var Ranges = []Range{
-	{"\x00", "/registry/"},
-	{"/registry/namespaces/", "/registry/namespaces0"},
-	{"/registry0", "\xff"},
+	{From: "\x00", To: "/registry/"},
+	{From: "/registry/namespaces/", To: "/registry/namespaces0"},
+	{From: "/registry0", To: "\xff"},
 }
 
 // maxKeys keeps a sample below 5 kB.
@@ -53,7 +53,13 @@ func New(keys []Key) Sample {
 func (s Sample) Mismatches(found []Key) int {
 	matches := 0
 	for _, key := range found {
-		if value, sampled := s[shortHash(key.Name)]; sampled && (key.Version > 1 || value == shortHash(key.Value)) {
+		valueHash, isSampled := s[shortHash(key.Name)]
+		if !isSampled {
+			continue
+		}
+
+		wasRewritten := key.Version > 1
+		if wasRewritten || valueHash == shortHash(key.Value) {
 			matches++
 		}
 	}

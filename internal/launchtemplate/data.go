@@ -27,6 +27,7 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 		}
 	}
 
+	userData := base64.StdEncoding.EncodeToString([]byte(want.UserData))
 	data := &ec2types.RequestLaunchTemplateData{
 		ImageId:      &ami,
 		InstanceType: ec2types.InstanceType(want.InstanceType),
@@ -38,11 +39,12 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 			Groups:                   groups,
 			Ipv6AddressCount:         aws.Int32(int32(want.IPv6Addresses)),
 		}},
-		BlockDeviceMappings: blockDevices(want.BlockDevices, root),
-		MetadataOptions:     metadataOptions(want),
-		Monitoring:          &ec2types.LaunchTemplatesMonitoringRequest{Enabled: aws.Bool(want.Monitoring)},
-		TagSpecifications:   instanceTags(want),
-		UserData:            awsapi.StringOrNil(base64.StdEncoding.EncodeToString([]byte(want.UserData))),
+		BlockDeviceMappings:   blockDevices(want.BlockDevices, root),
+		MetadataOptions:       metadataOptions(want),
+		Monitoring:            &ec2types.LaunchTemplatesMonitoringRequest{Enabled: aws.Bool(want.Monitoring)},
+		TagSpecifications:     instanceTags(want),
+		UserData:              awsapi.StringOrNil(userData),
+		InstanceMarketOptions: marketOptions(want.Spot),
 	}
 
 	if want.EBSOptimized {
@@ -57,7 +59,6 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 	if profile := idOf(want.InstanceProfile); profile != nil {
 		data.IamInstanceProfile = &ec2types.LaunchTemplateIamInstanceProfileSpecificationRequest{Name: profile}
 	}
-	data.InstanceMarketOptions = marketOptions(want.Spot)
 	return data
 }
 
@@ -92,23 +93,23 @@ func metadataOptions(want topology.LaunchTemplate) *ec2types.LaunchTemplateInsta
 // AMI's root device.
 func blockDevices(devices []topology.BlockDevice, root string) []ec2types.LaunchTemplateBlockDeviceMappingRequest {
 	var mappings []ec2types.LaunchTemplateBlockDeviceMappingRequest
-	for _, d := range devices {
-		mapping := ec2types.LaunchTemplateBlockDeviceMappingRequest{DeviceName: aws.String(d.Device)}
-		if d.Device == topology.RootDevice {
+	for _, device := range devices {
+		mapping := ec2types.LaunchTemplateBlockDeviceMappingRequest{DeviceName: aws.String(device.Device)}
+		if device.Device == topology.RootDevice {
 			mapping.DeviceName = aws.String(root)
 		}
 
-		if d.Ephemeral != "" {
-			mapping.VirtualName = aws.String(d.Ephemeral)
+		if device.Ephemeral != "" {
+			mapping.VirtualName = aws.String(device.Ephemeral)
 		} else {
 			mapping.Ebs = &ec2types.LaunchTemplateEbsBlockDeviceRequest{
-				VolumeType:          ec2types.VolumeType(d.Type),
-				VolumeSize:          awsapi.Int32OrNil(d.SizeGiB),
-				Iops:                awsapi.Int32OrNil(d.IOPS),
-				Throughput:          awsapi.Int32OrNil(d.Throughput),
-				Encrypted:           aws.Bool(d.Encrypted),
-				KmsKeyId:            awsapi.StringOrNil(d.KMSKey),
-				DeleteOnTermination: aws.Bool(d.DeleteOnTermination),
+				VolumeType:          ec2types.VolumeType(device.Type),
+				VolumeSize:          awsapi.Int32OrNil(device.SizeGiB),
+				Iops:                awsapi.Int32OrNil(device.IOPS),
+				Throughput:          awsapi.Int32OrNil(device.Throughput),
+				Encrypted:           aws.Bool(device.Encrypted),
+				KmsKeyId:            awsapi.StringOrNil(device.KMSKey),
+				DeleteOnTermination: aws.Bool(device.DeleteOnTermination),
 			}
 		}
 		mappings = append(mappings, mapping)
@@ -123,15 +124,17 @@ func instanceTags(want topology.LaunchTemplate) []ec2types.LaunchTemplateTagSpec
 		return nil
 	}
 
+	tagged := []ec2types.ResourceType{ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume}
+	if !want.UntaggedInterfaces {
+		tagged = append(tagged, ec2types.ResourceTypeNetworkInterface)
+	}
+
 	var specs []ec2types.LaunchTemplateTagSpecificationRequest
-	for _, resourceType := range []ec2types.ResourceType{
-		ec2types.ResourceTypeInstance,
-		ec2types.ResourceTypeVolume,
-		ec2types.ResourceTypeNetworkInterface,
-	} {
-		if resourceType != ec2types.ResourceTypeNetworkInterface || !want.UntaggedInterfaces {
-			specs = append(specs, ec2types.LaunchTemplateTagSpecificationRequest{ResourceType: resourceType, Tags: awsapi.EC2Tags(want.Tags)})
-		}
+	for _, resourceType := range tagged {
+		specs = append(specs, ec2types.LaunchTemplateTagSpecificationRequest{
+			ResourceType: resourceType,
+			Tags:         awsapi.EC2Tags(want.Tags),
+		})
 	}
 	return specs
 }

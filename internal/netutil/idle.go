@@ -20,6 +20,7 @@ func SendWithIdleTimeout(
 	timeout time.Duration,
 ) (*http.Response, error) {
 	watchdog.Heartbeat(request.Context())
+
 	ctx, cancel := context.WithCancel(request.Context())
 	idle := &idleTimer{timeout: timeout, cancel: cancel}
 	idle.waiting.Store(true)
@@ -27,7 +28,7 @@ func SendWithIdleTimeout(
 
 	request = request.WithContext(ctx)
 	if request.Body != nil && request.Body != http.NoBody {
-		request.Body = requestBody{request.Body, idle}
+		request.Body = requestBody{ReadCloser: request.Body, idle: idle}
 	}
 
 	response, err := send(request)
@@ -37,7 +38,7 @@ func SendWithIdleTimeout(
 		return nil, idle.explain(err)
 	}
 
-	response.Body = responseBody{response.Body, idle}
+	response.Body = responseBody{body: response.Body, idle: idle}
 	return response, nil
 }
 

@@ -14,6 +14,7 @@ type Mutex struct {
 	held chan struct{}
 }
 
+// slot returns the channel that is full while the lock is held. It is created on first use, so that the zero value works.
 func (m *Mutex) slot() chan struct{} {
 	m.once.Do(func() { m.held = make(chan struct{}, 1) })
 	return m.held

@@ -22,9 +22,9 @@ const (
 func Check(pattern string) error {
 	switch {
 	case pattern == "" || strings.HasPrefix(pattern, "/") || !doublestar.ValidatePattern(pattern):
-		return errors.New("is no pattern of paths from the root of the repository, such as clusters/prod/**")
+		return errors.New("is not a valid pattern; write a path from the root of the repository, such as clusters/prod/**")
 	case len(pattern) > maxLength:
-		return errors.New("is too long for a pattern; write several")
+		return errors.New("is too long; write several shorter patterns")
 	case strings.Count(pattern, "{") > maxGroups:
 		return errors.New("has more than two groups of alternatives; write several patterns")
 	}

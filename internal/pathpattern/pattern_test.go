@@ -22,7 +22,7 @@ func TestPatternsMatchPathsFromTheRoot(t *testing.T) {
 
 func TestInvalidPatternMatchesNothing(t *testing.T) {
 	for pattern, want := range map[string]string{
-		"": "is no pattern", "/clusters/**": "is no pattern", "a[": "is no pattern", "{a": "is no pattern",
+		"": "is not a valid pattern", "/clusters/**": "is not a valid pattern", "a[": "is not a valid pattern", "{a": "is not a valid pattern",
 		strings.Repeat("a", 501):           "is too long",
 		strings.Repeat("{a,a}", 40) + "**": "more than two groups", // matching this would take weeks
 	} {

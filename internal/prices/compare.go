@@ -93,22 +93,24 @@ type offering struct {
 func (r Region) monthlyDifference(before, after []group) (amount float64, known bool) {
 	added := map[offering]int{}
 	for _, g := range after {
-		for _, o := range g.listOfferings() {
-			added[o]++
+		for _, offer := range g.listOfferings() {
+			added[offer]++
 		}
 	}
 	for _, g := range before {
-		for _, o := range g.listOfferings() {
-			added[o]--
+		for _, offer := range g.listOfferings() {
+			added[offer]--
 		}
 	}
 
-	for o, count := range added {
+	for offer, count := range added {
 		if count == 0 {
 			continue
 		}
-		hourly, isListed := r.Hourly[o.instanceType]
-		if !isListed || o.spot || o.dedicated {
+
+		// The table has only the prices of on-demand instances with shared tenancy.
+		hourly, isListed := r.Hourly[offer.instanceType]
+		if !isListed || offer.spot || offer.dedicated {
 			return 0, false
 		}
 		amount += float64(count) * hourly * hoursPerMonth
@@ -147,5 +149,7 @@ func (g group) instanceType(i int, spot bool) string {
 	case !spot && g.Mixed.OnDemandStrategy == topology.OnDemandPrioritized:
 		return overrides[0].InstanceType
 	}
+
+	// AWS chooses among the types. No price has this name, but an unchanged list cancels out.
 	return fmt.Sprint(overrides)
 }

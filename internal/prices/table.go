@@ -32,30 +32,30 @@ var bundled []byte
 
 // Bundled returns the table that is embedded in the program.
 func Bundled() (Table, error) {
-	t, err := Parse(bundled)
+	table, err := Parse(bundled)
 	if err != nil {
-		return Table{}, fmt.Errorf("the bundled prices: %w", err)
+		return Table{}, fmt.Errorf("load the bundled price table: %w", err)
 	}
-	return t, nil
+	return table, nil
 }
 
 // Parse reads a table from JSON. It fails if the table has no region, or if a region lacks a currency or a date, or has a price
 // that is not positive.
 func Parse(data []byte) (Table, error) {
-	var t Table
-	if err := json.Unmarshal(data, &t); err != nil {
+	var table Table
+	if err := json.Unmarshal(data, &table); err != nil {
 		return Table{}, fmt.Errorf("read prices: %w", err)
 	}
 
-	if len(t.Regions) == 0 {
+	if len(table.Regions) == 0 {
 		return Table{}, errors.New("read prices: there is no region")
 	}
-	for _, name := range slices.Sorted(maps.Keys(t.Regions)) {
-		if err := t.Regions[name].validate(); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(table.Regions)) {
+		if err := table.Regions[name].validate(); err != nil {
 			return Table{}, fmt.Errorf("read prices: %s: %w", name, err)
 		}
 	}
-	return t, nil
+	return table, nil
 }
 
 func (r Region) validate() error {
@@ -63,7 +63,7 @@ func (r Region) validate() error {
 		return errors.New("there is no currency")
 	}
 	if _, err := time.Parse(time.DateOnly, r.Date); err != nil {
-		return fmt.Errorf("the date %q is not like 2006-01-02", r.Date)
+		return fmt.Errorf("the date %q is not of the form YYYY-MM-DD", r.Date)
 	}
 	for instanceType, price := range r.Hourly {
 		if price <= 0 {

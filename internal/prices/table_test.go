@@ -38,7 +38,7 @@ func TestParseRejectsInvalidTable(t *testing.T) {
 		"no JSON":         {"prices", "invalid character"},
 		"empty":           {"{}", "there is no region"},
 		"no currency":     {`{"regions": {"r": {}}}`, "r: there is no currency"},
-		"no date":         {`{"regions": {"r": {"currency": "USD", "hourly": {"m5.large": 1}}}}`, "is not like 2006-01-02"},
+		"no date":         {`{"regions": {"r": {"currency": "USD", "hourly": {"m5.large": 1}}}}`, "is not of the form YYYY-MM-DD"},
 		"a price of zero": {`{"regions": {"r": {"currency": "USD", "date": "2026-01-02", "hourly": {"m5.large": 0}}}}`, "the price of m5.large is 0"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -6,7 +6,6 @@
 package printable
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -78,31 +77,57 @@ func Count(n int, singular string, plural ...string) string {
 	if n == 1 {
 		return "1 " + singular
 	}
-	return fmt.Sprintf("%d %s", n, cmp.Or(cmp.Or(plural...), singular+"s"))
+
+	noun := singular + "s"
+	if len(plural) > 0 && plural[0] != "" {
+		noun = plural[0]
+	}
+	return fmt.Sprintf("%d %s", n, noun)
 }
 
 const day = 24 * time.Hour
 
+// durationUnits are the units of [Duration], longest first. A unit is used only if it fits at least leastCount times.
+var durationUnits = []struct {
+	name       string
+	length     time.Duration
+	leastCount int64
+}{
+	{name: "days", length: day, leastCount: 2},
+	{name: "h", length: time.Hour, leastCount: 1},
+	{name: "min", length: time.Minute, leastCount: 1},
+	{name: "s", length: time.Second, leastCount: 1},
+}
+
 // Duration formats a duration, rounded to seconds: "40 s", "36 h 10 min", "3 days". Days are used from 48 hours on.
 func Duration(d time.Duration) string {
-	d = d.Round(time.Second)
+	left := d.Round(time.Second)
+
 	var parts []string
-	for i, unit := range []time.Duration{day, time.Hour, time.Minute, time.Second} {
-		if n := d / unit; n > 1 || (n == 1 && unit != day) {
-			parts = append(parts, fmt.Sprintf("%d %s", n, []string{"days", "h", "min", "s"}[i]))
-			d %= unit
+	for _, unit := range durationUnits {
+		if count := int64(left / unit.length); count >= unit.leastCount {
+			parts = append(parts, fmt.Sprintf("%d %s", count, unit.name))
+			left %= unit.length
 		}
 	}
-	return cmp.Or(strings.Join(parts, " "), "0 s")
+
+	if len(parts) == 0 {
+		return "0 s"
+	}
+	return strings.Join(parts, " ")
 }
 
 // Age formats a duration like [Duration], but drops the seconds from one minute on, and everything but the days from two days
 // on.
 func Age(d time.Duration) string {
-	if d >= 2*day {
-		d = d.Truncate(day)
+	switch {
+	case d >= 2*day:
+		return Duration(d.Truncate(day))
+	case d >= time.Minute:
+		return Duration(d.Truncate(time.Minute))
+	default:
+		return Duration(d)
 	}
-	return Duration(cmp.Or(d.Truncate(time.Minute), d))
 }
 
 // Bytes formats a size in GiB with one decimal, or in whole MiB or KiB.
@@ -117,7 +142,12 @@ func Bytes(n int64) string {
 }
 
 // dialStep matches what net/http, net and the SOCKS client put before the reason why a connection failed.
-var dialStep = regexp.MustCompile(`\b(Get|Post) "[^"]*": |\b(dial|read|write|socks connect) tcp[46]?( \S+)?: |\b(connect|read|write): |\bunknown error `)
+var dialStep = regexp.MustCompile(strings.Join([]string{
+	`\b(Get|Post) "[^"]*": `,
+	`\b(dial|read|write|socks connect) tcp[46]?( \S+)?: `,
+	`\b(connect|read|write): `,
+	`\bunknown error `,
+}, "|"))
 
 // WithoutDialErrors strips the URL and address prefixes from connection errors in a text, and leaves only the cause, such as
 // "connection refused".

@@ -27,6 +27,7 @@ func (w *Watchdog) Run(ctx context.Context, grace time.Duration, work func(conte
 	case err := <-result:
 		return err
 	case <-time.After(grace):
-		return fmt.Errorf("%w within %s: %s", ErrAbandoned, grace, strings.Join(w.listLoops((*Task).isBusy), ", "))
+		busy := w.listLoops((*Task).isBusy)
+		return fmt.Errorf("%w within %s: %s", ErrAbandoned, grace, strings.Join(busy, ", "))
 	}
 }

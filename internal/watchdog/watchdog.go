@@ -33,6 +33,7 @@ type Task struct {
 	mu sync.Mutex
 	// busyUntil is the latest deadline of the task's calls, or the time of its last sign of life if that is later.
 	busyUntil time.Time
+	// suspended counts the calls of [Task.Suspend] that have not been resumed.
 	suspended int
 }
 
@@ -110,7 +111,8 @@ func (t *Task) Suspend() (resume func()) {
 	t.suspended++
 
 	return func() {
-		t.extend(time.Now())
+		t.extend(time.Now()) // first, or the task would count as stuck for the time that it has waited
+
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.suspended--
@@ -138,6 +140,7 @@ func (w *Watchdog) Check() error {
 	return fmt.Errorf("these loops have made no progress for over %.0f minutes: %s", Timeout.Minutes(), strings.Join(stuck, ", "))
 }
 
+// listLoops returns the names of the loops that have a matching task, sorted and without duplicates.
 func (w *Watchdog) listLoops(match func(*Task) bool) []string {
 	var loops []string
 	for key := range w.tasks.Range {

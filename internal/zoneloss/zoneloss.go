@@ -42,6 +42,9 @@ type Quorum struct {
 	Kept    bool   `json:"quorumKept"`
 }
 
+// margin is positive if the members that are left form a majority.
+func (q Quorum) margin() int { return q.Left - q.Members/2 }
+
 // Assess returns the impact of losing each zone that has a subnet, sorted by zone. desired has the desired capacity of each
 // Auto Scaling group. It is clamped to the group's minimum and maximum, so a group that is missing from desired counts at its
 // minimum.
@@ -69,22 +72,23 @@ func Assess(t topology.Topology, desired map[topology.Ref]int) (impacts []Impact
 }
 
 // assessEtcd returns what is left of each etcd cluster without the zone, sorted by name.
-func assessEtcd(t topology.Topology, zone string) (all []Quorum) {
+func assessEtcd(t topology.Topology, zone string) []Quorum {
 	byName := map[string]Quorum{}
-	for _, v := range topology.EtcdVolumes(t) {
-		q := byName[v.EtcdCluster]
-		q.Members++
-		if v.Zone != zone {
-			q.Left++
+	for _, volume := range topology.EtcdVolumes(t) {
+		quorum := byName[volume.EtcdCluster]
+		quorum.Members++
+		if volume.Zone != zone {
+			quorum.Left++
 		}
-		byName[v.EtcdCluster] = q
+		byName[volume.EtcdCluster] = quorum
 	}
 
+	var all []Quorum
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		q := byName[name]
-		q.Name = name
-		q.Kept = q.Left > q.Members/2
-		all = append(all, q)
+		quorum := byName[name]
+		quorum.Name = name
+		quorum.Kept = quorum.margin() > 0
+		all = append(all, quorum)
 	}
 	return all
 }
@@ -94,27 +98,28 @@ func assessEtcd(t topology.Topology, zone string) (all []Quorum) {
 func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]int) {
 	lostWorkers := 0.0
 	capacityElsewhere := 0
-	for _, g := range topology.Of[topology.AutoScalingGroup](t) {
-		size := max(g.Min, min(desired[g.Ref()], g.Max))
-		lost := 0.0
-		if g.Role == topology.ControlPlane {
+	for _, group := range topology.Of[topology.AutoScalingGroup](t) {
+		size := max(group.Min, min(desired[group.Ref()], group.Max))
+		if group.Role == topology.ControlPlane {
 			size = 1 // also while the cluster is stopped
 		}
-		if slices.Contains(g.Zones, i.Zone) {
-			lost = float64(size) / float64(len(g.Zones))
+
+		lost := 0.0
+		if slices.Contains(group.Zones, i.Zone) {
+			lost = float64(size) / float64(len(group.Zones))
 		}
 
-		switch g.Role {
+		switch group.Role {
 		case topology.ControlPlane, topology.APIServer:
 			i.APIServers += size
 			i.APIServersLeft += size - int(math.Ceil(lost))
 		case topology.Worker:
 			i.Workers += size
 			lostWorkers += lost
-			if slices.ContainsFunc(g.Zones, func(zone string) bool { return zone != i.Zone }) {
-				capacityElsewhere += g.Max
+			if slices.ContainsFunc(group.Zones, func(zone string) bool { return zone != i.Zone }) {
+				capacityElsewhere += group.Max
 			}
-		default:
+		default: // a bastion serves neither the API nor workloads
 		}
 	}
 
@@ -127,20 +132,22 @@ func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]in
 // losesLoadBalancer reports whether all subnets of the API's load balancers are in the zone.
 func losesLoadBalancer(t topology.Topology, zoneOf map[topology.Ref]string, zone string) bool {
 	var subnets []topology.Ref
-	for _, b := range topology.Of[topology.LoadBalancer](t) {
-		for _, s := range b.Subnets {
-			if strings.HasPrefix(b.Name, "api.") {
-				subnets = append(subnets, s.Subnet)
-			}
+	for _, balancer := range topology.Of[topology.LoadBalancer](t) {
+		if !strings.HasPrefix(balancer.Name, "api.") {
+			continue
+		}
+		for _, mapping := range balancer.Subnets {
+			subnets = append(subnets, mapping.Subnet)
 		}
 	}
-	for _, b := range topology.Of[topology.ClassicELB](t) {
-		if strings.HasPrefix(b.Name, "api.") {
-			subnets = append(subnets, b.Subnets...)
+	for _, balancer := range topology.Of[topology.ClassicELB](t) {
+		if strings.HasPrefix(balancer.Name, "api.") {
+			subnets = append(subnets, balancer.Subnets...)
 		}
 	}
 
-	return len(subnets) > 0 && !slices.ContainsFunc(subnets, func(s topology.Ref) bool { return zoneOf[s] != zone })
+	isInOtherZone := func(subnet topology.Ref) bool { return zoneOf[subnet] != zone }
+	return len(subnets) > 0 && !slices.ContainsFunc(subnets, isInOtherZone)
 }
 
 // zonesUsingNATIn returns the other zones, sorted, whose instances route through a NAT gateway in the zone.
@@ -192,7 +199,7 @@ func (i Impact) Cells() []string {
 	growth := "yes"
 
 	if len(i.Etcd) > 0 {
-		worst := slices.MinFunc(i.Etcd, func(a, b Quorum) int { return (a.Left - a.Members/2) - (b.Left - b.Members/2) })
+		worst := slices.MinFunc(i.Etcd, func(a, b Quorum) int { return a.margin() - b.margin() })
 		quorum = "kept"
 		if !worst.Kept {
 			quorum = "lost"
@@ -223,31 +230,45 @@ func Regressions(before, after []Impact) string {
 		return ""
 	}
 
-	largestShare := slices.MaxFunc(before, func(a, b Impact) int { return a.WorkerPercent - b.WorkerPercent }).WorkerPercent
+	largestShare := 0
+	for _, impact := range before {
+		largestShare = max(largestShare, impact.WorkerPercent)
+	}
 
 	// Zones with the same regressions share one phrase.
-	var texts []string
-	zones := map[string][]string{}
-	for _, now := range after {
-		was := Impact{Workers: before[0].Workers}
-		if i := slices.IndexFunc(before, func(b Impact) bool { return b.Zone == now.Zone }); i >= 0 {
-			was = before[i]
+	var effects []string
+	zonesByEffect := map[string][]string{}
+	for _, impact := range after {
+		regressions := impact.regressionsSince(findImpact(before, impact.Zone), largestShare)
+		if len(regressions) == 0 {
+			continue
 		}
-		if text := strings.Join(now.regressionsSince(was, largestShare), ", "); text != "" {
-			if zones[text] == nil {
-				texts = append(texts, text)
-			}
-			zones[text] = append(zones[text], now.Zone)
-		}
-	}
 
-	for i, text := range texts {
-		texts[i] = "losing " + strings.Join(zones[text], " or ") + " would " + text
+		effect := strings.Join(regressions, ", ")
+		if !slices.Contains(effects, effect) {
+			effects = append(effects, effect)
+		}
+		zonesByEffect[effect] = append(zonesByEffect[effect], impact.Zone)
 	}
-	if len(texts) == 0 {
+	if len(effects) == 0 {
 		return ""
 	}
-	return "after this change, " + strings.Join(texts, "; ")
+
+	var phrases []string
+	for _, effect := range effects {
+		phrases = append(phrases, "losing "+strings.Join(zonesByEffect[effect], " or ")+" would "+effect)
+	}
+	return "after this change, " + strings.Join(phrases, "; ")
+}
+
+// findImpact returns the impact of losing a zone. Losing one that the cluster does not use costs nothing. impacts must not be empty.
+func findImpact(impacts []Impact, zone string) Impact {
+	for _, impact := range impacts {
+		if impact.Zone == zone {
+			return impact
+		}
+	}
+	return Impact{Workers: impacts[0].Workers}
 }
 
 // regressionsSince returns a phrase for each way in which the impact is worse than it was. largestShare is the largest
