@@ -20,20 +20,20 @@ func main() {
 
 func run(args []string) error {
 	if len(args) != 1 {
-		return errors.New("give one file that quorate doctor --bundle has written")
+		return errors.New("usage: bundlediff FILE, where FILE was written by quorate doctor --bundle")
 	}
 
 	data, err := os.ReadFile(args[0])
 	if err != nil {
 		return err
 	}
-	b, err := bundle.Decode(data)
+	decoded, err := bundle.Decode(data)
 	if err != nil {
-		return fmt.Errorf("read %s: %w", args[0], err)
+		return fmt.Errorf("decode %s: %w", args[0], err)
 	}
 
-	fmt.Printf("written by Quorate %q\n", b.Quorate)
-	for _, cluster := range b.Clusters {
+	fmt.Printf("written by Quorate %q\n", decoded.Quorate)
+	for _, cluster := range decoded.Clusters {
 		cluster.WriteDiff(os.Stdout)
 	}
 	return nil

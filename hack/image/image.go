@@ -57,64 +57,90 @@ func (r Release) labels() map[string]string {
 type Binaries map[string]string
 
 // Build returns an index with one image for each platform, such as linux/arm64.
-func Build(r Release, binaries map[string]Binaries) (v1.ImageIndex, error) {
+func Build(release Release, binaries map[string]Binaries) (v1.ImageIndex, error) {
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	for _, name := range slices.Sorted(maps.Keys(binaries)) {
 		platform, err := v1.ParsePlatform(name)
 		if err != nil {
-			return nil, fmt.Errorf("platform %q: %w", name, err)
+			return nil, fmt.Errorf("parse the platform %q: %w", name, err)
 		}
-		img, err := buildImage(r, *platform, binaries[name])
+		img, err := buildImage(release, *platform, binaries[name])
 		if err != nil {
-			return nil, fmt.Errorf("image for %s: %w", name, err)
+			return nil, fmt.Errorf("build the image for %s: %w", name, err)
 		}
+
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: img, Descriptor: v1.Descriptor{Platform: platform}})
 	}
-	return mutate.Annotations(index, r.labels()).(v1.ImageIndex), nil
+	return mutate.Annotations(index, release.labels()).(v1.ImageIndex), nil
 }
 
 // buildImage returns the image for one platform. Each program has its own layer, separate from the base files, which rarely
 // change.
-func buildImage(r Release, platform v1.Platform, binaries Binaries) (v1.Image, error) {
-	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+func buildImage(release Release, platform v1.Platform, binaries Binaries) (v1.Image, error) {
+	base := mutate.MediaType(empty.Image, types.OCIManifestSchema1)
+	base = mutate.ConfigMediaType(base, types.OCIConfigJSON)
 	base, err := mutate.ConfigFile(base, &v1.ConfigFile{
-		OS: platform.OS, Architecture: platform.Architecture, Variant: platform.Variant,
-		Created: v1.Time{Time: r.Created.UTC()}, RootFS: v1.RootFS{Type: "layers"}, Config: containerConfig(r),
+		OS:           platform.OS,
+		Architecture: platform.Architecture,
+		Variant:      platform.Variant,
+		Created:      v1.Time{Time: release.Created.UTC()},
+		RootFS:       v1.RootFS{Type: "layers"},
+		Config:       containerConfig(release),
 	})
+	if err != nil {
+		return nil, fmt.Errorf("set the configuration: %w", err)
+	}
+
+	baseLayer, err := newLayer(release, "certificates, user and folders", baseFiles()...)
 	if err != nil {
 		return nil, err
 	}
-	var layers []mutate.Addendum
-	addLayer := func(comment string, files ...file) error {
-		layer, err := packLayer(files, r.Created)
-		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.Created.UTC()}, CreatedBy: "make image", Comment: comment}})
-		return err
-	}
-	if err := addLayer("certificates, user and folders", baseFiles()...); err != nil {
-		return nil, err
-	}
+	layers := []mutate.Addendum{baseLayer}
+
 	for _, name := range slices.Sorted(maps.Keys(binaries)) {
 		program, err := os.ReadFile(binaries[name])
 		if err != nil {
 			return nil, err
 		}
-		if err := addLayer(path.Base(name)+" "+cmp.Or(r.Version, "without a version"), file{name: name, mode: 0o755, data: program}); err != nil {
+
+		comment := path.Base(name) + " " + cmp.Or(release.Version, "without a version")
+		layer, err := newLayer(release, comment, file{name: name, mode: 0o755, data: program})
+		if err != nil {
 			return nil, err
 		}
+		layers = append(layers, layer)
 	}
+
 	img, err := mutate.Append(base, layers...)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("append the layers: %w", err)
 	}
-	return mutate.Annotations(img, r.labels()).(v1.Image), nil
+	return mutate.Annotations(img, release.labels()).(v1.Image), nil
 }
 
-func containerConfig(r Release) v1.Config {
+// newLayer returns a layer of the files, with its entry in the image's history.
+func newLayer(release Release, comment string, files ...file) (mutate.Addendum, error) {
+	layer, err := packLayer(files, release.Created)
+	if err != nil {
+		return mutate.Addendum{}, err
+	}
+
+	return mutate.Addendum{
+		Layer: layer,
+		History: v1.History{
+			Created:   v1.Time{Time: release.Created.UTC()},
+			CreatedBy: "make image",
+			Comment:   comment,
+		},
+	}, nil
+}
+
+func containerConfig(release Release) v1.Config {
 	return v1.Config{
 		Entrypoint: []string{Program},
 		User:       fmt.Sprintf("%d:%d", User, User),
 		WorkingDir: State,
 		Env:        []string{"HOME=" + State, "PATH=/"},
-		Labels:     r.labels(),
+		Labels:     release.labels(),
 	}
 }

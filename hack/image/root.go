@@ -26,13 +26,34 @@ type file struct {
 	data  []byte
 }
 
+func (f file) tarHeader(created time.Time) *tar.Header {
+	header := &tar.Header{
+		Typeflag: tar.TypeReg,
+		Name:     strings.TrimPrefix(f.name, "/"),
+		Mode:     f.mode,
+		Size:     int64(len(f.data)),
+		Uid:      f.owner,
+		Gid:      f.owner,
+		ModTime:  created.UTC().Truncate(time.Second),
+		Format:   tar.FormatPAX,
+	}
+	if f.data == nil {
+		header.Typeflag = tar.TypeDir
+		header.Name += "/"
+	}
+	return header
+}
+
 // baseFiles returns the files of the image other than the programs. It needs no time zone data and no Git, because both are
 // built into quorate.
 func baseFiles() []file {
+	group := fmt.Appendf(nil, "root:x:0:\nquorate:x:%d:\n", User)
+	passwd := fmt.Appendf(nil, "root:x:0:0:root:/:/sbin/nologin\nquorate:x:%[1]d:%[1]d:quorate:%[2]s:/sbin/nologin\n", User, State)
+
 	return []file{
 		{name: "/etc", mode: 0o755},
-		{name: "/etc/group", mode: 0o644, data: fmt.Appendf(nil, "root:x:0:\nquorate:x:%d:\n", User)},
-		{name: "/etc/passwd", mode: 0o644, data: fmt.Appendf(nil, "root:x:0:0:root:/:/sbin/nologin\nquorate:x:%[1]d:%[1]d:quorate:%[2]s:/sbin/nologin\n", User, State)},
+		{name: "/etc/group", mode: 0o644, data: group},
+		{name: "/etc/passwd", mode: 0o644, data: passwd},
 		{name: "/etc/ssl", mode: 0o755},
 		{name: "/etc/ssl/certs", mode: 0o755},
 		{name: caBundlePath, mode: 0o644, data: caBundle()},
@@ -61,14 +82,7 @@ func packLayer(files []file, created time.Time) (v1.Layer, error) {
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	for _, f := range files {
-		h := &tar.Header{
-			Typeflag: tar.TypeReg, Name: strings.TrimPrefix(f.name, "/"), Mode: f.mode, Size: int64(len(f.data)),
-			Uid: f.owner, Gid: f.owner, ModTime: created.UTC().Truncate(time.Second), Format: tar.FormatPAX,
-		}
-		if f.data == nil {
-			h.Typeflag, h.Name = tar.TypeDir, h.Name+"/"
-		}
-		if err := w.WriteHeader(h); err != nil {
+		if err := w.WriteHeader(f.tarHeader(created)); err != nil {
 			return nil, fmt.Errorf("pack %s: %w", f.name, err)
 		}
 		if _, err := w.Write(f.data); err != nil {
@@ -76,8 +90,9 @@ func packLayer(files []file, created time.Time) (v1.Layer, error) {
 		}
 	}
 	if err := w.Close(); err != nil {
-		return nil, fmt.Errorf("pack: %w", err)
+		return nil, fmt.Errorf("finish the layer's archive: %w", err)
 	}
+
 	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(archive.Bytes())), nil }
 	return tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 }

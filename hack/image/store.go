@@ -20,23 +20,34 @@ func Write(folder, tag string, image v1.ImageIndex) error {
 	if err := removeLayout(folder); err != nil {
 		return err
 	}
+
 	path, err := layout.Write(folder, empty.Index)
 	if err != nil {
-		return fmt.Errorf("write %s: %w", folder, err)
+		return fmt.Errorf("create an OCI layout in %s: %w", folder, err)
 	}
-	if err := path.AppendIndex(image, layout.WithAnnotations(map[string]string{"org.opencontainers.image.ref.name": tag})); err != nil {
-		return fmt.Errorf("write %s: %w", folder, err)
+
+	annotations := map[string]string{"org.opencontainers.image.ref.name": tag}
+	if err := path.AppendIndex(image, layout.WithAnnotations(annotations)); err != nil {
+		return fmt.Errorf("write the image to %s: %w", folder, err)
 	}
 	return nil
 }
 
+// removeLayout removes a directory that has an OCI layout. It refuses to remove anything else, in case the wrong one was named.
 func removeLayout(folder string) error {
-	found, err := os.ReadDir(folder)
-	if errors.Is(err, os.ErrNotExist) || (err == nil && len(found) == 0) {
+	entries, err := os.ReadDir(folder)
+	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
+	if err != nil {
+		return err
+	}
+	if len(entries) == 0 {
+		return nil
+	}
+
 	if _, err := layout.FromPath(folder); err != nil {
-		return fmt.Errorf("%s holds something else than an image: %w", folder, err)
+		return fmt.Errorf("%s is not empty, and does not hold an image: %w", folder, err)
 	}
 	return os.RemoveAll(folder)
 }
@@ -46,8 +57,9 @@ func removeLayout(folder string) error {
 func Push(ctx context.Context, reference string, image v1.ImageIndex) error {
 	ref, err := name.ParseReference(reference)
 	if err != nil {
-		return fmt.Errorf("push: %w", err)
+		return fmt.Errorf("parse the image reference: %w", err)
 	}
+
 	if err := remote.WriteIndex(ref, image, remote.WithContext(ctx), remote.WithAuthFromKeychain(authn.DefaultKeychain)); err != nil {
 		return fmt.Errorf("push to %s: %w", reference, err)
 	}

@@ -25,78 +25,106 @@ import (
 )
 
 func main() {
-	region := flag.String("region", "us-east-1", "the region that is asked which regions there are")
-	source := flag.String("source", "AWS", "who answers, for the head of the table")
+	region := flag.String("region", "us-east-1", "region in which to list the enabled regions")
+	source := flag.String("source", "AWS", "source of the data, for the table's header")
 	flag.Parse()
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+
 	if err := run(ctx, os.Stdout, *region, *source, time.Now()); err != nil {
 		fmt.Fprintln(os.Stderr, "instancetypes:", awsapi.Explain(err))
 		os.Exit(1)
 	}
 }
 
+// header takes the numbers of types and regions, the source and the date.
+const header = "# The %d instance types that %d regions sell, as %s answered on %s.\n" +
+	"# Made by `make instance-types` from DescribeInstanceTypes and DescribeInstanceTypeOfferings; do not edit.\n"
+
 // run writes the table of all instance types that at least one region offers, as CSV.
-func run(ctx context.Context, out io.Writer, region, source string, now time.Time) error {
-	regions, err := listRegions(ctx, region)
+func run(ctx context.Context, out io.Writer, queryRegion, source string, now time.Time) error {
+	regions, err := listRegions(ctx, queryRegion)
 	if err != nil {
-		return err
+		return fmt.Errorf("list the enabled regions: %w", err)
 	}
+
 	all := map[string]instancetype.Type{}
-	for _, r := range regions {
-		found, err := listOfferedTypes(ctx, r)
+	for _, region := range regions {
+		offered, err := listOfferedTypes(ctx, region)
 		if err != nil {
-			return fmt.Errorf("region %s: %w", r, err)
+			return fmt.Errorf("list the instance types of region %s: %w", region, err)
 		}
-		maps.Copy(all, found)
+		maps.Copy(all, offered)
 	}
 	if len(all) == 0 {
 		return fmt.Errorf("none of %d regions sells any instance type", len(regions))
 	}
-	table := fmt.Appendf(nil, "# The %d instance types that %d regions sell, as %s answered on %s.\n"+
-		"# Made by `make instance-types` from DescribeInstanceTypes and DescribeInstanceTypeOfferings; do not edit.\n%s\n",
-		len(all), len(regions), source, now.UTC().Format(time.DateOnly), strings.Join(instancetype.Columns, ","))
+
+	table := fmt.Appendf(nil, header, len(all), len(regions), source, now.UTC().Format(time.DateOnly))
+	table = fmt.Appendln(table, strings.Join(instancetype.Columns, ","))
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		table = fmt.Appendln(table, all[name].Line())
 	}
-	_, err = out.Write(table)
-	return err
+
+	if _, err := out.Write(table); err != nil {
+		return fmt.Errorf("write the table: %w", err)
+	}
+	return nil
 }
 
 // listRegions returns the sorted names of the regions that are enabled in the account. The request goes to queryRegion.
 func listRegions(ctx context.Context, queryRegion string) ([]string, error) {
-	c, err := awsapi.Load(ctx, awsapi.Options{Region: queryRegion})
+	clients, err := awsapi.Load(ctx, awsapi.Options{Region: queryRegion})
 	if err != nil {
 		return nil, err
 	}
-	out, err := c.EC2.DescribeRegions(ctx, &ec2.DescribeRegionsInput{})
+	out, err := clients.EC2.DescribeRegions(ctx, &ec2.DescribeRegionsInput{})
 	if err != nil {
 		return nil, err
 	}
-	return slices.Sorted(slices.Values(awsapi.MapToStrings(out.Regions, func(r types.Region) *string { return r.RegionName }))), nil
+
+	names := awsapi.MapToStrings(out.Regions, func(r types.Region) *string { return r.RegionName })
+	slices.Sort(names)
+	return names, nil
 }
 
 // listOfferedTypes returns the instance types that can be launched in the region, by name. DescribeInstanceTypes alone also
 // lists a few that the region does not offer.
 func listOfferedTypes(ctx context.Context, region string) (map[string]instancetype.Type, error) {
-	c, err := awsapi.Load(ctx, awsapi.Options{Region: region})
+	clients, err := awsapi.Load(ctx, awsapi.Options{Region: region})
 	if err != nil {
 		return nil, err
 	}
-	offered, err := awsapi.CollectPages(ctx, ec2.NewDescribeInstanceTypeOfferingsPaginator(c.EC2, &ec2.DescribeInstanceTypeOfferingsInput{LocationType: types.LocationTypeRegion}),
-		func(p *ec2.DescribeInstanceTypeOfferingsOutput) []types.InstanceTypeOffering {
-			return p.InstanceTypeOfferings
+
+	offeringPages := ec2.NewDescribeInstanceTypeOfferingsPaginator(clients.EC2, &ec2.DescribeInstanceTypeOfferingsInput{
+		LocationType: types.LocationTypeRegion,
+	})
+	offerings, err := awsapi.CollectPages(ctx, offeringPages,
+		func(page *ec2.DescribeInstanceTypeOfferingsOutput) []types.InstanceTypeOffering {
+			return page.InstanceTypeOfferings
 		})
 	if err != nil {
 		return nil, err
 	}
-	described, err := awsapi.CollectPages(ctx, ec2.NewDescribeInstanceTypesPaginator(c.EC2, &ec2.DescribeInstanceTypesInput{}),
-		func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return p.InstanceTypes })
+
+	typePages := ec2.NewDescribeInstanceTypesPaginator(clients.EC2, &ec2.DescribeInstanceTypesInput{})
+	described, err := awsapi.CollectPages(ctx, typePages,
+		func(page *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return page.InstanceTypes })
+	if err != nil {
+		return nil, err
+	}
+
+	isOffered := map[types.InstanceType]bool{}
+	for _, offering := range offerings {
+		isOffered[offering.InstanceType] = true
+	}
+
 	found := map[string]instancetype.Type{}
 	for _, info := range described {
-		if slices.ContainsFunc(offered, func(o types.InstanceTypeOffering) bool { return o.InstanceType == info.InstanceType }) {
+		if isOffered[info.InstanceType] {
 			found[string(info.InstanceType)] = actual.ConvertInstanceType(info)
 		}
 	}
-	return found, err
+	return found, nil
 }

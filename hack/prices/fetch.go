@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"maps"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/pricing"
@@ -22,20 +21,25 @@ func fetchRegion(ctx context.Context, client pricing.GetProductsAPIClient, name 
 	if err != nil {
 		return prices.Region{}, fmt.Errorf("list the prices of instances in %s: %w", name, err)
 	}
+
 	region := prices.Region{
 		Source: sourceName,
 		Hourly: map[string]float64{},
 	}
 	ambiguous := map[string]bool{}
-	for _, o := range offers {
-		if previous, exists := region.Hourly[o.instanceType]; exists && previous != o.hourly {
-			ambiguous[o.instanceType] = true
+	for _, offer := range offers {
+		if previous, exists := region.Hourly[offer.instanceType]; exists && previous != offer.hourly {
+			ambiguous[offer.instanceType] = true
 		}
-		region.Hourly[o.instanceType] = o.hourly
-		region.Currency = o.currency
-		region.Date = max(region.Date, o.published)
+
+		region.Hourly[offer.instanceType] = offer.hourly
+		region.Currency = offer.currency
+		region.Date = max(region.Date, offer.published)
 	}
-	maps.DeleteFunc(region.Hourly, func(instanceType string, _ float64) bool { return ambiguous[instanceType] })
+
+	for instanceType := range ambiguous {
+		delete(region.Hourly, instanceType)
+	}
 	if len(region.Hourly) == 0 {
 		return prices.Region{}, fmt.Errorf("AWS's price list has no instances in %s; is that a region?", name)
 	}
@@ -57,16 +61,18 @@ func listOffers(ctx context.Context, client pricing.GetProductsAPIClient, region
 			termMatch("tenancy", "Shared"),
 		},
 	})
+
 	var offers []offer
 	for pages.HasMorePages() {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return nil, err
 		}
+
 		for _, text := range page.PriceList {
 			found, err := parseOffers(text)
 			if err != nil {
-				return nil, fmt.Errorf("read a product: %w", err)
+				return nil, fmt.Errorf("parse a product: %w", err)
 			}
 			offers = append(offers, found...)
 		}

@@ -27,8 +27,10 @@ const maxAttempts = 6
 func main() {
 	file := flag.String("file", "internal/prices/prices.json", "the price table to update")
 	flag.Parse()
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+
 	if err := updateTable(ctx, os.Stdout, *file, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "prices:", err)
 		os.Exit(1)
@@ -41,6 +43,7 @@ func updateTable(ctx context.Context, out io.Writer, file string, regions []stri
 	if len(regions) == 0 {
 		return errors.New("name at least one region, as in: go run ./hack/prices us-east-1")
 	}
+
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -49,8 +52,12 @@ func updateTable(ctx context.Context, out io.Writer, file string, regions []stri
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
+
 	for _, name := range regions {
-		cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion(endpointRegion(name)), config.WithRetryMaxAttempts(maxAttempts))
+		cfg, err := config.LoadDefaultConfig(ctx,
+			config.WithRegion(endpointRegion(name)),
+			config.WithRetryMaxAttempts(maxAttempts),
+		)
 		if err != nil {
 			return fmt.Errorf("load the AWS configuration: %w", err)
 		}
@@ -58,6 +65,7 @@ func updateTable(ctx context.Context, out io.Writer, file string, regions []stri
 		if err != nil {
 			return err
 		}
+
 		table.Regions[name] = region
 		fmt.Fprintf(out, "%s: %d instance types of %s\n", name, len(region.Hourly), region.Date)
 	}

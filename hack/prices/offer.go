@@ -41,23 +41,27 @@ func parseOffers(text string) ([]offer, error) {
 	if err := json.Unmarshal([]byte(text), &doc); err != nil {
 		return nil, err
 	}
+
 	attributes := doc.Product.Attributes
 	isOutsideRegion := attributes.LocationType != "" && attributes.LocationType != "AWS Region"
 	if attributes.InstanceType == "" || isOutsideRegion {
 		return nil, nil
 	}
+
 	published, _, _ := strings.Cut(doc.PublicationDate, "T")
+
 	var offers []offer
 	for _, term := range doc.Terms.OnDemand {
 		for _, dimension := range term.Dimensions {
 			for currency, value := range dimension.Price {
 				price, err := strconv.ParseFloat(value, 64)
 				if err != nil {
-					return nil, fmt.Errorf("its price is %q", value)
+					return nil, fmt.Errorf("the price %q of %s is not a number", value, attributes.InstanceType)
 				}
 				if dimension.Unit != "Hrs" || price <= 0 {
 					continue
 				}
+
 				offers = append(offers, offer{
 					instanceType: attributes.InstanceType,
 					hourly:       price,

@@ -19,54 +19,68 @@ import (
 	"slices"
 )
 
+// maxLineBytes bounds one event of go test, which can hold a very long line of a test's output.
+const maxLineBytes = 16 << 20
+
 func main() {
 	summary := flag.String("summary", "", "append the failed tests to this `file` instead of printing them")
 	verbose := flag.Bool("v", false, "also print the output of tests that pass")
 	flag.Parse()
+
 	if err := run(flag.Args(), *summary, *verbose); err != nil {
 		fmt.Fprintln(os.Stderr, "testreport:", err)
 		os.Exit(1)
 	}
 }
 
+// run runs go test with the arguments, and reports on its tests.
 func run(args []string, summaryFile string, verbose bool) error {
 	// go test requires -C before every other flag.
-	flags := slices.Insert(slices.Clone(args), countChdirFlags(args), "-json")
-	cmd := exec.CommandContext(context.Background(), "go", append([]string{"test"}, flags...)...)
+	chdir, rest := splitChdirFlag(args)
+	goArgs := slices.Concat([]string{"test"}, chdir, []string{"-json"}, rest)
+
+	cmd := exec.CommandContext(context.Background(), "go", goArgs...)
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()
 	if err != nil {
-		return err
+		return fmt.Errorf("open the output of go test: %w", err)
 	}
 	if err := cmd.Start(); err != nil {
-		return err
+		return fmt.Errorf("start go test: %w", err)
 	}
-	r := newReport(os.Stdout, args, verbose)
+
+	results := newReport(os.Stdout, args, verbose)
 	lines := bufio.NewScanner(events)
-	lines.Buffer(nil, 16<<20)
+	lines.Buffer(nil, maxLineBytes)
 	for lines.Scan() {
-		r.add(lines.Bytes())
+		results.add(lines.Bytes())
 	}
-	testErr := errors.Join(lines.Err(), cmd.Wait())
-	r.printTotals()
-	if testErr == nil && r.passed == 0 {
+
+	exitErr := cmd.Wait()
+	results.printTotals()
+
+	testErr := errors.Join(lines.Err(), exitErr)
+	if testErr == nil && results.passed == 0 {
 		testErr = errors.New("no test ran")
 	}
 	if testErr != nil {
-		return errors.Join(testErr, writeFailures(r, summaryFile))
+		writeErr := writeFailures(results, summaryFile)
+		return errors.Join(testErr, writeErr)
 	}
 	return nil
 }
 
-func writeFailures(r *report, file string) error {
+// writeFailures appends the failed tests to a file, or prints them if file is empty.
+func writeFailures(results *report, file string) error {
 	if file == "" {
-		_, err := io.WriteString(os.Stdout, r.describeFailures())
+		_, err := io.WriteString(os.Stdout, results.describeFailures())
 		return err
 	}
+
 	out, err := os.OpenFile(file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(out, r.describeFailures())
+	_, err = io.WriteString(out, results.describeFailures())
 	return errors.Join(err, out.Close())
 }

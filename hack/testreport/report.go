@@ -13,8 +13,11 @@ import (
 
 const module = "github.com/quorate/quorate"
 
-// slowestShown is how many of the slowest tests a run lists.
-const slowestShown = 5
+// A run lists its slowestShown slowest tests, of those that took at least slowSeconds.
+const (
+	slowestShown = 5
+	slowSeconds  = 1
+)
 
 // An event is a line of go test -json; see go doc cmd/test2json.
 type event struct {
@@ -25,17 +28,21 @@ type event struct {
 // A testID names a test, or the package itself if name is empty.
 type testID struct{ pkg, name string }
 
+func (id testID) isPackage() bool { return id.name == "" }
+
 func (id testID) String() string {
 	return strings.TrimSpace("." + strings.TrimPrefix(id.pkg, module) + " " + id.name)
 }
 
+// contains reports whether other is a subtest of id or, if id names a package, one of its tests.
 func (id testID) contains(other testID) bool {
 	if id.pkg != other.pkg || id == other {
 		return false
 	}
-	return id.name == "" || strings.HasPrefix(other.name, id.name+"/")
+	return id.isPackage() || strings.HasPrefix(other.name, id.name+"/")
 }
 
+// A report follows the events of go test. It prints the output of failed tests as they end, and collects the totals.
 type report struct {
 	out     io.Writer
 	args    []string // the arguments of go test
@@ -49,16 +56,25 @@ type report struct {
 }
 
 func newReport(out io.Writer, args []string, verbose bool) *report {
-	return &report{out: out, args: args, verbose: verbose, running: map[testID]*strings.Builder{}, paused: map[testID]bool{}, seconds: map[testID]float64{}}
+	return &report{
+		out:     out,
+		args:    args,
+		verbose: verbose,
+		running: map[testID]*strings.Builder{},
+		paused:  map[testID]bool{},
+		seconds: map[testID]float64{},
+	}
 }
 
+// add handles one line of go test -json. A line that is not an event is printed as it is.
 func (r *report) add(line []byte) {
 	var e event
-	if json.Unmarshal(line, &e) != nil {
+	if err := json.Unmarshal(line, &e); err != nil {
 		fmt.Fprintf(r.out, "%s\n", line)
 		return
 	}
-	id := testID{e.Package, e.Test}
+
+	id := testID{pkg: e.Package, name: e.Test}
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
@@ -82,12 +98,15 @@ func (r *report) addOutput(id testID, text string) {
 	}
 }
 
+// takeOutput returns the output of a test that has ended, and forgets the test.
 func (r *report) takeOutput(id testID) string {
-	defer delete(r.running, id)
-	if output := r.running[id]; output != nil {
-		return output.String()
+	output, found := r.running[id]
+	if !found {
+		return ""
 	}
-	return ""
+
+	delete(r.running, id)
+	return output.String()
 }
 
 var resultLine = regexp.MustCompile(`--- (PASS|SKIP): .*\n`)
@@ -99,31 +118,55 @@ func (r *report) addSuccess(id testID, e event) {
 	} else if result := resultLine.FindStringIndex(output); result != nil {
 		fmt.Fprint(r.out, output[result[1]:]) // go test attributes a crash to the test that ended last
 	}
-	switch {
-	case id.name == "" && e.Action == "pass":
-		fmt.Fprintf(r.out, "ok   %6.1fs  %s\n", e.Elapsed, id)
-	case id.name == "": // no test files
-	case e.Action == "skip":
-		r.skipped++
-	default:
-		r.passed++
-		if e.Elapsed >= 1 && !slices.ContainsFunc(slices.Collect(maps.Keys(r.seconds)), id.contains) {
-			r.seconds[id] = e.Elapsed
+
+	if id.isPackage() {
+		if e.Action == "pass" { // a package is skipped if it has no test files
+			fmt.Fprintf(r.out, "ok   %6.1fs  %s\n", e.Elapsed, id)
 		}
+		return
+	}
+	if e.Action == "skip" {
+		r.skipped++
+		return
+	}
+
+	r.passed++
+	if e.Elapsed >= slowSeconds && !r.hasSlowSubtest(id) {
+		r.seconds[id] = e.Elapsed
 	}
 }
 
-func (r *report) addFailure(id testID) {
-	// After a panic or a timeout, tests never report their end. Subtests sort after their parents.
-	unfinished := slices.SortedFunc(maps.Keys(r.running), func(a, b testID) int { return cmp.Compare(b.name, a.name) })
-	for _, other := range unfinished {
-		if id.name == "" && id.contains(other) && !r.paused[other] {
-			r.addFailure(other)
+func (r *report) hasSlowSubtest(id testID) bool {
+	for slow := range r.seconds {
+		if id.contains(slow) {
+			return true
 		}
 	}
-	fmt.Fprint(r.out, r.takeOutput(id))
-	if !slices.ContainsFunc(r.failed, id.contains) {
+	return false
+}
+
+func (r *report) addFailure(id testID) {
+	if id.isPackage() {
+		r.failUnfinishedTests(id)
+	}
+
+	output := r.takeOutput(id)
+	fmt.Fprint(r.out, output)
+
+	hasFailedSubtest := slices.ContainsFunc(r.failed, id.contains)
+	if !hasFailedSubtest {
 		r.failed = append(r.failed, id)
+	}
+}
+
+// failUnfinishedTests fails the tests of a package that are still running. After a panic or a timeout, they never report their end.
+func (r *report) failUnfinishedTests(pkg testID) {
+	// In descending order, subtests come before their parents.
+	unfinished := slices.SortedFunc(maps.Keys(r.running), func(a, b testID) int { return cmp.Compare(b.name, a.name) })
+	for _, test := range unfinished {
+		if pkg.contains(test) && !r.paused[test] {
+			r.addFailure(test)
+		}
 	}
 }
 
@@ -145,39 +188,52 @@ func (r *report) describeFailures() string {
 
 // rerunCommand returns the command that reruns a test. It keeps the flags that affect the build, and the flags after -args.
 func (r *report) rerunCommand(id testID) string {
-	goFlags, testFlags := r.args, []string(nil)
+	goFlags := r.args
+	var testFlags []string
 	if i := slices.Index(r.args, "-args"); i >= 0 {
-		goFlags, testFlags = r.args[:i], r.args[i:]
+		goFlags = r.args[:i]
+		testFlags = r.args[i:]
 	}
+
 	words := []string{"go", "test"}
 	for _, flag := range goFlags {
 		if name, _, _ := strings.Cut(flag, "="); slices.Contains([]string{"-C", "-tags", "-race"}, name) {
 			words = append(words, flag)
 		}
 	}
-	if id.name != "" {
-		levels := strings.Split(id.name, "/")
-		for i, level := range levels {
-			levels[i] = "^" + regexp.QuoteMeta(level) + "$"
-		}
-		words = append(words, "-run", strings.Join(levels, "/"))
+	if !id.isPackage() {
+		words = append(words, "-run", exactRunPattern(id.name))
 	}
-	pkg := id.pkg // valid in any module
-	if countChdirFlags(r.args) == 0 {
-		pkg = testID{pkg: id.pkg}.String()
+
+	// A relative path is shorter, but only the import path is valid in another module.
+	pkg := testID{pkg: id.pkg}.String()
+	if chdir, _ := splitChdirFlag(r.args); len(chdir) > 0 {
+		pkg = id.pkg
 	}
-	words = slices.Concat(words, []string{pkg}, testFlags)
+	words = append(words, pkg)
+	words = append(words, testFlags...)
+
 	for i, word := range words {
 		words[i] = quoteForShell(word)
 	}
 	return strings.Join(words, " ")
 }
 
-func countChdirFlags(args []string) int {
-	if len(args) > 0 && strings.HasPrefix(args[0], "-C=") {
-		return 1
+// exactRunPattern returns the value of -run that selects only the named test.
+func exactRunPattern(name string) string {
+	levels := strings.Split(name, "/")
+	for i, level := range levels {
+		levels[i] = "^" + regexp.QuoteMeta(level) + "$"
 	}
-	return 0
+	return strings.Join(levels, "/")
+}
+
+// splitChdirFlag separates a leading -C flag, if there is one, from the other arguments of go test.
+func splitChdirFlag(args []string) (chdir, rest []string) {
+	if len(args) > 0 && strings.HasPrefix(args[0], "-C=") {
+		return args[:1], args[1:]
+	}
+	return nil, args
 }
 
 var plainWord = regexp.MustCompile(`^[\w./=,:-]+$`)
