@@ -49,11 +49,16 @@ func newStartRecord(result reconcile.Result, commit, author string) audit.Record
 func (w *auditWriter) auditReconcile(
 	ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, result reconcile.Result, began time.Time,
 ) {
+	why := result.Status.SyncReason()
+	if wasCutShort(ctx, result) {
+		why = condition.Of(condition.ServiceStopping)
+	}
+
 	w.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, worthRecording := buildAuditRecord(result)
 		switch {
 		case result.Err != nil && !result.Report.Acted() && len(result.Report.Maintenance.Actions) == 0:
-			return w.recorder.Interrupt(ctx, want.Name, result.Status.SyncReason().String())
+			return w.recorder.Interrupt(ctx, want.Name, why.String())
 		case !worthRecording:
 			return w.recorder.Forget(want.Name)
 		}

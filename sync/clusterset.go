@@ -327,3 +327,10 @@ func (set *clusterSet) isManaged(cluster string) bool {
 	defer set.mu.Unlock()
 	return set.clusters[cluster] != nil
 }
+
+// isRemoved reports whether the manifests of a cluster have left the repository.
+func (set *clusterSet) isRemoved(managed *managedCluster) bool {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	return set.clusters[managed.want.Name] != managed || errors.Is(managed.skipErr, errManifestGone)
+}

@@ -430,7 +430,7 @@ func (s *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 	result := s.runRecovering(ctx, t)
 	s.set.recordAccepted(managed, t, result)
 	state, text := s.reporter.reportResult(ctx, managed, t, result)
-	if ctx.Err() == nil || state == commitstatus.Success {
+	if !wasCutShort(ctx, result) {
 		s.reporter.updateRollUp(ctx)
 	}
 	managed.hasReconciled = true
@@ -448,11 +448,31 @@ func (s *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 	s.cfg.OnResult(reason, want, result)
 }
 
+// wasCutShort reports whether the service began to shut down before a reconcile had succeeded. Such a reconcile reports nothing
+// about its cluster, because a canceled request can look like any failure or wait. Only the steps that it ran are audited.
+func wasCutShort(ctx context.Context, result reconcile.Result) bool {
+	return ctx.Err() != nil && !result.Status.Applied
+}
+
 // logResult logs the end of a reconcile. An error, and the hint on how to override a failed pre-apply check, get lines of their
 // own, because a commit status may be too short for them.
 func (s *controller) logResult(
 	ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, state commitstatus.State, text string,
 ) {
+	attrs := []any{
+		"cluster", cluster,
+		"commit", commit,
+		"trigger", reason,
+		"mode", result.Mode,
+		"state", state,
+		"changes", len(result.Planned.Plan.Changes),
+		"text", text,
+	}
+	if wasCutShort(ctx, result) {
+		s.cfg.Log.Info("reconciled", append(attrs, "code", condition.ServiceStopping)...)
+		return
+	}
+
 	why := result.Status.SyncReason()
 	if result.Status.Sync == status.Failed {
 		s.cfg.Log.Warn("a reconcile failed", "cluster", cluster, "error", why.String())
@@ -461,22 +481,8 @@ func (s *controller) logResult(
 		s.cfg.Log.Warn("the preflight refused the plan", "cluster", cluster, "reason", why.String(), "remedy", hint)
 	}
 
-	code := why.Code
-	if wasCancelledByShutdown(ctx, result) {
-		code = condition.ServiceStopping
-	}
-	s.cfg.Log.Info("reconciled",
-		"cluster", cluster,
-		"commit", commit,
-		"trigger", reason,
-		"mode", result.Mode,
-		"state", state,
-		"changes", len(result.Planned.Plan.Changes),
-		"text", text,
-		"code", code,
-		"health", result.Status.Health.State,
-		"sync", result.Status.Sync,
-	)
+	attrs = append(attrs, "code", why.Code, "health", result.Status.Health.State, "sync", result.Status.Sync)
+	s.cfg.Log.Info("reconciled", attrs...)
 }
 
 // runRecovering runs a reconcile and turns a panic into an error, so that a bug that affects one cluster does not crash the

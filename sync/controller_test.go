@@ -589,6 +589,55 @@ func TestShutdownPostsAPendingStatus(t *testing.T) {
 	})
 }
 
+// Not every client wraps the context's error, so a canceled request can look like any failure or wait.
+func TestAReconcileThatAShutdownCutShortReportsNothing(t *testing.T) {
+	const falseCause = "connection closed"
+	for name, cutShort := range map[string]reconcile.Result{
+		"an error":    {Err: errors.New(falseCause)},
+		"a wait":      waitingResult(falseCause)(),
+		"a condition": {Err: condition.Fail(condition.Of(condition.CommitUnreadable, "why", falseCause))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, stop := context.WithCancel(t.Context())
+				defer stop()
+
+				isFirst := true
+				env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
+					if isFirst {
+						isFirst = false
+						return waitingResult("a node boots")()
+					}
+					stop()
+					return cutShort
+				}}}
+				env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
+
+				var log strings.Builder
+				auditor := &fakeAuditor{}
+				cfg := env.config(t, must(schedule.New(schedule.Config{})))
+				cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+				cfg.Auditor = auditor
+				newController(cfg).Run(ctx)
+
+				got := env.poster.last("quorate/apply/one.example.com")
+				if got.State != commitstatus.Pending || !strings.Contains(got.Description, "[ServiceStopping]") {
+					t.Errorf("status = %+v, want pending with ServiceStopping", got)
+				}
+				for output, text := range map[string]string{
+					"commit statuses": fmt.Sprint(env.poster.posted),
+					"log":             log.String(),
+					"audit log":       fmt.Sprint(auditor.records, auditor.ended),
+				} {
+					if strings.Contains(text, falseCause) {
+						t.Errorf("%q is in the %s:\n%s", falseCause, output, text)
+					}
+				}
+			})
+		})
+	}
+}
+
 func TestShutdownDoesNotOverwriteASuccess(t *testing.T) {
 	for name, succeedsFirst := range map[string]bool{"of this process": true, "from before a restart": false} {
 		t.Run(name, func(t *testing.T) {

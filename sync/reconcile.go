@@ -64,7 +64,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	switch {
 	case result.Report.ControlPlane != nil:
 		s.health.RecordObservation(c.Name, nil)
-	case !errors.Is(result.Err, lease.ErrHeld) && !errors.Is(result.Err, context.Canceled):
+	case !wasCutShort(ctx, result) && !errors.Is(result.Err, lease.ErrHeld) && !errors.Is(result.Err, context.Canceled):
 		s.health.RecordObservation(c.Name, result.Err)
 	}
 	return result

@@ -42,19 +42,14 @@ type commitReporter struct {
 func (cr *commitReporter) reportResult(
 	ctx context.Context, managed *managedCluster, t task, result reconcile.Result,
 ) (commitstatus.State, string) {
-	managed.wait = managed.wait.updated(result.Status, time.Now())
-	state, text := statustext.CommitStatus(result.Status, time.Since(managed.wait.since))
-	if wasCancelledByShutdown(ctx, result) {
-		state = commitstatus.Pending
-		text = commitstatus.Describe(condition.Of(condition.ServiceStopping))
-	}
-	if cr.reportShutdown(ctx, managed, t, result, state, text) {
-		return state, text
+	if wasCutShort(ctx, result) {
+		return commitstatus.Pending, cr.reportShutdown(ctx, managed, t, result)
 	}
 
-	cr.set.mu.Lock()
-	gone := cr.set.clusters[t.cluster.Name] != managed || errors.Is(managed.skipErr, errManifestGone)
-	cr.set.mu.Unlock()
+	managed.wait = managed.wait.updated(result.Status, time.Now())
+	state, text := statustext.CommitStatus(result.Status, time.Since(managed.wait.since))
+
+	gone := cr.set.isRemoved(managed)
 	if state == commitstatus.Pending && gone {
 		state = commitstatus.Failure
 		text = commitstatus.Describe(condition.Of(condition.ManifestGone))
@@ -103,40 +98,33 @@ func (cr *commitReporter) reportPlannedResult(
 	return managed.changeSummary + text
 }
 
-// reportShutdown handles the status of a reconcile that did not succeed while the service was shutting down. A shutdown makes
-// probes and steps fail, even without an error of the reconcile, and such a failure must not replace the commit's earlier result.
-// It returns false if the caller is to report the result as usual.
-func (cr *commitReporter) reportShutdown(
-	ctx context.Context, managed *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string,
-) bool {
-	switch {
-	case ctx.Err() == nil || state == commitstatus.Success || t.commit == "":
-		return false
-	case managed.succeededCommit == t.commit:
-		return true
-	case (!managed.lastStatusFinal && managed.hasReconciled) || result.Report.Acted():
-		return false
+// reportShutdown takes the place of the statuses of a reconcile that was cut short. It tells a commit that is still pending that
+// the service is stopping, and returns that text. A commit that already has a result keeps it.
+func (cr *commitReporter) reportShutdown(ctx context.Context, managed *managedCluster, t task, result reconcile.Result) string {
+	text := commitstatus.Describe(condition.Of(condition.ServiceStopping))
+	if t.commit == "" || managed.succeededCommit == t.commit {
+		return text
+	}
+	if cr.set.isRemoved(managed) || result.Hold.Code == condition.NewerCommit {
+		return text // a later commit has the cluster's status
 	}
 
-	if cr.shouldPostStatus(managed, t.cluster.Name, t.commit, false) { // First keeps a result that was posted before a restart
+	wasPending := managed.hasReconciled && !managed.lastStatusFinal
+	if wasPending || result.Report.Acted() {
+		cr.reportApply(ctx, managed, t, false, commitstatus.Pending, "", text)
+		return text
+	}
+
+	if cr.shouldPostStatus(managed, t.cluster.Name, t.commit, false) {
 		cr.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      t.commit,
 			Context:     applyContext(t.cluster.Name),
-			State:       state,
+			State:       commitstatus.Pending,
 			Description: text,
-			First:       true,
+			First:       true, // keeps a result that was posted before a restart
 		})
 	}
-	return true
-}
-
-// wasCancelledByShutdown reports whether the shutdown of the service cancelled the reconcile. A cancelled request to the state
-// store gives a wait, and not an error.
-func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
-	if ctx.Err() == nil {
-		return false
-	}
-	return errors.Is(r.Err, context.Canceled) || r.Status.SyncReason().Code == condition.StateUnreadable
+	return text
 }
 
 // reportUnreadable logs and posts why the manifests of a commit cannot be read, and returns that as a condition.

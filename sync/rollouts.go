@@ -101,7 +101,7 @@ func (p *rolloutPublisher) updateRollout(ctx context.Context, t task, result rec
 	if p.service.cfg.PlanOnly {
 		return
 	}
-	if (ctx.Err() != nil && !result.Status.Applied) || errors.Is(result.Err, context.Canceled) {
+	if wasCutShort(ctx, result) || errors.Is(result.Err, context.Canceled) {
 		return // a shutdown makes probes and steps fail, which says nothing about the rollout
 	}
 
