@@ -33,17 +33,20 @@ func OpenArchive(dir string) (*Archive, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open clone %s: %w", dir, err)
 	}
-	return &Archive{dir, repo.Storer}, nil
+	return &Archive{dir: dir, store: repo.Storer}, nil
 }
 
 // WorkingCopyHead returns the HEAD commit of the working copy that contains dir, or "" if there is none.
 func WorkingCopyHead(dir string) string {
-	if a, err := OpenArchive(dir); err == nil {
-		if head, err := storer.ResolveReference(a.store, plumbing.HEAD); err == nil {
-			return head.Hash().String()
-		}
+	archive, err := OpenArchive(dir)
+	if err != nil {
+		return ""
 	}
-	return ""
+	head, err := storer.ResolveReference(archive.store, plumbing.HEAD)
+	if err != nil {
+		return ""
+	}
+	return head.Hash().String()
 }
 
 // HasCommit reports whether the clone holds the commit.
@@ -94,15 +97,18 @@ func (a *Archive) FindLosses(ref, dir string) ([]LostFile, error) {
 	}
 
 	var all []LostFile
-	err = object.NewCommitPreorderIter(head, nil, nil).ForEach(func(c *object.Commit) error {
-		return c.Parents().ForEach(func(parent *object.Commit) error {
-			found, err := a.lossesInCommit(parent, c, dir)
+	err = object.NewCommitPreorderIter(head, nil, nil).ForEach(func(commit *object.Commit) error {
+		return commit.Parents().ForEach(func(parent *object.Commit) error {
+			found, err := a.lossesInCommit(parent, commit, dir)
+			if err != nil {
+				return fmt.Errorf("compare commit %.12s with its parent: %w", commit.Hash, err)
+			}
 			all = append(all, found...)
-			return err
+			return nil
 		})
 	})
 	if err != nil {
-		return nil, fmt.Errorf("history of %s: %w", ref, err)
+		return nil, fmt.Errorf("read the history of %s: %w", ref, err)
 	}
 	return all, nil
 }
@@ -118,20 +124,22 @@ func (a *Archive) lossesInCommit(parent, commit *object.Commit, dir string) ([]L
 		return nil, err
 	}
 
-	differ := treeDiffer{store: a.store, budget: maxCompared}
-	changes, err := differ.diffTrees(before, after)
+	changes, err := newTreeDiffer(a.store).diffTrees(before, after)
+	if err != nil {
+		return nil, err
+	}
 
 	var lost []LostFile
 	for relative, change := range changes {
-		if change.before != (version{}) {
+		if change.before.exists() {
 			lost = append(lost, LostFile{
-				path.Join(dir, relative),
-				change.after != (version{}),
-				commit.Hash.String(),
-				sanitizeCommitText(commit.Author.Name),
-				commit.Author.When,
+				Path:    path.Join(dir, relative),
+				Changed: change.after.exists(),
+				Commit:  commit.Hash.String(),
+				By:      sanitizeCommitText(commit.Author.Name),
+				When:    commit.Author.When,
 			})
 		}
 	}
-	return lost, err
+	return lost, nil
 }

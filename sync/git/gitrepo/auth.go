@@ -43,7 +43,8 @@ func (a Auth) validateFor(ep *transport.Endpoint) error {
 	case "https", "ssh", "file":
 		return nil
 	case "http":
-		hasSecret := a.Token != "" || a.GetCredentials != nil || ep.User+ep.Password != "" // a token can be given as the user
+		hasSecretInURL := ep.User != "" || ep.Password != "" // a token can be given as the user
+		hasSecret := a.Token != "" || a.GetCredentials != nil || hasSecretInURL
 		if hasSecret && !isLoopback(ep.Host) {
 			return errors.New("a token or password is only sent over https")
 		}
@@ -61,10 +62,11 @@ func (a Auth) authMethod(ctx context.Context, ep *transport.Endpoint) (transport
 	case "http", "https":
 		return a.httpAuth(ctx, ep)
 	case "ssh":
+		port := cmp.Or(ep.Port, gitssh.DefaultPort)
 		return sshAuth{
 			Auth: a,
 			user: cmp.Or(ep.User, gitssh.DefaultUsername),
-			addr: net.JoinHostPort(ep.Host, strconv.Itoa(cmp.Or(ep.Port, gitssh.DefaultPort))),
+			addr: net.JoinHostPort(ep.Host, strconv.Itoa(port)),
 			dial: newSSHDialer(ctx),
 		}, nil
 	}
@@ -132,7 +134,7 @@ func (s sshAuth) publicKeyAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthM
 	}
 	key, err := gitssh.NewPublicKeysFromFile(s.user, s.SSHKeyFile, passphrase)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read the SSH key %s: %w", s.SSHKeyFile, err)
 	}
 	key.HostKeyCallbackHelper = hosts
 	return key, nil
@@ -162,10 +164,16 @@ func (s sshAuth) readPassphrase() (string, error) {
 		return "", nil
 	}
 	text, err := os.ReadFile(s.SSHPassphraseFile)
-	return strings.TrimRight(string(text), "\r\n"), err
+	if err != nil {
+		return "", fmt.Errorf("read the passphrase of the SSH key: %w", err)
+	}
+	return strings.TrimRight(string(text), "\r\n"), nil
 }
 
 func isLoopback(host string) bool {
+	if host == "localhost" {
+		return true
+	}
 	addr, err := netip.ParseAddr(host)
-	return host == "localhost" || (err == nil && addr.IsLoopback())
+	return err == nil && addr.IsLoopback()
 }

@@ -15,13 +15,16 @@ import (
 // ErrMalformed means that a pull request has a tree that Git would never write.
 var ErrMalformed = errors.New("a tree is malformed")
 
+// A treePair is two versions of one folder. A zero hash means that the folder does not exist.
+type treePair struct{ before, after plumbing.Hash }
+
 // checkNewTrees returns ErrMalformed if a tree below after is malformed, unless before has the same at that path. Some hosts accept
 // such trees, and repair them in a merge. An entry that is named "clusters/a.yaml" then replaces the file that was planned.
 func checkNewTrees(store storer.EncodedObjectStorer, before, after plumbing.Hash) error {
-	type pair struct{ before, after plumbing.Hash }
 	checked := map[plumbing.Hash]bool{} // hostile trees can expand to billions of paths
 
-	for stack := []pair{{before, after}}; len(stack) > 0; {
+	stack := []treePair{{before: before, after: after}}
+	for len(stack) > 0 {
 		next := stack[len(stack)-1]
 		stack = stack[:len(stack)-1]
 		if next.before == next.after || checked[next.after] {
@@ -38,11 +41,10 @@ func checkNewTrees(store storer.EncodedObjectStorer, before, after plumbing.Hash
 		}
 
 		// The old tree only saves work. If it cannot be read, the pull request may be its repair.
-		differ := treeDiffer{store: store, budget: maxCompared}
-		old, _ := differ.readEntries(next.before)
+		old, _ := newTreeDiffer(store).readEntries(next.before)
 		for _, e := range entries {
 			if e.Mode == filemode.Dir {
-				stack = append(stack, pair{old[e.Name].asFolder(), e.Hash})
+				stack = append(stack, treePair{before: old[e.Name].asFolder(), after: e.Hash})
 			}
 		}
 	}

@@ -57,7 +57,7 @@ func (c classifier) classify(e entry, depth int) (class, error) {
 	if result, decided := classifyByName(e); decided {
 		return result, nil
 	}
-	key := version{e.hash, e.mode}
+	key := e.version()
 	if result, found := c.known[key]; found {
 		return result, nil
 	}
@@ -74,7 +74,7 @@ func (c classifier) classify(e entry, depth int) (class, error) {
 
 // isKnownForeign reports whether a file has been classified, and does not mention kops.
 func (c classifier) isKnownForeign(file entry) bool {
-	result, found := c.known[version{file.hash, file.mode}]
+	result, found := c.known[file.version()]
 	return found && result == classForeign
 }
 
@@ -106,8 +106,9 @@ func (c classifier) classifyContent(e entry, depth int) (class, error) {
 	}
 
 	// A group with a wrong apiVersion, or in UTF-16, must be reported even if the search has stopped at its limit.
-	mayBeBrokenGroup := mentionsKops(data) && (bytes.Contains(data, []byte("InstanceGroup")) || bytes.IndexByte(data, 0) >= 0)
-	switch kinds := detectKinds(data); {
+	mayBeBrokenGroup := mentionsKops(data) && (bytes.Contains(data, []byte("InstanceGroup")) || isBinary(data))
+	kinds := detectKinds(data)
+	switch {
 	case kinds.cluster:
 		return classCluster, nil
 	case kinds.kops || mayBeBrokenGroup || hasTemplateDocument(data):
@@ -142,3 +143,6 @@ func (c classifier) classifyFolder(dir entry, depth int) (class, error) {
 	}
 	return classForeign, nil
 }
+
+// isBinary reports whether data has a NUL byte, which is Git's test. Text in UTF-16 has many.
+func isBinary(data []byte) bool { return bytes.IndexByte(data, 0) >= 0 }

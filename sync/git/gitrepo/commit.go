@@ -11,11 +11,9 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-const maxHistoryCommits = 2000 // commits that are checked one by one
-
 // IsDescendant reports whether older is commit itself or one of its ancestors. It is false if older is not in the mirror.
 func (r *Repo) IsDescendant(commit, older string) (bool, error) {
-	return withMirror(r, fmt.Sprintf("history of %.12s", commit), func() (bool, error) {
+	return withMirror(r, fmt.Sprintf("read the history of %.12s", commit), func() (bool, error) {
 		c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
 		if err != nil {
 			return false, fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -46,7 +44,10 @@ func (r *Repo) Signature(commit string) (payload []byte, signature string, err e
 	defer reader.Close()
 
 	payload, err = io.ReadAll(reader)
-	return payload, c.PGPSignature, err
+	if err != nil {
+		return nil, "", fmt.Errorf("read the encoded commit %.12s: %w", commit, err)
+	}
+	return payload, c.PGPSignature, nil
 }
 
 // Author returns the author name recorded in a commit. The name is not verified.
@@ -61,8 +62,11 @@ func (r *Repo) Parent(commit string) (string, error) {
 	defer r.mu.Unlock()
 
 	c, err := r.resolveCommit(plumbing.NewHash(commit))
-	if err != nil || len(c.ParentHashes) == 0 {
+	if err != nil {
 		return "", err
+	}
+	if len(c.ParentHashes) == 0 {
+		return "", nil
 	}
 	return c.ParentHashes[0].String(), nil
 }
@@ -86,7 +90,7 @@ func (r *Repo) AuthorAndSubject(commit string) (author, subject string, err erro
 	subject, _, _ = strings.Cut(strings.TrimSpace(c.Message), "\n")
 	author = sanitizeCommitText(c.Author.Name)
 	subject = sanitizeCommitText(subject)
-	r.lastSummary.Store(&commitSummary{commit, author, subject})
+	r.lastSummary.Store(&commitSummary{hash: commit, author: author, subject: subject})
 	return author, subject, nil
 }
 
@@ -97,16 +101,21 @@ func (r *Repo) File(commit, path string) ([]byte, error) {
 
 	c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
 	if err != nil {
-		r.corrupt = r.corrupt || !errors.Is(err, plumbing.ErrObjectNotFound)
+		if !errors.Is(err, plumbing.ErrObjectNotFound) {
+			r.corrupt = true
+		}
 		return nil, fmt.Errorf("read %s of commit %.12s: %w: %w", path, commit, ErrCorrupt, err)
 	}
 
 	file, err := findTreeEntry(r.store, c.TreeHash, path)
-	if errors.Is(err, ErrPathMissing) || (err == nil && !isRegularMode(file.Mode)) {
+	if errors.Is(err, ErrPathMissing) {
 		return nil, fmt.Errorf("%s: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("find %s in commit %.12s: %w", path, commit, err)
+	}
+	if !isRegularMode(file.Mode) {
+		return nil, fmt.Errorf("%s: %w", path, fs.ErrNotExist)
 	}
 	return readBlob(r.store, file.Hash, r.cfg.Limits.FileBytes)
 }

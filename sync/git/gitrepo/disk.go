@@ -24,8 +24,33 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	}
 
 	files := disk{base: base, inRepository: slices.ContainsFunc(args, func(a argument) bool { return a.inRepository })}
-	scan := newWalk(files, Limits{}.withDefaults(), newListingCache())
-	var rulesFiles []entry
+	limits := Limits{}.withDefaults()
+	found, rulesFiles, err := files.scan(args, limits)
+	if err != nil {
+		return Listing{}, nil, err
+	}
+
+	inputs := templateReader{source: files, limits: limits}
+	templated, err := inputs.readAll(found.manifests)
+	if err != nil {
+		return Listing{}, nil, err
+	}
+	listing = buildListing(found, templated)
+	listing.LocalName = func(at string) string { return localName(filepath.Join(base, filepath.FromSlash(at)), args) }
+
+	for _, e := range rulesFiles {
+		data, err := os.ReadFile(e.file)
+		if err != nil {
+			return Listing{}, nil, fmt.Errorf("read the rules: %w", err)
+		}
+		rules = append(rules, File{Path: listing.LocalName(e.path), Data: data})
+	}
+	return listing, rules, nil
+}
+
+// scan reads the manifests in the arguments, and searches around them. It also returns the files with the repository's rules.
+func (d disk) scan(args []argument, limits Limits) (found findings, rulesFiles []entry, err error) {
+	scan := newWalk(d, limits, newListingCache())
 	for _, arg := range args {
 		scan.isRulesFile = func(e entry) bool {
 			if !arg.isRulesFile(e) {
@@ -35,8 +60,8 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 			rulesFiles = append(rulesFiles, e)
 			return true
 		}
-		if err := files.readArgument(scan, arg); err != nil {
-			return Listing{}, nil, err
+		if err := d.readArgument(scan, arg); err != nil {
+			return findings{}, nil, err
 		}
 	}
 
@@ -44,30 +69,19 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	for _, arg := range args {
 		depth := 0
 		if arg.inRepository {
-			depth = scan.limits.Depth
+			depth = limits.Depth
 		}
-		if err := scan.searchParents(files.relativePath(arg.resolved), files.relativePath(arg.root), depth); err != nil {
-			return Listing{}, nil, err
+		if err := scan.searchParents(d.relativePath(arg.resolved), d.relativePath(arg.root), depth); err != nil {
+			return findings{}, nil, err
 		}
 	}
 
 	// With several paths, a file that was skipped for one path may have been read for another.
-	scan.skipped = slices.DeleteFunc(scan.skipped, func(f SkippedFile) bool {
-		return slices.ContainsFunc(scan.manifests, func(m manifest) bool { return m.path == f.Path && m.refused == "" })
+	found = scan.found
+	found.skipped = slices.DeleteFunc(found.skipped, func(skipped SkippedFile) bool {
+		return slices.ContainsFunc(found.manifests, func(m manifest) bool { return m.path == skipped.Path && m.refused == "" })
 	})
-	if listing, err = scan.buildListing(); err != nil {
-		return Listing{}, nil, err
-	}
-	listing.LocalName = func(at string) string { return localName(filepath.Join(base, filepath.FromSlash(at)), args) }
-
-	for _, e := range rulesFiles {
-		data, err := os.ReadFile(e.file)
-		if err != nil {
-			return Listing{}, nil, err
-		}
-		rules = append(rules, File{listing.LocalName(e.path), data})
-	}
-	return listing, rules, nil
+	return found, rulesFiles, nil
 }
 
 // argument is a path that the user gave.
@@ -99,7 +113,7 @@ func resolveArguments(paths []string) (args []argument, base string, err error) 
 		}
 		arg := argument{given: given, isDir: info.IsDir()}
 		if arg.resolved, err = filepath.Abs(given); err != nil {
-			return nil, "", err
+			return nil, "", fmt.Errorf("resolve %s: %w", given, err)
 		}
 		if resolved, err := filepath.EvalSymlinks(arg.resolved); err == nil { // a pipe, as in <(…), resolves to nothing
 			arg.resolved = resolved
@@ -148,12 +162,16 @@ func isBelow(file, dir string) bool {
 
 // localName spells an absolute path as the user did, or else relative to the first argument.
 func localName(file string, args []argument) string {
-	a := args[max(0, slices.IndexFunc(args, func(a argument) bool { return isBelow(file, a.resolved) }))]
-	relative, err := filepath.Rel(a.resolved, file)
+	arg := args[0]
+	if i := slices.IndexFunc(args, func(a argument) bool { return isBelow(file, a.resolved) }); i >= 0 {
+		arg = args[i]
+	}
+
+	relative, err := filepath.Rel(arg.resolved, file)
 	if err != nil {
 		return file
 	}
-	return filepath.Join(a.given, relative)
+	return filepath.Join(arg.given, relative)
 }
 
 // disk reads the files below the folder base from the file system. It implements [source].
@@ -167,22 +185,29 @@ func (d disk) relativePath(file string) string {
 	return path.Clean("./" + filepath.ToSlash(strings.TrimPrefix(file, d.base)))
 }
 
-// readArgument adds the manifests in a folder or file that the user named to w. A file is marked as explicit, so that it
+// readArgument adds the manifests in a folder or file that the user named to a walk. A file is marked as explicit, so that it
 // counts as a manifest whatever it contains.
-func (d disk) readArgument(w *walk, a argument) error {
-	e := entry{name: filepath.Base(a.resolved), path: d.relativePath(a.resolved), mode: filemode.Dir, file: a.resolved}
-	if a.isDir {
-		return w.read(e, 0)
+func (d disk) readArgument(scan *walk, arg argument) error {
+	named := entry{
+		name: filepath.Base(arg.resolved),
+		path: d.relativePath(arg.resolved),
+		mode: filemode.Dir,
+		file: arg.resolved,
+	}
+	if arg.isDir {
+		return scan.readFrom(named)
 	}
 
-	if !w.visited[e.path] && !w.isRulesFile(e) {
-		if err := w.readFile(e); err != nil {
+	if !scan.visited[named.path] && !scan.isRulesFile(named) {
+		if err := scan.readFile(named); err != nil {
 			return err
 		}
 	}
 
-	for i, m := range w.manifests {
-		w.manifests[i].isExplicit = m.isExplicit || m.path == e.path
+	for i, found := range scan.found.manifests {
+		if found.path == named.path {
+			scan.found.manifests[i].isExplicit = true
+		}
 	}
 	return nil
 }
@@ -224,6 +249,10 @@ func (d disk) lookup(entryPath string) (entry, error) {
 
 func (d disk) list(dir entry) ([]entry, error) {
 	entries, err := os.ReadDir(dir.file)
+	if err != nil {
+		return nil, err
+	}
+
 	var children []entry
 	for _, e := range entries {
 		child := dir.child(e.Name(), filemode.Regular)
@@ -242,26 +271,33 @@ func (d disk) list(dir entry) ([]entry, error) {
 		}
 		children = append(children, child)
 	}
-	return children, err
+	return children, nil
 }
 
 func (disk) read(e entry, limit int64) ([]byte, error) {
-	tooLarge := fmt.Errorf("%w: %s has more than %d bytes", ErrTooLarge, e.path, limit)
-	f, err := os.Open(e.file)
+	file, err := os.Open(e.file)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer file.Close()
 
-	if info, err := f.Stat(); err == nil && info.Size() > limit {
+	tooLarge := fmt.Errorf("%w: %s has more than %d bytes", ErrTooLarge, e.path, limit)
+	if info, err := file.Stat(); err == nil && info.Size() > limit {
 		return nil, tooLarge
 	}
-	data, err := io.ReadAll(io.LimitReader(f, limit+1))
+
+	data, err := io.ReadAll(io.LimitReader(file, limit+1))
+	if err != nil {
+		return nil, err
+	}
 	if int64(len(data)) > limit { // a pipe has no size
 		return nil, tooLarge
 	}
-	return data, err
+	return data, nil
 }
+
+// readShared shares nothing, because files on disk have no hashes.
+func (d disk) readShared(e entry, limit int64) ([]byte, error) { return d.read(e, limit) }
 
 func (disk) linksToFolder(link entry) bool {
 	info, err := os.Stat(link.file)

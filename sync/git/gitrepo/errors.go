@@ -26,14 +26,14 @@ var (
 	ErrEmpty         = errors.New("the repository is empty: nothing has been pushed to it yet")
 	ErrNotFound      = errors.New("there is no Git repository at this address")
 	ErrUnreachable   = errors.New("the repository cannot be reached")
-	ErrAuth          = errors.New("the repository refused our credentials")
+	ErrAuth          = errors.New("the Git host refused the credentials")
 	ErrHostKey       = errors.New("the SSH host key is not the one in known_hosts")
 	ErrBranchMissing = errors.New("the branch does not exist")
 	ErrTagMissing    = errors.New("the tag does not exist")
-	ErrCommitMissing = errors.New("no branch and no tag holds the commit")
+	ErrCommitMissing = errors.New("no branch or tag contains the commit")
 	ErrNoCommit      = errors.New("the tag does not name a commit")
 	ErrPathMissing   = errors.New("the folder of clusters does not exist")
-	ErrTooLarge      = errors.New("the repository holds more than one reconcile may read")
+	ErrTooLarge      = errors.New("the repository exceeds a limit of Quorate")
 	ErrCorrupt       = errors.New("the local copy of the repository is damaged and will be cloned again")
 )
 
@@ -70,33 +70,34 @@ func classifyError(ctx context.Context, err error) error {
 	}
 
 	if errors.Is(err, class) {
-		return shortError{err, err}
+		return shortError{cause: err, shown: err}
 	}
-	return fmt.Errorf("%w: %w", class, shortError{err, printable.WithoutURL(err)})
+	return fmt.Errorf("%w: %w", class, shortError{cause: err, shown: printable.WithoutURL(err)})
 }
 
 // shortError wraps an error and prints shown as one short line, because a server may answer with a page of HTML.
-type shortError struct{ error, shown error }
+type shortError struct{ cause, shown error }
 
-func (t shortError) Unwrap() error { return t.error }
+func (e shortError) Unwrap() error { return e.cause }
 
-func (t shortError) Error() string {
+func (e shortError) Error() string {
 	const maxLength = 300
-	return printable.Shorten(t.shown.Error(), maxLength)
+	return printable.Shorten(e.shown.Error(), maxLength)
 }
 
 func isAuthError(err error) bool {
-	if errors.Is(err, transport.ErrAuthenticationRequired) || errors.Is(err, transport.ErrAuthorizationFailed) ||
-		errors.Is(err, os.ErrPermission) {
-		return true
-	}
-	// The SSH client has no typed error for this.
-	return errors.Is(err, ErrAuth) || strings.Contains(err.Error(), "ssh: unable to authenticate")
+	return errors.Is(err, ErrAuth) ||
+		errors.Is(err, transport.ErrAuthenticationRequired) ||
+		errors.Is(err, transport.ErrAuthorizationFailed) ||
+		errors.Is(err, os.ErrPermission) ||
+		strings.Contains(err.Error(), "ssh: unable to authenticate") // the SSH client has no typed error for this
 }
 
 // isNetworkError reports whether err is a connection failure rather than a problem with the local disk.
 func isNetworkError(err error) bool {
-	return hasErrorType[net.Error](err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+	return hasErrorType[net.Error](err) ||
+		errors.Is(err, io.EOF) ||
+		errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, context.DeadlineExceeded)
 }
 
@@ -133,9 +134,14 @@ func missingRefError(want plumbing.ReferenceName, refs []*plumbing.Reference) er
 // redactURL removes user name and password from a URL; paths and user@host:path stay as they are.
 func redactURL(raw string) string {
 	u, err := url.Parse(raw)
-	if err != nil || u.Host == "" {
+	if err != nil {
 		return raw
 	}
+	if u.Host == "" {
+		return raw
+	}
+
+	// Over HTTP, a token can be given as the user. The user of an SSH URL is no secret.
 	if _, hasPassword := u.User.Password(); hasPassword || strings.HasPrefix(u.Scheme, "http") {
 		u.User = nil
 	}

@@ -1,6 +1,7 @@
 package gitrepo
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -32,63 +33,71 @@ type ignoreRules struct {
 }
 
 func (r ignoreRules) matches(e entry) bool {
-	return len(r.patterns) > 0 && gitignore.NewMatcher(r.patterns).Match(strings.Split(e.path, "/"), e.mode == filemode.Dir)
+	if len(r.patterns) == 0 {
+		return false
+	}
+	isDir := e.mode == filemode.Dir
+	return gitignore.NewMatcher(r.patterns).Match(strings.Split(e.path, "/"), isDir)
 }
 
-// readIgnoreRules returns the rules that apply in dir, including those of its parents. entries are the contents of dir, or nil
-// if the caller has not listed it.
-func (w *walk) readIgnoreRules(dir string, entries []entry) (rules ignoreRules, err error) {
-	if known, ok := w.patterns[dir]; ok {
-		return known, nil
+// loadIgnoreRules returns the rules that apply in a folder that has not been listed, including those of its parents.
+func loadIgnoreRules(files source, dir string) (ignoreRules, error) {
+	var inherited ignoreRules
+	if dir != "." {
+		var err error
+		inherited, err = loadIgnoreRules(files, path.Dir(dir))
+		if err != nil {
+			return ignoreRules{}, err
+		}
 	}
 
+	file, err := files.lookup(path.Join(dir, IgnoreFile))
+	if errors.Is(err, ErrCorrupt) {
+		return ignoreRules{}, err
+	}
+	if err != nil {
+		return inherited, nil //nolint:nilerr // most folders have no ignore file
+	}
+	return inherited.extend(files, dir, []entry{file})
+}
+
+// extend returns the rules that apply in dir, given that r applies in its parent. entries are the contents of dir.
+func (r ignoreRules) extend(files source, dir string, entries []entry) (ignoreRules, error) {
+	i := slices.IndexFunc(entries, func(e entry) bool { return e.name == IgnoreFile && e.isRegular() })
+	if i < 0 {
+		return r, nil
+	}
+	text, err := files.read(entries[i], maxIgnoreBytes)
+	if err != nil {
+		return ignoreRules{}, fmt.Errorf("read %s: %w", entries[i].path, err)
+	}
+	if len(text) == 0 {
+		return r, nil
+	}
+
+	patterns := slices.Concat(r.patterns, parseIgnorePatterns(string(text), dir))
+	if len(patterns) > maxIgnorePatterns {
+		return ignoreRules{}, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
+	}
+
+	hashed := fmt.Appendf(nil, "%s %s\n%s", r.hash, dir, text)
+	return ignoreRules{patterns: patterns, hash: plumbing.ComputeHash(plumbing.BlobObject, hashed)}, nil
+}
+
+// parseIgnorePatterns returns the patterns of the [IgnoreFile] in dir.
+func parseIgnorePatterns(text, dir string) []gitignore.Pattern {
 	var domain []string
 	if dir != "." {
 		domain = strings.Split(dir, "/")
-		if rules, err = w.readIgnoreRules(path.Dir(dir), nil); err != nil {
-			return rules, err
-		}
-		rules.patterns = slices.Clip(rules.patterns) // so that sibling folders do not append to the same array
 	}
 
-	text, err := w.readIgnoreFile(dir, entries)
-	if err != nil {
-		return rules, err
-	}
-	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimRight(line, "\r\n"); strings.TrimSpace(line) != "" && line[0] != '#' {
-			rules.patterns = append(rules.patterns, gitignore.ParsePattern(line, domain))
+	var patterns []gitignore.Pattern
+	for line := range strings.Lines(text) {
+		line = strings.TrimRight(line, "\r\n")
+		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
+			continue
 		}
+		patterns = append(patterns, gitignore.ParsePattern(line, domain))
 	}
-	if len(rules.patterns) > maxIgnorePatterns {
-		return rules, fmt.Errorf("%w: more than %d patterns of %s files apply in %s", ErrTooLarge, maxIgnorePatterns, IgnoreFile, dir)
-	}
-
-	if len(text) > 0 {
-		rules.hash = plumbing.ComputeHash(plumbing.BlobObject, fmt.Appendf(nil, "%s %s\n%s", rules.hash, dir, text))
-	}
-	w.patterns[dir] = rules
-	return rules, nil
-}
-
-// readIgnoreFile returns the content of the [IgnoreFile] in dir, or nil if there is none. entries may be nil.
-func (w *walk) readIgnoreFile(dir string, entries []entry) ([]byte, error) {
-	if entries == nil {
-		e, err := w.source.lookup(path.Join(dir, IgnoreFile))
-		if err != nil {
-			return nil, ignoreUnlessCorrupt(err)
-		}
-		entries = []entry{e}
-	}
-
-	for _, e := range entries {
-		if e.name == IgnoreFile && e.isRegular() {
-			text, err := w.source.read(e, maxIgnoreBytes)
-			if err != nil {
-				return nil, fmt.Errorf("read %s: %w", e.path, err)
-			}
-			return text, nil
-		}
-	}
-	return nil, nil
+	return patterns
 }

@@ -17,28 +17,28 @@ import (
 // indexPack checks a pack against the limits and returns its index, as git index-pack does. go-git's parser is not used,
 // because it loads every object into memory, however large, inflates each twice, and cannot be stopped.
 func indexPack(ctx context.Context, pack io.ReadSeeker, limits Limits) (*idxfile.MemoryIndex, error) {
-	p := packIndexer{
+	indexer := packIndexer{
 		scanner:   packfile.NewScanner(pack),
 		limits:    limits,
 		refDeltas: map[plumbing.Hash][]*packedObject{},
 	}
-	checksum, err := p.scanObjects(ctx)
+	checksum, err := indexer.scanObjects(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.resolveDeltas(ctx); err != nil {
+	if err := indexer.resolveDeltas(ctx); err != nil {
 		return nil, err
 	}
 
 	var index idxfile.Writer
-	for _, o := range p.objects {
-		if o.hash.IsZero() {
+	for _, object := range indexer.objects {
+		if object.hash.IsZero() {
 			return nil, packfile.ErrReferenceDeltaNotFound
 		}
-		index.Add(o.hash, uint64(o.offset), o.crc)
+		index.Add(object.hash, uint64(object.offset), object.crc)
 	}
 	if err := index.OnFooter(checksum); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("finish the index of the pack: %w", err)
 	}
 	return index.Index()
 }
@@ -68,7 +68,7 @@ type packedObject struct {
 func (p *packIndexer) scanObjects(ctx context.Context) (plumbing.Hash, error) {
 	_, count, err := p.scanner.Header()
 	if err != nil {
-		return plumbing.ZeroHash, err
+		return plumbing.ZeroHash, fmt.Errorf("read the header of the pack: %w", err)
 	}
 	if int64(count) > p.limits.Objects {
 		return plumbing.ZeroHash, fmt.Errorf("%w: a fetch of %d objects", ErrTooLarge, count)
@@ -89,46 +89,47 @@ func (p *packIndexer) scanObjects(ctx context.Context) (plumbing.Hash, error) {
 func (p *packIndexer) scanObject() error {
 	header, err := p.scanner.NextObjectHeader()
 	if err != nil {
-		return err
+		return fmt.Errorf("read the header of a packed object: %w", err)
 	}
 	if err := p.chargeObject(header.Type, header.Length); err != nil {
 		return err
 	}
 
-	o := &packedObject{offset: header.Offset, kind: header.Type}
-	p.objects = append(p.objects, o)
-	if o.kind.IsDelta() {
-		return p.scanDelta(o, header)
+	object := &packedObject{offset: header.Offset, kind: header.Type}
+	p.objects = append(p.objects, object)
+	if object.kind.IsDelta() {
+		return p.scanDelta(object, header)
 	}
 
 	hasher := plumbing.NewHasher(header.Type, header.Length)
-	if _, o.crc, err = p.scanner.NextObject(hasher); err != nil {
-		return err
+	if _, object.crc, err = p.scanner.NextObject(hasher); err != nil {
+		return fmt.Errorf("read the object at offset %d: %w", object.offset, err)
 	}
-	o.hash = hasher.Sum()
+	object.hash = hasher.Sum()
 	return nil
 }
 
-func (p *packIndexer) scanDelta(o *packedObject, header *packfile.ObjectHeader) (err error) {
+func (p *packIndexer) scanDelta(object *packedObject, header *packfile.ObjectHeader) (err error) {
 	var delta deltaHeader
-	if _, o.crc, err = p.scanner.NextObject(&delta); err != nil {
-		return err
+	if _, object.crc, err = p.scanner.NextObject(&delta); err != nil {
+		return fmt.Errorf("read the delta at offset %d: %w", object.offset, err)
 	}
-	if err := p.chargeObject(o.kind, delta.resultSize()); err != nil {
+	if err := p.chargeObject(object.kind, delta.resultSize()); err != nil {
 		return err
 	}
 
-	if o.kind == plumbing.REFDeltaObject {
-		p.refDeltas[header.Reference] = append(p.refDeltas[header.Reference], o)
+	if object.kind == plumbing.REFDeltaObject {
+		p.refDeltas[header.Reference] = append(p.refDeltas[header.Reference], object)
 		return nil
 	}
-	base, found := slices.BinarySearchFunc(p.objects, header.OffsetReference, func(o *packedObject, offset int64) int {
-		return cmp.Compare(o.offset, offset)
+
+	base, found := slices.BinarySearchFunc(p.objects, header.OffsetReference, func(other *packedObject, offset int64) int {
+		return cmp.Compare(other.offset, offset)
 	})
 	if !found {
 		return packfile.ErrReferenceDeltaNotFound
 	}
-	p.objects[base].deltas = append(p.objects[base].deltas, o)
+	p.objects[base].deltas = append(p.objects[base].deltas, object)
 	return nil
 }
 
@@ -154,18 +155,18 @@ func (p *packIndexer) checkFitsInMemory(size int64) error {
 
 // resolveDeltas hashes the deltas, starting from each object that is stored whole.
 func (p *packIndexer) resolveDeltas(ctx context.Context) error {
-	for _, o := range slices.Backward(p.objects) { // a delta comes after its base
-		for _, delta := range o.deltas {
-			o.descendants += delta.descendants + 1
+	for _, object := range slices.Backward(p.objects) { // a delta comes after its base
+		for _, delta := range object.deltas {
+			object.descendants += delta.descendants + 1
 		}
 	}
 
-	for _, o := range p.objects {
-		isBase := len(o.deltas) > 0 || len(p.refDeltas[o.hash]) > 0
-		if o.kind.IsDelta() || !isBase {
+	for _, object := range p.objects {
+		isBase := len(object.deltas) > 0 || len(p.refDeltas[object.hash]) > 0
+		if object.kind.IsDelta() || !isBase {
 			continue
 		}
-		if err := p.resolveFrom(ctx, o); err != nil {
+		if err := p.resolveFrom(ctx, object); err != nil {
 			return err
 		}
 	}
@@ -179,24 +180,26 @@ func (p *packIndexer) resolveFrom(ctx context.Context, root *packedObject) error
 		object *packedObject
 		base   []byte
 	}
-	for stack := []task{{object: root}}; len(stack) > 0 && ctx.Err() == nil; {
+
+	stack := []task{{object: root}}
+	for len(stack) > 0 && ctx.Err() == nil {
 		next := stack[len(stack)-1]
 		stack = slices.Delete(stack, len(stack)-1, len(stack)) // unlike reslicing, this releases the base
-		o := next.object
+		object := next.object
 
-		content, err := p.inflate(o)
+		content, err := p.inflate(object)
 		if err != nil {
 			return err
 		}
-		if o != root {
+		if object != root {
 			if content, err = packfile.PatchDelta(next.base, content); err != nil {
-				return err
+				return fmt.Errorf("apply the delta at offset %d: %w", object.offset, err)
 			}
-			o.hash = plumbing.ComputeHash(root.kind, content)
+			object.hash = plumbing.ComputeHash(root.kind, content)
 		}
 
-		deltas := slices.Concat(o.deltas, p.refDeltas[o.hash])
-		delete(p.refDeltas, o.hash)
+		deltas := slices.Concat(object.deltas, p.refDeltas[object.hash])
+		delete(p.refDeltas, object.hash)
 		slices.SortFunc(deltas, func(a, b *packedObject) int { return cmp.Compare(b.descendants, a.descendants) })
 		for _, delta := range deltas {
 			stack = append(stack, task{object: delta, base: content})
@@ -206,10 +209,10 @@ func (p *packIndexer) resolveFrom(ctx context.Context, root *packedObject) error
 }
 
 // inflate returns an object as it is stored: its content, or the instructions of a delta.
-func (p *packIndexer) inflate(o *packedObject) ([]byte, error) {
-	header, err := p.scanner.SeekObjectHeader(o.offset)
+func (p *packIndexer) inflate(object *packedObject) ([]byte, error) {
+	header, err := p.scanner.SeekObjectHeader(object.offset)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("find the object at offset %d: %w", object.offset, err)
 	}
 	if err := p.checkFitsInMemory(header.Length); err != nil {
 		return nil, err
@@ -217,7 +220,7 @@ func (p *packIndexer) inflate(o *packedObject) ([]byte, error) {
 
 	content := bytes.NewBuffer(make([]byte, 0, header.Length))
 	if _, _, err := p.scanner.NextObject(content); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("inflate the object at offset %d: %w", object.offset, err)
 	}
 	return content.Bytes(), nil
 }
@@ -236,10 +239,15 @@ func (d *deltaHeader) Write(p []byte) (int, error) {
 // resultSize returns the size of the object that the delta produces. See
 // https://git-scm.com/docs/pack-format#_deltified_representation
 func (d *deltaHeader) resultSize() int64 {
-	_, n := binary.Uvarint(d.first[:d.n])
-	size, m := binary.Uvarint(d.first[max(n, 0):d.n])
-	if n <= 0 || m <= 0 || int64(size) < 0 {
-		return 1 << 62 // malformed, so exceed every limit
+	const malformed = 1 << 62 // exceeds every limit
+
+	_, baseLength := binary.Uvarint(d.first[:d.n])
+	if baseLength <= 0 {
+		return malformed
+	}
+	size, sizeLength := binary.Uvarint(d.first[baseLength:d.n])
+	if sizeLength <= 0 || int64(size) < 0 {
+		return malformed
 	}
 	return int64(size)
 }

@@ -22,13 +22,17 @@ type historyCache struct {
 	paths int
 }
 
-// maxCachedPaths limits a [historyCache] to about 20 MB.
-const maxCachedPaths = 150_000
+const (
+	// maxCachedPaths limits a [historyCache] to about 20 MB.
+	maxCachedPaths = 150_000
+	// maxHistoryCommits bounds the commits that are checked one by one.
+	maxHistoryCommits = 2000
+)
 
 // LastChange returns the newest first-parent commit up to head that changes a path accepted by touches, or "" if there is none.
 // It reads only the mirror, and fails with ErrTooLarge after 2000 commits.
 func (r *Repo) LastChange(head string, touches func(path string) bool) (string, error) {
-	return withMirror(r, fmt.Sprintf("history of %.12s", head), func() (string, error) {
+	return withMirror(r, fmt.Sprintf("read the history of %.12s", head), func() (string, error) {
 		hash := plumbing.NewHash(head)
 		for range maxHistoryCommits {
 			commit, err := r.readMainlineCommit(hash)
@@ -55,8 +59,11 @@ func (r *Repo) readMainlineCommit(hash plumbing.Hash) (mainlineCommit, error) {
 	}
 
 	commit, err := r.compareWithParent(hash)
-	if err != nil || len(commit.paths) > maxCachedPaths {
-		return commit, err
+	if err != nil {
+		return mainlineCommit{}, err
+	}
+	if len(commit.paths) > maxCachedPaths {
+		return commit, nil
 	}
 
 	if history.commits == nil || history.paths+len(commit.paths) > maxCachedPaths {
@@ -68,15 +75,15 @@ func (r *Repo) readMainlineCommit(hash plumbing.Hash) (mainlineCommit, error) {
 }
 
 func (r *Repo) compareWithParent(hash plumbing.Hash) (mainlineCommit, error) {
-	c, err := object.GetCommit(r.store, hash)
+	stored, err := object.GetCommit(r.store, hash)
 	if err != nil {
 		return mainlineCommit{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 
 	var commit mainlineCommit
 	var parentTree plumbing.Hash
-	if len(c.ParentHashes) > 0 {
-		parent, err := object.GetCommit(r.store, c.ParentHashes[0])
+	if len(stored.ParentHashes) > 0 {
+		parent, err := object.GetCommit(r.store, stored.ParentHashes[0])
 		if err != nil {
 			return mainlineCommit{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
@@ -84,8 +91,7 @@ func (r *Repo) compareWithParent(hash plumbing.Hash) (mainlineCommit, error) {
 		commit.parent = parent.Hash
 	}
 
-	differ := treeDiffer{store: r.store, budget: maxCompared}
-	changes, err := differ.diffTrees(parentTree, c.TreeHash)
+	changes, err := newTreeDiffer(r.store).diffTrees(parentTree, stored.TreeHash)
 	if err != nil {
 		return mainlineCommit{}, fmt.Errorf("list the files that commit %.12s changes: %w", hash, err)
 	}

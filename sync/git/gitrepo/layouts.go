@@ -20,7 +20,9 @@ func isGenerator(name string) bool { return name == helmChart || isKustomization
 
 // A generator is a kustomization or a Helm Chart.yaml: a file that makes a tool generate manifests from other files.
 type generator struct {
-	file, tool, command string
+	file string
+	// tool is the name of the tool, and command renders its manifests.
+	tool, command string
 	// inputs are the files and folders that it reads.
 	inputs []string
 }
@@ -33,17 +35,26 @@ const (
 )
 
 func findGenerators(all []manifest) (found []generator) {
-	for _, m := range all {
+	for _, file := range all {
 		if len(found) == maxGenerators {
 			break
 		}
 
-		dir := path.Dir(m.path)
-		switch name := path.Base(m.path); {
+		switch name := path.Base(file.path); {
 		case name == helmChart:
-			found = append(found, generator{m.path, "Helm", "helm template", []string{path.Join(dir, "templates")}})
+			found = append(found, generator{
+				file:    file.path,
+				tool:    "Helm",
+				command: "helm template",
+				inputs:  []string{path.Join(path.Dir(file.path), "templates")},
+			})
 		case isKustomization(name):
-			found = append(found, generator{m.path, "Kustomize", "kustomize build", kustomizeInputs(m)})
+			found = append(found, generator{
+				file:    file.path,
+				tool:    "Kustomize",
+				command: "kustomize build",
+				inputs:  kustomizeInputs(file),
+			})
 		}
 	}
 	return found
@@ -51,16 +62,16 @@ func findGenerators(all []manifest) (found []generator) {
 
 // kustomizeInputs returns the YAML files among a kustomization's resources. Folders are left out, because each has its own
 // kustomization. Syntax errors are left for Kustomize to report.
-func kustomizeInputs(m manifest) (inputs []string) {
+func kustomizeInputs(kustomization manifest) (inputs []string) {
 	var doc struct {
 		Resources []string `yaml:"resources"`
 	}
-	if len(m.data) <= maxKustomizationBytes {
-		_ = yaml.Unmarshal(m.data, &doc)
+	if len(kustomization.data) <= maxKustomizationBytes {
+		_ = yaml.Unmarshal(kustomization.data, &doc)
 	}
 	for _, resource := range doc.Resources {
 		if IsYAML(resource) {
-			inputs = append(inputs, path.Join(path.Dir(m.path), resource))
+			inputs = append(inputs, path.Join(path.Dir(kustomization.path), resource))
 		}
 	}
 	return inputs
@@ -69,40 +80,59 @@ func kustomizeInputs(m manifest) (inputs []string) {
 // refuseGenerated adds an error to each unit (the manifest files of one cluster) with a file that Kustomize or Helm would
 // change. Without its overlays or values, the file does not describe the cluster that its author intends.
 func refuseGenerated(units []Unit, generators []generator) {
-	// A key is a file, a folder (its direct children), or a folder with a trailing slash (everything below it).
-	generatorOf := map[string]generator{}
-	for _, g := range slices.Backward(generators) {
-		generatorOf[g.file] = g
+	index := indexGenerators(generators)
+	for i := range units {
+		unit := &units[i]
+		reader, found := index.findReader(unit.Files)
+		if !found {
+			continue
+		}
+
+		unit.TreeHash += " " + reader.file
+		unit.Problems = append(unit.Problems, kopsspec.Problem{
+			File:     reader.file,
+			Line:     1,
+			Column:   1,
+			Severity: kopsspec.Error,
+			Message:  reader.errorMessage(),
+		})
+	}
+}
+
+// A generatorIndex has generators by what they read. A key is a file, a folder (its direct children), or a folder with a trailing
+// slash (everything below it).
+type generatorIndex map[string]generator
+
+func indexGenerators(generators []generator) generatorIndex {
+	index := generatorIndex{}
+	for _, g := range slices.Backward(generators) { // of several that read the same path, the first wins
+		index[g.file] = g
 		if g.tool == "Kustomize" {
-			generatorOf[path.Dir(g.file)] = g
+			index[path.Dir(g.file)] = g
 		}
 		for _, input := range g.inputs {
-			generatorOf[input] = g
-			generatorOf[input+"/"] = g
+			index[input] = g
+			index[input+"/"] = g
 		}
 	}
+	return index
+}
 
-	for i, unit := range units {
-		for _, file := range unit.Files {
-			keys := []string{file.Path, path.Dir(file.Path)}
-			for dir := path.Dir(file.Path); dir != "."; dir = path.Dir(dir) {
-				keys = append(keys, dir+"/")
-			}
+// findReader returns a generator that reads one of the files.
+func (index generatorIndex) findReader(files []File) (generator, bool) {
+	for _, file := range files {
+		keys := []string{file.Path, path.Dir(file.Path)}
+		for dir := path.Dir(file.Path); dir != "."; dir = path.Dir(dir) {
+			keys = append(keys, dir+"/")
+		}
 
-			if match := slices.IndexFunc(keys, func(key string) bool { return generatorOf[key].file != "" }); match >= 0 {
-				g := generatorOf[keys[match]]
-				units[i].TreeHash += " " + g.file
-				units[i].Problems = append(units[i].Problems, kopsspec.Problem{
-					File:     g.file,
-					Line:     1,
-					Column:   1,
-					Severity: kopsspec.Error,
-					Message:  g.errorMessage(),
-				})
-				break
+		for _, key := range keys {
+			if reader, found := index[key]; found {
+				return reader, true
 			}
 		}
 	}
+	return generator{}, false
 }
 
 func (g generator) errorMessage() string {

@@ -43,7 +43,10 @@ func (localTransport) NewUploadPackSession(ep *transport.Endpoint, auth transpor
 		return nil, err
 	}
 	session, err := server.NewClient(server.MapLoader{ep.String(): store}).NewUploadPackSession(ep, auth)
-	return localUpload{session, store}, err
+	if err != nil {
+		return nil, err
+	}
+	return localUpload{UploadPackSession: session, store: store}, nil
 }
 
 func (localTransport) NewReceivePackSession(ep *transport.Endpoint, auth transport.AuthMethod) (transport.ReceivePackSession, error) {
@@ -52,7 +55,10 @@ func (localTransport) NewReceivePackSession(ep *transport.Endpoint, auth transpo
 		return nil, err
 	}
 	session, err := server.NewClient(server.MapLoader{ep.String(): store}).NewReceivePackSession(ep, auth)
-	return localReceive{session, store}, err
+	if err != nil {
+		return nil, err
+	}
+	return localReceive{ReceivePackSession: session, store: store}, nil
 }
 
 // openLocal opens a bare repository, a working copy or a linked worktree.
@@ -74,7 +80,10 @@ type lockHidingFS struct{ billy.Filesystem }
 
 func (fs lockHidingFS) ReadDir(dir string) ([]os.FileInfo, error) {
 	files, err := fs.Filesystem.ReadDir(dir)
-	return slices.DeleteFunc(files, func(f os.FileInfo) bool { return strings.HasSuffix(f.Name(), lockSuffix) }), err
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(files, func(f os.FileInfo) bool { return strings.HasSuffix(f.Name(), lockSuffix) }), nil
 }
 
 // localUpload serves fetches. Like git, it ignores objects that only the client has: after a force-push and a garbage
@@ -100,25 +109,34 @@ func (s localUpload) UploadPack(ctx context.Context, req *packp.UploadPackReques
 // commit with its parent, whereas go-git's server reads every tree that the client has. ok is false for a first clone, and if
 // any hash is not a commit with a readable history.
 func listMissingObjects(store storer.EncodedObjectStorer, wants, haves []plumbing.Hash) (objects []plumbing.Hash, ok bool) {
+	if len(haves) == 0 {
+		return nil, false
+	}
+
+	// The first walk only marks the commits that the client has, so that the second one stops at them.
 	seen := map[plumbing.Hash]bool{}
-	if len(haves) == 0 || walkUnseenCommits(store, seen, haves, func(*object.Commit) error { return nil }) != nil {
+	if err := walkUnseenCommits(store, seen, haves, func(*object.Commit) error { return nil }); err != nil {
 		return nil, false
 	}
 
 	missing := map[plumbing.Hash]bool{}
-	err := walkUnseenCommits(store, seen, wants, func(c *object.Commit) error {
-		missing[c.Hash] = true
-		parent, err := c.Parent(0)
-		if errors.Is(err, object.ErrParentNotFound) {
-			parent = &object.Commit{}
-			err = nil
+	err := walkUnseenCommits(store, seen, wants, func(commit *object.Commit) error {
+		missing[commit.Hash] = true
+
+		trees := treePair{after: commit.TreeHash}
+		if commit.NumParents() > 0 {
+			parent, err := commit.Parent(0)
+			if err != nil {
+				return err
+			}
+			trees.before = parent.TreeHash
 		}
-		if err != nil {
-			return err
-		}
-		return addChangedObjects(store, missing, map[[2]plumbing.Hash]bool{}, parent.TreeHash, c.TreeHash)
+		return addChangedObjects(store, missing, map[treePair]bool{}, trees)
 	})
-	return slices.Collect(maps.Keys(missing)), err == nil
+	if err != nil {
+		return nil, false
+	}
+	return slices.Collect(maps.Keys(missing)), true
 }
 
 // walkUnseenCommits calls fn for each commit that is reachable from tips and not in seen, and adds the commit to seen.
@@ -144,39 +162,37 @@ func walkUnseenCommits(
 	return nil
 }
 
-// addChangedObjects adds newTree to into, with every object below it that differs from oldTree. oldTree may be zero. done
-// records the pairs of trees that were already compared.
-func addChangedObjects(
-	store storer.EncodedObjectStorer,
-	into map[plumbing.Hash]bool,
-	done map[[2]plumbing.Hash]bool,
-	oldTree, newTree plumbing.Hash,
-) error {
-	if oldTree == newTree || done[[2]plumbing.Hash{oldTree, newTree}] {
+// addChangedObjects adds the new tree of a pair to into, with every object below it that differs from the old tree. done records
+// the pairs that were already compared.
+func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]bool, done map[treePair]bool, trees treePair) error {
+	if trees.before == trees.after || done[trees] {
 		return nil
 	}
-	into[newTree] = true
-	done[[2]plumbing.Hash{oldTree, newTree}] = true
+	into[trees.after] = true
+	done[trees] = true
 
-	differ := treeDiffer{store: store, budget: maxCompared}
-	before, err := differ.readEntries(oldTree)
+	differ := newTreeDiffer(store)
+	before, err := differ.readEntries(trees.before)
 	if err != nil {
 		return err
 	}
-	after, err := differ.readEntries(newTree)
+	after, err := differ.readEntries(trees.after)
 	if err != nil {
 		return err
 	}
 
-	for name, v := range after {
-		switch {
-		case v == before[name] || v.mode == filemode.Submodule:
-		case v.mode != filemode.Dir:
-			into[v.hash] = true
-		default:
-			if err := addChangedObjects(store, into, done, before[name].asFolder(), v.hash); err != nil {
-				return err
-			}
+	for name, child := range after {
+		if child == before[name] || child.mode == filemode.Submodule {
+			continue
+		}
+		if child.mode != filemode.Dir {
+			into[child.hash] = true
+			continue
+		}
+
+		subtrees := treePair{before: before[name].asFolder(), after: child.hash}
+		if err := addChangedObjects(store, into, done, subtrees); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -195,11 +211,11 @@ func (s localReceive) ReceivePack(_ context.Context, req *packp.ReferenceUpdateR
 	if req.Packfile != nil {
 		// The wrapper hides the store's pack writer, so the push is unpacked into loose objects, as git does with small
 		// pushes. git gc packs them later.
-		if err := packfile.UpdateObjectStorage(struct{ storer.Storer }{s.store}, req.Packfile); err != nil {
-			return nil, errors.Join(err, req.Packfile.Close())
-		}
-		if err := req.Packfile.Close(); err != nil {
-			return nil, err
+		looseStore := struct{ storer.Storer }{s.store}
+		unpackErr := packfile.UpdateObjectStorage(looseStore, req.Packfile)
+		closeErr := req.Packfile.Close()
+		if err := errors.Join(unpackErr, closeErr); err != nil {
+			return nil, fmt.Errorf("unpack the push: %w", err)
 		}
 	}
 
@@ -233,26 +249,38 @@ func (s localReceive) updateRef(cmd *packp.Command) error {
 	lock := name + lockSuffix
 	if info, err := files.Stat(lock); err == nil && time.Since(info.ModTime()) > staleLockAge {
 		if err := files.Remove(lock); err != nil {
-			return err
+			return fmt.Errorf("remove the stale lock of %s: %w", name, err)
 		}
 	}
 
 	if err := files.MkdirAll(path.Dir(name), 0o777); err != nil {
-		return err
+		return fmt.Errorf("create the folder of %s: %w", name, err)
 	}
-	f, err := files.OpenFile(lock, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
+	lockFile, err := files.OpenFile(lock, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
 	if err != nil {
 		return fmt.Errorf("lock %s: %w", name, err)
 	}
 
-	_, err = f.Write([]byte(cmd.New.String() + "\n"))
-	if err = errors.Join(err, f.Close(), s.checkRefUnchanged(cmd.Name, cmd.Old)); err == nil {
-		err = files.Rename(lock, name)
-	}
-	if err != nil {
-		return errors.Join(err, files.Remove(lock))
+	if err := s.commitLock(lockFile, lock, cmd); err != nil {
+		removeErr := files.Remove(lock)
+		return errors.Join(err, removeErr)
 	}
 	return nil
+}
+
+// commitLock writes the new hash to the lock file with the name lock, and closes it. If the ref is still at its old hash, the file
+// then becomes the ref.
+func (s localReceive) commitLock(file billy.File, lock string, cmd *packp.Command) error {
+	_, writeErr := file.Write([]byte(cmd.New.String() + "\n"))
+	closeErr := file.Close()
+	if err := errors.Join(writeErr, closeErr); err != nil {
+		return fmt.Errorf("write %s: %w", lock, err)
+	}
+
+	if err := s.checkRefUnchanged(cmd.Name, cmd.Old); err != nil {
+		return err
+	}
+	return s.store.Filesystem().Rename(lock, cmd.Name.String())
 }
 
 // checkRefUnchanged returns an error unless the ref is at expected. A zero hash means that the ref must not exist.
@@ -260,12 +288,14 @@ func (s localReceive) checkRefUnchanged(name plumbing.ReferenceName, expected pl
 	ref, err := s.store.Reference(name)
 	if errors.Is(err, plumbing.ErrReferenceNotFound) {
 		ref = plumbing.NewHashReference(name, plumbing.ZeroHash)
-		err = nil
+	} else if err != nil {
+		return fmt.Errorf("read %s: %w", name, err)
 	}
-	if err == nil && ref.Hash() != expected {
-		err = errors.New("the ref has moved")
+
+	if ref.Hash() != expected {
+		return errors.New("the ref has moved")
 	}
-	return err
+	return nil
 }
 
 // isCheckedOut reports whether name is the current branch of a working copy, whose files would not follow a push. It is also
@@ -278,6 +308,10 @@ func (s localReceive) isCheckedOut(name plumbing.ReferenceName) bool {
 	if cfg.Core.IsBare {
 		return false
 	}
+
 	head, err := s.store.Reference(plumbing.HEAD)
-	return err != nil || head.Target() == name
+	if err != nil {
+		return true
+	}
+	return head.Target() == name
 }

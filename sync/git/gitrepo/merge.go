@@ -70,8 +70,8 @@ func (t trialMerge) run() (MergeResult, error) {
 
 	const maxRounds = 5 // two suffice unless the input is hostile
 	for range maxRounds {
-		m := newMerger(t.scope)
-		root, err := m.mergeRoots(t.ancestors[0].TreeHash, t.base.TreeHash, t.head.TreeHash)
+		merge := newMerger(t.scope)
+		root, err := merge.mergeRoots(t.ancestors[0].TreeHash, t.base.TreeHash, t.head.TreeHash)
 		if err != nil {
 			return MergeResult{}, err
 		}
@@ -80,8 +80,9 @@ func (t trialMerge) run() (MergeResult, error) {
 		if err := t.extendScope(root); err != nil {
 			return MergeResult{}, err
 		}
-		if len(t.scope.paths) == known || len(m.unmerged) == 0 {
-			return t.commit(m, root)
+		scopeGrew := len(t.scope.paths) != known
+		if !scopeGrew || len(merge.unmerged) == 0 {
+			return t.commit(merge, root)
 		}
 	}
 	return MergeResult{}, fmt.Errorf("%w: too much to merge; rebase the pull request", ErrTooLarge)
@@ -90,15 +91,19 @@ func (t trialMerge) run() (MergeResult, error) {
 // extendScope adds the files that are read in a root tree.
 func (t trialMerge) extendScope(root plumbing.Hash) error {
 	listing, err := t.repo.listUnits(root, t.scope.dir)
-	if err != nil && !errors.Is(err, ErrPathMissing) {
+	if errors.Is(err, ErrPathMissing) {
+		return nil // the pull request may add or remove the folder
+	}
+	if err != nil {
 		return err
 	}
 	t.scope.addUnits(listing.Units)
 	return nil
 }
 
-func (t trialMerge) commit(m *merger, root plumbing.Hash) (MergeResult, error) {
-	conflicts := m.conflicts
+// commit stores the merged root tree as a commit, and returns it with the conflicts.
+func (t trialMerge) commit(merge *merger, root plumbing.Hash) (MergeResult, error) {
+	conflicts := merge.conflicts
 	for _, other := range t.ancestors[1:] {
 		ambiguous, err := t.findAmbiguousFiles(other, root)
 		if err != nil {
@@ -115,14 +120,14 @@ func (t trialMerge) commit(m *merger, root plumbing.Hash) (MergeResult, error) {
 	// A fixed signature makes the same merge the same commit. It is as new as its parents, for [findMergeBases].
 	newest := max(t.base.Committer.When.Unix(), t.head.Committer.When.Unix())
 	author := object.Signature{Name: "Quorate", When: time.Unix(newest, 0).UTC()}
-	commit, err := m.writeObject(&object.Commit{
+	commit, err := merge.writeObject(&object.Commit{
 		Author:       author,
 		Committer:    author,
 		TreeHash:     root,
 		ParentHashes: []plumbing.Hash{t.base.Hash, t.head.Hash},
 	})
 	if err != nil {
-		return MergeResult{}, err
+		return MergeResult{}, fmt.Errorf("write the merge commit: %w", err)
 	}
 
 	return MergeResult{
@@ -135,8 +140,8 @@ func (t trialMerge) commit(m *merger, root plumbing.Hash) (MergeResult, error) {
 // findAmbiguousFiles repeats the merge from another common ancestor, and returns the files that are read and do not come out as
 // in root. Git merges the ancestors first, so its result may be either.
 func (t trialMerge) findAmbiguousFiles(ancestor *object.Commit, root plumbing.Hash) ([]string, error) {
-	m := newMerger(t.scope)
-	otherRoot, err := m.mergeRoots(ancestor.TreeHash, t.base.TreeHash, t.head.TreeHash)
+	merge := newMerger(t.scope)
+	otherRoot, err := merge.mergeRoots(ancestor.TreeHash, t.base.TreeHash, t.head.TreeHash)
 	if err != nil {
 		return nil, err
 	}
@@ -145,9 +150,9 @@ func (t trialMerge) findAmbiguousFiles(ancestor *object.Commit, root plumbing.Ha
 		return nil, err
 	}
 
-	ambiguous := m.conflicts
-	for file, c := range changes {
-		if t.scope.reads(file, c.before, c.after) {
+	ambiguous := merge.conflicts
+	for file, differing := range changes {
+		if t.scope.reads(file, differing.before, differing.after) {
 			ambiguous = append(ambiguous, file)
 		}
 	}

@@ -29,18 +29,21 @@ const maxMergeBases = 10
 // findMergeBases returns the best common ancestors of two commits, like git merge-base --all. It walks from both commits, newest
 // first, only until they have met. go-git's MergeBase reads the whole history. Wrong dates make it slower, but not wrong.
 func findMergeBases(store storer.EncodedObjectStorer, base, head plumbing.Hash) ([]*object.Commit, error) {
-	w := ancestorWalk{store: store, reached: map[plumbing.Hash]reach{}}
-	if err := errors.Join(w.mark(fromBase, base), w.mark(fromHead, head)); err != nil {
+	search := ancestorWalk{store: store, reached: map[plumbing.Hash]reach{}}
+	if err := search.mark(fromBase, base); err != nil {
+		return nil, err
+	}
+	if err := search.mark(fromHead, head); err != nil {
 		return nil, err
 	}
 
 	var common []*object.Commit
-	for w.undecided > 0 {
-		next := heap.Pop(&w.queue).(queuedCommit)
+	for search.undecided > 0 {
+		next := heap.Pop(&search.queue).(queuedCommit)
 		if next.flags&fromCommonAncestor == 0 {
-			w.undecided--
+			search.undecided--
 		}
-		if next.flags != w.reached[next.Hash] {
+		if next.flags != search.reached[next.Hash] {
 			continue // it was queued again with more flags
 		}
 
@@ -48,12 +51,13 @@ func findMergeBases(store storer.EncodedObjectStorer, base, head plumbing.Hash) 
 			common = append(common, next.Commit)
 			next.flags |= fromCommonAncestor
 		}
-		if err := w.mark(next.flags, next.ParentHashes...); err != nil {
+		if err := search.mark(next.flags, next.ParentHashes...); err != nil {
 			return nil, err
 		}
 	}
 
-	common = slices.DeleteFunc(common, func(c *object.Commit) bool { return w.reached[c.Hash]&fromCommonAncestor != 0 })
+	// A common ancestor that is behind another one is not among the best.
+	common = slices.DeleteFunc(common, func(c *object.Commit) bool { return search.reached[c.Hash]&fromCommonAncestor != 0 })
 	switch {
 	case len(common) == 0:
 		return nil, ErrUnrelated
@@ -63,6 +67,7 @@ func findMergeBases(store storer.EncodedObjectStorer, base, head plumbing.Hash) 
 	return object.Independents(common)
 }
 
+// An ancestorWalk is the state of [findMergeBases].
 type ancestorWalk struct {
 	store   storer.EncodedObjectStorer
 	reached map[plumbing.Hash]reach
@@ -84,7 +89,7 @@ func (w *ancestorWalk) mark(flags reach, commits ...plumbing.Hash) error {
 		commit.Message = "" // it may be huge
 
 		w.reached[hash] |= flags
-		heap.Push(&w.queue, queuedCommit{commit, w.reached[hash]})
+		heap.Push(&w.queue, queuedCommit{Commit: commit, flags: w.reached[hash]})
 		if w.reached[hash]&fromCommonAncestor == 0 {
 			w.undecided++
 		}

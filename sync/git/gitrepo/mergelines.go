@@ -21,32 +21,37 @@ type hunk struct {
 // mergeLines applies the changes of both sides to their ancestor. It returns false for a conflict or too many lines. As in
 // Git, different changes conflict unless an unchanged line separates them.
 func mergeLines(ancestor, base, head string, deadline time.Time) (string, bool) {
-	if max(strings.Count(ancestor, "\n"), strings.Count(base, "\n"), strings.Count(head, "\n")) > maxMergeLines {
-		return "", false
+	for _, text := range []string{ancestor, base, head} {
+		if strings.Count(text, "\n") > maxMergeLines {
+			return "", false
+		}
 	}
 
 	hunks := append(diffLines(ancestor, base, deadline), diffLines(ancestor, head, deadline)...)
 	slices.SortFunc(hunks, func(a, b hunk) int { return a.start - b.start })
+	hunks = slices.Compact(hunks) // a change that both sides made is applied once
 
 	var merged strings.Builder
 	done := 0
-	for i, h := range slices.Compact(hunks) { // a change that both sides made is applied once
-		if i > 0 && h.start <= done {
+	for i, next := range hunks {
+		if i > 0 && next.start <= done {
 			return "", false
 		}
-		merged.WriteString(ancestor[done:h.start] + h.text)
-		done = h.end
+		merged.WriteString(ancestor[done:next.start] + next.text)
+		done = next.end
 	}
 	return merged.String() + ancestor[done:], true
 }
 
 // diffLines returns the hunks that turn from into to. After the deadline they may be larger than necessary.
 func diffLines(from, to string, deadline time.Time) []hunk {
+	timeout := max(time.Until(deadline), time.Millisecond) // zero would mean no limit
+
 	var hunks []hunk
 	offset := 0
-	for _, d := range diff.DoWithTimeout(from, to, max(time.Until(deadline), time.Millisecond)) {
-		if d.Type == diffmatchpatch.DiffEqual {
-			offset += len(d.Text)
+	for _, part := range diff.DoWithTimeout(from, to, timeout) {
+		if part.Type == diffmatchpatch.DiffEqual {
+			offset += len(part.Text)
 			continue
 		}
 
@@ -54,10 +59,10 @@ func diffLines(from, to string, deadline time.Time) []hunk {
 			hunks = append(hunks, hunk{start: offset, end: offset})
 		}
 		last := &hunks[len(hunks)-1]
-		if d.Type == diffmatchpatch.DiffInsert {
-			last.text += d.Text
+		if part.Type == diffmatchpatch.DiffInsert {
+			last.text += part.Text
 		} else {
-			offset += len(d.Text)
+			offset += len(part.Text)
 			last.end = offset
 		}
 	}

@@ -31,12 +31,15 @@ func (m *merger) findRenameConflicts(ancestor, base, head plumbing.Hash) error {
 		return err
 	}
 
-	for _, e := range m.unmerged {
-		wasFolder := e.ancestor.mode == filemode.Dir // then any of its files may be gone
-		movedByBase := (wasFolder || !isRegularMode(e.base.mode)) && m.mayCarryEdit(e.ancestor, e.head, addedByBase)
-		movedByHead := (wasFolder || !isRegularMode(e.head.mode)) && m.mayCarryEdit(e.ancestor, e.base, addedByHead)
+	for _, unmerged := range m.unmerged {
+		wasFolder := unmerged.ancestor.mode == filemode.Dir // then any of its files may be gone
+		goneInBase := wasFolder || !isRegularMode(unmerged.base.mode)
+		goneInHead := wasFolder || !isRegularMode(unmerged.head.mode)
+
+		movedByBase := goneInBase && m.mayCarryEdit(unmerged.ancestor, unmerged.head, addedByBase)
+		movedByHead := goneInHead && m.mayCarryEdit(unmerged.ancestor, unmerged.base, addedByHead)
 		if movedByBase || movedByHead {
-			m.conflicts = append(m.conflicts, e.path)
+			m.conflicts = append(m.conflicts, unmerged.path)
 		}
 	}
 	return nil
@@ -48,22 +51,22 @@ func (m *merger) listAddedFiles(ancestor, side plumbing.Hash) (map[string]change
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(changes, func(_ string, c change) bool { return c.before != (version{}) })
+	maps.DeleteFunc(changes, func(_ string, c change) bool { return c.before.exists() })
 	return changes, nil
 }
 
 // mayCarryEdit reports whether the edit from source to edited may reach one of the added files, which is then read. After the
 // deadline it assumes so.
 func (m *merger) mayCarryEdit(source, edited version, added map[string]change) bool {
-	if source == (version{}) || edited == (version{}) {
+	if !source.exists() || !edited.exists() {
 		return false
 	}
 
-	for file, c := range added {
+	for file, addition := range added {
 		if time.Now().After(m.deadline) {
 			return true
 		}
-		if m.scope.reads(file, c.after, edited) && m.mayBeRenamed(source, c.after) {
+		if m.scope.reads(file, addition.after, edited) && m.mayBeRenamed(source, addition.after) {
 			return true
 		}
 	}
@@ -80,10 +83,13 @@ func (m *merger) mayBeRenamed(source, target version) bool {
 		return true
 	}
 
-	// Git requires that half of the larger file is unchanged.
-	sourceSize, sourceErr := m.store.EncodedObjectSize(source.hash)
-	targetSize, targetErr := m.store.EncodedObjectSize(target.hash)
-	if sourceErr != nil || targetErr != nil {
+	// Git requires that half of the larger file is unchanged. What cannot be read proves nothing.
+	sourceSize, err := m.store.EncodedObjectSize(source.hash)
+	if err != nil {
+		return true
+	}
+	targetSize, err := m.store.EncodedObjectSize(target.hash)
+	if err != nil {
 		return true
 	}
 	if max(sourceSize, targetSize) > 2*min(sourceSize, targetSize) {
@@ -91,9 +97,15 @@ func (m *merger) mayBeRenamed(source, target version) bool {
 	}
 
 	// If no line is left, every edit conflicts.
-	before, sourceErr := readBlob(m.store, source.hash, m.limits.FileBytes)
-	after, targetErr := readBlob(m.store, target.hash, m.limits.FileBytes)
-	return sourceErr != nil || targetErr != nil || haveCommonLine(before, after)
+	before, err := readBlob(m.store, source.hash, m.limits.FileBytes)
+	if err != nil {
+		return true
+	}
+	after, err := readBlob(m.store, target.hash, m.limits.FileBytes)
+	if err != nil {
+		return true
+	}
+	return haveCommonLine(before, after)
 }
 
 func haveCommonLine(before, after []byte) bool {

@@ -42,14 +42,14 @@ func newMergeScope(store storer.EncodedObjectStorer, limits Limits, dir string) 
 
 // addUnits adds the manifests of the units, and their templates, values and snippets.
 func (s *mergeScope) addUnits(units []Unit) {
-	for _, u := range units {
-		for _, file := range u.Files {
+	for _, unit := range units {
+		for _, file := range unit.Files {
 			s.addPath(file.Path)
 		}
-		for _, file := range u.Refused {
+		for _, file := range unit.Refused {
 			s.addPath(file.Path)
 		}
-		for _, input := range u.Inputs {
+		for _, input := range unit.Inputs {
 			s.addPath(input)
 		}
 	}
@@ -90,15 +90,20 @@ func (s *mergeScope) reads(file string, versions ...version) bool {
 }
 
 // mayHaveManifest is true for a file that mentions kops, and for whatever cannot be read as a file.
-func (s *mergeScope) mayHaveManifest(v version) bool {
-	if v == (version{}) {
+func (s *mergeScope) mayHaveManifest(file version) bool {
+	if !file.exists() {
 		return false
 	}
-	if _, known := s.mentionsKops[v.hash]; !known {
-		data, err := readBlob(s.store, v.hash, s.limits.TotalBytes)
-		s.mentionsKops[v.hash] = err != nil || mentionsKops(data)
+	if result, known := s.mentionsKops[file.hash]; known {
+		return result
 	}
-	return s.mentionsKops[v.hash]
+
+	result := true
+	if data, err := readBlob(s.store, file.hash, s.limits.TotalBytes); err == nil {
+		result = mentionsKops(data)
+	}
+	s.mentionsKops[file.hash] = result
+	return result
 }
 
 // diffTrees returns the files that differ between two root trees and may be read.

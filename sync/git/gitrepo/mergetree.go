@@ -1,13 +1,10 @@
 package gitrepo
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"path"
-	"slices"
 	"sort"
 	"time"
 
@@ -19,8 +16,10 @@ import (
 const (
 	// mergeTimeout bounds the line diffs of one merge, whose cost is quadratic for hostile input.
 	mergeTimeout = 10 * time.Second
-	// maxMergeDepth and maxMergeObjects bound the folders that one merge descends into, and the objects that it writes.
-	maxMergeDepth, maxMergeObjects = 100, 5000
+	// maxMergeDepth bounds the levels of folders that one merge descends into.
+	maxMergeDepth = 100
+	// maxMergeObjects bounds the objects that one merge writes.
+	maxMergeObjects = 5000
 )
 
 // merger is one three-way merge of trees. It opens only the folders and files that both sides changed.
@@ -45,6 +44,7 @@ func newMerger(scope *mergeScope) *merger {
 		limits:     scope.limits,
 		deadline:   time.Now().Add(mergeTimeout / 2),
 	}
+
 	m := outside
 	m.deadline = time.Now().Add(mergeTimeout)
 	m.outside = &outside
@@ -53,7 +53,7 @@ func newMerger(scope *mergeScope) *merger {
 
 // mergeRoots merges the root trees of three commits, and returns the new root tree.
 func (m *merger) mergeRoots(ancestor, base, head plumbing.Hash) (plumbing.Hash, error) {
-	root, err := m.mergeFolder([3]plumbing.Hash{ancestor, base, head}, "", 0)
+	root, err := m.mergeFolder(ancestor, base, head, "", 0)
 	if err != nil {
 		return plumbing.ZeroHash, err
 	}
@@ -70,11 +70,11 @@ func (m *merger) mergeRoots(ancestor, base, head plumbing.Hash) (plumbing.Hash, 
 }
 
 // mergeOutside merges an entry of which nothing is read. The result serves only the search for misplaced manifests.
-func (m *merger) mergeOutside(e unmergedEntry, depth int) (version, error) {
-	merged, err := m.outside.mergeEntry(e.ancestor, e.base, e.head, e.path, depth)
+func (m *merger) mergeOutside(entry unmergedEntry, depth int) (version, error) {
+	merged, err := m.outside.mergeEntry(entry.ancestor, entry.base, entry.head, entry.path, depth)
 	if errors.Is(err, ErrTooLarge) {
-		m.unmerged = append(m.unmerged, e)
-		return e.head, nil
+		m.unmerged = append(m.unmerged, entry)
+		return entry.head, nil
 	}
 	return merged, err
 }
@@ -90,54 +90,63 @@ func pickChanged[T comparable](ancestor, base, head T) (T, bool) {
 // mergeEntry merges one file or folder. It returns the zero version if the result has nothing at that path. A conflict is
 // recorded and resolved in favor of head.
 func (m *merger) mergeEntry(ancestor, base, head version, entryPath string, depth int) (version, error) {
-	if v, ok := pickChanged(ancestor, base, head); ok {
-		return v, nil
+	if changed, ok := pickChanged(ancestor, base, head); ok {
+		return changed, nil
 	}
 
-	e := unmergedEntry{path: entryPath, ancestor: ancestor, base: base, head: head}
+	unmerged := unmergedEntry{path: entryPath, ancestor: ancestor, base: base, head: head}
 	if m.outside != nil && !m.scope.mayRead(entryPath) {
-		return m.mergeOutside(e, depth)
+		return m.mergeOutside(unmerged, depth)
 	}
 	if depth > maxMergeDepth || time.Now().After(m.deadline) {
 		return version{}, fmt.Errorf("%w: too much to merge; rebase the pull request", ErrTooLarge)
 	}
-	if base.asFile() == (version{}) && head.asFile() == (version{}) {
-		return m.mergeFolder([3]plumbing.Hash{ancestor.asFolder(), base.asFolder(), head.asFolder()}, entryPath, depth)
+	if !base.asFile().exists() && !head.asFile().exists() {
+		return m.mergeFolder(ancestor.asFolder(), base.asFolder(), head.asFolder(), entryPath, depth)
 	}
 	if !m.scope.reads(entryPath, base, head) {
-		m.unmerged = append(m.unmerged, e)
+		m.unmerged = append(m.unmerged, unmerged)
 		return head, nil
 	}
 
 	merged, ok, err := m.mergeFile(ancestor, base, head)
-	if ok || err != nil {
-		return merged, err
+	if err != nil {
+		return version{}, err
 	}
-	m.conflicts = append(m.conflicts, entryPath)
-	return head, nil
+	if !ok {
+		m.conflicts = append(m.conflicts, entryPath)
+		return head, nil
+	}
+	return merged, nil
 }
 
-// mergeFolder merges the trees of ancestor, base and head, given in that order. It returns the zero version for an empty
-// result.
-func (m *merger) mergeFolder(trees [3]plumbing.Hash, dir string, depth int) (version, error) {
-	var sides [3]map[string]version
-	names := map[string]version{}
-	for i, tree := range trees {
-		var err error
-		if sides[i], err = m.readEntries(tree); err != nil {
-			return version{}, err
-		}
-		maps.Copy(names, sides[i])
+// mergeFolder merges three trees. It returns the zero version for an empty result.
+func (m *merger) mergeFolder(ancestor, base, head plumbing.Hash, dir string, depth int) (version, error) {
+	inAncestor, err := m.readEntries(ancestor)
+	if err != nil {
+		return version{}, err
 	}
+	inBase, err := m.readEntries(base)
+	if err != nil {
+		return version{}, err
+	}
+	inHead, err := m.readEntries(head)
+	if err != nil {
+		return version{}, err
+	}
+
+	names := maps.Clone(inAncestor)
+	maps.Copy(names, inBase)
+	maps.Copy(names, inHead)
 
 	var entries []object.TreeEntry
 	for name := range names {
-		v, err := m.mergeEntry(sides[0][name], sides[1][name], sides[2][name], path.Join(dir, name), depth+1)
+		merged, err := m.mergeEntry(inAncestor[name], inBase[name], inHead[name], path.Join(dir, name), depth+1)
 		if err != nil {
 			return version{}, err
 		}
-		if v != (version{}) {
-			entries = append(entries, object.TreeEntry{Name: name, Mode: v.mode, Hash: v.hash})
+		if merged.exists() {
+			entries = append(entries, object.TreeEntry{Name: name, Mode: merged.mode, Hash: merged.hash})
 		}
 	}
 	if len(entries) == 0 {
@@ -146,56 +155,75 @@ func (m *merger) mergeFolder(trees [3]plumbing.Hash, dir string, depth int) (ver
 
 	sort.Sort(object.TreeEntrySorter(entries))
 	hash, err := m.writeObject(&object.Tree{Entries: entries})
-	return version{hash, filemode.Dir}, err
+	if err != nil {
+		return version{}, err
+	}
+	return version{hash: hash, mode: filemode.Dir}, nil
 }
 
 // mergeFile merges a file that both sides changed, line by line. ok is false for a conflict.
 func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok bool, err error) {
-	sides := []version{ancestor, base, head}
-	if slices.ContainsFunc(sides, func(v version) bool { return !isRegularMode(v.mode) }) {
+	if !isRegularMode(ancestor.mode) || !isRegularMode(base.mode) || !isRegularMode(head.mode) {
 		return version{}, false, nil
 	}
 
-	merged.mode, _ = pickChanged(ancestor.mode, base.mode, head.mode) // there are only two modes
-	if merged.hash, ok = pickChanged(ancestor.hash, base.hash, head.hash); ok {
-		return merged, true, nil
+	mode, _ := pickChanged(ancestor.mode, base.mode, head.mode) // there are only two modes
+	if hash, ok := pickChanged(ancestor.hash, base.hash, head.hash); ok {
+		return version{hash: hash, mode: mode}, true, nil
 	}
 
-	var texts [3]string
-	for i, v := range sides {
-		if size, err := m.store.EncodedObjectSize(v.hash); err == nil && size > m.limits.FileBytes {
-			return version{}, false, nil
-		}
-		data, err := readBlob(m.store, v.hash, m.limits.TotalBytes-m.bytesRead)
-		if err != nil || bytes.IndexByte(data, 0) >= 0 {
+	texts := map[version]string{}
+	for _, side := range []version{ancestor, base, head} {
+		text, isText, err := m.readText(side.hash)
+		if err != nil {
 			return version{}, false, err
 		}
-		texts[i] = string(data)
-		m.bytesRead += int64(len(data))
+		if !isText {
+			return version{}, false, nil
+		}
+		texts[side] = text
 	}
 
-	text, ok := mergeLines(texts[0], texts[1], texts[2], m.deadline)
+	text, ok := mergeLines(texts[ancestor], texts[base], texts[head], m.deadline)
 	if !ok {
 		return version{}, false, nil
 	}
+	hash, err := m.writeEncoded(newBlob([]byte(text)))
+	if err != nil {
+		return version{}, false, err
+	}
+	return version{hash: hash, mode: mode}, true, nil
+}
 
-	blob := &plumbing.MemoryObject{}
-	blob.SetType(plumbing.BlobObject)
-	_, _ = blob.Write([]byte(text)) // writing to memory cannot fail
-	merged.hash, err = m.writeEncoded(blob)
-	return merged, true, err
+// readText reads one side of a file. ok is false if it is binary, or too large to be merged.
+func (m *merger) readText(blob plumbing.Hash) (text string, ok bool, err error) {
+	if size, err := m.store.EncodedObjectSize(blob); err == nil && size > m.limits.FileBytes {
+		return "", false, nil
+	}
+
+	data, err := readBlob(m.store, blob, m.limits.TotalBytes-m.bytesRead)
+	if err != nil {
+		return "", false, err
+	}
+	if isBinary(data) {
+		return "", false, nil
+	}
+	m.bytesRead += int64(len(data))
+	return string(data), true, nil
 }
 
 func (m *merger) writeObject(o object.Object) (plumbing.Hash, error) {
-	encoded := &plumbing.MemoryObject{}
-	err := o.Encode(encoded)
-	hash, writeErr := m.writeEncoded(encoded)
-	return hash, cmp.Or(err, writeErr)
+	encoded, err := encodeObject(o)
+	if err != nil {
+		return plumbing.ZeroHash, err
+	}
+	return m.writeEncoded(encoded)
 }
 
 // writeEncoded stores an object in the local mirror unless it is already there. It fails after maxMergeObjects calls.
 func (m *merger) writeEncoded(o plumbing.EncodedObject) (plumbing.Hash, error) {
-	if m.written++; m.written > maxMergeObjects {
+	m.written++
+	if m.written > maxMergeObjects {
 		return plumbing.ZeroHash, fmt.Errorf("%w: too many files to merge; rebase the pull request", ErrTooLarge)
 	}
 	if m.store.HasEncodedObject(o.Hash()) == nil {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -20,9 +20,12 @@ import (
 // the URL and the followed ref. The ref is included because the mirror remembers its last head.
 func mirrorDir(cfg Config) string {
 	follows := cmp.Or(cfg.Branch, "\x00"+cfg.DescribeRef()) // the NUL byte keeps tags and commits apart from branch names
-	sum := sha256.Sum256([]byte(redactURL(cfg.URL) + "\x00" + follows))
-	base := strings.TrimSuffix(filepath.Base(redactURL(cfg.URL)), ".git")
-	return filepath.Join(cfg.Dir, unsafeFileNameChars.ReplaceAllString(base, "-")+"-"+hex.EncodeToString(sum[:6])+".git")
+	address := redactURL(cfg.URL)
+	sum := sha256.Sum256([]byte(address + "\x00" + follows))
+
+	name := strings.TrimSuffix(filepath.Base(address), ".git")
+	name = unsafeFileNameChars.ReplaceAllString(name, "-")
+	return filepath.Join(cfg.Dir, fmt.Sprintf("%s-%x.git", name, sum[:6]))
 }
 
 // unsafeFileNameChars matches characters that are not safe in a file name on every platform.
@@ -46,11 +49,11 @@ func (r *Repo) recreateMirror() error {
 	}
 
 	if err := os.RemoveAll(r.dir); err != nil {
-		return err
+		return fmt.Errorf("delete the mirror: %w", err)
 	}
 	store := newMirrorStore(r.dir)
 	if _, err := git.Init(store, nil); err != nil {
-		return err
+		return fmt.Errorf("create the mirror: %w", err)
 	}
 
 	r.store = store
@@ -77,7 +80,7 @@ func (r *Repo) isMirrorDeleted() bool {
 // ctx stops the indexing of a fetched pack.
 func (r *Repo) newRemote(ctx context.Context) *git.Remote {
 	return git.NewRemote(
-		limitedStorage{r.store, ctx, r.cfg.Limits},
+		limitedStorage{mirrorStore: r.store, ctx: ctx, limits: r.cfg.Limits},
 		&gitconfig.RemoteConfig{Name: git.DefaultRemoteName, URLs: []string{r.cfg.URL}},
 	)
 }
@@ -85,8 +88,8 @@ func (r *Repo) newRemote(ctx context.Context) *git.Remote {
 // lastKnownHead returns the head as of the last fetch, or zero if there was none. It survives the loss of the mirror, so that
 // a force-push is still detected.
 func (r *Repo) lastKnownHead() plumbing.Hash {
-	if h := r.localRef(r.trackingRef()); !h.IsZero() {
-		return h
+	if head := r.localRef(r.trackingRef()); !head.IsZero() {
+		return head
 	}
 	return r.lastHead
 }
@@ -102,15 +105,15 @@ func (r *Repo) isMirrorReadable() bool {
 		return false
 	}
 
-	h := r.localRef(r.trackingRef())
-	if h.IsZero() {
+	head := r.localRef(r.trackingRef())
+	if head.IsZero() {
 		return true
 	}
-	c, err := r.resolveCommit(h)
+	commit, err := r.resolveCommit(head)
 	if err != nil {
 		return false
 	}
-	_, err = c.Tree()
+	_, err = commit.Tree()
 	return err == nil
 }
 

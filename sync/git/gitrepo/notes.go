@@ -55,18 +55,20 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 
 	for attempt := 1; ; attempt++ {
 		err := r.writeNotesOnce(ctx, name, change)
-		mayBeRace := errors.Is(err, errConcurrentUpdate) || errors.Is(err, errPushRefused)
-		switch {
-		case err == nil:
+		if err == nil {
 			return nil
-		case !mayBeRace || attempt == noteAttempts:
-			r.corrupt = r.corrupt || errors.Is(err, ErrCorrupt)
+		}
+
+		mayBeRace := errors.Is(err, errConcurrentUpdate) || errors.Is(err, errPushRefused)
+		if !mayBeRace || attempt == noteAttempts {
+			r.markIfCorrupt(err)
 			return fmt.Errorf("write %s of %s: %w", ref, r, err)
 		}
 
 		// The delay is random, so that the writers that have collided do not collide again.
+		delay := rand.N(time.Duration(attempt) * 50 * time.Millisecond)
 		select {
-		case <-time.After(rand.N(time.Duration(attempt) * 50 * time.Millisecond)):
+		case <-time.After(delay):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -104,17 +106,20 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 	}
 
 	before := notes.root
-	if err := change(notes); err != nil || notes.root == before {
+	if err := change(notes); err != nil {
 		return err
+	}
+	if notes.root == before {
+		return nil
 	}
 
 	next, err := notes.writeCommit(base)
 	if err != nil {
-		return err
+		return fmt.Errorf("commit the notes: %w", err)
 	}
 	objects, err := listNewObjects(fresh, notes.root)
 	if err != nil {
-		return err
+		return fmt.Errorf("list the objects to push: %w", err)
 	}
 	objects = append(objects, next)
 
@@ -158,25 +163,29 @@ func listNewObjects(fresh *memory.Storage, hash plumbing.Hash) (objects []plumbi
 
 // writeCommit stores a commit of the current notes tree. parent is zero for the first commit of the ref.
 func (n *Notes) writeCommit(parent plumbing.Hash) (plumbing.Hash, error) {
-	c := &object.Commit{
+	commit := &object.Commit{
 		Author:    signatureOf("AUTHOR"),
 		Committer: signatureOf("COMMITTER"),
 		TreeHash:  n.root,
 		Message:   "Notes added by Quorate\n",
 	}
 	if !parent.IsZero() {
-		c.ParentHashes = []plumbing.Hash{parent}
+		commit.ParentHashes = []plumbing.Hash{parent}
 	}
-	return n.writeObject(c)
+	return n.writeObject(commit)
 }
 
 // fetchNotes fetches a notes ref unless the mirror already has it at base. It returns errConcurrentUpdate if the remote ref
 // has moved away from base.
 func (r *Repo) fetchNotes(ctx context.Context, name plumbing.ReferenceName, base plumbing.Hash) error {
-	if base.IsZero() || (r.localRef(name) == base && r.store.HasEncodedObject(base) == nil) {
+	if base.IsZero() {
 		return nil
 	}
-	if err := r.fetch(ctx, fetchTimeout, gitconfig.RefSpec("+"+name.String()+":"+name.String())); err != nil {
+	if r.localRef(name) == base && r.store.HasEncodedObject(base) == nil {
+		return nil
+	}
+
+	if err := r.fetch(ctx, fetchTimeout, gitconfig.RefSpec("+"+name+":"+name)); err != nil {
 		return err
 	}
 	if r.localRef(name) != base {

@@ -35,7 +35,7 @@ func notesAt(store storer.EncodedObjectStorer, base plumbing.Hash) (*Notes, erro
 	if err != nil {
 		return nil, fmt.Errorf("%w: notes %s: %w", ErrCorrupt, base, err)
 	}
-	return &Notes{store, c.TreeHash}, nil
+	return &Notes{store: store, root: c.TreeHash}, nil
 }
 
 // Note returns the note of a commit, or "" if there is none.
@@ -60,7 +60,10 @@ func (n *Notes) findNote(commit string) (notePath []string, text string, err err
 		}
 		if entries[i].Mode != filemode.Dir {
 			data, err := readBlob(n.store, entries[i].Hash, maxNoteBytes)
-			return append(notePath, commit), string(data), err
+			if err != nil {
+				return nil, "", err
+			}
+			return append(notePath, commit), string(data), nil
 		}
 
 		notePath = append(notePath, commit[:2])
@@ -80,8 +83,11 @@ func leadsToNote(e object.TreeEntry, key string) bool {
 // Annotated lists the commits that have a note, sorted.
 func (n *Notes) Annotated() ([]string, error) {
 	commits, err := n.listAnnotated(n.root, "")
+	if err != nil {
+		return nil, fmt.Errorf("list the notes: %w", err)
+	}
 	slices.Sort(commits)
-	return commits, err
+	return commits, nil
 }
 
 // listAnnotated returns the commits that have a note in tree. prefix is the joined names of the fan-out folders above it.
@@ -110,58 +116,75 @@ func (n *Notes) listAnnotated(tree plumbing.Hash, prefix string) ([]string, erro
 // EditNote changes the note of a commit.
 func (n *Notes) EditNote(commit string, edit NoteEdit) error {
 	if !plumbing.IsHash(commit) {
-		return fmt.Errorf("%q is no commit hash", commit)
+		return fmt.Errorf("%q is not a commit hash", commit)
 	}
 
 	at, old, err := n.findNote(commit)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the note of %.12s: %w", commit, err)
 	}
-	if next := edit(old); next != old {
-		n.root, err = n.writeFile(n.root, at, []byte(next))
+	next := edit(old)
+	if next == old {
+		return nil
 	}
-	return err
+
+	root, err := n.writeFile(n.root, at, []byte(next))
+	if err != nil {
+		return fmt.Errorf("write the note of %.12s: %w", commit, err)
+	}
+	n.root = root
+	return nil
 }
 
 // Names returns the sorted names in a folder of the notes ref, or nothing if the folder does not exist.
 func (n *Notes) Names(dir string) ([]string, error) {
 	tree, err := findFolder(n.store, n.root, dir)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("find %s beside the notes: %w", dir, err)
+	}
+	entries, err := readTree(n.store, tree)
+	if err != nil {
+		return nil, fmt.Errorf("list %s beside the notes: %w", dir, err)
 	}
 
-	entries, err := readTree(n.store, tree)
 	var names []string
 	for _, e := range entries {
 		names = append(names, e.Name)
 	}
 	slices.Sort(names)
-	return names, err
+	return names, nil
 }
 
 // Read returns a file of the notes ref. It returns fs.ErrNotExist if there is none, and ErrTooLarge above 4 MiB.
 func (n *Notes) Read(path string) ([]byte, error) {
-	e, err := findTreeEntry(n.store, n.root, path)
-	if errors.Is(err, ErrPathMissing) || (err == nil && !e.Mode.IsFile()) {
+	file, err := findTreeEntry(n.store, n.root, path)
+	if errors.Is(err, ErrPathMissing) {
 		return nil, fmt.Errorf("%s beside the notes: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("find %s beside the notes: %w", path, err)
 	}
-	return readBlob(n.store, e.Hash, maxNotesFileBytes)
+	if !file.Mode.IsFile() {
+		return nil, fmt.Errorf("%s beside the notes: %w", path, fs.ErrNotExist)
+	}
+	return readBlob(n.store, file.Hash, maxNotesFileBytes)
 }
 
 // Put writes a file to the notes ref. The path must start with a folder whose name is longer than two characters, so that git
 // does not mistake it for a fan-out folder of notes.
-func (n *Notes) Put(path string, data []byte) (err error) {
+func (n *Notes) Put(path string, data []byte) error {
 	names := strings.Split(path, "/")
-	if len(names) < 2 || len(names[0]) <= 2 || slices.ContainsFunc(names, func(s string) bool { return !isSafeName(s) }) {
+	inOwnFolder := len(names) >= 2 && len(names[0]) > 2
+	hasUnsafeName := slices.ContainsFunc(names, func(name string) bool { return !isSafeName(name) })
+	if !inOwnFolder || hasUnsafeName {
 		return fmt.Errorf("%q cannot be a file beside notes", path)
 	}
 
-	if n.root, err = n.writeFile(n.root, names, data); err != nil {
+	root, err := n.writeFile(n.root, names, data)
+	if err != nil {
 		return fmt.Errorf("write %s beside the notes: %w", path, err)
 	}
+	n.root = root
 	return nil
 }
 
@@ -169,7 +192,7 @@ func (n *Notes) Put(path string, data []byte) (err error) {
 func (n *Notes) writeFile(tree plumbing.Hash, names []string, data []byte) (plumbing.Hash, error) {
 	entries, err := readTree(n.store, tree)
 	if err != nil {
-		return tree, err
+		return plumbing.ZeroHash, err
 	}
 
 	at := slices.IndexFunc(entries, func(e object.TreeEntry) bool { return e.Name == names[0] })
@@ -180,11 +203,8 @@ func (n *Notes) writeFile(tree plumbing.Hash, names []string, data []byte) (plum
 
 	entry := &entries[at]
 	if len(names) == 1 {
-		blob := &plumbing.MemoryObject{}
-		blob.SetType(plumbing.BlobObject)
-		_, _ = blob.Write(data) // writing to memory cannot fail
 		entry.Mode = filemode.Regular
-		entry.Hash, err = n.store.SetEncodedObject(blob)
+		entry.Hash, err = n.store.SetEncodedObject(newBlob(data))
 	} else {
 		if entry.Mode != filemode.Dir {
 			entry.Hash = plumbing.ZeroHash
@@ -193,7 +213,7 @@ func (n *Notes) writeFile(tree plumbing.Hash, names []string, data []byte) (plum
 		entry.Hash, err = n.writeFile(entry.Hash, names[1:], data)
 	}
 	if err != nil {
-		return tree, err
+		return plumbing.ZeroHash, err
 	}
 
 	sort.Sort(object.TreeEntrySorter(entries))
@@ -201,8 +221,8 @@ func (n *Notes) writeFile(tree plumbing.Hash, names []string, data []byte) (plum
 }
 
 func (n *Notes) writeObject(o object.Object) (plumbing.Hash, error) {
-	encoded := &plumbing.MemoryObject{}
-	if err := o.Encode(encoded); err != nil {
+	encoded, err := encodeObject(o)
+	if err != nil {
 		return plumbing.ZeroHash, err
 	}
 	return n.store.SetEncodedObject(encoded)

@@ -27,7 +27,7 @@ type limitedStorage struct {
 func (s limitedStorage) PackfileWriter() (io.WriteCloser, error) {
 	file, err := os.CreateTemp(s.dir, incomingPattern)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("create a file for the pack: %w", err)
 	}
 	return &incomingPack{storage: s, file: file}, nil
 }
@@ -67,7 +67,7 @@ func (in *incomingPack) Close() error {
 		return err
 	}
 	if err := in.file.Close(); err != nil {
-		return err
+		return fmt.Errorf("write the pack: %w", err)
 	}
 	return in.storage.addPack(in.file.Name(), index)
 }
@@ -76,11 +76,14 @@ func (in *incomingPack) Close() error {
 func (s *mirrorStore) addPack(packFile string, index *idxfile.MemoryIndex) error {
 	indexFile, err := os.CreateTemp(s.dir, incomingPattern)
 	if err != nil {
-		return err
+		return fmt.Errorf("create a file for the index of a pack: %w", err)
 	}
+
 	buffered := bufio.NewWriter(indexFile)
-	_, err = idxfile.NewEncoder(buffered).Encode(index)
-	if err := errors.Join(err, buffered.Flush(), indexFile.Close()); err != nil {
+	_, encodeErr := idxfile.NewEncoder(buffered).Encode(index)
+	flushErr := buffered.Flush()
+	closeErr := indexFile.Close()
+	if err := errors.Join(encodeErr, flushErr, closeErr); err != nil {
 		return fmt.Errorf("write the index of a pack: %w", err)
 	}
 
@@ -92,10 +95,10 @@ func (s *mirrorStore) addPack(packFile string, index *idxfile.MemoryIndex) error
 
 	// The index goes first. After a crash, a pack without an index would make the whole store unreadable.
 	if err := os.Rename(indexFile.Name(), s.packPath(index.PackfileChecksum, ".idx")); err != nil {
-		return err
+		return fmt.Errorf("add an index to the mirror: %w", err)
 	}
 	if err := os.Rename(packFile, s.packPath(index.PackfileChecksum, ".pack")); err != nil {
-		return err
+		return fmt.Errorf("add a pack to the mirror: %w", err)
 	}
 	s.packs[index.PackfileChecksum] = index
 	return nil

@@ -17,11 +17,11 @@ const peekRef = plumbing.ReferenceName("refs/quorate/peeked")
 // reports that the branch has moved.
 func (r *Repo) Peek(ctx context.Context) (string, error) {
 	return withRemote(ctx, r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (string, error) {
-		c, err := r.updateRef(ctx, peekRef)
+		head, err := r.updateRef(ctx, peekRef)
 		if err != nil {
 			return "", err
 		}
-		return c.Hash.String(), nil
+		return head.Hash.String(), nil
 	})
 }
 
@@ -30,8 +30,11 @@ func (r *Repo) Peek(ctx context.Context) (string, error) {
 func (r *Repo) IsSupersededBy(ctx context.Context, commit, by string) (bool, error) {
 	return withRemote(ctx, r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (bool, error) {
 		head, err := r.updateRef(ctx, peekRef)
-		if err != nil || head.Hash.String() == commit {
+		if err != nil {
 			return false, err
+		}
+		if head.Hash.String() == commit {
+			return false, nil
 		}
 
 		newer, err := object.GetCommit(r.store, plumbing.NewHash(by))

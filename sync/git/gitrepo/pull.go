@@ -66,7 +66,8 @@ func (m *PullMirror) Fetch(ctx context.Context, ref, want string) (string, error
 	}
 
 	operation := fmt.Sprintf("fetch %s of %s", ref, m.branch)
-	if ref == (Config{Branch: m.branch.cfg.Branch}).Ref() {
+	base := Config{Branch: m.branch.cfg.Branch}
+	if ref == base.Ref() {
 		return m.fetchBranch(ctx, operation, listed)
 	}
 
@@ -101,7 +102,11 @@ func (m *PullMirror) fetchBranch(ctx context.Context, operation string, listed *
 		if m.pulls.listed[m.path] == nil {
 			m.pulls.listed[m.path] = branch.listed
 		}
-		return branch.head.String(), m.pulls.store.SetReference(plumbing.NewHashReference(baseRef, branch.head))
+
+		if err := m.pulls.store.SetReference(plumbing.NewHashReference(baseRef, branch.head)); err != nil {
+			return "", fmt.Errorf("record the base branch: %w", err)
+		}
+		return branch.head.String(), nil
 	})
 }
 
@@ -115,21 +120,21 @@ type branchSnapshot struct {
 
 // snapshotBranch fetches the branch unless it was last seen as listed. The caller holds the lock of the branch's mirror.
 func (m *PullMirror) snapshotBranch(ctx context.Context, listed *plumbing.Reference) (branchSnapshot, error) {
-	r := m.branch
-	if err := r.repairMirror(); err != nil {
+	branch := m.branch
+	if err := branch.repairMirror(); err != nil {
 		return branchSnapshot{}, err
 	}
 
-	snapshot := branchSnapshot{head: listed.Hash(), store: r.store}
-	isFetched := snapshot.head == r.localRef(r.trackingRef()) || snapshot.head == r.localRef(baseRef)
+	snapshot := branchSnapshot{head: listed.Hash(), store: branch.store}
+	isFetched := snapshot.head == branch.localRef(branch.trackingRef()) || snapshot.head == branch.localRef(baseRef)
 	if snapshot.head.IsZero() || !isFetched {
-		if err := r.fetchRef(ctx, fetchTimeout, listed, baseRef); err != nil {
+		if err := branch.fetchRef(ctx, fetchTimeout, listed, baseRef); err != nil {
 			return branchSnapshot{}, err
 		}
-		snapshot.head = r.localRef(baseRef)
+		snapshot.head = branch.localRef(baseRef)
 	}
 
-	m.copyListing.Do(func() { snapshot.listed = r.listingCacheOf(m.path).clone() })
+	m.copyListing.Do(func() { snapshot.listed = branch.listingCacheOf(m.path).clone() })
 	return snapshot, nil
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 // errConcurrentUpdate means that another writer moved the ref. The caller should read it again and retry.
-var errConcurrentUpdate = errors.New("another writer was faster")
+var errConcurrentUpdate = errors.New("another writer has moved the ref")
 
 // errPushRefused is followed by the host's own words. The protocol does not tell a push rule from a lost race.
 var errPushRefused = errors.New("the Git host refused the push")
@@ -49,7 +49,7 @@ func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
 	endpoint := *r.endpoint // a copy: go-git overwrites it with the target of a redirect
 	gitClient, err := client.NewClient(&endpoint)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("create a Git client: %w", err)
 	}
 	auth, err := r.cfg.Auth.authMethod(ctx, r.endpoint)
 	if err != nil {
@@ -62,9 +62,10 @@ func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
 	}
 	advertised, err := session.AdvertisedReferencesContext(ctx)
 	if err != nil {
-		return nil, classifyError(ctx, errors.Join(err, session.Close()))
+		closeErr := session.Close()
+		return nil, classifyError(ctx, errors.Join(err, closeErr))
 	}
-	return &pushSession{session, advertised}, nil
+	return &pushSession{session: session, advertised: advertised}, nil
 }
 
 // compareAndSwapRef moves a remote ref from old to next, and sends the given objects of store. It returns errPushRefused
@@ -78,9 +79,13 @@ func (s *pushSession) compareAndSwapRef(
 ) error {
 	req := packp.NewReferenceUpdateRequestFromCapabilities(s.advertised.Capabilities)
 	req.Commands = []*packp.Command{{Name: name, Old: old, New: next}}
+
+	// The side band carries what the host's hooks print, which explains a refusal.
 	var message hostMessage
-	if s.advertised.Capabilities.Supports(capability.Sideband64k) && req.Capabilities.Set(capability.Sideband64k) == nil {
-		req.Progress = &message
+	if s.advertised.Capabilities.Supports(capability.Sideband64k) {
+		if err := req.Capabilities.Set(capability.Sideband64k); err == nil {
+			req.Progress = &message
+		}
 	}
 
 	pack := encodePack(store, objects)
@@ -89,6 +94,7 @@ func (s *pushSession) compareAndSwapRef(
 	// A refused push leaves the encoder blocked unless its reader goes away.
 	pack.CloseWithError(io.ErrClosedPipe)
 
+	// A refusal comes with an error too, but the report says more.
 	if report != nil && report.Error() != nil {
 		words := append(strings.Fields(string(message.text)), fmt.Sprintf("(%v)", report.Error()))
 		return fmt.Errorf("%w: %s", errPushRefused, printable.Shorten(strings.Join(words, " "), maxHostMessage))
@@ -101,11 +107,11 @@ func (s *pushSession) compareAndSwapRef(
 
 // encodePack streams a pack of the objects. The caller closes it.
 func encodePack(store storer.EncodedObjectStorer, objects []plumbing.Hash) *io.PipeReader {
-	pr, pw := io.Pipe()
+	reader, writer := io.Pipe()
 	go func() {
 		const noDeltas = 0 // a handful of small objects
-		_, err := packfile.NewEncoder(pw, store, false).Encode(objects, noDeltas)
-		pw.CloseWithError(err)
+		_, err := packfile.NewEncoder(writer, store, false).Encode(objects, noDeltas)
+		writer.CloseWithError(err)
 	}()
-	return pr
+	return reader
 }

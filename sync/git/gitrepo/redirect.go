@@ -15,7 +15,7 @@ import (
 
 // ErrRedirected means that the Git host redirected to another host. Such redirects are not followed: the credentials are for
 // the configured host, and only that host is trusted to supply manifests.
-var ErrRedirected = errors.New("the repository's host sends us elsewhere")
+var ErrRedirected = errors.New("the Git host redirects to another host")
 
 //nolint:gochecknoinits // go-git's table of transports is a global without a lock; see localTransport
 func init() {
@@ -38,12 +38,11 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 // originOf returns scheme://host[:port] in lower case, without a default port.
 func originOf(u *url.URL) string {
 	scheme := strings.ToLower(u.Scheme)
-	port := u.Port()
-	if defaultPorts := map[string]string{"http": "80", "https": "443"}; port == defaultPorts[scheme] {
-		port = ""
+	origin := scheme + "://" + strings.ToLower(u.Hostname())
+	if port := u.Port(); port != "" && port != defaultPorts[scheme] {
+		origin += ":" + port
 	}
-	if port != "" {
-		port = ":" + port
-	}
-	return scheme + "://" + strings.ToLower(u.Hostname()) + port
+	return origin
 }
+
+var defaultPorts = map[string]string{"http": "80", "https": "443"}

@@ -20,19 +20,18 @@ const maxTagChain = 5
 // normalize validates the branch, tag and commit, of which at most one may be set. The default is the branch main.
 func (cfg Config) normalize() (Config, error) {
 	named := slices.DeleteFunc([]string{cfg.Branch, cfg.Tag, cfg.Commit}, func(name string) bool { return name == "" })
-	switch len(named) {
-	case 0:
+	if len(named) > 1 {
+		return Config{}, errors.New("only one of a branch, a tag and a commit can be followed")
+	}
+	if len(named) == 0 {
 		cfg.Branch = "main"
-	case 1:
-	default:
-		return cfg, errors.New("follow a branch, a tag or a commit, and one of them")
 	}
 
 	if cfg.Commit != "" && !plumbing.IsHash(cfg.Commit) {
-		return cfg, fmt.Errorf("commit %q: write all 40 digits, so that no other commit can ever be meant", cfg.Commit)
+		return Config{}, fmt.Errorf("commit %q: write all 40 digits, so that no other commit can ever be meant", cfg.Commit)
 	}
 	if cfg.Commit == "" && cfg.remoteRef().Validate() != nil {
-		return cfg, fmt.Errorf("%s: not a name Git allows", cfg.DescribeRef())
+		return Config{}, fmt.Errorf("%s: not a name Git allows", cfg.DescribeRef())
 	}
 	return cfg, nil
 }
@@ -90,13 +89,16 @@ func (r *Repo) fetchPinnedCommit(ctx context.Context) (plumbing.Hash, error) {
 		err = r.fetch(ctx, fetchTimeout, allRefSpecs...)
 	}
 	if err != nil {
-		return want, err
+		return plumbing.ZeroHash, err
 	}
 
 	if _, err := object.GetCommit(r.store, want); err != nil {
-		return want, ErrCommitMissing
+		return plumbing.ZeroHash, ErrCommitMissing
 	}
-	return want, r.store.SetReference(plumbing.NewHashReference(r.trackingRef(), want))
+	if err := r.store.SetReference(plumbing.NewHashReference(r.trackingRef(), want)); err != nil {
+		return plumbing.ZeroHash, fmt.Errorf("record the commit in the mirror: %w", err)
+	}
+	return want, nil
 }
 
 // resolveCommit returns the commit for a hash, which may be that of an annotated tag.
@@ -109,12 +111,13 @@ func (r *Repo) resolveCommit(hash plumbing.Hash) (*object.Commit, error) {
 		hash = tag.Target
 	}
 
-	c, err := object.GetCommit(r.store, hash)
-	if err == nil {
-		return c, nil
+	commit, err := object.GetCommit(r.store, hash)
+	if err != nil {
+		// A tag can also name a tree or a blob.
+		if r.store.HasEncodedObject(hash) == nil && r.cfg.Tag != "" {
+			return nil, ErrNoCommit
+		}
+		return nil, fmt.Errorf("%w: commit %s: %w", ErrCorrupt, hash, err)
 	}
-	if r.store.HasEncodedObject(hash) == nil && r.cfg.Tag != "" {
-		return nil, ErrNoCommit
-	}
-	return nil, fmt.Errorf("%w: commit %s: %w", ErrCorrupt, hash, err)
+	return commit, nil
 }

@@ -36,17 +36,17 @@ func (s *mirrorStore) repackIfNeeded(ctx context.Context) error {
 		return nil
 	}
 
-	r := repack{store: s, objects: map[plumbing.Hash]bool{}}
+	job := repack{store: s, objects: map[plumbing.Hash]bool{}}
 	smallestFirst := slices.SortedFunc(maps.Keys(sizes), func(a, b plumbing.Hash) int { return cmp.Compare(sizes[a], sizes[b]) })
-	if err := r.selectSources(smallestFirst); err != nil {
+	if err := job.selectSources(smallestFirst); err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 
-	combined, err := r.writePack(ctx)
+	combined, err := job.writePack(ctx)
 	if err != nil {
 		return fmt.Errorf("repack the mirror: %w", err)
 	}
-	return r.removeSources(combined)
+	return job.removeSources(combined)
 }
 
 // A repack moves the objects of some packs, and some loose objects, into a new pack.
@@ -85,7 +85,8 @@ func (r *repack) addIfFits(objects ...plumbing.Hash) bool {
 		if err != nil {
 			return false
 		}
-		if total += size; total > maxRepackBytes {
+		total += size
+		if total > maxRepackBytes {
 			return false
 		}
 	}
@@ -97,40 +98,56 @@ func (r *repack) addIfFits(objects ...plumbing.Hash) bool {
 	return true
 }
 
+// writePack adds a pack with all selected objects to the store, and returns its hash.
 func (r *repack) writePack(ctx context.Context) (plumbing.Hash, error) {
-	file, err := limitedStorage{r.store, ctx, Limits{}.withDefaults()}.PackfileWriter()
+	storage := limitedStorage{mirrorStore: r.store, ctx: ctx, limits: Limits{}.withDefaults()}
+	file, err := storage.PackfileWriter()
 	if err != nil {
 		return plumbing.ZeroHash, err
 	}
 
 	const noDeltas = 0 // the pack of a few commits has hardly any to lose
+	objects := slices.Collect(maps.Keys(r.objects))
 	buffered := bufio.NewWriter(file)
-	pack, err := packfile.NewEncoder(buffered, r.store, false).Encode(slices.Collect(maps.Keys(r.objects)), noDeltas)
-	return pack, errors.Join(err, buffered.Flush(), file.Close())
+	pack, encodeErr := packfile.NewEncoder(buffered, r.store, false).Encode(objects, noDeltas)
+	flushErr := buffered.Flush()
+	importErr := file.Close()
+	if err := errors.Join(encodeErr, flushErr, importErr); err != nil {
+		return plumbing.ZeroHash, err
+	}
+	return pack, nil
 }
 
-func (r *repack) removeSources(combined plumbing.Hash) (err error) {
-	s := r.store
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.decoded.Clear() // a cached object may refer to the file of its pack
+// removeSources deletes the packs and loose objects that the pack combined replaces. It continues after an error.
+func (r *repack) removeSources(combined plumbing.Hash) error {
+	store := r.store
+	store.mu.Lock()
+	defer store.mu.Unlock()
+	store.decoded.Clear() // a cached object may refer to the file of its pack
 
+	var errs []error
 	for _, pack := range r.packs {
-		if pack != combined {
-			delete(s.packs, pack)
-			err = errors.Join(err, s.files.DeleteOldObjectPackAndIndex(pack, time.Time{}))
+		if pack == combined {
+			continue
+		}
+		delete(store.packs, pack)
+		if err := store.files.DeleteOldObjectPackAndIndex(pack, time.Time{}); err != nil {
+			errs = append(errs, fmt.Errorf("delete pack %s: %w", pack, err))
 		}
 	}
+
 	for _, hash := range r.loose {
-		err = errors.Join(err, s.DeleteLooseObject(hash))
+		if err := store.DeleteLooseObject(hash); err != nil {
+			errs = append(errs, fmt.Errorf("delete object %s: %w", hash, err))
+		}
 	}
-	return err
+	return errors.Join(errs...)
 }
 
 func (s *mirrorStore) listPackedObjects(pack plumbing.Hash) ([]plumbing.Hash, error) {
 	index, err := s.readIndex(pack)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read the index of pack %s: %w", pack, err)
 	}
 
 	var objects []plumbing.Hash

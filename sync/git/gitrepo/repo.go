@@ -83,9 +83,14 @@ func Open(cfg Config) (*Repo, error) {
 	}
 	cfg.Limits = cfg.Limits.withDefaults()
 
+	// go-git's error is dropped, because it can quote a password.
+	errInvalidURL := fmt.Errorf("repository %q: not a path or a Git URL", redactURL(cfg.URL))
+	if cfg.URL == "" {
+		return nil, errInvalidURL
+	}
 	endpoint, err := transport.NewEndpoint(cfg.URL)
-	if err != nil || cfg.URL == "" {
-		return nil, fmt.Errorf("repository %q: not a path or a Git URL", redactURL(cfg.URL))
+	if err != nil {
+		return nil, errInvalidURL
 	}
 	if endpoint.Protocol == "file" {
 		// The same relative path names another repository elsewhere, and needs another mirror.
@@ -140,12 +145,12 @@ func (r *Repo) Head(ctx context.Context) (Commit, error) {
 // readHead updates the tracking ref and compares the new head with the previous one.
 func (r *Repo) readHead(ctx context.Context) (Commit, error) {
 	previous := r.lastKnownHead()
-	c, err := r.updateRef(ctx, r.trackingRef())
+	commit, err := r.updateRef(ctx, r.trackingRef())
 	if err != nil {
 		return Commit{}, err
 	}
-	r.lastHead = c.Hash // the mirror may be deleted before the next poll
-	return r.describeCommit(c, previous)
+	r.lastHead = commit.Hash // the mirror may be deleted before the next poll
+	return r.describeCommit(commit, previous)
 }
 
 // updateRef points the mirror's ref into at the followed branch or tag, fetching if necessary, and returns the commit. For a
@@ -164,19 +169,24 @@ func (r *Repo) updateRef(ctx context.Context, into plumbing.ReferenceName) (*obj
 	}
 
 	hash, err := r.pollRemote(ctx)
-	switch {
-	case err != nil:
-		return nil, err
-	case hash == r.localRef(into): // up to date
-	case r.store.HasEncodedObject(hash) == nil: // already fetched for another ref
-		err = r.store.SetReference(plumbing.NewHashReference(into, hash))
-	default:
-		err = r.fetchRef(ctx, fetchTimeout, plumbing.NewHashReference(r.cfg.remoteRef(), hash), into)
-	}
 	if err != nil {
 		return nil, err
 	}
+	if err := r.moveRef(ctx, into, hash); err != nil {
+		return nil, err
+	}
 	return r.resolveCommit(r.localRef(into)) // the remote ref may have moved again since the poll
+}
+
+// moveRef points a ref of the mirror at the hash that a poll has found. It fetches only if the mirror lacks that object.
+func (r *Repo) moveRef(ctx context.Context, ref plumbing.ReferenceName, polled plumbing.Hash) error {
+	if polled == r.localRef(ref) {
+		return nil
+	}
+	if r.store.HasEncodedObject(polled) == nil { // it was fetched for another ref
+		return r.store.SetReference(plumbing.NewHashReference(ref, polled))
+	}
+	return r.fetchRef(ctx, fetchTimeout, plumbing.NewHashReference(r.cfg.remoteRef(), polled), ref)
 }
 
 // pollRemote returns the hash that the followed branch or tag has on the remote.
@@ -257,42 +267,47 @@ func (r *Repo) download(ctx context.Context, timeout time.Duration, specs []gitc
 	return classifyError(ctx, err)
 }
 
-// describeCommit converts c to a [Commit] and records how it relates to the previous head, which is zero if there was none.
-func (r *Repo) describeCommit(c *object.Commit, previous plumbing.Hash) (Commit, error) {
-	if _, err := c.Tree(); err != nil {
-		return Commit{}, fmt.Errorf("%w: tree of commit %s: %w", ErrCorrupt, c.Hash, err)
+// describeCommit converts head to a [Commit] and records how it relates to the previous head, which is zero if there was none.
+func (r *Repo) describeCommit(head *object.Commit, previous plumbing.Hash) (Commit, error) {
+	if _, err := head.Tree(); err != nil {
+		return Commit{}, fmt.Errorf("%w: tree of commit %s: %w", ErrCorrupt, head.Hash, err)
 	}
-	out := Commit{
-		Hash:   c.Hash.String(),
-		Author: sanitizeCommitText(c.Author.Name),
+	described := Commit{
+		Hash:   head.Hash.String(),
+		Author: sanitizeCommitText(head.Author.Name),
 	}
 
 	if previousCommit, err := r.resolveCommit(previous); err == nil {
 		previous = previousCommit.Hash // resolves an annotated tag; a commit that is gone from the mirror is no ancestor anyway
 	}
-	if previous.IsZero() || previous == c.Hash {
-		return out, nil
+	if previous.IsZero() || previous == head.Hash {
+		return described, nil
 	}
 
-	out.Previous = previous.String()
-	descends, err := descendsFrom(c, previous)
-	out.Rewritten = !descends
-	return out, err
+	descends, err := descendsFrom(head, previous)
+	if err != nil {
+		return Commit{}, err
+	}
+	described.Previous = previous.String()
+	described.Rewritten = !descends
+	return described, nil
 }
 
-// descendsFrom reports whether ancestor is c or one of its ancestors. It walks newest first, because the old head is nearly
+// descendsFrom reports whether ancestor is commit or one of its ancestors. It walks newest first, because the old head is nearly
 // always one of the last few commits.
-func descendsFrom(c *object.Commit, ancestor plumbing.Hash) (found bool, err error) {
-	err = object.NewCommitIterCTime(c, nil, nil).ForEach(func(c *object.Commit) error {
-		if found = c.Hash == ancestor; found {
+func descendsFrom(commit *object.Commit, ancestor plumbing.Hash) (bool, error) {
+	found := false
+	err := object.NewCommitIterCTime(commit, nil, nil).ForEach(func(earlier *object.Commit) error {
+		if earlier.Hash == ancestor {
+			found = true
 			return storer.ErrStop
 		}
 		return nil
 	})
 	if err != nil {
-		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
+		return false, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	return found, err
+	return found, nil
 }
 
 // withMirror calls fn with the repository locked, and prefixes its error with operation. ErrCorrupt marks the mirror for
@@ -316,9 +331,16 @@ func withRemote[T any](ctx context.Context, r *Repo, operation string, fn func()
 func runLocked[T any](r *Repo, operation string, fn func() (T, error)) (T, error) {
 	result, err := fn()
 	if err != nil {
+		r.markIfCorrupt(err)
 		var zero T
-		r.corrupt = r.corrupt || errors.Is(err, ErrCorrupt)
 		return zero, fmt.Errorf("%s: %w", operation, err)
 	}
 	return result, nil
+}
+
+// markIfCorrupt has the next poll recreate the mirror if err says that it is damaged. The caller holds r.mu.
+func (r *Repo) markIfCorrupt(err error) {
+	if errors.Is(err, ErrCorrupt) {
+		r.corrupt = true
+	}
 }

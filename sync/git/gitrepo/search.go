@@ -17,6 +17,9 @@ const (
 	reasonNotKops = "it has no apiVersion: kops.k8s.io/v1alpha2 in UTF-8"
 )
 
+// searchFactor is how many times more than the [Limits] a search may read.
+const searchFactor = 4
+
 // refineReason replaces reasonNotKops, which holds for all that is foreign, if the name of an entry gives a better one.
 func refineReason(e entry, reason string) string {
 	switch {
@@ -35,10 +38,10 @@ func (w *walk) searchParents(start, root string, depth int) error {
 	for dirPath := start; dirPath != root && dirPath != "."; {
 		dirPath = path.Dir(dirPath)
 		dir, err := w.source.find(dirPath)
-		if err == nil {
-			err = w.searchFolder(dir, "it is outside the path that is read", depth)
-		}
 		if err != nil {
+			return err
+		}
+		if err := w.searchFolder(dir, "it is outside the path that is read", depth); err != nil {
 			return err
 		}
 		w.visited[dirPath] = true
@@ -47,17 +50,21 @@ func (w *walk) searchParents(start, root string, depth int) error {
 }
 
 // search records the files at or below e that may contain kops documents as skipped. It descends at most depth levels.
-func (w *walk) search(e entry, reason string, depth int) (err error) {
-	// The cache is keyed by content, but the result for a YAML-like name also depends on the name, so it is not cached.
-	cacheable := !e.hash.IsZero() && (e.mode == filemode.Dir || !hasYAMLLikeName(e.name))
+func (w *walk) search(e entry, reason string, depth int) error {
 	w.searching.entries++
-	knownUnrelated := cacheable && w.memo.last.unrelated[e.hash]
-	if w.isSearchExhausted() || w.visited[e.path] || knownUnrelated {
+	if w.isSearchExhausted() || w.visited[e.path] {
+		return nil
+	}
+
+	// The result for a file with a YAML-like name depends on that name, and not only on the content.
+	dependsOnlyOnHash := !e.hash.IsZero() && (e.mode == filemode.Dir || !hasYAMLLikeName(e.name))
+	if dependsOnlyOnHash && w.visits.unrelated[e.hash] {
 		return nil
 	}
 
 	reason = refineReason(e, reason)
-	before := len(w.skipped)
+	skippedBefore := len(w.found.skipped)
+	var err error
 	switch {
 	case e.mode == filemode.Dir && depth > 0:
 		err = w.searchFolder(e, reason, depth-1)
@@ -66,13 +73,15 @@ func (w *walk) search(e entry, reason string, depth int) (err error) {
 	default:
 		return nil
 	}
-
-	foundNothing := err == nil && len(w.skipped) == before
-	if cacheable && foundNothing && !w.isSearchExhausted() {
-		w.memo.last.unrelated[e.hash] = true
-		w.memo.current.children = nil
+	if err != nil {
+		return err
 	}
-	return err
+
+	foundNothing := len(w.found.skipped) == skippedBefore
+	if dependsOnlyOnHash && foundNothing && !w.isSearchExhausted() {
+		w.visits.markUnrelated(e.hash)
+	}
+	return nil
 }
 
 func (w *walk) isSearchExhausted() bool {
@@ -86,7 +95,8 @@ func (w *walk) searchFolder(dir entry, reason string, depth int) error {
 	}
 
 	for _, e := range entries {
-		if err := w.visitOnce(e, visitKey{reason: reason, depth: depth}, func() error { return w.search(e, reason, depth) }); err != nil {
+		search := func() error { return w.search(e, reason, depth) }
+		if err := w.visitOnce(e, visitKey{reason: reason, depth: depth}, search); err != nil {
 			return err
 		}
 	}
@@ -113,8 +123,10 @@ func (w *walk) searchFile(e entry, reason string) error {
 	w.searching.bytes += int64(len(data))
 
 	// Documentation and source code quote manifests, but do not begin like one.
-	if (hasYAMLLikeName(e.name) || manifestStart.Match(data)) && mentionsKops(data) {
-		w.addSkipped(SkippedFile{File{e.path, data}, reason})
+	mayBeManifest := hasYAMLLikeName(e.name) || manifestStart.Match(data)
+	if mayBeManifest && mentionsKops(data) {
+		skipped := SkippedFile{File: File{Path: e.path, Data: data}, Reason: reason}
+		w.addFindings(findings{skipped: []SkippedFile{skipped}})
 	}
 	return nil
 }

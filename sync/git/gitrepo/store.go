@@ -1,7 +1,6 @@
 package gitrepo
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -114,14 +113,22 @@ func findObject[T any](
 	for pack, index := range s.packs {
 		offset, err := index.FindOffset(hash)
 		if err != nil {
-			continue
+			continue // it is not in this pack
 		}
+
 		file, err := s.files.ObjectPack(pack)
 		if err != nil {
-			return none, err
+			return none, fmt.Errorf("open pack %s: %w", pack, err)
 		}
-		result, err := readPacked(packfile.NewPackfileWithCache(index, s.files.Fs(), file, s.decoded, 0), offset)
-		return result, cmp.Or(err, file.Close())
+		result, readErr := readPacked(packfile.NewPackfileWithCache(index, s.files.Fs(), file, s.decoded, 0), offset)
+		closeErr := file.Close()
+		if readErr != nil {
+			return none, readErr // not wrapped, because go-git compares its errors with ==
+		}
+		if closeErr != nil {
+			return none, fmt.Errorf("close pack %s: %w", pack, closeErr)
+		}
+		return result, nil
 	}
 	return readLoose(s.Storage, hash)
 }
@@ -133,7 +140,7 @@ func (s *mirrorStore) loadIndexes() error {
 	}
 	packs, err := s.files.ObjectPacks()
 	if err != nil {
-		return err
+		return fmt.Errorf("list the packs: %w", err)
 	}
 
 	indexes := map[plumbing.Hash]*idxfile.MemoryIndex{}
@@ -169,7 +176,7 @@ func (s *mirrorStore) packPath(pack plumbing.Hash, extension string) string {
 func (s *mirrorStore) packSizes() (map[plumbing.Hash]int64, error) {
 	packs, err := s.files.ObjectPacks()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("list the packs: %w", err)
 	}
 
 	sizes := map[plumbing.Hash]int64{}

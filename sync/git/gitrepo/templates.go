@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -35,6 +36,13 @@ type templateData struct {
 
 func (m manifest) isTemplateConfig() bool { return path.Base(m.path) == templates.ConfigFile }
 
+var templateKind = regexp.MustCompile(`(?m)^kind: *Template\s*$`)
+
+// hasTemplateDocument reports whether data has the content of a template config.
+func hasTemplateDocument(data []byte) bool {
+	return bytes.Contains(data, []byte("quorate.dev/v1")) && templateKind.Match(data)
+}
+
 // Limits on the templates, values and snippets of one cluster. They are per cluster, so that one cluster's references cannot
 // fail the others.
 const (
@@ -42,92 +50,102 @@ const (
 	maxInputBytes   = 4 << 20
 )
 
-// readTemplates reads the files that each template config names. They may be anywhere in the repository, also hidden, ignored
-// or outside the path that is read.
-func (w *walk) readTemplates() error {
-	for i, m := range w.manifests {
-		if !m.isTemplateConfig() {
-			continue
-		}
-		w.manifests[i].kinds = documentKinds{kops: true, cluster: true}
-		if m.refused != "" {
-			continue
-		}
-
-		template, err := w.readTemplateData(m)
-		if err != nil {
-			return err
-		}
-		if w.inputs = w.inputs.plus(template.used); !w.inputs.isWithin(w.limits, searchFactor) {
-			return fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
-		}
-
-		w.manifests[i].template = template
-		w.memo.templated[m.path] = template
-	}
-
-	w.manifests = withoutTemplateInputs(w.manifests)
-	return nil
+// A templateReader reads the files that template configs name. They may be anywhere in the repository, also hidden, ignored or
+// outside the path that is read.
+type templateReader struct {
+	source source
+	limits Limits
+	// previous is the result of readAll for the commit that was listed last.
+	previous map[string]*templateData
 }
 
-// readTemplateData reads the files that one template config references. If none has changed since the previous commit that was
-// scanned, it reuses that result.
-func (w *walk) readTemplateData(config manifest) (*templateData, error) {
-	old := w.memo.last.templated[config.path]
+// readAll returns the files of each template config among the manifests, by the config's path.
+func (r templateReader) readAll(manifests []manifest) (map[string]*templateData, error) {
+	templated := map[string]*templateData{}
+	var total usage
+	for _, config := range manifests {
+		if !config.isTemplateConfig() || config.refused != "" {
+			continue
+		}
+
+		template, err := r.readConfig(config)
+		if err != nil {
+			return nil, err
+		}
+		templated[config.path] = template
+
+		total = total.plus(template.used)
+		if !total.isWithin(r.limits, searchFactor) {
+			return nil, fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
+		}
+	}
+	return templated, nil
+}
+
+// readConfig reads the files that one template config references. If none has changed since the previous commit that was listed,
+// it reuses that result.
+func (r templateReader) readConfig(config manifest) (*templateData, error) {
+	old := r.previous[config.path]
 	sameValidConfig := old != nil && old.config == config.hash && len(old.problems) == 0
-	if sameValidConfig && slices.Equal(old.versions, w.findVersions(old.paths)) {
+	if sameValidConfig && slices.Equal(old.versions, r.findVersions(old.paths)) {
 		return old, nil
 	}
 
 	input, references, problems := templates.ParseConfig(templates.File{Path: config.path, Data: config.data})
 	template := &templateData{input: input, problems: problems, config: config.hash}
+
 	sum := sha256.New()
 	for _, ref := range references {
 		template.paths = append(template.paths, ref.Path)
-		files, err := w.readReference(ref.Path, &template.used)
+
+		files, err := r.readReference(ref.Path, &template.used)
 		if errors.Is(err, ErrCorrupt) {
 			return nil, err
-		} else if err != nil {
+		}
+		if err != nil {
+			// Any other error is the author's, and fails only this cluster.
 			ref.At.Message = err.Error()
 			template.problems = append(template.problems, ref.At)
-			_, _ = fmt.Fprintln(sum, err)
+			fmt.Fprintln(sum, err)
+			continue
 		}
 
-		for _, f := range files {
-			_, _ = fmt.Fprintf(sum, "%x %s\n", sha256.Sum256(f.Data), f.Path)
+		for _, file := range files {
+			fmt.Fprintf(sum, "%x %s\n", sha256.Sum256(file.Data), file.Path)
 		}
 		*ref.Into = append(*ref.Into, files...)
 	}
 
 	template.digest = sum.Sum(nil)
-	template.versions = w.findVersions(template.paths)
+	template.versions = r.findVersions(template.paths)
 	return template, nil
 }
 
 // findVersions returns the hash and mode of each path, or the zero value if the path cannot be found.
-func (w *walk) findVersions(paths []string) (versions []version) {
+func (r templateReader) findVersions(paths []string) (versions []version) {
 	for _, at := range paths {
-		e, _ := w.source.lookup(at)
-		versions = append(versions, version{e.hash, e.mode})
+		e, _ := r.source.lookup(at)
+		versions = append(versions, e.version())
 	}
 	return versions
 }
 
 // readReference reads the file or folder at a path from a template config, and adds the cost to used.
-func (w *walk) readReference(refPath string, used *usage) ([]templates.File, error) {
+func (r templateReader) readReference(refPath string, used *usage) ([]templates.File, error) {
 	used.entries++
-	e, err := w.source.lookup(refPath)
+	e, err := r.source.lookup(refPath)
 	if errors.Is(err, ErrPathMissing) {
 		return nil, fmt.Errorf(
 			"%s is not in the repository, or is behind a symbolic link; correct the path, which is relative to this file", refPath)
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
-	return w.readInput(e, used)
+	return r.readInput(e, used)
 }
 
 // readInput reads a file, or all files below a folder in the order of their names, as kops does. Hidden ones are skipped.
-func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
+func (r templateReader) readInput(e entry, used *usage) ([]templates.File, error) {
 	switch {
 	case used.entries > maxInputEntries || used.bytes > maxInputBytes:
 		return nil, fmt.Errorf("the templates, values and snippets are more than %d files or %d bytes; name fewer",
@@ -135,7 +153,7 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 	case e.path != "." && !isSafeName(e.name):
 		return nil, fmt.Errorf("%s has a name that a file cannot have here; rename it", e.path)
 	case e.isRegular():
-		data, err := w.readBlob(e)
+		data, err := r.source.readShared(e, r.limits.FileBytes)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", e.path, err)
 		}
@@ -145,7 +163,7 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 		return nil, fmt.Errorf("%s is a symbolic link or a submodule, which is not followed; name the file itself", e.path)
 	}
 
-	entries, err := w.source.list(e)
+	entries, err := r.source.list(e)
 	if err != nil {
 		return nil, err
 	}
@@ -154,16 +172,27 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 
 	var files []templates.File
 	for _, child := range entries {
-		if strings.HasPrefix(child.name, ".") {
+		if child.isHidden() {
 			continue
 		}
-		more, err := w.readInput(child, used)
+		more, err := r.readInput(child, used)
 		if err != nil {
 			return nil, err
 		}
 		files = append(files, more...)
 	}
 	return files, nil
+}
+
+// applyTemplateConfigs makes each template config stand for its cluster, in place of the files that it references. It modifies all.
+func applyTemplateConfigs(all []manifest, templated map[string]*templateData) []manifest {
+	for i := range all {
+		if config := &all[i]; config.isTemplateConfig() {
+			config.kinds = documentKinds{kops: true, cluster: true}
+			config.template = templated[config.path]
+		}
+	}
+	return withoutTemplateInputs(all)
 }
 
 // withoutTemplateInputs removes templates, values and snippets from the manifests. One cluster must not be able to take a
@@ -173,30 +202,30 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 func withoutTemplateInputs(all []manifest) []manifest {
 	uses := findTemplateUses(all)
 	clusterDirs := map[string]bool{}
-	for _, m := range all {
-		if !m.kinds.cluster {
+	for _, file := range all {
+		if !file.kinds.cluster {
 			continue
 		}
-		if m.isTemplateConfig() || uses[m.path] == nil || hasLiteralClusterName(m.data) {
-			clusterDirs[path.Dir(m.path)] = true
+		if file.isTemplateConfig() || uses[file.path] == nil || hasLiteralClusterName(file.data) {
+			clusterDirs[path.Dir(file.path)] = true
 		}
 	}
 
-	return slices.DeleteFunc(all, func(m manifest) bool {
-		if uses[m.path] == nil || m.isTemplateConfig() {
+	return slices.DeleteFunc(all, func(file manifest) bool {
+		if uses[file.path] == nil || file.isTemplateConfig() {
 			return false
 		}
 
-		for dir := m.path; dir != "."; {
+		for dir := file.path; dir != "."; {
 			dir = path.Dir(dir)
-			if expanded, own := uses[m.path][dir]; own {
-				return expanded || !hasLiteralClusterName(m.data)
+			if isTemplate, isReferenced := uses[file.path][dir]; isReferenced {
+				return isTemplate || !hasLiteralClusterName(file.data)
 			}
-			if clusterDirs[dir] && (dir == path.Dir(m.path) || !m.kinds.cluster) {
+			if clusterDirs[dir] && (dir == path.Dir(file.path) || !file.kinds.cluster) {
 				return false
 			}
 		}
-		return !hasLiteralClusterName(m.data)
+		return !hasLiteralClusterName(file.data)
 	})
 }
 
@@ -204,18 +233,19 @@ func withoutTemplateInputs(all []manifest) []manifest {
 // template, and false for use as values or a snippet.
 func findTemplateUses(all []manifest) map[string]map[string]bool {
 	uses := map[string]map[string]bool{}
-	for _, m := range all {
-		if m.template == nil {
+	for _, config := range all {
+		if config.template == nil {
 			continue
 		}
 
-		in := m.template.input
-		dir := path.Dir(m.path)
-		for i, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {
-			if uses[f.Path] == nil {
-				uses[f.Path] = map[string]bool{}
+		input := config.template.input
+		dir := path.Dir(config.path)
+		for i, file := range slices.Concat(input.Templates, input.Values, input.Snippets) {
+			if uses[file.Path] == nil {
+				uses[file.Path] = map[string]bool{}
 			}
-			uses[f.Path][dir] = uses[f.Path][dir] || i < len(in.Templates)
+			isTemplate := i < len(input.Templates)
+			uses[file.Path][dir] = uses[file.Path][dir] || isTemplate
 		}
 	}
 	return uses
@@ -225,7 +255,8 @@ func findTemplateUses(all []manifest) map[string]map[string]bool {
 func hasLiteralClusterName(data []byte) bool {
 	isTemplate := bytes.Contains(data, []byte("{{"))
 	return slices.ContainsFunc(kopsspec.Identify(data), func(id kopsspec.Identity) bool {
-		return !isTemplate || (id.Cluster != "" && !strings.Contains(id.Cluster, "{"))
+		isLiteral := id.Cluster != "" && !strings.Contains(id.Cluster, "{")
+		return !isTemplate || isLiteral
 	})
 }
 

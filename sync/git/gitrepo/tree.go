@@ -50,6 +50,25 @@ func (l Limits) withDefaults() Limits {
 	}
 }
 
+// usage counts entries and bytes, for comparison with the [Limits].
+type usage struct {
+	entries int
+	bytes   int64
+}
+
+func (u usage) plus(other usage) usage {
+	return usage{entries: u.entries + other.entries, bytes: u.bytes + other.bytes}
+}
+
+func (u usage) minus(other usage) usage {
+	return usage{entries: u.entries - other.entries, bytes: u.bytes - other.bytes}
+}
+
+// isWithin reports whether the usage is at most factor times the limits.
+func (u usage) isWithin(limits Limits, factor int) bool {
+	return u.entries <= factor*limits.Entries && u.bytes <= int64(factor)*limits.TotalBytes
+}
+
 // maxTreeBytes bounds one tree object, which go-git decodes in memory.
 const maxTreeBytes = 16 << 20
 
@@ -67,24 +86,31 @@ type commitTree struct {
 	root  plumbing.Hash
 	// folders caches the trees that find has opened. The template paths of all clusters lead through the same ones.
 	folders map[plumbing.Hash]map[string]version
+	// shared has the results of readShared. Many clusters can use the same template.
+	shared map[plumbing.Hash][]byte
 }
 
 func newCommitTree(store storer.EncodedObjectStorer, root plumbing.Hash) commitTree {
-	return commitTree{store, root, map[plumbing.Hash]map[string]version{}}
+	return commitTree{
+		store:   store,
+		root:    root,
+		folders: map[plumbing.Hash]map[string]version{},
+		shared:  map[plumbing.Hash][]byte{},
+	}
 }
 
 // find returns the entry at a path from the repository root, without following links. It fails with ErrPathMissing if there is
 // none.
 func (t commitTree) find(entryPath string) (entry, error) {
+	e := entry{path: entryPath, mode: filemode.Dir, hash: t.root}
 	if entryPath == "." {
-		return entry{path: entryPath, mode: filemode.Dir, hash: t.root}, nil
+		return e, nil
 	}
 
-	e := entry{path: entryPath, mode: filemode.Dir, hash: t.root}
 	for name := range strings.SplitSeq(entryPath, "/") {
-		folder := version{e.hash, e.mode}.asFolder()
+		folder := e.version().asFolder()
 		if t.folders[folder] == nil {
-			entries, err := (&treeDiffer{store: t.store, budget: maxCompared}).readEntries(folder)
+			entries, err := newTreeDiffer(t.store).readEntries(folder)
 			if err != nil {
 				return entry{}, fmt.Errorf("%w: %s", err, entryPath)
 			}
@@ -112,24 +138,51 @@ func (t commitTree) lookup(entryPath string) (entry, error) {
 
 func (t commitTree) list(dir entry) ([]entry, error) {
 	entries, err := readTree(t.store, dir.hash)
+	if err != nil {
+		return nil, err
+	}
+
 	children := make([]entry, len(entries))
 	for i, e := range entries {
 		children[i] = dir.child(e.Name, e.Mode)
 		children[i].hash = e.Hash
 	}
-	return children, err
+	return children, nil
 }
 
 func (t commitTree) read(file entry, limit int64) ([]byte, error) {
 	return readBlob(t.store, file.hash, limit)
 }
 
+func (t commitTree) readShared(file entry, limit int64) ([]byte, error) {
+	if data, known := t.shared[file.hash]; known && int64(len(data)) <= limit {
+		return data, nil
+	}
+
+	data, err := t.read(file, limit)
+	if err != nil {
+		return nil, err
+	}
+	t.shared[file.hash] = data
+	return data, nil
+}
+
 // linksToFolder reports whether a link's target exists in the commit and is not a regular file.
 func (t commitTree) linksToFolder(link entry) bool {
 	const longestPath = 4096
-	target, _ := t.read(link, longestPath) // an unreadable link is treated as not leading to a folder
+	target, err := t.read(link, longestPath)
+	if err != nil {
+		return false
+	}
+	if len(target) == 0 {
+		return false
+	}
+
 	to, err := findTreeEntry(t.store, t.root, path.Join(path.Dir(link.path), string(target)))
-	return err == nil && len(target) > 0 && !isRegularMode(to.Mode)
+	if err != nil {
+		return false
+	}
+	return !isRegularMode(to.Mode)
 }
 
 // isRegularMode reports whether mode is that of an ordinary or executable file.
@@ -147,7 +200,7 @@ func readTree(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.Tr
 		return nil, fmt.Errorf("%w: a folder listing of %d bytes", ErrTooLarge, size)
 	}
 
-	t, err := object.GetTree(store, tree)
+	decoded, err := object.GetTree(store, tree)
 	if errors.Is(err, object.ErrMalformedTree) { // it was pushed like this, so a new clone would not help
 		return nil, fmt.Errorf("%w: the folder listing %s is malformed", ErrTooLarge, tree)
 	}
@@ -155,14 +208,14 @@ func readTree(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.Tr
 		return nil, fmt.Errorf("%w: tree %s: %w", ErrCorrupt, tree, err)
 	}
 
-	seen := make(map[string]bool, len(t.Entries))
-	for _, e := range t.Entries {
+	seen := make(map[string]bool, len(decoded.Entries))
+	for _, e := range decoded.Entries {
 		if seen[e.Name] {
 			return nil, fmt.Errorf("%w: one folder has two entries called %s", ErrTooLarge, quoteName(e.Name))
 		}
 		seen[e.Name] = true
 	}
-	return t.Entries, nil
+	return decoded.Entries, nil
 }
 
 // findTreeEntry returns the entry at a path below root, without following links. It returns ErrPathMissing if there is none.
@@ -170,16 +223,16 @@ func findTreeEntry(store storer.EncodedObjectStorer, root plumbing.Hash, entryPa
 	e := object.TreeEntry{Mode: filemode.Dir, Hash: root}
 	for name := range strings.SplitSeq(entryPath, "/") {
 		if e.Mode != filemode.Dir {
-			return e, ErrPathMissing
+			return object.TreeEntry{}, ErrPathMissing
 		}
 		entries, err := readTree(store, e.Hash)
 		if err != nil {
-			return e, err
+			return object.TreeEntry{}, err
 		}
 
 		i := slices.IndexFunc(entries, func(e object.TreeEntry) bool { return e.Name == name })
 		if i < 0 {
-			return e, ErrPathMissing
+			return object.TreeEntry{}, ErrPathMissing
 		}
 		e = entries[i]
 	}
@@ -189,10 +242,13 @@ func findTreeEntry(store storer.EncodedObjectStorer, root plumbing.Hash, entryPa
 // findFolder returns the tree hash of the folder dir below root, or zero if there is no such folder.
 func findFolder(store storer.EncodedObjectStorer, root plumbing.Hash, dir string) (plumbing.Hash, error) {
 	e, err := findTreeEntry(store, root, dir)
-	if errors.Is(err, ErrPathMissing) || e.Mode != filemode.Dir {
+	if errors.Is(err, ErrPathMissing) {
 		return plumbing.ZeroHash, nil
 	}
-	return e.Hash, err
+	if err != nil {
+		return plumbing.ZeroHash, err
+	}
+	return version{hash: e.Hash, mode: e.Mode}.asFolder(), nil
 }
 
 // readBlob reads at most limit bytes; a larger blob is ErrTooLarge and is not loaded.
@@ -219,6 +275,23 @@ func readBlob(store storer.EncodedObjectStorer, hash plumbing.Hash, limit int64)
 		return nil, fmt.Errorf("%w: blob %s: %w", ErrCorrupt, hash, err)
 	}
 	return data, nil
+}
+
+// newBlob returns a blob in memory.
+func newBlob(data []byte) plumbing.EncodedObject {
+	blob := &plumbing.MemoryObject{}
+	blob.SetType(plumbing.BlobObject)
+	_, _ = blob.Write(data) // writing to memory cannot fail
+	return blob
+}
+
+// encodeObject returns a tree or a commit in the form in which it is stored.
+func encodeObject(o object.Object) (plumbing.EncodedObject, error) {
+	encoded := &plumbing.MemoryObject{}
+	if err := o.Encode(encoded); err != nil {
+		return nil, fmt.Errorf("encode a %s: %w", o.Type(), err)
+	}
+	return encoded, nil
 }
 
 // isSafeName is false for names that Git would not check out, that could forge a log line, or that could be mistaken for

@@ -16,6 +16,9 @@ type version struct {
 	mode filemode.FileMode
 }
 
+func (v version) exists() bool { return v != version{} }
+
+// A change is a file that differs between two trees.
 type change struct{ before, after version }
 
 // treeDiffer finds the files that differ between two trees. It opens only folders that differ, and fails once its budget is
@@ -31,24 +34,32 @@ type treeDiffer struct {
 // maxCompared bounds one comparison of trees; a year of a busy fleet is far below it.
 const maxCompared = 1_000_000
 
+// newTreeDiffer returns a treeDiffer that compares everything, with the budget for one comparison.
+func newTreeDiffer(store storer.EncodedObjectStorer) *treeDiffer {
+	return &treeDiffer{store: store, budget: maxCompared}
+}
+
 // diffTrees returns the files that differ between two trees, by path. A zero hash is an empty tree.
-func (c *treeDiffer) diffTrees(oldTree, newTree plumbing.Hash) (map[string]change, error) {
+func (d *treeDiffer) diffTrees(oldTree, newTree plumbing.Hash) (map[string]change, error) {
 	all := map[string]change{}
-	return all, c.collectChanges(all, oldTree, newTree, "")
+	if err := d.collectChanges(all, oldTree, newTree, ""); err != nil {
+		return nil, err
+	}
+	return all, nil
 }
 
 // collectChanges adds the files that differ between two trees to all, with paths below dir. If a folder became a file or the
 // reverse, each affected file is listed.
-func (c *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plumbing.Hash, dir string) error {
+func (d *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plumbing.Hash, dir string) error {
 	if oldTree == newTree {
 		return nil
 	}
 
-	before, err := c.readEntries(oldTree)
+	before, err := d.readEntries(oldTree)
 	if err != nil {
 		return err
 	}
-	after, err := c.readEntries(newTree)
+	after, err := d.readEntries(newTree)
 	if err != nil {
 		return err
 	}
@@ -59,16 +70,16 @@ func (c *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plum
 		oldEntry := before[name]
 		newEntry := after[name]
 		entryPath := path.Join(dir, name)
-		isExcluded := c.include != nil && !c.include(entryPath)
+		isExcluded := d.include != nil && !d.include(entryPath)
 		if oldEntry == newEntry || isExcluded {
 			continue
 		}
 
-		if err := c.collectChanges(all, oldEntry.asFolder(), newEntry.asFolder(), entryPath); err != nil {
+		if err := d.collectChanges(all, oldEntry.asFolder(), newEntry.asFolder(), entryPath); err != nil {
 			return err
 		}
 		if oldEntry.asFile() != newEntry.asFile() {
-			all[entryPath] = change{oldEntry.asFile(), newEntry.asFile()}
+			all[entryPath] = change{before: oldEntry.asFile(), after: newEntry.asFile()}
 		}
 	}
 	return nil
@@ -91,18 +102,20 @@ func (v version) asFile() version {
 }
 
 // readEntries returns the entries of a tree by name, and charges them to the budget.
-func (c *treeDiffer) readEntries(tree plumbing.Hash) (map[string]version, error) {
-	entries, err := readTree(c.store, tree)
+func (d *treeDiffer) readEntries(tree plumbing.Hash) (map[string]version, error) {
+	entries, err := readTree(d.store, tree)
 	if err != nil {
 		return nil, err
 	}
-	if c.budget -= len(entries); c.budget < 0 {
+
+	d.budget -= len(entries)
+	if d.budget < 0 {
 		return nil, fmt.Errorf("%w: too many files to compare", ErrTooLarge)
 	}
 
 	found := make(map[string]version, len(entries))
 	for _, e := range entries {
-		found[e.Name] = version{e.Hash, e.Mode}
+		found[e.Name] = version{hash: e.Hash, mode: e.Mode}
 	}
 	return found, nil
 }

@@ -91,65 +91,80 @@ func (r *Repo) listUnits(root plumbing.Hash, dir string) (Listing, error) {
 	return listTree(newCommitTree(r.store, root), dir, r.cfg.Limits, r.listingCacheOf(dir))
 }
 
-// listingCacheOf returns the cache for the listings of one folder. It starts a new one if the old one has grown too large.
-func (r *Repo) listingCacheOf(dir string) *listingCache {
-	if cache := r.listed[dir]; cache == nil || cache.isFull() {
-		r.listed[dir] = newListingCache()
-	}
-	return r.listed[dir]
-}
-
 // cleanPath returns the canonical form of a path from the repository root, which is ".".
 func cleanPath(name string) string { return path.Clean("./" + path.Clean("/"+name)) }
 
 // listTree returns the units below dir, and searches the rest of the commit for kops documents that are not read. It reuses
 // results from cache, and updates the cache on success.
 func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (Listing, error) {
-	w := newWalk(tree, limits, cache)
-	w.isRulesFile = func(e entry) bool { return e.path == rulesFile }
 	top, err := tree.find(cleanPath(dir))
-	if err == nil {
-		// The parents of top are not visited, so the key does not cover their ignore files and the visit cannot be reused.
-		err = w.visitOnce(top, visitKey{}, func() error {
-			w.markVolatile()
-			return w.read(top, 0)
-		})
-	}
-	if err == nil {
-		err = w.searchParents(top.path, ".", limits.Depth)
-	}
 	if err != nil {
 		return Listing{}, err
 	}
 
-	listing, err := w.buildListing()
-	if err == nil {
-		cache.root = w.memo.current
-		cache.templated = w.memo.templated
+	scan := newWalk(tree, limits, cache)
+	scan.isRulesFile = func(e entry) bool { return e.path == rulesFile }
+	err = scan.visitOnce(top, visitKey{}, func() error {
+		// The parents of top are not visited, so the key does not cover their ignore files.
+		scan.visits.markVolatile()
+		return scan.readFrom(top)
+	})
+	if err != nil {
+		return Listing{}, err
 	}
-	return listing, err
+	if err := scan.searchParents(top.path, ".", limits.Depth); err != nil {
+		return Listing{}, err
+	}
+
+	inputs := templateReader{source: tree, limits: limits, previous: cache.templated}
+	templated, err := inputs.readAll(scan.found.manifests)
+	if err != nil {
+		return Listing{}, err
+	}
+
+	cache.root = scan.visits.current
+	cache.templated = templated
+	return buildListing(scan.found, templated), nil
+}
+
+// buildListing groups the manifests that a walk has found by cluster. templated has the files of each template config, by its
+// path. A unit whose files are sources for Helm or Kustomize gets an error.
+func buildListing(found findings, templated map[string]*templateData) Listing {
+	manifests := applyTemplateConfigs(found.manifests, templated)
+	generators := findGenerators(manifests)
+
+	listing := groupIntoUnits(manifests, found.refused, found.skipped)
+	refuseGenerated(listing.Units, generators)
+
+	// Without any unit, nothing else would tell the user why.
+	if len(listing.Units) == 0 && len(generators) > 0 {
+		first := generators[0]
+		listing.Refused = append(listing.Refused, UnreadablePath{Path: first.file, Reason: first.errorMessage()})
+	}
+	return listing
 }
 
 // groupIntoUnits groups manifests by the rules documented at [Unit].
 func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedFile) Listing {
 	listing := Listing{Refused: refused, Skipped: skipped}
 	clusterDirs := map[string]bool{}
-	for _, m := range all {
-		if m.kinds.cluster {
-			clusterDirs[path.Dir(m.path)] = true
+	for _, file := range all {
+		if file.kinds.cluster {
+			clusterDirs[path.Dir(file.path)] = true
 		}
 	}
 
 	units := map[string][]manifest{}
-	for _, m := range all {
-		dir, ok := findUnitDir(m, clusterDirs)
+	for _, file := range all {
+		dir, ok := findUnitDir(file, clusterDirs)
+		isForOtherTool := dir == "." && file.isExternal // true of most links and submodules at the root
 		switch {
-		case ok && (dir != "." || !m.isExternal): // links and submodules at the root mostly belong to other tools
-			units[dir] = append(units[dir], m)
-		case m.refused != "":
-			listing.Refused = append(listing.Refused, UnreadablePath{m.path, m.refused})
-		case mentionsKops(m.data):
-			listing.Skipped = append(listing.Skipped, SkippedFile{File{m.path, m.data}, reasonNotKops})
+		case ok && !isForOtherTool:
+			units[dir] = append(units[dir], file)
+		case file.refused != "":
+			listing.Refused = append(listing.Refused, UnreadablePath{Path: file.path, Reason: file.refused})
+		case mentionsKops(file.data):
+			listing.Skipped = append(listing.Skipped, SkippedFile{File: File{Path: file.path, Data: file.data}, Reason: reasonNotKops})
 		}
 	}
 
@@ -164,14 +179,14 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 }
 
 // findUnitDir returns the folder of the unit that a file belongs to. It returns false if the file belongs to none.
-func findUnitDir(m manifest, clusterDirs map[string]bool) (string, bool) {
-	dir := path.Dir(m.path)
+func findUnitDir(file manifest, clusterDirs map[string]bool) (string, bool) {
+	dir := path.Dir(file.path)
 	if clusterDirs[dir] {
 		return dir, true
 	}
 
 	// A file that could not be read may well hold instance groups.
-	if !m.kinds.kops && m.refused == "" && !m.isExplicit {
+	if !file.kinds.kops && file.refused == "" && !file.isExplicit {
 		return "", false
 	}
 
@@ -181,13 +196,13 @@ func findUnitDir(m manifest, clusterDirs map[string]bool) (string, bool) {
 			return up, true
 		}
 	}
-	return dir, m.refused == "" || m.isExplicit
+	return dir, file.refused == "" || file.isExplicit
 }
 
 // splitIntoUnits returns one unit for all files, or one unit per file if there are several and each contains a Cluster.
 func splitIntoUnits(dir string, files []manifest) []Unit {
-	isStandalone := func(m manifest) bool { return m.kinds.cluster && !m.isTemplateConfig() }
-	if len(files) == 1 || slices.ContainsFunc(files, func(m manifest) bool { return !isStandalone(m) }) {
+	needsOthers := func(m manifest) bool { return !m.kinds.cluster || m.isTemplateConfig() }
+	if len(files) == 1 || slices.ContainsFunc(files, needsOthers) {
 		return []Unit{newUnit(dir, files)}
 	}
 
@@ -208,7 +223,7 @@ func newUnit(unitPath string, files []manifest) Unit {
 	for _, file := range files {
 		_, _ = fmt.Fprintf(sum, "%s %s\n", file.hash, file.path) // writing to a hash cannot fail; paths contain no newline
 		if file.refused != "" {
-			unit.Refused = append(unit.Refused, UnreadablePath{file.path, file.refused})
+			unit.Refused = append(unit.Refused, UnreadablePath{Path: file.path, Reason: file.refused})
 			continue
 		}
 		if template := file.template; template != nil {
@@ -218,7 +233,7 @@ func newUnit(unitPath string, files []manifest) Unit {
 			sum.Write(template.digest)
 			continue
 		}
-		unit.Files = append(unit.Files, File{file.path, file.data})
+		unit.Files = append(unit.Files, File{Path: file.path, Data: file.data})
 	}
 
 	for dir := path.Join(unitPath, IgnoreFile); dir != "."; {
@@ -248,7 +263,10 @@ func detectKinds(data []byte) documentKinds {
 		return kinds
 	}
 
-	for doc := range strings.SplitSeq(documentSeparator.ReplaceAllString(strings.TrimPrefix(string(data), "\ufeff"), "\x00"), "\x00") {
+	const separator = "\x00"
+	text := strings.TrimPrefix(string(data), "\ufeff") // the byte order mark
+	text = documentSeparator.ReplaceAllString(text, separator)
+	for doc := range strings.SplitSeq(text, separator) {
 		doc = commentLine.ReplaceAllString(doc, "")
 		if !kopsVersion.MatchString(doc) {
 			continue

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
-	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
@@ -14,41 +12,39 @@ import (
 	"github.com/quorate/quorate/desired/templates"
 )
 
-// A source is a tree of files: a commit, or folders on disk. Both are read by the same [walk], so that the service
-// and the CLI see the same manifests.
-type source interface {
-	// find returns the entry for a trusted path, such as the configured folder or one of its parents.
-	find(path string) (entry, error)
-	// lookup returns the entry for an untrusted path, without following links. It fails with ErrPathMissing.
-	lookup(path string) (entry, error)
-	list(dir entry) ([]entry, error)
-	// read fails with ErrTooLarge for a file of more than limit bytes.
-	read(file entry, limit int64) ([]byte, error)
-	linksToFolder(link entry) bool
+// rulesFile is the path of the file with the repository's rules. The file is read separately and belongs to no cluster.
+const rulesFile = "quorate.yaml"
+
+// A walk is one scan of a [source]. It reads the manifests below some paths. It also searches all other files for kops documents,
+// so that a misplaced manifest is reported and not taken for a deleted one.
+//
+// This file has the reading, search.go the search, and visit.go skips what has not changed since the previous commit.
+type walk struct {
+	source      source
+	limits      Limits
+	isRulesFile func(entry) bool
+	classifier  classifier
+	visits      visitLog
+
+	// visited has the paths that are done, and must not be read or searched again.
+	visited map[string]bool
+	// reading and searching count what has been read and searched. Exceeding the limits is an error when reading. A search just
+	// stops, so that a small --path works in a large repository.
+	reading, searching usage
+
+	found findings
 }
 
-// entry is a file, folder, link or submodule of a source.
-type entry struct {
-	name string
-	path string // from the root, which is "."; safe to print
-	mode filemode.FileMode
-	hash plumbing.Hash // zero on disk
-	file string        // its name for the operating system; empty in a commit
+// findings are the results of a walk, or of a part of it.
+type findings struct {
+	manifests []manifest
+	// refused are the paths, other than manifests, that cannot be read.
+	refused []UnreadablePath
+	// skipped are the files that mention kops, but do not count as manifests.
+	skipped []SkippedFile
 }
 
-func (e entry) child(name string, mode filemode.FileMode) entry {
-	shown := name
-	if !isSafeName(name) {
-		shown = quoteName(name)
-	}
-	return entry{name: name, path: path.Join(e.path, shown), mode: mode}
-}
-
-func (e entry) isRegular() bool { return e.mode.IsFile() && e.mode != filemode.Symlink }
-
-func (e entry) isHidden() bool { return strings.HasPrefix(e.name, ".") }
-
-// manifest is a YAML file of the tree; if it cannot be read, data is nil and refused says why.
+// A manifest is a YAML file of the source. If it cannot be read, data is nil and refused says why.
 type manifest struct {
 	path    string
 	hash    plumbing.Hash
@@ -64,109 +60,69 @@ type manifest struct {
 	template *templateData
 }
 
-// rulesFile is the path of the file with the repository's rules. The file is read separately and
-// belongs to no cluster.
-const rulesFile = "quorate.yaml"
-
-// A walk is one scan of a source. It reads the manifests below some paths. It also searches all other files for kops
-// documents, so that a misplaced manifest is reported and not taken for a deleted one.
-//
-// This file has the reading, search.go the search, and visit.go the reuse of results from the previous commit.
-type walk struct {
-	source      source
-	limits      Limits
-	isRulesFile func(entry) bool
-	classifier  classifier
-	memo        walkMemo
-
-	visited map[string]bool // by path
-	// reading and searching count what has been read and searched. Exceeding the limits is an error when reading. A search
-	// just stops, so that a small --path works in a large repository.
-	reading, searching usage
-	// inputs counts what has been read for templates.
-	inputs usage
-	// patterns are those of the ignore files, by the folder in which they apply.
-	patterns map[string]ignoreRules
-
-	manifests []manifest
-	refused   []UnreadablePath
-	skipped   []SkippedFile
+// A position is where in the source an entry is read.
+type position struct {
+	// depth counts the folders between the entry and the start of the walk.
+	depth int
+	// ignores are the rules of the ignore files above the entry.
+	ignores ignoreRules
+	// besideCluster is true if the entry is directly in a cluster's folder.
+	besideCluster bool
 }
 
-// usage counts entries and bytes, for comparison with the [Limits].
-type usage struct {
-	entries int
-	bytes   int64
-}
-
-// searchFactor is how many times more than the [Limits] a search may read.
-const searchFactor = 4
-
-func newWalk(s source, limits Limits, cache *listingCache) *walk {
+func newWalk(files source, limits Limits, cache *listingCache) *walk {
 	return &walk{
-		source:     s,
+		source:     files,
 		limits:     limits,
-		classifier: classifier{source: s, fileBytes: limits.FileBytes, known: cache.classes},
-		memo:       newWalkMemo(cache),
+		classifier: classifier{source: files, fileBytes: limits.FileBytes, known: cache.classes},
+		visits:     newVisitLog(cache),
 		visited:    map[string]bool{},
-		patterns:   map[string]ignoreRules{},
 	}
 }
 
-// buildListing reads the files that templates need, and groups the manifests that the walk has found by cluster. A group whose
-// files are sources for Helm or Kustomize gets an error.
-func (w *walk) buildListing() (Listing, error) {
-	if err := w.readTemplates(); err != nil {
-		return Listing{}, err
+// readFrom reads the manifests at or below start. The ignore files of the folders above it apply too.
+func (w *walk) readFrom(start entry) error {
+	if start.mode != filemode.Dir || start.path == "." {
+		return w.read(start, position{})
 	}
 
-	generators := findGenerators(w.manifests)
-	listing := groupIntoUnits(w.manifests, w.refused, w.skipped)
-	refuseGenerated(listing.Units, generators)
-	if len(listing.Units) == 0 && len(generators) > 0 {
-		listing.Refused = append(listing.Refused, UnreadablePath{generators[0].file, generators[0].errorMessage()})
+	ignores, err := loadIgnoreRules(w.source, path.Dir(start.path))
+	if err != nil {
+		return err
 	}
-	return listing, nil
+	return w.read(start, position{ignores: ignores})
 }
 
-// read reads a folder or a YAML file, and searches any other file. It never follows a link or enters a submodule, because
-// both lead out of the commit.
-func (w *walk) read(e entry, depth int) error {
+// read reads a folder or a YAML file, and searches any other file. It never enters a submodule, which leads out of the commit.
+func (w *walk) read(e entry, at position) error {
 	if w.visited[e.path] || w.isRulesFile(e) {
 		return nil
 	}
-	if e.mode == filemode.Symlink {
-		w.markVolatile() // its target may be anywhere
-	}
 
-	const linkReason = "symbolic links are not followed"
 	switch {
 	case e.mode == filemode.Dir:
-		return w.readFolder(e, depth)
+		return w.readFolder(e, at)
 	case e.mode == filemode.Submodule:
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: "submodules are not read", isExternal: true})
-	case e.mode == filemode.Symlink && !IsYAML(e.name) && w.source.linksToFolder(e):
-		w.addManifest(manifest{path: e.path, hash: e.hash, refused: linkReason, isExternal: true})
+		return nil
 	case e.mode == filemode.Symlink:
-		return w.refuse(e, linkReason)
+		return w.refuseLink(e)
 	case IsYAML(e.name) || isKustomization(e.name):
 		return w.readFile(e)
 	default:
 		return w.search(e, reasonNotYAML, 0)
 	}
-	return nil
 }
 
-// readFolder reads each entry of a folder, or reuses the previous walk's result for an unchanged one. It fails if there are
-// too many entries or they are nested too deeply.
-func (w *walk) readFolder(dir entry, depth int) error {
-	if depth > w.limits.Depth {
+// readFolder reads each entry of a folder. It fails if there are too many entries, or they are nested too deeply.
+func (w *walk) readFolder(dir entry, at position) error {
+	if at.depth > w.limits.Depth {
 		return fmt.Errorf("%w: folders nested deeper than %d at %s", ErrTooLarge, w.limits.Depth, dir.path)
 	}
-
 	w.visited[dir.path] = true
+
 	entries, err := w.source.list(dir)
-	if errors.Is(err, ErrTooLarge) && depth > 0 {
+	if errors.Is(err, ErrTooLarge) && at.depth > 0 {
 		return w.refuse(dir, "the folder's listing is malformed or too large")
 	}
 	if err != nil {
@@ -178,7 +134,7 @@ func (w *walk) readFolder(dir entry, depth int) error {
 		return fmt.Errorf("%w: more than %d files and folders", ErrTooLarge, w.limits.Entries)
 	}
 
-	ignores, err := w.readIgnoreRules(dir.path, entries)
+	ignores, err := at.ignores.extend(w.source, dir.path, entries)
 	if err != nil {
 		return err
 	}
@@ -187,26 +143,27 @@ func (w *walk) readFolder(dir entry, depth int) error {
 		return err
 	}
 
-	key := visitKey{ignores: ignores.hash, depth: depth, besideCluster: hasCluster}
+	inside := position{depth: at.depth + 1, ignores: ignores, besideCluster: hasCluster}
 	for _, e := range entries {
-		if err := w.visitOnce(e, key, func() error { return w.readEntry(e, ignores, hasCluster, depth) }); err != nil {
+		read := func() error { return w.readEntry(e, inside) }
+		if err := w.visitOnce(e, readKey(inside), read); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readEntry reads one entry of a folder. Ignored, hidden and foreign entries are only searched, so they count against no limit.
-func (w *walk) readEntry(e entry, ignores ignoreRules, besideCluster bool, depth int) error {
+// readEntry reads one entry of a folder. Ignored, hidden and foreign entries are only searched, so they cannot fail the walk.
+func (w *walk) readEntry(e entry, at position) error {
 	switch {
-	case ignores.matches(e) && !w.isRulesFile(e):
+	case at.ignores.matches(e) && !w.isRulesFile(e):
 		return w.search(e, "a "+IgnoreFile+" lists it", w.limits.Depth)
 	case !isSafeName(e.name):
 		return w.refuse(e, "its name is not one a file can have here")
 	case e.isHidden():
 		return w.search(e, reasonHidden, w.limits.Depth)
-	case besideCluster && e.isRegular(): // all YAML in a cluster's folder belongs to the cluster
-		return w.read(e, depth+1)
+	case at.besideCluster && e.isRegular(): // all YAML in a cluster's folder belongs to the cluster
+		return w.read(e, at)
 	}
 
 	class, err := w.classifier.classify(e, 0)
@@ -216,52 +173,69 @@ func (w *walk) readEntry(e entry, ignores ignoreRules, besideCluster bool, depth
 	if class.isForeign() {
 		return w.search(e, reasonNotKops, w.limits.Depth)
 	}
-	return w.read(e, depth+1)
-}
-
-var templateKind = regexp.MustCompile(`(?m)^kind: *Template\s*$`)
-
-func hasTemplateDocument(data []byte) bool {
-	return bytes.Contains(data, []byte("quorate.dev/v1")) && templateKind.Match(data)
+	return w.read(e, at)
 }
 
 // readFile adds a YAML file to the manifests, unless it has the comment "# quorate: ignore". A file that is too large, or a
 // Template under the wrong file name, is recorded as unreadable.
-func (w *walk) readFile(e entry) error {
-	data, err := w.readBlob(e)
+func (w *walk) readFile(file entry) error {
+	data, err := w.source.readShared(file, w.limits.FileBytes)
 	if errors.Is(err, ErrTooLarge) {
-		return w.refuse(e, fmt.Sprintf("the file is larger than %d bytes", w.limits.FileBytes))
+		return w.refuse(file, fmt.Sprintf("the file is larger than %d bytes", w.limits.FileBytes))
 	}
 	if err != nil {
-		return fmt.Errorf("read %s: %w", e.path, err)
+		return fmt.Errorf("read %s: %w", file.path, err)
 	}
 
-	if w.reading.bytes += int64(len(data)); w.reading.bytes > w.limits.TotalBytes {
+	w.reading.bytes += int64(len(data))
+	if w.reading.bytes > w.limits.TotalBytes {
 		return fmt.Errorf("%w: manifests of more than %d bytes", ErrTooLarge, w.limits.TotalBytes)
 	}
 
+	// bytes.Contains spares most files the slower regular expression.
 	if bytes.Contains(data, []byte("quorate:")) && IgnoreMarker.Match(data) {
 		return nil
 	}
-	if e.name != templates.ConfigFile && hasTemplateDocument(data) {
-		return w.refuse(e, "a Template is read only from a file named "+templates.ConfigFile+"; rename this one")
+	if file.name != templates.ConfigFile && hasTemplateDocument(data) {
+		return w.refuse(file, "a Template is read only from a file named "+templates.ConfigFile+"; rename this one")
 	}
 
-	if e.hash.IsZero() {
-		e.hash = plumbing.ComputeHash(plumbing.BlobObject, data)
+	hash := file.hash
+	if hash.IsZero() { // a file on disk gets the hash that it would have in a commit
+		hash = plumbing.ComputeHash(plumbing.BlobObject, data)
 	}
-	w.addManifest(manifest{path: e.path, hash: e.hash, data: data, kinds: detectKinds(data)})
+	w.addManifest(manifest{path: file.path, hash: hash, data: data, kinds: detectKinds(data)})
 	return nil
+}
+
+// refuseLink records a symbolic link. It is never followed, because it can lead out of the commit.
+func (w *walk) refuseLink(link entry) error {
+	const reason = "symbolic links are not followed"
+	w.visits.markVolatile() // the result depends on the link's target, which may be anywhere
+
+	if !IsYAML(link.name) && w.source.linksToFolder(link) {
+		w.addManifest(manifest{path: link.path, hash: link.hash, refused: reason, isExternal: true})
+		return nil
+	}
+	return w.refuse(link, reason)
 }
 
 // refuse records an entry that cannot be read. A folder or YAML file may contain instance groups, so it is kept with the
 // manifests of its folder, which blocks planning that cluster.
 func (w *walk) refuse(e entry, reason string) error {
-	err := w.search(e, reason, w.limits.Depth)
+	if err := w.search(e, reason, w.limits.Depth); err != nil {
+		return err
+	}
+
 	if e.mode == filemode.Dir || IsYAML(e.name) {
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: reason})
 	} else {
-		w.addRefused(UnreadablePath{e.path, reason})
+		w.addFindings(findings{refused: []UnreadablePath{{Path: e.path, Reason: reason}}})
 	}
-	return err
+	return nil
+}
+
+func (w *walk) addManifest(found manifest) {
+	w.visited[found.path] = true
+	w.addFindings(findings{manifests: []manifest{found}})
 }
