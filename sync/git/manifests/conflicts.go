@@ -55,18 +55,20 @@ func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, name fu
 
 	var all []document
 	for i, unit := range listing.Units {
-		index.byUnit[unit.Path] = m.templateDocuments(unit, expanded[i])
+		documents := m.templateDocuments(unit, expanded[i])
 		for _, file := range unit.Files {
 			for _, id := range m.identifyCached(unit.TreeHash+" file "+file.Path, file.Data) {
-				index.byUnit[unit.Path] = append(index.byUnit[unit.Path], document{Identity: id, file: file.Path, unit: unit.Path})
+				documents = append(documents, document{Identity: id, file: file.Path, unit: unit.Path})
 			}
 		}
-		all = append(all, index.byUnit[unit.Path]...)
+		index.byUnit[unit.Path] = documents
+		all = append(all, documents...)
 	}
 
 	for _, file := range listing.Skipped {
 		for _, id := range m.identifySkipped(file.Data) {
-			if !strings.ContainsAny(id.Name+id.Cluster, "{$") { // else it is a template
+			isTemplate := strings.ContainsAny(id.Name+id.Cluster, "{$")
+			if !isTemplate {
 				all = append(all, document{Identity: id, file: file.Path, skipReason: file.Reason})
 			}
 		}
@@ -81,8 +83,8 @@ func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, name fu
 		}
 	}
 
-	index.orphans = slices.DeleteFunc(all, func(doc document) bool { return described[doc.Cluster] || doc.Kind == kopsspec.KindCluster })
-	index.orphans = index.orphans[:min(len(index.orphans), maxOrphans)]
+	orphans := slices.DeleteFunc(all, func(doc document) bool { return described[doc.Cluster] || doc.Kind == kopsspec.KindCluster })
+	index.orphans = orphans[:min(len(orphans), maxOrphans)]
 	return index
 }
 
@@ -119,9 +121,9 @@ var clusterName = regexp.MustCompile(`^[a-z0-9][-a-z0-9.]{0,252}$`)
 // clusterNames returns the valid cluster names that a unit's documents mention, sorted.
 func (x documentIndex) clusterNames(unit string) []string {
 	var names []string
-	for _, d := range x.byUnit[unit] {
-		if clusterName.MatchString(d.Cluster) {
-			names = append(names, d.Cluster)
+	for _, doc := range x.byUnit[unit] {
+		if clusterName.MatchString(doc.Cluster) {
+			names = append(names, doc.Cluster)
 		}
 	}
 	slices.Sort(names)
@@ -163,19 +165,20 @@ func (x documentIndex) isOwnedElsewhere(cluster, unit string) bool {
 func (x documentIndex) findDuplicate(cluster document) (desired.Problem, bool) {
 	var units []string
 	for _, doc := range x.byCluster[cluster.Name] {
-		if doc.isClusterInUnit() && len(units) < maxConflicts && !slices.Contains(units, x.localName(doc.unit)) {
-			units = append(units, x.localName(doc.unit))
+		if !doc.isClusterInUnit() || len(units) == maxConflicts {
+			continue
+		}
+		if unit := x.localName(doc.unit); !slices.Contains(units, unit) {
+			units = append(units, unit)
 		}
 	}
-	slices.Sort(units)
+	if len(units) < 2 {
+		return desired.Problem{}, false
+	}
 
-	return desired.Problem{
-		File:     x.localName(cluster.file),
-		Line:     cluster.Line,
-		Column:   1,
-		Severity: desired.Error,
-		Message:  fmt.Sprintf("cluster %s is described in %s; keep one", cluster.Name, strings.Join(units, " and ")),
-	}, len(units) > 1
+	slices.Sort(units)
+	message := fmt.Sprintf("cluster %s is described in %s; keep one", cluster.Name, strings.Join(units, " and "))
+	return errorAt(x.localName(cluster.file), cluster.Line, message), true
 }
 
 // isStray reports whether doc is meant for the cluster and is not read with it.
@@ -234,8 +237,13 @@ func (x documentIndex) strayProblem(doc, cluster document) desired.Problem {
 
 	message := fmt.Sprintf("%s is not with its cluster; move it into %s, or delete it", what, x.localName(cluster.unit))
 	if doc.unit == "" {
-		message = fmt.Sprintf("%s is not read, because %s; keep it in a .yaml file in %s and have that folder read, or delete it, or add the line \"# quorate: ignore\"",
-			what, doc.skipReason, x.localName(path.Dir(cluster.file)))
+		const remedy = `keep it in a .yaml file in %s and have that folder read, or delete it, or add the line "# quorate: ignore"`
+		message = fmt.Sprintf("%s is not read, because %s; "+remedy, what, doc.skipReason, x.localName(path.Dir(cluster.file)))
 	}
-	return desired.Problem{File: x.localName(doc.file), Line: doc.Line, Column: 1, Severity: desired.Error, Message: message}
+	return errorAt(x.localName(doc.file), doc.Line, message)
+}
+
+// errorAt returns an error about a whole line of a file.
+func errorAt(file string, line int, message string) desired.Problem {
+	return desired.Problem{File: file, Line: line, Column: 1, Severity: desired.Error, Message: message}
 }

@@ -89,7 +89,7 @@ type Reader struct {
 
 // At returns the units of a commit, by path. store is the state store for clusters whose manifests do not name one.
 func (m *Reader) At(commit, store string) (map[string]Unit, error) {
-	return m.AtWith(commit, store, Kops{m.Expand, m.Schema})
+	return m.AtWith(commit, store, Kops{Expand: m.Expand, Schema: m.Schema})
 }
 
 // Kops holds the functions through which a [Reader] runs kops. With the zero value, kops is not run.
@@ -113,7 +113,7 @@ func (m *Reader) AtWith(commit, store string, kops Kops) (map[string]Unit, error
 // cluster, because approval rules are tied to the cluster's folder. It cannot be ignored either,
 // because what it describes would be deleted.
 func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
-	return m.readListing(listing, store, Kops{m.Expand, m.Schema})
+	return m.readListing(listing, store, Kops{Expand: m.Expand, Schema: m.Schema})
 }
 
 // readListing expands the templates of each unit and decodes it. It then adds the errors for clusters that several units
@@ -146,7 +146,9 @@ func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) m
 		unit.Names = index.clusterNames(source.Path)
 		unit.Template = source.Template
 		unit.Inputs = source.Inputs
-		if conflicts, duplicates := index.findConflicts(source.Path); len(conflicts) > 0 && !unit.NotExpanded {
+
+		conflicts, duplicates := index.findConflicts(source.Path)
+		if len(conflicts) > 0 && !unit.NotExpanded {
 			unit = unit.WithConflicts(conflicts...)
 			unit.Duplicates = duplicates
 			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(c desired.Cluster) bool {
@@ -163,13 +165,13 @@ func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) m
 func (m *Reader) forEach(units []gitrepo.Unit, do func(int, gitrepo.Unit)) {
 	var tasks errgroup.Group
 	tasks.SetLimit(max(m.Parallel, 1))
-	for i, u := range units {
+	for i, unit := range units {
 		if i == 0 || m.Parallel <= 1 {
-			do(i, u)
+			do(i, unit)
 			continue
 		}
 		tasks.Go(func() error {
-			do(i, u)
+			do(i, unit)
 			return nil
 		})
 	}
@@ -193,13 +195,15 @@ func (m *Reader) buildCached(
 	}
 
 	failed := false
-	unit := m.buildUnit(source, expanded, store, func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
+	watchedSchemaOf := func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
 		schema, err := schemaOf(version, documents)
 		if err != nil && !errors.Is(err, kopsspec.ErrTooManyFields) {
 			failed = true
 		}
 		return schema, err
-	}, name)
+	}
+
+	unit := m.buildUnit(source, expanded, store, watchedSchemaOf, name)
 	if failed {
 		return unit
 	}
@@ -222,8 +226,8 @@ func (m *Reader) buildUnit(
 	if source.Template != nil {
 		files = append(files, desired.File{Name: templates.OutputName(name(source.Template.Config)), Data: expanded.text})
 	}
-	for _, f := range source.Files {
-		files = append(files, desired.File{Name: name(f.Path), Data: f.Data})
+	for _, file := range source.Files {
+		files = append(files, desired.File{Name: name(file.Path), Data: file.Data})
 	}
 
 	var clusters []desired.Cluster
@@ -242,7 +246,9 @@ func (m *Reader) buildUnit(
 
 	if source.Template != nil {
 		replaceIgnoreRemedy(problems, templates.OutputName(name(source.Template.Config)))
-		problems = append(problems, withLocalNames(checkCluster(source.Template, files), name)...)
+		clusterProblems := checkCluster(source.Template, files)
+		problems = append(problems, withLocalNames(clusterProblems, name)...)
+
 		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != source.Template.Cluster })
 		for i := range clusters {
 			clusters[i].File = name(source.Template.Config) // environments are matched against this path
@@ -294,7 +300,7 @@ func (c *cache[V]) getOrCompute(key string, compute func() V) V {
 	if c.values == nil {
 		c.values = map[string]*cached[V]{}
 	}
-	c.values[key] = &cached[V]{value, c.reads}
+	c.values[key] = &cached[V]{value: value, usedAt: c.reads}
 	return value
 }
 
@@ -308,11 +314,11 @@ func (c *cache[V]) endRead() {
 
 // ValidClusters returns the clusters of the units that have no error, sorted by name, and the problems of all units.
 func ValidClusters(units map[string]Unit) (clusters []desired.Cluster, problems []desired.Problem) {
-	for _, u := range units {
-		if len(u.Errors()) == 0 {
-			clusters = append(clusters, u.Clusters...)
+	for _, unit := range units {
+		if len(unit.Errors()) == 0 {
+			clusters = append(clusters, unit.Clusters...)
 		}
-		problems = append(problems, u.Problems...)
+		problems = append(problems, unit.Problems...)
 	}
 	slices.SortFunc(clusters, func(a, b desired.Cluster) int { return cmp.Compare(a.Name, b.Name) })
 	kopsspec.SortProblems(problems)
@@ -322,9 +328,9 @@ func ValidClusters(units map[string]Unit) (clusters []desired.Cluster, problems 
 // Clusters returns the clusters of all units, by name.
 func Clusters(units map[string]Unit) map[string]desired.Cluster {
 	clusters := map[string]desired.Cluster{}
-	for _, u := range units {
-		for _, c := range u.Clusters {
-			clusters[c.Name] = c
+	for _, unit := range units {
+		for _, cluster := range unit.Clusters {
+			clusters[cluster.Name] = cluster
 		}
 	}
 	return clusters
@@ -334,8 +340,8 @@ func Clusters(units map[string]Unit) map[string]desired.Cluster {
 func Paths(units map[string]Unit) map[string][]string {
 	paths := map[string][]string{}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
-		for _, c := range units[path].Clusters {
-			paths[c.Name] = append(paths[c.Name], path)
+		for _, cluster := range units[path].Clusters {
+			paths[cluster.Name] = append(paths[cluster.Name], path)
 		}
 	}
 	return paths

@@ -26,10 +26,10 @@ type expansion struct {
 // expandTemplates expands a unit's templates. The result is cached unless kops could not be run.
 func (m *Reader) expandTemplates(unit gitrepo.Unit, expand templates.ExpandFunc) (result expansion) {
 	input := unit.Template
-	switch {
-	case input == nil || len(unit.Problems) > 0:
-		return result
-	case expand == nil:
+	if input == nil || len(unit.Problems) > 0 {
+		return expansion{}
+	}
+	if expand == nil {
 		return expansion{err: errNotExpanded}
 	}
 	if problems := refuseEncryptedInputs(input); len(problems) > 0 {
@@ -41,7 +41,8 @@ func (m *Reader) expandTemplates(unit gitrepo.Unit, expand templates.ExpandFunc)
 	}
 
 	defer condition.Recover(&result.err) // templates are untrusted, and a panic on one must not stop the service
-	if result.text, result.problems, result.err = expand(*input); result.err != nil {
+	result.text, result.problems, result.err = expand(*input)
+	if result.err != nil {
 		return result
 	}
 	return m.expansions.getOrCompute(unit.TreeHash, func() expansion { return result })
@@ -49,13 +50,13 @@ func (m *Reader) expandTemplates(unit gitrepo.Unit, expand templates.ExpandFunc)
 
 // refuseEncryptedInputs returns an error for each input that is encrypted with SOPS. It checks the inputs rather than the
 // output, because a template can re-encode an encrypted value and so hide it.
-func refuseEncryptedInputs(in *templates.Input) (problems []desired.Problem) {
-	const message = "the file is encrypted with SOPS, which Quorate does not decrypt; to exclude it, remove it from " + templates.ConfigFile +
-		" and list it in " + gitrepo.IgnoreFile
+func refuseEncryptedInputs(input *templates.Input) (problems []desired.Problem) {
+	const message = "the file is encrypted with SOPS, which Quorate does not decrypt; " +
+		"to exclude it, remove it from " + templates.ConfigFile + " and list it in " + gitrepo.IgnoreFile
 
-	for _, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {
-		if line, found := kopsspec.FindEncryptedLine(f.Data); found {
-			problems = append(problems, desired.Problem{File: f.Path, Line: line, Column: 1, Severity: desired.Error, Message: message})
+	for _, file := range slices.Concat(input.Templates, input.Values, input.Snippets) {
+		if line, found := kopsspec.FindEncryptedLine(file.Data); found {
+			problems = append(problems, errorAt(file.Path, line, message))
 		}
 	}
 	return problems
@@ -64,77 +65,72 @@ func refuseEncryptedInputs(in *templates.Input) (problems []desired.Problem) {
 // replaceIgnoreRemedy rewrites the advice to use an ignore file in the problems of the template output, where ignore files
 // have no effect.
 func replaceIgnoreRemedy(problems []desired.Problem, output string) {
-	for i, p := range problems {
-		if p.File == output {
-			problems[i].Message = strings.Replace(p.Message, kopsspec.IgnoreRemedy, "remove it from the templates", 1)
+	for i, problem := range problems {
+		if problem.File == output {
+			problems[i].Message = strings.Replace(problem.Message, kopsspec.IgnoreRemedy, "remove it from the templates", 1)
 		}
 	}
 }
 
 // checkCluster requires that a templated unit describes the cluster that it names, and no other. So a shared file cannot add,
 // rename or remove a cluster.
-func checkCluster(in *templates.Input, files []desired.File) []desired.Problem {
+func checkCluster(input *templates.Input, files []desired.File) []desired.Problem {
 	var names []string
-	for _, f := range files {
-		for _, id := range identifyDocuments(f.Data) {
+	for _, file := range files {
+		for _, id := range identifyDocuments(file.Data) {
 			if id.Kind == kopsspec.KindCluster {
 				names = append(names, id.Name)
 			}
 		}
 	}
-	if slices.Equal(names, []string{in.Cluster}) {
+	if slices.Equal(names, []string{input.Cluster}) {
 		return nil
 	}
 
-	message := fmt.Sprintf("the templates must describe exactly the cluster %s, and describe %.100q; give one Cluster document the name {{ .clusterName }}, and check with quorate render",
-		in.Cluster, names[:min(len(names), 3)])
-	return []desired.Problem{{File: in.Config, Line: 1, Column: 1, Severity: desired.Error, Message: message}}
+	const remedy = "give one Cluster document the name {{ .clusterName }}, and check with quorate render"
+	shown := names[:min(len(names), 3)]
+	message := fmt.Sprintf("the templates must describe exactly the cluster %s, and describe %.100q; %s", input.Cluster, shown, remedy)
+	return []desired.Problem{errorAt(input.Config, 1, message)}
 }
 
 // newUnexpandedUnit returns the Unit for templates that were not expanded, either on purpose or because kops failed.
-func newUnexpandedUnit(u gitrepo.Unit, cause error, name func(string) string) Unit {
-	config := name(u.Template.Config)
+func newUnexpandedUnit(source gitrepo.Unit, cause error, name func(string) string) Unit {
+	config := name(source.Template.Config)
 	if errors.Is(cause, errNotExpanded) {
 		return Unit{
-			Hash:        u.TreeHash,
+			Hash:        source.TreeHash,
 			NotExpanded: true,
-			Clusters:    []desired.Cluster{{Name: u.Template.Cluster, File: config}},
+			Clusters:    []desired.Cluster{{Name: source.Template.Cluster, File: config}},
 		}
 	}
 
-	problem := desired.Problem{
-		File:     config,
-		Line:     1,
-		Column:   1,
-		Severity: desired.Error,
-		Message:  "cannot expand the templates: " + cause.Error(),
-	}
-	return Unit{Hash: u.TreeHash, Retry: true, Problems: []desired.Problem{problem}}
+	problem := errorAt(config, 1, "cannot expand the templates: "+cause.Error())
+	return Unit{Hash: source.TreeHash, Retry: true, Problems: []desired.Problem{problem}}
 }
 
 func withLocalNames(problems []desired.Problem, name func(string) string) []desired.Problem {
-	for i, p := range problems {
-		problems[i].File = name(p.File)
+	for i, problem := range problems {
+		problems[i].File = name(problem.File)
 	}
 	return problems
 }
 
 // templateDocuments returns the documents of a templated unit: its Cluster, even if expansion failed, and the other documents
 // that the templates generate for that cluster.
-func (m *Reader) templateDocuments(u gitrepo.Unit, e expansion) []document {
-	in := u.Template
-	if in == nil || in.Cluster == "" {
+func (m *Reader) templateDocuments(source gitrepo.Unit, expanded expansion) []document {
+	input := source.Template
+	if input == nil || input.Cluster == "" {
 		return nil
 	}
 
 	documents := []document{{
-		Identity: kopsspec.Identity{Kind: kopsspec.KindCluster, Name: in.Cluster, Cluster: in.Cluster, Line: 1},
-		file:     in.Config,
-		unit:     u.Path,
+		Identity: kopsspec.Identity{Kind: kopsspec.KindCluster, Name: input.Cluster, Cluster: input.Cluster, Line: 1},
+		file:     input.Config,
+		unit:     source.Path,
 	}}
-	for _, id := range m.identifyCached(fmt.Sprint(u.TreeHash, " expanded ", len(e.text)), e.text) {
-		if id.Cluster == in.Cluster && id.Kind != kopsspec.KindCluster {
-			documents = append(documents, document{Identity: id, file: templates.OutputName(in.Config), unit: u.Path})
+	for _, id := range m.identifyCached(fmt.Sprint(source.TreeHash, " expanded ", len(expanded.text)), expanded.text) {
+		if id.Cluster == input.Cluster && id.Kind != kopsspec.KindCluster {
+			documents = append(documents, document{Identity: id, file: templates.OutputName(input.Config), unit: source.Path})
 		}
 	}
 	return documents

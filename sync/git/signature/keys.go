@@ -30,6 +30,7 @@ func ReadKeys(file string) (Keys, error) {
 	if err != nil {
 		return Keys{}, fmt.Errorf("read the trusted keys: %w", err)
 	}
+
 	var lines []string
 	for line := range strings.Lines(string(data)) {
 		lines = append(lines, strings.TrimSpace(line))
@@ -37,14 +38,7 @@ func ReadKeys(file string) (Keys, error) {
 
 	keys := Keys{ssh: map[string]ssh.PublicKey{}}
 	for i := 0; i < len(lines); {
-		consumed := 1
-		switch line := lines[i]; {
-		case line == "", strings.HasPrefix(line, "#"):
-		case line == beginOpenPGPKey:
-			consumed, err = keys.addOpenPGP(lines[i:])
-		default:
-			err = keys.addSSH(line)
-		}
+		consumed, err := keys.addNext(lines[i:])
 		if err != nil {
 			return Keys{}, fmt.Errorf("%s:%d: %w", file, i+1, err)
 		}
@@ -55,6 +49,22 @@ func ReadKeys(file string) (Keys, error) {
 		return Keys{}, fmt.Errorf("%s has no key; add an OpenPGP or SSH public key", file)
 	}
 	return keys, nil
+}
+
+// addNext adds the key at the start of lines, if there is one, and returns the number of lines that it has read.
+func (k *Keys) addNext(lines []string) (int, error) {
+	line := lines[0]
+	if line == "" || strings.HasPrefix(line, "#") {
+		return 1, nil
+	}
+	if line == beginOpenPGPKey {
+		return k.addOpenPGP(lines)
+	}
+
+	if err := k.addSSH(line); err != nil {
+		return 0, err
+	}
+	return 1, nil
 }
 
 // addOpenPGP adds the keys of the armored block at the start of lines, and returns the number of lines in that block.
