@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -31,13 +32,13 @@ func (a address) String() string {
 
 // DetectKind detects the kind of host from a repository's URL. It returns Git unless the URL is on a known public host.
 func DetectKind(repository string) Kind {
-	u, ok := parseRepository(repository)
+	parsed, ok := parseRepository(repository)
 	if !ok {
 		return Git
 	}
 
-	for _, p := range providers {
-		if info := p.info(); slices.Contains(info.domains, strings.ToLower(u.Hostname())) {
+	for _, candidate := range providers {
+		if info := candidate.info(); slices.Contains(info.domains, strings.ToLower(parsed.Hostname())) {
 			return info.kind
 		}
 	}
@@ -49,19 +50,19 @@ var scpLikeURL = regexp.MustCompile(`^(?:[^@/:]+@)?([^/:@\[\]]{2,}):([^/].*)$`)
 
 // parseRepository parses the URL of a remote repository. It returns false for local paths and unsupported schemes.
 func parseRepository(repository string) (*url.URL, bool) {
-	if m := scpLikeURL.FindStringSubmatch(repository); m != nil && !strings.Contains(repository, "://") {
-		return &url.URL{Scheme: "ssh", Host: m[1], Path: "/" + m[2]}, true
+	if match := scpLikeURL.FindStringSubmatch(repository); match != nil && !strings.Contains(repository, "://") {
+		return &url.URL{Scheme: "ssh", Host: match[1], Path: "/" + match[2]}, true
 	}
 
-	u, err := url.Parse(repository)
-	if err != nil || u.Hostname() == "" {
+	parsed, err := url.Parse(repository)
+	if err != nil {
 		return nil, false
 	}
-	switch u.Scheme {
-	case "https", "http", "ssh":
-		return u, true
+	isSupported := slices.Contains([]string{"https", "http", "ssh"}, parsed.Scheme)
+	if !isSupported || parsed.Hostname() == "" {
+		return nil, false
 	}
-	return nil, false
+	return parsed, true
 }
 
 // resolveAddress determines the host's kind, its web URL and the repository's path from cfg.
@@ -72,30 +73,35 @@ func resolveAddress(cfg Config) (address, error) {
 		return addr, nil
 	}
 	if addr.provider == nil {
-		return addr, fmt.Errorf("host %q: not one of %s", cfg.Kind, strings.Join(Kinds(), ", "))
+		return address{}, fmt.Errorf("host %q: not one of %s", cfg.Kind, strings.Join(Kinds(), ", "))
 	}
 
 	repository, ok := parseRepository(cfg.Repository)
 	if !ok {
-		return addr, fmt.Errorf("%s needs a repository with an https or ssh URL, not a folder", addr.kind)
+		return address{}, fmt.Errorf("%s needs a repository with an https or ssh URL, not a folder", addr.kind)
 	}
-	var err error
-	if addr.web, err = resolveWebURL(cfg.URL, repository); err != nil {
-		return addr, err
+	web, err := resolveWebURL(cfg.URL, repository)
+	if err != nil {
+		return address{}, err
 	}
+	addr.web = web
 
 	addr.path = strings.TrimSuffix(strings.Trim(repository.Path, "/"), ".git")
 	if repository.Scheme != "ssh" { // an https URL includes the path prefix that the host is served under
-		addr.path = strings.TrimPrefix(addr.path, strings.TrimPrefix(addr.web.Path, "/")+"/")
+		prefix := strings.TrimPrefix(web.Path, "/") + "/"
+		addr.path = strings.TrimPrefix(addr.path, prefix)
 	}
 
 	parts := strings.Count(addr.path, "/") + 1
 	tooDeep := parts > 2 && !addr.provider.info().hasSubgroups
 	if parts < 2 || tooDeep || strings.Contains(addr.path, "//") {
-		return addr, fmt.Errorf("%s: %q is not owner/name; if the host is served from a folder, give its URL", addr.kind, addr.path)
+		return address{}, fmt.Errorf("%s: %q is not owner/name; if the host is served from a folder, give its URL", addr.kind, addr.path)
 	}
 	return addr, nil
 }
+
+// errInvalidWebURL does not quote the URL, which may have a password in it.
+var errInvalidWebURL = errors.New("host URL: must be like https://git.example.com, without a user or a query")
 
 // resolveWebURL returns the host's web URL: given if it is set, and otherwise derived from the repository's URL.
 func resolveWebURL(given string, repository *url.URL) (*url.URL, error) {
@@ -107,8 +113,11 @@ func resolveWebURL(given string, repository *url.URL) (*url.URL, error) {
 	}
 
 	u, err := url.Parse(given)
-	if err != nil || !isValidWebURL(u) {
-		return nil, fmt.Errorf("host URL: must be like https://git.example.com, without a user or a query")
+	if err != nil {
+		return nil, errInvalidWebURL
+	}
+	if !isValidWebURL(u) {
+		return nil, errInvalidWebURL
 	}
 	return RequireHTTPS(&url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(u.Path, "/")})
 }
@@ -130,8 +139,11 @@ func RequireHTTPS(u *url.URL) (*url.URL, error) {
 }
 
 func isLoopback(name string) bool {
+	if name == "localhost" {
+		return true
+	}
 	addr, err := netip.ParseAddr(name)
-	return name == "localhost" || (err == nil && addr.IsLoopback())
+	return err == nil && addr.IsLoopback()
 }
 
 // apiURL returns the root of the host's API, with a trailing slash.

@@ -21,9 +21,9 @@ const (
 // never sees a token that next adds, and a 304 is subject to the same limits as any response.
 func withConditionalRequests(next http.RoundTripper) http.RoundTripper {
 	cache := httpcache.NewTransport(newResponseCache(maxCacheBytes))
-	cache.Transport = revalidatingTransport{next}
+	cache.Transport = revalidatingTransport{next: next}
 	// The library stores a response when it has been read to its end, which a JSON decoder may not do.
-	return bufferingTransport{cache}
+	return bufferingTransport{next: cache}
 }
 
 // bufferingTransport reads each body completely before it returns the response.

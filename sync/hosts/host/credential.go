@@ -40,13 +40,13 @@ func ReadSecret(path string) (string, error) {
 }
 
 func readSecretFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
+	file, err := os.Open(path)
 	if err != nil {
 		return nil, &Error{Class: ErrCredential, Detail: err.Error()}
 	}
-	defer f.Close()
+	defer file.Close()
 
-	text, err := io.ReadAll(io.LimitReader(f, maxSecretFile+1))
+	text, err := io.ReadAll(io.LimitReader(file, maxSecretFile+1))
 	if err != nil {
 		return nil, &Error{Class: ErrCredential, Detail: err.Error()}
 	}
@@ -58,10 +58,11 @@ func readSecretFile(path string) ([]byte, error) {
 
 // newCredential returns the configured token file. It returns nil for a GitHub App, whose credential the caller creates.
 func (cfg Config) newCredential(kind Kind) (credential, error) {
+	hasApp := cfg.App != App{}
 	switch {
-	case cfg.App != App{} && cfg.TokenFile != "":
+	case hasApp && cfg.TokenFile != "":
 		return nil, errors.New("give a token file or a GitHub App, not both")
-	case cfg.App != App{} && kind == GitHub:
+	case hasApp && kind == GitHub:
 		return nil, nil // an app's tokens come from the host, so creating them needs its address
 	case cfg.TokenFile == "":
 		return nil, errors.New("it needs a file with an access token")
@@ -127,16 +128,19 @@ func (i *installation) token(ctx context.Context) (string, error) {
 // reloadKey reads the key file, and creates a new signer and token source if the key has changed.
 func (i *installation) reloadKey() error {
 	key, err := readSecretFile(i.app.KeyFile)
-	if err != nil || string(key) == i.key {
+	if err != nil {
 		return err
+	}
+	if string(key) == i.key {
+		return nil
 	}
 
 	private, err := jwt.ParseRSAPrivateKeyFromPEM(key)
 	if err != nil {
 		return &Error{Class: ErrCredential, Detail: i.app.KeyFile + " is not an RSA key in PEM"}
 	}
-	signer, err := ghinstallation.NewAppsTransportWithOptions(i.client.Transport, i.app.ID,
-		ghinstallation.WithSigner(appSigner{ghinstallation.NewRSASigner(jwt.SigningMethodRS256, private)}))
+	rsaSigner := appSigner{Signer: ghinstallation.NewRSASigner(jwt.SigningMethodRS256, private)}
+	signer, err := ghinstallation.NewAppsTransportWithOptions(i.client.Transport, i.app.ID, ghinstallation.WithSigner(rsaSigner))
 	if err != nil {
 		return &Error{Class: ErrCredential, Detail: err.Error()}
 	}
@@ -162,36 +166,49 @@ const (
 type appSigner struct{ ghinstallation.Signer }
 
 func (s appSigner) Sign(claims jwt.Claims) (string, error) {
-	if c, ok := claims.(*jwt.RegisteredClaims); ok {
+	if registered, ok := claims.(*jwt.RegisteredClaims); ok {
 		now := time.Now().Truncate(time.Second)
-		c.IssuedAt = jwt.NewNumericDate(now.Add(-jwtBackdate))
-		c.ExpiresAt = jwt.NewNumericDate(now.Add(jwtLifetime))
+		registered.IssuedAt = jwt.NewNumericDate(now.Add(-jwtBackdate))
+		registered.ExpiresAt = jwt.NewNumericDate(now.Add(jwtLifetime))
 	}
 	return s.Signer.Sign(claims)
 }
 
 // botLogin returns the login that the app's comments appear under.
 func (i *installation) botLogin(ctx context.Context) (string, error) {
-	if err := i.mu.LockContext(ctx); err != nil {
-		return "", err
-	}
-	err := i.reloadKey()
-	signer := i.signer
-	i.mu.Unlock()
+	signer, err := i.currentSigner(ctx)
 	if err != nil {
 		return "", err
 	}
 
-	client, err := github.NewClient(github.WithURLs(&i.api, nil), github.WithDisableRateLimitCheck(),
-		github.WithHTTPClient(&http.Client{Transport: signer, Timeout: requestTimeout, CheckRedirect: checkRedirect}))
+	// Only the app itself may read its name, so the request carries the JWT and not a token of the installation.
+	client, err := github.NewClient(
+		github.WithURLs(&i.api, nil),
+		github.WithHTTPClient(&http.Client{Transport: signer, Timeout: requestTimeout, CheckRedirect: checkRedirect}),
+		github.WithDisableRateLimitCheck(),
+	)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("create a client for the GitHub App: %w", err)
 	}
+
 	app, _, err := client.Apps.Get(ctx, "")
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s[bot]", app.GetSlug()), nil
+	return app.GetSlug() + "[bot]", nil
+}
+
+// currentSigner returns a transport that signs requests with the app's current key.
+func (i *installation) currentSigner(ctx context.Context) (*ghinstallation.AppsTransport, error) {
+	if err := i.mu.LockContext(ctx); err != nil {
+		return nil, err
+	}
+	defer i.mu.Unlock()
+
+	if err := i.reloadKey(); err != nil {
+		return nil, err
+	}
+	return i.signer, nil
 }
 
 // GitLogin returns a function that supplies the host's current credentials for Git over HTTPS. It returns nil for plain Git,
@@ -218,6 +235,9 @@ func GitLogin(cfg Config) (func(ctx context.Context) (username, password string,
 
 	return func(ctx context.Context) (string, string, error) {
 		token, err := cred.token(ctx)
-		return addr.provider.info().gitUser, token, err
+		if err != nil {
+			return "", "", err
+		}
+		return addr.provider.info().gitUser, token, nil
 	}, nil
 }

@@ -12,14 +12,14 @@ import (
 
 // The classes of failure, for errors.Is. Their texts are sentences a user can act on.
 var (
-	ErrRateLimited = errors.New("the Git host asks us to slow down")
-	ErrUnavailable = errors.New("the Git host does not answer as it should")
-	ErrRefused     = errors.New("the Git host refuses our credentials, or what they may do is too little")
-	ErrNotFound    = errors.New("the Git host does not know it, or does not show it to us")
+	ErrRateLimited = errors.New("the Git host's rate limit is reached")
+	ErrUnavailable = errors.New("the Git host is unavailable")
+	ErrRefused     = errors.New("the Git host refuses the credentials, or they lack a permission")
+	ErrNotFound    = errors.New("it does not exist on the Git host, or the credentials may not see it")
 	ErrMoved       = errors.New("the repository has moved; set --repo to its new URL")
-	ErrRejected    = errors.New("the Git host does not accept what we sent")
-	ErrTooLarge    = errors.New("the Git host's answer is larger than we read")
-	ErrCredential  = errors.New("our credential for the Git host cannot be read")
+	ErrRejected    = errors.New("the Git host rejects the request as invalid")
+	ErrTooLarge    = errors.New("the Git host's response is too large")
+	ErrCredential  = errors.New("the credentials for the Git host cannot be read")
 )
 
 // movedHint ends the errors that a renamed or transferred repository can cause, but that have other causes too.
@@ -69,18 +69,12 @@ func classifyError(ctx context.Context, err error) error {
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
 		return context.Canceled
 	}
-	return &Error{Class: ErrUnavailable, Detail: printable.Shorten(printable.WithoutURL(err).Error(), maxDetail)}
+
+	detail := printable.WithoutURL(err).Error()
+	return &Error{Class: ErrUnavailable, Detail: printable.Shorten(detail, maxDetail)}
 }
 
-// ignoreNotFound returns value if err is nil, and the zero value with no error for ErrNotFound. It wraps any other error.
-func ignoreNotFound[T any](ctx context.Context, a address, value T, operation string, err error) (T, error) {
-	if err == nil {
-		return value, nil
-	}
-
-	var zero T
-	if errors.Is(classifyError(ctx, err), ErrNotFound) {
-		return zero, nil
-	}
-	return zero, a.wrapError(ctx, operation, err)
+// isNotFound reports whether the host has answered that something does not exist.
+func isNotFound(ctx context.Context, err error) bool {
+	return err != nil && errors.Is(classifyError(ctx, err), ErrNotFound)
 }

@@ -79,14 +79,14 @@ func nextGiteaPage(resp *gitea.Response, page, items int) int {
 }
 
 // postStatus adds a status. Gitea shows the latest one of each context.
-func (h *giteaHost) postStatus(ctx context.Context, s commitstatus.Status) error {
-	_, _, err := h.newClient(ctx).CreateStatus(h.owner, h.name, s.Commit, gitea.CreateStatusOption{
-		State:       gitea.StatusState(s.State),
-		Context:     s.Context,
-		Description: s.Description,
-		TargetURL:   s.URL,
+func (h *giteaHost) postStatus(ctx context.Context, status commitstatus.Status) error {
+	_, _, err := h.newClient(ctx).CreateStatus(h.owner, h.name, status.Commit, gitea.CreateStatusOption{
+		State:       gitea.StatusState(status.State),
+		Context:     status.Context,
+		Description: status.Description,
+		TargetURL:   status.URL,
 	})
-	if h.isMissingCommitError(ctx, err, s.Commit) {
+	if h.isMissingCommitError(ctx, err, status.Commit) {
 		return &Error{Class: ErrRejected, Detail: "there is no such commit"}
 	}
 	return err
@@ -101,13 +101,16 @@ func (h *giteaHost) isMissingCommitError(ctx context.Context, err error, commit 
 	}
 
 	_, _, err = h.newClient(ctx).GetSingleCommit(h.owner, h.name, commit)
-	return err != nil && errors.Is(classifyError(ctx, err), ErrNotFound)
+	return isNotFound(ctx, err)
 }
 
 func (h *giteaHost) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
 	opts := gitea.ListPullRequestsOptions{State: gitea.StateOpen, ListOptions: giteaOptions(page)}
 	items, resp, err := h.newClient(ctx).ListRepoPullRequests(h.owner, h.name, opts)
-	return convertAll(items, convertGiteaPullRequest), nextGiteaPage(resp, page, len(items)), err
+	if err != nil {
+		return nil, 0, err
+	}
+	return convertAll(items, convertGiteaPullRequest), nextGiteaPage(resp, page, len(items)), nil
 }
 
 // convertGiteaPullRequest converts a pull request. One whose source repository was deleted counts as a fork.
@@ -139,8 +142,11 @@ func giteaLogin(u *gitea.User) string {
 
 func (h *giteaHost) branchTip(ctx context.Context, branch string) (string, error) {
 	found, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
-	if err != nil || found == nil || found.Commit == nil {
+	if err != nil {
 		return "", err
+	}
+	if found == nil || found.Commit == nil {
+		return "", nil
 	}
 	return found.Commit.ID, nil
 }
@@ -150,10 +156,10 @@ func (h *giteaHost) branchTip(ctx context.Context, branch string) (string, error
 // administrator who may push, so the token's own user stands for all.
 func (h *giteaHost) requiresStatus(ctx context.Context, branch, status string) (bool, error) {
 	found, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
-	if err != nil || found == nil {
+	if err != nil {
 		return false, err
 	}
-	if !found.EnableStatusCheck || found.UserCanPush {
+	if found == nil || !found.EnableStatusCheck || found.UserCanPush {
 		return false, nil
 	}
 
@@ -168,19 +174,23 @@ func (h *giteaHost) requiresStatus(ctx context.Context, branch, status string) (
 // merge commits, squash commits, and the last commit of a rebase.
 func (h *giteaHost) findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error) {
 	pr, _, err := h.newClient(ctx).GetCommitPullRequest(h.owner, h.name, commit)
-	if err != nil || pr == nil {
+	if err != nil {
 		return PullRequest{}, err
 	}
-	if !pr.HasMerged || pr.Base == nil || pr.Base.Ref != branch {
+	if pr == nil || !pr.HasMerged || pr.Base == nil || pr.Base.Ref != branch {
 		return PullRequest{}, nil
 	}
 
 	// Gitea reports the present tip of the source branch as the head, even after the merge. The pull request's own ref stays.
 	out := convertGiteaPullRequest(pr)
 	refs, _, err := h.newClient(ctx).GetRepoRefs(h.owner, h.name, out.HeadRef)
-	if err != nil && !errors.Is(classifyError(ctx, err), ErrNotFound) { // an administrator can clean up these refs
+	if isNotFound(ctx, err) {
+		return out, nil // an administrator can clean up these refs
+	}
+	if err != nil {
 		return PullRequest{}, err
 	}
+
 	for _, ref := range withoutNils(refs) {
 		if ref.Ref == out.HeadRef && ref.Object != nil {
 			out.Head = ref.Object.SHA
@@ -191,22 +201,32 @@ func (h *giteaHost) findMergedPullRequest(ctx context.Context, branch, commit st
 
 func (h *giteaHost) currentUser(ctx context.Context) (string, error) {
 	user, _, err := h.newClient(ctx).GetMyUserInfo()
-	return giteaLogin(user), err
+	if err != nil {
+		return "", err
+	}
+	return giteaLogin(user), nil
 }
 
 // listComments returns all comments at once, because Gitea does not paginate them.
 func (h *giteaHost) listComments(ctx context.Context, number int, since time.Time, page int) ([]Comment, int, error) {
 	opts := gitea.ListIssueCommentOptions{ListOptions: giteaOptions(page), Since: since}
 	items, resp, err := h.newClient(ctx).ListIssueComments(h.owner, h.name, int64(number), opts)
-	return convertAll(items, func(c *gitea.Comment) Comment {
-		return Comment{
-			ID:     c.ID,
-			Author: giteaLogin(c.Poster),
-			Body:   c.Body,
-			At:     c.Updated,
-			Edited: !c.Updated.Equal(c.Created),
-		}
-	}), nextGiteaPage(resp, page, 0), err // never a full page: the next would repeat it
+	if err != nil {
+		return nil, 0, err
+	}
+
+	next := nextGiteaPage(resp, page, 0) // never a full page: the next would repeat it
+	return convertAll(items, convertGiteaComment), next, nil
+}
+
+func convertGiteaComment(comment *gitea.Comment) Comment {
+	return Comment{
+		ID:     comment.ID,
+		Author: giteaLogin(comment.Poster),
+		Body:   comment.Body,
+		At:     comment.Updated,
+		Edited: !comment.Updated.Equal(comment.Created),
+	}
 }
 
 func (h *giteaHost) createComment(ctx context.Context, number int, body string) error {
@@ -228,28 +248,43 @@ func (h *giteaHost) deleteComment(ctx context.Context, _ int, id int64) error {
 // refuses other tokens.
 func (h *giteaHost) userRole(ctx context.Context, user string) (Role, error) {
 	result, _, err := h.newClient(ctx).CollaboratorPermission(h.owner, h.name, user)
-	if err != nil || result == nil {
+	if err != nil {
 		return None, err
 	}
-	return map[gitea.AccessMode]Role{"read": Read, "write": Write, "admin": Admin, "owner": Admin}[result.Permission], nil
+	if result == nil {
+		return None, nil
+	}
+	return giteaRoles[result.Permission], nil
+}
+
+var giteaRoles = map[gitea.AccessMode]Role{
+	"read":  Read,
+	"write": Write,
+	"admin": Admin,
+	"owner": Admin,
 }
 
 // listReviews returns one page of a pull request's reviews, with zero values for comment-only reviews, review requests and
 // unsubmitted reviews.
 func (h *giteaHost) listReviews(ctx context.Context, number, page int) ([]Review, int, error) {
-	items, resp, err := h.newClient(ctx).ListPullReviews(h.owner, h.name, int64(number),
-		gitea.ListPullReviewsOptions{ListOptions: giteaOptions(page)})
-	return convertAll(items, func(r *gitea.PullReview) Review {
-		if r.State != gitea.ReviewStateApproved && r.State != gitea.ReviewStateRequestChanges {
-			return Review{}
-		}
-		return Review{
-			Author:   giteaLogin(r.Reviewer),
-			Commit:   r.CommitID,
-			At:       r.Submitted,
-			Approved: r.State == gitea.ReviewStateApproved && !r.Dismissed,
-		}
-	}), nextGiteaPage(resp, page, len(items)), err
+	opts := gitea.ListPullReviewsOptions{ListOptions: giteaOptions(page)}
+	items, resp, err := h.newClient(ctx).ListPullReviews(h.owner, h.name, int64(number), opts)
+	if err != nil {
+		return nil, 0, err
+	}
+	return convertAll(items, convertGiteaReview), nextGiteaPage(resp, page, len(items)), nil
+}
+
+func convertGiteaReview(review *gitea.PullReview) Review {
+	if review.State != gitea.ReviewStateApproved && review.State != gitea.ReviewStateRequestChanges {
+		return Review{}
+	}
+	return Review{
+		Author:   giteaLogin(review.Reviewer),
+		Commit:   review.CommitID,
+		At:       review.Submitted,
+		Approved: review.State == gitea.ReviewStateApproved && !review.Dismissed,
+	}
 }
 
 // maxTeams bounds the teams of an organization that are checked.
@@ -261,7 +296,10 @@ func (h *giteaHost) findTeam(ctx context.Context, team string) (memberLookup, er
 	org, name, _ := strings.Cut(team, "/")
 	all, err := readAllPages(maxTeams, func(page int) ([]*gitea.Team, int, error) {
 		items, resp, err := h.newClient(ctx).ListOrgTeams(org, gitea.ListTeamsOptions{ListOptions: giteaOptions(page)})
-		return withoutNils(items), nextGiteaPage(resp, page, len(items)), err
+		if err != nil {
+			return nil, 0, err
+		}
+		return withoutNils(items), nextGiteaPage(resp, page, len(items)), nil
 	})
 	if err != nil {
 		return nil, err
@@ -279,7 +317,9 @@ func (h *giteaHost) findTeam(ctx context.Context, team string) (memberLookup, er
 	}
 
 	return func(user string) (bool, error) {
-		_, _, err := h.newClient(ctx).GetTeamMember(id, user)
-		return err == nil, err
+		if _, _, err := h.newClient(ctx).GetTeamMember(id, user); err != nil {
+			return false, err
+		}
+		return true, nil
 	}, nil
 }

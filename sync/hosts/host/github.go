@@ -49,27 +49,32 @@ func (gitHubProvider) apiURL(web *url.URL) *url.URL {
 func (gitHubProvider) newForge(addr address, cfg Config, cred credential) (forge, error) {
 	h := &gitHub{}
 	h.owner, h.name, _ = strings.Cut(addr.path, "/")
-	api := addr.apiURL().String()
 	if cred == nil {
 		h.app = addr.newInstallation(cfg.App)
 		cred = h.app
 	}
 
-	var err error
-	h.client, err = github.NewClient(
+	api := addr.apiURL().String()
+	client, err := github.NewClient(
 		github.WithURLs(&api, nil),
 		github.WithHTTPClient(addr.newHTTPClient(cred)),
 		github.WithDisableRateLimitCheck(),
 	)
-	return h, err
+	if err != nil {
+		return nil, err
+	}
+	h.client = client
+	return h, nil
 }
 
 // webhookProof reads the signature header; see
 // https://docs.github.com/en/webhooks/using-webhooks/validating-webhook-deliveries.
 func (gitHubProvider) webhookProof(header http.Header, secret string) (Proof, bool) {
 	signature, prefixed := strings.CutPrefix(header.Get("X-Hub-Signature-256"), "sha256=")
-	p, ok := parseHexSignature(signature, secret)
-	return p, ok && prefixed
+	if !prefixed {
+		return Proof{}, false
+	}
+	return parseHexSignature(signature, secret)
 }
 
 func (gitHubProvider) parseWebhook(header http.Header, body []byte) (WebhookEvent, error) {
@@ -88,6 +93,10 @@ type gitHub struct {
 
 // gitHubPageSize is below GitHub's maximum, because each item may have a text of 65,536 characters.
 const gitHubPageSize = 30
+
+func gitHubOptions(page int) github.ListOptions {
+	return github.ListOptions{Page: page, PerPage: gitHubPageSize}
+}
 
 func nextGitHubPage(resp *github.Response, page, items int) int {
 	if resp == nil {
@@ -112,9 +121,12 @@ func (h *gitHub) postStatus(ctx context.Context, s commitstatus.Status) error {
 }
 
 func (h *gitHub) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
-	opts := &github.PullRequestListOptions{State: "open", ListOptions: github.ListOptions{Page: page, PerPage: gitHubPageSize}}
+	opts := &github.PullRequestListOptions{State: "open", ListOptions: gitHubOptions(page)}
 	items, resp, err := h.client.PullRequests.List(ctx, h.owner, h.name, opts)
-	return convertAll(items, convertGitHubPullRequest), nextGitHubPage(resp, page, len(items)), err
+	if err != nil {
+		return nil, 0, err
+	}
+	return convertAll(items, convertGitHubPullRequest), nextGitHubPage(resp, page, len(items)), nil
 }
 
 // listMergeGroups lists the merge queue's branches, because the REST API has no list of merge groups. The response is not
@@ -128,6 +140,9 @@ func (h *gitHub) listMergeGroups(ctx context.Context, branch string) ([]PullRequ
 	if errors.Is(err, ErrNotFound) {
 		h.noRefsUntil.Store(time.Now().Add(time.Hour).Unix())
 	}
+	if err != nil {
+		return nil, err
+	}
 
 	var groups []PullRequest
 	for _, ref := range withoutNils(refs) {
@@ -140,7 +155,7 @@ func (h *gitHub) listMergeGroups(ctx context.Context, branch string) ([]PullRequ
 			})
 		}
 	}
-	return groups, err
+	return groups, nil
 }
 
 // convertGitHubPullRequest converts a pull request. One whose source repository was deleted counts as a fork.
@@ -158,8 +173,11 @@ func convertGitHubPullRequest(pr *github.PullRequest) PullRequest {
 }
 
 func (h *gitHub) branchTip(ctx context.Context, branch string) (string, error) {
-	b, _, err := h.client.Repositories.GetBranch(ctx, h.owner, h.name, branch, maxRedirects)
-	return b.GetCommit().GetSHA(), err
+	found, _, err := h.client.Repositories.GetBranch(ctx, h.owner, h.name, branch, maxRedirects)
+	if err != nil {
+		return "", err
+	}
+	return found.GetCommit().GetSHA(), nil
 }
 
 // maxBranchRules bounds how many rules of a branch are read.
@@ -168,26 +186,37 @@ const maxBranchRules = 1000
 // requiresStatus checks the branch's protection and then its rulesets. Neither request needs administrator access. See
 // https://docs.github.com/en/rest/repos/rules#get-rules-for-a-branch
 func (h *gitHub) requiresStatus(ctx context.Context, branch, status string) (bool, error) {
-	b, _, err := h.client.Repositories.GetBranch(ctx, h.owner, h.name, branch, maxRedirects)
+	found, _, err := h.client.Repositories.GetBranch(ctx, h.owner, h.name, branch, maxRedirects)
 	if err != nil {
 		return false, err
 	}
-	if slices.Contains(b.GetProtection().GetRequiredStatusChecks().GetContexts(), status) {
+	if slices.Contains(found.GetProtection().GetRequiredStatusChecks().GetContexts(), status) {
 		return true, nil
 	}
 
 	required, err := readAllPages(maxBranchRules, func(page int) ([]string, int, error) {
-		rules, resp, err := h.client.Repositories.ListRulesForBranch(ctx, h.owner, h.name, branch,
-			&github.ListOptions{Page: page, PerPage: gitHubPageSize})
-		var contexts []string
-		for _, rule := range withoutNils(rules.GetRequiredStatusChecks()) {
-			for _, check := range withoutNils(rule.Parameters.RequiredStatusChecks) {
-				contexts = append(contexts, check.Context)
-			}
-		}
-		return contexts, nextGitHubPage(resp, page, 0), err
+		return h.listRequiredStatuses(ctx, branch, page)
 	})
-	return slices.Contains(required, status), err
+	if err != nil {
+		return false, err
+	}
+	return slices.Contains(required, status), nil
+}
+
+// listRequiredStatuses returns the contexts that one page of a branch's rules requires.
+func (h *gitHub) listRequiredStatuses(ctx context.Context, branch string, page int) (contexts []string, next int, err error) {
+	opts := gitHubOptions(page)
+	rules, resp, err := h.client.Repositories.ListRulesForBranch(ctx, h.owner, h.name, branch, &opts)
+	if err != nil {
+		return nil, 0, err
+	}
+
+	for _, rule := range withoutNils(rules.GetRequiredStatusChecks()) {
+		for _, check := range withoutNils(rule.Parameters.RequiredStatusChecks) {
+			contexts = append(contexts, check.Context)
+		}
+	}
+	return contexts, nextGitHubPage(resp, page, 0), nil
 }
 
 // maxPullRequestsPerCommit bounds how many pull requests of one commit are checked.
@@ -197,22 +226,31 @@ const maxPullRequestsPerCommit = 100
 // See https://docs.github.com/en/rest/commits/commits#list-pull-requests-associated-with-a-commit
 func (h *gitHub) findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error) {
 	all, err := readAllPages(maxPullRequestsPerCommit, func(page int) ([]*github.PullRequest, int, error) {
-		items, resp, err := h.client.PullRequests.ListPullRequestsWithCommit(ctx, h.owner, h.name, commit,
-			&github.ListOptions{Page: page, PerPage: gitHubPageSize})
-		return withoutNils(items), nextGitHubPage(resp, page, len(items)), err
+		opts := gitHubOptions(page)
+		items, resp, err := h.client.PullRequests.ListPullRequestsWithCommit(ctx, h.owner, h.name, commit, &opts)
+		if err != nil {
+			return nil, 0, err
+		}
+		return withoutNils(items), nextGitHubPage(resp, page, len(items)), nil
 	})
 	if errors.Is(err, ErrRejected) {
 		return PullRequest{}, nil // that is how GitHub says that it has no such commit
 	}
-
-	for _, pr := range all {
-		if err == nil && pr.MergedAt != nil && pr.GetBase().GetRef() == branch {
-			// The list does not include merged_by, so get the pull request itself.
-			one, _, err := h.client.PullRequests.Get(ctx, h.owner, h.name, pr.GetNumber())
-			return convertGitHubPullRequest(one), err
-		}
+	if err != nil {
+		return PullRequest{}, err
 	}
-	return PullRequest{}, err
+
+	i := slices.IndexFunc(all, func(pr *github.PullRequest) bool { return pr.MergedAt != nil && pr.GetBase().GetRef() == branch })
+	if i < 0 {
+		return PullRequest{}, nil
+	}
+
+	// The list does not include merged_by, so get the pull request itself.
+	merged, _, err := h.client.PullRequests.Get(ctx, h.owner, h.name, all[i].GetNumber())
+	if err != nil {
+		return PullRequest{}, err
+	}
+	return convertGitHubPullRequest(merged), nil
 }
 
 func (h *gitHub) currentUser(ctx context.Context) (string, error) {
@@ -221,29 +259,39 @@ func (h *gitHub) currentUser(ctx context.Context) (string, error) {
 	}
 
 	user, _, err := h.client.Users.Get(ctx, "")
-	// A workflow's token belongs to no user, and GitHub refuses this request for it.
-	if apiErr, ok := errors.AsType[*Error](err); ok && apiErr.Status == http.StatusForbidden && os.Getenv("GITHUB_ACTIONS") == "true" {
-		return "github-actions[bot]", nil
+	if err != nil {
+		// A workflow's token belongs to no user, and GitHub refuses this request for it.
+		apiErr, ok := errors.AsType[*Error](err)
+		isForbidden := ok && apiErr.Status == http.StatusForbidden
+		if isForbidden && os.Getenv("GITHUB_ACTIONS") == "true" {
+			return "github-actions[bot]", nil
+		}
+		return "", err
 	}
-	return user.GetLogin(), err
+	return user.GetLogin(), nil
 }
 
 func (h *gitHub) listComments(ctx context.Context, number int, since time.Time, page int) ([]Comment, int, error) {
-	opts := &github.IssueListCommentsOptions{ListOptions: github.ListOptions{Page: page, PerPage: gitHubPageSize}}
+	opts := &github.IssueListCommentsOptions{ListOptions: gitHubOptions(page)}
 	if !since.IsZero() {
 		opts.Since = &since
 	}
 
 	items, resp, err := h.client.Issues.ListComments(ctx, h.owner, h.name, number, opts)
-	return convertAll(items, func(c *github.IssueComment) Comment {
-		return Comment{
-			ID:     c.GetID(),
-			Author: c.GetUser().GetLogin(),
-			Body:   c.GetBody(),
-			At:     c.GetUpdatedAt().Time,
-			Edited: !c.GetUpdatedAt().Equal(c.GetCreatedAt()),
-		}
-	}), nextGitHubPage(resp, page, len(items)), err
+	if err != nil {
+		return nil, 0, err
+	}
+	return convertAll(items, convertGitHubComment), nextGitHubPage(resp, page, len(items)), nil
+}
+
+func convertGitHubComment(comment *github.IssueComment) Comment {
+	return Comment{
+		ID:     comment.GetID(),
+		Author: comment.GetUser().GetLogin(),
+		Body:   comment.GetBody(),
+		At:     comment.GetUpdatedAt().Time,
+		Edited: !comment.GetUpdatedAt().Equal(comment.GetCreatedAt()),
+	}
 }
 
 func (h *gitHub) createComment(ctx context.Context, number int, body string) error {
@@ -265,25 +313,35 @@ func (h *gitHub) deleteComment(ctx context.Context, _ int, id int64) error {
 // https://docs.github.com/en/rest/collaborators/collaborators#get-repository-permissions-for-a-user
 func (h *gitHub) userRole(ctx context.Context, user string) (Role, error) {
 	level, _, err := h.client.Repositories.GetPermissionLevel(ctx, h.owner, h.name, user)
-	return map[string]Role{"read": Read, "write": Write, "admin": Admin}[level.GetPermission()], err
+	if err != nil {
+		return None, err
+	}
+	return gitHubRoles[level.GetPermission()], nil
 }
+
+var gitHubRoles = map[string]Role{"read": Read, "write": Write, "admin": Admin}
 
 // listReviews returns one page of a pull request's reviews, with zero values for comment-only and unsubmitted reviews.
 func (h *gitHub) listReviews(ctx context.Context, number, page int) ([]Review, int, error) {
-	items, resp, err := h.client.PullRequests.ListReviews(ctx, h.owner, h.name, number,
-		&github.ListOptions{Page: page, PerPage: gitHubPageSize})
-	return convertAll(items, func(r *github.PullRequestReview) Review {
-		switch r.GetState() {
-		case "APPROVED", "CHANGES_REQUESTED", "DISMISSED":
-			return Review{
-				Author:   r.GetUser().GetLogin(),
-				Commit:   r.GetCommitID(),
-				At:       r.GetSubmittedAt().Time,
-				Approved: r.GetState() == "APPROVED",
-			}
-		}
+	opts := gitHubOptions(page)
+	items, resp, err := h.client.PullRequests.ListReviews(ctx, h.owner, h.name, number, &opts)
+	if err != nil {
+		return nil, 0, err
+	}
+	return convertAll(items, convertGitHubReview), nextGitHubPage(resp, page, len(items)), nil
+}
+
+func convertGitHubReview(review *github.PullRequestReview) Review {
+	state := review.GetState()
+	if state != "APPROVED" && state != "CHANGES_REQUESTED" && state != "DISMISSED" {
 		return Review{}
-	}), nextGitHubPage(resp, page, len(items)), err
+	}
+	return Review{
+		Author:   review.GetUser().GetLogin(),
+		Commit:   review.GetCommitID(),
+		At:       review.GetSubmittedAt().Time,
+		Approved: state == "APPROVED",
+	}
 }
 
 // findTeam looks up org/team. Its members include those of its child teams. See
@@ -299,6 +357,9 @@ func (h *gitHub) findTeam(ctx context.Context, team string) (memberLookup, error
 
 	return func(user string) (bool, error) {
 		member, _, err := h.client.Teams.GetTeamMembershipBySlug(ctx, org, slug, user)
-		return member.GetState() == "active", err
+		if err != nil {
+			return false, err
+		}
+		return member.GetState() == "active", nil
 	}, nil
 }

@@ -44,7 +44,10 @@ func (gitLabProvider) newForge(addr address, _ Config, cred credential) (forge, 
 		gitlab.WithoutRetries(),
 		gitlab.WithURLWarningLogger(slog.New(slog.DiscardHandler)),
 	)
-	return &gitLab{addr.path, client}, err
+	if err != nil {
+		return nil, err
+	}
+	return &gitLab{path: addr.path, client: client}, nil
 }
 
 // webhookProof reads the signature if the secret is a signing token. Otherwise GitLab sends the secret itself, which does not
@@ -54,8 +57,12 @@ func (gitLabProvider) webhookProof(header http.Header, secret string) (Proof, bo
 	if strings.HasPrefix(secret, signingPrefix) {
 		return parseStandardWebhook(header, secret)
 	}
-	p := Proof{token: header.Get("X-Gitlab-Token")}
-	return p, p.token != "" && p.Verify(nil, secret, time.Time{})
+
+	proof := Proof{token: header.Get("X-Gitlab-Token")}
+	if proof.token == "" || !proof.Verify(nil, secret, time.Time{}) {
+		return Proof{}, false
+	}
+	return proof, true
 }
 
 // parseWebhook takes the event type from the body rather than from the header, which uses different names. See
@@ -76,7 +83,9 @@ func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (WebhookEvent, er
 			IID int `json:"iid"`
 		} `json:"merge_request"`
 	}
-	err := json.Unmarshal(body, &payload)
+	if err := json.Unmarshal(body, &payload); err != nil {
+		return WebhookEvent{}, fmt.Errorf("decode the webhook's payload: %w", err)
+	}
 
 	event := WebhookEvent{Repository: payload.Project.Path}
 	switch payload.Kind {
@@ -90,7 +99,7 @@ func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (WebhookEvent, er
 			event.Number = payload.MergeRequest.IID
 		}
 	}
-	return event, err
+	return event, nil
 }
 
 // gitLab is the API client for one repository on gitlab.com or self-managed GitLab.
@@ -116,7 +125,10 @@ func nextGitLabPage(resp *gitlab.Response, page, items int) int {
 func (h *gitLab) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
 	opts := &gitlab.ListProjectMergeRequestsOptions{State: new("opened"), ListOptions: gitLabOptions(page)}
 	items, resp, err := h.client.MergeRequests.ListProjectMergeRequests(h.path, opts, gitlab.WithContext(ctx))
-	return convertAll(items, convertGitLabMergeRequest), nextGitLabPage(resp, page, len(items)), err
+	if err != nil {
+		return nil, 0, err
+	}
+	return convertAll(items, convertGitLabMergeRequest), nextGitLabPage(resp, page, len(items)), nil
 }
 
 func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
@@ -138,11 +150,14 @@ func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 }
 
 func (h *gitLab) branchTip(ctx context.Context, branch string) (string, error) {
-	b, _, err := h.client.Branches.GetBranch(h.path, branch, gitlab.WithContext(ctx))
-	if err != nil || b == nil || b.Commit == nil {
+	found, _, err := h.client.Branches.GetBranch(h.path, branch, gitlab.WithContext(ctx))
+	if err != nil {
 		return "", err
 	}
-	return b.Commit.ID, nil
+	if found == nil || found.Commit == nil {
+		return "", nil
+	}
+	return found.Commit.ID, nil
 }
 
 // requiresStatus always fails. GitLab can require only that the whole pipeline succeeds, which it may do before a status is posted.
@@ -154,18 +169,25 @@ func (*gitLab) requiresStatus(context.Context, string, string) (bool, error) {
 // https://docs.gitlab.com/api/commits/#list-merge-requests-associated-with-a-commit
 func (h *gitLab) findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error) {
 	all, _, err := h.client.Commits.ListMergeRequestsByCommit(h.path, commit, gitlab.WithContext(ctx))
+	if err != nil {
+		return PullRequest{}, err
+	}
+
 	for _, mr := range withoutNils(all) {
 		if mr.State == "merged" && mr.TargetBranch == branch {
 			return convertGitLabMergeRequest(mr), nil
 		}
 	}
-	return PullRequest{}, err
+	return PullRequest{}, nil
 }
 
 func (h *gitLab) currentUser(ctx context.Context) (string, error) {
 	user, _, err := h.client.Users.CurrentUser(gitlab.WithContext(ctx))
-	if err != nil || user == nil {
+	if err != nil {
 		return "", err
+	}
+	if user == nil {
+		return "", nil
 	}
 	return user.Username, nil
 }
@@ -175,30 +197,35 @@ func (h *gitLab) currentUser(ctx context.Context) (string, error) {
 func (h *gitLab) listComments(ctx context.Context, number int, _ time.Time, page int) ([]Comment, int, error) {
 	opts := &gitlab.ListMergeRequestNotesOptions{ListOptions: gitLabOptions(page), Sort: new("asc")}
 	items, resp, err := h.client.Notes.ListMergeRequestNotes(h.path, int64(number), opts, gitlab.WithContext(ctx))
-	return convertAll(items, func(n *gitlab.Note) Comment {
-		hasTimes := n.CreatedAt != nil && n.UpdatedAt != nil
-		if n.System || n.Internal || !hasTimes {
-			return Comment{}
-		}
-		return Comment{
-			ID:     n.ID,
-			Author: n.Author.Username,
-			Body:   n.Body,
-			At:     *n.UpdatedAt,
-			Edited: !n.UpdatedAt.Equal(*n.CreatedAt),
-		}
-	}), nextGitLabPage(resp, page, len(items)), err
+	if err != nil {
+		return nil, 0, err
+	}
+	return convertAll(items, convertGitLabNote), nextGitLabPage(resp, page, len(items)), nil
+}
+
+func convertGitLabNote(note *gitlab.Note) Comment {
+	hasTimes := note.CreatedAt != nil && note.UpdatedAt != nil
+	if note.System || note.Internal || !hasTimes {
+		return Comment{}
+	}
+	return Comment{
+		ID:     note.ID,
+		Author: note.Author.Username,
+		Body:   note.Body,
+		At:     *note.UpdatedAt,
+		Edited: !note.UpdatedAt.Equal(*note.CreatedAt),
+	}
 }
 
 func (h *gitLab) createComment(ctx context.Context, number int, body string) error {
-	_, _, err := h.client.Notes.CreateMergeRequestNote(h.path, int64(number),
-		&gitlab.CreateMergeRequestNoteOptions{Body: &body}, gitlab.WithContext(ctx))
+	opts := &gitlab.CreateMergeRequestNoteOptions{Body: &body}
+	_, _, err := h.client.Notes.CreateMergeRequestNote(h.path, int64(number), opts, gitlab.WithContext(ctx))
 	return err
 }
 
 func (h *gitLab) editComment(ctx context.Context, number int, id int64, body string) error {
-	_, _, err := h.client.Notes.UpdateMergeRequestNote(h.path, int64(number), id,
-		&gitlab.UpdateMergeRequestNoteOptions{Body: &body}, gitlab.WithContext(ctx))
+	opts := &gitlab.UpdateMergeRequestNoteOptions{Body: &body}
+	_, _, err := h.client.Notes.UpdateMergeRequestNote(h.path, int64(number), id, opts, gitlab.WithContext(ctx))
 	return err
 }
 
@@ -211,14 +238,22 @@ func (h *gitLab) deleteComment(ctx context.Context, number int, id int64) error 
 // https://docs.gitlab.com/api/members/#get-a-member-of-a-group-or-project-including-inherited-and-invited-members
 func (h *gitLab) userRole(ctx context.Context, user string) (Role, error) {
 	id, err := h.findUserID(ctx, user)
-	if err != nil || id == 0 {
+	if err != nil {
 		return None, err
+	}
+	if id == 0 {
+		return None, nil
 	}
 
 	member, _, err := h.client.ProjectMembers.GetInheritedProjectMember(h.path, id, gitlab.WithContext(ctx))
-	switch {
-	case err != nil, member == nil, member.State != "active":
+	if err != nil {
 		return None, err
+	}
+	if member == nil || member.State != "active" {
+		return None, nil
+	}
+
+	switch {
 	case member.AccessLevel >= gitlab.MaintainerPermissions:
 		return Admin, nil
 	case member.AccessLevel >= gitlab.DeveloperPermissions:
@@ -232,9 +267,13 @@ func (h *gitLab) userRole(ctx context.Context, user string) (Role, error) {
 // findUserID returns the ID for a user name, or 0 if there is no such user.
 func (h *gitLab) findUserID(ctx context.Context, user string) (int64, error) {
 	found, _, err := h.client.Users.ListUsers(&gitlab.ListUsersOptions{Username: &user}, gitlab.WithContext(ctx))
-	found = withoutNils(found)
-	if err != nil || len(found) != 1 || !strings.EqualFold(found[0].Username, user) {
+	if err != nil {
 		return 0, err
+	}
+
+	found = withoutNils(found)
+	if len(found) != 1 || !strings.EqualFold(found[0].Username, user) {
+		return 0, nil
 	}
 	return found[0].ID, nil
 }
@@ -257,7 +296,10 @@ func (h *gitLab) findTeam(ctx context.Context, team string) (memberLookup, error
 		}
 
 		member, _, err := h.client.GroupMembers.GetInheritedGroupMember(team, id, gitlab.WithContext(ctx))
-		return member != nil && member.State == "active", err
+		if err != nil {
+			return false, err
+		}
+		return member != nil && member.State == "active", nil
 	}, nil
 }
 
@@ -265,35 +307,55 @@ func (h *gitLab) findTeam(ctx context.Context, team string) (memberLookup, error
 // Commit is the head at the time of the approval. It is empty if GitLab does not report that time.
 func (h *gitLab) listReviews(ctx context.Context, number, _ int) ([]Review, int, error) {
 	approvals, _, err := h.client.MergeRequestApprovals.GetConfiguration(h.path, int64(number), gitlab.WithContext(ctx))
-	if err != nil || approvals == nil {
+	if err != nil {
+		return nil, 0, err
+	}
+	if approvals == nil {
+		return nil, 0, nil
+	}
+
+	versions, err := h.listVersions(ctx, number)
+	if err != nil {
 		return nil, 0, err
 	}
 
-	versions, err := readAllPages(maxReviews, func(page int) ([]*gitlab.MergeRequestDiffVersion, int, error) {
+	reviews := convertAll(approvals.ApprovedBy, func(approval *gitlab.MergeRequestApproverUser) Review {
+		if approval.User == nil {
+			return Review{}
+		}
+		review := Review{Author: approval.User.Username, Approved: true}
+		if approval.ApprovedAt != nil {
+			review.At = *approval.ApprovedAt
+			review.Commit = headAt(versions, review.At)
+		}
+		return review
+	})
+	return reviews, 0, nil
+}
+
+// listVersions returns the versions of a merge request. Each push makes one.
+func (h *gitLab) listVersions(ctx context.Context, number int) ([]*gitlab.MergeRequestDiffVersion, error) {
+	return readAllPages(maxReviews, func(page int) ([]*gitlab.MergeRequestDiffVersion, int, error) {
 		opts := &gitlab.GetMergeRequestDiffVersionsOptions{ListOptions: gitLabOptions(page)}
 		items, resp, err := h.client.MergeRequests.GetMergeRequestDiffVersions(h.path, int64(number), opts, gitlab.WithContext(ctx))
-		return withoutNils(items), nextGitLabPage(resp, page, len(items)), err
-	})
-
-	return convertAll(approvals.ApprovedBy, func(a *gitlab.MergeRequestApproverUser) Review {
-		switch {
-		case a.User == nil:
-			return Review{}
-		case a.ApprovedAt == nil:
-			return Review{Author: a.User.Username, Approved: true}
+		if err != nil {
+			return nil, 0, err
 		}
-		return Review{Author: a.User.Username, Approved: true, At: *a.ApprovedAt, Commit: headAt(versions, *a.ApprovedAt)}
-	}), 0, err
+		return withoutNils(items), nextGitLabPage(resp, page, len(items)), nil
+	})
 }
 
 // headAt returns the head commit of the latest version created at or before the time at, or "" if there is none.
 func headAt(versions []*gitlab.MergeRequestDiffVersion, at time.Time) string {
 	var head string
 	var latest time.Time
-	for _, v := range versions {
-		if v.CreatedAt != nil && !v.CreatedAt.After(at) && !v.CreatedAt.Before(latest) {
-			head = v.HeadCommitSHA
-			latest = *v.CreatedAt
+	for _, version := range versions {
+		if version.CreatedAt == nil || version.CreatedAt.After(at) {
+			continue
+		}
+		if !version.CreatedAt.Before(latest) {
+			head = version.HeadCommitSHA
+			latest = *version.CreatedAt
 		}
 	}
 	return head

@@ -32,9 +32,9 @@ var gitLabStates = map[commitstatus.State]gitlab.BuildStateValue{
 	commitstatus.Error:   gitlab.Failed,
 }
 
-// postStatus replaces the status of s's commit and context. If GitLab does not know the commit, the error is ErrRejected.
-func (h *gitLab) postStatus(ctx context.Context, s commitstatus.Status) error {
-	err := h.replaceStatus(ctx, s)
+// postStatus replaces the status of a commit in a context. If GitLab does not know the commit, the error is ErrRejected.
+func (h *gitLab) postStatus(ctx context.Context, status commitstatus.Status) error {
+	err := h.replaceStatus(ctx, status)
 	failure, ok := errors.AsType[*Error](err)
 	if ok && errors.Is(failure, ErrNotFound) && strings.Contains(strings.ToLower(failure.Detail), "commit") {
 		failure.Class = ErrRejected // the commit is unknown, as opposed to the project being hidden
@@ -42,31 +42,34 @@ func (h *gitLab) postStatus(ctx context.Context, s commitstatus.Status) error {
 	return err
 }
 
-// replaceStatus posts s and finishes the pending jobs that earlier statuses of its context have left.
-func (h *gitLab) replaceStatus(ctx context.Context, s commitstatus.Status) error {
-	pending, err := h.listPendingJobs(ctx, s)
+// replaceStatus posts a status, and finishes the pending jobs that earlier statuses of its context have left.
+func (h *gitLab) replaceStatus(ctx context.Context, status commitstatus.Status) error {
+	pending, err := h.listPendingJobs(ctx, status)
 	if err != nil {
 		return err
 	}
-	if s.State == commitstatus.Pending {
-		return h.replacePendingJobs(ctx, s, pending)
+	if status.State == commitstatus.Pending {
+		return h.replacePendingJobs(ctx, status, pending)
 	}
 
-	job, err := h.setStatus(ctx, s)
-	if err != nil || job == nil {
+	job, err := h.setStatus(ctx, status)
+	if err != nil {
 		return err
+	}
+	if job == nil {
+		return nil
 	}
 
 	// If a pipeline has started since the status became pending, the older pipeline would wait for ever.
 	older := slices.DeleteFunc(pending, func(other *gitlab.CommitStatus) bool { return other.PipelineID == job.PipelineID })
-	return h.finishJobs(ctx, s, older, gitLabStates[s.State])
+	return h.finishJobs(ctx, status, older, gitLabStates[status.State])
 }
 
 // replacePendingJobs changes the text of a pending status. GitLab takes a text only with a change of state, so the job is
 // canceled and added again. A skipped job would let the pipeline succeed in between.
-func (h *gitLab) replacePendingJobs(ctx context.Context, s commitstatus.Status, pending []*gitlab.CommitStatus) error {
+func (h *gitLab) replacePendingJobs(ctx context.Context, status commitstatus.Status, pending []*gitlab.CommitStatus) error {
 	for _, job := range pending {
-		if job.Description == s.Description && job.TargetURL == s.URL {
+		if job.Description == status.Description && job.TargetURL == status.URL {
 			return nil
 		}
 		if job.CreatedAt != nil && time.Since(*job.CreatedAt) < minPendingAge {
@@ -74,57 +77,70 @@ func (h *gitLab) replacePendingJobs(ctx context.Context, s commitstatus.Status, 
 		}
 	}
 
-	if err := h.finishJobs(ctx, s, pending, gitlab.Canceled); err != nil {
+	if err := h.finishJobs(ctx, status, pending, gitlab.Canceled); err != nil {
 		return err
 	}
-	_, err := h.setStatus(ctx, s)
+	_, err := h.setStatus(ctx, status)
 	return err
 }
 
-// listPendingJobs returns the pending jobs for the commit and context of s. Each pipeline has at most one.
-func (h *gitLab) listPendingJobs(ctx context.Context, s commitstatus.Status) ([]*gitlab.CommitStatus, error) {
+// listPendingJobs returns the pending jobs for the commit and context of a status. Each pipeline has at most one.
+func (h *gitLab) listPendingJobs(ctx context.Context, status commitstatus.Status) ([]*gitlab.CommitStatus, error) {
 	jobs, err := readAllPages(maxPipelines, func(page int) ([]*gitlab.CommitStatus, int, error) {
-		opts := &gitlab.GetCommitStatusesOptions{Name: &s.Context, ListOptions: gitLabOptions(page)}
-		items, resp, err := h.client.Commits.GetCommitStatuses(h.path, s.Commit, opts, gitlab.WithContext(ctx))
-		return withoutNils(items), nextGitLabPage(resp, page, len(items)), err
+		opts := &gitlab.GetCommitStatusesOptions{Name: &status.Context, ListOptions: gitLabOptions(page)}
+		items, resp, err := h.client.Commits.GetCommitStatuses(h.path, status.Commit, opts, gitlab.WithContext(ctx))
+		if err != nil {
+			return nil, 0, err
+		}
+		return withoutNils(items), nextGitLabPage(resp, page, len(items)), nil
 	})
-	return slices.DeleteFunc(jobs, func(job *gitlab.CommitStatus) bool {
-		return job.Name != s.Context || job.Status != string(gitlab.Pending)
-	}), err
+	if err != nil {
+		return nil, err
+	}
+
+	isOther := func(job *gitlab.CommitStatus) bool {
+		return job.Name != status.Context || job.Status != string(gitlab.Pending)
+	}
+	return slices.DeleteFunc(jobs, isOther), nil
 }
 
 // finishJobs sets each job to a final state. It skips pipelines that have been archived or deleted.
-func (h *gitLab) finishJobs(ctx context.Context, s commitstatus.Status, jobs []*gitlab.CommitStatus, state gitlab.BuildStateValue) error {
+func (h *gitLab) finishJobs(
+	ctx context.Context, status commitstatus.Status, jobs []*gitlab.CommitStatus, state gitlab.BuildStateValue,
+) error {
 	for _, job := range jobs {
-		opts := newStatusOptions(s)
+		opts := newStatusOptions(status)
 		opts.State = state
 		opts.Ref = &job.Ref
 		opts.PipelineID = &job.PipelineID
 
-		_, _, err := h.client.Commits.SetCommitStatus(h.path, s.Commit, opts, gitlab.WithContext(ctx))
-		if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrRefused) {
+		_, _, err := h.client.Commits.SetCommitStatus(h.path, status.Commit, opts, gitlab.WithContext(ctx))
+		if errors.Is(err, ErrNotFound) || errors.Is(err, ErrRefused) {
+			continue
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// setStatus creates or updates the job for s. A status that decides whether a merge request may be merged goes to the merge
+// setStatus creates or updates the job for a status. A status that decides whether a merge request may be merged goes to the merge
 // request's own pipeline, which is the only one that can block the merge. Other statuses go to the pipeline of
 // gitLabStatusRef.
-func (h *gitLab) setStatus(ctx context.Context, s commitstatus.Status) (*gitlab.CommitStatus, error) {
-	opts := newStatusOptions(s)
-	if !s.MergeCheck {
+func (h *gitLab) setStatus(ctx context.Context, status commitstatus.Status) (*gitlab.CommitStatus, error) {
+	opts := newStatusOptions(status)
+	if !status.MergeCheck {
 		opts.Ref = new(gitLabStatusRef)
 	}
-	job, _, err := h.client.Commits.SetCommitStatus(h.path, s.Commit, opts, gitlab.WithContext(ctx))
+	job, _, err := h.client.Commits.SetCommitStatus(h.path, status.Commit, opts, gitlab.WithContext(ctx))
 	return job, err
 }
 
-func newStatusOptions(s commitstatus.Status) *gitlab.SetCommitStatusOptions {
-	opts := &gitlab.SetCommitStatusOptions{State: gitLabStates[s.State], Name: &s.Context, Description: &s.Description}
-	if s.URL != "" {
-		opts.TargetURL = &s.URL
+func newStatusOptions(status commitstatus.Status) *gitlab.SetCommitStatusOptions {
+	opts := &gitlab.SetCommitStatusOptions{State: gitLabStates[status.State], Name: &status.Context, Description: &status.Description}
+	if status.URL != "" {
+		opts.TargetURL = &status.URL
 	}
 	return opts
 }

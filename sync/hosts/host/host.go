@@ -36,7 +36,7 @@ type Host interface {
 
 	// UpsertComment creates our comment with the given name on a pull request, or edits it in place if its text differs. It deletes
 	// any duplicates.
-	UpsertComment(ctx context.Context, number int, r StickyComment) error
+	UpsertComment(ctx context.Context, number int, sticky StickyComment) error
 
 	// StickyComments returns the comments that UpsertComment has posted on a pull request, by name.
 	StickyComments(ctx context.Context, number int) (map[string]Comment, error)
@@ -149,9 +149,12 @@ type Config struct {
 }
 
 // Locate returns the kind of the repository's host, and the repository's path there, such as owner/name.
-func Locate(cfg Config) (Kind, string, error) {
+func Locate(cfg Config) (kind Kind, path string, err error) {
 	addr, err := resolveAddress(cfg)
-	return addr.kind, addr.path, err
+	if err != nil {
+		return "", "", err
+	}
+	return addr.kind, addr.path, nil
 }
 
 // Open returns the Host for cfg. It makes no request.
@@ -161,14 +164,17 @@ func Open(cfg Config) (Host, error) {
 		return nil, err
 	}
 	if addr.kind == Git {
-		return plainGit{cfg.Notes}, nil
+		return plainGit{Poster: cfg.Notes}, nil
 	}
 
 	addr.transport = cfg.Transport
 	cred, err := cfg.newCredential(addr.kind)
 	if err != nil {
-		return nil, fmt.Errorf("speak to %s: %w", addr, err)
+		return nil, fmt.Errorf("connect to %s: %w", addr, err)
 	}
 	client, err := addr.provider.newForge(addr, cfg, cred)
-	return hostedRepo{address: addr, forge: client}, err
+	if err != nil {
+		return nil, fmt.Errorf("create a client for %s: %w", addr, err)
+	}
+	return hostedRepo{address: addr, forge: client}, nil
 }

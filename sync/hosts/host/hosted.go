@@ -15,6 +15,7 @@ import (
 
 // A forge is the API client for one repository on one kind of host. List methods return one page and the number of the next,
 // which is 0 after the last. Items to ignore are returned as zero values. Logic that all hosts share is in [hostedRepo].
+// That includes wrapping errors, so a forge returns those of its client library as they are.
 type forge interface {
 	postStatus(ctx context.Context, s commitstatus.Status) error
 	listPullRequests(ctx context.Context, page int) (all []PullRequest, next int, err error)
@@ -55,28 +56,44 @@ var (
 // pullRequestTerm returns the host's word for a pull request, for messages.
 func (h hostedRepo) pullRequestTerm() string { return h.provider.info().pullRequestTerm }
 
-func (h hostedRepo) Post(ctx context.Context, s commitstatus.Status) error {
-	s, err := s.Normalize()
+// describePullRequest returns a text such as "merge request 7".
+func (h hostedRepo) describePullRequest(number int) string {
+	return fmt.Sprintf("%s %d", h.pullRequestTerm(), number)
+}
+
+func (h hostedRepo) Post(ctx context.Context, status commitstatus.Status) error {
+	status, err := status.Normalize()
 	if err != nil {
 		return err
 	}
 
-	err = h.wrapError(ctx, "post a status", h.postStatus(ctx, s))
-	if errors.Is(err, ErrRejected) { // tells the queue of commit statuses not to retry
-		return fmt.Errorf("%w: %w", commitstatus.ErrRejected, err)
+	if err := h.postStatus(ctx, status); err != nil {
+		err = h.wrapError(ctx, "post a status", err)
+		if errors.Is(err, ErrRejected) { // tells the queue of commit statuses not to retry
+			return fmt.Errorf("%w: %w", commitstatus.ErrRejected, err)
+		}
+		return err
 	}
-	return err
+	return nil
 }
 
 func (h hostedRepo) PullRequests(ctx context.Context) ([]PullRequest, error) {
-	all, err := readAllPages(maxPullRequests, func(page int) ([]PullRequest, int, error) { return h.listPullRequests(ctx, page) })
+	operation := "list " + h.pullRequestTerm() + "s"
+	all, err := readAllPages(maxPullRequests, func(page int) ([]PullRequest, int, error) {
+		return h.listPullRequests(ctx, page)
+	})
 	if errors.Is(err, ErrNotFound) {
-		return nil, fmt.Errorf("%w; %s", h.wrapError(ctx, "list "+h.pullRequestTerm()+"s", err), movedHint)
+		return nil, fmt.Errorf("%w; %s", h.wrapError(ctx, operation, err), movedHint)
 	}
-	if err == nil {
-		all, err = resolveBaseCommits(ctx, all, h.branchTip)
+	if err != nil {
+		return nil, h.wrapError(ctx, operation, err)
 	}
-	return all, h.wrapError(ctx, "list "+h.pullRequestTerm()+"s", err)
+
+	all, err = resolveBaseCommits(ctx, all, h.branchTip)
+	if err != nil {
+		return nil, h.wrapError(ctx, operation, err)
+	}
+	return all, nil
 }
 
 func (h hostedRepo) RequiresStatus(ctx context.Context, branch, status string) (bool, error) {
@@ -84,32 +101,55 @@ func (h hostedRepo) RequiresStatus(ctx context.Context, branch, status string) (
 	if errors.Is(err, errors.ErrUnsupported) {
 		return false, err
 	}
-	return required, h.wrapError(ctx, "read the protection of the branch "+branch, err)
+	if err != nil {
+		return false, h.wrapError(ctx, "read the protection of the branch "+branch, err)
+	}
+	return required, nil
 }
 
-func (h hostedRepo) Merged(ctx context.Context, branch, commit string) (pr PullRequest, err error) {
-	if commitID.MatchString(commit) {
-		pr, err = h.findMergedPullRequest(ctx, branch, commit)
+func (h hostedRepo) Merged(ctx context.Context, branch, commit string) (PullRequest, error) {
+	operation := fmt.Sprintf("find the pull request that merged commit %.10s", commit)
+	notFound := &Error{Class: ErrNotFound, Detail: "no pull request merged it"}
+	if !commitID.MatchString(commit) {
+		return PullRequest{}, h.wrapError(ctx, operation, notFound)
 	}
-	if err == nil && pr.Number == 0 {
-		err = &Error{Class: ErrNotFound, Detail: "no pull request brought it"}
+
+	pr, err := h.findMergedPullRequest(ctx, branch, commit)
+	if err != nil {
+		return PullRequest{}, h.wrapError(ctx, operation, err)
 	}
-	return pr, h.wrapError(ctx, fmt.Sprintf("find the pull request that brought commit %.10s", commit), err)
+	if pr.Number == 0 {
+		return PullRequest{}, h.wrapError(ctx, operation, notFound)
+	}
+	return pr, nil
 }
 
 // UpsertComment posts a named comment on a pull request, or edits it in place if this account has already posted it.
 func (h hostedRepo) UpsertComment(ctx context.Context, number int, sticky StickyComment) error {
-	return h.wrapError(ctx, fmt.Sprintf("comment on %s %d", h.pullRequestTerm(), number), h.upsertComment(ctx, number, sticky))
+	if err := h.upsertComment(ctx, number, sticky); err != nil {
+		return h.wrapError(ctx, "comment on "+h.describePullRequest(number), err)
+	}
+	return nil
 }
 
 func (h hostedRepo) Comments(ctx context.Context, number int, since time.Time) ([]Comment, error) {
-	all, err := readAllPages(maxComments, func(page int) ([]Comment, int, error) { return h.listComments(ctx, number, since, page) })
-	return commentsSince(all, since), h.wrapError(ctx, fmt.Sprintf("read the comments of %s %d", h.pullRequestTerm(), number), err)
+	all, err := readAllPages(maxComments, func(page int) ([]Comment, int, error) {
+		return h.listComments(ctx, number, since, page)
+	})
+	if err != nil {
+		return nil, h.wrapError(ctx, "read the comments of "+h.describePullRequest(number), err)
+	}
+	return commentsSince(all, since), nil
 }
 
 func (h hostedRepo) Reviews(ctx context.Context, number int) ([]Review, error) {
-	all, err := readAllPages(maxReviews, func(page int) ([]Review, int, error) { return h.listReviews(ctx, number, page) })
-	return latestReviews(all), h.wrapError(ctx, fmt.Sprintf("read the reviews of %s %d", h.pullRequestTerm(), number), err)
+	all, err := readAllPages(maxReviews, func(page int) ([]Review, int, error) {
+		return h.listReviews(ctx, number, page)
+	})
+	if err != nil {
+		return nil, h.wrapError(ctx, "read the reviews of "+h.describePullRequest(number), err)
+	}
+	return latestReviews(all), nil
 }
 
 // Role returns a user's permission level in the repository, or None for an invalid or unknown user name.
@@ -117,8 +157,15 @@ func (h hostedRepo) Role(ctx context.Context, user string) (Role, error) {
 	if !userName.MatchString(user) {
 		return None, nil
 	}
+
 	role, err := h.userRole(ctx, user)
-	return ignoreNotFound(ctx, h.address, role, "read what "+printable.Shorten(user, maxDetail)+" may do", err)
+	if isNotFound(ctx, err) {
+		return None, nil
+	}
+	if err != nil {
+		return None, h.wrapError(ctx, "read the permissions of "+printable.Shorten(user, maxDetail), err)
+	}
+	return role, nil
 }
 
 func (h hostedRepo) TeamMembers(ctx context.Context, team string, users []string) ([]string, error) {
@@ -140,8 +187,11 @@ func (h hostedRepo) TeamMembers(ctx context.Context, team string, users []string
 		}
 
 		isMember, err := lookUp(user)
-		if isMember, err = ignoreNotFound(ctx, h.address, isMember, operation, err); err != nil {
-			return nil, err
+		if isNotFound(ctx, err) {
+			continue
+		}
+		if err != nil {
+			return nil, h.wrapError(ctx, operation, err)
 		}
 		if isMember {
 			members = append(members, user)
@@ -154,5 +204,6 @@ func (h hostedRepo) TeamMembers(ctx context.Context, team string, users []string
 // libraries put it into URL paths without escaping it.
 func isValidTeamPath(team string) bool {
 	parts := strings.Split(team, "/")
-	return len(parts) <= 20 && !slices.ContainsFunc(parts, func(part string) bool { return !userName.MatchString(part) })
+	isInvalid := func(part string) bool { return !userName.MatchString(part) }
+	return len(parts) <= 20 && !slices.ContainsFunc(parts, isInvalid)
 }

@@ -16,12 +16,19 @@ var mergeGroupName = regexp.MustCompile(`^pr-([1-9][0-9]{0,8})-[0-9a-f]+$`)
 // ParseMergeGroup returns the number of the last pull request in a merge group, if ref is one for the branch.
 func ParseMergeGroup(ref, branch string) (number int, ok bool) {
 	name, found := strings.CutPrefix(ref, mergeQueuePrefix+branch+"/")
-	match := mergeGroupName.FindStringSubmatch(name)
-	if !found || match == nil {
+	if !found {
 		return 0, false
 	}
+	match := mergeGroupName.FindStringSubmatch(name)
+	if match == nil {
+		return 0, false
+	}
+
 	number, err := strconv.Atoi(match[1])
-	return number, err == nil
+	if err != nil {
+		return 0, false
+	}
+	return number, true
 }
 
 // mergeQueue is implemented by the API client of a Git host whose merge queue creates commits that need their own statuses.
@@ -35,9 +42,18 @@ func (h hostedRepo) MergeGroups(ctx context.Context, branch string) ([]PullReque
 		return nil, nil
 	}
 
+	const operation = "list merge groups"
 	groups, err := queue.listMergeGroups(ctx, branch)
-	if err == nil {
-		groups, err = resolveBaseCommits(ctx, groups, h.branchTip)
+	if isNotFound(ctx, err) {
+		return nil, nil // some servers cannot list refs
 	}
-	return ignoreNotFound(ctx, h.address, groups, "list merge groups", err)
+	if err != nil {
+		return nil, h.wrapError(ctx, operation, err)
+	}
+
+	groups, err = resolveBaseCommits(ctx, groups, h.branchTip)
+	if err != nil {
+		return nil, h.wrapError(ctx, operation, err)
+	}
+	return groups, nil
 }

@@ -3,7 +3,6 @@ package host
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,7 +24,7 @@ func readAllPages[T any](maxItems int, read func(page int) (items []T, next int,
 	defer func() {
 		if recovered := recover(); recovered != nil {
 			all = nil
-			err = &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its answer cannot be read: %v", recovered)}
+			err = &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its response cannot be read: %v", recovered)}
 		}
 	}()
 
@@ -61,7 +60,7 @@ func resolveBaseCommits(
 
 		if _, known := tips[pr.Base]; !known {
 			commit, err := tip(ctx, pr.Base)
-			if err != nil && !errors.Is(classifyError(ctx, err), ErrNotFound) {
+			if err != nil && !isNotFound(ctx, err) {
 				return nil, err
 			}
 			tips[pr.Base] = commit
@@ -78,11 +77,11 @@ func latestReviews(all []Review) []Review {
 	all = slices.DeleteFunc(all, func(r Review) bool { return r == Review{} })
 	slices.SortStableFunc(all, func(a, b Review) int { return a.At.Compare(b.At) })
 
-	last := map[string]Review{}
+	latest := map[string]Review{}
 	for _, r := range all {
-		last[r.Author] = r
+		latest[r.Author] = r
 	}
-	return slices.SortedFunc(maps.Values(last), func(a, b Review) int { return strings.Compare(a.Author, b.Author) })
+	return slices.SortedFunc(maps.Values(latest), func(a, b Review) int { return strings.Compare(a.Author, b.Author) })
 }
 
 // withoutNils removes the nulls that a host may put into a list.

@@ -33,11 +33,11 @@ type Proof struct {
 // Proof extracts the authentication data from a delivery's headers. It returns false if there is no usable data or the secret
 // is empty. The body should then not be read.
 func (k Kind) Proof(header http.Header, secret string) (Proof, bool) {
-	p := k.provider()
-	if p == nil || secret == "" {
+	host := k.provider()
+	if host == nil || secret == "" {
 		return Proof{}, false
 	}
-	return p.webhookProof(header, secret)
+	return host.webhookProof(header, secret)
 }
 
 // IsSignature reports whether the proof is a signature, which can be verified only after the body has been read.
@@ -46,28 +46,43 @@ func (p Proof) IsSignature() bool { return len(p.signatures) > 0 }
 // parseHexSignature parses the signature of GitHub and Gitea: the HMAC-SHA256 of the body, in hex.
 func parseHexSignature(signature, secret string) (Proof, bool) {
 	sum, err := hex.DecodeString(signature)
-	return Proof{signatures: [][]byte{sum}, key: []byte(secret)}, err == nil && len(sum) == sha256.Size
+	if err != nil {
+		return Proof{}, false
+	}
+	if len(sum) != sha256.Size {
+		return Proof{}, false
+	}
+	return Proof{signatures: [][]byte{sum}, key: []byte(secret)}, true
 }
 
 // parseStandardWebhook parses the headers of Standard Webhooks, which GitLab uses with signing tokens. The signature also
 // covers the ID and the timestamp. There may be several signatures during a key rotation.
 func parseStandardWebhook(header http.Header, secret string) (Proof, bool) {
 	id := header.Get("Webhook-Id")
+	if id == "" {
+		return Proof{}, false
+	}
 	timestamp := header.Get("Webhook-Timestamp")
 	seconds, err := strconv.ParseInt(timestamp, 10, 64)
-	if err != nil || id == "" {
+	if err != nil {
 		return Proof{}, false
 	}
 
 	key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, signingPrefix))
-	if err != nil || len(key) == 0 {
+	if err != nil {
+		return Proof{}, false
+	}
+	if len(key) == 0 {
 		return Proof{}, false
 	}
 
 	proof := Proof{signedPrefix: id + "." + timestamp + ".", timestamp: time.Unix(seconds, 0), key: key}
 	for field := range strings.FieldsSeq(header.Get("Webhook-Signature")) {
 		version, signature, _ := strings.Cut(field, ",")
-		if sum, err := base64.StdEncoding.DecodeString(signature); err == nil && version == "v1" {
+		if version != "v1" {
+			continue
+		}
+		if sum, err := base64.StdEncoding.DecodeString(signature); err == nil {
 			proof.signatures = append(proof.signatures, sum)
 		}
 	}
@@ -76,7 +91,7 @@ func parseStandardWebhook(header http.Header, secret string) (Proof, bool) {
 
 // Verify reports whether the proof authenticates the delivery. It compares in constant time.
 func (p Proof) Verify(body []byte, secret string, now time.Time) bool {
-	if len(p.signatures) == 0 {
+	if !p.IsSignature() {
 		got := sha256.Sum256([]byte(p.token))
 		want := sha256.Sum256([]byte(secret)) // hashing gives both the same length
 		return subtle.ConstantTimeCompare(got[:], want[:]) == 1

@@ -58,17 +58,22 @@ var anyMarker = regexp.MustCompile(`^<!-- quorate:([A-Za-z0-9][A-Za-z0-9-]{0,63}
 // StickyComments returns our oldest comment for each name. Other users' comments are ignored even if they have the marker.
 func (h hostedRepo) StickyComments(ctx context.Context, number int) (map[string]Comment, error) {
 	all, err := h.listOwnComments(ctx, number)
+	if err != nil {
+		return nil, h.wrapError(ctx, "read Quorate's comments on "+h.describePullRequest(number), err)
+	}
+
 	ours := map[string]Comment{}
 	for _, comment := range all {
 		match := anyMarker.FindStringSubmatch(comment.Body)
 		if match == nil {
 			continue
 		}
-		if other, known := ours[match[1]]; !known || comment.ID < other.ID {
-			ours[match[1]] = comment
+		name := match[1]
+		if other, known := ours[name]; !known || comment.ID < other.ID {
+			ours[name] = comment
 		}
 	}
-	return ours, h.wrapError(ctx, fmt.Sprintf("read our comments on %s %d", h.pullRequestTerm(), number), err)
+	return ours, nil
 }
 
 // listOwnComments returns the comments on a pull request that this account wrote.
@@ -78,11 +83,14 @@ func (h hostedRepo) listOwnComments(ctx context.Context, number int) ([]Comment,
 		return nil, err
 	}
 	if me == "" {
-		return nil, &Error{Class: ErrUnavailable, Detail: "it does not say who we are"}
+		return nil, &Error{Class: ErrUnavailable, Detail: "it does not say to which user the credentials belong"}
 	}
 
 	all, err := h.Comments(ctx, number, time.Time{})
-	return slices.DeleteFunc(all, func(c Comment) bool { return !strings.EqualFold(c.Author, me) }), err
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(all, func(c Comment) bool { return !strings.EqualFold(c.Author, me) }), nil
 }
 
 // isSameText compares two texts, ignoring line endings and surrounding whitespace, which hosts change.
@@ -99,10 +107,12 @@ func (s StickyComment) marker() string { return "<!-- quorate:" + s.Name + " -->
 // render returns the marker and the body, truncated to limit bytes in total.
 func (s StickyComment) render(limit int) (string, error) {
 	if !commentName.MatchString(s.Name) {
-		return "", &Error{Class: ErrRejected, Detail: fmt.Sprintf("%q is no name for a comment", s.Name)}
+		return "", &Error{Class: ErrRejected, Detail: fmt.Sprintf("%q is not a valid name for a comment", s.Name)}
 	}
+
 	head := s.marker() + "\n"
-	body := strings.ReplaceAll(strings.ToValidUTF8(s.Body, "\uFFFD"), "\x00", "")
+	body := strings.ToValidUTF8(s.Body, "\uFFFD")
+	body = strings.ReplaceAll(body, "\x00", "")
 	return head + truncateComment(body, limit-len(head), s.FullTextURL), nil
 }
 
@@ -153,27 +163,31 @@ type openBlocks struct {
 
 var fence = regexp.MustCompile("^ {0,3}(```+|~~~+)")
 
-func (n *openBlocks) scanLine(line string) {
-	if m := fence.FindStringSubmatch(line); m != nil {
+// scanLine updates the open blocks for the next line.
+func (b *openBlocks) scanLine(line string) {
+	if match := fence.FindStringSubmatch(line); match != nil {
+		delimiter := match[1]
 		switch {
-		case n.fence == "":
-			n.fence = m[1]
-		case strings.HasPrefix(m[1], n.fence) && strings.TrimSpace(line) == m[1]:
-			n.fence = ""
+		case b.fence == "":
+			b.fence = delimiter
+		case strings.HasPrefix(delimiter, b.fence) && strings.TrimSpace(line) == delimiter:
+			b.fence = ""
 		}
 		return
 	}
 
-	if n.fence == "" {
-		n.details = max(0, n.details+strings.Count(line, "<details")-strings.Count(line, "</details>"))
+	if b.fence == "" {
+		opened := strings.Count(line, "<details")
+		closed := strings.Count(line, "</details>")
+		b.details = max(0, b.details+opened-closed)
 	}
 }
 
 // closingText returns the Markdown that closes all open blocks.
-func (n openBlocks) closingText() string {
+func (b openBlocks) closingText() string {
 	text := ""
-	if n.fence != "" {
-		text = "\n" + n.fence
+	if b.fence != "" {
+		text = "\n" + b.fence
 	}
-	return text + strings.Repeat("\n\n</details>", n.details)
+	return text + strings.Repeat("\n\n</details>", b.details)
 }

@@ -87,17 +87,17 @@ func checkRedirect(req *http.Request, via []*http.Request) error {
 	return nil
 }
 
-func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	watchdog.Heartbeat(req.Context())
-	if err := x.checkRequest(req); err != nil {
+	if err := t.checkRequest(req); err != nil {
 		return nil, err
 	}
 
 	ctx := req.Context()
 	req = req.Clone(ctx)
 	req.Header.Set("User-Agent", userAgent)
-	if x.cred != nil {
-		token, err := x.cred.token(ctx)
+	if t.cred != nil {
+		token, err := t.cred.token(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -105,7 +105,7 @@ func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 
-	resp, err := x.next.RoundTrip(req)
+	resp, err := t.next.RoundTrip(req)
 	if err != nil {
 		return nil, classifyError(ctx, err)
 	}
@@ -118,36 +118,36 @@ func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes-1) // it reads one byte more to find out
 		return resp, nil
 	}
-	return nil, x.handleErrorResponse(req, resp)
+	return nil, t.handleErrorResponse(req, resp)
 }
 
 // checkRequest rejects a request to another origin, and any request while the host's rate limit is in effect.
-func (x *apiTransport) checkRequest(req *http.Request) error {
-	if req.URL.Scheme != x.origin.Scheme || req.URL.Host != x.origin.Host {
+func (t *apiTransport) checkRequest(req *http.Request) error {
+	if req.URL.Scheme != t.origin.Scheme || req.URL.Host != t.origin.Host {
 		return &Error{
 			Class:  ErrMoved,
-			Detail: x.origin.Host + " sends us to " + req.URL.Host + ", where our credential does not belong; check --host-url too",
+			Detail: t.origin.Host + " redirects to " + req.URL.Host + ", which must not get the credentials; check --host-url too",
 		}
 	}
 
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if time.Now().Before(x.rateLimitedUntil) {
-		return &Error{Class: ErrRateLimited, Until: x.rateLimitedUntil}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if time.Now().Before(t.rateLimitedUntil) {
+		return &Error{Class: ErrRateLimited, Until: t.rateLimitedUntil}
 	}
 	return nil
 }
 
 // handleErrorResponse converts an error response to an [Error]. For a rate limit, it also records when requests may resume.
-func (x *apiTransport) handleErrorResponse(req *http.Request, resp *http.Response) error {
+func (t *apiTransport) handleErrorResponse(req *http.Request, resp *http.Response) error {
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorResponseBytes)) // a partial body is good enough
 	apiErr := &Error{Status: resp.StatusCode, Detail: parseErrorDetail(body, req.Header.Get("Authorization"))}
 
 	if until, limited := parseRateLimit(resp, body, time.Now()); limited {
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		x.rateLimitedUntil = until
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.rateLimitedUntil = until
 		apiErr.Class = ErrRateLimited
 		apiErr.Until = until
 		return apiErr
@@ -190,27 +190,28 @@ func parseRateLimit(resp *http.Response, body []byte, now time.Time) (time.Time,
 	mentionsLimit := bytes.Contains(bytes.ToLower(body), []byte("rate limit"))
 	quotaSpent := header.Get("X-RateLimit-Remaining") == "0" || header.Get("RateLimit-Remaining") == "0"
 
+	isLimited := false
 	switch resp.StatusCode {
 	case http.StatusTooManyRequests:
+		isLimited = true
 	case http.StatusForbidden:
-		if !hasDelay && !quotaSpent && !mentionsLimit {
-			return time.Time{}, false
-		}
+		isLimited = hasDelay || quotaSpent || mentionsLimit
 	case http.StatusServiceUnavailable:
-		if !hasDelay {
-			return time.Time{}, false
-		}
-	default:
+		isLimited = hasDelay
+	}
+	if !isLimited {
 		return time.Time{}, false
 	}
 
+	// The reset time is that of GitHub's primary limit. It does not apply to a secondary limit, which only has a message.
 	if !hasDelay && (quotaSpent || !mentionsLimit) {
 		delay, hasDelay = parseRateLimitReset(header, now)
 	}
 	if !hasDelay {
 		delay = defaultBackoff
 	}
-	return now.Add(min(max(delay, time.Second), maxBackoff)), true
+	delay = min(max(delay, time.Second), maxBackoff)
+	return now.Add(delay), true
 }
 
 // parseRetryAfter returns the delay in the Retry-After header, which is either seconds or a date.
@@ -243,15 +244,15 @@ func parseErrorDetail(body []byte, authorization string) string {
 		Error   json.RawMessage `json:"error"`
 		Errors  json.RawMessage `json:"errors"`
 	}
-	if json.Unmarshal(body, &response) != nil {
+	if err := json.Unmarshal(body, &response); err != nil {
 		return ""
 	}
 
 	var parts []string
 	for _, part := range []json.RawMessage{response.Message, response.Error, response.Errors} {
 		var text string
-		if json.Unmarshal(part, &text) != nil {
-			text = string(part)
+		if err := json.Unmarshal(part, &text); err != nil {
+			text = string(part) // an object or a list
 		}
 		if text != "" && text != "null" {
 			parts = append(parts, text)

@@ -217,7 +217,7 @@ func TestErrorIncludesTheHostsMessageAndRedactsTheToken(t *testing.T) {
 	if !ok {
 		t.Fatal(err)
 	}
-	want := `the Git host does not accept what we sent (HTTP 422): bad credential Bearer (our token): [{"field":"state"}]`
+	want := `the Git host rejects the request as invalid (HTTP 422): bad credential Bearer (our token): [{"field":"state"}]`
 	if diff := cmp.Diff(want, refused.Error()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}

@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/http"
 )
 
@@ -16,10 +17,11 @@ type WebhookEvent struct {
 
 // ParseWebhook parses the payload of a webhook delivery. The caller must have authenticated it.
 func (k Kind) ParseWebhook(header http.Header, body []byte) (WebhookEvent, error) {
-	if p := k.provider(); p != nil {
-		return p.parseWebhook(header, body)
+	host := k.provider()
+	if host == nil {
+		return WebhookEvent{}, nil
 	}
-	return WebhookEvent{}, nil
+	return host.parseWebhook(header, body)
 }
 
 // parseGitHubStyleEvent parses a payload in GitHub's format, which Gitea shares. It also accepts Gitea's review events. See
@@ -40,7 +42,9 @@ func parseGitHubStyleEvent(eventType string, body []byte) (WebhookEvent, error) 
 			PullRequest *struct{} `json:"pull_request"`
 		} `json:"issue"`
 	}
-	err := json.Unmarshal(body, &payload)
+	if err := json.Unmarshal(body, &payload); err != nil {
+		return WebhookEvent{}, fmt.Errorf("decode the webhook's payload: %w", err)
+	}
 
 	event := WebhookEvent{Repository: payload.Repository.FullName}
 	switch eventType {
@@ -54,5 +58,5 @@ func parseGitHubStyleEvent(eventType string, body []byte) (WebhookEvent, error) 
 			event.Number = payload.Issue.Number
 		}
 	}
-	return event, err
+	return event, nil
 }

@@ -40,12 +40,19 @@ type Config struct {
 
 // Handler is the HTTP endpoint for a repository's webhook.
 type Handler struct {
-	cfg  Config
-	seen map[[sha256.Size]byte]bool
+	cfg Config
 
 	mu sync.Mutex
-	// abortReads has the abort functions of the most recent unauthenticated body reads, oldest first.
-	abortReads []*func()
+	// seen has the hashes of the deliveries that were accepted, to detect replays.
+	seen map[[sha256.Size]byte]bool
+	// abortReads has the most recent unauthenticated body reads, oldest first.
+	abortReads []*bodyRead
+}
+
+// A bodyRead is the reading of one delivery's body. It is guarded by [Handler.mu].
+type bodyRead struct {
+	// abort is nil once the read has finished.
+	abort func()
 }
 
 // New returns a Handler for cfg.
@@ -58,6 +65,8 @@ type rejection struct {
 	status int
 	reason string // for the administrators who check the host's list of deliveries
 }
+
+func reject(status int, reason string) *rejection { return &rejection{status: status, reason: reason} }
 
 // ServeHTTP responds with 202 to a relevant event, and with 204 to an authentic but irrelevant one.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -85,32 +94,32 @@ func (h *Handler) writeRejection(w http.ResponseWriter, r *http.Request, rejecte
 func isRelevant(event host.WebhookEvent) bool { return event.Ref != "" || event.Number > 0 }
 
 // receive validates and authenticates a delivery, and returns its event.
-func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (none host.WebhookEvent, rejected *rejection) {
+func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (host.WebhookEvent, *rejection) {
 	if rejected := validateRequest(r); rejected != nil {
-		return none, rejected
+		return host.WebhookEvent{}, rejected
 	}
 
 	secret, err := h.cfg.Secret()
 	if err != nil {
-		h.cfg.Log.Error("the webhook's secret cannot be read", "error", err)
-		return none, &rejection{http.StatusServiceUnavailable, "the secret cannot be read"}
+		h.cfg.Log.Error("cannot read the webhook's secret", "error", err)
+		return host.WebhookEvent{}, reject(http.StatusServiceUnavailable, "the secret cannot be read")
 	}
 	proof, ok := h.cfg.Kind.Proof(r.Header, secret)
 	if !ok {
-		return none, errUnsigned
+		return host.WebhookEvent{}, errUnsigned
 	}
 
 	body, rejected := h.readBody(w, r, proof)
 	if rejected != nil {
-		return none, rejected
+		return host.WebhookEvent{}, rejected
 	}
 	if !proof.Verify(body, secret, time.Now()) {
-		return none, errUnsigned
+		return host.WebhookEvent{}, errUnsigned
 	}
 
 	// Only authentic deliveries are remembered, so that a forged one cannot fill the replay cache.
-	if !h.markSeen(body) {
-		return none, &rejection{http.StatusConflict, "this delivery was taken before"}
+	if isNew := h.markSeen(body); !isNew {
+		return host.WebhookEvent{}, reject(http.StatusConflict, "this delivery has already been received")
 	}
 	return h.parseEvent(r.Header, body)
 }
@@ -126,16 +135,19 @@ func (h *Handler) trackRead(abort func()) (done func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 
-	h.abortReads = append(h.abortReads, &abort)
+	read := &bodyRead{abort: abort}
+	h.abortReads = append(h.abortReads, read)
 	if len(h.abortReads) > maxUnauthenticatedReads {
-		(*h.abortReads[0])()
+		if oldest := h.abortReads[0]; oldest.abort != nil {
+			oldest.abort()
+		}
 		h.abortReads = h.abortReads[1:]
 	}
 
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		abort = func() {} // abortReads points to this variable, so a finished read is never aborted
+		read.abort = nil // it refers to the response, which must not be touched once the handler has returned
 	}
 }
 
@@ -153,7 +165,7 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, proof host.Pr
 		return nil, errTooLarge
 	}
 	if err != nil {
-		return nil, &rejection{http.StatusBadRequest, "the delivery ended early"}
+		return nil, reject(http.StatusBadRequest, "the delivery's body is incomplete")
 	}
 	return body, nil
 }
@@ -162,23 +174,23 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, proof host.Pr
 func (h *Handler) parseEvent(header http.Header, body []byte) (host.WebhookEvent, *rejection) {
 	event, err := h.cfg.Kind.ParseWebhook(header, body)
 	if err != nil {
-		return event, &rejection{http.StatusBadRequest, "the delivery is no JSON of the sort that is expected"}
+		return host.WebhookEvent{}, reject(http.StatusBadRequest, "the delivery's body is not a webhook event in JSON")
 	}
 
 	if isRelevant(event) && !strings.EqualFold(event.Repository, h.cfg.Repository) {
 		reason := fmt.Sprintf("the delivery is about another repository, %.200q; if that is the new name, set --repo to its URL",
 			event.Repository)
-		return event, &rejection{http.StatusUnprocessableEntity, reason}
+		return host.WebhookEvent{}, reject(http.StatusUnprocessableEntity, reason)
 	}
 	return event, nil
 }
 
 func validateRequest(r *http.Request) *rejection {
 	if r.Method != http.MethodPost {
-		return &rejection{http.StatusMethodNotAllowed, "deliveries are posted"}
+		return reject(http.StatusMethodNotAllowed, "deliveries must use the method POST")
 	}
-	if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
-		return &rejection{http.StatusUnsupportedMediaType, "deliveries must have the content type application/json"}
+	if !isJSON(r.Header.Get("Content-Type")) {
+		return reject(http.StatusUnsupportedMediaType, "deliveries must have the content type application/json")
 	}
 	if r.ContentLength > maxBodyBytes {
 		return errTooLarge
@@ -186,9 +198,14 @@ func validateRequest(r *http.Request) *rejection {
 	return nil
 }
 
+func isJSON(contentType string) bool {
+	mediaType, _, err := mime.ParseMediaType(contentType)
+	return err == nil && mediaType == "application/json"
+}
+
 var (
-	errTooLarge = &rejection{http.StatusRequestEntityTooLarge, "the delivery is larger than 5 MiB"}
-	errUnsigned = &rejection{http.StatusUnauthorized, "the delivery does not prove that it knows the secret"}
+	errTooLarge = reject(http.StatusRequestEntityTooLarge, "the delivery is larger than 5 MiB")
+	errUnsigned = reject(http.StatusUnauthorized, "the delivery's signature or token is missing, or does not match the secret")
 )
 
 // maxSeenDeliveries bounds the replay cache, which is cleared when full. It lasts some days in a busy repository.
