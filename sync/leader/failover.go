@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,11 +46,13 @@ type standbyReport struct {
 // strict order, leadership cannot move in a circle, and an outage that affects all services causes no failover.
 func (r standbyReport) findAdvantage(leader map[string]error) (reason error) {
 	for _, name := range slices.Sorted(maps.Keys(leader)) {
-		switch err, passed := leader[name], slices.Contains(r.Passed, name); {
-		case err == nil && !passed:
+		worksHere := leader[name] == nil
+		worksThere := slices.Contains(r.Passed, name)
+		if worksHere && !worksThere {
 			return nil
-		case err != nil && passed && reason == nil:
-			reason = fmt.Errorf("%s works for %s, but not here: %w", name, r.Holder, err)
+		}
+		if !worksHere && worksThere && reason == nil {
+			reason = fmt.Errorf("%s works for %s, but not here: %w", name, r.Holder, leader[name])
 		}
 	}
 	return reason
@@ -59,43 +60,51 @@ func (r standbyReport) findAdvantage(leader map[string]error) (reason error) {
 
 func (e *Elector) roundDuration() time.Duration { return e.cfg.LeaseTime / roundsPerLease }
 
-// reportAsStandby runs the check once per round and writes the result for the leader, until ctx ends. While a check fails, this
-// service also waits a round before it takes a free lease.
+// reportAsStandby runs the check once per round and writes the result for the leader, until ctx ends.
 func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check Check) {
 	ctx, task := watchdog.Begin(ctx, "standby check")
 	defer task.End()
 
-	for ok := true; ok; ok = sleep(ctx, e.roundDuration()) {
+	for {
 		watchdog.Heartbeat(ctx)
-		report := standbyReport{Holder: e.cfg.Identity}
-		delay := time.Duration(0)
-		for name, err := range check(ctx) {
-			if err == nil {
-				report.Passed = append(report.Passed, name)
-			} else {
-				delay = e.roundDuration()
-			}
-		}
+		results := check(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		slices.Sort(report.Passed)
 
-		e.mu.Lock()
-		e.acquireDelay = delay
-		e.mu.Unlock()
-
-		err := state.Update(ctx, store, standbysFile, func(all *map[string]standbyReport) error {
-			if *all == nil {
-				*all = map[string]standbyReport{}
-			}
-			(*all)[e.id] = report
-			return nil
-		})
-		if err != nil && ctx.Err() == nil {
-			e.cfg.Log.Debug("the leader was not told that this standby is ready", "error", err)
+		if err := e.writeStandbyReport(ctx, store, results); err != nil && ctx.Err() == nil {
+			e.cfg.Log.Debug("cannot tell the leader that this standby is ready", "error", err)
+		}
+		if !sleep(ctx, e.roundDuration()) {
+			return
 		}
 	}
+}
+
+// writeStandbyReport saves the results of a check for the leader. While a check fails, this service also waits a round before it
+// takes a free lease.
+func (e *Elector) writeStandbyReport(ctx context.Context, store *state.Store, results map[string]error) error {
+	report := standbyReport{Holder: e.cfg.Identity}
+	var delay time.Duration
+	for _, name := range slices.Sorted(maps.Keys(results)) {
+		if results[name] != nil {
+			delay = e.roundDuration()
+			continue
+		}
+		report.Passed = append(report.Passed, name)
+	}
+
+	e.mu.Lock()
+	e.acquireDelay = delay
+	e.mu.Unlock()
+
+	return state.Update(ctx, store, standbysFile, func(all *map[string]standbyReport) error {
+		if *all == nil {
+			*all = map[string]standbyReport{}
+		}
+		(*all)[e.id] = report
+		return nil
+	})
 }
 
 // delayAcquire waits if this service has failed a check or has resigned, so that healthier services can take a free lease first.
@@ -113,20 +122,8 @@ func (t *Term) Monitor(check Check) {
 	if t.lease == nil {
 		return
 	}
-	t.watchers.Go(func() {
-		m := monitor{term: t, check: check, roundsSinceStandby: roundsWithoutStore}
-		for round := 0; sleep(t.Context, t.elector.roundDuration()); round++ {
-			if round%roundsPerQuietCheck != 0 && m.isQuiet() {
-				continue
-			}
-			if reason := m.runRound(t.Context); reason != nil && t.Context.Err() == nil {
-				t.elector.mu.Lock()
-				t.elector.sawLeader = m.hasStandby() // if so, post nothing while the new leader is unknown
-				t.elector.mu.Unlock()
-				t.Resign(reason)
-			}
-		}
-	})
+	m := &monitor{term: t, check: check, roundsSinceStandby: roundsWithoutStore}
+	t.watchers.Go(func() { m.run(t.Context) })
 }
 
 // monitor decides, round by round, whether the leader should resign.
@@ -139,6 +136,27 @@ type monitor struct {
 	storeFailures int
 	// roundsOutperformed counts the consecutive rounds in which a standby reported that it is healthier.
 	roundsOutperformed int
+}
+
+// run checks once per round whether to resign, until the term ends.
+func (m *monitor) run(ctx context.Context) {
+	elector := m.term.elector
+	for round := 0; sleep(ctx, elector.roundDuration()); round++ {
+		if round%roundsPerQuietCheck != 0 && m.isQuiet() {
+			continue
+		}
+
+		reason := m.runRound(ctx)
+		if reason == nil || ctx.Err() != nil {
+			continue
+		}
+
+		// If there is a standby, it will lead, and this service must post nothing while the new leader is unknown.
+		elector.mu.Lock()
+		elector.sawLeader = m.hasStandby()
+		elector.mu.Unlock()
+		m.term.Resign(reason)
+	}
 }
 
 // hasStandby reports whether a standby has reported recently.
@@ -168,8 +186,11 @@ func (m *monitor) runRound(ctx context.Context) error {
 	if errors.Is(saveErr, state.ErrDeposed) {
 		return saveErr
 	}
-	if err = cmp.Or(err, saveErr); err != nil {
+	if err != nil {
 		return m.recordStoreFailure(ctx, err)
+	}
+	if saveErr != nil {
+		return m.recordStoreFailure(ctx, saveErr)
 	}
 	m.storeFailures = 0
 
@@ -210,9 +231,10 @@ func (m *monitor) recordStoreFailure(ctx context.Context, err error) error {
 }
 
 // takeReports reads and deletes the reports of the standbys. It leaves out a report that this service wrote before it led.
+// It returns the reports even if they cannot be deleted, because they still prove that there is a standby.
 func (m *monitor) takeReports(ctx context.Context) (reports map[string]standbyReport, err error) {
-	e := m.term.elector
-	ctx, cancel := context.WithTimeout(ctx, e.roundDuration())
+	elector := m.term.elector
+	ctx, cancel := context.WithTimeout(ctx, elector.roundDuration())
 	defer cancel()
 
 	err = state.Update(ctx, m.term.store, standbysFile, func(all *map[string]standbyReport) error {
@@ -220,7 +242,7 @@ func (m *monitor) takeReports(ctx context.Context) (reports map[string]standbyRe
 		clear(*all)
 		return nil
 	})
-	delete(reports, e.id)
+	delete(reports, elector.id)
 	return reports, err
 }
 

@@ -6,7 +6,6 @@
 package leader
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -91,21 +90,20 @@ func New(cfg Config) *Elector {
 	return &Elector{cfg: cfg, id: rand.Text(), Web: Proxy{secret: rand.Text()}}
 }
 
-var errNoStore = errors.New("no repository describes a cluster yet")
+var errNoStore = errors.New("the repository describes no cluster yet")
 
 // Await blocks until this service leads, or the leader cannot be determined. It returns nil if ctx ends first.
 func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
-	e.mu.Lock()
-	e.candidacy = candidacy
-	e.deposed = false
-	e.leaderErr = nil
-	e.lastLoggedKey = ""
-	e.mu.Unlock()
+	e.beginElection(candidacy)
 
+	// Once another service is known to lead, this one reports its health to it, until the wait ends.
 	var reporter sync.WaitGroup
-	reporting, stopReporting := context.WithCancel(ctx)
-	stop := func() { stopReporting(); reporter.Wait() }
-	defer stop()
+	reporting, cancelReporting := context.WithCancel(ctx)
+	stopReporting := func() {
+		cancelReporting()
+		reporter.Wait()
+	}
+	defer stopReporting()
 	startReporting := sync.OnceFunc(func() {
 		store := e.newStateStore()
 		reporter.Go(func() { e.reportAsStandby(reporting, store, candidacy.Check) })
@@ -116,14 +114,19 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 		watchdog.Heartbeat(ctx)
 		held, err := e.acquireLease(ctx, e.onWait)
 		if held != nil {
-			stop()
+			stopReporting()
 			return e.startTerm(ctx, held)
 		}
 
 		other, alive := errors.AsType[*lease.HeldError](err)
-		e.sawLeader = e.sawLeader || alive
+		if alive {
+			e.sawLeader = true
+		}
+		if ctx.Err() != nil {
+			break
+		}
+
 		switch {
-		case ctx.Err() != nil:
 		case !e.sawLeader:
 			return e.startUnknownTerm(ctx, err)
 		case alive:
@@ -134,7 +137,7 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 			return e.startUnknownTerm(ctx, err) // S3 may be down for all services, and one of them must notify
 		default:
 			e.logStandby("error "+awsapi.Code(err), err.Error())
-			e.cfg.OnStandby("it cannot be seen which service leads")
+			e.cfg.OnStandby("it is unknown which service leads")
 			sleep(ctx, e.cfg.LeaseTime/10)
 		}
 	}
@@ -143,6 +146,16 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 		_ = e.nextLease.Release(ctx) // a lease that cannot be released expires
 	}
 	return nil
+}
+
+// beginElection forgets how the previous term has ended.
+func (e *Elector) beginElection(candidacy Candidacy) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.candidacy = candidacy
+	e.deposed = false
+	e.leaderErr = nil
+	e.lastLoggedKey = ""
 }
 
 // followLeader makes this service a ready standby, which forwards requests to the holder of the lease.
@@ -180,7 +193,8 @@ func (e *Elector) acquireLease(ctx context.Context, onWait func(lease.Record, ti
 	}
 
 	var err error
-	if e.notes, err = e.openLeaseFolder(ctx); err != nil {
+	e.notes, err = e.openLeaseFolder(ctx)
+	if err != nil {
 		return nil, err
 	}
 
@@ -196,7 +210,7 @@ func (e *Elector) acquireLease(ctx context.Context, onWait func(lease.Record, ti
 		OnWait:   onWait,
 		Admit:    e.delayAcquire,
 	}
-	return lease.Acquire(ctx, kopsstore.Note{Notes: e.notes, Key: e.Folder() + "leader.json"}, claim)
+	return lease.Acquire(ctx, kopsstore.Note{Notes: e.notes, Key: e.Folder() + leaseFile}, claim)
 }
 
 // stepDown ends the term. If next is set, the following term starts with it.
@@ -239,10 +253,16 @@ func (e *Elector) IsActive(ctx context.Context) bool {
 func (e *Elector) Lease() (*lease.Lease, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.currentLease == nil {
-		return nil, condition.Fail(apply.ReasonOf(cmp.Or(e.leaderErr, errNoStore)).Prefix("it is unknown which service leads: "))
+	if e.currentLease != nil {
+		return e.currentLease, nil
 	}
-	return e.currentLease, nil
+
+	cause := e.leaderErr
+	if cause == nil {
+		cause = errNoStore
+	}
+	why := apply.ReasonOf(cause).Prefix("it is unknown which service leads: ")
+	return nil, condition.Fail(why)
 }
 
 // OnlyMonitors reports whether the leader is unknown, and may be another service. This one then observes health and sends
@@ -263,8 +283,11 @@ func (e *Elector) IsDeposed(ctx context.Context) bool {
 	held := e.currentLease
 	deposed := e.deposed
 	e.mu.Unlock()
-	if held == nil || deposed {
-		return deposed
+	if deposed {
+		return true
+	}
+	if held == nil {
+		return false
 	}
 
 	held.WaitUntilKnown(ctx)

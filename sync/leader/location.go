@@ -1,7 +1,6 @@
 package leader
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -31,6 +30,9 @@ type Location struct {
 // Store returns the URL of the state store.
 func (l Location) Store() string { return topology.ParentFolder(l.ConfigBase) }
 
+// leaseFile is the leader's lease, in [Elector.Folder].
+const leaseFile = "leader.json"
+
 // pointerFile is written to every other state store of the service. It names the store that has the lease.
 const pointerFile = "leader-location.json"
 
@@ -51,22 +53,26 @@ func (e *Elector) Folder() string {
 func (e *Elector) openLeaseFolder(ctx context.Context) (kopsstore.Notes, error) {
 	file := filepath.Join(e.cfg.StateDir, filepath.FromSlash(e.Folder()), pointerFile)
 	last := e.location
-	if last == (Location{}) && durable.ReadJSON(file, &last) != nil {
-		last = Location{}
+	if last == (Location{}) {
+		if err := durable.ReadJSON(file, &last); err != nil {
+			last = Location{} // the file is only a cache
+		}
 	}
+
 	if last.ConfigBase != "" {
-		if _, err := e.readFile(ctx, last, "leader.json"); err == nil {
+		if _, err := e.readFile(ctx, last, leaseFile); err == nil {
 			e.location = last
 			return e.cfg.Open(ctx, last)
 		}
 	}
 
 	notes, err := e.searchLeaseFolder(ctx)
-	if err == nil {
-		data, _ := json.Marshal(e.location)                // a struct of strings always encodes
-		_ = durable.WriteCache(e.cfg.StateDir, file, data) // without the cache, the next start searches again
+	if err != nil {
+		return nil, err
 	}
-	return notes, err
+	data, _ := json.Marshal(e.location)                // a struct of strings always encodes
+	_ = durable.WriteCache(e.cfg.StateDir, file, data) // without the cache, the next start searches again
+	return notes, nil
 }
 
 // searchLeaseFolder opens the .quorate folder of the first state store that already has the lease, or else of the first store.
@@ -98,37 +104,54 @@ func (e *Elector) searchLeaseFolder(ctx context.Context) (kopsstore.Notes, error
 		}
 	}
 
+	// A store that could not be read may have the lease. Creating another one would then make two leaders.
 	if len(withoutLease) > 0 && isConclusive(failed) {
 		e.location = withoutLease[0]
 		return e.cfg.Open(ctx, e.location)
 	}
-	return nil, cmp.Or(failed, errNoStore)
+	if failed != nil {
+		return nil, failed
+	}
+	return nil, errNoStore
 }
 
 // resolveLocation returns the given location if it has a lease, or else the location that its pointer file names. The error is
 // [fs.ErrNotExist] if neither has a lease.
 func (e *Elector) resolveLocation(ctx context.Context, at Location) (Location, error) {
-	if _, err := e.readFile(ctx, at, "leader.json"); !errors.Is(err, fs.ErrNotExist) {
-		return at, err
+	_, err := e.readFile(ctx, at, leaseFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return e.followPointer(ctx, at)
 	}
-
-	data, err := e.readFile(ctx, at, pointerFile)
 	if err != nil {
-		return at, err
+		return Location{}, err
+	}
+	return at, nil
+}
+
+// followPointer returns the location that the pointer file in a state store names. The error is [fs.ErrNotExist] if there is no
+// such file, or no lease at that location.
+func (e *Elector) followPointer(ctx context.Context, from Location) (Location, error) {
+	data, err := e.readFile(ctx, from, pointerFile)
+	if err != nil {
+		return Location{}, err
 	}
 
-	err = format.Unmarshal(e.Folder()+pointerFile, data, &at)
+	target := from
+	err = format.Unmarshal(e.Folder()+pointerFile, data, &target)
 	if format.IsTooNew(err) {
-		return at, err
+		return Location{}, err
 	}
 	if err != nil {
-		return at, fmt.Errorf("%s%s is damaged; remove it: %w", e.Folder(), pointerFile, err)
+		return Location{}, fmt.Errorf("%s%s is damaged; remove it: %w", e.Folder(), pointerFile, err)
 	}
 
-	if _, err = e.readFile(ctx, at, "leader.json"); err != nil && isConclusive(err) {
-		err = fs.ErrNotExist // the operator has abandoned that store
+	if _, err := e.readFile(ctx, target, leaseFile); err != nil {
+		if isConclusive(err) {
+			return Location{}, fs.ErrNotExist // the operator has abandoned that store
+		}
+		return Location{}, err
 	}
-	return at, err
+	return target, nil
 }
 
 // Announce writes the location of the lease to another state store. It does so at most once per store each time that this service
@@ -137,6 +160,7 @@ func (e *Elector) Announce(ctx context.Context, to Location) error {
 	if _, done := e.announced.Load(to.Store()); done || to.Store() == e.location.Store() {
 		return nil
 	}
+
 	notes, err := e.cfg.Open(ctx, to)
 	if err != nil {
 		return err
@@ -179,23 +203,28 @@ func Observe(
 	if err != nil {
 		return lease.Record{}, err
 	}
-	record, err := lease.Observe(ctx, kopsstore.Note{Notes: notes, Key: folder + "leader.json"})
-	if err != nil || record.ID != "" {
-		return record, err
+	record, err := lease.Observe(ctx, kopsstore.Note{Notes: notes, Key: folder + leaseFile})
+	if err != nil {
+		return lease.Record{}, err
+	}
+	if record.ID != "" {
+		return record, nil
 	}
 
 	data, _, err := notes.Get(ctx, folder+pointerFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return record, nil
 	}
-	if err == nil {
-		err = format.Unmarshal(folder+pointerFile, data, &at)
-	}
-	if err == nil {
-		notes, err = open(ctx, at)
-	}
 	if err != nil {
-		return record, err
+		return lease.Record{}, fmt.Errorf("read the location of the leader's lease: %w", err)
 	}
-	return lease.Observe(ctx, kopsstore.Note{Notes: notes, Key: folder + "leader.json"})
+	if err := format.Unmarshal(folder+pointerFile, data, &at); err != nil {
+		return lease.Record{}, fmt.Errorf("decode the location of the leader's lease: %w", err)
+	}
+
+	notes, err = open(ctx, at)
+	if err != nil {
+		return lease.Record{}, fmt.Errorf("open %s, which has the leader's lease: %w", at.Store(), err)
+	}
+	return lease.Observe(ctx, kopsstore.Note{Notes: notes, Key: folder + leaseFile})
 }

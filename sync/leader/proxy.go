@@ -3,7 +3,6 @@ package leader
 import (
 	"context"
 	"crypto/subtle"
-	"errors"
 	"net"
 	"net/http"
 	"net/http/httputil"
@@ -26,18 +25,18 @@ type Proxy struct {
 }
 
 // SetHandler sets the handler for the requests that this service answers itself.
-func (f *Proxy) SetHandler(own http.Handler) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.localHandler = own
+func (p *Proxy) SetHandler(own http.Handler) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.localHandler = own
 }
 
 // forwardTo sets the address and the secret of the leader. An empty address stops the forwarding.
-func (f *Proxy) forwardTo(leader, secret string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.leader = leader
-	f.leaderSecret = secret
+func (p *Proxy) forwardTo(leader, secret string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.leader = leader
+	p.leaderSecret = secret
 }
 
 // localPaths are never forwarded, because they describe this process, whether or not it leads.
@@ -48,35 +47,33 @@ var localPaths = []string{"/healthz", "/readyz", "/metrics"}
 const forwardedHeader = "X-Quorate-Forwarded"
 
 // ServeHTTP forwards a request to the leader if another service leads, and otherwise answers it.
-func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	f.mu.RLock()
-	own := f.localHandler
-	leader := f.leader
-	headerValue := "yes"
-	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && from.Addr().Unmap().IsLoopback() && f.leaderSecret != "" {
-		headerValue = f.leaderSecret
-	}
-	f.mu.RUnlock()
+func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.mu.RLock()
+	own := p.localHandler
+	leader := p.leader
+	leaderSecret := p.leaderSecret
+	p.mu.RUnlock()
 
-	if f.secret != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get(forwardedHeader)), []byte(f.secret)) == 1 {
+	// The secret vouches for a local user, so it must not be added to any other request.
+	headerValue := "yes"
+	if leaderSecret != "" && isFromLoopback(r) {
+		headerValue = leaderSecret
+	}
+	if p.hasOwnSecret(r) {
 		r.RemoteAddr = "127.0.0.1:0"
 	}
 
-	if r.Method == http.MethodGet && r.ContentLength == 0 && r.Header.Get("Accept") == "text/event-stream" { // an event stream stays open
+	if isEventStream(r) {
+		// The stream stays open. If a deadline cannot be lifted, the client must reconnect.
 		conn := http.NewResponseController(w)
-		_ = errors.Join(conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})) // after an error, the client must reconnect
+		_ = conn.SetReadDeadline(time.Time{})
+		_ = conn.SetWriteDeadline(time.Time{})
 	}
 
+	wasForwarded := r.Header.Get(forwardedHeader) != ""
 	switch {
-	case leader != "" && r.Header.Get(forwardedHeader) == "" && !slices.Contains(localPaths, r.URL.Path):
-		(&httputil.ReverseProxy{
-			Transport: directTransport,
-			Rewrite: func(p *httputil.ProxyRequest) {
-				p.SetURL(&url.URL{Scheme: "http", Host: leader})
-				p.Out.Host = p.In.Host
-				p.Out.Header.Set(forwardedHeader, headerValue)
-			},
-		}).ServeHTTP(w, r)
+	case leader != "" && !wasForwarded && !slices.Contains(localPaths, r.URL.Path):
+		newReverseProxy(leader, headerValue).ServeHTTP(w, r)
 	case own != nil:
 		own.ServeHTTP(w, r)
 	default:
@@ -84,15 +81,47 @@ func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// hasOwnSecret reports whether a standby has forwarded the request with the secret of this service.
+func (p *Proxy) hasOwnSecret(r *http.Request) bool {
+	if p.secret == "" {
+		return false
+	}
+	return subtle.ConstantTimeCompare([]byte(r.Header.Get(forwardedHeader)), []byte(p.secret)) == 1
+}
+
+func isFromLoopback(r *http.Request) bool {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && from.Addr().Unmap().IsLoopback()
+}
+
+func isEventStream(r *http.Request) bool {
+	return r.Method == http.MethodGet && r.ContentLength == 0 && r.Header.Get("Accept") == "text/event-stream"
+}
+
+// newReverseProxy returns a handler that forwards requests to the leader's address, and sets their forwardedHeader.
+func newReverseProxy(leader, headerValue string) http.Handler {
+	return &httputil.ReverseProxy{
+		Transport: directTransport,
+		Rewrite: func(request *httputil.ProxyRequest) {
+			request.SetURL(&url.URL{Scheme: "http", Host: leader})
+			request.Out.Host = request.In.Host
+			request.Out.Header.Set(forwardedHeader, headerValue)
+		},
+	}
+}
+
 // advertisedAddress returns the address at which other hosts can reach a listener, or "" if they cannot.
 func advertisedAddress(ctx context.Context, listen string) string {
 	host, port, err := net.SplitHostPort(listen)
-	if err != nil || port == "0" {
+	if err != nil {
+		return ""
+	}
+	if port == "0" {
 		return ""
 	}
 
-	ip, err := netip.ParseAddr(host)
-	if host == "" || (err == nil && ip.IsUnspecified()) {
+	ip, _ := netip.ParseAddr(host) // a name gives the zero address, which is neither unspecified nor a loopback address
+	if host == "" || ip.IsUnspecified() {
 		// Find the local IP address of the default route. Dialing UDP sends no packet.
 		conn, err := (&net.Dialer{}).DialContext(ctx, "udp", "192.0.2.1:9")
 		if err != nil {
@@ -102,7 +131,7 @@ func advertisedAddress(ctx context.Context, listen string) string {
 		return net.JoinHostPort(conn.LocalAddr().(*net.UDPAddr).IP.String(), port)
 	}
 
-	if host == "localhost" || (err == nil && ip.IsLoopback()) {
+	if host == "localhost" || ip.IsLoopback() {
 		return ""
 	}
 	return listen

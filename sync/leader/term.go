@@ -31,33 +31,33 @@ func (e *Elector) startUnknownTerm(ctx context.Context, why error) *Term {
 	if !errors.Is(why, errNoStore) { // the first cluster of a repository can be approved before there is a store
 		cfg.Unavailable = why
 	}
-	t := &Term{elector: e, State: state.NewSession(ctx, cfg)}
-	t.Context, t.cancel = context.WithCancel(ctx)
+	term := &Term{elector: e, State: state.NewSession(ctx, cfg)}
+	term.Context, term.cancel = context.WithCancel(ctx)
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.leaderErr = why
-	e.endTerm = t.cancel
-	return t
+	e.endTerm = term.cancel
+	return term
 }
 
 // startTerm starts a term with the lease that this service has won. The term ends if the lease is lost.
 func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
-	t := &Term{elector: e, lease: held, store: e.newStateStore()}
-	t.State = state.NewSession(ctx, state.SessionConfig{
+	term := &Term{elector: e, lease: held, store: e.newStateStore()}
+	term.State = state.NewSession(ctx, state.SessionConfig{
 		CacheDir: e.cfg.StateDir,
-		Store:    t.store,
+		Store:    term.store,
 		Term:     held.ID(),
 		Deadline: held.Deadline,
 		Seed:     held.PreviousRecord().ID == "",
 		Log:      e.cfg.Log,
 	})
-	t.Context, t.cancel = context.WithCancel(ctx)
+	term.Context, term.cancel = context.WithCancel(ctx)
 
 	e.announced.Clear()
 	e.mu.Lock()
 	e.currentLease = held
-	e.endTerm = t.cancel
+	e.endTerm = term.cancel
 	e.sawLeader = false
 	e.acquireDelay = 0
 	e.mu.Unlock()
@@ -70,15 +70,15 @@ func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
 	}
 	e.cfg.Log.Info("leading", attrs...)
 
-	t.watchers.Go(func() {
+	term.watchers.Go(func() {
 		select {
 		case <-held.Lost():
 			e.cfg.Log.Warn("another service leads; this one is the standby")
 			e.stepDown(nil)
-		case <-t.Context.Done():
+		case <-term.Context.Done():
 		}
 	})
-	return t
+	return term
 }
 
 // Resign ends the term because this service cannot work. It competes again only after the full duration of a lease, so that a
@@ -108,6 +108,6 @@ func (t *Term) End(ctx context.Context) {
 	e.currentLease = nil
 	e.mu.Unlock()
 	if err := t.lease.Release(ctx); err != nil {
-		e.cfg.Log.Warn("the next leader waits until the lease of this one ends", "error", err)
+		e.cfg.Log.Warn("cannot release the leader's lease; the next leader waits until it expires", "error", err)
 	}
 }
