@@ -32,9 +32,11 @@ const (
 const (
 	// blockedAfter is how long a job may wait for one response of its cluster before it gives up its worker.
 	blockedAfter = time.Second
-	// These limit how many jobs may run without a worker, as a multiple of the number of workers: blocked jobs, and jobs of
-	// priority Unreachable. Each such job has up to seven open connections.
-	blockedPerWorker, unreachablePerWorker = 8, 2
+	// blockedPerWorker limits the blocked jobs, which run without a worker, as a multiple of the number of workers. Each such job
+	// has up to seven open connections.
+	blockedPerWorker = 8
+	// unreachablePerWorker is the same limit for jobs of priority Unreachable.
+	unreachablePerWorker = 2
 )
 
 // A Queue runs jobs on a bounded number of workers, and never two with the same key at once. A job does not wait for jobs of a
@@ -56,11 +58,11 @@ type job struct {
 
 // New returns a queue with the given number of workers, but at least one.
 func New(workers int) *Queue {
-	l := &priorityLists{jobs: map[any]job{}}
+	lists := &priorityLists{jobs: map[any]job{}}
 	return &Queue{
 		workers: max(workers, 1),
-		lists:   l,
-		keys:    workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[any]{Queue: l}),
+		lists:   lists,
+		keys:    workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[any]{Queue: lists}),
 	}
 }
 
@@ -69,14 +71,17 @@ func New(workers int) *Queue {
 //
 // If a job with the same key is waiting, the new job replaces it and gets the higher of the two priorities. If a job with the
 // same key is running, the new job runs after it.
-func (q *Queue) Add(ctx context.Context, key any, p Priority, run func(context.Context)) (started bool) {
+func (q *Queue) Add(ctx context.Context, key any, priority Priority, run func(context.Context)) (started bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
 	if waiting, found := q.lists.jobs[key]; found {
-		p = min(p, waiting.priority)
+		priority = min(priority, waiting.priority)
 	}
-	q.lists.jobs[key] = job{p, func(w *worker) { run(context.WithValue(ctx, workerKey{}, w)) }}
+	q.lists.jobs[key] = job{
+		priority: priority,
+		run:      func(w *worker) { run(context.WithValue(ctx, workerKey{}, w)) },
+	}
 	q.keys.Add(key)
 
 	q.dispatch()
@@ -86,18 +91,18 @@ func (q *Queue) Add(ctx context.Context, key any, p Priority, run func(context.C
 
 // dispatch starts as many waiting jobs as the limits allow, highest priority first. The caller must hold q.mu.
 func (q *Queue) dispatch() {
-	for p := range numPriorities {
-		for len(q.lists.waiting[p]) > 0 && q.canStart(p) {
-			q.lists.popFrom = p
+	for priority := range numPriorities {
+		for len(q.lists.waiting[priority]) > 0 && q.canStart(priority) {
+			q.lists.popFrom = priority
 			key, _ := q.keys.Get() // it does not block, because a key is waiting
 			next := q.lists.jobs[key]
 			delete(q.lists.jobs, key)
 
-			q.running[p]++
-			w := &worker{queue: q, priority: p}
+			q.running[priority]++
+			slot := &worker{queue: q, priority: priority}
 			go func() {
-				defer w.finish(key)
-				next.run(w)
+				defer slot.finish(key)
+				next.run(slot)
 			}()
 		}
 	}
@@ -110,8 +115,8 @@ func (q *Queue) canStart(p Priority) bool {
 	}
 
 	sameOrHigher := 0
-	for _, n := range q.running[:p+1] {
-		sameOrHigher += n
+	for _, count := range q.running[:p+1] {
+		sameOrHigher += count
 	}
 	return sameOrHigher < q.workers || q.running[p] == 0
 }

@@ -39,6 +39,10 @@ type Trigger struct {
 	Cluster string
 }
 
+func retryOf(cluster string) Trigger { return Trigger{Reason: Retry, Cluster: cluster} }
+
+func driftCheckOf(cluster string) Trigger { return Trigger{Reason: Drift, Cluster: cluster} }
+
 // Config holds the intervals. A zero field means the default, which is given after the semicolon.
 type Config struct {
 	Poll  time.Duration // between polls of the repository; 30 s
@@ -92,13 +96,17 @@ type driftSchedule struct {
 func New(cfg Config) (*Schedule, error) {
 	cfg = cfg.withDefaults()
 	drift, err := parseDriftSchedule(cfg.Drift, cfg.Drift)
+	if err != nil {
+		return nil, err
+	}
+
 	return &Schedule{
 		cfg:      cfg,
 		due:      map[Trigger]time.Time{},
 		drift:    map[string]driftSchedule{"": drift},
 		failures: map[string]int{},
 		changed:  make(chan struct{}, 1),
-	}, err
+	}, nil
 }
 
 // parseDriftSchedule parses the cron expression zoned, which is text with an optional time zone in front. Errors quote text.
@@ -111,7 +119,7 @@ func parseDriftSchedule(text, zoned string) (driftSchedule, error) {
 	if times.Next(time.Now()).IsZero() { // a zero time would always be due
 		return driftSchedule{}, fmt.Errorf("drift schedule %q names a day that never comes", text)
 	}
-	return driftSchedule{text, times}, nil
+	return driftSchedule{text: text, times: times}, nil
 }
 
 // Triggers yields each trigger when it is due, until ctx ends. The first trigger is an immediate poll. Only one goroutine may
@@ -155,7 +163,10 @@ const maxUnreachableDoublings = 6
 // RequeueUnreachable is like [Schedule.RequeueSoon] for a cluster that did not answer. before is the number of earlier consecutive
 // attempts that got no answer either; the delay doubles with each.
 func (s *Schedule) RequeueUnreachable(cluster string, before int) time.Duration {
-	return s.RequeueAfter(cluster, max(s.cfg.WaitInterval, min(s.cfg.WaitInterval<<min(before, maxUnreachableDoublings), s.cfg.MaxRetry)))
+	delay := s.cfg.WaitInterval << min(before, maxUnreachableDoublings)
+	delay = min(delay, s.cfg.MaxRetry)
+	delay = max(delay, s.cfg.WaitInterval) // MaxRetry may be the shorter of the two
+	return s.RequeueAfter(cluster, delay)
 }
 
 // RequeueAfter schedules a retry for a cluster that is waiting for something, and returns the delay including jitter. Waiting
@@ -167,8 +178,8 @@ func (s *Schedule) RequeueAfter(cluster string, delay time.Duration) time.Durati
 	return s.retryIn(cluster, delay)
 }
 
-// RequeueAfterFailure schedules a retry for a cluster whose reconcile failed, and returns the delay. The delay doubles with each consecutive
-// failure.
+// RequeueAfterFailure schedules a retry for a cluster whose reconcile failed, and returns the delay. The delay doubles with each
+// consecutive failure.
 func (s *Schedule) RequeueAfterFailure(cluster string) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -193,7 +204,7 @@ func (s *Schedule) SetDriftSchedule(cluster, text string) error {
 	}
 
 	delete(s.drift, cluster)
-	delete(s.due, Trigger{Drift, cluster})
+	delete(s.due, driftCheckOf(cluster))
 	if text == "" {
 		return nil
 	}
@@ -218,7 +229,7 @@ func (s *Schedule) RequeueAt(cluster string, moment time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, cluster)
-	s.setDue(Trigger{Retry, cluster}, moment)
+	s.setDue(retryOf(cluster), moment)
 }
 
 // RequeueNoLaterThan moves the cluster's next retry forward to the given time, but no closer than [Config.WaitInterval] from now.
@@ -229,8 +240,8 @@ func (s *Schedule) RequeueNoLaterThan(cluster string, moment time.Time) {
 	if soonest := time.Now().Add(s.cfg.WaitInterval); moment.Before(soonest) {
 		moment = soonest
 	}
-	if due, set := s.due[Trigger{Retry, cluster}]; !set || moment.Before(due) {
-		s.setDue(Trigger{Retry, cluster}, moment)
+	if due, set := s.due[retryOf(cluster)]; !set || moment.Before(due) {
+		s.setDue(retryOf(cluster), moment)
 	}
 }
 
@@ -241,7 +252,7 @@ func (s *Schedule) NextDriftCheck(cluster string) time.Time {
 	if _, own := s.drift[cluster]; !own {
 		cluster = ""
 	}
-	return s.due[Trigger{Drift, cluster}]
+	return s.due[driftCheckOf(cluster)]
 }
 
 // CancelRetry cancels the cluster's retry and resets its count of failures. Call it when a reconcile left nothing to do, or when the
@@ -250,7 +261,7 @@ func (s *Schedule) CancelRetry(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, cluster)
-	if retry := (Trigger{Retry, cluster}); !s.isDue(retry) {
+	if retry := retryOf(cluster); !s.isDue(retry) {
 		delete(s.due, retry)
 	}
 }
@@ -263,14 +274,14 @@ func (s *Schedule) Wake(cluster string) {
 		maps.DeleteFunc(s.due, func(t Trigger, _ time.Time) bool { return t.Reason == Webhook })
 		cluster = ""
 	}
-	s.setDue(Trigger{Webhook, cluster}, time.Time{})
+	s.setDue(Trigger{Reason: Webhook, Cluster: cluster}, time.Time{})
 }
 
 // retryIn schedules a retry and returns its delay. It adds up to 10% of jitter, so that clusters that failed together are not
 // retried together. The caller must hold s.mu.
 func (s *Schedule) retryIn(cluster string, delay time.Duration) time.Duration {
 	delay += s.randomJitter(delay / 10)
-	s.setDue(Trigger{Retry, cluster}, time.Now().Add(delay))
+	s.setDue(retryOf(cluster), time.Now().Add(delay))
 	return delay
 }
 
@@ -299,7 +310,9 @@ func (s *Schedule) setDue(t Trigger, moment time.Time) {
 func (s *Schedule) scheduleDriftCheck(cluster string) {
 	times := s.drift[cluster].times
 	next := times.Next(time.Now())
-	s.setDue(Trigger{Drift, cluster}, next.Add(s.randomJitter(min(s.cfg.DriftJitter, times.Next(next).Sub(next)/10))))
+	interval := times.Next(next).Sub(next)
+	jitter := s.randomJitter(min(s.cfg.DriftJitter, interval/10))
+	s.setDue(driftCheckOf(cluster), next.Add(jitter))
 }
 
 // popDue removes and returns the most urgent trigger that is due, and schedules the next poll or drift check if it is one. If no
@@ -309,12 +322,15 @@ func (s *Schedule) popDue(now time.Time) (next Trigger, wait time.Duration) {
 	defer s.mu.Unlock()
 
 	next = slices.MinFunc(slices.Collect(maps.Keys(s.due)), func(a, b Trigger) int {
+		byTime := s.due[a].Compare(s.due[b])
 		if s.due[a].After(now) || s.due[b].After(now) {
-			return s.due[a].Compare(s.due[b])
+			return byTime
 		}
-		return cmp.Or(cmp.Compare(a.urgencyRank(), b.urgencyRank()), s.due[a].Compare(s.due[b]), cmp.Compare(a.Cluster, b.Cluster))
+		byUrgency := cmp.Compare(a.urgencyRank(), b.urgencyRank())
+		return cmp.Or(byUrgency, byTime, cmp.Compare(a.Cluster, b.Cluster))
 	})
-	if wait = s.due[next].Sub(now); wait > 0 {
+	wait = s.due[next].Sub(now)
+	if wait > 0 {
 		return next, wait
 	}
 
@@ -331,10 +347,11 @@ func (s *Schedule) popDue(now time.Time) (next Trigger, wait time.Duration) {
 
 // urgencyRank orders triggers that are both due; the lowest rank goes first. Webhooks come first, because a user is waiting.
 func (t Trigger) urgencyRank() int {
-	if t == (Trigger{Reason: Drift}) {
-		return 4 // a check of all clusters comes after everything else
+	order := []Reason{Webhook, Retry, Drift, Poll}
+	if t == driftCheckOf("") {
+		return len(order) // a check of all clusters comes after everything else
 	}
-	return slices.Index([]Reason{Webhook, Retry, Drift, Poll}, t.Reason)
+	return slices.Index(order, t.Reason)
 }
 
 // randomJitter returns a random duration between zero and upTo.

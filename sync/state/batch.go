@@ -32,13 +32,13 @@ func (d *Document) SaveBatched(lock sync.Locker, get func() any) error {
 		return d.Save(get())
 	}
 
-	s := d.session
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.unsaved) == 0 {
-		s.saveTimer = time.AfterFunc(saveDelay, s.saveBatch)
+	session := d.session
+	session.mu.Lock()
+	defer session.mu.Unlock()
+	if len(session.unsaved) == 0 {
+		session.saveTimer = time.AfterFunc(saveDelay, session.saveBatch)
 	}
-	s.unsaved[d] = unsavedValue{lock, get}
+	session.unsaved[d] = unsavedValue{lock: lock, get: get}
 	return nil
 }
 
@@ -57,9 +57,9 @@ func (s *Session) saveBatch() {
 	s.mu.Unlock()
 
 	// s.mu is released first, because SaveBatched locks it while its caller holds the lock of the value.
-	for d, value := range unsaved {
+	for doc, value := range unsaved {
 		value.lock.Lock()
-		err := d.Save(value.get())
+		err := doc.Save(value.get())
 		value.lock.Unlock()
 		if err != nil {
 			s.cfg.Log.Warn("cannot save the service's state", "error", err)

@@ -31,31 +31,44 @@ func (d *Document) cacheFile() string {
 // readCache loads the document from the cache directory. It leaves the document empty if the file is missing or damaged. It fails
 // only if a newer release wrote the file, which may have changes that S3 lacks.
 func (d *Document) readCache() error {
-	var cached cachedDocument
-	data, err := os.ReadFile(d.cacheFile())
-	if err == nil {
-		err = format.Unmarshal(d.cacheFile(), data, &cached)
+	cached, err := readCacheFile(d.cacheFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	if err == nil && cached.SHA256 != checksum(cached.Data) {
-		err = errors.New("its checksum is wrong")
+	if format.IsTooNew(err) {
+		return err
+	}
+	if err != nil {
+		d.session.cfg.Log.Warn("ignoring a damaged file in the state directory", "file", d.cacheFile(), "error", err)
+		return nil
 	}
 
-	switch {
-	case err == nil:
-		d.data = cached.Data
-		d.etag = cached.ETag
-	case format.IsTooNew(err):
-		return err
-	case !errors.Is(err, fs.ErrNotExist):
-		d.session.cfg.Log.Warn("ignoring a damaged file in the state directory", "file", d.cacheFile(), "error", err)
-	}
+	d.data = cached.Data
+	d.etag = cached.ETag
 	return nil
+}
+
+// readCacheFile decodes a cached document, and verifies its checksum.
+func readCacheFile(file string) (cachedDocument, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return cachedDocument{}, err
+	}
+
+	var cached cachedDocument
+	if err := format.Unmarshal(file, data, &cached); err != nil {
+		return cachedDocument{}, err
+	}
+	if cached.SHA256 != checksum(cached.Data) {
+		return cachedDocument{}, errors.New("its checksum is wrong")
+	}
+	return cached, nil
 }
 
 func (d *Document) writeCache() error {
 	data, err := format.Marshal(cachedDocument{ETag: d.etag, SHA256: checksum(d.data), Data: d.data})
 	if err != nil {
-		return err
+		return fmt.Errorf("encode %s: %w", d.name, err)
 	}
 	return durable.WriteCache(d.session.cfg.CacheDir, d.cacheFile(), data)
 }

@@ -63,7 +63,10 @@ type PauseState struct {
 // a step that disrupts the cluster.
 func (s *Store) Pause(ctx context.Context) (*Pause, error) {
 	doc, err := s.PauseState(ctx)
-	return doc.Pause, err
+	if err != nil {
+		return nil, err
+	}
+	return doc.Pause, nil
 }
 
 // PauseState reads the cluster's pause and its unaudited events in one request.
@@ -76,38 +79,44 @@ func (s *Store) PauseState(ctx context.Context) (PauseState, error) {
 // any kind.
 func ListPauses(ctx context.Context, notes kopsstore.Notes) (map[string]string, error) {
 	objects, err := notes.List(ctx, "")
+	if err != nil {
+		return nil, fmt.Errorf("list the pauses: %w", err)
+	}
+
 	etags := map[string]string{}
-	for _, o := range objects {
-		if cluster, is := strings.CutSuffix(o.Key, "/"+pauseFile); is {
-			etags[cluster] = o.Digest
+	for _, object := range objects {
+		if cluster, isPause := strings.CutSuffix(object.Key, "/"+pauseFile); isPause {
+			etags[cluster] = object.Digest
 		}
 	}
-	return etags, err
+	return etags, nil
 }
 
 // SetPause pauses the cluster, and returns the pause that it replaced, if any. Repeating a request changes nothing.
-func (s *Store) SetPause(ctx context.Context, r Request) (previous *Pause, err error) {
-	event := newEvent("pause", r)
+func (s *Store) SetPause(ctx context.Context, request Request) (previous *Pause, err error) {
+	event := newEvent("pause", request)
 	err = Update(ctx, s, pauseFile, func(doc *PauseState) error {
 		if doc.hasEvent(event) {
 			return nil
 		}
 
 		previous = doc.Pause
-		next := Pause{Reason: event.Reason, By: event.By, Since: event.Time}
-		isRepeat := previous != nil && *previous == Pause{Reason: next.Reason, By: next.By, Since: previous.Since}
+		isRepeat := previous != nil && previous.Reason == event.Reason && previous.By == event.By
 		if !isRepeat {
-			doc.Pause = &next
+			doc.Pause = &Pause{Reason: event.Reason, By: event.By, Since: event.Time}
 			doc.appendEvent(event)
 		}
 		return nil
 	})
-	return previous, err
+	if err != nil {
+		return nil, err
+	}
+	return previous, nil
 }
 
 // Resume ends the cluster's pause and returns it. It returns nil if the cluster was not paused.
-func (s *Store) Resume(ctx context.Context, r Request) (ended *Pause, err error) {
-	event := newEvent("resume", r)
+func (s *Store) Resume(ctx context.Context, request Request) (ended *Pause, err error) {
+	event := newEvent("resume", request)
 	err = Update(ctx, s, pauseFile, func(doc *PauseState) error {
 		if doc.hasEvent(event) {
 			return nil
@@ -120,27 +129,37 @@ func (s *Store) Resume(ctx context.Context, r Request) (ended *Pause, err error)
 		}
 		return nil
 	})
-	return ended, err
+	if err != nil {
+		return nil, err
+	}
+	return ended, nil
 }
 
 // MarkAudited removes events that have been written to the audit log.
 func (s *Store) MarkAudited(ctx context.Context, events []Event) error {
 	return Update(ctx, s, pauseFile, func(doc *PauseState) error {
-		doc.Unaudited = slices.DeleteFunc(doc.Unaudited, PauseState{Unaudited: events}.hasEvent)
+		doc.Unaudited = slices.DeleteFunc(doc.Unaudited, func(event Event) bool { return containsEvent(events, event) })
 		return nil
 	})
 }
 
-func newEvent(action string, r Request) Event {
-	r.Reason = printable.Shorten(r.Reason, maxReason)
-	return Event{ID: rand.Text(), Action: action, Time: time.Now().UTC().Truncate(time.Millisecond), Request: r}
+func newEvent(action string, request Request) Event {
+	request.Reason = printable.Shorten(request.Reason, maxReason)
+	return Event{
+		ID:      rand.Text(),
+		Action:  action,
+		Time:    time.Now().UTC().Truncate(time.Millisecond),
+		Request: request,
+	}
 }
 
-// hasEvent reports whether the document has an event with the same ID. That happens when a write is retried after its response
-// was lost.
-func (doc PauseState) hasEvent(event Event) bool {
-	return slices.ContainsFunc(doc.Unaudited, func(e Event) bool { return e.ID == event.ID })
+// containsEvent reports whether events has one with the same ID.
+func containsEvent(events []Event, event Event) bool {
+	return slices.ContainsFunc(events, func(other Event) bool { return other.ID == event.ID })
 }
+
+// hasEvent reports whether the document already has the event. That happens when a write is retried after its response was lost.
+func (doc *PauseState) hasEvent(event Event) bool { return containsEvent(doc.Unaudited, event) }
 
 // appendEvent adds an unaudited event, and drops the oldest ones beyond maxEvents.
 func (doc *PauseState) appendEvent(event Event) {

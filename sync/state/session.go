@@ -151,8 +151,8 @@ func (s *Session) uploadAll() error {
 	s.mu.Unlock()
 
 	var err error
-	for _, d := range documents {
-		if err = d.uploadIfDirty(); err != nil {
+	for _, doc := range documents {
+		if err = doc.uploadIfDirty(); err != nil {
 			err = fmt.Errorf("save the service's state: %w", err)
 			break
 		}
@@ -184,10 +184,14 @@ func (s *Session) Close() {
 // there are further changes.
 func (s *Session) uploadLoop() {
 	defer close(s.done)
+	if s.cfg.Store == nil {
+		return
+	}
 
+	// Exactly one of the two channels is set.
 	wake := s.wake
-	retry := (<-chan time.Time)(nil)
-	for s.cfg.Store != nil {
+	var retry <-chan time.Time
+	for {
 		select {
 		case <-s.stop:
 			return
@@ -235,7 +239,7 @@ func (d *Document) Save(value any) error {
 		return fmt.Errorf("encode %s: %w", d.name, err)
 	}
 	if len(data) > maxDocument {
-		return fmt.Errorf("%s was not saved: %d bytes are more than could be read again", d.name, len(data))
+		return fmt.Errorf("%s is too large to be saved: it has %d bytes", d.name, len(data))
 	}
 
 	d.mu.Lock()
@@ -248,8 +252,8 @@ func (d *Document) Save(value any) error {
 	d.data = data
 	d.dirty = true
 	if err := d.writeCache(); err != nil && d.session.cfg.Store == nil {
-		d.data = before
-		return err
+		d.data = before // the cache is the only copy
+		return fmt.Errorf("save %s: %w", d.name, err)
 	}
 
 	// If the channel is full, the upload loop is already due to wake.
@@ -265,35 +269,37 @@ func (d *Document) Flush() error { return d.session.Flush() }
 
 // loadAndStamp reads the document from S3, and writes it back with this term. It retries after a conflict, because the previous
 // leader's last upload may arrive between the read and the write.
-func (d *Document) loadAndStamp() (err error) {
-	cfg := d.session.cfg
-	local := cachedDocument{ETag: d.etag, Data: d.data}
+func (d *Document) loadAndStamp() error {
 	ctx, cancel := d.session.requestContext()
 	defer cancel()
 
-	for range maxAttempts {
-		var remote storedDocument
-		var etag string
-		if remote, etag, err = readDocument[storedDocument](ctx, cfg.Store, d.name); err != nil {
+	local := cachedDocument{ETag: d.etag, Data: d.data}
+	for attempt := 1; ; attempt++ {
+		remote, etag, err := readDocument[storedDocument](ctx, d.session.cfg.Store, d.name)
+		if err != nil {
 			return err
 		}
 
-		d.data = remote.Data
+		data := remote.Data
 		cacheIsCurrent := etag == local.ETag
-		seedsStore := etag == "" && cfg.Seed
+		seedsStore := etag == "" && d.session.cfg.Seed
 		if local.Data != nil && (cacheIsCurrent || seedsStore) {
-			d.data = local.Data
+			data = local.Data
 		}
 
-		if d.etag, err = d.putWithTerm(ctx, d.data, etag); !errors.Is(err, fs.ErrExist) {
-			break
+		stamped, err := d.putWithTerm(ctx, data, etag)
+		if errors.Is(err, fs.ErrExist) && attempt < maxAttempts {
+			continue
 		}
-	}
+		if err != nil {
+			return err
+		}
 
-	if err == nil {
+		d.data = data
+		d.etag = stamped
 		_ = d.writeCache() // the document is safe in S3
+		return nil
 	}
-	return err
 }
 
 // uploadIfDirty writes the document to S3 if it has changed. A change that is saved during the upload leaves it dirty.
@@ -341,12 +347,12 @@ func (d *Document) resolveConflict(ctx context.Context, data json.RawMessage) (s
 // putWithTerm writes data together with the term, on condition that the object still has the ETag. It returns the new ETag.
 func (d *Document) putWithTerm(ctx context.Context, data json.RawMessage, etag string) (string, error) {
 	if err := ctx.Err(); err != nil {
-		return "", fmt.Errorf("%s was not written before the leader's lease or the request ran out: %w", d.name, err)
+		return "", fmt.Errorf("%s was not written before the leader's lease expired or the request timed out: %w", d.name, err)
 	}
 
 	body, err := format.Marshal(storedDocument{Term: d.session.cfg.Term, Data: data})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("encode %s: %w", d.name, err)
 	}
 	return d.session.cfg.Store.writeIfMatch(ctx, d.name, body, etag)
 }

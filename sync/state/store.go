@@ -43,7 +43,11 @@ func New(notes kopsstore.Notes, prefix string) *Store { return &Store{notes: not
 // document that cannot be read or decoded is an error, never a zero value.
 func Get[T any](ctx context.Context, s *Store, name string) (value T, found bool, err error) {
 	value, etag, err := readDocument[T](ctx, s, name)
-	return value, etag != "", err
+	if err != nil {
+		var zero T
+		return zero, false, err
+	}
+	return value, etag != "", nil
 }
 
 // Update reads a document, applies change, and writes the result. If another writer came first, it starts over, a bounded number
@@ -61,10 +65,11 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(*T) e
 			return fmt.Errorf("%s%s was changed by another process %d times in a row; try again: %w", s.prefix, name, attempt, err)
 		}
 
+		delay := rand.N(time.Duration(attempt) * retryJitter)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(rand.N(time.Duration(attempt) * retryJitter)):
+		case <-time.After(delay):
 		}
 	}
 }
@@ -101,14 +106,17 @@ func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*
 
 	before, err := json.Marshal(&value)
 	if err != nil {
-		return false, err
+		return false, fmt.Errorf("encode %s: %w", name, err)
 	}
 	if err := change(&value); err != nil {
 		return false, err
 	}
 	after, err := json.Marshal(&value)
-	if err != nil || bytes.Equal(before, after) {
-		return false, err
+	if err != nil {
+		return false, fmt.Errorf("encode %s: %w", name, err)
+	}
+	if bytes.Equal(before, after) {
+		return false, nil
 	}
 
 	data, err := format.MarshalIndent(json.RawMessage(after))
@@ -121,20 +129,20 @@ func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*
 
 // readDocument returns a decoded document and its ETag. The ETag is empty if the document does not exist.
 func readDocument[T any](ctx context.Context, s *Store, name string) (value T, etag string, err error) {
+	var zero T
 	data, etag, err := s.notes.Get(ctx, s.prefix+name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return value, "", nil
+		return zero, "", nil
 	}
 	if err != nil {
-		return value, "", err
+		return zero, "", err
 	}
 
 	err = format.Unmarshal(s.path(name), data, &value)
 	if format.IsTooNew(err) {
-		return value, "", err
+		return zero, "", err
 	}
 	if err != nil {
-		var zero T
 		return zero, "", fmt.Errorf("%s in the state store is damaged; restore an earlier version of the object, or delete it: %w",
 			s.path(name), err)
 	}
@@ -145,7 +153,7 @@ func readDocument[T any](ctx context.Context, s *Store, name string) (value T, e
 // ETag.
 func (s *Store) writeIfMatch(ctx context.Context, name string, data []byte, etag string) (string, error) {
 	if len(data) >= kopsstore.MaxObject {
-		return "", fmt.Errorf("%s was not written: %d bytes are more than could be read again", s.path(name), len(data))
+		return "", fmt.Errorf("%s is too large to be saved: it has %d bytes", s.path(name), len(data))
 	}
 	return s.notes.Put(ctx, s.prefix+name, append(data, '\n'), etag)
 }
