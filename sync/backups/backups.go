@@ -7,6 +7,7 @@ package backups
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
@@ -32,6 +33,8 @@ const (
 	document = "backups.json"
 	// maxHistory bounds the stored verifications of one etcd cluster.
 	maxHistory = 50
+	// maxReason bounds the stored reason of a failed verification, in characters.
+	maxReason = 500
 )
 
 // MaxAge returns the age at which a backup is stale: two of etcd-manager's intervals, and at least two hours. interval is zero if
@@ -72,11 +75,11 @@ type Status struct {
 }
 
 // Find returns the latest verification of the backup's current version. A failed attempt does not hide an earlier result.
-func (s Status) Find(b etcdbackup.Backup) (found Verification, ok bool) {
-	for _, v := range s.Verifications {
-		isSameBackup := v.Backup == b.Name && v.Version == b.Version
-		if isSameBackup && (!ok || v.Outcome != Failed) {
-			found = v
+func (s Status) Find(backup etcdbackup.Backup) (found Verification, ok bool) {
+	for _, verification := range s.Verifications {
+		isSameBackup := verification.Backup == backup.Name && verification.Version == backup.Version
+		if isSameBackup && (!ok || verification.Outcome != Failed) {
+			found = verification
 			ok = true
 		}
 	}
@@ -85,9 +88,9 @@ func (s Status) Find(b etcdbackup.Backup) (found Verification, ok bool) {
 
 // Latest returns the last verification, or the zero value. A failed attempt does not hide an earlier Corrupt result.
 func (s Status) Latest() (latest Verification) {
-	for _, v := range s.Verifications {
-		if v.Outcome != Failed || latest.Outcome != Corrupt {
-			latest = v
+	for _, verification := range s.Verifications {
+		if verification.Outcome != Failed || latest.Outcome != Corrupt {
+			latest = verification
 		}
 	}
 	return latest
@@ -95,11 +98,11 @@ func (s Status) Latest() (latest Verification) {
 
 // VerificationProblem returns a condition if the latest verification failed or found a corrupt backup, and otherwise zero.
 func (s Status) VerificationProblem() condition.Condition {
-	switch v := s.Latest(); v.Outcome {
+	switch latest := s.Latest(); latest.Outcome {
 	case Corrupt:
-		return condition.Of(condition.BackupCorrupt, "backup", v.Backup, "etcd", s.Etcd, "why", v.Reason)
+		return condition.Of(condition.BackupCorrupt, "backup", latest.Backup, "etcd", s.Etcd, "why", latest.Reason)
 	case Failed:
-		return condition.Of(condition.BackupUnverified, "etcd", s.Etcd, "why", v.Reason)
+		return condition.Of(condition.BackupUnverified, "etcd", s.Etcd, "why", latest.Reason)
 	default:
 		return condition.Condition{}
 	}
@@ -114,7 +117,8 @@ func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
 
 	problem := s.VerificationProblem()
 	newest := s.Backups[len(s.Backups)-1]
-	if problem.Code != condition.BackupCorrupt && !stopped && now.Sub(newest.Time) > MaxAge(s.Interval) {
+	isStale := !stopped && now.Sub(newest.Time) > MaxAge(s.Interval)
+	if isStale && problem.Code != condition.BackupCorrupt {
 		return condition.Of(condition.BackupStale, "etcd", s.Etcd, "time", newest.Time.UTC().Format(time.RFC3339))
 	}
 	return problem
@@ -122,8 +126,11 @@ func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
 
 // isDue reports whether the newest backup should be verified now. interval applies only after a successful verification.
 func (s Status) isDue(now time.Time, interval time.Duration) bool {
-	if len(s.Backups) == 0 || len(s.Verifications) == 0 {
-		return len(s.Backups) > 0
+	if len(s.Backups) == 0 {
+		return false
+	}
+	if len(s.Verifications) == 0 {
+		return true
 	}
 
 	last := s.Verifications[len(s.Verifications)-1]
@@ -165,7 +172,8 @@ func (c Client) Load(ctx context.Context, cluster desired.Settings) (all []Statu
 		if err != nil {
 			return nil, err
 		}
-		if status.Backups, err = store.List(ctx); err != nil {
+		status.Backups, err = store.List(ctx)
+		if err != nil {
 			return nil, err
 		}
 		all = append(all, status)
@@ -173,39 +181,58 @@ func (c Client) Load(ctx context.Context, cluster desired.Settings) (all []Statu
 	return all, nil
 }
 
-// Verify restores a backup into a scratch directory, and returns the result without storing it. The bool is false if the backup
+// Verify restores a backup into a scratch directory, and returns the result without storing it. exists is false if the backup
 // no longer exists.
-func (c Client) Verify(ctx context.Context, url string, b etcdbackup.Backup) (Verification, bool) {
-	var data etcdbackup.Result
-	store, err := etcdbackup.Open(ctx, c.Buckets, url)
-	if err == nil {
-		data, err = store.Verify(ctx, b.Name)
+func (c Client) Verify(ctx context.Context, url string, backup etcdbackup.Backup) (result Verification, exists bool) {
+	data, err := c.restore(ctx, url, backup)
+	result = Verification{
+		Backup:  backup.Name,
+		Version: backup.Version,
+		Time:    c.Now().UTC().Truncate(time.Second),
 	}
 
-	result := Verification{Backup: b.Name, Version: b.Version, Time: c.Now().UTC().Truncate(time.Second)}
-	if corrupt, ok := errors.AsType[*etcdbackup.CorruptError](err); ok {
+	corrupt, isCorrupt := errors.AsType[*etcdbackup.CorruptError](err)
+	switch {
+	case isCorrupt:
 		result.Outcome = Corrupt
 		result.Reason = corrupt.Reason
-	} else if err != nil {
+	case err != nil:
 		result.Outcome = Failed
-		result.Reason = printable.Shorten(printable.Line(awsapi.Explain(err)), 500)
-	} else {
+		result.Reason = printable.Shorten(printable.Line(awsapi.Explain(err)), maxReason)
+	default:
 		result.Outcome = Verified
 		result.Data = &data
 	}
 	return result, !errors.Is(err, fs.ErrNotExist)
 }
 
+// restore restores a backup of the backup store at url into a scratch directory, and returns what it contains.
+func (c Client) restore(ctx context.Context, url string, backup etcdbackup.Backup) (etcdbackup.Result, error) {
+	store, err := etcdbackup.Open(ctx, c.Buckets, url)
+	if err != nil {
+		return etcdbackup.Result{}, err
+	}
+	return store.Verify(ctx, backup.Name)
+}
+
 // VerifyDue verifies the newest backup of each etcd cluster that is due, stores the result, and calls onResult with it. It
 // downloads nothing unless the settings enable verification. It returns the updated status of all etcd clusters.
 func (c Client) VerifyDue(ctx context.Context, cluster desired.Settings, onResult func(etcd string, v Verification)) ([]Status, error) {
 	all, err := c.Load(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	if cluster.VerifyBackups == 0 {
+		return all, nil
+	}
+
 	for i, status := range all {
-		if cluster.VerifyBackups == 0 || !status.isDue(c.Now(), cluster.VerifyBackups) {
+		if !status.isDue(c.Now(), cluster.VerifyBackups) {
 			continue
 		}
 
-		result, exists := c.Verify(ctx, status.Store, status.Backups[len(status.Backups)-1])
+		newest := status.Backups[len(status.Backups)-1]
+		result, exists := c.Verify(ctx, status.Store, newest)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -215,11 +242,11 @@ func (c Client) VerifyDue(ctx context.Context, cluster desired.Settings, onResul
 
 		all[i].Verifications = appendVerification(status.Verifications, result)
 		if err := c.saveVerifications(ctx, status.Etcd, all[i].Verifications); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("save the verification of backup %s: %w", newest.Name, err)
 		}
 		onResult(status.Etcd, result)
 	}
-	return all, err
+	return all, nil
 }
 
 func (c Client) saveVerifications(ctx context.Context, etcd string, history []Verification) error {
@@ -232,9 +259,10 @@ func (c Client) saveVerifications(ctx context.Context, etcd string, history []Ve
 	})
 }
 
-// appendVerification adds v to the history, and limits its length. It drops earlier failed attempts, so that they never push a
-// real result out of the history.
-func appendVerification(history []Verification, v Verification) []Verification {
-	history = append(slices.DeleteFunc(slices.Clone(history), func(old Verification) bool { return old.Outcome == Failed }), v)
+// appendVerification adds a verification to the history, and limits its length. It drops earlier failed attempts, so that they
+// never push a real result out of the history.
+func appendVerification(history []Verification, latest Verification) []Verification {
+	history = slices.DeleteFunc(slices.Clone(history), func(old Verification) bool { return old.Outcome == Failed })
+	history = append(history, latest)
 	return history[max(0, len(history)-maxHistory):]
 }

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -43,7 +42,12 @@ type Edits struct {
 // Edit makes as many of the changes of versions and images as it can, in memory. If a cluster's version cannot be changed, its
 // images are not changed either.
 func (e Editor) Edit(changes []Change) Edits {
-	session := editSession{Editor: e, files: map[string][]byte{}, wanted: map[Field]string{}, units: map[string]gitrepo.Unit{}}
+	session := editSession{
+		Editor: e,
+		files:  map[string][]byte{},
+		wanted: map[Field]string{},
+		units:  map[string]gitrepo.Unit{},
+	}
 
 	byFile := map[string]gitrepo.Unit{}
 	for _, unit := range e.Listing.Units {
@@ -67,16 +71,15 @@ func (e Editor) Edit(changes []Change) Edits {
 			continue
 		}
 
-		err := session.applyChange(change)
-		if err == nil {
-			edits.Changes = append(edits.Changes, change)
+		if err := session.applyChange(change); err != nil {
+			reason := fmt.Sprintf("cannot change it to %s: %v", change.To, err)
+			edits.Failed = append(edits.Failed, Note{Field: change.Field, Reason: reason})
+			if change.InstanceGroup == "" { // the version failed, so skip the cluster's images
+				maps.DeleteFunc(session.wanted, func(f Field, _ string) bool { return f.Cluster == change.Cluster })
+			}
 			continue
 		}
-
-		edits.Failed = append(edits.Failed, Note{change.Field, fmt.Sprintf("cannot change it to %s: %v", change.To, err)})
-		if change.InstanceGroup == "" { // the version failed, so skip the cluster's images
-			maps.DeleteFunc(session.wanted, func(f Field, _ string) bool { return f.Cluster == change.Cluster })
-		}
+		edits.Changes = append(edits.Changes, change)
 	}
 	return edits
 }
@@ -101,35 +104,43 @@ type editSession struct {
 // and has no unwanted effect. If there is none, the error says why.
 func (s editSession) applyChange(change Change) error {
 	unit := s.units[change.Cluster]
-	if fieldValues(s.parseUnit(unit, s.files))[change.Field] == change.To {
+	before := s.parseUnit(unit, s.files)
+	if fieldValues(before)[change.Field] == change.To {
 		return nil // an earlier change has already edited a shared value
 	}
 
-	var refused, invalid error
+	var refused, invalid []error
 	for _, file := range sourceFiles(withFiles(unit, s.files)) {
 		for data := range candidateEdits(file.Data, change) {
 			trial := maps.Clone(s.files)
 			trial[file.Path] = data
 			after := s.parseUnit(unit, trial)
 			if problems := after.Errors(); len(problems) > 0 {
-				invalid = cmp.Or(invalid, errors.New(problems[0].String()))
+				invalid = append(invalid, errors.New(problems[0].String()))
 				continue
 			}
 			if fieldValues(after)[change.Field] != change.To {
 				continue
 			}
 
-			err := s.checkSideEffects(unit, file.Path, trial)
-			if err == nil {
-				s.files[file.Path] = data
-				return nil
+			if err := s.checkSideEffects(unit, file.Path, trial); err != nil {
+				refused = append(refused, err)
+				continue
 			}
-			refused = cmp.Or(refused, err)
+			s.files[file.Path] = data
+			return nil
 		}
 	}
 
-	return cmp.Or(refused, invalid,
-		fmt.Errorf("no file of the cluster sets it with the text %s; write the whole value in one place", strings.TrimPrefix(change.From, "v")))
+	// An edit that had the intended effect says more than one that broke the manifests.
+	if len(refused) > 0 {
+		return refused[0]
+	}
+	if len(invalid) > 0 {
+		return invalid[0]
+	}
+	from := strings.TrimPrefix(change.From, "v")
+	return fmt.Errorf("no file of the cluster sets it with the text %s; write the whole value in one place", from)
 }
 
 // checkSideEffects returns an error if the trial edit of the file at path also changes a cluster, a version or an image that must
@@ -170,8 +181,11 @@ func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 	for _, cluster := range before.Clusters {
 		upgraded := false
 		for _, field := range fields {
+			if field.Cluster != cluster.Name || oldValues[field] == newValues[field] {
+				continue
+			}
+
 			switch {
-			case field.Cluster != cluster.Name || oldValues[field] == newValues[field]:
 			case s.wanted[field] == newValues[field] && newValues[field] != "":
 				upgraded = true
 			case field.InstanceGroup == "":
@@ -181,7 +195,8 @@ func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 			}
 		}
 
-		if !upgraded && !slices.ContainsFunc(after.Clusters, func(other desired.Cluster) bool { return other.Digest == cluster.Digest }) {
+		unchanged := slices.ContainsFunc(after.Clusters, func(other desired.Cluster) bool { return other.Digest == cluster.Digest })
+		if !upgraded && !unchanged {
 			return cluster.Name
 		}
 	}
@@ -189,31 +204,35 @@ func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 }
 
 // parseUnit parses a unit, the folder or file of a cluster's manifests, with the given files in place of its own.
-func (s editSession) parseUnit(u gitrepo.Unit, files map[string][]byte) manifests.Unit {
-	return s.Reader.Read(gitrepo.Listing{Units: []gitrepo.Unit{withFiles(u, files)}, LocalName: s.Listing.LocalName}, s.Store)[u.Path]
+func (s editSession) parseUnit(unit gitrepo.Unit, files map[string][]byte) manifests.Unit {
+	listing := gitrepo.Listing{
+		Units:     []gitrepo.Unit{withFiles(unit, files)},
+		LocalName: s.Listing.LocalName,
+	}
+	return s.Reader.Read(listing, s.Store)[unit.Path]
 }
 
 // fieldValues returns the Kubernetes version of each cluster of a unit, and the image of each instance group.
-func fieldValues(u manifests.Unit) map[Field]string {
+func fieldValues(unit manifests.Unit) map[Field]string {
 	fields := map[Field]string{}
-	for _, c := range u.Clusters {
-		fields[Field{Cluster: c.Name}] = c.KubernetesVersion
-		for _, g := range c.WrittenImages() {
-			fields[Field{c.Name, g.InstanceGroup}] = g.Image
+	for _, cluster := range unit.Clusters {
+		fields[Field{Cluster: cluster.Name}] = cluster.KubernetesVersion
+		for _, written := range cluster.WrittenImages() {
+			fields[Field{Cluster: cluster.Name, InstanceGroup: written.InstanceGroup}] = written.Image
 		}
 	}
 	return fields
 }
 
 // sourceFiles lists the files that a unit is made from. The files that are most likely to set a value come first.
-func sourceFiles(u gitrepo.Unit) (files []templates.File) {
-	for _, f := range u.Files {
-		files = append(files, templates.File{Path: f.Path, Data: f.Data})
+func sourceFiles(unit gitrepo.Unit) (files []templates.File) {
+	for _, file := range unit.Files {
+		files = append(files, templates.File{Path: file.Path, Data: file.Data})
 	}
-	if in := u.Template; in != nil {
-		values := slices.Clone(in.Values)
+	if input := unit.Template; input != nil {
+		values := slices.Clone(input.Values)
 		slices.Reverse(values) // the last values file takes precedence
-		return slices.Concat(values, files, in.Templates, in.Snippets)
+		return slices.Concat(values, files, input.Templates, input.Snippets)
 	}
 	return files
 }
@@ -224,8 +243,16 @@ func withFiles(unit gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
 	replace := func(path string, data *[]byte) {
 		if edited, found := files[path]; found {
 			*data = edited
-			unit.TreeHash = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %s\n%s", unit.TreeHash, path, edited)))
+			hashed := fmt.Appendf(nil, "%s %s\n%s", unit.TreeHash, path, edited)
+			unit.TreeHash = fmt.Sprintf("%x", sha256.Sum256(hashed))
 		}
+	}
+	replaceAll := func(list []templates.File) []templates.File {
+		list = slices.Clone(list)
+		for i := range list {
+			replace(list[i].Path, &list[i].Data)
+		}
+		return list
 	}
 
 	unit.Files = slices.Clone(unit.Files)
@@ -234,13 +261,11 @@ func withFiles(unit gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
 	}
 
 	if unit.Template != nil {
-		unit.Template = new(*unit.Template)
-		for _, list := range []*[]templates.File{&unit.Template.Templates, &unit.Template.Values, &unit.Template.Snippets} {
-			*list = slices.Clone(*list)
-			for i := range *list {
-				replace((*list)[i].Path, &(*list)[i].Data)
-			}
-		}
+		input := *unit.Template
+		input.Templates = replaceAll(input.Templates)
+		input.Values = replaceAll(input.Values)
+		input.Snippets = replaceAll(input.Snippets)
+		unit.Template = &input
 	}
 	return unit
 }
@@ -248,12 +273,12 @@ func withFiles(unit gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
 // candidateEdits yields one copy of text for each occurrence of the old value, with that occurrence replaced. It searches for a
 // version without its "v", and for only the build date of an image if the rest of its name stays the same, because a template may
 // add those parts.
-func candidateEdits(text []byte, c Change) iter.Seq[[]byte] {
-	from := strings.TrimPrefix(c.From, "v")
-	to := strings.TrimPrefix(c.To, "v")
-	if c.InstanceGroup != "" {
-		from = c.From
-		to = c.To
+func candidateEdits(text []byte, change Change) iter.Seq[[]byte] {
+	from := strings.TrimPrefix(change.From, "v")
+	to := strings.TrimPrefix(change.To, "v")
+	if change.InstanceGroup != "" {
+		from = change.From
+		to = change.To
 		if date := strings.LastIndex(from, "-") + 1; strings.HasPrefix(to, from[:date]) {
 			from = from[date:]
 			to = to[date:]

@@ -6,7 +6,6 @@ package upgrade
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -68,8 +67,12 @@ var (
 
 // CheckVersion returns an error unless version is empty, a Kubernetes minor version such as 1.35, or an exact one such as 1.35.4.
 func CheckVersion(version string) error {
-	if version != "" && (!targetVersion.MatchString(version) || !semver.IsValid(withV(version))) {
-		return fmt.Errorf("%q is not a Kubernetes version; write one such as 1.35.4, or 1.35 for the patch that the channel recommends", version)
+	if version == "" {
+		return nil
+	}
+	if !targetVersion.MatchString(version) || !semver.IsValid(withV(version)) {
+		const remedy = "write one such as 1.35.4, or 1.35 for the patch that the channel recommends"
+		return fmt.Errorf("%q is not a Kubernetes version; %s", version, remedy)
 	}
 	return nil
 }
@@ -84,8 +87,9 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 	channels := map[string]loaded{}
 
 	for _, cluster := range clusters {
+		field := Field{Cluster: cluster.Name}
 		if cluster.Policy.Deletion || cluster.Policy.Stopped {
-			result.Skipped = append(result.Skipped, Note{Field{Cluster: cluster.Name}, "the cluster is stopped, or is being deleted"})
+			result.skip(field, "the cluster is stopped, or is being deleted")
 			continue
 		}
 
@@ -94,13 +98,13 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 			fetched.Channel, fetched.err = fetch.Load(ctx, cluster.Channel())
 			channels[cluster.Channel()] = fetched
 		}
-
-		err := fetched.err
-		if err == nil {
-			err = result.addCluster(cluster, fetched.Channel, version)
+		if fetched.err != nil {
+			result.fail(field, fetched.err)
+			continue
 		}
-		if err != nil {
-			result.Failed = append(result.Failed, Note{Field{Cluster: cluster.Name}, err.Error()})
+
+		if err := result.addCluster(cluster, fetched.Channel, version); err != nil {
+			result.fail(field, err)
 		}
 	}
 	return result
@@ -109,45 +113,9 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 // addCluster adds the changes that take a cluster to version and to the channel's images for it. version is exact, a minor
 // version, or empty for the cluster's own minor.
 func (r *Recommendation) addCluster(cluster desired.Cluster, ch channel.Channel, version string) error {
-	field := Field{Cluster: cluster.Name}
-	current := cluster.KubernetesVersion
-	target := version
-	switch {
-	case version == "":
-		target = ch.RecommendedPatch(current)
-	case strings.Count(version, ".") == 1:
-		if target = ch.RecommendedPatch(version); target == "" {
-			return errors.New("its channel recommends no patch of " + version + "; name one")
-		}
-	}
-
-	newestKops := kopsbin.NewestMinor
-	if kopsbin.IsUntested(cluster.Policy.KopsVersion) {
-		newestKops = kopsbin.NextMinor
-	}
-
-	switch order := semver.Compare(withV(target), withV(current)); {
-	case target == "" && cluster.Channel() == channel.None:
-		r.Skipped = append(r.Skipped, Note{field, "spec.channel is none; remove it, or name a version"})
-		target = current
-	case order > 0 && semver.Compare(semver.MajorMinor(withV(target)), "v"+newestKops) > 0:
-		return fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, newestKops)
-	case target == "":
-		r.Skipped = append(r.Skipped, Note{
-			field,
-			"its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v"),
-		})
-		target = current
-	case order > 0:
-		target = strings.TrimPrefix(target, "v")
-		if strings.HasPrefix(current, "v") { // keep the manifest's spelling
-			target = withV(target)
-		}
-		r.Changes = append(r.Changes, Change{field, current, target, cluster.File})
-	case order < 0 && version != "" && withV(version) != semver.MajorMinor(withV(current)):
-		return fmt.Errorf("%s is older than %s, and a cluster is never downgraded", target, current)
-	default:
-		target = current
+	target, err := r.addVersion(cluster, ch, version)
+	if err != nil {
+		return err
 	}
 
 	for _, written := range cluster.WrittenImages() {
@@ -156,20 +124,83 @@ func (r *Recommendation) addCluster(cluster desired.Cluster, ch channel.Channel,
 	return nil
 }
 
+// addVersion adds the change of a cluster's Kubernetes version, if one is due. It returns the version that the cluster then has.
+func (r *Recommendation) addVersion(cluster desired.Cluster, ch channel.Channel, version string) (string, error) {
+	field := Field{Cluster: cluster.Name}
+	current := cluster.KubernetesVersion
+	currentMinor := semver.MajorMinor(withV(current))
+
+	target := version
+	switch {
+	case version == "":
+		target = ch.RecommendedPatch(current)
+	case strings.Count(version, ".") == 1:
+		target = ch.RecommendedPatch(version)
+		if target == "" {
+			return "", fmt.Errorf("its channel recommends no patch of %s; name one", version)
+		}
+	}
+
+	if target == "" {
+		reason := "its channel recommends no patch of " + strings.TrimPrefix(currentMinor, "v")
+		if cluster.Channel() == channel.None {
+			reason = "spec.channel is none; remove it, or name a version"
+		}
+		r.skip(field, reason)
+		return current, nil
+	}
+
+	// A cluster may be ahead of its channel. That is only an error if the user has asked for the older version.
+	order := semver.Compare(withV(target), withV(current))
+	asksForOwnMinor := version == "" || withV(version) == currentMinor
+	if order < 0 && !asksForOwnMinor {
+		return "", fmt.Errorf("%s is older than %s, and a cluster is never downgraded", target, current)
+	}
+	if order <= 0 {
+		return current, nil
+	}
+
+	newestKops := kopsbin.NewestMinor
+	if kopsbin.IsUntested(cluster.Policy.KopsVersion) {
+		newestKops = kopsbin.NextMinor
+	}
+	if semver.Compare(semver.MajorMinor(withV(target)), withV(newestKops)) > 0 {
+		return "", fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, newestKops)
+	}
+
+	target = strings.TrimPrefix(target, "v")
+	if strings.HasPrefix(current, "v") { // keep the manifest's spelling
+		target = withV(target)
+	}
+	r.Changes = append(r.Changes, Change{Field: field, From: current, To: target, file: cluster.File})
+	return target, nil
+}
+
 // addImage adds the change of an instance group's image to the recommended one. It leaves custom images, unset images and newer
 // images unchanged.
 func (r *Recommendation) addImage(cluster desired.Cluster, written desired.WrittenImage, recommended string, ch channel.Channel) {
-	field := Field{cluster.Name, written.InstanceGroup}
 	current := written.Image
-	switch {
-	case current == recommended, !imageName.MatchString(recommended), channel.IsOlderImage(recommended, current):
-	case current == "":
-		r.Skipped = append(r.Skipped, Note{field, "it names none, and keeps the AMI that it has; to upgrade it, write image: " + recommended})
-	case !ch.IsStockImage(current):
-		r.Skipped = append(r.Skipped, Note{field, "it is a custom image"})
-	default:
-		r.Changes = append(r.Changes, Change{field, current, recommended, cluster.File})
+	if current == recommended || !imageName.MatchString(recommended) || channel.IsOlderImage(recommended, current) {
+		return
 	}
+
+	field := Field{Cluster: cluster.Name, InstanceGroup: written.InstanceGroup}
+	switch {
+	case current == "":
+		r.skip(field, "it names none, and keeps the AMI that it has; to upgrade it, write image: "+recommended)
+	case !ch.IsStockImage(current):
+		r.skip(field, "it is a custom image")
+	default:
+		r.Changes = append(r.Changes, Change{Field: field, From: current, To: recommended, file: cluster.File})
+	}
+}
+
+func (r *Recommendation) skip(field Field, reason string) {
+	r.Skipped = append(r.Skipped, Note{Field: field, Reason: reason})
+}
+
+func (r *Recommendation) fail(field Field, err error) {
+	r.Failed = append(r.Failed, Note{Field: field, Reason: err.Error()})
 }
 
 func withV(version string) string { return "v" + strings.TrimPrefix(version, "v") }
