@@ -32,12 +32,12 @@ func newStartRecord(result reconcile.Result, commit, author string) audit.Record
 		record.Author = author
 	}
 
-	for _, s := range result.Planned.Steps {
+	for _, step := range result.Planned.Steps {
 		record.Steps = append(record.Steps, audit.Step{
-			Ref:    s.Change.Ref.String(),
-			Effect: s.Change.Effect.String(),
+			Ref:    step.Change.Ref.String(),
+			Effect: step.Change.Effect.String(),
 			State:  "unknown",
-			Zone:   s.Zone,
+			Zone:   step.Zone,
 		})
 	}
 	return record
@@ -56,10 +56,11 @@ func (w *auditWriter) auditReconcile(
 
 	w.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, worthRecording := buildAuditRecord(result)
-		switch {
-		case result.Err != nil && !result.Report.Acted() && len(result.Report.Maintenance.Actions) == 0:
+		acted := result.Report.Acted() || len(result.Report.Maintenance.Actions) > 0
+		if result.Err != nil && !acted {
 			return w.recorder.Interrupt(ctx, want.Name, why.String())
-		case !worthRecording:
+		}
+		if !worthRecording {
 			return w.recorder.Forget(want.Name)
 		}
 
@@ -83,7 +84,7 @@ func (w *auditWriter) writeAuditLog(ctx context.Context, cluster string, write f
 	limited, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	if err := write(limited); err != nil && ctx.Err() == nil {
-		w.log.Warn("audit log not pushed yet", "cluster", cluster, "error", err, "code", condition.AuditLogNotPushed)
+		w.log.Warn("cannot push the audit log; trying again later", "cluster", cluster, "error", err, "code", condition.AuditLogNotPushed)
 	}
 }
 
@@ -99,10 +100,12 @@ func fillRecord(result reconcile.Result, record *audit.Record, c desired.Cluster
 	record.Cluster = c.Name
 	record.Commit = commit
 	record.Trigger = string(reason)
-	record.Manifest, record.Plan, record.Identity = c.Digest, result.Planned.Plan.Digest(), auditedIdentity(result)
+	record.Manifest = c.Digest
+	record.Plan = result.Planned.Plan.Digest()
+	record.Identity = auditedIdentity(result)
 	record.PreflightOverridden = printable.JoinFirst(result.Planned.Overridden, 3, "; ")
-	if d := result.Decision; d != nil {
-		record.Override = d.Override
+	if result.Decision != nil {
+		record.Override = result.Decision.Override
 	}
 }
 
@@ -121,12 +124,12 @@ func auditedIdentity(result reconcile.Result) *audit.Identity {
 }
 
 // flushAuditLog pushes, in the background, the audit records that could not be pushed earlier.
-func (s *controller) flushAuditLog(ctx context.Context) {
-	s.tasks.Go(func() {
+func (c *controller) flushAuditLog(ctx context.Context) {
+	c.tasks.Go(func() {
 		ctx, push := watchdog.Begin(ctx, "audit log")
 		defer push.End()
 
-		s.audit.writeAuditLog(ctx, repositoryName, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
+		c.audit.writeAuditLog(ctx, repositoryName, func(ctx context.Context) error { return c.cfg.Auditor.Flush(ctx) })
 	})
 }
 
@@ -136,6 +139,7 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 	var record audit.Record
 	changed := false
 	refused := result.Status.Reconcile.Refused
+	isForbidden := len(result.Planned.Plan.Forbidden()) > 0
 	for _, outcome := range result.Report.Outcomes {
 		if !outcome.BlockedBy.IsZero() {
 			record.StepsBehind++
@@ -143,12 +147,17 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 		}
 		changed = changed || outcome.Acted || outcome.RequestCount > 0
 		refused = refused || outcome.Refused()
-		record.Steps = append(record.Steps, auditStepOf(outcome, len(result.Planned.Plan.Forbidden()) > 0))
+
+		step := auditStepOf(outcome)
+		if isForbidden {
+			step.State = stepRefused // one forbidden change refuses the whole plan
+		}
+		record.Steps = append(record.Steps, step)
 	}
 
 	for _, repair := range result.Report.Repairs {
 		if repair.Acted && repair.Err == nil && repair.Reason.IsSet() {
-			step := auditStepOf(apply.Outcome{Ref: repair.Group, State: apply.Done, Reason: repair.Reason, Acted: true}, false)
+			step := auditStepOf(apply.Outcome{Ref: repair.Group, State: apply.Done, Reason: repair.Reason, Acted: true})
 			step.Effect = "repair"
 			changed = true
 			record.Steps = append(record.Steps, step)
@@ -161,24 +170,29 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 	}
 
 	why := result.Status.SyncReason()
+	deletionRefused := why.Code == condition.DeletionBlocked && !result.Report.Acted()
 	switch {
-	case refused && !changed, why.Code == condition.DeletionBlocked && !result.Report.Acted():
+	case (refused && !changed) || deletionRefused:
 		record.Result = audit.Refused
-		record.Reason, record.Code = why.String(), string(why.Code)
 	case result.Report.State() == apply.Failed:
 		record.Result = audit.Failed
-		record.Reason, record.Code = why.String(), string(why.Code)
 	case changed:
 		record.Result = audit.Changed
+		return record, true // a change needs no reason
 	default:
 		return record, false
 	}
+
+	record.Reason = why.String()
+	record.Code = string(why.Code)
 	return record, true
 }
 
-// auditStepOf converts the outcome of a step for the audit log. forbidden means that the plan has a change that Quorate refuses
-// to make; the step is then recorded as refused.
-func auditStepOf(outcome apply.Outcome, forbidden bool) audit.Step {
+// stepRefused is the state of a step that Quorate has refused to make.
+const stepRefused = "refused"
+
+// auditStepOf converts the outcome of a step for the audit log.
+func auditStepOf(outcome apply.Outcome) audit.Step {
 	step := audit.Step{
 		Ref:          outcome.Ref.String(),
 		Effect:       outcome.Effect.String(),
@@ -190,18 +204,18 @@ func auditStepOf(outcome apply.Outcome, forbidden bool) audit.Step {
 		Milliseconds: outcome.Took.Milliseconds(),
 		MoreRequests: outcome.RequestCount - len(outcome.Requests),
 	}
-	if forbidden || outcome.Refused() {
-		step.State = "refused"
+	if outcome.Refused() {
+		step.State = stepRefused
 	}
 
-	if v := outcome.Verdict; v != nil {
+	if verdict := outcome.Verdict; verdict != nil {
 		step.Quorum = &audit.Quorum{
-			Cluster:      v.Cluster,
-			Answer:       v.Answer.String(),
-			Voters:       v.Margin.Voters,
-			HealthyNow:   v.Margin.HealthyNow,
-			HealthyAfter: v.Margin.HealthyAfter,
-			Majority:     v.Margin.Majority,
+			Cluster:      verdict.Cluster,
+			Answer:       verdict.Answer.String(),
+			Voters:       verdict.Margin.Voters,
+			HealthyNow:   verdict.Margin.HealthyNow,
+			HealthyAfter: verdict.Margin.HealthyAfter,
+			Majority:     verdict.Margin.Majority,
 		}
 	}
 

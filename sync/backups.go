@@ -22,14 +22,18 @@ import (
 
 const (
 	// The service checks for etcd backups to verify once in ten Git poll intervals, within these bounds.
-	minBackupPoll, maxBackupPoll = time.Second, 5 * time.Minute
+	minBackupPoll = time.Second
+	maxBackupPoll = 5 * time.Minute
 	// verifyTimeout bounds the downloads and restores of one cluster.
 	verifyTimeout = 2 * time.Hour
 )
 
 // These are results of a cluster's backup verification, in addition to the values of [backups.Outcome]. They are used as values
 // of a metric label.
-const verificationOff, verificationPending = "off", "pending"
+const (
+	verificationOff     = "off"
+	verificationPending = "pending"
+)
 
 // A backupReport summarizes the backups of all etcd clusters of one cluster.
 type backupReport struct {
@@ -41,44 +45,56 @@ type backupReport struct {
 
 // watchBackups periodically test-restores the etcd backups of the clusters that have opted in, until ctx ends. It takes neither a
 // reconcile worker nor a cluster's lock, so it never delays a reconcile.
-func (s *Service) watchBackups(ctx context.Context, c *controller) {
+func (s *Service) watchBackups(ctx context.Context, ctrl *controller) {
 	etcdbackup.RemoveLeftovers()
 
+	interval := maxBackupPoll
+	if poll := s.cfg.Schedule.Poll; poll != 0 {
+		interval = min(max(10*poll, minBackupPoll), maxBackupPoll)
+	}
+
 	reports := map[string]backupReport{}
-	interval := min(max(10*cmp.Or(s.cfg.Schedule.Poll, maxBackupPoll), minBackupPoll), maxBackupPoll)
 	for {
-		ctx, round := watchdog.Begin(ctx, "backup verification")
-		inventory, _ := c.set.acceptedClusters()
-		for name := range reports {
-			if _, managed := inventory[name]; !managed {
-				delete(reports, name)
-				s.metrics.SetBackupVerification(name, "")
-			}
-		}
-
-		for _, name := range slices.Sorted(maps.Keys(inventory)) {
-			report := backupReport{result: verificationOff}
-			rows := []web.Backup(nil)
-			if _, err := s.elector.Lease(); err == nil && inventory[name].VerifyBackups { // a plan-only service has no lease
-				report, rows = s.verifyBackups(ctx, inventory[name].toCluster())
-			}
-			if ctx.Err() != nil {
-				break
-			}
-
-			s.board.SetBackups(name, rows)
-			s.metrics.SetBackupVerification(name, report.result)
-			_, report.commit = c.set.acceptedClusters()
-			c.reportBackups(ctx, name, reports[name], report)
-			reports[name] = report
-		}
-		round.End()
+		s.verifyAllBackups(ctx, ctrl, reports)
 
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(interval):
 		}
+	}
+}
+
+// verifyAllBackups is one round of [Service.watchBackups]. reports has the result of the last round by cluster, and is updated.
+func (s *Service) verifyAllBackups(ctx context.Context, ctrl *controller, reports map[string]backupReport) {
+	ctx, round := watchdog.Begin(ctx, "backup verification")
+	defer round.End()
+
+	inventory, _ := ctrl.set.acceptedClusters()
+	for name := range reports {
+		if _, managed := inventory[name]; !managed {
+			delete(reports, name)
+			s.metrics.SetBackupVerification(name, "")
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(inventory)) {
+		report := backupReport{result: verificationOff}
+		var rows []web.Backup
+		if s.holdsLeaderLease() && inventory[name].VerifyBackups {
+			report, rows = s.verifyBackups(ctx, inventory[name].toCluster())
+		}
+		if ctx.Err() != nil {
+			return
+		}
+
+		s.board.SetBackups(name, rows)
+		s.metrics.SetBackupVerification(name, report.result)
+
+		// The head may have moved during the verification, which can take hours.
+		_, report.commit = ctrl.set.acceptedClusters()
+		ctrl.reportBackups(ctx, name, reports[name], report)
+		reports[name] = report
 	}
 }
 
@@ -89,47 +105,53 @@ func (s *Service) verifyBackups(ctx context.Context, cluster desired.Cluster) (b
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 
-	var settings desired.Settings
-	var all []backups.Status
 	client, err := s.access.Backups(ctx, cluster)
-	if err == nil {
-		settings, _, err = reconcile.AcceptedSettings(ctx, client.State)
+	if err != nil {
+		return summarizeBackupError(err)
 	}
-	if err == nil && settings.VerifyBackups == 0 {
+	settings, _, err := reconcile.AcceptedSettings(ctx, client.State)
+	if err != nil {
+		return summarizeBackupError(err)
+	}
+	if settings.VerifyBackups == 0 {
 		return backupReport{result: verificationOff}, nil
 	}
 
-	if err == nil {
-		all, err = client.VerifyDue(ctx, settings, func(etcd string, v backups.Verification) {
-			level := slog.LevelWarn
-			if v.Outcome == backups.Verified {
-				level = slog.LevelInfo
-			}
-			s.log.Log(ctx, level, "backup verification",
-				"cluster", cluster.Name,
-				"etcd", etcd,
-				"backup", v.Backup,
-				"outcome", v.Outcome,
-				"reason", v.Reason,
-			)
-		})
-	}
+	all, err := client.VerifyDue(ctx, settings, func(etcd string, verification backups.Verification) {
+		level := slog.LevelWarn
+		if verification.Outcome == backups.Verified {
+			level = slog.LevelInfo
+		}
+		s.log.Log(ctx, level, "backup verification",
+			"cluster", cluster.Name,
+			"etcd", etcd,
+			"backup", verification.Backup,
+			"outcome", verification.Outcome,
+			"reason", verification.Reason,
+		)
+	})
 	if err != nil {
-		why := condition.Of(condition.BackupsUnknown, "why", awsapi.Explain(err))
-		return backupReport{result: string(backups.Failed), problem: why}, []web.Backup{{Etcd: "all", Problem: why.String()}}
+		return summarizeBackupError(err)
 	}
-
 	return summarizeBackups(all, client.Now(), settings.Stopped)
+}
+
+// summarizeBackupError returns the report and the UI row for a cluster whose backups cannot be read.
+func summarizeBackupError(err error) (backupReport, []web.Backup) {
+	why := condition.Of(condition.BackupsUnknown, "why", awsapi.Explain(err))
+	report := backupReport{result: string(backups.Failed), problem: why}
+	return report, []web.Backup{{Etcd: "all", Problem: why.String()}}
 }
 
 // summarizeBackups returns the worst result among the etcd clusters, and a UI row for each etcd cluster.
 func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report backupReport, rows []web.Backup) {
-	order := []string{string(backups.Verified), verificationPending, string(backups.Failed), string(backups.Corrupt)}
+	bestToWorst := []string{string(backups.Verified), verificationPending, string(backups.Failed), string(backups.Corrupt)}
 	worst := 0
 	for _, etcd := range all {
 		latest := etcd.Latest()
 		problem := etcd.Problem(now, stopped)
-		worst = max(worst, slices.Index(order, cmp.Or(string(latest.Outcome), verificationPending)))
+		outcome := cmp.Or(string(latest.Outcome), verificationPending)
+		worst = max(worst, slices.Index(bestToWorst, outcome))
 
 		// A new cluster has no backup until its first node has booted.
 		isNew := problem.Code == condition.BackupMissing && latest.Outcome == ""
@@ -148,21 +170,21 @@ func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report
 		rows = append(rows, row)
 	}
 
-	report.result = order[worst]
+	report.result = bestToWorst[worst]
 	return report, rows
 }
 
 // reportBackups posts the status quorate/backups/CLUSTER on the head when the result changes. A problem is posted again on each
 // new head. When the problem changes, the cluster is also reconciled.
-func (s *controller) reportBackups(ctx context.Context, cluster string, previous, current backupReport) {
+func (c *controller) reportBackups(ctx context.Context, cluster string, previous, current backupReport) {
 	code := current.problem.Code
 	problemChanged := previous.problem.Code != code
 	if problemChanged {
-		s.enqueueByName(ctx, cluster, schedule.Retry) // a change that the backups block need not wait for the next drift check
+		c.enqueueByName(ctx, cluster, schedule.Retry) // a change that the backups block need not wait for the next drift check
 	}
 
 	sameResult := !problemChanged && previous.result == current.result
-	problemOnNewHead := code != "" && previous.commit != current.commit
+	problemOnNewHead := current.problem.IsSet() && previous.commit != current.commit
 	if current.commit == "" || (sameResult && !problemOnNewHead) {
 		return
 	}
@@ -177,11 +199,11 @@ func (s *controller) reportBackups(ctx context.Context, cluster string, previous
 	case code == condition.BackupUnverified || code == condition.BackupsUnknown:
 		status.State = commitstatus.Error
 		status.Description = commitstatus.Describe(current.problem)
-	case code != "":
+	case current.problem.IsSet():
 		status.State = commitstatus.Failure
 		status.Description = commitstatus.Describe(current.problem)
 	case current.result != string(backups.Verified):
 		return
 	}
-	s.poster.postStatus(ctx, status)
+	c.poster.postStatus(ctx, status)
 }

@@ -30,7 +30,7 @@ func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
 		return "", nil
 	}
 
-	short := fmt.Sprintf("%.10s", commit)
+	short := shortHash(commit)
 	keys, err := signature.ReadKeys(c.TrustedKeysFile)
 	if err != nil {
 		return "", condition.Fail(condition.Of(condition.SignaturesUnchecked, "commit", short, "why", err))
@@ -49,6 +49,9 @@ func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
 	}
 	return fingerprint, nil
 }
+
+// shortHash returns the first digits of a commit's hash, as messages show it.
+func shortHash(commit string) string { return fmt.Sprintf("%.10s", commit) }
 
 // isTrusted reports whether a commit has a trusted signature, or needs none.
 func (c *checkout) isTrusted(commit string) bool {
@@ -81,16 +84,25 @@ const maxInvalidCommits = 20
 // lastReadableClusters returns the clusters of the newest commit that is trusted and has valid manifests.
 func (c *checkout) lastReadableClusters(ctx context.Context) []desired.Cluster {
 	commit, err := c.git.Peek(ctx)
-	for range maxInvalidCommits {
-		if err != nil || commit == "" {
-			break
-		}
+	if err != nil {
+		return nil
+	}
+
+	for tried := 0; commit != "" && tried < maxInvalidCommits; tried++ {
 		if c.isTrusted(commit) {
-			if clusters, invalid, _ := c.clustersAt(ctx, commit); len(clusters) > 0 || !invalid {
+			clusters, invalid, err := c.clustersAt(ctx, commit)
+			if err != nil {
+				return nil
+			}
+			if len(clusters) > 0 || !invalid {
 				return clusters
 			}
 		}
+
 		commit, err = c.git.Parent(commit)
+		if err != nil {
+			return nil
+		}
 	}
 	return nil
 }
@@ -100,12 +112,17 @@ func (c *checkout) clustersAt(ctx context.Context, commit string) (all []desired
 	data, _ := c.git.File(commit, rules.File) // without a rules file, each manifest names its state store
 	book, _ := rules.Read(data)               // problems are reported in the commit's status
 
-	units, err := (&manifests.Reader{Repository: c.git, Path: c.Path, Expand: access.ExpandTemplates(ctx)}).At(commit, book.StateStore)
+	reader := manifests.Reader{Repository: c.git, Path: c.Path, Expand: access.ExpandTemplates(ctx)}
+	units, err := reader.At(commit, book.StateStore)
+	if err != nil {
+		return nil, false, err
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(units)) {
 		all = append(all, units[name].Clusters...)
 		invalid = invalid || len(units[name].Errors()) > 0
 	}
-	return all, invalid, err
+	return all, invalid, nil
 }
 
 // describeCommit returns the author and subject of a commit for the UI. They are empty if they cannot be read.

@@ -81,7 +81,7 @@ func loadClusterSet(cfg controllerConfig) *clusterSet {
 		inventory: map[string]inventoryEntry{},
 	}
 	if err := set.saved.Load(&set.inventory); err != nil {
-		set.log.Error("cannot read the list of clusters; none is repaired without valid manifests", "error", err)
+		set.log.Error("cannot read the saved list of clusters; only clusters with valid manifests are repaired", "error", err)
 	}
 	return set
 }
@@ -108,6 +108,7 @@ func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result re
 
 	name := t.cluster.Name
 	entry, listed := set.inventory[name]
+	inFlight := result.Status.Operation.InFlight
 	hasValidManifests := t.skipErr == nil && set.clusters[name] == managed
 	accepted := result.Mode != "" && !result.Hold.IsSet()
 	observed := result.Report.ControlPlane != nil
@@ -120,7 +121,7 @@ func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result re
 			Commit:        t.commit,
 			Unit:          managed.unit,
 			DriftSchedule: t.cluster.Policy.DriftSchedule,
-			InFlight:      result.Status.Operation.InFlight,
+			InFlight:      inFlight,
 			Deletion:      t.cluster.Policy.Deletion && accepted,
 			Files:         t.filesHash,
 			VerifyBackups: t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion,
@@ -129,8 +130,8 @@ func (set *clusterSet) recordAccepted(managed *managedCluster, t task, result re
 		if entry != set.inventory[name] {
 			set.saveInventory()
 		}
-	case listed && observed && entry.InFlight != result.Status.Operation.InFlight:
-		entry.InFlight = result.Status.Operation.InFlight
+	case listed && observed && entry.InFlight != inFlight:
+		entry.InFlight = inFlight
 		set.inventory[name] = entry
 		set.saveInventory()
 	}
@@ -147,14 +148,14 @@ func (set *clusterSet) fallBackToInventory(cause error) (added []string) {
 
 	skip := condition.Fail(condition.Of(condition.RepositoryUnavailable, "why", cause))
 	for name, entry := range set.inventory {
-		m := set.clusters[name]
-		if m == nil {
-			m = &managedCluster{want: entry.toCluster(), unit: entry.Unit}
+		managed := set.clusters[name]
+		if managed == nil {
+			managed = &managedCluster{want: entry.toCluster(), unit: entry.Unit}
 			added = append(added, name)
-			set.clusters[name] = m
+			set.clusters[name] = managed
 			set.scheduleDrift(name, entry.DriftSchedule)
 		}
-		m.skipErr = skip
+		managed.skipErr = skip
 	}
 	set.mu.Unlock()
 
@@ -164,7 +165,7 @@ func (set *clusterSet) fallBackToInventory(cause error) (added []string) {
 	return added
 }
 
-// clustersToManage returns the clusters that the units, each a folder or file of manifests, describe, by name. It adds the
+// clustersToManage returns the clusters that the units describe, by name. A unit is a folder or file of manifests. It adds the
 // inventory's clusters that an invalid unit may describe, and those whose manifests were removed. The added ones are not
 // planned, and keep their last accepted settings. The caller must hold set.mu.
 func (set *clusterSet) clustersToManage(units map[string]manifests.Unit) map[string]managedCluster {
@@ -192,7 +193,8 @@ func (set *clusterSet) clustersToManage(units map[string]manifests.Unit) map[str
 
 // mayDescribe reports whether the invalid unit at path may hold the manifests of a cluster of the inventory.
 func mayDescribe(units map[string]manifests.Unit, path, cluster string, entry inventoryEntry) bool {
-	invalid, previous := units[path], units[entry.Unit]
+	invalid := units[path]
+	previous := units[entry.Unit]
 	movedHere := slices.Contains(invalid.Names, cluster) && !slices.Contains(previous.Names, cluster)
 	mayHaveMovedHere := len(invalid.Names) == 0 && previous.Hash == "" // no name is readable here, and the previous unit is gone
 	return entry.Unit == path || movedHere || mayHaveMovedHere
@@ -216,10 +218,10 @@ func (set *clusterSet) addRemoved(all map[string]managedCluster) {
 var errManifestGone = condition.Fail(condition.Of(condition.ManifestGone))
 
 // releaseRemoved forgets a cluster, unless its manifests were restored.
-func (set *clusterSet) releaseRemoved(m *managedCluster) {
+func (set *clusterSet) releaseRemoved(managed *managedCluster) {
 	set.mu.Lock()
-	name := m.want.Name
-	stillRemoved := errors.Is(m.skipErr, errManifestGone) && set.clusters[name] == m
+	name := managed.want.Name
+	stillRemoved := errors.Is(managed.skipErr, errManifestGone) && set.clusters[name] == managed
 	if !stillRemoved {
 		set.mu.Unlock()
 		return
@@ -234,6 +236,7 @@ func (set *clusterSet) releaseRemoved(m *managedCluster) {
 	units := set.units
 	names := slices.Sorted(maps.Keys(set.clusters))
 	set.mu.Unlock()
+
 	set.onHead(head, units, names)
 }
 
@@ -285,7 +288,7 @@ func (set *clusterSet) replaceClusters(units map[string]manifests.Unit, members 
 // with all others.
 func (set *clusterSet) scheduleDrift(cluster, cron string) {
 	if err := set.schedule.SetDriftSchedule(cluster, cron); err != nil {
-		set.log.Error("drift is checked with that of all others", "cluster", cluster, "error", err)
+		set.log.Error("the cluster's drift schedule is invalid; using the service's schedule", "cluster", cluster, "error", err)
 	}
 }
 
@@ -326,6 +329,20 @@ func (set *clusterSet) isManaged(cluster string) bool {
 	set.mu.Lock()
 	defer set.mu.Unlock()
 	return set.clusters[cluster] != nil
+}
+
+// headHash returns the hash of the commit being applied, or "" if the controller has not read one yet.
+func (set *clusterSet) headHash() string {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	return set.head.Hash
+}
+
+// isAcceptedAt reports whether the inventory has the cluster in the same region and state store.
+func (set *clusterSet) isAcceptedAt(cluster desired.Cluster) bool {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	return set.inventory[cluster.Name].Location == locationOf(cluster)
 }
 
 // isRemoved reports whether the manifests of a cluster have left the repository.

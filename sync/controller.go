@@ -173,7 +173,7 @@ type managedCluster struct {
 }
 
 func newController(cfg controllerConfig) *controller {
-	s := &controller{
+	c := &controller{
 		cfg:    cfg,
 		set:    loadClusterSet(cfg),
 		poster: &statusPoster{next: cfg.Poster, log: cfg.Log},
@@ -186,24 +186,24 @@ func newController(cfg controllerConfig) *controller {
 		Validate:   cfg.Judge,
 		Expand:     cfg.Expand,
 		Schema:     cfg.Schema,
-		Owner:      s.set.ownerUnit,
+		Owner:      c.set.ownerUnit,
 		Parallel:   runtime.GOMAXPROCS(0),
 	}
 
-	s.reporter = &commitReporter{
+	c.reporter = &commitReporter{
 		cfg:       cfg,
-		set:       s.set,
-		poster:    s.poster,
+		set:       c.set,
+		poster:    c.poster,
 		manifests: reader,
-		tasks:     &s.tasks,
+		tasks:     &c.tasks,
 		removing:  map[string]bool{},
 	}
-	s.poller = &poller{
+	c.poller = &poller{
 		cfg:       cfg,
-		set:       s.set,
-		gate:      loadHeadGate(cfg, s.poster, s.audit),
-		poster:    s.poster,
-		reporter:  s.reporter,
+		set:       c.set,
+		gate:      loadHeadGate(cfg, c.poster, c.audit),
+		poster:    c.poster,
+		reporter:  c.reporter,
 		manifests: reader,
 		repoManifests: &manifests.Reader{
 			Repository: cfg.Repository,
@@ -212,85 +212,94 @@ func newController(cfg controllerConfig) *controller {
 			Parallel:   reader.Parallel,
 		},
 	}
-	return s
+	return c
 }
 
 // Run polls and reconciles until ctx ends. Then it lets the calls in progress finish, posts what it knows, and returns.
-func (s *controller) Run(ctx context.Context) {
+func (c *controller) Run(ctx context.Context) {
 	// From here on, the caller only waits for loops that are watched themselves.
 	resume := watchdog.FromContext(ctx).Suspend()
 	defer resume()
 
 	// Polls have their own goroutine: a Git host that hangs must not delay repairs and rollouts.
 	polls := make(chan schedule.Reason, 1)
-	s.tasks.Go(func() {
+	c.tasks.Go(func() {
 		for reason := range polls {
-			watchdog.Do(ctx, "poll", func(ctx context.Context) { s.pollAndEnqueue(ctx, reason) })
+			watchdog.Do(ctx, "poll", func(ctx context.Context) { c.pollAndEnqueue(ctx, reason) })
 		}
 	})
 
-	for trigger := range s.cfg.Schedule.Triggers(ctx) {
+	for trigger := range c.cfg.Schedule.Triggers(ctx) {
 		_, dispatch := watchdog.Begin(ctx, "scheduler")
-		switch trigger.Reason {
-		case schedule.Poll, schedule.Webhook:
+		switch {
+		case isFromGit(trigger.Reason):
 			select {
 			case polls <- trigger.Reason:
 			default: // a poll is already queued
 			}
+		case trigger.Cluster == "":
+			c.checkAll(ctx)
 		default:
-			if trigger.Cluster == "" {
-				s.checkAll(ctx)
-			} else {
-				s.enqueueByName(ctx, trigger.Cluster, trigger.Reason)
-			}
+			c.enqueueByName(ctx, trigger.Cluster, trigger.Reason)
 		}
 		dispatch.End()
 	}
 
 	close(polls)
-	s.tasks.Wait()
+	c.tasks.Wait()
+}
+
+// isFromGit reports whether a trigger may bring a new commit, unlike a retry or a drift check.
+func isFromGit(reason schedule.Reason) bool {
+	return reason == schedule.Poll || reason == schedule.Webhook
 }
 
 // pollAndEnqueue polls the repository, and queues a reconcile of each cluster whose manifests have changed. Until it has a commit
 // to apply, it only checks and repairs the clusters of the saved list.
-func (s *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason) {
-	if ctx.Err() != nil || !s.cfg.Leads(ctx) {
+func (c *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason) {
+	if ctx.Err() != nil || !c.cfg.Leads(ctx) {
 		return
 	}
 
-	s.flushAuditLog(ctx)
-	s.set.mu.Lock()
-	isFirstPoll := s.set.head.Hash == ""
-	s.set.mu.Unlock()
+	c.flushAuditLog(ctx)
+	isFirstPoll := c.set.headHash() == ""
 
-	changed, err := s.poller.poll(ctx)
+	changed, pollErr := c.poller.poll(ctx)
 	if ctx.Err() != nil {
 		return
 	}
-	changed = append(changed, s.set.fallBackToInventory(cmp.Or(err, errNoCommit))...)
 
-	s.set.mu.Lock()
+	// Even if Git has answered, its head may have been refused.
+	whyNoCommit := errNoCommit
+	if pollErr != nil {
+		whyNoCommit = pollErr
+	}
+	added := c.set.fallBackToInventory(whyNoCommit)
+	changed = append(changed, added...)
+
+	c.set.mu.Lock()
 	for _, name := range changed {
-		if m := s.set.clusters[name]; m != nil {
-			s.enqueue(ctx, m, reason, s.pollPriority(name, m, isFirstPoll))
+		if managed := c.set.clusters[name]; managed != nil {
+			c.enqueue(ctx, managed, reason, c.pollPriority(name, managed, isFirstPoll))
 		}
 	}
-	head := s.set.head.Hash
-	s.set.mu.Unlock()
+	head := c.set.head.Hash
+	c.set.mu.Unlock()
 
-	s.cfg.OnPoll(head, err)
+	c.cfg.OnPoll(head, pollErr)
 }
 
 var errNoCommit = errors.New("the head of the branch was not accepted; see its commit status")
 
 // pollPriority returns the priority of a reconcile that a poll triggers. That is normally the priority of a push. The first poll
 // after a start reconciles every cluster, so unchanged and unknown clusters only get the lower priority of a drift check. The
-// caller must hold s.set.mu.
-func (s *controller) pollPriority(name string, m *managedCluster, isFirstPoll bool) queue.Priority {
-	switch entry, known := s.set.inventory[name]; {
+// caller must hold c.set.mu.
+func (c *controller) pollPriority(name string, managed *managedCluster, isFirstPoll bool) queue.Priority {
+	entry, known := c.set.inventory[name]
+	switch {
 	case entry.InFlight:
 		return queue.Rollout
-	case isFirstPoll && (!known || entry.Files == m.filesHash):
+	case isFirstPoll && (!known || entry.Files == managed.filesHash):
 		return queue.Check
 	}
 	return queue.Push
@@ -306,57 +315,57 @@ func (m *managedCluster) priorityFor(reason schedule.Reason) queue.Priority {
 
 // checkAll queues a drift check of all clusters that have no drift schedule of their own. The order is always the same, so that
 // each cluster's checks are one interval apart. The number of workers and the rate limiter set the pace.
-func (s *controller) checkAll(ctx context.Context) {
-	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(s.set.clusters)) {
-		if m := s.set.clusters[name]; m.want.Policy.DriftSchedule == "" {
-			s.enqueue(ctx, m, schedule.Drift, m.priorityFor(schedule.Drift))
+func (c *controller) checkAll(ctx context.Context) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(c.set.clusters)) {
+		if managed := c.set.clusters[name]; managed.want.Policy.DriftSchedule == "" {
+			c.enqueue(ctx, managed, schedule.Drift, managed.priorityFor(schedule.Drift))
 		}
 	}
 }
 
 // enqueueByName queues a retry or a drift check of the named cluster. It ignores a cluster that is not managed.
-func (s *controller) enqueueByName(ctx context.Context, name string, reason schedule.Reason) {
-	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
-	if m, known := s.set.clusters[name]; known {
-		s.enqueue(ctx, m, reason, m.priorityFor(reason))
+func (c *controller) enqueueByName(ctx context.Context, name string, reason schedule.Reason) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	if managed, known := c.set.clusters[name]; known {
+		c.enqueue(ctx, managed, reason, managed.priorityFor(reason))
 	}
 }
 
 // enqueue queues a reconcile of a cluster, and merges it with one that is already queued. If a reconcile is running, the new one
-// runs after it. The caller must hold s.set.mu.
-func (s *controller) enqueue(ctx context.Context, m *managedCluster, reason schedule.Reason, priority queue.Priority) {
-	if !m.running {
-		m.running = true
-		s.tasks.Add(1)
+// runs after it. The caller must hold c.set.mu.
+func (c *controller) enqueue(ctx context.Context, managed *managedCluster, reason schedule.Reason, priority queue.Priority) {
+	if !managed.running {
+		managed.running = true
+		c.tasks.Add(1)
 	}
 
-	if m.queuedReason == "" || priority < m.queuedPriority {
-		m.queuedPriority = priority
+	if managed.queuedReason == "" || priority < managed.queuedPriority {
+		managed.queuedPriority = priority
 	}
 
 	// Neither a retry nor a drift check reports a new commit as pending, so they do not replace a stronger reason.
-	queuedIsWeakest := m.queuedReason == "" || m.queuedReason == schedule.Retry
-	isFromPoll := reason != schedule.Retry && reason != schedule.Drift
-	if queuedIsWeakest || isFromPoll {
-		m.queuedReason = reason
+	queuedIsWeakest := managed.queuedReason == "" || managed.queuedReason == schedule.Retry
+	if queuedIsWeakest || isFromGit(reason) {
+		managed.queuedReason = reason
 	}
 
-	if s.cfg.Queue.Add(ctx, m, priority, func(ctx context.Context) { s.runQueued(ctx, m) }) {
-		m.startedReason = m.queuedReason
-		m.startedPriority = m.queuedPriority
-		m.queuedReason = "" // otherwise goroutine timing would decide whether the next request is merged with this one
+	started := c.cfg.Queue.Add(ctx, managed, priority, func(ctx context.Context) { c.runQueued(ctx, managed) })
+	if started {
+		managed.startedReason = managed.queuedReason
+		managed.startedPriority = managed.queuedPriority
+		managed.queuedReason = "" // otherwise goroutine timing would decide whether the next request is merged with this one
 	}
 }
 
 // runQueued runs the reconcile that is queued for a cluster. It is the job that enqueue adds to the queue.
-func (s *controller) runQueued(ctx context.Context, managed *managedCluster) {
+func (c *controller) runQueued(ctx context.Context, managed *managedCluster) {
 	ctx, job := watchdog.Begin(ctx, "reconcile")
 	defer job.End()
 
-	s.set.mu.Lock()
+	c.set.mu.Lock()
 	reason := managed.startedReason
 	priority := managed.startedPriority
 	managed.startedReason = ""
@@ -365,30 +374,30 @@ func (s *controller) runQueued(ctx context.Context, managed *managedCluster) {
 		priority = managed.queuedPriority
 		managed.queuedReason = ""
 	}
-	s.set.mu.Unlock()
+	c.set.mu.Unlock()
 	if reason == "" {
 		return // the previous job has already run this reconcile
 	}
 
 	isForPush := priority == queue.Push && reason != schedule.Retry
 	if ctx.Err() == nil || isForPush { // a pushed commit gets a status even during a shutdown
-		s.reconcileAndReport(ctx, managed, reason)
+		c.reconcileAndReport(ctx, managed, reason)
 	}
 
-	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
 	managed.running = managed.queuedReason != ""
 	if !managed.running {
-		s.tasks.Done()
+		c.tasks.Done()
 	}
 }
 
 // reconcileAndReport runs one reconcile of a cluster. It then posts the commit statuses, writes the audit log and schedules the
 // next reconcile.
-func (s *controller) reconcileAndReport(ctx context.Context, managed *managedCluster, reason schedule.Reason) {
-	s.set.mu.Lock()
-	entry := s.set.inventory[managed.want.Name]
-	head := s.set.head
+func (c *controller) reconcileAndReport(ctx context.Context, managed *managedCluster, reason schedule.Reason) {
+	c.set.mu.Lock()
+	entry := c.set.inventory[managed.want.Name]
+	head := c.set.head
 	began := time.Now()
 	t := task{
 		cluster:    managed.want,
@@ -398,8 +407,8 @@ func (s *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 		filesHash:  managed.filesHash,
 		generation: managed.status.generation,
 	}
-	gone := s.set.clusters[managed.want.Name] != managed
-	s.set.mu.Unlock()
+	gone := c.set.clusters[managed.want.Name] != managed
+	c.set.mu.Unlock()
 	if gone {
 		return // the manifests were removed while the reconcile was queued; the poll reports that
 	}
@@ -407,45 +416,40 @@ func (s *controller) reconcileAndReport(ctx context.Context, managed *managedClu
 	isRemoved := errors.Is(t.skipErr, errManifestGone)
 	t.monitorOnly = isRemoved && !entry.InFlight
 	wasDeleted := entry.Deletion && !entry.InFlight
-	if isRemoved && (wasDeleted || s.cfg.IsHandedBack(ctx, t.cluster)) {
-		s.set.releaseRemoved(managed)
-		s.reporter.postRollUp(ctx)
+	if isRemoved && (wasDeleted || c.cfg.IsHandedBack(ctx, t.cluster)) {
+		c.set.releaseRemoved(managed)
+		c.reporter.postRollUp(ctx)
 		return
+	}
+
+	if t.skipErr == nil && isFromGit(reason) {
+		c.reporter.reportStart(ctx, managed, t)
 	}
 
 	want := t.cluster
 	t.etcdCompacted = managed.etcdCompacted
-	isFromPoll := reason != schedule.Drift && reason != schedule.Retry
-	if t.skipErr == nil && isFromPoll && s.reporter.shouldPostStatus(managed, want.Name, t.commit, false) {
-		managed.succeededCommit = ""
-		s.poster.postStatus(ctx, commitstatus.Status{
-			Commit:      t.commit,
-			Context:     applyContext(want.Name),
-			State:       commitstatus.Pending,
-			Description: "observing AWS",
-			First:       !managed.hasReconciled,
-		})
-	}
+	result := c.runRecovering(ctx, t)
+	c.set.recordAccepted(managed, t, result)
 
-	result := s.runRecovering(ctx, t)
-	s.set.recordAccepted(managed, t, result)
-	state, text := s.reporter.reportResult(ctx, managed, t, result)
+	reported := c.reporter.reportResult(ctx, managed, t, result)
 	if !wasCutShort(ctx, result) {
-		s.reporter.updateRollUp(ctx)
+		c.reporter.updateRollUp(ctx)
 	}
 	managed.hasReconciled = true
-	managed.lastStatusFinal = state != commitstatus.Pending
+	managed.lastStatusFinal = reported.state != commitstatus.Pending
 
 	head.Hash = cmp.Or(head.Hash, entry.Commit) // so that a repair is audited even while Git is down
-	s.audit.auditReconcile(ctx, head, reason, want, result, began)
-	s.scheduleNext(managed, want.Name, result)
-	s.trackMaintenance(managed, want, result)
+	c.audit.auditReconcile(ctx, head, reason, want, result, began)
+
+	// Maintenance comes second, because it can only move the next reconcile forward.
+	c.scheduleNext(managed, want.Name, result)
+	c.trackMaintenance(managed, want, result)
 	if t.skipErr == nil {
-		s.recordProgress(ctx, head, want, result)
+		c.recordProgress(ctx, head, want, result)
 	}
 
-	s.logResult(ctx, want.Name, head.Hash, reason, result, state, text)
-	s.cfg.OnResult(reason, want, result)
+	c.logResult(ctx, want.Name, head.Hash, reason, result, reported)
+	c.cfg.OnResult(reason, want, result)
 }
 
 // wasCutShort reports whether the service began to shut down before a reconcile had succeeded. Such a reconcile reports nothing
@@ -456,38 +460,38 @@ func wasCutShort(ctx context.Context, result reconcile.Result) bool {
 
 // logResult logs the end of a reconcile. An error, and the hint on how to override a failed pre-apply check, get lines of their
 // own, because a commit status may be too short for them.
-func (s *controller) logResult(
-	ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, state commitstatus.State, text string,
+func (c *controller) logResult(
+	ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, reported applyStatus,
 ) {
 	attrs := []any{
 		"cluster", cluster,
 		"commit", commit,
 		"trigger", reason,
 		"mode", result.Mode,
-		"state", state,
+		"state", reported.state,
 		"changes", len(result.Planned.Plan.Changes),
-		"text", text,
+		"text", reported.description(),
 	}
 	if wasCutShort(ctx, result) {
-		s.cfg.Log.Info("reconciled", append(attrs, "code", condition.ServiceStopping)...)
+		c.cfg.Log.Info("reconciled", append(attrs, "code", condition.ServiceStopping)...)
 		return
 	}
 
 	why := result.Status.SyncReason()
 	if result.Status.Sync == status.Failed {
-		s.cfg.Log.Warn("a reconcile failed", "cluster", cluster, "error", why.String())
+		c.cfg.Log.Warn("a reconcile failed", "cluster", cluster, "error", why.String())
 	}
 	if hint := result.Planned.OverrideHint(); hint != "" {
-		s.cfg.Log.Warn("the preflight refused the plan", "cluster", cluster, "reason", why.String(), "remedy", hint)
+		c.cfg.Log.Warn("the plan failed its preflight checks", "cluster", cluster, "reason", why.String(), "remedy", hint)
 	}
 
 	attrs = append(attrs, "code", why.Code, "health", result.Status.Health.State, "sync", result.Status.Sync)
-	s.cfg.Log.Info("reconciled", attrs...)
+	c.cfg.Log.Info("reconciled", attrs...)
 }
 
 // runRecovering runs a reconcile and turns a panic into an error, so that a bug that affects one cluster does not crash the
 // service.
-func (s *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
+func (c *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
 	// Deferred calls run in reverse order, so this one sees the error that Recover makes of a panic.
 	defer func() {
 		if result.Status.Sync == "" && result.Err != nil {
@@ -495,35 +499,36 @@ func (s *controller) runRecovering(ctx context.Context, t task) (result reconcil
 		}
 	}()
 	defer condition.Recover(&result.Err)
-	return s.cfg.Run(ctx, t)
+	return c.cfg.Run(ctx, t)
 }
 
 // scheduleNext schedules the cluster's next reconcile according to the result of this one. A problem that an operator must fix
 // first is not retried before the next commit or drift check.
-func (s *controller) scheduleNext(managed *managedCluster, cluster string, result reconcile.Result) {
-	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
+func (c *controller) scheduleNext(managed *managedCluster, cluster string, result reconcile.Result) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
 
 	unreachable := managed.unreachableCount
 	managed.retryPriority = queue.Push
 	managed.unreachableCount = 0
 
-	switch next := result.Status.Reconcile; {
+	next := result.Status.Reconcile
+	switch {
 	case next.Requeue == status.RequeueUnreachable:
 		managed.retryPriority = queue.Unreachable
 		managed.unreachableCount = unreachable + 1
-		s.cfg.Schedule.RequeueUnreachable(cluster, unreachable)
+		c.cfg.Schedule.RequeueUnreachable(cluster, unreachable)
 	case next.Requeue == status.RequeueSoon:
 		managed.retryPriority = queue.Rollout
-		s.cfg.Schedule.RequeueAfter(cluster, result.Status.RequeueDelay(s.cfg.Schedule.WaitInterval()))
+		c.cfg.Schedule.RequeueAfter(cluster, result.Status.RequeueDelay(c.cfg.Schedule.WaitInterval()))
 	case next.Requeue == status.RequeueFailed:
-		if !s.set.inventory[cluster].InFlight {
+		if !c.set.inventory[cluster].InFlight {
 			managed.retryPriority = queue.Check
 		}
-		s.cfg.Schedule.RequeueAfterFailure(cluster)
+		c.cfg.Schedule.RequeueAfterFailure(cluster)
 	case next.RequeueAt.IsZero(): // a cluster that waits for another cluster is scheduled by recordProgress
-		s.cfg.Schedule.CancelRetry(cluster)
+		c.cfg.Schedule.CancelRetry(cluster)
 	default:
-		s.cfg.Schedule.RequeueAt(cluster, next.RequeueAt)
+		c.cfg.Schedule.RequeueAt(cluster, next.RequeueAt)
 	}
 }

@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 
@@ -58,10 +57,10 @@ func loadHeadGate(cfg controllerConfig, poster *statusPoster, writer *auditWrite
 	return g
 }
 
-// admitHead verifies a head that differs from the controller's, and returns the commit to move to. That is normally the head. If
-// the head is refused, it also returns why. The commit is then the last accepted head for a service that has just started, and
-// otherwise zero.
-func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, hasHead bool) (gitrepo.Commit, condition.Condition) {
+// admitHead verifies a head that differs from current, the commit that the controller applies, and returns the commit to move to.
+// That is normally the head. If the head is refused, it also returns why. The commit is then the last accepted head for a service
+// that has just started, and otherwise zero.
+func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, current string) (next gitrepo.Commit, refused condition.Condition) {
 	g.mu.Lock()
 	last := g.lastHead.Commit
 	g.mu.Unlock()
@@ -73,7 +72,7 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, hasHead b
 	if err != nil {
 		why := apply.ReasonOf(err)
 		g.refuseHead(ctx, head, why)
-		if hasHead || last == "" {
+		if current != "" || last == "" {
 			return gitrepo.Commit{}, why
 		}
 		if _, err := g.verify(last); err != nil { // the keys may have changed since
@@ -123,7 +122,7 @@ func (g *headGate) refuseHead(ctx context.Context, head gitrepo.Commit, why cond
 		return
 	}
 
-	g.log.Error("the push is not applied", "head", head.Hash, "reason", why.Cause())
+	g.log.Error("the head of the branch is not applied", "head", head.Hash, "reason", why.Cause())
 	g.poster.postFailure(ctx, head.Hash, signaturesContext, commitstatus.Failure, why.Prefix("not applied: "))
 	g.audit.auditPush(ctx, head, audit.Refused, why)
 }
@@ -144,8 +143,13 @@ func (g *headGate) findDroppedHead(head gitrepo.Commit, last string) string {
 	if last == "" {
 		return ""
 	}
-	if isAncestor, err := g.repository.IsDescendant(head.Hash, last); err != nil || isAncestor {
-		return "" // an error means a damaged mirror, which the next poll recreates
+
+	containsLast, err := g.repository.IsDescendant(head.Hash, last)
+	if err != nil {
+		return "" // the mirror is damaged, and the next poll recreates it
+	}
+	if containsLast {
+		return ""
 	}
 	return last
 }
@@ -158,8 +162,8 @@ func (g *headGate) reportForcePush(ctx context.Context, head gitrepo.Commit, las
 		return
 	}
 
-	g.log.Warn("the branch was rewritten", "was", dropped, "is", head.Hash)
-	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", dropped))
+	g.log.Warn("the branch was force-pushed", "was", dropped, "is", head.Hash)
+	why := condition.Of(condition.BranchRewritten, "commit", shortHash(dropped))
 	g.poster.postFailure(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
 	g.audit.auditPush(ctx, head, audit.Noticed, why)
 }

@@ -29,9 +29,11 @@ func openHost(r RepositoryConfig, notes commitstatus.Poster, log *slog.Logger) (
 	cfg := r.Host
 	cfg.Repository = r.Git.URL
 	cfg.Notes = notes
+
 	hasCredential := cfg.TokenFile != "" || cfg.App != host.App{}
-	if kind := host.DetectKind(r.Git.URL); cfg.Kind == "" && kind != host.Git && !hasCredential {
-		log.Info("posting Git notes, since there is no credential for the Git host", "host", kind)
+	detected := host.DetectKind(r.Git.URL)
+	if cfg.Kind == "" && detected != host.Git && !hasCredential {
+		log.Info("posting statuses as Git notes, because there is no credential for the Git host's API", "host", detected)
 		cfg.Kind = host.Git
 	}
 	return host.Open(cfg)
@@ -40,11 +42,11 @@ func openHost(r RepositoryConfig, notes commitstatus.Poster, log *slog.Logger) (
 // CheckEnforcement asks the Git host whether the branch requires the approvals status of the shard, which may be empty. It returns
 // the zero condition if so, and otherwise says that it does not, or why that is unknown. An error means that r is invalid.
 func CheckEnforcement(ctx context.Context, r RepositoryConfig, shard string) (condition.Condition, error) {
-	h, err := openHost(r, nil, slog.New(slog.DiscardHandler))
+	gitHost, err := openHost(r, nil, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return condition.Condition{}, err
 	}
-	return review.CheckEnforcement(ctx, h, r.branch(), shard), nil
+	return review.CheckEnforcement(ctx, gitHost, r.branch(), shard), nil
 }
 
 // PushTestNote pushes a note as the audit log would, but to refs/notes/quorate-doctor.
@@ -63,7 +65,8 @@ func PushTestNote(ctx context.Context, r RepositoryConfig) (err error) {
 	if err != nil {
 		return fmt.Errorf("open the repository: %w", err)
 	}
-	return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" })
+	timestamp := func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" }
+	return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, timestamp)
 }
 
 // newWebhookHandler returns the HTTP handler for the webhooks of a repository's Git host.
@@ -75,10 +78,10 @@ func newWebhookHandler(r RepositoryConfig, deliver func(host.WebhookEvent), log 
 		return nil, err
 	}
 	if kind == host.Git {
-		return nil, errors.New("--webhook-listen needs a Git host that has webhooks; say which with --host")
+		return nil, errors.New("--webhook-listen needs a Git host that has webhooks; name its kind with --host")
 	}
 
-	log.Info("taking webhooks", "host", string(kind), "repository", path)
+	log.Info("accepting webhooks", "host", string(kind), "repository", path)
 	return webhook.New(webhook.Config{
 		Kind:       kind,
 		Repository: path,
@@ -124,22 +127,25 @@ func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler)
 		<-ctx.Done()
 		shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
-		if server.Shutdown(shutdownCtx) != nil {
+		if err := server.Shutdown(shutdownCtx); err != nil {
 			_ = server.Close() // the grace period is over
 		}
 	})
 
-	return func() { cancelServer(); tasks.Wait() }
+	return func() {
+		cancelServer()
+		tasks.Wait()
+	}
 }
 
 // newStatusPoster returns the poster of commit statuses. It supports batches if statuses are Git notes. The APIs of Git hosts
 // accept only one status at a time.
 func (r *repository) newStatusPoster() commitstatus.Poster {
-	poster := leaderHost{r.host, r.service.elector}
+	poster := leaderHost{Host: r.host, elector: r.service.elector}
 	if host.HasPullRequests(r.host) {
 		return poster
 	}
-	return leaderNotes{poster, commitstatus.NewNotes(r.git)}
+	return leaderNotes{leaderHost: poster, notes: commitstatus.NewNotes(r.git)}
 }
 
 // leaderNotes posts batches of statuses as Git notes, unless this service has lost the leadership.
@@ -203,11 +209,12 @@ func (o *outbox) flushAuditBatch(ctx context.Context) {
 // failed for too long. Statuses that stay queued for a retry are logged only at debug level, because the message would repeat on
 // every flush.
 func (o *outbox) flushStatuses(ctx context.Context) {
-	switch err := o.spool.Flush(ctx); {
-	case err == nil:
-	case errors.Is(err, commitstatus.ErrDeferred):
-		o.service.log.Debug("statuses still wait to be posted", "reason", err)
-	default:
-		o.service.log.Warn("a status could not be posted", "error", err)
+	err := o.spool.Flush(ctx)
+	if errors.Is(err, commitstatus.ErrDeferred) {
+		o.service.log.Debug("commit statuses are still queued", "reason", err)
+		return
+	}
+	if err != nil {
+		o.service.log.Warn("cannot post a commit status; giving up on it", "error", err)
 	}
 }

@@ -18,18 +18,22 @@ import (
 )
 
 // awaitLeadership blocks until this service leads or the leader cannot be determined. It returns nil if ctx ends first.
-func (s *Service) awaitLeadership(ctx context.Context, r *repository) *leader.Term {
+func (s *Service) awaitLeadership(ctx context.Context, repo *repository) *leader.Term {
+	// While Git is down, a standby keeps checking AWS for the clusters that it has read before.
 	var known []desired.Cluster
-	return s.elector.Await(ctx, leader.Candidacy{
-		Source:    r.checkout.sourceID(),
-		Locations: r.findStateStores,
-		Check: r.selfCheck(func(ctx context.Context) ([]desired.Cluster, error) {
-			clusters, err := r.checkout.trustedClusters(ctx)
-			if err == nil {
-				known = clusters
-			}
+	poll := func(ctx context.Context) ([]desired.Cluster, error) {
+		clusters, err := repo.checkout.trustedClusters(ctx)
+		if err != nil {
 			return known, err
-		}),
+		}
+		known = clusters
+		return clusters, nil
+	}
+
+	return s.elector.Await(ctx, leader.Candidacy{
+		Source:    repo.checkout.sourceID(),
+		Locations: repo.findStateStores,
+		Check:     repo.selfCheck(poll),
 	})
 }
 
@@ -38,9 +42,9 @@ func (s *Service) awaitLeadership(ctx context.Context, r *repository) *leader.Te
 func (r *repository) selfCheck(poll func(context.Context) ([]desired.Cluster, error)) leader.Check {
 	s := r.service
 	return func(ctx context.Context) map[string]error {
-		results := map[string]error{
-			"the state directory": durable.WriteCache(s.cfg.StateDir, filepath.Join(s.cfg.StateDir, "writable"), []byte("ok\n")),
-		}
+		results := map[string]error{}
+		testFile := filepath.Join(s.cfg.StateDir, "writable")
+		results["the state directory"] = durable.WriteCache(s.cfg.StateDir, testFile, []byte("ok\n"))
 		_, results["kops"] = s.access.Renderer()
 
 		clusters, err := poll(ctx)
@@ -52,7 +56,8 @@ func (r *repository) selfCheck(poll func(context.Context) ([]desired.Cluster, er
 	}
 }
 
-// pollAsLeader tests for the leader's self-check that the Git remote answers, and returns the managed clusters.
+// pollAsLeader tests for the leader's self-check that the Git remote answers, and returns the managed clusters even if
+// it does not.
 func (r *repository) pollAsLeader(ctx context.Context) ([]desired.Cluster, error) {
 	_, err := r.git.Peek(ctx)
 	return slices.Collect(maps.Values(r.managedClusters())), err
@@ -66,41 +71,53 @@ func (s *Service) isActive(ctx context.Context) bool {
 	return s.elector.IsActive(ctx)
 }
 
+// holdsLeaderLease reports whether this service is the elected leader. It is not if it only plans, or if the leader is unknown.
+func (s *Service) holdsLeaderLease() bool {
+	_, err := s.elector.Lease()
+	return err == nil
+}
+
 func locationOf(c desired.Cluster) leader.Location {
 	return leader.Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
 }
 
 // findStateStores returns the state stores of all clusters, by URL. If Git is down or no manifests are valid, it tries in turn
-// the locally cached list of clusters, the configured [Config.StateStore] and earlier commits.
+// the locally cached list of clusters, the configured [Config.StateStore] and earlier commits. It returns what it has found even
+// with an error from Git.
 func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Location, error) {
 	found := map[string]leader.Location{}
-	clusters, err := r.checkout.trustedClusters(ctx)
-	for _, c := range clusters {
-		found[locationOf(c).Store()] = locationOf(c)
+	add := func(location leader.Location) { found[location.Store()] = location }
+
+	clusters, gitErr := r.checkout.trustedClusters(ctx)
+	for _, cluster := range clusters {
+		add(locationOf(cluster))
 	}
 	if len(found) > 0 {
-		return found, err
+		return found, nil
 	}
 
 	var inventory map[string]inventoryEntry
 	_ = r.inventory.Load(&inventory) // it is a cache
 	for _, entry := range inventory {
-		found[entry.Store()] = entry.Location
+		add(entry.Location)
+	}
+	if len(found) > 0 {
+		return found, gitErr
 	}
 
-	if store := strings.TrimSuffix(r.service.cfg.StateStore, "/"); len(found) == 0 && store != "" {
-		at := leader.Location{
+	if store := strings.TrimSuffix(r.service.cfg.StateStore, "/"); store != "" {
+		add(leader.Location{
 			Region:     cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1"),
 			ConfigBase: store + "/any",
-		}
-		found[at.Store()] = at
-	}
-	if len(found) > 0 || err != nil {
-		return found, err
+		})
+		return found, gitErr
 	}
 
-	for _, c := range r.checkout.lastReadableClusters(ctx) {
-		found[locationOf(c).Store()] = locationOf(c)
+	if gitErr != nil {
+		return found, gitErr
+	}
+	for _, cluster := range r.checkout.lastReadableClusters(ctx) {
+		add(locationOf(cluster))
 	}
 	return found, nil
 }

@@ -29,17 +29,23 @@ type etcdSample struct {
 // addSamples records the database sizes that a reconcile observed. It returns when to check again, or the zero time if no
 // database is growing fast.
 func (f etcdForecast) addSamples(usage []health.EtcdUsage, now time.Time) (next time.Time) {
-	for _, u := range usage {
-		sample := etcdSample{at: now, inUse: u.InUse}
-		if last, seen := f[u.Name]; seen && now.After(last.at) {
+	for _, database := range usage {
+		sample := etcdSample{at: now, inUse: database.InUse}
+		if last, seen := f[database.Name]; seen && now.After(last.at) {
 			// A compaction between two samples hides growth, so the rate may fall by at most a quarter per sample.
-			sample.rate = max(float64(u.InUse-last.inUse)/now.Sub(last.at).Seconds(), last.rate*0.75)
+			measured := float64(database.InUse-last.inUse) / now.Sub(last.at).Seconds()
+			sample.rate = max(measured, last.rate*0.75)
 		}
-		f[u.Name] = sample
+		f[database.Name] = sample
+		if sample.rate <= 0 {
+			continue
+		}
 
 		// Check again after a third of the remaining time, which is still early enough if the rate doubles.
-		if seconds := float64(u.Quota-u.InUse) / sample.rate / 3; sample.rate > 0 && seconds < forecastHorizon.Seconds() {
-			next = earlierDeadline(next, now.Add(time.Duration(max(seconds, 0)*float64(time.Second))))
+		secondsLeft := float64(database.Quota-database.InUse) / sample.rate
+		if seconds := max(secondsLeft/3, 0); seconds < forecastHorizon.Seconds() {
+			delay := time.Duration(seconds * float64(time.Second))
+			next = earlierDeadline(next, now.Add(delay))
 		}
 	}
 	return next
@@ -55,13 +61,13 @@ func earlierDeadline(a, b time.Time) time.Time {
 
 // trackMaintenance logs the etcd maintenance, such as compaction and defragmentation, that a reconcile performed or postponed. It
 // then makes sure that the cluster is reconciled again by the time the next maintenance is due.
-func (s *controller) trackMaintenance(managed *managedCluster, cluster desired.Cluster, result reconcile.Result) {
+func (c *controller) trackMaintenance(managed *managedCluster, cluster desired.Cluster, result reconcile.Result) {
 	maintenance := result.Report.Maintenance
 	now := time.Now()
 	for _, action := range maintenance.Actions {
-		log := s.cfg.Log.Info
+		log := c.cfg.Log.Info
 		if action.Failed {
-			log = s.cfg.Log.Warn
+			log = c.cfg.Log.Warn
 		}
 		log("etcd maintenance",
 			"cluster", cluster.Name,
@@ -75,7 +81,7 @@ func (s *controller) trackMaintenance(managed *managedCluster, cluster desired.C
 	}
 
 	if why := maintenance.Postponed; why.IsSet() && !why.HasSameCodeAndSubject(managed.postponed) {
-		s.cfg.Log.Info("etcd maintenance postponed", "cluster", cluster.Name, "reason", why.String(), "code", why.Code)
+		c.cfg.Log.Info("etcd maintenance postponed", "cluster", cluster.Name, "reason", why.String(), "code", why.Code)
 	}
 	managed.postponed = maintenance.Postponed
 
@@ -90,32 +96,31 @@ func (s *controller) trackMaintenance(managed *managedCluster, cluster desired.C
 		}
 	}
 
-	next := earlierDeadline(
-		managed.forecast.addSamples(result.Report.EtcdUsage(), now),
-		earlierDeadline(cluster.Policy.Etcd.NextDefrag(now), maintenance.Postponed.Until),
-	)
+	next := managed.forecast.addSamples(result.Report.EtcdUsage(), now)
+	next = earlierDeadline(next, cluster.Policy.Etcd.NextDefrag(now))
+	next = earlierDeadline(next, maintenance.Postponed.Until)
 	if maintenance.Unfinished() {
 		next = now
 	}
 	if !next.IsZero() && result.Mode != input.ModePlanOnly {
-		s.cfg.Schedule.RequeueNoLaterThan(cluster.Name, next)
+		c.cfg.Schedule.RequeueNoLaterThan(cluster.Name, next)
 	}
 }
 
 // maintenanceSteps returns the etcd maintenance of a reconcile as audit steps. Their effect is "repair", so they do not count
 // among the changes of a commit.
-func maintenanceSteps(r reconcile.Result) (steps []audit.Step) {
-	for _, a := range r.Report.Maintenance.Actions {
+func maintenanceSteps(result reconcile.Result) (steps []audit.Step) {
+	for _, action := range result.Report.Maintenance.Actions {
 		step := audit.Step{
-			Ref:          "etcd/" + a.Etcd,
+			Ref:          "etcd/" + action.Etcd,
 			Effect:       "repair",
 			State:        "done",
-			Reason:       a.Reason.String(),
-			Code:         string(a.Reason.Code),
-			Began:        a.Began,
-			Milliseconds: a.Took.Milliseconds(),
+			Reason:       action.Reason.String(),
+			Code:         string(action.Reason.Code),
+			Began:        action.Began,
+			Milliseconds: action.Took.Milliseconds(),
 		}
-		if a.Failed {
+		if action.Failed {
 			step.State = "failed"
 		}
 		steps = append(steps, step)

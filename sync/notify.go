@@ -3,6 +3,7 @@ package sync
 import (
 	"context"
 	"os"
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate/sync/state"
@@ -12,40 +13,49 @@ import (
 
 const notificationsDocument = "notifications.json"
 
-// startNotifier starts sending notifications. It reads the receivers from a file or the environment, because their addresses are
-// secrets. stop sends the remaining notifications, and waits for the notifier to end.
+// startNotifier starts sending notifications. stop sends the remaining ones, and waits for the notifier to end.
 func (s *Service) startNotifier(ctx context.Context, session *state.Session) (stop func(), err error) {
-	var receivers []notify.Receiver
-	if s.cfg.NotifyFile != "" {
-		receivers, err = notify.ReadReceivers(s.cfg.NotifyFile)
-	} else {
-		receivers, err = notify.ParseReceivers(os.Getenv("QUORATE_NOTIFY"))
-	}
+	configured, err := s.readReceivers()
 	if err != nil {
-		return func() {}, err
+		return nil, err
+	}
+	var receivers []notify.Receiver
+	for _, receiver := range slices.Concat(configured, s.cfg.Receivers) {
+		receivers = append(receivers, leaderReceiver{Receiver: receiver, elector: s.elector})
 	}
 
-	receivers = append(receivers, s.cfg.Receivers...)
-	for i, r := range receivers {
-		receivers[i] = leaderReceiver{r, s.elector}
+	doc, err := session.Open(notificationsDocument)
+	if err != nil {
+		return nil, err
 	}
 
 	cfg := notify.Config{
 		Receivers: receivers,
+		State:     doc,
 		OnResult:  s.metrics.RecordNotification,
 		Rollout:   s.latestRollout,
 		Log:       s.log,
-	}
-	if cfg.State, err = session.Open(notificationsDocument); err != nil {
-		return nil, err
 	}
 	if public := s.cfg.Web.PublicURL; public != nil {
 		cfg.PageURL = func(cluster, commit string) string { return web.CommitPageURL(public, cluster, commit) }
 	}
 	s.notifier = notify.New(cfg)
 
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // it must run until the last reconcile has finished
-	var task sync.WaitGroup
-	task.Go(func() { s.notifier.Run(ctx) })
-	return func() { cancel(); task.Wait() }, nil
+	// The notifier must run until the last reconcile has finished.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	running.Go(func() { s.notifier.Run(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}, nil
+}
+
+// readReceivers reads the receivers of notifications from a file or the environment. They have no flag, because their addresses
+// are secrets.
+func (s *Service) readReceivers() ([]notify.Receiver, error) {
+	if s.cfg.NotifyFile != "" {
+		return notify.ReadReceivers(s.cfg.NotifyFile)
+	}
+	return notify.ParseReceivers(os.Getenv("QUORATE_NOTIFY"))
 }

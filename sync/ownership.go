@@ -29,7 +29,7 @@ type claimRegistry struct {
 func openClaimRegistry(doc *state.Document) (*claimRegistry, error) {
 	r := &claimRegistry{doc: doc, clusters: map[string]desired.Claims{}}
 	if err := doc.Load(&r.clusters); err != nil {
-		return nil, fmt.Errorf("claims of clusters: %w", err)
+		return nil, fmt.Errorf("load the claims of clusters: %w", err)
 	}
 	return r, nil
 }
@@ -108,17 +108,17 @@ func (r *claimRegistry) releaseUnmanaged(managed []string) error {
 // reserveClaims reserves the new claims of a cluster, and fails if another cluster has one of them. It must run before the
 // cluster is locked, because the lock is written to the state store that the manifests name. It makes no request unless the
 // manifests claim something new.
-func (r *repository) reserveClaims(ctx context.Context, c desired.Cluster) error {
-	unregistered := r.claims.listUnregistered(c)
+func (r *repository) reserveClaims(ctx context.Context, cluster desired.Cluster) error {
+	unregistered := r.claims.listUnregistered(cluster)
 	if len(unregistered) == 0 {
 		return nil
 	}
 
-	survey, err := r.service.surveyClaims(ctx, c)
+	survey, err := r.service.surveyClaims(ctx, cluster)
 	if err != nil { // the planner repeats the survey, and reports why it fails
-		return identity.Survey{New: unregistered}.Check(c, r.claims.list())
+		return identity.Survey{New: unregistered}.Check(cluster, r.claims.list())
 	}
-	return r.claims.reserve(c, survey)
+	return r.claims.reserve(cluster, survey)
 }
 
 // surveyClaims reads the state stores to find which of a cluster's claims are new, and which other clusters already have them.
@@ -140,41 +140,42 @@ func (r *repository) logUnsavedClaims(err error) {
 
 // ownerUnit returns the path of the manifests from which the service last managed a cluster, or "" if it never has.
 func (r *repository) ownerUnit(cluster string) string {
-	c := r.controller.Load()
-	if c == nil {
+	ctrl := r.controller.Load()
+	if ctrl == nil {
 		return ""
 	}
-	return c.set.ownerUnit(cluster)
+	return ctrl.set.ownerUnit(cluster)
 }
 
 // checkManaged returns an error if a pull request names an existing cluster that the repository does not manage. A plan would
 // reveal that cluster's settings. described is true if the base branch has the cluster, or lists it under adopt in quorate.yaml.
-func (r *repository) checkManaged(ctx context.Context, provider *access.Provider, c desired.Cluster, described bool) error {
-	if described || r.isAcceptedAt(c) {
+func (r *repository) checkManaged(ctx context.Context, provider *access.Provider, cluster desired.Cluster, described bool) error {
+	if described || r.isAcceptedAt(cluster) {
 		return nil
 	}
 
-	exists, err := provider.ClusterExists(ctx, c)
-	if err == nil && !exists {
-		exists, err = hasResources(ctx, provider, c)
+	exists, err := provider.ClusterExists(ctx, cluster)
+	if err != nil {
+		return err
 	}
+	if !exists {
+		exists, err = hasResources(ctx, provider, cluster)
+		if err != nil {
+			return err
+		}
+	}
+
 	if exists {
-		return condition.Fail(condition.Of(condition.ClusterNotManaged, "cluster", c.Name))
+		return condition.Fail(condition.Of(condition.ClusterNotManaged, "cluster", cluster.Name))
 	}
-	return err
+	return nil
 }
 
 // isAcceptedAt reports whether the service already manages the cluster in the same region and state store. It uses
 // the saved list of clusters, so it also works while the merged manifests cannot be read.
-func (r *repository) isAcceptedAt(c desired.Cluster) bool {
-	s := r.controller.Load()
-	if s == nil {
-		return false
-	}
-
-	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
-	return s.set.inventory[c.Name].Location == locationOf(c)
+func (r *repository) isAcceptedAt(cluster desired.Cluster) bool {
+	ctrl := r.controller.Load()
+	return ctrl != nil && ctrl.set.isAcceptedAt(cluster)
 }
 
 // hasResources reports whether any resource in the region has the cluster's tags. This finds a cluster of the same name that uses
@@ -185,5 +186,8 @@ func hasResources(ctx context.Context, provider *access.Provider, c desired.Clus
 		return false, err
 	}
 	found, err := planner.Observe(ctx, reconcile.ScopeOf(desired.Cluster{Name: c.Name, Region: c.Region}))
-	return found.Topology.Len()+len(found.Instances) > 0, err
+	if err != nil {
+		return false, fmt.Errorf("search %s for resources of %s: %w", c.Region, c.Name, err)
+	}
+	return found.Topology.Len() > 0 || len(found.Instances) > 0, nil
 }

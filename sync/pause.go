@@ -22,7 +22,8 @@ const (
 	// A pause is an operator's request, saved in the state store, to stop new changes to a cluster. Pauses are polled as often as
 	// Git, within these bounds. Safety does not depend on this poll, because the pause is read again before each step that
 	// disrupts the cluster.
-	minPausePoll, maxPausePoll = time.Second, 30 * time.Second
+	minPausePoll = time.Second
+	maxPausePoll = 30 * time.Second
 	// pauseTimeout bounds the requests for one cluster.
 	pauseTimeout = 10 * time.Second
 	// pauseReaders is how many clusters' pauses are read at once.
@@ -37,37 +38,9 @@ func (r *repository) watchPauses(ctx context.Context, ctrl *controller) {
 		interval = min(max(poll, minPausePoll), maxPausePoll)
 	}
 
-	seen := map[string]*pauseVersion{}
+	var seen map[string]*pauseVersion
 	for {
-		ctx, round := watchdog.Begin(ctx, "pauses")
-		clusters, commit := ctrl.set.snapshotClusters()
-
-		var readers errgroup.Group
-		readers.SetLimit(pauseReaders)
-		next := map[string]*pauseVersion{}
-		listed := r.service.listPauses(ctx, clusters)
-		for name, cluster := range clusters {
-			version := seen[name]
-			if version == nil {
-				version = &pauseVersion{}
-			}
-			next[name] = version
-			if version.handledETag != "" && version.handledETag == listed[name] {
-				continue
-			}
-
-			readers.Go(func() error {
-				version.handledETag = ""
-				if r.pollPause(ctx, ctrl, cluster, commit, version) {
-					version.handledETag = listed[name]
-				}
-				return nil
-			})
-		}
-
-		_ = readers.Wait()
-		seen = next
-		round.End()
+		seen = r.pollPauses(ctx, ctrl, seen)
 
 		select {
 		case <-ctx.Done():
@@ -76,6 +49,40 @@ func (r *repository) watchPauses(ctx context.Context, ctrl *controller) {
 		case <-time.After(interval):
 		}
 	}
+}
+
+// pollPauses is one round of [repository.watchPauses]. It takes what the last round found, by cluster, and returns what it finds.
+func (r *repository) pollPauses(ctx context.Context, ctrl *controller, seen map[string]*pauseVersion) map[string]*pauseVersion {
+	ctx, round := watchdog.Begin(ctx, "pauses")
+	defer round.End()
+
+	clusters, commit := ctrl.set.snapshotClusters()
+	etags := r.service.listPauses(ctx, clusters)
+
+	var readers errgroup.Group
+	readers.SetLimit(pauseReaders)
+	next := map[string]*pauseVersion{}
+	for name, cluster := range clusters {
+		version := seen[name]
+		if version == nil {
+			version = &pauseVersion{}
+		}
+		next[name] = version
+		if version.handledETag != "" && version.handledETag == etags[name] {
+			continue
+		}
+
+		readers.Go(func() error {
+			version.handledETag = ""
+			if handled := r.pollPause(ctx, ctrl, cluster, commit, version); handled {
+				version.handledETag = etags[name]
+			}
+			return nil
+		})
+	}
+
+	_ = readers.Wait() // no reader returns an error
+	return next
 }
 
 // pauseVersion identifies what the last poll found for one cluster.
@@ -100,33 +107,38 @@ func (s *Service) listPauses(ctx context.Context, clusters map[string]desired.Cl
 		url     string
 	}
 	byStore := map[store][]desired.Cluster{}
-	versions := map[string]string{}
-	for _, c := range clusters {
-		key := store{s.access.AccountOf(c), topology.ParentFolder(c.ConfigBase)}
-		byStore[key] = append(byStore[key], desired.Cluster{Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase})
+	for _, cluster := range clusters {
+		key := store{account: s.access.AccountOf(cluster), url: topology.ParentFolder(cluster.ConfigBase)}
+		byStore[key] = append(byStore[key], clusterAt(locationOf(cluster)))
 	}
 
+	etags := map[string]string{}
 	for _, sharing := range byStore {
 		if len(sharing) < minClustersToList {
 			continue
 		}
 
-		limited, cancel := context.WithTimeout(ctx, maxPausePoll)
-		var listed map[string]string
-		notes, err := s.access.Notes(limited, sharing[0])
-		if err == nil {
-			listed, err = state.ListPauses(limited, notes)
-		}
-		cancel()
+		listed, err := s.listPausesBeside(ctx, sharing[0])
 		if err != nil {
 			continue // pollPause reads each of these pauses, and logs the error
 		}
-
-		for _, c := range sharing {
-			versions[c.Name] = cmp.Or(listed[c.Name], "none")
+		for _, cluster := range sharing {
+			etags[cluster.Name] = cmp.Or(listed[cluster.Name], "none")
 		}
 	}
-	return versions
+	return etags
+}
+
+// listPausesBeside returns the ETags of all pause documents in a cluster's state store, by cluster name.
+func (s *Service) listPausesBeside(ctx context.Context, cluster desired.Cluster) (map[string]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, maxPausePoll)
+	defer cancel()
+
+	notes, err := s.access.Notes(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	return state.ListPauses(ctx, notes)
 }
 
 // pollPause reads the pause of one cluster, queues a reconcile if it differs from seen, and updates seen. It also audits new
@@ -136,20 +148,17 @@ func (r *repository) pollPause(ctx context.Context, ctrl *controller, cluster de
 	limited, cancel := context.WithTimeout(ctx, pauseTimeout)
 	defer cancel()
 
-	store, err := s.access.ClusterStore(limited, cluster)
-	var doc state.PauseState
-	if err == nil {
-		doc, err = store.PauseState(limited)
-	}
+	store, doc, err := s.readPause(limited, cluster)
 	if err != nil {
-		r.log.Debug("cannot read the pause", "cluster", cluster.Name, "error", err) // the cluster's reconciles report it
-		seen.since = "unknown"                                                      // forces a reconcile once the pause is readable
+		// The cluster's reconciles report the error. One more is forced once the pause is readable.
+		r.log.Debug("cannot read the pause", "cluster", cluster.Name, "error", err)
+		seen.since = "unknown"
 		return false
 	}
 
 	s.board.SetPause(cluster.Name, doc.Pause)
-	if _, err := s.elector.Lease(); err != nil { // plan-only, or the leader is unknown
-		return s.cfg.PlanOnly
+	if !s.holdsLeaderLease() {
+		return s.cfg.PlanOnly // any other service may yet become the leader
 	}
 
 	var since, lastEvent string
@@ -159,52 +168,69 @@ func (r *repository) pollPause(ctx context.Context, ctrl *controller, cluster de
 	if n := len(doc.Unaudited); n > 0 {
 		lastEvent = doc.Unaudited[n-1].ID
 	}
-	if since != seen.since || (lastEvent != "" && lastEvent != seen.lastEvent) {
+	hasNewEvent := lastEvent != "" && lastEvent != seen.lastEvent
+	if since != seen.since || hasNewEvent {
 		ctrl.enqueueByName(ctx, cluster.Name, schedule.Retry)
 	}
 	*seen = pauseVersion{since: since, lastEvent: lastEvent}
 
-	if len(doc.Unaudited) == 0 || commit == "" { // an audit record needs a commit
-		return len(doc.Unaudited) == 0
+	if len(doc.Unaudited) == 0 {
+		return true
+	}
+	if commit == "" {
+		return false // an audit record needs a commit
 	}
 	if err := r.auditPauses(limited, store, cluster.Name, commit, doc.Unaudited); err != nil {
-		r.log.Warn("a pause or resume is not audited yet", "cluster", cluster.Name, "error", err)
+		r.log.Warn("cannot write a pause or resume to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
 		return false
 	}
 	ctrl.flushAuditLog(ctx)
 	return false
 }
 
+// readPause returns a cluster's folder of Quorate's state, and the pause document in it.
+func (s *Service) readPause(ctx context.Context, cluster desired.Cluster) (*state.Store, state.PauseState, error) {
+	store, err := s.access.ClusterStore(ctx, cluster)
+	if err != nil {
+		return nil, state.PauseState{}, err
+	}
+	doc, err := store.PauseState(ctx)
+	if err != nil {
+		return nil, state.PauseState{}, err
+	}
+	return store, doc, nil
+}
+
 // auditPauses moves pause and resume events from the state store to the audit log. It is safe to repeat after an interruption,
 // because each record has the ID of its event.
 func (r *repository) auditPauses(ctx context.Context, store *state.Store, cluster, commit string, events []state.Event) error {
-	for _, e := range events {
+	for _, event := range events {
 		err := r.auditLog.Append(audit.Record{
-			ID:      e.ID,
+			ID:      event.ID,
 			Cluster: cluster,
 			Commit:  commit,
-			Author:  e.By,
-			Trigger: e.Source,
+			Author:  event.By,
+			Trigger: event.Source,
 			Result:  audit.Command,
-			Reason:  strings.TrimSpace(e.Action + " " + e.Reason),
-			Began:   e.Time,
-			Ended:   e.Time,
+			Reason:  strings.TrimSpace(event.Action + " " + event.Reason),
+			Began:   event.Time,
+			Ended:   event.Time,
 		})
 		if err != nil {
-			return err
+			return fmt.Errorf("append the %s by %s: %w", event.Action, event.By, err)
 		}
-		r.log.Info("command", "cluster", cluster, "verb", e.Action, "by", e.By, "reason", e.Reason, "source", e.Source)
+		r.log.Info("command", "cluster", cluster, "verb", event.Action, "by", event.By, "reason", event.Reason, "source", event.Source)
 	}
 	return store.MarkAudited(ctx, events)
 }
 
 // managedClusters returns the clusters that the controller reconciles, by name. It returns nil before the controller runs.
 func (r *repository) managedClusters() map[string]desired.Cluster {
-	c := r.controller.Load()
-	if c == nil {
+	ctrl := r.controller.Load()
+	if ctrl == nil {
 		return nil
 	}
-	clusters, _ := c.set.snapshotClusters()
+	clusters, _ := ctrl.set.snapshotClusters()
 	return clusters
 }
 
@@ -225,12 +251,15 @@ func (s *Service) findCluster(name string) (*repository, desired.Cluster) {
 // onCommand is called after this process has carried out a user's command for a cluster. It schedules a reconcile, and polls the
 // pauses immediately.
 func (s *Service) onCommand(cluster string) {
-	if repo, _ := s.findCluster(cluster); repo != nil {
-		repo.schedule.RequeueSoon(cluster)
-		select {
-		case repo.pauseChanged <- struct{}{}:
-		default:
-		}
+	repo, _ := s.findCluster(cluster)
+	if repo == nil {
+		return
+	}
+
+	repo.schedule.RequeueSoon(cluster)
+	select {
+	case repo.pauseChanged <- struct{}{}:
+	default: // a poll is already due
 	}
 }
 
@@ -253,7 +282,7 @@ func (s *Service) newPauseHandler(
 		defer cancel()
 		store, err := s.access.ClusterStore(ctx, cluster)
 		if err != nil {
-			return err
+			return fmt.Errorf("open the state store of %s: %w", name, err)
 		}
 		if _, err := change(store, ctx, request); err != nil {
 			return err

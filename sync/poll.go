@@ -63,8 +63,8 @@ func (p *poller) findUnreportedProblems() condition.Condition {
 	p.set.mu.Lock()
 	defer p.set.mu.Unlock()
 	hasCluster := map[string]bool{}
-	for _, m := range p.set.clusters {
-		hasCluster[m.unit] = true
+	for _, managed := range p.set.clusters {
+		hasCluster[managed.unit] = true
 	}
 
 	var problems []desired.Problem
@@ -82,14 +82,12 @@ func (p *poller) findUnreportedProblems() condition.Condition {
 // advanceHead makes a commit the controller's head, the commit that it applies, and returns the clusters that need a reconcile.
 // If the commit's signature is refused or it cannot be read, refused says why.
 func (p *poller) advanceHead(ctx context.Context, commit gitrepo.Commit) (changed []string, refused condition.Condition) {
-	p.set.mu.Lock()
-	current := p.set.head.Hash
-	p.set.mu.Unlock()
+	current := p.set.headHash()
 	if commit.Hash == current {
-		return p.rereadIfNeeded(ctx), refused
+		return p.rereadIfNeeded(ctx), condition.Condition{}
 	}
 
-	commit, refused = p.gate.admitHead(ctx, commit, current != "")
+	commit, refused = p.gate.admitHead(ctx, commit, current)
 	if commit.Hash == "" {
 		return p.rereadIfNeeded(ctx), refused
 	}
@@ -111,8 +109,8 @@ func (p *poller) rereadIfNeeded(ctx context.Context) []string {
 	p.set.mu.Lock()
 	head := p.set.head
 	retry := false
-	for _, u := range p.set.units {
-		retry = retry || u.Retry
+	for _, unit := range p.set.units {
+		retry = retry || unit.Retry
 	}
 	p.set.mu.Unlock()
 	if !retry || head.Hash == "" {
@@ -128,13 +126,9 @@ func (p *poller) rereadIfNeeded(ctx context.Context) []string {
 func (p *poller) acceptCommit(
 	ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook,
 ) (changed []string, unreadable condition.Condition) {
-	var unmanaged []promotion.Cluster
-	units, err := p.manifests.At(commit.Hash, book.Rules.StateStore)
-	if err == nil {
-		unmanaged, err = p.readUnmanagedClusters(commit.Hash, book, units)
-	}
+	units, unmanaged, err := p.readManifests(commit.Hash, book)
 	if ctx.Err() != nil {
-		return nil, unreadable // templates whose expansion was interrupted are not invalid
+		return nil, condition.Condition{} // templates whose expansion was interrupted are not invalid
 	}
 	if err != nil {
 		return nil, p.reporter.reportUnreadable(ctx, commit.Hash, err)
@@ -152,19 +146,34 @@ func (p *poller) acceptCommit(
 	p.set.mu.Lock()
 	members := p.set.clustersToManage(units)
 	p.set.mu.Unlock()
-	p.reporter.reportManifests(ctx, commit.Hash, old, units, members)
+	p.reporter.reportManifests(ctx, commit.Hash, old, units)
+	p.reporter.reportRemovals(ctx, commit.Hash, old, units, members)
 	p.cfg.OnHead(commit, units, slices.Sorted(maps.Keys(members)))
 
 	p.set.mu.Lock()
 	changed = p.set.replaceClusters(units, members)
 	before := p.cfg.Promotion.CurrentRulebook()
 	p.set.units = units
-	changed = append(changed, p.acceptRules(commit, book, unmanaged)...)
-	p.set.markAffected(changed, before, book)
+	unblocked := p.acceptRules(commit, book, unmanaged)
+	changed = append(changed, unblocked...)
+	p.set.markAffected(changed, before, book) // it needs the previous head
 	p.set.head = commit
 	p.set.mu.Unlock()
 
 	p.reporter.postRollUp(ctx)
 	slices.Sort(changed)
-	return slices.Compact(changed), unreadable
+	return slices.Compact(changed), condition.Condition{}
+}
+
+// readManifests returns the units in the service's folder by path, and the clusters outside that folder.
+func (p *poller) readManifests(commit string, book promotion.Rulebook) (map[string]manifests.Unit, []promotion.Cluster, error) {
+	units, err := p.manifests.At(commit, book.Rules.StateStore)
+	if err != nil {
+		return nil, nil, err
+	}
+	unmanaged, err := p.readUnmanagedClusters(commit, book, units)
+	if err != nil {
+		return nil, nil, err
+	}
+	return units, unmanaged, nil
 }

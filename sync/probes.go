@@ -32,10 +32,13 @@ const (
 func (r *repository) watchHealth(ctx context.Context, ctrl *controller) {
 	interval := cmp.Or(r.service.cfg.HealthInterval, defaultHealthInterval)
 	var probing sync.Map // the names of the clusters whose probe is queued or running
-	for round := time.Now(); sleepUntil(ctx, round); round = laterTime(round.Add(interval), time.Now()) {
+
+	roundStart := time.Now()
+	for sleepUntil(ctx, roundStart) {
 		clusters := ctrl.set.probeTargets()
 		for i, name := range slices.Sorted(maps.Keys(clusters)) {
-			if !sleepUntil(ctx, round.Add(interval*time.Duration(i)/time.Duration(len(clusters)))) {
+			offset := interval * time.Duration(i) / time.Duration(len(clusters))
+			if !sleepUntil(ctx, roundStart.Add(offset)) {
 				return
 			}
 			if _, isLate := probing.LoadOrStore(name, true); isLate {
@@ -47,11 +50,14 @@ func (r *repository) watchHealth(ctx context.Context, ctrl *controller) {
 			r.service.healthProbes.Add(ctx, name, queue.Check, func(job context.Context) {
 				defer ctrl.tasks.Done()
 				defer probing.Delete(name)
-				if r.probeHealth(job, ctrl, clusters[name], interval) {
+				if changed := r.probeHealth(job, ctrl, clusters[name], interval); changed {
 					ctrl.reconcileNow(ctx, name)
 				}
 			})
 		}
+
+		// A round that has taken too long is not made up for.
+		roundStart = laterTime(roundStart.Add(interval), time.Now())
 	}
 }
 
@@ -64,7 +70,8 @@ func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster 
 	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) {
 		return false
 	}
-	if observedAt := r.publisher.republish(ctx, cluster.Name, 0); s.access.Now().Sub(observedAt) < interval/3 {
+	observedAt := r.publisher.republish(ctx, cluster.Name, 0)
+	if s.access.Now().Sub(observedAt) < interval/3 {
 		return false // a reconcile has just observed it
 	}
 
@@ -96,10 +103,10 @@ func laterTime(a, b time.Time) time.Time {
 }
 
 // reconcileNow queues a reconcile ahead of new commits and drift checks, because a repair may be due.
-func (s *controller) reconcileNow(ctx context.Context, cluster string) {
-	s.set.mu.Lock()
-	defer s.set.mu.Unlock()
-	if m := s.set.clusters[cluster]; m != nil && ctx.Err() == nil {
-		s.enqueue(ctx, m, schedule.Retry, queue.Rollout)
+func (c *controller) reconcileNow(ctx context.Context, cluster string) {
+	c.set.mu.Lock()
+	defer c.set.mu.Unlock()
+	if managed := c.set.clusters[cluster]; managed != nil && ctx.Err() == nil {
+		c.enqueue(ctx, managed, schedule.Retry, queue.Rollout)
 	}
 }

@@ -55,23 +55,30 @@ func newPublisher(r *repository) *publisher {
 	return &publisher{repo: r, clusters: map[string]*publication{}}
 }
 
-// getOrCreate returns the publication of a cluster. If at least two consecutive polls of Git have failed, it also returns a
-// condition that says why.
-func (p *publisher) getOrCreate(cluster string) (_ *publication, repositoryFailure condition.Condition) {
+// getOrCreate returns the publication of a cluster.
+func (p *publisher) getOrCreate(cluster string) *publication {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.clusters[cluster] == nil {
 		p.clusters[cluster] = &publication{status: status.NotReconciled(cluster)}
 	}
-	if p.failedPolls > 1 {
-		repositoryFailure = condition.Of(condition.RepositoryUnreachable, "why", p.pollError)
+	return p.clusters[cluster]
+}
+
+// repositoryFailure returns why Git cannot be read, once two consecutive polls have failed. Until then it returns zero.
+func (p *publisher) repositoryFailure() condition.Condition {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.failedPolls < 2 {
+		return condition.Condition{}
 	}
-	return p.clusters[cluster], repositoryFailure
+	return condition.Of(condition.RepositoryUnreachable, "why", p.pollError)
 }
 
 // updateAndPublish applies change to the publication of a cluster, and sends the resulting status to all outputs.
 func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change func(*publication)) {
-	entry, failure := p.getOrCreate(cluster)
+	entry := p.getOrCreate(cluster)
+	failure := p.repositoryFailure()
 	entry.mu.Lock()
 	defer entry.mu.Unlock()
 	change(entry)
@@ -115,33 +122,39 @@ func (p *publisher) describeService(entry *publication) status.Service {
 
 // setUnmanaged withdraws this service from the stored status of a cluster whose manifests have left the repository. The service
 // keeps renewing its lease, so commands would otherwise name it for ever. The status of another service is left alone.
-func (p *publisher) setUnmanaged(ctx context.Context, c desired.Cluster) {
+func (p *publisher) setUnmanaged(ctx context.Context, cluster desired.Cluster) {
 	s := p.repo.service
 	if s.cfg.PlanOnly {
 		return
 	}
 
 	// Keep a probe from undoing this, and store the status again if the manifests return.
-	entry, _ := p.getOrCreate(c.Name)
+	entry := p.getOrCreate(cluster.Name)
 	entry.mu.Lock()
 	defer entry.mu.Unlock()
 	entry.storeTarget = desired.Cluster{}
 	entry.storedKey = ""
 
+	if err := s.withdrawFromStoredStatus(ctx, cluster); err != nil {
+		p.repo.log.Debug("cannot store the status", "cluster", cluster.Name, "error", err)
+	}
+}
+
+// withdrawFromStoredStatus records that no service manages a cluster, if its stored status is from this service.
+func (s *Service) withdrawFromStoredStatus(ctx context.Context, cluster desired.Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
-	store, err := s.access.ClusterStore(ctx, c)
-	if err == nil {
-		err = state.Update(ctx, store, status.StoredFileName, func(stored *status.Stored) error {
-			if stored.Service == s.elector.Folder() {
-				stored.Status.Service = status.Service{State: status.ServiceNone}
-			}
-			return nil
-		})
-	}
+
+	store, err := s.access.ClusterStore(ctx, cluster)
 	if err != nil {
-		p.repo.log.Debug("cannot store the status", "cluster", c.Name, "error", err)
+		return fmt.Errorf("open the state store: %w", err)
 	}
+	return state.Update(ctx, store, status.StoredFileName, func(stored *status.Stored) error {
+		if stored.Service == s.elector.Folder() {
+			stored.Status.Service = status.Service{State: status.ServiceNone}
+		}
+		return nil
+	})
 }
 
 // setReconciled publishes the status of a reconcile.
@@ -194,7 +207,8 @@ func (p *publisher) setHealth(ctx context.Context, cluster string, report health
 // while. If maxAge is not zero, health older than maxAge becomes Unknown. It returns when the health was last observed.
 func (p *publisher) republish(ctx context.Context, cluster string, maxAge time.Duration) (observedAt time.Time) {
 	p.updateAndPublish(ctx, cluster, func(entry *publication) {
-		if observedAt = entry.status.Health.ObservedAt; maxAge > 0 && !observedAt.IsZero() {
+		observedAt = entry.status.Health.ObservedAt
+		if maxAge > 0 && !observedAt.IsZero() {
 			entry.status.Health = entry.status.Health.Expire(p.repo.service.access.Now(), maxAge)
 		}
 	})
@@ -213,10 +227,10 @@ func (p *publisher) setPolled(err error) {
 }
 
 // setVerdict notifies the problems of the repository as a whole. If the head is refused, each cluster's status says so.
-func (p *publisher) setVerdict(ctx context.Context, v headVerdict) {
+func (p *publisher) setVerdict(ctx context.Context, verdict headVerdict) {
 	p.mu.Lock()
-	hasChanged := p.refusal.Code != v.refused.Code
-	p.refusal = v.refused
+	hasChanged := p.refusal.Code != verdict.refused.Code
+	p.refusal = verdict.refused
 	p.mu.Unlock()
 	if hasChanged {
 		for cluster := range p.repo.managedClusters() {
@@ -224,7 +238,7 @@ func (p *publisher) setVerdict(ctx context.Context, v headVerdict) {
 		}
 	}
 
-	current := status.OfRepository(repositoryName, v.commit, v.refused, v.invalid)
+	current := status.OfRepository(repositoryName, verdict.commit, verdict.refused, verdict.invalid)
 	for _, event := range p.repo.service.notifier.Observe(current) {
 		p.logEvent(ctx, current, event)
 	}
@@ -252,28 +266,32 @@ func (p *publisher) forgetCluster(cluster string) {
 	delete(p.clusters, cluster)
 }
 
-var eventLevels = map[status.EventKind]slog.Level{status.EventDown: slog.LevelError, status.EventRecovered: slog.LevelInfo}
+// eventLevels has the log levels of the events that are not warnings.
+var eventLevels = map[status.EventKind]slog.Level{
+	status.EventDown:      slog.LevelError,
+	status.EventRecovered: slog.LevelInfo,
+}
 
-func (p *publisher) logEvent(ctx context.Context, s status.Status, e status.Event) {
-	level, known := eventLevels[e.Kind]
+func (p *publisher) logEvent(ctx context.Context, current status.Status, event status.Event) {
+	level, known := eventLevels[event.Kind]
 	if !known {
 		level = slog.LevelWarn
 	}
 	p.repo.log.Log(ctx, level, "status changed",
-		"cluster", s.Name,
-		"event", e.Kind,
-		"health", s.Health.State,
-		"sync", s.Sync,
-		"cause", e.Cause,
-		"remedy", e.Remedy,
-		"code", e.Code,
+		"cluster", current.Name,
+		"event", event.Kind,
+		"health", current.Health.State,
+		"sync", current.Sync,
+		"cause", event.Cause,
+		"remedy", event.Remedy,
+		"code", event.Code,
 	)
 }
 
 // auditEvent writes a change of status to the audit log, which the next poll pushes.
 func (p *publisher) auditEvent(current status.Status, event status.Event) {
 	repo := p.repo
-	if repo.service.cfg.PlanOnly || repo.service.elector.OnlyMonitors() || current.Commit == "" { // an audit record needs a commit
+	if !repo.service.writesAuditLog() || current.Commit == "" { // an audit record needs a commit
 		return
 	}
 
@@ -289,7 +307,7 @@ func (p *publisher) auditEvent(current status.Status, event status.Event) {
 		Ended:       time.Now(),
 	}
 	if err := repo.auditLog.Append(record); err != nil {
-		repo.log.Warn("a change of status is not in the state store yet", "cluster", current.Name, "error", err)
+		repo.log.Warn("cannot save the audit record of a change of status", "cluster", current.Name, "error", err)
 	}
 }
 
@@ -312,12 +330,7 @@ func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, c
 		Service:     s.elector.Folder(),
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, postTimeout)
-	defer cancel()
-	store, err := s.access.ClusterStore(ctx, entry.storeTarget)
-	if err == nil {
-		err = state.Put(ctx, store, status.StoredFileName, doc)
-	}
+	err := s.storeStatus(ctx, entry.storeTarget, doc)
 	if format.IsTooNew(err) {
 		p.repo.log.Warn("cannot store the status", "cluster", current.Name, "error", err)
 		return
@@ -328,6 +341,18 @@ func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, c
 	}
 
 	entry.storedKey = key
+}
+
+// storeStatus replaces the status in a cluster's state store.
+func (s *Service) storeStatus(ctx context.Context, cluster desired.Cluster, doc status.Stored) error {
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+
+	store, err := s.access.ClusterStore(ctx, cluster)
+	if err != nil {
+		return fmt.Errorf("open the state store: %w", err)
+	}
+	return state.Put(ctx, store, status.StoredFileName, doc)
 }
 
 // statusFingerprint returns a string that changes only when a status is worth storing again. It leaves out wording, timestamps

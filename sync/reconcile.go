@@ -29,13 +29,14 @@ func (r *repository) planCluster(ctx context.Context, c desired.Cluster) (reconc
 // the UI and the notifications.
 func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.Result {
 	s := r.service
-	c := t.cluster
+	cluster := t.cluster
 	began := time.Now()
 	result := r.reconcileWithClaims(ctx, t)
 	hadLease := result.Mode != input.ModePlanOnly || result.Hold.Code == condition.PlanUnconfirmed
 
-	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
-	if locationChanged && !result.Mode.AppliesPlan() && !errors.Is(result.Err, lease.ErrHeld) {
+	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(cluster)
+	isHeldByOther := errors.Is(result.Err, lease.ErrHeld)
+	if locationChanged && !result.Mode.AppliesPlan() && !isHeldByOther {
 		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster at its old location.
 		result = r.reconcileUnderLease(ctx, reconcile.Request{
 			Cluster:   clusterAt(t.accepted),
@@ -45,29 +46,37 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		hadLease = false
 	}
 
-	result.Status.Name = c.Name
+	result.Status.Name = cluster.Name
 	result.Status.Commit = t.commit
 	if !result.Status.Operation.InFlight {
-		s.access.Disconnect(c.Name)
+		s.access.Disconnect(cluster.Name)
 	}
 
 	r.rollouts.updateRollout(ctx, t, result)
 	if t.monitorOnly {
-		r.rollouts.endRemovedRollouts(t.commit, func(cluster string) bool { return cluster == c.Name })
+		r.rollouts.endRemovedRollouts(t.commit, func(name string) bool { return name == cluster.Name })
 	}
 
-	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(c.Name))
+	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(cluster.Name))
 	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
 		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
 	}
 
-	switch {
-	case result.Report.ControlPlane != nil:
-		s.health.RecordObservation(c.Name, nil)
-	case !wasCutShort(ctx, result) && !errors.Is(result.Err, lease.ErrHeld) && !errors.Is(result.Err, context.Canceled):
-		s.health.RecordObservation(c.Name, result.Err)
-	}
+	s.recordObservation(ctx, cluster.Name, result)
 	return result
+}
+
+// recordObservation tells the service's readiness probe whether a reconcile could observe its cluster.
+func (s *Service) recordObservation(ctx context.Context, cluster string, result reconcile.Result) {
+	if result.Report.ControlPlane != nil {
+		s.health.RecordObservation(cluster, nil)
+		return
+	}
+
+	wasInterrupted := wasCutShort(ctx, result) || errors.Is(result.Err, context.Canceled)
+	if !wasInterrupted && !errors.Is(result.Err, lease.ErrHeld) {
+		s.health.RecordObservation(cluster, result.Err)
+	}
 }
 
 // reconcileWithClaims reserves the S3 folders, names and AWS resources that a cluster's manifests use, and then reconciles it. If
@@ -87,13 +96,16 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 		return r.reconcileUnderLease(ctx, req)
 	}
 
-	if req.Skip = r.reserveClaims(ctx, t.cluster); req.Skip != nil && t.accepted != locationOf(t.cluster) {
+	// The lease would be written to the state store that the manifests name, which may belong to the other cluster.
+	req.Skip = r.reserveClaims(ctx, t.cluster)
+	if req.Skip != nil && t.accepted != locationOf(t.cluster) {
 		return reconcile.NotRun(req.Skip)
 	}
 
 	result := r.reconcileUnderLease(ctx, req)
 	if result.AppliesManifests() {
-		r.logUnsavedClaims(r.claims.recordAccepted(t.cluster))
+		err := r.claims.recordAccepted(t.cluster)
+		r.logUnsavedClaims(err)
 	}
 	return result
 }
@@ -102,24 +114,26 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 // the lease cannot be acquired, nothing is changed, but the cluster's health is still observed.
 func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Request) (result reconcile.Result) {
 	s := r.service
-	req.Source = gitSource{r, req.Cluster}
+	req.Source = gitSource{repo: r, cluster: req.Cluster}
 	if req.Skip != nil {
 		req.Commit = "" // the commit is not applied, so the lease must not name it
 	}
 
-	if !s.cfg.PlanOnly {
-		held, err := r.leases.acquireLease(ctx, req.Cluster, req.Commit)
-		if err != nil {
-			req.Skip = err
-		} else {
-			req.Lease = held
-			defer func() {
-				isWorking := result.Status.Operation.InFlight && result.Status.Reconcile.Requeue != status.RequeueUnreachable
-				s.releaseLease(ctx, req.Cluster, req.Commit, held, isWorking)
-			}()
-		}
+	if s.cfg.PlanOnly {
+		return s.reconciler.Run(ctx, req)
 	}
 
+	held, err := r.leases.acquireLease(ctx, req.Cluster, req.Commit)
+	if err != nil {
+		req.Skip = err
+		return s.reconciler.Run(ctx, req)
+	}
+	defer func() {
+		isWorking := result.Status.Operation.InFlight && result.Status.Reconcile.Requeue != status.RequeueUnreachable
+		s.releaseLease(ctx, req.Cluster, req.Commit, held, isWorking)
+	}()
+
+	req.Lease = held
 	return s.reconciler.Run(ctx, req)
 }
 
@@ -134,7 +148,7 @@ func (s *Service) onPlan(p reconcile.Planned) {
 // onStep shows the outcome of one step of a plan in the UI and logs it. Only finished steps are logged above debug level, because
 // waits are logged once, at the end of the reconcile.
 func (s *Service) onStep(cluster string, outcome apply.Outcome) {
-	s.board.UpdateStep(cluster, auditStepOf(outcome, false))
+	s.board.UpdateStep(cluster, auditStepOf(outcome))
 
 	level := slog.LevelDebug
 	if outcome.State == apply.Done {

@@ -16,19 +16,19 @@ import (
 
 // startRemovalReport posts the commit status of a cluster whose manifests were removed. It does so in the background, because it
 // may have to ask AWS. The status that summarizes all clusters stays pending until then.
-func (cr *commitReporter) startRemovalReport(ctx context.Context, commit string, c desired.Cluster) {
+func (cr *commitReporter) startRemovalReport(ctx context.Context, commit string, cluster desired.Cluster) {
 	cr.set.mu.Lock()
 	defer cr.set.mu.Unlock()
-	cr.removing[c.Name] = true
+	cr.removing[cluster.Name] = true
 
 	cr.tasks.Go(func() {
 		ctx, report := watchdog.Begin(ctx, "removed clusters")
 		defer report.End()
 
-		cr.reportRemovedManifest(ctx, commit, c)
+		cr.reportRemovedManifest(ctx, commit, cluster)
 
 		cr.set.mu.Lock()
-		delete(cr.removing, c.Name)
+		delete(cr.removing, cluster.Name)
 		cr.set.mu.Unlock()
 		cr.postRollUp(ctx)
 	})
@@ -36,31 +36,36 @@ func (cr *commitReporter) startRemovalReport(ctx context.Context, commit string,
 
 // reportRemovedManifest posts the status of a cluster whose manifests were removed from the branch. It is a success only if the
 // cluster had been deleted before.
-func (cr *commitReporter) reportRemovedManifest(ctx context.Context, commit string, c desired.Cluster) {
-	state := commitstatus.Failure
-	text := commitstatus.Describe(condition.Of(condition.ManifestGone))
-	if !c.Policy.Deletion {
-		cr.cfg.Log.Warn("a manifest is gone; nothing is destroyed", "cluster", c.Name, "commit", commit)
+func (cr *commitReporter) reportRemovedManifest(ctx context.Context, commit string, cluster desired.Cluster) {
+	var reported applyStatus
+	if cluster.Policy.Deletion {
+		reported = cr.checkDeletion(ctx, cluster)
+		cr.cfg.Log.Info("the manifest of a cluster that was marked for deletion was removed",
+			"cluster", cluster.Name,
+			"commit", commit,
+			"text", reported.text,
+		)
 	} else {
-		state, text = cr.removedManifestStatus(ctx, c)
-		cr.cfg.Log.Info("the manifest of a cluster that was to be deleted is gone", "cluster", c.Name, "commit", commit, "text", text)
+		reported = newApplyStatus(commitstatus.Failure, condition.Of(condition.ManifestGone))
+		cr.cfg.Log.Warn("a cluster's manifest was removed; nothing is destroyed", "cluster", cluster.Name, "commit", commit)
 	}
 
-	cr.poster.postApplyStatus(ctx, commit, c.Name, state, text)
-	cr.endPending(ctx, commit, c, state, text)
+	cr.poster.postApplyStatus(ctx, commit, cluster.Name, reported)
+	cr.endPending(ctx, commit, cluster, reported)
 }
 
-// removedManifestStatus asks AWS whether the deletion of a cluster has finished, and returns the state and text to post.
-func (cr *commitReporter) removedManifestStatus(ctx context.Context, c desired.Cluster) (commitstatus.State, string) {
-	planned, err := cr.cfg.Plan(ctx, c)
-	switch {
-	case err != nil:
-		return commitstatus.Error,
-			commitstatus.Describe(apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: "))
-	case planned.IsDeleted():
-		return commitstatus.Success, planned.DescribeLeftovers()
+// checkDeletion asks AWS whether the deletion of a cluster has finished, and returns the status to post.
+func (cr *commitReporter) checkDeletion(ctx context.Context, cluster desired.Cluster) applyStatus {
+	planned, err := cr.cfg.Plan(ctx, cluster)
+	if err != nil {
+		why := apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: ")
+		return newApplyStatus(commitstatus.Error, why)
 	}
-	return commitstatus.Failure, commitstatus.Describe(condition.Of(condition.DeletionUnfinished,
+	if planned.IsDeleted() {
+		return applyStatus{state: commitstatus.Success, text: planned.DescribeLeftovers()}
+	}
+
+	return newApplyStatus(commitstatus.Failure, condition.Of(condition.DeletionUnfinished,
 		"resources", len(planned.Plan.Changes),
 		"instances", len(planned.Plan.Instances),
 	))
@@ -84,5 +89,8 @@ func (s *Service) isHandedBack(ctx context.Context, c desired.Cluster) bool {
 	}
 
 	stored, found, err := state.Get[status.Stored](ctx, store, status.StoredFileName)
-	return err == nil && found && stored.Service != s.elector.Folder()
+	if err != nil {
+		return false
+	}
+	return found && stored.Service != s.elector.Folder()
 }

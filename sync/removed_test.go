@@ -82,7 +82,8 @@ func TestUnobservableClusterIsNotReportedAsDeleted(t *testing.T) {
 	s := newController(controllerConfig{Inventory: &memoryDocument{}, LastHead: &memoryDocument{}, Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
 		return reconcile.Planned{}, errors.New("no credentials")
 	}})
-	if state, text := s.reporter.removedManifestStatus(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}}); state != commitstatus.Error || !strings.Contains(text, "no credentials") {
-		t.Errorf("status = %s: %s; want an error that mentions the credentials", state, text)
+	got := s.reporter.checkDeletion(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}})
+	if got.state != commitstatus.Error || !strings.Contains(got.text, "no credentials") {
+		t.Errorf("status = %s: %s; want an error that mentions the credentials", got.state, got.text)
 	}
 }

@@ -38,93 +38,125 @@ type commitReporter struct {
 	rollUpStale atomic.Bool
 }
 
-// reportResult posts the commit statuses of a reconcile. It returns the state and the text of the cluster's apply status.
-func (cr *commitReporter) reportResult(
-	ctx context.Context, managed *managedCluster, t task, result reconcile.Result,
-) (commitstatus.State, string) {
+// An applyStatus is what the commit status quorate/apply/CLUSTER says.
+type applyStatus struct {
+	state commitstatus.State
+	text  string
+	// summary, such as "applied 3 changes; ", comes before the text of a success.
+	summary string
+	// paused is set if the cluster is paused. The status is then posted even on a commit that does not affect the cluster.
+	paused bool
+}
+
+func newApplyStatus(state commitstatus.State, why condition.Condition) applyStatus {
+	return applyStatus{state: state, text: commitstatus.Describe(why)}
+}
+
+func (s applyStatus) description() string { return s.summary + s.text }
+
+// reportStart marks a new commit as pending for a cluster that it affects.
+func (cr *commitReporter) reportStart(ctx context.Context, managed *managedCluster, t task) {
+	if !cr.shouldPostStatus(managed, t.cluster.Name, t.commit) {
+		return
+	}
+
+	managed.succeededCommit = ""
+	cr.poster.postStatus(ctx, commitstatus.Status{
+		Commit:      t.commit,
+		Context:     applyContext(t.cluster.Name),
+		State:       commitstatus.Pending,
+		Description: "observing AWS",
+		First:       !managed.hasReconciled, // keeps a result that was posted before a restart
+	})
+}
+
+// reportResult posts the commit statuses of a reconcile. It returns the cluster's apply status, whether or not that was posted.
+func (cr *commitReporter) reportResult(ctx context.Context, managed *managedCluster, t task, result reconcile.Result) applyStatus {
 	if wasCutShort(ctx, result) {
-		return commitstatus.Pending, cr.reportShutdown(ctx, managed, t, result)
+		return cr.reportShutdown(ctx, managed, t, result)
 	}
 
 	managed.wait = managed.wait.updated(result.Status, time.Now())
 	state, text := statustext.CommitStatus(result.Status, time.Since(managed.wait.since))
+	reported := applyStatus{state: state, text: text}
 
-	gone := cr.set.isRemoved(managed)
-	if state == commitstatus.Pending && gone {
-		state = commitstatus.Failure
-		text = commitstatus.Describe(condition.Of(condition.ManifestGone))
+	// No later reconcile would end a pending status of a cluster that has been removed.
+	removed := cr.set.isRemoved(managed)
+	if removed && reported.state == commitstatus.Pending {
+		reported = newApplyStatus(commitstatus.Failure, condition.Of(condition.ManifestGone))
 	}
 
 	if result.Hold.Code == condition.NewerCommit {
-		return state, text // the next reconcile reports on the newer commit; this commit keeps its status
+		return reported // the next reconcile reports on the newer commit; this commit keeps its status
 	}
 	if t.skipErr != nil {
-		if t.commit != "" && !gone { // reportRemovedManifest posts the status of a removed cluster
-			cr.reportApply(ctx, managed, t, false, state, "", text)
+		if t.commit != "" && !removed { // reportRemovedManifest posts the status of a removed cluster
+			cr.reportApply(ctx, managed, t, reported)
 		}
-		return state, text
+		return reported
 	}
-	return state, cr.reportPlannedResult(ctx, managed, t, result, state, text)
+	return cr.reportPlannedResult(ctx, managed, t, result, reported)
 }
 
 // reportPlannedResult posts the apply and drift statuses of a cluster with valid manifests, and ends the pending statuses of
-// earlier commits. It returns text, prefixed with the summary of the applied changes.
+// earlier commits. It returns the apply status with the summary of the applied changes.
 func (cr *commitReporter) reportPlannedResult(
-	ctx context.Context, managed *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string,
-) string {
-	want := t.cluster
-	commit := t.commit
-	paused := result.Status.Reconcile.Paused
+	ctx context.Context, managed *managedCluster, t task, result reconcile.Result, reported applyStatus,
+) applyStatus {
+	reported.paused = result.Status.Reconcile.Paused
+	succeeded := reported.state == commitstatus.Success
 
-	// A repeated success reuses the summary.
-	if !cr.shouldPostApplyStatus(managed, t, paused, state, text) {
-		managed.changeSummary = "" // no status is posted, so the audit log need not be read
-	} else if state != commitstatus.Success || managed.changeSummaryCommit != commit || managed.changeSummary == "" {
-		managed.changeSummary = cr.summarizeChanges(ctx, want, state, commit)
-		managed.changeSummaryCommit = commit
+	// The summary is read from the audit log, so it is only computed for a status that is posted, and only once.
+	hasSummary := succeeded && managed.changeSummaryCommit == t.commit && managed.changeSummary != ""
+	if !cr.shouldPostApplyStatus(managed, t, reported) {
+		managed.changeSummary = ""
+	} else if !hasSummary {
+		managed.changeSummary = cr.summarizeChanges(ctx, t.cluster, reported.state, t.commit)
+		managed.changeSummaryCommit = t.commit
 	}
+	reported.summary = managed.changeSummary
 
 	managed.succeededCommit = ""
-	if state == commitstatus.Success {
-		managed.succeededCommit = commit
+	if succeeded {
+		managed.succeededCommit = t.commit
 	}
 
-	cr.reportApply(ctx, managed, t, paused, state, managed.changeSummary, text)
-	if state != commitstatus.Pending || managed.supersededBy != commit {
-		managed.supersededBy = commit
-		cr.endPending(ctx, commit, want, state, text)
+	cr.reportApply(ctx, managed, t, reported)
+	if reported.state != commitstatus.Pending || managed.supersededBy != t.commit {
+		managed.supersededBy = t.commit
+		cr.endPending(ctx, t.commit, t.cluster, reported)
 	}
-	cr.reportDrift(ctx, managed, commit, want, result)
-	return managed.changeSummary + text
+	cr.reportDrift(ctx, managed, t.commit, t.cluster, result)
+	return reported
 }
 
 // reportShutdown takes the place of the statuses of a reconcile that was cut short. It tells a commit that is still pending that
-// the service is stopping, and returns that text. A commit that already has a result keeps it.
-func (cr *commitReporter) reportShutdown(ctx context.Context, managed *managedCluster, t task, result reconcile.Result) string {
-	text := commitstatus.Describe(condition.Of(condition.ServiceStopping))
+// the service is stopping. A commit that already has a result keeps it.
+func (cr *commitReporter) reportShutdown(ctx context.Context, managed *managedCluster, t task, result reconcile.Result) applyStatus {
+	stopping := newApplyStatus(commitstatus.Pending, condition.Of(condition.ServiceStopping))
 	if t.commit == "" || managed.succeededCommit == t.commit {
-		return text
+		return stopping
 	}
 	if cr.set.isRemoved(managed) || result.Hold.Code == condition.NewerCommit {
-		return text // a later commit has the cluster's status
+		return stopping // a later commit has the cluster's status
 	}
 
 	wasPending := managed.hasReconciled && !managed.lastStatusFinal
 	if wasPending || result.Report.Acted() {
-		cr.reportApply(ctx, managed, t, false, commitstatus.Pending, "", text)
-		return text
+		cr.reportApply(ctx, managed, t, stopping)
+		return stopping
 	}
 
-	if cr.shouldPostStatus(managed, t.cluster.Name, t.commit, false) {
+	if cr.shouldPostStatus(managed, t.cluster.Name, t.commit) {
 		cr.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      t.commit,
 			Context:     applyContext(t.cluster.Name),
-			State:       commitstatus.Pending,
-			Description: text,
+			State:       stopping.state,
+			Description: stopping.text,
 			First:       true, // keeps a result that was posted before a restart
 		})
 	}
-	return text
+	return stopping
 }
 
 // reportUnreadable logs and posts why the manifests of a commit cannot be read, and returns that as a condition.
@@ -146,50 +178,56 @@ const manifestsPrefix = "quorate/manifests/"
 // manifestsContext returns the context of the commit status for the manifests at a path.
 func manifestsContext(path string) string { return manifestsPrefix + statusContext(path) }
 
-// reportManifests posts a status for each unit that is invalid or has become valid again. It also reports the clusters whose
-// manifests were removed.
-func (cr *commitReporter) reportManifests(
+// reportManifests posts a status for each unit that is invalid or has become valid again.
+func (cr *commitReporter) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit) {
+	for _, path := range slices.Sorted(maps.Keys(units)) {
+		problems := units[path].Errors()
+		for _, problem := range problems {
+			cr.cfg.Log.Error("a manifest is invalid", "at", problem.String())
+		}
+
+		switch {
+		case len(problems) > 0:
+			why := condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(problems))
+			cr.poster.postFailure(ctx, commit, manifestsContext(path), commitstatus.Failure, why)
+		case len(old[path].Errors()) > 0:
+			cr.poster.postStatus(ctx, commitstatus.Status{
+				Commit:      commit,
+				Context:     manifestsContext(path),
+				State:       commitstatus.Success,
+				Description: "the manifests are valid",
+			})
+		}
+	}
+}
+
+// reportRemovals reports the clusters whose manifests a commit has removed. members are the clusters to manage from now on.
+func (cr *commitReporter) reportRemovals(
 	ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]managedCluster,
 ) {
-	for _, path := range slices.Sorted(maps.Keys(units)) {
-		status := commitstatus.Status{
-			Commit:      commit,
-			Context:     manifestsContext(path),
-			State:       commitstatus.Success,
-			Description: "the manifests are valid",
-		}
-		if refused := units[path].Errors(); len(refused) > 0 {
-			status.State, status.Description = commitstatus.Failure,
-				commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(refused)))
-			for _, p := range refused {
-				cr.cfg.Log.Error("problem", "at", p.String())
-			}
-		} else if len(old[path].Errors()) == 0 {
-			continue // it is still valid, so there is nothing new to post
-		}
-		cr.poster.postStatus(ctx, status)
-	}
-
-	current := manifests.Clusters(units)
 	before := manifests.Clusters(old)
 	cr.set.mu.Lock()
-	for name, m := range cr.set.clusters {
+	for name, managed := range cr.set.clusters {
 		if _, described := before[name]; !described {
-			before[name] = m.want // its manifests were invalid, or could not be read
+			before[name] = managed.want // its manifests were invalid, or could not be read
 		}
 	}
 	cr.set.mu.Unlock()
 
-	paths := manifests.Paths(old)
-	for name, c := range before {
-		_, described := current[name]
-		next, stillManaged := members[name]
-		stillManaged = stillManaged && !errors.Is(next.skipErr, errManifestGone)
-		// Invalid manifests may still describe the cluster.
-		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 })
-		if !described && !stillManaged && !invalid {
-			cr.startRemovalReport(ctx, commit, c)
+	current := manifests.Clusters(units)
+	oldPaths := manifests.Paths(old)
+	isInvalid := func(path string) bool { return len(units[path].Errors()) > 0 }
+	for name, cluster := range before {
+		if _, described := current[name]; described {
+			continue
 		}
+		if next, isMember := members[name]; isMember && !errors.Is(next.skipErr, errManifestGone) {
+			continue
+		}
+		if slices.ContainsFunc(oldPaths[name], isInvalid) {
+			continue // invalid manifests may still describe the cluster
+		}
+		cr.startRemovalReport(ctx, commit, cluster)
 	}
 }
 
@@ -213,7 +251,7 @@ func (cr *commitReporter) reportDrift(
 ) {
 	if why := result.Planned.KopsDrift; why.IsSet() && result.Err == nil {
 		managed.noDriftCommit = ""
-		cr.recordDrift(managed, want.Name, commit, commitstatus.Failure)
+		cr.recordDrift(managed, want.Name, commit, commitstatus.Failure) // a failure is always posted
 		cr.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      commit,
 			Context:     reconcile.DriftContext(want.Name),
@@ -224,7 +262,10 @@ func (cr *commitReporter) reportDrift(
 	}
 
 	report := result.Planned.Drift
-	if result.Err != nil || report == nil || result.Planned.Plan.IsTeardown() {
+	if result.Err != nil {
+		return
+	}
+	if report == nil || result.Planned.Plan.IsTeardown() {
 		return
 	}
 	isApplied := report.PreviouslyApplied || result.Status.Applied
@@ -233,7 +274,7 @@ func (cr *commitReporter) reportDrift(
 	}
 
 	state, text := report.Status(want.Name)
-	if !cr.recordDrift(managed, want.Name, commit, state) {
+	if shouldPost := cr.recordDrift(managed, want.Name, commit, state); !shouldPost {
 		return
 	}
 	switch {
@@ -255,13 +296,19 @@ func (cr *commitReporter) reportDrift(
 
 // recordDrift saves a cluster's drift state for the commit status that summarizes all clusters, and reports whether the drift
 // status should be posted on the commit.
-func (cr *commitReporter) recordDrift(m *managedCluster, name, commit string, state commitstatus.State) bool {
+func (cr *commitReporter) recordDrift(managed *managedCluster, name, commit string, state commitstatus.State) bool {
 	cr.set.mu.Lock()
-	noteworthy := worseState(m.status.drift, state) != commitstatus.Success
-	if m.status.drift != state {
+	previous := managed.status.drift
+	if state != previous {
 		cr.rollUpStale.Store(true)
 	}
-	m.status.drift = state
+	managed.status.drift = state
 	cr.set.mu.Unlock()
-	return cr.shouldPostStatus(m, name, commit, noteworthy)
+
+	// Drift is posted on any commit, and so is its end.
+	if worseState(previous, state) != commitstatus.Success {
+		cr.markPosted(managed, commit)
+		return true
+	}
+	return cr.shouldPostStatus(managed, name, commit)
 }

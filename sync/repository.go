@@ -98,11 +98,11 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 	r.publisher = newPublisher(r)
 
 	if err := configureGitAuth(&r.RepositoryConfig); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("choose the credentials for Git: %w", err)
 	}
 	for _, dir := range []string{r.Git.Dir, filepath.Join(s.cfg.StateDir, "proposals")} {
 		if err := durable.MakeCacheDir(s.cfg.StateDir, dir); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("create the cache directory: %w", err)
 		}
 	}
 
@@ -133,8 +133,10 @@ func configureGitAuth(r *RepositoryConfig) error {
 		cfg := r.Host
 		cfg.Repository = r.Git.URL
 		login, err := host.GitLogin(cfg)
+		if err != nil {
+			return err
+		}
 		auth.GetCredentials = login
-		return err
 	}
 	return nil
 }
@@ -252,52 +254,40 @@ func (r *repository) runController(ctx context.Context) {
 		Repository: r.git,
 		Path:       r.Path,
 		Shard:      s.cfg.Shard,
-		Pending:    r.spool.Pending,
-		Statuses:   r.spool.Statuses,
-		Auditor:    r.newAuditRecorder(),
-		Verify:     r.checkout.verifyCommit,
-		LastHead:   r.lastHead,
-		Promotion:  r.promotion,
-		Poster:     notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
-		Schedule:   r.schedule,
-		Judge:      s.newKopsValidator(ctx),
-		Expand:     access.ExpandTemplates(ctx),
-		Schema:     s.access.KopsSchema(ctx),
-		Run:        r.reconcileAndPublish,
-		Inventory:  r.inventory,
-		Plan:       r.planCluster,
-		Queue:      queue.New(s.cfg.Parallel),
-		Log:        r.log,
-		OnResult:   r.resultHandler(), //nolint:contextcheck // it has its own timeout
-		OnPoll: func(commit string, err error) {
-			s.health.RecordPoll(err)
-			r.publisher.setPolled(err)
-			s.cfg.Listeners.OnPoll(commit, err)
-		},
-		OnVerdict: r.publisher.setVerdict,
-		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
-			s.board.SetHead(r.checkout.describeCommit(commit.Hash), units, clusters...)
-			if commit.Hash != "" {
-				r.logUnsavedClaims(r.claims.releaseUnmanaged(clusters))
-			}
-			r.rollouts.endRemovedRollouts(commit.Hash, func(cluster string) bool { return !slices.Contains(clusters, cluster) })
-		},
+
+		Poster:   notifyingPoster{Poster: s.withLinks(r.spool), listener: s.cfg.Listeners.OnStatus},
+		Pending:  r.spool.Pending,
+		Statuses: r.spool.Statuses,
+		Auditor:  r.newAuditRecorder(),
+
+		Verify:    r.checkout.verifyCommit,
+		LastHead:  r.lastHead,
+		Promotion: r.promotion,
 		CheckEnforcement: func(ctx context.Context) condition.Condition {
 			return review.CheckEnforcement(ctx, r.host, r.branch(), s.cfg.Shard)
 		},
+
+		Judge:  s.newKopsValidator(ctx),
+		Expand: access.ExpandTemplates(ctx),
+		Schema: s.access.KopsSchema(ctx),
+
+		Schedule:  r.schedule,
+		Inventory: r.inventory,
+		Run:       r.reconcileAndPublish,
+		Plan:      r.planCluster,
 		IsHandedBack: func(ctx context.Context, removed desired.Cluster) bool {
 			r.publisher.setUnmanaged(ctx, removed) // first, because a cluster that is handed back is forgotten at once
 			return s.isHandedBack(ctx, removed)
 		},
-		Leads: s.isActive,
-		OnRemoved: func(cluster string) {
-			s.metrics.Forget(cluster)
-			s.health.Forget(cluster)
-			s.reconciler.Forget(cluster)
-			s.notifier.Forget(cluster)
-			r.publisher.forgetCluster(cluster)
-			r.reviews.Clusters.Forget(cluster)
-		},
+		Queue: queue.New(s.cfg.Parallel),
+		Log:   r.log,
+
+		OnResult:  r.resultHandler(), //nolint:contextcheck // it has its own timeout
+		OnPoll:    r.onPoll,
+		OnVerdict: r.publisher.setVerdict,
+		OnHead:    r.onHead,
+		OnRemoved: r.onRemoved,
+		Leads:     s.isActive,
 	})
 	r.controller.Store(ctrl)
 
@@ -309,13 +299,43 @@ func (r *repository) runController(ctx context.Context) {
 	ctrl.Run(ctx)
 }
 
-// handleWebhook forwards a webhook event to the pull request planner, and polls immediately if the followed ref was pushed.
-func (r *repository) handleWebhook(e host.WebhookEvent) {
-	if r.reviews != nil {
-		r.reviews.HandleWebhook(e)
+// onPoll hands the result of a poll of Git to the readiness probe, the statuses of the clusters and the listener.
+func (r *repository) onPoll(commit string, err error) {
+	r.service.health.RecordPoll(err)
+	r.publisher.setPolled(err)
+	r.service.cfg.Listeners.OnPoll(commit, err)
+}
+
+// onHead shows a new head in the UI, and ends the claims and rollouts of the clusters that are no longer managed.
+func (r *repository) onHead(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
+	r.service.board.SetHead(r.checkout.describeCommit(commit.Hash), units, clusters...)
+	if commit.Hash != "" {
+		err := r.claims.releaseUnmanaged(clusters)
+		r.logUnsavedClaims(err)
 	}
-	if e.Ref == r.Git.Ref() && e.Ref != "" {
-		r.log.Info("heard of a push", "follows", r.Git.DescribeRef(), "commit", printable.Shorten(e.After, 40))
+
+	isRemoved := func(cluster string) bool { return !slices.Contains(clusters, cluster) }
+	r.rollouts.endRemovedRollouts(commit.Hash, isRemoved)
+}
+
+// onRemoved drops what the service remembers about a cluster that it no longer manages.
+func (r *repository) onRemoved(cluster string) {
+	s := r.service
+	s.metrics.Forget(cluster)
+	s.health.Forget(cluster)
+	s.reconciler.Forget(cluster)
+	s.notifier.Forget(cluster)
+	r.publisher.forgetCluster(cluster)
+	r.reviews.Clusters.Forget(cluster)
+}
+
+// handleWebhook forwards a webhook event to the pull request planner, and polls immediately if the followed ref was pushed.
+func (r *repository) handleWebhook(event host.WebhookEvent) {
+	if r.reviews != nil {
+		r.reviews.HandleWebhook(event)
+	}
+	if event.Ref != "" && event.Ref == r.Git.Ref() {
+		r.log.Info("a webhook announced a push", "follows", r.Git.DescribeRef(), "commit", printable.Shorten(event.After, 40))
 		r.schedule.Wake("")
 	}
 }

@@ -41,7 +41,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 	s := r.service
 	mirror, err := r.git.OpenPullMirror(filepath.Join(s.cfg.StateDir, "proposals"), r.Path)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("open the mirror for pull requests: %w", err)
 	}
 
 	doc, err := r.session.Open("upgrade-steps.json")
@@ -64,7 +64,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 	provider := s.pullRequestAccess()
 	cfg := s.cfg.PullRequests
 	return review.New(review.Config{
-		Host:       withShard(leaderHost{r.host, s.elector}, s.cfg.Shard),
+		Host:       withShard(leaderHost{Host: r.host, elector: s.elector}, s.cfg.Shard),
 		Shard:      s.cfg.Shard,
 		Repository: mirror,
 		Path:       r.Path,
@@ -77,7 +77,8 @@ func (r *repository) openReviews() (*review.Service, error) {
 			if base != nil {
 				base = new(r.upgradeSteps.addTo(*base))
 			}
-			planned, err := s.planPullRequest(ctx, provider, r.upgradeSteps.addTo(c), base, trustedStore, r.liveFacts(c), r.claims.list)
+			proposed := r.upgradeSteps.addTo(c)
+			planned, err := s.planPullRequest(ctx, provider, proposed, base, trustedStore, r.liveFacts(c), r.claims.list)
 			if err != nil {
 				return planned, err
 			}
@@ -106,7 +107,8 @@ func (r *repository) openReviews() (*review.Service, error) {
 // the manifests name the API address and the store of the CA, and a pull request could name any.
 func (s *Service) pullRequestAccess() *access.Provider {
 	own := s.cfg.Access
-	roles := maps.Collect(maps.All(own.Roles))
+	roles := map[string]string{}
+	maps.Copy(roles, own.Roles)
 	maps.Copy(roles, s.cfg.PullRequests.Roles)
 
 	return s.access.Derive(access.Config{

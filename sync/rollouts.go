@@ -112,7 +112,7 @@ func (p *rolloutPublisher) updateRollout(ctx context.Context, t task, result rec
 	if record, found := p.tracker.Latest(t.cluster.Name); found && !record.IsOpen() && !record.Published.End {
 		p.findPullRequest(ctx, record)
 	}
-	if p.publishRollouts(t.cluster.Name) {
+	if appended := p.publishRollouts(t.cluster.Name); appended {
 		_ = p.auditLog.Push(ctx, t.cluster.Name) // the next poll tries again, and logs the error
 	}
 }
@@ -155,13 +155,18 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 
 		// After a failed upload the record stays queued in the audit log, and the upload is retried.
 		if err := p.auditLog.Append(rolloutAuditRecord(record.Attributed())); err != nil {
-			p.service.log.Warn("the result of a rollout is not in the state store yet", "cluster", cluster, "error", err)
+			p.service.log.Warn("cannot save the audit record of a rollout; trying again later", "cluster", cluster, "error", err)
 		}
 		if record.State != rollouts.Halted { // a halt was notified when it happened, before the rollback
 			p.service.notifier.SendRollout(record, notify.Finished)
 		}
 		p.tracker.Modify(record, func(record *rollouts.Record) { record.Published.End = true })
-		p.service.log.Info("rollout ended", "cluster", cluster, "commit", record.Commit, "result", record.State, "replaced", record.Replaced)
+		p.service.log.Info("rollout ended",
+			"cluster", cluster,
+			"commit", record.Commit,
+			"result", record.State,
+			"replaced", record.Replaced,
+		)
 		appended = true
 	}
 	return appended
@@ -169,30 +174,30 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 
 // rolloutAuditRecord returns the audit record of a finished rollout. Its ID is deterministic, so that the next leader can append
 // it again after a crash without creating a duplicate.
-func rolloutAuditRecord(r rollouts.Record) audit.Record {
+func rolloutAuditRecord(rollout rollouts.Record) audit.Record {
 	return audit.Record{
-		ID:          fmt.Sprintf("%s-%d", r.ID, r.Ended.UnixMilli()),
-		Rollout:     r.ID,
-		Cluster:     r.Cluster,
-		Commit:      r.Commit,
-		Author:      r.Author,
-		PullRequest: r.PullRequest.URL,
-		Approver:    r.Approvers,
-		Override:    r.Override,
-		Maintenance: r.Maintenance,
-		Result:      audit.Result(r.State),
-		Reason:      r.Reason.Message,
-		Code:        string(r.Reason.Code),
-		Began:       r.Started,
-		Ended:       r.Ended,
+		ID:          fmt.Sprintf("%s-%d", rollout.ID, rollout.Ended.UnixMilli()),
+		Rollout:     rollout.ID,
+		Cluster:     rollout.Cluster,
+		Commit:      rollout.Commit,
+		Author:      rollout.Author,
+		PullRequest: rollout.PullRequest.URL,
+		Approver:    rollout.Approvers,
+		Override:    rollout.Override,
+		Maintenance: rollout.Maintenance,
+		Result:      audit.Result(rollout.State),
+		Reason:      rollout.Reason.Message,
+		Code:        string(rollout.Reason.Code),
+		Began:       rollout.Started,
+		Ended:       rollout.Ended,
 		Summary: &audit.Summary{
-			Change:        r.Change,
-			Instances:     r.Instances,
-			Replaced:      r.Replaced,
-			Removed:       r.Removes,
-			Rollbacks:     r.Rollbacks,
-			LowestHealthy: r.LowestQuorum.Healthy,
-			Members:       r.LowestQuorum.Members,
+			Change:        rollout.Change,
+			Instances:     rollout.Instances,
+			Replaced:      rollout.Replaced,
+			Removed:       rollout.Removes,
+			Rollbacks:     rollout.Rollbacks,
+			LowestHealthy: rollout.LowestQuorum.Healthy,
+			Members:       rollout.LowestQuorum.Members,
 		},
 	}
 }
@@ -222,8 +227,9 @@ func (p *rolloutPublisher) findPullRequest(ctx context.Context, record rollouts.
 
 	var approvers []string
 	if !isDirectPush {
-		if approvers, err = host.Approvers(ctx, p.host, pr); err != nil {
-			p.service.log.Warn("the approvers are left out of a rollout's record",
+		approvers, err = host.Approvers(ctx, p.host, pr)
+		if err != nil {
+			p.service.log.Warn("cannot read who approved the pull request of a rollout",
 				"cluster", record.Cluster,
 				"number", pr.Number,
 				"error", err,
@@ -261,7 +267,8 @@ func (r rolloutRecorder) Record(ctx context.Context, record audit.Record) error 
 // during this reconcile.
 func (r rolloutRecorder) withRolloutID(record audit.Record) audit.Record {
 	rollout, _ := r.rollouts.Latest(record.Cluster)
-	if !rollout.Started.IsZero() && (rollout.IsOpen() || record.Began.Before(rollout.Ended)) {
+	overlaps := rollout.IsOpen() || record.Began.Before(rollout.Ended)
+	if !rollout.Started.IsZero() && overlaps {
 		record.Rollout = rollout.ID
 		record.PullRequest = rollout.PullRequest.URL
 		record.Approver = rollout.Approvers

@@ -1,7 +1,6 @@
 package sync
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,8 +33,9 @@ type clusterStatus struct {
 // must still be the previous head.
 func (set *clusterSet) markAffected(changed []string, before, now promotion.Rulebook) {
 	for name, managed := range set.clusters {
-		switch entry := set.inventory[name]; {
+		switch {
 		case set.head.Hash == "": // after a start, every cluster is reconciled
+			entry := set.inventory[name]
 			managed.status.needsPost = entry.Files != managed.filesHash || entry.InFlight
 		case slices.Contains(changed, name):
 			managed.status.apply = commitstatus.Pending
@@ -55,55 +55,71 @@ func rulesChangedFor(path string, before, now promotion.Rulebook) bool {
 	if before.Text == now.Text {
 		return false
 	}
-	return len(before.Problems)+len(now.Problems) > 0 || !before.Rules.EqualForPath(path, now.Rules, path)
+	if len(before.Problems) > 0 || len(now.Problems) > 0 {
+		return true
+	}
+	return !before.Rules.EqualForPath(path, now.Rules, path)
 }
 
 // shouldPostStatus reports whether a cluster gets its own status on a commit, and remembers the commit if so. It does if
-// needsPost or noteworthy is set, or if the commit already has a status of the cluster, which must be kept up to date.
-func (cr *commitReporter) shouldPostStatus(m *managedCluster, name, commit string, noteworthy bool) bool {
+// needsPost is set, or if the commit already has a status of the cluster, which must be kept up to date.
+func (cr *commitReporter) shouldPostStatus(managed *managedCluster, name, commit string) bool {
 	cr.set.mu.Lock()
-	post := noteworthy || m.status.needsPost || m.status.postedOn == commit
+	isDue := managed.status.needsPost || managed.status.postedOn == commit
 	cr.set.mu.Unlock()
-	if !post && !slices.ContainsFunc(cr.cfg.Statuses(commit), func(posted commitstatus.Status) bool {
+
+	isOfCluster := func(posted commitstatus.Status) bool {
 		return posted.Context == applyContext(name) || posted.Context == reconcile.DriftContext(name)
-	}) {
+	}
+	if !isDue && !slices.ContainsFunc(cr.cfg.Statuses(commit), isOfCluster) {
 		return false
 	}
 
+	cr.markPosted(managed, commit)
+	return true
+}
+
+// markPosted remembers that a commit has a status of the cluster.
+func (cr *commitReporter) markPosted(managed *managedCluster, commit string) {
 	cr.set.mu.Lock()
 	defer cr.set.mu.Unlock()
-	m.status.postedOn = commit
-	return true
+	managed.status.postedOn = commit
 }
 
 // reportApply posts the status that says whether a commit was applied to a cluster, and saves its state for the roll-up. Nothing
 // is posted if the commit did not affect the cluster and its status is unchanged.
-func (cr *commitReporter) reportApply(
-	ctx context.Context, managed *managedCluster, t task, paused bool, state commitstatus.State, prefix, text string,
-) {
-	if cr.shouldPostApplyStatus(managed, t, paused, state, text) {
-		cr.poster.postApplyStatus(ctx, t.commit, t.cluster.Name, state, prefix+text)
+func (cr *commitReporter) reportApply(ctx context.Context, managed *managedCluster, t task, reported applyStatus) {
+	if cr.shouldPostApplyStatus(managed, t, reported) {
+		cr.poster.postApplyStatus(ctx, t.commit, t.cluster.Name, reported)
 	}
 
 	cr.set.mu.Lock()
 	defer cr.set.mu.Unlock()
-	if managed.status.apply != state || managed.status.generation != t.generation {
+
+	// A commit that arrived during the reconcile keeps the cluster pending.
+	isCurrent := managed.status.generation == t.generation
+	if !isCurrent || managed.status.apply != reported.state {
 		cr.rollUpStale.Store(true)
 	}
-	if managed.status.generation == t.generation {
-		managed.status.apply = state
-		managed.status.text = text
-		managed.status.needsPost = state != commitstatus.Success
+	if isCurrent {
+		managed.status.apply = reported.state
+		managed.status.text = reported.text
+		managed.status.needsPost = reported.state != commitstatus.Success
 	}
 }
 
 // shouldPostApplyStatus reports whether the result of a reconcile gets a commit status. It does if it is not a success, its text
 // has changed or the cluster is paused, and also if the commit affects the cluster or already has a status of it.
-func (cr *commitReporter) shouldPostApplyStatus(m *managedCluster, t task, paused bool, state commitstatus.State, text string) bool {
+func (cr *commitReporter) shouldPostApplyStatus(managed *managedCluster, t task, reported applyStatus) bool {
 	cr.set.mu.Lock()
-	changed := m.status.text != "" && m.status.text != text
+	textChanged := managed.status.text != "" && managed.status.text != reported.text
 	cr.set.mu.Unlock()
-	return cr.shouldPostStatus(m, t.cluster.Name, t.commit, state != commitstatus.Success || changed || paused)
+
+	if reported.state != commitstatus.Success || textChanged || reported.paused {
+		cr.markPosted(managed, t.commit)
+		return true
+	}
+	return cr.shouldPostStatus(managed, t.cluster.Name, t.commit)
 }
 
 // rollUpContext returns the context of the status that summarizes all clusters. Each shard has its own.
@@ -142,9 +158,14 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 		if errors.Is(managed.skipErr, errManifestGone) {
 			continue // the removal has its own status
 		}
-		states[name] = worseState(cmp.Or(managed.status.apply, commitstatus.Pending), managed.status.drift)
+
+		applyState := managed.status.apply
+		if applyState == "" {
+			applyState = commitstatus.Pending
+			status.First = true // a restart must not replace an earlier result
+		}
+		states[name] = worseState(applyState, managed.status.drift)
 		invalid[manifestsContext(managed.unit)] = managed.skipErr != nil // the cluster is counted instead of its manifests
-		status.First = status.First || managed.status.apply == ""        // a restart must not replace an earlier result
 	}
 	for name := range cr.removing {
 		states[name] = commitstatus.Pending
@@ -155,9 +176,12 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 	}
 
 	for _, posted := range cr.cfg.Statuses(status.Commit) {
+		if posted.State == commitstatus.Success || invalid[posted.Context] {
+			continue
+		}
+
 		name, isCluster := strings.CutPrefix(posted.Context, applyContext(""))
 		switch {
-		case posted.State == commitstatus.Success, invalid[posted.Context]:
 		case isCluster && states[name] == "": // its manifests were removed
 			states[name] = posted.State
 		case posted.Context == rulesContext || strings.HasPrefix(posted.Context, manifestsPrefix):
@@ -176,7 +200,7 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 // summarizeStates returns the worst of the states, and a description that names the failed and pending entries. Causes and
 // remedies are left to the individual statuses.
 func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, string) {
-	var failed, pending, parts []string
+	var failed, pending []string
 	worst := commitstatus.Success
 	for _, name := range slices.Sorted(maps.Keys(states)) {
 		if states[name] == commitstatus.Pending {
@@ -187,6 +211,7 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 		worst = worseState(worst, states[name])
 	}
 
+	var parts []string
 	if len(failed) > 0 {
 		parts = append(parts, "needs attention: "+printable.JoinFirst(failed, 2, ", "))
 	}
@@ -196,7 +221,10 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 	if n := len(states) - len(failed) - len(pending); n > 0 {
 		parts = append(parts, printable.Count(n, "cluster")+" up to date")
 	}
-	return worst, cmp.Or(strings.Join(parts, "; "), "no clusters")
+	if len(parts) == 0 {
+		return worst, "no clusters"
+	}
+	return worst, strings.Join(parts, "; ")
 }
 
 // endRollUps gives the pending roll-up of each earlier commit a final state, once none of that commit's clusters is pending.
@@ -220,7 +248,7 @@ func (cr *commitReporter) endRollUps(ctx context.Context, head string) {
 				Commit:      old.Commit,
 				Context:     old.Context,
 				State:       state,
-				Description: fmt.Sprintf("no longer in progress; commit %.10s has the current state", head),
+				Description: fmt.Sprintf("no longer in progress; commit %s has the current state", shortHash(head)),
 			})
 		}
 	}

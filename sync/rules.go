@@ -18,23 +18,24 @@ const rulesContext = "quorate/rules"
 
 // recordProgress reports the outcome of a reconcile to the evaluator of quorate.yaml, which decides in what order clusters
 // change. It schedules the clusters that were waiting for that outcome, and posts a commit status if a user overrode the rules.
-func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, want desired.Cluster, result reconcile.Result) {
+func (c *controller) recordProgress(ctx context.Context, head gitrepo.Commit, want desired.Cluster, result reconcile.Result) {
 	if ctx.Err() != nil {
 		return // a reconcile that a shutdown interrupted says nothing about the cluster
 	}
 
-	if result.Decision != nil && result.Decision.Override != "" && !result.Status.Reconcile.Gated {
-		s.poster.postStatus(ctx, commitstatus.Status{
+	isOverridden := result.Decision != nil && result.Decision.Override != ""
+	if isOverridden && !result.Status.Reconcile.Gated {
+		c.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      head.Hash,
 			Context:     rulesContext,
 			State:       commitstatus.Success,
 			Description: result.Decision.Reason.String(),
 		})
-		s.reporter.rollUpStale.Store(true)
+		c.reporter.rollUpStale.Store(true)
 	}
 
-	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(result, want)) {
-		s.cfg.Schedule.RequeueAt(name, time.Now())
+	for _, name := range c.cfg.Promotion.Record(reconcile.PromotionOutcome(result, want)) {
+		c.cfg.Schedule.RequeueAt(name, time.Now())
 	}
 }
 
@@ -49,7 +50,7 @@ func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotio
 		return promotion.Rulebook{}, why
 	}
 	for _, problem := range book.Problems {
-		p.cfg.Log.Error("problem", "at", problem.String())
+		p.cfg.Log.Error("the rules are invalid", "at", problem.String())
 	}
 
 	var unenforced condition.Condition
@@ -59,7 +60,8 @@ func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotio
 		cancel()
 	}
 
-	switch before := p.cfg.Promotion.CurrentRulebook(); {
+	before := p.cfg.Promotion.CurrentRulebook()
+	switch {
 	case len(book.Problems) > 0:
 		p.poster.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.InvalidReason())
 	case unenforced.IsSet():
@@ -85,21 +87,21 @@ func (p *poller) readRules(ctx context.Context, commit gitrepo.Commit) (promotio
 // that may no longer have to wait. The caller must hold p.set.mu.
 func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unmanaged []promotion.Cluster) []string {
 	var clusters []promotion.Cluster
-	for name, m := range p.set.clusters {
-		if m.skipErr == nil {
+	for name, managed := range p.set.clusters {
+		if managed.skipErr == nil {
 			clusters = append(clusters, promotion.Cluster{
 				Name:   name,
-				Unit:   m.unit,
-				Path:   m.want.File,
-				Inputs: p.set.units[m.unit].Inputs,
-				Digest: m.want.Digest,
+				Unit:   managed.unit,
+				Path:   managed.want.File,
+				Inputs: p.set.units[managed.unit].Inputs,
+				Digest: managed.want.Digest,
 			})
 		}
 	}
 
-	for path, u := range p.set.units {
-		if len(u.Errors()) > 0 {
-			clusters = append(clusters, describeInvalidUnit(path, u))
+	for path, unit := range p.set.units {
+		if len(unit.Errors()) > 0 {
+			clusters = append(clusters, describeInvalidUnit(path, unit))
 		}
 	}
 	return p.cfg.Promotion.SetHead(commit, book, append(clusters, unmanaged...))
@@ -107,10 +109,10 @@ func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unm
 
 // describeInvalidUnit returns a placeholder cluster for a folder or file of invalid manifests. Clusters that must change after it
 // then keep waiting.
-func describeInvalidUnit(path string, u manifests.Unit) promotion.Cluster {
-	file := u.Errors()[0].File
-	if u.Template != nil {
-		file = u.Template.Config // the problem may be in a shared file, which is in no environment
+func describeInvalidUnit(path string, unit manifests.Unit) promotion.Cluster {
+	file := unit.Errors()[0].File
+	if unit.Template != nil {
+		file = unit.Template.Config // the problem may be in a shared file, which is in no environment
 	}
 	return promotion.Cluster{Name: path, Unit: path, Path: file, ReadError: "its manifests have problems"}
 }

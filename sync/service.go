@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -141,8 +142,8 @@ func New(cfg Config) (*Service, error) {
 		return nil, err
 	}
 
-	if cache, err := os.UserCacheDir(); cfg.StateDir == "" && err == nil { // if there is no directory at all, only Run fails
-		cfg.StateDir = filepath.Join(cache, "quorate")
+	if cfg.StateDir == "" {
+		cfg.StateDir = defaultStateDir()
 	}
 	cfg.Parallel = cmp.Or(cfg.Parallel, 4)
 	cfg.Listeners = cfg.Listeners.withDefaults()
@@ -183,9 +184,23 @@ func New(cfg Config) (*Service, error) {
 		Log:            cfg.Log,
 		Open:           s.access.OpenLocation,
 	})
-	var err error
-	s.reconciler, err = s.newReconciler(s.access)
-	return s, err
+
+	reconciler, err := s.newReconciler(s.access)
+	if err != nil {
+		return nil, fmt.Errorf("create the reconciler: %w", err)
+	}
+	s.reconciler = reconciler
+	return s, nil
+}
+
+// defaultStateDir returns the folder quorate in the user's cache directory, or "" if the user has none. Only [Service.Run] needs
+// one, so that is no error here.
+func defaultStateDir() string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(cache, "quorate")
 }
 
 // logWrite logs a request if it is mutating. Quorate's own state is logged at debug level, because leases are renewed every few
@@ -297,10 +312,13 @@ func (s *Service) runTerm(ctx context.Context) error {
 	}
 	defer term.End(ctx)
 
-	if repo, err = s.openRepository(term.State); err == nil { // reopen it with the previous leader's state
-		_, err = term.State.Open(notificationsDocument)
-	}
+	// Reopen the repository with the previous leader's state. If that cannot be read, a standby may do better.
+	repo, err = s.openRepository(term.State)
 	if err != nil {
+		term.Resign(err)
+		return nil
+	}
+	if _, err := term.State.Open(notificationsDocument); err != nil {
 		term.Resign(err)
 		return nil
 	}
@@ -325,7 +343,7 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 
 	if s.elector.OnlyMonitors() {
 		s.log.Warn("the leader is unknown; this service only monitors the clusters")
-		s.showStandby("it cannot be seen which service leads")
+		s.showStandby("it is unknown which service leads")
 		repo.runController(ctx)
 		return nil
 	}
@@ -346,20 +364,22 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 // lockStateDir waits until no other service uses the state directory, so a successor may start before its predecessor
 // has stopped.
 func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
-	for logged := false; ; logged = true {
+	logWait := sync.OnceFunc(func() {
+		s.log.Warn("another service uses this cache directory; standing by until it stops", "folder", s.cfg.StateDir)
+	})
+
+	for {
 		unlock, err := durable.Lock(s.cfg.StateDir)
 		if !errors.Is(err, durable.ErrLocked) {
 			return unlock, err
 		}
 
-		if !logged {
-			s.log.Warn("another service works from this state folder; this one is the standby until it ends", "folder", s.cfg.StateDir)
-		}
-		s.showStandby("another service works from the state folder")
+		logWait()
+		s.showStandby("another service uses the cache directory")
 
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("stopped while the standby: %w", err)
+			return nil, fmt.Errorf("stopped while waiting for the cache directory: %w", err)
 		case <-time.After(time.Second):
 		}
 	}
@@ -367,7 +387,7 @@ func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
 
 // RequestCheck polls the repository and reconciles the cluster immediately. by names the requesting user, for the log.
 func (s *Service) RequestCheck(cluster, by string) {
-	s.log.Info("a check was asked for", "cluster", cluster, "by", by)
+	s.log.Info("a user requested a check", "cluster", cluster, "by", by)
 	repo := s.repo.Load()
 	if repo == nil {
 		return

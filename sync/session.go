@@ -35,7 +35,7 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 	if err != nil {
 		return nil, err
 	}
-	return &Session{s, held}, nil
+	return &Session{service: s, lease: held}, nil
 }
 
 // Close releases the lease. A lease that cannot be released expires.
@@ -68,7 +68,9 @@ const giveBackTimeout = 20 * time.Second
 func (s *Session) GiveBack(ctx context.Context, c desired.Cluster) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackTimeout)
 	defer cancel()
-	return s.service.reconciler.GiveBack(ctx, reconcile.Request{Cluster: c, Commit: c.Digest, Source: reconcile.Operator{}, Lease: s.lease})
+
+	request := reconcile.Request{Cluster: c, Commit: c.Digest, Source: reconcile.Operator{}, Lease: s.lease}
+	return s.service.reconciler.GiveBack(ctx, request)
 }
 
 // AWSRequestCount returns the number of AWS requests that the service has sent.

@@ -20,7 +20,10 @@ import (
 var shardNamePattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$`)
 
 func checkShardName(name string) error {
-	if name != "" && (!shardNamePattern.MatchString(name) || strings.Contains(name, shardSeparator)) {
+	if name == "" {
+		return nil
+	}
+	if !shardNamePattern.MatchString(name) || strings.Contains(name, shardSeparator) {
 		return fmt.Errorf("--shard %q: write at most 20 lower-case letters, digits and single dashes", name)
 	}
 	return nil
@@ -33,7 +36,9 @@ func normalizePath(folder string) string { return strings.TrimPrefix(path.Clean(
 // readUnmanagedClusters returns the clusters outside the service's folder, so that the rules do not take their environments for
 // empty. own are the units, each a folder or file of manifests, inside the folder. It adds an error to each of them that
 // duplicates a cluster outside.
-func (p *poller) readUnmanagedClusters(commit string, book promotion.Rulebook, own map[string]manifests.Unit) ([]promotion.Cluster, error) {
+func (p *poller) readUnmanagedClusters(
+	commit string, book promotion.Rulebook, own map[string]manifests.Unit,
+) ([]promotion.Cluster, error) {
 	folder := p.cfg.Path
 	isStandalone := p.cfg.Shard == "" && book.Text == ""
 	if folder == "" || isStandalone {
@@ -51,14 +56,14 @@ func (p *poller) readUnmanagedClusters(commit string, book promotion.Rulebook, o
 		case unitPath == folder || strings.HasPrefix(unitPath, folder+"/"):
 			refuseDuplicates(own, unit.Duplicates)
 		case len(unit.Errors()) > 0:
-			c := describeInvalidUnit(unitPath, unit)
-			c.Unmanaged = true
-			unmanaged = append(unmanaged, c)
+			placeholder := describeInvalidUnit(unitPath, unit)
+			placeholder.Unmanaged = true
+			unmanaged = append(unmanaged, placeholder)
 		default:
-			for _, c := range unit.Clusters {
+			for _, cluster := range unit.Clusters {
 				unmanaged = append(unmanaged, promotion.Cluster{
-					Name:      c.Name,
-					Path:      c.File,
+					Name:      cluster.Name,
+					Path:      cluster.File,
 					Unmanaged: true,
 				})
 			}
@@ -71,9 +76,9 @@ func (p *poller) readUnmanagedClusters(commit string, book promotion.Rulebook, o
 // copy of another shard's manifests to that shard's cluster.
 func refuseDuplicates(own map[string]manifests.Unit, duplicates map[string]desired.Problem) {
 	for _, name := range slices.Sorted(maps.Keys(duplicates)) {
-		for unitPath, u := range own {
-			if _, refused := u.Duplicates[name]; !refused && slices.Contains(u.Names, name) {
-				own[unitPath] = u.WithConflicts(duplicates[name])
+		for unitPath, unit := range own {
+			if _, refused := unit.Duplicates[name]; !refused && slices.Contains(unit.Names, name) {
+				own[unitPath] = unit.WithConflicts(duplicates[name])
 			}
 		}
 	}
@@ -92,7 +97,7 @@ func withShard(h host.Host, shard string) host.Host {
 	if shard == "" {
 		return h
 	}
-	return shardHost{h, shard}
+	return shardHost{Host: h, shard: shard}
 }
 
 func (h shardHost) UpsertComment(ctx context.Context, number int, c host.StickyComment) error {
@@ -102,11 +107,15 @@ func (h shardHost) UpsertComment(ctx context.Context, number int, c host.StickyC
 
 func (h shardHost) StickyComments(ctx context.Context, number int) (map[string]host.Comment, error) {
 	all, err := h.Host.StickyComments(ctx, number)
+	if err != nil {
+		return nil, err
+	}
+
 	own := map[string]host.Comment{}
-	for name, c := range all {
-		if name, found := strings.CutSuffix(name, shardSeparator+h.shard); found {
-			own[name] = c
+	for fullName, comment := range all {
+		if name, isOwn := strings.CutSuffix(fullName, shardSeparator+h.shard); isOwn {
+			own[name] = comment
 		}
 	}
-	return own, err
+	return own, nil
 }

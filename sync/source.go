@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -40,7 +39,7 @@ func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 	head, err := s.repo.git.Peek(ctx)
 	if err != nil {
 		return &condition.WaitError{
-			Reason: condition.Of(condition.CommitUnconfirmed, "commit", fmt.Sprintf("%.10s", commit), "why", err),
+			Reason: condition.Of(condition.CommitUnconfirmed, "commit", shortHash(commit), "why", err),
 			Idle:   true,
 		}
 	}
@@ -48,8 +47,8 @@ func (s gitSource) ConfirmCommit(ctx context.Context, commit string) error {
 		return nil
 	}
 
-	reason := condition.Of(condition.CommitSuperseded, "commit", fmt.Sprintf("%.10s", head))
-	if c := s.repo.controller.Load(); c != nil && c.poller.gate.isRefused(head) {
+	reason := condition.Of(condition.CommitSuperseded, "commit", shortHash(head))
+	if ctrl := s.repo.controller.Load(); ctrl != nil && ctrl.poller.gate.isRefused(head) {
 		reason = reason.WithActor(condition.Author).Suffix(", which is refused; see its status")
 	} else {
 		s.repo.schedule.Wake("")
@@ -68,8 +67,12 @@ func (s gitSource) AuditedIdentity(ctx context.Context, cluster string) (identit
 	if s.repo.service.cfg.PlanOnly {
 		return identity.Identity{}, nil
 	}
+
 	audited, err := s.repo.auditLog.Identity(ctx, cluster)
-	return identity.Identity{Account: audited.Account, Region: audited.Region, VPC: audited.VPC}, err
+	if err != nil {
+		return identity.Identity{}, err
+	}
+	return identity.Identity{Account: audited.Account, Region: audited.Region, VPC: audited.VPC}, nil
 }
 
 // TracksDrift returns true: drift is tracked for every cluster that is managed from Git.

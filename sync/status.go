@@ -29,8 +29,23 @@ const postTimeout = 10 * time.Second
 func applyContext(cluster string) string { return "quorate/apply/" + cluster }
 
 // postApplyStatus posts the status that shows whether a commit was applied to a cluster.
-func (p *statusPoster) postApplyStatus(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
-	p.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
+func (p *statusPoster) postApplyStatus(ctx context.Context, commit, cluster string, reported applyStatus) {
+	p.postStatus(ctx, commitstatus.Status{
+		Commit:      commit,
+		Context:     applyContext(cluster),
+		State:       reported.state,
+		Description: reported.description(),
+	})
+}
+
+// postFailure posts a status with the context name that says why a commit is not applied.
+func (p *statusPoster) postFailure(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
+	p.postStatus(ctx, commitstatus.Status{
+		Commit:      commit,
+		Context:     name,
+		State:       state,
+		Description: commitstatus.Describe(why),
+	})
 }
 
 // postStatus posts a commit status. It does so even during a shutdown, because commits would otherwise stay pending forever. A
@@ -39,7 +54,7 @@ func (p *statusPoster) postStatus(ctx context.Context, posted commitstatus.Statu
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	if err := p.next.Post(ctx, posted); err != nil {
-		p.log.Warn("status not posted yet", "context", posted.Context, "error", err)
+		p.log.Warn("cannot post a commit status; trying again later", "context", posted.Context, "error", err)
 	}
 }
 
@@ -50,9 +65,10 @@ type waitState struct {
 }
 
 // updated returns the state after another reconcile has ended. The start time is reset if the reason has changed.
-func (w waitState) updated(s status.Status, now time.Time) waitState {
-	if why := s.SyncReason(); w.since.IsZero() || !why.HasSameCodeAndSubject(w.reason) {
-		return waitState{why, now}
+func (w waitState) updated(current status.Status, now time.Time) waitState {
+	why := current.SyncReason()
+	if w.since.IsZero() || !why.HasSameCodeAndSubject(w.reason) {
+		return waitState{reason: why, since: now}
 	}
 	return w
 }
@@ -60,19 +76,25 @@ func (w waitState) updated(s status.Status, now time.Time) waitState {
 // endPending ends a cluster's pending statuses on earlier commits. A commit with the same manifests gets the final result of this
 // commit. A commit with other manifests is immediately marked as superseded. That is posted as a success, because its author did
 // nothing wrong and no Git host has a state for it.
-func (cr *commitReporter) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
+func (cr *commitReporter) endPending(ctx context.Context, commit string, want desired.Cluster, reported applyStatus) {
+	superseded := applyStatus{
+		state: commitstatus.Success,
+		text:  fmt.Sprintf("superseded by commit %s before its rollout ended", shortHash(commit)),
+	}
+
 	commits := []string{commit}
-	name := applyContext(want.Name)
 	for _, old := range slices.Backward(cr.cfg.Pending()) {
-		switch {
-		case old.Context != name || old.Commit == commit:
+		if old.Context != applyContext(want.Name) || old.Commit == commit {
 			continue
+		}
+
+		switch {
 		case cr.digestAt(old.Commit, want.Name) != want.Digest:
-			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success,
-				fmt.Sprintf("superseded by commit %.10s before its rollout ended", commit))
-		case state != commitstatus.Pending:
+			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, superseded)
+		case reported.state != commitstatus.Pending:
 			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
-			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, state, cr.summarizeChanges(ctx, want, state, commits...)+text)
+			reported.summary = cr.summarizeChanges(ctx, want, reported.state, commits...)
+			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, reported)
 		}
 		cr.rollUpStale.Store(true) // the earlier commit's summary of all clusters may be able to end now
 	}
@@ -88,22 +110,27 @@ func (cr *commitReporter) summarizeChanges(ctx context.Context, want desired.Clu
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
-	switch n, err := cr.cfg.Auditor.Changes(ctx, want.Name, commits...); {
-	case err != nil:
-		cr.cfg.Log.Warn("cannot read in the audit log what the commit changed", "cluster", want.Name, "error", err)
+
+	changes, err := cr.cfg.Auditor.Changes(ctx, want.Name, commits...)
+	if err != nil {
+		cr.cfg.Log.Warn("cannot count the commit's changes in the audit log", "cluster", want.Name, "error", err)
 		return ""
-	case n > 0:
-		return "applied " + printable.Count(n, "change") + "; "
 	}
-	return "no changes; "
+	if changes == 0 {
+		return "no changes; "
+	}
+	return "applied " + printable.Count(changes, "change") + "; "
 }
 
 // digestCache caches the manifest digests of all clusters by commit. One commit can supersede another for all clusters, and the
 // earlier commit should then be parsed only once.
 type digestCache struct {
 	mu       sync.Mutex
-	byCommit map[[2]string]map[string]string // by commit and state store
+	byCommit map[digestKey]map[string]string
 }
+
+// A digestKey is a commit and the default state store, on which the digests also depend.
+type digestKey struct{ commit, store string }
 
 // maxDigestCommits is the number of commits at which the digestCache is cleared.
 const maxDigestCommits = 8
@@ -112,7 +139,7 @@ const maxDigestCommits = 8
 func (cr *commitReporter) digestAt(commit, cluster string) string {
 	store := cr.cfg.Promotion.CurrentRulebook().Rules.StateStore
 	cache := &cr.digests
-	key := [2]string{commit, store}
+	key := digestKey{commit: commit, store: store}
 
 	cache.mu.Lock()
 	digest := cache.byCommit[key][cluster]
@@ -121,7 +148,7 @@ func (cr *commitReporter) digestAt(commit, cluster string) string {
 		return digest
 	}
 
-	units, _ := cr.manifests.At(commit, store)
+	units, _ := cr.manifests.At(commit, store) // a commit that cannot be read has no clusters
 	digests := map[string]string{}
 	for name, c := range manifests.Clusters(units) {
 		digests[name] = c.Digest
@@ -130,18 +157,8 @@ func (cr *commitReporter) digestAt(commit, cluster string) string {
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	if cache.byCommit == nil || len(cache.byCommit) == maxDigestCommits {
-		cache.byCommit = map[[2]string]map[string]string{}
+		cache.byCommit = map[digestKey]map[string]string{}
 	}
 	cache.byCommit[key] = digests
 	return digests[cluster]
-}
-
-// postFailure posts a status with the context name that says why a commit is not applied.
-func (p *statusPoster) postFailure(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
-	p.postStatus(ctx, commitstatus.Status{
-		Commit:      commit,
-		Context:     name,
-		State:       state,
-		Description: commitstatus.Describe(why),
-	})
 }

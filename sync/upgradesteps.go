@@ -1,7 +1,6 @@
 package sync
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,26 +43,36 @@ func (s *upgradeSteps) save(digest string, steps map[int]string) error {
 		return nil
 	}
 
-	s.mu.Lock()
-	s.upgrades = slices.DeleteFunc(s.upgrades, func(u reviewedUpgrade) bool { return u.Manifest == digest })
-	s.upgrades = append(s.upgrades, reviewedUpgrade{Manifest: digest, Steps: maps.Clone(steps)})
-	s.upgrades = s.upgrades[max(0, len(s.upgrades)-maxReviewedUpgrades):]
-	err := s.doc.Save(s.upgrades)
-	s.mu.Unlock()
-	if err = errors.Join(err, s.doc.Flush()); err != nil {
+	if err := s.add(reviewedUpgrade{Manifest: digest, Steps: maps.Clone(steps)}); err != nil {
 		return fmt.Errorf("save the reviewed upgrade steps: %w", err)
+	}
+	if err := s.doc.Flush(); err != nil {
+		return fmt.Errorf("upload the reviewed upgrade steps: %w", err)
 	}
 	return nil
 }
 
-// addTo returns a copy of c with the steps that reviewers saw in the plan of its manifests.
-func (s *upgradeSteps) addTo(c desired.Cluster) desired.Cluster {
+// add saves an upgrade as the newest one, in place of any earlier one for the same manifests.
+func (s *upgradeSteps) add(upgrade reviewedUpgrade) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, u := range s.upgrades {
-		if u.Manifest == c.Digest {
-			c.ReviewedSteps = u.Steps
+
+	s.upgrades = slices.DeleteFunc(s.upgrades, func(old reviewedUpgrade) bool { return old.Manifest == upgrade.Manifest })
+	s.upgrades = append(s.upgrades, upgrade)
+	if excess := len(s.upgrades) - maxReviewedUpgrades; excess > 0 {
+		s.upgrades = s.upgrades[excess:]
+	}
+	return s.doc.Save(s.upgrades)
+}
+
+// addTo returns a copy of the cluster with the steps that reviewers saw in the plan of its manifests.
+func (s *upgradeSteps) addTo(cluster desired.Cluster) desired.Cluster {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, upgrade := range s.upgrades {
+		if upgrade.Manifest == cluster.Digest {
+			cluster.ReviewedSteps = upgrade.Steps
 		}
 	}
-	return c
+	return cluster
 }

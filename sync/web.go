@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -44,10 +43,10 @@ func (s *Service) startWebServer() (stop func(), err error) {
 
 	listener, err := net.Listen("tcp", cfg.Address)
 	if err != nil {
-		return nil, fmt.Errorf("listen for --listen: %w", err)
+		return nil, fmt.Errorf("open the address of --listen: %w", err)
 	}
 
-	s.log.Info("showing health, metrics and pages", "address", listener.Addr().String())
+	s.log.Info("serving the web UI, health probes and metrics", "address", listener.Addr().String())
 	s.cfg.Listeners.OnListen("http://" + listener.Addr().String())
 	s.elector.Web.SetHandler(s.WebHandler(serviceNameSuffixes(listener.Addr())...))
 	return serveHTTP(context.Background(), listener, &s.elector.Web), nil // it must serve until the last reconcile has finished
@@ -89,7 +88,7 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Plan
 	inspector := access.Inspector{Provider: s.access}
 	for _, copied := range inspector.Backups(ctx, planned) {
 		if copied.Backup.Known() && copied.Snapshot.Known() {
-			newest := slices.MaxFunc([]time.Time{copied.Backup.Value, copied.Snapshot.Value}, time.Time.Compare)
+			newest := laterTime(copied.Backup.Value, copied.Snapshot.Value)
 			s.metrics.SetBackupTime(c.Name, copied.Etcd, newest, backups.MaxAge(copied.Interval))
 		}
 	}
@@ -112,19 +111,23 @@ func (s *Service) showLeading(r *repository) {
 	s.metrics.SetLeader(true)
 	s.metrics.SetSpool(r.spool)
 	if err := s.board.Open(); err != nil {
-		s.log.Warn("the UI may lack earlier reconciles", "error", err)
+		s.log.Warn("cannot load earlier reconciles into the web UI", "error", err)
 	}
 }
 
-// newAuditRecorder returns a recorder that writes to the audit log and to the UI. It returns nil for a service that only
-// plans or monitors, which has nothing to record.
+// writesAuditLog reports whether this service writes the audit log. One that only plans or monitors has nothing to record.
+func (s *Service) writesAuditLog() bool { return !s.cfg.PlanOnly && !s.elector.OnlyMonitors() }
+
+// newAuditRecorder returns a recorder that writes to the audit log and to the UI, or nil if the service writes no audit log.
 func (r *repository) newAuditRecorder() audit.Recorder {
-	if r.service.cfg.PlanOnly || r.service.elector.OnlyMonitors() {
+	if !r.service.writesAuditLog() {
 		return nil
 	}
+
+	subjectOf := func(commit string) string { return r.checkout.describeCommit(commit).Subject }
 	return rolloutRecorder{
-		r.service.board.WrapRecorder(r.auditLog, func(commit string) string { return r.checkout.describeCommit(commit).Subject }),
-		r.rollouts.tracker,
+		Recorder: r.service.board.WrapRecorder(r.auditLog, subjectOf),
+		rollouts: r.rollouts.tracker,
 	}
 }
 
@@ -148,13 +151,13 @@ func (s *Service) withLinks(next commitstatus.Poster) commitstatus.Poster {
 
 // publishPlan stores the page of a pull request's plan. It returns the public URLs of the plan for this cluster and of the plans
 // for all clusters. Both are empty if the UI has no public URL.
-func (s *Service) publishPlan(p render.Page) (clusterURL, overviewURL string) {
+func (s *Service) publishPlan(page render.Page) (clusterURL, overviewURL string) {
 	if s.cfg.Web.Address == "" {
 		return "", ""
 	}
-	s.plans.Save(p)
+	s.plans.Save(page)
 	if s.cfg.Web.PublicURL == nil {
 		return "", ""
 	}
-	return web.PlanPageURLs(s.cfg.Web.PublicURL, p.Head, p.Cluster)
+	return web.PlanPageURLs(s.cfg.Web.PublicURL, page.Head, page.Cluster)
 }
