@@ -53,4 +53,4 @@ func AlarmPrefix(cluster string) string { return "quorate/" + cluster + "/" }
 // without it.
 const TagAlarms = "quorate.dev/alarms"
 
-func (a Alarm) Ref() Ref { return Ref{KindAlarm, a.Name} }
+func (a Alarm) Ref() Ref { return Ref{Kind: KindAlarm, Name: a.Name} }

@@ -60,7 +60,7 @@ type AutoScalingGroup struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (g AutoScalingGroup) Ref() Ref { return Ref{KindAutoScalingGroup, g.Name} }
+func (g AutoScalingGroup) Ref() Ref { return Ref{Kind: KindAutoScalingGroup, Name: g.Name} }
 
 // InstanceRole implements [InstanceGroup].
 func (g AutoScalingGroup) InstanceRole() Role { return g.Role }

@@ -38,11 +38,11 @@ func (g AutoScalingGroup) HasMatchingBootConfig() bool {
 // BootVersion returns the Kubernetes version in the nodeup configuration among files, without the "v" prefix. It returns "" if
 // there is none.
 func BootVersion(files []BootFile) string {
-	for _, f := range files {
-		if !f.IsNodeupConfig() {
+	for _, file := range files {
+		if !file.IsNodeupConfig() {
 			continue
 		}
-		for line := range strings.Lines(f.Content) {
+		for line := range strings.Lines(file.Content) {
 			if version, found := strings.CutPrefix(line, "KubernetesVersion:"); found {
 				return strings.TrimPrefix(strings.Trim(version, " \"'\r\n"), "v")
 			}
@@ -54,11 +54,15 @@ func BootVersion(files []BootFile) string {
 // BootKeypairID returns the ID of the primary key pair that the nodeup configuration among files lists for a keyset, such as
 // kubernetes-ca. It returns "" if there is none.
 func BootKeypairID(files []BootFile, keyset string) string {
-	for _, f := range files {
-		_, section, _ := strings.Cut("\n"+f.Content, "\nKeypairIDs:\n")
+	for _, file := range files {
+		if !file.IsNodeupConfig() {
+			continue
+		}
+
+		_, section, _ := strings.Cut("\n"+file.Content, "\nKeypairIDs:\n")
 		for line := range strings.Lines(section) {
-			if !f.IsNodeupConfig() || !strings.HasPrefix(line, " ") {
-				break
+			if !strings.HasPrefix(line, " ") {
+				break // the next top-level key
 			}
 			if id, found := strings.CutPrefix(strings.TrimSpace(line), keyset+":"); found {
 				return strings.Trim(id, " \"'")
@@ -77,12 +81,12 @@ var etcdManagerImage = regexp.MustCompile(`(?m)^\s*(?:- )?image: \S+:v?(\d\.\d\.
 // EtcdManagerVersion returns the oldest etcd-manager version in the etcd manifests among files, such as v3.0.20260707. These
 // versions sort as strings. It returns "" if any manifest has no image tag with a version.
 func EtcdManagerVersion(files []BootFile) (oldest string) {
-	for _, f := range files {
-		if !strings.HasPrefix(f.Path, "manifests/etcd/") {
+	for _, file := range files {
+		if !strings.HasPrefix(file.Path, "manifests/etcd/") {
 			continue
 		}
 
-		match := etcdManagerImage.FindStringSubmatch(f.Content)
+		match := etcdManagerImage.FindStringSubmatch(file.Content)
 		if match == nil {
 			return ""
 		}

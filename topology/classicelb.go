@@ -59,7 +59,7 @@ type AccessLog struct {
 // IsAPI reports whether the load balancer is for the API servers rather than the bastions.
 func (l ClassicELB) IsAPI() bool { return strings.HasPrefix(l.Name, "api.") }
 
-func (l ClassicELB) Ref() Ref { return Ref{KindClassicELB, l.Name} }
+func (l ClassicELB) Ref() Ref { return Ref{Kind: KindClassicELB, Name: l.Name} }
 
 // Replaces records which Classic load balancer a network load balancer is replacing.
 type Replaces struct {
@@ -74,8 +74,15 @@ type Replaces struct {
 func (r Replaces) Tag() string { return r.AWSName + "@" + r.Since.UTC().Format(time.RFC3339) }
 
 // ParseReplacesTag parses the value of [TagReplaces]. ok is false if the value does not have the format of [Replaces.Tag].
-func ParseReplacesTag(tag string) (r Replaces, ok bool) {
-	name, since, found := strings.Cut(tag, "@")
-	at, err := time.Parse(time.RFC3339, since)
-	return Replaces{name, at}, found && err == nil
+func ParseReplacesTag(tag string) (replaces Replaces, ok bool) {
+	name, timestamp, found := strings.Cut(tag, "@")
+	if !found {
+		return Replaces{}, false
+	}
+
+	since, err := time.Parse(time.RFC3339, timestamp)
+	if err != nil {
+		return Replaces{}, false
+	}
+	return Replaces{AWSName: name, Since: since}, true
 }

@@ -9,4 +9,4 @@ type DHCPOptions struct {
 	Ownership         Ownership `json:"ownership"`
 }
 
-func (d DHCPOptions) Ref() Ref { return Ref{KindDHCPOptions, d.Name} }
+func (d DHCPOptions) Ref() Ref { return Ref{Kind: KindDHCPOptions, Name: d.Name} }

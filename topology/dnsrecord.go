@@ -25,4 +25,4 @@ type DNSRecord struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (r DNSRecord) Ref() Ref { return Ref{KindDNSRecord, r.Name + "/" + r.Type} }
+func (r DNSRecord) Ref() Ref { return Ref{Kind: KindDNSRecord, Name: r.Name + "/" + r.Type} }

@@ -10,4 +10,4 @@ type EgressOnlyGateway struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (g EgressOnlyGateway) Ref() Ref { return Ref{KindEgressOnlyGateway, g.Name} }
+func (g EgressOnlyGateway) Ref() Ref { return Ref{Kind: KindEgressOnlyGateway, Name: g.Name} }

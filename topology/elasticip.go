@@ -7,4 +7,4 @@ type ElasticIP struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (e ElasticIP) Ref() Ref { return Ref{KindElasticIP, e.Name} }
+func (e ElasticIP) Ref() Ref { return Ref{Kind: KindElasticIP, Name: e.Name} }

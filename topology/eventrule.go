@@ -20,7 +20,7 @@ type EventRule struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (r EventRule) Ref() Ref { return Ref{KindEventRule, r.Name} }
+func (r EventRule) Ref() Ref { return Ref{Kind: KindEventRule, Name: r.Name} }
 
 // CanonicalPattern normalizes the whitespace and key order of an event pattern, so that patterns can be compared as strings. It
 // returns an error if the pattern is not a JSON object.
@@ -29,6 +29,10 @@ func CanonicalPattern(pattern string) (string, error) {
 	if err := json.Unmarshal([]byte(pattern), &fields); err != nil {
 		return "", fmt.Errorf("event pattern is not a JSON object: %w", err)
 	}
+
 	canonical, err := json.Marshal(fields)
-	return string(canonical), err
+	if err != nil {
+		return "", fmt.Errorf("encode the event pattern: %w", err)
+	}
+	return string(canonical), nil
 }

@@ -14,7 +14,7 @@ type HostedZone struct {
 }
 
 // HostedZoneRef returns the key of the cluster's hosted zone ID in [Bindings], the map of AWS IDs.
-func HostedZoneRef(cluster string) Ref { return Ref{KindHostedZone, cluster} }
+func HostedZoneRef(cluster string) Ref { return Ref{Kind: KindHostedZone, Name: cluster} }
 
 // IsZero reports whether no zone is selected, which means that the cluster has no DNS records.
 func (z HostedZone) IsZero() bool { return z == HostedZone{} }

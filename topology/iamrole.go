@@ -26,7 +26,7 @@ type InlinePolicy struct {
 	Document string `json:"document"`
 }
 
-func (r IAMRole) Ref() Ref { return Ref{KindIAMRole, r.Name} }
+func (r IAMRole) Ref() Ref { return Ref{Kind: KindIAMRole, Name: r.Name} }
 
 // RetainedPolicy is the inline policy that keeps, during a rollout, the permissions that only old nodes need. Its name sorts before
 // those of kops's policies.

@@ -11,4 +11,4 @@ type InstanceProfile struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (p InstanceProfile) Ref() Ref { return Ref{KindInstanceProfile, p.Name} }
+func (p InstanceProfile) Ref() Ref { return Ref{Kind: KindInstanceProfile, Name: p.Name} }

@@ -11,4 +11,4 @@ type InternetGateway struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (g InternetGateway) Ref() Ref { return Ref{KindInternetGateway, g.Name} }
+func (g InternetGateway) Ref() Ref { return Ref{Kind: KindInternetGateway, Name: g.Name} }

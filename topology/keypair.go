@@ -10,7 +10,7 @@ type KeyPair struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (k KeyPair) Ref() Ref { return Ref{KindKeyPair, k.Name} }
+func (k KeyPair) Ref() Ref { return Ref{Kind: KindKeyPair, Name: k.Name} }
 
 // SSHKeyFolder has the public key of the SSHCredential, below a cluster's folder of the state store.
 const SSHKeyFolder = "pki/ssh/public/admin/"

@@ -105,7 +105,7 @@ type Ref struct {
 }
 
 // Given returns a reference by AWS ID to something that need not be in the topology.
-func Given(id string) Ref { return Ref{KindGiven, id} }
+func Given(id string) Ref { return Ref{Kind: KindGiven, Name: id} }
 
 // String returns "KIND/NAME", or "" for the zero reference.
 func (r Ref) String() string {
@@ -124,13 +124,17 @@ func (r Ref) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 // UnmarshalText parses the format of [Ref.String].
 func (r *Ref) UnmarshalText(text []byte) error {
 	kind, name, _ := strings.Cut(string(text), "/")
-	*r = Ref{Kind(kind), name}
+	*r = Ref{Kind: Kind(kind), Name: name}
 	return nil
 }
 
 // CompareRefs orders references by the position of their kind in [Kinds], then by name.
 func CompareRefs(a, b Ref) int {
-	return cmp.Or(cmp.Compare(kindRank[a.Kind], kindRank[b.Kind]), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	return cmp.Or(
+		cmp.Compare(kindRank[a.Kind], kindRank[b.Kind]),
+		cmp.Compare(a.Kind, b.Kind),
+		cmp.Compare(a.Name, b.Name),
+	)
 }
 
 // SortRefs returns a sorted copy without duplicates.

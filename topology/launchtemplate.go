@@ -93,7 +93,7 @@ type BlockDevice struct {
 	DeleteOnTermination bool `json:"deleteOnTermination,omitempty"`
 }
 
-func (t LaunchTemplate) Ref() Ref { return Ref{KindLaunchTemplate, t.Name} }
+func (t LaunchTemplate) Ref() Ref { return Ref{Kind: KindLaunchTemplate, Name: t.Name} }
 
 // Digest returns a short SHA-256 prefix of the template's content. Versions with the same digest launch identical instances, so
 // switching between them needs no rolling update. Halts and other records store it, so it is the same in every release.
@@ -118,5 +118,8 @@ func IsNewerTemplateVersion(version, than string) bool {
 	}
 
 	other, err := strconv.Atoi(than)
-	return err == nil && number > other
+	if err != nil {
+		return false
+	}
+	return number > other
 }

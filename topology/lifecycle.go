@@ -46,45 +46,45 @@ type Task struct {
 
 // tasks lists the task types from kops's awstasks package that a cluster uses.
 var tasks = []Task{
-	{"AutoscalingGroup", KindAutoScalingGroup, nil},
-	{"AutoscalingLifecycleHook", KindLifecycleHook, nil},
-	{"ClassicLoadBalancer", KindClassicELB, nil},
-	{"DHCPOptions", KindDHCPOptions, nil},
-	{"DNSName", KindDNSRecord, nil},
-	{"DNSZone", KindZoneAssociation, nil},
-	{"EBSVolume", KindVolume, nil},
-	{"EgressOnlyInternetGateway", KindEgressOnlyGateway, nil},
-	{"ElasticIP", KindElasticIP, nil},
-	{"EventBridgeRule", KindEventRule, nil},
-	{"EventBridgeTarget", KindEventRule, []string{"target"}},
-	{"IAMInstanceProfile", KindInstanceProfile, nil},
-	{"IAMInstanceProfileRole", KindInstanceProfile, []string{"role"}},
-	{"IAMOIDCProvider", KindOIDCProvider, nil},
-	{"IAMRole", KindIAMRole, nil},
-	{"IAMRolePolicy", KindIAMRole, []string{"inlinePolicies", "managedPolicies"}},
-	{"InternetGateway", KindInternetGateway, nil},
-	{"LaunchTemplate", KindLaunchTemplate, nil},
+	{Name: "AutoscalingGroup", Kind: KindAutoScalingGroup},
+	{Name: "AutoscalingLifecycleHook", Kind: KindLifecycleHook},
+	{Name: "ClassicLoadBalancer", Kind: KindClassicELB},
+	{Name: "DHCPOptions", Kind: KindDHCPOptions},
+	{Name: "DNSName", Kind: KindDNSRecord},
+	{Name: "DNSZone", Kind: KindZoneAssociation},
+	{Name: "EBSVolume", Kind: KindVolume},
+	{Name: "EgressOnlyInternetGateway", Kind: KindEgressOnlyGateway},
+	{Name: "ElasticIP", Kind: KindElasticIP},
+	{Name: "EventBridgeRule", Kind: KindEventRule},
+	{Name: "EventBridgeTarget", Kind: KindEventRule, Fields: []string{"target"}},
+	{Name: "IAMInstanceProfile", Kind: KindInstanceProfile},
+	{Name: "IAMInstanceProfileRole", Kind: KindInstanceProfile, Fields: []string{"role"}},
+	{Name: "IAMOIDCProvider", Kind: KindOIDCProvider},
+	{Name: "IAMRole", Kind: KindIAMRole},
+	{Name: "IAMRolePolicy", Kind: KindIAMRole, Fields: []string{"inlinePolicies", "managedPolicies"}},
+	{Name: "InternetGateway", Kind: KindInternetGateway},
+	{Name: "LaunchTemplate", Kind: KindLaunchTemplate},
 	// kops groups use the latest template version, so the LaunchTemplate task decides what a group launches.
-	{"LaunchTemplate", KindAutoScalingGroup, []string{
+	{Name: "LaunchTemplate", Kind: KindAutoScalingGroup, Fields: []string{
 		"launchTemplate", "template", "follows", "kubernetesVersion", "bootFiles", "bootFilesPending", "bootHash",
 	}},
-	{"NatGateway", KindNATGateway, nil},
-	{"NetworkLoadBalancer", KindLoadBalancer, nil},
-	{"NetworkLoadBalancerListener", KindListener, nil},
-	{"Route", KindRouteTable, []string{"routes"}},
-	{"RouteTable", KindRouteTable, nil},
-	{"RouteTableAssociation", KindRouteTable, []string{"subnets"}},
-	{"SQS", KindQueue, nil},
-	{"SSHKey", KindKeyPair, nil},
-	{"SecurityGroup", KindSecurityGroup, nil},
-	{"SecurityGroupRule", KindSecurityGroupRule, nil},
-	{"Subnet", KindSubnet, nil},
-	{"TargetGroup", KindTargetGroup, nil},
-	{"VPC", KindVPC, nil},
-	{"VPCAmazonIPv6CIDRBlock", KindVPC, []string{"amazonIPv6"}},
-	{"VPCCIDRBlock", KindVPCCIDR, nil},
-	{"VPCDHCPOptionsAssociation", KindVPC, []string{"dhcpOptions"}},
-	{"WarmPool", KindAutoScalingGroup, []string{"warmPool"}},
+	{Name: "NatGateway", Kind: KindNATGateway},
+	{Name: "NetworkLoadBalancer", Kind: KindLoadBalancer},
+	{Name: "NetworkLoadBalancerListener", Kind: KindListener},
+	{Name: "Route", Kind: KindRouteTable, Fields: []string{"routes"}},
+	{Name: "RouteTable", Kind: KindRouteTable},
+	{Name: "RouteTableAssociation", Kind: KindRouteTable, Fields: []string{"subnets"}},
+	{Name: "SQS", Kind: KindQueue},
+	{Name: "SSHKey", Kind: KindKeyPair},
+	{Name: "SecurityGroup", Kind: KindSecurityGroup},
+	{Name: "SecurityGroupRule", Kind: KindSecurityGroupRule},
+	{Name: "Subnet", Kind: KindSubnet},
+	{Name: "TargetGroup", Kind: KindTargetGroup},
+	{Name: "VPC", Kind: KindVPC},
+	{Name: "VPCAmazonIPv6CIDRBlock", Kind: KindVPC, Fields: []string{"amazonIPv6"}},
+	{Name: "VPCCIDRBlock", Kind: KindVPCCIDR},
+	{Name: "VPCDHCPOptionsAssociation", Kind: KindVPC, Fields: []string{"dhcpOptions"}},
+	{Name: "WarmPool", Kind: KindAutoScalingGroup, Fields: []string{"warmPool"}},
 }
 
 // TaskNames returns the distinct kops task names in sorted order.
@@ -109,6 +109,7 @@ type LifecycleOverride struct {
 	Lifecycle Lifecycle
 }
 
+// String returns the entry as the annotation has it.
 func (o LifecycleOverride) String() string {
 	if o.Name == "" {
 		return o.Task + "=" + string(o.Lifecycle)
@@ -123,15 +124,15 @@ type LifecycleOverrides []LifecycleOverride
 // without a name. The default is Sync.
 func (all LifecycleOverrides) Find(task, name string) LifecycleOverride {
 	found := LifecycleOverride{Task: task, Lifecycle: Sync}
-	for _, o := range all {
-		if o.Task != task {
+	for _, override := range all {
+		if override.Task != task {
 			continue
 		}
 
-		isDefault := o.Name == "" && found.Name == "" // never replaces an override that matched by name
-		matchesName := o.Name != "" && MatchName(o.Name, name)
+		isDefault := override.Name == "" && found.Name == "" // never replaces an override that matched by name
+		matchesName := override.Name != "" && MatchName(override.Name, name)
 		if isDefault || matchesName {
-			found = o
+			found = override
 		}
 	}
 	return found
@@ -162,6 +163,8 @@ func MatchName(pattern, name string) bool {
 	if !strings.Contains(pattern, "*") {
 		return pattern == name
 	}
-	matched, _ := regexp.MatchString("^"+strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*")+"$", name) // only invalid UTF-8 fails
+
+	expression := "^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$"
+	matched, _ := regexp.MatchString(expression, name) // only invalid UTF-8 fails
 	return matched
 }

@@ -21,7 +21,9 @@ const (
 	Terminating = "autoscaling:EC2_INSTANCE_TERMINATING"
 )
 
-func (h LifecycleHook) Ref() Ref { return Ref{KindLifecycleHook, h.Group.Name + "/" + h.Name} }
+func (h LifecycleHook) Ref() Ref {
+	return Ref{Kind: KindLifecycleHook, Name: h.Group.Name + "/" + h.Name}
+}
 
 // TerminationHookName returns kops's name for the hook that gives the node termination handler time to drain the instances of
 // an instance group.

@@ -17,5 +17,5 @@ type Listener struct {
 
 // Ref identifies the listener by load balancer name and port, a combination that is unique in AWS.
 func (l Listener) Ref() Ref {
-	return Ref{KindListener, fmt.Sprintf("%s:%d", l.LoadBalancer.Name, l.Port)}
+	return Ref{Kind: KindListener, Name: fmt.Sprintf("%s:%d", l.LoadBalancer.Name, l.Port)}
 }

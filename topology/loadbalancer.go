@@ -28,4 +28,4 @@ type SubnetMapping struct {
 	Allocation Ref `json:"allocation,omitzero"`
 }
 
-func (l LoadBalancer) Ref() Ref { return Ref{KindLoadBalancer, l.Name} }
+func (l LoadBalancer) Ref() Ref { return Ref{Kind: KindLoadBalancer, Name: l.Name} }

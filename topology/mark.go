@@ -91,20 +91,23 @@ func (m Mark) IsSet() bool { return !m.At.IsZero() }
 
 // String returns the tag value: key=value pairs separated by spaces. AWS allows at most 256 characters.
 func (m Mark) String() string {
+	pairs := []struct{ key, value string }{
+		{key: "for", value: m.Digest},
+		{key: "addons", value: m.Addons},
+		{key: "instance", value: m.Instance},
+		{key: "version", value: m.Version},
+		{key: "good", value: m.LastGoodVersion},
+		{key: "image", value: m.Image},
+		{key: "count", value: strconv.Itoa(m.Count)},
+		{key: "limit", value: m.Limit.String()},
+		{key: "accepted", value: m.Accepted},
+		{key: "refused", value: m.Refused},
+	}
+
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
-	for _, pair := range []struct{ key, value string }{
-		{"for", m.Digest},
-		{"addons", m.Addons},
-		{"instance", m.Instance},
-		{"version", m.Version},
-		{"good", m.LastGoodVersion},
-		{"image", m.Image},
-		{"count", strconv.Itoa(m.Count)},
-		{"limit", m.Limit.String()},
-		{"accepted", m.Accepted},
-		{"refused", m.Refused},
-	} {
-		if pair.value != "" && pair.value != "0" && pair.value != "0s" {
+	for _, pair := range pairs {
+		isZero := pair.value == "" || pair.value == "0" || pair.value == "0s"
+		if !isZero {
 			words = append(words, pair.key+"="+pair.value)
 		}
 	}
@@ -121,45 +124,40 @@ func (m Mark) String() string {
 	return strings.Join(words, " ")
 }
 
-// parseMark parses what [Mark.String] wrote. It ignores unknown keys. Without a valid time the mark is not set.
+// parseMark parses what [Mark.String] wrote. It ignores unknown keys, and leaves a field zero if its value is malformed. Without a
+// valid time the mark is not set.
 func parseMark(value string) Mark {
-	var m Mark
-	fields := map[string]*string{
-		"for":      &m.Digest,
-		"addons":   &m.Addons,
-		"instance": &m.Instance,
-		"version":  &m.Version,
-		"good":     &m.LastGoodVersion,
-		"image":    &m.Image,
-		"accepted": &m.Accepted,
-		"refused":  &m.Refused,
-	}
-
+	values := map[string]string{}
 	for word := range strings.FieldsSeq(value) {
 		key, text, _ := strings.Cut(word, "=")
-		switch field := fields[key]; {
-		case field != nil:
-			*field = text
-		case key == "at":
-			m.At, _ = time.Parse(time.RFC3339, text)
-		case key == "count":
-			m.Count, _ = strconv.Atoi(text)
-		case key == "limit":
-			m.Limit, _ = time.ParseDuration(text)
-		case key == "doubt":
-			m.Inconclusive = text == "true"
-		case key == "irreversible":
-			m.Irreversible = text == "true"
-		case key == "held":
-			m.Held = text == "true"
-		}
+		values[key] = text
 	}
-	return m
+
+	at, _ := time.Parse(time.RFC3339, values["at"])
+	count, _ := strconv.Atoi(values["count"])
+	limit, _ := time.ParseDuration(values["limit"])
+
+	return Mark{
+		Digest:          values["for"],
+		Addons:          values["addons"],
+		At:              at,
+		Instance:        values["instance"],
+		Version:         values["version"],
+		LastGoodVersion: values["good"],
+		Accepted:        values["accepted"],
+		Refused:         values["refused"],
+		Image:           values["image"],
+		Count:           count,
+		Limit:           limit,
+		Inconclusive:    values["doubt"] == "true",
+		Irreversible:    values["irreversible"] == "true",
+		Held:            values["held"] == "true",
+	}
 }
 
 // ParseMarks parses the marks in a group's tags.
 func ParseMarks(tags Tags) Marks {
-	m := Marks{
+	marks := Marks{
 		Halt:       parseMark(tags[TagHalted]),
 		RolledFrom: parseMark(tags[TagRolledFrom]),
 		Terminated: parseMark(tags[TagTerminated]),
@@ -168,8 +166,8 @@ func ParseMarks(tags Tags) Marks {
 
 	for _, key := range MarkTags {
 		if _, marked := tags[key]; marked {
-			m.TagKeys = append(m.TagKeys, key)
+			marks.TagKeys = append(marks.TagKeys, key)
 		}
 	}
-	return m
+	return marks
 }

@@ -42,7 +42,8 @@ func (m MixedInstances) OnDemandCount(n int) int {
 	if m.IsZero() || n <= m.OnDemandBase {
 		return n
 	}
-	return m.OnDemandBase + ((n-m.OnDemandBase)*m.OnDemandPercent+99)/100
+	aboveBase := n - m.OnDemandBase
+	return m.OnDemandBase + (aboveBase*m.OnDemandPercent+99)/100
 }
 
 // DefaultOnDemandStrategy returns the strategy that AWS uses if none is set: lowest-price for instance requirements, which have

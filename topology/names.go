@@ -45,7 +45,10 @@ func MinorVersion(version string) (minor int, ok bool) {
 
 	text, _, _ = strings.Cut(text, ".")
 	minor, err := strconv.Atoi(strings.TrimRight(text, "+"))
-	return minor, err == nil
+	if err != nil {
+		return 0, false
+	}
+	return minor, true
 }
 
 // nameHash is FNV-1a in lower-case base32 with the extended-hex alphabet.

@@ -9,4 +9,4 @@ type NATGateway struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (n NATGateway) Ref() Ref { return Ref{KindNATGateway, n.Name} }
+func (n NATGateway) Ref() Ref { return Ref{Kind: KindNATGateway, Name: n.Name} }

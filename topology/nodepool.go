@@ -30,7 +30,7 @@ type NodePool struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (p NodePool) Ref() Ref { return Ref{KindNodePool, p.Name} }
+func (p NodePool) Ref() Ref { return Ref{Kind: KindNodePool, Name: p.Name} }
 
 // InstanceRole returns [Worker], because kops allows Karpenter no other role.
 func (NodePool) InstanceRole() Role { return Worker }

@@ -21,7 +21,7 @@ type OIDCProvider struct {
 // OIDCProviderRef returns the reference for an issuer's provider. Its name is the issuer URL without the scheme, as in the
 // provider's ARN.
 func OIDCProviderRef(issuer string) Ref {
-	return Ref{KindOIDCProvider, strings.TrimPrefix(issuer, "https://")}
+	return Ref{Kind: KindOIDCProvider, Name: strings.TrimPrefix(issuer, "https://")}
 }
 
 func (p OIDCProvider) Ref() Ref { return OIDCProviderRef(p.Issuer) }

@@ -18,18 +18,21 @@ func CanonicalPolicy(document string) (string, error) {
 	}
 
 	canonical, err := json.Marshal(canonicalValue(policy, ""))
-	return string(canonical), err
+	if err != nil {
+		return "", fmt.Errorf("encode the policy: %w", err)
+	}
+	return string(canonical), nil
 }
 
 // canonicalValue normalizes a decoded JSON value in place. key is the object key that v is stored under, or "".
 func canonicalValue(v any, key string) any {
 	switch v := v.(type) {
 	case map[string]any:
-		for k, x := range v {
-			if k == "Condition" {
+		for name, member := range v {
+			if name == "Condition" {
 				continue
 			}
-			v[k] = canonicalValue(x, k)
+			v[name] = canonicalValue(member, name)
 		}
 	case []any:
 		return canonicalList(v, key)

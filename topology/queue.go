@@ -15,7 +15,7 @@ type Queue struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (q Queue) Ref() Ref { return Ref{KindQueue, q.Name} }
+func (q Queue) Ref() Ref { return Ref{Kind: KindQueue, Name: q.Name} }
 
 // PolicyForAccount returns the policy with the account ID inserted into the queue's ARN.
 func (q Queue) PolicyForAccount(account string) string {

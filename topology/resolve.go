@@ -25,20 +25,20 @@ func (t Topology) ResolveIDs(have Topology, ids Bindings) Topology {
 	}
 
 	resolved := map[Ref]Resource{}
-	for ref, r := range t.All() {
+	for ref, resource := range t.All() {
 		if _, isAlias := aliases[ref]; isAlias {
 			continue
 		}
 
-		value := addressableCopy(r)
+		value := addressableCopy(resource)
 		replaceRefs(value, aliases)
-		r = value.Interface().(Resource)
+		renamed := value.Interface().(Resource)
 
 		// A rule is named after its groups, so it can turn out to be one that t already has.
-		if _, exists := t.Get(r.Ref()); exists && r.Ref() != ref {
+		if _, exists := t.Get(renamed.Ref()); exists && renamed.Ref() != ref {
 			continue
 		}
-		resolved[r.Ref()] = r
+		resolved[renamed.Ref()] = renamed
 	}
 
 	updateDigests(resolved)

@@ -60,23 +60,25 @@ func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 	isNewlyIgnored := func(id string) bool { return !slices.Contains(earlier.IgnoreHealth, id) }
 	isNewRollTime := func(at time.Time) bool { return !slices.ContainsFunc(earlier.RollAt, at.Equal) }
 
-	switch {
-	case u.AllowDowntime && !earlier.AllowDowntime,
-		u.Unmanaged && !earlier.Unmanaged,
-		!u.Held && earlier.Held,
-		u.CloudOnly && !earlier.CloudOnly,
-		u.FollowImage && !earlier.FollowImage,
-		unavailable > earlierUnavailable,
-		isShorterLimit(u.ForceAfter, earlier.ForceAfter),
-		isShorterLimit(u.MaxAge, earlier.MaxAge),
-		u.RecoveryLimit() != earlier.RecoveryLimit(), // a shorter limit terminates instances sooner, a longer one delays a halt
-		u.ParallelGroups > max(1, earlier.ParallelGroups),
-		slices.ContainsFunc(u.IgnoreHealth, isNewlyIgnored),
-		cmp.Or(u.SnapshotMaxAge, DefaultSnapshotMaxAge) > cmp.Or(earlier.SnapshotMaxAge, DefaultSnapshotMaxAge),
-		slices.ContainsFunc(u.RollAt, isNewRollTime):
-		return true
-	}
-	return false
+	replacesSooner := (earlier.Held && !u.Held) ||
+		(u.FollowImage && !earlier.FollowImage) ||
+		isShorterLimit(u.MaxAge, earlier.MaxAge) ||
+		slices.ContainsFunc(u.RollAt, isNewRollTime)
+
+	disruptsMore := (u.AllowDowntime && !earlier.AllowDowntime) ||
+		unavailable > earlierUnavailable ||
+		u.ParallelGroups > max(1, earlier.ParallelGroups)
+
+	drainsLessCarefully := (u.Unmanaged && !earlier.Unmanaged) ||
+		(u.CloudOnly && !earlier.CloudOnly) ||
+		isShorterLimit(u.ForceAfter, earlier.ForceAfter)
+
+	// Any change of the recovery limit counts: a shorter one terminates instances sooner, and a longer one delays a halt.
+	checksLess := u.RecoveryLimit() != earlier.RecoveryLimit() ||
+		slices.ContainsFunc(u.IgnoreHealth, isNewlyIgnored) ||
+		cmp.Or(u.SnapshotMaxAge, DefaultSnapshotMaxAge) > cmp.Or(earlier.SnapshotMaxAge, DefaultSnapshotMaxAge)
+
+	return replacesSooner || disruptsMore || drainsLessCarefully || checksLess
 }
 
 // isShorterLimit reports whether limit is shorter than earlier. Zero means no limit.

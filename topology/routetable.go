@@ -24,7 +24,7 @@ type Route struct {
 	Target Ref `json:"target"`
 }
 
-func (r RouteTable) Ref() Ref { return Ref{KindRouteTable, r.Name} }
+func (r RouteTable) Ref() Ref { return Ref{Kind: KindRouteTable, Name: r.Name} }
 
 // SortRoutes returns the routes sorted by destination.
 func SortRoutes(routes []Route) []Route {

@@ -39,4 +39,6 @@ func IsScalingName(name string) bool { return strings.HasPrefix(name, scalingPre
 // the calls for the many groups that have none.
 const TagScaling = "quorate.dev/scaling"
 
-func (p ScalingPolicy) Ref() Ref { return Ref{KindScalingPolicy, p.Group.Name + "/" + p.Name} }
+func (p ScalingPolicy) Ref() Ref {
+	return Ref{Kind: KindScalingPolicy, Name: p.Group.Name + "/" + p.Name}
+}

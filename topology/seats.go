@@ -44,11 +44,13 @@ func ControlPlaneGroups(t Topology) []AutoScalingGroup {
 // CountLostVolumes returns how many control-plane groups have no volume of an etcd cluster, and whether too few are left for a quorum.
 func CountLostVolumes(have Topology, etcd string) (lost int, losesQuorum bool) {
 	groups := len(ControlPlaneGroups(have))
-	lost = groups
-	for _, v := range EtcdVolumes(have) {
-		if v.EtcdCluster == etcd {
-			lost--
+	volumes := 0
+	for _, volume := range EtcdVolumes(have) {
+		if volume.EtcdCluster == etcd {
+			volumes++
 		}
 	}
-	return max(lost, 0), lost > 0 && 2*lost >= groups
+
+	lost = max(groups-volumes, 0)
+	return lost, lost > 0 && 2*lost >= groups
 }

@@ -11,4 +11,4 @@ type SecurityGroup struct {
 	Ownership   Ownership `json:"ownership"`
 }
 
-func (g SecurityGroup) Ref() Ref { return Ref{KindSecurityGroup, g.Name} }
+func (g SecurityGroup) Ref() Ref { return Ref{Kind: KindSecurityGroup, Name: g.Name} }

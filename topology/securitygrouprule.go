@@ -40,7 +40,9 @@ func (r SecurityGroupRule) Ref() Ref {
 	if r.Direction == Egress {
 		preposition = "to"
 	}
-	return Ref{KindSecurityGroupRule, fmt.Sprintf("%s-%s-%s-%s-%s", r.Group.Name, r.Direction, r.formatPorts(), preposition, r.peerName())}
+
+	name := fmt.Sprintf("%s-%s-%s-%s-%s", r.Group.Name, r.Direction, r.formatPorts(), preposition, r.peerName())
+	return Ref{Kind: KindSecurityGroupRule, Name: name}
 }
 
 func (r SecurityGroupRule) formatPorts() string {

@@ -34,7 +34,9 @@ const BootstrapChannel = "addons/bootstrap-channel.yaml"
 const KopsVersionFile = "kops-version.txt"
 
 // Files returns the file itself, followed by the files in With.
-func (f StoreFile) Files() []BootFile { return append([]BootFile{{f.Path, f.Content}}, f.With...) }
+func (f StoreFile) Files() []BootFile {
+	return append([]BootFile{{Path: f.Path, Content: f.Content}}, f.With...)
+}
 
 // StoreURL returns the URL of a path relative to base, the cluster's folder. A manifest can move the pki and secrets folders;
 // overrides maps the names of moved folders to their URLs.
@@ -59,17 +61,22 @@ func ParentFolder(folder string) string {
 // cluster's documents start with the cluster name.
 func DocumentURL(folder, key string) string { return ParentFolder(folder) + "/.quorate/" + key }
 
-func (f StoreFile) Ref() Ref { return Ref{KindStoreFile, f.Path} }
+func (f StoreFile) Ref() Ref { return Ref{Kind: KindStoreFile, Name: f.Path} }
 
 // EtcdVersions returns the etcd versions that the state store tells etcd-manager to run, separated by commas, such as
 // "3.6.5,3.6.5". There is one for each etcd cluster, ordered by path.
 func EtcdVersions(t Topology) string {
 	var versions []string
-	for _, f := range Of[StoreFile](t) {
-		var spec struct{ EtcdVersion string }
-		if strings.HasSuffix(f.Path, "/control/etcd-cluster-spec") && json.Unmarshal([]byte(f.Content), &spec) == nil {
-			versions = append(versions, spec.EtcdVersion)
+	for _, file := range Of[StoreFile](t) {
+		if !strings.HasSuffix(file.Path, "/control/etcd-cluster-spec") {
+			continue
 		}
+
+		var spec struct{ EtcdVersion string }
+		if err := json.Unmarshal([]byte(file.Content), &spec); err != nil {
+			continue
+		}
+		versions = append(versions, spec.EtcdVersion)
 	}
 	return strings.Join(versions, ",")
 }

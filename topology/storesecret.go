@@ -43,4 +43,4 @@ func (s StoreSecret) CandidatePaths() []string {
 	return paths
 }
 
-func (s StoreSecret) Ref() Ref { return Ref{KindStoreSecret, s.Path} }
+func (s StoreSecret) Ref() Ref { return Ref{Kind: KindStoreSecret, Name: s.Path} }

@@ -24,4 +24,4 @@ type Subnet struct {
 	Ownership        Ownership `json:"ownership"`
 }
 
-func (s Subnet) Ref() Ref { return Ref{KindSubnet, s.Name} }
+func (s Subnet) Ref() Ref { return Ref{Kind: KindSubnet, Name: s.Name} }

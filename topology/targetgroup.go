@@ -23,7 +23,7 @@ type TargetGroup struct {
 	Ownership             Ownership `json:"ownership"`
 }
 
-func (g TargetGroup) Ref() Ref { return Ref{KindTargetGroup, g.Name} }
+func (g TargetGroup) Ref() Ref { return Ref{Kind: KindTargetGroup, Name: g.Name} }
 
 // TagRevision is set by kops on a network load balancer that replaces another, and on its target groups. Its value is in Unix
 // seconds. kops 1.29 replaced every older one, to give it a security group.

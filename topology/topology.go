@@ -35,7 +35,7 @@ func New(resources ...Resource) (Topology, error) {
 	for ref, r := range t.All() {
 		for _, need := range Dependencies(r) {
 			if _, ok := t.byRef[need]; !ok && need.Kind != KindGiven {
-				problems = append(problems, fmt.Errorf("%s needs %s, which is not there", ref, need))
+				problems = append(problems, fmt.Errorf("%s needs %s, which does not exist", ref, need))
 			}
 		}
 	}
@@ -101,7 +101,7 @@ type jsonEntry[R any] struct {
 func (t Topology) MarshalJSON() ([]byte, error) {
 	entries := make([]jsonEntry[Resource], 0, t.Len())
 	for ref, r := range t.All() {
-		entries = append(entries, jsonEntry[Resource]{ref, r})
+		entries = append(entries, jsonEntry[Resource]{Ref: ref, Resource: r})
 	}
 	return json.Marshal(entries)
 }
@@ -110,21 +110,24 @@ func (t Topology) MarshalJSON() ([]byte, error) {
 func (t *Topology) UnmarshalJSON(text []byte) error {
 	var entries []jsonEntry[json.RawMessage]
 	if err := json.Unmarshal(text, &entries); err != nil {
-		return err
+		return fmt.Errorf("read the list of resources: %w", err)
 	}
 
 	resources := make([]Resource, 0, len(entries))
-	for _, e := range entries {
-		r, err := decodeResource(e.Ref.Kind, e.Resource)
+	for _, entry := range entries {
+		resource, err := decodeResource(entry.Ref.Kind, entry.Resource)
 		if err != nil {
-			return fmt.Errorf("read %s: %w", e.Ref, err)
+			return fmt.Errorf("read %s: %w", entry.Ref, err)
 		}
-		resources = append(resources, r)
+		resources = append(resources, resource)
 	}
 
-	var err error
-	*t, err = New(resources...)
-	return err
+	decoded, err := New(resources...)
+	if err != nil {
+		return err
+	}
+	*t = decoded
+	return nil
 }
 
 // decodeResource unmarshals JSON into the resource struct of the given kind.
@@ -134,16 +137,17 @@ func decodeResource(kind Kind, text []byte) (Resource, error) {
 		return nil, errors.New("there is no such kind")
 	}
 
-	r := reflect.New(reflect.TypeOf(allKinds[i]))
-	if err := json.Unmarshal(text, r.Interface()); err != nil {
+	resource := reflect.New(reflect.TypeOf(allKinds[i]))
+	if err := json.Unmarshal(text, resource.Interface()); err != nil {
 		return nil, err
 	}
 
+	// Only the untyped form shows which fields an earlier release did not store.
 	var stored any
 	if err := json.Unmarshal(text, &stored); err != nil {
 		return nil, err
 	}
-	setDefaults(r.Elem(), stored)
+	setDefaults(resource.Elem(), stored)
 
-	return r.Elem().Interface().(Resource), nil
+	return resource.Elem().Interface().(Resource), nil
 }

@@ -17,7 +17,7 @@ func TestNewReportsDuplicatesAndDanglingReferences(t *testing.T) {
 	if err == nil {
 		t.Fatal("New accepted a duplicate name and a dangling reference")
 	}
-	for _, sentence := range []string{"two resources are named elastic-ip/x", "subnet/a needs vpc/gone, which is not there"} {
+	for _, sentence := range []string{"two resources are named elastic-ip/x", "subnet/a needs vpc/gone, which does not exist"} {
 		if !strings.Contains(err.Error(), sentence) {
 			t.Errorf("error = %q, want it to contain %q", err, sentence)
 		}

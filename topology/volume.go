@@ -29,7 +29,7 @@ type Volume struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (v Volume) Ref() Ref { return Ref{KindVolume, v.Name} }
+func (v Volume) Ref() Ref { return Ref{Kind: KindVolume, Name: v.Name} }
 
 // TagBackup is set on the snapshot of an etcd volume that is taken before a control-plane instance is replaced. Its value is
 // the snapshot's start time (RFC 3339). The snapshot also has the volume's tags, which identify the etcd member.

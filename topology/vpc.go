@@ -17,4 +17,4 @@ type VPC struct {
 	Ownership   Ownership `json:"ownership"`
 }
 
-func (v VPC) Ref() Ref { return Ref{KindVPC, v.Name} }
+func (v VPC) Ref() Ref { return Ref{Kind: KindVPC, Name: v.Name} }

@@ -11,4 +11,4 @@ type VPCCIDR struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-func (c VPCCIDR) Ref() Ref { return Ref{KindVPCCIDR, c.CIDR.String()} }
+func (c VPCCIDR) Ref() Ref { return Ref{Kind: KindVPCCIDR, Name: c.CIDR.String()} }

@@ -9,4 +9,4 @@ type ZoneAssociation struct {
 }
 
 // Ref names the association after the zone, because a cluster has only one VPC.
-func (a ZoneAssociation) Ref() Ref { return Ref{KindZoneAssociation, a.Zone.Name} }
+func (a ZoneAssociation) Ref() Ref { return Ref{Kind: KindZoneAssociation, Name: a.Zone.Name} }
