@@ -14,9 +14,11 @@ const IgnoreRemedy = "list the file in .quorateignore"
 // These messages never quote the document, because it may contain secrets.
 const (
 	encryptedMessage     = "the document is encrypted with SOPS, which Quorate does not decrypt; to exclude it, " + IgnoreRemedy
-	configurationMessage = "the document is a configuration file, not an API object, so it cannot be installed as an addon; to exclude it, " + IgnoreRemedy
-	encryptionMessage    = "the document is a configuration file with encryption keys; remove it from Git, and store it with quorate secret encryptionconfig --from FILE; if its keys are not secret, " + IgnoreRemedy
-	unnamedMessage       = "the document has no metadata.name, so it cannot be installed as an addon; name it, or " + IgnoreRemedy
+	configurationMessage = "the document is a configuration file, not an API object, so it cannot be installed as an addon; " +
+		"to exclude it, " + IgnoreRemedy
+	encryptionMessage = "the document is a configuration file with encryption keys; remove it from Git, " +
+		"and store it with quorate secret encryptionconfig --from FILE; if its keys are not secret, " + IgnoreRemedy
+	unnamedMessage = "the document has no metadata.name, so it cannot be installed as an addon; name it, or " + IgnoreRemedy
 )
 
 // sopsValue matches what SOPS writes in place of a value. Every document that it has encrypted has at least one: the MAC.
@@ -56,19 +58,27 @@ func (d *decoder) checkAddon(v *value) bool {
 
 // checkAPIObject adds an error if v is a configuration file or has no name. For a List, it checks each item.
 func (d *decoder) checkAPIObject(v *value) {
-	hasName := v.lookup("metadata", "name").text != ""
-	switch {
-	case isConfigurationFile(v) && v.lookup("kind").text == "EncryptionConfiguration":
-		d.errorf(v, "", encryptionMessage)
-	case isConfigurationFile(v):
-		d.errorf(v, "", configurationMessage)
-	case hasName:
-	case strings.HasSuffix(v.lookup("kind").text, "List") && v.get("items") != nil:
-		for _, item := range v.get("items").items {
-			d.checkAPIObject(item)
+	kind := v.lookup("kind").text
+	if isConfigurationFile(v) {
+		if kind == "EncryptionConfiguration" {
+			d.errorf(v, "", encryptionMessage)
+		} else {
+			d.errorf(v, "", configurationMessage)
 		}
-	default:
+		return
+	}
+	if v.lookup("metadata", "name").text != "" {
+		return
+	}
+
+	// Only a List may have no name.
+	list := v.get("items")
+	if !strings.HasSuffix(kind, "List") || list == nil {
 		d.errorf(v, "", unnamedMessage)
+		return
+	}
+	for _, item := range list.items {
+		d.checkAPIObject(item)
 	}
 }
 

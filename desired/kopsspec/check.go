@@ -19,26 +19,14 @@ type checker struct {
 func newChecker(file string) checker {
 	return checker{Source: Source{
 		file:      file,
-		start:     Position{file, 1, 1},
+		start:     Position{File: file, Line: 1, Column: 1},
 		positions: map[string]Position{},
 		scalars:   map[string]*value{},
 	}}
 }
 
 func (c *checker) errorf(v *value, path, format string, args ...any) {
-	c.report(Error, v, path, fmt.Sprintf(format, args...))
-}
-
-func (c *checker) report(s Severity, v *value, path, message string) {
-	c.problems = append(c.problems, Problem{
-		File:     c.file,
-		Line:     v.line,
-		Column:   v.column,
-		Path:     path,
-		Severity: s,
-		Message:  message,
-		Syntax:   s == Error,
-	})
+	c.problems = append(c.problems, newSyntaxError(c.positionOf(v), path, fmt.Sprintf(format, args...)))
 }
 
 // checkValue validates v against s, records its position, and returns it as a plain Go value. It returns nil for a value of the
@@ -49,7 +37,7 @@ func (c *checker) checkValue(v *value, s *schema, path string) any {
 	}
 
 	if v.kind == yaml.ScalarNode || c.positions[path].Line == 0 {
-		c.positions[path] = Position{c.file, v.line, v.column}
+		c.positions[path] = c.positionOf(v)
 	}
 	if v.kind == yaml.ScalarNode {
 		c.scalars[path] = v
@@ -90,11 +78,11 @@ func (c *checker) checkMap(v *value, s *schema, path string) any {
 	}
 
 	entries := map[string]any{}
-	for _, f := range v.fields {
-		at := JoinYAMLPath(path, f.key)
-		c.positions[at] = Position{c.file, f.line, f.column}
-		if got := c.checkValue(f.value, s.mapValue, at); got != nil || f.value.isNull() {
-			entries[f.key] = got
+	for _, entry := range v.fields {
+		at := JoinYAMLPath(path, entry.key)
+		c.positions[at] = c.positionOfKey(entry)
+		if got := c.checkValue(entry.value, s.mapValue, at); got != nil || entry.value.isNull() {
+			entries[entry.key] = got
 		}
 	}
 	return entries
@@ -110,16 +98,17 @@ func (c *checker) checkObject(v *value, s *schema, path string) any {
 	for _, entry := range v.fields {
 		at := JoinYAMLPath(path, entry.key)
 		known, ok := s.fields[entry.key]
-		if !ok && s.open {
-			known = untypedSchema.mapValue
-		} else if !ok {
+		if !ok && !s.open {
 			c.reportUnknownField(entry, s, at)
 			continue
+		}
+		if !ok {
+			known = untypedSchema.mapValue
 		}
 
 		if !entry.value.isNull() {
 			// A list or mapping starts on the line after its key; the key is what authors search for.
-			c.positions[at] = Position{c.file, entry.line, entry.column}
+			c.positions[at] = c.positionOfKey(entry)
 		}
 		if got := c.checkValue(entry.value, known, at); got != nil || entry.value.isNull() {
 			object[entry.key] = got
@@ -134,28 +123,34 @@ const maxSuggestions = 1000
 
 // reportUnknownField records a field that the schema lacks, and that kops would drop silently. It is an error if the name
 // resembles a known field, or in strict mode. Otherwise it is a warning.
-func (c *checker) reportUnknownField(f field, s *schema, path string) {
-	at := &value{line: f.line, column: f.column}
-
+func (c *checker) reportUnknownField(entry field, s *schema, path string) {
 	// Manifests from older kops versions have many obsolete fields, which have no effect on the cluster.
 	severity := Warning
-	format := "kops v1alpha2"
+	owner := "kops v1alpha2"
 	remedy := "kops would ignore it, so remove it"
 	if c.strict {
 		severity = Error
-		format = "Quorate"
+		owner = "Quorate"
 		remedy = "remove it"
 	}
 
 	if len(c.problems) < maxSuggestions {
-		if name, ok := SuggestName(f.key, maps.Keys(s.fields)); ok {
+		if name, ok := SuggestName(entry.key, maps.Keys(s.fields)); ok {
 			severity = Error
 			remedy = fmt.Sprintf("did you mean %q?", name)
 		}
 	}
 
-	c.report(severity, at, path, fmt.Sprintf("%s has no field %q here; %s", format, truncate(f.key), remedy))
-	c.problems[len(c.problems)-1].UnknownField = true
+	c.problems = append(c.problems, Problem{
+		File:         c.file,
+		Line:         entry.line,
+		Column:       entry.column,
+		Path:         path,
+		Severity:     severity,
+		Message:      fmt.Sprintf("%s has no field %q here; %s", owner, truncate(entry.key), remedy),
+		Syntax:       severity == Error,
+		UnknownField: true,
+	})
 }
 
 // describe returns a phrase for error messages, such as "a list" or "the number 3".

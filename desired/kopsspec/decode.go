@@ -33,20 +33,20 @@ type Object struct {
 // Decode checks only the fields that Quorate reads; [Schema.Check] checks the others. Whatever the input, its cost is bounded
 // by [MaxBytes] and the other limits of this package.
 func Decode(file string, data []byte) (Documents, []Problem) {
-	d := decoder{file: file}
-	if p, bad := checkSizeAndEncoding(file, data); bad {
-		return Documents{}, []Problem{p}
+	if problem, bad := checkSizeAndEncoding(file, data); bad {
+		return Documents{}, []Problem{problem}
 	}
 
-	for c := range splitDocuments(data) {
-		if !d.decodeChunk(c) {
+	d := decoder{file: file}
+	for chunk := range splitDocuments(data) {
+		if !d.decodeChunk(chunk) {
 			break
 		}
 	}
 
 	SortProblems(d.problems)
-	if p, is := explainTemplate(data, d.problems); is {
-		return Documents{}, []Problem{p}
+	if problem, isTemplate := explainTemplate(data, d.problems); isTemplate {
+		return Documents{}, []Problem{problem}
 	}
 	return d.docs, d.problems
 }
@@ -68,68 +68,61 @@ func (d *decoder) decodeChunk(c chunk) bool {
 			return true
 		}
 
-		e := expander{file: d.file, lineOffset: c.lineOffset, maxValues: MaxValues}
-		v := e.expand(node, 0)
-		d.problems = append(d.problems, e.problems...)
-		if e.limitExceeded || v.isNull() {
+		expansion := expander{file: d.file, lineOffset: c.lineOffset, maxValues: MaxValues}
+		root := expansion.expand(node, 0)
+		d.problems = append(d.problems, expansion.problems...)
+		if expansion.limitExceeded || root.isNull() {
 			continue
 		}
 
 		d.documentCount++
 		if d.documentCount > MaxDocuments {
-			d.errorf(v, "", "the file has more than %d documents; split it by cluster", MaxDocuments)
+			d.errorf(root, "", "the file has more than %d documents; split it by cluster", MaxDocuments)
 			return false
 		}
-		d.decodeDocument(v)
+		d.decodeDocument(root)
 	}
 	return true
 }
 
 func (d *decoder) errorf(v *value, path, format string, args ...any) {
-	d.problems = append(d.problems, Problem{
-		File:     d.file,
-		Line:     v.line,
-		Column:   v.column,
-		Path:     path,
-		Severity: Error,
-		Message:  fmt.Sprintf(format, args...),
-		Syntax:   true,
-	})
+	at := Position{File: d.file, Line: v.line, Column: v.column}
+	d.problems = append(d.problems, newSyntaxError(at, path, fmt.Sprintf(format, args...)))
 }
 
 // decodeDocument validates one document and adds it to d.docs, as a kops document or as an addon.
-func (d *decoder) decodeDocument(v *value) {
-	if d.reportEncryptedValue(v) {
+func (d *decoder) decodeDocument(root *value) {
+	if d.reportEncryptedValue(root) {
 		return
 	}
-	kind, ok := d.readKind(v)
+	kind, ok := d.readKind(root)
 	if !ok {
 		return
 	}
 
-	start := Position{d.file, v.line, v.column}
-	if !isKopsAPIVersion(v.get("apiVersion").text) {
+	start := Position{File: d.file, Line: root.line, Column: root.column}
+	if !isKopsAPIVersion(root.get("apiVersion").text) {
 		d.docs.Objects = append(d.docs.Objects, Object{
-			kind,
-			v.lookup("metadata", "namespace").text,
-			v.lookup("metadata", "name").text,
-			plainValue(v),
-			Source{file: d.file, start: start},
+			Kind:      kind,
+			Namespace: root.lookup("metadata", "namespace").text,
+			Name:      root.lookup("metadata", "name").text,
+			Raw:       plainValue(root),
+			Source:    Source{file: d.file, start: start},
 		})
 		return
 	}
 
-	if d.reportPlaceholder(v) {
+	if d.reportPlaceholder(root) {
 		return
 	}
 
-	c := newChecker(d.file)
-	c.start = start
-	c.kind = kind
-	c.root = v
-	tree, _ := c.checkValue(v, kindSchemas()[kind], "").(map[string]any)
-	d.problems = append(d.problems, c.problems...)
-	d.addKopsDocument(kind, tree, c.Source)
+	check := newChecker(d.file)
+	check.start = start
+	check.kind = kind
+	check.root = root
+	tree, _ := check.checkValue(root, kindSchemas()[kind], "").(map[string]any)
+	d.problems = append(d.problems, check.problems...)
+	d.addKopsDocument(kind, tree, check.Source)
 }
 
 // readKind returns the kind of a document. It adds an error and returns false if the document is neither a supported kops
@@ -143,15 +136,19 @@ func (d *decoder) readKind(v *value) (string, bool) {
 	version := v.get("apiVersion")
 	kind := v.get("kind")
 	if version == nil || kind == nil {
-		d.errorf(v, "", "the document has no apiVersion or no kind; a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster; "+
+		d.errorf(v, "", "the document has no apiVersion or no kind; "+
+			"a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster; "+
 			"if the file is not a manifest, list it in .quorateignore")
 		return "", false
 	}
 
 	if !isKopsAPIVersion(version.text) {
-		return kind.text, d.checkForeignDocument(v, version, kind) && d.checkAddon(v)
+		isAddon := d.checkForeignDocument(v, version, kind) && d.checkAddon(v)
+		return kind.text, isAddon
 	}
-	return kind.text, d.checkVersion(version) && d.checkKind(kind)
+
+	isSupported := d.checkVersion(version) && d.checkKind(kind)
+	return kind.text, isSupported
 }
 
 // isKopsAPIVersion reports whether an apiVersion is in kops's API group.
@@ -173,10 +170,10 @@ func (d *decoder) checkForeignDocument(v, version, kind *value) bool {
 		}
 	}
 
-	switch group, _, _ := strings.Cut(version.text, "/"); {
+	switch {
 	case version.text == "" || kind.text == "":
 		d.errorf(version, "apiVersion", "the document has an empty apiVersion or kind; write both, such as v1 and ConfigMap")
-	case group == "quorate.dev":
+	case readAPIGroup(v) == "quorate.dev":
 		d.errorf(version, "apiVersion",
 			"%q is not read here; rules belong in quorate.yaml at the root of the repository",
 			truncate(version.text))
@@ -224,15 +221,15 @@ func (d *decoder) addKopsDocument(kind string, tree map[string]any, source Sourc
 
 	var err error
 	switch kind {
-	case "Cluster":
+	case KindCluster:
 		doc := Cluster{Raw: raw, Source: source}
 		err = decodeViaJSON(tree, &doc)
 		d.docs.Clusters = append(d.docs.Clusters, doc)
-	case "InstanceGroup":
+	case KindInstanceGroup:
 		doc := InstanceGroup{Raw: raw, Source: source}
 		err = decodeViaJSON(tree, &doc)
 		d.docs.InstanceGroups = append(d.docs.InstanceGroups, doc)
-	case "SSHCredential":
+	case KindSSHCredential:
 		doc := SSHCredential{Source: source}
 		err = decodeViaJSON(tree, &doc)
 		d.docs.SSHCredentials = append(d.docs.SSHCredentials, doc)

@@ -67,7 +67,14 @@ func parseDocuments(text []byte) iter.Seq2[*yaml.Node, error] {
 		for {
 			var doc yaml.Node
 			err := loader.Load(&doc)
-			if errors.Is(err, io.EOF) || !yield(&doc, err) || err != nil {
+			if errors.Is(err, io.EOF) {
+				return
+			}
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if !yield(&doc, nil) {
 				return
 			}
 		}
@@ -77,39 +84,36 @@ func parseDocuments(text []byte) iter.Seq2[*yaml.Node, error] {
 // syntaxProblem converts an error of the YAML parser to a problem. lineOffset is the number of lines in the file before the
 // parsed text.
 func syntaxProblem(file string, lineOffset int, err error) Problem {
-	p := Problem{File: file, Line: lineOffset + 1, Column: 1, Severity: Error, Syntax: true}
-	loadErr, ok := errors.AsType[*yaml.LoadError](err)
-	if !ok {
-		p.Message = fmt.Sprintf("this is not valid YAML: %v", err)
-		return p
-	}
+	at := Position{File: file, Line: lineOffset + 1, Column: 1}
+	detail := err.Error()
 
-	p.Line = lineOffset + max(loadErr.Mark.Line, 1)
-	p.Column = max(loadErr.Mark.Column, 1)
-	p.Message = "this is not valid YAML: " + loadErr.Message
-	if loadErr.ContextMsg != "" {
-		p.Message += " (" + loadErr.ContextMsg + ")"
+	if loadErr, ok := errors.AsType[*yaml.LoadError](err); ok {
+		at.Line = lineOffset + max(loadErr.Mark.Line, 1)
+		at.Column = max(loadErr.Mark.Column, 1)
+		detail = loadErr.Message
+		if loadErr.ContextMsg != "" {
+			detail += " (" + loadErr.ContextMsg + ")"
+		}
 	}
-	return p
+	return newSyntaxError(at, "", "this is not valid YAML: "+detail)
 }
 
 // checkSizeAndEncoding returns a problem and true if a file is larger than [MaxBytes] or is not UTF-8.
 func checkSizeAndEncoding(file string, data []byte) (Problem, bool) {
-	p := Problem{File: file, Line: 1, Column: 1, Severity: Error, Syntax: true}
+	at := Position{File: file, Line: 1, Column: 1}
 	if len(data) > MaxBytes {
-		p.Message = fmt.Sprintf("the file has %d bytes and may have at most %d; split it by cluster", len(data), MaxBytes)
-		return p, true
+		message := fmt.Sprintf("the file has %d bytes and may have at most %d; split it by cluster", len(data), MaxBytes)
+		return newSyntaxError(at, "", message), true
 	}
 
 	for i := 0; i < len(data); {
 		r, size := utf8.DecodeRune(data[i:])
 		if r == utf8.RuneError && size == 1 {
-			p.Line += bytes.Count(data[:i], []byte("\n"))
-			p.Column = i - bytes.LastIndexByte(data[:i], '\n')
-			p.Message = fmt.Sprintf("byte 0x%02x is not UTF-8; save the file as UTF-8", data[i])
-			return p, true
+			at.Line += bytes.Count(data[:i], []byte("\n"))
+			at.Column = i - bytes.LastIndexByte(data[:i], '\n')
+			return newSyntaxError(at, "", fmt.Sprintf("byte 0x%02x is not UTF-8; save the file as UTF-8", data[i])), true
 		}
 		i += size
 	}
-	return p, false
+	return Problem{}, false
 }

@@ -67,7 +67,7 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 		var queue []fieldValue
 		for _, d := range documents {
 			if d.root != nil {
-				queue = append(queue, fieldValue{Field{d.kind}, d.root})
+				queue = append(queue, fieldValue{field: Field{d.kind}, value: d.root})
 			}
 		}
 
@@ -77,8 +77,10 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 			typ := f.typeOf(current.field)
 			key := current.field.String()
 			isMissing := typ == "" || typ == TypeNone
-			if isMissing && !seen[key] && !yield(current.field) {
-				return
+			if isMissing && !seen[key] {
+				if !yield(current.field) {
+					return
+				}
 			}
 
 			seen[key] = true
@@ -97,16 +99,16 @@ type fieldValue struct {
 func (v fieldValue) children(typ string) (children []fieldValue) {
 	if typ == "" || typ == TypeList {
 		for _, item := range v.value.items {
-			children = append(children, fieldValue{v.field.withStep(EachItem), item})
+			children = append(children, fieldValue{field: v.field.withStep(EachItem), value: item})
 		}
 	}
 
 	for _, child := range v.value.fields {
 		switch typ {
 		case TypeMap:
-			children = append(children, fieldValue{v.field.withStep(EachValue), child.value})
+			children = append(children, fieldValue{field: v.field.withStep(EachValue), value: child.value})
 		case "", TypeObject:
-			children = append(children, fieldValue{v.field.Child(child.key), child.value})
+			children = append(children, fieldValue{field: v.field.Child(child.key), value: child.value})
 		}
 	}
 	return children
@@ -137,7 +139,8 @@ func (f Fields) Add(field Field, typ string) {
 }
 
 // ErrTooManyFields means that the documents have too many distinct fields to probe kops for all of them.
-var ErrTooManyFields = errors.New("the manifests have thousands of different fields, far more than kops knows; remove those that are not kops's")
+var ErrTooManyFields = errors.New("the manifests have thousands of different fields, far more than kops knows; " +
+	"remove those that are not kops's")
 
 // A Schema checks documents against [Fields].
 type Schema struct{ kinds *schema }
@@ -153,33 +156,44 @@ func (f Fields) Schema() Schema {
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(f)) { // a parent is a prefix, so it comes first
-		child := &schema{}
-		lastSpace := strings.LastIndexByte(key, ' ')
-		switch f[key] {
-		case TypeNone, TypeUnknown:
+		if f[key] == TypeNone || f[key] == TypeUnknown {
 			continue
-		case TypeObject:
-			child.fields = map[string]*schema{}
-		case TypeList:
-			child.listItem = &schema{scalar: TypeAny}
-		case TypeMap:
-			child.mapValue = &schema{scalar: TypeAny}
-		default:
-			child.scalar = f[key]
 		}
-
+		child := newSchemaOfType(f[key])
 		byKey[key] = child
-		switch parent := byKey[key[:max(lastSpace, 0)]]; {
-		case parent == nil:
-		case parent.listItem != nil:
-			parent.listItem = child
-		case parent.mapValue != nil:
-			parent.mapValue = child
-		case parent.fields != nil:
-			parent.fields[key[lastSpace+1:]] = child
+
+		lastSpace := strings.LastIndexByte(key, ' ')
+		parentKey := key[:max(lastSpace, 0)]
+		if parent := byKey[parentKey]; parent != nil {
+			parent.setChild(key[lastSpace+1:], child)
 		}
 	}
-	return Schema{root}
+	return Schema{kinds: root}
+}
+
+// newSchemaOfType returns the schema of a type in [Fields], without any children.
+func newSchemaOfType(typ string) *schema {
+	switch typ {
+	case TypeObject:
+		return &schema{fields: map[string]*schema{}}
+	case TypeList:
+		return &schema{listItem: &schema{scalar: TypeAny}}
+	case TypeMap:
+		return &schema{mapValue: &schema{scalar: TypeAny}}
+	}
+	return &schema{scalar: typ}
+}
+
+// setChild sets the schema of a list's items, of a map's values, or of the named field of an object.
+func (s *schema) setChild(name string, child *schema) {
+	switch {
+	case s.listItem != nil:
+		s.listItem = child
+	case s.mapValue != nil:
+		s.mapValue = child
+	case s.fields != nil:
+		s.fields[name] = child
+	}
 }
 
 // Check returns the document's spec without its unknown fields and values of the wrong type, and a problem for each of those.

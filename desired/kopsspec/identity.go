@@ -49,20 +49,20 @@ func identifyYAML(c chunk) (found []Identity, ok bool) {
 			return nil, false
 		}
 
-		e := expander{lineOffset: c.lineOffset, maxValues: MaxValues}
-		top := e.expand(node, 0)
-		if len(e.problems) > 0 {
+		expansion := expander{lineOffset: c.lineOffset, maxValues: MaxValues}
+		top := expansion.expand(node, 0)
+		if len(expansion.problems) > 0 {
 			return nil, false
 		}
 
 		// kops prints several documents as a JSON array, kubectl as a List.
-		for _, v := range slices.Concat([]*value{top}, top.items, top.lookup("items").items) {
-			if resemblesKops(v) {
+		for _, document := range slices.Concat([]*value{top}, top.items, top.lookup("items").items) {
+			if resemblesKops(document) {
 				found = append(found, newIdentity(
-					v.lookup("kind").text,
-					v.lookup("metadata", "name").text,
-					v.lookup("metadata", "labels", ClusterLabel).text,
-					v.line,
+					document.lookup("kind").text,
+					document.lookup("metadata", "name").text,
+					document.lookup("metadata", "labels", ClusterLabel).text,
+					document.line,
 				))
 			}
 		}
@@ -97,8 +97,10 @@ func identifyText(c chunk) (Identity, bool) {
 	_, metadata, _ := bytes.Cut(text, []byte("metadata"))
 	kind := firstMatch(kindText, text)
 	label := firstMatch(labelText, text)
-	return newIdentity(kind, firstMatch(nameText, metadata), label, c.lineOffset+1),
-		isKopsType(firstMatch(versionText, text), kind, label)
+	if !isKopsType(firstMatch(versionText, text), kind, label) {
+		return Identity{}, false
+	}
+	return newIdentity(kind, firstMatch(nameText, metadata), label, c.lineOffset+1), true
 }
 
 func newIdentity(kind, name, label string, line int) Identity {
@@ -129,20 +131,13 @@ func isKopsType(version, kind, clusterLabel string) bool {
 
 // IsTypo reports whether two names differ by at most two edits.
 func IsTypo(a, b string) bool {
-	return max(len(a)-len(b), len(b)-len(a)) <= maxTypoEdits &&
-		max(len(a), len(b)) <= maxNameLength &&
-		editDistance(a, b) <= maxTypoEdits
+	longer := max(len(a), len(b))
+	shorter := min(len(a), len(b))
+	if longer > maxNameLength || longer-shorter > maxTypoEdits {
+		return false
+	}
+	return editDistance(a, b) <= maxTypoEdits
 }
 
 // maxNameLength is the maximum length of a DNS name. It bounds the work of [IsTypo].
 const maxNameLength = 253
-
-// lookup returns the value at a path of nested keys. If a key is missing it returns an empty value, never nil.
-func (v *value) lookup(keys ...string) *value {
-	for _, key := range keys {
-		if v = v.get(key); v == nil {
-			return &value{}
-		}
-	}
-	return v
-}

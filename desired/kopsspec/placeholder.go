@@ -22,13 +22,15 @@ var (
 	templateValue = regexp.MustCompile(`\{\{(.*[ (-])?[.$][a-zA-Z].*\}\}`)
 	shellVariable = regexp.MustCompile(`\$\{[A-Za-z_]\w*(:?[-=?][^}]*)?\}|(^|[^$\w])\$[A-Z_][A-Z0-9_]+`)
 	// freeText matches the fields that hold scripts, or templates of other programs.
-	freeText = regexp.MustCompile(`(?i)^(annotations|identityMappings|hooks|fileAssets|additionalUserData|env|containerd)$|template$|corefile|^(additionalPolicies|inlinePolicy)$|password`)
+	freeText = regexp.MustCompile(`(?i)^(annotations|identityMappings|hooks|fileAssets|additionalUserData|env|containerd)$` +
+		`|template$|corefile|^(additionalPolicies|inlinePolicy)$|password`)
 )
 
 // reportPlaceholder adds an error for the first unexpanded Go template action or shell variable in v, and reports whether it
 // found one. It skips multi-line values and the fields that match freeText.
 func (d *decoder) reportPlaceholder(v *value) bool {
-	if v.kind == yaml.ScalarNode && !v.block && !strings.Contains(v.text, "\n") {
+	isSingleLine := v.kind == yaml.ScalarNode && !v.block && !strings.Contains(v.text, "\n")
+	if isSingleLine {
 		switch {
 		case templateValue.MatchString(v.text):
 			d.errorf(v, "", templateMessage)
@@ -53,19 +55,18 @@ func explainTemplate(data []byte, problems []Problem) (Problem, bool) {
 
 	var hasAction []bool
 	for line := range bytes.Lines(data) {
-		hasAction = append(hasAction, templateAction.Match(line) && !bytes.HasPrefix(bytes.TrimSpace(line), []byte("#")))
+		isComment := bytes.HasPrefix(bytes.TrimSpace(line), []byte("#"))
+		hasAction = append(hasAction, templateAction.Match(line) && !isComment)
 	}
 
 	for _, p := range problems {
-		if p.Path == "" && p.Line <= len(hasAction) && slices.Contains(hasAction[max(p.Line-2, 0):p.Line], true) {
-			return Problem{
-				File:     p.File,
-				Line:     p.Line,
-				Column:   p.Column,
-				Severity: Error,
-				Message:  templateMessage,
-				Syntax:   true,
-			}, true
+		if p.Path != "" || p.Line > len(hasAction) {
+			continue
+		}
+
+		thisLineAndPrevious := hasAction[max(p.Line-2, 0):p.Line]
+		if slices.Contains(thisLineAndPrevious, true) {
+			return newSyntaxError(p.Position(), "", templateMessage), true
 		}
 	}
 	return Problem{}, false

@@ -33,6 +33,22 @@ type Problem struct {
 	UnknownField bool `json:"-"`
 }
 
+// newSyntaxError returns an error about text or a field that could not be parsed.
+func newSyntaxError(at Position, path, message string) Problem {
+	return Problem{
+		File:     at.File,
+		Line:     at.Line,
+		Column:   at.Column,
+		Path:     path,
+		Severity: Error,
+		Message:  message,
+		Syntax:   true,
+	}
+}
+
+// Position returns where the problem is.
+func (p Problem) Position() Position { return Position{File: p.File, Line: p.Line, Column: p.Column} }
+
 // String formats the problem on one line as FILE:LINE:COLUMN: MESSAGE, like a compiler, so that editors can jump to it.
 func (p Problem) String() string {
 	text := fmt.Sprintf("%s:%d:%d: ", p.File, p.Line, p.Column)
@@ -46,11 +62,17 @@ func (p Problem) String() string {
 }
 
 // SortProblems sorts problems by position. Syntax errors come first, because they may be the cause of the others.
-func SortProblems(ps []Problem) {
-	rank := map[bool]int{true: 0, false: 1}
-	slices.SortStableFunc(ps, func(a, b Problem) int {
+func SortProblems(problems []Problem) {
+	rank := func(p Problem) int {
+		if p.Syntax {
+			return 0
+		}
+		return 1
+	}
+
+	slices.SortStableFunc(problems, func(a, b Problem) int {
 		return cmp.Or(
-			rank[a.Syntax]-rank[b.Syntax],
+			cmp.Compare(rank(a), rank(b)),
 			cmp.Compare(a.File, b.File),
 			cmp.Compare(a.Line, b.Line),
 			cmp.Compare(a.Column, b.Column),

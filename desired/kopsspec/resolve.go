@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"go.yaml.in/yaml/v4"
 	kopsyaml "sigs.k8s.io/yaml"
@@ -26,7 +25,8 @@ const mergeKey = "<<"
 // typedSource returns a scalar as one line of YAML. It returns false if the scalar can only be a string.
 func typedSource(n *yaml.Node) (string, bool) {
 	if n.Style&yaml.TaggedStyle == 0 {
-		return n.Value, n.Style == 0 && n.Tag != "!" && mayBeTyped.MatchString(n.Value)
+		isPlain := n.Style == 0 && n.Tag != "!"
+		return n.Value, isPlain && mayBeTyped.MatchString(n.Value)
 	}
 
 	switch tag := n.ShortTag(); tag {
@@ -41,7 +41,7 @@ func typedSource(n *yaml.Node) (string, bool) {
 func (e *expander) resolveScalar(n *yaml.Node) (any, error) {
 	source, isTyped := typedSource(n)
 	if !isTyped {
-		return n.Value, checkStorable(n.Value)
+		return storableText(n.Value)
 	}
 
 	entry, err := e.parseEntry("value", source)
@@ -53,7 +53,7 @@ func (e *expander) resolveScalar(n *yaml.Node) (any, error) {
 	case json.Number:
 		return parseNumber(scalar)
 	case string:
-		return scalar, checkStorable(scalar)
+		return storableText(scalar)
 	default:
 		return scalar, nil
 	}
@@ -81,7 +81,7 @@ func (e *expander) resolveKey(n *yaml.Node) (string, error) {
 	if key == mergeKey {
 		return "", errors.New(`kops cannot store a key named "<<"; to merge mappings, write it without quotes`)
 	}
-	return key, checkStorable(key)
+	return storableText(key)
 }
 
 // parseEntry runs kops's parser on a mapping with one entry. It caches the result, because aliases can repeat a scalar often.
@@ -121,12 +121,14 @@ func parseNumber(number json.Number) (any, error) {
 	return number.Float64()
 }
 
-// checkStorable returns an error for text that does not survive kops's state store. To write YAML, kops parses its own JSON as
+// storableText returns text, or an error if it does not survive kops's state store. To write YAML, kops parses its own JSON as
 // YAML, which rejects or alters the control characters that JSON leaves unescaped.
-func checkStorable(text string) error {
-	i := strings.IndexFunc(text, func(r rune) bool { return (r >= 0x7f && r <= 0x9f) || r == 0xfffe || r == 0xffff })
-	if i >= 0 {
-		return fmt.Errorf("kops cannot store the character %U; remove it", []rune(text[i:])[0])
+func storableText(text string) (string, error) {
+	for _, r := range text {
+		isControl := r >= 0x7f && r <= 0x9f
+		if isControl || r == 0xfffe || r == 0xffff {
+			return "", fmt.Errorf("kops cannot store the character %U; remove it", r)
+		}
 	}
-	return nil
+	return text, nil
 }

@@ -51,8 +51,8 @@ func (v *value) parseScalar(typ string) (any, bool) {
 }
 
 func (v *value) isString() bool {
-	_, is := v.scalar.(string)
-	return is
+	_, ok := v.scalar.(string)
+	return ok
 }
 
 func (v *value) isNumber() bool {
@@ -63,31 +63,26 @@ func (v *value) isNumber() bool {
 	return false
 }
 
-// integerBits has the size in bits of each integer type. A negative size marks an unsigned type.
-var integerBits = map[string]int{
-	"int":    64,
-	"int8":   8,
-	"int16":  16,
-	"int32":  32,
-	"int64":  64,
-	"uint8":  -8,
-	"uint16": -16,
-	"uint32": -32,
+// integerRanges has the smallest and the largest value of each integer type.
+var integerRanges = map[string]struct{ min, max int64 }{
+	"int":    {min: math.MinInt64, max: math.MaxInt64},
+	"int8":   {min: math.MinInt8, max: math.MaxInt8},
+	"int16":  {min: math.MinInt16, max: math.MaxInt16},
+	"int32":  {min: math.MinInt32, max: math.MaxInt32},
+	"int64":  {min: math.MinInt64, max: math.MaxInt64},
+	"uint8":  {max: math.MaxUint8},
+	"uint16": {max: math.MaxUint16},
+	"uint32": {max: math.MaxUint32},
 }
 
 // parseInt returns v as an int64, and reports whether it is an integer in the range of the named Go type.
 func (v *value) parseInt(typ string) (any, bool) {
-	bits, known := integerBits[typ]
+	limits, known := integerRanges[typ]
 	n, isInteger := v.scalar.(int64)
 	if !known || !isInteger {
 		return nil, false
 	}
-
-	if bits < 0 {
-		return n, n >= 0 && n < 1<<-bits
-	}
-	largest := int64(math.MaxInt64) >> (64 - bits)
-	return n, n >= -largest-1 && n <= largest
+	return n, n >= limits.min && n <= limits.max
 }
 
 // quantitySyntax matches a Kubernetes quantity: a decimal number with an optional binary, decimal or exponent suffix.

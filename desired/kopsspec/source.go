@@ -26,6 +26,14 @@ type Source struct {
 	root *value
 }
 
+func (s Source) positionOf(v *value) Position {
+	return Position{File: s.file, Line: v.line, Column: v.column}
+}
+
+func (s Source) positionOfKey(f field) Position {
+	return Position{File: s.file, Line: f.line, Column: f.column}
+}
+
 // At returns the position of the value at a YAML path. If the document lacks the path, it returns the position of the nearest
 // enclosing value.
 func (s Source) At(path string) Position {
@@ -63,7 +71,14 @@ func (s Source) OtherMetadata() map[string]any {
 // Problem returns a problem at a YAML path of the document.
 func (s Source) Problem(severity Severity, path, message string) Problem {
 	at := s.At(path)
-	return Problem{File: s.file, Line: at.Line, Column: at.Column, Path: path, Severity: severity, Message: message}
+	return Problem{
+		File:     s.file,
+		Line:     at.Line,
+		Column:   at.Column,
+		Path:     path,
+		Severity: severity,
+		Message:  message,
+	}
 }
 
 // pathNormalizer makes lower-case field paths comparable. kops's errors use the paths of its newest API version, which groups
@@ -101,16 +116,25 @@ var quotedText = regexp.MustCompile(`"([^"]+)"`)
 // there is none. If the value occurs several times, it returns the earliest occurrence.
 func (s Source) FindQuotedPath(message string) string {
 	for _, match := range quotedText.FindAllStringSubmatch(message, -1) {
-		paths := slices.Collect(maps.Keys(s.scalars))
-		if paths = slices.DeleteFunc(paths, func(path string) bool { return s.scalars[path].text != match[1] }); len(paths) > 0 {
-			return slices.MinFunc(paths, func(a, b string) int {
-				return cmp.Or(
-					cmp.Compare(s.positions[a].Line, s.positions[b].Line),
-					cmp.Compare(s.positions[a].Column, s.positions[b].Column),
-					cmp.Compare(a, b),
-				)
-			})
+		var paths []string
+		for path, scalar := range s.scalars {
+			if scalar.text == match[1] {
+				paths = append(paths, path)
+			}
+		}
+
+		if len(paths) > 0 {
+			return slices.MinFunc(paths, s.comparePaths)
 		}
 	}
 	return ""
+}
+
+// comparePaths orders two YAML paths by their position in the document.
+func (s Source) comparePaths(a, b string) int {
+	return cmp.Or(
+		cmp.Compare(s.positions[a].Line, s.positions[b].Line),
+		cmp.Compare(s.positions[a].Column, s.positions[b].Column),
+		cmp.Compare(a, b),
+	)
 }

@@ -25,14 +25,13 @@ func DecodeStrict(file string, data []byte, into any) (Source, []Problem) {
 
 	expansion := expander{file: file, maxValues: maxStrictValues, ownFile: true}
 	root := expansion.expand(node, 0)
-	rootSchema := strictSchemaOf(reflect.TypeOf(into).Elem())
 	if expansion.problems != nil || root == nil {
 		return check.Source, expansion.problems
 	}
 
-	check.start = Position{file, root.line, root.column}
+	check.start = check.positionOf(root)
 	check.positions[""] = check.start // also if it is null
-	check.checkValue(root, rootSchema, "")
+	check.checkValue(root, strictSchemaOf(reflect.TypeOf(into).Elem()), "")
 	if check.problems != nil {
 		return check.Source, check.problems
 	}
@@ -66,24 +65,24 @@ func (r *Report) ExpectKind(wanted, apiVersion, kind string) {
 }
 
 // parseSingleDocument parses a file that must have exactly one YAML document.
-func parseSingleDocument(s Source, data []byte) (node *yaml.Node, problems []Problem) {
-	if p, bad := checkSizeAndEncoding(s.file, data); bad {
-		return nil, []Problem{p}
+func parseSingleDocument(source Source, data []byte) (node *yaml.Node, problems []Problem) {
+	if problem, bad := checkSizeAndEncoding(source.file, data); bad {
+		return nil, []Problem{problem}
 	}
 
-	for n, err := range parseDocuments(data) {
+	for parsed, err := range parseDocuments(data) {
 		if err != nil {
-			return nil, []Problem{syntaxProblem(s.file, 0, err)}
+			return nil, []Problem{syntaxProblem(source.file, 0, err)}
 		}
 		if node != nil {
-			s.start.Line = n.Line
-			return nil, []Problem{s.Problem(Error, "", "another document begins here; the file holds one")}
+			source.start.Line = parsed.Line
+			return nil, []Problem{source.Problem(Error, "", "another document begins here; the file holds one")}
 		}
-		node = n
+		node = parsed
 	}
 
 	if node == nil {
-		return nil, []Problem{s.Problem(Error, "", "it is empty")}
+		return nil, []Problem{source.Problem(Error, "", "it is empty")}
 	}
 	return node, nil
 }
@@ -98,13 +97,14 @@ func strictSchemaOf(t reflect.Type) *schema {
 	case reflect.Pointer:
 		return strictSchemaOf(t.Elem())
 	case reflect.Interface:
-		return &schema{scalar: "any"}
+		return &schema{scalar: TypeAny}
 	case reflect.String:
 		return &schema{scalar: "text"}
 	case reflect.Struct:
 		s := &schema{fields: map[string]*schema{}}
 		for f := range t.Fields() {
-			if name, option, _ := strings.Cut(f.Tag.Get("yaml"), ","); option == "inline" {
+			name, option, _ := strings.Cut(f.Tag.Get("yaml"), ",")
+			if option == "inline" {
 				maps.Copy(s.fields, strictSchemaOf(f.Type).fields)
 			} else if name != "-" && name != "" {
 				s.fields[name] = strictSchemaOf(f.Type)

@@ -19,7 +19,7 @@ func SuggestName(name string, known iter.Seq[string]) (string, bool) {
 	}
 
 	best := ""
-	bestDistance := (len(name)+2)/3 + 1
+	bestDistance := (len(name)+2)/3 + 1 // a candidate may have one edit for every three letters
 	suffixMatch := ""
 	for candidate := range known {
 		if strings.EqualFold(candidate, name) {

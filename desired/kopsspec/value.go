@@ -20,6 +20,7 @@ type value struct {
 	items        []*value
 }
 
+// A field is an entry of a mapping. Its position is that of the key.
 type field struct {
 	key          string
 	line, column int
@@ -55,14 +56,8 @@ type expander struct {
 }
 
 func (e *expander) errorf(n *yaml.Node, format string, args ...any) {
-	e.problems = append(e.problems, Problem{
-		File:     e.file,
-		Line:     e.lineOffset + n.Line,
-		Column:   n.Column,
-		Severity: Error,
-		Message:  fmt.Sprintf(format, args...),
-		Syntax:   true,
-	})
+	at := Position{File: e.file, Line: e.lineOffset + n.Line, Column: n.Column}
+	e.problems = append(e.problems, newSyntaxError(at, "", fmt.Sprintf(format, args...)))
 
 	// Aliases can repeat one mistake without end.
 	if len(e.problems) >= maxExpansionProblems {
@@ -97,10 +92,10 @@ func (e *expander) countValue(n *yaml.Node) bool {
 // stops an alias bomb.
 func (e *expander) expand(n *yaml.Node, depth int) *value {
 	v := &value{line: e.lineOffset + n.Line, column: n.Column, kind: yaml.ScalarNode}
-	switch {
-	case !e.countValue(n):
+	if withinLimits := e.countValue(n); !withinLimits {
 		return v
-	case depth > MaxDepth:
+	}
+	if depth > MaxDepth {
 		e.reportLimit(n, "values are nested more than %d deep", MaxDepth)
 		return v
 	}
@@ -154,9 +149,13 @@ func (e *expander) expandAlias(n *yaml.Node, depth int) *value {
 func (e *expander) expandFields(v *value, n *yaml.Node, depth int) {
 	var fields []field
 	lineByKey := map[string]int{}
-	for i := 0; i+1 < len(n.Content) && e.countValue(n.Content[i]); i += 2 {
-		key := n.Content[i]
-		val := n.Content[i+1]
+	for entry := range slices.Chunk(n.Content, 2) { // keys and values alternate
+		key := entry[0]
+		val := entry[1]
+		if withinLimits := e.countValue(key); !withinLimits {
+			break
+		}
+
 		if key.Value == mergeKey && key.ShortTag() == "!!merge" {
 			merged := e.expandMerge(val, depth+1)
 			if e.ownFile {
@@ -177,7 +176,12 @@ func (e *expander) expandFields(v *value, n *yaml.Node, depth int) {
 		}
 
 		lineByKey[name] = e.lineOffset + key.Line
-		fields = append(fields, field{name, e.lineOffset + key.Line, key.Column, e.expand(val, depth+1)})
+		fields = append(fields, field{
+			key:    name,
+			line:   e.lineOffset + key.Line,
+			column: key.Column,
+			value:  e.expand(val, depth+1),
+		})
 	}
 	v.fields = keepLastOfEachKey(fields)
 }
@@ -206,4 +210,14 @@ func keepLastOfEachKey(fields []field) []field {
 		last[f.key] = f.value
 	}
 	return slices.DeleteFunc(fields, func(f field) bool { return last[f.key] != f.value })
+}
+
+// lookup returns the value at a path of nested keys. If a key is missing it returns an empty value, never nil.
+func (v *value) lookup(keys ...string) *value {
+	for _, key := range keys {
+		if v = v.get(key); v == nil {
+			return &value{}
+		}
+	}
+	return v
 }
