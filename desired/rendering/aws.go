@@ -48,7 +48,8 @@ func (p *proxy) serveAWS(w http.ResponseWriter, r *http.Request) {
 	case r.Header.Get("X-Amz-Target") == "AmazonSSM.GetParameter":
 		p.getParameter(w, r)
 	case handler == nil:
-		p.abortKops(w, p.unknownCall(service+" "+cmp.Or(action, r.Header.Get("X-Amz-Target"), r.Method)))
+		call := cmp.Or(action, r.Header.Get("X-Amz-Target"), r.Method)
+		p.abortKops(w, p.unknownCall(service+" "+call))
 	case service == "ec2":
 		writeXML(w, http.StatusOK, element(action+"Response", handler(p, r.PostForm)))
 	default:
@@ -103,9 +104,10 @@ func (p *proxy) describeInstanceTypes(form url.Values) xmlText {
 	name := form.Get("InstanceType.1")
 	instanceType, found := p.InstanceTypes[name]
 	if !found {
-		if instanceType, found = instancetype.Find(name); !found {
-			return element("instanceTypeSet")
-		}
+		instanceType, found = instancetype.Find(name)
+	}
+	if !found {
+		return element("instanceTypeSet")
 	}
 
 	var architectures xmlText
@@ -130,34 +132,44 @@ func (p *proxy) describeInstanceTypes(form url.Values) xmlText {
 	return element("instanceTypeSet", element("item", info))
 }
 
-// findImage looks up an image by its name in the manifest or by its AMI ID, and records the match in the output. kops resolves
-// owner aliases, so an unknown OWNER/NAME also matches by NAME alone. If the request is only for the AWS resources (p.Sketch), an
-// unknown image gets a placeholder.
-func (p *proxy) findImage(name string) (image Image, found bool) {
-	_, withoutOwner, hasOwner := strings.Cut(name, "/")
-	for _, known := range slices.Sorted(maps.Keys(p.Images)) {
-		_, knownWithoutOwner, _ := strings.Cut(known, "/")
-		matchesWithoutOwner := p.Images[name].ID == "" && hasOwner && knownWithoutOwner == withoutOwner
-		if known == name || p.Images[known].ID == name || matchesWithoutOwner {
-			name = known
-			image = p.Images[known]
-			found = true
-			break
-		}
-	}
-
-	if !found && p.Sketch { // the channel's default image
+// findImage looks up an image by its name in the manifest or by its AMI ID, and records the match in the output. If the request is
+// only for the AWS resources (p.Sketch), an unknown image gets a placeholder.
+func (p *proxy) findImage(name string) (Image, bool) {
+	var image Image
+	if known, found := p.matchImageName(name); found {
+		name = known
+		image = p.Images[known]
+	} else if p.Sketch { // the channel's default image
 		image = placeholderImage(name, "x86_64")
-		found = true
 		if strings.Contains(name, "arm64") {
 			image.Architecture = "arm64"
 		}
+	} else {
+		return Image{}, false
 	}
 
-	if found {
-		p.updateRecorded(func(o *updateOutput) { o.Images[image.ID] = cmp.Or(o.Images[image.ID], name) })
+	p.updateRecorded(func(output *updateOutput) {
+		if output.Images[image.ID] == "" {
+			output.Images[image.ID] = name
+		}
+	})
+	return image, true
+}
+
+// matchImageName returns the key in p.Images for a name or an AMI ID. kops resolves owner aliases, so an unknown OWNER/NAME also
+// matches by NAME alone.
+func (p *proxy) matchImageName(name string) (string, bool) {
+	_, withoutOwner, hasOwner := strings.Cut(name, "/")
+	mayIgnoreOwner := hasOwner && p.Images[name].ID == ""
+
+	for _, known := range slices.Sorted(maps.Keys(p.Images)) {
+		_, knownWithoutOwner, _ := strings.Cut(known, "/")
+		matchesWithoutOwner := mayIgnoreOwner && knownWithoutOwner == withoutOwner
+		if known == name || p.Images[known].ID == name || matchesWithoutOwner {
+			return known, true
+		}
 	}
-	return image, found
+	return "", false
 }
 
 func (p *proxy) describeImages(form url.Values) xmlText {
@@ -243,7 +255,7 @@ func (p *proxy) describeLoadBalancerTags(url.Values) xmlText {
 // describeNetworkInterfaces returns one interface for each address of the API load balancer. It ignores the request's filter,
 // which has no VPC ID with the Terraform target.
 func (p *proxy) describeNetworkInterfaces(url.Values) xmlText {
-	p.updateRecorded(func(o *updateOutput) { o.NeedsAddresses = true })
+	p.updateRecorded(func(output *updateOutput) { output.NeedsAddresses = true })
 	return element("networkInterfaceSet", elements("item", p.LoadBalancer.Addresses, func(address string) xmlText {
 		return element("description", "ELB net/"+placeholder+"/0") + element("privateIpAddress", address)
 	}))

@@ -2,15 +2,12 @@ package rendering
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -76,7 +73,10 @@ func (c *cache) load(cluster, name string, into any) bool {
 // save stores value as JSON. It replaces the file atomically, and skips the write if the content is unchanged.
 func (c *cache) save(cluster, name string, value any) {
 	data, err := json.Marshal(value)
-	if err != nil || bytes.Equal(data, c.read(cluster, name)) {
+	if err != nil {
+		return
+	}
+	if bytes.Equal(data, c.read(cluster, name)) {
 		return
 	}
 
@@ -90,21 +90,39 @@ func (c *cache) save(cluster, name string, value any) {
 		return
 	}
 
-	_ = os.MkdirAll(c.dir, 0o700)
-	file, err := os.CreateTemp(c.dir, "new-*.json")
+	_ = replaceFile(c.entryPath(cluster, name), data) // without the entry, kops runs again
+}
+
+// replaceFile writes a file through a temporary one in the same directory, which it creates if necessary.
+func replaceFile(path string, data []byte) error {
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+
+	file, err := os.CreateTemp(dir, "new-*.json")
 	if err != nil {
-		return
+		return err
 	}
-	_, err = file.Write(data)
-	if errors.Join(err, file.Close()) != nil || os.Rename(file.Name(), c.entryPath(cluster, name)) != nil {
-		_ = os.Remove(file.Name())
+	defer os.Remove(file.Name()) //nolint:errcheck // it is gone after the rename
+
+	if _, err := file.Write(data); err != nil {
+		_ = file.Close()
+		return err
 	}
+	if err := file.Close(); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), path)
 }
 
 // lock takes a file lock for the entry, so that only one goroutine or process runs kops for it. It does nothing if the cache is
 // in memory or the lock file cannot be created.
 func (c *cache) lock(cluster, name string) (unlock func()) {
-	if c.dir == "" || os.MkdirAll(c.dir, 0o700) != nil {
+	if c.dir == "" {
+		return func() {}
+	}
+	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return func() {}
 	}
 
@@ -114,8 +132,11 @@ func (c *cache) lock(cluster, name string) (unlock func()) {
 		return func() {}
 	}
 
-	for errors.Is(unix.Flock(int(file.Fd()), unix.LOCK_EX), unix.EINTR) {
-		continue
+	for {
+		err := unix.Flock(int(file.Fd()), unix.LOCK_EX)
+		if !errors.Is(err, unix.EINTR) {
+			break
+		}
 	}
 	return func() {
 		_ = os.Remove(path) // racy, but at worst two callers run kops at once
@@ -132,23 +153,31 @@ func (c *cache) prune() {
 		c.pruned = time.Now()
 	}
 	c.mu.Unlock()
+	if !due {
+		return
+	}
 
 	// The file system's clock may differ from this process's. The caller has just written to the directory, so its mtime is
 	// "now".
 	dir, err := os.Stat(c.dir)
-	if !due || err != nil {
+	if err != nil {
 		return
 	}
 
 	paths, _ := filepath.Glob(filepath.Join(c.dir, "*.json*"))
 	for _, path := range paths {
-		if info, err := os.Stat(path); err == nil && dir.ModTime().Sub(info.ModTime()) > cacheLifetime {
+		info, err := os.Stat(path)
+		if err != nil {
+			continue
+		}
+		if dir.ModTime().Sub(info.ModTime()) > cacheLifetime {
 			_ = os.Remove(path)
 		}
 	}
 }
 
-// loadOrRun returns the cached output of kops for a key, or runs kops and caches the output.
+// loadOrRun returns the cached output of kops for a key, or runs kops and caches the output. If isCurrent is not nil, it decides
+// whether a cached output is still valid.
 func loadOrRun[T interface{ problems() []Problem }](
 	j *job,
 	command string,
@@ -161,90 +190,33 @@ func loadOrRun[T interface{ problems() []Problem }](
 	j.entries = append(j.entries, name)
 
 	load := func() (output T, found bool) {
-		found = j.cache.load(cluster, name, &output) && (isCurrent == nil || isCurrent(output))
-		return output, found
+		if !j.cache.load(cluster, name, &output) {
+			return output, false
+		}
+		return output, isCurrent == nil || isCurrent(output)
 	}
 	if output, found := load(); found {
 		return output, nil
 	}
 
 	// Another caller may run kops while this one waits for the lock, so look again afterwards.
-	defer j.cache.lock(cluster, name)()
+	unlock := j.cache.lock(cluster, name)
+	defer unlock()
 	if output, found := load(); found {
 		return output, nil
 	}
 
 	output, err := run()
+	if err != nil {
+		var zero T
+		return zero, err
+	}
+
 	// Do not cache a problem that names no field. It may be caused by this host, for example by a lack of memory.
-	if err == nil && !slices.ContainsFunc(output.problems(), func(p Problem) bool { return p.Path == "" }) {
+	mayBeTemporary := slices.ContainsFunc(output.problems(), func(p Problem) bool { return p.Path == "" })
+	if !mayBeTemporary {
 		j.cache.save(cluster, name, output)
 		j.cache.prune()
 	}
-	return output, err
-}
-
-// IsCached reports whether the cache has the result of running kops on these manifests (a rendering) for the cluster with this
-// configBase.
-func (r *Renderer) IsCached(configBase string, manifests []string) bool {
-	return len(r.cache.read(normalizeURL(configBase), factsEntry(manifests))) > 0
-}
-
-// usedEntries names the cache entries of the latest rendering of these manifests.
-func (r *Renderer) usedEntries(configBase string, manifests []string) []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.entriesByManifests[hashOf(normalizeURL(configBase), manifests)]
-}
-
-// Revision returns an identifier for the kops output that [Renderer.Export] would return. It is empty if there is nothing to
-// export.
-func (r *Renderer) Revision(configBase string, manifests []string) string {
-	if entries := r.usedEntries(configBase, manifests); len(entries) > 0 {
-		return hashOf(entries)
-	}
-	return ""
-}
-
-// Export returns the cache entries of the latest rendering of these manifests, as gzipped JSON. With them, another replica or a
-// restarted pod plans the unchanged cluster without running kops. They have no credentials and no private keys.
-func (r *Renderer) Export(configBase string, manifests []string) ([]byte, error) {
-	cluster := normalizeURL(configBase)
-	entries := map[string]json.RawMessage{}
-	for _, name := range r.usedEntries(configBase, manifests) {
-		if data := r.cache.read(cluster, name); json.Valid(data) {
-			entries[name] = data
-		}
-	}
-
-	var archive bytes.Buffer
-	writer := gzip.NewWriter(&archive)
-	err := errors.Join(json.NewEncoder(writer).Encode(entries), writer.Close())
-	return archive.Bytes(), err
-}
-
-var entryNamePattern = regexp.MustCompile(`^[a-z]+(-[0-9a-f]{64})?$`)
-
-// maxExportedEntries is more than one rendering uses: two for the manifests, one for the update, and two for the other inputs,
-// such as the account and the VPC.
-const maxExportedEntries = 8
-
-// Import adds what [Renderer.Export] returned to the cache of the cluster with this configBase.
-func (r *Renderer) Import(configBase string, archive []byte) error {
-	reader, err := gzip.NewReader(bytes.NewReader(archive))
-	if err != nil {
-		return err
-	}
-
-	var entries map[string]json.RawMessage
-	if err := json.NewDecoder(io.LimitReader(reader, maxOutputBytes)).Decode(&entries); err != nil {
-		return err
-	}
-
-	for name, data := range entries {
-		if !entryNamePattern.MatchString(name) || len(entries) > maxExportedEntries {
-			return errors.New("it is not an export of kops's output")
-		}
-		r.cache.save(normalizeURL(configBase), name, data)
-	}
-	return nil
+	return output, nil
 }

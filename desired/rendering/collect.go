@@ -46,12 +46,16 @@ func (j *job) collectResult(ctx context.Context, created createOutput, output up
 		return result, nil
 	}
 
-	if result.Files, err = j.manifestFiles(ctx, created); err != nil {
-		return Result{}, err
+	result.Files, err = j.manifestFiles(ctx, created)
+	if err != nil {
+		return Result{}, fmt.Errorf("compare the manifests with those in the state store: %w", err)
 	}
 	j.collectFiles(&result, converted)
-	err = j.collectSecrets(&result, output)
-	return result, err
+
+	if err := j.collectSecrets(&result, output); err != nil {
+		return Result{}, err
+	}
+	return result, nil
 }
 
 // collectFiles adds the state store files to the result, and moves each group's own files to its Group. Karpenter's groups have
@@ -59,10 +63,10 @@ func (j *job) collectResult(ctx context.Context, created createOutput, output up
 func (j *job) collectFiles(result *Result, converted terraform.Output) {
 	result.Groups = map[string]Group{}
 	result.Public = map[string]bool{}
-	for _, o := range converted.Objects {
-		path := strings.TrimPrefix(o.URL, j.documents.configBase+"/")
-		result.Files[path] = o.Content
-		if o.Public {
+	for _, file := range converted.Objects {
+		path := strings.TrimPrefix(file.URL, j.documents.configBase+"/")
+		result.Files[path] = file.Content
+		if file.Public {
 			result.Public[path] = true
 		}
 	}
@@ -107,7 +111,8 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	var pending []string
 	result.Secrets = slices.Clone(output.Secrets)
 	for _, path := range output.Secrets {
-		if name := (topology.StoreSecret{Path: path}).Keyset(); name != "" && known[path] == "" {
+		name := topology.StoreSecret{Path: path}.Keyset()
+		if name != "" && known[path] == "" {
 			result.MissingSecrets = append(result.MissingSecrets, path)
 			pending = append(pending, "the keyset "+name+" is not made yet")
 		}

@@ -4,5 +4,5 @@
 // of the state store, byte for byte as kops would write them. [Renderer.Render] runs the unmodified kops binary twice in a
 // sandbox: `kops create -f` validates and normalizes the manifests (manifests.go), and `kops update cluster --target=terraform`
 // produces the output (update.go). kops sees neither AWS nor credentials: a proxy answers its calls from the request (proxy.go).
-// The output is cached, so an unchanged cluster starts no process (cache.go).
+// The output is cached, so an unchanged cluster starts no process (cache.go), and can be handed to other replicas (export.go).
 package rendering

@@ -3,7 +3,6 @@ package rendering
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,9 +11,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/quorate/quorate/desired/channel"
 )
 
 // downloads are the checksums and image digests that kops fetched during a run. Its output is valid while they stay the same.
@@ -25,17 +21,21 @@ type downloads struct {
 	Digests map[string]string `json:"digests,omitempty"`
 }
 
-// areDownloadsCurrent reports whether all checksums and image digests still have the values in d. A checksum that cannot be
+// areDownloadsCurrent reports whether all checksums and image digests still have their recorded values. A checksum that cannot be
 // fetched counts as unchanged, because published binaries do not change.
-func (j *job) areDownloadsCurrent(ctx context.Context, d downloads) bool {
-	for url, text := range d.Checksums {
-		if current, err := j.fetchChecksum(ctx, url); err == nil && current != text {
+func (j *job) areDownloadsCurrent(ctx context.Context, recorded downloads) bool {
+	for url, text := range recorded.Checksums {
+		current, err := j.fetchChecksum(ctx, url)
+		if err != nil {
+			continue
+		}
+		if current != text {
 			return false
 		}
 	}
 
-	for image, pin := range j.resolvePins(ctx, slices.Collect(maps.Keys(d.Digests))) {
-		if pin.Digest != d.Digests[image] {
+	for image, pin := range j.resolvePins(ctx, slices.Collect(maps.Keys(recorded.Digests))) {
+		if pin.Digest != recorded.Digests[image] {
 			return false
 		}
 	}
@@ -53,10 +53,12 @@ func (p *proxy) serveDownload(w http.ResponseWriter, r *http.Request) {
 	}
 	repository, tag, isImage := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v2/"), "/manifests/")
 
-	switch recorded := p.recordedOutput().Downloads; {
+	recorded := p.recordedOutput().Downloads
+	switch {
 	case len(recorded.Checksums) > maxDownloads || len(recorded.Digests) > maxDownloads:
 		p.abortKops(w, fmt.Errorf("kops asks for more than %d images or checksums", maxDownloads))
-	case r.URL.Path == "/v2/": // a registry client's ping, which needs only status 200
+	case r.URL.Path == "/v2/": // a registry client's ping
+		w.WriteHeader(http.StatusOK)
 	case isImage:
 		p.serveDigest(w, r, r.Host+"/"+repository+":"+tag)
 	case !strings.Contains(r.URL.Path, ".sha256"):
@@ -89,7 +91,7 @@ func (p *proxy) serveChecksum(w http.ResponseWriter, r *http.Request, url string
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err != nil {
-		p.failedDownloads = append(p.failedDownloads, failedDownload{r.Host, url, err})
+		p.failedDownloads = append(p.failedDownloads, failedDownload{host: r.Host, url: url, err: err})
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
@@ -102,7 +104,11 @@ func (p *proxy) serveChecksum(w http.ResponseWriter, r *http.Request, url string
 func (p *proxy) hasFailedBefore(host, url string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.failedDownloads) > maxDownloads || slices.ContainsFunc(p.failedDownloads, func(d failedDownload) bool {
+
+	if len(p.failedDownloads) > maxDownloads {
+		return true
+	}
+	return slices.ContainsFunc(p.failedDownloads, func(d failedDownload) bool {
 		_, isUnreachable := errors.AsType[net.Error](d.err)
 		return d.url == url || (d.host == host && isUnreachable)
 	})
@@ -122,7 +128,7 @@ func (p *proxy) firstFailedDownload() error {
 // serveDigest answers a container registry's HEAD request for an image manifest, and records the digest.
 func (p *proxy) serveDigest(w http.ResponseWriter, r *http.Request, image string) {
 	digest := p.job.resolvePins(r.Context(), []string{image})[image].Digest
-	p.updateRecorded(func(o *updateOutput) { o.Downloads.Digests[image] = digest })
+	p.updateRecorded(func(output *updateOutput) { output.Downloads.Digests[image] = digest })
 	if digest == "" || r.Method != http.MethodHead {
 		w.WriteHeader(http.StatusNotFound)
 		return
@@ -154,101 +160,47 @@ func (j *job) resolvePins(ctx context.Context, images []string) map[string]Pin {
 
 // fetchChecksum returns the checksum at a URL from memory, the cache or the network. Checksums never expire.
 func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
-	r := j.Renderer
 	url = strings.Replace(url, mirrorPlaceholder, j.loopbackMirror(), 1)
 
-	r.mu.Lock()
-	text, known := r.checksums[url]
-	r.mu.Unlock()
+	j.mu.Lock()
+	text, known := j.checksums[url]
+	j.mu.Unlock()
 	if known {
 		return text, nil
 	}
 
-	name := "checksum-" + hashOf(r.config.Region, url)
-	if !r.cache.load("", name, &text) || !checksumPattern.MatchString(text) {
-		if r.config.Checksum == nil {
-			return "", errors.New("nothing is downloaded here")
-		}
-
-		fetched, err := r.config.Checksum(ctx, url)
-		if err != nil {
-			return "", err
-		}
-		if text = strings.TrimSpace(fetched); !checksumPattern.MatchString(text) {
-			return "", errors.New("the response is not a checksum; check whether a proxy intercepts requests to that host")
-		}
-		r.cache.save("", name, text)
-	}
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.checksums[url] = text
-	return text, nil
-}
-
-// emptyChannel is a kops channel without recommendations, so that only the manifests determine versions.
-const emptyChannel = `{"apiVersion": "kops.k8s.io/v1alpha2", "kind": "Channel", "spec": {}}`
-
-// channelLifetime is how long a channel is used before it is fetched again. The kops channel changes about once a month.
-const channelLifetime = time.Hour
-
-type fetchedChannel struct {
-	text      string
-	fetchedAt time.Time
-}
-
-// channelImages returns a channel document with only the images that the cluster's channel recommends for its Kubernetes
-// version. It returns "" if every group names its image, so that most clusters do not depend on the channel.
-func (j *job) channelImages(ctx context.Context) (string, error) {
-	if !slices.ContainsFunc(j.documents.groups, func(g object) bool { return g.mapField("spec").stringField("image") == "" }) {
-		return "", nil
-	}
-
-	spec := j.documents.cluster.mapField("spec")
-	recommend := func(architecture, _ string) string { return "channel/default-image-" + architecture }
-	if j.config.Channel != nil {
-		loaded, err := channel.Fetch(j.fetchChannel).Load(ctx, spec.stringField("channel"))
-		if err != nil {
-			return "", fmt.Errorf("a group has no spec.image, and kops's default is unknown: %w", err)
-		}
-		recommend = loaded.RecommendedImage
-	}
-
-	var images []map[string]string
-	for _, architecture := range []string{"amd64", "arm64"} {
-		if name := recommend(architecture, spec.stringField("kubernetesVersion")); name != "" {
-			images = append(images, map[string]string{"providerID": "aws", "architectureID": architecture, "name": name})
-		}
-	}
-
-	text, err := json.Marshal(map[string]any{
-		"apiVersion": "kops.k8s.io/v1alpha2",
-		"kind":       "Channel",
-		"spec":       map[string]any{"images": images},
-	})
-	return string(text), err
-}
-
-// fetchChannel returns the channel at a URL, and fetches it at most once per channelLifetime. If the fetch fails, it falls back
-// to the cached copy.
-func (r *Renderer) fetchChannel(ctx context.Context, url string) (string, error) {
-	r.mu.Lock()
-	known := r.channels[url]
-	r.mu.Unlock()
-	if known.text != "" && time.Since(known.fetchedAt) < channelLifetime {
-		return known.text, nil
-	}
-
-	name := "channel-" + hashOf(r.config.Region, url)
-	text, err := r.config.Channel(ctx, url)
-	if err == nil {
-		r.cache.save("", name, text)
-	} else if !r.cache.load("", name, &text) {
+	text, err := j.loadOrDownloadChecksum(ctx, url)
+	if err != nil {
 		return "", err
 	}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.channels[url] = fetchedChannel{text, time.Now()}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.checksums[url] = text
+	return text, nil
+}
+
+// loadOrDownloadChecksum returns the checksum at a URL from the cache, or downloads and caches it. Its errors leave it to the caller
+// to name the URL.
+func (r *Renderer) loadOrDownloadChecksum(ctx context.Context, url string) (string, error) {
+	name := "checksum-" + hashOf(r.config.Region, url)
+	var cached string
+	if r.cache.load("", name, &cached) && checksumPattern.MatchString(cached) {
+		return cached, nil
+	}
+
+	if r.config.Checksum == nil {
+		return "", errors.New("this command does not download checksums")
+	}
+	text, err := r.config.Checksum(ctx, url)
+	if err != nil {
+		return "", err
+	}
+
+	text = strings.TrimSpace(text)
+	if !checksumPattern.MatchString(text) {
+		return "", errors.New("the response is not a checksum; check whether a proxy intercepts requests to that host")
+	}
+	r.cache.save("", name, text)
 	return text, nil
 }

@@ -43,7 +43,10 @@ func NewChecksumFetcher(region string, extraHosts ...string) Fetch {
 
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
-		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {
+		if err != nil {
+			return "", fmt.Errorf("parse the URL of a checksum: %w", err)
+		}
+		if !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {
 			return "", fmt.Errorf("kops wants %s, and this service fetches checksums only from %s; QUORATE_CHECKSUM_HOSTS allows others",
 				address, strings.Join(allowed, ", "))
 		}
@@ -62,18 +65,22 @@ func NewChecksumFetcher(region string, extraHosts ...string) Fetch {
 func httpGet(ctx context.Context, client http.Client, address string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("fetch %s: %w", address, err)
 	}
 
 	response, err := client.Do(request)
 	if err != nil {
-		return "", err
+		return "", err // it names the method and the URL
 	}
 	defer response.Body.Close()
 
 	if response.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("fetch %s: %s", address, response.Status)
 	}
+
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxChecksumBytes))
-	return string(text), err
+	if err != nil {
+		return "", fmt.Errorf("read %s: %w", address, err)
+	}
+	return string(text), nil
 }

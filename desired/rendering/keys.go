@@ -1,13 +1,11 @@
 package rendering
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"sigs.k8s.io/yaml"
 
@@ -29,25 +27,27 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	}
 	created, err := j.createManifests(ctx, j.documents)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("normalize the manifests: %w", err)
+	}
+	if len(created.Problems) > 0 {
+		return nil, errors.New(created.Problems[0].Message)
 	}
 
-	in, problems, err := j.newUpdateInput(created, images)
-	problems = append(problems, created.Problems...)
-	if err == nil && len(problems) > 0 {
-		err = errors.New(problems[0].Message)
-	}
+	input, problems, err := j.newUpdateInput(created, images)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("prepare the state store for kops: %w", err)
+	}
+	if len(problems) > 0 {
+		return nil, errors.New(problems[0].Message)
 	}
 
 	// kops update generates the keys that the store lacks. It spends most of its time on the groups, so limit it to one.
-	p := j.newProxy(in.Facts, in.Files)
-	if _, err := j.runUpdate(ctx, p, "--instance-group="+j.documents.firstControlPlane().name()); err != nil {
+	proxy := j.newProxy(input.Facts, input.Files)
+	if _, err := j.runUpdate(ctx, proxy, "--instance-group="+j.documents.firstControlPlane().name()); err != nil {
 		return nil, fmt.Errorf("generate keys: %w", err)
 	}
 
-	generated := p.writtenFiles()
+	generated := proxy.writtenFiles()
 	maps.DeleteFunc(generated, func(path, _ string) bool { return !slices.Contains(request.Generate, path) })
 	return generated, nil
 }
@@ -62,7 +62,8 @@ type Rotation struct {
 }
 
 // rotationCluster is the minimal Cluster manifest that kops's keypair commands accept.
-const rotationCluster = `{"apiVersion": "kops.k8s.io/v1alpha2", "kind": "Cluster", "metadata": {"name": "keys.invalid"}, "spec": {"cloudProvider": "aws"}}`
+const rotationCluster = `{"apiVersion": "kops.k8s.io/v1alpha2", "kind": "Cluster", ` +
+	`"metadata": {"name": "keys.invalid"}, "spec": {"cloudProvider": "aws"}}`
 
 // Rotate runs `kops create keypair`, `kops promote keypair` or `kops distrust keypair` for each keyset. It returns the new
 // documents by name, and leaves out keysets that have already completed the step. They are never written to disk or cached.
@@ -72,45 +73,80 @@ func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation
 		return nil, err
 	}
 
-	verb := strings.Replace(rotation.Step, "add", "create", 1)
+	verb := rotation.Step
+	if verb == "add" {
+		verb = "create"
+	}
+
 	changed := map[string]string{}
 	for name, document := range rotation.Keysets {
-		var parsed keyset
-		if yaml.Unmarshal([]byte(document), &parsed) != nil || len(parsed.Spec.Keys) == 0 {
-			return nil, fmt.Errorf("the keyset %s cannot be read", name) // the error may quote a key
+		parsed, ok := parseKeyset(document)
+		if !ok {
+			return nil, fmt.Errorf("the keyset %s cannot be read", name)
 		}
 		if verb == "create" && parsed.hasStagedKey() {
 			continue
 		}
 
-		p := j.newProxy(
-			facts{Account: Account{Region: "us-east-1"}},
-			map[string]string{clusterFile: j.documents.cluster.String(), keysetPath(name): document},
-		)
-		workspace, err := j.newWorkspace(p)
+		written, err := j.runKeypairCommand(ctx, verb, name, document)
 		if err != nil {
 			return nil, err
 		}
-
-		err = errors.Join(p.runKops(ctx, workspace, verb, "keypair", name, "--name="+j.documents.cluster.name()), workspace.Close())
-		if _, failed := errors.AsType[kopsbin.ExitError](err); failed { // its message may quote a key
-			return nil, fmt.Errorf("kops %s keypair %s failed; run it by hand to see why", verb, name)
-		} else if err != nil {
-			return nil, err
-		}
-
-		if written := p.writtenFiles()[keysetPath(name)]; written != "" {
+		if written != "" {
 			changed[name] = written
 		}
 	}
 	return changed, nil
 }
 
+// parseKeyset reports whether a document is a keyset with at least one key pair. It drops the parser's error, which may quote a key.
+func parseKeyset(document string) (keyset, bool) {
+	var parsed keyset
+	if err := yaml.Unmarshal([]byte(document), &parsed); err != nil {
+		return keyset{}, false
+	}
+	return parsed, len(parsed.Spec.Keys) > 0
+}
+
+// runKeypairCommand runs `kops VERB keypair NAME` on a state store that has only this keyset. It returns the document that kops
+// wrote, or "" if kops changed nothing.
+func (j *job) runKeypairCommand(ctx context.Context, verb, name, document string) (string, error) {
+	store := map[string]string{
+		clusterFile:      j.documents.cluster.String(),
+		keysetPath(name): document,
+	}
+	proxy := j.newProxy(facts{Account: Account{Region: "us-east-1"}}, store)
+	workspace, err := j.newWorkspace(proxy)
+	if err != nil {
+		return "", err
+	}
+
+	runErr := proxy.runKops(ctx, workspace, verb, "keypair", name, "--name="+j.documents.cluster.name())
+	closeErr := workspace.Close()
+	if _, failed := errors.AsType[kopsbin.ExitError](runErr); failed { // its message may quote a key
+		return "", fmt.Errorf("kops %s keypair %s failed; run it by hand to see why", verb, name)
+	}
+	if err := errors.Join(runErr, closeErr); err != nil {
+		return "", fmt.Errorf("%s a key pair of %s: %w", verb, name, err)
+	}
+	return proxy.writtenFiles()[keysetPath(name)], nil
+}
+
 // hasStagedKey reports whether a key pair has been added and not promoted. kops would add another one each time.
 func (k keyset) hasStagedKey() bool {
+	if k.Spec.PrimaryID == "" {
+		return false
+	}
 	return slices.ContainsFunc(k.Spec.Keys, func(key keypair) bool {
-		newer := cmp.Or(len(key.ID)-len(k.Spec.PrimaryID), strings.Compare(key.ID, k.Spec.PrimaryID)) > 0 // ids are decimal numbers
 		canSign := key.Distrusted == "" && len(key.Private) > 0
-		return newer && k.Spec.PrimaryID != "" && canSign
+		return canSign && isLaterID(key.ID, k.Spec.PrimaryID)
 	})
+}
+
+// isLaterID compares two IDs of key pairs, which are decimal numbers of any length.
+func isLaterID(id, than string) bool {
+	if len(id) != len(than) {
+		return len(id) > len(than)
+	}
+	return id > than
 }

@@ -51,7 +51,7 @@ var placeholderKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 func formatKeyset(name, primary string, keys []keypair) (string, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(placeholderKey)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("encode the placeholder key: %w", err)
 	}
 
 	document := keyset{APIVersion: "kops.k8s.io/v1alpha2", Kind: "Keyset"}
@@ -64,12 +64,15 @@ func formatKeyset(name, primary string, keys []keypair) (string, error) {
 	}
 
 	text, err := json.Marshal(document)
-	return string(text), err
+	if err != nil {
+		return "", fmt.Errorf("encode the keyset %s: %w", name, err)
+	}
+	return string(text), nil
 }
 
 // formatSecret returns data in the format of kops's secret store.
 func formatSecret(data string) string {
-	text, _ := json.Marshal(struct{ Data []byte }{[]byte(data)}) // it cannot fail
+	text, _ := json.Marshal(struct{ Data []byte }{Data: []byte(data)}) // it cannot fail
 	return string(text)
 }
 
@@ -85,7 +88,10 @@ func newCertificate(name string, publicKey any) ([]byte, error) {
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(nil, template, template, publicKey, placeholderKey)
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), err
+	if err != nil {
+		return nil, fmt.Errorf("create a certificate for %s: %w", name, err)
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
 }
 
 // placeholderKeyset returns a substitute for a keyset that does not exist yet, which kops would otherwise spend time generating.
@@ -114,11 +120,12 @@ func publicKeysets(store map[string]string) (map[string]string, error) {
 		}
 
 		var published keyset
-		if err = yaml.Unmarshal([]byte(text), &published); err == nil {
-			keysets[path], err = formatKeyset(name, published.Spec.PrimaryID, published.Spec.Keys)
-		}
-		if err != nil {
+		if err := yaml.Unmarshal([]byte(text), &published); err != nil {
 			return nil, fmt.Errorf("read the certificates of %s: %w", name, err)
+		}
+		keysets[path], err = formatKeyset(name, published.Spec.PrimaryID, published.Spec.Keys)
+		if err != nil {
+			return nil, err
 		}
 	}
 	return keysets, nil
@@ -147,11 +154,16 @@ func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 		}
 
 		keys, err := parseBundle(bundle, primary)
-		if err == nil && len(keys) > 0 {
-			keysets[keysetPath(name)], err = formatKeyset(name, primary, keys)
-		}
 		if err != nil {
 			return nil, fmt.Errorf("read the certificates of %s: %w", name, err)
+		}
+		if len(keys) == 0 {
+			continue
+		}
+
+		keysets[keysetPath(name)], err = formatKeyset(name, primary, keys)
+		if err != nil {
+			return nil, err
 		}
 	}
 	return keysets, nil
@@ -160,21 +172,30 @@ func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 // parseBundle converts PEM certificates or public keys to key pairs. Only their order and the primary's ID affect kops's output,
 // so the IDs are consecutive and end at primary. Serial numbers cannot serve as IDs, because an imported certificate can have
 // another ID. It returns nil if primary is not a number.
-func parseBundle(bundle, primary string) (keys []keypair, err error) {
-	id, isNumber := new(big.Int).SetString(primary, 10)
+func parseBundle(bundle, primary string) ([]keypair, error) {
+	primaryID, isNumber := new(big.Int).SetString(primary, 10)
 	if !isNumber {
 		return nil, nil
 	}
 
+	var keys []keypair
 	for block, rest := pem.Decode([]byte(bundle)); block != nil; block, rest = pem.Decode(rest) {
-		following := big.NewInt(int64(strings.Count(string(rest), "-----BEGIN")))
-		key := keypair{ID: new(big.Int).Sub(id, following).String(), Public: pem.EncodeToMemory(block)}
-		if publicKey, parseErr := x509.ParsePKIXPublicKey(block.Bytes); parseErr == nil {
-			if key.Public, err = newCertificate(serviceAccountKeyset, publicKey); err != nil {
-				return nil, err
-			}
+		certificate, err := asCertificate(block)
+		if err != nil {
+			return nil, err
 		}
-		keys = append(keys, key)
+
+		following := strings.Count(string(rest), "-----BEGIN")
+		id := new(big.Int).Sub(primaryID, big.NewInt(int64(following)))
+		keys = append(keys, keypair{ID: id.String(), Public: certificate})
 	}
 	return keys, nil
+}
+
+// asCertificate returns a PEM block as a certificate. The keys of service accounts are bare public keys, which it wraps in one.
+func asCertificate(block *pem.Block) ([]byte, error) {
+	if publicKey, err := x509.ParsePKIXPublicKey(block.Bytes); err == nil {
+		return newCertificate(serviceAccountKeyset, publicKey)
+	}
+	return pem.EncodeToMemory(block), nil
 }

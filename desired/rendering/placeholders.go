@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -108,14 +107,17 @@ func replacePlaceholders(files map[string]string, pairs []string) (map[string]st
 
 // checksumPairs returns replacement pairs from the old SHA-256 of a file to the new one. It covers hexadecimal and base64, each
 // with and without the file's surrounding whitespace.
-func checksumPairs(before, after string) (pairs []string) {
-	for _, prepare := range []func(string) string{strings.Clone, strings.TrimSpace} {
-		a := sha256.Sum256([]byte(prepare(before)))
-		b := sha256.Sum256([]byte(prepare(after)))
-		for _, encode := range []func([]byte) string{hex.EncodeToString, base64.StdEncoding.EncodeToString} {
-			pairs = append(pairs, encode(a[:]), encode(b[:]))
-		}
+func checksumPairs(before, after string) []string {
+	var pairs []string
+	add := func(before, after string) {
+		oldSum := sha256.Sum256([]byte(before))
+		newSum := sha256.Sum256([]byte(after))
+		pairs = append(pairs, hex.EncodeToString(oldSum[:]), hex.EncodeToString(newSum[:]))
+		pairs = append(pairs, base64.StdEncoding.EncodeToString(oldSum[:]), base64.StdEncoding.EncodeToString(newSum[:]))
 	}
+
+	add(before, after)
+	add(strings.TrimSpace(before), strings.TrimSpace(after))
 	return pairs
 }
 
@@ -130,29 +132,59 @@ func replaceInFile(text string, replacer *strings.Replacer) (string, error) {
 	}
 
 	for _, match := range compressedUserData.FindAllStringSubmatch(text, -1) {
-		reader, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(match[1])))
+		plain, err := decompress(match[1])
 		if err != nil {
-			return "", err
-		}
-		const limit = 1 << 20 // real content has a few kilobytes
-		plain, err := io.ReadAll(io.LimitReader(reader, limit))
-		if err != nil {
-			return "", err
+			return "", fmt.Errorf("decompress the user data: %w", err)
 		}
 
-		changed := replacer.Replace(string(plain))
-		if changed == string(plain) {
+		changed := replacer.Replace(plain)
+		if changed == plain {
 			continue
 		}
 
-		// Write, flush and close as kops does, so that the bytes are the same.
-		var recompressed bytes.Buffer
-		writer := gzip.NewWriter(&recompressed)
-		_, err = io.WriteString(writer, changed)
-		if err := errors.Join(err, writer.Flush(), writer.Close()); err != nil {
-			return "", err
+		recompressed, err := compress(changed)
+		if err != nil {
+			return "", fmt.Errorf("compress the user data: %w", err)
 		}
-		text = strings.Replace(text, match[1], base64.StdEncoding.EncodeToString(recompressed.Bytes()), 1)
+		text = strings.Replace(text, match[1], recompressed, 1)
 	}
 	return text, nil
 }
+
+// decompress is the inverse of [compress].
+func decompress(encoded string) (string, error) {
+	const limit = 1 << 20 // real content has a few kilobytes
+
+	reader, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(encoded)))
+	if err != nil {
+		return "", err
+	}
+	plain, err := io.ReadAll(io.LimitReader(reader, limit))
+	if err != nil {
+		return "", err
+	}
+	return string(plain), nil
+}
+
+// compress returns text as gzip in base64. It writes, flushes and closes as kops does, so that the bytes are the same.
+func compress(text string) (string, error) {
+	var compressed bytes.Buffer
+	writer := gzip.NewWriter(&compressed)
+	if _, err := io.WriteString(writer, text); err != nil {
+		return "", err
+	}
+	if err := writer.Flush(); err != nil {
+		return "", err
+	}
+	if err := writer.Close(); err != nil {
+		return "", err
+	}
+	return base64.StdEncoding.EncodeToString(compressed.Bytes()), nil
+}
+
+// natInstance matches a route to a NAT instance, in a manifest that kops has formatted.
+var natInstance = regexp.MustCompile(`(?m)^([ -]+(?:egress|target): )(i-[0-9a-z]+)$`)
+
+// natInstanceAlias is a prefix that disguises a NAT instance as a transit gateway, because kops's Terraform target fails on a
+// route to an instance. The two routes differ only in the ID.
+const natInstanceAlias = "tgw-" + placeholder + "-"

@@ -23,29 +23,33 @@ const (
 // explainFailure turns the error message of `kops update` into problems, and attributes them to groups. kops validates the
 // groups only if the Cluster is valid, stops at the first invalid group, and does not name it. Each group is therefore validated
 // separately, which takes about 0.2 seconds.
-func (j *job) explainFailure(ctx context.Context, in updateInput, message string) ([]Problem, error) {
-	if clusterError, err := j.validateGroups(ctx, in, nil); err != nil || clusterError == message || len(j.documents.groups) == 0 {
-		return j.parseProblems("", message), err
+func (j *job) explainFailure(ctx context.Context, input updateInput, message string) ([]Problem, error) {
+	clusterError, err := j.validateGroups(ctx, input, nil)
+	if err != nil {
+		return nil, fmt.Errorf("validate the Cluster without its groups: %w", err)
+	}
+	if clusterError == message || len(j.documents.groups) == 0 {
+		return j.parseProblems("", message), nil
 	}
 
 	// An error that the minimal groups cause by themselves must not be blamed on the groups that are validated with them.
 	companions := j.minimalGroups()
-	in.Facts.Images = mergeMaps(in.Facts.Images, map[string]Image{minimalImage: placeholderImage(minimalImage, "x86_64")})
-	baseline, err := j.validateGroups(ctx, in, companions)
+	input.Facts.Images = mergeMaps(input.Facts.Images, map[string]Image{minimalImage: placeholderImage(minimalImage, "x86_64")})
+	baseline, err := j.validateGroups(ctx, input, companions)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("validate the Cluster with minimal groups: %w", err)
 	}
 
 	var problems []Problem
 	explained := false
-	for _, g := range j.documents.groups[:min(len(j.documents.groups), maxValidatedGroups)] {
-		path := groupsFolder + g.name()
-		groupError, err := j.validateGroups(ctx, in, mergeMaps(companions, map[string]string{path: in.Files[path]}))
+	for _, group := range j.documents.groups[:min(len(j.documents.groups), maxValidatedGroups)] {
+		path := groupsFolder + group.name()
+		groupError, err := j.validateGroups(ctx, input, mergeMaps(companions, map[string]string{path: input.Files[path]}))
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("validate instance group %s: %w", group.name(), err)
 		}
 		if groupError != baseline || companions[path] != "" {
-			problems = append(problems, j.parseProblems(g.name(), groupError)...)
+			problems = append(problems, j.parseProblems(group.name(), groupError)...)
 			explained = explained || groupError == message
 		}
 	}
@@ -61,12 +65,12 @@ const minimalImage = placeholder
 // minimalGroups returns the manifests of a valid control-plane group and a valid worker group, by path. kops validates no group
 // unless the cluster has one of each. The control-plane group has the name of a real one, because it must have etcd members.
 func (j *job) minimalGroups() map[string]string {
-	first := j.documents.firstControlPlane()
-	groups := map[string]string{}
-	for name, role := range map[string]string{first.name(): "Master", placeholder: "Node"} {
-		groups[groupsFolder+name] = newMinimalGroup(name, role, j.documents.firstSubnet()).String()
+	controlPlane := j.documents.firstControlPlane().name()
+	subnets := j.documents.firstSubnet()
+	return map[string]string{
+		groupsFolder + controlPlane: newMinimalGroup(controlPlane, "Master", subnets).String(),
+		groupsFolder + placeholder:  newMinimalGroup(placeholder, "Node", subnets).String(),
 	}
-	return groups
 }
 
 // firstSubnet returns a list with the name of the cluster's first subnet, for use as a group's spec.subnets.
@@ -82,41 +86,68 @@ func (d documents) firstSubnet() []any {
 
 // firstControlPlane returns the first control-plane group, or the first group if there is none. d.groups must not be empty.
 func (d documents) firstControlPlane() object {
-	return d.groups[max(0, slices.IndexFunc(d.groups, func(g object) bool {
-		return g.mapField("spec").stringField("role") == "Master"
-	}))]
+	for _, group := range d.groups {
+		if group.mapField("spec").stringField("role") == "Master" {
+			return group
+		}
+	}
+	return d.groups[0]
 }
 
 // selfContainedFields matches the instance group fields whose errors do not depend on the cluster's other settings.
 var selfContainedFields = regexp.MustCompile(`^spec\.(machineType|mixedInstancesPolicy\.instances|(networking\.)?subnets\[)`)
 
 // addGroupProblems appends the common mistakes in groups that kops did not reach, because it stopped at a problem in the Cluster
-// or in another group. It validates them as worker groups of a minimal cluster. It does so only if the request has Sketch set, as
-// it has when manifests are validated.
+// or in another group. It does so only if the request has Sketch set, as it has when manifests are validated.
 func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelImages string) []Problem {
 	if len(problems) == 0 || !j.request.Sketch || len(j.request.Account.Zones) == 0 {
 		return problems
 	}
 
+	more, err := j.findGroupProblems(ctx, problems, channelImages)
+	if err != nil {
+		return problems // they already explain why the manifests are refused
+	}
+	return slices.Concat(problems, more)
+}
+
+// findGroupProblems validates the groups as worker groups of a minimal cluster, and returns the problems in their
+// selfContainedFields that are not known yet.
+func (j *job) findGroupProblems(ctx context.Context, known []Problem, channelImages string) ([]Problem, error) {
 	minimal := *j
 	minimal.entries = nil
 	minimal.request.Network = Network{}
-	minimal.documents = j.minimalDocuments(problems)
+	minimal.documents = j.minimalDocuments(known)
+
 	created, err := minimal.createManifests(ctx, minimal.documents)
-	if err != nil || len(created.Problems) > 0 {
-		return problems
+	if err != nil {
+		return nil, err
+	}
+	if len(created.Problems) > 0 {
+		return nil, nil
 	}
 
-	in, _, _ := minimal.newUpdateInput(created, channelImages) // with Sketch, there are no stored files that could fail to parse
-	message, _ := minimal.validateGroups(ctx, in, in.Files)
+	input, inputProblems, err := minimal.newUpdateInput(created, channelImages)
+	if err != nil {
+		return nil, err
+	}
+	if len(inputProblems) > 0 {
+		return nil, nil
+	}
+
+	message, err := minimal.validateGroups(ctx, input, input.Files)
+	if err != nil {
+		return nil, err
+	}
 	if message == "" {
-		return problems
+		return nil, nil
 	}
 
-	more, _ := minimal.explainFailure(ctx, in, message)
-	return slices.Concat(problems, slices.DeleteFunc(more, func(p Problem) bool {
-		return p.Group == "" || !selfContainedFields.MatchString(p.Path)
-	}))
+	problems, err := minimal.explainFailure(ctx, input, message)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(problems, func(p Problem) bool { return p.Group == "" || !selfContainedFields.MatchString(p.Path) }), nil
 }
 
 // minimalDocuments returns a minimal valid cluster with the real subnet names. It has a worker group with the image and the
@@ -151,9 +182,10 @@ func (j *job) minimalDocuments(problems []Problem) documents {
 
 	docs.groups = []object{newMinimalGroup(controlPlane, "Master", docs.firstSubnet())}
 	for _, group := range j.documents.groups {
-		if !slices.ContainsFunc(problems, func(p Problem) bool {
+		hasProblem := slices.ContainsFunc(problems, func(p Problem) bool {
 			return p.Group == group.name() && selfContainedFields.MatchString(p.Path)
-		}) {
+		})
+		if !hasProblem {
 			spec := group.mapField("spec")
 			docs.groups = append(docs.groups, newDocument("InstanceGroup", group.name(), map[string]any{
 				"role":                 "Node",
@@ -173,8 +205,13 @@ func (j *job) minimalDocuments(problems []Problem) documents {
 
 // zoneInRegion returns the first zone in the cluster's region, or else the account's first zone.
 func (j *job) zoneInRegion() string {
-	zones := j.request.Account.Zones
-	return zones[max(0, slices.IndexFunc(zones, func(zone string) bool { return strings.HasPrefix(zone, j.request.Account.Region) }))]
+	account := j.request.Account
+	for _, zone := range account.Zones {
+		if strings.HasPrefix(zone, account.Region) {
+			return zone
+		}
+	}
+	return account.Zones[0]
 }
 
 func newDocument(kind, name string, spec map[string]any) object {
@@ -201,14 +238,14 @@ func newMinimalGroup(name, role string, subnets []any) object {
 var errValidated = errors.New("kops has validated the manifests")
 
 // validateGroups returns kops's error for the cluster with only these groups, or "" if it is valid.
-func (j *job) validateGroups(ctx context.Context, in updateInput, groups map[string]string) (string, error) {
-	files := maps.Clone(in.Files)
+func (j *job) validateGroups(ctx context.Context, input updateInput, groups map[string]string) (string, error) {
+	files := maps.Clone(input.Files)
 	maps.DeleteFunc(files, func(path, _ string) bool { return strings.HasPrefix(path, groupsFolder) })
 	maps.Copy(files, groups)
 
-	p := j.newProxy(in.Facts, files)
-	p.validatesOnly = true
-	_, err := j.runUpdate(ctx, p)
+	proxy := j.newProxy(input.Facts, files)
+	proxy.validatesOnly = true
+	_, err := j.runUpdate(ctx, proxy)
 	if exit, exited := errors.AsType[kopsbin.ExitError](err); exited {
 		// kops checks secrets after the validation, so a missing one means that the manifests are valid.
 		if strings.Contains(exit.Message, "could not find") && strings.HasSuffix(exit.Message, " secret") {
@@ -220,100 +257,4 @@ func (j *job) validateGroups(ctx context.Context, in updateInput, groups map[str
 		return "", nil
 	}
 	return "", err
-}
-
-// fieldError matches the beginning of one of Kubernetes's field errors: PATH: TYPE.
-var fieldError = regexp.MustCompile(`(?:^\[?|: \[?|, )((?:[\w.-]|\[[^]]*\])+): (Invalid value|Required value|Forbidden|Unsupported value|Duplicate value|Not found|Too long|Too many)(?:: )?`)
-
-// rewordings rewrite kops's error messages for users. Many of them quote the error responses of Quorate's fake AWS.
-var rewordings = []struct {
-	pattern     *regexp.Regexp
-	replacement string
-}{
-	{regexp.MustCompile(`(instance type "[^"]*") not found in region "[^"]*"`), "$1 is not known"},
-	{regexp.MustCompile(`operation error [^,]*, https response error [^,]*, RequestID: [^,]*, (api error )?\w+: `), ""},
-	{
-		regexp.MustCompile(`("[^"]*": specified image "[^"]*" is invalid: )?(could not find Image for "([^"]*)"|failed to get value for SSM parameter: there is no parameter ([^\s,\]]*))`),
-		`image "$3$4" was not found in {region}`,
-	},
-	{
-		regexp.MustCompile(`^(error (creating (cluster|instanceGroup)|populating configuration)|error parsing file "manifests.yaml"): `),
-		"",
-	},
-	{regexp.MustCompile(natInstanceAlias), ""},
-	{
-		regexp.MustCompile(`.*unable to determine default image.*`),
-		"the group has no spec.image, and the channel has no default for it; set spec.image",
-	},
-}
-
-// knownErrors maps kops errors that name no field, and for which kops prints its own remedy, to problems with Quorate's remedy.
-var knownErrors = map[string]Problem{
-	"kops upgrade is required": {
-		Path:    "spec.kubernetesVersion",
-		Message: "this Kubernetes needs a newer kops; set one in the annotation quorate.dev/kops-version, or use an older Kubernetes",
-	},
-	"kubernetes upgrade is required": {
-		Path:    "spec.kubernetesVersion",
-		Message: "this Kubernetes is no longer supported; write a newer one, or name an older kops in the annotation quorate.dev/kops-version",
-	},
-	"could not find ciliumpassword secret": {
-		Path:    "spec.networking.cilium.enableEncryption",
-		Message: "IPsec has no keys; create them: quorate secret ciliumpassword --from FILE MANIFEST",
-	},
-	"could not find encryptionconfig secret": {
-		Path:    "spec.encryptionConfig",
-		Message: "there is no secret to encrypt with; create it: quorate secret encryptionconfig --from FILE MANIFEST",
-	},
-}
-
-// parseProblems splits a kops error message into problems of the group. The message is prose around one field error or a list of
-// them: [PATH: TYPE: …, PATH: TYPE: …]. A message without field errors becomes one problem.
-func (j *job) parseProblems(group, message string) (problems []Problem) {
-	if p, isKnown := knownErrors[message]; isKnown {
-		return []Problem{p}
-	}
-
-	for _, r := range rewordings {
-		message = r.pattern.ReplaceAllString(message, strings.ReplaceAll(r.replacement, "{region}", j.request.Account.Region))
-	}
-
-	matches := fieldError.FindAllStringSubmatchIndex(message, -1)
-	if len(matches) == 0 && message != "" {
-		return []Problem{{Group: group, Message: message}}
-	}
-	if len(matches) > 1 {
-		message = strings.TrimSuffix(message, "]")
-	}
-
-	for i, match := range matches {
-		end := len(message)
-		if i+1 < len(matches) {
-			end = matches[i+1][0]
-		}
-		path := message[match[2]:match[3]]
-		kind := message[match[4]:match[5]]
-		detail := message[min(match[1], end):end]
-
-		p := Problem{Group: group, Path: strings.TrimPrefix(path, group+"."), Message: describeFieldError(kind, detail)}
-		if !slices.Contains(problems, p) {
-			problems = append(problems, p)
-		}
-	}
-	return problems
-}
-
-// describeFieldError rewords a Kubernetes field error of the given kind, such as "Required value", in plain English.
-func describeFieldError(kind, detail string) string {
-	switch kind {
-	case "Required value":
-		return strings.TrimSuffix("it is missing: "+detail, ": ")
-	case "Unsupported value":
-		return strings.Replace(detail, ": supported values: ", " is not known here; use ", 1)
-	case "Duplicate value":
-		return detail + " is listed twice; keep one"
-	case "Not found":
-		return detail + " is not there"
-	}
-	return detail
 }

@@ -81,11 +81,15 @@ func (p *proxy) runKops(ctx context.Context, workspace *kopsbin.Workspace, args 
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
-
-	if download := p.firstFailedDownload(); err != nil && download != nil && missingChecksum.MatchString(err.Error()) {
-		return download // kops's error omits the cause, and the manifests may be valid
+	if err == nil {
+		return nil
 	}
-	if err != nil && strings.Contains(err.Error(), "error doing DNS lookup for NS records") {
+
+	// These two failures do not mean that the manifests are invalid, so they must not remain a [kopsbin.ExitError].
+	if download := p.firstFailedDownload(); download != nil && missingChecksum.MatchString(err.Error()) {
+		return download // kops's error omits the cause
+	}
+	if strings.Contains(err.Error(), "error doing DNS lookup for NS records") {
 		return errors.New("kops runs without a sandbox on this host, and so needs working DNS: " + err.Error())
 	}
 	return err
@@ -111,11 +115,11 @@ func (p *proxy) recordedOutput() updateOutput {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	o := p.output
-	o.Secrets = slices.Clone(o.Secrets)
-	o.Images = maps.Clone(o.Images)
-	o.Downloads = downloads{maps.Clone(o.Downloads.Checksums), maps.Clone(o.Downloads.Digests)}
-	return o
+	output := p.output
+	output.Secrets = slices.Clone(output.Secrets)
+	output.Images = maps.Clone(output.Images)
+	output.Downloads = downloads{Checksums: maps.Clone(output.Downloads.Checksums), Digests: maps.Clone(output.Downloads.Digests)}
+	return output
 }
 
 func (p *proxy) updateRecorded(change func(*updateOutput)) {
@@ -129,8 +133,11 @@ var s3Host = regexp.MustCompile(`^(?:(.+)\.)?s3[.-]`)
 // ServeHTTP routes a request of kops to the handler for downloads, S3 or the other AWS services.
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The SDK signs its requests. A download from a bucket, such as a mirror of kops's files, is not signed.
-	switch bucket := s3Host.FindStringSubmatch(r.Host); {
-	case !strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-"):
+	isSigned := strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-")
+	bucket := s3Host.FindStringSubmatch(r.Host)
+
+	switch {
+	case !isSigned:
 		p.serveDownload(w, r)
 	case bucket != nil:
 		p.serveS3(w, r, strings.Trim(bucket[1]+r.URL.Path, "/"))
@@ -147,8 +154,8 @@ func element(name string, children ...any) xmlText {
 	var b strings.Builder
 	b.WriteString("<" + name + ">")
 	for _, child := range children {
-		if m, isXML := child.(xmlText); isXML {
-			b.WriteString(string(m))
+		if text, isXML := child.(xmlText); isXML {
+			b.WriteString(string(text))
 		} else {
 			_ = xml.EscapeText(&b, fmt.Append(nil, child)) // writing to a Builder cannot fail
 		}

@@ -39,42 +39,74 @@ const pinLifetime = 10 * time.Minute
 // NewRegistries returns a caching resolver that queries registries as kops does, with the credentials in Docker's configuration.
 // It contacts only the well-known public registries and extraHosts, because a manifest can name any image.
 func NewRegistries(transport http.RoundTripper, extraHosts ...string) Registries {
-	hosts := slices.Concat(publicRegistries, extraHosts)
-	var mu sync.Mutex
-	cached := map[string]Pin{}
-	cachedSince := time.Now()
-
-	return func(ctx context.Context, images []string) map[string]Pin {
-		pins := map[string]Pin{}
-		var lookups errgroup.Group
-		lookups.SetLimit(16) // a new cluster has about twenty images
-		for _, image := range images {
-			lookups.Go(func() error {
-				mu.Lock()
-				if time.Since(cachedSince) > pinLifetime {
-					cached = map[string]Pin{}
-					cachedSince = time.Now()
-				}
-				pin, found := cached[image]
-				mu.Unlock()
-
-				if !found {
-					pin = fetchDigest(ctx, transport, hosts, image)
-				}
-
-				mu.Lock()
-				defer mu.Unlock()
-				pins[image] = pin
-				if ctx.Err() == nil {
-					cached[image] = pin
-				}
-				return nil
-			})
-		}
-
-		_ = lookups.Wait() // failures are in the pins
-		return pins
+	resolver := &digestResolver{
+		transport:   transport,
+		hosts:       slices.Concat(publicRegistries, extraHosts),
+		cached:      map[string]Pin{},
+		cachedSince: time.Now(),
 	}
+	return resolver.resolveAll
+}
+
+// A digestResolver looks up the digests of container images, and caches them. It is safe for concurrent use.
+type digestResolver struct {
+	transport http.RoundTripper
+	hosts     []string
+
+	mu          sync.Mutex
+	cached      map[string]Pin
+	cachedSince time.Time
+}
+
+// maxConcurrentLookups lets the twenty or so images of a new cluster be resolved in two rounds.
+const maxConcurrentLookups = 16
+
+func (r *digestResolver) resolveAll(ctx context.Context, images []string) map[string]Pin {
+	resolved := make([]Pin, len(images))
+	var lookups errgroup.Group
+	lookups.SetLimit(maxConcurrentLookups)
+	for i, image := range images {
+		lookups.Go(func() error {
+			resolved[i] = r.resolve(ctx, image)
+			return nil
+		})
+	}
+	_ = lookups.Wait() // failures are in the pins
+
+	pins := map[string]Pin{}
+	for i, image := range images {
+		pins[image] = resolved[i]
+	}
+	return pins
+}
+
+func (r *digestResolver) resolve(ctx context.Context, image string) Pin {
+	if pin, found := r.findCached(image); found {
+		return pin
+	}
+
+	pin := fetchDigest(ctx, r.transport, r.hosts, image)
+
+	// A cancelled lookup says nothing about the image.
+	if ctx.Err() == nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.cached[image] = pin
+	}
+	return pin
+}
+
+// findCached returns the cached pin of an image. It first empties the cache if that is older than pinLifetime.
+func (r *digestResolver) findCached(image string) (Pin, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if time.Since(r.cachedSince) > pinLifetime {
+		clear(r.cached)
+		r.cachedSince = time.Now()
+	}
+	pin, found := r.cached[image]
+	return pin, found
 }
 
 // registryTimeout limits one lookup. kops looks up images one at a time, and all must fit within the sandbox's time limit.
@@ -100,7 +132,9 @@ func fetchDigest(ctx context.Context, transport http.RoundTripper, hosts []strin
 	if head, err := remote.Head(ref, options...); err == nil {
 		return Pin{Digest: head.Digest.String()}
 	}
-	manifest, err := remote.Get(ref, options...) // some registries do not answer HEAD
+
+	// Some registries do not answer HEAD.
+	manifest, err := remote.Get(ref, options...)
 	if err != nil {
 		return Pin{Failure: err.Error()}
 	}

@@ -17,8 +17,10 @@ import (
 func (p *proxy) serveS3(w http.ResponseWriter, r *http.Request, path string) {
 	url := "s3://" + path
 	query := r.URL.Query()
+	isHeadBucket := r.Method == http.MethodHead && !strings.Contains(path, "/")
+
 	switch {
-	case query.Has("location"), r.Method == http.MethodHead && !strings.Contains(path, "/"):
+	case query.Has("location") || isHeadBucket:
 		region := cmp.Or(p.DiscoveryRegion, p.Account.Region) // only the issuer's URL depends on a bucket's region
 		w.Header().Set("X-Amz-Bucket-Region", region)
 		writeXML(w, http.StatusOK, element("LocationConstraint", region))
@@ -33,16 +35,23 @@ func (p *proxy) serveS3(w http.ResponseWriter, r *http.Request, path string) {
 			p.abortKops(w, err)
 		}
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
-		if text, found, err := p.getObject(url); err != nil {
-			p.abortKops(w, err)
-		} else if !found {
-			writeS3Error(w, "NoSuchKey")
-		} else {
-			fmt.Fprint(w, text)
-		}
+		p.serveObject(w, url)
 	default:
 		p.abortKops(w, p.unknownCall("S3 "+r.Method))
 	}
+}
+
+func (p *proxy) serveObject(w http.ResponseWriter, url string) {
+	text, found, err := p.getObject(url)
+	if err != nil {
+		p.abortKops(w, err)
+		return
+	}
+	if !found {
+		writeS3Error(w, "NoSuchKey")
+		return
+	}
+	fmt.Fprint(w, text)
 }
 
 func writeS3Error(w http.ResponseWriter, code string) {
@@ -57,16 +66,23 @@ func (p *proxy) getObject(url string) (text string, found bool, err error) {
 
 	text, found = p.objects[url]
 	path := p.job.documents.pathOf(url)
-	if name := (topology.StoreSecret{Path: path}).Keyset(); name != "" && p.inventsKeysets {
-		if !slices.Contains(p.output.Secrets, path) {
-			p.output.Secrets = append(p.output.Secrets, path)
-		}
-		if !found {
-			text, err = placeholderKeyset(name)
-			return text, true, err
-		}
+	keysetName := topology.StoreSecret{Path: path}.Keyset()
+	if keysetName == "" || !p.inventsKeysets {
+		return text, found, nil
 	}
-	return text, found, nil
+
+	if !slices.Contains(p.output.Secrets, path) {
+		p.output.Secrets = append(p.output.Secrets, path)
+	}
+	if found {
+		return text, true, nil
+	}
+
+	text, err = placeholderKeyset(keysetName)
+	if err != nil {
+		return "", false, fmt.Errorf("make a placeholder for %s: %w", path, err)
+	}
+	return text, true, nil
 }
 
 // putObject stores the request's body at an S3 URL. It fails once kops has written more than maxOutputBytes in total.
@@ -103,8 +119,9 @@ func (p *proxy) listObjects(bucket, prefix, delimiter string) xmlText {
 
 	var contents xmlText
 	for _, url := range slices.Sorted(maps.Keys(p.objects)) {
-		if rest, hasPrefix := strings.CutPrefix(url, bucket+prefix); hasPrefix &&
-			(delimiter == "" || !strings.Contains(rest, delimiter)) {
+		rest, hasPrefix := strings.CutPrefix(url, bucket+prefix)
+		isInSubfolder := delimiter != "" && strings.Contains(rest, delimiter)
+		if hasPrefix && !isInSubfolder {
 			contents += element("Contents", element("Key", prefix+rest))
 		}
 	}

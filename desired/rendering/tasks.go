@@ -34,11 +34,13 @@ type retryWatcher struct {
 	failed  taskError
 }
 
+// Write examines the complete lines in data, and keeps the rest for the next call.
 func (w *retryWatcher) Write(data []byte) (int, error) {
 	w.partial += string(data)
 	end := strings.LastIndexByte(w.partial, '\n') + 1
 	for line := range strings.Lines(w.partial[:end]) {
-		switch failure := taskFailureLine.FindStringSubmatch(line); {
+		failure := taskFailureLine.FindStringSubmatch(line)
+		switch {
 		case failure != nil:
 			w.failed[failure[1]] = failure[2]
 		case roundStartLine.MatchString(line):

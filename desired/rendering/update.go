@@ -42,9 +42,20 @@ func (o updateOutput) problems() []Problem { return o.Problems }
 // newUpdateInput builds the AWS data (Facts) and the state store for `kops update cluster`, with placeholders for all secrets. It
 // returns a problem if a manifest contains the reserved secretPlaceholder.
 func (j *job) newUpdateInput(created createOutput, channelImages string) (updateInput, []Problem, error) {
+	for _, text := range created.Files {
+		if strings.Contains(text, secretPlaceholder) {
+			return updateInput{}, []Problem{{Message: fmt.Sprintf("%q is reserved; write another value", secretPlaceholder)}}, nil
+		}
+	}
+
+	files, err := j.buildStore(created)
+	if err != nil {
+		return updateInput{}, nil, err
+	}
+
 	request := j.request
-	in := updateInput{
-		Files: maps.Clone(created.Files),
+	input := updateInput{
+		Files: files,
 		Facts: facts{
 			Account:         request.Account,
 			Network:         request.Network,
@@ -59,43 +70,49 @@ func (j *job) newUpdateInput(created createOutput, channelImages string) (update
 			Sketch:          request.Sketch,
 		},
 	}
+	return input, nil, nil
+}
 
-	for _, text := range created.Files {
-		if strings.Contains(text, secretPlaceholder) {
-			return in, []Problem{{Message: fmt.Sprintf("%q is reserved; write another value", secretPlaceholder)}}, nil
-		}
-	}
+// buildStore returns the state store that `kops update cluster` sees, by path below the cluster's folder.
+func (j *job) buildStore(created createOutput) (map[string]string, error) {
+	stored := j.request.Store
+	files := maps.Clone(created.Files)
 
-	in.Files[clusterFile] = natInstance.ReplaceAllString(in.Files[clusterFile], "${1}"+natInstanceAlias+"${2}")
+	files[clusterFile] = natInstance.ReplaceAllString(files[clusterFile], "${1}"+natInstanceAlias+"${2}")
 	if origin := j.loopbackChannel(); origin != "" {
-		in.Files[clusterFile] = strings.Replace(in.Files[clusterFile], "\n  channel: "+origin, "\n  channel: "+channelPlaceholder, 1)
+		files[clusterFile] = strings.Replace(files[clusterFile], "\n  channel: "+origin, "\n  channel: "+channelPlaceholder, 1)
 	}
 
-	hasSSHKey := slices.ContainsFunc(slices.Collect(maps.Keys(created.Files)), func(path string) bool {
-		return strings.HasPrefix(path, sshFolder)
-	})
-	for path, text := range request.Store { // as after `kops replace -f`, these stay if the manifests have none
-		keepsSSHKey := strings.HasPrefix(path, sshFolder) && !hasSSHKey
-		if in.Files[path] == "" && (path == addonsFile || keepsSSHKey) {
-			in.Files[path] = text
-		}
-	}
-	for path, text := range in.Files {
+	hasSSHKey := false
+	for path, text := range created.Files {
 		if strings.HasPrefix(path, sshFolder) {
-			in.Files[path] = cmp.Or(request.Store[path], text)
+			hasSSHKey = true
+			files[path] = cmp.Or(stored[path], text)
 		}
 	}
 
-	if _, exists := request.Store[topology.CiliumPassword]; exists || request.Sketch {
-		in.Files[topology.CiliumPassword] = formatSecret(topology.IPsecPlaceholder)
-	}
-	if _, exists := request.Store[topology.EncryptionConfig]; exists || request.Sketch {
-		in.Files[topology.EncryptionConfig] = formatSecret(secretPlaceholder)
+	// As after `kops replace -f`, the stored addons and SSH keys stay if the manifests have none.
+	for path, text := range stored {
+		keepsSSHKey := strings.HasPrefix(path, sshFolder) && !hasSSHKey
+		keepsAddons := path == addonsFile && files[path] == ""
+		if keepsSSHKey || keepsAddons {
+			files[path] = text
+		}
 	}
 
-	keysets, err := publicKeysets(request.Store)
-	maps.Copy(in.Files, keysets)
-	return in, nil, err
+	if _, exists := stored[topology.CiliumPassword]; exists || j.request.Sketch {
+		files[topology.CiliumPassword] = formatSecret(topology.IPsecPlaceholder)
+	}
+	if _, exists := stored[topology.EncryptionConfig]; exists || j.request.Sketch {
+		files[topology.EncryptionConfig] = formatSecret(secretPlaceholder)
+	}
+
+	keysets, err := publicKeysets(stored)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(files, keysets)
+	return files, nil
 }
 
 // usedImages returns the images that the groups use, with placeholder AMI IDs except in Karpenter's groups. kops writes the IDs
@@ -103,13 +120,17 @@ func (j *job) newUpdateInput(created createOutput, channelImages string) (update
 // new AMI needs no new run of kops.
 func (j *job) usedImages() map[string]Image {
 	images := map[string]Image{}
-	for _, g := range j.documents.groups {
-		spec := g.mapField("spec")
+	for _, group := range j.documents.groups {
+		spec := group.mapField("spec")
+		wanted := spec.stringField("image")
+		usesKarpenter := spec.stringField("manager") == "Karpenter"
+
 		for name, image := range j.request.Images {
+			mayUse := name == wanted || wanted == "" // a group without an image gets the channel's
 			switch {
-			case spec.stringField("manager") == "Karpenter" && name == spec.stringField("image"):
+			case usesKarpenter && name == wanted:
 				images[name] = image
-			case images[name].ID == "" && (name == spec.stringField("image") || spec.stringField("image") == ""):
+			case mayUse && images[name].ID == "":
 				images[name] = placeholderImage(name, image.Architecture)
 			}
 		}
@@ -127,47 +148,69 @@ func placeholderImage(name, architecture string) Image {
 }
 
 // updateCluster returns the output of `kops update cluster`, from the cache if possible. It converts kops's errors to Problems.
-func (j *job) updateCluster(ctx context.Context, in updateInput) (updateOutput, error) {
-	isCurrent := func(o updateOutput) bool { return j.areDownloadsCurrent(ctx, o.Downloads) }
-	output, err := loadOrRun(j, "update", in, isCurrent, func() (updateOutput, error) {
-		output, err := j.renderTerraform(ctx, in)
-		if _, ok := errors.AsType[taskError](err); ok { // two tasks that read one keyset at the same moment can fail once
-			output, err = j.renderTerraform(ctx, in)
-		}
-		if exit, ok := errors.AsType[kopsbin.ExitError](err); ok {
-			output.Problems, err = j.explainFailure(ctx, in, exit.Message)
-		}
-		return output, err
-	})
+func (j *job) updateCluster(ctx context.Context, input updateInput) (updateOutput, error) {
+	isCurrent := func(output updateOutput) bool { return j.areDownloadsCurrent(ctx, output.Downloads) }
+	run := func() (updateOutput, error) { return j.updateOrFindProblems(ctx, input) }
 
-	if task, ok := errors.AsType[taskError](err); ok {
+	// A failed task becomes a problem only here, so that it is not cached.
+	output, err := loadOrRun(j, "update", input, isCurrent, run)
+	if task, failed := errors.AsType[taskError](err); failed {
 		return updateOutput{Problems: j.parseProblems("", task.Error())}, nil
 	}
-	return output, err
+	if err != nil {
+		return updateOutput{}, err
+	}
+	return output, nil
+}
+
+// updateOrFindProblems runs `kops update cluster`. If kops rejects the manifests, the output has the problems.
+func (j *job) updateOrFindProblems(ctx context.Context, input updateInput) (updateOutput, error) {
+	proxy := j.newRenderingProxy(input)
+	files, err := j.runUpdate(ctx, proxy)
+
+	// Two tasks that read one keyset at the same moment can fail once.
+	if _, failed := errors.AsType[taskError](err); failed {
+		proxy = j.newRenderingProxy(input)
+		files, err = j.runUpdate(ctx, proxy)
+	}
+
+	if exit, rejected := errors.AsType[kopsbin.ExitError](err); rejected {
+		problems, err := j.explainFailure(ctx, input, exit.Message)
+		if err != nil {
+			return updateOutput{}, err
+		}
+		return updateOutput{Downloads: proxy.recordedOutput().Downloads, Problems: problems}, nil
+	}
+	if err != nil {
+		return updateOutput{}, err
+	}
+	return j.collectOutput(proxy, files)
+}
+
+// newRenderingProxy returns a proxy for a complete run of `kops update cluster`, in which kops generates no keys.
+func (j *job) newRenderingProxy(input updateInput) *proxy {
+	proxy := j.newProxy(input.Facts, input.Files)
+	proxy.inventsKeysets = true
+	return proxy
 }
 
 const outDir = "out"
 
-// renderTerraform runs `kops update cluster` once. It fails if kops writes anything but secrets to the state store.
-func (j *job) renderTerraform(ctx context.Context, in updateInput) (updateOutput, error) {
-	p := j.newProxy(in.Facts, in.Files)
-	p.inventsKeysets = true
-	files, err := j.runUpdate(ctx, p)
+// collectOutput combines the files of a run with what its proxy has recorded. It fails if kops wrote anything but secrets to the
+// state store.
+func (j *job) collectOutput(p *proxy, files map[string]string) (updateOutput, error) {
 	output := p.recordedOutput()
-	if err != nil {
-		return updateOutput{Downloads: output.Downloads}, err
-	}
+	output.Files = files
 
 	for path := range p.writtenFiles() {
 		if !strings.HasPrefix(path, "secrets/") {
-			return output, fmt.Errorf("kops %s wants to rewrite %s, which Quorate does not do; run kops update cluster --yes once",
+			return updateOutput{}, fmt.Errorf("kops %s wants to rewrite %s, which Quorate does not do; run kops update cluster --yes once",
 				j.kops.Version, path)
 		}
 		output.Secrets = append(output.Secrets, path)
 	}
 
 	slices.Sort(output.Secrets)
-	output.Files = files
 	output.Secrets = slices.Compact(output.Secrets)
 	return output, nil
 }
@@ -205,29 +248,48 @@ const maxOutputBytes = 64 << 20
 // readOutput returns the files below outDir, by relative path. It reads only regular files and at most maxOutputBytes, because
 // kops could have left a pipe or a huge sparse file.
 func readOutput(workspace fs.FS) (map[string]string, error) {
-	files := map[string]string{}
-	remaining := int64(maxOutputBytes)
-	if info, err := fs.Lstat(workspace, outDir); err != nil || !info.IsDir() {
-		return nil, errors.New("there is none")
+	info, err := fs.Lstat(workspace, outDir)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() {
+		return nil, fmt.Errorf("%s is not a directory", outDir)
 	}
 
-	return files, fs.WalkDir(workspace, outDir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
-			return err
-		}
-
-		file, err := workspace.Open(path)
+	files := map[string]string{}
+	remaining := int64(maxOutputBytes)
+	err = fs.WalkDir(workspace, outDir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		defer file.Close()
+		if !entry.Type().IsRegular() {
+			return nil
+		}
 
-		data, err := io.ReadAll(io.LimitReader(file, remaining))
+		data, err := readAtMost(workspace, path, remaining)
+		if err != nil {
+			return err
+		}
 		remaining -= int64(len(data))
 		if remaining == 0 {
 			return fmt.Errorf("it is larger than %d MiB", maxOutputBytes>>20)
 		}
+
 		files[strings.TrimPrefix(path, outDir+"/")] = string(data)
-		return err
+		return nil
 	})
+	if err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+// readAtMost returns up to limit bytes of a file. Its errors name the file.
+func readAtMost(workspace fs.FS, path string, limit int64) ([]byte, error) {
+	file, err := workspace.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, limit))
 }
