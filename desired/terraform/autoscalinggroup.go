@@ -44,7 +44,8 @@ func convertAutoScalingGroup(b *block) topology.Resource {
 	template.markRead("version") // always the latest; Quorate decides when a group gets a new version
 	group.LaunchTemplate = template.refAttr("id", nil)
 	if policy := b.nestedBlock("mixed_instances_policy"); !policy.isEmpty() {
-		group.LaunchTemplate, group.Mixed = convertMixedInstances(policy, b.Manifests.groups[group.Tags[topology.TagGroup]])
+		spec := b.Manifests.groups[group.Tags[topology.TagGroup]]
+		group.LaunchTemplate, group.Mixed = convertMixedInstances(policy, spec)
 	}
 
 	if pool := b.nestedBlock("warm_pool"); !pool.isEmpty() {

@@ -109,17 +109,23 @@ func (b *block) isEmpty() bool { return len(b.body.Attributes)+len(b.body.Blocks
 
 // evaluateConstant converts a constant expression as Terraform does, so that "30" is a valid number. name is the attribute to
 // report if that fails.
-func evaluateConstant[T any](b *block, name string, e hclsyntax.Expression, wanted cty.Type) (result T) {
-	if e == nil {
+func evaluateConstant[T any](b *block, name string, expression hclsyntax.Expression, wanted cty.Type) (result T) {
+	if expression == nil {
 		return result
 	}
 
-	value, diagnostics := e.Value(nil)
+	value, diagnostics := expression.Value(nil)
 	if diagnostics.HasErrors() {
 		b.reportUnsupportedValue(name)
 		return result
 	}
-	if value, err := convert.Convert(value, wanted); err != nil || gocty.FromCtyValue(value, &result) != nil {
+
+	converted, err := convert.Convert(value, wanted)
+	if err != nil {
+		b.reportUnsupportedValue(name)
+		return result
+	}
+	if err := gocty.FromCtyValue(converted, &result); err != nil {
 		b.reportUnsupportedValue(name)
 	}
 	return result
@@ -161,12 +167,12 @@ func (b *block) expectValue(name, value string) {
 
 // fileAttr returns the content of the file that an attribute names, as in file("${path.module}/data/NAME").
 func (b *block) fileAttr(name string) string {
-	e := b.expression(name)
-	if e == nil {
+	expression := b.expression(name)
+	if expression == nil {
 		return ""
 	}
 
-	call, isCall := e.(*hclsyntax.FunctionCallExpr)
+	call, isCall := expression.(*hclsyntax.FunctionCallExpr)
 	readsFile := isCall && (call.Name == "file" || call.Name == "filebase64")
 	if readsFile && len(call.Args) == 1 {
 		path := evaluateConstant[string](b, name, call.Args[0], cty.String)
@@ -180,13 +186,17 @@ func (b *block) fileAttr(name string) string {
 }
 
 // referencedBlock returns the resource that an expression such as aws_vpc.example.id refers to, or nil for any other expression.
-func (b *block) referencedBlock(e hclsyntax.Expression) *block {
-	if reference, ok := e.(*hclsyntax.ScopeTraversalExpr); ok && len(reference.Traversal) > 1 {
-		if label, ok := reference.Traversal[1].(hcl.TraverseAttr); ok {
-			return b.byAddress[reference.Traversal.RootName()+"."+label.Name]
-		}
+func (b *block) referencedBlock(expression hclsyntax.Expression) *block {
+	reference, ok := expression.(*hclsyntax.ScopeTraversalExpr)
+	if !ok || len(reference.Traversal) < 2 {
+		return nil
 	}
-	return nil
+
+	label, ok := reference.Traversal[1].(hcl.TraverseAttr)
+	if !ok {
+		return nil
+	}
+	return b.byAddress[reference.Traversal.RootName()+"."+label.Name]
 }
 
 // referencedKinds maps each Terraform resource type that other resources refer to, to its kind in the topology.
@@ -212,6 +222,9 @@ var referencedKinds = map[string]topology.Kind{
 
 // resourceName returns the resource's name in the topology, which is the name of its kops task.
 func (b *block) resourceName() string {
+	// The name attribute of a load balancer is shortened and hashed, so its task's name is only in its tags.
+	isLoadBalancer := b.resourceType == "aws_lb" || b.resourceType == "aws_elb"
+
 	switch {
 	case b.resourceType == "aws_subnet":
 		return subnetName(b)
@@ -219,7 +232,7 @@ func (b *block) resourceName() string {
 		return elasticIPName(b)
 	case b.resourceType == "aws_key_pair":
 		return b.stringAttr("key_name")
-	case b.hasAttr("name") && b.resourceType != "aws_lb" && b.resourceType != "aws_elb":
+	case b.hasAttr("name") && !isLoadBalancer:
 		return b.stringAttr("name")
 	}
 	return b.tags()[topology.TagName]
@@ -231,10 +244,10 @@ type sharedResolver func(id string) topology.Ref
 
 // resolveRef converts an expression in the attribute name to a reference. The expression is either a Terraform reference, or a
 // literal ID that shared resolves.
-func (b *block) resolveRef(name string, e hclsyntax.Expression, shared sharedResolver) topology.Ref {
-	target := b.referencedBlock(e)
+func (b *block) resolveRef(name string, expression hclsyntax.Expression, shared sharedResolver) topology.Ref {
+	target := b.referencedBlock(expression)
 	switch {
-	case e == nil:
+	case expression == nil:
 		return topology.Ref{}
 	case target != nil && referencedKinds[target.resourceType] != "":
 		return topology.Ref{Kind: referencedKinds[target.resourceType], Name: target.resourceName()}
@@ -242,7 +255,7 @@ func (b *block) resolveRef(name string, e hclsyntax.Expression, shared sharedRes
 		b.reportUnsupportedValue(name)
 		return topology.Ref{}
 	}
-	return shared(evaluateConstant[string](b, name, e, cty.String))
+	return shared(evaluateConstant[string](b, name, expression, cty.String))
 }
 
 func (b *block) refAttr(name string, shared sharedResolver) topology.Ref {
@@ -250,15 +263,21 @@ func (b *block) refAttr(name string, shared sharedResolver) topology.Ref {
 }
 
 // refsAttr returns the references in a list attribute, sorted.
-func (b *block) refsAttr(name string, shared sharedResolver) (refs []topology.Ref) {
-	switch list := b.expression(name).(type) {
-	case nil:
-	case *hclsyntax.TupleConsExpr:
-		for _, e := range list.Exprs {
-			refs = append(refs, b.resolveRef(name, e, shared))
-		}
-	default:
+func (b *block) refsAttr(name string, shared sharedResolver) []topology.Ref {
+	expression := b.expression(name)
+	if expression == nil {
+		return nil
+	}
+
+	list, ok := expression.(*hclsyntax.TupleConsExpr)
+	if !ok {
 		b.reportUnsupportedValue(name)
+		return nil
+	}
+
+	var refs []topology.Ref
+	for _, item := range list.Exprs {
+		refs = append(refs, b.resolveRef(name, item, shared))
 	}
 	return topology.SortRefs(refs)
 }

@@ -3,6 +3,7 @@ package terraform
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -85,9 +86,9 @@ type config struct {
 
 // Convert converts kops's Terraform output. The error names every resource type and attribute that this package does not
 // support.
-func Convert(in Input) (Output, error) {
+func Convert(input Input) (Output, error) {
 	c := &config{
-		Input:     in,
+		Input:     input,
 		byAddress: map[string]*block{},
 		converted: map[topology.Ref]topology.Resource{},
 		userData:  map[string]string{},
@@ -96,25 +97,25 @@ func Convert(in Input) (Output, error) {
 		return Output{}, err
 	}
 
-	out := Output{UserData: c.userData}
+	output := Output{UserData: c.userData}
 	c.addSharedVPC()
 	c.addSharedSubnets()
-	for _, b := range c.resources {
-		switch b.resourceType {
+	for _, resource := range c.resources {
+		switch resource.resourceType {
 		case "aws_s3_object":
-			out.Objects = append(out.Objects, convertObject(b))
+			output.Objects = append(output.Objects, convertObject(resource))
 		case "aws_route53_record", "aws_route53_zone_association":
-			checkDNS(b)
+			checkDNS(resource)
 		default:
-			if convert := converters[b.resourceType]; convert != nil {
-				c.addResource(convert(b))
+			if convert := converters[resource.resourceType]; convert != nil {
+				c.addResource(convert(resource))
 			}
 		}
 	}
 
 	// This needs a pass of its own, because a converter also reads the resources that refer to its own.
-	for _, b := range c.resources {
-		b.reportUnread()
+	for _, resource := range c.resources {
+		resource.reportUnread()
 	}
 	if len(c.problems) > 0 {
 		slices.Sort(c.problems)
@@ -122,13 +123,12 @@ func Convert(in Input) (Output, error) {
 			strings.Join(slices.Compact(c.problems), ", "))
 	}
 
-	var resources []topology.Resource
-	for _, r := range c.converted {
-		resources = append(resources, r)
+	converted, err := topology.New(slices.Collect(maps.Values(c.converted))...)
+	if err != nil {
+		return Output{}, fmt.Errorf("combine the resources of the Terraform output: %w", err)
 	}
-	var err error
-	out.Topology, err = topology.New(resources...)
-	return out, err
+	output.Topology = converted
+	return output, nil
 }
 
 // addResource adds a resource unless its reference exists already, and returns the reference. Duplicates are normal, because an
@@ -142,6 +142,9 @@ func (c *config) addResource(r topology.Resource) topology.Ref {
 
 // escapeTemplates disables HCL interpolation. kops does not escape ${ in tags, and uses it itself only for path.module.
 var escapeTemplates = strings.NewReplacer("${", "$${", "%{", "%%{")
+
+// inertBlocks are the types of top-level blocks that create nothing.
+var inertBlocks = []string{"data", "locals", "output", "provider", "terraform"}
 
 // parse parses ConfigFile into c.resources and c.byAddress.
 func (c *config) parse() error {
@@ -170,7 +173,7 @@ func (c *config) parse() error {
 			}
 			c.resources = append(c.resources, resource)
 			c.byAddress[resource.address()] = resource
-		case !slices.Contains([]string{"data", "locals", "output", "provider", "terraform"}, b.Type): // these create nothing
+		case !slices.Contains(inertBlocks, b.Type):
 			c.problems = append(c.problems, "the Terraform block "+b.Type)
 		}
 	}

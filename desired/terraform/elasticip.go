@@ -17,13 +17,17 @@ func convertElasticIP(b *block) topology.Resource {
 
 // elasticIPName returns the Name tag of an address or, if it has none, the publicIP of the subnet in its zone.
 func elasticIPName(b *block) string {
-	name := b.tags()[topology.TagName]
-	for _, s := range b.Manifests.cluster.Spec.Subnets {
-		if name == "" && labelOf(s.Zone+"."+b.clusterName()) == b.label {
-			name = s.PublicIP
+	if name := b.tags()[topology.TagName]; name != "" {
+		return name
+	}
+
+	for _, subnet := range b.Manifests.cluster.Spec.Subnets {
+		isInZone := labelOf(subnet.Zone+"."+b.clusterName()) == b.label
+		if isInZone && subnet.PublicIP != "" {
+			return subnet.PublicIP
 		}
 	}
-	return name
+	return ""
 }
 
 func (c *config) sharedElasticIP(allocation string) topology.Ref {

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// providerARN matches the ARN of an OIDC provider. The submatch is the provider's topology.Ref in text form.
-var providerARN = regexp.MustCompile(`arn:[a-z-]+:iam::[0-9]*:(oidc-provider/[^"]+)`)
+// providerARN matches the ARN of an OIDC provider. The submatch is its issuer, without the scheme.
+var providerARN = regexp.MustCompile(`arn:[a-z-]+:iam::[0-9]*:oidc-provider/([^"]+)`)
 
 func convertIAMRole(b *block) topology.Resource {
 	role := topology.IAMRole{
@@ -19,22 +19,13 @@ func convertIAMRole(b *block) topology.Resource {
 		Ownership:           topology.Owned,
 	}
 
-	trust := b.fileAttr("assume_role_policy")
 	// Without enableAWSOIDCProvider the provider is the operator's, and its ARN stays as it is.
-	ownsProvider := slices.ContainsFunc(b.resources, func(other *block) bool {
-		return other.resourceType == "aws_iam_openid_connect_provider"
-	})
-	var err error
-	if found := providerARN.FindStringSubmatch(trust); found != nil && ownsProvider {
-		trust = providerARN.ReplaceAllString(trust, "$1")
-		err = role.Provider.UnmarshalText([]byte(found[1]))
+	trust := b.fileAttr("assume_role_policy")
+	if match := providerARN.FindStringSubmatch(trust); match != nil && b.ownsOIDCProvider() {
+		role.Provider = topology.Ref{Kind: topology.KindOIDCProvider, Name: match[1]}
+		trust = providerARN.ReplaceAllString(trust, "oidc-provider/$1")
 	}
-	if err == nil {
-		role.TrustPolicy, err = topology.CanonicalPolicy(trust)
-	}
-	if err != nil {
-		b.reportUnsupportedValue("assume_role_policy")
-	}
+	role.TrustPolicy = b.canonicalPolicy("assume_role_policy", trust)
 
 	for _, policy := range b.findReferrers("aws_iam_role_policy", "role", b) {
 		role.InlinePolicies = append(role.InlinePolicies, topology.InlinePolicy{
@@ -49,4 +40,18 @@ func convertIAMRole(b *block) topology.Resource {
 	slices.SortFunc(role.InlinePolicies, func(a, b topology.InlinePolicy) int { return cmp.Compare(a.Name, b.Name) })
 	role.ManagedPolicies = slices.Compact(sortedCopy(role.ManagedPolicies))
 	return role
+}
+
+func (c *config) ownsOIDCProvider() bool {
+	return slices.ContainsFunc(c.resources, func(b *block) bool { return b.resourceType == "aws_iam_openid_connect_provider" })
+}
+
+// canonicalPolicy normalizes the IAM policy document of an attribute, and records a problem if it is not JSON.
+func (b *block) canonicalPolicy(attribute, document string) string {
+	policy, err := topology.CanonicalPolicy(document)
+	if err != nil {
+		b.reportUnsupportedValue(attribute)
+		return ""
+	}
+	return policy
 }

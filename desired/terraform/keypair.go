@@ -8,6 +8,8 @@ import (
 
 func convertKeyPair(b *block) topology.Resource {
 	words := strings.Fields(b.fileAttr("public_key"))
+	withoutComment := words[:min(2, len(words))]
+
 	// A key pair that spec.sshKeyName names is shared. Only kops's Terraform target treats it as owned by the cluster.
 	if b.resourceName() == b.Manifests.cluster.Spec.SSHKeyName {
 		b.markRead("tags")
@@ -15,7 +17,7 @@ func convertKeyPair(b *block) topology.Resource {
 	}
 	return topology.KeyPair{
 		Name:      b.resourceName(),
-		PublicKey: strings.Join(words[:min(2, len(words))], " "),
+		PublicKey: strings.Join(withoutComment, " "),
 		Tags:      b.tags(),
 		Ownership: topology.Owned,
 	}

@@ -55,8 +55,9 @@ func convertLaunchTemplate(b *block) topology.Resource {
 			b.reportUnsupportedValue("tag_specifications")
 		}
 	}
-	template.UntaggedInterfaces = slices.Equal(sortedCopy(tagged), []string{"instance", "volume"})
-	if !template.UntaggedInterfaces && !slices.Equal(sortedCopy(tagged), []string{"instance", "network-interface", "volume"}) {
+	slices.Sort(tagged)
+	template.UntaggedInterfaces = slices.Equal(tagged, []string{"instance", "volume"})
+	if !template.UntaggedInterfaces && !slices.Equal(tagged, []string{"instance", "network-interface", "volume"}) {
 		b.reportUnsupportedValue("tag_specifications")
 	}
 
@@ -91,6 +92,8 @@ func convertBlockDevices(b *block, group groupSpec) (devices []topology.BlockDev
 		devices = append(devices, device)
 	}
 
-	slices.SortFunc(devices[min(1, len(devices)):], func(a, b topology.BlockDevice) int { return cmp.Compare(a.Device, b.Device) })
+	if len(devices) > 1 {
+		slices.SortFunc(devices[1:], func(a, b topology.BlockDevice) int { return cmp.Compare(a.Device, b.Device) })
+	}
 	return devices
 }

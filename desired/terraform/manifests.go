@@ -20,24 +20,37 @@ type Manifests struct {
 type clusterManifest struct {
 	Metadata struct{ Name string }
 	Spec     struct {
-		NetworkID, NetworkCIDR, NonMasqueradeCIDR, SSHKeyName string
-		DisableSubnetTags                                     bool
-		CloudLabels                                           map[string]string
-		Subnets                                               []subnetSpec
-		API                                                   struct {
+		NetworkID         string
+		NetworkCIDR       string
+		NonMasqueradeCIDR string
+		SSHKeyName        string
+		DisableSubnetTags bool
+		CloudLabels       map[string]string
+		Subnets           []subnetSpec
+		API               struct {
 			LoadBalancer struct{ SecurityGroupOverride string }
 		}
 	}
 }
 
 type subnetSpec struct {
-	Name, ID, Zone, CIDR, IPv6CIDR, Type, Egress, PublicIP string
+	Name     string
+	ID       string
+	Zone     string
+	CIDR     string
+	IPv6CIDR string
+	Type     string
+	Egress   string
+	PublicIP string
 }
 
 type groupSpec struct {
-	Role, Manager, Image, SecurityGroupOverride string
-	Subnets                                     []string
-	Volumes                                     []struct {
+	Role                  string // as kops stores it: Master for the control plane
+	Manager               string
+	Image                 string
+	SecurityGroupOverride string
+	Subnets               []string
+	Volumes               []struct {
 		Device              string
 		DeleteOnTermination *bool
 	}
@@ -48,13 +61,13 @@ type groupSpec struct {
 func ParseManifests(cluster string, groups map[string]string) (Manifests, error) {
 	m := Manifests{groups: map[string]groupSpec{}}
 	if err := m.decodeManifest(cluster, &m.cluster); err != nil {
-		return m, fmt.Errorf("read the Cluster that kops stored: %w", err)
+		return Manifests{}, fmt.Errorf("read the Cluster that kops stored: %w", err)
 	}
 
 	for name, text := range groups {
 		var group struct{ Spec groupSpec }
 		if err := m.decodeManifest(text, &group); err != nil {
-			return m, fmt.Errorf("read the InstanceGroup %s that kops stored: %w", name, err)
+			return Manifests{}, fmt.Errorf("read the InstanceGroup %s that kops stored: %w", name, err)
 		}
 		m.groups[name] = group.Spec
 	}

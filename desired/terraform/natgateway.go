@@ -19,9 +19,9 @@ func convertNATGateway(b *block) topology.Resource {
 // sharedNATGateway adds an existing NAT gateway to the converted resources, and returns its reference. It gets the tag
 // kubernetes.io/cluster/NAME=shared if it is a subnet's egress, but not if it is only the target of an additional route.
 func (c *config) sharedNATGateway(id string) topology.Ref {
-	g := topology.NATGateway{Name: id, Ownership: topology.Shared}
+	gateway := topology.NATGateway{Name: id, Ownership: topology.Shared}
 	if slices.ContainsFunc(c.Manifests.cluster.Spec.Subnets, func(s subnetSpec) bool { return s.Egress == id }) {
-		g.Tags = c.sharedTags()
+		gateway.Tags = c.sharedTags()
 	}
-	return c.addResource(g)
+	return c.addResource(gateway)
 }

@@ -35,14 +35,16 @@ func (c *config) overrideTasks(id string) map[string]topology.Tags {
 		maps.Copy(tasks[name], spec.CloudLabels)
 	}
 
-	for _, g := range c.Manifests.groups {
-		switch {
-		case g.SecurityGroupOverride != id:
-		case g.Role == "Master" || g.Role == "APIServer":
-			tasks[id+"-ControlPlane"] = nil
-		default:
-			tasks[id+"-"+g.Role] = nil
+	for _, group := range c.Manifests.groups {
+		if group.SecurityGroupOverride != id {
+			continue
 		}
+
+		role := group.Role
+		if role == "Master" || role == "APIServer" {
+			role = "ControlPlane"
+		}
+		tasks[id+"-"+role] = nil
 	}
 	return tasks
 }

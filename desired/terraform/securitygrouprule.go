@@ -3,7 +3,6 @@ package terraform
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"strings"
 
 	"github.com/quorate/quorate/topology"
@@ -60,6 +59,8 @@ func ruleTags(b *block, rule topology.SecurityGroupRule, cidr string) topology.T
 	}
 
 	protocol := strings.Replace(rule.Protocol, "-1", "all", 1)
+	portRanges := []string{fmt.Sprintf("%dto%d", rule.FromPort, rule.ToPort), "0to0"}
+
 	for group, groupTags := range b.groupTasks("security_group_id") {
 		for peer := range peers {
 			from := peer
@@ -68,13 +69,10 @@ func ruleTags(b *block, rule topology.SecurityGroupRule, cidr string) topology.T
 				from, to = to, from
 			}
 
-			for _, ports := range []string{fmt.Sprintf("%dto%d", rule.FromPort, rule.ToPort), "0to0"} {
-				if name := fmt.Sprintf("from-%s-%s-%s-%s-%s",
-					from, b.stringAttr("type"), protocol, ports, to); labelOf(name) == b.label {
-					tags := topology.Tags{}
-					maps.Copy(tags, groupTags)
-					tags[topology.TagName] = name
-					return tags
+			for _, ports := range portRanges {
+				name := fmt.Sprintf("from-%s-%s-%s-%s-%s", from, b.stringAttr("type"), protocol, ports, to)
+				if labelOf(name) == b.label {
+					return groupTags.With(topology.Tags{topology.TagName: name})
 				}
 			}
 		}

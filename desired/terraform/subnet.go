@@ -55,15 +55,15 @@ func (c *config) subnetRef(s subnetSpec) topology.Ref {
 // addSharedSubnets adds the subnets that the manifest gives by id. kops's Terraform output lacks the tags that kops would
 // otherwise put on them.
 func (c *config) addSharedSubnets() {
-	for _, s := range c.Manifests.cluster.Spec.Subnets {
-		if s.ID != "" {
+	for _, subnet := range c.Manifests.cluster.Spec.Subnets {
+		if subnet.ID != "" {
 			c.addResource(topology.Subnet{
-				Name:      s.ID,
+				Name:      subnet.ID,
 				VPC:       c.vpcRef(),
-				Zone:      s.Zone,
-				CIDR:      parsePrefix(s.CIDR),
-				IPv6CIDR:  s.IPv6CIDR,
-				Tags:      c.sharedSubnetTags(s),
+				Zone:      subnet.Zone,
+				CIDR:      parsePrefix(subnet.CIDR),
+				IPv6CIDR:  subnet.IPv6CIDR,
+				Tags:      c.sharedSubnetTags(subnet),
 				Ownership: topology.Shared,
 			})
 		}

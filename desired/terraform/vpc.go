@@ -32,14 +32,18 @@ func (c *config) vpcRef() topology.Ref {
 	return topology.Ref{Kind: topology.KindVPC, Name: cmp.Or(c.Manifests.cluster.Spec.NetworkID, c.clusterName())}
 }
 
+// addSharedVPC adds the VPC that the manifest gives by ID, if any. kops's Terraform output has no resource for it.
 func (c *config) addSharedVPC() {
-	if spec := c.Manifests.cluster.Spec; c.sharesVPC() {
-		c.addResource(topology.VPC{
-			Name:         spec.NetworkID,
-			CIDR:         parsePrefix(spec.NetworkCIDR),
-			DNSSupport:   true,
-			DNSHostnames: true,
-			Ownership:    topology.Shared,
-		})
+	if !c.sharesVPC() {
+		return
 	}
+
+	spec := c.Manifests.cluster.Spec
+	c.addResource(topology.VPC{
+		Name:         spec.NetworkID,
+		CIDR:         parsePrefix(spec.NetworkCIDR),
+		DNSSupport:   true,
+		DNSHostnames: true,
+		Ownership:    topology.Shared,
+	})
 }
