@@ -6,7 +6,10 @@ import "golang.org/x/net/dns/dnsmessage"
 // public zone unless it finds NS records for the zone. That is the only lookup that bypasses the HTTP proxy of kops's sandbox.
 func answerDNS(query []byte) []byte {
 	var message dnsmessage.Message
-	if message.Unpack(query) != nil || len(message.Questions) != 1 {
+	if err := message.Unpack(query); err != nil {
+		return nil
+	}
+	if len(message.Questions) != 1 {
 		return nil
 	}
 
@@ -25,6 +28,9 @@ func answerDNS(query []byte) []byte {
 		}}
 	}
 
-	packed, _ := answer.Pack() // on error the answer is nil, and the lookup fails
+	packed, err := answer.Pack()
+	if err != nil {
+		return nil // kops reports the failed lookup
+	}
 	return packed
 }

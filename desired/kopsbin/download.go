@@ -21,10 +21,11 @@ import (
 )
 
 const (
-	// maxDownloadBytes is about twice the size of a release. maxDownloads is the number of binaries that the cache keeps.
+	// maxDownloadBytes is about twice the size of a release.
 	maxDownloadBytes = 512 << 20
-	maxDownloads     = 8
-	downloadTimeout  = 15 * time.Minute
+	// maxDownloads is the number of binaries that the cache keeps.
+	maxDownloads    = 8
+	downloadTimeout = 15 * time.Minute
 	// retryDownloadAfter keeps the reconciles of many clusters from repeating a download that fails.
 	retryDownloadAfter = 5 * time.Minute
 )
@@ -69,27 +70,37 @@ func (f *Finder) downloadBinary(ctx context.Context, version string) (Binary, er
 		return Binary{}, last.err
 	}
 
-	var binary Binary
-	err := f.saveRelease(ctx, releaseURL(f.config.Mirror, version), path)
-	if err == nil {
-		binary, err = f.inspectBinary(ctx, path)
-	}
-	if err == nil && binary.Version != version {
-		err = fmt.Errorf("it is kops %s", binary.Version)
-	}
-	if err == nil {
-		pruneDownloads(filepath.Dir(path))
-		return binary, nil
+	binary, err := f.installRelease(ctx, version, path)
+	if err != nil {
+		_ = os.Remove(path)
+		err = fmt.Errorf("the download failed: %w", err)
+
+		// A cancelled download says nothing about the mirror, so it does not delay the next attempt.
+		if ctx.Err() == nil {
+			last.err = err
+			last.failedAt = time.Now()
+		}
+		return Binary{}, err
 	}
 
-	_ = os.Remove(path)
-	err = fmt.Errorf("the download failed: %w", err)
-	// A cancelled download says nothing about the mirror, so it does not delay the next attempt.
-	if ctx.Err() == nil {
-		last.err = err
-		last.failedAt = time.Now()
+	pruneDownloads(filepath.Dir(path))
+	return binary, nil
+}
+
+// installRelease downloads a version of kops to path, and checks that the binary reports that version.
+func (f *Finder) installRelease(ctx context.Context, version, path string) (Binary, error) {
+	if err := f.saveRelease(ctx, releaseURL(f.config.Mirror, version), path); err != nil {
+		return Binary{}, err
 	}
-	return Binary{}, err
+
+	binary, err := f.inspectBinary(ctx, path)
+	if err != nil {
+		return Binary{}, err
+	}
+	if binary.Version != version {
+		return Binary{}, fmt.Errorf("it is kops %s", binary.Version)
+	}
+	return binary, nil
 }
 
 // saveRelease downloads the URL from to path. It makes the file executable only after verifying it against the published
@@ -112,32 +123,44 @@ func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 	}
 
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
+		return fmt.Errorf("create the directory for downloads: %w", err)
 	}
 	file, err := os.CreateTemp(filepath.Dir(path), "partial-*")
 	if err != nil {
-		return err
+		return fmt.Errorf("create a file for the download: %w", err)
 	}
 	defer os.Remove(file.Name()) //nolint:errcheck // it is gone after the rename
+	defer file.Close()
 
 	sum := sha256.New()
-	if err := errors.Join(copyURL(ctx, io.MultiWriter(file, sum), from, maxDownloadBytes), file.Sync(), file.Close()); err != nil {
+	if err := copyURL(ctx, io.MultiWriter(file, sum), from, maxDownloadBytes); err != nil {
 		return err
+	}
+	if err := file.Sync(); err != nil {
+		return fmt.Errorf("save the binary: %w", err)
+	}
+	if err := file.Close(); err != nil {
+		return fmt.Errorf("save the binary: %w", err)
 	}
 	if got := fmt.Sprintf("%x", sum.Sum(nil)); got != want {
 		return fmt.Errorf("it has the digest %s, and %s is published", got, want)
 	}
 
 	if err := os.Chmod(file.Name(), 0o500); err != nil {
-		return err
+		return fmt.Errorf("make the binary executable: %w", err)
 	}
-	return os.Rename(file.Name(), path)
+	if err := os.Rename(file.Name(), path); err != nil {
+		return fmt.Errorf("move the binary into place: %w", err)
+	}
+	return nil
 }
 
 var downloadClient = &http.Client{
 	Transport: netutil.Transport,
 	CheckRedirect: func(next *http.Request, via []*http.Request) error {
-		if len(via) >= 10 || (via[0].URL.Scheme == "https" && next.URL.Scheme != "https") {
+		const maxRedirects = 10
+		leavesHTTPS := via[0].URL.Scheme == "https" && next.URL.Scheme != "https"
+		if len(via) >= maxRedirects || leavesHTTPS {
 			return errors.New("it redirects too often, or away from https")
 		}
 		return nil
@@ -154,7 +177,7 @@ func copyURL(ctx context.Context, to io.Writer, from string, limit int64) error 
 
 	name := filepath.Base(request.URL.Path) + " from " + request.URL.Host
 	response, err := downloadClient.Do(request)
-	if failure, is := errors.AsType[*url.Error](err); is {
+	if failure, ok := errors.AsType[*url.Error](err); ok {
 		err = failure.Err
 	}
 	if err != nil {
@@ -177,8 +200,12 @@ func pruneDownloads(dir string) {
 	entries, _ := os.ReadDir(dir)
 	var complete []os.FileInfo
 	for _, entry := range entries {
-		switch info, err := entry.Info(); {
-		case err != nil:
+		info, err := entry.Info()
+		if err != nil {
+			continue // another process has removed it
+		}
+
+		switch {
 		case strings.HasPrefix(entry.Name(), "kops-"):
 			complete = append(complete, info)
 		case time.Since(info.ModTime()) > downloadTimeout:

@@ -68,6 +68,8 @@ var (
 	versionPattern = regexp.MustCompile(`^[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}(-(alpha|beta|rc)\.[0-9]{1,3})?$`)
 )
 
+var errInvalidMirror = errors.New("the kops mirror must be a URL such as https://mirror.example.com/kops")
+
 // Validate returns an error for a malformed digest or mirror URL, and for an HTTP mirror without an allow-list of digests.
 func (c Config) Validate() error {
 	for _, digest := range c.Digests {
@@ -79,10 +81,14 @@ func (c Config) Validate() error {
 	if c.Mirror == "" {
 		return nil
 	}
+
 	mirror, err := url.Parse(c.Mirror)
-	isHTTPURL := err == nil && (mirror.Scheme == "https" || mirror.Scheme == "http")
-	if !isHTTPURL || mirror.Host == "" {
-		return errors.New("the kops mirror must be a URL such as https://mirror.example.com/kops")
+	if err != nil {
+		return errInvalidMirror // err quotes the URL, which may contain credentials
+	}
+	isHTTP := mirror.Scheme == "https" || mirror.Scheme == "http"
+	if !isHTTP || mirror.Host == "" {
+		return errInvalidMirror
 	}
 	if mirror.Scheme == "http" && len(c.Digests) == 0 {
 		return errors.New("a kops mirror without https needs the digests of the binaries: set --kops-sha256")
@@ -167,8 +173,10 @@ func (e *NotFoundError) Cause() string {
 // A Finder finds kops binaries. It is safe for concurrent use.
 type Finder struct {
 	config Config
-	// inspections maps a file fingerprint to its *inspection. downloads maps a version to its *downloadAttempt.
-	inspections, downloads sync.Map
+	// inspections maps a file fingerprint to its *inspection.
+	inspections sync.Map
+	// downloads maps a version to its *downloadAttempt.
+	downloads sync.Map
 }
 
 // NewFinder returns a Finder for the configured sources. It does no I/O.
@@ -184,10 +192,15 @@ func (f *Finder) Find(ctx context.Context, version string) (Binary, error) {
 
 	notFound := &NotFoundError{Version: version}
 	for _, path := range f.candidatePaths(version) {
-		switch binary, err := f.inspectBinary(ctx, path); {
-		case ctx.Err() != nil:
+		binary, err := f.inspectBinary(ctx, path)
+		if ctx.Err() != nil {
 			return Binary{}, ctx.Err()
-		case errors.Is(err, fs.ErrNotExist):
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+
+		switch {
 		case err != nil:
 			notFound.Rejected = append(notFound.Rejected, err.Error())
 		case binary.Version == version:
@@ -199,8 +212,11 @@ func (f *Finder) Find(ctx context.Context, version string) (Binary, error) {
 
 	if f.config.Mirror != "" {
 		binary, err := f.downloadBinary(ctx, version)
-		if err == nil || ctx.Err() != nil {
-			return binary, ctx.Err()
+		if ctx.Err() != nil {
+			return Binary{}, ctx.Err()
+		}
+		if err == nil {
+			return binary, nil
 		}
 		notFound.Rejected = append(notFound.Rejected, err.Error())
 	}
@@ -228,7 +244,11 @@ func (f *Finder) installedVersions(ctx context.Context) []string {
 	for _, pattern := range f.candidatePaths("1.*") {
 		paths, _ := filepath.Glob(pattern) // a malformed pattern only makes the list in an error message incomplete
 		for _, path := range paths {
-			if binary, err := f.inspectBinary(ctx, path); err == nil && CheckVersion(binary.Version) == nil {
+			binary, err := f.inspectBinary(ctx, path)
+			if err != nil {
+				continue
+			}
+			if CheckVersion(binary.Version) == nil {
 				versions[binary.Version] = true
 			}
 		}

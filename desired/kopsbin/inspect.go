@@ -31,7 +31,10 @@ type inspection struct {
 // which cannot be set back like the mtime. The error is [fs.ErrNotExist] if path is not a regular file.
 func fileFingerprint(path string) (string, error) {
 	var info unix.Stat_t
-	if err := unix.Stat(path, &info); err != nil || info.Mode&unix.S_IFMT != unix.S_IFREG {
+	if err := unix.Stat(path, &info); err != nil {
+		return "", fs.ErrNotExist
+	}
+	if info.Mode&unix.S_IFMT != unix.S_IFREG {
 		return "", fs.ErrNotExist
 	}
 	if info.Mode&0o111 == 0 {
@@ -47,8 +50,9 @@ func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error)
 	if err != nil {
 		return Binary{}, fs.ErrNotExist
 	}
-	if path, err = filepath.Abs(path); err != nil {
-		return Binary{}, err
+	path, err = filepath.Abs(path)
+	if err != nil {
+		return Binary{}, fmt.Errorf("resolve the path of kops: %w", err)
 	}
 
 	fingerprint, err := fileFingerprint(path)
@@ -62,7 +66,8 @@ func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error)
 	defer cached.Unlock()
 
 	if cached.digest == "" {
-		if cached.digest, err = f.loadDigest(path, fingerprint); err != nil {
+		cached.digest, err = f.loadDigest(path, fingerprint)
+		if err != nil {
 			return Binary{}, err
 		}
 	}
@@ -76,17 +81,21 @@ func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error)
 		}
 	}
 
-	if cached.version == "" && cached.err == nil {
+	if cached.err != nil {
+		return Binary{}, cached.err
+	}
+	if cached.version == "" {
 		cached.version, err = f.loadVersion(ctx, binary)
-		if isFaultOfBinary(err) {
-			cached.err = err
+		if err != nil {
+			if isFaultOfBinary(err) {
+				cached.err = err
+			}
+			return Binary{}, err
 		}
-	} else {
-		err = cached.err
 	}
 
 	binary.Version = cached.version
-	return binary, err
+	return binary, nil
 }
 
 // loadDigest returns the SHA-256 of a file, from the cache directory if possible. With an allow-list it does not trust the
@@ -98,13 +107,13 @@ func (f *Finder) loadDigest(path, fingerprint string) (string, error) {
 
 	file, err := os.Open(path)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("compute the digest of kops: %w", err)
 	}
 	defer file.Close()
 
 	sum := sha256.New()
 	if _, err := io.Copy(sum, file); err != nil {
-		return "", err
+		return "", fmt.Errorf("compute the digest of kops: %w", err)
 	}
 
 	digest := fmt.Sprintf("%x", sum.Sum(nil))
@@ -125,13 +134,17 @@ func (f *Finder) loadVersion(ctx context.Context, binary Binary) (string, error)
 	defer workspace.Close()
 
 	// Bypass the limit on concurrent kops processes: this runs once per binary, and other callers are waiting for the result.
-	out, err := workspace.runInSandbox(ctx, sandbox.Limits{CPUTime: 10 * time.Second, WallTime: time.Minute}, "version", "--short")
-	version := strings.TrimSpace(string(out.Stdout))
-	if err == nil && !versionPattern.MatchString(version) {
-		err = ExitError{fmt.Sprintf("it prints %.40q", version)}
-	}
+	limits := sandbox.Limits{CPUTime: 10 * time.Second, WallTime: time.Minute}
+	out, err := workspace.runInSandbox(ctx, limits, "version", "--short")
 	if err != nil {
 		return "", fmt.Errorf("%s does not report a version: %w", binary.Path, err)
+	}
+
+	version := strings.TrimSpace(string(out.Stdout))
+	if !versionPattern.MatchString(version) {
+		// As an ExitError, it counts as a permanent fault of the binary.
+		cause := ExitError{Message: fmt.Sprintf("it prints %.40q", version)}
+		return "", fmt.Errorf("%s does not report a version: %w", binary.Path, cause)
 	}
 
 	f.writeCache("versions", binary.Digest, version)
@@ -152,9 +165,15 @@ func (f *Finder) readCache(kind, key string) string {
 
 // writeCache stores an entry in the cache directory. It ignores errors: without the entry, the next process repeats the work.
 func (f *Finder) writeCache(kind, key, value string) {
-	if dir := filepath.Join(f.config.Cache, kind); f.config.Cache != "" && os.MkdirAll(dir, 0o700) == nil {
-		_ = os.WriteFile(filepath.Join(dir, key), []byte(value+"\n"), 0o600)
+	if f.config.Cache == "" {
+		return
 	}
+
+	dir := filepath.Join(f.config.Cache, kind)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return
+	}
+	_ = os.WriteFile(filepath.Join(dir, key), []byte(value+"\n"), 0o600)
 }
 
 // isFaultOfBinary reports whether running the same file again would fail again. A busy host can make any program too slow.

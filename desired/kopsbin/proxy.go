@@ -28,7 +28,7 @@ type certificateAuthority struct {
 var loadAuthority = sync.OnceValues(func() (*certificateAuthority, error) {
 	public, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("generate the key of kops's proxy: %w", err)
 	}
 
 	// The validity does not depend on the clock: the process may run for years.
@@ -46,7 +46,14 @@ var loadAuthority = sync.OnceValues(func() (*certificateAuthority, error) {
 	}
 
 	certificate, err := x509.ParseCertificate(der)
-	return &certificateAuthority{certificate, key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}, err
+	if err != nil {
+		return nil, fmt.Errorf("parse the certificate of kops's proxy: %w", err)
+	}
+	return &certificateAuthority{
+		certificate: certificate,
+		key:         key,
+		pem:         pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
+	}, nil
 })
 
 func (a *certificateAuthority) issueCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
@@ -56,7 +63,10 @@ func (a *certificateAuthority) issueCertificate(hello *tls.ClientHelloInfo) (*tl
 		NotAfter:  a.certificate.NotAfter,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, a.key.Public(), a.key)
-	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: a.key}, err
+	if err != nil {
+		return nil, fmt.Errorf("issue a certificate for %s: %w", hello.ServerName, err)
+	}
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: a.key}, nil
 }
 
 // maxRequestBytes is far above the largest file that kops writes to a state store.
@@ -77,16 +87,24 @@ func (a *certificateAuthority) newProxy(handler http.Handler, abort func(error))
 		server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method != http.MethodConnect {
 				http.MaxBytesHandler(handler, maxRequestBytes).ServeHTTP(w, r)
-			} else if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
-				_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n") // a write error also fails the TLS handshake
-				tunnel := tls.Server(conn, config)
-				if isAlert(tunnel.HandshakeContext(r.Context())) {
-					abort(ErrProxyDistrusted)
-				}
-				tunnels.enqueue(tunnel)
+				return
 			}
+
+			conn, _, err := http.NewResponseController(w).Hijack()
+			if err != nil {
+				return
+			}
+			_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n") // a write error also fails the TLS handshake
+
+			// The server closes a tunnel whose handshake has failed.
+			tunnel := tls.Server(conn, config)
+			if err := tunnel.HandshakeContext(r.Context()); isAlert(err) {
+				abort(ErrProxyDistrusted)
+			}
+			tunnels.enqueue(tunnel)
 		})
 
+		// One server handles both the proxy's own connections and the decrypted ones inside them.
 		go server.Serve(tunnels)
 		_ = server.Serve(listener)
 		_ = server.Close()
@@ -97,7 +115,8 @@ func (a *certificateAuthority) newProxy(handler http.Handler, abort func(error))
 var ErrProxyDistrusted = errors.New("this kops ignores SSL_CERT_FILE, as one that was built before Go 1.27 does on macOS")
 
 // distrustRemedy is a format for the version of kops. No image of Quorate is published yet, so the container builds it.
-const distrustRemedy = "in a clone of Quorate, run make bin/kops-%s and give --kops-dir bin; or use a container, with your manifests in ~/clusters: " +
+const distrustRemedy = "in a clone of Quorate, run make bin/kops-%s and give --kops-dir bin; " +
+	"or use a container, with your manifests in ~/clusters: " +
 	`docker run --rm -it -v "$PWD:/src" -v "$HOME/clusters:/clusters" -v "$HOME/.aws:/root/.aws" -e AWS_PROFILE -w /src ` +
 	"golang:1.26 go run ./cmd/quorate plan /clusters --kops-sources download"
 

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -44,7 +45,7 @@ func (b Binary) NewWorkspace() (*Workspace, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		_ = os.Remove(dir)
-		return nil, err
+		return nil, fmt.Errorf("open the scratch directory for kops: %w", err)
 	}
 	return &Workspace{Root: root, binary: b}, nil
 }
@@ -52,7 +53,7 @@ func (b Binary) NewWorkspace() (*Workspace, error) {
 // Close removes the directory.
 func (w *Workspace) Close() error {
 	_ = w.Root.Close() // it holds no unwritten data
-	if os.RemoveAll(w.Name()) == nil {
+	if err := os.RemoveAll(w.Name()); err == nil {
 		return nil
 	}
 
@@ -63,15 +64,21 @@ func (w *Workspace) Close() error {
 		}
 		return nil
 	})
-	return os.RemoveAll(w.Name())
+	if err := os.RemoveAll(w.Name()); err != nil {
+		return fmt.Errorf("remove the scratch directory of kops: %w", err)
+	}
+	return nil
 }
 
 // Write creates a file and its parent directories. The name is relative to the workspace.
 func (w *Workspace) Write(name string, data []byte) error {
 	if err := w.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-		return err
+		return fmt.Errorf("create a directory for kops: %w", err)
 	}
-	return w.WriteFile(name, data, 0o600)
+	if err := w.WriteFile(name, data, 0o600); err != nil {
+		return fmt.Errorf("write a file for kops: %w", err)
+	}
+	return nil
 }
 
 // An ExitError means that kops ran and exited with an error, usually because it rejects the input.
@@ -94,7 +101,7 @@ func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, er
 }
 
 // runInSandbox runs kops at once, regardless of how many other kops processes are running. It refuses to run a binary that has
-// changed since its digest was checked against the allow-list.
+// changed since its digest was checked against the allow-list. If kops fails, it returns what kops printed beside the error.
 func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, args ...string) (sandbox.Output, error) {
 	if w.binary.pinnedFingerprint != "" {
 		if current, _ := fileFingerprint(w.binary.Path); current != w.binary.pinnedFingerprint {
@@ -108,39 +115,16 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 		Args:   args,
 		Dir:    w.Name(),
 		Log:    w.Log,
-		Env: append([]string{
-			"HOME=" + w.Name(), "TMPDIR=" + w.Name(),
-			"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
-			// On a busy host, Go's preemption signals can interrupt one supervised system call thousands of times in a row, and the
-			// sandbox counts each attempt against its limit on writes.
-			// The second setting makes Go 1.27 read SSL_CERT_FILE on macOS, also in a module for an older Go.
-			"GODEBUG=asyncpreemptoff=1,x509sslcertoverrideplatform=1",
-			fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
-			fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
-		}, w.Env...),
+		Env:    slices.Concat(w.baseEnvironment(), w.Env),
 	}
 
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 
 	if w.Network != nil {
-		ca, err := loadAuthority()
-		if err != nil {
+		if err := w.connectNetwork(&command, abort); err != nil {
 			return sandbox.Output{}, err
 		}
-		if err := w.Write(caFile, ca.pem); err != nil {
-			return sandbox.Output{}, err
-		}
-
-		caPath := filepath.Join(w.Name(), caFile)
-		command.Env = append(
-			command.Env,
-			"AWS_CA_BUNDLE="+caPath,
-			"SSL_CERT_FILE="+caPath,
-			"SSL_CERT_DIR="+filepath.Join(w.Name(), "none"),
-		)
-		command.Proxy = ca.newProxy(w.Network, abort)
-		command.Resolver = answerDNS
 	}
 
 	if len(args) > 0 && runCounts[args[0]] != nil {
@@ -155,9 +139,46 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 		return out, fmt.Errorf("run %s: %w", strings.TrimSpace("kops "+w.binary.Version), err)
 	}
 	if out.ExitCode != 0 {
-		return out, ExitError{errorMessage(string(out.Stderr))}
+		return out, ExitError{Message: errorMessage(string(out.Stderr))}
 	}
 	return out, nil
+}
+
+// baseEnvironment returns the variables that every run of kops has.
+func (w *Workspace) baseEnvironment() []string {
+	return []string{
+		"HOME=" + w.Name(),
+		"TMPDIR=" + w.Name(),
+		"GOGC=400", // kops lives for seconds, and would spend a fifth of them collecting garbage
+		// On a busy host, Go's preemption signals can interrupt one supervised system call thousands of times in a row, and the
+		// sandbox counts each attempt against its limit on writes.
+		// The second setting makes Go 1.27 read SSL_CERT_FILE on macOS, also in a module for an older Go.
+		"GODEBUG=asyncpreemptoff=1,x509sslcertoverrideplatform=1",
+		fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
+		fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
+	}
+}
+
+// connectNetwork makes the command send its requests to w.Network, and trust only the certificates of that proxy. The proxy calls
+// abort if kops rejects them.
+func (w *Workspace) connectNetwork(command *sandbox.Command, abort func(error)) error {
+	authority, err := loadAuthority()
+	if err != nil {
+		return err
+	}
+	if err := w.Write(caFile, authority.pem); err != nil {
+		return err
+	}
+
+	caPath := filepath.Join(w.Name(), caFile)
+	command.Env = append(command.Env,
+		"AWS_CA_BUNDLE="+caPath,
+		"SSL_CERT_FILE="+caPath,
+		"SSL_CERT_DIR="+filepath.Join(w.Name(), "none"),
+	)
+	command.Proxy = authority.newProxy(w.Network, abort)
+	command.Resolver = answerDNS
+	return nil
 }
 
 // runCounts counts the kops processes that were started, by subcommand.

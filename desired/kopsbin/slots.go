@@ -30,7 +30,8 @@ type tenantKey struct{}
 // request leaves a slot for other pull requests, and takes none from merged commits. For a fork, kops is never downloaded, and
 // never runs without the sandbox.
 func ForPullRequest(ctx context.Context, fork bool) context.Context {
-	return context.WithValue(ctx, tenantKey{}, tenant{[]chan struct{}{make(chan struct{}, 1), pullRequestSlots}, fork})
+	ownSlot := make(chan struct{}, 1)
+	return context.WithValue(ctx, tenantKey{}, tenant{slots: []chan struct{}{ownSlot, pullRequestSlots}, fork: fork})
 }
 
 // WithProcesses returns a context that allows n concurrent kops processes, independently of [MaxProcesses]. It is for CLI
@@ -49,19 +50,19 @@ func tenantOf(ctx context.Context) tenant {
 // acquireSlot waits until the context's tenant may start kops, and returns a function that frees the slot. For a fork, it
 // returns an error if the sandbox is not enforced.
 func acquireSlot(ctx context.Context) (release func(), err error) {
-	t := tenantOf(ctx)
-	taken := 0
-	if err := CheckSandbox(); err != nil && t.fork {
+	owner := tenantOf(ctx)
+	if err := CheckSandbox(); err != nil && owner.fork {
 		return nil, fmt.Errorf("kops does not run for a fork, because the sandbox is not enforced: %w", err)
 	}
 
+	taken := 0
 	release = func() {
-		for _, slots := range t.slots[:taken] {
+		for _, slots := range owner.slots[:taken] {
 			<-slots
 		}
 	}
 
-	for _, slots := range t.slots {
+	for _, slots := range owner.slots {
 		select {
 		case slots <- struct{}{}:
 			taken++
