@@ -44,7 +44,7 @@ func Parse(text string) (Channel, error) {
 	if document.Spec == nil {
 		return Channel{}, errors.New("not a kops channel: it has no spec")
 	}
-	return Channel{*document.Spec}, nil
+	return Channel{spec: *document.Spec}, nil
 }
 
 // RecommendedPatch returns the version that the channel recommends to a cluster on version, such as "1.34.8" for "v1.34.2".
@@ -61,7 +61,10 @@ func (c Channel) RecommendedPatch(version string) string {
 		}
 
 		recommended, err := semver.ParseTolerant(entry.Recommended)
-		if err != nil || recommended.Major != current.Major || recommended.Minor != current.Minor {
+		if err != nil {
+			return ""
+		}
+		if recommended.Major != current.Major || recommended.Minor != current.Minor {
 			return ""
 		}
 		return recommended.String()
@@ -87,7 +90,8 @@ func (c Channel) RecommendedImage(architecture, version string) string {
 }
 
 // ubuntuImage matches one build of Canonical's server images. Its groups are the release and the build date.
-var ubuntuImage = regexp.MustCompile(`^099720109477/ubuntu/images/hvm-ssd(?:-gp3)?/ubuntu-[a-z]+-(\d\d\.\d\d)-(?:amd64|arm64)-server-(\d{8}(?:\.\d+)?)$`)
+var ubuntuImage = regexp.MustCompile(`^099720109477/ubuntu/images/hvm-ssd(?:-gp3)?/` +
+	`ubuntu-[a-z]+-(\d\d\.\d\d)-(?:amd64|arm64)-server-(\d{8}(?:\.\d+)?)$`)
 
 // pastReleases are the Ubuntu releases that kops's channels have had. kops upgrades them even if a channel no longer lists them.
 var pastReleases = []string{"20.04", "22.04", "24.04"}
@@ -112,7 +116,10 @@ func (c Channel) IsStockImage(image string) bool {
 func IsOlderImage(image, other string) bool {
 	a := ubuntuImage.FindStringSubmatch(image)
 	b := ubuntuImage.FindStringSubmatch(other)
-	return a != nil && b != nil && slices.Compare(a[1:], b[1:]) < 0
+	if a == nil || b == nil {
+		return false
+	}
+	return slices.Compare(a[1:], b[1:]) < 0 // by release, then by build date
 }
 
 // inRange reports whether version is in a semver range. As in kops, an empty range matches all versions, and an invalid one
@@ -121,6 +128,10 @@ func inRange(text string, version semver.Version) bool {
 	if text == "" {
 		return true
 	}
+
 	contains, err := semver.ParseRange(text)
-	return err == nil && contains(version)
+	if err != nil {
+		return false
+	}
+	return contains(version)
 }

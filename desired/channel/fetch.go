@@ -39,7 +39,7 @@ func Resolve(location string) (string, error) {
 		return "", nil
 	}
 
-	base, _ := url.Parse(Base)
+	base, _ := url.Parse(Base) // it is a valid constant
 	address, err := url.Parse(cmp.Or(location, Default))
 	if err != nil {
 		return "", fmt.Errorf("%q is not a channel; write a name such as stable, or an https URL", location)
@@ -56,8 +56,11 @@ type Fetch func(ctx context.Context, url string) (string, error)
 // Load resolves, fetches and parses the channel that spec.channel names.
 func (fetch Fetch) Load(ctx context.Context, location string) (Channel, error) {
 	address, err := Resolve(location)
-	if err != nil || address == "" {
+	if err != nil {
 		return Channel{}, err
+	}
+	if address == "" {
+		return Channel{}, nil
 	}
 
 	text, err := fetch(ctx, address)
@@ -93,7 +96,8 @@ func NewFetcher(region string, hosts ...string) Fetch {
 
 		// A path with ".." could reach other endpoints of the simulator.
 		if region != "" && !strings.Contains(u.Path, "..") {
-			if text, err := downloadChannel(ctx, client, strings.TrimRight(region, "/")+publishedPathPrefix+u.Host+u.EscapedPath()); err == nil {
+			mirrored := strings.TrimRight(region, "/") + publishedPathPrefix + u.Host + u.EscapedPath()
+			if text, err := downloadChannel(ctx, client, mirrored); err == nil {
 				return text, nil
 			}
 		}
@@ -127,8 +131,11 @@ func downloadChannel(ctx context.Context, client *http.Client, address string) (
 	}
 
 	response, err := client.Do(request)
+	if failure, ok := errors.AsType[*url.Error](err); ok {
+		return "", failure.Err // without the URL, which the caller adds
+	}
 	if err != nil {
-		return "", cmp.Or(errors.Unwrap(err), err) // without the URL, which the caller adds
+		return "", err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
@@ -137,7 +144,7 @@ func downloadChannel(ctx context.Context, client *http.Client, address string) (
 
 	text, err := io.ReadAll(io.LimitReader(response.Body, maxSize+1))
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("read the response: %w", err)
 	}
 	if len(text) > maxSize {
 		return "", fmt.Errorf("it is larger than %d KiB", maxSize>>10)

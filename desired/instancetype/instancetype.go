@@ -89,9 +89,17 @@ var Columns = []string{
 // Line formats the type as a line of types.csv, without a newline.
 func (t Type) Line() string {
 	return strings.Join([]string{
-		t.Name, strings.Join(t.Architectures, " "), strconv.Itoa(t.VCPUs), strconv.Itoa(t.MemoryMiB), strconv.Itoa(t.GPUs),
-		formatBool(t.Nitro), formatBool(t.BareMetal), formatBool(t.Burstable),
-		strconv.Itoa(t.Interfaces), strconv.Itoa(t.AddressesEach), strconv.Itoa(t.Disks),
+		t.Name,
+		strings.Join(t.Architectures, " "),
+		strconv.Itoa(t.VCPUs),
+		strconv.Itoa(t.MemoryMiB),
+		strconv.Itoa(t.GPUs),
+		formatBool(t.Nitro),
+		formatBool(t.BareMetal),
+		formatBool(t.Burstable),
+		strconv.Itoa(t.Interfaces),
+		strconv.Itoa(t.AddressesEach),
+		strconv.Itoa(t.Disks),
 	}, ",")
 }
 
@@ -103,15 +111,18 @@ func formatBool(b bool) string {
 }
 
 // parseLine is the inverse of [Type.Line].
-func parseLine(line string) (t Type, err error) {
-	var architectures string
+func parseLine(line string) (Type, error) {
 	// Sscanln splits at spaces, so those between the architectures become plus signs first.
-	_, err = fmt.Sscanln(strings.NewReplacer(" ", "+", ",", " ").Replace(line),
+	words := strings.NewReplacer(" ", "+", ",", " ").Replace(line)
+
+	var t Type
+	var architectures string
+	_, err := fmt.Sscanln(words,
 		&t.Name, &architectures, &t.VCPUs, &t.MemoryMiB, &t.GPUs,
 		&t.Nitro, &t.BareMetal, &t.Burstable,
 		&t.Interfaces, &t.AddressesEach, &t.Disks)
 	if err != nil {
-		return Type{}, fmt.Errorf("%q: %w", line, err)
+		return Type{}, fmt.Errorf("parse the line %q: %w", line, err)
 	}
 
 	t.Architectures = strings.Split(architectures, "+")

@@ -57,7 +57,7 @@ func (p *Prober) Schema(ctx context.Context, version string, documents []kopsspe
 	session := probeSession{prober: p, binary: binary, fields: maps.Clone(known)}
 	for runs := 0; ; runs++ {
 		toProbe, searched := session.nextBatch(documents)
-		if len(toProbe)+len(searched) == 0 {
+		if len(toProbe) == 0 && len(searched) == 0 {
 			break
 		}
 		if runs == maxRuns {
@@ -105,25 +105,40 @@ func (s *probeSession) nextBatch(documents []kopsspec.Source) (toProbe, searched
 	return toProbe, searched
 }
 
-// similarFields returns the siblings that an unknown field may be a typo of, unless they were probed already. The candidate
-// names come from the kops binary, and are cached.
-func (s *probeSession) similarFields(unknown kopsspec.Field) (similar []kopsspec.Field) {
-	if s.candidateNames == nil && !s.prober.Cache.Load("names-"+s.binary.Digest, &s.candidateNames) {
-		s.candidateNames = extractJSONTagNames(s.binary.Path)
-		if len(s.candidateNames) > 0 {
-			s.prober.Cache.Store("names-"+s.binary.Digest, s.candidateNames)
-		}
+// similarFields returns the siblings that an unknown field may be a typo of, unless they were probed already.
+func (s *probeSession) similarFields(unknown kopsspec.Field) []kopsspec.Field {
+	if s.candidateNames == nil {
+		s.candidateNames = s.prober.loadCandidateNames(s.binary)
 	}
 
 	parent := unknown[:len(unknown)-1]
 	key := unknown.Key()
+
+	var similar []kopsspec.Field
 	for _, name := range s.candidateNames {
-		if _, isSimilar := kopsspec.SuggestName(key, slices.Values([]string{name})); isSimilar &&
-			s.fields[parent.Child(name).String()] == "" {
-			similar = append(similar, parent.Child(name))
+		if _, isSimilar := kopsspec.SuggestName(key, slices.Values([]string{name})); !isSimilar {
+			continue
+		}
+		if sibling := parent.Child(name); s.fields[sibling.String()] == "" {
+			similar = append(similar, sibling)
 		}
 	}
 	return similar[:min(len(similar), maxFieldsPerRun)]
+}
+
+// loadCandidateNames returns the names that may be fields of a kops binary, from the cache or else from the binary itself.
+func (p *Prober) loadCandidateNames(binary kopsbin.Binary) []string {
+	key := "names-" + binary.Digest
+	var names []string
+	if p.Cache.Load(key, &names) {
+		return names
+	}
+
+	names = extractJSONTagNames(binary.Path)
+	if len(names) > 0 {
+		p.Cache.Store(key, names)
+	}
+	return names
 }
 
 // loadFields returns the fields probed so far for a binary, from memory or else from the cache. The caller must not modify the

@@ -2,7 +2,6 @@ package kopsfields
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -50,12 +49,21 @@ func probeFields(ctx context.Context, binary kopsbin.Binary, fields []kopsspec.F
 	}
 
 	for i, field := range fields {
-		typ := inferType(parseErrors[probeName(i, 0)], parseErrors[probeName(i, 1)], parseErrors[probeName(i, 2)])
-		if last := field[len(field)-1]; typ == kopsspec.TypeNone && (last == kopsspec.EachItem || last == kopsspec.EachValue) {
+		boolError := parseErrors[probeName(i, 0)]
+		stringError := parseErrors[probeName(i, 1)]
+		mappingError := parseErrors[probeName(i, 2)]
+		typ := inferType(boolError, stringError, mappingError)
+
+		// An item of a list or map exists in any case, so one that accepts every probe has no particular type.
+		last := field[len(field)-1]
+		isItem := last == kopsspec.EachItem || last == kopsspec.EachValue
+		if typ == kopsspec.TypeNone && isItem {
 			typ = kopsspec.TypeAny
 		}
 		into.Add(field, typ)
-		if strings.HasSuffix(parseErrors[probeName(i, 0)], " of type map[string]string") { // saves a run for labels and the like
+
+		// This saves a run for labels and the like.
+		if strings.HasSuffix(boolError, " of type map[string]string") {
 			into.Add(append(slices.Clip(field), kopsspec.EachValue), "string")
 		}
 	}
@@ -104,7 +112,7 @@ func parseWithKops(ctx context.Context, binary kopsbin.Binary, documents map[str
 	}
 
 	// kops always fails here, because there is no valid cluster. Its error only matters if a document has gone unreported.
-	out, err := workspace.Run(ctx, "get", "clusters", "--state=file://"+filepath.Join(workspace.Name(), "state"))
+	out, runErr := workspace.Run(ctx, "get", "clusters", "--state=file://"+filepath.Join(workspace.Name(), "state"))
 	for _, match := range parseErrorLine.FindAllStringSubmatch(string(out.Stderr), -1) {
 		message := match[2]
 		if sentinelItemError.MatchString(message) {
@@ -114,8 +122,10 @@ func parseWithKops(ctx context.Context, binary kopsbin.Binary, documents map[str
 	}
 
 	if len(parseErrors) != len(documents) {
-		return nil, fmt.Errorf("kops reported on %d of %d documents: %w",
-			len(parseErrors), len(documents), cmp.Or(err, io.ErrUnexpectedEOF))
+		if runErr == nil {
+			runErr = io.ErrUnexpectedEOF
+		}
+		return nil, fmt.Errorf("kops reported on %d of %d documents: %w", len(parseErrors), len(documents), runErr)
 	}
 	return parseErrors, nil
 }
@@ -130,7 +140,8 @@ func inferType(boolError, stringError, mappingError string) string {
 		return ""
 	}
 
-	switch typ := expectedType(boolError); {
+	typ := expectedType(boolError)
+	switch {
 	case boolError == "" && stringError == "":
 		return kopsspec.TypeNone
 	case boolError == "":
@@ -162,24 +173,30 @@ var jsonTag = regexp.MustCompile(`^([a-zA-Z][A-Za-z0-9_-]*)[",]`)
 // extractJSONTagNames returns the names in the json struct tags of a Go binary, sorted. For kops, they are its field names
 // among thousands of others. They are only used for suggestions, so read errors are ignored.
 func extractJSONTagNames(program string) []string {
-	f, err := os.Open(program)
+	// The blocks overlap, so that a tag on the border between two is still read whole.
+	const (
+		blockBytes   = 1 << 20
+		overlapBytes = 128
+	)
+
+	file, err := os.Open(program)
 	if err != nil {
 		return nil
 	}
-	defer f.Close()
+	defer file.Close()
 
-	// The blocks overlap, so that a tag on the border between two is still read whole.
-	const blockBytes, overlapBytes = 1 << 20, 128
 	names := map[string]bool{}
 	block := make([]byte, blockBytes+overlapBytes)
-	for offset := int64(0); err == nil; offset += blockBytes {
-		var n int
-		n, err = f.ReadAt(block, offset)
+	for offset := int64(0); ; offset += blockBytes {
+		// The last block is short, and comes with an error.
+		n, err := file.ReadAt(block, offset)
 		for _, tag := range bytes.Split(block[:n], []byte(`json:"`))[1:] {
 			if match := jsonTag.FindSubmatch(tag[:min(len(tag), overlapBytes)]); match != nil {
 				names[string(match[1])] = true
 			}
 		}
+		if err != nil {
+			return slices.Sorted(maps.Keys(names))
+		}
 	}
-	return slices.Sorted(maps.Keys(names))
 }

@@ -73,25 +73,27 @@ const maxReferences = 100
 // ParseConfig parses a [ConfigFile]. The returned input has no files yet: the caller reads them from the references. The input
 // has the cluster's name even if there are problems, so that a broken file is not mistaken for a deleted cluster.
 func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
-	in := &Input{Config: config.Path}
+	input := &Input{Config: config.Path}
 	var doc configDocument
 	source, problems := kopsspec.DecodeStrict(config.Path, config.Data, &doc)
-	if match := clusterLine.FindSubmatch(config.Data); match != nil && problems != nil {
-		doc.Cluster = string(match[1])
+	if problems != nil {
+		if match := clusterLine.FindSubmatch(config.Data); match != nil {
+			doc.Cluster = string(match[1])
+		}
 	}
 	if clusterName.MatchString(doc.Cluster) {
-		in.Cluster = doc.Cluster
+		input.Cluster = doc.Cluster
 	}
 	if problems != nil {
-		return in, nil, problems
+		return input, nil, problems
 	}
 
-	in.KopsVersion = doc.KopsVersion
-	in.AllowMissing = doc.FailOnMissing != nil && !*doc.FailOnMissing
+	input.KopsVersion = doc.KopsVersion
+	input.AllowMissing = doc.FailOnMissing != nil && !*doc.FailOnMissing
 
 	report := kopsspec.Report{Source: source}
 	report.ExpectKind("Template", doc.APIVersion, doc.Kind)
-	if in.Cluster == "" {
+	if input.Cluster == "" {
 		report.Errorf("cluster", "write the DNS name of the cluster, as in cluster: dev.example.com")
 	}
 	if len(doc.Templates) == 0 {
@@ -115,15 +117,15 @@ func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
 				continue
 			}
 			references = append(references, Reference{
-				path.Join(path.Dir(config.Path), written),
-				into,
-				source.Problem(kopsspec.Error, at, ""),
+				Path: path.Join(path.Dir(config.Path), written),
+				Into: into,
+				At:   source.Problem(kopsspec.Error, at, ""),
 			})
 		}
 	}
 
-	add("templates", doc.Templates, &in.Templates)
-	add("values", doc.Values, &in.Values)
-	add("snippets", doc.Snippets, &in.Snippets)
-	return in, references, report.Problems
+	add("templates", doc.Templates, &input.Templates)
+	add("values", doc.Values, &input.Values)
+	add("snippets", doc.Snippets, &input.Snippets)
+	return input, references, report.Problems
 }

@@ -7,9 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -68,12 +65,15 @@ func (e *Expander) Expand(ctx context.Context, in Input) ([]byte, []kopsspec.Pro
 	encoded, _ := json.Marshal(in) // it is plain data
 	key := fmt.Sprintf("%x", sha256.Sum256(append(encoded, binary.Digest...)))
 	var expanded result
-	if !e.Cache.Load(key, &expanded) {
-		if expanded, err = e.runWithBackoff(ctx, key, binary, in); err != nil {
-			return nil, nil, err
-		}
-		e.Cache.Store(key, expanded)
+	if e.Cache.Load(key, &expanded) {
+		return expanded.Text, expanded.Problems, nil
 	}
+
+	expanded, err = e.runWithBackoff(ctx, key, binary, in)
+	if err != nil {
+		return nil, nil, err
+	}
+	e.Cache.Store(key, expanded)
 	return expanded.Text, expanded.Problems, nil
 }
 
@@ -88,16 +88,27 @@ func (e *Expander) runWithBackoff(ctx context.Context, key string, binary kopsbi
 	}
 
 	expanded, err := runKops(ctx, binary, in)
-	if err != nil && ctx.Err() == nil {
-		const maxFailures = 1000
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		if e.failures == nil || len(e.failures) > maxFailures {
-			e.failures = map[string]failure{}
+	if err != nil {
+		// A cancelled run says nothing about the templates, so it does not delay the next one.
+		if ctx.Err() == nil {
+			backoff := retryFactor * time.Since(start)
+			e.recordFailure(key, failure{err: err, retryAt: time.Now().Add(backoff)})
 		}
-		e.failures[key] = failure{err, time.Now().Add(retryFactor * time.Since(start))}
+		return result{}, err
 	}
-	return expanded, err
+	return expanded, nil
+}
+
+func (e *Expander) recordFailure(key string, failed failure) {
+	const maxFailures = 1000
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	if e.failures == nil || len(e.failures) > maxFailures {
+		e.failures = map[string]failure{}
+	}
+	e.failures[key] = failed
 }
 
 // runKops runs kops toolbox template in a sandbox with no network, no channel, and only the files of the input. Template errors
@@ -110,86 +121,58 @@ func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, erro
 	defer workspace.Close()
 	workspace.Timeout = expandTimeout
 
+	fileFlags, err := writeFiles(workspace, in)
+	if err != nil {
+		return result{}, err
+	}
 	args := []string{
 		"toolbox", "template",
 		"--name=" + in.Cluster,
 		"--channel=none",
 		fmt.Sprint("--fail-on-missing=", !in.AllowMissing),
 	}
-	for flag, files := range in.filesByFlag() {
-		if len(files) > 0 && flag != "values" {
-			args = append(args, "--"+flag+"="+flag)
-		}
-		for i, f := range files {
-			// kops reads a folder in name order, so numbered subfolders keep the order. The base name stays, because it names a
-			// snippet.
-			name := fmt.Sprintf("%s/%06d/%s", flag, i, path.Base(f.Path))
-			if err := workspace.Write(name, f.Data); err != nil {
-				return result{}, err
-			}
-			if flag == "values" { // Before 1.36, kops accepts no folder for --values. It parses the flag as CSV.
-				args = append(args, `--values="`+strings.ReplaceAll(name, `"`, `""`)+`"`)
-			}
-		}
-	}
 
-	out, err := workspace.Run(ctx, args...)
+	out, err := workspace.Run(ctx, append(args, fileFlags...)...)
 	if exitErr, exited := errors.AsType[kopsbin.ExitError](err); exited && strings.HasPrefix(exitErr.Message, "unable ") {
 		return result{Problems: []kopsspec.Problem{in.problemFromKopsError(exitErr.Message)}}, nil
 	}
-	if err == nil && len(out.Stdout) > kopsspec.MaxBytes {
+	if err != nil {
+		return result{}, err
+	}
+
+	if len(out.Stdout) > kopsspec.MaxBytes {
 		message := fmt.Sprintf("the templates expand to more than %d bytes; check their loops", kopsspec.MaxBytes)
 		return result{Problems: []kopsspec.Problem{newProblem(in.Config, 1, 1, message)}}, nil
 	}
-	return result{Text: out.Stdout}, err
+	return result{Text: out.Stdout}, nil
+}
+
+// writeFiles copies the input's files to the workspace, in one folder for each flag, and returns the flags that name them.
+func writeFiles(workspace *kopsbin.Workspace, in Input) ([]string, error) {
+	var flags []string
+	for flag, files := range in.filesByFlag() {
+		if len(files) > 0 && flag != "values" {
+			flags = append(flags, "--"+flag+"="+flag)
+		}
+
+		for i, file := range files {
+			// kops reads a folder in name order, so numbered subfolders keep the order. The base name stays, because it names a
+			// snippet.
+			name := fmt.Sprintf("%s/%06d/%s", flag, i, path.Base(file.Path))
+			if err := workspace.Write(name, file.Data); err != nil {
+				return nil, err
+			}
+
+			// Before 1.36, kops accepts no folder for --values. It parses the flag as CSV.
+			if flag == "values" {
+				flags = append(flags, `--values="`+strings.ReplaceAll(name, `"`, `""`)+`"`)
+			}
+		}
+	}
+	return flags, nil
 }
 
 // filesByFlag returns the input's files, keyed by the flag of kops toolbox template that takes them.
 func (in Input) filesByFlag() map[string][]File {
 	return map[string][]File{"template": in.Templates, "values": in.Values, "snippets": in.Snippets}
-}
-
-var (
-	workspaceFile = regexp.MustCompile(`(?s)\b(template|values|snippets)/(\d{6})/.*?, error: (.*)`)
-	// The last position is the innermost one: an error in a snippet is wrapped in that of its include.
-	templatePosition = regexp.MustCompile(`(?s)^(?:.*\s)?template: ([^:]+):(\d+)(?::(\d+))?: (?:executing "[^"]*" )?(.*)`)
-	yamlPosition     = regexp.MustCompile(`(?s)yaml: line (\d+): (.*)`)
-)
-
-// problemFromKopsError converts an error message of kops to a problem at the corresponding file and line of the repository.
-func (in Input) problemFromKopsError(message string) kopsspec.Problem {
-	number := func(digits string) int {
-		n, _ := strconv.Atoi(digits) // 0 if it is absent
-		return n
-	}
-
-	file := in.Config
-	isValues := false
-	if match := workspaceFile.FindStringSubmatch(message); match != nil {
-		if files := in.filesByFlag()[match[1]]; number(match[2]) < len(files) {
-			file = files[number(match[2])].Path
-			isValues = match[1] == "values"
-			message = match[3]
-		}
-	}
-
-	if isValues {
-		if match := yamlPosition.FindStringSubmatch(message); match != nil {
-			return newProblem(file, number(match[1]), 1, "this is not valid YAML: "+match[2])
-		}
-		return newProblem(file, 1, 1, "kops cannot read these values, which must be a mapping: "+message)
-	}
-
-	match := templatePosition.FindStringSubmatch(message)
-	if match == nil {
-		return newProblem(file, 1, 1, "kops cannot expand this for "+in.Cluster+": "+message)
-	}
-
-	for _, snippet := range slices.Backward(in.Snippets) {
-		if path.Base(snippet.Path) == match[1] {
-			file = snippet.Path
-			break
-		}
-	}
-	return newProblem(file, number(match[2]), number(match[3])+1, "kops cannot expand this for "+in.Cluster+": "+match[4])
 }

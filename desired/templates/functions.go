@@ -6,7 +6,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"text/template/parse"
 
@@ -24,24 +23,24 @@ var unstableFunctions = []struct {
 	explanation string
 }{
 	{
-		regexp.MustCompile(`^Channel`),
-		"reads kops's channel, which changes outside Git; write the version or image in a values file",
+		name:        regexp.MustCompile(`^Channel`),
+		explanation: "reads kops's channel, which changes outside Git; write the version or image in a values file",
 	},
 	{
-		regexp.MustCompile(`^(env|expandenv)$`),
-		"reads the environment, which is not in Git; write the value in a values file",
+		name:        regexp.MustCompile(`^(env|expandenv)$`),
+		explanation: "reads the environment, which is not in Git; write the value in a values file",
 	},
 	{
-		regexp.MustCompile(`^getHostByName$`),
-		"reads DNS, which is not in Git; write the address in a values file",
+		name:        regexp.MustCompile(`^getHostByName$`),
+		explanation: "reads DNS, which is not in Git; write the address in a values file",
 	},
 	{
-		regexp.MustCompile(`^(now|ago|date|dateInZone|date_in_zone|htmlDate|htmlDateInZone|durationRound)$`),
-		"reads the clock; write the value in a values file",
+		name:        regexp.MustCompile(`^(now|ago|date|dateInZone|date_in_zone|htmlDate|htmlDateInZone|durationRound)$`),
+		explanation: "reads the clock; write the value in a values file",
 	},
 	{
-		regexp.MustCompile(`^(rand[A-Z].*|gen[A-Z].*|uuidv4|shuffle|bcrypt|htpasswd|encryptAES)$`),
-		"has a random result; write the value in a values file",
+		name:        regexp.MustCompile(`^(rand[A-Z].*|gen[A-Z].*|uuidv4|shuffle|bcrypt|htpasswd|encryptAES)$`),
+		explanation: "has a random result; write the value in a values file",
 	},
 }
 
@@ -73,7 +72,8 @@ func checkFunctions(in Input) (problems []kopsspec.Problem) {
 
 			// kops parses snippets in no fixed order, and the last definition wins.
 			other, isDefined := definedIn[defined]
-			if defined == mainTemplate || (isDefined && path.Base(other) != name) {
+			isInOtherSnippet := isDefined && path.Base(other) != name
+			if defined == mainTemplate || isInOtherSnippet {
 				checker.report(root, fmt.Sprintf("%.60q is defined in another file, too; rename it", defined))
 			} else {
 				definedIn[defined] = file.Path
@@ -87,29 +87,6 @@ func checkFunctions(in Input) (problems []kopsspec.Problem) {
 // maxProblems bounds the report on a hostile template.
 const maxProblems = 50
 
-var syntaxError = regexp.MustCompile(`(?s)^template: .*?:(\d+): (.*)`)
-
-// syntaxProblem converts an error message of the template parser to a problem at the line that it names.
-func syntaxProblem(file, message string) kopsspec.Problem {
-	line := 1
-	if match := syntaxError.FindStringSubmatch(message); match != nil {
-		line, _ = strconv.Atoi(match[1])
-		message = match[2]
-	}
-	return newProblem(file, line, 1, "this is not a valid template: "+message)
-}
-
-func newProblem(file string, line, column int, message string) kopsspec.Problem {
-	return kopsspec.Problem{
-		File:     file,
-		Line:     line,
-		Column:   column,
-		Severity: kopsspec.Error,
-		Message:  fmt.Sprintf("%.500s", message),
-		Syntax:   true,
-	}
-}
-
 // A functionChecker walks the parse tree of one file and reports calls of functions with unstable results.
 type functionChecker struct {
 	file     File
@@ -119,11 +96,14 @@ type functionChecker struct {
 }
 
 func (c *functionChecker) report(at parse.Node, message string) {
-	if len(c.problems) < maxProblems {
-		before := string(c.file.Data[:at.Position()])
-		c.problems = append(c.problems,
-			newProblem(c.file.Path, 1+strings.Count(before, "\n"), len(before)-strings.LastIndex(before, "\n"), message))
+	if len(c.problems) >= maxProblems {
+		return
 	}
+
+	before := string(c.file.Data[:at.Position()])
+	line := 1 + strings.Count(before, "\n")
+	column := len(before) - strings.LastIndex(before, "\n")
+	c.problems = append(c.problems, newProblem(c.file.Path, line, column, message))
 }
 
 func (c *functionChecker) walk(node parse.Node) {
@@ -164,10 +144,7 @@ func (c *functionChecker) walkPipeline(n *parse.PipeNode) {
 		return
 	}
 
-	if slices.ContainsFunc(n.Cmds, func(command *parse.CommandNode) bool {
-		function, ok := command.Args[0].(*parse.IdentifierNode)
-		return ok && function.Ident == "sortAlpha"
-	}) {
+	if slices.ContainsFunc(n.Cmds, callsSortAlpha) {
 		c.sortAlphaDepth++
 		defer func() { c.sortAlphaDepth-- }()
 	}
@@ -177,6 +154,11 @@ func (c *functionChecker) walkPipeline(n *parse.PipeNode) {
 			c.walk(argument)
 		}
 	}
+}
+
+func callsSortAlpha(command *parse.CommandNode) bool {
+	function, ok := command.Args[0].(*parse.IdentifierNode)
+	return ok && function.Ident == "sortAlpha"
 }
 
 func (c *functionChecker) checkCall(n *parse.IdentifierNode) {
