@@ -3,7 +3,6 @@ package desired
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/topology"
@@ -31,15 +30,16 @@ func (m manifest) buildAlarms(rendered topology.Topology) []topology.Resource {
 	}
 
 	var alarms []topology.Resource
-	for _, g := range topology.ControlPlaneGroups(rendered) {
-		alarms = append(alarms, m.lostInstancesAlarm(g))
+	for _, group := range topology.ControlPlaneGroups(rendered) {
+		alarms = append(alarms, m.lostInstancesAlarm(group))
 	}
 
-	for _, l := range topology.Of[topology.Listener](rendered) {
+	for _, listener := range topology.Of[topology.Listener](rendered) {
 		// With a certificate there are two API listeners: one terminates TLS, and the other forwards it unchanged.
-		target, _ := topology.Find[topology.TargetGroup](rendered, l.TargetGroup)
-		if l.LoadBalancer.Name == m.qualifiedName("api") && target.Port == apiServerPort {
-			alarms = append(alarms, m.apiUnhealthyAlarm(l), m.apiDownAlarm(l))
+		target, _ := topology.Find[topology.TargetGroup](rendered, listener.TargetGroup)
+		servesAPI := listener.LoadBalancer.Name == m.qualifiedName("api") && target.Port == apiServerPort
+		if servesAPI {
+			alarms = append(alarms, m.apiUnhealthyAlarm(listener), m.apiDownAlarm(listener))
 		}
 	}
 	return alarms
@@ -48,7 +48,7 @@ func (m manifest) buildAlarms(rendered topology.Topology) []topology.Resource {
 const apiServerPort = 443
 
 func (m manifest) wantsAlarms() bool {
-	return m.Metadata.Annotations[annotationPrefix+alarmsTopic] != ""
+	return m.annotationValue(alarmsTopic) != ""
 }
 
 // withAlarmsTag adds a tag to a control-plane group that has alarms. When Quorate reads a cluster from AWS, it queries CloudWatch
@@ -62,64 +62,64 @@ func (m manifest) withAlarmsTag(g kopsspec.InstanceGroup, tags topology.Tags) to
 
 // lostInstancesAlarm returns an alarm that fires when a group has fewer instances in service than its minimum. It also fires
 // when the metric has no data, which happens when the group is deleted.
-func (m manifest) lostInstancesAlarm(g topology.AutoScalingGroup) topology.Alarm {
-	name := g.Tags[topology.TagGroup]
-	a := m.newAlarm(
+func (m manifest) lostInstancesAlarm(group topology.AutoScalingGroup) topology.Alarm {
+	name := group.Tags[topology.TagGroup]
+	alarm := m.newAlarm(
 		"instances-lost/"+name,
 		fmt.Sprintf("Control-plane instances of %s are gone and were not replaced: its etcd members are missing.", name),
 		instancesLostMinutes,
 	)
 
-	a.Watches = g.Ref()
-	a.Namespace = topology.NamespaceAutoScaling
-	a.Metric = "GroupInServiceInstances"
-	a.Statistic = "Minimum"
-	a.Comparison = topology.LessThan
-	a.Threshold = float64(max(1, g.Min))
-	a.MissingData = topology.Breaching
-	return a
+	alarm.Watches = group.Ref()
+	alarm.Namespace = topology.NamespaceAutoScaling
+	alarm.Metric = "GroupInServiceInstances"
+	alarm.Statistic = "Minimum"
+	alarm.Comparison = topology.LessThan
+	alarm.Threshold = float64(max(1, group.Min))
+	alarm.MissingData = topology.Breaching
+	return alarm
 }
 
 // apiUnhealthyAlarm returns an alarm that fires when any API server fails the load balancer's health check. It uses the maximum
 // over the zones, because without cross-zone load balancing each zone counts only its own targets.
-func (m manifest) apiUnhealthyAlarm(l topology.Listener) topology.Alarm {
-	a := m.newAPIAlarm("api-unhealthy/", l,
+func (m manifest) apiUnhealthyAlarm(listener topology.Listener) topology.Alarm {
+	alarm := m.newAPIAlarm("api-unhealthy/", listener,
 		"API servers do not answer the load balancer, which sends clients to the others.",
 		apiUnhealthyMinutes)
-	a.Metric = "UnHealthyHostCount"
-	a.Statistic = "Maximum"
-	a.Comparison = topology.AtLeast
-	a.Threshold = 1
-	a.MissingData = topology.NotBreaching
-	return a
+	alarm.Metric = "UnHealthyHostCount"
+	alarm.Statistic = "Maximum"
+	alarm.Comparison = topology.AtLeast
+	alarm.Threshold = 1
+	alarm.MissingData = topology.NotBreaching
+	return alarm
 }
 
 // apiDownAlarm returns an alarm that fires when no API server is healthy. It uses the maximum over the zones, because a zone
 // without targets always reports zero healthy ones.
-func (m manifest) apiDownAlarm(l topology.Listener) topology.Alarm {
-	a := m.newAPIAlarm("api-down/", l, "No API server answers the load balancer: the API is down.", apiDownMinutes)
-	a.Metric = "HealthyHostCount"
-	a.Statistic = "Maximum"
-	a.Comparison = topology.LessThan
-	a.Threshold = 1
-	a.MissingData = topology.Breaching
-	return a
+func (m manifest) apiDownAlarm(listener topology.Listener) topology.Alarm {
+	alarm := m.newAPIAlarm("api-down/", listener, "No API server answers the load balancer: the API is down.", apiDownMinutes)
+	alarm.Metric = "HealthyHostCount"
+	alarm.Statistic = "Maximum"
+	alarm.Comparison = topology.LessThan
+	alarm.Threshold = 1
+	alarm.MissingData = topology.Breaching
+	return alarm
 }
 
 // newAPIAlarm returns an alarm on the target group of a listener. The caller sets the metric and the threshold.
-func (m manifest) newAPIAlarm(prefix string, l topology.Listener, description string, minutes int) topology.Alarm {
-	a := m.newAlarm(prefix+l.TargetGroup.Name, description, minutes)
-	a.Watches = l.TargetGroup
-	a.LoadBalancer = l.LoadBalancer
-	a.Namespace = topology.NamespaceNetworkELB
-	return a
+func (m manifest) newAPIAlarm(prefix string, listener topology.Listener, description string, minutes int) topology.Alarm {
+	alarm := m.newAlarm(prefix+listener.TargetGroup.Name, description, minutes)
+	alarm.Watches = listener.TargetGroup
+	alarm.LoadBalancer = listener.LoadBalancer
+	alarm.Namespace = topology.NamespaceNetworkELB
+	return alarm
 }
 
 // newAlarm returns an alarm that notifies the cluster's SNS topic once its condition has lasted the given number of minutes. The
 // alarm is disabled while the control plane is scaled to zero.
 func (m manifest) newAlarm(name, description string, minutes int) topology.Alarm {
 	name = topology.AlarmPrefix(m.Name()) + name
-	topic := []string{m.Metadata.Annotations[annotationPrefix+alarmsTopic]}
+	topic := []string{m.annotationValue(alarmsTopic)}
 	return topology.Alarm{
 		Name:         name,
 		Description:  description,
@@ -140,13 +140,19 @@ var topicARN = regexp.MustCompile(`^arn:(aws[a-z-]*):sns:([a-z0-9-]+):[0-9]{12}:
 // validateTopicARN accepts an SNS topic of any account. It must be in the cluster's region, because CloudWatch does not notify
 // across regions.
 func validateTopicARN(m manifest, value string) string {
-	parts := topicARN.FindStringSubmatch(value)
-	switch {
-	case parts == nil:
-		return strconv.Quote(value) + " is not the ARN of an SNS topic; write arn:" + m.partition() + ":sns:REGION:ACCOUNT:NAME"
-	case m.region != "" && (parts[1] != m.partition() || parts[2] != m.region):
-		return fmt.Sprintf("the topic is in %s of %s, and alarms of a cluster in %s can only be sent to a topic there; name one of that region",
-			parts[2], parts[1], m.region)
+	match := topicARN.FindStringSubmatch(value)
+	if match == nil {
+		return fmt.Sprintf("%q is not the ARN of an SNS topic; write arn:%s:sns:REGION:ACCOUNT:NAME", value, m.partition())
+	}
+	if m.region == "" {
+		return "" // zoneRule reports the missing region
+	}
+
+	partition := match[1]
+	region := match[2]
+	if partition != m.partition() || region != m.region {
+		return fmt.Sprintf("the topic is in %s of %s, and alarms of a cluster in %s can only be sent to a topic there; "+
+			"name one of that region", region, partition, m.region)
 	}
 	return ""
 }

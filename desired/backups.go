@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+// verifyBackups is the annotation that says how often the service tests that the newest etcd backups can be restored.
 const verifyBackups = "verify-backups"
 
 const (
@@ -20,10 +21,15 @@ func parseVerifyInterval(value string) time.Duration {
 	if value == "true" {
 		return defaultVerifyInterval
 	}
-	if interval, err := time.ParseDuration(value); err == nil && interval >= minVerifyInterval {
-		return interval
+
+	interval, err := time.ParseDuration(value)
+	if err != nil {
+		return 0
 	}
-	return 0
+	if interval < minVerifyInterval {
+		return 0
+	}
+	return interval
 }
 
 func validateVerifyInterval(_ manifest, value string) string {

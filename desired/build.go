@@ -2,12 +2,9 @@ package desired
 
 import (
 	"cmp"
-	"fmt"
-	"path"
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/topology"
 )
@@ -49,9 +46,10 @@ type Cluster struct {
 	// KubernetesVersion is spec.kubernetesVersion, unless [Cluster.WithKubernetesVersion] has overridden it.
 	KubernetesVersion string
 	// UpgradeSteps are the intermediate Kubernetes versions of an upgrade, by minor version. They start as those of
-	// quorate.dev/upgrade-steps, and package reconcile picks the missing ones when it plans the upgrade. ReviewedSteps are the
-	// intermediate versions that reviewers were shown in a pull request with the same manifests.
-	UpgradeSteps, ReviewedSteps map[int]string
+	// quorate.dev/upgrade-steps, and the missing ones are picked when the upgrade is planned.
+	UpgradeSteps map[int]string
+	// ReviewedSteps are the intermediate versions that reviewers were shown in a pull request with the same manifests.
+	ReviewedSteps map[int]string
 
 	// Policy has the settings from the annotations of the Cluster document.
 	Policy Policy
@@ -93,9 +91,16 @@ func (c Cluster) DiscoveryStore() string {
 // CustomStores returns the URLs of spec.keyStore and spec.secretStore if they differ from their defaults below configBase. The
 // keys are the default folder names: "pki" and "secrets".
 func (c Cluster) CustomStores() map[string]string {
+	configured := map[string]string{
+		"pki":     c.manifest.Spec.KeyStore,
+		"secrets": c.manifest.Spec.SecretStore,
+	}
+
 	stores := map[string]string{}
-	for name, url := range map[string]string{"pki": c.manifest.Spec.KeyStore, "secrets": c.manifest.Spec.SecretStore} {
-		if url = strings.TrimRight(url, "/"); url != "" && url != strings.TrimRight(c.ConfigBase, "/")+"/"+name {
+	for name, url := range configured {
+		url = strings.TrimRight(url, "/")
+		defaultURL := strings.TrimRight(c.ConfigBase, "/") + "/" + name
+		if url != "" && url != defaultURL {
 			stores[name] = url
 		}
 	}
@@ -124,16 +129,16 @@ type ValidateFunc func(c Cluster, hasErrors bool) (Cluster, []Problem)
 // problems of all files, in the order of [kopsspec.SortProblems]. A warning does not exclude a cluster.
 func Build(files []File) ([]Cluster, []Problem) { return BuildWithStore("", files, nil) }
 
-// BuildWithStore is like [Build], with a default state store such as s3://BUCKET for clusters without configBase. If judge is not
-// nil, it validates each cluster further, and its problems are returned too, except at positions that already have an error.
-// judge is not called for a cluster that is unsafe for kops to read, such as one that names a local path.
-func BuildWithStore(store string, files []File, judge ValidateFunc) ([]Cluster, []Problem) {
-	return BuildChecked(store, files, nil, judge)
+// BuildWithStore is like [Build], with a default state store such as s3://BUCKET for clusters without configBase. If validate is not
+// nil, it checks each cluster further, and its problems are returned too, except at positions that already have an error.
+// validate is not called for a cluster that is unsafe for kops to read, such as one that names a local path.
+func BuildWithStore(store string, files []File, validate ValidateFunc) ([]Cluster, []Problem) {
+	return BuildChecked(store, files, nil, validate)
 }
 
 // BuildChecked is like [BuildWithStore], and also reports fields that kops does not know or that have the wrong type. If schemaOf
 // is nil, it skips that check.
-func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge ValidateFunc) ([]Cluster, []Problem) {
+func BuildChecked(store string, files []File, schemaOf SchemaFunc, validate ValidateFunc) ([]Cluster, []Problem) {
 	var r report
 	var clusters []Cluster
 	for _, m := range assembleManifests(store, files, schemaOf, &r) {
@@ -144,9 +149,11 @@ func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Validat
 
 		cluster := m.toCluster()
 		hasErrors := slices.ContainsFunc(r.problems[before:], isError) || m.hasDecodeErrors
-		if judge != nil && m.Spec.CloudProvider == cloudProviderAWS && m.isSafeForKops() {
+
+		// kops runs in spite of errors, so that the author learns of all problems at once.
+		if validate != nil && m.Spec.CloudProvider == cloudProviderAWS && m.isSafeForKops() {
 			var externalProblems []Problem
-			cluster, externalProblems = judge(cluster, hasErrors)
+			cluster, externalProblems = validate(cluster, hasErrors)
 			r.addUnlessDuplicate(externalProblems)
 			hasErrors = hasErrors || len(externalProblems) > 0
 		}
@@ -204,71 +211,16 @@ func (c Cluster) Balancer() Balancer {
 	if lb == nil {
 		return Balancer{}
 	}
+
 	classic := lb.Class == classClassic
-	return Balancer{topology.LoadBalancerName("api", c.Name), classic, lb.SSLCertificate != "" && !classic}
+	return Balancer{
+		AWSName:       topology.LoadBalancerName("api", c.Name),
+		Classic:       classic,
+		TerminatesTLS: lb.SSLCertificate != "" && !classic,
+	}
 }
 
 // HasEtcd reports whether the cluster runs an etcd cluster of that name.
 func (c Cluster) HasEtcd(name string) bool {
 	return slices.ContainsFunc(c.manifest.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == name })
-}
-
-// report collects problems.
-type report struct{ problems []Problem }
-
-// hasUnreadableDocument reports whether a file in the folder has an error that concerns a whole document. The content of such a
-// document is unknown.
-func (r *report) hasUnreadableDocument(folder string) bool {
-	return slices.ContainsFunc(r.problems, func(p Problem) bool {
-		return isError(p) && p.Path == "" && path.Dir(p.File) == folder
-	})
-}
-
-func (r *report) errorf(s kopsspec.Source, path, format string, args ...any) {
-	r.add(s.Problem(Error, path, fmt.Sprintf(format, args...)))
-}
-
-func (r *report) warnf(s kopsspec.Source, path, format string, args ...any) {
-	r.add(s.Problem(Warning, path, fmt.Sprintf(format, args...)))
-}
-
-// addUnlessDuplicate adds the problems, but skips those at a position that already has a problem of the same kind. This keeps
-// one mistake from being reported twice.
-func (r *report) addUnlessDuplicate(problems []Problem) {
-	withoutMessage := func(p Problem) Problem { p.Message = ""; return p }
-	seen := map[Problem]bool{}
-	for _, p := range r.problems {
-		seen[withoutMessage(p)] = true
-	}
-
-	for _, p := range problems {
-		if !seen[withoutMessage(p)] {
-			seen[withoutMessage(p)] = true
-			r.add(p)
-		}
-	}
-}
-
-func (r *report) add(ps ...Problem) { r.problems = append(r.problems, ps...) }
-
-func isError(p Problem) bool { return p.Severity == Error }
-
-// SummarizeProblems summarizes problems in one sentence: their number and the first one, preferring a syntax error. It returns
-// the zero value if there are none. The short form omits the YAML path if there is a line number.
-func SummarizeProblems(problems []Problem) condition.Long {
-	if len(problems) == 0 {
-		return condition.Long{}
-	}
-
-	first := problems[max(0, slices.IndexFunc(problems, func(p Problem) bool { return p.Syntax }))]
-	count := ""
-	if len(problems) > 1 {
-		count = fmt.Sprintf("%d problems, the first: ", len(problems))
-	}
-
-	short := first
-	if first.Line > 0 {
-		short.Path = ""
-	}
-	return condition.Long{Whole: count + first.String(), Short: count + short.String()}
 }

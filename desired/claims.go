@@ -58,8 +58,11 @@ func (c Claim) Contains(other Claim) bool {
 	if c.IsStore() && other.IsStore() {
 		return strings.HasPrefix(other.Value+"/", c.Value+"/")
 	}
-	return c.Kind == other.Kind && c.Value == other.Value
+	return c.isSameAs(other)
 }
+
+// isSameAs reports whether two claims are for the same thing, wherever the manifests make them.
+func (c Claim) isSameAs(other Claim) bool { return c.Kind == other.Kind && c.Value == other.Value }
 
 // Overlaps reports whether one of the claims contains the other.
 func (c Claim) Overlaps(other Claim) bool { return c.Contains(other) || other.Contains(c) }
@@ -75,9 +78,7 @@ type Claims struct {
 
 // Without returns the items that are not in owned. It compares kinds and values.
 func (c Claims) Without(owned []Claim) []Claim {
-	return slices.DeleteFunc(slices.Clone(c.Items), func(item Claim) bool {
-		return slices.ContainsFunc(owned, func(h Claim) bool { return h.Kind == item.Kind && h.Value == item.Value })
-	})
+	return slices.DeleteFunc(slices.Clone(c.Items), func(item Claim) bool { return slices.ContainsFunc(owned, item.isSameAs) })
 }
 
 // sharesWith reports whether the cluster owns the claim and allows the guest cluster to use it.
@@ -103,7 +104,7 @@ func FindConflict(cluster string, claims []Claim, others []Claims) (Conflict, bo
 		for _, holder := range others {
 			overlaps := holder.Cluster != cluster && slices.ContainsFunc(holder.Items, claim.Overlaps)
 			if overlaps && !isSharedBetween(claim, cluster, holder.Cluster, others) {
-				return Conflict{claim, holder.Cluster}, true
+				return Conflict{Claim: claim, Owner: holder.Cluster}, true
 			}
 		}
 	}
@@ -137,17 +138,18 @@ func StoredClaims(folder string, files []File) (claims Claims, found bool) {
 	}
 
 	m.Spec.ConfigBase = cmp.Or(m.Spec.ConfigBase, folder)
-	return Claims{
-		Cluster: m.Name(),
-		Items:   append(m.collectClaims(), Claim{Kind: ClaimStateStore, Value: NormalizeStore(folder)}),
-	}, found
+	items := append(m.collectClaims(), Claim{Kind: ClaimStateStore, Value: NormalizeStore(folder)})
+	return Claims{Cluster: m.Name(), Items: items}, found
 }
 
 // NormalizeStore returns the canonical URL of a folder. Like kops, it decodes escapes and cleans the path. Text that is not a
 // URL with a host is returned unchanged.
 func NormalizeStore(store string) string {
 	u, err := url.Parse(store)
-	if err != nil || u.Host == "" {
+	if err != nil {
+		return store
+	}
+	if u.Host == "" {
 		return store
 	}
 	return u.Scheme + "://" + strings.ToLower(u.Host) + strings.TrimSuffix(path.Clean("/"+u.Path), "/")
@@ -158,11 +160,15 @@ type claimList []Claim
 
 // add appends a claim, unless its value is empty or already claimed. It normalizes the URL of a store.
 func (l *claimList) add(kind, value, group, field string) {
+	if value == "" {
+		return
+	}
+
 	claim := Claim{Kind: kind, Value: value, Group: group, Field: field}
 	if claim.IsStore() {
 		claim.Value = NormalizeStore(value)
 	}
-	if value != "" && !slices.ContainsFunc(*l, func(c Claim) bool { return c.Kind == kind && c.Value == claim.Value }) {
+	if !slices.ContainsFunc(*l, claim.isSameAs) {
 		*l = append(*l, claim)
 	}
 }
@@ -180,7 +186,8 @@ func (l *claimList) addFields(kind string, spec map[string]any, group, pattern s
 // resources by these tags.
 func (l *claimList) addTags(labels map[string]string, group string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		if name, is := strings.CutPrefix(key, topology.OwnershipTag("")); is && labels[key] == string(topology.Owned) {
+		name, isOwnershipTag := strings.CutPrefix(key, topology.OwnershipTag(""))
+		if isOwnershipTag && labels[key] == string(topology.Owned) {
 			l.add(claimName, name, group, kopsspec.JoinYAMLPath("spec.cloudLabels", key))
 		}
 	}
@@ -219,8 +226,8 @@ func (m manifest) collectClaims() []Claim {
 	claims.addFields(claimSecurityGroup, m.Raw, "", "api.loadBalancer.securityGroupOverride")
 
 	for _, group := range m.groups {
-		profile := group.Spec.IAM.Profile // IAM ignores the path and the case of a name
-		claims.add(claimInstanceProfile, strings.ToLower(profile[strings.LastIndex(profile, "/")+1:]), group.Name(), "spec.iam.profile")
+		profile := strings.ToLower(instanceProfileName(group)) // IAM ignores the case of a name
+		claims.add(claimInstanceProfile, profile, group.Name(), "spec.iam.profile")
 		claims.addFields(claimSecurityGroup, group.Raw, group.Name(), "securityGroupOverride")
 		claims.addFields(claimLoadBalancer, group.Raw, group.Name(), "externalLoadBalancers[].targetGroupArn")
 		claims.addFields(claimLoadBalancer, group.Raw, group.Name(), "externalLoadBalancers[].loadBalancerName")
@@ -229,6 +236,13 @@ func (m manifest) collectClaims() []Claim {
 	return claims
 }
 
+// instanceProfileName returns the name in the ARN of the group's existing instance profile, or "" if it has none.
+func instanceProfileName(group kopsspec.InstanceGroup) string {
+	arn := group.Spec.IAM.Profile
+	return arn[strings.LastIndex(arn, "/")+1:]
+}
+
+// shareAnnotation is the annotation with which a cluster lets others use what it claims.
 const shareAnnotation = "share"
 
 // Shares returns the KIND=CLUSTER entries of quorate.dev/share, given the annotations of a Cluster document.
@@ -238,7 +252,8 @@ func Shares(annotations map[string]string) []string {
 
 func validateShares(_ manifest, value string) string {
 	for _, entry := range splitList(value) {
-		if kind, cluster, _ := strings.Cut(entry, "="); !slices.Contains(shareableKinds, kind) || cluster == "" {
+		kind, cluster, _ := strings.Cut(entry, "=")
+		if !slices.Contains(shareableKinds, kind) || cluster == "" {
 			return strconv.Quote(entry) + " is not KIND=CLUSTER; the kinds are " + strings.Join(shareableKinds, ", ")
 		}
 	}

@@ -26,7 +26,10 @@ func validateConfirmations(manifest, string) string { return "" }
 // Confirmations returns the IDs with which the user has confirmed risky actions, scoped to this cluster's name, region and state
 // store.
 func (c Cluster) Confirmations() confirm.Scope {
-	return confirm.Scope{Cluster: c.Name + " " + c.Region + " " + NormalizeStore(c.ConfigBase), ConfirmationIDs: c.Policy.Confirm}
+	return confirm.Scope{
+		Cluster:         c.Name + " " + c.Region + " " + NormalizeStore(c.ConfigBase),
+		ConfirmationIDs: c.Policy.Confirm,
+	}
 }
 
 // specDigest returns the digest of the manifests without quorate.dev/confirm.

@@ -2,6 +2,7 @@ package desired
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/topology"
@@ -40,27 +41,6 @@ func (m manifest) dnsRecords(rendered topology.Topology) []topology.Resource {
 		return nil
 	}
 
-	var records []topology.Resource
-	add := func(name string, aliasTarget topology.Ref, types ...string) {
-		if !aliasTarget.IsZero() {
-			types = []string{"A", "AAAA"}
-		}
-		for _, typ := range types {
-			record := topology.DNSRecord{
-				Name:      normalizeDNSName(name),
-				Type:      typ,
-				Zone:      m.hostedZone(),
-				Alias:     aliasTarget,
-				Ownership: topology.Owned,
-			}
-			if aliasTarget.IsZero() {
-				record.Values = []string{placeholderAddresses[typ]}
-				record.TTL = placeholderTTL
-			}
-			records = append(records, record)
-		}
-	}
-
 	publicTypes := []string{"A"}
 	internalType := "A"
 	if m.isIPv6Only() {
@@ -74,11 +54,42 @@ func (m manifest) dnsRecords(rendered topology.Topology) []topology.Resource {
 		internalTarget = api
 	}
 
-	add(m.publicName(), api, publicTypes...)
-	add(m.qualifiedName("api.internal"), internalTarget, internalType)
-	add(m.qualifiedName("kops-controller.internal"), topology.Ref{}, internalType)
-	if bastion := m.findLoadBalancer(rendered, "bastion"); m.Spec.Topology.Bastion.PublicName != "" && !bastion.IsZero() {
-		add(m.Spec.Topology.Bastion.PublicName, bastion)
+	records := slices.Concat(
+		m.recordsForName(m.publicName(), api, publicTypes...),
+		m.recordsForName(m.qualifiedName("api.internal"), internalTarget, internalType),
+		m.recordsForName(m.qualifiedName("kops-controller.internal"), topology.Ref{}, internalType),
+	)
+
+	bastionName := m.Spec.Topology.Bastion.PublicName
+	bastion := m.findLoadBalancer(rendered, "bastion")
+	if bastionName != "" && !bastion.IsZero() {
+		records = append(records, m.recordsForName(bastionName, bastion)...)
+	}
+	return records
+}
+
+// recordsForName returns the aliases from a name to a load balancer. If loadBalancer is zero, it returns a placeholder record for
+// each of placeholderTypes instead.
+func (m manifest) recordsForName(name string, loadBalancer topology.Ref, placeholderTypes ...string) []topology.Resource {
+	types := []string{"A", "AAAA"}
+	if loadBalancer.IsZero() {
+		types = placeholderTypes
+	}
+
+	var records []topology.Resource
+	for _, recordType := range types {
+		record := topology.DNSRecord{
+			Name:      normalizeDNSName(name),
+			Type:      recordType,
+			Zone:      m.hostedZone(),
+			Alias:     loadBalancer,
+			Ownership: topology.Owned,
+		}
+		if loadBalancer.IsZero() {
+			record.Values = []string{placeholderAddresses[recordType]}
+			record.TTL = placeholderTTL
+		}
+		records = append(records, record)
 	}
 	return records
 }
@@ -87,8 +98,9 @@ func (m manifest) dnsRecords(rendered topology.Topology) []topology.Resource {
 // Ref.
 func (m manifest) findLoadBalancer(rendered topology.Topology, name string) topology.Ref {
 	for _, kind := range []topology.Kind{topology.KindLoadBalancer, topology.KindClassicELB} {
-		if _, found := rendered.Get(m.resourceRef(kind, name)); found {
-			return m.resourceRef(kind, name)
+		ref := m.resourceRef(kind, name)
+		if _, found := rendered.Get(ref); found {
+			return ref
 		}
 	}
 	return topology.Ref{}

@@ -1,7 +1,6 @@
 package desired
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -23,14 +22,14 @@ func (c Cluster) Documents() []string {
 	spec["kubernetesVersion"] = c.KubernetesVersion
 
 	texts := []string{marshalDocument("Cluster", c.manifest.Source, c.manifest.Metadata, spec)}
-	for _, g := range c.manifest.groups {
-		texts = append(texts, marshalDocument("InstanceGroup", g.Source, g.Metadata, g.Raw))
+	for _, group := range c.manifest.groups {
+		texts = append(texts, marshalDocument("InstanceGroup", group.Source, group.Metadata, group.Raw))
 	}
-	for _, k := range c.manifest.sshKeys {
-		texts = append(texts, marshalDocument("SSHCredential", k.Source, k.Metadata, k.Spec))
+	for _, key := range c.manifest.sshKeys {
+		texts = append(texts, marshalDocument("SSHCredential", key.Source, key.Metadata, key.Spec))
 	}
-	for _, o := range c.manifest.addons {
-		texts = append(texts, mustMarshalJSON(o.Raw))
+	for _, addon := range c.manifest.addons {
+		texts = append(texts, mustMarshalJSON(addon.Raw))
 	}
 	return texts
 }
@@ -38,10 +37,10 @@ func (c Cluster) Documents() []string {
 // Addons describes each Kubernetes object among the manifests, which kops installs in the cluster, as in "ServiceAccount
 // kube-system/ca (addons.yaml:1)".
 func (c Cluster) Addons() (names []string) {
-	for _, o := range c.manifest.addons {
-		at := o.Source.At("")
-		name := strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
-		names = append(names, fmt.Sprintf("%.60s %.320s (%s:%d)", o.Kind, name, at.File, at.Line))
+	for _, addon := range c.manifest.addons {
+		at := addon.Source.At("")
+		name := strings.TrimPrefix(addon.Namespace+"/"+addon.Name, "/")
+		names = append(names, fmt.Sprintf("%.60s %.320s (%s:%d)", addon.Kind, name, at.File, at.Line))
 	}
 	return names
 }
@@ -54,7 +53,10 @@ func (c Cluster) Problem(group, path, message string) Problem {
 	if group != "" {
 		source = c.manifest.findGroup(group).Source
 	}
-	return source.Problem(Error, source.TranslateKopsPath(cmp.Or(path, source.FindQuotedPath(message))), message)
+	if path == "" {
+		path = source.FindQuotedPath(message)
+	}
+	return source.Problem(Error, source.TranslateKopsPath(path), message)
 }
 
 // marshalDocument returns a kops document as JSON, which is also valid YAML. It omits Quorate's annotations, so that changing

@@ -59,7 +59,7 @@ func validateDriftPolicy(_ manifest, value string) string {
 func parseDrift(value string) (modes map[string]DriftMode, problem string) {
 	modes = map[string]DriftMode{}
 	if value == "" {
-		return modes, `it says nothing; write fix or report, and if you like other modes for some classes: "fix, rolling=report"`
+		return modes, `it is empty; write fix or report, optionally with other modes for some classes: "fix, rolling=report"`
 	}
 
 	for entry := range strings.SplitSeq(value, ",") {
@@ -70,9 +70,10 @@ func parseDrift(value string) (modes map[string]DriftMode, problem string) {
 		class = strings.TrimSpace(class)
 		mode = strings.TrimSpace(mode)
 
-		switch _, isDuplicate := modes[class]; {
+		_, isDuplicate := modes[class]
+		switch {
 		case hasClass && !slices.Contains(DriftClasses, class):
-			return nil, unknownValueMessage("class of changes", class, DriftClasses)
+			return nil, unknownValueMessage("risk class", class, DriftClasses)
 		case mode == "ask":
 			return nil, "ask was replaced by report, which prints an ID for " + confirm.Annotation + "; write report"
 		case !slices.Contains(driftModeNames, mode):
@@ -80,7 +81,7 @@ func parseDrift(value string) (modes map[string]DriftMode, problem string) {
 		case isDuplicate && hasClass:
 			return nil, strconv.Quote(class) + " is listed twice; keep one of the two"
 		case isDuplicate:
-			return nil, `two words are for all classes; keep one of the two, or write "class=` + mode + `" for one class`
+			return nil, `there are two default modes; keep one of the two, or write "class=` + mode + `" for one class`
 		}
 		modes[class] = DriftMode(mode)
 	}
@@ -100,6 +101,9 @@ func unknownValueMessage(noun, value string, known []string) string {
 // minDriftInterval is the shortest time between two drift checks. Each check makes about 75 AWS calls.
 const minDriftInterval = time.Minute
 
+// scheduleProbeTime is the time from which a cron expression is tried. It is fixed, so that validation needs no clock.
+var scheduleProbeTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
 func validateDriftSchedule(_ manifest, value string) string {
 	// The cron library panics on a time zone with nothing after it.
 	hasTimeZone := strings.HasPrefix(value, "TZ=") || strings.HasPrefix(value, "CRON_TZ=")
@@ -109,11 +113,11 @@ func validateDriftSchedule(_ manifest, value string) string {
 
 	schedule, err := cron.ParseStandard(value)
 	if err != nil {
-		return fmt.Sprintf(`%q is no cron line (%v); write minute, hour, day, month and weekday, such as "*/10 * * * *" or "CRON_TZ=Europe/Berlin */30 6-20 * * *"`,
-			value, err)
+		return fmt.Sprintf(`%q is not a cron expression (%v); write minute, hour, day, month and weekday, `+
+			`such as "*/10 * * * *" or "CRON_TZ=Europe/Berlin */30 6-20 * * *"`, value, err)
 	}
 
-	first := schedule.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC))
+	first := schedule.Next(scheduleProbeTime)
 	switch {
 	case first.IsZero():
 		return strconv.Quote(value) + " matches no date, so drift would never be checked"

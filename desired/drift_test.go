@@ -25,14 +25,14 @@ func TestDriftPolicySetsTheModeOfEachClass(t *testing.T) {
 
 func TestInvalidDriftPolicyIsRejectedWithAHint(t *testing.T) {
 	for value, want := range map[string]string{
-		"":                            "it says nothing; write fix or report",
+		"":                            "it is empty; write fix or report",
 		"fixed":                       `"fixed" is not a drift policy; did you mean fix?`,
-		"fix, roling=report":          `"roling" is not a class of changes; did you mean rolling?`,
+		"fix, roling=report":          `"roling" is not a risk class; did you mean rolling?`,
 		"fix, rolling=":               `"" is not a drift policy; use one of fix, report`,
-		"fix, =report":                `"" is not a class of changes; use one of metadata, in place`,
+		"fix, =report":                `"" is not a risk class; use one of metadata, in place`,
 		"rolling=report, rolling=fix": `"rolling" is listed twice`,
 		"fix, rolling=ask":            "ask was replaced by report",
-		"fix, report":                 "two words are for all classes",
+		"fix, report":                 "there are two default modes",
 	} {
 		if got := validateDriftPolicy(manifest{}, value); !strings.HasPrefix(got, want) {
 			t.Errorf("%q: unexpected validation message: %s", value, got)
@@ -48,11 +48,11 @@ func TestDriftScheduleMustBeACronExpressionThatFires(t *testing.T) {
 		"CRON_TZ=Europe/Berlin 0 6-20 * * MON-FRI": "",
 		"CRON_TZ=Europe/Berlin":                    "has a time zone and no time",
 		"TZ=":                                      "has a time zone and no time",
-		"CRON_TZ=Mars/Olympus 0 6 * * *":           "is no cron line",
-		"every ten minutes":                        "is no cron line",
+		"CRON_TZ=Mars/Olympus 0 6 * * *":           "is not a cron expression",
+		"every ten minutes":                        "is not a cron expression",
 		"0 0 31 2 *":                               "matches no date",
 		"@every 10s":                               "is more often than once a minute",
-		"":                                         "is no cron line",
+		"":                                         "is not a cron expression",
 	} {
 		if got := validateDriftSchedule(manifest{}, value); want == "" && got != "" || !strings.Contains(got, want) {
 			t.Errorf("%q: unexpected validation message: %s", value, got)

@@ -3,6 +3,7 @@ package desired
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,7 +39,7 @@ func (p EtcdPolicy) Threshold() int {
 	if p.DefragThreshold == "" {
 		return defaultDefragThreshold
 	}
-	percent, _ := strconv.Atoi(p.DefragThreshold)
+	percent, _ := strconv.Atoi(p.DefragThreshold) // zero for "off"
 	return percent
 }
 
@@ -60,41 +61,55 @@ func (p EtcdPolicy) IsDefragDue(now time.Time) bool {
 // etcdPolicy reads the defragmentation annotations, and the quotas and backup intervals in spec.etcdClusters[].manager.
 func (m manifest) etcdPolicy() EtcdPolicy {
 	policy := EtcdPolicy{
-		DefragThreshold: m.Metadata.Annotations[annotationPrefix+defragThreshold],
-		DefragSchedule:  m.Metadata.Annotations[annotationPrefix+defragSchedule],
+		DefragThreshold: m.annotationValue(defragThreshold),
+		DefragSchedule:  m.annotationValue(defragSchedule),
 	}
+
 	for _, cluster := range objectsIn(m.Raw["etcdClusters"]) {
+		name := fmt.Sprint(cluster["name"])
 		manager, _ := cluster["manager"].(map[string]any)
+
 		if interval, err := time.ParseDuration(fmt.Sprint(manager["backupInterval"])); err == nil {
 			if policy.BackupIntervals == nil {
 				policy.BackupIntervals = map[string]time.Duration{}
 			}
-			policy.BackupIntervals[fmt.Sprint(cluster["name"])] = interval
+			policy.BackupIntervals[name] = interval
 		}
 
-		for _, variable := range objectsIn(manager["env"]) {
-			quota, err := strconv.ParseInt(fmt.Sprint(variable["value"]), 0, 64) // as etcd's flag does
-			if variable["name"] != "ETCD_QUOTA_BACKEND_BYTES" || err != nil {
-				continue
-			}
-
-			if quota < 0 {
-				quota = math.MaxInt64
-			}
+		if quota, isSet := readQuota(manager); isSet {
 			if policy.Quotas == nil {
 				policy.Quotas = map[string]int64{}
 			}
-			policy.Quotas[fmt.Sprint(cluster["name"])] = quota
+			policy.Quotas[name] = quota
 		}
 	}
 	return policy
+}
+
+// readQuota returns the last valid ETCD_QUOTA_BACKEND_BYTES in the environment of an etcd-manager.
+func readQuota(manager map[string]any) (quota int64, isSet bool) {
+	for _, variable := range slices.Backward(objectsIn(manager["env"])) {
+		if variable["name"] != "ETCD_QUOTA_BACKEND_BYTES" {
+			continue
+		}
+
+		size, err := strconv.ParseInt(fmt.Sprint(variable["value"]), 0, 64) // as etcd's flag does
+		if err != nil {
+			continue
+		}
+		if size < 0 {
+			return math.MaxInt64, true
+		}
+		return size, true
+	}
+	return 0, false
 }
 
 // objectsIn returns the mappings in an untyped YAML list, or nil if the value is not a list.
 func objectsIn(list any) (objects []map[string]any) {
 	items, _ := list.([]any)
 	for _, item := range items {
-		if object, is := item.(map[string]any); is {
+		if object, ok := item.(map[string]any); ok {
 			objects = append(objects, object)
 		}
 	}
@@ -107,21 +122,24 @@ func validateDefragThreshold(_ manifest, value string) string {
 	if value == "off" || isInRange {
 		return ""
 	}
-	return strconv.Quote(value) + ` is no percentage from 1 to 90; write one such as "50", or "off"`
+	return strconv.Quote(value) + ` is not a percentage from 1 to 90; write one such as "50", or "off"`
 }
 
 func validateDefragSchedule(_ manifest, value string) string {
 	const remedy = `write minute, hour, day, month and weekday, such as "0 3 * * SUN" or "CRON_TZ=Europe/Berlin 0 3 * * SUN"`
+
 	// The parser panics on a time zone with nothing after it, and an interval has no fixed times.
-	if (strings.Contains(value, "TZ=") && !strings.Contains(value, " ")) || strings.Contains(value, "@every") {
+	hasOnlyTimeZone := strings.Contains(value, "TZ=") && !strings.Contains(value, " ")
+	isInterval := strings.Contains(value, "@every")
+	if hasOnlyTimeZone || isInterval {
 		return strconv.Quote(value) + " names no time; " + remedy
 	}
 
 	schedule, err := cron.ParseStandard(value)
-	switch {
-	case err != nil:
-		return fmt.Sprintf("%q is no cron line (%v); %s", value, err, remedy)
-	case schedule.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero():
+	if err != nil {
+		return fmt.Sprintf("%q is not a cron expression (%v); %s", value, err, remedy)
+	}
+	if schedule.Next(scheduleProbeTime).IsZero() {
 		return strconv.Quote(value) + " matches no date; " + remedy
 	}
 	return ""

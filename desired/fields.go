@@ -21,27 +21,32 @@ type specDocument struct {
 // checkFields reports unknown fields and wrong types. It checks each cluster against the kops version in its annotation
 // quorate.dev/kops-version. Documents without errors are not modified, so that the digest of a valid cluster does not depend on
 // kops.
-func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Problem) {
-	versions := map[string]string{}
+func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) []Problem {
+	versionByCluster := map[string]string{}
 	byVersion := map[string][]specDocument{}
-	add := func(cluster string, d specDocument) {
-		byVersion[versions[cluster]] = append(byVersion[versions[cluster]], d)
+	add := func(cluster string, document specDocument) {
+		version := versionByCluster[cluster]
+		byVersion[version] = append(byVersion[version], document)
 	}
 
 	// The clusters come first, because the other documents take the kops version of their cluster.
-	for i, c := range docs.Clusters {
-		versions[c.Name()] = manifest{Cluster: c}.readPolicy().KopsVersion
-		add(c.Name(), specDocument{c.Source, &docs.Clusters[i].Raw})
+	for i, cluster := range docs.Clusters {
+		versionByCluster[cluster.Name()] = cluster.Metadata.Annotations[annotationPrefix+kopsVersion]
+		add(cluster.Name(), specDocument{source: cluster.Source, raw: &docs.Clusters[i].Raw})
 	}
-	for i, g := range docs.InstanceGroups {
-		add(g.Cluster(), specDocument{g.Source, &docs.InstanceGroups[i].Raw})
+	for i, group := range docs.InstanceGroups {
+		add(group.Cluster(), specDocument{source: group.Source, raw: &docs.InstanceGroups[i].Raw})
 	}
-	for _, k := range docs.SSHCredentials {
-		add(k.Cluster(), specDocument{source: k.Source})
+	for _, key := range docs.SSHCredentials {
+		add(key.Cluster(), specDocument{source: key.Source})
 	}
 
+	var problems []Problem
 	for _, version := range slices.Sorted(maps.Keys(byVersion)) {
-		found, _ := checkDocuments(byVersion[version], version, schemaOf) // [Cluster.CheckFields] returns the error later
+		found, err := checkDocuments(byVersion[version], version, schemaOf)
+		if err != nil {
+			continue // [Cluster.CheckFields] returns the error before the cluster is planned
+		}
 		problems = append(problems, found...)
 	}
 	return problems
@@ -51,22 +56,23 @@ func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Probl
 // fields, so that kops can still validate the rest.
 func checkDocuments(documents []specDocument, version string, schemaOf SchemaFunc) (problems []Problem, err error) {
 	var sources []kopsspec.Source
-	for _, d := range documents {
-		sources = append(sources, d.source)
+	for _, document := range documents {
+		sources = append(sources, document.source)
 	}
 
 	schema, err := schemaOf(version, sources)
 	if errors.Is(err, kopsspec.ErrTooManyFields) {
 		return []Problem{sources[0].Problem(Error, "", err.Error())}, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, err
 	}
 
-	for _, d := range documents {
-		spec, found := schema.Check(d.source)
+	for _, document := range documents {
+		spec, found := schema.Check(document.source)
 		problems = append(problems, found...)
-		if d.raw != nil && slices.ContainsFunc(found, isError) {
-			*d.raw = spec
+		if document.raw != nil && slices.ContainsFunc(found, isError) {
+			*document.raw = spec
 		}
 	}
 	return problems, nil
@@ -85,6 +91,10 @@ func (c Cluster) CheckFields(kopsVersion string, schemaOf SchemaFunc) (fieldErro
 	}
 
 	problems, err := checkDocuments(documents, kopsVersion, schemaOf)
+	if err != nil {
+		return nil, nil, err
+	}
+
 	for _, p := range problems {
 		if isError(p) {
 			fieldErrors = append(fieldErrors, p)
@@ -92,5 +102,5 @@ func (c Cluster) CheckFields(kopsVersion string, schemaOf SchemaFunc) (fieldErro
 			warnings = append(warnings, p)
 		}
 	}
-	return fieldErrors, warnings, err
+	return fieldErrors, warnings, nil
 }

@@ -18,9 +18,12 @@ const (
 
 // An ImageRequest is what the manifests say about the image of one instance group.
 type ImageRequest struct {
-	// Group is the Auto Scaling group, Template its launch template, and InstanceGroup its name in the manifests.
-	Group, Template topology.Ref
-	InstanceGroup   string
+	// Group is the Auto Scaling group.
+	Group topology.Ref
+	// Template is its launch template.
+	Template topology.Ref
+	// InstanceGroup is the group's name in the manifests.
+	InstanceGroup string
 	// Name is spec.image. If the manifest has none, it is kops's default and Default is set.
 	Name    string
 	Default bool
@@ -48,23 +51,26 @@ type ImagePin struct {
 
 // ImageRequests returns one request for each group with a launch template, in the order of the manifests. It returns nil until
 // c.Topology has the resources that kops generates.
-func (c Cluster) ImageRequests() (requests []ImageRequest) {
-	clusterValues := c.manifest.Metadata.Annotations
-	for _, g := range c.manifest.groups {
-		group := c.manifest.groupRef(g)
-		groupValues := g.Metadata.Annotations
-		if template, found := topology.Find[topology.LaunchTemplate](c.Topology, topology.LaunchTemplate{Name: group.Name}.Ref()); found {
-			requests = append(requests, ImageRequest{
-				Group:          group,
-				Template:       template.Ref(),
-				InstanceGroup:  g.Name(),
-				Name:           cmp.Or(g.Spec.Image, template.Image),
-				Default:        g.Spec.Image == "",
-				Follow:         c.manifest.followsImage(g),
-				ClusterRefresh: clusterValues[annotationPrefix+refreshImage],
-				GroupRefresh:   groupValues[annotationPrefix+refreshImage],
-			})
+func (c Cluster) ImageRequests() []ImageRequest {
+	var requests []ImageRequest
+	for _, group := range c.manifest.groups {
+		groupRef := c.manifest.groupRef(group)
+		templateRef := topology.Ref{Kind: topology.KindLaunchTemplate, Name: groupRef.Name}
+		template, found := topology.Find[topology.LaunchTemplate](c.Topology, templateRef)
+		if !found {
+			continue
 		}
+
+		requests = append(requests, ImageRequest{
+			Group:          groupRef,
+			Template:       templateRef,
+			InstanceGroup:  group.Name(),
+			Name:           cmp.Or(group.Spec.Image, template.Image),
+			Default:        group.Spec.Image == "",
+			Follow:         c.manifest.followsImage(group),
+			ClusterRefresh: c.manifest.annotationValue(refreshImage),
+			GroupRefresh:   group.Metadata.Annotations[annotationPrefix+refreshImage],
+		})
 	}
 	return requests
 }
@@ -112,28 +118,31 @@ func IsFloatingImage(name string) bool {
 
 // imageRule reports groups without spec.image, and Karpenter groups whose image can change without a commit.
 func imageRule(m manifest, r *report) {
-	for _, g := range m.groups {
-		message := ""
+	for _, group := range m.groups {
 		switch {
-		case g.Spec.Image == "" && g.UsesKarpenter():
-			r.errorf(g.Source, "spec.image",
-				"group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; set spec.image",
-				g.Name())
-		case g.Spec.Image == "":
-			message = "names no image, so it gets kops's current default (shown in the plan) and keeps it; set spec.image to change it"
-		case g.UsesKarpenter() && IsFloatingImage(g.Spec.Image):
-			message = "is Karpenter's, which resolves this name itself and replaces the nodes without a commit when a newer image appears; write an AMI id to pin it"
-		}
-		if message != "" {
-			r.warnf(g.Source, "spec.image", "group %s %s", g.Name(), message)
+		case group.Spec.Image == "" && group.UsesKarpenter():
+			r.errorf(group.Source, "spec.image",
+				"group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; "+
+					"set spec.image",
+				group.Name())
+		case group.Spec.Image == "":
+			r.warnf(group.Source, "spec.image",
+				"group %s names no image, so it gets kops's current default (shown in the plan) and keeps it; set spec.image to change it",
+				group.Name())
+		case group.UsesKarpenter() && IsFloatingImage(group.Spec.Image):
+			r.warnf(group.Source, "spec.image",
+				"group %s is managed by Karpenter, which resolves this name itself and replaces the nodes without a commit when a "+
+					"newer image appears; write an AMI id to pin it",
+				group.Name())
 		}
 	}
 }
 
 // A WrittenImage is the spec.image of an instance group.
 type WrittenImage struct {
+	InstanceGroup string
 	// Image is empty if the group names none.
-	InstanceGroup, Image string
+	Image string
 	// Architecture is that of the group's instance types, as kops's channel spells it: amd64 or arm64.
 	Architecture string
 }
@@ -142,7 +151,11 @@ type WrittenImage struct {
 // output.
 func (c Cluster) WrittenImages() (images []WrittenImage) {
 	for _, g := range c.manifest.groups {
-		images = append(images, WrittenImage{g.Name(), g.Spec.Image, strings.Replace(architectureOf(g), "x86_64", "amd64", 1)})
+		images = append(images, WrittenImage{
+			InstanceGroup: g.Name(),
+			Image:         g.Spec.Image,
+			Architecture:  strings.Replace(architectureOf(g), "x86_64", "amd64", 1),
+		})
 	}
 	return images
 }

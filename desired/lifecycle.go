@@ -21,6 +21,7 @@ const (
 // ParseLifecycleOverrides parses entries such as IAMRole=Ignore or SecurityGroup/nodes.*=Ignore, separated by commas or white
 // space. It returns the valid entries, and one message for each invalid entry.
 func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverrides, problems []string) {
+	tasks := slices.Collect(topology.TaskNames())
 	var lifecycles []string
 	for _, l := range topology.Lifecycles() {
 		lifecycles = append(lifecycles, string(l))
@@ -35,8 +36,8 @@ func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverride
 				fmt.Sprintf("%q is incomplete; write TASK=LIFECYCLE or TASK/NAME=LIFECYCLE, such as IAMRole=ExistsAndWarnIfChanges", entry))
 		case slices.Contains(stateStoreTasks, task):
 			problems = append(problems, fmt.Sprintf("%s is a task of the state store, which Quorate must manage; remove %q", task, entry))
-		case !slices.Contains(slices.Collect(topology.TaskNames()), task):
-			problems = append(problems, unknownValueMessage("task of kops", task, slices.Collect(topology.TaskNames())))
+		case !slices.Contains(tasks, task):
+			problems = append(problems, unknownValueMessage("kops task", task, tasks))
 		case !slices.Contains(lifecycles, lifecycle):
 			problems = append(problems, unknownValueMessage("lifecycle", lifecycle, lifecycles))
 		default:
@@ -57,13 +58,16 @@ var stateStoreTasks = []string{"Keypair", "ManagedFile", "MirrorKeystore", "Mirr
 // control plane.
 func validateLifecycleOverrides(m manifest, value string) string {
 	overrides, problems := ParseLifecycleOverrides(value)
-	if len(overrides)+len(problems) == 0 {
+	if len(overrides) == 0 && len(problems) == 0 {
 		return "it is empty; write entries such as IAMRole=ExistsAndWarnIfChanges, or remove the annotation"
 	}
 
 	for _, override := range overrides {
+		if override.Lifecycle.Manages() {
+			continue
+		}
+
 		switch {
-		case override.Lifecycle.Manages():
 		case override.Task == "EBSVolume":
 			problems = append(problems, fmt.Sprintf("Quorate must manage the etcd volumes to keep quorum; remove %q", override))
 		case m.coversControlPlane(overrides, override):

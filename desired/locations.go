@@ -26,28 +26,28 @@ const (
 
 // packageLocations are the locations that both a Cluster and an InstanceGroup have.
 var packageLocations = []location{
-	{"containerd.packages.urlAmd64", isRemoteURL, wantURL},
-	{"containerd.packages.urlArm64", isRemoteURL, wantURL},
-	{"containerd.runc.packages.urlAmd64", isRemoteURL, wantURL},
-	{"containerd.runc.packages.urlArm64", isRemoteURL, wantURL},
+	{path: "containerd.packages.urlAmd64", valid: isRemoteURL, want: wantURL},
+	{path: "containerd.packages.urlArm64", valid: isRemoteURL, want: wantURL},
+	{path: "containerd.runc.packages.urlAmd64", valid: isRemoteURL, want: wantURL},
+	{path: "containerd.runc.packages.urlArm64", valid: isRemoteURL, want: wantURL},
 }
 
 // clusterLocations were taken from the callers of BuildVfsPath, VFSContext.ReadFile and AssetBuilder.RemapFile in kops
 // 1.36.2. spec.configBase and spec.kubernetesVersion have rules of their own. The paths of fileAssets and hooks are
 // those of an instance, and kops does not open them.
 var clusterLocations = slices.Concat(packageLocations, []location{
-	{"configStore", isStoreURL, wantBucket},
-	{"keyStore", isStoreURL, wantBucket},
-	{"secretStore", isStoreURL, wantBucket},
-	{"serviceAccountIssuerDiscovery.discoveryStore", isStoreURL, wantBucket},
-	{"serviceAccountIssuerDiscovery.discoveryService.url", isRemoteURL, wantURL},
-	{"etcdClusters[].backups.backupStore", isStoreURL, wantBucket},
-	{"etcdClusters[].name", isPathSegment, "a name that can be part of a path; use letters, digits and dashes"},
-	{"channel", isChannel, "a channel; write a name such as stable, or https://HOST/PATH"},
-	{"addons[].manifest", isChannel, wantURL},
-	{"assets.fileRepository", isRemoteURL, wantURL},
-	{"docker.packages.urlAmd64", isRemoteURL, wantURL},
-	{"docker.packages.urlArm64", isRemoteURL, wantURL},
+	{path: "configStore", valid: isStoreURL, want: wantBucket},
+	{path: "keyStore", valid: isStoreURL, want: wantBucket},
+	{path: "secretStore", valid: isStoreURL, want: wantBucket},
+	{path: "serviceAccountIssuerDiscovery.discoveryStore", valid: isStoreURL, want: wantBucket},
+	{path: "serviceAccountIssuerDiscovery.discoveryService.url", valid: isRemoteURL, want: wantURL},
+	{path: "etcdClusters[].backups.backupStore", valid: isStoreURL, want: wantBucket},
+	{path: "etcdClusters[].name", valid: isPathSegment, want: "a name that can be part of a path; use letters, digits and dashes"},
+	{path: "channel", valid: isChannel, want: "a channel; write a name such as stable, or https://HOST/PATH"},
+	{path: "addons[].manifest", valid: isChannel, want: wantURL},
+	{path: "assets.fileRepository", valid: isRemoteURL, want: wantURL},
+	{path: "docker.packages.urlAmd64", valid: isRemoteURL, want: wantURL},
+	{path: "docker.packages.urlArm64", valid: isRemoteURL, want: wantURL},
 })
 
 // locationRule rejects locations that are not remote, so that a manifest cannot make kops read local files.
@@ -114,7 +114,8 @@ func (m manifest) isSafeForKops() bool {
 	// kops downloads from a kubernetesVersion that is a URL.
 	names = append(names, m.Spec.KubernetesVersion)
 
-	return len(r.problems) == 0 && !slices.ContainsFunc(names, func(name string) bool { return !isPathSegment(name) })
+	hasUnsafeName := slices.ContainsFunc(names, func(name string) bool { return !isPathSegment(name) })
+	return len(r.problems) == 0 && !hasUnsafeName
 }
 
 func isPathSegment(name string) bool {
@@ -126,9 +127,9 @@ func isPathSegment(name string) bool {
 // folders. It also rejects the folder .quorate, which holds Quorate's state for all clusters.
 func isStoreURL(text string) bool {
 	normalized := NormalizeStore(text)
-	return hasScheme(text, "s3", "memfs") &&
-		!strings.ContainsAny(text+normalized, "?#*$") &&
-		!strings.Contains(normalized+"/", "/.quorate/")
+	hasSpecialCharacter := strings.ContainsAny(text+normalized, "?#*$")
+	isQuorateFolder := strings.Contains(normalized+"/", "/.quorate/")
+	return hasScheme(text, "s3", "memfs") && !hasSpecialCharacter && !isQuorateFolder
 }
 
 func isRemoteURL(text string) bool { return hasScheme(text, "https", "http", "s3") }
@@ -141,7 +142,10 @@ func isChannel(text string) bool { return channelName.MatchString(text) || isRem
 // hasScheme reports whether text is a URL with one of the schemes, a host, and no ".." in its path.
 func hasScheme(text string, schemes ...string) bool {
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
+	if err != nil {
+		return false
+	}
+	if u.Host == "" || !slices.Contains(schemes, u.Scheme) {
 		return false
 	}
 

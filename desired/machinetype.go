@@ -1,6 +1,7 @@
 package desired
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,10 +33,15 @@ func isUnlistedType(name string) bool {
 	return !listed && instanceTypeSyntax.MatchString(name)
 }
 
+// unlistedTypesOf returns the instance types of a group that the built-in table lacks.
+func unlistedTypesOf(g kopsspec.InstanceGroup) []string {
+	return slices.DeleteFunc(machineTypes(g), func(name string) bool { return !isUnlistedType(name) })
+}
+
 // UnlistedTypes returns the instance types in the manifests that the built-in table lacks, sorted. Only AWS can describe them.
 func (c Cluster) UnlistedTypes() (names []string) {
 	for _, g := range c.manifest.groups {
-		names = append(names, slices.DeleteFunc(machineTypes(g), func(name string) bool { return !isUnlistedType(name) })...)
+		names = append(names, unlistedTypesOf(g)...)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -54,8 +60,13 @@ func firstListedType(g kopsspec.InstanceGroup) (instancetype.Type, bool) {
 // architectureOf returns the architecture of a group's instance types: arm64 or x86_64. If the built-in table has none of the
 // types, it guesses from their names.
 func architectureOf(g kopsspec.InstanceGroup) string {
-	t, listed := firstListedType(g)
-	if t.SupportsArchitecture("arm64") || (!listed && slices.ContainsFunc(machineTypes(g), gravitonName.MatchString)) {
+	instanceType, listed := firstListedType(g)
+	isARM := instanceType.SupportsArchitecture("arm64")
+	if !listed {
+		isARM = slices.ContainsFunc(machineTypes(g), gravitonName.MatchString)
+	}
+
+	if isARM {
 		return "arm64"
 	}
 	return "x86_64"
@@ -65,16 +76,16 @@ func architectureOf(g kopsspec.InstanceGroup) string {
 // AWS. The description copies a listed type of the same group, and supports every architecture.
 func (m manifest) placeholderTypes() map[string]instancetype.Type {
 	types := map[string]instancetype.Type{}
-	for _, g := range m.groups {
-		for _, name := range slices.DeleteFunc(machineTypes(g), func(name string) bool { return !isUnlistedType(name) }) {
-			t, listed := firstListedType(g)
+	for _, group := range m.groups {
+		for _, name := range unlistedTypesOf(group) {
+			placeholder, listed := firstListedType(group)
 			if _, described := types[name]; described && !listed {
 				continue
 			}
 
-			t.Name = name
-			t.Architectures = []string{architectureOf(g), "arm64", "x86_64"} // kops picks a default image by the first
-			types[name] = t
+			placeholder.Name = name
+			placeholder.Architectures = []string{architectureOf(group), "arm64", "x86_64"} // kops picks a default image by the first
+			types[name] = placeholder
 		}
 	}
 	return types
@@ -83,20 +94,25 @@ func (m manifest) placeholderTypes() map[string]instancetype.Type {
 // machineTypeRule warns about unlisted instance types. They are not errors, because AWS adds types every month, and Quorate asks
 // AWS about them when it plans changes.
 func machineTypeRule(m manifest, r *report) {
-	check := func(g kopsspec.InstanceGroup, path, names string) {
+	check := func(group kopsspec.InstanceGroup, path, names string) {
 		for name := range strings.SplitSeq(names, ",") {
-			if isUnlistedType(name) {
-				r.warnf(g.Source, path, "%s",
-					strings.TrimSuffix(`instance type "`+name+`" is not in Quorate's list, so a plan asks AWS about it; `+suggestType(name), "; "))
+			if !isUnlistedType(name) {
+				continue
 			}
+
+			message := fmt.Sprintf("instance type %q is not in Quorate's list, so a plan asks AWS about it", name)
+			if suggestion := suggestType(name); suggestion != "" {
+				message += "; " + suggestion
+			}
+			r.warnf(group.Source, path, "%s", message)
 		}
 	}
 
-	for _, g := range m.groups {
-		check(g, "spec.machineType", g.Spec.MachineType)
-		if p := g.Spec.MixedInstancesPolicy; p != nil {
-			for i, names := range p.Instances {
-				check(g, itemPath("spec.mixedInstancesPolicy.instances", i), names)
+	for _, group := range m.groups {
+		check(group, "spec.machineType", group.Spec.MachineType)
+		if policy := group.Spec.MixedInstancesPolicy; policy != nil {
+			for i, names := range policy.Instances {
+				check(group, itemPath("spec.mixedInstancesPolicy.instances", i), names)
 			}
 		}
 	}
@@ -120,10 +136,12 @@ func suggestType(name string) string {
 func (m manifest) guessArchitecture(g kopsspec.InstanceGroup) string {
 	var architectures []string
 	for _, other := range m.groups {
-		if _, listed := firstListedType(other); listed &&
-			other.Spec.Image == g.Spec.Image &&
-			!slices.Contains(architectures, architectureOf(other)) {
-			architectures = append(architectures, architectureOf(other))
+		_, listed := firstListedType(other)
+		if !listed || other.Spec.Image != g.Spec.Image {
+			continue
+		}
+		if architecture := architectureOf(other); !slices.Contains(architectures, architecture) {
+			architectures = append(architectures, architecture)
 		}
 	}
 

@@ -63,33 +63,36 @@ func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *repor
 }
 
 // withDefaultConfigBase sets spec.configBase to STORE/NAME if the manifest has none and store is not empty.
-func withDefaultConfigBase(store string, c kopsspec.Cluster) kopsspec.Cluster {
-	if store != "" && c.Spec.ConfigBase == "" {
-		c.Spec.ConfigBase = strings.TrimSuffix(store, "/") + "/" + c.Name()
-		spec := map[string]any{} // the document may have none
-		maps.Copy(spec, c.Raw)
-		c.Raw = spec
-		spec["configBase"] = c.Spec.ConfigBase
+func withDefaultConfigBase(store string, cluster kopsspec.Cluster) kopsspec.Cluster {
+	if store == "" || cluster.Spec.ConfigBase != "" {
+		return cluster
 	}
-	return c
+
+	cluster.Spec.ConfigBase = strings.TrimSuffix(store, "/") + "/" + cluster.Name()
+
+	spec := map[string]any{} // the document may have none
+	maps.Copy(spec, cluster.Raw)
+	spec["configBase"] = cluster.Spec.ConfigBase
+	cluster.Raw = spec
+	return cluster
 }
 
 // newManifest collects the instance groups, SSH keys and addons of a cluster, and derives its region from the first zone.
-func newManifest(c kopsspec.Cluster, docs kopsspec.Documents) manifest {
+func newManifest(cluster kopsspec.Cluster, docs kopsspec.Documents) manifest {
 	m := manifest{
-		Cluster: c,
-		groups:  filterByCluster(c, docs.InstanceGroups),
-		sshKeys: filterByCluster(c, docs.SSHCredentials),
+		Cluster: cluster,
+		groups:  filterByCluster(cluster, docs.InstanceGroups),
+		sshKeys: filterByCluster(cluster, docs.SSHCredentials),
 	}
 
-	for _, o := range docs.Objects {
-		if owner, ok := ownerOf(o, docs.Clusters); ok && owner == c.Name() {
-			m.addons = append(m.addons, o)
+	for _, addon := range docs.Objects {
+		if owner, ok := ownerOf(addon, docs.Clusters); ok && owner == cluster.Name() {
+			m.addons = append(m.addons, addon)
 		}
 	}
 
-	if i := slices.IndexFunc(c.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" }); i >= 0 {
-		m.region = regionOf(c.Spec.Subnets[i].Zone)
+	if i := slices.IndexFunc(cluster.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" }); i >= 0 {
+		m.region = regionOf(cluster.Spec.Subnets[i].Zone)
 	}
 	return m
 }
@@ -144,26 +147,37 @@ func (m manifest) findGroup(name string) kopsspec.InstanceGroup {
 }
 
 func (m manifest) controlPlaneGroups() []kopsspec.InstanceGroup {
-	return slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != kopsspec.ControlPlane })
+	return m.groupsWithRole(kopsspec.ControlPlane)
+}
+
+func (m manifest) groupsWithRole(role kopsspec.Role) []kopsspec.InstanceGroup {
+	return slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != role })
 }
 
 // apiBalancer returns the API load balancer with kops's defaults applied, or nil if there is none. If spec.api sets neither dns
 // nor loadBalancer, kops creates a load balancer when an API server is in a private subnet.
 func (m manifest) apiBalancer() *kopsspec.APILoadBalancer {
-	servers := slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != kopsspec.APIServer })
+	if configured := m.Spec.API.LoadBalancer; configured != nil {
+		lb := *configured
+		lb.Class = cmp.Or(lb.Class, classClassic)
+		return &lb
+	}
+
+	if m.Spec.API.DNS == nil && m.hasPrivateAPIServer() {
+		return &kopsspec.APILoadBalancer{Class: classClassic}
+	}
+	return nil
+}
+
+// hasPrivateAPIServer reports whether a group that serves the API to clients has a private subnet.
+func (m manifest) hasPrivateAPIServer() bool {
+	servers := m.groupsWithRole(kopsspec.APIServer)
 	if len(servers) == 0 {
 		servers = m.controlPlaneGroups()
 	}
-	hasPrivateServer := slices.ContainsFunc(servers, func(g kopsspec.InstanceGroup) bool {
-		return slices.ContainsFunc(g.Spec.Subnets, func(name string) bool { return m.findSubnet(name).Type == "Private" })
-	})
-	if m.Spec.API.LoadBalancer == nil && (m.Spec.API.DNS != nil || !hasPrivateServer) {
-		return nil
-	}
 
-	lb := *cmp.Or(m.Spec.API.LoadBalancer, &kopsspec.APILoadBalancer{})
-	lb.Class = cmp.Or(lb.Class, classClassic)
-	return &lb
+	isPrivate := func(subnet string) bool { return m.findSubnet(subnet).Type == "Private" }
+	return slices.ContainsFunc(servers, func(g kopsspec.InstanceGroup) bool { return slices.ContainsFunc(g.Spec.Subnets, isPrivate) })
 }
 
 // publishesDNS reports whether the cluster has records in a Route 53 hosted zone.

@@ -11,28 +11,38 @@ import (
 // Remedy returns advice on fixing a field of an instance group that kops has rejected, for cases where kops's own message gives
 // none. path is the field's YAML path. It returns "" if there is nothing to add.
 func (c Cluster) Remedy(group, path string) string {
-	g := c.manifest.findGroup(group)
-	switch {
-	case path == "spec.machineType":
-		return instanceTypeRemedy(strings.Split(g.Spec.MachineType, ",")...)
-	case strings.HasPrefix(path, "spec.mixedInstancesPolicy.instances") && g.Spec.MixedInstancesPolicy != nil:
-		for i, name := range g.Spec.MixedInstancesPolicy.Instances {
+	spec := c.manifest.findGroup(group).Spec
+	if path == "spec.machineType" {
+		return instanceTypeRemedy(strings.Split(spec.MachineType, ",")...)
+	}
+
+	if policy := spec.MixedInstancesPolicy; policy != nil {
+		for i, name := range policy.Instances {
 			if path == itemPath("spec.mixedInstancesPolicy.instances", i) {
 				return instanceTypeRemedy(name)
 			}
 		}
-	case strings.HasPrefix(path, "spec.subnets["):
-		var names []string
-		for _, s := range c.manifest.Spec.Subnets {
-			names = append(names, s.Name)
-		}
-		for i, name := range g.Spec.Subnets {
-			if path == itemPath("spec.subnets", i) && !slices.Contains(names, name) && len(names) > 0 {
-				return "name a subnet of the cluster: " + strings.Join(names, ", ")
-			}
+	}
+
+	for i, name := range spec.Subnets {
+		if path == itemPath("spec.subnets", i) {
+			return c.manifest.subnetRemedy(name)
 		}
 	}
 	return ""
+}
+
+// subnetRemedy lists the cluster's subnets if name is not one of them. It returns "" otherwise.
+func (m manifest) subnetRemedy(name string) string {
+	var names []string
+	for _, subnet := range m.Spec.Subnets {
+		names = append(names, subnet.Name)
+	}
+
+	if len(names) == 0 || slices.Contains(names, name) {
+		return ""
+	}
+	return "name a subnet of the cluster: " + strings.Join(names, ", ")
 }
 
 // instanceTypeRemedy returns advice for the first name that is not a known instance type, or "" if all are known.

@@ -30,22 +30,22 @@ func (c Cluster) ParseRestore(value string) (RestoreRequest, error) {
 	return c.manifest.parseRestore(value)
 }
 
-func (m manifest) parseRestore(value string) (request RestoreRequest, err error) {
+func (m manifest) parseRestore(value string) (RestoreRequest, error) {
 	words := strings.Fields(value)
-	request = RestoreRequest{Text: strings.Join(words, " "), Backups: map[string]string{}}
-
-	var isBackup bool
-	if len(words) > 0 {
-		request.Time, isBackup = parseBackupTime(words[0])
-		if isBackup {
-			request.Backups["main"] = words[0]
-		} else {
-			request.Time, err = time.Parse(time.RFC3339, words[0])
-		}
+	if len(words) == 0 {
+		return RestoreRequest{}, invalidRestorePoint(value)
 	}
-	if len(words) == 0 || err != nil {
-		return RestoreRequest{}, fmt.Errorf("%q is neither a backup nor a time; copy a name that quorate backups lists for etcd main, or write a time with its zone, such as 2026-11-21T22:00:00Z",
-			value)
+
+	request := RestoreRequest{Text: strings.Join(words, " "), Backups: map[string]string{}}
+	if takenAt, isBackup := parseBackupTime(words[0]); isBackup {
+		request.Time = takenAt
+		request.Backups["main"] = words[0]
+	} else {
+		at, err := time.Parse(time.RFC3339, words[0])
+		if err != nil {
+			return RestoreRequest{}, invalidRestorePoint(value)
+		}
+		request.Time = at
 	}
 
 	for _, word := range words[1:] {
@@ -53,27 +53,38 @@ func (m manifest) parseRestore(value string) (request RestoreRequest, err error)
 		_, isBackup := parseBackupTime(backup)
 		isEtcd := slices.ContainsFunc(m.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == etcdCluster })
 		if !isEtcd || !isBackup || etcdCluster == "main" {
-			return RestoreRequest{}, fmt.Errorf("%q is not understood; after the backup or the time, you can write events=BACKUP", word)
+			return RestoreRequest{}, fmt.Errorf("%q does not name a backup of another etcd cluster; after the backup or the time, you can write events=BACKUP", word)
 		}
 		request.Backups[etcdCluster] = backup
 	}
 	return request, nil
 }
 
+func invalidRestorePoint(value string) error {
+	return fmt.Errorf("%q is neither a backup nor a time; copy a name that quorate backups lists for etcd main, "+
+		"or write a time with its zone, such as 2026-11-21T22:00:00Z", value)
+}
+
 // parseBackupTime returns the time in the name of an etcd-manager backup, such as 2026-11-21T22:00:00Z-000042. It reports false
 // if name does not have that form.
 func parseBackupTime(name string) (time.Time, bool) {
 	stamp, sequence, _ := strings.Cut(name, "Z-")
-	at, timeErr := time.Parse(time.RFC3339, stamp+"Z")
-	_, sequenceErr := strconv.ParseUint(sequence, 10, 64)
-	return at, timeErr == nil && sequenceErr == nil
+	if _, err := strconv.ParseUint(sequence, 10, 64); err != nil {
+		return time.Time{}, false
+	}
+
+	takenAt, err := time.Parse(time.RFC3339, stamp+"Z")
+	if err != nil {
+		return time.Time{}, false
+	}
+	return takenAt, true
 }
 
 func validateRestore(m manifest, value string) string {
 	if _, err := m.parseRestore(value); err != nil {
 		return err.Error()
 	}
-	if m.Metadata.Annotations[annotationPrefix+"deletion"] != "" {
+	if m.annotationValue("deletion") != "" {
 		return "a cluster that is being deleted cannot be restored; remove this annotation or quorate.dev/deletion"
 	}
 	return ""

@@ -18,16 +18,16 @@ import (
 // maxUnavailable, because their nodes are replaced one zone at a time.
 func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 	updates := map[topology.Ref]topology.RollingUpdate{}
-	for _, g := range m.groups {
-		update := m.rollingUpdate(g)
-		if g.Role() == kopsspec.ControlPlane {
+	for _, group := range m.groups {
+		update := m.rollingUpdate(group)
+		if group.Role() == kopsspec.ControlPlane {
 			update.MaxSurge = topology.Count{}
 			update.MaxUnavailable = topology.Count{}
 		}
 
-		ref := m.groupRef(g)
-		if g.UsesKarpenter() {
-			ref = topology.NodePool{Name: g.Name()}.Ref()
+		ref := m.groupRef(group)
+		if group.UsesKarpenter() {
+			ref = topology.NodePool{Name: group.Name()}.Ref()
 			update.MaxSurge = topology.Count{} // as in kops: no instance can be detached from Karpenter
 		}
 		updates[ref] = update
@@ -37,8 +37,8 @@ func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
 
 // rollingUpdate returns the rolling update settings of one group. As in kops, a field of the group overrides that of the
 // cluster. maxSurge defaults to 1. maxUnavailable defaults to 1 if maxSurge is 0, and to 0 otherwise.
-func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate {
-	ofGroup := g.Spec.RollingUpdate
+func (m manifest) rollingUpdate(group kopsspec.InstanceGroup) topology.RollingUpdate {
+	ofGroup := group.Spec.RollingUpdate
 	ofCluster := m.Spec.RollingUpdate
 
 	surge, isSet := parseCount(cmp.Or(ofGroup.MaxSurge, ofCluster.MaxSurge))
@@ -51,30 +51,30 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 	}
 
 	drainAndTerminate := cmp.Or(ofGroup.DrainAndTerminate, ofCluster.DrainAndTerminate)
-	parallel, _ := strconv.Atoi(m.Metadata.Annotations[annotationPrefix+parallelGroups])
+	parallel, _ := strconv.Atoi(m.annotationValue(parallelGroups)) // zero if it is not set
 	return topology.RollingUpdate{
 		MaxSurge:       surge,
 		MaxUnavailable: unavailable,
 		Held:           drainAndTerminate != nil && !*drainAndTerminate,
-		Unmanaged:      g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
-		ForceAfter:     durationAnnotation(g.Metadata.Annotations, drainForceAfter),
-		RollAt:         m.rollTimes(g),
-		FollowImage:    m.followsImage(g),
+		Unmanaged:      group.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
+		ForceAfter:     durationAnnotation(group.Metadata.Annotations, drainForceAfter),
+		RollAt:         m.rollTimes(group),
+		FollowImage:    m.followsImage(group),
 		MaxAge: cmp.Or(
-			durationAnnotation(g.Metadata.Annotations, maxInstanceAge),
+			durationAnnotation(group.Metadata.Annotations, maxInstanceAge),
 			durationAnnotation(m.Metadata.Annotations, maxInstanceAge),
 		),
 		ReadyWithin: cmp.Or(
-			durationAnnotation(g.Metadata.Annotations, readyWithin),
+			durationAnnotation(group.Metadata.Annotations, readyWithin),
 			durationAnnotation(m.Metadata.Annotations, readyWithin),
-			m.defaultReadyWithin(g),
+			m.defaultReadyWithin(group),
 		),
 
-		AllowDowntime:  m.allowsDowntime(g),
-		CloudOnly:      m.Metadata.Annotations[annotationPrefix+cloudOnly] == "true",
-		SnapshotMaxAge: m.snapshotMaxAge(g),
+		AllowDowntime:  m.allowsDowntime(group),
+		CloudOnly:      m.annotationValue(cloudOnly) == "true",
+		SnapshotMaxAge: m.snapshotMaxAge(group),
 		ParallelGroups: parallel,
-		IgnoreHealth:   splitList(m.Metadata.Annotations[annotationPrefix+ignoreHealth]),
+		IgnoreHealth:   splitList(m.annotationValue(ignoreHealth)),
 	}
 }
 
@@ -83,13 +83,14 @@ const defaultHookTimeout = 10 * time.Minute
 
 // defaultReadyWithin returns how long a new instance of the group may take without quorate.dev/ready-within. A manifest that
 // extends the warm pool's lifecycle hook says that its instances need that much longer to boot.
-func (m manifest) defaultReadyWithin(g kopsspec.InstanceGroup) time.Duration {
-	ofGroup := g.Spec.WarmPool
+func (m manifest) defaultReadyWithin(group kopsspec.InstanceGroup) time.Duration {
+	ofGroup := group.Spec.WarmPool
 	ofCluster := m.Spec.WarmPool
 	size := cmp.Or(ofGroup.MaxSize, ofCluster.MaxSize)
-	mayHavePool := (g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer) && (size == nil || *size != 0)
+	roleAllowsPool := group.Role() == kopsspec.Node || group.Role() == kopsspec.APIServer
+	isPoolDisabled := size != nil && *size == 0
 	hasHook := ofGroup.EnableLifecycleHook || ofCluster.EnableLifecycleHook
-	if !mayHavePool || !hasHook {
+	if !roleAllowsPool || isPoolDisabled || !hasHook {
 		return topology.DefaultReadyWithin
 	}
 
@@ -132,30 +133,35 @@ const (
 )
 
 func validateGroupCount(_ manifest, value string) string {
-	if n, err := strconv.Atoi(value); err != nil || n < 1 {
-		return strconv.Quote(value) + ` is not a number of groups; write one such as "3", or remove the annotation for one group at a time`
+	if count, err := strconv.Atoi(value); err == nil && count >= 1 {
+		return ""
 	}
-	return ""
+	return strconv.Quote(value) + ` is not a number of groups; write one such as "3", or remove the annotation for one group at a time`
 }
 
 var healthSubject = regexp.MustCompile(`^(bake|i-[0-9a-f]+|(addon|check|load-balancer)/[^/]+|[a-z0-9-]+/[A-Z][A-Za-z0-9]*/[^/]+)$`)
 
 func validateHealthSubjects(_ manifest, value string) string {
-	const want = "; write NAMESPACE/KIND/NAME (kube-system/DaemonSet/cilium), addon/NAME, check/NAME, load-balancer/NAME or an instance id, as the status names it; or bake"
-	for _, id := range splitList(value) {
-		if !healthSubject.MatchString(id) {
-			return strconv.Quote(id) + " is not something that Quorate checks" + want
-		}
+	const remedy = "write NAMESPACE/KIND/NAME (kube-system/DaemonSet/cilium), addon/NAME, check/NAME, load-balancer/NAME " +
+		"or an instance id, as the status names it; or bake"
+
+	subjects := splitList(value)
+	if len(subjects) == 0 {
+		return "it is empty; " + remedy
 	}
-	if len(splitList(value)) == 0 {
-		return "it names nothing" + want
+
+	for _, subject := range subjects {
+		if !healthSubject.MatchString(subject) {
+			return strconv.Quote(subject) + " is not something that Quorate checks; " + remedy
+		}
 	}
 	return ""
 }
 
 func validateTimestamp(_ manifest, value string) string {
 	if _, err := time.Parse(time.RFC3339, value); err != nil {
-		return strconv.Quote(value) + ` is not a valid time; write one with its zone, such as "2026-11-21T22:00:00Z" or "2026-11-21T23:00:00+01:00"`
+		return strconv.Quote(value) + " is not a valid time; " +
+			`write one with its zone, such as "2026-11-21T22:00:00Z" or "2026-11-21T23:00:00+01:00"`
 	}
 	return ""
 }
@@ -166,26 +172,26 @@ const unbounded time.Duration = math.MaxInt64
 // quoted value followed by message.
 func newDurationValidator(minimum, maximum time.Duration, message string) func(manifest, string) string {
 	return func(_ manifest, value string) string {
-		if d, err := time.ParseDuration(value); err != nil || d < minimum || d > maximum {
-			return strconv.Quote(value) + " " + message
+		if d, err := time.ParseDuration(value); err == nil && d >= minimum && d <= maximum {
+			return ""
 		}
-		return ""
+		return strconv.Quote(value) + " " + message
 	}
 }
 
 var (
 	// With a lower age, a large group would be rolling most of the time, because its rollout takes hours.
 	validateInstanceAge = newDurationValidator(24*time.Hour, unbounded,
-		`is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
+		`is not a duration of at least 24 hours; write hours, such as "720h" for 30 days`)
 	// A healthy instance takes about five minutes to boot. With a lower limit, every rolling update would stop as failed.
 	validateReadyWithin = newDurationValidator(5*time.Minute, unbounded,
-		`is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
+		`is not a duration of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
 	// With a lower age, a snapshot would expire before it completes. The upper bound is the maximum age of a nightly backup.
 	validateSnapshotAge = newDurationValidator(5*time.Minute, 24*time.Hour,
-		`is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
+		`is not a duration from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
 	// With a lower timeout, a drain that only waits for slow pods to start would be treated as blocked.
 	validateDrainTimeout = newDurationValidator(5*time.Minute, unbounded,
-		`is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
+		`is not a duration of at least 5 minutes; write one such as "2h", or remove the annotation to wait indefinitely`)
 )
 
 // snapshotMaxAge returns quorate.dev/snapshot-max-age for a control-plane group. It returns zero for other groups, or if the
@@ -198,10 +204,11 @@ func (m manifest) snapshotMaxAge(g kopsspec.InstanceGroup) time.Duration {
 }
 
 // parseCount parses a number such as 3 or a percentage such as "25%". ok is false for nil, negative and malformed values.
-func parseCount(value any) (c topology.Count, ok bool) {
+func parseCount(value any) (count topology.Count, ok bool) {
 	if value == nil {
 		return topology.Count{}, false
 	}
+
 	text, percent := strings.CutSuffix(fmt.Sprint(value), "%")
 	n, err := strconv.Atoi(text)
 	return topology.Count{N: n, Percent: percent}, err == nil && n >= 0

@@ -21,25 +21,25 @@ var rules = slices.Concat(clusterRules, annotationRules, networkRules, etcdRules
 // checkOwners reports documents that belong to no cluster, and clusters with a missing or duplicate name.
 func checkOwners(docs kopsspec.Documents, r *report) {
 	clusters := map[string]kopsspec.Position{}
-	for _, c := range docs.Clusters {
-		if c.Name() == "" {
-			r.errorf(c.Source, "metadata.name", "the cluster has no name; give it its DNS name")
+	for _, cluster := range docs.Clusters {
+		if cluster.Name() == "" {
+			r.errorf(cluster.Source, "metadata.name", "the cluster has no name; give it its DNS name")
 			continue
 		}
-		if first, isDuplicate := clusters[c.Name()]; isDuplicate {
-			r.errorf(c.Source, "metadata.name",
+		if first, isDuplicate := clusters[cluster.Name()]; isDuplicate {
+			r.errorf(cluster.Source, "metadata.name",
 				"cluster %s is already described at %s:%d; keep one of the two",
-				c.Name(), first.File, first.Line)
+				cluster.Name(), first.File, first.Line)
 			continue
 		}
-		clusters[c.Name()] = c.Source.At("metadata.name")
+		clusters[cluster.Name()] = cluster.Source.At("metadata.name")
 	}
 
-	for _, g := range docs.InstanceGroups {
-		checkOwner("instance group", g.Cluster(), g.Source, clusters, r)
+	for _, group := range docs.InstanceGroups {
+		checkOwner("instance group", group.Cluster(), group.Source, clusters, r)
 	}
-	for _, k := range docs.SSHCredentials {
-		checkOwner("SSH credential", k.Cluster(), k.Source, clusters, r)
+	for _, key := range docs.SSHCredentials {
+		checkOwner("SSH credential", key.Cluster(), key.Source, clusters, r)
 	}
 	checkObjects(docs, r)
 }
@@ -57,32 +57,42 @@ func checkObjects(docs kopsspec.Documents, r *report) {
 
 // ownerOf returns the name of the cluster that an addon belongs to: the cluster in the same file or, if the file has none, in
 // the same folder. It reports false unless there is exactly one.
-func ownerOf(o kopsspec.Object, clusters []kopsspec.Cluster) (string, bool) {
-	file := o.Source.At("").File
-	for _, isInScope := range []func(string) bool{
-		func(other string) bool { return other == file },
-		func(other string) bool { return path.Dir(other) == path.Dir(file) },
-	} {
-		var names []string
-		for _, c := range clusters {
-			if isInScope(c.Source.At("").File) {
-				names = append(names, c.Name())
-			}
+func ownerOf(addon kopsspec.Object, clusters []kopsspec.Cluster) (string, bool) {
+	addonFile := addon.Source.At("").File
+
+	var inFile, inFolder []string
+	for _, cluster := range clusters {
+		clusterFile := cluster.Source.At("").File
+		if clusterFile == addonFile {
+			inFile = append(inFile, cluster.Name())
 		}
-		if len(names) > 0 {
-			return names[0], len(names) == 1
+		if path.Dir(clusterFile) == path.Dir(addonFile) {
+			inFolder = append(inFolder, cluster.Name())
 		}
 	}
-	return "", false
+
+	candidates := inFile
+	if len(candidates) == 0 {
+		candidates = inFolder
+	}
+	if len(candidates) != 1 {
+		return "", false
+	}
+	return candidates[0], true
 }
 
 // checkOwner reports a document whose cluster label is missing or names an unknown cluster. The latter is not reported if the
 // folder has an unreadable document, which may be that cluster.
-func checkOwner(kind, cluster string, s kopsspec.Source, clusters map[string]kopsspec.Position, r *report) {
+func checkOwner(kind, cluster string, source kopsspec.Source, clusters map[string]kopsspec.Position, r *report) {
 	const label = `metadata.labels["` + kopsspec.ClusterLabel + `"]`
 	if cluster == "" {
-		r.errorf(s, label, "the %s belongs to no cluster; add the label %s with the cluster's name", kind, kopsspec.ClusterLabel)
-	} else if _, ok := clusters[cluster]; !ok && !r.hasUnreadableDocument(path.Dir(s.At("").File)) {
-		r.errorf(s, label, "there is no cluster %s in these files; correct the label or add the Cluster document", cluster)
+		r.errorf(source, label, "the %s belongs to no cluster; add the label %s with the cluster's name", kind, kopsspec.ClusterLabel)
+		return
+	}
+
+	_, exists := clusters[cluster]
+	folder := path.Dir(source.At("").File)
+	if !exists && !r.hasUnreadableDocument(folder) {
+		r.errorf(source, label, "there is no cluster %s in these files; correct the label or add the Cluster document", cluster)
 	}
 }

@@ -14,13 +14,13 @@ import (
 
 // awsRules have only what AWS would refuse too late: when an instance is already terminated, or an etcd volume retired.
 var awsRules = []rule{
-	{"tags are none of kops's", tagRule},
-	{"what is given by ARN can be reached", arnRule},
-	{"encryption keys are keys of the region", kmsKeyRule},
-	{"disks are disks of EBS", diskRule},
-	{"extra disks have devices that EC2 knows", deviceRule},
-	{"a spot price is a price", maxPriceRule},
-	{"sizes are not negative", minSizeRule},
+	{name: "tags are none of kops's", check: tagRule},
+	{name: "what is given by ARN can be reached", check: arnRule},
+	{name: "encryption keys are keys of the region", check: kmsKeyRule},
+	{name: "disks are disks of EBS", check: diskRule},
+	{name: "extra disks have devices that EC2 knows", check: deviceRule},
+	{name: "a spot price is a price", check: maxPriceRule},
+	{name: "sizes are not negative", check: minSizeRule},
 }
 
 // The limits of AWS for tags (Tagging AWS Resources User Guide, "Tag naming limits and requirements").
@@ -37,7 +37,8 @@ var kopsTagKey = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/c
 func tagRule(m manifest, r *report) {
 	for key := range m.Spec.CloudLabels {
 		if kopsTagKey.MatchString(key) {
-			r.errorf(m.Source, kopsspec.JoinYAMLPath("spec.cloudLabels", key), "kops writes the tag %s itself; remove it from cloudLabels", key)
+			r.errorf(m.Source, kopsspec.JoinYAMLPath("spec.cloudLabels", key),
+				"kops writes the tag %s itself; remove it from cloudLabels", key)
 		}
 	}
 }
@@ -51,13 +52,13 @@ type arnType struct {
 }
 
 var (
-	acmCertificate = arnType{"certificate of ACM", "acm", "certificate/", true}
-	iamCertificate = arnType{"certificate of IAM", "iam", "server-certificate/", false}
-	kmsKey         = arnType{"KMS key", "kms", "key/", true}
-	kmsAlias       = arnType{"alias of a KMS key", "kms", "alias/", true}
-	targetGroup    = arnType{"target group", "elasticloadbalancing", "targetgroup/", true}
-	iamPolicy      = arnType{"policy of IAM", "iam", "policy/", false}
-	iamProfile     = arnType{"instance profile", "iam", "instance-profile/", false}
+	acmCertificate = arnType{description: "ACM certificate", service: "acm", resourcePrefix: "certificate/", regional: true}
+	iamCertificate = arnType{description: "IAM certificate", service: "iam", resourcePrefix: "server-certificate/"}
+	kmsKey         = arnType{description: "KMS key", service: "kms", resourcePrefix: "key/", regional: true}
+	kmsAlias       = arnType{description: "KMS alias", service: "kms", resourcePrefix: "alias/", regional: true}
+	targetGroup    = arnType{description: "target group", service: "elasticloadbalancing", resourcePrefix: "targetgroup/", regional: true}
+	iamPolicy      = arnType{description: "IAM policy", service: "iam", resourcePrefix: "policy/"}
+	iamProfile     = arnType{description: "instance profile", service: "iam", resourcePrefix: "instance-profile/"}
 )
 
 // example returns a sample ARN of this type in the cluster's partition and region, for error messages.
@@ -88,19 +89,28 @@ func checkARN(r *report, m manifest, source kopsspec.Source, path, text string, 
 	parts := strings.SplitN(text, ":", 6) // arn, partition, service, region, account, resource
 	i := slices.IndexFunc(types, func(a arnType) bool { return a.matches(parts) })
 	if i < 0 {
-		r.errorf(source, path, "%q is not the ARN of a %s; write one such as %s", text, types[0].description, types[0].example(m))
+		r.errorf(source, path, "%q is not a valid %s ARN; write one such as %s", text, types[0].description, types[0].example(m))
 		return
 	}
 
 	if m.partition() == topology.TestPartition {
 		return // the cluster's region is made up, so there is nothing to compare with
 	}
+
+	matched := types[i]
 	partition := parts[1]
 	region := parts[3]
-	if partition != m.partition() || (types[i].regional && region != m.region) {
-		r.errorf(source, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s",
-			types[i].description, strings.TrimPrefix(region+" of "+partition, " of "), m.region, m.partition(), types[i].example(m))
+	isInOtherRegion := matched.regional && region != m.region
+	if partition == m.partition() && !isInOtherRegion {
+		return
 	}
+
+	place := partition
+	if region != "" {
+		place = region + " of " + partition
+	}
+	r.errorf(source, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s",
+		matched.description, place, m.region, m.partition(), matched.example(m))
 }
 
 // arnRule checks the ARNs of certificates, IAM policies, instance profiles and target groups.
@@ -114,8 +124,8 @@ func arnRule(m manifest, r *report) {
 	for role, arns := range m.Spec.ExternalPolicies {
 		policies[kopsspec.JoinYAMLPath("spec.externalPolicies", role)] = arns
 	}
-	for i, e := range m.Spec.IAM.ServiceAccountExternalPermissions {
-		policies[itemPath("spec.iam.serviceAccountExternalPermissions", i)+".aws.policyARNs"] = e.AWS.PolicyARNs
+	for i, permission := range m.Spec.IAM.ServiceAccountExternalPermissions {
+		policies[itemPath("spec.iam.serviceAccountExternalPermissions", i)+".aws.policyARNs"] = permission.AWS.PolicyARNs
 	}
 	for path, arns := range policies {
 		for i, arn := range arns {
@@ -123,10 +133,10 @@ func arnRule(m manifest, r *report) {
 		}
 	}
 
-	for _, g := range m.groups {
-		checkARN(r, m, g.Source, "spec.iam.profile", g.Spec.IAM.Profile, iamProfile)
-		for i, lb := range g.Spec.ExternalLoadBalancers {
-			checkARN(r, m, g.Source, itemPath("spec.externalLoadBalancers", i)+".targetGroupArn", lb.TargetGroupARN, targetGroup)
+	for _, group := range m.groups {
+		checkARN(r, m, group.Source, "spec.iam.profile", group.Spec.IAM.Profile, iamProfile)
+		for i, lb := range group.Spec.ExternalLoadBalancers {
+			checkARN(r, m, group.Source, itemPath("spec.externalLoadBalancers", i)+".targetGroupArn", lb.TargetGroupARN, targetGroup)
 		}
 	}
 }
@@ -136,14 +146,14 @@ var kmsKeyID = regexp.MustCompile(`^(mrk-[0-9a-f]{32}|[0-9a-f]{8}-[0-9a-f]{4}-[0
 
 // kmsKeyRule checks the KMS keys of volumes. EC2 accepts a volume with a key that does not exist, and deletes it later.
 func kmsKeyRule(m manifest, r *report) {
-	check := func(s kopsspec.Source, path, key string) {
+	check := func(source kopsspec.Source, path, key string) {
 		if !kmsKeyID.MatchString(key) && !strings.HasPrefix(key, "alias/") {
-			checkARN(r, m, s, path, key, kmsKey, kmsAlias)
+			checkARN(r, m, source, path, key, kmsKey, kmsAlias)
 		}
 	}
 
-	for i, e := range m.Spec.EtcdClusters {
-		for j, member := range e.Members {
+	for i, etcd := range m.Spec.EtcdClusters {
+		for j, member := range etcd.Members {
 			check(m.Source, memberPath(i, j, "kmsKeyId"), member.KMSKeyID)
 			if member.KMSKeyID != "" && !member.EncryptedVolume {
 				r.errorf(m.Source, memberPath(i, j, "kmsKeyId"), "the key is used only on an encrypted volume; set encryptedVolume: true")
@@ -151,10 +161,10 @@ func kmsKeyRule(m manifest, r *report) {
 		}
 	}
 
-	for _, g := range m.groups {
-		check(g.Source, "spec.rootVolumeEncryptionKey", g.Spec.RootVolumeEncryptionKey)
-		for i, v := range g.Spec.Volumes {
-			check(g.Source, itemPath("spec.volumes", i)+".key", v.Key)
+	for _, group := range m.groups {
+		check(group.Source, "spec.rootVolumeEncryptionKey", group.Spec.RootVolumeEncryptionKey)
+		for i, volume := range group.Spec.Volumes {
+			check(group.Source, itemPath("spec.volumes", i)+".key", volume.Key)
 		}
 	}
 }
@@ -162,7 +172,11 @@ func kmsKeyRule(m manifest, r *report) {
 // ebsLimits are AWS's limits by volume type (Amazon EBS User Guide, "Amazon EBS volume types", as of September 2025). A limit
 // is zero if the type has no such setting. Some regions have lower limits, which only show when the volume is created.
 // baselineIOPS is what a volume gets regardless of its size.
-var ebsLimits = map[string]struct{ minGiB, maxGiB, baselineIOPS, maxIOPS, iopsPerGiB, maxThroughput int }{
+var ebsLimits = map[string]struct {
+	minGiB, maxGiB                    int
+	baselineIOPS, maxIOPS, iopsPerGiB int
+	maxThroughput                     int
+}{
 	"gp2":      {minGiB: 1, maxGiB: 16384},
 	"gp3":      {minGiB: 1, maxGiB: 65536, baselineIOPS: 3000, maxIOPS: 80000, iopsPerGiB: 500, maxThroughput: 2000},
 	"io1":      {minGiB: 4, maxGiB: 16384, maxIOPS: 64000, iopsPerGiB: 50},
@@ -171,61 +185,97 @@ var ebsLimits = map[string]struct{ minGiB, maxGiB, baselineIOPS, maxIOPS, iopsPe
 }
 
 // The size limits of st1 and sc1 volumes.
-const minHardDiskGiB, maxHardDiskGiB = 125, 16384
+const (
+	minHardDiskGiB = 125
+	maxHardDiskGiB = 16384
+)
 
 // iopsPerThroughput is how many IOPS a gp3 volume needs for each MiB/s.
 const iopsPerThroughput = 4
 
-// checkDisk reports a volume type, size, IOPS or throughput that EBS does not support. Sizes are in GiB, and throughput in
-// MiB/s. defaultSize is the size that kops uses if size is zero.
-func checkDisk(r *report, source kopsspec.Source, path, volumeType string, size, defaultSize, iops, throughput int) {
-	volumeType = cmp.Or(volumeType, "gp3")
-	size = cmp.Or(size, defaultSize)
+// A disk is an EBS volume as a manifest specifies it. Zero values stand for the defaults of kops and AWS, except for the size.
+type disk struct {
+	volumeType string
+	sizeGiB    int
+	iops       int
+	throughput int // in MiB/s
+}
+
+const invalidSizeFormat = "%d GiB is not a valid size for a %s volume; use %d to %d"
+
+// checkDisk reports a volume type, size, IOPS or throughput that EBS does not support.
+func checkDisk(r *report, source kopsspec.Source, path string, volume disk) {
+	volumeType := cmp.Or(volume.volumeType, "gp3")
 	limit, known := ebsLimits[volumeType]
+	if !known {
+		r.errorf(source, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
+		return
+	}
+
+	allowedIOPS := min(limit.maxIOPS, max(limit.iopsPerGiB*volume.sizeGiB, limit.baselineIOPS))
+	allowedThroughput := min(limit.maxThroughput, max(volume.iops, limit.baselineIOPS)/iopsPerThroughput)
 
 	switch {
-	case !known:
-		r.errorf(source, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
-	case size < limit.minGiB || size > limit.maxGiB:
-		r.errorf(source, path, "%d GiB is not a valid size for a %s volume; use %d to %d", size, volumeType, limit.minGiB, limit.maxGiB)
-	case limit.maxIOPS > 0 && iops > min(limit.maxIOPS, max(limit.iopsPerGiB*size, limit.baselineIOPS)):
+	case volume.sizeGiB < limit.minGiB || volume.sizeGiB > limit.maxGiB:
+		r.errorf(source, path, invalidSizeFormat, volume.sizeGiB, volumeType, limit.minGiB, limit.maxGiB)
+	case limit.maxIOPS > 0 && volume.iops > allowedIOPS:
 		r.errorf(source, path,
 			"a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total",
-			volumeType, size, iops, limit.iopsPerGiB, limit.maxIOPS)
-	case limit.maxThroughput > 0 && throughput > min(limit.maxThroughput, max(iops, limit.baselineIOPS)/iopsPerThroughput):
+			volumeType, volume.sizeGiB, volume.iops, limit.iopsPerGiB, limit.maxIOPS)
+	case limit.maxThroughput > 0 && volume.throughput > allowedThroughput:
 		r.errorf(source, path,
 			"%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput",
-			throughput, iopsPerThroughput*throughput, volumeType, limit.maxThroughput)
+			volume.throughput, iopsPerThroughput*volume.throughput, volumeType, limit.maxThroughput)
 	}
 }
 
 // kops's default sizes of etcd volumes and root volumes.
-const defaultEtcdVolumeGiB, defaultRootVolumeGiB = 20, 64
+const (
+	defaultEtcdVolumeGiB = 20
+	defaultRootVolumeGiB = 64
+)
 
 // diskRule checks etcd volumes, root volumes and additional volumes against the limits of EBS.
 func diskRule(m manifest, r *report) {
-	for i, e := range m.Spec.EtcdClusters {
-		for j, member := range e.Members {
-			checkDisk(r, m.Source, memberPath(i, j, "volumeType"),
-				member.VolumeType, member.VolumeSize, defaultEtcdVolumeGiB, member.VolumeIOPS, member.VolumeThroughput)
+	for i, etcd := range m.Spec.EtcdClusters {
+		for j, member := range etcd.Members {
+			checkDisk(r, m.Source, memberPath(i, j, "volumeType"), disk{
+				volumeType: member.VolumeType,
+				sizeGiB:    cmp.Or(member.VolumeSize, defaultEtcdVolumeGiB),
+				iops:       member.VolumeIOPS,
+				throughput: member.VolumeThroughput,
+			})
 		}
 	}
 
-	for _, g := range m.groups {
-		checkDisk(r, g.Source, "spec.rootVolumeType",
-			g.Spec.RootVolumeType, g.Spec.RootVolumeSize, defaultRootVolumeGiB, g.Spec.RootVolumeIOPS, g.Spec.RootVolumeThroughput)
-		for i, volume := range g.Spec.Volumes {
-			if volume.Type == "st1" || volume.Type == "sc1" { // HDD types are only allowed for additional volumes
-				if volume.Size < minHardDiskGiB || volume.Size > maxHardDiskGiB {
-					r.errorf(g.Source, itemPath("spec.volumes", i)+".type",
-						"%d GiB is not a valid size for a %s volume; use %d to %d",
-						volume.Size, volume.Type, minHardDiskGiB, maxHardDiskGiB)
-				}
-				continue
-			}
-			checkDisk(r, g.Source, itemPath("spec.volumes", i)+".type", volume.Type, volume.Size, 0, volume.IOPS, volume.Throughput)
+	for _, group := range m.groups {
+		checkDisk(r, group.Source, "spec.rootVolumeType", disk{
+			volumeType: group.Spec.RootVolumeType,
+			sizeGiB:    cmp.Or(group.Spec.RootVolumeSize, defaultRootVolumeGiB),
+			iops:       group.Spec.RootVolumeIOPS,
+			throughput: group.Spec.RootVolumeThroughput,
+		})
+		for i, volume := range group.Spec.Volumes {
+			checkAdditionalVolume(r, group.Source, itemPath("spec.volumes", i)+".type", volume)
 		}
 	}
+}
+
+// checkAdditionalVolume is like [checkDisk], but also accepts the HDD types, which only additional volumes may have.
+func checkAdditionalVolume(r *report, source kopsspec.Source, path string, volume kopsspec.Volume) {
+	if volume.Type == "st1" || volume.Type == "sc1" {
+		if volume.Size < minHardDiskGiB || volume.Size > maxHardDiskGiB {
+			r.errorf(source, path, invalidSizeFormat, volume.Size, volume.Type, minHardDiskGiB, maxHardDiskGiB)
+		}
+		return
+	}
+
+	checkDisk(r, source, path, disk{
+		volumeType: volume.Type,
+		sizeGiB:    volume.Size,
+		iops:       volume.IOPS,
+		throughput: volume.Throughput,
+	})
 }
 
 // deviceName matches the device names that EC2 accepts for an additional volume (Amazon EC2 User Guide, "Device names for
@@ -237,17 +287,18 @@ var rootDevices = []string{"/dev/xvda", "/dev/sda", "/dev/sda1"}
 
 // deviceRule checks that each additional volume has a valid device name that is not already in use.
 func deviceRule(m manifest, r *report) {
-	for _, g := range m.groups {
+	for _, group := range m.groups {
 		taken := slices.Clone(rootDevices)
-		for i, v := range g.Spec.Volumes {
-			device := "/dev/" + strings.TrimPrefix(v.Device, "/dev/")
-			switch path := itemPath("spec.volumes", i) + ".device"; {
-			case !deviceName.MatchString(v.Device):
-				r.errorf(g.Source, path,
+		for i, volume := range group.Spec.Volumes {
+			device := "/dev/" + strings.TrimPrefix(volume.Device, "/dev/")
+			path := itemPath("spec.volumes", i) + ".device"
+			switch {
+			case !deviceName.MatchString(volume.Device):
+				r.errorf(group.Source, path,
 					"%q is not a valid device name for an EBS volume; write one such as /dev/xvdd or /dev/sdf",
-					v.Device)
+					volume.Device)
 			case slices.Contains(taken, device):
-				r.errorf(g.Source, path, "%s is already used by the root volume or another volume; choose another device", v.Device)
+				r.errorf(group.Source, path, "%s is already used by the root volume or another volume; choose another device", volume.Device)
 			}
 			taken = append(taken, device)
 		}
@@ -256,11 +307,22 @@ func deviceRule(m manifest, r *report) {
 
 // maxPriceRule checks the spot price, which EC2 only rejects when it launches an instance.
 func maxPriceRule(m manifest, r *report) {
-	for _, g := range slices.DeleteFunc(slices.Clone(m.groups), kopsspec.InstanceGroup.UsesKarpenter) {
-		if price, err := strconv.ParseFloat(cmp.Or(g.Spec.MaxPrice, "1"), 64); err != nil || price <= 0 {
-			r.errorf(g.Source, "spec.maxPrice", "%q is not a price; write US dollars per hour, such as \"0.10\"", g.Spec.MaxPrice)
+	for _, group := range m.groups {
+		if group.Spec.MaxPrice == "" || group.UsesKarpenter() {
+			continue
+		}
+		if !isPrice(group.Spec.MaxPrice) {
+			r.errorf(group.Source, "spec.maxPrice", `%q is not a price; write US dollars per hour, such as "0.10"`, group.Spec.MaxPrice)
 		}
 	}
+}
+
+func isPrice(text string) bool {
+	price, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return false
+	}
+	return price > 0
 }
 
 // minSizeRule rejects a negative size, towards which Quorate would drain nodes before AWS sees it.

@@ -13,16 +13,16 @@ import (
 )
 
 var clusterRules = []rule{
-	{"the cluster's name is a DNS name", clusterNameRule},
-	{"the cloud is AWS", cloudRule},
-	{"the Kubernetes version is a version", versionRule},
-	{"the version of kops is tested", kopsVersionRule},
-	{"the state store is a bucket", stateStoreRule},
-	{"locations are remote", locationRule},
-	{"there is a network plugin", pluginRule},
-	{"the API's load balancer is no Classic one", loadBalancerRule},
-	{"records have names and a zone of their own", recordRule},
-	{"there is one readable SSH key", sshKeyRule},
+	{name: "the cluster's name is a DNS name", check: clusterNameRule},
+	{name: "the cloud is AWS", check: cloudRule},
+	{name: "the Kubernetes version is a version", check: versionRule},
+	{name: "the version of kops is tested", check: kopsVersionRule},
+	{name: "the state store is a bucket", check: stateStoreRule},
+	{name: "locations are remote", check: locationRule},
+	{name: "there is a network plugin", check: pluginRule},
+	{name: "the API's load balancer is no Classic one", check: loadBalancerRule},
+	{name: "records have names and a zone of their own", check: recordRule},
+	{name: "there is one readable SSH key", check: sshKeyRule},
 }
 
 var (
@@ -37,14 +37,18 @@ const maxClusterName = maxTagKey - len("kubernetes.io/cluster/")
 func clusterNameRule(m manifest, r *report) {
 	const path = "metadata.name"
 	name := m.Name()
-	switch labels := strings.Split(name, "."); {
-	case name == "":
-		// checkOwners has reported it.
-	case slices.ContainsFunc(labels, func(l string) bool { return !dnsLabel.MatchString(l) }):
+	if name == "" {
+		return // checkOwners has reported it
+	}
+
+	hasInvalidLabel := slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return !dnsLabel.MatchString(label) })
+	switch {
+	case hasInvalidLabel:
 		r.errorf(m.Source, path, "%q is not a DNS name; use lower-case letters, digits, dashes and dots", name)
 	case len(name) > maxClusterName:
 		r.errorf(m.Source, path,
-			"the name has %d characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, has room for %d; shorten it",
+			"the name has %d characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, "+
+				"has room for %d; shorten it",
 			len(name), maxClusterName)
 	case m.usesGossip():
 		r.warnf(m.Source, path,
@@ -70,7 +74,7 @@ func versionRule(m manifest, r *report) {
 }
 
 func kopsVersionRule(m manifest, r *report) {
-	if version := m.Metadata.Annotations[annotationPrefix+kopsVersion]; kopsbin.IsUntested(version) {
+	if version := m.annotationValue(kopsVersion); kopsbin.IsUntested(version) {
 		r.warnf(m.Source, annotationPath(kopsVersion), "this Quorate is tested with kops up to %s, not with %s; "+
 			"read the plan with care, and update Quorate when you can", kopsbin.NewestMinor, version)
 	}
@@ -81,7 +85,8 @@ func stateStoreRule(m manifest, r *report) {
 	base := strings.TrimSuffix(m.Spec.ConfigBase, "/")
 	if base == "" {
 		r.errorf(m.Source, "spec.configBase",
-			"the cluster has no state store; write s3://BUCKET/%s here, or stateStore: s3://BUCKET in quorate.yaml, or give --state-store as kops's --state",
+			"the cluster has no state store; write s3://BUCKET/%s here, or stateStore: s3://BUCKET in quorate.yaml, "+
+				"or give --state-store as kops's --state",
 			m.Name())
 		return
 	}
@@ -121,12 +126,14 @@ const classClassic = "Classic"
 // loadBalancerRule warns if the API uses a Classic Load Balancer.
 func loadBalancerRule(m manifest, r *report) {
 	const path = "spec.api.loadBalancer.class"
-	switch lb := m.apiBalancer(); {
-	case lb == nil || lb.Class != classClassic:
-	case m.usesGossip():
+	if lb := m.apiBalancer(); lb == nil || lb.Class != classClassic {
+		return
+	}
+
+	if m.usesGossip() {
 		r.warnf(m.Source, path,
 			"kops has deprecated Classic load balancers, and Quorate cannot replace one in a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
-	default:
+	} else {
 		r.warnf(m.Source, path,
 			"kops has deprecated Classic load balancers, which are also its default if no class is set; set class: Network to migrate without API downtime")
 	}
@@ -141,23 +148,24 @@ func recordRule(m manifest, r *report) {
 		return
 	}
 
-	if zone := m.hostedZone(); zone.IsID() && !zoneID.MatchString(zone.Name) && m.Spec.DNSZone != "" {
+	zone := m.hostedZone()
+	isGivenByID := m.Spec.DNSZone != "" && zone.IsID()
+	if isGivenByID && !zoneID.MatchString(zone.Name) {
 		r.errorf(m.Source, "spec.dnsZone",
 			"%q is neither the name of a hosted zone, such as example.com, nor its id, such as Z0123456789ABCDEFGHIJ",
 			zone.Name)
 	}
 
 	names := []string{m.qualifiedName("api.internal"), m.qualifiedName("kops-controller.internal")}
-	for _, given := range []struct{ path, name string }{
-		{"spec.masterPublicName", m.publicName()},
-		{"spec.topology.bastion.bastionPublicName", m.Spec.Topology.Bastion.PublicName},
-	} {
-		name := normalizeDNSName(given.name)
+	addName := func(path, name string) {
+		name = normalizeDNSName(name)
 		if slices.Contains(names, name) {
-			r.errorf(m.Source, given.path, "the cluster has another record %s; choose another name", name)
+			r.errorf(m.Source, path, "the cluster has another record %s; choose another name", name)
 		}
 		names = append(names, name)
 	}
+	addName("spec.masterPublicName", m.publicName())
+	addName("spec.topology.bastion.bastionPublicName", m.Spec.Topology.Bastion.PublicName)
 }
 
 // ec2KeyTypes are the SSH key types that EC2 can import (Amazon EC2 User Guide, "Create a key pair for your Amazon EC2
@@ -166,16 +174,16 @@ var ec2KeyTypes = []string{ssh.KeyAlgoRSA, ssh.KeyAlgoED25519}
 
 // sshKeyRule allows at most one SSH key, of a type that EC2 can import.
 func sshKeyRule(m manifest, r *report) {
-	for i, k := range m.sshKeys {
-		if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(k.Spec.PublicKey)); err != nil {
-			r.errorf(k.Source, "spec.publicKey", "this is not a public key; copy the whole line of the .pub file")
+	for i, credential := range m.sshKeys {
+		if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(credential.Spec.PublicKey)); err != nil {
+			r.errorf(credential.Source, "spec.publicKey", "this is not a public key; copy the whole line of the .pub file")
 		} else if !slices.Contains(ec2KeyTypes, key.Type()) {
-			r.errorf(k.Source, "spec.publicKey",
+			r.errorf(credential.Source, "spec.publicKey",
 				"EC2 imports RSA and ED25519 keys, not %s; create one with ssh-keygen -t ed25519",
 				key.Type())
 		}
 		if i > 0 {
-			r.errorf(k.Source, "metadata.name", "AWS instances take one SSH key, and the cluster has %d; keep one", len(m.sshKeys))
+			r.errorf(credential.Source, "metadata.name", "AWS instances take one SSH key, and the cluster has %d; keep one", len(m.sshKeys))
 		}
 	}
 }

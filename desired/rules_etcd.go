@@ -9,12 +9,12 @@ import (
 )
 
 var etcdRules = []rule{
-	{"there is an etcd cluster main", etcdMainRule},
-	{"etcd has at most seven members", etcdCountRule},
-	{"etcd members run on control-plane nodes", etcdMemberRule},
-	{"no two members share an instance", etcdSpreadRule},
-	{"etcd clusters have buckets of their own for backups", etcdBackupRule},
-	{"control-plane nodes are spread over zones", etcdZoneRule},
+	{name: "there is an etcd cluster main", check: etcdMainRule},
+	{name: "etcd has at most seven members", check: etcdCountRule},
+	{name: "etcd members run on control-plane nodes", check: etcdMemberRule},
+	{name: "no two members share an instance", check: etcdSpreadRule},
+	{name: "etcd clusters have buckets of their own for backups", check: etcdBackupRule},
+	{name: "control-plane nodes are spread over zones", check: etcdZoneRule},
 }
 
 // maxEtcdMembers is the largest size that the etcd FAQ recommends. More members make etcd slower, but no safer.
@@ -35,33 +35,38 @@ func etcdMainRule(m manifest, r *report) {
 }
 
 func etcdCountRule(m manifest, r *report) {
-	for i, e := range m.Spec.EtcdClusters {
-		if n := len(e.Members); n > maxEtcdMembers {
+	for i, etcd := range m.Spec.EtcdClusters {
+		if n := len(etcd.Members); n > maxEtcdMembers {
 			r.warnf(m.Source, etcdPath(i, "etcdMembers"),
 				"etcd cluster %s has %d members, and more than %d only make it slower; use 3 or 5",
-				e.Name, n, maxEtcdMembers)
+				etcd.Name, n, maxEtcdMembers)
 		}
 	}
 }
 
 // etcdMemberRule checks that each etcd member has a valid name, and is on a control-plane group.
 func etcdMemberRule(m manifest, r *report) {
-	for i, e := range m.Spec.EtcdClusters {
-		for j, member := range e.Members {
-			if !groupNameSyntax.MatchString(member.Name) { // kops names members after groups and subnets, and they cannot be renamed
+	for i, etcd := range m.Spec.EtcdClusters {
+		for j, member := range etcd.Members {
+			// The syntax is lenient, because kops names members after groups and subnets, and they cannot be renamed.
+			if !groupNameSyntax.MatchString(member.Name) {
 				r.errorf(m.Source, memberPath(i, j, "name"), "%q cannot be part of a host name; use letters, digits and dashes", member.Name)
 			}
 
-			switch g := m.findGroup(member.InstanceGroup); {
-			case member.InstanceGroup == "": // kops reports it
-			case g.Name() == "":
+			if member.InstanceGroup == "" {
+				continue // kops reports it
+			}
+
+			group := m.findGroup(member.InstanceGroup)
+			switch {
+			case group.Name() == "":
 				r.errorf(m.Source, memberPath(i, j, "instanceGroup"),
 					"there is no instance group %q; name a control-plane group",
 					member.InstanceGroup)
-			case g.Role() != kopsspec.ControlPlane:
+			case group.Role() != kopsspec.ControlPlane:
 				r.errorf(m.Source, memberPath(i, j, "instanceGroup"),
 					"group %s has the role %s, and etcd runs on control-plane groups; name one of those",
-					g.Name(), g.Spec.Role)
+					group.Name(), group.Spec.Role)
 			}
 		}
 	}
@@ -69,15 +74,15 @@ func etcdMemberRule(m manifest, r *report) {
 
 // etcdSpreadRule rejects two members of one etcd cluster on the same instance, whose failure would cost two votes.
 func etcdSpreadRule(m manifest, r *report) {
-	for i, e := range m.Spec.EtcdClusters {
-		for j, member := range e.Members {
-			other := slices.IndexFunc(e.Members[:j], func(other kopsspec.EtcdMember) bool {
+	for i, etcd := range m.Spec.EtcdClusters {
+		for j, member := range etcd.Members {
+			other := slices.IndexFunc(etcd.Members[:j], func(other kopsspec.EtcdMember) bool {
 				return other.InstanceGroup == member.InstanceGroup
 			})
 			if other >= 0 && member.InstanceGroup != "" {
 				r.errorf(m.Source, memberPath(i, j, "instanceGroup"),
 					"members %s and %s of etcd cluster %s are on one instance, group %s, and would fail together; give each its own group",
-					e.Members[other].Name, member.Name, e.Name, member.InstanceGroup)
+					etcd.Members[other].Name, member.Name, etcd.Name, member.InstanceGroup)
 			}
 		}
 	}
@@ -86,8 +91,8 @@ func etcdSpreadRule(m manifest, r *report) {
 // etcdBackupRule rejects etcd clusters that share a backup store.
 func etcdBackupRule(m manifest, r *report) {
 	stores := map[string]string{}
-	for i, e := range m.Spec.EtcdClusters {
-		store := NormalizeStore(e.Backups.Store)
+	for i, etcd := range m.Spec.EtcdClusters {
+		store := NormalizeStore(etcd.Backups.Store)
 		if store == "" {
 			continue // kops's default is different for each etcd cluster
 		}
@@ -95,29 +100,37 @@ func etcdBackupRule(m manifest, r *report) {
 		if other, taken := stores[store]; taken {
 			r.errorf(m.Source, etcdPath(i, "backups.backupStore"),
 				"etcd clusters %s and %s would overwrite each other's backups; give each its own place",
-				other, e.Name)
+				other, etcd.Name)
 		}
-		stores[store] = e.Name
+		stores[store] = etcd.Name
 	}
 }
 
 // etcdZoneRule warns if the failure of one zone would cost an etcd cluster its quorum.
 func etcdZoneRule(m manifest, r *report) {
-	for i, e := range m.Spec.EtcdClusters {
+	for i, etcd := range m.Spec.EtcdClusters {
+		total := len(etcd.Members)
+		if total <= 1 {
+			continue // a single member is not meant to survive the loss of its zone
+		}
+
 		membersByZone := map[string]int{}
-		for _, member := range e.Members {
-			if zone := m.firstSubnetOf(m.findGroup(member.InstanceGroup)).Zone; zone != "" {
+		for _, member := range etcd.Members {
+			group := m.findGroup(member.InstanceGroup)
+			if zone := m.firstSubnetOf(group).Zone; zone != "" {
 				membersByZone[zone]++
 			}
 		}
 
+		quorum := total/2 + 1
 		for _, zone := range slices.Sorted(maps.Keys(membersByZone)) {
-			n := membersByZone[zone]
-			total := len(e.Members)
-			if quorum := total/2 + 1; total > 1 && total-n < quorum {
+			lost := membersByZone[zone]
+			remaining := total - lost
+			if remaining < quorum {
 				r.warnf(m.Source, etcdPath(i, "etcdMembers"),
-					"when zone %s fails, %d of the %d members of etcd cluster %s fail with it, the other %d are not a majority, and the API stops accepting writes; spread the control-plane nodes over three zones",
-					zone, n, total, e.Name, total-n)
+					"when zone %s fails, %d of the %d members of etcd cluster %s fail with it, the other %d are not a majority, "+
+						"and the API stops accepting writes; spread the control-plane nodes over three zones",
+					zone, lost, total, etcd.Name, remaining)
 			}
 		}
 	}

@@ -10,12 +10,12 @@ import (
 )
 
 var networkRules = []rule{
-	{"zones are zones of one region", zoneRule},
-	{"ranges are ranges of AWS and apart from each other", cidrRule},
-	{"services have no more addresses than the API server counts", serviceRangeRule},
-	{"given subnets are in a given VPC", existingSubnetsRule},
-	{"an address serves one NAT gateway", publicIPRule},
-	{"access lists say nothing twice", accessRule},
+	{name: "zones are zones of one region", check: zoneRule},
+	{name: "ranges are ranges of AWS and apart from each other", check: cidrRule},
+	{name: "services have no more addresses than the API server counts", check: serviceRangeRule},
+	{name: "given subnets are in a given VPC", check: existingSubnetsRule},
+	{name: "an address serves one NAT gateway", check: publicIPRule},
+	{name: "access lists say nothing twice", check: accessRule},
 }
 
 func subnetPath(i int, field string) string { return itemPath("spec.subnets", i) + "." + field }
@@ -29,18 +29,19 @@ func zoneRule(m manifest, r *report) {
 		r.errorf(m.Source, "spec.subnets", "the cluster has no subnet with a zone; list at least one, with name, type and zone")
 	}
 
-	for i, s := range m.Spec.Subnets {
-		switch path := subnetPath(i, "zone"); {
-		case s.Zone == "":
+	for i, subnet := range m.Spec.Subnets {
+		path := subnetPath(i, "zone")
+		switch {
+		case subnet.Zone == "":
 			r.errorf(m.Source, path,
 				"subnet %s has no zone, and kops needs one even for a subnet given by id; write one such as us-east-1a",
-				s.Name)
-		case !zoneName.MatchString(s.Zone):
-			r.errorf(m.Source, path, "%q is not an availability zone; write one such as us-east-1a", s.Zone)
-		case regionOf(s.Zone) != m.region:
+				subnet.Name)
+		case !zoneName.MatchString(subnet.Zone):
+			r.errorf(m.Source, path, "%q is not an availability zone; write one such as us-east-1a", subnet.Zone)
+		case regionOf(subnet.Zone) != m.region:
 			r.errorf(m.Source, path,
 				"zone %s is not in region %s, where the cluster's first subnet is; a cluster cannot span regions",
-				s.Zone, m.region)
+				subnet.Zone, m.region)
 		}
 	}
 }
@@ -58,32 +59,42 @@ var amazonIPv6Subnet = regexp.MustCompile(`^/64#[0-9a-f]{1,2}$`)
 // cidrRule checks that the CIDRs of the VPC and of new subnets have sizes that AWS allows, and do not overlap. It skips
 // existing subnets, and leaves it to kops to report malformed CIDRs.
 func cidrRule(m manifest, r *report) {
-	network := []cidrField{{"spec.networkCIDR", m.Spec.NetworkCIDR}}
-	subnets := []cidrField{}
-	for i, text := range m.Spec.AdditionalNetworkCIDRs {
-		network = append(network, cidrField{itemPath("spec.additionalNetworkCIDRs", i), text})
+	network := []cidrField{{path: "spec.networkCIDR", cidr: m.Spec.NetworkCIDR}}
+	for i, cidr := range m.Spec.AdditionalNetworkCIDRs {
+		network = append(network, cidrField{path: itemPath("spec.additionalNetworkCIDRs", i), cidr: cidr})
 	}
-	for i, s := range m.Spec.Subnets {
-		if s.ID == "" {
-			subnets = append(subnets, cidrField{subnetPath(i, "cidr"), s.CIDR}, cidrField{subnetPath(i, "ipv6CIDR"), s.IPv6CIDR})
+	checkCIDRs(m.Source, network, r)
+
+	var subnets []cidrField
+	for i, subnet := range m.Spec.Subnets {
+		if subnet.ID == "" {
+			subnets = append(subnets,
+				cidrField{path: subnetPath(i, "cidr"), cidr: subnet.CIDR},
+				cidrField{path: subnetPath(i, "ipv6CIDR"), cidr: subnet.IPv6CIDR},
+			)
 		}
 	}
+	checkCIDRs(m.Source, subnets, r)
+}
 
-	for _, fields := range [][]cidrField{network, subnets} {
-		for i, field := range fields {
-			if field.cidr == "" {
-				continue
-			}
-			if isRejectedByAWS(field.cidr) {
-				r.errorf(m.Source, field.path,
-					"%s is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28, IPv6 ranges from /44 to /64 in steps of four, and /64#0 to /64#ff of its own",
-					field.cidr)
-			}
-			if other := slices.IndexFunc(fields[:i], field.overlaps); other >= 0 {
-				r.errorf(m.Source, field.path,
-					"%s overlaps %s of %s; AWS does not allow overlapping ranges",
-					field.cidr, fields[other].cidr, fields[other].path)
-			}
+// checkCIDRs reports each CIDR that has a size which AWS does not allow, or that overlaps an earlier one.
+func checkCIDRs(source kopsspec.Source, fields []cidrField, r *report) {
+	for i, field := range fields {
+		if field.cidr == "" {
+			continue
+		}
+
+		if isRejectedByAWS(field.cidr) {
+			r.errorf(source, field.path,
+				"%s is not a valid CIDR for a VPC or subnet; "+
+					"AWS accepts IPv4 ranges from /16 to /28, IPv6 ranges from /44 to /64 in steps of four, "+
+					"and /64#0 to /64#ff for parts of the range that it assigns",
+				field.cidr)
+		}
+		if other := slices.IndexFunc(fields[:i], field.overlaps); other >= 0 {
+			r.errorf(source, field.path,
+				"%s overlaps %s of %s; AWS does not allow overlapping ranges",
+				field.cidr, fields[other].cidr, fields[other].path)
 		}
 	}
 }
@@ -112,7 +123,12 @@ const maxServiceHostBits = 20
 
 func serviceRangeRule(m manifest, r *report) {
 	services := parseCIDR(m.Spec.ServiceClusterIPRange)
-	if minPrefixLength := services.Addr().BitLen() - maxServiceHostBits; services.IsValid() && services.Bits() < minPrefixLength {
+	if !services.IsValid() {
+		return
+	}
+
+	minPrefixLength := services.Addr().BitLen() - maxServiceHostBits
+	if services.Bits() < minPrefixLength {
 		r.errorf(m.Source, "spec.serviceClusterIPRange",
 			"%s is larger than the API server supports; use /%d or smaller",
 			services, minPrefixLength)
@@ -130,24 +146,30 @@ func existingSubnetsRule(m manifest, r *report) {
 // publicIPRule rejects a publicIP that is used for the NAT gateways of two zones.
 func publicIPRule(m manifest, r *report) {
 	zones := map[string]string{}
-	for i, s := range m.Spec.Subnets {
-		if other, taken := zones[s.PublicIP]; s.PublicIP != "" && taken && other != s.Zone {
+	for i, subnet := range m.Spec.Subnets {
+		if subnet.PublicIP == "" {
+			continue
+		}
+
+		if other, taken := zones[subnet.PublicIP]; taken && other != subnet.Zone {
 			r.errorf(m.Source, subnetPath(i, "publicIP"),
 				"%s is already the address of the NAT gateway of zone %s; give each its own",
-				s.PublicIP, other)
+				subnet.PublicIP, other)
 		}
-		zones[s.PublicIP] = s.Zone
+		zones[subnet.PublicIP] = subnet.Zone
 	}
 }
 
 // accessRule rejects duplicates in the access lists. They would produce two security group rules with the same name, which
 // makes kops exit with a fatal error.
 func accessRule(m manifest, r *report) {
-	for path, list := range map[string][]string{
+	listsByPath := map[string][]string{
 		"spec.sshAccess":           m.Spec.SSHAccess,
 		"spec.kubernetesApiAccess": m.Spec.KubernetesAPIAccess,
 		"spec.nodePortAccess":      m.Spec.NodePortAccess,
-	} {
+	}
+
+	for path, list := range listsByPath {
 		for i, source := range list {
 			if slices.Contains(list[:i], source) {
 				r.errorf(m.Source, itemPath(path, i), "%s is listed twice; keep one", source)

@@ -90,8 +90,8 @@ func (c Cluster) Settings() Settings {
 		Digest:            c.Digest,
 		Rolling:           c.Rolling,
 		Etcd:              c.Policy.Etcd,
+		VerifyBackups:     c.Policy.VerifyBackups,
 	}
-	settings.VerifyBackups = c.Policy.VerifyBackups
 
 	if lb := c.manifest.apiBalancer(); lb != nil {
 		settings.LoadBalancerClass = lb.Class
@@ -112,11 +112,15 @@ func (s Settings) Cluster() Cluster {
 		ConfigBase:        s.ConfigBase,
 		KubernetesVersion: s.KubernetesVersion,
 		API:               s.API,
-		Policy:            Policy{Paused: s.Paused, Stopped: s.Stopped, Etcd: s.Etcd},
 		Digest:            s.Digest,
 		Rolling:           s.Rolling,
+		Policy: Policy{
+			Paused:        s.Paused,
+			Stopped:       s.Stopped,
+			Etcd:          s.Etcd,
+			VerifyBackups: s.VerifyBackups,
+		},
 	}
-	cluster.Policy.VerifyBackups = s.VerifyBackups
 
 	spec := &cluster.manifest.Spec
 	spec.KeyStore = s.KeyStore

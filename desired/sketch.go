@@ -50,15 +50,19 @@ func (c Cluster) SketchRequest(account string) rendering.Request {
 	}
 
 	for _, group := range m.groups {
-		if profile := group.Spec.IAM.Profile; profile != "" {
-			name := profile[strings.LastIndex(profile, "/")+1:]
+		if group.Spec.IAM.Profile != "" {
+			name := instanceProfileName(group)
 			request.Profiles[name] = name
 		}
 
 		if group.Spec.Image == "" {
 			continue
 		}
-		if _, listed := firstListedType(group); listed || request.Images[group.Spec.Image].ID == "" {
+
+		// Of the groups that share an image, those with a listed instance type give the better guess of its architecture.
+		_, hasListedType := firstListedType(group)
+		_, isDescribed := request.Images[group.Spec.Image]
+		if hasListedType || !isDescribed {
 			request.Images[group.Spec.Image] = rendering.Image{
 				ID:           group.Spec.Image,
 				RootDevice:   rendering.DefaultRootDevice,
@@ -84,23 +88,25 @@ func (m manifest) sketchExistingNetwork() rendering.Network {
 	vpcCIDR := cmp.Or(m.Spec.NetworkCIDR, m.placeholderNetwork())
 	network := rendering.Network{ID: m.Spec.NetworkID, CIDR: vpcCIDR}
 
-	free := splitCIDR(vpcCIDR)
-	for _, s := range m.Spec.Subnets {
-		if s.ID == "" {
+	free := slices.DeleteFunc(splitCIDR(vpcCIDR), m.overlapsSubnet)
+	for _, subnet := range m.Spec.Subnets {
+		if subnet.ID == "" {
 			continue
 		}
 
-		for s.CIDR == "" && len(free) > 0 {
-			if !slices.ContainsFunc(m.Spec.Subnets, func(other kopsspec.Subnet) bool {
-				return parseCIDR(other.CIDR).Overlaps(free[0])
-			}) {
-				s.CIDR = free[0].String()
-			}
+		cidr := subnet.CIDR
+		if cidr == "" && len(free) > 0 {
+			cidr = free[0].String()
 			free = free[1:]
 		}
-		network.Subnets = append(network.Subnets, rendering.Subnet{ID: s.ID, Zone: s.Zone, CIDR: s.CIDR})
+		network.Subnets = append(network.Subnets, rendering.Subnet{ID: subnet.ID, Zone: subnet.Zone, CIDR: cidr})
 	}
 	return network
+}
+
+// overlapsSubnet reports whether a range overlaps the CIDR of any subnet in the manifest.
+func (m manifest) overlapsSubnet(prefix netip.Prefix) bool {
+	return slices.ContainsFunc(m.Spec.Subnets, func(s kopsspec.Subnet) bool { return parseCIDR(s.CIDR).Overlaps(prefix) })
 }
 
 // minVPCPrefixLength is the prefix length of the largest IPv4 CIDR that AWS allows for a VPC.
@@ -111,29 +117,35 @@ const minVPCPrefixLength = 16
 // has no CIDR, it returns a /16 to leave room for it.
 func (m manifest) placeholderNetwork() string {
 	var network netip.Prefix
-	hasSubnetWithoutCIDR := false
-	for _, s := range m.Spec.Subnets {
-		subnet := parseCIDR(s.CIDR)
-		hasSubnetWithoutCIDR = hasSubnetWithoutCIDR || s.CIDR == ""
-		if !subnet.Addr().Is4() ||
-			slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(text string) bool { return parseCIDR(text).Overlaps(subnet) }) {
-			continue
-		}
-
-		network = cmp.Or(network, subnet)
-		// Widen the range until it contains the subnet.
-		for network.Bits() > minVPCPrefixLength && (network.Bits() > subnet.Bits() || !network.Contains(subnet.Addr())) {
-			network = netip.PrefixFrom(network.Addr(), network.Bits()-1).Masked()
+	for _, spec := range m.Spec.Subnets {
+		subnet := parseCIDR(spec.CIDR)
+		isInAdditionalCIDR := slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(cidr string) bool {
+			return parseCIDR(cidr).Overlaps(subnet)
+		})
+		if subnet.Addr().Is4() && !isInAdditionalCIDR {
+			network = widenToContain(cmp.Or(network, subnet), subnet)
 		}
 	}
-
-	switch {
-	case !network.IsValid():
+	if !network.IsValid() {
 		return fallbackNetworkCIDR
-	case hasSubnetWithoutCIDR:
+	}
+
+	if slices.ContainsFunc(m.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.CIDR == "" }) {
 		network = netip.PrefixFrom(network.Addr(), minVPCPrefixLength)
 	}
 	return network.Masked().String()
+}
+
+// widenToContain widens network until it contains subnet, or has the largest size that AWS allows for a VPC.
+func widenToContain(network, subnet netip.Prefix) netip.Prefix {
+	for network.Bits() > minVPCPrefixLength && !containsPrefix(network, subnet) {
+		network = netip.PrefixFrom(network.Addr(), network.Bits()-1).Masked()
+	}
+	return network
+}
+
+func containsPrefix(outer, inner netip.Prefix) bool {
+	return outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr())
 }
 
 var ipv4Range = regexp.MustCompile(`\b\d{1,3}(\.\d{1,3}){3}/\d{1,2}\b`)
@@ -151,7 +163,7 @@ func (c Cluster) HidePlaceholders(text string) string {
 	vpcCIDR := parseCIDR(network.CIDR)
 
 	return ipv4Range.ReplaceAllStringFunc(text, func(found string) string {
-		isDerived := m.Spec.NetworkCIDR == "" && vpcCIDR.Overlaps(parseCIDR(found)) && vpcCIDR.Bits() <= parseCIDR(found).Bits()
+		isDerived := m.Spec.NetworkCIDR == "" && containsPrefix(vpcCIDR, parseCIDR(found))
 		isSubnet := slices.ContainsFunc(network.Subnets, func(s rendering.Subnet) bool { return s.CIDR == found })
 		if !slices.Contains(inManifests, found) && (isDerived || isSubnet) {
 			return "(read from AWS)"
@@ -162,18 +174,22 @@ func (c Cluster) HidePlaceholders(text string) string {
 
 // splitCIDR splits an IPv4 CIDR into 64 equal parts. It returns nil if the CIDR is invalid, IPv6 or too small.
 func splitCIDR(cidr string) []netip.Prefix {
-	p := parseCIDR(cidr)
-	bits := p.Bits() + 6
-	if !p.IsValid() || !p.Addr().Is4() || bits > 32 {
+	const extraBits = 6
+
+	whole := parseCIDR(cidr)
+	partBits := whole.Bits() + extraBits
+	if !whole.IsValid() || !whole.Addr().Is4() || partBits > 32 {
 		return nil
 	}
 
-	first := p.Masked().Addr().As4()
+	start := binary.BigEndian.Uint32(whole.Masked().Addr().AsSlice())
+	partSize := uint32(1) << (32 - partBits)
+
 	var parts []netip.Prefix
-	for i := range uint32(64) {
+	for i := range uint32(1 << extraBits) {
 		var address [4]byte
-		binary.BigEndian.PutUint32(address[:], binary.BigEndian.Uint32(first[:])+i<<(32-bits))
-		parts = append(parts, netip.PrefixFrom(netip.AddrFrom4(address), bits))
+		binary.BigEndian.PutUint32(address[:], start+i*partSize)
+		parts = append(parts, netip.PrefixFrom(netip.AddrFrom4(address), partBits))
 	}
 	return parts
 }

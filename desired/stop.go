@@ -22,8 +22,20 @@ func (m manifest) isStopped() bool {
 
 // allowsDowntime reports whether g is a control-plane group with quorate.dev/allow-downtime on itself or on the Cluster.
 func (m manifest) allowsDowntime(g kopsspec.InstanceGroup) bool {
-	return g.Role() == kopsspec.ControlPlane &&
-		(m.Metadata.Annotations[AllowDowntime] == "true" || g.Metadata.Annotations[AllowDowntime] == "true")
+	if g.Role() != kopsspec.ControlPlane {
+		return false
+	}
+	return m.Metadata.Annotations[AllowDowntime] == "true" || g.Metadata.Annotations[AllowDowntime] == "true"
+}
+
+// findGroupWithoutAllowDowntime returns the first control-plane group to which quorate.dev/allow-downtime does not apply.
+func (m manifest) findGroupWithoutAllowDowntime() (kopsspec.InstanceGroup, bool) {
+	for _, group := range m.controlPlaneGroups() {
+		if !m.allowsDowntime(group) {
+			return group, true
+		}
+	}
+	return kopsspec.InstanceGroup{}, false
 }
 
 // stopRule checks a cluster whose control plane is scaled to zero. It needs quorate.dev/allow-downtime, and its worker and API
@@ -33,19 +45,18 @@ func stopRule(m manifest, r *report) {
 		return
 	}
 
-	groups := m.controlPlaneGroups()
-	if i := slices.IndexFunc(groups, func(g kopsspec.InstanceGroup) bool { return !m.allowsDowntime(g) }); i >= 0 {
-		r.errorf(groups[i].Source, "spec.maxSize",
+	if group, found := m.findGroupWithoutAllowDowntime(); found {
+		r.errorf(group.Source, "spec.maxSize",
 			`set %s: "true" on the Cluster to stop it: all control-plane groups are at zero, which takes the API and etcd down`,
 			AllowDowntime)
 	}
 
-	for _, g := range m.groups {
-		isNode := g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer
-		if isNode && !g.UsesKarpenter() && intOrDefault(g.Spec.MinSize, 1) != 0 {
-			r.errorf(g.Source, "spec.minSize",
+	for _, group := range m.groups {
+		isNode := group.Role() == kopsspec.Node || group.Role() == kopsspec.APIServer
+		if isNode && !group.UsesKarpenter() && intOrDefault(group.Spec.MinSize, 1) != 0 {
+			r.errorf(group.Source, "spec.minSize",
 				"the control plane is at zero, and group %s cannot run without it; write minSize: 0 and maxSize: 0",
-				g.Name())
+				group.Name())
 		}
 	}
 }
@@ -53,8 +64,10 @@ func stopRule(m manifest, r *report) {
 // StopsWithoutAllowDowntime reports whether the files have a cluster whose control plane is at zero, and that lacks
 // [AllowDowntime].
 func StopsWithoutAllowDowntime(files []File) bool {
-	return slices.ContainsFunc(assembleManifests("", files, nil, &report{}), func(m manifest) bool {
-		return m.isStopped() &&
-			slices.ContainsFunc(m.controlPlaneGroups(), func(g kopsspec.InstanceGroup) bool { return !m.allowsDowntime(g) })
-	})
+	for _, m := range assembleManifests("", files, nil, &report{}) {
+		if _, found := m.findGroupWithoutAllowDowntime(); found && m.isStopped() {
+			return true
+		}
+	}
+	return false
 }

@@ -17,19 +17,19 @@ const upgradeStepVersions = "upgrade-steps"
 // upgradeSteps returns the versions in quorate.dev/upgrade-steps, by minor version. It keeps only those below the minor version
 // of spec.kubernetesVersion.
 func (m manifest) upgradeSteps() map[int]string {
-	upgradeSteps, _ := parseUpgradeSteps(m.Metadata.Annotations[annotationPrefix+upgradeStepVersions])
+	steps, _ := parseUpgradeSteps(m.annotationValue(upgradeStepVersions))
 	wanted, _ := topology.MinorVersion(m.Spec.KubernetesVersion)
-	maps.DeleteFunc(upgradeSteps, func(minor int, _ string) bool { return minor >= wanted })
-	return upgradeSteps
+	maps.DeleteFunc(steps, func(minor int, _ string) bool { return minor >= wanted })
+	return steps
 }
 
 func validateUpgradeSteps(m manifest, value string) string {
-	upgradeSteps, problem := parseUpgradeSteps(value)
+	steps, problem := parseUpgradeSteps(value)
 	targetMinor, known := topology.MinorVersion(m.Spec.KubernetesVersion)
-	for _, minor := range slices.Sorted(maps.Keys(upgradeSteps)) {
+	for _, minor := range slices.Sorted(maps.Keys(steps)) {
 		if known && minor >= targetMinor {
-			return fmt.Sprintf("%s is not on the way to %s; write versions of older minor versions only",
-				upgradeSteps[minor], m.Spec.KubernetesVersion)
+			return fmt.Sprintf("%s is not an intermediate version of an upgrade to %s; list only older minor versions",
+				steps[minor], m.Spec.KubernetesVersion)
 		}
 	}
 	return problem
@@ -37,20 +37,20 @@ func validateUpgradeSteps(m manifest, value string) string {
 
 // parseUpgradeSteps parses a comma-separated list of versions into a map by minor version. At the first invalid or duplicate
 // entry it stops, and returns the earlier entries with a message.
-func parseUpgradeSteps(value string) (upgradeSteps map[int]string, problem string) {
-	upgradeSteps = map[int]string{}
+func parseUpgradeSteps(value string) (steps map[int]string, problem string) {
+	steps = map[int]string{}
 	for text := range strings.SplitSeq(value, ",") {
 		text = strings.TrimSpace(text)
 		minor, ok := topology.MinorVersion(text)
 		if !ok || !kubernetesVersionSyntax.MatchString(text) {
-			return upgradeSteps, strconv.Quote(text) + ` is not a Kubernetes version; write such as "1.32.9,1.33.5"`
+			return steps, strconv.Quote(text) + ` is not a Kubernetes version; write a list such as "1.32.9,1.33.5"`
 		}
-		if other, isDuplicate := upgradeSteps[minor]; isDuplicate {
-			return upgradeSteps, fmt.Sprintf("%s and %s are of one minor version, and an upgrade step has one; remove one of them", other, text)
+		if other, isDuplicate := steps[minor]; isDuplicate {
+			return steps, fmt.Sprintf("%s and %s have the same minor version; remove one of them", other, text)
 		}
-		upgradeSteps[minor] = text
+		steps[minor] = text
 	}
-	return upgradeSteps, ""
+	return steps, ""
 }
 
 // WithKubernetesVersion returns a copy of the cluster with another Kubernetes version. Its desired AWS resources (Topology) only
@@ -61,6 +61,7 @@ func (c Cluster) WithKubernetesVersion(version string) (Cluster, []Problem) {
 	m.Spec.KubernetesVersion = version
 	var r report
 	versionRule(m, &r)
+
 	c.KubernetesVersion = version
 	return c, r.problems
 }

@@ -11,20 +11,25 @@ import (
 // WithTopology returns the cluster with its Topology set. The topology has the resources that kops generated (rendered), plus
 // those that Quorate adds: the DNS records and zone associations that kops creates as a side effect, alarms and scaling
 // policies. It returns an error if a resource has more tags than AWS allows, or if the resources form no valid topology.
+// Beside an error it returns the cluster unchanged, so that the caller can still report on it.
 func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	m := c.manifest
 	var resources []topology.Resource
-	for _, r := range rendered.All() {
-		if n := len(topology.TagsOf(r)); n > maxTags {
-			return c, fmt.Errorf("%s would have %d tags, and AWS takes %d; remove some of cloudLabels or nodeLabels", r.Ref(), n, maxTags)
+	for ref, resource := range rendered.All() {
+		if count := len(topology.TagsOf(resource)); count > maxTags {
+			return c, fmt.Errorf("%s would have %d tags, and AWS allows %d; remove some of cloudLabels or nodeLabels",
+				ref, count, maxTags)
 		}
-		resources = append(resources, m.customizeResource(r))
+		resources = append(resources, m.customizeResource(resource))
 	}
 	resources = slices.Concat(resources, m.dnsRecords(rendered), m.zoneAssociations(), m.scalingPolicies(), m.buildAlarms(rendered))
 
-	var err error
-	c.Topology, err = topology.New(resources...)
-	return c, err
+	complete, err := topology.New(resources...)
+	if err != nil {
+		return c, fmt.Errorf("add DNS records, alarms and scaling policies to kops's resources: %w", err)
+	}
+	c.Topology = complete
+	return c, nil
 }
 
 // customizeResource adds Quorate's own settings to a resource that kops rendered: the chosen AMI to a launch template,
@@ -37,7 +42,8 @@ func (m manifest) customizeResource(r topology.Resource) topology.Resource {
 	case topology.AutoScalingGroup:
 		for _, g := range m.groups {
 			if m.groupRef(g) == typed.Ref() {
-				typed.Tags = m.withAlarmsTag(g, withScalingTag(g, typed.Tags))
+				typed.Tags = withScalingTag(g, typed.Tags)
+				typed.Tags = m.withAlarmsTag(g, typed.Tags)
 			}
 		}
 		return typed
