@@ -82,12 +82,9 @@ func checkDocuments(documents []specDocument, version string, schemaOf SchemaFun
 // [BuildChecked], which checks against the annotated or default version, because the kops version that a cluster uses is only
 // certain once the state store has been read.
 func (c Cluster) CheckFields(kopsVersion string, schemaOf SchemaFunc) (fieldErrors, warnings []Problem, err error) {
-	documents := []specDocument{{source: c.manifest.Source}}
-	for _, g := range c.manifest.groups {
-		documents = append(documents, specDocument{source: g.Source})
-	}
-	for _, k := range c.manifest.sshKeys {
-		documents = append(documents, specDocument{source: k.Source})
+	var documents []specDocument
+	for _, source := range c.manifest.sources() {
+		documents = append(documents, specDocument{source: source})
 	}
 
 	problems, err := checkDocuments(documents, kopsVersion, schemaOf)

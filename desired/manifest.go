@@ -22,7 +22,7 @@ type manifest struct {
 	region  string
 	// images has the AMI that was chosen for each launch template, by the template's name; see [Cluster.WithImages].
 	images map[string]PinnedImage
-	// hasDecodeErrors is set if the file of the Cluster document, or of one of its groups, could not be fully decoded. The
+	// hasDecodeErrors is set if the file of one of the kops documents could not be fully decoded, or has a misspelt key. The
 	// manifest is still validated, but [Build] does not return the cluster.
 	hasDecodeErrors bool
 }
@@ -30,36 +30,36 @@ type manifest struct {
 // assembleManifests decodes the files and groups their documents by cluster. It adds to r the decoding problems, and an error for
 // each document that belongs to no cluster. store is the default state store for clusters without configBase.
 func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
-	var docs kopsspec.Documents
-	fileHasErrors := map[string]bool{}
-	for _, file := range files {
-		decoded, problems := kopsspec.Decode(file.Name, file.Data)
-		fileHasErrors[file.Name] = slices.ContainsFunc(problems, isError)
-		r.add(problems...)
-		docs.Clusters = append(docs.Clusters, decoded.Clusters...)
-		docs.InstanceGroups = append(docs.InstanceGroups, decoded.InstanceGroups...)
-		docs.SSHCredentials = append(docs.SSHCredentials, decoded.SSHCredentials...)
-		docs.Objects = append(docs.Objects, decoded.Objects...)
-	}
-
-	if schemaOf != nil {
-		problems := checkFields(docs, schemaOf)
-		for _, p := range problems {
-			fileHasErrors[p.File] = fileHasErrors[p.File] || isError(p)
-		}
-		r.addUnlessDuplicate(problems)
-	}
+	docs, problems := decodeFiles(files, schemaOf)
+	r.add(problems...)
 	checkOwners(docs, r)
 
+	fileHasErrors := map[string]bool{}
+	for _, problem := range problems {
+		if isError(problem) {
+			fileHasErrors[problem.File] = true
+		}
+	}
+
 	var manifests []manifest
-	for _, c := range docs.Clusters {
-		m := newManifest(withDefaultConfigBase(store, c), docs)
-		m.hasDecodeErrors = fileHasErrors[c.Source.At("").File] || slices.ContainsFunc(m.groups, func(g kopsspec.InstanceGroup) bool {
-			return fileHasErrors[g.Source.At("").File]
-		})
+	for _, cluster := range docs.Clusters {
+		m := newManifest(withDefaultConfigBase(store, cluster), docs)
+		m.hasDecodeErrors = slices.ContainsFunc(m.sources(), func(s kopsspec.Source) bool { return fileHasErrors[s.At("").File] })
 		manifests = append(manifests, m)
 	}
 	return manifests
+}
+
+// sources returns the sources of the manifest's kops documents: the Cluster, its instance groups and its SSH keys.
+func (m manifest) sources() []kopsspec.Source {
+	sources := []kopsspec.Source{m.Source}
+	for _, group := range m.groups {
+		sources = append(sources, group.Source)
+	}
+	for _, key := range m.sshKeys {
+		sources = append(sources, key.Source)
+	}
+	return sources
 }
 
 // withDefaultConfigBase sets spec.configBase to STORE/NAME if the manifest has none and store is not empty.

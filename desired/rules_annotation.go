@@ -9,6 +9,12 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 )
 
+// Annotations that earlier releases had, and that nothing replaces.
+const (
+	obsoleteScalingSchedule = "scaling-schedule"
+	obsoleteBootstrap       = "bootstrap"
+)
+
 var annotationRules = []rule{
 	{name: "annotations for Quorate are known and well-formed", check: annotationRule},
 }
@@ -20,14 +26,12 @@ func annotationRule(m manifest, r *report) {
 	}
 }
 
-// checkAnnotations reports the annotations of one document that are misspelt, obsolete, unknown or have an invalid value.
+// checkAnnotations reports the annotations of one document that are obsolete, unknown or have an invalid value. Misspelt ones
+// have already been reported and corrected; see [decodeFiles].
 func checkAnnotations(m manifest, source kopsspec.Source, annotations map[string]string, known map[string]annotation, r *report) {
 	for _, name := range slices.Sorted(maps.Keys(annotations)) {
 		shortName, hasPrefix := strings.CutPrefix(name, annotationPrefix)
 		if !hasPrefix {
-			if corrected, isMisspelt := correctMisspeltPrefix(name, known); isMisspelt {
-				r.errorf(source, `metadata.annotations["`+name+`"]`, "Quorate ignores this prefix; did you mean %s?", corrected)
-			}
 			continue
 		}
 
@@ -37,10 +41,10 @@ func checkAnnotations(m manifest, source kopsspec.Source, annotations map[string
 		switch {
 		case isReplaced:
 			r.errorf(source, path, "this annotation was replaced by %s; remove it, and %s", confirm.Annotation, advice)
-		case shortName == "scaling-schedule":
+		case shortName == obsoleteScalingSchedule:
 			r.errorf(source, path,
 				"this annotation is no longer supported; remove it, and create scheduled actions on the Auto Scaling group yourself")
-		case shortName == "bootstrap":
+		case shortName == obsoleteBootstrap:
 			r.warnf(source, path, "this annotation has no effect; remove it")
 		case !isKnown:
 			r.errorf(source, path, "%s", unknownAnnotationMessage(shortName, known))
@@ -52,33 +56,16 @@ func checkAnnotations(m manifest, source kopsspec.Source, annotations map[string
 	}
 }
 
-// correctMisspeltPrefix detects a known annotation under a wrong prefix, such as quorate.io or qourate.dev, and returns its
-// correct name. It also detects "confirm" without any prefix.
-func correctMisspeltPrefix(name string, known map[string]annotation) (corrected string, isMisspelt bool) {
-	if name == confirmAnnotation {
-		return confirm.Annotation, true
-	}
-
-	domain, rest, _ := strings.Cut(name, "/")
-	label, _, _ := strings.Cut(domain, ".")
-	_, exists := known[rest]
-	_, isSimilar := kopsspec.SuggestName(label, slices.Values([]string{"quorate"}))
-	return annotationPrefix + rest, exists && isSimilar && strings.HasPrefix(strings.ToLower(label), "q")
-}
-
 // annotationPath returns the YAML path of an annotation, given its name without the prefix.
 func annotationPath(name string) string {
 	return `metadata.annotations["` + annotationPrefix + name + `"]`
 }
 
-// unknownAnnotationMessage returns the error message for an unknown annotation, with a suggestion. Unknown annotations are
-// errors, because a misspelt one would silently leave its policy unset.
+// unknownAnnotationMessage returns the error message for an unknown annotation. Unknown annotations are errors, because a
+// misspelt one would silently leave its policy unset.
 func unknownAnnotationMessage(name string, known map[string]annotation) string {
 	if _, isClusterAnnotation := clusterAnnotations[name]; isClusterAnnotation {
 		return "it belongs on the Cluster; move it there"
-	}
-	if suggestion, ok := kopsspec.SuggestName(name, maps.Keys(known)); ok {
-		return "there is no such annotation; did you mean " + annotationPrefix + suggestion + "?"
 	}
 
 	names := slices.Sorted(maps.Keys(known))

@@ -45,7 +45,6 @@ var ruleCases = map[string][]ruleCase{
 	},
 	"annotations for Quorate are known and well-formed": {
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {other.dev/x: v, quorate.dev/zzzzzzzz: v}\n", `metadata.annotations["quorate.dev/zzzzzzzz"]: there is no such annotation; write one of quorate.dev/`),
-		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/prunes: \"true\"}\n", `metadata.annotations["quorate.dev/prunes"]: there is no such annotation; did you mean quorate.dev/prune?`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/deletion: \"true\"}\n", `metadata.annotations["quorate.dev/deletion"]: "true" is not the name of this cluster; to delete the cluster and all its resources write "k.example.com", to keep it remove the annotation`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: tomorrow}\n", `metadata.annotations["quorate.dev/roll-at"]: "tomorrow" is not a valid time`),
 		onGroup("master-a", `quorate.dev/roll-at: "2026-11-21T22:00:00"`, `metadata.annotations["quorate.dev/roll-at"]: "2026-11-21T22:00:00" is not a valid time; write one with its zone`),

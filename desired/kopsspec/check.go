@@ -134,10 +134,12 @@ func (c *checker) reportUnknownField(entry field, s *schema, path string) {
 		remedy = "remove it"
 	}
 
+	meant := ""
 	if len(c.problems) < maxSuggestions {
 		if name, ok := SuggestName(entry.key, maps.Keys(s.fields)); ok {
 			severity = Error
 			remedy = fmt.Sprintf("did you mean %q?", name)
+			meant = name
 		}
 	}
 
@@ -150,6 +152,7 @@ func (c *checker) reportUnknownField(entry field, s *schema, path string) {
 		Message:      fmt.Sprintf("%s has no field %q here; %s", owner, truncate(entry.key), remedy),
 		Syntax:       severity == Error,
 		UnknownField: true,
+		Meant:        meant,
 	})
 }
 

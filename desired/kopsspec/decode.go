@@ -33,11 +33,17 @@ type Object struct {
 // Decode checks only the fields that Quorate reads; [Schema.Check] checks the others. Whatever the input, its cost is bounded
 // by [MaxBytes] and the other limits of this package.
 func Decode(file string, data []byte) (Documents, []Problem) {
+	return DecodeCorrected(file, data, nil)
+}
+
+// DecodeCorrected is like [Decode], but reads each misspelt key that the corrections list as the key that was meant. The documents
+// serve only to find further problems. They must never be applied, because the file says something else.
+func DecodeCorrected(file string, data []byte, corrections Corrections) (Documents, []Problem) {
 	if problem, bad := checkSizeAndEncoding(file, data); bad {
 		return Documents{}, []Problem{problem}
 	}
 
-	d := decoder{file: file}
+	d := decoder{file: file, corrections: corrections}
 	for chunk := range splitDocuments(data) {
 		if !d.decodeChunk(chunk) {
 			break
@@ -54,6 +60,7 @@ func Decode(file string, data []byte) (Documents, []Problem) {
 // A decoder collects the documents and problems of one file.
 type decoder struct {
 	file          string
+	corrections   Corrections
 	documentCount int
 	docs          Documents
 	problems      []Problem
@@ -80,6 +87,7 @@ func (d *decoder) decodeChunk(c chunk) bool {
 			d.errorf(root, "", "the file has more than %d documents; split it by cluster", MaxDocuments)
 			return false
 		}
+		d.correctKeys(root)
 		d.decodeDocument(root)
 	}
 	return true
@@ -130,6 +138,10 @@ func (d *decoder) decodeDocument(root *value) {
 func (d *decoder) readKind(v *value) (string, bool) {
 	if v.kind != yaml.MappingNode {
 		d.errorf(v, "", "a document must be a mapping that starts with apiVersion and kind, found %s", v.describe())
+		return "", false
+	}
+
+	if d.reportMisspeltTypeKeys(v) {
 		return "", false
 	}
 

@@ -31,6 +31,8 @@ type Problem struct {
 	Syntax bool `json:"-"`
 	// UnknownField says that the problem is a field that does not exist. Another version of kops may have it.
 	UnknownField bool `json:"-"`
+	// Meant is set if the problem is a misspelt key. It is the key that the message suggests; see [DecodeCorrected].
+	Meant string `json:"-"`
 }
 
 // newSyntaxError returns an error about text or a field that could not be parsed.

@@ -1,0 +1,100 @@
+package kopsspec
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Corrections maps the position of each misspelt key to the key that was meant; see [Problem.Meant].
+type Corrections map[Position]string
+
+// correctKeys applies d.corrections to v and to the values inside it. If a mapping has the key that was meant too, the misspelt
+// one is dropped.
+func (d *decoder) correctKeys(v *value) {
+	if len(d.corrections) == 0 {
+		return
+	}
+
+	for _, item := range v.items {
+		d.correctKeys(item)
+	}
+
+	present := map[string]bool{}
+	for _, entry := range v.fields {
+		present[entry.key] = true
+	}
+
+	var corrected []field
+	for _, entry := range v.fields {
+		if meant, isMisspelt := d.corrections[d.positionOfKey(entry)]; isMisspelt {
+			if present[meant] {
+				continue
+			}
+			present[meant] = true
+			entry.key = meant
+		}
+
+		d.correctKeys(entry.value)
+		corrected = append(corrected, entry)
+	}
+	v.fields = corrected
+}
+
+func (d *decoder) positionOfKey(entry field) Position {
+	return Position{File: d.file, Line: entry.line, Column: entry.column}
+}
+
+// reportMisspeltTypeKeys adds an error if a kops document has misspelt the key apiVersion or kind, and reports whether it has. No
+// schema can find these two, because they select the schema.
+func (d *decoder) reportMisspeltTypeKeys(root *value) bool {
+	version, hasVersion := root.findSimilar("apiVersion")
+	kind, hasKind := root.findSimilar("kind")
+	if !hasVersion || !hasKind || !isKopsAPIVersion(version.value.text) {
+		return false
+	}
+
+	found := false
+	for meant, entry := range map[string]field{"apiVersion": version, "kind": kind} {
+		if entry.key != meant {
+			message := fmt.Sprintf("kops v1alpha2 has no field %q here; did you mean %q?", entry.key, meant)
+			d.problems = append(d.problems, newMisspelling(d.positionOfKey(entry), JoinYAMLPath("", entry.key), meant, message))
+			found = true
+		}
+	}
+	return found
+}
+
+// findSimilar returns the entry of a mapping that has a key, or else the first one whose key may be a misspelling of it.
+func (v *value) findSimilar(key string) (field, bool) {
+	i := slices.IndexFunc(v.fields, func(entry field) bool { return entry.key == key })
+	if i < 0 {
+		i = slices.IndexFunc(v.fields, func(entry field) bool { return mayMean(entry.key, key) })
+	}
+	if i < 0 {
+		return field{}, false
+	}
+	return v.fields[i], true
+}
+
+// mayMean reports whether [SuggestName] would suggest meant for a key.
+func mayMean(written, meant string) bool {
+	_, isSimilar := SuggestName(written, slices.Values([]string{meant}))
+	return isSimilar
+}
+
+// MisspeltMetadata returns the error for a misspelt key in a section of the document's metadata: "labels" or "annotations".
+func (s Source) MisspeltMetadata(section, key, meant, message string) Problem {
+	at := s.start
+	for _, entry := range s.root.lookup("metadata", section).fields {
+		if entry.key == key {
+			at = s.positionOfKey(entry)
+		}
+	}
+	return newMisspelling(at, JoinYAMLPath("metadata."+section, key), meant, message)
+}
+
+func newMisspelling(at Position, path, meant, message string) Problem {
+	problem := newSyntaxError(at, path, message)
+	problem.Meant = meant
+	return problem
+}
