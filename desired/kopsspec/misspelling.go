@@ -98,3 +98,37 @@ func newMisspelling(at Position, path, meant, message string) Problem {
 	problem.Meant = meant
 	return problem
 }
+
+// A Key is a key of a mapping, and where it is written.
+type Key struct {
+	Name string
+	Position
+}
+
+// FindSimilarKeys returns the keys, at any depth of a YAML file, that may be misspellings of name. It returns nil if the file
+// is not one YAML document.
+func FindSimilarKeys(file string, data []byte, name string) []Key {
+	source := Source{file: file}
+	var keys []Key
+
+	var search func(v *value)
+	search = func(v *value) {
+		for _, item := range v.items {
+			search(item)
+		}
+		for _, entry := range v.fields {
+			if entry.key != name && mayMean(entry.key, name) {
+				keys = append(keys, Key{Name: entry.key, Position: source.positionOfKey(entry)})
+			}
+			search(entry.value)
+		}
+	}
+
+	node, problems := parseSingleDocument(source, data)
+	if problems != nil {
+		return nil
+	}
+	expansion := expander{file: file, maxValues: MaxValues}
+	search(expansion.expand(node, 0))
+	return keys
+}

@@ -66,7 +66,42 @@ func (in Input) templateProblem(file, message string) kopsspec.Problem {
 			break
 		}
 	}
-	return newProblem(file, line, column, prefix+detail)
+	return newProblem(file, line, column, prefix+detail+in.similarValueHint(detail))
+}
+
+var missingValue = regexp.MustCompile(`map has no entry for key "([^"]+)"`)
+
+// maxSimilarKeys bounds the searches in the templates that a hostile values file can cause.
+const maxSimilarKeys = 20
+
+// similarValueHint returns the end of the message about a missing value, if the values have a similar key that no template
+// mentions. It returns "" otherwise. Either of the two may be the misspelt one, so the hint does not say which.
+func (in Input) similarValueHint(message string) string {
+	match := missingValue.FindStringSubmatch(message)
+	if match == nil {
+		return ""
+	}
+
+	var keys []kopsspec.Key
+	for _, values := range in.Values {
+		keys = append(keys, kopsspec.FindSimilarKeys(values.Path, values.Data, match[1])...)
+	}
+
+	for _, key := range keys[:min(len(keys), maxSimilarKeys)] {
+		if !in.mentions(key.Name) {
+			return fmt.Sprintf("; %s:%d has the similar key %q, so check the spelling of both", key.File, key.Line, key.Name)
+		}
+	}
+	return ""
+}
+
+// mentions reports whether a template or snippet seems to use a key of the values.
+func (in Input) mentions(key string) bool {
+	usage, err := regexp.Compile(`[."]` + regexp.QuoteMeta(key) + `\b`)
+	if err != nil {
+		return false // the key is not UTF-8
+	}
+	return slices.ContainsFunc(slices.Concat(in.Templates, in.Snippets), func(file File) bool { return usage.Match(file.Data) })
 }
 
 // parseDigits returns the number that a regular expression has matched, or 0 if it was absent.

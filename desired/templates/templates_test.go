@@ -64,3 +64,21 @@ func TestExpansionIsCachedByInputAndKopsBinary(t *testing.T) {
 		t.Errorf("different kops: got %q, want a cache miss and an error from the missing kops", got)
 	}
 }
+
+func TestMisspeltValueGivesOneErrorThatNamesItsLine(t *testing.T) {
+	binary := kopsbin.Binary{Path: testprocess.Kops(t), Digest: "one"}
+	e := Expander{Cache: &durable.Cache{Dir: t.TempDir()}, Find: func(context.Context, string) (kopsbin.Binary, error) { return binary, nil }}
+	_, problems, err := e.Expand(t.Context(), Input{
+		Cluster:   "a.example.com",
+		Templates: []File{{"t", []byte("{{ .nodes.minSize }}\n{{ .nodes.maxSize }}\n{{ .nodes.maxSize }}")}},
+		Values:    []File{{"v", []byte("nodes:\n  minSize: 1\n  maxSiez: 2\n")}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const want = `map has no entry for key "maxSize"; v:3 has the similar key "maxSiez"`
+	if len(problems) != 1 || !strings.Contains(problems[0].Message, want) {
+		t.Errorf("problems = %v, want one with %q", problems, want)
+	}
+}
