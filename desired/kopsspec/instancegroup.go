@@ -20,7 +20,7 @@ func (g InstanceGroup) Name() string { return g.Metadata.Name }
 func (g InstanceGroup) Cluster() string { return g.Metadata.Labels[ClusterLabel] }
 
 // Role returns the group's role, or "" if spec.role is not a known role.
-func (g InstanceGroup) Role() Role { return roleSpellings[g.Spec.Role] }
+func (g InstanceGroup) Role() Role { return ParseRole(g.Spec.Role) }
 
 // UsesKarpenter reports whether Karpenter manages the group. Such a group has no launch template and no Auto Scaling group.
 func (g InstanceGroup) UsesKarpenter() bool { return g.Spec.Manager == "Karpenter" }

@@ -21,3 +21,6 @@ var roleSpellings = map[string]Role{
 	"Bastion":       Bastion,
 	"APIServer":     APIServer,
 }
+
+// ParseRole returns the role that a value of spec.role names, or "" if it is not a known role.
+func ParseRole(text string) Role { return roleSpellings[text] }

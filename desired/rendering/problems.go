@@ -12,6 +12,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 // These limit the extra runs of kops that search for more problems after the first.
@@ -87,7 +88,7 @@ func (d documents) firstSubnet() []any {
 // firstControlPlane returns the first control-plane group, or the first group if there is none. d.groups must not be empty.
 func (d documents) firstControlPlane() object {
 	for _, group := range d.groups {
-		if group.mapField("spec").stringField("role") == "Master" {
+		if role := group.mapField("spec").stringField("role"); kopsspec.ParseRole(role) == kopsspec.ControlPlane {
 			return group
 		}
 	}

@@ -290,3 +290,25 @@ func TestAnUnlistedInstanceTypeIsAcceptedOnlyIfAWSDescribesIt(t *testing.T) {
 		}
 	}
 }
+
+func TestControlPlaneIsFoundUnderItsNewerRoleName(t *testing.T) {
+	request := exampleRequest()
+	request.Sketch = true
+	for i, manifest := range request.Manifests {
+		request.Manifests[i] = strings.Replace(manifest, "role: Master", "role: ControlPlane", 1)
+	}
+	// The first group is a worker group, which has no etcd members. Another one has a mistake that kops does not attribute to it.
+	group := func(name, machineType string) string {
+		return "apiVersion: kops.k8s.io/v1alpha2\nkind: InstanceGroup\nmetadata: {name: " + name + "}\n" +
+			"spec: {role: Node, subnets: [us-east-1a], image: " + exampleImage + ", machineType: " + machineType + "}"
+	}
+	request.Manifests = slices.Insert(request.Manifests, 1, group("a-valid", "m5.large"), group("b-invalid", "m5large"))
+
+	result, err := newRenderer(t, t.TempDir(), nil).Render(t.Context(), "", request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(result.Problems) != 1 || result.Problems[0].Group != "b-invalid" {
+		t.Errorf("problems = %+v, want one of the group b-invalid", result.Problems)
+	}
+}

@@ -41,7 +41,10 @@ var importRules = map[string]importRule{
 		"it defines the manifest format, independently of how Quorate uses it",
 	},
 	"desired/rendering": {
-		[]string{"desired/channel", "desired/instancetype", "desired/kopsbin", "desired/terraform", "internal/netutil", "topology"},
+		[]string{
+			"desired/channel", "desired/instancetype", "desired/kopsbin", "desired/kopsspec", "desired/terraform", "internal/netutil",
+			"topology",
+		},
 		"it runs kops on a request, and does not depend on Git or AWS",
 	},
 	"desired/templates": {
