@@ -53,7 +53,8 @@ func (m manifest) parseRestore(value string) (RestoreRequest, error) {
 		_, isBackup := parseBackupTime(backup)
 		isEtcd := slices.ContainsFunc(m.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == etcdCluster })
 		if !isEtcd || !isBackup || etcdCluster == "main" {
-			return RestoreRequest{}, fmt.Errorf("%q does not name a backup of another etcd cluster; after the backup or the time, you can write events=BACKUP", word)
+			return RestoreRequest{}, fmt.Errorf("%q does not name a backup of another etcd cluster; "+
+				"after the backup or the time, you can write events=BACKUP", word)
 		}
 		request.Backups[etcdCluster] = backup
 	}

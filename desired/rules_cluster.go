@@ -52,7 +52,8 @@ func clusterNameRule(m manifest, r *report) {
 			len(name), maxClusterName)
 	case m.usesGossip():
 		r.warnf(m.Source, path,
-			"a name ending in .k8s.local means gossip DNS, which kops 1.37 refuses; once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
+			"a name ending in .k8s.local means gossip DNS, which kops 1.37 refuses; "+
+				"once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
 	}
 }
 
@@ -116,7 +117,8 @@ func pluginRule(m manifest, r *report) {
 	for i, s := range m.Spec.Subnets {
 		if m.networkPlugin() == "kubenet" && s.Type == "Private" {
 			r.errorf(m.Source, subnetPath(i, "type"),
-				"kubenet does not work in private subnets, because it supports one route table and they need several; choose another network plugin, such as cilium")
+				"kubenet does not work in private subnets, because it supports one route table and they need several; "+
+					"choose another network plugin, such as cilium")
 		}
 	}
 }
@@ -132,10 +134,12 @@ func loadBalancerRule(m manifest, r *report) {
 
 	if m.usesGossip() {
 		r.warnf(m.Source, path,
-			"kops has deprecated Classic load balancers, and Quorate cannot replace one in a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
+			"kops has deprecated Classic load balancers, and Quorate cannot replace one in a gossip cluster, "+
+				"because clients use its address; move to class: Network with kops, and import the cluster again")
 	} else {
 		r.warnf(m.Source, path,
-			"kops has deprecated Classic load balancers, which are also its default if no class is set; set class: Network to migrate without API downtime")
+			"kops has deprecated Classic load balancers, which are also its default if no class is set; "+
+				"set class: Network to migrate without API downtime")
 	}
 }
 

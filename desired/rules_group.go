@@ -101,7 +101,8 @@ func controlPlaneTerminationRule(m manifest, r *report) {
 	for _, group := range m.controlPlaneGroups() {
 		if lifetime, _ := time.ParseDuration(group.Spec.MaxInstanceLifetime); lifetime != 0 {
 			r.errorf(group.Source, "spec.maxInstanceLifetime",
-				"AWS would terminate control-plane nodes by age, possibly all at once, without checking etcd quorum; use the annotation quorate.dev/max-instance-age, which replaces them one at a time")
+				"AWS would terminate control-plane nodes by age, possibly all at once, without checking etcd quorum; "+
+					"use the annotation quorate.dev/max-instance-age, which replaces them one at a time")
 		}
 		if usesSpotInstances(group) {
 			r.warnf(group.Source, "spec.maxPrice",
