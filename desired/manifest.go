@@ -22,7 +22,7 @@ type manifest struct {
 	region  string
 	// images has the AMI that was chosen for each launch template, by the template's name; see [Cluster.WithImages].
 	images map[string]PinnedImage
-	// hasDecodeErrors is set if the file of the Cluster document, or of one of its groups, could not be fully decoded. The
+	// hasDecodeErrors is set if the file of one of the kops documents could not be fully decoded, or has a misspelt key. The
 	// manifest is still validated, but [Build] does not return the cluster.
 	hasDecodeErrors bool
 }
@@ -30,66 +30,69 @@ type manifest struct {
 // assembleManifests decodes the files and groups their documents by cluster. It adds to r the decoding problems, and an error for
 // each document that belongs to no cluster. store is the default state store for clusters without configBase.
 func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
-	var docs kopsspec.Documents
-	fileHasErrors := map[string]bool{}
-	for _, file := range files {
-		decoded, problems := kopsspec.Decode(file.Name, file.Data)
-		fileHasErrors[file.Name] = slices.ContainsFunc(problems, isError)
-		r.add(problems...)
-		docs.Clusters = append(docs.Clusters, decoded.Clusters...)
-		docs.InstanceGroups = append(docs.InstanceGroups, decoded.InstanceGroups...)
-		docs.SSHCredentials = append(docs.SSHCredentials, decoded.SSHCredentials...)
-		docs.Objects = append(docs.Objects, decoded.Objects...)
-	}
-
-	if schemaOf != nil {
-		problems := checkFields(docs, schemaOf)
-		for _, p := range problems {
-			fileHasErrors[p.File] = fileHasErrors[p.File] || isError(p)
-		}
-		r.addUnlessDuplicate(problems)
-	}
+	docs, problems := decodeFiles(files, schemaOf)
+	r.add(problems...)
 	checkOwners(docs, r)
 
+	fileHasErrors := map[string]bool{}
+	for _, problem := range problems {
+		if isError(problem) {
+			fileHasErrors[problem.File] = true
+		}
+	}
+
 	var manifests []manifest
-	for _, c := range docs.Clusters {
-		m := newManifest(withDefaultConfigBase(store, c), docs)
-		m.hasDecodeErrors = fileHasErrors[c.Source.At("").File] || slices.ContainsFunc(m.groups, func(g kopsspec.InstanceGroup) bool {
-			return fileHasErrors[g.Source.At("").File]
-		})
+	for _, cluster := range docs.Clusters {
+		m := newManifest(withDefaultConfigBase(store, cluster), docs)
+		m.hasDecodeErrors = slices.ContainsFunc(m.sources(), func(s kopsspec.Source) bool { return fileHasErrors[s.At("").File] })
 		manifests = append(manifests, m)
 	}
 	return manifests
 }
 
-// withDefaultConfigBase sets spec.configBase to STORE/NAME if the manifest has none and store is not empty.
-func withDefaultConfigBase(store string, c kopsspec.Cluster) kopsspec.Cluster {
-	if store != "" && c.Spec.ConfigBase == "" {
-		c.Spec.ConfigBase = strings.TrimSuffix(store, "/") + "/" + c.Name()
-		spec := map[string]any{} // the document may have none
-		maps.Copy(spec, c.Raw)
-		c.Raw = spec
-		spec["configBase"] = c.Spec.ConfigBase
+// sources returns the sources of the manifest's kops documents: the Cluster, its instance groups and its SSH keys.
+func (m manifest) sources() []kopsspec.Source {
+	sources := []kopsspec.Source{m.Source}
+	for _, group := range m.groups {
+		sources = append(sources, group.Source)
 	}
-	return c
+	for _, key := range m.sshKeys {
+		sources = append(sources, key.Source)
+	}
+	return sources
+}
+
+// withDefaultConfigBase sets spec.configBase to STORE/NAME if the manifest has none and store is not empty.
+func withDefaultConfigBase(store string, cluster kopsspec.Cluster) kopsspec.Cluster {
+	if store == "" || cluster.Spec.ConfigBase != "" {
+		return cluster
+	}
+
+	cluster.Spec.ConfigBase = strings.TrimSuffix(store, "/") + "/" + cluster.Name()
+
+	spec := map[string]any{} // the document may have none
+	maps.Copy(spec, cluster.Raw)
+	spec["configBase"] = cluster.Spec.ConfigBase
+	cluster.Raw = spec
+	return cluster
 }
 
 // newManifest collects the instance groups, SSH keys and addons of a cluster, and derives its region from the first zone.
-func newManifest(c kopsspec.Cluster, docs kopsspec.Documents) manifest {
+func newManifest(cluster kopsspec.Cluster, docs kopsspec.Documents) manifest {
 	m := manifest{
-		Cluster: c,
-		groups:  filterByCluster(c, docs.InstanceGroups),
-		sshKeys: filterByCluster(c, docs.SSHCredentials),
+		Cluster: cluster,
+		groups:  filterByCluster(cluster, docs.InstanceGroups),
+		sshKeys: filterByCluster(cluster, docs.SSHCredentials),
 	}
 
-	for _, o := range docs.Objects {
-		if owner, ok := ownerOf(o, docs.Clusters); ok && owner == c.Name() {
-			m.addons = append(m.addons, o)
+	for _, addon := range docs.Objects {
+		if owner, ok := ownerOf(addon, docs.Clusters); ok && owner == cluster.Name() {
+			m.addons = append(m.addons, addon)
 		}
 	}
 
-	if i := slices.IndexFunc(c.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" }); i >= 0 {
-		m.region = regionOf(c.Spec.Subnets[i].Zone)
+	if i := slices.IndexFunc(cluster.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" }); i >= 0 {
+		m.region = regionOf(cluster.Spec.Subnets[i].Zone)
 	}
 	return m
 }
@@ -144,26 +147,37 @@ func (m manifest) findGroup(name string) kopsspec.InstanceGroup {
 }
 
 func (m manifest) controlPlaneGroups() []kopsspec.InstanceGroup {
-	return slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != kopsspec.ControlPlane })
+	return m.groupsWithRole(kopsspec.ControlPlane)
+}
+
+func (m manifest) groupsWithRole(role kopsspec.Role) []kopsspec.InstanceGroup {
+	return slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != role })
 }
 
 // apiBalancer returns the API load balancer with kops's defaults applied, or nil if there is none. If spec.api sets neither dns
 // nor loadBalancer, kops creates a load balancer when an API server is in a private subnet.
 func (m manifest) apiBalancer() *kopsspec.APILoadBalancer {
-	servers := slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != kopsspec.APIServer })
+	if configured := m.Spec.API.LoadBalancer; configured != nil {
+		lb := *configured
+		lb.Class = cmp.Or(lb.Class, classClassic)
+		return &lb
+	}
+
+	if m.Spec.API.DNS == nil && m.hasPrivateAPIServer() {
+		return &kopsspec.APILoadBalancer{Class: classClassic}
+	}
+	return nil
+}
+
+// hasPrivateAPIServer reports whether a group that serves the API to clients has a private subnet.
+func (m manifest) hasPrivateAPIServer() bool {
+	servers := m.groupsWithRole(kopsspec.APIServer)
 	if len(servers) == 0 {
 		servers = m.controlPlaneGroups()
 	}
-	hasPrivateServer := slices.ContainsFunc(servers, func(g kopsspec.InstanceGroup) bool {
-		return slices.ContainsFunc(g.Spec.Subnets, func(name string) bool { return m.findSubnet(name).Type == "Private" })
-	})
-	if m.Spec.API.LoadBalancer == nil && (m.Spec.API.DNS != nil || !hasPrivateServer) {
-		return nil
-	}
 
-	lb := *cmp.Or(m.Spec.API.LoadBalancer, &kopsspec.APILoadBalancer{})
-	lb.Class = cmp.Or(lb.Class, classClassic)
-	return &lb
+	isPrivate := func(subnet string) bool { return m.findSubnet(subnet).Type == "Private" }
+	return slices.ContainsFunc(servers, func(g kopsspec.InstanceGroup) bool { return slices.ContainsFunc(g.Spec.Subnets, isPrivate) })
 }
 
 // publishesDNS reports whether the cluster has records in a Route 53 hosted zone.
