@@ -101,9 +101,9 @@ func (t Target) StaleRead(created creation.Log) condition.Condition {
 
 // OutdatedInstance returns the instance of a group that the plan replaces, if there is one.
 func (t Target) OutdatedInstance(group topology.Ref) (topology.Instance, bool) {
-	for _, m := range t.Plan.Change(group).Old {
-		if m.Group == group {
-			return m.Instance, true
+	for _, old := range t.Plan.Change(group).Old {
+		if old.Group == group {
+			return old.Instance, true
 		}
 	}
 	return topology.Instance{}, false
@@ -164,15 +164,19 @@ func (in Cluster) Halt() condition.Condition {
 // IsBlockedByPause reports whether the cluster is paused and the group's rollout has not begun. A rollout that has begun
 // continues until the control-plane node that is out of service is replaced, or until no worker is partly removed.
 func (in Cluster) IsBlockedByPause(group topology.AutoScalingGroup, marks topology.Marks) bool {
+	if !in.Paused.IsSet() {
+		return false
+	}
+
 	ref := group.Ref()
 	hasNewTemplate := in.Plan.Change(ref).ChangesTemplateVersion()
+	hasBegun := marks.RolledFrom.IsSet()
+	if group.Role != topology.ControlPlane {
+		return hasNewTemplate && !hasBegun
+	}
 
-	switch {
-	case !in.Paused.IsSet():
-		return false
-	case group.Role != topology.ControlPlane:
-		return hasNewTemplate && !marks.RolledFrom.IsSet()
-	case !marks.RolledFrom.IsSet(), in.Health != nil && in.Health.Node(ref).Ready():
+	isInService := in.Health != nil && in.Health.Node(ref).Ready()
+	if !hasBegun || isInService {
 		return true
 	}
 
@@ -184,13 +188,14 @@ func (in Cluster) IsBlockedByPause(group topology.AutoScalingGroup, marks topolo
 // isAboutToRoll reports whether the plan replaces the group's instances, and no halt, limit, pause or missing resource blocks that.
 func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.Marks) bool {
 	ref := group.Ref()
-
-	switch {
-	case marks.Halt.IsSet(), in.Halt().IsSet(), in.IsSetAside(ref), in.IsBlockedByPause(group, marks):
-		return false
-	case in.Limits.Stalled && len(in.StepOf(ref).Prerequisites) > 0:
+	isHalted := marks.Halt.IsSet() || in.Halt().IsSet()
+	if isHalted || in.IsSetAside(ref) || in.IsBlockedByPause(group, marks) {
 		return false
 	}
+	if in.Limits.Stalled && len(in.StepOf(ref).Prerequisites) > 0 {
+		return false
+	}
+
 	return in.Plan.Change(ref).Effect == diff.Roll || in.Plan.ReplacesMembersOf(ref)
 }
 
@@ -207,23 +212,24 @@ const MaxTransferAttempts = 4
 
 // RetryTransfer returns what a user must confirm to reset the leadership transfer attempts. stuck reports that all attempts are
 // used up.
-func RetryTransfer(scope confirm.Scope, n health.Node) (request confirm.Request, stuck bool) {
+func RetryTransfer(scope confirm.Scope, node health.Node) (request confirm.Request, stuck bool) {
 	request = scope.Request(
 		confirm.Retry,
-		"try again to move etcd's leadership off "+n.Instance,
-		n.Instance,
-		confirm.TimeFact(n.Transfers.Last),
+		"try again to move etcd's leadership off "+node.Instance,
+		node.Instance,
+		confirm.TimeFact(node.Transfers.Last),
 	)
-	return request, n.Transfers.Count >= MaxTransferAttempts
+	return request, node.Transfers.Count >= MaxTransferAttempts
 }
 
 // TransferAttempts returns the attempts to move etcd leadership off the node. Used-up attempts are reset if a user has confirmed
 // a retry and the cluster is not paused.
-func (in Cluster) TransferAttempts(n health.Node) actual.TransferAttempts {
-	if retry, stuck := RetryTransfer(in.Confirmations, n); stuck && retry.Confirmed && !in.Paused.IsSet() {
+func (in Cluster) TransferAttempts(node health.Node) actual.TransferAttempts {
+	retry, stuck := RetryTransfer(in.Confirmations, node)
+	if stuck && retry.Confirmed && !in.Paused.IsSet() {
 		return actual.TransferAttempts{}
 	}
-	return n.Transfers
+	return node.Transfers
 }
 
 // HasEtcdVolume reports whether an instance had an etcd volume attached when the plan was made.

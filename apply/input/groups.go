@@ -94,7 +94,14 @@ func (g Group) LaunchDeadline() time.Time {
 	if g.Launch.MayBeOlder {
 		since = g.Limits.WrittenAt
 	}
-	return slices.MaxFunc([]time.Time{since, g.Marks.RolledFrom.At}, time.Time.Compare).Add(g.ReadyLimit())
+	return laterOf(since, g.Marks.RolledFrom.At).Add(g.ReadyLimit())
+}
+
+func laterOf(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }
 
 // A ControlPlaneGroup holds the facts about one control-plane group.
@@ -122,26 +129,26 @@ type ControlPlaneGroup struct {
 }
 
 // OnlyInstance returns the group's instance, or the zero Instance if it has none or several.
-func (n ControlPlaneGroup) OnlyInstance() actual.Instance {
-	if len(n.Instances) != 1 {
+func (g ControlPlaneGroup) OnlyInstance() actual.Instance {
+	if len(g.Instances) != 1 {
 		return actual.Instance{}
 	}
-	return n.Instances[0]
+	return g.Instances[0]
 }
 
 // RunsUnprovenTemplate reports whether the instance was launched from a new launch template whose rollout has not succeeded yet.
-func (n ControlPlaneGroup) RunsUnprovenTemplate(instance actual.Instance) bool {
-	return n.IsTemplateUnproven() && instance.Version == n.Version
+func (g ControlPlaneGroup) RunsUnprovenTemplate(instance actual.Instance) bool {
+	return g.IsTemplateUnproven() && instance.Version == g.Version
 }
 
 // IsBooting reports whether the instance is within its time to become ready.
-func (n ControlPlaneGroup) IsBooting() bool {
-	return !n.IsLate(n.OnlyInstance().Launched)
+func (g ControlPlaneGroup) IsBooting() bool {
+	return !g.IsLate(g.OnlyInstance().Launched)
 }
 
 // FindPredecessor returns the terminating instance that still has one of the node's etcd volumes, or "".
-func (n ControlPlaneGroup) FindPredecessor() string {
-	for _, volume := range n.Volumes {
+func (g ControlPlaneGroup) FindPredecessor() string {
+	for _, volume := range g.Volumes {
 		if volume.InstanceTerminating {
 			return volume.AttachedTo
 		}
@@ -150,30 +157,37 @@ func (n ControlPlaneGroup) FindPredecessor() string {
 }
 
 // IsUnobservable reports whether the node's only problem is that it cannot be observed, which is no evidence that it is broken.
-func (n ControlPlaneGroup) IsUnobservable() bool {
+func (g ControlPlaneGroup) IsUnobservable() bool {
 	isObserved := func(c condition.Condition) bool { return !c.IsUnobservable() }
 	hasFailed := func(c health.Check) bool { return c.Result == health.CheckFailed }
-	return !slices.ContainsFunc(n.Problems, isObserved) && !slices.ContainsFunc(n.HealthChecks, hasFailed)
+	return !slices.ContainsFunc(g.Problems, isObserved) && !slices.ContainsFunc(g.HealthChecks, hasFailed)
 }
 
 // FindStuckVolume returns an etcd volume that has stayed on another instance for too long, and since when it is awaited.
-func (n ControlPlaneGroup) FindStuckVolume() (_ actual.EtcdVolume, since time.Time, found bool) {
-	instance := n.OnlyInstance()
-	for _, v := range n.Volumes {
-		since = slices.MaxFunc([]time.Time{instance.Launched, v.ShutdownBegan}, time.Time.Compare)
-		isElsewhere := v.AttachedTo != "" && v.AttachedTo != instance.ID
-		if isElsewhere && !v.InstanceTerminating && n.Now.Sub(since) >= actual.VolumeMoveLimit {
-			return v, since, true
+func (g ControlPlaneGroup) FindStuckVolume() (stuck actual.EtcdVolume, since time.Time, found bool) {
+	instance := g.OnlyInstance()
+	for _, volume := range g.Volumes {
+		since = laterOf(instance.Launched, volume.ShutdownBegan)
+		isElsewhere := volume.AttachedTo != "" && volume.AttachedTo != instance.ID
+		if isElsewhere && !volume.InstanceTerminating && g.Now.Sub(since) >= actual.VolumeMoveLimit {
+			return volume, since, true
 		}
 	}
 	return actual.EtcdVolume{}, time.Time{}, false
 }
 
 // HasExternalFault reports whether the node fails because of its zone, its group, its volumes or its data, and not its instance.
-func (n ControlPlaneGroup) HasExternalFault() bool {
-	_, _, hasStuckVolume := n.FindStuckVolume()
-	isCorrupt := slices.ContainsFunc(n.Unhealthy, func(m health.UnhealthyMember) bool { return m.Corrupt })
-	return len(n.Problems) > 0 && (n.ZoneDown || len(n.Instances) != 1 || hasStuckVolume || isCorrupt)
+func (g ControlPlaneGroup) HasExternalFault() bool {
+	if len(g.Problems) == 0 {
+		return false
+	}
+	if g.ZoneDown || len(g.Instances) != 1 {
+		return true
+	}
+
+	_, _, hasStuckVolume := g.FindStuckVolume()
+	isCorrupt := slices.ContainsFunc(g.Unhealthy, func(member health.UnhealthyMember) bool { return member.Corrupt })
+	return hasStuckVolume || isCorrupt
 }
 
 // WorkerGroup holds the facts about one group without etcd members.
@@ -192,21 +206,21 @@ type WorkerGroup struct {
 }
 
 // HasReadyNewInstance reports whether an instance of the group's current launch template version is ready.
-func (w WorkerGroup) HasReadyNewInstance() bool {
-	return slices.ContainsFunc(w.ActiveInstances(), func(m health.Worker) bool { return m.New && m.Ready })
+func (g WorkerGroup) HasReadyNewInstance() bool {
+	return slices.ContainsFunc(g.ActiveInstances(), func(worker health.Worker) bool { return worker.New && worker.Ready })
 }
 
 // ActiveInstances returns the instances that are neither detached nor terminating.
-func (w WorkerGroup) ActiveInstances() []health.Worker {
-	return slices.DeleteFunc(slices.Clone(w.Instances), func(m health.Worker) bool { return m.Detached || m.Leaving })
+func (g WorkerGroup) ActiveInstances() []health.Worker {
+	return slices.DeleteFunc(slices.Clone(g.Instances), func(worker health.Worker) bool { return worker.Detached || worker.Leaving })
 }
 
 // CannotLaunch reports whether the group is below its desired capacity, and its last launch has failed.
-func (w WorkerGroup) CannotLaunch() bool {
-	return w.Launch.Failure != "" && len(w.ActiveInstances()) < max(w.Desired, 1)
+func (g WorkerGroup) CannotLaunch() bool {
+	return g.Launch.Failure != "" && len(g.ActiveInstances()) < max(g.Desired, 1)
 }
 
-// Validations has the result of validating each group's rollout.
+// Validations returns the result of validating each group's rollout.
 type Validations func(group topology.Ref) Validation
 
 // ControlPlaneGroups returns the control-plane groups that exist and stay, in the order of their zones. in.Health must be set.
@@ -214,7 +228,8 @@ func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlP
 	controlPlane := in.Health
 	for _, node := range controlPlane.Nodes {
 		details, exists := in.Groups[node.Group]
-		if _, stays := in.Want.Get(node.Group); !exists || !stays {
+		_, stays := in.Want.Get(node.Group)
+		if !exists || !stays {
 			continue
 		}
 
@@ -235,10 +250,11 @@ func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlP
 			group.RolloutPending = false // the rollout cannot move etcd leadership off this node, so repairs apply to it
 		}
 
+		knownVersions := append(listVersions(group.Marks), group.Version)
 		for _, active := range details.ActiveInstances() {
 			instance := controlPlane.AWS.Instances[active.ID]
 			instance.ID = active.ID // only the ID is known of an instance that is not running
-			instance.Version = in.OriginalVersion(node.Group, instance.Version, append(listVersions(group.Marks), group.Version)...)
+			instance.Version = in.OriginalVersion(node.Group, instance.Version, knownVersions...)
 			group.Instances = append(group.Instances, instance)
 		}
 		groups = append(groups, group)
@@ -247,10 +263,10 @@ func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlP
 }
 
 // describeOtherVersions returns one phrase per other node, naming the launch template version that it runs.
-func describeOtherVersions(s health.ControlPlane, n health.Node) []string {
+func describeOtherVersions(controlPlane health.ControlPlane, node health.Node) []string {
 	var others []string
-	for _, other := range s.Nodes {
-		if version := s.AWS.Instances[other.Instance].Version; other.Group != n.Group && version != "" {
+	for _, other := range controlPlane.Nodes {
+		if version := controlPlane.AWS.Instances[other.Instance].Version; other.Group != node.Group && version != "" {
 			others = append(others, fmt.Sprintf("%s runs version %s", other.Zone, version))
 		}
 	}
@@ -267,8 +283,10 @@ func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
 		}
 
 		workers := health.AssessWorkers(in.Observation, want, in.Rolling[ref].RecoveryLimit())
-		allJoined := !slices.ContainsFunc(workers, func(m health.Worker) bool { return !m.Joined })
-		if allJoined && in.CountInService(ref) >= in.MinSize(want) && len(in.Facts.Marks[ref]) == 0 {
+		allJoined := !slices.ContainsFunc(workers, func(worker health.Worker) bool { return !worker.Joined })
+		isFullSize := in.CountInService(ref) >= in.MinSize(want)
+		hasMarks := len(in.Facts.Marks[ref]) > 0
+		if allJoined && isFullSize && !hasMarks {
 			continue
 		}
 

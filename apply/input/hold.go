@@ -8,22 +8,23 @@ import (
 
 // IsKeptInRollback reports whether a rollback must leave an instance alone. It undoes only what came after the last good template,
 // and in a group with drainAndTerminate: false only the template that has failed.
-func (in Cluster) IsKeptInRollback(m topology.Instance) bool {
-	group := m.Owner()
+func (in Cluster) IsKeptInRollback(instance topology.Instance) bool {
+	group := instance.Owner()
 	halt := in.MarksOf(group).Halt
-	if m.Template == cmp.Or(in.ContentOf(group, halt.Version), halt.Digest) {
+	failedContent := cmp.Or(in.ContentOf(group, halt.Version), halt.Digest)
+	if instance.Template == failedContent {
 		return false
 	}
 
-	hasGoodContent := m.Template == in.ContentOf(group, halt.LastGoodVersion)
-	awaitsEarlierRollout := topology.IsNewerTemplateVersion(halt.LastGoodVersion, m.TemplateVersion) && !hasGoodContent
+	hasGoodContent := instance.Template == in.ContentOf(group, halt.LastGoodVersion)
+	awaitsEarlierRollout := topology.IsNewerTemplateVersion(halt.LastGoodVersion, instance.TemplateVersion) && !hasGoodContent
 	return in.Rolling[group].Held || awaitsEarlierRollout
 }
 
 func (in Cluster) listKeptInRollback(group topology.Ref) (ids []string) {
-	for _, m := range in.InstancesOf(group) {
-		if in.IsKeptInRollback(m) {
-			ids = append(ids, m.ID)
+	for _, instance := range in.InstancesOf(group) {
+		if in.IsKeptInRollback(instance) {
+			ids = append(ids, instance.ID)
 		}
 	}
 	return ids

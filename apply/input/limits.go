@@ -37,7 +37,8 @@ type GroupLimits struct {
 // ReadySince returns the time from which quorate.dev/ready-within counts for an instance with the given launch time. Until the
 // template is proven, all its instances share one time limit.
 func (l GroupLimits) ReadySince(launched time.Time) time.Time {
-	if l.TrialStart.IsZero() || (l.Proven && launched.After(l.TrialStart)) {
+	hasOwnLimit := l.Proven && launched.After(l.TrialStart)
+	if l.TrialStart.IsZero() || hasOwnLimit {
 		return launched
 	}
 	return l.TrialStart

@@ -62,14 +62,7 @@ func (in Cluster) inFlightTarget() Target {
 	target.EndedHalts = nil
 
 	target.Plan.Changes = slices.DeleteFunc(slices.Clone(target.Plan.Changes), func(change diff.Change) bool {
-		// A commit that may not proceed releases no held node.
-		if change.Effect != diff.Roll || in.inFlightSettings(change.Ref).Held {
-			return true
-		}
-
-		resizes := change.Has("min") || change.Stops()
-		needsTemplate := in.Plan.TemplateChange(change.Ref).Effect != diff.None
-		return resizes || needsTemplate || len(in.StepOf(change.Ref).After) > 0
+		return !in.canFinish(change)
 	})
 
 	target.Rolling = map[topology.Ref]topology.RollingUpdate{}
@@ -80,6 +73,19 @@ func (in Cluster) inFlightTarget() Target {
 		target.Rolling[pool] = in.inFlightSettings(pool)
 	}
 	return target
+}
+
+// canFinish reports whether a change is a rollout that needs nothing from the manifests that may not proceed.
+func (in Cluster) canFinish(change diff.Change) bool {
+	// A commit that may not proceed releases no held node.
+	if change.Effect != diff.Roll || in.inFlightSettings(change.Ref).Held {
+		return false
+	}
+
+	resizes := change.Has("min") || change.Stops()
+	needsTemplate := in.Plan.TemplateChange(change.Ref).Effect != diff.None
+	needsOtherStep := len(in.StepOf(change.Ref).After) > 0
+	return !resizes && !needsTemplate && !needsOtherStep
 }
 
 // inFlightSettings returns a group's rolling update settings from the last manifests that were allowed to proceed, without any
@@ -96,6 +102,9 @@ func (in Cluster) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	settings.Held = settings.Held || proposed.Held
 	settings.ForceAfter = 0
 	settings.Unmanaged = false
-	settings.ReadyWithin = cmp.Or(topology.ParseMarks(in.Facts.Marks[group]).RolledFrom.Limit, settings.RecoveryLimit())
+
+	// A rollout keeps the time limit that it began with.
+	rolledFrom := topology.ParseMarks(in.Facts.Marks[group]).RolledFrom
+	settings.ReadyWithin = cmp.Or(rolledFrom.Limit, settings.RecoveryLimit())
 	return settings
 }

@@ -27,37 +27,42 @@ const (
 
 // MaySwitchEarly reports whether a group has a new launch template, and may get it without waiting for its turn.
 func (in Cluster) MaySwitchEarly(group topology.Ref, state GroupState) bool {
-	c := in.Plan.Change(group)
-	want, _ := c.Want.(topology.AutoScalingGroup)
-	upgradesEtcd := diff.HostsEtcdMember(want) && slices.ContainsFunc(in.Plan.Changes, disruption.ChangesEtcdVersion)
-	upgradesAPI := want.Role.ServesAPI() && disruption.ChangesKubernetesVersion(c)
-
-	switch {
-	case !c.ChangesTemplateVersion(), state == Serving:
+	change := in.Plan.Change(group)
+	if !change.ChangesTemplateVersion() || state == Serving {
 		return false
-	case disruption.IsIrreversible(c) && !in.hasAPIServerWith(want.KubernetesVersion), upgradesEtcd:
-		return false // what cannot be rolled back is only begun behind the quorum gate
-	case state == Failing:
-		return !in.hasWantedTemplateFailed(c)
 	}
+
+	// What cannot be rolled back is only begun behind the quorum gate.
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	beginsUpgrade := disruption.IsIrreversible(change) && !in.hasAPIServerWith(want.KubernetesVersion)
+	upgradesEtcd := diff.HostsEtcdMember(want) && slices.ContainsFunc(in.Plan.Changes, disruption.ChangesEtcdVersion)
+	if beginsUpgrade || upgradesEtcd {
+		return false
+	}
+
+	if state == Failing {
+		return !in.hasWantedTemplateFailed(change)
+	}
+
+	upgradesAPI := want.Role.ServesAPI() && disruption.ChangesKubernetesVersion(change)
 	return !in.Halt().IsSet() && !upgradesAPI
 }
 
 func (in Cluster) hasAPIServerWith(version string) bool {
-	return slices.ContainsFunc(in.Instances, func(m topology.Instance) bool {
-		return m.Role.ServesAPI() && strings.TrimPrefix(m.KubernetesVersion, "v") == version
+	return slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool {
+		return instance.Role.ServesAPI() && strings.TrimPrefix(instance.KubernetesVersion, "v") == version
 	})
 }
 
 // hasWantedTemplateFailed reports whether the group has halted. The templates of the control plane are alike, so there the halt of
 // one group counts for all.
-func (in Cluster) hasWantedTemplateFailed(c diff.Change) bool {
-	if !diff.HostsEtcdMember(c.Want) {
-		return in.MarksOf(c.Ref).Halt.IsSet()
+func (in Cluster) hasWantedTemplateFailed(change diff.Change) bool {
+	if !diff.HostsEtcdMember(change.Want) {
+		return in.MarksOf(change.Ref).Halt.IsSet()
 	}
 
-	return slices.ContainsFunc(topology.ControlPlaneGroups(in.Have()), func(g topology.AutoScalingGroup) bool {
-		return in.MarksOf(g.Ref()).Halt.IsSet()
+	return slices.ContainsFunc(topology.ControlPlaneGroups(in.Have()), func(group topology.AutoScalingGroup) bool {
+		return in.MarksOf(group.Ref()).Halt.IsSet()
 	})
 }
 
@@ -94,12 +99,15 @@ func (in Cluster) OriginalVersion(group topology.Ref, version string, known ...s
 }
 
 // ListRolledBack returns the groups that launch a copy of the version that their rollout began from.
-func (in Cluster) ListRolledBack() []topology.AutoScalingGroup {
-	return slices.DeleteFunc(topology.Of[topology.AutoScalingGroup](in.Have()), func(group topology.AutoScalingGroup) bool {
+func (in Cluster) ListRolledBack() (rolledBack []topology.AutoScalingGroup) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		from := in.MarksOf(group.Ref()).RolledFrom.Version
-		isCopy := topology.IsNewerTemplateVersion(in.Bindings.VersionNumber(group.LaunchTemplate, group.Follows), from)
-		return !isCopy || in.ContentOf(group.Ref(), from) != group.Template
-	})
+		launched := in.Bindings.VersionNumber(group.LaunchTemplate, group.Follows)
+		if topology.IsNewerTemplateVersion(launched, from) && in.ContentOf(group.Ref(), from) == group.Template {
+			rolledBack = append(rolledBack, group)
+		}
+	}
+	return rolledBack
 }
 
 // NeedsAcceptance reports whether a rolling group launches a template version that Auto Scaling has not checked. No node is
@@ -113,14 +121,17 @@ func (in Cluster) NeedsAcceptance(ref topology.Ref, live actual.Group) bool {
 	}
 
 	isNew := from.IsSet() && from.Version != version
-	hasOtherTemplate := func(m topology.Instance) bool { return m.Template != group.Template && !m.IsGone() }
+	hasOtherTemplate := func(instance topology.Instance) bool {
+		return instance.Template != group.Template && !instance.IsGone()
+	}
 	return isNew || slices.ContainsFunc(in.InstancesOf(ref), hasOtherTemplate)
 }
 
 // FindLostImage returns a condition if the image in the newest version of a group's launch template has been deregistered.
 func (in Cluster) FindLostImage(group topology.AutoScalingGroup) condition.Condition {
 	template, _ := topology.Find[topology.LaunchTemplate](in.Have(), group.LaunchTemplate)
-	ami := cmp.Or(in.Bindings[topology.Ref{Kind: topology.KindImage, Name: template.Image}], template.Image)
+	imageRef := topology.Ref{Kind: topology.KindImage, Name: template.Image}
+	ami := cmp.Or(in.Bindings[imageRef], template.Image)
 
 	if image, wasRead := in.Facts.AMIs[ami]; !wasRead || image.Exists {
 		return condition.Condition{}
