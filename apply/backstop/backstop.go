@@ -78,11 +78,12 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		ref := group.Ref()
+		trial := r.Trials[ref]
 		in.Limits.Groups[ref] = input.GroupLimits{
-			WrittenAt:   r.Trials[ref].WrittenAt,
-			RetriedAt:   r.Trials[ref].RetriedAt,
-			TrialStart:  r.Trials[ref].start(in.At),
-			Proven:      r.Trials[ref].Proven,
+			WrittenAt:   trial.WrittenAt,
+			RetriedAt:   trial.RetriedAt,
+			TrialStart:  trial.timeLimitStart(in.At),
+			Proven:      trial.Proven,
 			CanarySpent: r.isCanarySpent(in, ref),
 			NoRollback:  r.limitRollback(in, group),
 		}
@@ -110,7 +111,9 @@ func (r Record) ListStops(in input.Cluster) (stops []Stop) {
 	for _, change := range in.Proposed.Plan.Changes {
 		if stop, found := r.findIneffectiveWrite(in, change); found {
 			stops = append(stops, stop)
-		} else if stop, found := r.findRepeatedReplacement(in, change); found {
+			continue
+		}
+		if stop, found := r.findRepeatedReplacement(in, change); found {
 			stops = append(stops, stop)
 		}
 	}
@@ -164,7 +167,7 @@ func (in Input) isReady(instance topology.Instance) bool {
 	return true
 }
 
-// hasReadyNode asks only whether the instance is in service if there is no access to Kubernetes.
+// hasReadyNode reports whether an instance is a Ready node. Without access to Kubernetes, it is enough that it is in service.
 func (in Input) hasReadyNode(instance topology.Instance) bool {
 	if instance.IsGone() {
 		return false
@@ -189,15 +192,18 @@ func listUpToDate(in input.Cluster, group topology.Ref) []topology.Instance {
 	})
 }
 
-// hash returns a short digest of strings, numbers, and lists or maps of them. It is stored, so it must not be given a struct.
-func hash(values ...any) string {
+// hashValues returns a short digest of strings, numbers, and lists or maps of them. It is stored, so it must not be given a struct.
+func hashValues(values ...any) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, values...)))
 }
 
-func hashResource(r topology.Resource) string { return hash(string(topology.StableJSON(r))) }
+// hashResource returns a digest of a resource that stays the same in later releases.
+func hashResource(resource topology.Resource) string {
+	return hashValues(string(topology.StableJSON(resource)))
+}
 
-// put sets a key of a map that may be nil, as it is after decoding.
-func put[K comparable, V any](m *map[K]V, key K, value V) {
+// setEntry sets a key of a map that may be nil, as it is after decoding.
+func setEntry[K comparable, V any](m *map[K]V, key K, value V) {
 	if *m == nil {
 		*m = map[K]V{}
 	}

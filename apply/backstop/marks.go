@@ -19,7 +19,7 @@ func (r *Record) CopyMark(mark action.Mark) {
 
 	group := topology.AutoScalingGroup{Name: mark.Group}.Ref()
 	if r.Marks[group] == nil {
-		put(&r.Marks, group, topology.Tags{})
+		setEntry(&r.Marks, group, topology.Tags{})
 	}
 	r.Marks[group][mark.Key] = mark.Value.String()
 }
@@ -45,6 +45,7 @@ func (r *Record) observeMarks(in Input) {
 	}
 }
 
+// hasNodeOfWantedTemplate reports whether the group has a ready node of the launch template that the manifests ask for.
 func (in Input) hasNodeOfWantedTemplate(group topology.Ref) bool {
 	if !in.HasUsablePlan() {
 		return false

@@ -65,7 +65,8 @@ func (p Progress) QuietSince() time.Time {
 	return p.Since
 }
 
-// isStalled disregards waits with a known end, because no node should stay out of service during one.
+// isStalled reports whether the work has made no progress in time. It disregards waits with a known end, because no node should
+// stay out of service during one.
 func (p Progress) isStalled(in input.Cluster) bool {
 	return !p.Since.IsZero() && in.At.Sub(p.Since) > progressLimit(in)
 }
@@ -80,49 +81,52 @@ func progressLimit(in input.Cluster) (limit time.Duration) {
 
 // observeProgress restarts the clock if the observation shows progress.
 func (r *Record) observeProgress(in Input) {
-	p := &r.Progress
+	progress := &r.Progress
 
-	// Restores and repairs continue in a pause. With an empty plan, they are all that the status can show.
-	onlyRepairs := in.Mode == input.ModeFinishInFlight && in.HasUsablePlan() && in.Proposed.Plan.Empty()
-	isExpected := in.Mode.AppliesPlan() || in.RestorePhase != "" || onlyRepairs
-
-	switch {
-	case isExpected:
-		p.follow(in)
-	case in.Unplanned, in.Mode == input.ModePlanOnly:
-		return // an occasional failure must not start the clock again
-	default:
-		*p = Progress{Drains: p.Drains}
-		p.observeDrains(in)
+	if !in.expectsProgress() {
+		// An occasional failure to plan must not start the clock again, but a pause or a freeze does.
+		if !in.Unplanned && in.Mode != input.ModePlanOnly {
+			*progress = Progress{Drains: progress.Drains}
+			progress.observeDrains(in)
+		}
 		return
 	}
 
-	if p.observeDrains(in) {
-		p.restart(in.At)
+	progress.startOverIfWorkIsNew(in)
+
+	if podHasMoved := progress.observeDrains(in); podHasMoved {
+		progress.restartClock(in.At)
 	}
-	p.reach("restore "+in.RestorePhase, 1, in.At)
-	p.reach("teardown", -len(in.Plan.Instances), in.At)
+	progress.recordMilestone("restore "+in.RestorePhase, in.At)
+	progress.recordMeasure("teardown", -len(in.Plan.Instances), in.At)
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
-		p.observeGroup(in, group, r.Trials[group.Ref()])
+		progress.observeGroup(in, group, r.Trials[group.Ref()])
 	}
 	for _, pool := range topology.NodePoolsIn(in.Rolling) {
-		p.observeRemovals(in, pool, pool.String())
+		progress.observeRemovals(in, pool, pool.String())
 	}
 }
 
-// follow starts from nothing if work begins, a halt ends, or a commit changes a launch template. Other commits leave the clock
-// alone.
-func (p *Progress) follow(in Input) {
+// expectsProgress reports whether the reconcile may do the work that its status shows.
+func (in Input) expectsProgress() bool {
+	// Restores and repairs continue in a pause. With an empty plan, they are all that the status can show.
+	onlyRepairs := in.Mode == input.ModeFinishInFlight && in.HasUsablePlan() && in.Proposed.Plan.Empty()
+	return in.Mode.AppliesPlan() || in.RestorePhase != "" || onlyRepairs
+}
+
+// startOverIfWorkIsNew forgets all progress if work begins, a halt ends, or a commit changes a launch template. Other commits
+// leave the clock alone.
+func (p *Progress) startOverIfWorkIsNew(in Input) {
 	var templates []string
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
 		templates = append(templates, group.Template)
 	}
-	target := hash(templates, in.Plan.IsTeardown())
+	target := hashValues(templates, in.Plan.IsTeardown())
 
 	isNewRollout := p.Manifests != in.Digest && p.Templates != target
 
 	// One request ends a halt only once. Otherwise a halt that keeps ending and beginning would never reach the deadline.
-	request := hash(in.Digest, target, in.Confirmations.ConfirmationIDs)
+	request := hashValues(in.Digest, target, in.Confirmations.ConfirmationIDs)
 	resumes := len(in.EndedHalts) > 0 && p.ResumedBy != request
 
 	if p.Since.IsZero() || isNewRollout || resumes {
@@ -138,42 +142,49 @@ func (p *Progress) follow(in Input) {
 // observeGroup measures a group by its counts and not by its instances, so that an autoscaler cannot keep the clock from running.
 func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial Trial) {
 	ref := group.Ref()
-	change := in.Plan.Change(ref)
 	name := group.Name + " " + group.Template
 
 	p.observeRemovals(in, ref, name)
 	if !trial.Since.IsZero() && trial.SuspendedAt.IsZero() {
-		p.reach("launched "+name, 1, in.At)
+		p.recordMilestone("launched "+name, in.At)
 	}
 
-	working := len(slices.DeleteFunc(listCandidates(in, group), func(instance topology.Instance) bool {
-		return !in.isWorking(instance)
-	}))
-	awaitsTurn := change.Has("template") && !in.MarksOf(ref).RolledFrom.IsSet()
+	awaitsTurn := in.Plan.Change(ref).Has("template") && !in.MarksOf(ref).RolledFrom.IsSet()
 	isAwaited := trial.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())
 	if isAwaited && !awaitsTurn {
-		p.reach("working "+name, working, in.At)
+		p.recordMeasure("working "+name, in.countWorking(group), in.At)
 	}
+}
+
+// countWorking counts the validated, Ready nodes of the launch template that the group launches.
+func (in Input) countWorking(group topology.AutoScalingGroup) (count int) {
+	for _, instance := range listCandidates(in, group) {
+		if in.isWorking(instance) {
+			count++
+		}
+	}
+	return count
 }
 
 // observeRemovals measures how far the old instances of a group have come. name identifies the group's rollout.
 func (p *Progress) observeRemovals(in Input, group topology.Ref, name string) {
-	p.reach("old "+name, -len(in.Plan.Change(group).Old), in.At)
+	p.recordMeasure("old "+name, -len(in.Plan.Change(group).Old), in.At)
 	for _, instance := range in.InstancesOf(group) {
 		if isTakenOut(in, instance) {
-			p.reach("out "+instance.ID, 1, in.At)
+			p.recordMilestone("out "+instance.ID, in.At)
 		}
 	}
 }
 
+// isTakenOut reports whether Quorate has begun to take an instance out of service.
 func isTakenOut(in Input, instance topology.Instance) bool {
-	if !instance.Detached.IsZero() || !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero() {
-		return true
-	}
-	return in.Health != nil && !in.Health.Node(instance.Group).Leaving.IsZero()
+	isDetached := !instance.Detached.IsZero()
+	isDraining := !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
+	isLeavingControlPlane := in.Health != nil && !in.Health.Node(instance.Group).Leaving.IsZero()
+	return isDetached || isDraining || isLeavingControlPlane
 }
 
-// observeDrains reports whether a pod has left a node that is being drained.
+// observeDrains updates [Progress.Drains], and reports whether a pod has left a node that is being drained.
 func (p *Progress) observeDrains(in Input) (moved bool) {
 	if in.Kubernetes.Err != nil {
 		return false
@@ -201,7 +212,7 @@ func (p *Progress) observeDrains(in Input) (moved bool) {
 			drain = Drain{Pods: pods[node.Name], After: in.At.Sub(node.Draining)}
 			moved = true
 		}
-		put(&p.Drains, id, drain)
+		setEntry(&p.Drains, id, drain)
 	}
 	return moved
 }
@@ -218,29 +229,30 @@ func (p Progress) listDrainAdvances() map[string]time.Duration {
 // concludeProgress restarts the clock if something that the work had waited for is over. The steps of an unrelated commit do not
 // count, because they never wait.
 func (r *Record) concludeProgress(in input.Cluster, result Result) {
-	p := &r.Progress
+	progress := &r.Progress
 	if result.Idle {
-		*p = Progress{}
+		*progress = Progress{}
 	}
-	if p.Since.IsZero() || in.Unplanned {
+	if progress.Since.IsZero() || in.Unplanned {
 		return
 	}
 
-	for _, ref := range p.Unfinished {
+	for _, ref := range progress.Unfinished {
 		if in.Plan.Change(ref).Effect == diff.None {
-			p.reach("done "+ref.String(), 1, in.At)
+			progress.recordMilestone("done "+ref.String(), in.At)
 		}
 	}
-	p.Unfinished = topology.SortRefs(append(p.Unfinished, result.Unfinished...))
+	progress.Unfinished = topology.SortRefs(append(progress.Unfinished, result.Unfinished...))
 
 	for _, instance := range result.Repaired {
-		p.reach("repaired "+instance, 1, in.At)
+		progress.recordMilestone("repaired "+instance, in.At)
 	}
 
-	p.observeWaits(result.Waits, in.At)
-	p.extend(result.Waits, in.At)
+	progress.observeWaits(result.Waits, in.At)
+	progress.extendDeadline(result.Waits, in.At)
 }
 
+// observeWaits records what the work waits for. A snapshot that advances, and a blocker that a person has resolved, are progress.
 func (p *Progress) observeWaits(waits []condition.Condition, now time.Time) {
 	var blockers []string
 	p.Awaited = nil
@@ -251,20 +263,20 @@ func (p *Progress) observeWaits(waits []condition.Condition, now time.Time) {
 			blockers = append(blockers, string(wait.Code)+" "+wait.About)
 		}
 		if wait.Code == condition.WaitingForSnapshot {
-			p.reach("snapshot "+hash(wait.About, wait.Args["progress"]), 1, now)
+			p.recordMilestone("snapshot "+hashValues(wait.About, wait.Args["progress"]), now)
 		}
 	}
 
 	for _, blocker := range p.Blockers {
 		if !slices.Contains(blockers, blocker) {
-			p.reach("resolved "+blocker, 1, now)
+			p.recordMilestone("resolved "+blocker, now)
 		}
 	}
 	p.Blockers = blockers
 }
 
-// extend moves the deadline past the waits that have a known end.
-func (p *Progress) extend(waits []condition.Condition, now time.Time) {
+// extendDeadline moves the deadline past the waits that have a known end.
+func (p *Progress) extendDeadline(waits []condition.Condition, now time.Time) {
 	var end time.Time
 	for _, wait := range waits {
 		if wait.HasKnownEnd() && wait.Until.After(end) {
@@ -272,28 +284,37 @@ func (p *Progress) extend(waits []condition.Condition, now time.Time) {
 		}
 	}
 
-	switch {
-	case end.IsZero() && p.Until.After(now):
-		p.Until = now
-	case end.After(p.Until) && !p.Until.After(now) && p.Extensions < maxExtensions:
+	if isExtended := p.Until.After(now); isExtended {
+		if end.IsZero() {
+			p.Until = now // the wait has ended early
+		}
+		return
+	}
+
+	if end.After(p.Until) && p.Extensions < maxExtensions {
 		p.Until = end
 		p.Extensions++
 	}
 }
 
-// reach records the value of a measure, and restarts the clock if that is its best so far. A count of what is left is given as a
-// negative value, so that its first one is no progress.
-func (p *Progress) reach(measure string, value int, now time.Time) {
+// recordMilestone restarts the clock the first time that the work reaches the named state.
+func (p *Progress) recordMilestone(state string, now time.Time) { p.recordMeasure(state, 1, now) }
+
+// recordMeasure records the value of a measure, and restarts the clock if that is its best so far. A count of what is left is
+// given as a negative value, so that its first one is no progress.
+func (p *Progress) recordMeasure(measure string, value int, now time.Time) {
 	best, known := p.Best[measure]
-	if value > best {
-		p.restart(now)
-	}
-	if value > best || (!known && value < 0) {
-		put(&p.Best, measure, value)
+	switch {
+	case value > best:
+		setEntry(&p.Best, measure, value)
+		p.restartClock(now)
+	case !known && value < 0:
+		setEntry(&p.Best, measure, value)
 	}
 }
 
-func (p *Progress) restart(now time.Time) {
+// restartClock records that the work has made progress now.
+func (p *Progress) restartClock(now time.Time) {
 	p.Since = now
 	p.Until = time.Time{}
 	p.Extensions = 0

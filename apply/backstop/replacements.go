@@ -39,7 +39,7 @@ func identifyChange(in input.Cluster, ref topology.Ref) string {
 			volumeSizes = append(volumeSizes, volume.SizeGiB)
 		}
 	}
-	return hash(group.Template, group.Zones, volumeSizes, diff.AddonHashes(want))
+	return hashValues(group.Template, group.Zones, volumeSizes, diff.AddonHashes(want))
 }
 
 // observeReplacements forgets the changes that are over, and the canaries that have a working successor.
@@ -58,7 +58,8 @@ func (r *Record) observeReplacements(in Input) {
 	}
 }
 
-// isCurrent is false after another commit for the group, and once the group has left the template again, as in a rollback.
+// isCurrent reports whether the record still describes the group's change. That ends with another commit for the group, and once
+// the group has left the template again, as in a rollback.
 func (r Replacement) isCurrent(in input.Cluster, group topology.Ref) bool {
 	hasLeftTemplate := r.Switched && in.Proposed.Plan.Change(group).Has("template")
 	return !hasLeftTemplate && r.Change == identifyChange(in, group)
@@ -93,12 +94,14 @@ func (r *Record) beginReplacement(in input.Cluster, group topology.Ref) {
 			replacement.Originals = append(replacement.Originals, instance.ID)
 		}
 	}
-	put(&r.Replacements, group, replacement)
+	setEntry(&r.Replacements, group, replacement)
 }
 
 // listReplaced returns the old instances for which the group would launch another.
 func listReplaced(change diff.Change) []diff.OldInstance {
-	return slices.DeleteFunc(slices.Clone(change.Old), func(old diff.OldInstance) bool { return old.Surplus || !old.Detached.IsZero() })
+	return slices.DeleteFunc(slices.Clone(change.Old), func(old diff.OldInstance) bool {
+		return old.Surplus || !old.Detached.IsZero()
+	})
 }
 
 // findRepeatedReplacement returns a stop if the plan would replace a replacement, for the reason that it was launched for.
@@ -115,7 +118,8 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 
 	for _, old := range listReplaced(change) {
 		isRepeat := slices.Contains(replacement.Reasons, old.Reason) && !slices.Contains(replacement.Originals, old.ID)
-		if !isRepeat || (old.Outdated && launchesNewTemplate) {
+		replacingHelps := old.Outdated && launchesNewTemplate
+		if !isRepeat || replacingHelps {
 			continue
 		}
 
@@ -131,7 +135,8 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 			"why", old.Reason,
 			"confirm", retry.ID,
 		)
-		return Stop{Ref: group, Reason: reason.WithSubject(group).WithSince(old.Launched), Retry: retry}, true
+		reason = reason.WithSubject(group).WithSince(old.Launched)
+		return Stop{Ref: group, Reason: reason, Retry: retry}, true
 	}
 	return Stop{}, false
 }
@@ -164,7 +169,7 @@ func (r *Record) SpendCanary(in input.Cluster, group topology.Ref, instance stri
 	replacement := r.Replacements[group]
 	replacement.Change = identifyChange(in, group)
 	replacement.Canary = instance
-	put(&r.Replacements, group, replacement)
+	setEntry(&r.Replacements, group, replacement)
 }
 
 // isCanarySpent reports whether a group has lost a working node, and no new node has worked since.

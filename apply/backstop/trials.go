@@ -27,8 +27,8 @@ type Trial struct {
 	Proven bool `json:"proven,omitempty"`
 }
 
-// start returns the time from which quorate.dev/ready-within counts, or zero before the first instance.
-func (t Trial) start(now time.Time) time.Time {
+// timeLimitStart returns the time from which quorate.dev/ready-within counts, or zero before the first instance.
+func (t Trial) timeLimitStart(now time.Time) time.Time {
 	start := t.Since.Add(t.Excused)
 	if !t.SuspendedAt.IsZero() {
 		return start.Add(now.Sub(t.SuspendedAt))
@@ -50,21 +50,26 @@ func (r *Record) observeTrials(in Input) {
 		trial, found := previous[ref]
 		version := in.LaunchedVersion(ref, in.Groups[ref].Group)
 		version = cmp.Or(version, trial.Version) // the group could not be read
-		if !found || trial.Version != version || in.EndedHalts[ref].IsSet() {
+
+		endedHalt := in.EndedHalts[ref]
+		if !found || trial.Version != version || endedHalt.IsSet() {
 			trial = Trial{Version: version, WrittenAt: in.At}
 		}
-		if halt := in.EndedHalts[ref]; halt.IsSet() && halt.Digest == group.Template {
+		if endedHalt.IsSet() && endedHalt.Digest == group.Template {
 			trial.RetriedAt = in.At
 		}
 
-		put(&r.Trials, ref, r.advanceTrial(in, group, trial))
+		trial = r.advanceTrial(in, group, trial)
+		setEntry(&r.Trials, ref, trial)
 	}
 }
 
+// advanceTrial starts the trial's clock with its first instance, and stops it while no instance could prove the template.
 func (r Record) advanceTrial(in Input, group topology.AutoScalingGroup, trial Trial) Trial {
 	candidates := listCandidates(in, group)
 	for _, instance := range candidates {
-		if instance.Launched.Before(trial.RetriedAt) && !in.isReady(instance) {
+		failedBeforeRetry := instance.Launched.Before(trial.RetriedAt) && !in.isReady(instance)
+		if failedBeforeRetry {
 			continue
 		}
 		if trial.Since.IsZero() || instance.Launched.Before(trial.Since) {
@@ -86,7 +91,7 @@ func (r Record) advanceTrial(in Input, group topology.AutoScalingGroup, trial Tr
 	case isIdle, in.Health == nil:
 		trial.SuspendedAt = cmp.Or(trial.SuspendedAt, in.At)
 	default:
-		trial.Excused = trial.start(in.At).Sub(trial.Since)
+		trial.Excused = trial.timeLimitStart(in.At).Sub(trial.Since)
 		trial.SuspendedAt = time.Time{}
 	}
 	return trial
@@ -95,9 +100,9 @@ func (r Record) advanceTrial(in Input, group topology.AutoScalingGroup, trial Tr
 // listCandidates returns the active instances that can prove the group's template. One that is replaced although it has the
 // desired template, as under quorate.dev/roll-at, is a predecessor.
 func listCandidates(in Input, group topology.AutoScalingGroup) []topology.Instance {
-	old := in.Proposed.Plan.Change(group.Ref()).Old
+	replaced := in.Proposed.Plan.Change(group.Ref()).Old
 	return slices.DeleteFunc(topology.ActiveInstances(group.Ref(), in.Instances), func(instance topology.Instance) bool {
-		isPredecessor := slices.ContainsFunc(old, func(o diff.OldInstance) bool { return o.ID == instance.ID && !o.Outdated })
+		isPredecessor := slices.ContainsFunc(replaced, func(old diff.OldInstance) bool { return old.ID == instance.ID && !old.Outdated })
 		return instance.Template != group.Template || isPredecessor
 	})
 }
@@ -123,7 +128,8 @@ func cannotJoin(in Input, group topology.AutoScalingGroup, trial Trial) bool {
 	return in.Groups[group.Ref()].ZoneDown || hasVolumeOnPredecessor(in, group, trial)
 }
 
-// hasVolumeOnPredecessor does not count the trial's own instances. Otherwise each recycled one would start the time limit again.
+// hasVolumeOnPredecessor reports whether an earlier instance still has one of the group's etcd volumes. The trial's own instances
+// do not count. Otherwise each recycled one would start the time limit again.
 func hasVolumeOnPredecessor(in Input, group topology.AutoScalingGroup, trial Trial) bool {
 	node := in.Health.Node(group.Ref())
 

@@ -42,24 +42,24 @@ type Write struct {
 }
 
 // AdmitWrite returns a wait if the action would only repeat a write that has not shown yet. It returns zero for any other action.
-func (r Record) AdmitWrite(in input.Cluster, a action.Action) condition.Condition {
-	change, fields := describeWrite(in, a)
+func (r Record) AdmitWrite(in input.Cluster, act action.Action) condition.Condition {
+	change, fields := describeWrite(in, act)
 	if len(fields) == 0 {
 		return condition.Condition{}
 	}
 
 	write := r.findPendingWrite(change)
-	isReadStale := latestVersion(in.Bindings, change.Ref) < write.Version
-	mayWrite := func(field string) bool { return write.Counts[field] < maxWrites }
-	if slices.ContainsFunc(fields, mayWrite) && (!isReadStale || write.hasSettled(in.At)) {
+	hasWritesLeft := slices.ContainsFunc(fields, func(field string) bool { return write.Counts[field] < maxWrites })
+	isReadStale := latestVersion(in.Bindings, change.Ref) < write.Version && !write.hasSettled(in.At)
+	if hasWritesLeft && !isReadStale {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.NotShownYet, "what", "the change").WithPeriod(write.Since, write.Since.Add(creation.MaxLag))
 }
 
 // CountWrite records that AWS has accepted an action. ids are the bindings after it.
-func (r *Record) CountWrite(in input.Cluster, a action.Action, ids topology.Bindings, now time.Time) {
-	change, fields := describeWrite(in, a)
+func (r *Record) CountWrite(in input.Cluster, act action.Action, ids topology.Bindings, now time.Time) {
+	change, fields := describeWrite(in, act)
 
 	// A replacement is counted once, when a later reconcile creates the resource again.
 	if len(fields) == 0 || change.Effect == diff.Replace {
@@ -71,38 +71,39 @@ func (r *Record) CountWrite(in input.Cluster, a action.Action, ids topology.Bind
 	write.Since = now
 	write.Version = latestVersion(ids, change.Ref)
 	for _, field := range fields {
-		put(&write.Counts, field, write.Counts[field]+1)
+		setEntry(&write.Counts, field, write.Counts[field]+1)
 	}
-	put(&r.Writes, change.Ref, write)
+	setEntry(&r.Writes, change.Ref, write)
 }
 
 // describeWrite returns the planned change that an action works on, and the fields that it gives their desired value.
-func describeWrite(in input.Cluster, a action.Action) (change diff.Change, fields []string) {
-	switch a := a.(type) {
+func describeWrite(in input.Cluster, act action.Action) (change diff.Change, fields []string) {
+	switch act := act.(type) {
 	case action.Create:
-		change = in.Plan.Change(a.Resource.Ref())
+		change = in.Plan.Change(act.Resource.Ref())
 		fields = []string{wholeResource}
 	case action.Delete:
-		change = in.Plan.Change(a.Resource.Ref())
+		change = in.Plan.Change(act.Resource.Ref())
 		fields = []string{wholeResource}
 	case action.WriteTemplate:
-		change = a.Template
+		change = act.Template
 		fields = listUpdatedFields(change, change)
 	case action.FollowLatest:
-		change = in.Plan.Change(a.Group.Ref())
+		change = in.Plan.Change(act.Group.Ref())
 		fields = []string{"template", "launchTemplate"}
 	case action.Update:
-		change = in.Proposed.Plan.Change(a.Change.Ref) // a group grows even while its plan waits
-		fields = listUpdatedFields(change, a.Change)
+		change = in.Proposed.Plan.Change(act.Change.Ref) // a group grows even while its plan waits
+		fields = listUpdatedFields(change, act.Change)
 	}
-	return change, slices.DeleteFunc(fields, func(field string) bool { return !differs(change, field) })
+	return change, slices.DeleteFunc(fields, func(field string) bool { return !hasDifference(change, field) })
 }
 
 // listUpdatedFields returns the fields of a planned change that an update completes. An update may be only a part of that change.
 func listUpdatedFields(planned, update diff.Change) (fields []string) {
 	for _, field := range update.Fields {
 		awaitsTemplate := planned.ChangesTemplateVersion() && planned.PartOf(field) == diff.TemplatePart
-		if field.Effect == diff.InPlace && !awaitsTemplate && field.Want == findField(planned, field.Path).Want {
+		hasFinalValue := field.Want == findField(planned, field.Path).Want
+		if field.Effect == diff.InPlace && hasFinalValue && !awaitsTemplate {
 			fields = append(fields, field.Path)
 		}
 	}
@@ -119,10 +120,11 @@ func (r Record) findPendingWrite(change diff.Change) Write {
 	}
 
 	write.Counts = maps.Clone(write.Counts)
-	maps.DeleteFunc(write.Counts, func(field string, _ int) bool { return !differs(change, field) })
+	maps.DeleteFunc(write.Counts, func(field string, _ int) bool { return !hasDifference(change, field) })
 	return write
 }
 
+// forgetEffectiveWrites drops the fields that have read back as written, and the resources that have no others.
 func (r *Record) forgetEffectiveWrites(in input.Cluster) {
 	for ref := range r.Writes {
 		r.Writes[ref] = r.findPendingWrite(in.Proposed.Plan.Change(ref))
@@ -162,38 +164,44 @@ func (r Record) findIneffectiveWrite(in input.Cluster, change diff.Change) (Stop
 		"difference", printable.JoinFirst(differences, 3, "; "),
 		"confirm", retry.ID,
 	)
-	return Stop{Ref: change.Ref, Reason: reason.WithSubject(change.Ref).WithSince(write.Since), Retry: retry}, true
+	reason = reason.WithSubject(change.Ref).WithSince(write.Since)
+	return Stop{Ref: change.Ref, Reason: reason, Retry: retry}, true
 }
 
 // hasSettled reports whether AWS's reads must have caught up with the write.
 func (w Write) hasSettled(now time.Time) bool { return now.Sub(w.Since) >= creation.MaxLag }
 
-// describeDifference uses the values that the plan prints, which have no secrets.
+// describeDifference says how a field, or the whole resource, differs from what was written.
 func describeDifference(change diff.Change, path string) string {
-	field := findField(change, path)
 	switch {
 	case path != wholeResource:
+		return describeField(findField(change, path))
 	case change.Effect == diff.Delete:
 		return "it was deleted, but AWS still lists it"
 	case len(change.Fields) == 0:
 		return "it was created, but AWS does not list it"
-	default:
-		field = change.Fields[0]
 	}
-
-	show := func(value string) string {
-		return cmp.Or(printable.Shorten(printable.Line(value), maxValueLength), "empty")
-	}
-	return fmt.Sprintf("%s was written as %s, but reads back as %s", field.Path, show(field.Want), show(field.Have))
+	return describeField(change.Fields[0])
 }
 
-func differs(change diff.Change, field string) bool {
+// describeField uses the values that the plan prints, which have no secrets.
+func describeField(field diff.FieldChange) string {
+	return fmt.Sprintf("%s was written as %s, but reads back as %s", field.Path, formatValue(field.Want), formatValue(field.Have))
+}
+
+func formatValue(value string) string {
+	return cmp.Or(printable.Shorten(printable.Line(value), maxValueLength), "empty")
+}
+
+// hasDifference reports whether the plan still changes a field, or the whole resource.
+func hasDifference(change diff.Change, field string) bool {
 	if field == wholeResource {
 		return change.Effect == diff.Create || change.Effect == diff.Replace || change.Effect == diff.Delete
 	}
 	return change.Has(field)
 }
 
+// findField returns the change of the field with that path, or zero.
 func findField(change diff.Change, path string) diff.FieldChange {
 	for _, field := range change.Fields {
 		if field.Path == path {
