@@ -200,7 +200,7 @@ func TestNodeNextAction(t *testing.T) {
 		{"a template that AWS refuses halts at once", failingNode(time.Hour, rolledFrom6, instanceOf6, nodeRecovered, refused), action.VerbHalt, "", "AWS refuses version 7", condition.Service},
 		{"a way back that AWS refuses is given up", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, refused), action.VerbAbandonRollback, "", "AWS refuses version 6", condition.Author},
 		{"no instance goes before AWS has answered", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, unaccepted), action.VerbWait, "", "has not checked the launch template", condition.Service},
-		{"a fix made with kops is not rolled back", failingNode(time.Hour, rolledFrom6, haltedAt7, launches9), action.VerbWait, "", "it has got version 9 since", condition.Author},
+		{"a fix made with kops is not rolled back", failingNode(time.Hour, rolledFrom6, haltedAt7, launches9), action.VerbWait, "", "it has since been changed to version 9", condition.Author},
 		{"nor is a template that keeps returning", failingNode(time.Hour, rolledFrom6, haltedAt7, rolledBackThrice), action.VerbWait, "", "keeps returning", condition.Author},
 		{"a group that stepped back gets time for any instance", failingNode(time.Minute, rolledFrom6, haltedAt7, launches6, onlyEtcdFails), action.VerbWait, "", "it rolls back to version 6: member b", condition.AWS},
 		{"one word does not end the bad instance", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, onlyEtcdFails), action.VerbWait, "", "until a second health check fails", condition.Author},

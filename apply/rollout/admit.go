@@ -20,7 +20,7 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	if !t.IsTracking() {
 		return t.StoreFailure
 	}
-	if t.in.Err != nil {
+	if t.healthErr != nil {
 		return t.healthUnknown()
 	}
 
@@ -30,7 +30,7 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	// A remedy waits for nothing that it may be the cure for. The pace, the budgets and the last replica still limit it.
 	isDamaged := slices.Contains(t.listDamagedWorkers(group), id)
 	switch {
-	case isDamaged && t.in.Nodes[id].Ready:
+	case isDamaged && t.node(id).Ready:
 		return t.awaitFailingFix(tracked)
 	case isDamaged, slices.Contains(t.listFailedWorkers(group), id):
 		return condition.Condition{}
@@ -50,20 +50,21 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 
 // awaitFailingFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has
 // no node since the commit.
-func (t *Tracker) awaitFailingFix(g trackedGroup) condition.Condition {
+func (t *Tracker) awaitFailingFix(group trackedGroup) condition.Condition {
 	isFixed := map[string]bool{}
-	for _, m := range topology.ActiveInstances(g.Ref, t.in.Instances) {
-		if node := t.in.Nodes[m.ID]; node.Name != "" && !t.in.Old[m.ID] {
+	for _, instance := range topology.ActiveInstances(group.Ref, t.in.Instances) {
+		if node := t.node(instance.ID); node.Name != "" && !t.plan.old[instance.ID] {
 			isFixed[node.Name] = true
 		}
 	}
 
-	return condition.First(t.describeWatches(func(id string, w *Watch) bool {
+	waits := t.describeWatches(func(id string, watch *Watch) bool {
 		workload, wasEvicted := strings.CutPrefix(id, evictedPrefix)
 		return wasEvicted && slices.ContainsFunc(t.workload(workload).failing, func(pod kube.Pod) bool {
-			return isFixed[pod.Node] || (pod.Node == "" && !w.Inherited)
+			return isFixed[pod.Node] || (pod.Node == "" && !watch.Inherited)
 		})
-	})...)
+	})
+	return condition.First(waits...)
 }
 
 // awaitOtherGroups returns a wait if another group has no instance left to replace, but its last replacement is not healthy
@@ -72,22 +73,27 @@ func (t *Tracker) awaitFailingFix(g trackedGroup) condition.Condition {
 func (t *Tracker) awaitOtherGroups(group trackedGroup) condition.Condition {
 	var first condition.Condition
 	rolling := 1
-	for _, other := range t.in.Groups {
-		switch wait := t.awaitGroupSize(other, 0); {
-		case other.Ref == group.Ref, order.ComesLater(other.Role, group.Role):
-		case other.ReplacesInstances:
+	for _, other := range t.plan.groups {
+		if other.Ref == group.Ref || order.ComesLater(other.Role, group.Role) {
+			continue
+		}
+		if other.ReplacesInstances {
 			if other.RolloutStarted {
 				rolling++
 			}
-		case !wait.IsSet():
-		case other.Role != topology.Worker || group.Role != topology.Worker:
-			return wait
-		default:
-			rolling++
-			if !first.IsSet() {
-				first = wait
-			}
+			continue
 		}
+
+		wait := t.awaitGroupSize(other, 0)
+		if !wait.IsSet() {
+			continue
+		}
+		if other.Role != topology.Worker || group.Role != topology.Worker {
+			return wait
+		}
+
+		rolling++
+		first = condition.First(first, wait)
 	}
 
 	if rolling <= group.Parallel {
@@ -96,9 +102,9 @@ func (t *Tracker) awaitOtherGroups(group trackedGroup) condition.Condition {
 	return first
 }
 
-// healthUnknown returns the condition for a Kubernetes API that could not be read. t.in.Err must be set.
+// healthUnknown returns the condition for a Kubernetes API that could not be read. t.healthErr must be set.
 func (t *Tracker) healthUnknown() condition.Condition {
-	return condition.Of(condition.HealthUnknown, "why", printable.WithoutDialErrors(t.in.Err.Error()))
+	return condition.Of(condition.HealthUnknown, "why", printable.WithoutDialErrors(t.healthErr.Error()))
 }
 
 // replacementBlockers returns the conditions that block the replacement of the instance, most urgent first. For the zero
@@ -107,7 +113,8 @@ func (t *Tracker) replacementBlockers(instance topology.Instance) []condition.Co
 	fromEarlierCommit := t.isFromEarlierCommit(instance)
 	isolated := t.workerFailuresAreIsolated()
 	return t.describeWatches(func(id string, watch *Watch) bool {
-		switch other := t.instances[id]; {
+		other := t.instances[id]
+		switch {
 		case fromEarlierCommit && (watch.Inherited || t.isFromEarlierCommit(other)):
 			return false // damage from an earlier commit does not block its own fix
 		case id == instance.ID && (watch.Problem.Node || t.isUnvalidated(id)):
@@ -117,6 +124,11 @@ func (t *Tracker) replacementBlockers(instance topology.Instance) []condition.Co
 		}
 		return !t.isBootingWorker(id)
 	})
+}
+
+// isAnyReplacementBlocked reports whether something blocks the replacement of every instance.
+func (t *Tracker) isAnyReplacementBlocked() bool {
+	return len(t.replacementBlockers(topology.Instance{})) > 0
 }
 
 // isBootingWorker reports whether the instance is a new worker that is still within its time limit, and is not validated yet: it
@@ -131,8 +143,8 @@ func (t *Tracker) isBootingWorker(id string) bool {
 func (t *Tracker) workerFailuresAreIsolated() bool {
 	workers := 0
 	failed := 0
-	for id, m := range t.instances {
-		if m.Role == topology.Worker && !t.isBootingWorker(id) {
+	for id, instance := range t.instances {
+		if instance.Role == topology.Worker && !t.isBootingWorker(id) {
 			workers++
 			if t.problems[id].Node {
 				failed++
@@ -144,7 +156,7 @@ func (t *Tracker) workerFailuresAreIsolated() bool {
 
 // describeWatches returns a condition for each watch that include selects, most urgent first. A watch tracks one subject (an
 // instance, workload, addon or check) that is new or has failed, until it is healthy.
-func (t *Tracker) describeWatches(include func(id string, w *Watch) bool) []condition.Condition {
+func (t *Tracker) describeWatches(include func(id string, watch *Watch) bool) []condition.Condition {
 	var waits []condition.Condition
 	for _, id := range slices.Sorted(maps.Keys(t.Record.Watches)) {
 		if include(id, t.Record.Watches[id]) {
@@ -183,9 +195,10 @@ func (t *Tracker) describeWatch(id string) condition.Condition {
 // as many as it had before the rollout, or its desired capacity if an autoscaler has lowered that since.
 func (t *Tracker) awaitGroupSize(group trackedGroup, minimum int) condition.Condition {
 	members := topology.ActiveInstances(group.Ref, t.in.Instances)
-	unvalidated := slices.DeleteFunc(slices.Clone(members), func(m topology.Instance) bool { return !t.isUnvalidated(m.ID) })
+	validated := slices.DeleteFunc(members, func(instance topology.Instance) bool { return t.isUnvalidated(instance.ID) })
+
+	have := len(validated)
 	needed := max(minimum, min(group.Desired, t.Record.Groups[group.Ref]))
-	have := len(members) - len(unvalidated)
 	if have >= needed || group.Role == topology.Bastion {
 		return condition.Condition{}
 	}
@@ -198,56 +211,27 @@ func (t *Tracker) awaitGroupSize(group trackedGroup, minimum int) condition.Cond
 
 // awaitNewInstances returns what the new instances of a group still lack, or zero if all of them are validated.
 func (t *Tracker) awaitNewInstances(group topology.Ref) condition.Condition {
-	if t.in.Err != nil {
+	if t.healthErr != nil {
 		return t.healthUnknown()
 	}
-	if waits := t.describeWatches(func(id string, _ *Watch) bool {
+
+	waits := t.describeWatches(func(id string, _ *Watch) bool {
 		return t.isUnvalidated(id) && t.instances[id].Owner() == group
-	}); len(waits) > 0 {
-		return waits[0].WithSubject(group)
+	})
+	if len(waits) == 0 {
+		return condition.Condition{}
 	}
-	return condition.Condition{}
+	return waits[0].WithSubject(group)
 }
 
 // hasFailingPod reports whether a critical pod or a load balancer's health check fails on a new, ready node of the group.
 func (t *Tracker) hasFailingPod(group topology.Ref) bool {
-	for id, p := range t.problems {
-		if !p.Node && t.isUnvalidated(id) && t.instances[id].Owner() == group {
+	for id, problem := range t.problems {
+		if !problem.Node && t.isUnvalidated(id) && t.instances[id].Owner() == group {
 			return true
 		}
 	}
 	return false
-}
-
-// awaitCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
-// healthy for the configured time. The canary's own group may launch more instances meanwhile, but may not drain any.
-func (t *Tracker) awaitCanary(group trackedGroup, id string, drains bool) condition.Condition {
-	canary := t.Record.Canaries[group.Role]
-	if canary == nil {
-		// The control plane is replaced one node at a time anyway, in an order that can change.
-		first := slices.IndexFunc(t.in.Groups, func(other trackedGroup) bool { return other.ReplacesInstances && other.Role == group.Role })
-		if first < 0 || t.in.Groups[first].Ref == group.Ref || group.Role == topology.ControlPlane {
-			return condition.Condition{}
-		}
-		return condition.Of(condition.CanaryFirst)
-	}
-
-	if canary.Group == group.Ref && (!drains || id == canary.Instance) {
-		return condition.Condition{}
-	}
-	return t.describeCanary(canary)
-}
-
-// describeCanary returns what the canary still waits for, or zero if it has succeeded.
-func (t *Tracker) describeCanary(canary *Canary) condition.Condition {
-	switch {
-	case canary.Passed:
-		return condition.Condition{}
-	case canary.HealthySince.IsZero():
-		return condition.Of(condition.CanaryFirst)
-	}
-	return condition.Of(condition.CanaryBaking, "group", canary.Group.Name, "time", t.Record.Bake).
-		WithPeriod(canary.HealthySince, canary.HealthySince.Add(t.Record.Bake))
 }
 
 // IsValidated reports whether an instance counts as capacity: it predates the rollout, or has been validated since.
@@ -262,12 +246,15 @@ func (t *Tracker) isGroupValidated(ref topology.Ref) bool {
 	if !t.Record.Active {
 		return true
 	}
-
-	g := t.findGroup(ref)
-	if c := t.Record.Canaries[g.Role]; c != nil && c.Group == ref && !c.Passed {
+	if t.healthErr != nil {
 		return false
 	}
-	return t.in.Err == nil && len(t.replacementBlockers(topology.Instance{})) == 0 && !t.awaitGroupSize(g, 0).IsSet()
+
+	group := t.findGroup(ref)
+	if canary := t.Record.Canaries[group.Role]; canary != nil && canary.Group == ref && !canary.Passed {
+		return false
+	}
+	return !t.isAnyReplacementBlocked() && !t.awaitGroupSize(group, 0).IsSet()
 }
 
 // Validation returns whether a group's rollout has proven healthy, which problem has outlasted its time limit, and which one
@@ -291,7 +278,9 @@ func (t *Tracker) ExplainWait(group topology.Ref, wait condition.Condition) cond
 	if wait.Code != condition.CanaryFirst && wait.Code != condition.PaceWaits {
 		return wait
 	}
-	switch why := t.awaitNewInstances(group); {
+
+	why := t.awaitNewInstances(group)
+	switch {
 	case why.Who.IsPerson(), t.hasFailingPod(group): // returned alone: a commit status would truncate a suffix
 		return why
 	case why.IsSet():
@@ -308,20 +297,20 @@ func (t *Tracker) WaitReasons() []condition.Condition {
 	if !t.Record.Active {
 		return nil
 	}
-	if t.in.Err != nil {
+	if t.healthErr != nil {
 		return []condition.Condition{t.healthUnknown()}
 	}
 
 	waits := t.describeWatches(func(id string, _ *Watch) bool { return !t.isBootingWorker(id) })
-	for _, g := range t.in.Groups {
-		waits = append(waits, t.awaitGroupSize(g, g.Min))
+	for _, group := range t.plan.groups {
+		waits = append(waits, t.awaitGroupSize(group, group.Min))
 	}
 	for _, role := range slices.Sorted(maps.Keys(t.Record.Canaries)) {
-		if c := t.Record.Canaries[role]; !c.HealthySince.IsZero() {
-			waits = append(waits, t.describeCanary(c))
+		if canary := t.Record.Canaries[role]; !canary.HealthySince.IsZero() {
+			waits = append(waits, t.describeCanary(canary))
 		}
 	}
-	return slices.DeleteFunc(waits, func(c condition.Condition) bool { return !c.IsSet() })
+	return slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.IsSet() })
 }
 
 // Finish marks the rollout as complete, and keeps only its hash and its baseline, the state of the cluster before it began. Call
@@ -348,24 +337,26 @@ type Summary struct {
 
 // Summarize returns how the cluster compares with its baseline. It ignores new instances that are still booting.
 func (t *Tracker) Summarize() Summary {
-	if t.in.Err != nil {
+	if t.healthErr != nil {
 		return Summary{Problem: t.healthUnknown(), Transient: true, RolloutActive: t.Record.Active}
 	}
 
 	summary := Summary{Observed: t.IsTracking(), Warnings: t.warnings, RolloutActive: t.Record.Active}
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
 		problem := t.problems[id]
+		degraded := condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)
+
 		booting := problem.Starting && t.isRecentlyLaunched(id)
 		transient := problem.Starting || problem.Unknown
 		isWorst := !summary.Problem.IsSet() || (summary.Transient && !transient)
-
 		if !booting && isWorst {
-			summary.Problem = condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)
+			summary.Problem = degraded
 			summary.Transient = transient
 		}
 
-		if strings.HasPrefix(id, checkPrefix) && !problem.Unknown && !t.Record.Active { // a rollout reports it by halting
-			summary.FailingCheck = condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)
+		isFailingCheck := strings.HasPrefix(id, checkPrefix) && !problem.Unknown
+		if isFailingCheck && !t.Record.Active { // a rollout reports it by halting
+			summary.FailingCheck = degraded
 		}
 	}
 	return summary
@@ -373,6 +364,7 @@ func (t *Tracker) Summarize() Summary {
 
 // isRecentlyLaunched reports whether id is an instance that is newer than the baseline, and younger than its group's time limit.
 func (t *Tracker) isRecentlyLaunched(id string) bool {
-	m := t.instances[id]
-	return m.ID != "" && !t.Record.Baseline.Instances[id] && t.in.At.Sub(m.Launched) < t.groupOf(m).Limit
+	instance := t.instances[id]
+	isNew := instance.ID != "" && !t.Record.Baseline.Instances[id]
+	return isNew && t.in.At.Sub(instance.Launched) < t.groupOf(instance).Limit
 }

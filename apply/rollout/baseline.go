@@ -31,15 +31,15 @@ type Baseline struct {
 }
 
 func newBaseline(instances []topology.Instance, groups []trackedGroup) Baseline {
-	b := Baseline{Instances: map[string]bool{}, Templates: map[string]bool{}}
-	for _, m := range instances {
-		b.Instances[m.ID] = true
-		b.Templates[m.Template] = true
+	baseline := Baseline{Instances: map[string]bool{}, Templates: map[string]bool{}}
+	for _, instance := range instances {
+		baseline.Instances[instance.ID] = true
+		baseline.Templates[instance.Template] = true
 	}
-	for _, g := range groups {
-		b.Templates[g.Template] = true
+	for _, group := range groups {
+		baseline.Templates[group.Template] = true
 	}
-	return b
+	return baseline
 }
 
 // recordFailures fills in Failing. If Kubernetes was down when the rollout began, new instances may exist by now. Their
@@ -93,10 +93,11 @@ func (b *Baseline) recordPodFailures(cluster health.Cluster) {
 
 // baselineKeys returns the keys of [Baseline.Failing] for the sets of pods that this pod belongs to. If all pods of one such
 // set were failing before the rollout, a failure of this pod is not a regression.
-func baselineKeys(pod kube.Pod, m topology.Instance) []string {
+func baselineKeys(pod kube.Pod, instance topology.Instance) []string {
 	keys := []string{pod.Workload + "@*"}
-	if pod.PerNode && m.ID != "" {
-		keys = append(keys, pod.Workload+"@"+m.ID, pod.Workload+"@"+cmp.Or(m.Group.Name, m.Detached.Name, m.NodePool))
+	if pod.PerNode && instance.ID != "" {
+		group := cmp.Or(instance.Group.Name, instance.Detached.Name, instance.NodePool)
+		keys = append(keys, pod.Workload+"@"+instance.ID, pod.Workload+"@"+group)
 	}
 	return keys
 }

@@ -13,29 +13,38 @@ import (
 // as for [DecideTurn].
 func AddCapacity(in Input, step order.Step) action.Decision {
 	change := step.Change
-	want, _ := change.Want.(topology.AutoScalingGroup)
-	next, exists := change.Have.(topology.AutoScalingGroup)
-	isEmpty := IsEmpty(in.Cluster, change.Ref)
-
-	switch {
-	case !exists || !step.MayGoAhead:
-	case in.Plan.ReplacesMembersOf(change.Ref):
-	// It was scaled to zero on purpose. A new instance would attach the old volumes.
-	case isEmpty && in.Restarts && in.MaySwitchEarly(change.Ref, input.Idle):
-		// Its first instance is to have the new template.
-	case in.Mode.AppliesPlan():
-		next = disruption.AddCapacity(next, want, isEmpty)
-		if len(step.Prerequisites) == 0 {
-			next = disruption.AttachBalancers(next, want)
-		}
-		if in.Blocked.IsSet() && want.Role != topology.ControlPlane {
-			next = withNonDisruptiveSettings(next, want, change)
-		}
-		return updateSettings(change.Partial(next))
-	case in.MayAddCapacity && !in.Restarts:
-		return updateSettings(change.AddedCapacity())
+	have, exists := change.Have.(topology.AutoScalingGroup)
+	if !exists || !step.MayGoAhead {
+		return action.Decision{}
 	}
-	return action.Decision{}
+
+	// The group was scaled to zero on purpose. A new instance would attach the old volumes.
+	if in.Plan.ReplacesMembersOf(change.Ref) {
+		return action.Decision{}
+	}
+
+	// The first instance after a restart is to have the new template.
+	isEmpty := IsEmpty(in.Cluster, change.Ref)
+	if isEmpty && in.Restarts && in.MaySwitchEarly(change.Ref, input.Idle) {
+		return action.Decision{}
+	}
+
+	if !in.Mode.AppliesPlan() {
+		if in.MayAddCapacity && !in.Restarts {
+			return updateSettings(change.AddedCapacity())
+		}
+		return action.Decision{}
+	}
+
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	next := disruption.AddCapacity(have, want, isEmpty)
+	if len(step.Prerequisites) == 0 {
+		next = disruption.AttachBalancers(next, want)
+	}
+	if in.Blocked.IsSet() && want.Role != topology.ControlPlane {
+		next = withNonDisruptiveSettings(next, want, change)
+	}
+	return updateSettings(change.Partial(next))
 }
 
 // withNonDisruptiveSettings returns next with the desired settings that replace no instance. They are applied early because

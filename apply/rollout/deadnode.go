@@ -35,28 +35,32 @@ type DeadNode struct {
 func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bool) {
 	change := in.Plan.Change(group)
 	if in.Health == nil || change.Effect != diff.Roll || !diff.HostsEtcdMember(change.Want) {
-		return dead, false
+		return DeadNode{}, false
 	}
 
 	status := *in.Health
-	dead.Node = status.Node(group)
-	old := slices.IndexFunc(change.Old, func(m diff.OldInstance) bool { return m.ID == dead.Instance })
+	node := status.Node(group)
+	i := slices.IndexFunc(change.Old, func(old diff.OldInstance) bool { return old.ID == node.Instance })
+	if i < 0 || in.Plan.ReplacesMembersOf(group) {
+		return DeadNode{}, false
+	}
 
 	// The gate can be open in an outage, for a single node. Its rollout still waits for the API unless the node has a fault.
-	rolloutProceeds := quorum.CheckRemoval(status, group).Answer == quorum.Proceed && len(dead.Faults) > 0
-	switch {
-	case old < 0, in.Plan.ReplacesMembersOf(group), rolloutProceeds:
-		return dead, false
-	case change.ChangesTemplateVersion() && !in.MaySwitchEarly(group, input.Failing):
-		return dead, false
+	rolloutProceeds := quorum.CheckRemoval(status, group).Answer == quorum.Proceed && len(node.Faults) > 0
+	if rolloutProceeds || mustAwaitTurn(in, group) {
+		return DeadNode{}, false
 	}
 
-	isLate := status.At.Sub(dead.Launched) > in.Rolling[group].RecoveryLimit()
-	dead.Proven = change.Old[old].Outdated && isLate && quorum.HoldsNoVolume(status, dead.Node)
-	if dead.Proven {
-		return dead, true
+	isLate := status.At.Sub(node.Launched) > in.Rolling[group].RecoveryLimit()
+	if change.Old[i].Outdated && isLate && quorum.HoldsNoVolume(status, node) {
+		return DeadNode{Node: node, Proven: true}, true
 	}
-	return requestReplacement(in, dead.Node)
+	return requestReplacement(in, node)
+}
+
+// mustAwaitTurn reports whether a group has a new launch template that it may not get early, even if its current one fails.
+func mustAwaitTurn(in input.Cluster, group topology.Ref) bool {
+	return in.Plan.Change(group).ChangesTemplateVersion() && !in.MaySwitchEarly(group, input.Failing)
 }
 
 // requestReplacement returns the node with its confirmation, if a lasting outage is what keeps it from being replaced.
@@ -66,11 +70,16 @@ func requestReplacement(in input.Cluster, node health.Node) (dead DeadNode, foun
 		return DeadNode{}, false
 	}
 
-	dead = DeadNode{Node: node, Outage: status.FindOutage()}
-	effect := "terminate " + node.Instance + " in " + node.Zone + " although " + describeOutage(dead.Outage).Whole
+	outage := status.FindOutage()
 	want, _ := in.Plan.Change(node.Group).Want.(topology.AutoScalingGroup)
-	dead.Confirmation = in.Confirmations.Request(confirm.ReplaceNode, effect, node.Instance, want.Template, confirm.TimeFact(in.OutageSince))
-	return dead, true
+	confirmation := in.Confirmations.Request(
+		confirm.ReplaceNode,
+		"terminate "+node.Instance+" in "+node.Zone+" although "+describeOutage(outage).Whole,
+		node.Instance,
+		want.Template,
+		confirm.TimeFact(in.OutageSince),
+	)
+	return DeadNode{Node: node, Confirmation: confirmation, Outage: outage}, true
 }
 
 func hasLastingOutage(in input.Cluster) bool {
@@ -87,8 +96,8 @@ func ExplainUpgradeInOutage(in input.Cluster) condition.Condition {
 		return condition.Condition{}
 	}
 
-	for _, n := range in.Health.Nodes {
-		if in.Plan.Change(n.Group).ChangesTemplateVersion() && !in.MaySwitchEarly(n.Group, input.Failing) {
+	for _, node := range in.Health.Nodes {
+		if mustAwaitTurn(in, node.Group) {
 			return condition.Of(condition.UpgradeAwaitsQuorum, "outage", describeOutage(in.Health.FindOutage()))
 		}
 	}
@@ -96,13 +105,13 @@ func ExplainUpgradeInOutage(in input.Cluster) condition.Condition {
 }
 
 // describeOutage says what is known about an outage, and what is not.
-func describeOutage(o health.Outage) condition.Long {
-	if o.Proven {
-		return condition.Long{Whole: "etcd " + o.Etcd + " has no quorum", Short: "no quorum"}
+func describeOutage(outage health.Outage) condition.Long {
+	if outage.Proven {
+		return condition.Long{Whole: "etcd " + outage.Etcd + " has no quorum", Short: "no quorum"}
 	}
 
-	silent := "etcd " + o.Etcd
-	if o.APIDown {
+	silent := "etcd " + outage.Etcd
+	if outage.APIDown {
 		silent = "the Kubernetes API"
 	}
 	return condition.Long{
@@ -112,15 +121,15 @@ func describeOutage(o health.Outage) condition.Long {
 }
 
 // isSurvivor reports whether the node has its volumes, and the nodes that lack theirs are enough to explain the lost quorum.
-func isSurvivor(s health.ControlPlane, n health.Node) bool {
-	withoutVolumes := slices.DeleteFunc(slices.Clone(s.Nodes), health.Node.HasVolumes)
-	return n.HasVolumes() && 2*len(withoutVolumes) >= len(s.Nodes)
+func isSurvivor(status health.ControlPlane, node health.Node) bool {
+	withoutVolumes := slices.DeleteFunc(slices.Clone(status.Nodes), health.Node.HasVolumes)
+	return node.HasVolumes() && 2*len(withoutVolumes) >= len(status.Nodes)
 }
 
 // ListDeadNodes is [FindDeadNode] for all groups. Those with the most failed checks come first, because a short status shows one.
 func ListDeadNodes(in input.Cluster) (all []DeadNode) {
-	for _, c := range in.Plan.Changes {
-		if dead, found := FindDeadNode(in, c.Ref); found {
+	for _, change := range in.Plan.Changes {
+		if dead, found := FindDeadNode(in, change.Ref); found {
 			all = append(all, dead)
 		}
 	}
@@ -162,9 +171,10 @@ func describeChecks(checks []health.Check) condition.Long {
 }
 
 // replaceDeadNode gives the node's group the wanted template, and terminates its instance. The etcd volumes stay as they are.
-func replaceDeadNode(in Input, t *Tracker, group topology.AutoScalingGroup) action.Decision {
+func replaceDeadNode(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
 	terminate := action.Terminate{Instance: in.Current.Node(group.Ref()).Instance, InGroup: true}
 
-	d := action.Do(action.CheckPause{}, action.AwaitVolumeGrowth{Change: in.Plan.Change(group.Ref())})
-	return d.Then(prepareGroup(in, t, group)).Then(action.Do(terminate))
+	return action.Do(action.CheckPause{}, action.AwaitVolumeGrowth{Change: in.Plan.Change(group.Ref())}).
+		Then(prepareGroup(in, tracker, group)).
+		Then(action.Do(terminate))
 }

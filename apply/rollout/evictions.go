@@ -11,13 +11,13 @@ import (
 
 // recordWaveSizes adds the replicated workloads that the rollout sees for the first time to [Record.WaveSizes].
 func (t *Tracker) recordWaveSizes() {
-	for id, w := range t.workloads {
-		if t.Record.WaveSizes[id] > 0 || len(w.ready) < 2 {
+	for id, pods := range t.workloads {
+		if t.Record.WaveSizes[id] > 0 || len(pods.ready) < 2 {
 			continue
 		}
 
 		perNode := map[string]int{}
-		for _, pod := range slices.Concat(w.ready, w.failing) {
+		for _, pod := range slices.Concat(pods.ready, pods.failing) {
 			if pod.Node != "" {
 				perNode[pod.Node]++
 				t.Record.WaveSizes[id] = max(t.Record.WaveSizes[id], perNode[pod.Node])
@@ -52,8 +52,13 @@ func (t *Tracker) ClaimEvictions(id string) (keep kube.KeptPods) {
 // listReadyPods returns the ready, movable pods of an instance, oldest first. The newest is the one to keep: it may be a successor
 // that tolerates the cordon, and then the drain does not wait for it.
 func (t *Tracker) listReadyPods(id string) []kube.Pod {
-	node := t.in.Nodes[id].Name
-	pods := slices.DeleteFunc(slices.Clone(t.in.Pods), func(p kube.Pod) bool { return p.Node != node || !p.Movable || !p.Ready })
+	node := t.node(id).Name
+	var pods []kube.Pod
+	for _, pod := range t.in.Kubernetes.Pods {
+		if pod.Node == node && pod.Movable && pod.Ready {
+			pods = append(pods, pod)
+		}
+	}
 	slices.SortStableFunc(pods, func(a, b kube.Pod) int { return a.Created.Compare(b.Created) })
 	return pods
 }
@@ -68,10 +73,17 @@ func (t *Tracker) countStaying(pod kube.Pod) (count int) {
 	return count
 }
 
+// isLastReplica reports whether evicting a pod would leave a replicated workload without a ready one.
 func (t *Tracker) isLastReplica(pod kube.Pod) bool {
 	id := pod.Workload
 	before := max(t.Record.Evicted[id], t.Record.Removal.Ready[id])
-	return min(before, t.countWanted(id)) > 1 && !t.isIgnored(id) && t.countStaying(pod) == 0
+	isReplicated := min(before, t.countWanted(id)) > 1
+	return isReplicated && !t.isIgnored(id) && t.countStaying(pod) == 0
+}
+
+// hasUnscheduledPod reports whether a pod of the workload waits for a node.
+func (t *Tracker) hasUnscheduledPod(workload string) bool {
+	return slices.ContainsFunc(t.workload(workload).failing, func(pod kube.Pod) bool { return pod.Node == "" })
 }
 
 // exceedsWave reports whether evicting a pod from an instance would leave its workload short of more than one wave of pods.
@@ -98,7 +110,7 @@ func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
 // waited for them would wait for itself.
 func (t *Tracker) countAwaitingFix(workload string) (count int) {
 	for _, pod := range t.workload(workload).failing {
-		for id, node := range t.in.Nodes {
+		for id, node := range t.nodes() {
 			if node.Name == pod.Node && node.Draining.IsZero() && t.isFromEarlierCommit(t.instances[id]) {
 				count++
 			}
@@ -114,11 +126,10 @@ func (t *Tracker) AwaitOtherReplicas(id string) condition.Condition {
 		return condition.Condition{}
 	}
 
-	isUnscheduled := func(pod kube.Pod) bool { return pod.Node == "" }
 	var kept []string
 	for _, pod := range t.listReadyPods(id) {
 		mustStay := t.isLastReplica(pod) || t.exceedsWave(pod, id)
-		if mustStay && !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
+		if mustStay && !t.hasUnscheduledPod(pod.Workload) {
 			kept = append(kept, pod.Name)
 		}
 	}
@@ -131,7 +142,7 @@ func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
 		return t.AwaitEvictedPods(id)
 	}
 
-	for _, pod := range t.in.Pods {
+	for _, pod := range t.in.Kubernetes.Pods {
 		if _, isFailing := t.problems[evictedPrefix+pod.Workload]; isFailing && slices.Contains(kept, pod.Name) {
 			return t.describeWatch(evictedPrefix + pod.Workload)
 		}
@@ -141,21 +152,20 @@ func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
 
 // AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
 func (t *Tracker) AwaitsFix(id string) bool {
-	return !t.isFromEarlierCommit(t.instances[id]) && slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)
+	return !t.isFromEarlierCommit(t.instances[id]) && slices.ContainsFunc(t.cluster().Members(), t.isFromEarlierCommit)
 }
 
 // needsReplacementNode reports whether the pod's workload waits for room that only the termination of the instance can bring.
 func (t *Tracker) needsReplacementNode(pod kube.Pod, instance topology.Instance) bool {
-	isUnscheduled := func(other kube.Pod) bool { return other.Node == "" }
 	group := t.findGroup(cmp.Or(instance.Group, instance.Pool))
 	isReplacedOnlyOnceGone := !group.Ref.IsZero() && !group.GrowsForPods
-	if !isReplacedOnlyOnceGone || t.in.Surplus[instance.ID] || !slices.ContainsFunc(t.workload(pod.Workload).failing, isUnscheduled) {
+	if !isReplacedOnlyOnceGone || t.plan.surplus[instance.ID] || !t.hasUnscheduledPod(pod.Workload) {
 		return false
 	}
 
 	hasNewNode := false
 	for _, other := range topology.ActiveInstances(group.Ref, t.in.Instances) {
-		node := t.in.Nodes[other.ID]
+		node := t.node(other.ID)
 		if !instance.Pool.IsZero() && !node.Ready && t.isBootingWorker(other.ID) {
 			return false // Karpenter has filled the pool with a node for the pending pod
 		}

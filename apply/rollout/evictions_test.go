@@ -14,7 +14,7 @@ import (
 // placeWeb replaces the pods of the Deployment web with one for each word: a node such as a1, the same with a ! for a pod that
 // crashes there, or - for one without a node.
 func (r *rollout) placeWeb(nodes string) {
-	r.in.Pods = slices.DeleteFunc(slices.Clone(r.in.Pods), func(p kube.Pod) bool { return p.Workload == webWorkload })
+	r.in.Kubernetes.Pods = slices.DeleteFunc(slices.Clone(r.in.Kubernetes.Pods), func(p kube.Pod) bool { return p.Workload == webWorkload })
 
 	for i, word := range strings.Fields(nodes) {
 		name := fmt.Sprint("web-", i)
@@ -54,14 +54,14 @@ func TestPodsLeaveInWaves(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRollout(t)
 			if c.ignored {
-				r.in.Ignore = []string{webWorkload}
+				r.plan.ignored = []string{webWorkload}
 			}
 			r.placeWeb(c.before)
 			r.reconcile(1)
 			r.startRollout()
 
 			if c.removes {
-				r.in.Surplus = map[string]bool{"i-a1": true}
+				r.plan.surplus = map[string]bool{"i-a1": true}
 				r.RecordRemoval("i-a1", time.Hour)
 			} else {
 				r.RecordDrain("i-a1")
@@ -88,7 +88,7 @@ func TestAFixDoesNotWaitForThePodsThatItWillMend(t *testing.T) {
 	r.replace("i-a1")
 
 	r.placeWeb("new bad! b1 b2")
-	r.in.Old["i-new"], r.in.Old["i-bad"] = true, true
+	r.plan.old["i-new"], r.plan.old["i-bad"] = true, true
 	r.reconcile(1)
 
 	if kept := r.ClaimEvictions("i-new").All(); len(kept) > 0 {

@@ -18,19 +18,19 @@ import (
 )
 
 // NextForControlPlane returns whether a control-plane group halts or rolls back now. Empty advice leaves the group to repairs.
-func NextForControlPlane(n input.ControlPlaneGroup) action.Advice {
-	if n.Marks.Halt.IsSet() {
-		return rollBackControlPlane(n).For(n.Ref)
+func NextForControlPlane(group input.ControlPlaneGroup) action.Advice {
+	if group.Marks.Halt.IsSet() {
+		return rollBackControlPlane(group).For(group.Ref)
 	}
-	return decideHalt(n.Group, controlPlaneEvidence(n)).For(n.Ref)
+	return decideHalt(group.Group, controlPlaneEvidence(group)).For(group.Ref)
 }
 
 // NextForWorkers is like [NextForControlPlane] for a group without etcd members.
-func NextForWorkers(w input.WorkerGroup) action.Advice {
-	if w.Marks.Halt.IsSet() {
-		return rollBackWorkers(w).For(w.Ref)
+func NextForWorkers(group input.WorkerGroup) action.Advice {
+	if group.Marks.Halt.IsSet() {
+		return rollBackWorkers(group).For(group.Ref)
 	}
-	return decideHalt(w.Group, workerEvidence(w)).For(w.Ref)
+	return decideHalt(group.Group, workerEvidence(group)).For(group.Ref)
 }
 
 // decideHalt is the only function that halts the rollout of a group. The name of the rule is logged with the halt.
@@ -52,6 +52,7 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 
 	switch {
 	case !group.IsTemplateUnproven():
+		return action.Advice{} // there is no new template to blame
 	case group.Refusal != "" && !group.HasNewerTemplate:
 		reason := condition.Of(condition.TemplateRefused, "group", group.Ref, "version", group.Version, "why", group.Refusal)
 		return action.Advice{Verb: action.VerbHalt, Rule: "template-refused", Reason: reason.WithActor(condition.Service)}
@@ -59,16 +60,18 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 		why, _ := health.ExplainLaunchFailure(group.Launch.Failure, group.Spec)
 		return halt("launch-failed", actual.Instance{}, group.Launch.Since, why)
 	case seen.cannotLaunch, seen.isInconclusive:
+		return action.Advice{} // the failure may still end by itself
 	case seen.failedChecks != "":
 		return halt("two-checks-failed", seen.instance, group.Limits.ReadySince(seen.instance.Launched), seen.failedChecks)
 	case group.Health.Overdue != "": // most new nodes are not Ready, or fail their critical pods or load balancers
 		return halt("validation-failed", seen.instance, group.Health.Since, group.Health.Overdue)
 	case seen.lateCanary.ID != "":
 		late := seen.lateCanary
-		return halt("canary-not-ready", actual.Instance{ID: late.ID}, group.Limits.ReadySince(late.Launched),
-			"instance "+late.ID+" "+late.NotReadyReason)
+		why := "instance " + late.ID + " " + late.NotReadyReason
+		return halt("canary-not-ready", actual.Instance{ID: late.ID}, group.Limits.ReadySince(late.Launched), why)
 	case seen.canariesRemoved:
-		return halt("canary-removed", actual.Instance{}, group.Limits.TrialStart, "each new instance was removed before it became ready")
+		why := "each new instance was removed before it became ready"
+		return halt("canary-removed", actual.Instance{}, group.Limits.TrialStart, why)
 	}
 	return action.Advice{}
 }
@@ -87,6 +90,7 @@ func abandonTemplate(group input.Group, why string) action.Advice {
 
 // evidence is what the instances of a group say about its new launch template.
 type evidence struct {
+	// where names the zone or the group in a message.
 	where string
 	// instance is the new instance that a halt names, if any.
 	instance actual.Instance
@@ -111,7 +115,9 @@ func controlPlaneEvidence(group input.ControlPlaneGroup) evidence {
 
 	triesToLaunch := len(group.Instances) == 0 && group.Desired > 0 && !group.Suspended
 	seen.cannotLaunch = triesToLaunch && group.Launch.Failure != "" && !group.ZoneDown
-	if group.HasExternalFault() || group.IsBooting() || group.WaitsToJoin || group.IsUnobservable() {
+
+	needsTime := group.IsBooting() || group.WaitsToJoin
+	if needsTime || group.HasExternalFault() || group.IsUnobservable() {
 		seen.isInconclusive = true
 	}
 	if health.HasTwoFailedChecks(group.HealthChecks) {
@@ -141,7 +147,9 @@ func workerEvidence(group input.WorkerGroup) evidence {
 	}
 
 	seen.cannotLaunch = group.CannotLaunch()
-	if i := slices.IndexFunc(attached, func(m health.Worker) bool { return m.New && group.IsLate(m.Launched) }); i >= 0 {
+
+	isLate := func(worker health.Worker) bool { return worker.New && group.IsLate(worker.Launched) }
+	if i := slices.IndexFunc(attached, isLate); i >= 0 {
 		seen.lateCanary = attached[i]
 	}
 
@@ -163,27 +171,27 @@ const maxHaltAddons = 16
 
 // HaltMark returns the tag that records a halt. The rollback, and the block on other rollouts, both follow from it. A rollout
 // that cannot be undone gets no version to roll back to, unless it has never launched an instance.
-func (r Record) HaltMark(have topology.Topology, g input.Group, instance, image string) topology.Mark {
-	current, _ := topology.Find[topology.AutoScalingGroup](have, g.Ref)
+func (r Record) HaltMark(have topology.Topology, group input.Group, instance, image string) topology.Mark {
+	current, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref)
 	addons := slices.Sorted(maps.Keys(r.Addons))
 	halt := topology.Mark{
-		At:       g.Now,
+		At:       group.Now,
 		Instance: instance,
-		Version:  g.Version,
+		Version:  group.Version,
 		Image:    image,
 		Digest:   current.Template,
 		Addons:   hashAddons(have, addons[:min(len(addons), maxHaltAddons)]),
 	}
-	if g.Refusal != "" {
-		halt.Refused = g.Version
+	if group.Refusal != "" {
+		halt.Refused = group.Version
 	}
 
-	launchesFail := g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.RolledFrom.At)
-	refusedBeforeLaunch := g.Refusal != "" && g.Limits.TrialStart.IsZero()
+	launchesFail := group.Launch.Failure != "" && group.Launch.Succeeded.Before(group.Marks.RolledFrom.At)
+	refusedBeforeLaunch := group.Refusal != "" && group.Limits.TrialStart.IsZero()
 	neverLaunched := instance == "" && (launchesFail || refusedBeforeLaunch)
-	halt.Irreversible = g.Marks.RolledFrom.Irreversible && !neverLaunched
+	halt.Irreversible = group.Marks.RolledFrom.Irreversible && !neverLaunched
 	if !halt.Irreversible {
-		halt.LastGoodVersion = g.Marks.RolledFrom.Version
+		halt.LastGoodVersion = group.Marks.RolledFrom.Version
 	}
 	return halt
 }
@@ -203,21 +211,29 @@ func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt
 		return false // its template is not known yet
 	case !wantsFailed:
 		return true
-	case halt.Addons == "":
+	}
+	return changesAddonOf(halt, want)
+}
+
+// changesAddonOf reports whether the manifests change or remove one of the addons that the halted rollout installed.
+func changesAddonOf(halt topology.Mark, want topology.Topology) bool {
+	if halt.Addons == "" {
 		return false
 	}
 
-	wantedAddons := strings.Split(hashAddons(want, slices.Collect(maps.Keys(diff.AddonHashes(want)))), ",")
-	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wantedAddons, hash) })
+	names := slices.Collect(maps.Keys(diff.AddonHashes(want)))
+	wanted := strings.Split(hashAddons(want, names), ",")
+	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wanted, hash) })
 }
 
 // hashAddons returns a comma-separated list with a short hash of the name and content of each named addon.
-func hashAddons(t topology.Topology, names []string) string {
-	contents := diff.AddonHashes(t)
+func hashAddons(cluster topology.Topology, names []string) string {
+	contents := diff.AddonHashes(cluster)
 	var hashes []string
 	for _, name := range names {
 		if contents[name] != "" {
-			hashes = append(hashes, fmt.Sprintf("%.2x", sha256.Sum256([]byte(name+" "+contents[name]))))
+			sum := sha256.Sum256([]byte(name + " " + contents[name]))
+			hashes = append(hashes, fmt.Sprintf("%.2x", sum))
 		}
 	}
 	return strings.Join(hashes, ",")

@@ -8,7 +8,6 @@
 package rollout
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -20,7 +19,6 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -41,35 +39,38 @@ type Input struct {
 }
 
 // NeedsControlPlane reports whether a step can take nodes out of service, and so depends on [Input.Current].
-func NeedsControlPlane(c diff.Change) bool {
-	return c.Effect == diff.Roll || c.ReplacesKarpenterNodes() || isGated(c) || deletesWorkers(c) || c.IsNodePool()
+func NeedsControlPlane(change diff.Change) bool {
+	affectsKarpenter := change.ReplacesKarpenterNodes() || change.IsNodePool()
+	affectsGroup := change.Effect == diff.Roll || isGated(change) || deletesWorkers(change)
+	return affectsKarpenter || affectsGroup
 }
 
 // admitStep returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
 // resource, only creations and updates may. During a pause only rolls continue, to finish the replacements that have begun.
-func admitStep(in input.Cluster, c diff.Change) condition.Condition {
-	if stale := in.StaleRead(in.Created); stale.IsSet() && c.Effect != diff.Create && c.Effect != diff.InPlace {
+func admitStep(in input.Cluster, change diff.Change) condition.Condition {
+	onlyAdds := change.Effect == diff.Create || change.Effect == diff.InPlace
+	if stale := in.StaleRead(in.Created); stale.IsSet() && !onlyAdds {
 		return stale
 	}
-	if in.Paused.IsSet() && in.Plan.Change(c.Ref).Effect != diff.Roll {
+	if in.Paused.IsSet() && in.Plan.Change(change.Ref).Effect != diff.Roll {
 		return in.Paused
 	}
-	return awaitBackstops(in, c)
+	return awaitBackstops(in, change)
 }
 
 // awaitBackstops returns a wait for a step that has reached a limit, or that would take a node out for a launch template which
 // an earlier step has only just written. A template has read back as written once the plan no longer changes it.
-func awaitBackstops(in input.Cluster, c diff.Change) condition.Condition {
-	if stopped := in.Limits.Stopped[c.Ref]; stopped.IsSet() {
+func awaitBackstops(in input.Cluster, change diff.Change) condition.Condition {
+	if stopped := in.Limits.Stopped[change.Ref]; stopped.IsSet() {
 		return stopped
 	}
 
-	group, _ := c.Want.(topology.AutoScalingGroup)
-	if c.Member != nil {
-		group = c.Member.To
+	group, _ := change.Want.(topology.AutoScalingGroup)
+	if change.Member != nil {
+		group = change.Member.To
 	}
 
-	takesNodeOut := c.Member != nil || (len(c.Old) > 0 && !c.Stops())
+	takesNodeOut := change.Member != nil || (len(change.Old) > 0 && !change.Stops())
 	isWrittenEarlier := in.Plan.Change(group.LaunchTemplate).Effect != in.Plan.TemplateChange(group.Ref()).Effect
 	if takesNodeOut && isWrittenEarlier {
 		return awaitReadBack()
@@ -101,36 +102,47 @@ func Next(in Input, tracker *Tracker, step order.Step) action.Decision {
 		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, tracker, change, group))
 	case change.ReplacesKarpenterNodes():
 		wait := condition.First(in.workerHold(), tracker.mayChangeNodePools())
-		return action.Wait(wait).Then(action.Do(action.CheckPause{})).Then(changeResource(in, step))
+		return action.Wait(wait).
+			Then(action.Do(action.CheckPause{})).
+			Then(changeResource(in, step))
 	case isGated(change): // another node that is out of service would keep the gate closed
-		return action.Do(action.ReturnToService{Working: change.Ref}, action.CheckGate{Group: change.Ref, What: DescribeChange(change)}).
+		return action.Do(action.ReturnToService{Working: change.Ref}).
+			Then(action.Do(action.CheckGate{Group: change.Ref, What: DescribeChange(change)})).
 			Then(changeResource(in, step))
 	}
-	return awaitRemainingCapacity(in.Cluster, change).Then(keepForRollback(in.Cluster, change)).Then(changeResource(in, step))
+
+	return awaitRemainingCapacity(in.Cluster, change).
+		Then(keepForRollback(in.Cluster, change)).
+		Then(changeResource(in, step))
 }
 
 // templateKinds are the resources that a launch template names.
 var templateKinds = []topology.Kind{topology.KindKeyPair, topology.KindInstanceProfile, topology.KindSecurityGroup}
 
 // keepForRollback delays the deletion of what an old template may name, until no group can roll back.
-func keepForRollback(in input.Cluster, c diff.Change) (d action.Decision) {
-	if c.Effect != diff.Delete || !slices.Contains(templateKinds, c.Ref.Kind) {
-		return d
+func keepForRollback(in input.Cluster, change diff.Change) action.Decision {
+	if change.Effect != diff.Delete || !slices.Contains(templateKinds, change.Ref.Kind) {
+		return action.Decision{}
 	}
 
-	for _, g := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if in.IsRolling(g.Ref()) && in.Facts.Desired[g.Ref()] > 0 {
-			return action.Wait(condition.Of(condition.HealthPending, "why", "it is kept until the rollout of "+g.Name+" is validated"))
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if in.IsRolling(group.Ref()) && in.Facts.Desired[group.Ref()] > 0 {
+			why := "it is kept until the rollout of " + group.Name + " is validated"
+			return action.Wait(condition.Of(condition.HealthPending, "why", why))
 		}
 	}
-	return d
+	return action.Decision{}
 }
 
-func isGated(c diff.Change) bool { return c.Effect == diff.InPlace && disruption.NeedsGate(c) }
+// isGated reports whether a change updates a control-plane group in a way that must pass the quorum gate.
+func isGated(change diff.Change) bool {
+	return change.Effect == diff.InPlace && disruption.NeedsGate(change)
+}
 
-func deletesWorkers(c diff.Change) bool {
-	group, isGroup := c.Have.(topology.AutoScalingGroup)
-	return isGroup && group.Role != topology.ControlPlane && (c.Effect == diff.Delete || c.Effect == diff.Replace)
+func deletesWorkers(change diff.Change) bool {
+	group, isGroup := change.Have.(topology.AutoScalingGroup)
+	deletes := change.Effect == diff.Delete || change.Effect == diff.Replace
+	return isGroup && deletes && group.Role != topology.ControlPlane
 }
 
 // workerHold returns why no worker may be removed. The order of the steps is not enough: the plan has no step for the last
@@ -139,6 +151,7 @@ func (in Input) workerHold() condition.Condition {
 	return condition.First(in.Blocked, in.Current.AwaitReady())
 }
 
+// changeResource returns the actions of a step that replaces no instance.
 func changeResource(in Input, step order.Step) action.Decision {
 	change := step.Change
 	var decision action.Decision
@@ -154,51 +167,65 @@ func changeResource(in Input, step order.Step) action.Decision {
 	case diff.Delete:
 		return decision.Then(deleteResource(in, change)).Then(action.Do(action.FinishTakeover{Step: step}))
 	case diff.Replace:
-		return decision.Then(deleteResource(in, change)).ThenWait(condition.Of(condition.LeftToNext, "why", "the old one is removed"))
+		awaitCreation := condition.Of(condition.LeftToNext, "why", "the resource has been deleted, and is yet to be created again")
+		return decision.Then(deleteResource(in, change)).ThenWait(awaitCreation)
 	case diff.Retire:
-		return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", "an etcd volume is deleted only with its cluster")}
-	case diff.None, diff.Roll, diff.Forbid:
+		return failStep("an etcd volume is deleted only with its cluster")
+	default:
+		return failStep("Quorate cannot apply a change that has the effect " + change.Effect.String())
 	}
-	return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", "a change with effect "+change.Effect.String()+" is no step")}
 }
 
-// deleteResource checks the pause even for a deletion that removes no capacity.
-func deleteResource(in Input, c diff.Change) action.Decision {
-	switch group, isGroup := c.Have.(topology.AutoScalingGroup); {
-	case deletesWorkers(c):
+func failStep(why string) action.Decision {
+	return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", why)}
+}
+
+// deleteResource returns the actions that delete a resource. They check the pause even if the deletion removes no capacity.
+func deleteResource(in Input, change diff.Change) action.Decision {
+	group, isGroup := change.Have.(topology.AutoScalingGroup)
+	switch {
+	case deletesWorkers(change):
 		return action.Do(action.DeleteWorkers{Group: group, Hold: in.workerHold()})
 	case isGroup:
 		return action.Do(action.CheckPause{}, action.DeleteGroup{Group: group.Name})
 	}
-	return action.Do(action.CheckPause{}, action.Delete{Resource: c.Have})
+	return action.Do(action.CheckPause{}, action.Delete{Resource: change.Have})
 }
 
 // awaitRemainingCapacity blocks the deletion of a worker group, and of resources attached to it, until the remaining groups
 // are up. A renamed group is one deletion and one creation, and its pods need the new group.
-func awaitRemainingCapacity(in input.Cluster, c diff.Change) action.Decision {
-	switch group, deleted := deletedWorkerGroup(in, c); {
-	case !deleted:
-	case !in.Kubernetes.Nodes.HasAccess: // only AWS can tell
+func awaitRemainingCapacity(in input.Cluster, change diff.Change) action.Decision {
+	group, deleted := deletedWorkerGroup(in, change)
+	if !deleted {
+		return action.Decision{}
+	}
+
+	// Without access to Kubernetes, only AWS can tell.
+	if !in.Kubernetes.Nodes.HasAccess {
 		if short := ListShortGroups(in); len(short) > 0 {
 			return action.Wait(condition.Of(condition.WorkersStayFirst, "why", short[0]))
 		}
-	case group != c.Ref: // for the group itself, apply/node checks the capacity before each batch
-		return action.Do(action.AwaitCapacity{Group: group})
+		return action.Decision{}
 	}
-	return action.Decision{}
+
+	// For the group itself, apply/node checks the capacity before each batch.
+	if group == change.Ref {
+		return action.Decision{}
+	}
+	return action.Do(action.AwaitCapacity{Group: group})
 }
 
 // deletedWorkerGroup returns the worker group that the change deletes. If the change deletes a resource that is attached to a
 // deleted worker group, it returns that group.
-func deletedWorkerGroup(in input.Cluster, c diff.Change) (topology.Ref, bool) {
-	if c.Effect != diff.Delete {
+func deletedWorkerGroup(in input.Cluster, change diff.Change) (topology.Ref, bool) {
+	if change.Effect != diff.Delete {
 		return topology.Ref{}, false
 	}
 
-	for _, ref := range append(topology.Dependencies(c.Have), c.Ref) {
-		change := in.Plan.Change(ref)
-		group, isGroup := change.Have.(topology.InstanceGroup)
-		if isGroup && change.Effect == diff.Delete && group.InstanceRole() != topology.ControlPlane {
+	for _, ref := range append(topology.Dependencies(change.Have), change.Ref) {
+		planned := in.Plan.Change(ref)
+		group, isGroup := planned.Have.(topology.InstanceGroup)
+		if isGroup && planned.Effect == diff.Delete && group.InstanceRole() != topology.ControlPlane {
 			return ref, true
 		}
 	}
@@ -209,14 +236,15 @@ func deletedWorkerGroup(in input.Cluster, c diff.Change) (topology.Ref, bool) {
 // the plan's observation, so a group whose minimum was just raised counts as short until the next reconcile.
 func ListShortGroups(in input.Cluster) []condition.Condition {
 	var short []condition.Condition
-	for _, g := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if g.Role == topology.ControlPlane {
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if group.Role == topology.ControlPlane {
 			continue
 		}
 
-		minimum := in.MinSize(g)
-		if n := in.CountInService(g.Ref()); n < minimum {
-			short = append(short, condition.Of(condition.GroupShort, "group", g.Ref(), "count", n, "least", minimum).WithSubject(g.Ref()))
+		minimum := in.MinSize(group)
+		if count := in.CountInService(group.Ref()); count < minimum {
+			wait := condition.Of(condition.GroupShort, "group", group.Ref(), "count", count, "least", minimum)
+			short = append(short, wait.WithSubject(group.Ref()))
 		}
 	}
 	return short
@@ -224,14 +252,14 @@ func ListShortGroups(in input.Cluster) []condition.Condition {
 
 // DescribeChange returns the changed fields of a group, separated by commas. For any other change it returns the resource's
 // name.
-func DescribeChange(c diff.Change) string {
-	if c.Ref.Kind != topology.KindAutoScalingGroup || len(c.Fields) == 0 {
-		return c.Ref.String()
+func DescribeChange(change diff.Change) string {
+	if change.Ref.Kind != topology.KindAutoScalingGroup || len(change.Fields) == 0 {
+		return change.Ref.String()
 	}
 
 	var paths []string
-	for _, f := range c.Fields {
-		paths = append(paths, f.Path)
+	for _, field := range change.Fields {
+		paths = append(paths, field.Path)
 	}
 	return strings.Join(paths, ", ")
 }
@@ -245,7 +273,10 @@ func HasStarted(in input.Cluster) bool {
 		}
 	}
 
-	return slices.ContainsFunc(slices.Collect(maps.Values(in.Kubernetes.Nodes.ByInstance)), func(n kube.Node) bool {
-		return !n.Draining.IsZero()
-	})
+	for _, node := range in.Kubernetes.Nodes.ByInstance {
+		if !node.Draining.IsZero() {
+			return true
+		}
+	}
+	return false
 }

@@ -14,37 +14,43 @@ import (
 )
 
 // drainNodePool removes the old instances of one of Karpenter's groups. Karpenter launches whatever their pods need.
-func drainNodePool(in Input, t *Tracker, c diff.Change) action.Decision {
-	pool, _ := c.Have.(topology.NodePool)
-	d := action.Do(action.ReturnToService{}).ThenWait(in.workerHold())
+func drainNodePool(in Input, tracker *Tracker, change diff.Change) action.Decision {
+	pool, _ := change.Have.(topology.NodePool)
+	decision := action.Do(action.ReturnToService{}).ThenWait(in.workerHold())
 
 	// Until Karpenter has its new addon, it would launch the next node from the old one, or into a pool that is being deleted.
-	if slices.ContainsFunc(in.Plan.Changes, diff.Change.ReplacesKarpenterNodes) {
-		return d.ThenWait(condition.Of(condition.LeftToNext, "why", "Karpenter gets its new addon before a node is drained"))
+	if writesKarpenterAddon(in.Plan) {
+		return decision.ThenWait(condition.Of(condition.LeftToNext, "why", "Karpenter gets its new addon before a node is drained"))
 	}
-	if _, isPending := t.problems[karpenterSubject]; isPending && t.Record.Active {
-		return d.ThenWait(t.describeWatch(karpenterSubject))
+	if _, isPending := tracker.problems[karpenterSubject]; isPending && tracker.Record.Active {
+		return decision.ThenWait(tracker.describeWatch(karpenterSubject))
 	}
 
-	return d.Then(awaitRemainingCapacity(in.Cluster, c)).Then(action.Do(action.RollWorkers{Group: pool}))
+	return decision.Then(awaitRemainingCapacity(in.Cluster, change)).Then(action.Do(action.RollWorkers{Group: pool}))
 }
 
+// karpenterSubject is the key under which the health of Karpenter's addon is tracked.
 const karpenterSubject = addonPrefix + topology.KarpenterAddon
 
 // needsKarpenterAddon reports whether the plan drains a node pool, and the state store has the addon that must be installed first.
 func needsKarpenterAddon(plan diff.Plan) bool {
-	return slices.ContainsFunc(plan.Changes, diff.Change.IsNodePool) && !slices.ContainsFunc(plan.Changes, diff.Change.ReplacesKarpenterNodes)
+	return slices.ContainsFunc(plan.Changes, diff.Change.IsNodePool) && !writesKarpenterAddon(plan)
+}
+
+// writesKarpenterAddon reports whether the plan changes the addon from which Karpenter launches nodes.
+func writesKarpenterAddon(plan diff.Plan) bool {
+	return slices.ContainsFunc(plan.Changes, diff.Change.ReplacesKarpenterNodes)
 }
 
 // goAheadIfPoolsFail returns the turn of Karpenter's addon. It may be the fix for a failure that the earlier steps wait for.
-func goAheadIfPoolsFail(in input.Cluster, t *Tracker, c diff.Change, inOrder Turn) Turn {
-	if !t.hasFailingPool() || !in.RestoreStep.IsZero() {
+func goAheadIfPoolsFail(in input.Cluster, tracker *Tracker, change diff.Change, inOrder Turn) Turn {
+	if !tracker.hasFailingPool() || !in.RestoreStep.IsZero() {
 		return inOrder
 	}
 
 	// No node may get a version or a key before the API servers have it.
-	want, _ := c.Want.(topology.StoreFile)
-	have, _ := c.Have.(topology.StoreFile)
+	want, _ := change.Want.(topology.StoreFile)
+	have, _ := change.Have.(topology.StoreFile)
 	hasNewVersion := topology.BootVersion(want.Files()) != topology.BootVersion(have.Files())
 	hasNewCA := topology.BootKeypairID(want.Files(), "kubernetes-ca") != topology.BootKeypairID(have.Files(), "kubernetes-ca")
 	if (hasNewVersion || hasNewCA) && rollsAPIServers(in) {
@@ -90,7 +96,7 @@ func (t *Tracker) isOfNodePools(id string) bool {
 	}
 
 	isOtherNode := map[string]bool{}
-	for instance, node := range t.in.Nodes {
+	for instance, node := range t.nodes() {
 		isOtherNode[node.Name] = t.instances[instance].Pool.IsZero()
 	}
 
@@ -115,7 +121,7 @@ func listTrackedPools(in input.Cluster) (groups []trackedGroup) {
 			GrowsForPods:      !pool.IsFull(len(topology.ActiveInstances(ref, in.Instances))),
 			Limit:             in.Rolling[ref].RecoveryLimit(),
 			Parallel:          in.Rolling[ref].ParallelGroups,
-			Changes:           change.Effect != diff.None || slices.ContainsFunc(in.Plan.Changes, diff.Change.ReplacesKarpenterNodes),
+			Changes:           change.Effect != diff.None || writesKarpenterAddon(in.Plan),
 			ReplacesInstances: len(change.Old) > 0 && !in.IsSetAside(ref),
 		})
 	}

@@ -34,15 +34,20 @@ func NewForecast(plan diff.Plan, want topology.Topology, state actual.State, nod
 	forecast = Forecast{leaving: map[string]leavingNode{}, zones: map[string]bool{}}
 	kept := map[topology.Ref]int{}
 	for _, instance := range (health.Cluster{Instances: state.Instances}).Members() {
-		node, hasJoined := nodes[instance.ID]
-		change := plan.Change(instance.Owner())
-		switch group, _ := change.Have.(topology.AutoScalingGroup); {
-		case instance.NodePool != "":
+		if instance.NodePool != "" {
 			return Forecast{}, false
-		case !hasJoined:
+		}
+		node, hasJoined := nodes[instance.ID]
+		if !hasJoined {
+			continue
+		}
+
+		change := plan.Change(instance.Owner())
+		switch {
 		case instance.Role != topology.Worker:
 			forecast.staying = append(forecast.staying, node)
 		case diff.ContainsInstance(change.Old, instance):
+			group, _ := change.Have.(topology.AutoScalingGroup)
 			forecast.leaving[node.Name] = leavingNode{Node: node, zone: instance.Zone, group: group}
 			ok = ok || changesPlacement(change, instance)
 		default:
@@ -63,10 +68,11 @@ func NewForecast(plan diff.Plan, want topology.Topology, state actual.State, nod
 	return forecast, ok
 }
 
-func changesPlacement(c diff.Change, m topology.Instance) bool {
-	have, _ := c.Have.(topology.AutoScalingGroup)
-	want, _ := c.Want.(topology.AutoScalingGroup)
-	return len(c.Surplus()) > 0 || !slices.Contains(want.Zones, m.Zone) || !maps.Equal(have.Tags, want.Tags)
+// changesPlacement reports whether the instance may have no successor with the same zone, labels and taints.
+func changesPlacement(change diff.Change, instance topology.Instance) bool {
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	return len(change.Surplus()) > 0 || !slices.Contains(want.Zones, instance.Zone) || !maps.Equal(have.Tags, want.Tags)
 }
 
 // ListMisfits describes each workload with an evicted pod that is predicted to fit on no node.
@@ -85,6 +91,7 @@ func (f Forecast) ListMisfits(pods []kube.Pod) (warnings []string) {
 	return warnings
 }
 
+// findRejection returns why no remaining or new node would accept the pod, or "" if one would.
 func (f Forecast) findRejection(pod kube.Pod, from leavingNode) string {
 	if pod.Placement.FitsAny(f.staying) {
 		return ""
@@ -93,7 +100,9 @@ func (f Forecast) findRejection(pod kube.Pod, from leavingNode) string {
 	why := "no node that accepts it remains"
 	for _, group := range f.launching {
 		for _, zone := range group.Zones {
-			if why = pod.Placement.RejectionReason(from.Successor(from.group, group, zone)); why == "" {
+			successor := from.Successor(from.group, group, zone)
+			why = pod.Placement.RejectionReason(successor)
+			if why == "" {
 				return ""
 			}
 		}

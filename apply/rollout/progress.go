@@ -19,73 +19,95 @@ func DescribeProgress(in input.Cluster) (all []condition.Condition) {
 		return nil
 	}
 
-	if done, total := countUpdatedInstances(in, true); done < total {
+	controlPlane, workers := countUpdatedInstances(in)
+
+	if controlPlane.done < controlPlane.total {
 		gate, refusal := describeGate(in)
-		progress := condition.Of(condition.RollProgress, "what", "control plane", "done", done, "total", total, "gate", gate)
+		progress := condition.Of(condition.RollProgress,
+			"what", "control plane",
+			"done", controlPlane.done,
+			"total", controlPlane.total,
+			"gate", gate,
+		)
 		if refusal.IsSet() { // waiting will not help, and the refusal says who must act
 			progress = refusal.Prefix(progress.String())
 		}
 		all = append(all, progress)
 	}
 
-	if done, total := countUpdatedInstances(in, false); done < total {
-		all = append(all, condition.Of(condition.RollProgress, "what", "workers", "done", done, "total", total, "gate", ""))
+	if workers.done < workers.total {
+		all = append(all, condition.Of(condition.RollProgress,
+			"what", "workers",
+			"done", workers.done,
+			"total", workers.total,
+			"gate", "",
+		))
 	}
 	return all
 }
 
-// countUpdatedInstances counts the up-to-date instances and all instances, either of the control plane or of all other groups.
-func countUpdatedInstances(in input.Cluster, controlPlane bool) (done, total int) {
+// An instanceCount says how many of a set of instances are up to date.
+type instanceCount struct{ done, total int }
+
+// countUpdatedInstances counts the instances of the control plane, and those of all other groups.
+func countUpdatedInstances(in input.Cluster) (controlPlane, workers instanceCount) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if _, exists := in.Have().Get(group.Ref()); (group.Role == topology.ControlPlane) != controlPlane || !exists {
+		if _, exists := in.Have().Get(group.Ref()); !exists {
 			continue
 		}
 		if len(in.Plan.Held[group.Ref()]) > 0 {
 			continue // its instances are neither up to date nor about to be
 		}
 
-		change := in.Plan.Change(group.Ref())
-		members := 0
-		for _, instance := range topology.ActiveInstances(group.Ref(), in.Instances) {
-			members++
-			if !diff.ContainsInstance(change.Old, instance) {
-				done++
-			}
-		}
-
-		if change.Effect == diff.Roll {
-			total += max(members, group.Min)
+		if group.Role == topology.ControlPlane {
+			controlPlane.addGroup(in, group)
 		} else {
-			total += members // missing instances of a group that is not rolling are reported separately
+			workers.addGroup(in, group)
 		}
 	}
 
 	for _, pool := range topology.NodePoolsIn(in.Rolling) {
-		if change := in.Plan.Change(pool); !controlPlane && change.Effect == diff.Roll {
+		if change := in.Plan.Change(pool); change.Effect == diff.Roll {
 			members := len(topology.ActiveInstances(pool, in.Instances))
-			done += members - len(change.Old)
-			total += members
+			workers.done += members - len(change.Old)
+			workers.total += members
 		}
 	}
-	return done, total
+	return controlPlane, workers
+}
+
+func (c *instanceCount) addGroup(in input.Cluster, group topology.AutoScalingGroup) {
+	change := in.Plan.Change(group.Ref())
+	members := topology.ActiveInstances(group.Ref(), in.Instances)
+	for _, instance := range members {
+		if !diff.ContainsInstance(change.Old, instance) {
+			c.done++
+		}
+	}
+
+	if change.Effect == diff.Roll {
+		c.total += max(len(members), group.Min)
+	} else {
+		c.total += len(members) // missing instances of a group that is not rolling are reported separately
+	}
 }
 
 // describeGate says whether etcd can spare the control-plane node that the plan replaces next, as a suffix for a message. If it
 // cannot, and waiting will not help, the reason is returned as refusal and is not part of the text.
 func describeGate(in input.Cluster) (text string, refusal condition.Condition) {
-	next := slices.IndexFunc(in.Steps, func(s order.Step) bool { return s.Zone != "" && len(s.Change.Old) > 0 })
-	if next < 0 || in.Health == nil {
-		return "", refusal
+	i := slices.IndexFunc(in.Steps, func(step order.Step) bool { return step.Zone != "" && len(step.Change.Old) > 0 })
+	if i < 0 || in.Health == nil {
+		return "", condition.Condition{}
 	}
 
-	verdict := quorum.CheckRemoval(*in.Health, in.Steps[next].Change.Ref)
-	zone := in.Steps[next].Zone
+	next := in.Steps[i]
+	verdict := quorum.CheckRemoval(*in.Health, next.Change.Ref)
 	switch verdict.Answer {
 	case quorum.Proceed:
-		return "; it is safe to replace " + zone, refusal
+		return "; it is safe to replace " + next.Zone, condition.Condition{}
 	case quorum.Refuse:
-		return "; cannot replace " + zone + ": ", verdict.Reason
-	case quorum.Wait:
+		return "; cannot replace " + next.Zone + ": ", verdict.Reason
+	default:
+		return fmt.Sprintf("; cannot replace %s yet: %s", next.Zone, verdict.Reason), condition.Condition{}
 	}
-	return fmt.Sprintf("; cannot replace %s yet: %s", zone, verdict.Reason), refusal
 }

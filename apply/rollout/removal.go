@@ -57,7 +57,14 @@ func (r Removal) ConfirmationRequest(scope confirm.Scope) (request confirm.Reque
 	if r.Halt.At.IsZero() {
 		return confirm.Request{}, false
 	}
-	return scope.Request(confirm.AcceptPending, "remove nodes although pods may stay pending", r.Capacity, confirm.TimeFact(r.Halt.At)), true
+
+	request = scope.Request(
+		confirm.AcceptPending,
+		"remove nodes although pods may stay pending",
+		r.Capacity,
+		confirm.TimeFact(r.Halt.At),
+	)
+	return request, true
 }
 
 // acceptsPendingPods reports whether a user has confirmed that the halted removal may continue although pods stay pending.
@@ -70,8 +77,8 @@ func (t *Tracker) acceptsPendingPods() bool {
 // clears the halt.
 func (t *Tracker) updateRemoval() {
 	removal := &t.Record.Removal
-	if t.in.AppliesPlan && removal.Capacity != t.in.Capacity {
-		*removal = Removal{Capacity: t.in.Capacity, Drains: removal.Drains, Ready: removal.Ready}
+	if t.in.Mode.AppliesPlan() && removal.Capacity != t.plan.capacity {
+		*removal = Removal{Capacity: t.plan.capacity, Drains: removal.Drains, Ready: removal.Ready}
 	}
 
 	if !t.findShortGroup().IsSet() {
@@ -90,7 +97,9 @@ func (t *Tracker) updateRemoval() {
 		clear(removal.Drains) // their nodes return to service
 		clear(t.stranded)
 	}
-	maps.DeleteFunc(removal.Ready, func(workload string, _ int) bool { return !t.isBeingMoved(workload) && !t.isFailing(workload) })
+	maps.DeleteFunc(removal.Ready, func(workload string, _ int) bool {
+		return !t.isBeingMoved(workload) && !t.isFailing(workload)
+	})
 }
 
 // adoptDrains records the drains that a rollout began, on nodes that a later commit has made surplus: they are now removed
@@ -101,9 +110,9 @@ func (t *Tracker) adoptDrains() {
 		before[workload] = t.Record.Evicted[workload]
 	}
 
-	for id, m := range t.instances {
-		if t.in.Surplus[id] && !t.in.Nodes[id].Draining.IsZero() && t.Record.Removal.Drains[id] == nil {
-			t.addDrain(id, before, t.groupOf(m).Limit)
+	for id, instance := range t.instances {
+		if t.plan.surplus[id] && t.isDraining(id) && t.Record.Removal.Drains[id] == nil {
+			t.addDrain(id, before, t.groupOf(instance).Limit)
 		}
 	}
 }
@@ -116,7 +125,7 @@ func (t *Tracker) updateDrain(id string, drain *Drain) {
 	problem, stranded := t.findStranded(id, drain)
 
 	switch {
-	case exists && t.in.Nodes[id].Draining.IsZero(): // the node was returned to service
+	case exists && !t.isDraining(id): // the node was returned to service
 		delete(removal.Drains, id)
 	case stranded:
 		t.stranded[id] = problem
@@ -136,46 +145,61 @@ func (t *Tracker) updateDrain(id string, drain *Drain) {
 
 // findStranded finds a workload of the drain that does not run on the remaining nodes as it did before.
 func (t *Tracker) findStranded(id string, drain *Drain) (Problem, bool) {
-	_, exists := t.instances[id]
 	for _, workload := range drain.Workloads {
-		if p, isShort := t.findShortfall(workload, t.Record.Removal.Ready[workload]); isShort {
-			return p, true
+		if problem, isShort := t.findShortfall(workload, t.Record.Removal.Ready[workload]); isShort {
+			return problem, true
+		}
+		if t.isIgnored(workload) {
+			continue
 		}
 
 		for _, pod := range t.workload(workload).ready {
-			switch {
-			case pod.Node != drain.Node, t.isIgnored(workload):
-			case !exists:
-				return Problem{Text: "evicted pod " + pod.Name + " has not left the terminated node " + drain.Node, IgnoreAs: workload}, true
-			case t.in.Surplus[id] && !t.canGrowForPods() && !pod.Placement.FitsAny(t.remainingNodes()):
-				return Problem{Text: "evicted pod " + pod.Name + " fits on none of the remaining nodes", IgnoreAs: workload}, true
+			if why := t.explainStuckPod(pod, id, drain); why != "" {
+				return Problem{Text: why, IgnoreAs: workload}, true
 			}
 		}
 	}
 	return Problem{}, false
 }
 
+// explainStuckPod returns why a pod that is still on the drained node of an instance will not run elsewhere, or "".
+func (t *Tracker) explainStuckPod(pod kube.Pod, id string, drain *Drain) string {
+	if pod.Node != drain.Node {
+		return ""
+	}
+	if _, exists := t.instances[id]; !exists {
+		return "evicted pod " + pod.Name + " has not left the terminated node " + drain.Node
+	}
+
+	getsNoNewNode := t.plan.surplus[id] && !t.canGrowForPods()
+	if getsNoNewNode && !pod.Placement.FitsAny(t.remainingNodes()) {
+		return "evicted pod " + pod.Name + " fits on none of the remaining nodes"
+	}
+	return ""
+}
+
 // canGrowForPods reports whether Karpenter may launch a node for a pod that fits on none.
 func (t *Tracker) canGrowForPods() bool {
-	return slices.ContainsFunc(t.in.Groups, func(g trackedGroup) bool { return g.GrowsForPods })
+	return slices.ContainsFunc(t.plan.groups, func(g trackedGroup) bool { return g.GrowsForPods })
 }
 
 // RunsFailingPod reports whether a pod that a drain would move crashes on an instance.
 func (t *Tracker) RunsFailingPod(id string) bool {
-	node := t.in.Nodes[id].Name
-	return slices.ContainsFunc(t.in.Pods, func(pod kube.Pod) bool { return pod.Node == node && pod.Movable && pod.IsCrashing() })
+	node := t.node(id).Name
+	return slices.ContainsFunc(t.in.Kubernetes.Pods, func(pod kube.Pod) bool { return pod.Node == node && pod.Movable && pod.IsCrashing() })
 }
 
 // remainingNodes returns the Ready nodes that are not surplus.
 func (t *Tracker) remainingNodes() (nodes []kube.Node) {
-	for id, node := range t.in.Nodes {
-		if node.Ready && !t.in.Surplus[id] {
+	for id, node := range t.nodes() {
+		if node.Ready && !t.plan.surplus[id] {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes
 }
 
+// isBeingMoved reports whether a drain of the removal evicts pods of the workload.
 func (t *Tracker) isBeingMoved(workload string) bool {
 	for _, drain := range t.Record.Removal.Drains {
 		if slices.Contains(drain.Workloads, workload) {
@@ -185,6 +209,7 @@ func (t *Tracker) isBeingMoved(workload string) bool {
 	return false
 }
 
+// isFailing reports whether the workload has fewer ready pods than before the removal.
 func (t *Tracker) isFailing(workload string) bool {
 	_, isShort := t.findShortfall(workload, t.Record.Removal.Ready[workload])
 	return isShort
@@ -195,7 +220,7 @@ func (t *Tracker) isFailing(workload string) bool {
 func (t *Tracker) isHaltCauseGone() bool {
 	removal := t.Record.Removal
 	switch {
-	case !t.in.AppliesPlan:
+	case !t.in.Mode.AppliesPlan():
 		return false // without the plan, the surplus nodes are unknown
 	case t.acceptsPendingPods():
 		return false // the confirmation refers to this halt, and must stay valid until the removal ends
@@ -206,7 +231,9 @@ func (t *Tracker) isHaltCauseGone() bool {
 	case len(t.remainingNodes()) > removal.HaltedWith:
 		return true // capacity was added without a commit
 	}
-	return !t.workloadsOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[removal.Halt.Workload]
+
+	toEvict := t.workloadsOn(func(node kube.Node) bool { return t.plan.surplus[node.Instance] })
+	return !toEvict[removal.Halt.Workload]
 }
 
 // RemovalHalt returns the condition of a halted removal. It is zero if the removal has not halted, or if a user has confirmed
@@ -225,7 +252,7 @@ func (t *Tracker) RemovalHalt() condition.Condition {
 func (t *Tracker) AwaitCapacity() condition.Condition {
 	removal := &t.Record.Removal
 	switch {
-	case t.in.Err != nil:
+	case t.healthErr != nil:
 		return t.healthUnknown()
 	case !removal.Halt.At.IsZero():
 		return t.RemovalHalt()
@@ -246,17 +273,20 @@ func (t *Tracker) AwaitCapacity() condition.Condition {
 
 // AwaitLastBatch returns the zero condition if the pods of all nodes that were drained so far run again.
 func (t *Tracker) AwaitLastBatch() condition.Condition {
-	if t.in.Err != nil {
+	if t.healthErr != nil {
 		return t.healthUnknown()
 	}
 
-	wait := t.RemovalHalt()
+	if halt := t.RemovalHalt(); halt.IsSet() {
+		return halt
+	}
+
 	for _, id := range slices.Sorted(maps.Keys(t.Record.Removal.Drains)) {
-		if !wait.IsSet() {
-			wait = t.AwaitEvictedPods(id)
+		if wait := t.AwaitEvictedPods(id); wait.IsSet() {
+			return wait
 		}
 	}
-	return wait
+	return condition.Condition{}
 }
 
 // AwaitEvictedPods returns the zero condition if the pods of one drained node run again.
@@ -267,12 +297,17 @@ func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
 	switch {
 	case drain == nil, t.acceptsPendingPods():
 		return condition.Condition{}
-	case t.in.Err != nil:
+	case t.healthErr != nil:
 		return t.healthUnknown()
 	case stranded:
-		return condition.Of(condition.HealthPending, "why", problem.Text).WithPeriod(drain.FailingSince, drain.FailingSince.Add(drain.Limit))
+		until := drain.FailingSince.Add(drain.Limit)
+		return condition.Of(condition.HealthPending, "why", problem.Text).WithPeriod(drain.FailingSince, until)
 	case drain.Successes < requiredSuccesses:
-		return condition.Of(condition.Validating, "what", "what ran on instance "+id, "count", drain.Successes, "needed", requiredSuccesses)
+		return condition.Of(condition.Validating,
+			"what", "each workload evicted from instance "+id,
+			"count", drain.Successes,
+			"needed", requiredSuccesses,
+		)
 	}
 	return condition.Condition{}
 }
@@ -281,7 +316,7 @@ func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
 // take to run again.
 func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
 	before := map[string]int{}
-	for workload := range t.workloadsOn(func(n kube.Node) bool { return n.Instance == id }) {
+	for workload := range t.workloadsOn(func(node kube.Node) bool { return node.Instance == id }) {
 		before[workload] = t.countToRecover(workload)
 	}
 	t.addDrain(id, before, limit)
@@ -296,7 +331,7 @@ func (t *Tracker) addDrain(id string, before map[string]int, limit time.Duration
 
 	initMap(&removal.Drains)
 	initMap(&removal.Ready)
-	removal.Drains[id] = &Drain{Node: t.in.Nodes[id].Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
+	removal.Drains[id] = &Drain{Node: t.node(id).Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
 	for workload, count := range before {
 		removal.Ready[workload] = max(removal.Ready[workload], count)
 	}
@@ -305,7 +340,7 @@ func (t *Tracker) addDrain(id string, before map[string]int, limit time.Duration
 // RecordEviction records that pods are still leaving an instance. Their replacements may not exist yet, so it resets the
 // drain's count of successes.
 func (t *Tracker) RecordEviction(id string) {
-	if d := t.Record.Removal.Drains[id]; d != nil {
-		d.Successes = 0
+	if drain := t.Record.Removal.Drains[id]; drain != nil {
+		drain.Successes = 0
 	}
 }

@@ -12,23 +12,23 @@ import (
 // newScaleDown returns a rollout that removes group a. Node i-a1 runs the only pod of the Deployment web.
 func newScaleDown(t *testing.T) *rollout {
 	r := newRollout(t)
-	r.in.Groups = r.in.Groups[1:]
-	r.in.Groups[0].ReplacesInstances = false
-	r.in.Old = map[string]bool{"i-a1": true, "i-a2": true}
-	r.in.Surplus = map[string]bool{"i-a1": true, "i-a2": true}
+	r.plan.groups = r.plan.groups[1:]
+	r.plan.groups[0].ReplacesInstances = false
+	r.plan.old = map[string]bool{"i-a1": true, "i-a2": true}
+	r.plan.surplus = map[string]bool{"i-a1": true, "i-a2": true}
 	r.deploy("web-1", "i-a1", false)
 	r.reconcile(1)
 	return r
 }
 
 func (r *rollout) webPod() *kube.Pod {
-	return &r.in.Pods[slices.IndexFunc(r.in.Pods, func(p kube.Pod) bool { return p.Workload == "shop/Deployment/web" })]
+	return &r.in.Kubernetes.Pods[slices.IndexFunc(r.in.Kubernetes.Pods, func(p kube.Pod) bool { return p.Workload == "shop/Deployment/web" })]
 }
 
 func (r *rollout) setDraining(since time.Time) {
-	node := r.in.Nodes["i-a1"]
+	node := r.in.Kubernetes.Nodes.ByInstance["i-a1"]
 	node.Draining = since
-	r.in.Nodes["i-a1"] = node
+	r.in.Kubernetes.Nodes.ByInstance["i-a1"] = node
 }
 
 // moveWeb schedules the web pod on a node. If node is empty, the pod is pending.
@@ -105,7 +105,7 @@ func TestAwaitLastBatch(t *testing.T) {
 		}, ""},
 		"halted, and a commit changes the groups": {func(r *rollout) {
 			r.haltRemoval()
-			r.in.Capacity = "larger"
+			r.plan.capacity = "larger"
 		}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// rollControlPlane gives a control-plane group its new launch template, and replaces its node.
 func rollControlPlane(in Input, tracker *Tracker, change diff.Change, group topology.AutoScalingGroup) action.Decision {
 	replace := action.ReplaceControlPlaneNode{
 		Group:  group,
@@ -50,7 +51,7 @@ func fixWorkers(in Input, tracker *Tracker, group topology.AutoScalingGroup) act
 
 	decision := action.Wait(in.PauseCheck).Then(prepareGroup(in, tracker, group))
 	decision = decision.Then(action.Do(action.RollWorkers{Group: group, Only: in.Turn.Instances}))
-	return decision.ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers are gone"))
+	return decision.ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers have been removed"))
 }
 
 // switchTemplate gives a group its new launch template ahead of its turn. A control-plane group with an instance gets its other
@@ -91,7 +92,7 @@ func prepareGroup(in Input, tracker *Tracker, group topology.AutoScalingGroup) a
 		// The last check may be weeks old.
 		from.Held = false
 		from.Accepted = ""
-		return decision.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from})).ThenWait(awaitCheck)
+		return decision.Then(writeWayBack(group, from)).ThenWait(awaitCheck)
 	case in.NeedsAcceptance(change.Ref, in.Live):
 		return decision.ThenWait(awaitCheck)
 	}
@@ -104,14 +105,16 @@ func hasOutdated(change diff.Change) bool {
 
 // awaitFirstReplacement returns a condition until at least one instance of the group may be replaced. The group keeps its old
 // template until then, so that an earlier failure is not blamed on the new template and does not roll it back.
-func awaitFirstReplacement(in Input, tracker *Tracker, change diff.Change) (wait condition.Condition) {
+func awaitFirstReplacement(in Input, tracker *Tracker, change diff.Change) condition.Condition {
 	isNewTemplate := change.ChangesTemplateVersion() || hasOutdated(change)
 	if !isNewTemplate || in.MarksOf(change.Ref).RolledFrom.IsSet() || len(change.Surplus()) > 0 {
-		return wait
+		return condition.Condition{}
 	}
 
+	var wait condition.Condition
 	for _, instance := range change.Old {
-		if wait = tracker.MayReplace(change.Ref, instance.ID, false); !wait.IsSet() {
+		wait = tracker.MayReplace(change.Ref, instance.ID, false)
+		if !wait.IsSet() {
 			break
 		}
 	}
@@ -119,22 +122,23 @@ func awaitFirstReplacement(in Input, tracker *Tracker, change diff.Change) (wait
 }
 
 // beginRoll records the launch template version to roll back to, and whether that is possible, before a group is changed.
-func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) (decision action.Decision) {
+func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
 	change := in.Plan.Change(group.Ref())
 	marks := in.ReadMarks(change.Ref, in.Live.Marks)
 	keepsTemplate := !change.ChangesTemplateVersion()
 
 	switch {
 	case keepsTemplate && !hasOutdated(change) && group.Role != topology.ControlPlane:
-		return decision
+		return action.Decision{}
 	case in.IsBlockedByPause(group, marks):
 		return action.Wait(in.Paused)
 	case group.BootFilesPending != "":
 		return action.Wait(condition.Of(condition.ContentUnknown, "why", group.BootFilesPending))
 	case !in.Live.UsesLaunchTemplate, keepsTemplate && marks.RolledFrom.IsSet():
-		return decision
+		return action.Decision{}
 	}
 
+	var decision action.Decision
 	if isIrreversible(in, group) {
 		decision = action.Do(action.ConfirmCommit{})
 	}
@@ -142,22 +146,29 @@ func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) (dec
 	// The way back is archived only once. A stale read could pair its version with the new files of etcd.
 	from := markWayBack(in, tracker, group, marks.RolledFrom)
 	if from.Version != marks.RolledFrom.Version {
-		decision = decision.Then(action.Do(action.ArchiveBootFiles{Group: change.Have, Version: in.LaunchedVersion(change.Ref, in.Live)}))
+		archive := action.ArchiveBootFiles{Group: change.Have, Version: in.LaunchedVersion(change.Ref, in.Live)}
+		decision = decision.Then(action.Do(archive))
 	}
 	if from != marks.RolledFrom {
-		decision = decision.Then(action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from}))
+		decision = decision.Then(writeWayBack(group, from))
 	}
 	return decision
+}
+
+// writeWayBack stores [topology.Marks.RolledFrom] in the group's tags.
+func writeWayBack(group topology.AutoScalingGroup, from topology.Mark) action.Decision {
+	return action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from})
 }
 
 // markWayBack returns [topology.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
 func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.Mark) topology.Mark {
 	ref := group.Ref()
 	current := in.OriginalVersion(ref, in.LaunchedVersion(ref, in.Live), from.Version)
-	good := in.OriginalVersion(ref, cmp.Or(findValidatedVersion(in, tracker, group, from), from.Version, current), from.Version, current)
-	irreversible := isIrreversible(in, group)
+	good := cmp.Or(findValidatedVersion(in, tracker, group, from), from.Version, current)
+	good = in.OriginalVersion(ref, good, from.Version, current)
 
 	// An earlier attempt that was rolled back has left nothing behind that cannot be undone.
+	irreversible := isIrreversible(in, group)
 	startsAfresh := current == from.Version && (irreversible || from.Irreversible)
 	if !from.IsSet() || good != from.Version || startsAfresh {
 		from = topology.Mark{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
@@ -192,6 +203,7 @@ func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScaling
 	return version
 }
 
+// isWorking reports whether an instance is a validated, ready node. Without access to Kubernetes, it must only be in service.
 func isWorking(in Input, tracker *Tracker, instance topology.Instance) bool {
 	nodes := in.Kubernetes.Nodes
 
@@ -208,7 +220,8 @@ func isWorking(in Input, tracker *Tracker, instance topology.Instance) bool {
 
 // isIrreversible reports whether the rollout of a group cannot be undone once it has launched an instance.
 func isIrreversible(in Input, group topology.AutoScalingGroup) bool {
-	switch change := in.Plan.Change(group.Ref()); {
+	change := in.Plan.Change(group.Ref())
+	switch {
 	case disruption.IsIrreversible(change), change.OldTemplateCannotJoin():
 		return true
 	case group.Role != topology.ControlPlane:
@@ -217,21 +230,23 @@ func isIrreversible(in Input, group topology.AutoScalingGroup) bool {
 		return true
 	}
 
-	launchedFor := in.Current.AWS.Instances[in.Current.Node(group.Ref()).Instance].EtcdVersions
+	// Once the state store has the new version of etcd, only the instance's tag shows the upgrade.
+	node := in.Current.Node(group.Ref())
+	launchedFor := in.Current.AWS.Instances[node.Instance].EtcdVersions
 	return launchedFor != "" && launchedFor != topology.EtcdVersions(in.Want)
 }
 
 // updateGroup writes the launch template and the settings of a group. A lower maxSize or a shorter maxInstanceLifetime would
 // make AWS terminate instances without a drain, so these two settings are postponed until the affected instances are gone.
-func updateGroup(in Input, group topology.AutoScalingGroup) (decision action.Decision) {
+func updateGroup(in Input, group topology.AutoScalingGroup) action.Decision {
 	if in.Paused.IsSet() {
-		return decision // the remaining changes belong to a commit that may not proceed
+		return action.Decision{} // the remaining changes belong to a commit that may not proceed
 	}
 
 	change := in.Plan.Change(group.Ref())
-	change.Fields = slices.DeleteFunc(slices.Clone(change.Fields), func(f diff.FieldChange) bool {
-		terminatesSurplus := f.Path == "max" && change.Has(diff.SurplusField)
-		terminatesOld := f.Path == "maxInstanceLifetime" && len(change.Old) > 0
+	change.Fields = slices.DeleteFunc(slices.Clone(change.Fields), func(field diff.FieldChange) bool {
+		terminatesSurplus := field.Path == "max" && change.Has(diff.SurplusField)
+		terminatesOld := field.Path == "maxInstanceLifetime" && len(change.Old) > 0
 		return terminatesSurplus || terminatesOld
 	})
 
@@ -255,48 +270,52 @@ func writeTemplate(in Input, group topology.AutoScalingGroup) action.Decision {
 	return action.Do(action.FollowLatest{Group: group})
 }
 
-func updateSettings(c diff.Change) action.Decision {
-	if slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return f.Effect == diff.InPlace }) {
-		return action.Do(action.Update{Change: c})
+// updateSettings writes the settings of a group, if any of them changes.
+func updateSettings(change diff.Change) action.Decision {
+	if slices.ContainsFunc(change.Fields, func(field diff.FieldChange) bool { return field.Effect == diff.InPlace }) {
+		return action.Do(action.Update{Change: change})
 	}
 	return action.Decision{}
 }
 
 // splitLaunchSettings separates the settings that make a group launch instances at once, which must get the new template.
-func splitLaunchSettings(c diff.Change) (others, launching diff.Change) {
-	want, _ := c.Want.(topology.AutoScalingGroup)
-	have, _ := c.Have.(topology.AutoScalingGroup)
+func splitLaunchSettings(change diff.Change) (others, launching diff.Change) {
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	have, _ := change.Have.(topology.AutoScalingGroup)
 	launches := map[string]bool{
 		"min":                want.Min > have.Min,
 		"suspendedProcesses": slices.Contains(have.SuspendedProcesses, "Launch"),
 	}
 
-	others, launching = c, c
-	others.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return launches[f.Path] })
-	launching.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool { return !launches[f.Path] })
+	others, launching = change, change
+	others.Fields = slices.DeleteFunc(slices.Clone(change.Fields), func(field diff.FieldChange) bool { return launches[field.Path] })
+	launching.Fields = slices.DeleteFunc(slices.Clone(change.Fields), func(field diff.FieldChange) bool { return !launches[field.Path] })
 	return others, launching
 }
 
 // ReleasePins lets the groups that Terraform or a user has pinned follow $Latest once the plan is applied, because changes made
 // with kops do not reach a pinned group.
-func ReleasePins(in input.Cluster) (d action.Decision) {
+func ReleasePins(in input.Cluster) action.Decision {
 	isApplied := in.Mode.AppliesPlan() && in.Plan.Empty() && in.Plan.UpgradeStep.IsLast()
 	if !isApplied {
-		return d
+		return action.Decision{}
 	}
 
+	var unpins []action.Action
 	for _, group := range in.Plan.NeedlessPins {
-		d.Actions = append(d.Actions, action.Unpin{Group: group.Name})
+		unpins = append(unpins, action.Unpin{Group: group.Name})
 	}
-	return d
+	return action.Do(unpins...)
 }
 
 // MayReleasePermissions reports whether the roles retain permissions for a rollback. Once that is no longer possible, the next plan
 // removes them.
 func MayReleasePermissions(in input.Cluster) bool {
-	retains := slices.ContainsFunc(topology.Of[topology.IAMRole](in.Want), func(r topology.IAMRole) bool { return diff.RetainsPermissions(r) })
-	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(g topology.AutoScalingGroup) bool {
-		return in.IsRolling(g.Ref())
+	retains := slices.ContainsFunc(topology.Of[topology.IAMRole](in.Want), func(role topology.IAMRole) bool {
+		return diff.RetainsPermissions(role)
+	})
+	mayRollBack := slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](in.Want), func(group topology.AutoScalingGroup) bool {
+		return in.IsRolling(group.Ref())
 	})
 	return retains && mayRollBack
 }

@@ -14,12 +14,12 @@ import (
 func (t *Tracker) findShortGroup() condition.Condition {
 	ready := map[topology.Ref]int{}
 	for id, instance := range t.instances {
-		if t.in.Nodes[id].Ready && t.IsValidated(id) && !t.in.Surplus[id] {
+		if t.node(id).Ready && t.IsValidated(id) && !t.plan.surplus[id] {
 			ready[instance.Owner()]++
 		}
 	}
 
-	for _, group := range t.in.Groups {
+	for _, group := range t.plan.groups {
 		runsPods := group.Role != topology.ControlPlane && group.Role != topology.Bastion
 		if runsPods && ready[group.Ref] < group.Min && t.mustTakeOver(group.Ref) {
 			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", group.Ref, ready[group.Ref], group.Min)
@@ -33,21 +33,23 @@ func (t *Tracker) findShortGroup() condition.Condition {
 // mustTakeOver reports whether the removal relies on a group: its nodes would accept a pod of a surplus node, and either the
 // rollout creates or changes the group, or no remaining worker accepts that pod.
 func (t *Tracker) mustTakeOver(ref topology.Ref) bool {
-	to, _ := topology.Find[topology.AutoScalingGroup](t.in.Want, ref)
-	_, exists := t.in.Have.Get(ref)
+	to, _ := topology.Find[topology.AutoScalingGroup](t.in.Expected(), ref)
+	_, exists := t.in.Have().Get(ref)
 	isInRollout := t.Record.Touched[ref] || !exists
 
-	workers := slices.DeleteFunc(t.remainingNodes(), func(n kube.Node) bool { return t.instances[n.Instance].Role != topology.Worker })
+	workers := slices.DeleteFunc(t.remainingNodes(), func(node kube.Node) bool {
+		return t.instances[node.Instance].Role != topology.Worker
+	})
 
 	for id, instance := range t.instances {
-		if !t.in.Surplus[id] {
+		if !t.plan.surplus[id] {
 			continue
 		}
 
-		from, _ := topology.Find[topology.AutoScalingGroup](t.in.Have, instance.Owner())
+		from, _ := topology.Find[topology.AutoScalingGroup](t.in.Have(), instance.Owner())
 		var successors []kube.Node
 		for _, zone := range to.Zones {
-			successors = append(successors, t.in.Nodes[id].Successor(from, to, zone))
+			successors = append(successors, t.node(id).Successor(from, to, zone))
 		}
 
 		for _, placement := range t.listPlacements(id) {
@@ -61,7 +63,7 @@ func (t *Tracker) mustTakeOver(ref topology.Ref) bool {
 
 // listPlacements returns the placements of the pods of an instance. The first stands for Jobs, and for pods that are yet to come.
 func (t *Tracker) listPlacements(id string) []kube.Placement {
-	placements := []kube.Placement{kube.Tolerating(t.in.Nodes[id])}
+	placements := []kube.Placement{kube.Tolerating(t.node(id))}
 	for _, pod := range t.listReadyPods(id) {
 		placements = append(placements, pod.Placement)
 	}

@@ -40,12 +40,12 @@ func TestARemovalWaitsOnlyForTheShortGroupsThatItNeeds(t *testing.T) {
 			}
 
 			r := newScaleDown(t)
-			r.in.Have, r.in.Want = resources, resources
+			r.in.Topology, r.in.Want = resources, resources
 			if c.isLastGroup {
-				r.in.Groups = nil
-				r.in.Surplus["i-b1"], r.in.Surplus["i-b2"] = true, true
+				r.plan.groups = nil
+				r.plan.surplus["i-b1"], r.plan.surplus["i-b2"] = true, true
 			}
-			r.in.Groups = append(r.in.Groups, trackedGroup{Ref: short.Ref(), Role: topology.Worker, Min: 1, Changes: c.changes})
+			r.plan.groups = append(r.plan.groups, trackedGroup{Ref: short.Ref(), Role: topology.Worker, Min: 1, Changes: c.changes})
 			r.webPod().Placement = c.pod
 			r.reconcile(1)
 

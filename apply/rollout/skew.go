@@ -15,27 +15,30 @@ import (
 
 // awaitSkew is the only check that keeps a worker group from getting a version of Kubernetes, or a new CA, before all API servers
 // have it. It holds for remedies too.
-func awaitSkew(in input.Cluster, c diff.Change) condition.Condition {
-	want, _ := c.Want.(topology.AutoScalingGroup)
-	have, _ := c.Have.(topology.AutoScalingGroup)
-	if want.Role != topology.Worker || !c.ChangesTemplateVersion() || c.Stops() {
+func awaitSkew(in input.Cluster, change diff.Change) condition.Condition {
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	if want.Role != topology.Worker || !change.ChangesTemplateVersion() || change.Stops() {
 		return condition.Condition{}
 	}
 
+	isOlder := func(version string) bool { return isOlderVersion(version, want.KubernetesVersion) }
 	for _, server := range topology.Of[topology.AutoScalingGroup](in.Have()) {
-		versions := listOutdatedVersions(in, server)
-		isOlder := func(version string) bool { return isOlderVersion(version, want.KubernetesVersion) }
+		outdated := listOutdatedVersions(in, server)
 
-		what := "Kubernetes " + want.KubernetesVersion
+		var what string
 		switch {
-		case len(versions) > 0 && c.OldTemplateCannotJoin():
+		case len(outdated) > 0 && change.OldTemplateCannotJoin():
 			what = "the new CA"
-		case !isOlder(have.KubernetesVersion), !slices.ContainsFunc(versions, isOlder):
+		case isOlder(have.KubernetesVersion) && slices.ContainsFunc(outdated, isOlder):
+			what = "Kubernetes " + want.KubernetesVersion
+		default:
 			continue
 		}
 
 		name := cmp.Or(server.Tags[topology.TagGroup], server.Name)
-		if in.Plan.Change(server.Ref()).Effect == diff.None && len(in.Plan.Held[server.Ref()]) > 0 {
+		isHeld := in.Plan.Change(server.Ref()).Effect == diff.None && len(in.Plan.Held[server.Ref()]) > 0
+		if isHeld {
 			return condition.Of(condition.APIServersHeld, "what", what, "server", name)
 		}
 		return condition.Of(condition.AwaitsAPIServers, "what", what, "server", name)
@@ -55,9 +58,9 @@ func listOutdatedVersions(in input.Cluster, server topology.AutoScalingGroup) (v
 	if server.Template != want.Template {
 		versions = append(versions, server.KubernetesVersion)
 	}
-	for _, m := range in.InstancesOf(ref) {
-		if !m.IsGone() && m.Template != want.Template {
-			versions = append(versions, m.KubernetesVersion)
+	for _, instance := range in.InstancesOf(ref) {
+		if !instance.IsGone() && instance.Template != want.Template {
+			versions = append(versions, instance.KubernetesVersion)
 		}
 	}
 
@@ -75,8 +78,8 @@ func isOlderVersion(version, than string) bool {
 
 // rollsAPIServers reports whether the plan replaces a control-plane node or an API server.
 func rollsAPIServers(in input.Cluster) bool {
-	return slices.ContainsFunc(in.Plan.Changes, func(c diff.Change) bool {
-		group, _ := c.Want.(topology.AutoScalingGroup)
-		return group.Role.ServesAPI() && c.Effect == diff.Roll
+	return slices.ContainsFunc(in.Plan.Changes, func(change diff.Change) bool {
+		group, _ := change.Want.(topology.AutoScalingGroup)
+		return group.Role.ServesAPI() && change.Effect == diff.Roll
 	})
 }

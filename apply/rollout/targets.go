@@ -12,13 +12,15 @@ import (
 // new node: its service may run on only some of them.
 func (t *Tracker) listHealthyBalancers() map[topology.Ref][]topology.Ref {
 	healthy := map[topology.Ref][]topology.Ref{}
-	for _, group := range t.in.Groups {
-		ready := slices.DeleteFunc(topology.ActiveInstances(group.Ref, t.in.Instances), func(m topology.Instance) bool {
-			return !t.in.Nodes[m.ID].Ready
+	for _, group := range t.plan.groups {
+		ready := slices.DeleteFunc(topology.ActiveInstances(group.Ref, t.in.Instances), func(instance topology.Instance) bool {
+			return !t.node(instance.ID).Ready
 		})
+
 		for _, ref := range group.Balancers {
-			isHealthy := func(m topology.Instance) bool { return t.in.Targets[ref][m.ID] == actual.TargetHealthy }
-			isUnhealthy := func(m topology.Instance) bool { return t.in.Targets[ref][m.ID] == actual.TargetUnhealthy }
+			states := t.in.WorkerTargets[ref]
+			isHealthy := func(instance topology.Instance) bool { return states[instance.ID] == actual.TargetHealthy }
+			isUnhealthy := func(instance topology.Instance) bool { return states[instance.ID] == actual.TargetUnhealthy }
 			if slices.ContainsFunc(ready, isHealthy) && !slices.ContainsFunc(ready, isUnhealthy) {
 				healthy[group.Ref] = append(healthy[group.Ref], ref)
 			}
@@ -35,7 +37,7 @@ func (t *Tracker) findTargetProblems() {
 		}
 
 		for _, ref := range t.Record.Baseline.Balancers[instance.Group] {
-			targets, wasRead := t.in.Targets[ref]
+			targets, wasRead := t.in.WorkerTargets[ref]
 			if targets[id] == actual.TargetHealthy || !slices.Contains(t.groupOf(instance).Balancers, ref) {
 				continue
 			}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -20,20 +20,23 @@ var groupA, groupB = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a"
 type rollout struct {
 	*testing.T
 	*Tracker
-	in     trackerInput
+	in     input.Cluster
+	plan   planSummary
+	checks Checks
 	stored []byte
 }
 
 func newRollout(t *testing.T) *rollout {
-	r := &rollout{T: t, stored: []byte("{}"), in: trackerInput{
-		Cluster: health.Cluster{At: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Nodes: map[string]kube.Node{}},
-		Old:     map[string]bool{}, Digest: "first", AppliesPlan: true, HasChanges: true,
-	}}
+	r := &rollout{T: t, stored: []byte("{}")}
+	r.in.At = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	r.in.Mode = input.ModeApply
+	r.in.Kubernetes.Nodes.ByInstance = map[string]kube.Node{}
+	r.plan = planSummary{old: map[string]bool{}, digest: "first", hasChanges: true}
 	for _, ref := range []topology.Ref{groupA, groupB} {
-		r.in.Groups = append(r.in.Groups, trackedGroup{Ref: ref, Role: topology.Worker, Template: "old", Min: 2, Desired: 2, Limit: 10 * time.Minute, ReplacesInstances: true})
+		r.plan.groups = append(r.plan.groups, trackedGroup{Ref: ref, Role: topology.Worker, Template: "old", Min: 2, Desired: 2, Limit: 10 * time.Minute, ReplacesInstances: true})
 		for _, id := range []string{"i-" + ref.Name + "1", "i-" + ref.Name + "2"} {
 			r.launch(ref, id, "old")
-			r.in.Old[id] = true
+			r.plan.old[id] = true
 		}
 	}
 	return r
@@ -41,13 +44,13 @@ func newRollout(t *testing.T) *rollout {
 
 func (r *rollout) launch(group topology.Ref, id, template string) {
 	r.in.Instances = append(r.in.Instances, topology.Instance{ID: id, Group: group, Role: topology.Worker, Template: template, State: "running", Launched: r.in.At})
-	r.in.Nodes[id] = kube.Node{Name: id, Instance: id, Ready: true}
-	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "kube-system/agent-" + id, Node: id, Workload: "kube-system/DaemonSet/agent", PerNode: true, Critical: true, Ready: true})
+	r.in.Kubernetes.Nodes.ByInstance[id] = kube.Node{Name: id, Instance: id, Ready: true}
+	r.in.Kubernetes.Pods = append(r.in.Kubernetes.Pods, kube.Pod{Name: "kube-system/agent-" + id, Node: id, Workload: "kube-system/DaemonSet/agent", PerNode: true, Critical: true, Ready: true})
 }
 
 // startRollout moves group a to the new template, and launches its first new instance.
 func (r *rollout) startRollout() {
-	r.in.Groups[0].Template, r.in.Groups[0].RolloutStarted = "new", true
+	r.plan.groups[0].Template, r.plan.groups[0].RolloutStarted = "new", true
 	r.launch(groupA, "i-new", "new")
 }
 
@@ -56,23 +59,23 @@ func (r *rollout) replace(id string) {
 	r.RecordDrain(id)
 	r.save()
 	r.in.Instances = slices.DeleteFunc(slices.Clone(r.in.Instances), func(m topology.Instance) bool { return m.ID == id })
-	for i, pod := range r.in.Pods {
+	for i, pod := range r.in.Kubernetes.Pods {
 		if pod.Node == id && !pod.PerNode {
-			r.in.Pods[i].Node = "i-new"
+			r.in.Kubernetes.Pods[i].Node = "i-new"
 		}
 	}
 }
 
 func (r *rollout) deploy(name, node string, critical bool) {
 	app, _, _ := strings.Cut(name, "-")
-	r.in.Pods = append(r.in.Pods, kube.Pod{Name: "shop/" + name, Node: node, Workload: "shop/Deployment/" + app, Movable: true, Critical: critical, Ready: true})
+	r.in.Kubernetes.Pods = append(r.in.Kubernetes.Pods, kube.Pod{Name: "shop/" + name, Node: node, Workload: "shop/Deployment/" + app, Movable: true, Critical: critical, Ready: true})
 }
 
 // setPodState sets the state of the pods whose names contain one of the given names. An empty state makes them ready.
 func (r *rollout) setPodState(state string, names ...string) {
-	for i, pod := range r.in.Pods {
+	for i, pod := range r.in.Kubernetes.Pods {
 		if slices.ContainsFunc(names, func(name string) bool { return strings.Contains(pod.Name, name) }) {
-			r.in.Pods[i].Ready, r.in.Pods[i].State, r.in.Pods[i].Problem = state == "", state, state
+			r.in.Kubernetes.Pods[i].Ready, r.in.Kubernetes.Pods[i].State, r.in.Kubernetes.Pods[i].Problem = state == "", state, state
 		}
 	}
 }
@@ -92,7 +95,7 @@ func (r *rollout) reconcile(times int) {
 			r.Fatal(err)
 		}
 		r.in.At = r.in.At.Add(time.Minute)
-		r.Tracker = newTracker(record, r.in)
+		r.Tracker = newTracker(r.in, r.plan, r.checks, record)
 		r.save()
 	}
 }
@@ -157,7 +160,7 @@ func TestOnlyRegressionsCauseARollback(t *testing.T) {
 func TestACrashLoopThatIsReadyAtTheStartIsInTheBaseline(t *testing.T) {
 	r := newRollout(t)
 	r.deploy("dns-1", "i-b1", true)
-	r.in.Pods[len(r.in.Pods)-1].Restarting = true
+	r.in.Kubernetes.Pods[len(r.in.Kubernetes.Pods)-1].Restarting = true
 	r.reconcile(1)
 	r.setPodState(crashLoop, "dns")
 	r.reconcile(1)
@@ -174,14 +177,14 @@ func TestOneBadNodeAmongGoodOnesBlocksAndDoesNotRollBack(t *testing.T) {
 	r.reconcile(12)
 	r.wantCause("")
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
-	r.in.Ignore = []string{"i-new"}
+	r.plan.ignored = []string{"i-new"}
 	r.reconcile(3)
 	r.wantWait(groupA, "i-a1", "")
 }
 
 func TestTheNextNodeWaitsForEvictedPodsAndTheBake(t *testing.T) {
 	r := newRollout(t)
-	r.in.Bake = 5 * time.Minute
+	r.checks.Bake = 5 * time.Minute
 	r.deploy("web-1", "i-a1", false)
 	r.deploy("other-1", "i-b1", false)
 	r.reconcile(1)
@@ -195,9 +198,9 @@ func TestTheNextNodeWaitsForEvictedPodsAndTheBake(t *testing.T) {
 	r.setPodState("", "web")
 	r.reconcile(3)
 	r.wantWait(groupA, "i-a2", condition.CanaryBaking)
-	r.in.Checks = []CheckResult{{Name: "errors", State: CheckFailing}}
+	r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing}}
 	r.reconcile(1)
-	r.in.Checks = nil
+	r.checks.Results = nil
 	r.reconcile(7)
 	r.wantWait(groupB, "i-b1", condition.CanaryBaking) // the failed check restarted the bake time
 	r.reconcile(1)
@@ -208,10 +211,10 @@ func TestAnUnknownCheckWaitsAndAFailingOneHalts(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
 	r.startRollout()
-	r.in.Checks = []CheckResult{{Name: "errors", Message: "no answer"}}
+	r.checks.Results = []CheckResult{{Name: "errors", Message: "no answer"}}
 	r.reconcile(30)
 	r.wantWait(groupA, "i-a1", condition.CheckUnknown)
-	r.in.Checks = []CheckResult{{Name: "errors", State: CheckFailing, Message: "too many"}}
+	r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing, Message: "too many"}}
 	r.reconcile(11)
 	r.wantWait(groupA, "i-a1", condition.HealthPending)
 	r.reconcile(1)
@@ -229,13 +232,13 @@ func TestIgnoreHealthSkipsOnlyWhatItNames(t *testing.T) {
 	} {
 		t.Run(ignore, func(t *testing.T) {
 			r := newRollout(t)
-			r.in.Bake = time.Hour
-			r.in.Ignore = strings.Split(ignore, ",")
+			r.checks.Bake = time.Hour
+			r.plan.ignored = strings.Split(ignore, ",")
 			r.reconcile(1)
 			r.startRollout()
 			r.reconcile(3)
 			r.replace("i-a1")
-			r.in.Checks = []CheckResult{{Name: "errors", State: CheckFailing}}
+			r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing}}
 			r.reconcile(4)
 			r.wantWait(groupA, "i-a2", want)
 		})
@@ -253,7 +256,7 @@ func TestRegressionIsNotAddedToTheBaselineAndAFixMayRollOut(t *testing.T) {
 	r.wantCause("")
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
 
-	r.in.Digest, r.in.Old["i-new"], r.in.Groups[0].Template = "second", true, "fixed"
+	r.plan.digest, r.plan.old["i-new"], r.plan.groups[0].Template = "second", true, "fixed"
 	r.reconcile(20)
 	r.wantCause("")
 	r.wantWait(groupA, "i-new", "")
@@ -262,12 +265,12 @@ func TestRegressionIsNotAddedToTheBaselineAndAFixMayRollOut(t *testing.T) {
 
 func TestAnAddonMustBeAppliedAndHealthyBeforeAnyNodeIsReplaced(t *testing.T) {
 	r := newRollout(t)
-	r.in.WantedAddons, r.in.StoredAddons, r.in.InstalledAddons = map[string]string{"cni": "2"}, map[string]string{"cni": "1"}, map[string]string{"cni": "1"}
+	r.plan.wantedAddons, r.plan.storedAddons, r.in.Kubernetes.Addons = map[string]string{"cni": "2"}, map[string]string{"cni": "1"}, map[string]string{"cni": "1"}
 	r.reconcile(1)
-	r.in.StoredAddons = r.in.WantedAddons
+	r.plan.storedAddons = r.plan.wantedAddons
 	r.reconcile(1)
 	r.wantWait(groupA, "i-a1", condition.HealthPending)
-	r.in.InstalledAddons = r.in.WantedAddons
+	r.in.Kubernetes.Addons = r.plan.wantedAddons
 	r.setPodState(crashLoop, "agent")
 	r.reconcile(12)
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
@@ -279,10 +282,10 @@ func TestAnAddonMustBeAppliedAndHealthyBeforeAnyNodeIsReplaced(t *testing.T) {
 func TestOneWorkerThatIsNotReadyDoesNotBlockButTwoDo(t *testing.T) {
 	r := newRollout(t)
 	r.reconcile(1)
-	r.in.Nodes["i-b1"] = kube.Node{Name: "i-b1"}
+	r.in.Kubernetes.Nodes.ByInstance["i-b1"] = kube.Node{Name: "i-b1"}
 	r.reconcile(1)
 	r.wantWait(groupA, "i-a1", "")
-	r.in.Nodes["i-b2"] = kube.Node{Name: "i-b2"}
+	r.in.Kubernetes.Nodes.ByInstance["i-b2"] = kube.Node{Name: "i-b2"}
 	r.reconcile(1)
 	r.wantWait(groupA, "i-a1", condition.HealthPending)
 }
@@ -292,10 +295,10 @@ func TestAnOutageOfKubernetesBlocksAndDoesNotCountAgainstWorkers(t *testing.T) {
 	r.reconcile(1)
 	r.startRollout()
 	r.setPodState("Pending", "agent-i-new")
-	r.in.Err = errors.New("connection refused")
+	r.in.Kubernetes.Err = errors.New("connection refused")
 	r.reconcile(30)
 	r.wantWait(groupA, "i-a1", condition.HealthUnknown)
-	r.in.Err = nil
+	r.in.Kubernetes.Err = nil
 	r.reconcile(1)
 	r.wantCause("")
 }
@@ -306,7 +309,7 @@ func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
 	r.reconcile(1)
 	r.Finish()
 	r.save()
-	r.in.HasChanges = false
+	r.plan.hasChanges = false
 	if r.reconcile(1); r.Summarize().Problem.IsSet() || len(r.Summarize().Warnings) != 1 {
 		t.Errorf("with only the baseline failure: summary = %+v, want one warning and no problem", r.Summarize())
 	}
@@ -319,15 +322,15 @@ func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
 func TestGroupWithABootingNodeCountsTowardsTheParallelLimit(t *testing.T) {
 	for parallel, want := range map[int]condition.Code{0: condition.HealthPending, 1: condition.HealthPending, 2: ""} {
 		r := newRollout(t)
-		r.in.Groups[1].Parallel = parallel
+		r.plan.groups[1].Parallel = parallel
 		r.reconcile(1)
 		r.startRollout()
 		r.replace("i-a1")
 		r.reconcile(4)
 		r.replace("i-a2")
-		r.in.Groups[0].ReplacesInstances = false
+		r.plan.groups[0].ReplacesInstances = false
 		r.launch(groupA, "i-last", "new")
-		delete(r.in.Nodes, "i-last")
+		delete(r.in.Kubernetes.Nodes.ByInstance, "i-last")
 		r.reconcile(1)
 		r.wantWait(groupB, "i-b1", want)
 	}
@@ -349,14 +352,16 @@ func TestTheNextZoneWaitsForAHealthyControlPlaneNodeAndItsBake(t *testing.T) {
 			cause: "kube-controller-manager-i-new: " + crashLoop,
 		},
 		"it is not ready": {
-			fail:  func(r *rollout) { r.in.Nodes["i-new"] = kube.Node{Name: "i-new", Instance: "i-new"} },
+			fail: func(r *rollout) {
+				r.in.Kubernetes.Nodes.ByInstance["i-new"] = kube.Node{Name: "i-new", Instance: "i-new"}
+			},
 			wait:  condition.HealthRegressed,
 			cause: "node i-new is not ready",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRollout(t)
-			r.in.Bake = time.Hour
+			r.checks.Bake = time.Hour
 			r.makeControlPlane("i-a1", "i-a2", "i-b1", "i-b2")
 			r.reconcile(1)
 			r.startRollout()
@@ -372,8 +377,8 @@ func TestTheNextZoneWaitsForAHealthyControlPlaneNodeAndItsBake(t *testing.T) {
 
 // makeControlPlane turns the instances into control-plane nodes with their static pods, and all groups into control-plane groups.
 func (r *rollout) makeControlPlane(ids ...string) {
-	for i := range r.in.Groups {
-		r.in.Groups[i].Role = topology.ControlPlane
+	for i := range r.plan.groups {
+		r.plan.groups[i].Role = topology.ControlPlane
 	}
 	for i, m := range r.in.Instances {
 		if !slices.Contains(ids, m.ID) {
@@ -381,7 +386,7 @@ func (r *rollout) makeControlPlane(ids ...string) {
 		}
 		r.in.Instances[i].Role = topology.ControlPlane
 		for _, component := range kube.ControlPlaneComponents {
-			r.in.Pods = append(r.in.Pods, kube.Pod{
+			r.in.Kubernetes.Pods = append(r.in.Kubernetes.Pods, kube.Pod{
 				Name:      "kube-system/" + component + "-" + m.ID,
 				Node:      m.ID,
 				Workload:  "kube-system/Pod/" + component,

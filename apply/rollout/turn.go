@@ -124,13 +124,15 @@ func goAheadIfRemedy(in input.Cluster, tracker *Tracker, step order.Step, inOrde
 	}
 
 	// The settings of a group without instances can disrupt nothing.
-	if in.MaySwitchEarly(change.Ref, classifyGroup(in, tracker, change)) || (change.Effect == diff.InPlace && IsEmpty(in, change.Ref)) {
+	updatesEmptyGroup := change.Effect == diff.InPlace && IsEmpty(in, change.Ref)
+	if updatesEmptyGroup || in.MaySwitchEarly(change.Ref, classifyGroup(in, tracker, change)) {
 		return Turn{Scope: ScopeTemplate}
 	}
 
 	// In its own turn, a group begins with its failed nodes anyway.
 	rollsNow := inOrder.Scope == ScopeAll && !in.Halt().IsSet()
-	if failed := tracker.listFailedWorkers(change.Ref); len(failed) > 0 && !rollsNow && !change.ChangesTemplateVersion() {
+	failed := tracker.listFailedWorkers(change.Ref)
+	if len(failed) > 0 && !rollsNow && !change.ChangesTemplateVersion() {
 		return Turn{Scope: ScopeFix, Instances: failed}
 	}
 
@@ -165,6 +167,7 @@ func isBeingFixed(in input.Cluster, tracker *Tracker, step order.Step) bool {
 	return len(tracker.listDamagedWorkers(step.Change.Ref)) > 0 && !awaitSkew(in, step.Change).IsSet()
 }
 
+// isControlPlaneNodeOut reports whether the change is to a control-plane group whose node is not ready.
 func isControlPlaneNodeOut(in input.Cluster, change diff.Change) bool {
 	return diff.HostsEtcdMember(change.Want) && in.Health != nil && !in.Health.Node(change.Ref).Ready()
 }
@@ -220,8 +223,8 @@ func failsToStart(in input.Cluster, group topology.Ref) bool {
 	if in.Health != nil && in.Health.HasHealthyMember() {
 		return false
 	}
-	return !slices.ContainsFunc(instances, func(m topology.Instance) bool {
-		return in.HasEtcdVolume(m) || in.At.Sub(m.Launched) < actual.VolumeMoveLimit
+	return !slices.ContainsFunc(instances, func(instance topology.Instance) bool {
+		return in.HasEtcdVolume(instance) || in.At.Sub(instance.Launched) < actual.VolumeMoveLimit
 	})
 }
 
@@ -235,7 +238,7 @@ func isRevert(in input.Cluster, group topology.Ref) bool {
 // or fixes it. For a group that is only changed twice, and works, it returns none.
 func (t *Tracker) listDamagedWorkers(group topology.Ref) (ids []string) {
 	tracked := t.findGroup(group)
-	if tracked.Role != topology.Worker || tracked.Halted || t.in.Err != nil {
+	if tracked.Role != topology.Worker || tracked.Halted || t.healthErr != nil {
 		return nil
 	}
 
@@ -244,7 +247,7 @@ func (t *Tracker) listDamagedWorkers(group topology.Ref) (ids []string) {
 		isFromThisRollout := !t.Record.Baseline.Instances[instance.ID] && !t.Record.Baseline.Templates[instance.Template]
 		if isFromThisRollout && instance.Template != tracked.WantedTemplate {
 			ids = append(ids, instance.ID)
-			isDraining = isDraining || !t.in.Nodes[instance.ID].Draining.IsZero()
+			isDraining = isDraining || t.isDraining(instance.ID)
 		}
 	}
 
@@ -275,13 +278,14 @@ func (t *Tracker) hasRegression(instances []string) bool {
 // listFailedWorkers returns the IDs of the old workers that have not been Ready for quorate.dev/ready-within.
 func (t *Tracker) listFailedWorkers(group topology.Ref) (ids []string) {
 	tracked := t.findGroup(group)
-	if tracked.Role != topology.Worker || tracked.Halted || t.in.Err != nil {
+	if tracked.Role != topology.Worker || tracked.Halted || t.healthErr != nil {
 		return nil
 	}
 
 	for _, instance := range t.listOldWorkers(group) {
-		node := t.in.Nodes[instance.ID]
-		if !node.Ready && t.in.At.Sub(cmp.Or(node.Since, instance.Launched)) >= tracked.Limit {
+		node := t.node(instance.ID)
+		notReadySince := cmp.Or(node.Since, instance.Launched)
+		if !node.Ready && t.in.At.Sub(notReadySince) >= tracked.Limit {
 			ids = append(ids, instance.ID)
 		}
 	}
@@ -295,14 +299,15 @@ func (t *Tracker) hasFailingTemplate(group topology.Ref) bool {
 		return false
 	}
 
-	hasNoNode := func(id string) bool { return t.in.Nodes[id].Name == "" }
+	hasNoNode := func(id string) bool { return t.node(id).Name == "" }
 	return slices.ContainsFunc(failed, hasNoNode) || len(failed) == len(t.listOldWorkers(group))
 }
 
+// listOldWorkers returns the instances of a group that the plan replaces or removes, except those in its warm pool.
 func (t *Tracker) listOldWorkers(group topology.Ref) (old []topology.Instance) {
-	for _, m := range t.in.Instances {
-		if t.in.Old[m.ID] && m.Owner() == group && !m.IsInWarmPool() {
-			old = append(old, m)
+	for _, instance := range t.in.Instances {
+		if t.plan.old[instance.ID] && instance.Owner() == group && !instance.IsInWarmPool() {
+			old = append(old, instance)
 		}
 	}
 	return old

@@ -14,9 +14,9 @@ import (
 )
 
 // MayAffectEtcd reports whether a step writes the state store or an etcd volume, and so must wait for [BeforeEtcdChange].
-func MayAffectEtcd(in input.Cluster, c diff.Change) bool {
-	isStoreFile := c.Ref.Kind == topology.KindStoreFile && !c.ReplacesKarpenterNodes()
-	return in.HasControlPlane() && (isStoreFile || c.Ref.Kind == topology.KindVolume)
+func MayAffectEtcd(in input.Cluster, change diff.Change) bool {
+	isStoreFile := change.Ref.Kind == topology.KindStoreFile && !change.ReplacesKarpenterNodes()
+	return in.HasControlPlane() && (isStoreFile || change.Ref.Kind == topology.KindVolume)
 }
 
 // ChangesEtcd reports whether the plan gives etcd new members or a new version.
@@ -38,14 +38,17 @@ func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Dec
 		decision = decision.ThenWait(awaitGrowth(existing)).Then(action.Do(action.CheckPause{}))
 	}
 
-	upgradesGroup := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.ChangesTemplateVersion() }
+	upgradesGroup := func(change diff.Change) bool {
+		return disruption.IsIrreversible(change) && change.ChangesTemplateVersion()
+	}
 	if changesEtcdVersion(in.Plan) || slices.ContainsFunc(in.Plan.Changes, upgradesGroup) {
 		decision = decision.Then(action.Do(action.ConfirmCommit{}))
 	}
 
 	// Later plans no longer show a new etcd version. The tag marks the replacement of each instance as irreversible.
 	for _, host := range existing.Hosts {
-		if changesEtcdVersion(in.Plan) && host.Instance.ID != "" && host.Instance.EtcdVersions == "" {
+		isUntagged := host.Instance.ID != "" && host.Instance.EtcdVersions == ""
+		if isUntagged && changesEtcdVersion(in.Plan) {
 			decision = decision.Then(action.Do(action.TagInstance{
 				Instance: host.Instance.ID,
 				Key:      topology.TagEtcdVersions,
@@ -60,9 +63,9 @@ func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Dec
 // adding one to a degraded cluster can cost its quorum.
 func awaitGrowth(existing health.ControlPlane) condition.Condition {
 	var problems []string
-	for _, n := range existing.Nodes {
-		if len(n.Problems) > 0 {
-			problems = append(problems, n.Zone+": "+n.Problems[0].String())
+	for _, node := range existing.Nodes {
+		if len(node.Problems) > 0 {
+			problems = append(problems, node.Zone+": "+node.Problems[0].String())
 		}
 	}
 
@@ -78,7 +81,7 @@ func AwaitEmptyGroups(in input.Cluster) condition.Condition {
 	var empty []string
 	upgrades := changesEtcdVersion(in.Plan)
 	for _, group := range topology.ControlPlaneGroups(in.Have()) {
-		if len(topology.ActiveInstances(group.Ref(), in.Instances)) == 0 {
+		if IsEmpty(in, group.Ref()) {
 			empty = append(empty, group.Name)
 			upgrades = upgrades || disruption.ChangesKubernetesVersion(in.Plan.Change(group.Ref()))
 		}

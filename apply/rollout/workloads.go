@@ -21,45 +21,50 @@ type workload struct {
 	terminating int
 }
 
+// indexWorkloads groups the movable pods by their workload.
 func (t *Tracker) indexWorkloads() map[string]*workload {
 	all := map[string]*workload{}
-	for _, pod := range t.in.Pods {
+	for _, pod := range t.in.Kubernetes.Pods {
 		if !pod.Movable {
 			continue
 		}
 
-		w := cmp.Or(all[pod.Workload], &workload{})
-		all[pod.Workload] = w
+		pods := all[pod.Workload]
+		if pods == nil {
+			pods = &workload{}
+			all[pod.Workload] = pods
+		}
 		switch {
 		case pod.Ready:
-			w.ready = append(w.ready, pod)
+			pods.ready = append(pods.ready, pod)
 		case pod.Problem != "":
-			w.failing = append(w.failing, pod)
+			pods.failing = append(pods.failing, pod)
 		case pod.Terminating:
-			w.terminating++
+			pods.terminating++
 		}
 	}
 	return all
 }
 
+// workload returns the pods of a workload. It has none if it is unknown.
 func (t *Tracker) workload(id string) *workload { return cmp.Or(t.workloads[id], &workload{}) }
 
 // countWanted returns how many pods a workload's controller wants. For a kind that Quorate does not read, such as an operator's
 // own, that is the number of pods that exist.
 func (t *Tracker) countWanted(id string) int {
-	if replicas, known := t.in.Replicas[id]; known {
+	if replicas, known := t.in.Kubernetes.Replicas[id]; known {
 		return replicas
 	}
-	w := t.workload(id)
-	return len(w.ready) + len(w.failing) + w.terminating
+	pods := t.workload(id)
+	return len(pods.ready) + len(pods.failing) + pods.terminating
 }
 
 // listShortWorkloads returns [Baseline.Ready].
 func (t *Tracker) listShortWorkloads() map[string]int {
 	short := map[string]int{}
-	for id, w := range t.workloads {
-		if len(w.ready) < t.countWanted(id) {
-			short[id] = len(w.ready)
+	for id, pods := range t.workloads {
+		if len(pods.ready) < t.countWanted(id) {
+			short[id] = len(pods.ready)
 		}
 	}
 	return short
@@ -76,28 +81,33 @@ func (t *Tracker) countToRecover(id string) int {
 }
 
 // findShortfall returns a problem if an evicted workload has fewer ready pods than before, and than its controller wants now.
-func (t *Tracker) findShortfall(id string, before int) (_ Problem, isShort bool) {
+func (t *Tracker) findShortfall(id string, before int) (problem Problem, isShort bool) {
 	pods := t.workload(id)
 	needed := min(before, t.countWanted(id))
-	switch {
-	case len(pods.ready) >= needed, t.isIgnored(id):
+	if len(pods.ready) >= needed || t.isIgnored(id) {
 		return Problem{}, false
-	case len(pods.failing) > 0:
-		problem := newProblem(health.PodFailure(pods.failing[0], topology.Instance{}))
+	}
+
+	if len(pods.failing) > 0 {
+		problem = newProblem(health.PodFailure(pods.failing[0], topology.Instance{}))
 		problem.Text = "evicted " + problem.Text
 		return problem, true
 	}
 
+	if len(pods.ready)+pods.terminating >= needed {
+		return Problem{}, false // the replacements are not due yet
+	}
+
 	short := fmt.Sprintf("%s has %d of %d pods", id, len(pods.ready), needed)
 	text := short + ", and the evicted ones were not created again; see its events for a quota or an admission webhook"
-	return Problem{Text: text, Short: short, IgnoreAs: id, Starting: true}, len(pods.ready)+pods.terminating < needed
+	return Problem{Text: text, Short: short, IgnoreAs: id, Starting: true}, true
 }
 
 // findEvictedProblems records a problem for each workload that has not recovered from the rollout's drains.
 func (t *Tracker) findEvictedProblems() {
 	for id := range t.Record.Moving {
-		if p, isShort := t.findShortfall(id, t.Record.Evicted[id]); isShort {
-			t.addProblem(evictedPrefix+id, p)
+		if problem, isShort := t.findShortfall(id, t.Record.Evicted[id]); isShort {
+			t.addProblem(evictedPrefix+id, problem)
 		}
 	}
 }
@@ -106,7 +116,7 @@ func (t *Tracker) findEvictedProblems() {
 // a disruption budget, a workload is short of pods for as long as the drain lasts.
 func (t *Tracker) creditMovedPods() {
 	draining := map[string]bool{}
-	for _, node := range t.in.Nodes {
+	for _, node := range t.nodes() {
 		draining[node.Name] = !node.Draining.IsZero()
 	}
 	countMoved := func(id string) int {
@@ -115,20 +125,20 @@ func (t *Tracker) creditMovedPods() {
 
 	for id := range t.Record.Moving {
 		moved := countMoved(id)
-		if w := t.Record.Watches[evictedPrefix+id]; w != nil && moved > w.Moved {
-			w.Moved = moved
-			w.Since = t.in.At
+		if watch := t.Record.Watches[evictedPrefix+id]; watch != nil && moved > watch.Moved {
+			watch.Moved = moved
+			watch.Since = t.in.At
 		}
 	}
 
-	for _, d := range t.Record.Removal.Drains {
+	for _, drain := range t.Record.Removal.Drains {
 		moved := 0
-		for _, id := range d.Workloads {
+		for _, id := range drain.Workloads {
 			moved += min(countMoved(id), t.Record.Removal.Ready[id])
 		}
-		if moved > d.Moved {
-			d.Moved = moved
-			d.FailingSince = time.Time{}
+		if moved > drain.Moved {
+			drain.Moved = moved
+			drain.FailingSince = time.Time{}
 		}
 	}
 }
@@ -136,12 +146,12 @@ func (t *Tracker) creditMovedPods() {
 // workloadsOn returns the workloads that have a movable pod on a matching node.
 func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
 	nodes := map[string]bool{}
-	for _, node := range t.in.Nodes {
+	for _, node := range t.nodes() {
 		nodes[node.Name] = matches(node)
 	}
 
 	workloads := map[string]bool{}
-	for _, pod := range t.in.Pods {
+	for _, pod := range t.in.Kubernetes.Pods {
 		if nodes[pod.Node] && pod.Movable {
 			workloads[pod.Workload] = true
 		}
@@ -157,7 +167,7 @@ func (t *Tracker) RecordDrain(id string) {
 		return
 	}
 
-	for workload := range t.workloadsOn(func(n kube.Node) bool { return n.Instance == id }) {
+	for workload := range t.workloadsOn(func(node kube.Node) bool { return node.Instance == id }) {
 		if _, wasEvicted := record.Evicted[workload]; !wasEvicted {
 			record.Evicted[workload] = t.countToRecover(workload)
 		}
@@ -175,25 +185,26 @@ func (t *Tracker) RecordDrain(id string) {
 // ClaimBudget takes the cluster's disruption budget for the drain of a worker, or returns what that waits for. Whatever the
 // reason for a removal, Ready nodes of only quorate.dev/parallel-groups groups are drained at once.
 func (t *Tracker) ClaimBudget(id string) condition.Condition {
-	if !t.in.Nodes[id].Ready {
+	if !t.node(id).Ready {
 		return condition.Condition{}
 	}
 
 	limit := 1
-	for _, g := range t.in.Groups {
-		limit = max(limit, g.Parallel)
+	for _, group := range t.plan.groups {
+		limit = max(limit, group.Parallel)
 	}
 
-	groupName := func(m topology.Instance) string { return m.Owner().Name }
 	busy := map[string]bool{}
-	for other, m := range t.instances {
-		node := t.in.Nodes[other]
-		if t.claimed[other] || (m.Role == topology.Worker && node.Ready && !node.Draining.IsZero()) {
-			busy[groupName(m)] = true
+	for other, instance := range t.instances {
+		drainsReadyWorker := instance.Role == topology.Worker && t.node(other).Ready && t.isDraining(other)
+		if t.claimed[other] || drainsReadyWorker {
+			busy[instance.Owner().Name] = true
 		}
 	}
-	if len(busy) >= limit && !busy[groupName(t.instances[id])] {
-		return condition.Of(condition.OtherGroupDrains, "groups", printable.JoinFirst(slices.Sorted(maps.Keys(busy)), 2, ", "))
+
+	if len(busy) >= limit && !busy[t.instances[id].Owner().Name] {
+		names := slices.Sorted(maps.Keys(busy))
+		return condition.Of(condition.OtherGroupDrains, "groups", printable.JoinFirst(names, 2, ", "))
 	}
 
 	t.claimed[id] = true
@@ -202,7 +213,7 @@ func (t *Tracker) ClaimBudget(id string) condition.Condition {
 
 // AwaitEvidence returns a wait while the pods or the record are unknown. Any pod might then be a last replica.
 func (t *Tracker) AwaitEvidence() condition.Condition {
-	if t.in.Err != nil {
+	if t.healthErr != nil {
 		return t.healthUnknown()
 	}
 	return t.StoreFailure

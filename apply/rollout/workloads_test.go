@@ -15,7 +15,7 @@ import (
 const webWorkload = "shop/Deployment/web"
 
 func (r *rollout) deletePod(name string) {
-	r.in.Pods = slices.DeleteFunc(slices.Clone(r.in.Pods), func(p kube.Pod) bool { return p.Name == "shop/"+name })
+	r.in.Kubernetes.Pods = slices.DeleteFunc(slices.Clone(r.in.Kubernetes.Pods), func(p kube.Pod) bool { return p.Name == "shop/"+name })
 }
 
 func TestEvictedWorkloadHaltsUntilItRecoversAndNeverRollsBack(t *testing.T) {
@@ -33,7 +33,7 @@ func TestEvictedWorkloadHaltsUntilItRecoversAndNeverRollsBack(t *testing.T) {
 		"the controller wants fewer": {func(r *rollout) {
 			r.deletePod("web-1")
 			r.deletePod("web-3")
-			r.in.Replicas[webWorkload] = 1
+			r.in.Kubernetes.Replicas[webWorkload] = 1
 		}, ""},
 		"a pod is within its grace period": {func(r *rollout) {
 			r.deletePod("web-3")
@@ -43,7 +43,7 @@ func TestEvictedWorkloadHaltsUntilItRecoversAndNeverRollsBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRollout(t)
-			r.in.Replicas = map[string]int{webWorkload: 3}
+			r.in.Kubernetes.Replicas = map[string]int{webWorkload: 3}
 			r.deploy("web-1", "i-a1", false)
 			r.deploy("web-2", "i-b1", false)
 			r.deploy("web-3", "", false)
@@ -76,9 +76,9 @@ func TestOnlyTouchedGroupsCanHalt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRollout(t)
-			r.in.Groups[1].ReplacesInstances = false
-			r.in.Groups[1].Changes = c.changes
-			r.in.TouchesAll = c.touchesAll
+			r.plan.groups[1].ReplacesInstances = false
+			r.plan.groups[1].Changes = c.changes
+			r.plan.touchesAll = c.touchesAll
 			r.reconcile(1)
 			r.launch(groupB, "i-b3", "old")
 			r.setPodState(crashLoop, "agent-i-b3")
@@ -104,13 +104,13 @@ func TestNewWorkerMustPassTheTargetGroupsThatOldOnesPassed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRollout(t)
-			r.in.Ignore = []string{c.ignore}
-			r.in.Groups[0].Balancers = []topology.Ref{shop}
-			r.in.Targets = actual.Targets{shop: {"i-a1": healthy, "i-a2": c.old, "i-new": c.new}}
+			r.plan.ignored = []string{c.ignore}
+			r.plan.groups[0].Balancers = []topology.Ref{shop}
+			r.in.WorkerTargets = actual.Targets{shop: {"i-a1": healthy, "i-a2": c.old, "i-new": c.new}}
 			r.reconcile(1)
 			r.startRollout()
 			if c.new == "" {
-				r.in.Targets = nil
+				r.in.WorkerTargets = nil
 			}
 			r.reconcile(20)
 			r.wantCause(c.cause)
@@ -135,8 +135,8 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 		"a node that is not ready":   {next: "i-b2"},
 	} {
 		r := newRollout(t)
-		r.in.Groups[1].Parallel = c.parallel
-		r.in.Nodes["i-b2"] = kube.Node{Name: "i-b2"}
+		r.plan.groups[1].Parallel = c.parallel
+		r.in.Kubernetes.Nodes.ByInstance["i-b2"] = kube.Node{Name: "i-b2"}
 		r.reconcile(1)
 		r.ClaimBudget("i-a1")
 		if c.earlierReconcile {
@@ -166,11 +166,11 @@ func TestDrainKeepsTheLastReplica(t *testing.T) {
 		"the successor waits for this node's replacement": {setup: unschedulable},
 		"this node gets no replacement": {setup: func(r *rollout) {
 			unschedulable(r)
-			r.in.Surplus = map[string]bool{"i-a1": true}
+			r.plan.surplus = map[string]bool{"i-a1": true}
 		}, keeps: true},
 		"new nodes refuse the pod": {setup: func(r *rollout) {
 			unschedulable(r)
-			r.in.Nodes["i-new"] = kube.Node{Name: "i-new", Ready: true, Taints: []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}}
+			r.in.Kubernetes.Nodes.ByInstance["i-new"] = kube.Node{Name: "i-new", Ready: true, Taints: []corev1.Taint{{Key: "gpu", Effect: corev1.TaintEffectNoSchedule}}}
 		}, keeps: true},
 	} {
 		r := newRollout(t)
@@ -200,9 +200,9 @@ func TestSlowDrainDoesNotHaltWhileItsPodsMove(t *testing.T) {
 	r.reconcile(3)
 	r.RecordDrain("i-a1")
 	r.save()
-	node := r.in.Nodes["i-a1"]
+	node := r.in.Kubernetes.Nodes.ByInstance["i-a1"]
 	node.Draining = r.in.At
-	r.in.Nodes["i-a1"] = node
+	r.in.Kubernetes.Nodes.ByInstance["i-a1"] = node
 	for _, name := range pods {
 		r.setPodState("", pods...)
 		r.deletePod(name)

@@ -1,0 +1,69 @@
+package rollout
+
+import (
+	"strings"
+	"time"
+)
+
+// Checks are the results of the health checks that quorate.yaml sets for a cluster's environment.
+type Checks struct {
+	// Bake is how long everything must stay healthy after the first node of a role has been replaced.
+	Bake    time.Duration
+	Results []CheckResult
+}
+
+// A CheckResult is the outcome of one check.
+type CheckResult struct {
+	Name  string
+	State CheckState
+	// Message says why the check is failing or unknown.
+	Message string
+}
+
+func (c CheckResult) id() string { return checkPrefix + c.Name }
+
+// A CheckState is the verdict of a check.
+type CheckState int
+
+// The states of a check. An unknown check blocks a rollout too.
+const (
+	CheckUnknown CheckState = iota
+	CheckPassing
+	CheckFailing
+)
+
+// bakeSubject is the value of quorate.dev/ignore-health that skips the bake time, [Checks.Bake]. It is needed because shortening
+// the bake time in quorate.yaml does not affect a change in progress.
+const bakeSubject = "bake"
+
+// findCheckProblems records a problem for each user check that is unknown or has started to fail.
+func (t *Tracker) findCheckProblems() {
+	if !t.in.Mode.AppliesPlan() { // the checks were not evaluated, so each keeps its last result
+		for id, watch := range t.Record.Watches {
+			if strings.HasPrefix(id, checkPrefix) {
+				t.addProblem(id, watch.Problem)
+			}
+		}
+		return
+	}
+
+	for _, check := range t.checks.Results {
+		if check.State == CheckPassing {
+			continue
+		}
+
+		text := "check " + check.Name + ": " + check.Message
+		failedBefore := t.Record.Baseline.Failing[check.id()] > 0
+		if check.State == CheckFailing && failedBefore {
+			t.warnings = append(t.warnings, text)
+			continue
+		}
+
+		t.addProblem(check.id(), Problem{
+			Text:     text,
+			Short:    text,
+			IgnoreAs: check.id(),
+			Unknown:  check.State == CheckUnknown,
+		})
+	}
+}
