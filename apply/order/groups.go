@@ -12,17 +12,19 @@ import (
 // withoutGroupTemplates leaves out the launch templates that the step of their group writes.
 func withoutGroupTemplates(plan diff.Plan) diff.Plan {
 	isGroupTemplate := map[topology.Ref]bool{}
-	for _, c := range plan.Changes {
-		if c.Effect == diff.Roll {
-			isGroupTemplate[plan.TemplateChange(c.Ref).Ref] = true
+	for _, change := range plan.Changes {
+		if change.Effect == diff.Roll {
+			isGroupTemplate[plan.TemplateChange(change.Ref).Ref] = true
 		}
 	}
 
-	plan.Changes = slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return isGroupTemplate[c.Ref] })
+	plan.Changes = slices.DeleteFunc(slices.Clone(plan.Changes), func(change diff.Change) bool {
+		return isGroupTemplate[change.Ref]
+	})
 	return plan
 }
 
-// withGroupTemplates lists each of those templates just before its group.
+// withGroupTemplates lists each launch template that [withoutGroupTemplates] has left out just before its group.
 func withGroupTemplates(steps []Step, plan diff.Plan) (all []Step) {
 	for _, step := range steps {
 		if template := plan.TemplateChange(step.Change.Ref); template.Effect != diff.None {
@@ -45,13 +47,14 @@ func withPrerequisites(steps []Step, plan diff.Plan) []Step {
 	}
 
 	for i, step := range steps {
-		c := step.Change
-		isUpdate := c.Ref.Kind == topology.KindAutoScalingGroup && (c.Effect == diff.InPlace || c.Effect == diff.Roll)
-		addsWorkers := c.Effect == diff.Create && roleOf(c) == topology.Worker
+		change := step.Change
+		isUpdate := change.Effect == diff.InPlace || change.Effect == diff.Roll
+		updatesGroup := isUpdate && change.Ref.Kind == topology.KindAutoScalingGroup
+		addsWorkers := change.Effect == diff.Create && roleOf(change) == topology.Worker
 
-		if isUpdate || addsWorkers || c.ReplacesKarpenterNodes() {
+		if updatesGroup || addsWorkers || change.ReplacesKarpenterNodes() {
 			steps[i].MayGoAhead = true
-			steps[i].Prerequisites = listPrerequisites(c, plan, steps[:i])
+			steps[i].Prerequisites = listPrerequisites(change, plan, steps[:i])
 		}
 	}
 	return steps
@@ -69,26 +72,26 @@ func listPrerequisites(group diff.Change, plan diff.Plan, earlier []Step) (refs 
 	})
 
 	for _, step := range earlier {
-		c := step.Change
-		if !step.Prepares && !disruption.ChangesEtcdVersion(c) {
+		change := step.Change
+		if !step.Prepares && !disruption.ChangesEtcdVersion(change) {
 			continue
 		}
 
 		// The routes of a subnet refer to it, and not the other way around.
-		if hasNewSubnet || slices.Contains(named, c.Ref) || isNeededAtBoot(c, group) {
-			refs = append(refs, c.Ref)
+		if hasNewSubnet || slices.Contains(named, change.Ref) || isNeededAtBoot(change, group) {
+			refs = append(refs, change.Ref)
 		}
 	}
 	return topology.SortRefs(refs)
 }
 
 // isNeededAtBoot reports whether new instances of the group rely on a change, although none of the group's fields refers to it.
-func isNeededAtBoot(c, group diff.Change) bool {
+func isNeededAtBoot(change, group diff.Change) bool {
 	want, _ := group.Want.(topology.AutoScalingGroup)
 	have, _ := group.Have.(topology.AutoScalingGroup)
 	hasNewSoftware := group.Have == nil || group.ReplacesKarpenterNodes() || !slices.Equal(want.BootFiles, have.BootFiles)
 
-	switch resource := cmp.Or(c.Want, c.Have).(type) {
+	switch resource := cmp.Or(change.Want, change.Have).(type) {
 	case topology.Volume:
 		return want.Role == topology.ControlPlane
 	case topology.StoreFile, topology.StoreSecret:

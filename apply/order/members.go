@@ -21,7 +21,7 @@ func orderMemberReplacements(volumes []diff.Change, earlier []Step, status Statu
 		)
 	})
 
-	chain := afterAll(volumes, earlier, "a member of etcd is replaced only when everything around its new node is in place")
+	chain := afterAll(volumes, earlier, "an etcd member is replaced only when everything that its new node needs is in place")
 	for i := range chain {
 		step := &chain[i]
 		step.Zone = step.Change.Member.From.Zones[0]
@@ -43,20 +43,20 @@ func orderMemberReplacements(volumes []diff.Change, earlier []Step, status Statu
 // splitUrgentRollouts separates the control-plane rollouts that go before the replacement of members on healthy nodes: those of an
 // unhealthy node, and those that have begun. The replacement would wait for the node that they fix.
 func splitUrgentRollouts(rolls, members []diff.Change, plan diff.Plan, status Status) (urgent, others []diff.Change) {
-	isOut := func(c diff.Change) bool {
-		node, isKnown := status[c.Member.From.Ref()]
+	isOut := func(change diff.Change) bool {
+		node, isKnown := status[change.Member.From.Ref()]
 		return !isKnown || node.Unhealthy != "" || node.Leaving
 	}
 	if len(members) == 0 || slices.ContainsFunc(members, isOut) {
 		return nil, rolls
 	}
 
-	for _, c := range rolls {
-		mayBeFix := status[c.Ref].Unhealthy != "" || status[c.Ref].RolloutInProgress
-		if roleOf(c) == topology.ControlPlane && mayBeFix && !plan.ReplacesMembersOf(c.Ref) {
-			urgent = append(urgent, c)
+	for _, change := range rolls {
+		mayBeFix := status[change.Ref].Unhealthy != "" || status[change.Ref].RolloutInProgress
+		if roleOf(change) == topology.ControlPlane && mayBeFix && !plan.ReplacesMembersOf(change.Ref) {
+			urgent = append(urgent, change)
 		} else {
-			others = append(others, c)
+			others = append(others, change)
 		}
 	}
 	return urgent, others
@@ -70,11 +70,11 @@ func isSuccessor(group topology.Ref, changes []diff.Change) bool {
 // splitBySuccessor separates the attached resources that depend on one of the successors, the new groups that take over etcd
 // members, from all others.
 func splitBySuccessor(attached, successors []diff.Change) (others, onSuccessors []diff.Change) {
-	for _, c := range attached {
-		if slices.ContainsFunc(successors, func(group diff.Change) bool { return dependsOn(c.Want, group.Ref) }) {
-			onSuccessors = append(onSuccessors, c)
+	for _, change := range attached {
+		if slices.ContainsFunc(successors, func(group diff.Change) bool { return dependsOn(change.Want, group.Ref) }) {
+			onSuccessors = append(onSuccessors, change)
 		} else {
-			others = append(others, c)
+			others = append(others, change)
 		}
 	}
 	return others, onSuccessors

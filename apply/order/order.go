@@ -68,7 +68,8 @@ func orderChanges(plan diff.Plan, status Status) []Step {
 	changes := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return c.Effect == diff.Forbid })
 	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(sortKey(a.Ref), sortKey(b.Ref)) })
 
-	if i := slices.IndexFunc(changes, diff.Change.RestoresEtcd); i >= 0 { // the other steps run once the control plane is stopped
+	// A restore comes first. The other steps run once it has stopped the control plane.
+	if i := slices.IndexFunc(changes, diff.Change.RestoresEtcd); i >= 0 {
 		first := Step{Change: changes[i]}
 		plan.Changes = slices.Delete(changes, i, i+1)
 		return slices.Insert(orderChanges(plan, status), 0, first)
@@ -80,20 +81,24 @@ func orderChanges(plan diff.Plan, status Status) []Step {
 		return orderStop(plan, changes)
 	}
 
-	phase := groupByPhase(changes)
+	return orderPhases(groupByPhase(changes), plan, status)
+}
+
+// orderPhases orders the changes of a plan that keeps the cluster running.
+func orderPhases(phase phases, plan diff.Plan, status Status) []Step {
 	steps := append(afterAll(phase.firstRemovals, nil, ""), orderByDependency(phase.infrastructure, nil)...)
 	for i := range steps {
 		steps[i].Prepares = true
 	}
 
-	steps = append(steps, afterAll(phase.etcdVersions, steps, "a new version of etcd cannot be undone, so everything else is prepared first")...)
-	steps = append(steps, afterAll(phase.groups, steps, "instances start only when everything around them is in place")...)
+	steps = appendAfterAll(steps, phase.etcdVersions, "a new version of etcd cannot be undone, so everything else is prepared first")
+	steps = appendAfterAll(steps, phase.groups, "instances start only when everything around them is in place")
 	steps = append(steps, orderByDependency(phase.attached, steps)...)
 
 	urgent, rollouts := splitUrgentRollouts(phase.rollouts, phase.members, plan, status)
 	steps = append(steps, orderControlPlane(urgent, steps, status)...)
 	steps = append(steps, orderMemberReplacements(phase.members, steps, status)...)
-	steps = append(steps, afterAll(phase.successors, steps, "its instance takes over the members of etcd, once the old one is gone")...)
+	steps = appendAfterAll(steps, phase.successors, "its instance takes over the etcd members once the old instance is gone")
 	steps = append(steps, orderByDependency(phase.onSuccessors, steps)...)
 
 	// Rollouts do not wait for traffic moves, because a move may itself be waiting for a broken instance to be replaced.
@@ -103,8 +108,8 @@ func orderChanges(plan diff.Plan, status Status) []Step {
 		orderRollouts(rollouts, steps, status, max(1, plan.ParallelGroups)),
 	)
 
-	steps = append(steps, afterAll(phase.launchHooks, steps, "instances that do not know of the hook would wait at it in vain")...)
-	steps = append(steps, afterAll(phase.healthChecks, steps, "old instances may fail the new health check")...)
+	steps = appendAfterAll(steps, phase.launchHooks, "old instances would never complete the lifecycle hook")
+	steps = appendAfterAll(steps, phase.healthChecks, "old instances may fail the new health check")
 	steps = append(steps, orderRevocations(phase.revocations, steps)...)
 	return append(steps, orderRemovals(phase.removals, steps)...)
 }
@@ -169,14 +174,15 @@ func groupByPhase(changes []diff.Change) phases {
 }
 
 // isDeletedWithGroup reports whether the change deletes a lifecycle hook whose group is also deleted.
-func isDeletedWithGroup(c diff.Change, changes []diff.Change) bool {
-	hook, _ := c.Have.(topology.LifecycleHook)
-	return c.Effect == diff.Delete && diff.Plan{Changes: changes}.Change(hook.Group).Effect == diff.Delete
+func isDeletedWithGroup(change diff.Change, changes []diff.Change) bool {
+	hook, _ := change.Have.(topology.LifecycleHook)
+	group := diff.Plan{Changes: changes}.Change(hook.Group)
+	return change.Effect == diff.Delete && group.Effect == diff.Delete
 }
 
 // orderTrafficMoves puts the changes that move traffic after all earlier steps, and records each DNS record's new load balancer.
 func orderTrafficMoves(moves []diff.Change, earlier []Step) []Step {
-	steps := afterAll(moves, earlier, "a name moves only when the instances are behind the load balancer that it moves to")
+	steps := afterAll(moves, earlier, "traffic moves only once the instances are registered with its new target")
 	for i := range steps {
 		steps[i].Takeover = aliasOf(steps[i].Change)
 	}
@@ -187,9 +193,9 @@ func orderTrafficMoves(moves []diff.Change, earlier []Step) []Step {
 // address which is still allowed never loses access.
 func orderRevocations(revocations []diff.Change, earlier []Step) (steps []Step) {
 	var added []topology.Ref
-	for _, s := range earlier {
-		if s.Change.Ref.Kind == topology.KindSecurityGroupRule && s.Change.Effect == diff.Create {
-			added = append(added, s.Change.Ref)
+	for _, step := range earlier {
+		if step.Change.Ref.Kind == topology.KindSecurityGroupRule && step.Change.Effect == diff.Create {
+			added = append(added, step.Change.Ref)
 		}
 	}
 
@@ -198,8 +204,8 @@ func orderRevocations(revocations []diff.Change, earlier []Step) (steps []Step) 
 		why = "access is revoked as soon as the new rules are in place"
 	}
 
-	for _, c := range revocations {
-		steps = append(steps, Step{Change: c, After: topology.SortRefs(added), OrderReason: why})
+	for _, change := range revocations {
+		steps = append(steps, Step{Change: change, After: topology.SortRefs(added), OrderReason: why})
 	}
 	return steps
 }
@@ -208,33 +214,33 @@ func orderRevocations(revocations []diff.Change, earlier []Step) (steps []Step) 
 // Balancer with the same name can serve its traffic.
 func orderRemovals(removals []diff.Change, earlier []Step) []Step {
 	steps := orderByReverseDependency(removals, earlier, "removals come last")
-	for i, s := range steps {
-		if deletesClassicELB(s.Change) {
-			steps[i].Takeover = topology.Ref{Kind: topology.KindLoadBalancer, Name: s.Change.Ref.Name}
+	for i, step := range steps {
+		if deletesClassicELB(step.Change) {
+			steps[i].Takeover = topology.Ref{Kind: topology.KindLoadBalancer, Name: step.Change.Ref.Name}
 		}
 	}
 	return steps
 }
 
-func deletesClassicELB(c diff.Change) bool {
-	return c.Effect == diff.Delete && c.Ref.Kind == topology.KindClassicELB
+func deletesClassicELB(change diff.Change) bool {
+	return change.Effect == diff.Delete && change.Ref.Kind == topology.KindClassicELB
 }
 
 // movesDNSToLoadBalancer reports whether the change points a DNS record at a Network Load Balancer that did not serve it before.
 // Either the record is updated, or it is created while a Classic load balancer is being replaced.
-func movesDNSToLoadBalancer(c diff.Change, replacesClassic bool) bool {
-	if aliasOf(c).Kind != topology.KindLoadBalancer {
+func movesDNSToLoadBalancer(change diff.Change, replacesClassic bool) bool {
+	if aliasOf(change).Kind != topology.KindLoadBalancer {
 		return false
 	}
-	return c.Effect == diff.InPlace || (c.Effect == diff.Create && replacesClassic)
+	return change.Effect == diff.InPlace || (change.Effect == diff.Create && replacesClassic)
 }
 
 // forwardsToUnattachedTargetGroup reports whether the change switches a listener to a target group that an Auto Scaling group
 // has yet to be attached to. If the groups are already attached, the listener is switched early instead, before they are
 // detached from the old target group.
-func forwardsToUnattachedTargetGroup(c diff.Change, changes []diff.Change) bool {
-	listener, isListener := c.Want.(topology.Listener)
-	if !isListener || c.Effect != diff.InPlace || !c.Has("targetGroup") {
+func forwardsToUnattachedTargetGroup(change diff.Change, changes []diff.Change) bool {
+	listener, isListener := change.Want.(topology.Listener)
+	if !isListener || change.Effect != diff.InPlace || !change.Has("targetGroup") {
 		return false
 	}
 
@@ -246,8 +252,8 @@ func forwardsToUnattachedTargetGroup(c diff.Change, changes []diff.Change) bool 
 }
 
 // aliasOf returns the load balancer that the desired DNS record points to. It is zero for any other change.
-func aliasOf(c diff.Change) topology.Ref {
-	record, _ := c.Want.(topology.DNSRecord)
+func aliasOf(change diff.Change) topology.Ref {
+	record, _ := change.Want.(topology.DNSRecord)
 	return record.Alias
 }
 
@@ -260,18 +266,18 @@ var attachedKinds = map[topology.Kind]bool{
 
 // isLaunchHook reports whether the change concerns a lifecycle hook that blocks new instances until they complete it. The hook
 // may exist only while instances are configured to do that, so it is created after a rollout and deleted before one.
-func isLaunchHook(c diff.Change) bool {
-	hook, ok := cmp.Or(c.Want, c.Have).(topology.LifecycleHook)
+func isLaunchHook(change diff.Change) bool {
+	hook, ok := cmp.Or(change.Want, change.Have).(topology.LifecycleHook)
 	return ok && hook.Transition == topology.Launching
 }
 
 // addsHealthCheckPath reports whether a target group changes from checking only a port to checking an HTTP path. kops 1.36 does
 // this for kops-controller, which has no such path in 1.35. If it were applied before the rollout, every old node would be
 // unhealthy, and the quorum check would not allow any to be replaced.
-func addsHealthCheckPath(c diff.Change) bool {
-	want, _ := c.Want.(topology.TargetGroup)
-	have, _ := c.Have.(topology.TargetGroup)
-	return c.Effect == diff.InPlace && have.HealthPath == "" && want.HealthPath != ""
+func addsHealthCheckPath(change diff.Change) bool {
+	want, _ := change.Want.(topology.TargetGroup)
+	have, _ := change.Have.(topology.TargetGroup)
+	return change.Effect == diff.InPlace && have.HealthPath == "" && want.HealthPath != ""
 }
 
 // implicitDependencies maps a kind to a kind that it depends on although none of its fields refers to it:
@@ -306,12 +312,13 @@ func sortKey(ref topology.Ref) topology.Ref {
 	return ref
 }
 
-// dependsOn reports whether r depends on other, either through a reference or implicitly.
-func dependsOn(r topology.Resource, other topology.Ref) bool {
-	if r.Ref() == addonChannel && other != addonChannel && strings.HasPrefix(other.Name, "addons/") {
+// dependsOn reports whether a resource depends on another, either through a reference or implicitly.
+func dependsOn(resource topology.Resource, other topology.Ref) bool {
+	isAddon := other != addonChannel && strings.HasPrefix(other.Name, "addons/")
+	if resource.Ref() == addonChannel && isAddon {
 		return true
 	}
-	return slices.Contains(topology.Dependencies(r), other) || implicitDependencies[r.Ref().Kind] == other.Kind
+	return slices.Contains(topology.Dependencies(resource), other) || implicitDependencies[resource.Ref().Kind] == other.Kind
 }
 
 // orderByDependency returns steps that each wait for their dependencies, both in changes and in earlier. changes must be sorted
@@ -320,9 +327,9 @@ func orderByDependency(changes []diff.Change, earlier []Step) []Step {
 	steps := make([]Step, 0, len(changes))
 	for _, change := range changes {
 		var after []topology.Ref
-		for _, s := range earlier {
-			if dependsOn(change.Want, s.Change.Ref) {
-				after = append(after, s.Change.Ref)
+		for _, step := range earlier {
+			if dependsOn(change.Want, step.Change.Ref) {
+				after = append(after, step.Change.Ref)
 			}
 		}
 		for _, other := range changes {
@@ -355,6 +362,11 @@ func afterAll(changes []diff.Change, earlier []Step, why string) []Step {
 	return steps
 }
 
+// appendAfterAll returns steps with one more for each change. Each of those waits for all of steps.
+func appendAfterAll(steps []Step, changes []diff.Change, why string) []Step {
+	return append(steps, afterAll(changes, steps, why)...)
+}
+
 // orderByReverseDependency returns deletion steps that wait for all earlier steps, and for the deletion of everything that
 // depends on their resource. It reverses changes in place.
 func orderByReverseDependency(changes []diff.Change, earlier []Step, why string) []Step {
@@ -364,7 +376,11 @@ func orderByReverseDependency(changes []diff.Change, earlier []Step, why string)
 	steps := make([]Step, 0, len(changes))
 	for _, change := range changes {
 		dependents := findDependents(change.Ref, changes)
-		step := Step{Change: change, After: topology.SortRefs(append(slices.Clone(after), dependents...)), OrderReason: why}
+		step := Step{
+			Change:      change,
+			After:       topology.SortRefs(append(slices.Clone(after), dependents...)),
+			OrderReason: why,
+		}
 		if len(dependents) > 0 {
 			step.OrderReason = why + ", and " + printable.JoinFirst(dependents, 3, ", ") + " must be gone first"
 		}
@@ -376,11 +392,12 @@ func orderByReverseDependency(changes []diff.Change, earlier []Step, why string)
 // findDependents returns the sorted references of the changes whose existing resource depends on ref.
 func findDependents(ref topology.Ref, changes []diff.Change) []topology.Ref {
 	var dependents []topology.Ref
-	for _, c := range changes {
+	for _, change := range changes {
 		// What the instances of a node pool use is not known, so all else stays until they are gone.
-		mayUseIt := c.IsNodePool() && ref.Kind != topology.KindNodePool
-		if mayUseIt || (c.Ref != ref && dependsOn(c.Have, ref)) {
-			dependents = append(dependents, c.Ref)
+		mayUseIt := change.IsNodePool() && ref.Kind != topology.KindNodePool
+		usesIt := change.Ref != ref && dependsOn(change.Have, ref)
+		if mayUseIt || usesIt {
+			dependents = append(dependents, change.Ref)
 		}
 	}
 	return topology.SortRefs(dependents)
@@ -389,29 +406,29 @@ func findDependents(ref topology.Ref, changes []diff.Change) []topology.Ref {
 // finalSteps returns the steps that no other step waits for. Waiting for these is equivalent to waiting for all steps.
 func finalSteps(steps []Step) []topology.Ref {
 	waitedFor := map[topology.Ref]bool{}
-	for _, s := range steps {
-		for _, ref := range s.After {
+	for _, step := range steps {
+		for _, ref := range step.After {
 			waitedFor[ref] = true
 		}
 	}
 
 	var final []topology.Ref
-	for _, s := range steps {
-		if !waitedFor[s.Change.Ref] {
-			final = append(final, s.Change.Ref)
+	for _, step := range steps {
+		if !waitedFor[step.Change.Ref] {
+			final = append(final, step.Change.Ref)
 		}
 	}
 	return topology.SortRefs(final)
 }
 
 // roleOf returns the role of the desired group, or of the existing one for a deletion. It is empty for other kinds of resource.
-func roleOf(c diff.Change) topology.Role {
-	group, _ := cmp.Or(c.Want, c.Have).(topology.AutoScalingGroup)
+func roleOf(change diff.Change) topology.Role {
+	group, _ := cmp.Or(change.Want, change.Have).(topology.AutoScalingGroup)
 	return group.Role
 }
 
 // zoneOf returns the zones of the desired group, separated by commas.
-func zoneOf(c diff.Change) string {
-	group, _ := c.Want.(topology.AutoScalingGroup)
+func zoneOf(change diff.Change) string {
+	group, _ := change.Want.(topology.AutoScalingGroup)
 	return strings.Join(group.Zones, ",")
 }

@@ -76,9 +76,9 @@ var rolePlurals = map[topology.Role]string{
 // of the same role are rolled at once.
 func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel int) []Step {
 	byRole := map[topology.Role][]diff.Change{}
-	for _, c := range rolls {
-		role := cmp.Or(roleOf(c), topology.Worker) // unknown roles and Karpenter's nodes count as workers
-		byRole[role] = append(byRole[role], c)
+	for _, change := range rolls {
+		role := cmp.Or(roleOf(change), topology.Worker) // unknown roles and Karpenter's nodes count as workers
+		byRole[role] = append(byRole[role], change)
 	}
 
 	steps := orderControlPlane(byRole[topology.ControlPlane], earlier, status)
@@ -94,10 +94,9 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 		}
 
 		slices.SortStableFunc(byRole[role], func(a, b diff.Change) int {
-			// A scale-down waits for the nodes of the other groups, so those must not wait for it.
 			return cmp.Or(
 				cmp.Compare(rankAmong(rolls, a, status), rankAmong(rolls, b, status)),
-				cmp.Compare(min(1, len(a.Surplus())), min(1, len(b.Surplus()))),
+				cmp.Compare(scaleDownRank(a), scaleDownRank(b)),
 			)
 		})
 
@@ -113,14 +112,22 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 
 // rankAmong returns the rank of a change in a rollout. Karpenter's files stay ahead of its node pools, whose new nodes are launched
 // from them.
-func rankAmong(rolls []diff.Change, c diff.Change, status Status) int {
-	rank := status[c.Ref].rolloutRank()
+func rankAmong(rolls []diff.Change, change diff.Change, status Status) int {
+	rank := status[change.Ref].rolloutRank()
 	for _, other := range rolls {
-		if c.ReplacesKarpenterNodes() && other.IsNodePool() {
+		if change.ReplacesKarpenterNodes() && other.IsNodePool() {
 			rank = min(rank, status[other.Ref].rolloutRank())
 		}
 	}
 	return rank
+}
+
+// scaleDownRank sorts a scale-down last. It waits for the nodes of the other groups, so those must not wait for it.
+func scaleDownRank(change diff.Change) int {
+	if len(change.Surplus()) > 0 {
+		return 1
+	}
+	return 0
 }
 
 // limitParallelism lets at most lanes steps run at once, by making step i wait for step i-lanes. It modifies steps in place.
@@ -131,13 +138,15 @@ func limitParallelism(steps []Step, lanes int) []Step {
 	}
 
 	for i := 1; i < len(steps); i++ {
-		if s := &steps[i]; i < lanes {
-			s.OrderReason = fmt.Sprintf("%s: in parallel with %s, after its first new node has passed", limit, steps[0].Change.Ref)
-		} else {
-			previous := steps[i-lanes].Change.Ref
-			s.After = []topology.Ref{previous}
-			s.OrderReason = fmt.Sprintf("%s: it comes after %s", limit, previous)
+		step := &steps[i]
+		if i < lanes {
+			step.OrderReason = fmt.Sprintf("%s: in parallel with %s, after its first new node has passed", limit, steps[0].Change.Ref)
+			continue
 		}
+
+		previous := steps[i-lanes].Change.Ref
+		step.After = []topology.Ref{previous}
+		step.OrderReason = fmt.Sprintf("%s: it comes after %s", limit, previous)
 	}
 	return steps
 }
@@ -146,7 +155,10 @@ func limitParallelism(steps []Step, lanes int) []Step {
 // each wait for the previous one.
 func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []Step {
 	slices.SortStableFunc(groups, func(a, b diff.Change) int {
-		return cmp.Or(cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank()), strings.Compare(zoneOf(a), zoneOf(b)))
+		return cmp.Or(
+			cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank()),
+			strings.Compare(zoneOf(a), zoneOf(b)),
+		)
 	})
 
 	chain := afterAll(groups, earlier, "instances are replaced only when everything else is in place")
@@ -158,7 +170,7 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 			step.After = []topology.Ref{previous.Change.Ref}
 			step.OrderReason = fmt.Sprintf("one control-plane zone at a time: %s comes after %s", step.Zone, previous.Zone)
 			if step.Zone == previous.Zone {
-				step.OrderReason = fmt.Sprintf("one control-plane instance at a time: that of %s comes after that of %s",
+				step.OrderReason = fmt.Sprintf("one control-plane instance at a time: %s comes after %s",
 					step.Change.Ref, previous.Change.Ref)
 			}
 		}
@@ -171,21 +183,21 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 }
 
 // StatusOf returns the facts that determine which control-plane node is replaced first.
-func StatusOf(s health.ControlPlane) Status {
-	hasSymptoms := slices.ContainsFunc(s.Nodes, func(n health.Node) bool { return n.FirstSymptom().IsSet() })
+func StatusOf(controlPlane health.ControlPlane) Status {
+	hasSymptoms := slices.ContainsFunc(controlPlane.Nodes, func(node health.Node) bool { return node.FirstSymptom().IsSet() })
 
 	status := Status{}
-	for _, n := range s.Nodes {
-		node := Node{Leaving: !n.Leaving.IsZero(), LedEtcdClusters: n.LedEtcdClusters()}
+	for _, node := range controlPlane.Nodes {
+		state := Node{Leaving: !node.Leaving.IsZero(), LedEtcdClusters: node.LedEtcdClusters()}
 
 		// The first node must be one for which the gate can open. A symptom closes it for all others, and a node that is only not
 		// Ready closes it for the healthy ones.
-		if symptom := n.FirstSymptom(); symptom.IsSet() {
-			node.Unhealthy = symptom.String()
-		} else if n.IsNotReadyInKubernetes() && !hasSymptoms {
-			node.Unhealthy = n.KubeProblem.String()
+		if symptom := node.FirstSymptom(); symptom.IsSet() {
+			state.Unhealthy = symptom.String()
+		} else if node.IsNotReadyInKubernetes() && !hasSymptoms {
+			state.Unhealthy = node.KubeProblem.String()
 		}
-		status[n.Group] = node
+		status[node.Group] = state
 	}
 	return status
 }

@@ -72,6 +72,7 @@ func needs(change, earlier diff.Change) bool {
 	return dependsOn(change.Want, earlier.Ref)
 }
 
+// changesBootFiles reports whether the new instances of a group may boot from other files than its old ones.
 func changesBootFiles(change diff.Change) bool {
 	want, _ := change.Want.(topology.AutoScalingGroup)
 	have, _ := change.Have.(topology.AutoScalingGroup)
@@ -92,6 +93,8 @@ func separateStoppedTemplates(steps []Step, stopped []topology.Ref) []Step {
 		}
 
 		steps[i] = Step{Change: template.Change, OrderReason: template.OrderReason}
+
+		// [Steps] lists a template just before its group.
 		group := &steps[i+1]
 		group.After = append(slices.Clip(group.After), ref)
 		group.Prerequisites = append(slices.Clip(group.Prerequisites), ref)
@@ -99,6 +102,7 @@ func separateStoppedTemplates(steps []Step, stopped []topology.Ref) []Step {
 	return steps
 }
 
+// switchesZone reports whether the change gives a control-plane zone a new launch template.
 func switchesZone(change diff.Change) bool {
 	return diff.HostsEtcdMember(change.Want) && change.ChangesTemplateVersion()
 }

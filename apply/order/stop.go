@@ -11,15 +11,14 @@ import (
 // while the Kubernetes API is still up, and then all other groups at once. The remaining changes are applied to the stopped
 // cluster.
 func orderStop(plan diff.Plan, changes []diff.Change) []Step {
-	var alarms, workers, others []diff.Change
-	plan.Changes = nil
+	var alarms, workers, others, remaining []diff.Change
 	for _, change := range changes {
 		group, _ := change.Have.(topology.AutoScalingGroup)
 		switch {
 		case change.Ref.Kind == topology.KindAlarm && change.Has("enabled"):
 			alarms = append(alarms, change)
 		case !change.Stops():
-			plan.Changes = append(plan.Changes, change)
+			remaining = append(remaining, change)
 		case slices.Contains([]topology.Role{topology.ControlPlane, topology.APIServer, topology.Bastion}, group.Role):
 			others = append(others, change)
 		default:
@@ -28,10 +27,11 @@ func orderStop(plan diff.Plan, changes []diff.Change) []Step {
 	}
 
 	steps := afterAll(alarms, nil, "")
-	steps = append(steps, afterAll(workers, steps, "alarms are turned off first")...)
-	steps = append(steps, afterAll(others, steps, "the workers stop first, while the API is up")...)
+	steps = appendAfterAll(steps, workers, "alarms are turned off first")
+	steps = appendAfterAll(steps, others, "the workers stop first, while the API is up")
 
 	stopped := finalSteps(steps)
+	plan.Changes = remaining
 	for _, step := range orderChanges(plan, nil) {
 		if len(step.After) == 0 {
 			step.After = stopped

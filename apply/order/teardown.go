@@ -20,27 +20,28 @@ func orderTeardown(changes []diff.Change) []Step {
 		switch {
 		case change.Effect == diff.Retire:
 			volumes = append(volumes, change)
-		case IsGroupOrAttached(change.Have) && change.Ref.Kind != topology.KindAutoScalingGroup:
-			attached = append(attached, change)
-		case change.Ref.Kind != topology.KindAutoScalingGroup:
-			others = append(others, change)
-		case roleOf(change) == topology.ControlPlane:
+		case isGroup(change.Ref) && roleOf(change) == topology.ControlPlane:
 			controlPlane = append(controlPlane, change)
-		default:
+		case isGroup(change.Ref):
 			workers = append(workers, change)
+		case IsGroupOrAttached(change.Have):
+			attached = append(attached, change)
+		default:
+			others = append(others, change)
 		}
 	}
 
-	steps := orderByReverseDependency(attached, nil, "nothing is drained any more: the cluster is being deleted")
-	steps = append(steps, afterAll(workers, steps, "the cluster is being deleted, the workers first")...)
-	steps = append(steps, afterAll(controlPlane, steps, "the cluster is being deleted, and etcd needs no quorum any more")...)
+	steps := orderByReverseDependency(attached, nil, "the cluster is being deleted, so no node is drained")
+	steps = appendAfterAll(steps, workers, "the cluster is being deleted, the workers first")
+	steps = appendAfterAll(steps, controlPlane, "the cluster is being deleted, so etcd no longer needs quorum")
 	steps = append(steps, orderByReverseDependency(others, steps, "the instances must be gone first")...)
-	return append(steps, afterAll(volumes, steps, "etcd's data goes last, and a snapshot of it stays")...)
+	return appendAfterAll(steps, volumes, "the etcd volumes are deleted last, and a snapshot of each is kept")
 }
 
 // IsGroupOrAttached reports whether a resource is an Auto Scaling group or depends on one. During cluster deletion, only these
 // resources are deleted while instances still exist.
-func IsGroupOrAttached(r topology.Resource) bool {
-	return r.Ref().Kind == topology.KindAutoScalingGroup ||
-		slices.ContainsFunc(topology.Dependencies(r), func(ref topology.Ref) bool { return ref.Kind == topology.KindAutoScalingGroup })
+func IsGroupOrAttached(resource topology.Resource) bool {
+	return isGroup(resource.Ref()) || slices.ContainsFunc(topology.Dependencies(resource), isGroup)
 }
+
+func isGroup(ref topology.Ref) bool { return ref.Kind == topology.KindAutoScalingGroup }
