@@ -45,7 +45,8 @@ func (n node) handleReadyNode() action.Advice {
 
 	isOutdated := n.OnlyInstance().Version != n.Version
 	rolloutUnfinished := n.Marks.RolledFrom.IsSet() && (isOutdated || n.Health.Unvalidated)
-	if len(n.Marks.TagKeys) > 0 && !rolloutUnfinished && !n.RolloutPending {
+	hasMarks := len(n.Marks.TagKeys) > 0
+	if hasMarks && !rolloutUnfinished && !n.RolloutPending {
 		return action.Advice{Verb: action.VerbClearMarks}
 	}
 	return action.Advice{Verb: noAction}
@@ -69,7 +70,8 @@ func (n node) handleMissingInstance() action.Advice {
 	case n.Suspended:
 		advice.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref, "name", n.Ref.Name)
 	case n.Launch.Failure != "":
-		return reportLaunchFailure(n.Group, !n.Marks.Halt.IsSet())
+		canHalt := !n.Marks.Halt.IsSet()
+		return reportLaunchFailure(n.Group, canHalt)
 	case n.RolloutPending || n.Marks.RolledFrom.IsSet():
 		return action.Advice{Verb: noAction} // the rollout terminated the instance
 	default:
@@ -94,24 +96,28 @@ func (n node) freeAttachedVolumes() action.Advice {
 	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s",
 		volume.Ref, volume.ID, volume.AttachedTo, cmp.Or(volume.InstanceState, "not known to be terminated"))
 
+	mayForce := volume.CanDetach(true, n.Now)
+	mayDetach := volume.CanDetach(false, n.Now)
+	forceAt := since.Add(forceDetachAfter)
+
 	switch {
-	case volume.CanDetach(true, n.Now) && n.Now.Sub(since) >= forceDetachAfter:
+	case mayForce && n.Now.Sub(since) >= forceDetachAfter:
 		advice.Verb = action.VerbForceDetach
 		advice.Reason = condition.Of(condition.VolumeDetached,
 			"attachment", attachment,
 			"how", " by force",
 			"instance", instance.ID,
 		).WithSince(since)
-	case volume.CanDetach(false, n.Now) && volume.Attachment != "detaching":
+	case mayDetach && volume.Attachment != "detaching":
 		advice.Verb = action.VerbDetach
 		advice.Reason = condition.Of(condition.VolumeDetached,
 			"attachment", attachment,
 			"how", "",
 			"instance", instance.ID,
-		).WithPeriod(since, since.Add(forceDetachAfter))
-	case volume.CanDetach(false, n.Now):
+		).WithPeriod(since, forceAt)
+	case mayDetach:
 		advice.Verb = action.VerbWait
-		advice.Reason = condition.Of(condition.VolumeDetaching, "attachment", attachment).WithPeriod(since, since.Add(forceDetachAfter))
+		advice.Reason = condition.Of(condition.VolumeDetaching, "attachment", attachment).WithPeriod(since, forceAt)
 	default:
 		advice.Verb = action.VerbWait
 		advice.Reason = condition.Of(condition.VolumeInUse, "attachment", attachment).WithSince(since)
@@ -132,7 +138,12 @@ func (n node) waitForPredecessor() action.Advice {
 		return action.Advice{Verb: noAction}
 	}
 
-	reason := condition.Of(condition.PredecessorHasVolumes, "old", predecessor, "zone", n.Zone, "instance", instance.ID, "name", n.Ref.Name)
+	reason := condition.Of(condition.PredecessorHasVolumes,
+		"old", predecessor,
+		"zone", n.Zone,
+		"instance", instance.ID,
+		"name", n.Ref.Name,
+	)
 	return action.Advice{Verb: action.VerbWait, Instance: predecessor, Reason: reason.WithSince(instance.Launched)}
 }
 
@@ -152,7 +163,8 @@ func (n node) reportCorruptMember() action.Advice {
 func (n node) skipIfChanging() action.Advice {
 	// Without a way back, a successor would fail as the instance did that halted the rollout.
 	instance := n.OnlyInstance()
-	if n.Marks.Halt.IsSet() && instance.Version == n.Marks.Halt.Version && !instance.HasReadyAfterTag {
+	runsFailedTemplate := n.Marks.Halt.IsSet() && instance.Version == n.Marks.Halt.Version
+	if runsFailedTemplate && !instance.HasReadyAfterTag {
 		return action.Advice{Verb: noAction}
 	}
 
@@ -184,16 +196,16 @@ func (n node) waitIfUnobservable() action.Advice {
 func (n node) waitForGracePeriod() action.Advice {
 	instance := n.OnlyInstance()
 	mark := n.Marks.Unhealthy
-	doubt := !health.IsConfirmedBroken(n.HealthChecks)
+	inconclusive := !health.IsConfirmedBroken(n.HealthChecks)
 
 	switch {
 	case n.wasNeverReady(instance):
 		return action.Advice{}
-	case mark.Instance != instance.ID || mark.Inconclusive != doubt:
+	case mark.Instance != instance.ID || mark.Inconclusive != inconclusive:
 		return action.Advice{
 			Verb:         action.VerbRecordUnhealthy,
 			Instance:     instance.ID,
-			Inconclusive: doubt,
+			Inconclusive: inconclusive,
 			Reason:       n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.ReadyWithin)),
 		}
 	case n.Now.Sub(mark.At) < n.ReadyWithin:
@@ -209,7 +221,8 @@ func (n node) waitForGracePeriod() action.Advice {
 // wasNeverReady reports whether the instance is the first from a new launch template, or replaces one that a repair terminated.
 // Had it been ready, the mark that shows this would have been removed.
 func (n node) wasNeverReady(instance actual.Instance) bool {
-	return (n.RunsUnprovenTemplate(instance) && !n.Marks.Halt.IsSet()) || n.replacesTerminated(instance)
+	isCanary := n.RunsUnprovenTemplate(instance) && !n.Marks.Halt.IsSet()
+	return isCanary || n.replacesTerminated(instance)
 }
 
 // replacesTerminated reports whether a repair has terminated an earlier instance of the group.
@@ -220,17 +233,18 @@ func (n node) replacesTerminated(instance actual.Instance) bool {
 // unhealthyReason describes the instance's first problem. It says "may be unhealthy" unless the checks confirm that it is
 // broken.
 func (n node) unhealthyReason(instance actual.Instance) condition.Condition {
-	is := "is unhealthy"
+	verdict := "is unhealthy"
 	if !health.IsConfirmedBroken(n.HealthChecks) {
-		is = "may be unhealthy"
+		verdict = "may be unhealthy"
 	}
-	return condition.Of(condition.NodeUnhealthy, "instance", instance.ID, "zone", n.Zone, "is", is, "why", n.Problems[0])
+	return condition.Of(condition.NodeUnhealthy, "instance", instance.ID, "zone", n.Zone, "is", verdict, "why", n.Problems[0])
 }
 
 // reportDamagedMember reports a member that stays unhealthy while another one on the same instance is not. That points to
 // damaged data rather than a broken instance.
 func (n node) reportDamagedMember() action.Advice {
-	if !n.HasVolumes || len(n.Unhealthy) == 0 || len(n.Unhealthy) == n.Members {
+	onlySomeFail := len(n.Unhealthy) > 0 && len(n.Unhealthy) != n.Members
+	if !n.HasVolumes || !onlySomeFail {
 		return action.Advice{}
 	}
 	return n.damagedMemberAdvice(n.Unhealthy[0], "it does not recover, though another member on its instance is healthy")

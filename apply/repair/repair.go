@@ -20,15 +20,15 @@ import (
 )
 
 // NextForControlPlane returns the next repair action for a control-plane group. A termination still needs [ApplyGate].
-func NextForControlPlane(g input.ControlPlaneGroup) action.Advice {
-	g.ReadyWithin = g.ReadyLimit()
-	return applyRules(node{g}, g.Group, nodeRepairRules)
+func NextForControlPlane(group input.ControlPlaneGroup) action.Advice {
+	group.ReadyWithin = group.ReadyLimit()
+	return applyRules(nodeRepairRules, node{ControlPlaneGroup: group}, group.Group)
 }
 
 // NextForWorkers returns the next repair action for a group without etcd members. No worker is terminated during a pause.
-func NextForWorkers(g input.WorkerGroup, paused bool) action.Advice {
-	g.ReadyWithin = g.ReadyLimit()
-	advice := applyRules(workers{g}, g.Group, workerRepairRules)
+func NextForWorkers(group input.WorkerGroup, paused bool) action.Advice {
+	group.ReadyWithin = group.ReadyLimit()
+	advice := applyRules(workerRepairRules, workers{WorkerGroup: group}, group.Group)
 	if advice.Verb == action.VerbTerminate && paused {
 		advice.Verb = action.VerbWait
 		advice.Reason = advice.Reason.Suffix("; it is not replaced while the cluster is paused").WithActor(condition.Author)
@@ -56,31 +56,31 @@ func ApplyGate(status health.ControlPlane, advice action.Advice, isTerminatingAn
 
 // RecordTermination returns what to write before a broken instance is terminated. The mark keeps its replacement from being
 // terminated in turn.
-func RecordTermination(g input.Group, instance string) action.Decision {
-	if g.Marks.Halt.Instance == instance || g.Marks.Terminated.Instance == instance {
+func RecordTermination(group input.Group, instance string) action.Decision {
+	if group.Marks.Halt.Instance == instance || group.Marks.Terminated.Instance == instance {
 		return action.Decision{}
 	}
 
-	mark := topology.Mark{Digest: g.Digest, At: g.Now, Instance: instance, Count: g.Marks.Terminated.Count + 1}
-	return action.Do(action.Mark{Group: g.Ref.Name, Key: topology.TagTerminated, Value: mark})
+	mark := topology.Mark{Digest: group.Digest, At: group.Now, Instance: instance, Count: group.Marks.Terminated.Count + 1}
+	return action.Do(action.Mark{Group: group.Ref.Name, Key: topology.TagTerminated, Value: mark})
 }
 
 // A repairRule returns advice for a group, or the zero Advice if it does not apply.
 type repairRule[G any] func(G) action.Advice
 
-// applyRules returns the advice of the first rule that applies. A group that is being deleted gets none.
-func applyRules[G any](group G, g input.Group, rules []repairRule[G]) action.Advice {
-	if g.Deleting {
+// applyRules returns the advice of the first rule that applies to the facts about a group. One that is being deleted gets none.
+func applyRules[G any](rules []repairRule[G], facts G, group input.Group) action.Advice {
+	if group.Deleting {
 		return action.Advice{}
 	}
 
-	for _, apply := range rules {
-		switch a := apply(group); a.Verb {
-		case "":
-		case noAction:
+	for _, rule := range rules {
+		advice := rule(facts)
+		if advice.Verb == noAction {
 			return action.Advice{}
-		default:
-			return a.For(g.Ref)
+		}
+		if advice.Verb != "" {
+			return advice.For(group.Ref)
 		}
 	}
 	return action.Advice{}
@@ -98,27 +98,30 @@ func noActionIf(skip bool) action.Advice {
 }
 
 // reportLaunchFailure reports why the group cannot launch an instance. canHalt says that this may halt its rollout.
-func reportLaunchFailure(g input.Group, canHalt bool) action.Advice {
-	explanation, who := health.ExplainLaunchFailure(g.Launch.Failure, g.Spec)
-	reason := condition.Of(condition.GroupCannotLaunch, "group", g.Ref, "since", g.Now.Sub(g.Launch.Since), "why", explanation).WithActor(who)
-	reason.Since = g.Launch.Since
-	if canHalt && g.IsTemplateUnproven() {
-		reason.Until = g.LaunchDeadline()
+func reportLaunchFailure(group input.Group, canHalt bool) action.Advice {
+	explanation, who := health.ExplainLaunchFailure(group.Launch.Failure, group.Spec)
+	reason := condition.Of(condition.GroupCannotLaunch,
+		"group", group.Ref,
+		"since", group.Now.Sub(group.Launch.Since),
+		"why", explanation,
+	).WithActor(who).WithSince(group.Launch.Since)
+	if canHalt && group.IsTemplateUnproven() {
+		reason.Until = group.LaunchDeadline()
 	}
 	return action.Advice{Verb: action.VerbWait, Reason: reason}
 }
 
 // clearRepairMarks lets a halted group whose nodes work forget its earlier repairs.
-func clearRepairMarks(g input.Group) action.Advice {
-	if len(ListObsoleteMarks(g)) == 0 {
+func clearRepairMarks(group input.Group) action.Advice {
+	if len(ListObsoleteMarks(group)) == 0 {
 		return action.Advice{Verb: noAction}
 	}
 	return action.Advice{Verb: action.VerbClearMarks}
 }
 
 // ListObsoleteMarks returns the keys of the tags that [action.VerbClearMarks] removes. A halt keeps those of its rollout.
-func ListObsoleteMarks(g input.Group) []string {
-	return slices.DeleteFunc(slices.Clone(g.Marks.TagKeys), func(key string) bool {
-		return g.Marks.Halt.IsSet() && (key == topology.TagHalted || key == topology.TagRolledFrom)
+func ListObsoleteMarks(group input.Group) []string {
+	return slices.DeleteFunc(slices.Clone(group.Marks.TagKeys), func(key string) bool {
+		return group.Marks.Halt.IsSet() && (key == topology.TagHalted || key == topology.TagRolledFrom)
 	})
 }

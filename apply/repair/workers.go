@@ -31,10 +31,15 @@ func (w workers) skipIfTemplateFailed() action.Advice {
 
 // checkLaunches reports failed launches of a group that is below its desired capacity.
 func (w workers) checkLaunches() action.Advice {
-	if !w.CannotLaunch() || (w.IsTemplateUnproven() && w.HasReadyNewInstance() && w.isComplete()) {
+	if !w.CannotLaunch() {
 		return action.Advice{}
 	}
-	return reportLaunchFailure(w.Group, w.ControlPlaneHealthy && !w.HasReadyNewInstance())
+	if w.IsTemplateUnproven() && w.HasReadyNewInstance() && w.isComplete() {
+		return action.Advice{} // the next rule ends the rollout first
+	}
+
+	canHalt := w.ControlPlaneHealthy && !w.HasReadyNewInstance()
+	return reportLaunchFailure(w.Group, canHalt)
 }
 
 // checkCanary repairs nothing until an instance of a new launch template is ready. It removes the marks of a complete rollout.
@@ -53,15 +58,16 @@ func (w workers) checkCanary() action.Advice {
 // isComplete reports whether the rollout has proven healthy, and all old instances are gone or held.
 // The rollback version is kept until then, because a problem can show on any node, not only on the first.
 func (w workers) isComplete() bool {
-	old := func(m health.Worker) bool { return !m.New && !m.Leaving }
-	return !w.Health.Unvalidated && (w.KeepsOldInstances || !slices.ContainsFunc(w.Instances, old))
+	hasOld := slices.ContainsFunc(w.Instances, func(worker health.Worker) bool { return !worker.New && !worker.Leaving })
+	return !w.Health.Unvalidated && (w.KeepsOldInstances || !hasOld)
 }
 
 // handleHealthyGroup handles a group that has enough instances, all of which have joined. It removes the marks unless a rollout
 // is pending or in progress.
 func (w workers) handleHealthyGroup() action.Advice {
 	attached := w.ActiveInstances()
-	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m health.Worker) bool { return !m.Joined }) {
+	hasUnjoined := slices.ContainsFunc(attached, func(worker health.Worker) bool { return !worker.Joined })
+	if len(attached) < w.Needed || hasUnjoined {
 		return action.Advice{}
 	}
 
@@ -71,6 +77,7 @@ func (w workers) handleHealthyGroup() action.Advice {
 	return action.Advice{Verb: noAction}
 }
 
+// skipIfControlPlaneDown terminates no worker while none can join.
 func (w workers) skipIfControlPlaneDown() action.Advice { return noActionIf(!w.ControlPlaneHealthy) }
 
 // establishedAgeFactor times the time limit for becoming ready is the age from which an instance has probably joined at some
@@ -79,10 +86,10 @@ const establishedAgeFactor = 4
 
 // isOverdue reports whether an instance has failed to join in time, so that it is terminated if the health checks confirm that it
 // is broken. A much older instance is exempt, unless its termination has already begun.
-func (w workers) isOverdue(m health.Worker) bool {
-	age := w.Now.Sub(m.Launched)
-	isOverdue := !m.Joined && age > w.ReadyLimit()
-	isExempt := age > establishedAgeFactor*w.ReadyLimit() && w.Marks.Terminated.Instance != m.ID
+func (w workers) isOverdue(worker health.Worker) bool {
+	age := w.Now.Sub(worker.Launched)
+	isOverdue := !worker.Joined && age > w.ReadyLimit()
+	isExempt := age > establishedAgeFactor*w.ReadyLimit() && w.Marks.Terminated.Instance != worker.ID
 	return w.ControlPlaneHealthy && isOverdue && !isExempt
 }
 
@@ -90,8 +97,8 @@ func (w workers) isOverdue(m health.Worker) bool {
 const maxConsecutiveTerminations = 3
 
 // exceedsTerminationLimit reports whether terminating the instance would be one too many in a row.
-func (w workers) exceedsTerminationLimit(m health.Worker) bool {
-	return w.Marks.Terminated.Count >= maxConsecutiveTerminations && w.Marks.Terminated.Instance != m.ID
+func (w workers) exceedsTerminationLimit(worker health.Worker) bool {
+	return w.Marks.Terminated.Count >= maxConsecutiveTerminations && w.Marks.Terminated.Instance != worker.ID
 }
 
 // terminateUnjoined advises terminating the oldest instance that never joined the cluster, fails at least two health checks, and
@@ -101,24 +108,18 @@ func (w workers) terminateUnjoined() action.Advice {
 	var late []health.Worker
 	fallback := action.Advice{Verb: noAction}
 	for _, worker := range w.ActiveInstances() {
+		isLeftToRollout := w.RolloutPending && !worker.New // it replaces broken old instances first
+		if worker.Joined || isLeftToRollout {
+			continue
+		}
+
 		switch {
-		case worker.Joined, w.RolloutPending && !worker.New: // the rollout replaces broken old instances first
 		case w.Now.Sub(worker.Launched) <= w.ReadyWithin:
 			return action.Advice{Verb: noAction} // still booting: wait to see whether it joins
 		case w.isOverdue(worker) && health.IsConfirmedBroken(worker.HealthChecks), w.exceedsTerminationLimit(worker):
 			late = append(late, worker)
 		default:
-			fallback = action.Advice{
-				Verb:     action.VerbWait,
-				Instance: worker.ID,
-				Advisory: true,
-				Reason: condition.Of(condition.WorkerNotReady,
-					"instance", worker.ID,
-					"group", w.Ref,
-					"why", worker.NotReadyReason,
-					"doubt", health.DescribeDoubt(worker.HealthChecks),
-				),
-			}
+			fallback = w.reportUnconfirmed(worker)
 		}
 	}
 	if len(late) == 0 {
@@ -137,4 +138,15 @@ func (w workers) terminateUnjoined() action.Advice {
 		worker.ID, w.Ref, printable.Duration(w.ReadyWithin), worker.NotReadyReason)
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
 	return action.Advice{Verb: action.VerbTerminate, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
+}
+
+// reportUnconfirmed reports an instance that has not joined, but that Quorate may not terminate.
+func (w workers) reportUnconfirmed(worker health.Worker) action.Advice {
+	reason := condition.Of(condition.WorkerNotReady,
+		"instance", worker.ID,
+		"group", w.Ref,
+		"why", worker.NotReadyReason,
+		"doubt", health.DescribeDoubt(worker.HealthChecks),
+	)
+	return action.Advice{Verb: action.VerbWait, Instance: worker.ID, Advisory: true, Reason: reason}
 }
