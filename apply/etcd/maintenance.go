@@ -72,6 +72,10 @@ func (p Progress) hasTried(operation string) bool {
 	return slices.ContainsFunc(p.Tried, func(t Task) bool { return t.Operation == operation })
 }
 
+func (p Progress) hasTriedToDefragment(member string) bool {
+	return slices.ContainsFunc(p.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == member })
+}
+
 // Next returns the next task that frees space in an etcd cluster.
 func Next(in Input, etcd string, done Progress) Task {
 	if done.HadAlarm {
@@ -81,22 +85,26 @@ func Next(in Input, etcd string, done Progress) Task {
 		return Task{Reason: done.Obstacle}
 	}
 
-	// kube-apiserver compacts every five minutes. This is for churn that would fill the quota before it does.
 	report := in.Current.EtcdReport(etcd)
-	size := report.WorstSize()
-	grown := size.Percent(size.InUse-in.Policy.Compacted[etcd]) >= compactAgainPercent
-	if len(done.Tried) == 0 && in.Policy.Threshold > 0 && size.Percent(size.InUse) >= etcdclient.WarnPercent && grown {
+	if len(done.Tried) == 0 && in.Policy.needsCompaction(etcd, report.WorstSize()) {
 		return compactHistory(report)
 	}
-
 	return defragmentNext(report, done, in.Policy.isDue, in.mayDefragment)
 }
 
-func compactHistory(r etcdclient.Report) Task {
-	if r.Leader == "" {
-		return Task{Reason: condition.Of(condition.EtcdHealthUnknown, "etcd", r.Name, "members", "its members")}
+// needsCompaction reports whether an etcd cluster needs a routine compaction. kube-apiserver compacts every five minutes, so this
+// is only for churn that would fill the quota before it does.
+func (p MaintenancePolicy) needsCompaction(etcd string, size etcdclient.Size) bool {
+	isNearlyFull := size.Percent(size.InUse) >= etcdclient.WarnPercent
+	hasGrown := size.Percent(size.InUse-p.Compacted[etcd]) >= compactAgainPercent
+	return p.Threshold > 0 && isNearlyFull && hasGrown
+}
+
+func compactHistory(report etcdclient.Report) Task {
+	if report.Leader == "" {
+		return Task{Reason: condition.Of(condition.EtcdHealthUnknown, "etcd", report.Name, "members", "its members")}
 	}
-	return Task{Operation: Compact, Reason: condition.Of(condition.EtcdCompacted, "etcd", r.Name, "revision", r.Revision)}
+	return Task{Operation: Compact, Reason: condition.Of(condition.EtcdCompacted, "etcd", report.Name, "revision", report.Revision)}
 }
 
 // defragmentNext takes the members that are due one at a time, and the leader last. gate returns a reason to wait.
@@ -107,8 +115,7 @@ func defragmentNext(
 	gate func(etcd, member string) condition.Condition,
 ) Task {
 	member := nextToDefragment(report, func(name string) bool {
-		return isDue(report.Sizes[name]) &&
-			!slices.ContainsFunc(done.Tried, func(t Task) bool { return t.Operation == Defragment && t.Member == name })
+		return isDue(report.Sizes[name]) && !done.hasTriedToDefragment(name)
 	})
 	if member == "" {
 		return Task{}
@@ -132,17 +139,18 @@ func defragmentNext(
 }
 
 // nextToDefragment returns the first follower that is due, or else the leader if it is due, or else "".
-func nextToDefragment(r etcdclient.Report, due func(member string) bool) (next string) {
-	for _, member := range r.Members {
-		switch {
-		case !due(member.Name):
-		case member.Name != r.Leader:
-			return member.Name
-		default:
-			next = member.Name
+func nextToDefragment(report etcdclient.Report, isDue func(member string) bool) string {
+	dueLeader := ""
+	for _, member := range report.Members {
+		if !isDue(member.Name) {
+			continue
 		}
+		if member.Name != report.Leader {
+			return member.Name
+		}
+		dueLeader = member.Name
 	}
-	return next
+	return dueLeader
 }
 
 // minDefragGain is the least free space, in bytes, that is worth a defragmentation. It is more than a defragmentation leaves
@@ -154,10 +162,10 @@ const minDefragGain = 256 << 10
 const compactAgainPercent = 3
 
 // isDue reports whether a member needs a routine defragmentation. etcd reuses free pages, so a few are not worth an outage.
-func (p MaintenancePolicy) isDue(s etcdclient.Size) bool {
-	overThreshold := p.Threshold > 0 && s.Percent(s.File) >= float64(p.Threshold) && s.Free() >= s.File/4
-	scheduled := p.Scheduled && s.Free() >= s.File/10
-	return s.Free() >= minDefragGain && (overThreshold || scheduled)
+func (p MaintenancePolicy) isDue(size etcdclient.Size) bool {
+	overThreshold := p.Threshold > 0 && size.Percent(size.File) >= float64(p.Threshold) && size.Free() >= size.File/4
+	scheduled := p.Scheduled && size.Free() >= size.File/10
+	return size.Free() >= minDefragGain && (overThreshold || scheduled)
 }
 
 // mayDefragment returns why a routine defragmentation of the member must wait, or the zero condition. The policy must allow it,
@@ -206,14 +214,14 @@ var MaintenanceOperations = []string{Compact, Defragment, Disarm}
 
 // Compacted reports whether this run compacted the etcd cluster.
 func (m Maintenance) Compacted(etcd string) bool {
-	return slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool {
-		return a.Operation == Compact && a.Etcd == etcd && !a.Failed
+	return slices.ContainsFunc(m.Actions, func(done MaintenanceAction) bool {
+		return done.Operation == Compact && done.Etcd == etcd && !done.Failed
 	})
 }
 
-// Unfinished reports that a round of defragmentation has begun, and stopped before its last member.
+// Unfinished reports whether a round of defragmentation has begun, and stopped before its last member.
 func (m Maintenance) Unfinished() bool {
-	return m.Postponed.IsSet() && slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool {
-		return a.Operation == Defragment && !a.Failed
+	return m.Postponed.IsSet() && slices.ContainsFunc(m.Actions, func(done MaintenanceAction) bool {
+		return done.Operation == Defragment && !done.Failed
 	})
 }

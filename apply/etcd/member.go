@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -40,26 +41,35 @@ func AdmitReplacement(plan diff.Plan, current health.ControlPlane, group topolog
 				continue
 			}
 			if len(report.Versions) > 1 { // etcd-manager replaces no member then
-				return action.Wait(condition.Of(condition.EtcdUpgrades, "etcd", report.Name, "versions", strings.Join(report.Versions, " and ")))
+				versions := strings.Join(report.Versions, " and ")
+				return action.Wait(condition.Of(condition.EtcdUpgrades, "etcd", report.Name, "versions", versions))
 			}
 
-			var largest int64
-			for _, size := range report.Sizes {
-				largest = max(largest, size.File)
-			}
-
-			// A defragmentation, or a snapshot from the leader, needs room for a second copy.
-			if least := (2*largest + walReserve + gib - 1) / gib; change.Has("sizeGiB") && int64(want.SizeGiB) < least {
-				return action.Decision{Failure: condition.Of(condition.VolumeTooSmall, "etcd", report.Name, "size", want.SizeGiB, "least", least)}
+			least := minVolumeGiB(report)
+			if change.Has("sizeGiB") && int64(want.SizeGiB) < least {
+				tooSmall := condition.Of(condition.VolumeTooSmall, "etcd", report.Name, "size", want.SizeGiB, "least", least)
+				return action.Decision{Failure: tooSmall}
 			}
 		}
 	}
 	return action.Do(action.ConfirmCommit{})
 }
 
+// minVolumeGiB returns the size of the smallest volume that can hold a member of the etcd cluster.
+func minVolumeGiB(report etcdclient.Report) int64 {
+	var largest int64
+	for _, size := range report.Sizes {
+		largest = max(largest, size.File)
+	}
+
+	// A defragmentation, or a snapshot from the leader, needs room for a second copy.
+	needed := 2*largest + walReserve
+	return (needed + gib - 1) / gib
+}
+
 // StopGroup keeps the group from launching another instance for the old volumes.
-func StopGroup(m diff.MemberReplacement) action.Decision {
-	return action.Do(action.SetDesiredToZero{Group: m.From.Name})
+func StopGroup(replacement diff.MemberReplacement) action.Decision {
+	return action.Do(action.SetDesiredToZero{Group: replacement.From.Name})
 }
 
 // TerminateMembers terminates the instances of the stopped group. isDown says that none of their members works. In a zone that
@@ -67,7 +77,8 @@ func StopGroup(m diff.MemberReplacement) action.Decision {
 func TerminateMembers(stopped actual.Group, isDown bool) action.Decision {
 	var terminations []action.Action
 	for _, instance := range stopped.Instances {
-		terminations = append(terminations, action.Terminate{Instance: instance.ID, InGroup: topology.IsActiveLifecycle(instance.Lifecycle)})
+		inGroup := topology.IsActiveLifecycle(instance.Lifecycle)
+		terminations = append(terminations, action.Terminate{Instance: instance.ID, InGroup: inGroup})
 	}
 
 	if isDown {
@@ -77,34 +88,35 @@ func TerminateMembers(stopped actual.Group, isDown bool) action.Decision {
 }
 
 // RetireVolumes retires the volumes of the old members, and records on them which instances may still run those.
-func RetireVolumes(in input.Cluster, replacement diff.MemberReplacement, stopped actual.Group, commit string) (d action.Decision) {
+func RetireVolumes(in input.Cluster, replacement diff.MemberReplacement, stopped actual.Group, commit string) action.Decision {
 	var instances []string
 	for _, instance := range stopped.Instances {
 		instances = append(instances, instance.ID)
 	}
 
+	var decision action.Decision
 	for _, change := range in.Plan.ReplacedVolumes(replacement.From.Ref()) {
 		old, _ := change.Have.(topology.Volume)
-		d.Actions = append(d.Actions, action.RetireVolume{
+		decision.Actions = append(decision.Actions, action.RetireVolume{
 			Volume: old,
 			ID:     in.Bindings[change.Ref],
 			Reason: fmt.Sprintf("member %s was replaced by commit %.10s", old.Member, commit),
 			Tags:   topology.Tags{topology.TagRetiredInstance: strings.Join(instances, " ")},
 		})
 	}
-	return d
+	return decision
 }
 
 // AddMembers creates the new volumes, and starts the group with the launch template that is known to work. It does not leave
 // that to the next plan, so that a pause or the end of a maintenance window cannot leave the control plane one node short.
-func AddMembers(plan diff.Plan, replacement diff.MemberReplacement, ids topology.Bindings) (d action.Decision) {
+func AddMembers(plan diff.Plan, replacement diff.MemberReplacement, ids topology.Bindings) (decision action.Decision) {
 	for _, change := range plan.ReplacedVolumes(replacement.From.Ref()) {
-		d.Actions = append(d.Actions, action.Create{Resource: change.Want})
+		decision.Actions = append(decision.Actions, action.Create{Resource: change.Want})
 	}
 
 	rejoins := condition.Of(condition.MemberRejoins, "from", replacement.From.Zones[0], "to", replacement.To.Zones[0])
 	if replacement.To.Name != replacement.From.Name {
-		return d.Then(action.Do(action.Create{Resource: replacement.To})).ThenWait(rejoins)
+		return decision.Then(action.Do(action.Create{Resource: replacement.To})).ThenWait(rejoins)
 	}
 
 	start := action.StartGroup{Group: replacement.From, Min: 1}
@@ -112,21 +124,21 @@ func AddMembers(plan diff.Plan, replacement diff.MemberReplacement, ids topology
 		for _, subnet := range replacement.To.Subnets {
 			id, exists := ids.ID(subnet)
 			if !exists {
-				return d.ThenWait(condition.Of(condition.NotShownYet, "what", subnet))
+				return decision.ThenWait(condition.Of(condition.NotShownYet, "what", subnet))
 			}
 			start.SubnetIDs = append(start.SubnetIDs, id)
 		}
 	}
-	return d.Then(action.Do(start)).ThenWait(rejoins)
+	return decision.Then(action.Do(start)).ThenWait(rejoins)
 }
 
 // RestartIfNeeded starts a group that an earlier attempt has left at zero, if the gate has closed since. Its members may be
 // needed for quorum.
-func RestartIfNeeded(m diff.MemberReplacement, verdict *quorum.Verdict) action.Decision {
-	if m.From.Min > 0 || verdict == nil || verdict.Answer == quorum.Proceed {
+func RestartIfNeeded(replacement diff.MemberReplacement, verdict *quorum.Verdict) action.Decision {
+	if replacement.From.Min > 0 || verdict == nil || verdict.Answer == quorum.Proceed {
 		return action.Decision{}
 	}
-	return action.Do(action.StartGroup{Group: m.From, Min: 1})
+	return action.Do(action.StartGroup{Group: replacement.From, Min: 1})
 }
 
 // A StaleInstance still runs, although its etcd members were replaced.

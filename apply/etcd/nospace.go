@@ -25,7 +25,8 @@ func repairNoSpace(in Input, etcd string, done Progress) Task {
 	diagnosis := in.Policy.DiagnoseNoSpace(report)
 	raisesQuota := diagnosis.Code == condition.EtcdQuotaPending && in.replacesNodes()
 
-	switch task := reclaimSpace(in, report, done, raisesQuota); {
+	task := reclaimSpace(in, report, done, raisesQuota)
+	switch {
 	case task.Operation != "":
 		task.Phase = disruption.Repair
 		return task
@@ -39,31 +40,41 @@ func repairNoSpace(in Input, etcd string, done Progress) Task {
 	return Task{Reason: diagnosis}
 }
 
+// freedPercent of the quota is the size of a database file below which its space must have been freed already.
+const freedPercent = 50
+
 // reclaimSpace compacts the etcd cluster, and then defragments the members that would shrink.
-func reclaimSpace(in Input, r etcdclient.Report, done Progress, raisesQuota bool) Task {
-	size := r.WorstSize()
-	switch _, isRolling := in.Current.FindUnreadyNode(topology.Ref{}); {
-	case done.Obstacle.IsSet():
+func reclaimSpace(in Input, report etcdclient.Report, done Progress, raisesQuota bool) Task {
+	if done.Obstacle.IsSet() {
 		return Task{Reason: done.Obstacle}
-	case done.hasTried(Compact):
-		return defragmentNext(r, done, isWorthDefragmenting, in.mayDefragmentFull)
-	case isRolling && raisesQuota, size.Percent(size.File) < 50: // or space was freed already
+	}
+	if done.hasTried(Compact) {
+		return defragmentNext(report, done, isWorthDefragmenting, in.mayDefragmentFull)
+	}
+
+	_, isRolling := in.Current.FindUnreadyNode(topology.Ref{})
+	if isRolling && raisesQuota {
+		return Task{} // the larger quota is on its way
+	}
+	if size := report.WorstSize(); size.Percent(size.File) < freedPercent {
 		return Task{}
 	}
-	return compactHistory(r)
+	return compactHistory(report)
 }
 
 // MayReplaceReadOnly returns the zero condition if a working node may be replaced although the API is read-only. Neither the
 // drain nor the health checks work then, so that is only worth it for a rollout that raises the quota enough.
 func MayReplaceReadOnly(in Input) condition.Condition {
 	for _, report := range in.Current.Etcd {
-		if reason := in.Policy.DiagnoseNoSpace(report); health.BlocksAPI(report) && reason.Code != condition.EtcdQuotaPending {
+		reason := in.Policy.DiagnoseNoSpace(report)
+		if health.BlocksAPI(report) && reason.Code != condition.EtcdQuotaPending {
 			return reason
 		}
 	}
 	return in.awaitRoute()
 }
 
+// awaitRoute returns a condition if the new nodes of a full etcd cluster could not be reached, and otherwise zero.
 func (in Input) awaitRoute() condition.Condition {
 	if len(in.Unrouted) == 0 {
 		return condition.Condition{}
@@ -82,14 +93,15 @@ func (p MaintenancePolicy) DiagnoseNoSpace(report etcdclient.Report) condition.C
 	report = p.withQuotas(report)
 	size := report.WorstSize()
 	wanted := etcdclient.Size{Quota: p.wantedQuota(report.Name)}
-	for _, s := range report.Sizes {
-		if !isWorthDefragmenting(s) {
-			size.InUse = max(size.InUse, s.File)
+	for _, member := range report.Sizes {
+		if !isWorthDefragmenting(member) {
+			size.InUse = max(size.InUse, member.File)
 		}
 	}
 
+	raisesQuota := len(report.Sizes) > 0 && wanted.Quota > size.Quota
 	switch {
-	case len(report.Sizes) > 0 && wanted.Quota > size.Quota && wanted.Percent(size.InUse) < etcdclient.FullPercent:
+	case raisesQuota && wanted.Percent(size.InUse) < etcdclient.FullPercent:
 		return condition.Of(condition.EtcdQuotaPending, "etcd", report.Name, "quota", printable.Bytes(wanted.Quota))
 	case size.Percent(size.InUse) < etcdclient.FullPercent:
 		return condition.Of(condition.EtcdNoSpace, "etcd", report.Name)
@@ -103,14 +115,14 @@ func (p MaintenancePolicy) DiagnoseNoSpace(report etcdclient.Report) condition.C
 }
 
 // withQuotas returns a copy of the report in which members that did not report a quota have the one from the manifests.
-func (p MaintenancePolicy) withQuotas(r etcdclient.Report) etcdclient.Report {
+func (p MaintenancePolicy) withQuotas(report etcdclient.Report) etcdclient.Report {
 	sizes := map[string]etcdclient.Size{}
-	for name, s := range r.Sizes {
-		s.Quota = cmp.Or(s.Quota, p.wantedQuota(r.Name))
-		sizes[name] = s
+	for name, size := range report.Sizes {
+		size.Quota = cmp.Or(size.Quota, p.wantedQuota(report.Name))
+		sizes[name] = size
 	}
-	r.Sizes = sizes
-	return r
+	report.Sizes = sizes
+	return report
 }
 
 // wantedQuota returns the quota in bytes that the manifests set for an etcd cluster, or the default.
@@ -133,7 +145,8 @@ func (in Input) mayDefragmentFull(etcd, member string) condition.Condition {
 	}
 
 	verdict := quorum.Decide(cluster, func(other topology.EtcdMember) bool { return other.Name == member })
-	if verdict.Answer == quorum.Proceed || (verdict.Reason.Code == condition.QuorumWouldBeLost && len(cluster.InProgress) == 0) {
+	isOnlyTooSmall := verdict.Reason.Code == condition.QuorumWouldBeLost && len(cluster.InProgress) == 0
+	if verdict.Answer == quorum.Proceed || isOnlyTooSmall {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
@@ -141,17 +154,17 @@ func (in Input) mayDefragmentFull(etcd, member string) condition.Condition {
 
 // allMembersHaveSpace reports whether no member would raise NOSPACE again with the next write. A member of unknown health might.
 // One that is known to be down applies no writes.
-func allMembersHaveSpace(r etcdclient.Report) bool {
-	return !slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool {
-		size := r.Sizes[m.Name]
-		return m.Health == topology.MemberUnknown || size.Percent(size.File) >= etcdclient.FullPercent
+func allMembersHaveSpace(report etcdclient.Report) bool {
+	return !slices.ContainsFunc(report.Members, func(member topology.EtcdMember) bool {
+		size := report.Sizes[member.Name]
+		return member.Health == topology.MemberUnknown || size.Percent(size.File) >= etcdclient.FullPercent
 	})
 }
 
 // replacesNodes reports whether the plan replaces a control-plane node and the cluster is not paused.
 func (in Input) replacesNodes() bool {
-	return !in.Paused.IsSet() && slices.ContainsFunc(in.Current.Nodes, func(n health.Node) bool {
-		_, old := in.OutdatedInstance(n.Group)
-		return old
+	return !in.Paused.IsSet() && slices.ContainsFunc(in.Current.Nodes, func(node health.Node) bool {
+		_, isOutdated := in.OutdatedInstance(node.Group)
+		return isOutdated
 	})
 }
