@@ -13,10 +13,10 @@ import (
 
 // NeedsGate reports whether a change to an existing control-plane group must wait for its zone's turn and for the quorum gate,
 // the check that etcd keeps its quorum without the group's node. Every such change must, except those that applyHarmless lists.
-func NeedsGate(c diff.Change) bool {
-	want, wanted := c.Want.(topology.AutoScalingGroup)
-	have, exists := c.Have.(topology.AutoScalingGroup)
-	if !wanted || !exists || c.Effect == diff.Forbid {
+func NeedsGate(change diff.Change) bool {
+	want, wanted := change.Want.(topology.AutoScalingGroup)
+	have, exists := change.Have.(topology.AutoScalingGroup)
+	if !wanted || !exists || change.Effect == diff.Forbid {
 		return false
 	}
 	if want.Role != topology.ControlPlane && have.Role != topology.ControlPlane {
@@ -25,7 +25,7 @@ func NeedsGate(c diff.Change) bool {
 
 	// Ignore the removal of the cluster's own Classic load balancer. It is detached by the separate step that deletes it.
 	want.ClassicLoadBalancers = topology.SortRefs(slices.Concat(want.ClassicLoadBalancers, ownedClassicELBs(have)))
-	return c.Effect != diff.InPlace || !cmp.Equal(applyHarmless(have, want), want, cmpopts.EquateEmpty())
+	return change.Effect != diff.InPlace || !cmp.Equal(applyHarmless(have, want), want, cmpopts.EquateEmpty())
 }
 
 // applyHarmless returns have with those changes from want that cannot disrupt a control-plane group. It is an allowlist: a
@@ -42,7 +42,9 @@ func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGro
 	next.KubernetesVersion = want.KubernetesVersion
 
 	// Suspending a process is harmless. Resuming one is not.
-	next.SuspendedProcesses = slices.Compact(slices.Sorted(slices.Values(slices.Concat(have.SuspendedProcesses, want.SuspendedProcesses))))
+	suspended := slices.Concat(have.SuspendedProcesses, want.SuspendedProcesses)
+	slices.Sort(suspended)
+	next.SuspendedProcesses = slices.Compact(suspended)
 
 	// These describe what was observed, and are never written.
 	next.Follows = want.Follows
@@ -52,8 +54,8 @@ func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGro
 	return next
 }
 
-func ownedClassicELBs(g topology.AutoScalingGroup) []topology.Ref {
-	return slices.DeleteFunc(slices.Clone(g.ClassicLoadBalancers), func(ref topology.Ref) bool {
+func ownedClassicELBs(group topology.AutoScalingGroup) []topology.Ref {
+	return slices.DeleteFunc(slices.Clone(group.ClassicLoadBalancers), func(ref topology.Ref) bool {
 		return ref.Kind != topology.KindClassicELB
 	})
 }
@@ -71,7 +73,8 @@ func AttachBalancers(have, want topology.AutoScalingGroup) topology.AutoScalingG
 // empty says whether the group has no instances. A control-plane group is changed only if it is empty, because a launch then
 // restores an etcd member instead of adding one.
 func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.AutoScalingGroup {
-	if !empty && (want.Role == topology.ControlPlane || have.Role == topology.ControlPlane) {
+	isControlPlane := want.Role == topology.ControlPlane || have.Role == topology.ControlPlane
+	if isControlPlane && !empty {
 		return have
 	}
 	if want.Role == topology.ControlPlane && !slices.Equal(want.Zones, have.Zones) {
@@ -81,7 +84,8 @@ func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.Auto
 	have.Min = max(have.Min, want.Min)
 	have.Max = max(have.Max, want.Max)
 	have.SuspendedProcesses = slices.DeleteFunc(slices.Clone(have.SuspendedProcesses), func(process string) bool {
-		return (empty || process == "Launch") && !slices.Contains(want.SuspendedProcesses, process)
+		isSafeToResume := empty || process == "Launch"
+		return isSafeToResume && !slices.Contains(want.SuspendedProcesses, process)
 	})
 
 	if empty {
@@ -95,30 +99,43 @@ func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.Auto
 }
 
 // ChangesKubernetesVersion reports whether the change makes an existing group launch a different Kubernetes version.
-func ChangesKubernetesVersion(c diff.Change) bool {
-	want, wanted := c.Want.(topology.AutoScalingGroup)
-	have, exists := c.Have.(topology.AutoScalingGroup)
+func ChangesKubernetesVersion(change diff.Change) bool {
+	want, wanted := change.Want.(topology.AutoScalingGroup)
+	have, exists := change.Have.(topology.AutoScalingGroup)
 	return wanted && exists && want.KubernetesVersion != have.KubernetesVersion
 }
 
 // ChangesEtcdVersion reports whether the change tells etcd-manager to run another version of etcd.
-func ChangesEtcdVersion(c diff.Change) bool {
-	return c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool {
-		return f.Setting == "etcdVersion"
+func ChangesEtcdVersion(change diff.Change) bool {
+	return change.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(change.Fields, func(field diff.FieldChange) bool {
+		return field.Setting == "etcdVersion"
 	})
 }
 
 // AddsEtcdMembers reports whether the change grows an existing etcd cluster: it extends the member list on a volume, or
 // raises the count that etcd-manager reads.
-func AddsEtcdMembers(c diff.Change) bool {
-	if have, exists := c.Have.(topology.Volume); exists {
-		want, _ := c.Want.(topology.Volume)
+func AddsEtcdMembers(change diff.Change) bool {
+	if have, exists := change.Have.(topology.Volume); exists {
+		want, _ := change.Want.(topology.Volume)
 		return len(want.Members) > len(have.Members)
 	}
 
-	return c.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool {
-		want, wantErr := strconv.Atoi(f.Want)
-		have, haveErr := strconv.Atoi(f.Have)
-		return f.Setting == "memberCount" && wantErr == nil && haveErr == nil && want > have
-	})
+	return change.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(change.Fields, raisesMemberCount)
+}
+
+// raisesMemberCount reports whether a field of a state store file is etcd-manager's member count, and grows.
+func raisesMemberCount(field diff.FieldChange) bool {
+	if field.Setting != "memberCount" {
+		return false
+	}
+
+	want, err := strconv.Atoi(field.Want)
+	if err != nil {
+		return false
+	}
+	have, err := strconv.Atoi(field.Have)
+	if err != nil {
+		return false
+	}
+	return want > have
 }

@@ -7,7 +7,8 @@
 //		return pause.Issue(ctx, disruption.WorkerBudget, disruption.Start, observedAt)
 //	})
 //
-// permit.go has the permits and the pause check. changes.go lists the changes that are harmless; all others are
-// disruptive. docs/adr/disruption-permits.md gives the reasons.
+// permit.go has the permits and the pause check. changes.go lists the changes that are harmless; all others are disruptive.
 // irreversible.go identifies the changes that cannot be undone.
+//
+// docs/adr/disruption-permits.md gives the reasons.
 package disruption

@@ -9,14 +9,14 @@ import (
 
 // IsIrreversible reports whether a change cannot be undone: it moves control-plane nodes or API servers to a newer minor
 // version of Kubernetes, or etcd to another version. The older software cannot read what the newer one has stored.
-func IsIrreversible(c diff.Change) bool {
-	if c.Effect == diff.Forbid {
+func IsIrreversible(change diff.Change) bool {
+	if change.Effect == diff.Forbid {
 		return false
 	}
 
-	want, _ := c.Want.(topology.AutoScalingGroup)
+	want, _ := change.Want.(topology.AutoScalingGroup)
 	if want.Role != topology.ControlPlane && want.Role != topology.APIServer {
-		return ChangesEtcdVersion(c)
+		return ChangesEtcdVersion(change)
 	}
 
 	targetMinor, _ := topology.MinorVersion(want.KubernetesVersion)
@@ -24,7 +24,9 @@ func IsIrreversible(c diff.Change) bool {
 		minor, known := topology.MinorVersion(version)
 		return known && minor < targetMinor
 	}
-	have, _ := c.Have.(topology.AutoScalingGroup)
-	return isOlder(have.KubernetesVersion) ||
-		slices.ContainsFunc(c.Old, func(instance diff.OldInstance) bool { return isOlder(instance.KubernetesVersion) })
+
+	// The group may have its new template already, and still run old instances.
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	runsOlder := slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool { return isOlder(old.KubernetesVersion) })
+	return isOlder(have.KubernetesVersion) || runsOlder
 }

@@ -58,10 +58,13 @@ func (check PauseCheck) Allow(ctx context.Context, phase Phase) error {
 	}
 
 	err := check(ctx)
-	if err == nil || (phase == Repair && IsPaused(err)) {
+	if phase == Repair && IsPaused(err) {
 		return nil
 	}
-	return asWait(err)
+	if err != nil {
+		return asWait(err)
+	}
+	return nil
 }
 
 // IsPaused reports whether the error says that the cluster is paused.
