@@ -79,20 +79,34 @@ func (l Log) Prune(observed topology.Topology, now time.Time) Log {
 		}
 	}
 
-	stillLagging := slices.ContainsFunc(slices.Collect(maps.Values(pending)), func(entry Entry) bool { return entry.ID != "" })
-	if lagMeasured && !stillLagging {
-		for ref, entry := range pending {
-			if sooner := now.Add(lag + requestMargin); sooner.Before(entry.Expires) {
-				entry.Expires = sooner
-				pending[ref] = entry
-			}
-		}
-	}
-
 	if len(pending) == 0 {
 		return nil
 	}
+
+	if lagMeasured && !pending.hasKnownCreation() {
+		pending.expireBy(now.Add(lag + requestMargin))
+	}
 	return pending
+}
+
+// hasKnownCreation reports whether AWS has confirmed the creation of any resource in the log.
+func (l Log) hasKnownCreation() bool {
+	for _, entry := range l {
+		if entry.ID != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// expireBy makes all entries expire at the given time, at the latest.
+func (l Log) expireBy(latest time.Time) {
+	for ref, entry := range l {
+		if latest.Before(entry.Expires) {
+			entry.Expires = latest
+			l[ref] = entry
+		}
+	}
 }
 
 // With returns a copy of the log with the changes applied. A zero entry in changes deletes the entry for that resource.
@@ -100,11 +114,11 @@ func (l Log) With(changes Log) Log {
 	merged := Log{}
 	maps.Copy(merged, l)
 	maps.Copy(merged, changes)
-	maps.DeleteFunc(merged, func(_ topology.Ref, e Entry) bool { return e.Started.IsZero() })
+	maps.DeleteFunc(merged, func(_ topology.Ref, entry Entry) bool { return entry.Started.IsZero() })
 	return merged
 }
 
 // NotVisibleUntil returns the reason to wait for a logged creation that AWS does not show yet. It lasts until the entry expires.
-func NotVisibleUntil(ref topology.Ref, e Entry) condition.Condition {
-	return condition.Of(condition.NotShownYet, "what", cmp.Or(e.ID, ref.String())).WithPeriod(e.Started, e.Expires)
+func NotVisibleUntil(ref topology.Ref, entry Entry) condition.Condition {
+	return condition.Of(condition.NotShownYet, "what", cmp.Or(entry.ID, ref.String())).WithPeriod(entry.Started, entry.Expires)
 }
