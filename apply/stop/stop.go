@@ -28,33 +28,50 @@ func IsStarting(in input.Cluster) bool {
 // HasReachedControlPlane reports whether a control-plane group has been stopped. Until then, the control plane is repaired.
 func HasReachedControlPlane(in input.Cluster) bool { return IsActive(in) && hasGroupAtZero(in.Have()) }
 
-func hasGroupAtZero(t topology.Topology) bool {
-	return slices.ContainsFunc(topology.ControlPlaneGroups(t), func(g topology.AutoScalingGroup) bool { return g.Max == 0 })
+// hasGroupAtZero reports whether a control-plane group allows no instance.
+func hasGroupAtZero(cluster topology.Topology) bool {
+	return slices.ContainsFunc(topology.ControlPlaneGroups(cluster), func(group topology.AutoScalingGroup) bool {
+		return group.Max == 0
+	})
 }
 
 // HasRunningControlPlane reports whether any control-plane instance is running.
 func HasRunningControlPlane(in input.Cluster) bool {
-	return slices.ContainsFunc(in.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.IsGone() })
+	return slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool {
+		return instance.Role == topology.ControlPlane && !instance.IsGone()
+	})
 }
 
 // Admit decides once for all groups whether the cluster may stop now. It checks again that the manifests scale the whole control
 // plane to zero and allow downtime, because no quorum check follows.
 func Admit(in input.Cluster) action.Decision {
 	groups := topology.ControlPlaneGroups(in.Want)
-	mustKeepRunning := func(g topology.AutoScalingGroup) bool { return g.Max > 0 || !in.Rolling[g.Ref()].AllowDowntime }
+	mustKeepRunning := func(group topology.AutoScalingGroup) bool {
+		return group.Max > 0 || !in.Rolling[group.Ref()].AllowDowntime
+	}
 	if !in.Mode.AppliesPlan() || len(groups) == 0 || slices.ContainsFunc(groups, mustKeepRunning) {
 		why := "a cluster stops only if all its control-plane groups are to be at zero, with quorate.dev/allow-downtime"
 		return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", why)}
 	}
 
-	karpenter := slices.DeleteFunc(slices.Clone(in.Instances), func(m topology.Instance) bool { return m.NodePool == "" || m.IsGone() })
-	switch {
-	case !HasRunningControlPlane(in):
+	if !HasRunningControlPlane(in) {
 		return action.Do(action.CheckPause{})
-	case len(karpenter) > 0:
-		return action.Do(action.CheckPause{}).ThenWait(condition.Of(condition.StopKarpenterNodes, "count", len(karpenter)))
+	}
+
+	// Karpenter stops with the control plane, and would leave its instances running.
+	if count := countKarpenterNodes(in); count > 0 {
+		return action.Do(action.CheckPause{}).ThenWait(condition.Of(condition.StopKarpenterNodes, "count", count))
 	}
 	return action.Do(action.CheckPause{}, action.ConfirmCommit{})
+}
+
+func countKarpenterNodes(in input.Cluster) (count int) {
+	for _, instance := range in.Instances {
+		if instance.NodePool != "" && !instance.IsGone() {
+			count++
+		}
+	}
+	return count
 }
 
 // Next advances one group towards zero instances. It always waits, because only a later plan can show that they are gone. A group
@@ -67,7 +84,9 @@ func Next(in input.Cluster, change diff.Change) (decision action.Decision) {
 		decision.Actions = append(decision.Actions, action.DrainForStop{Group: have})
 	}
 	decision.Actions = append(decision.Actions, action.ScaleToZero{Group: have, Max: want.Max})
-	return decision.ThenWait(condition.Of(condition.InstancesEnding, "instances", "the group's instances").Prefix("stopping: "))
+
+	terminating := condition.Of(condition.InstancesEnding, "instances", "the group's instances")
+	return decision.ThenWait(terminating.Prefix("stopping: "))
 }
 
 // BeforeControlPlane waits until every etcd cluster has a recent snapshot, and then checks the pause for the last time. After
@@ -76,20 +95,23 @@ func BeforeControlPlane(status health.ControlPlane, snapshots actual.Snapshots) 
 	snapshots = snapshots.Routine(status.EtcdByVolumeID())
 	for _, etcd := range status.Etcd {
 		backup := status.BackupOf(snapshots, etcd.Name, status.Nodes[0].Group)
+		if backup.Fresh {
+			continue
+		}
+
 		wait := condition.Of(condition.WaitingForSnapshot,
 			"what", "etcd "+backup.Etcd+", before the control plane stops",
 			"progress", cmp.Or(backup.Pending, "just started"),
 		)
-
-		switch {
-		case backup.Fresh:
-			continue
-		case backup.Pending != "":
-		case backup.NoSourceReason != "":
-			wait = condition.Of(condition.SnapshotImpossible, "etcd", backup.Etcd, "why", backup.NoSourceReason)
-		default:
-			decision.Actions = append(decision.Actions, startSnapshots(status, snapshots, etcd.Name)...)
+		if backup.Pending == "" {
+			if backup.NoSourceReason != "" {
+				wait = condition.Of(condition.SnapshotImpossible, "etcd", backup.Etcd, "why", backup.NoSourceReason)
+			} else {
+				decision.Actions = append(decision.Actions, startSnapshots(status, snapshots, etcd.Name)...)
+			}
 		}
+
+		// Only the first wait is kept, but the snapshots of all etcd clusters start together.
 		decision = decision.ThenWait(wait)
 	}
 	return decision.Then(action.Do(action.CheckPause{}))
