@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -17,9 +18,9 @@ import (
 // balancer and all of its dependencies have been created.
 func checkAccessLogs(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
 	users := map[string]topology.Ref{}
-	add := func(c Change, log topology.AccessLog) {
-		if log.Bucket != "" && c.touches("accessLog") {
-			users[log.Bucket] = c.Ref
+	add := func(change Change, log topology.AccessLog) {
+		if log.Bucket != "" && change.touches("accessLog") {
+			users[log.Bucket] = change.Ref
 		}
 	}
 	for _, balancer := range changesOf[topology.LoadBalancer](in) {
@@ -29,36 +30,52 @@ func checkAccessLogs(ctx context.Context, clients awsapi.Clients, in Input, find
 		add(balancer.Change, balancer.want.AccessLog)
 	}
 
-	return checkConcurrently(ctx, slices.Sorted(maps.Keys(users)), findings, func(ctx context.Context, bucket string, findings *Findings) error {
+	buckets := slices.Sorted(maps.Keys(users))
+	return checkConcurrently(ctx, buckets, findings, func(ctx context.Context, bucket string, findings *Findings) error {
 		region, err := awsapi.BucketRegion(ctx, clients.S3, bucket)
-		switch {
-		case awsapi.Code(err) == "NoSuchBucket":
+		if awsapi.Code(err) == "NoSuchBucket" {
 			findings.addProblem(users[bucket], condition.Of(condition.LogBucketMissing, "bucket", bucket, "region", in.Region))
-		case err != nil:
-			return err
-		case region != in.Region:
-			findings.addProblem(users[bucket], condition.Of(condition.LogBucketElsewhere, "bucket", bucket, "other", region, "region", in.Region))
-		default:
-			return checkLogBucketPolicy(ctx, clients.S3, bucket, findings)
+			return nil
 		}
-		return nil
+		if err != nil {
+			return err
+		}
+
+		if region != in.Region {
+			findings.addProblem(users[bucket], condition.Of(condition.LogBucketElsewhere,
+				"bucket", bucket,
+				"other", region,
+				"region", in.Region,
+			))
+			return nil
+		}
+		return checkLogBucketPolicy(ctx, clients.S3, bucket, findings)
 	})
 }
 
 // checkLogBucketPolicy warns if the bucket's policy allows no writes. This is only a warning, because AWS may add the policy
 // itself when logging is enabled.
 func checkLogBucketPolicy(ctx context.Context, api *s3.Client, bucket string, findings *Findings) error {
-	out, err := api.GetBucketPolicy(ctx, &s3.GetBucketPolicyInput{Bucket: &bucket})
-	var writers []string
-	switch {
-	case err == nil:
-		writers, err = allowedPrincipals(aws.ToString(out.Policy), "s3:PutObject")
-	case awsapi.Code(err) == "NoSuchBucketPolicy":
-		err = nil
+	writers, err := listBucketWriters(ctx, api, bucket)
+	if err != nil {
+		return fmt.Errorf("read the policy of bucket %s: %w", bucket, err)
 	}
 
-	if err == nil && len(writers) == 0 {
-		findings.addWarning("bucket %s has no policy that lets load balancers write into it, and AWS may refuse to put the access log there; see \"Attach a policy to your S3 bucket\" in its guide to Elastic Load Balancing", bucket)
+	if len(writers) == 0 {
+		findings.addWarning("bucket %s has no policy that lets load balancers write into it, and AWS may refuse to put the access log there; "+
+			`see "Attach a policy to your S3 bucket" in its guide to Elastic Load Balancing`, bucket)
 	}
-	return err
+	return nil
+}
+
+// listBucketWriters returns the principals that a bucket's policy allows to write. There are none without a policy.
+func listBucketWriters(ctx context.Context, api *s3.Client, bucket string) ([]string, error) {
+	out, err := api.GetBucketPolicy(ctx, &s3.GetBucketPolicyInput{Bucket: &bucket})
+	if awsapi.Code(err) == "NoSuchBucketPolicy" {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return allowedPrincipals(aws.ToString(out.Policy), "s3:PutObject")
 }

@@ -21,10 +21,10 @@ const reservedAddresses = 5
 // makes no API call, because in.Have already has the number of free addresses.
 func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, findings *Findings) error {
 	needs := map[topology.Ref]addressDemand{}
-	add := func(subnet topology.Ref, n int, user string) {
-		if n > 0 {
+	add := func(subnet topology.Ref, count int, user string) {
+		if count > 0 {
 			previous := needs[subnet]
-			needs[subnet] = addressDemand{previous.count + n, append(previous.users, user)}
+			needs[subnet] = addressDemand{count: previous.count + count, users: append(previous.users, user)}
 		}
 	}
 
@@ -34,10 +34,11 @@ func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, findings *Fin
 		}
 	}
 	for _, change := range changesOf[topology.LoadBalancer](in) {
+		if !change.isCreate() {
+			continue
+		}
 		for _, mapping := range change.want.Subnets {
-			if change.isCreate() {
-				add(mapping.Subnet, 1, change.Ref.String())
-			}
+			add(mapping.Subnet, 1, change.Ref.String())
 		}
 	}
 	for _, up := range findScaleUps(in) {
@@ -64,12 +65,12 @@ type addressDemand struct {
 	users []string
 }
 
-func (n addressDemand) String() string {
+func (d addressDemand) String() string {
 	verb := "need"
-	if len(n.users) == 1 {
+	if len(d.users) == 1 {
 		verb = "needs"
 	}
-	return fmt.Sprintf("%s %s %d", strings.Join(n.users, " and "), verb, n.count)
+	return fmt.Sprintf("%s %s %d", strings.Join(d.users, " and "), verb, d.count)
 }
 
 // checkGroupAddresses checks that the subnets of a group together have room for its new instances. The check of each subnet
@@ -94,15 +95,17 @@ func checkGroupAddresses(in Input, up scaleUp, findings *Findings) {
 
 // freeAddresses returns the number of free addresses that AWS reports for a subnet, or all usable addresses if the subnet is
 // yet to be created. known is false if neither applies, for example for a new subnet without IPv4.
-func freeAddresses(in Input, ref topology.Ref) (n int, known bool) {
-	if n, found := in.Have.Facts.FreeAddresses[ref]; found {
-		return n, true
+func freeAddresses(in Input, ref topology.Ref) (count int, known bool) {
+	if count, found := in.Have.Facts.FreeAddresses[ref]; found {
+		return count, true
 	}
 
-	s, ok := topology.Find[topology.Subnet](in.Want, ref)
-	hasIPv4 := s.CIDR.IsValid() && s.CIDR.Addr().Is4()
-	if !ok || !hasIPv4 || s.Ownership != topology.Owned {
+	subnet, ok := topology.Find[topology.Subnet](in.Want, ref)
+	hasIPv4 := subnet.CIDR.IsValid() && subnet.CIDR.Addr().Is4()
+	if !ok || !hasIPv4 || subnet.Ownership != topology.Owned {
 		return 0, false
 	}
-	return 1<<(32-s.CIDR.Bits()) - reservedAddresses, true
+
+	size := 1 << (32 - subnet.CIDR.Bits())
+	return size - reservedAddresses, true
 }

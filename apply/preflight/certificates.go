@@ -2,7 +2,7 @@ package preflight
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -30,34 +30,45 @@ func checkCertificates(ctx context.Context, clients awsapi.Clients, in Input, fi
 		}
 	}
 	for _, balancer := range changesOf[topology.ClassicELB](in) {
+		if !balancer.touches("listeners") {
+			continue
+		}
 		for _, listener := range balancer.want.Listeners {
-			if balancer.touches("listeners") {
-				add(listener.Certificate, balancer.Ref)
-			}
+			add(listener.Certificate, balancer.Ref)
 		}
 	}
 
-	return checkConcurrently(ctx, slices.Sorted(maps.Keys(users)), findings, func(ctx context.Context, arn string, findings *Findings) error {
+	arns := slices.Sorted(maps.Keys(users))
+	return checkConcurrently(ctx, arns, findings, func(ctx context.Context, arn string, findings *Findings) error {
 		out, err := clients.ACM.DescribeCertificate(ctx, &acm.DescribeCertificateInput{CertificateArn: &arn})
-		switch {
-		case awsapi.IsNotFound(err):
+		if awsapi.IsNotFound(err) {
 			findings.addProblem(users[arn], condition.Of(condition.ReferenceNotFound,
-				"kind", "certificate", "id", arn, "where", in.Region, "field", "spec.api.loadBalancer.sslCertificate"))
-		case err != nil:
-			return err
-		case out.Certificate == nil:
-			return errors.New("the answer has no certificate")
-		default:
-			checkCertificateStatus(users[arn], arn, out.Certificate.Status, findings)
+				"kind", "certificate",
+				"id", arn,
+				"where", in.Region,
+				"field", "spec.api.loadBalancer.sslCertificate",
+			))
+			return nil
 		}
+		if err != nil {
+			return fmt.Errorf("describe certificate %s: %w", arn, err)
+		}
+		if out.Certificate == nil {
+			return fmt.Errorf("describe certificate %s: the response has no certificate", arn)
+		}
+
+		checkCertificateStatus(users[arn], arn, out.Certificate.Status, findings)
 		return nil
 	})
 }
 
 // checkCertificateStatus reports a problem if the certificate was never issued, and a warning for any other status but ISSUED.
 func checkCertificateStatus(user topology.Ref, arn string, status acmtypes.CertificateStatus, findings *Findings) {
+	if status == acmtypes.CertificateStatusIssued {
+		return
+	}
+
 	switch status {
-	case acmtypes.CertificateStatusIssued:
 	case acmtypes.CertificateStatusPendingValidation, acmtypes.CertificateStatusValidationTimedOut, acmtypes.CertificateStatusFailed:
 		findings.addProblem(user, condition.Of(condition.CertificateNotIssued, "arn", arn, "status", status))
 	default:

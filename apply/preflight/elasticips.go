@@ -3,8 +3,10 @@ package preflight
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -28,7 +30,7 @@ func checkElasticIPs(ctx context.Context, clients awsapi.Clients, in Input, find
 		Filters: []ec2types.Filter{awsapi.Filter("allocation-id", ids...)},
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("describe the elastic IPs %s: %w", strings.Join(ids, ", "), err)
 	}
 
 	addresses := map[string]ec2types.Address{}
@@ -37,7 +39,8 @@ func checkElasticIPs(ctx context.Context, clients awsapi.Clients, in Input, find
 	}
 
 	for _, id := range ids {
-		switch address, found := addresses[id]; {
+		address, found := addresses[id]
+		switch {
 		case !found:
 			findings.addProblem(users[id], condition.Of(condition.ReferenceNotFound,
 				"kind", "elastic IP",
@@ -64,12 +67,16 @@ func findRequiredElasticIPs(in Input) map[string]topology.Ref {
 	freed := map[string]bool{}
 	record := func(change Change, address topology.Ref) {
 		id, exists := in.Have.Bindings.ID(address)
-		shared, _ := topology.Find[topology.ElasticIP](in.Want, address)
+		if !exists || id == "" {
+			return
+		}
+
+		wanted, _ := topology.Find[topology.ElasticIP](in.Want, address)
+		isUserSupplied := address.Kind == topology.KindGiven || wanted.Ownership == topology.Shared
 		switch {
-		case !exists || id == "":
 		case change.isDelete():
 			freed[id] = true
-		case change.isCreate() && (address.Kind == topology.KindGiven || shared.Ownership == topology.Shared):
+		case change.isCreate() && isUserSupplied:
 			users[id] = change.Ref
 		}
 	}

@@ -15,16 +15,16 @@ import (
 func checkImages(_ context.Context, _ awsapi.Clients, in Input, findings *Findings) error {
 	changed := map[topology.Ref]bool{}
 	for _, change := range changesOf[topology.LaunchTemplate](in) {
-		if !change.isDelete() && (change.touches("image") || change.touches("blockDevices")) {
-			checkRootVolumeSize(in, change.want, findings)
-		}
-
-		if change.isDelete() || (!change.touches("image") && !change.touches("instanceType")) {
+		if change.isDelete() {
 			continue
 		}
-		changed[change.Ref] = true
-		if _, exists := in.Have.Facts.Architectures[change.want.Image]; !exists {
-			findings.addProblem(change.Ref, condition.Of(condition.ImageMissing, "image", change.want.Image, "region", in.Region))
+
+		if change.touches("image") || change.touches("blockDevices") {
+			checkRootVolumeSize(in, change.want, findings)
+		}
+		if change.touches("image") || change.touches("instanceType") {
+			changed[change.Ref] = true
+			checkImageExists(in, change.want, findings)
 		}
 	}
 
@@ -42,6 +42,13 @@ func checkImages(_ context.Context, _ awsapi.Clients, in Input, findings *Findin
 	return nil
 }
 
+// checkImageExists reports a problem if the observation has not found the template's image.
+func checkImageExists(in Input, template topology.LaunchTemplate, findings *Findings) {
+	if _, exists := in.Have.Facts.Architectures[template.Image]; !exists {
+		findings.addProblem(template.Ref(), condition.Of(condition.ImageMissing, "image", template.Image, "region", in.Region))
+	}
+}
+
 // checkRootVolumeSize reports a problem if the template's root volume is smaller than its image requires.
 func checkRootVolumeSize(in Input, template topology.LaunchTemplate, findings *Findings) {
 	if len(template.BlockDevices) == 0 || template.BlockDevices[0].SizeGiB == 0 {
@@ -51,7 +58,11 @@ func checkRootVolumeSize(in Input, template topology.LaunchTemplate, findings *F
 	size := template.BlockDevices[0].SizeGiB
 	needed := in.Have.Facts.RootSizes[template.Image]
 	if size < needed {
-		findings.addProblem(template.Ref(), condition.Of(condition.RootVolumeTooSmall, "size", size, "image", template.Image, "needed", needed))
+		findings.addProblem(template.Ref(), condition.Of(condition.RootVolumeTooSmall,
+			"size", size,
+			"image", template.Image,
+			"needed", needed,
+		))
 	}
 }
 
@@ -65,12 +76,12 @@ func checkArchitectures(in Input, group topology.AutoScalingGroup, findings *Fin
 	}
 
 	for _, name := range instanceTypesOf(group, template) {
-		if t, known := instancetype.Find(name); known && !t.SupportsArchitecture(architecture) {
+		if instanceType, known := instancetype.Find(name); known && !instanceType.SupportsArchitecture(architecture) {
 			findings.addProblem(group.Ref(), condition.Of(condition.ArchitectureDiffers,
 				"image", template.Image,
 				"architecture", architecture,
 				"type", name,
-				"other", strings.Join(t.Architectures, " or "),
+				"other", strings.Join(instanceType.Architectures, " or "),
 			))
 		}
 	}

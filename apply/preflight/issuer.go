@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -20,34 +21,55 @@ import (
 func checkIssuer(ctx context.Context, clients awsapi.Clients, in Input, findings *Findings) error {
 	files := map[string]topology.Ref{}
 	for _, file := range changesOf[topology.StoreFile](in) {
-		if rest, isS3URL := strings.CutPrefix(file.want.Path, "s3://"); isS3URL && file.want.Public && file.isCreate() {
+		rest, isS3URL := strings.CutPrefix(file.want.Path, "s3://")
+		if isS3URL && file.want.Public && file.isCreate() {
 			bucket, _, _ := strings.Cut(rest, "/")
 			files[bucket] = file.Ref
 		}
 	}
 
-	return checkConcurrently(ctx, slices.Sorted(maps.Keys(files)), findings, func(ctx context.Context, bucket string, findings *Findings) error {
-		region, err := awsapi.BucketRegion(ctx, clients.S3, bucket)
+	buckets := slices.Sorted(maps.Keys(files))
+	return checkConcurrently(ctx, buckets, findings, func(ctx context.Context, bucket string, findings *Findings) error {
+		canPublish, err := canServePublicFiles(ctx, clients.S3, bucket)
 		if err != nil {
 			return err
 		}
 
-		inBucketRegion := func(o *s3.Options) { o.Region = region }
-		if public, err := awsapi.IsPolicyPublic(
-			clients.S3.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{Bucket: &bucket}, inBucketRegion),
-		); public || err != nil {
-			return err
-		}
-
-		owner, err := clients.S3.GetBucketOwnershipControls(ctx, &s3.GetBucketOwnershipControlsInput{Bucket: &bucket}, inBucketRegion)
-		if awsapi.Code(err) == "OwnershipControlsNotFoundError" { // an older bucket without ownership controls accepts ACLs
-			return nil
-		}
-		if err == nil && owner.OwnershipControls != nil && slices.Contains(owner.OwnershipControls.Rules, noACLs) {
+		if !canPublish {
 			findings.addProblem(files[bucket], condition.Of(condition.IssuerBucketPrivate, "bucket", bucket))
 		}
-		return err
+		return nil
 	})
 }
 
+// canServePublicFiles reports whether a bucket has a public policy, or accepts ACLs.
+func canServePublicFiles(ctx context.Context, api *s3.Client, bucket string) (bool, error) {
+	region, err := awsapi.BucketRegion(ctx, api, bucket)
+	if err != nil {
+		return false, err
+	}
+	inBucketRegion := func(o *s3.Options) { o.Region = region }
+
+	status, err := api.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{Bucket: &bucket}, inBucketRegion)
+	isPublic, err := awsapi.IsPolicyPublic(status, err)
+	if err != nil {
+		return false, fmt.Errorf("read the policy status of bucket %s: %w", bucket, err)
+	}
+	if isPublic {
+		return true, nil
+	}
+
+	out, err := api.GetBucketOwnershipControls(ctx, &s3.GetBucketOwnershipControlsInput{Bucket: &bucket}, inBucketRegion)
+	if awsapi.Code(err) == "OwnershipControlsNotFoundError" {
+		return true, nil // an older bucket without ownership controls accepts ACLs
+	}
+	if err != nil {
+		return false, fmt.Errorf("read the ownership controls of bucket %s: %w", bucket, err)
+	}
+
+	rejectsACLs := out.OwnershipControls != nil && slices.Contains(out.OwnershipControls.Rules, noACLs)
+	return !rejectsACLs, nil
+}
+
+// noACLs is the ownership rule with which a bucket rejects ACLs.
 var noACLs = s3types.OwnershipControlsRule{ObjectOwnership: s3types.ObjectOwnershipBucketOwnerEnforced}

@@ -38,35 +38,41 @@ func checkKeys(ctx context.Context, clients awsapi.Clients, in Input, findings *
 	keys := slices.Sorted(maps.Keys(users))
 	return checkConcurrently(ctx, keys, findings, func(ctx context.Context, key string, findings *Findings) error {
 		out, err := clients.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &key})
-		switch {
-		case awsapi.IsNotFound(err):
+		if awsapi.IsNotFound(err) {
 			findings.addProblem(users[key], condition.Of(condition.ReferenceNotFound,
 				"kind", "KMS key",
 				"id", key,
 				"where", in.Region,
 				"field", "the key",
 			))
-		case err != nil:
-			return err
-		default:
-			checkKeyMetadata(users[key], key, out.KeyMetadata, findings)
-			if template, usedByTemplate := templates[key]; usedByTemplate && len(findings.Problems) == 0 &&
-				out.KeyMetadata.KeyManager == kmstypes.KeyManagerTypeCustomer {
-				return checkAutoScalingKeyAccess(ctx, clients.KMS, template, out.KeyMetadata, findings)
-			}
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("describe KMS key %s: %w", key, err)
+		}
+
+		if problem := findKeyProblem(key, out.KeyMetadata); problem.IsSet() {
+			findings.addProblem(users[key], problem)
+			return nil
+		}
+
+		template, usedByTemplate := templates[key]
+		if usedByTemplate && out.KeyMetadata.KeyManager == kmstypes.KeyManagerTypeCustomer {
+			return checkAutoScalingKeyAccess(ctx, clients.KMS, template, out.KeyMetadata, findings)
 		}
 		return nil
 	})
 }
 
-// checkKeyMetadata reports a problem if the key is not enabled, or is not a symmetric encryption key.
-func checkKeyMetadata(user topology.Ref, key string, metadata *kmstypes.KeyMetadata, findings *Findings) {
+// findKeyProblem returns a condition if the key is not enabled, or is not a symmetric encryption key.
+func findKeyProblem(key string, metadata *kmstypes.KeyMetadata) condition.Condition {
 	switch {
 	case metadata.KeyState != kmstypes.KeyStateEnabled:
-		findings.addProblem(user, condition.Of(condition.KeyDisabled, "key", key, "state", metadata.KeyState, "id", aws.ToString(metadata.KeyId)))
+		return condition.Of(condition.KeyDisabled, "key", key, "state", metadata.KeyState, "id", aws.ToString(metadata.KeyId))
 	case metadata.KeySpec != kmstypes.KeySpecSymmetricDefault || metadata.KeyUsage != kmstypes.KeyUsageTypeEncryptDecrypt:
-		findings.addProblem(user, condition.Of(condition.KeyUnsuitable, "key", key, "usage", metadata.KeyUsage, "spec", metadata.KeySpec))
+		return condition.Of(condition.KeyUnsuitable, "key", key, "usage", metadata.KeyUsage, "spec", metadata.KeySpec)
 	}
+	return condition.Condition{}
 }
 
 // autoScalingRole is the service-linked role with which Auto Scaling launches instances. By default it may use AWS managed
@@ -82,25 +88,31 @@ func checkAutoScalingKeyAccess(
 	metadata *kmstypes.KeyMetadata,
 	findings *Findings,
 ) error {
+	key := aws.ToString(metadata.KeyId)
 	policy, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: metadata.KeyId})
 	if err != nil {
-		return err
+		return fmt.Errorf("read the policy of KMS key %s: %w", key, err)
 	}
 
 	principals, err := allowedPrincipals(aws.ToString(policy.Policy), "kms:CreateGrant")
-	if err != nil || slices.ContainsFunc(principals, mayBeAutoScalingRole) {
-		return err
+	if err != nil {
+		return fmt.Errorf("read the policy of KMS key %s: %w", key, err)
+	}
+	if slices.ContainsFunc(principals, mayBeAutoScalingRole) {
+		return nil
 	}
 
 	partition, _, _ := strings.Cut(aws.ToString(metadata.Arn), ":kms:")
 	role := fmt.Sprintf("%s:iam::%s:role/aws-service-role/autoscaling.amazonaws.com/%s",
 		partition, aws.ToString(metadata.AWSAccountId), autoScalingRole)
 	granted, err := api.ListGrants(ctx, &kms.ListGrantsInput{KeyId: metadata.KeyId, GranteePrincipal: &role})
-	if err != nil || len(granted.Grants) > 0 {
-		return err
+	if err != nil {
+		return fmt.Errorf("list the grants of KMS key %s: %w", key, err)
 	}
 
-	findings.addProblem(template, condition.Of(condition.KeyNotGranted, "key", aws.ToString(metadata.KeyId), "role", role))
+	if len(granted.Grants) == 0 {
+		findings.addProblem(template, condition.Of(condition.KeyNotGranted, "key", key, "role", role))
+	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -41,8 +42,8 @@ func checkLaunches(ctx context.Context, clients awsapi.Clients, in Input, findin
 
 // selectLaunches returns one launch for each changed template whose subnet exists. Of the templates whose subnet does not exist
 // yet it returns only the first, because a dry run then only shows whether instances may be launched at all.
-func selectLaunches(in Input) (list []launch) {
-	var withoutSubnet []launch
+func selectLaunches(in Input) []launch {
+	var withSubnet, withoutSubnet []launch
 	for _, template := range changesOf[topology.LaunchTemplate](in) {
 		_, hasImage := in.Have.Bindings[topology.Ref{Kind: topology.KindImage, Name: template.want.Image}]
 		group := findGroupUsing(in, template.Ref)
@@ -50,13 +51,14 @@ func selectLaunches(in Input) (list []launch) {
 			continue
 		}
 
+		candidate := launch{template: template.want, group: group}
 		if _, subnetExists := in.Have.Bindings.ID(group.Subnets[0]); subnetExists {
-			list = append(list, launch{template.want, group})
-		} else if withoutSubnet == nil {
-			withoutSubnet = append(withoutSubnet, launch{template.want, group})
+			withSubnet = append(withSubnet, candidate)
+		} else if len(withoutSubnet) == 0 {
+			withoutSubnet = append(withoutSubnet, candidate)
 		}
 	}
-	return append(list, withoutSubnet...)
+	return append(withSubnet, withoutSubnet...)
 }
 
 // findGroupUsing returns the first desired group that uses the launch template, or the zero group.
@@ -72,36 +74,69 @@ func findGroupUsing(in Input, template topology.Ref) topology.AutoScalingGroup {
 // dryRun calls RunInstances for one instance in a dry run, and records a problem or warning if EC2 refuses. It returns an error
 // only if EC2 gave no verdict.
 func (l launch) dryRun(ctx context.Context, api *ec2.Client, in Input, findings *Findings) error {
-	subnet, subnetExists := in.Have.Bindings.ID(l.group.Subnets[0])
+	subnet, _ := in.Have.Bindings.ID(l.group.Subnets[0])
 	request, err := l.buildRequest(in.Have.Bindings, cmp.Or(subnet, placeholderSubnetID))
 	if err != nil {
-		return err
+		return fmt.Errorf("build the dry run for an instance of %s: %w", l.group.Name, err)
 	}
 
-	_, err = api.RunInstances(ctx, request, func(o *ec2.Options) { o.Retryer = noCapacityRetryer{o.Retryer} })
-	action, denied := awsapi.DeniedAction(err)
-	changesSubnetIPv6 := slices.ContainsFunc(in.Changes, func(c Change) bool { return c.Ref == l.group.Subnets[0] && c.touches("ipv6CIDR") })
+	_, err = api.RunInstances(ctx, request, func(o *ec2.Options) { o.Retryer = noCapacityRetryer{Retryer: o.Retryer} })
+	if err == nil || awsapi.IsDryRunSuccess(err) {
+		return nil
+	}
 
-	switch {
-	case awsapi.IsDeniedByOrganizations(err):
+	if action, denied := awsapi.DeniedAction(err); denied {
+		l.reportDenial(in, action, err, findings)
+		return nil
+	}
+	if !isClientError(err) && !lacksCapacity(err) {
+		return fmt.Errorf("launch an instance of %s in a dry run: %w", l.group.Name, err)
+	}
+
+	l.reportRefusal(in, err, findings)
+	return nil
+}
+
+// reportDenial records that the dry run was not allowed to perform an action, if that says anything about the real launch.
+func (l launch) reportDenial(in Input, action string, err error, findings *Findings) {
+	if awsapi.IsDeniedByOrganizations(err) {
 		findings.addWarning("a service control policy denied %s in a dry run for an instance of %s; Auto Scaling may refuse its template",
 			action, l.group.Name)
-	case err == nil, awsapi.IsDryRunSuccess(err):
-	case denied && in.ReadOnly: // another role applies the plan
-	case !subnetExists && !denied && isClientError(err): // EC2 got past the permission check, and rejected the placeholder
-	case denied && strings.Contains(err.Error(), placeholderSubnetID): // the real subnet may be allowed
-	case denied:
-		findings.addProblem(l.template.Ref(), condition.Of(condition.PermissionMissing,
-			"action", action, "changes", "a dry run for an instance of "+l.group.Name+" needs", "how", awsapi.AccessDeniedRemedy(action)))
-	case !isClientError(err) && !lacksCapacity(err):
-		return err
-	case isReportedByOtherCheck(err), isPropagationDelay(err):
-	case isTemplateError(err) && !changesSubnetIPv6:
-		findings.addProblem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
-	default:
-		findings.addWarning("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
+		return
 	}
-	return nil
+	if in.ReadOnly {
+		return // another role applies the plan
+	}
+	if strings.Contains(err.Error(), placeholderSubnetID) {
+		return // the real subnet may be allowed
+	}
+
+	findings.addProblem(l.template.Ref(), condition.Of(condition.PermissionMissing,
+		"action", action,
+		"changes", "a dry run for an instance of "+l.group.Name+" needs",
+		"how", awsapi.AccessDeniedRemedy(action),
+	))
+}
+
+// reportRefusal records why EC2 would not launch the instance: as a problem if the template is at fault, and otherwise as a warning.
+func (l launch) reportRefusal(in Input, err error, findings *Findings) {
+	subnet := l.group.Subnets[0]
+	if _, exists := in.Have.Bindings.ID(subnet); !exists && isClientError(err) {
+		return // EC2 got past the permission check, and rejected the placeholder
+	}
+	if isReportedByOtherCheck(err) || isPropagationDelay(err) {
+		return
+	}
+
+	// The template may need the IPv6 range that the plan gives its subnet.
+	changesSubnetIPv6 := slices.ContainsFunc(in.Changes, func(change Change) bool {
+		return change.Ref == subnet && change.touches("ipv6CIDR")
+	})
+	if isTemplateError(err) && !changesSubnetIPv6 {
+		findings.addProblem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
+		return
+	}
+	findings.addWarning("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
 }
 
 func lacksCapacity(err error) bool { return awsapi.Code(err) == "InsufficientInstanceCapacity" }
@@ -133,7 +168,8 @@ func isReportedByOtherCheck(err error) bool {
 // isPropagationDelay reports whether the error is due to eventual consistency: EC2 does not yet know a resource that Quorate has
 // already found in AWS.
 func isPropagationDelay(err error) bool {
-	return awsapi.IsIAMPropagating(err) || slices.Contains([]string{"InvalidSubnetID.NotFound", "InvalidKeyPair.NotFound"}, awsapi.Code(err))
+	code := awsapi.Code(err)
+	return awsapi.IsIAMPropagating(err) || code == "InvalidSubnetID.NotFound" || code == "InvalidKeyPair.NotFound"
 }
 
 // isTemplateError reports whether only a change to the launch template can fix the error. Other errors, such as an exhausted
@@ -163,8 +199,12 @@ func (l launch) buildRequest(ids topology.Bindings, subnet string) (*ec2.RunInst
 	// The SDK has separate types with the same field names for launch templates and RunInstances, so convert through JSON.
 	encoded, err := json.Marshal(data)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("encode the launch template: %w", err)
 	}
+
 	request := &ec2.RunInstancesInput{DryRun: dry, MinCount: aws.Int32(1), MaxCount: aws.Int32(1)}
-	return request, json.Unmarshal(encoded, request)
+	if err := json.Unmarshal(encoded, request); err != nil {
+		return nil, fmt.Errorf("decode the launch template as a request: %w", err)
+	}
+	return request, nil
 }

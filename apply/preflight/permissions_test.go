@@ -207,8 +207,8 @@ func TestGeneratedPolicyAllowsEveryCheckedAction(t *testing.T) {
 		}
 	}
 	for kind, task := range tasks {
-		if denied, err := task.simulate(t.Context(), api, in, "arn:aws:iam::123456789012:user/ann"); err != nil || task.hasDenial {
-			t.Errorf("%s: want all of %v to be allowed on %s, but %v are denied (error %v)", kind, task.actions, task.arnSuffix, denied, err)
+		if err := task.simulate(t.Context(), api, in, "arn:aws:iam::123456789012:user/ann"); err != nil || task.hasDenial {
+			t.Errorf("%s: want all of %v to be allowed on %s, but %v are denied (error %v)", kind, task.actions, task.arnSuffix, task.denied, err)
 		}
 	}
 }

@@ -70,19 +70,19 @@ type check struct {
 }
 
 var checks = []check{
-	{"zones and instance types", checkZonesAndOfferings},
-	{"images", checkImages},
-	{"security groups", checkSecurityGroups},
-	{"free addresses", checkAddresses},
-	{"ranges of subnets", checkRanges},
-	{"elastic IPs", checkElasticIPs},
-	{"quotas", checkQuotas},
-	{"keys", checkKeys},
-	{"access logs", checkAccessLogs},
-	{"the bucket of the issuer", checkIssuer},
-	{"certificates", checkCertificates},
-	{"new instances", checkLaunches},
-	{"permissions", checkPermissions},
+	{what: "zones and instance types", run: checkZonesAndOfferings},
+	{what: "images", run: checkImages},
+	{what: "security groups", run: checkSecurityGroups},
+	{what: "free addresses", run: checkAddresses},
+	{what: "ranges of subnets", run: checkRanges},
+	{what: "elastic IPs", run: checkElasticIPs},
+	{what: "quotas", run: checkQuotas},
+	{what: "keys", run: checkKeys},
+	{what: "access logs", run: checkAccessLogs},
+	{what: "the bucket of the issuer", run: checkIssuer},
+	{what: "certificates", run: checkCertificates},
+	{what: "new instances", run: checkLaunches},
+	{what: "permissions", run: checkPermissions},
 }
 
 // Check runs all checks concurrently. It makes no API call for a plan without changes. A check that cannot query AWS yields a
@@ -93,13 +93,14 @@ func Check(ctx context.Context, clients awsapi.Clients, in Input) (Findings, err
 	}
 
 	var findings Findings
-	err := checkConcurrently(ctx, checks, &findings, func(ctx context.Context, check check, f *Findings) error {
-		if err := check.run(ctx, clients, in, f); err != nil {
-			f.addWarning("%s could not be checked beforehand: %s", check.what, awsapi.Explain(err))
+	err := checkConcurrently(ctx, checks, &findings, func(ctx context.Context, check check, findings *Findings) error {
+		if err := check.run(ctx, clients, in, findings); err != nil {
+			findings.addWarning("%s could not be checked beforehand: %s", check.what, awsapi.Explain(err))
 		}
 		return ctx.Err()
 	})
 	if err != nil {
+		// Each check returns the context's error, which is reported only once.
 		return Findings{}, fmt.Errorf("preflight: %w", cmp.Or(ctx.Err(), err))
 	}
 
@@ -109,8 +110,9 @@ func Check(ctx context.Context, clients awsapi.Clients, in Input) (Findings, err
 	return findings, nil
 }
 
-// checkConcurrently calls run for all items concurrently, and appends their findings to f in the order of the items.
-func checkConcurrently[T any](ctx context.Context, items []T, f *Findings, run func(context.Context, T, *Findings) error) error {
+// checkConcurrently calls run for all items concurrently, and appends what they find to findings, in the order of the items. It
+// does so even if it returns an error: one item that cannot be checked hides no problem of another.
+func checkConcurrently[T any](ctx context.Context, items []T, findings *Findings, run func(context.Context, T, *Findings) error) error {
 	results, err := awsapi.MapConcurrently(ctx, items, func(ctx context.Context, item T) (Findings, error) {
 		var itemFindings Findings
 		err := run(ctx, item, &itemFindings)
@@ -118,8 +120,8 @@ func checkConcurrently[T any](ctx context.Context, items []T, f *Findings, run f
 	})
 
 	for _, itemFindings := range results {
-		f.Problems = append(f.Problems, itemFindings.Problems...)
-		f.Warnings = append(f.Warnings, itemFindings.Warnings...)
+		findings.Problems = append(findings.Problems, itemFindings.Problems...)
+		findings.Warnings = append(findings.Warnings, itemFindings.Warnings...)
 	}
 	return err
 }
@@ -127,11 +129,11 @@ func checkConcurrently[T any](ctx context.Context, items []T, f *Findings, run f
 // changesOf returns the changes to resources of type T.
 func changesOf[T topology.Resource](in Input) []typedChange[T] {
 	var list []typedChange[T]
-	for _, c := range in.Changes {
-		want, wanted := c.Want.(T)
-		have, found := c.Have.(T)
+	for _, change := range in.Changes {
+		want, wanted := change.Want.(T)
+		have, found := change.Have.(T)
 		if wanted || found {
-			list = append(list, typedChange[T]{c, want, have})
+			list = append(list, typedChange[T]{Change: change, want: want, have: have})
 		}
 	}
 	return list

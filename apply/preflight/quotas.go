@@ -3,6 +3,7 @@ package preflight
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -22,9 +23,9 @@ type quota struct{ service, code, what string }
 // The networking quotas (Amazon VPC User Guide, "Amazon VPC quotas"; Elastic Load Balancing, "Quotas for your Network Load
 // Balancers"). The codes come from `aws service-quotas list-service-quotas`.
 var (
-	vpcQuota          = quota{"vpc", "L-F678F1CE", "VPCs"}
-	elasticIPQuota    = quota{"ec2", "L-0263D0A3", "elastic IPs"}
-	loadBalancerQuota = quota{"elasticloadbalancing", "L-69A177A2", "network load balancers"}
+	vpcQuota          = quota{service: "vpc", code: "L-F678F1CE", what: "VPCs"}
+	elasticIPQuota    = quota{service: "ec2", code: "L-0263D0A3", what: "elastic IPs"}
+	loadBalancerQuota = quota{service: "elasticloadbalancing", code: "L-69A177A2", what: "network load balancers"}
 )
 
 // A demand is how much of a quota the plan needs in addition to what is in use.
@@ -54,8 +55,14 @@ func checkQuotas(ctx context.Context, clients awsapi.Clients, in Input, findings
 func (d demand) checkLimit(ctx context.Context, api *servicequotas.Client, region string, findings *Findings) error {
 	var limit, used int
 	err := awsapi.RunConcurrently(
-		func() (err error) { limit, err = getQuotaLimit(ctx, api, d.quota); return err },
-		func() (err error) { used, err = d.used(); return err },
+		func() (err error) {
+			limit, err = getQuotaLimit(ctx, api, d.quota)
+			return err
+		},
+		func() (err error) {
+			used, err = d.used()
+			return err
+		},
 	)
 	if err != nil {
 		return err
@@ -81,21 +88,24 @@ func getQuotaLimit(ctx context.Context, api *servicequotas.Client, q quota) (int
 		ServiceCode: aws.String(q.service),
 		QuotaCode:   aws.String(q.code),
 	})
-	if err == nil {
-		return int(aws.ToFloat64(out.Quota.Value)), nil
+	if _, unset := errors.AsType[*quotatypes.NoSuchResourceException](err); unset {
+		return getDefaultQuotaLimit(ctx, api, q)
 	}
-	if _, unset := errors.AsType[*quotatypes.NoSuchResourceException](err); !unset {
-		return 0, err
+	if err != nil {
+		return 0, fmt.Errorf("read the quota of %s: %w", q.what, err)
 	}
+	return int(aws.ToFloat64(out.Quota.Value)), nil
+}
 
-	standard, err := api.GetAWSDefaultServiceQuota(ctx, &servicequotas.GetAWSDefaultServiceQuotaInput{
+func getDefaultQuotaLimit(ctx context.Context, api *servicequotas.Client, q quota) (int, error) {
+	out, err := api.GetAWSDefaultServiceQuota(ctx, &servicequotas.GetAWSDefaultServiceQuotaInput{
 		ServiceCode: aws.String(q.service),
 		QuotaCode:   aws.String(q.code),
 	})
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("read the default quota of %s: %w", q.what, err)
 	}
-	return int(aws.ToFloat64(standard.Quota.Value)), nil
+	return int(aws.ToFloat64(out.Quota.Value)), nil
 }
 
 // networkDemands returns the demands for the VPCs, elastic IPs and network load balancers that the plan creates. These are the
@@ -124,14 +134,19 @@ func networkDemands(ctx context.Context, clients awsapi.Clients, in Input) []dem
 func countVPCs(ctx context.Context, api *ec2.Client) (int, error) {
 	pages := ec2.NewDescribeVpcsPaginator(api, &ec2.DescribeVpcsInput{MaxResults: aws.Int32(1000)})
 	vpcs, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeVpcsOutput) []ec2types.Vpc { return p.Vpcs })
-	return len(vpcs), err
+	if err != nil {
+		return 0, fmt.Errorf("count the VPCs of the region: %w", err)
+	}
+	return len(vpcs), nil
 }
 
 func countElasticIPs(ctx context.Context, api *ec2.Client) (int, error) {
 	out, err := api.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{})
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("count the elastic IPs of the region: %w", err)
 	}
+
 	// Addresses that AWS manages, such as those of Application Load Balancers, do not count against the quota.
-	return len(slices.DeleteFunc(out.Addresses, func(a ec2types.Address) bool { return a.ServiceManaged != "" })), nil
+	counted := slices.DeleteFunc(out.Addresses, func(address ec2types.Address) bool { return address.ServiceManaged != "" })
+	return len(counted), nil
 }

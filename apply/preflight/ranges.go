@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -28,22 +29,27 @@ func checkRanges(ctx context.Context, clients awsapi.Clients, in Input, findings
 	newSubnets := map[string][]topology.Subnet{} // by VPC ID
 	deletedIDs := map[string]bool{}
 	for _, subnet := range changesOf[topology.Subnet](in) {
-		if vpc, vpcExists := in.Have.Bindings.ID(subnet.want.VPC); vpcExists && subnet.isCreate() && subnet.want.CIDR.IsValid() {
-			newSubnets[vpc] = append(newSubnets[vpc], subnet.want)
-		} else if subnet.isDelete() {
+		vpc, vpcExists := in.Have.Bindings.ID(subnet.want.VPC)
+		switch {
+		case subnet.isDelete():
 			deletedIDs[in.Have.Bindings[subnet.Ref]] = true
+		case subnet.isCreate() && vpcExists && subnet.want.CIDR.IsValid():
+			newSubnets[vpc] = append(newSubnets[vpc], subnet.want)
 		}
 	}
 
 	for vpc, subnets := range newSubnets {
-		pages := ec2.NewDescribeSubnetsPaginator(clients.EC2, &ec2.DescribeSubnetsInput{Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpc)}})
+		pages := ec2.NewDescribeSubnetsPaginator(clients.EC2, &ec2.DescribeSubnetsInput{
+			Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpc)},
+		})
 		existing, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
 		if err != nil {
-			return err
+			return fmt.Errorf("list the subnets of %s: %w", vpc, err)
 		}
-		checkSubnetOverlaps(subnets, slices.DeleteFunc(existing, func(s ec2types.Subnet) bool {
-			return deletedIDs[aws.ToString(s.SubnetId)]
-		}), findings)
+
+		// An overlap with a subnet that the plan deletes has been reported above.
+		staying := slices.DeleteFunc(existing, func(subnet ec2types.Subnet) bool { return deletedIDs[aws.ToString(subnet.SubnetId)] })
+		checkSubnetOverlaps(subnets, staying, findings)
 	}
 	return nil
 }
@@ -61,20 +67,29 @@ func rangesOverlap(a, b topology.Resource) bool {
 	return false
 }
 
+// checkSubnetOverlaps reports each new subnet that shares IPv4 addresses with an existing one.
 func checkSubnetOverlaps(newSubnets []topology.Subnet, existing []ec2types.Subnet, findings *Findings) {
 	for _, other := range existing {
 		taken, err := netip.ParsePrefix(aws.ToString(other.CidrBlock))
-		for _, s := range newSubnets {
-			if err == nil && taken.Overlaps(s.CIDR) {
-				findings.addProblem(s.Ref(), condition.Of(condition.SubnetsOverlap, "range", s.CIDR, "taken", taken, "other", formatSubnet(other)))
+		if err != nil {
+			continue // it has only IPv6
+		}
+
+		for _, subnet := range newSubnets {
+			if taken.Overlaps(subnet.CIDR) {
+				findings.addProblem(subnet.Ref(), condition.Of(condition.SubnetsOverlap,
+					"range", subnet.CIDR,
+					"taken", taken,
+					"other", formatSubnet(other),
+				))
 			}
 		}
 	}
 }
 
-func formatSubnet(s ec2types.Subnet) string {
-	if name := awsapi.TagValue(s.Tags, topology.TagName); name != "" {
-		return aws.ToString(s.SubnetId) + " (" + name + ")"
+func formatSubnet(subnet ec2types.Subnet) string {
+	if name := awsapi.TagValue(subnet.Tags, topology.TagName); name != "" {
+		return aws.ToString(subnet.SubnetId) + " (" + name + ")"
 	}
-	return aws.ToString(s.SubnetId)
+	return aws.ToString(subnet.SubnetId)
 }

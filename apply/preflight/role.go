@@ -14,20 +14,26 @@ import (
 func CheckRole(ctx context.Context, clients awsapi.Clients, in Input, overrides topology.LifecycleOverrides) (Findings, error) {
 	in.Changes = nil
 	for ref, want := range in.Want.All() {
-		overridden := slices.ContainsFunc(topology.TasksOf(ref.Kind), func(t topology.Task) bool {
-			return overrides.Find(t.Name, ref.Name).Lifecycle != topology.Sync
+		overridden := slices.ContainsFunc(topology.TasksOf(ref.Kind), func(task topology.Task) bool {
+			return overrides.Find(task.Name, ref.Name).Lifecycle != topology.Sync
 		})
 		if overridden || topology.OwnershipOf(want) != topology.Owned {
 			continue
 		}
 
-		in.Changes = append(in.Changes, Change{Ref: ref, Want: want}, Change{Ref: ref, Have: want})
+		creation := Change{Ref: ref, Want: want}
+		deletion := Change{Ref: ref, Have: want}
+		in.Changes = append(in.Changes, creation, deletion)
+
 		if ref.Kind == topology.KindAutoScalingGroup || ref.Kind == topology.KindLaunchTemplate {
-			in.Changes = append(in.Changes, Change{Ref: ref, Want: want, Have: want, Fields: []string{"template", "instances"}})
+			rollout := Change{Ref: ref, Want: want, Have: want, Fields: []string{"template", "instances"}}
+			in.Changes = append(in.Changes, rollout)
 		}
 	}
 
-	var found Findings
-	err := checkPermissions(ctx, clients, in, &found)
-	return found, err
+	var findings Findings
+	if err := checkPermissions(ctx, clients, in, &findings); err != nil {
+		return Findings{}, err
+	}
+	return findings, nil
 }

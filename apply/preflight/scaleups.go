@@ -15,30 +15,30 @@ type scaleUp struct {
 // higher minimum size.
 func findScaleUps(in Input) []scaleUp {
 	var list []scaleUp
-	for _, c := range changesOf[topology.AutoScalingGroup](in) {
+	for _, change := range changesOf[topology.AutoScalingGroup](in) {
 		// An autoscaler may have launched the instances already.
-		present := max(c.have.Min, len(topology.ActiveInstances(c.want.Ref(), in.Have.Instances)))
-		if c.isDelete() || c.want.Min <= present {
+		present := max(change.have.Min, len(topology.ActiveInstances(change.want.Ref(), in.Have.Instances)))
+		if change.isDelete() || change.want.Min <= present {
 			continue
 		}
 
-		template, _ := topology.Find[topology.LaunchTemplate](in.Want, c.want.LaunchTemplate)
-		list = append(list, scaleUp{c.want, template, c.want.Min - present})
+		template, _ := topology.Find[topology.LaunchTemplate](in.Want, change.want.LaunchTemplate)
+		list = append(list, scaleUp{group: change.want, template: template, count: change.want.Min - present})
 	}
 	return list
 }
 
 // instanceTypesOf returns the instance types that AWS may launch for a group. The result is empty if the group selects types by
 // instance requirements.
-func instanceTypesOf(g topology.AutoScalingGroup, t topology.LaunchTemplate) []string {
-	if len(g.Mixed.Overrides) == 0 {
-		return []string{t.InstanceType}
+func instanceTypesOf(group topology.AutoScalingGroup, template topology.LaunchTemplate) []string {
+	if len(group.Mixed.Overrides) == 0 {
+		return []string{template.InstanceType}
 	}
 
 	var names []string
-	for _, o := range g.Mixed.Overrides {
-		if o.InstanceType != "" {
-			names = append(names, o.InstanceType)
+	for _, override := range group.Mixed.Overrides {
+		if override.InstanceType != "" {
+			names = append(names, override.InstanceType)
 		}
 	}
 	return names

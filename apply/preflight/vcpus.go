@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -21,12 +22,12 @@ type instanceClass struct{ families, onDemand, spot string }
 
 // instanceClasses identifies each family by the letters before the generation number, such as "m" for m5.large.
 var instanceClasses = []instanceClass{
-	{"a c d h i im is m r t z", "L-1216C47A", "L-34B43A08"},
-	{"f", "L-74FC7D96", "L-88CF9481"},
-	{"g gr vt", "L-DB2E81BA", "L-3819A6DF"},
-	{"inf", "L-1945791B", "L-B5D1601B"},
-	{"p", "L-417A185B", "L-7212CCBC"},
-	{"x", "L-7295265B", "L-E3A00192"},
+	{families: "a c d h i im is m r t z", onDemand: "L-1216C47A", spot: "L-34B43A08"},
+	{families: "f", onDemand: "L-74FC7D96", spot: "L-88CF9481"},
+	{families: "g gr vt", onDemand: "L-DB2E81BA", spot: "L-3819A6DF"},
+	{families: "inf", onDemand: "L-1945791B", spot: "L-B5D1601B"},
+	{families: "p", onDemand: "L-417A185B", spot: "L-7212CCBC"},
+	{families: "x", onDemand: "L-7295265B", spot: "L-E3A00192"},
 }
 
 // A vcpuPool is the instances that count against one vCPU quota: either the on-demand or the spot instances of a class.
@@ -37,51 +38,63 @@ type vcpuPool struct {
 
 func (pool vcpuPool) quota() quota {
 	if pool.isSpot {
-		return quota{"ec2", pool.spot, "vCPUs of spot instances of the families " + pool.families}
+		return quota{service: "ec2", code: pool.spot, what: "vCPUs of spot instances of the families " + pool.families}
 	}
-	return quota{"ec2", pool.onDemand, "vCPUs of on-demand instances of the families " + pool.families}
+	return quota{service: "ec2", code: pool.onDemand, what: "vCPUs of on-demand instances of the families " + pool.families}
 }
 
-// findVCPUPool returns the pool of an instance type, and the type's number of vCPUs. ok is false for an unknown type, and for a
+// A vcpuUsage is what one instance counts against the quota of its pool.
+type vcpuUsage struct {
+	pool  vcpuPool
+	vcpus int
+}
+
+// findVCPUUsage returns the pool of an instance type, and the type's number of vCPUs. ok is false for an unknown type, and for a
 // type in none of the instanceClasses. Those have their own quotas, which are not checked.
-func findVCPUPool(name string, spot bool) (pool vcpuPool, vcpus int, ok bool) {
-	t, known := instancetype.Find(name)
-	letters := name[:max(0, strings.IndexAny(name, "0123456789-"))]
-	i := slices.IndexFunc(instanceClasses, func(c instanceClass) bool { return slices.Contains(strings.Fields(c.families), letters) })
-	if i < 0 {
-		return vcpuPool{}, 0, false
+func findVCPUUsage(name string, isSpot bool) (usage vcpuUsage, ok bool) {
+	instanceType, known := instancetype.Find(name)
+	familyEnd := strings.IndexAny(name, "0123456789-")
+	if !known || familyEnd < 0 {
+		return vcpuUsage{}, false
 	}
-	return vcpuPool{instanceClasses[i], spot}, t.VCPUs, known
+
+	for _, class := range instanceClasses {
+		if slices.Contains(strings.Fields(class.families), name[:familyEnd]) {
+			pool := vcpuPool{instanceClass: class, isSpot: isSpot}
+			return vcpuUsage{pool: pool, vcpus: instanceType.VCPUs}, true
+		}
+	}
+	return vcpuUsage{}, false
 }
 
 // vcpuDemands returns the vCPUs that the plan's additional instances need, for each quota. The demands share a single query of
 // the running instances.
 func vcpuDemands(ctx context.Context, clients awsapi.Clients, in Input) []demand {
-	demands := map[string]*demand{}
-	used := sync.OnceValues(func() (map[vcpuPool]int, error) { return countVCPUs(ctx, clients.EC2) })
+	countByPool := sync.OnceValues(func() (map[vcpuPool]int, error) { return countVCPUs(ctx, clients.EC2) })
+	newDemand := func(pool vcpuPool) *demand {
+		used := func() (int, error) {
+			byPool, err := countByPool()
+			if err != nil {
+				return 0, err
+			}
+			return byPool[pool], nil
+		}
+		return &demand{quota: pool.quota(), used: used}
+	}
 
+	demands := map[string]*demand{}
 	for _, up := range findScaleUps(in) {
-		onDemand, spot := splitOnDemandAndSpot(up)
-		for _, share := range []struct {
-			count  int
-			isSpot bool
-		}{{onDemand, false}, {spot, true}} {
-			pool, vcpus, ok := smallestInstanceType(instanceTypesOf(up.group, up.template), share.isSpot)
+		for _, share := range splitOnDemandAndSpot(up) {
+			usage, ok := smallestVCPUUsage(instanceTypesOf(up.group, up.template), share.isSpot)
 			if !ok || share.count == 0 {
 				continue
 			}
 
-			q := pool.quota()
-			if demands[q.code] == nil {
-				demands[q.code] = &demand{
-					quota: q,
-					used: func() (int, error) {
-						all, err := used()
-						return all[pool], err
-					},
-				}
+			code := usage.pool.quota().code
+			if demands[code] == nil {
+				demands[code] = newDemand(usage.pool)
 			}
-			demands[q.code].add(up.group.Ref(), share.count*vcpus)
+			demands[code].add(up.group.Ref(), share.count*usage.vcpus)
 		}
 	}
 
@@ -92,27 +105,40 @@ func vcpuDemands(ctx context.Context, clients awsapi.Clients, in Input) []demand
 	return list
 }
 
-// splitOnDemandAndSpot divides the new instances into on-demand and spot, as the group's template and mixed instances policy
-// would.
-func splitOnDemandAndSpot(up scaleUp) (onDemand, spot int) {
-	if up.group.Mixed.IsZero() && up.template.Spot.MaxPrice != "" {
-		return 0, up.count
-	}
-	onDemand = up.group.Mixed.OnDemandCount(up.count)
-	return onDemand, up.count - onDemand
+// A marketShare is a number of new instances that are either all on-demand or all spot.
+type marketShare struct {
+	count  int
+	isSpot bool
 }
 
-// smallestInstanceType returns the pool and vCPUs of the type with the fewest vCPUs, so that no plan is refused because of a
-// type that AWS might not choose.
-func smallestInstanceType(types []string, spot bool) (pool vcpuPool, vcpus int, ok bool) {
+// splitOnDemandAndSpot divides the new instances into on-demand and spot, as the group's template and mixed instances policy
+// would.
+func splitOnDemandAndSpot(up scaleUp) []marketShare {
+	if up.group.Mixed.IsZero() && up.template.Spot.MaxPrice != "" {
+		return []marketShare{{count: up.count, isSpot: true}}
+	}
+
+	onDemand := up.group.Mixed.OnDemandCount(up.count)
+	return []marketShare{
+		{count: onDemand},
+		{count: up.count - onDemand, isSpot: true},
+	}
+}
+
+// smallestVCPUUsage returns the usage of the type with the fewest vCPUs, so that no plan is refused because of a type that AWS
+// might not choose.
+func smallestVCPUUsage(types []string, isSpot bool) (smallest vcpuUsage, found bool) {
 	for _, name := range types {
-		if candidate, n, known := findVCPUPool(name, spot); known && (!ok || n < vcpus) {
-			pool = candidate
-			vcpus = n
-			ok = true
+		usage, known := findVCPUUsage(name, isSpot)
+		if !known {
+			continue
+		}
+		if !found || usage.vcpus < smallest.vcpus {
+			smallest = usage
+			found = true
 		}
 	}
-	return pool, vcpus, ok
+	return smallest, found
 }
 
 // countVCPUs counts the vCPUs of all pending and running instances in the region by pool, including those of other clusters.
@@ -121,11 +147,16 @@ func countVCPUs(ctx context.Context, api *ec2.Client) (map[vcpuPool]int, error) 
 		MaxResults: aws.Int32(1000),
 		Filters:    []ec2types.Filter{awsapi.Filter("instance-state-name", "pending", "running")},
 	})
+	if err != nil {
+		return nil, fmt.Errorf("count the vCPUs of the region's instances: %w", err)
+	}
+
 	used := map[vcpuPool]int{}
-	for _, i := range instances {
-		if pool, vcpus, ok := findVCPUPool(string(i.InstanceType), i.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot); ok {
-			used[pool] += vcpus
+	for _, instance := range instances {
+		isSpot := instance.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot
+		if usage, ok := findVCPUUsage(string(instance.InstanceType), isSpot); ok {
+			used[usage.pool] += usage.vcpus
 		}
 	}
-	return used, err
+	return used, nil
 }

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 )
 
 // An offering is an instance type in a zone.
-type offering struct{ typ, zone string }
+type offering struct{ instanceType, zone string }
 
 // checkZonesAndOfferings checks that the plan's zones are usable and offer the instance types of its groups. A zone that does
 // not exist is reported once, and not again for each instance type.
@@ -30,8 +31,14 @@ func checkZonesAndOfferings(ctx context.Context, clients awsapi.Clients, in Inpu
 	var zones map[string]ec2types.AvailabilityZone
 	var offered map[offering]bool
 	err := awsapi.RunConcurrently(
-		func() (err error) { zones, err = describeZones(ctx, clients.EC2); return err },
-		func() (err error) { offered, err = describeOfferings(ctx, clients.EC2, in, groups); return err },
+		func() (err error) {
+			zones, err = describeZones(ctx, clients.EC2)
+			return err
+		},
+		func() (err error) {
+			offered, err = describeOfferings(ctx, clients.EC2, in, groups)
+			return err
+		},
 	)
 
 	// If one of the two calls has failed, the answer of the other is still checked.
@@ -47,22 +54,25 @@ func checkZonesAndOfferings(ctx context.Context, clients awsapi.Clients, in Inpu
 // findNewZoneUsers maps each zone in which the plan creates a resource to the first such resource.
 func findNewZoneUsers(in Input) map[string]topology.Ref {
 	users := map[string]topology.Ref{}
-	use := func(c Change, zones ...string) {
+	use := func(change Change, zones ...string) {
+		if !change.isCreate() || topology.OwnershipOf(change.Want) != topology.Owned {
+			return
+		}
 		for _, zone := range zones {
-			if _, taken := users[zone]; !taken && c.isCreate() && topology.OwnershipOf(c.Want) == topology.Owned {
-				users[zone] = c.Ref
+			if _, taken := users[zone]; !taken {
+				users[zone] = change.Ref
 			}
 		}
 	}
 
-	for _, c := range changesOf[topology.Subnet](in) {
-		use(c.Change, c.want.Zone)
+	for _, change := range changesOf[topology.Subnet](in) {
+		use(change.Change, change.want.Zone)
 	}
-	for _, c := range changesOf[topology.Volume](in) {
-		use(c.Change, c.want.Zone)
+	for _, change := range changesOf[topology.Volume](in) {
+		use(change.Change, change.want.Zone)
 	}
-	for _, c := range changesOf[topology.AutoScalingGroup](in) {
-		use(c.Change, c.want.Zones...)
+	for _, change := range changesOf[topology.AutoScalingGroup](in) {
+		use(change.Change, change.want.Zones...)
 	}
 	return users
 }
@@ -70,12 +80,12 @@ func findNewZoneUsers(in Input) map[string]topology.Ref {
 func describeZones(ctx context.Context, api *ec2.Client) (map[string]ec2types.AvailabilityZone, error) {
 	out, err := api.DescribeAvailabilityZones(ctx, &ec2.DescribeAvailabilityZonesInput{AllAvailabilityZones: aws.Bool(true)})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("list the availability zones: %w", err)
 	}
 
 	zones := map[string]ec2types.AvailabilityZone{}
-	for _, z := range out.AvailabilityZones {
-		zones[aws.ToString(z.ZoneName)] = z
+	for _, zone := range out.AvailabilityZones {
+		zones[aws.ToString(zone.ZoneName)] = zone
 	}
 	return zones, nil
 }
@@ -115,14 +125,14 @@ func availableZones(zones map[string]ec2types.AvailabilityZone) []string {
 // groupsWithNewPlacement returns the groups that are new, or whose instance types or subnets change, sorted by name.
 func groupsWithNewPlacement(in Input) []topology.AutoScalingGroup {
 	typeChanged := map[topology.Ref]bool{}
-	for _, c := range changesOf[topology.LaunchTemplate](in) {
-		typeChanged[c.Ref] = !c.isDelete() && c.touches("instanceType")
+	for _, change := range changesOf[topology.LaunchTemplate](in) {
+		typeChanged[change.Ref] = !change.isDelete() && change.touches("instanceType")
 	}
 
 	groups := map[topology.Ref]topology.AutoScalingGroup{}
-	for _, c := range changesOf[topology.AutoScalingGroup](in) {
-		if !c.isDelete() && (c.touches("mixed") || c.touches("subnets")) {
-			groups[c.Ref] = c.want
+	for _, change := range changesOf[topology.AutoScalingGroup](in) {
+		if !change.isDelete() && (change.touches("mixed") || change.touches("subnets")) {
+			groups[change.Ref] = change.want
 		}
 	}
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
@@ -146,23 +156,25 @@ func describeOfferings(ctx context.Context, api *ec2.Client, in Input, groups []
 		return nil, nil
 	}
 
+	types = slices.Compact(slices.Sorted(slices.Values(types)))
+	zones = slices.Compact(slices.Sorted(slices.Values(zones)))
 	pages := ec2.NewDescribeInstanceTypeOfferingsPaginator(api, &ec2.DescribeInstanceTypeOfferingsInput{
 		LocationType: ec2types.LocationTypeAvailabilityZone,
 		Filters: []ec2types.Filter{
-			awsapi.Filter("instance-type", slices.Compact(slices.Sorted(slices.Values(types)))...),
-			awsapi.Filter("location", slices.Compact(slices.Sorted(slices.Values(zones)))...),
+			awsapi.Filter("instance-type", types...),
+			awsapi.Filter("location", zones...),
 		},
 	})
 	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypeOfferingsOutput) []ec2types.InstanceTypeOffering {
 		return p.InstanceTypeOfferings
 	})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("list the zones that offer %s: %w", strings.Join(types, ", "), err)
 	}
 
 	offered := map[offering]bool{}
-	for _, o := range found {
-		offered[offering{string(o.InstanceType), aws.ToString(o.Location)}] = true
+	for _, entry := range found {
+		offered[offering{instanceType: string(entry.InstanceType), zone: aws.ToString(entry.Location)}] = true
 	}
 	return offered, nil
 }
@@ -185,20 +197,21 @@ func checkOfferings(
 
 		for _, zone := range group.Zones {
 			if _, exists := zones[zone]; !exists && zones != nil {
-				continue
+				continue // checkZones reports that
 			}
 
-			missing := slices.DeleteFunc(slices.Clone(types), func(t string) bool { return offered[offering{t, zone}] })
+			missing := slices.DeleteFunc(slices.Clone(types), func(name string) bool {
+				return offered[offering{instanceType: name, zone: zone}]
+			})
 			names := strings.Join(missing, ", ")
+
 			switch {
-			case len(missing) == len(types) && len(types) == 1:
+			case len(missing) == len(types):
 				findings.addProblem(group.Ref(), condition.Of(condition.TypeNotOffered,
 					"types", names,
 					"zone", zone,
 					"elsewhere", formatOtherZones(missing, group, offered),
 				))
-			case len(missing) == len(types):
-				findings.addProblem(group.Ref(), condition.Of(condition.TypeNotOffered, "types", names, "zone", zone, "elsewhere", ""))
 			case len(missing) > 0:
 				findings.addWarning("AWS does not offer %s in zone %s, so instances of %s there use the other types", names, zone, group.Name)
 			}
@@ -206,11 +219,18 @@ func checkOfferings(
 	}
 }
 
-// formatOtherZones returns " (but in ZONES)" with the group's zones that offer types[0], or "" if none does.
-func formatOtherZones(types []string, g topology.AutoScalingGroup, offered map[offering]bool) string {
-	have := slices.DeleteFunc(slices.Clone(g.Zones), func(zone string) bool { return !offered[offering{types[0], zone}] })
-	if len(have) == 0 {
+// formatOtherZones returns " (but in ZONES)" with the group's zones that offer its only instance type. It returns "" if none does,
+// or if there are several types.
+func formatOtherZones(types []string, group topology.AutoScalingGroup, offered map[offering]bool) string {
+	if len(types) != 1 {
 		return ""
 	}
-	return " (but in " + strings.Join(have, ", ") + ")"
+
+	others := slices.DeleteFunc(slices.Clone(group.Zones), func(zone string) bool {
+		return !offered[offering{instanceType: types[0], zone: zone}]
+	})
+	if len(others) == 0 {
+		return ""
+	}
+	return " (but in " + strings.Join(others, ", ") + ")"
 }
