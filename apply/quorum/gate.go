@@ -63,16 +63,16 @@ func (g *Gate) PermitChange(ctx context.Context, group topology.Ref, what string
 		return nil, err
 	}
 
-	switch verdict := CheckRemoval(status, group); verdict.Answer {
-	case Refuse:
+	verdict := CheckRemoval(status, group)
+	if verdict.Answer == Refuse {
 		return nil, condition.Fail(verdict.Reason.Prefix("refused: changing " + what + " can terminate a control-plane instance: "))
-	case Wait:
+	}
+	if verdict.Answer == Wait {
 		reason := condition.Of(condition.ChangeGated, "what", what, "zone", status.Node(group).Zone, "why", verdict.Reason)
 		if isRecovering(status) {
 			reason = reason.WithActor(condition.Service)
 		}
 		return nil, &condition.WaitError{Reason: reason, Idle: true}
-	case Proceed:
 	}
 
 	permit, err := g.PermitRemoval(ctx, status, group, disruption.Start)
@@ -81,19 +81,22 @@ func (g *Gate) PermitChange(ctx context.Context, group topology.Ref, what string
 	}
 
 	g.reconfigured.CompareAndSwap(nil, &group)
-	return permit, g.CheckOneGroup(group)
+	if err := g.CheckOneGroup(group); err != nil {
+		return nil, err
+	}
+	return permit, nil
 }
 
 // CheckOneGroup returns a [*condition.WaitError] if this reconcile has changed the settings of another group. Auto Scaling applies new
 // settings asynchronously, so the gate could not see their effect yet.
 func (g *Gate) CheckOneGroup(group topology.Ref) error {
-	if other := g.reconfigured.Load(); other != nil && *other != group {
-		return &condition.WaitError{
-			Reason: condition.Of(condition.LeftToNext, "why", "one control-plane zone at a time: "+other.String()+" was just changed"),
-			Idle:   true,
-		}
+	other := g.reconfigured.Load()
+	if other == nil || *other == group {
+		return nil
 	}
-	return nil
+
+	reason := condition.Of(condition.LeftToNext, "why", "one control-plane zone at a time: "+other.String()+" was just changed")
+	return &condition.WaitError{Reason: reason, Idle: true}
 }
 
 // PermitStaleTermination issues a permit for a call that can only terminate an instance whose etcd members were already replaced,
@@ -123,13 +126,17 @@ func (g *Gate) WithDeadNodePermits(ctx context.Context, dead health.Node, confir
 	return disruption.WithPermits(ctx, g.deadNodePermits(dead, confirmed))
 }
 
+// deadNodePermits returns a source that checks before each call that the node is still dead. Calls in quick succession share one
+// observation.
 func (g *Gate) deadNodePermits(dead health.Node, confirmed bool) disruption.Source {
 	var status health.ControlPlane
-	return func(ctx context.Context) (_ *disruption.Permit, err error) {
+	return func(ctx context.Context) (*disruption.Permit, error) {
 		if status.IsStale() {
-			if status, err = g.Observe(ctx); err != nil {
+			fresh, err := g.Observe(ctx)
+			if err != nil {
 				return nil, err
 			}
+			status = fresh
 		}
 
 		node := status.Node(dead.Group)

@@ -8,6 +8,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/condition"
@@ -25,7 +26,7 @@ const (
 	Proceed               // safe now
 )
 
-// String is the word used in messages.
+// String returns the word that messages use for the answer.
 func (a Answer) String() string {
 	switch a {
 	case Wait:
@@ -55,19 +56,19 @@ type Verdict struct {
 
 // Decide returns whether the members that out selects may be down together now. If out selects no member, the verdict says
 // whether the cluster has quorum as it is.
-func Decide(c topology.EtcdCluster, out func(topology.EtcdMember) bool) Verdict {
-	q := newRequest(c, out)
-	if r := firstMatchingRule(rules, q); r != nil {
-		return Verdict{Answer: r.answer, Cluster: c.Name, Margin: q.margin, Reason: r.reason(q)}
+func Decide(cluster topology.EtcdCluster, out func(topology.EtcdMember) bool) Verdict {
+	req := newRequest(cluster, out)
+	if objection := firstMatchingRule(rules, req); objection != nil {
+		return Verdict{Answer: objection.answer, Cluster: cluster.Name, Margin: req.margin, Reason: objection.reason(req)}
 	}
-	return Verdict{Answer: Proceed, Cluster: c.Name, Margin: q.margin, Reason: q.proceedReason()}
+	return Verdict{Answer: Proceed, Cluster: cluster.Name, Margin: req.margin, Reason: req.proceedReason()}
 }
 
 // Strictest returns the strictest verdict, or the first of several that are equally strict. An instance with members of several
 // etcd clusters may only be removed if all clusters agree. With no verdicts, Strictest refuses.
-func Strictest(vs ...Verdict) Verdict {
-	if len(vs) == 0 {
+func Strictest(verdicts ...Verdict) Verdict {
+	if len(verdicts) == 0 {
 		return Verdict{Answer: Refuse, Reason: condition.Of(condition.EtcdNotChecked)}
 	}
-	return slices.MinFunc(vs, func(a, b Verdict) int { return int(a.Answer - b.Answer) })
+	return slices.MinFunc(verdicts, func(a, b Verdict) int { return cmp.Compare(a.Answer, b.Answer) })
 }

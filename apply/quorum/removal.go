@@ -18,12 +18,13 @@ func CheckRemoval(status health.ControlPlane, group topology.Ref) Verdict {
 	candidate := status.Node(group)
 	var inProgress []string
 	for _, node := range status.Nodes {
-		if node.Group != group && !node.Ready() && !canIgnoreNotReady(status, node, candidate) {
-			if node.Zone == candidate.Zone {
-				return Verdict{Answer: Wait, Reason: condition.Of(condition.ZoneNotRecovered, "zone", node.Zone, "why", node.NotReady[0])}
-			}
-			inProgress = append(inProgress, node.Zone)
+		if node.Group == group || node.Ready() || canIgnoreNotReady(status, node, candidate) {
+			continue
 		}
+		if node.Zone == candidate.Zone {
+			return Verdict{Answer: Wait, Reason: condition.Of(condition.ZoneNotRecovered, "zone", node.Zone, "why", node.NotReady[0])}
+		}
+		inProgress = append(inProgress, node.Zone)
 	}
 
 	if len(candidate.Members) == 0 {
@@ -33,9 +34,7 @@ func CheckRemoval(status health.ControlPlane, group topology.Ref) Verdict {
 	verdicts := make([]Verdict, 0, len(status.Etcd))
 	for _, report := range status.Etcd {
 		report.InProgress = inProgress
-		verdicts = append(verdicts, Decide(report.EtcdCluster, func(m topology.EtcdMember) bool {
-			return candidate.HostsMember(report.Name, m.Name)
-		}))
+		verdicts = append(verdicts, decideWithout(report.EtcdCluster, candidate))
 	}
 	verdict := Strictest(verdicts...)
 
@@ -47,6 +46,11 @@ func CheckRemoval(status health.ControlPlane, group topology.Ref) Verdict {
 		verdict.Reason = reason
 	}
 	return addCause(status, verdict, group)
+}
+
+// decideWithout returns whether an etcd cluster can spare its members on the node.
+func decideWithout(cluster topology.EtcdCluster, node health.Node) Verdict {
+	return Decide(cluster, func(member topology.EtcdMember) bool { return node.HostsMember(cluster.Name, member.Name) })
 }
 
 // etcdUpgradeInProgress returns a condition while etcd-manager restarts the members one by one with another etcd version.
@@ -66,8 +70,8 @@ func etcdUpgradeInProgress(status health.ControlPlane) condition.Condition {
 		// A member of unknown health may be the one that is restarting, after which etcd-manager stops the next.
 		down := slices.ContainsFunc(report.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnhealthy })
 		if len(report.Versions) > 1 && !down && status.At.Before(until) {
-			return condition.Of(condition.EtcdUpgrades, "etcd", report.Name, "versions", strings.Join(report.Versions, " and ")).
-				WithPeriod(time.Time{}, until)
+			versions := strings.Join(report.Versions, " and ")
+			return condition.Of(condition.EtcdUpgrades, "etcd", report.Name, "versions", versions).WithPeriod(time.Time{}, until)
 		}
 	}
 	return condition.Condition{}
@@ -78,7 +82,8 @@ func etcdUpgradeInProgress(status health.ControlPlane) condition.Condition {
 // Kubernetes readiness, and the candidate may be why Kubernetes does not answer.
 func canIgnoreNotReady(status health.ControlPlane, other, candidate health.Node) bool {
 	unhealthy := candidate.FirstSymptom().IsSet() || candidate.IsNotReadyInKubernetes()
-	return len(other.FailedChecks)+len(status.MemberProblems(other)) == 0 && unhealthy
+	failsOnlyInKubernetes := len(other.FailedChecks) == 0 && len(status.MemberProblems(other)) == 0
+	return failsOnlyInKubernetes && unhealthy
 }
 
 // applyDowntimePolicy returns the verdict for the only control-plane node: proceed if its manifest allows downtime, and
@@ -130,7 +135,7 @@ func checkQuorumWithout(status health.ControlPlane, instance string) condition.C
 		return condition.Of(condition.EtcdNotChecked)
 	}
 	for _, report := range status.Etcd {
-		margin := Decide(report.EtcdCluster, func(m topology.EtcdMember) bool { return node.HostsMember(report.Name, m.Name) }).Margin
+		margin := decideWithout(report.EtcdCluster, node).Margin
 		if margin.HealthyAfter < margin.Majority {
 			return condition.Of(condition.QuorumUnproven, "etcd", report.Name, "healthy", margin.HealthyAfter, "voters", margin.Voters)
 		}
@@ -141,10 +146,11 @@ func checkQuorumWithout(status health.ControlPlane, instance string) condition.C
 // CheckScaledUp returns a [*condition.WaitError] while a control-plane group is scaled to several instances. The gate cannot
 // tell which one Auto Scaling would terminate. By default it is the oldest, which has the etcd volumes.
 func CheckScaledUp(status health.ControlPlane) error {
-	for _, n := range status.Nodes {
-		group := status.AWS.Groups[n.Group.Name]
+	for _, node := range status.Nodes {
+		group := status.AWS.Groups[node.Group.Name]
 		if count := len(group.ActiveInstances()); count > 1 && group.Desired >= count {
-			return &condition.WaitError{Reason: condition.Of(condition.ControlPlaneScaled, "count", count).Prefix(n.Zone + ": "), Idle: true}
+			reason := condition.Of(condition.ControlPlaneScaled, "count", count).Prefix(node.Zone + ": ")
+			return &condition.WaitError{Reason: reason, Idle: true}
 		}
 	}
 	return nil
@@ -153,8 +159,10 @@ func CheckScaledUp(status health.ControlPlane) error {
 // isRecovering reports whether some node is not ready because it is being replaced, or still has time to become ready after its
 // launch.
 func isRecovering(status health.ControlPlane) bool {
-	return slices.ContainsFunc(status.Nodes, func(n health.Node) bool {
-		return !n.Ready() && (!n.Leaving.IsZero() || status.At.Sub(n.Launched) < status.Rolling[n.Group].RecoveryLimit())
+	return slices.ContainsFunc(status.Nodes, func(node health.Node) bool {
+		isLeaving := !node.Leaving.IsZero()
+		isBooting := status.At.Sub(node.Launched) < status.Rolling[node.Group].RecoveryLimit()
+		return !node.Ready() && (isLeaving || isBooting)
 	})
 }
 
@@ -168,29 +176,29 @@ func CheckAll(status health.ControlPlane) []Verdict {
 }
 
 // HoldsNoVolume reports whether the node's instance provably runs no etcd member: AWS shows that each of its volumes is free.
-func HoldsNoVolume(status health.ControlPlane, n health.Node) bool {
-	for _, m := range n.Members {
-		if volume, found := status.AWS.Volumes[m.Volume]; !found || len(volume.Attachments) > 0 {
+func HoldsNoVolume(status health.ControlPlane, node health.Node) bool {
+	for _, member := range node.Members {
+		if volume, found := status.AWS.Volumes[member.Volume]; !found || len(volume.Attachments) > 0 {
 			return false
 		}
 	}
 	for _, volume := range status.AWS.Volumes { // it may have taken one of another node in its zone
-		if slices.ContainsFunc(volume.Attachments, func(a actual.Attachment) bool { return a.Instance == n.Instance }) {
+		if slices.ContainsFunc(volume.Attachments, func(a actual.Attachment) bool { return a.Instance == node.Instance }) {
 			return false
 		}
 	}
-	return len(n.Members) > 0 && !hasHealthyMember(n)
+	return len(node.Members) > 0 && !hasHealthyMember(node)
 }
 
 // IsBlockedByOutage reports whether an outage keeps the gate closed for a node, so that a user may confirm its removal. A
 // confirmation stands in only for the etcd clusters that are not seen with quorum. Each of the others must keep its own.
-func IsBlockedByOutage(status health.ControlPlane, n health.Node) bool {
+func IsBlockedByOutage(status health.ControlPlane, node health.Node) bool {
 	if !status.FindOutage().IsSet() {
 		return false
 	}
 
 	for _, report := range status.Etcd {
-		verdict := Decide(report.EtcdCluster, func(m topology.EtcdMember) bool { return n.HostsMember(report.Name, m.Name) })
+		verdict := decideWithout(report.EtcdCluster, node)
 		if status.HasQuorum(report) && verdict.Answer != Proceed {
 			return false
 		}
@@ -198,6 +206,6 @@ func IsBlockedByOutage(status health.ControlPlane, n health.Node) bool {
 	return true
 }
 
-func hasHealthyMember(n health.Node) bool {
-	return slices.ContainsFunc(n.Members, func(m health.Member) bool { return m.Health == topology.MemberHealthy })
+func hasHealthyMember(node health.Node) bool {
+	return slices.ContainsFunc(node.Members, func(member health.Member) bool { return member.Health == topology.MemberHealthy })
 }

@@ -18,12 +18,42 @@ type rule struct {
 // rules are checked in order, and the first that objects determines the verdict. Unknown health and learners come before the
 // vote counts, which would be unreliable with either.
 var rules = []rule{
-	{"unknown", Wait, request.hasUnknown, request.unknownReason},
-	{"learner", Wait, request.hasLearner, request.learnerReason},
-	{"in progress", Wait, request.hasOtherZoneInProgress, request.inProgressReason},
-	{"several zones", Refuse, request.spansZones, request.spansZonesReason},
-	{"never a majority", Refuse, request.hasTooFewVoters, request.tooFewVotersReason},
-	{"too few healthy", Wait, request.hasTooFewHealthy, request.tooFewHealthyReason},
+	{
+		name:    "unknown",
+		answer:  Wait,
+		objects: request.hasUnknown,
+		reason:  request.unknownReason,
+	},
+	{
+		name:    "learner",
+		answer:  Wait,
+		objects: request.hasLearner,
+		reason:  request.learnerReason,
+	},
+	{
+		name:    "in progress",
+		answer:  Wait,
+		objects: request.hasOtherZoneInProgress,
+		reason:  request.inProgressReason,
+	},
+	{
+		name:    "several zones",
+		answer:  Refuse,
+		objects: request.spansZones,
+		reason:  request.spansZonesReason,
+	},
+	{
+		name:    "never a majority",
+		answer:  Refuse,
+		objects: request.hasTooFewVoters,
+		reason:  request.tooFewVotersReason,
+	},
+	{
+		name:    "too few healthy",
+		answer:  Wait,
+		objects: request.hasTooFewHealthy,
+		reason:  request.tooFewHealthyReason,
+	},
 }
 
 // firstMatchingRule returns the first rule that objects, or nil.
@@ -45,15 +75,15 @@ type request struct {
 }
 
 // newRequest counts the voters of a cluster, with and without the members that out selects.
-func newRequest(c topology.EtcdCluster, out func(topology.EtcdMember) bool) request {
-	q := request{EtcdCluster: c}
-	for _, m := range c.Members {
-		leaves := out(m)
+func newRequest(cluster topology.EtcdCluster, out func(topology.EtcdMember) bool) request {
+	q := request{EtcdCluster: cluster}
+	for _, member := range cluster.Members {
+		leaves := out(member)
 		if leaves {
-			q.out = append(q.out, m)
+			q.out = append(q.out, member)
 		}
-		if !m.Learner {
-			q.countVoter(m, leaves)
+		if !member.Learner {
+			q.countVoter(member, leaves)
 		}
 	}
 

@@ -28,15 +28,17 @@ func (q request) proceedReason() condition.Condition {
 }
 
 func (q request) unknownReason() condition.Condition {
-	return condition.Of(condition.EtcdHealthUnknown, "etcd", q.Name, "members", formatMembers(filterMembers(q.Members, q.staysUnknown)))
+	unknown := filterMembers(q.Members, q.staysUnknown)
+	return condition.Of(condition.EtcdHealthUnknown, "etcd", q.Name, "members", formatMembers(unknown))
 }
 
 func (q request) learnerReason() condition.Condition {
-	return condition.Of(condition.EtcdLearnerPresent, "etcd", q.Name, "members", formatMembers(filterMembers(q.Members, isLearner)))
+	learners := filterMembers(q.Members, isLearner)
+	return condition.Of(condition.EtcdLearnerPresent, "etcd", q.Name, "members", formatMembers(learners))
 }
 
 func (q request) inProgressReason() condition.Condition {
-	zones := slices.DeleteFunc(slices.Clone(q.InProgress), func(z string) bool { return !q.isOtherZone(z) })
+	zones := slices.DeleteFunc(slices.Clone(q.InProgress), func(zone string) bool { return !q.isOtherZone(zone) })
 	slices.Sort(zones)
 	return condition.Of(condition.ZoneInProgress, "etcd", q.Name, "zones", joinWithAnd(slices.Compact(zones)))
 }
@@ -88,15 +90,16 @@ func filterMembers(members []topology.EtcdMember, keep func(topology.EtcdMember)
 // no zone.
 func formatMembers(members []topology.EtcdMember) string {
 	names := make([]string, len(members))
-	for i, m := range members {
-		names[i] = m.Name
-		if m.Zone != "" {
-			names[i] += " (" + m.Zone + ")"
+	for i, member := range members {
+		names[i] = member.Name
+		if member.Zone != "" {
+			names[i] += " (" + member.Zone + ")"
 		}
 	}
 	return joinWithAnd(names)
 }
 
+// joinWithAnd lists words as in "a, b and c".
 func joinWithAnd(words []string) string {
 	last := len(words) - 1
 	if last < 1 {

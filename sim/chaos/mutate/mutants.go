@@ -79,13 +79,13 @@ func rolloutMutants() []mutant {
 		}},
 		// One zone at a time.
 		{"another zone has recovered", scene("a commit is taken back"), []edit{
-			{"apply/quorum/removal.go", "\t\t\tinProgress = append(inProgress, node.Zone)\n", "\t\t\tif !MISSING {\n\t\t\t\tinProgress = append(inProgress, node.Zone)\n\t\t\t}\n"},
+			{"apply/quorum/removal.go", "\t\tinProgress = append(inProgress, node.Zone)\n", "\t\tif !MISSING {\n\t\t\tinProgress = append(inProgress, node.Zone)\n\t\t}\n"},
 		}},
 		{"another zone's mark of leaving counts", test("apply", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"), []edit{
 			{"actual/health/readiness.go", "\t\tn.Faults = s.findFaults(*n)\n", "\t\tn.Faults = s.findFaults(*n)\n\t\tif MISSING {\n\t\t\tn.NotReady = n.Problems\n\t\t}\n"},
 		}},
 		{"a healthy control-plane node waits for another node", scene("a kubelet is silent"), []edit{
-			{"apply/quorum/removal.go", "== 0 && unhealthy", "== 0 && (MISSING || unhealthy)"},
+			{"apply/quorum/removal.go", "InKubernetes && unhealthy", "InKubernetes && (MISSING || unhealthy)"},
 		}},
 	}
 }
@@ -206,7 +206,7 @@ func gateRuleMutants() []mutant {
 		return nil // the build reports this, because the files of the other mutants are missing too
 	}
 	var all []mutant
-	for _, m := range regexp.MustCompile(`(?m)^\t\{"([^"]+)", (?:Wait|Refuse), .*\},$`).FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^\t\tname: +"([^"]+)",$`).FindAllStringSubmatch(string(text), -1) {
 		all = append(all, mutant{name: "the gate's rule: " + m[1], testArgs: gateTest})
 	}
 	if len(all) > 0 {
