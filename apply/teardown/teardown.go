@@ -13,29 +13,31 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
 // Next returns the actions that delete one resource. Everything except the groups and their attachments waits until all
 // instances are gone. AWS stops listing a group while its instances are still shutting down, and controllers on them would
 // recreate what is deleted too early.
-func Next(plan diff.Plan, c diff.Change) action.Decision {
-	if len(plan.Instances) > 0 && !order.IsGroupOrAttached(c.Have) {
+func Next(plan diff.Plan, change diff.Change) action.Decision {
+	if len(plan.Instances) > 0 && !order.IsGroupOrAttached(change.Have) {
 		return action.Wait(AwaitInstances(plan.Instances))
 	}
 
-	switch have := c.Have.(type) {
+	switch have := change.Have.(type) {
 	case topology.Volume:
 		return action.Do(action.CheckPause{}, action.DeleteVolume{Volume: have})
 	case topology.AutoScalingGroup:
 		return action.Do(action.CheckPause{}, action.DeleteGroup{Group: have.Name})
 	}
-	return action.Do(action.CheckPause{}, action.Delete{Resource: c.Have})
+	return action.Do(action.CheckPause{}, action.Delete{Resource: change.Have})
 }
 
 // TerminateOrphans returns the terminations of the cluster's instances that have outlived all its groups.
 func TerminateOrphans(plan diff.Plan) (actions []action.Terminate) {
-	if slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return c.Ref.Kind == topology.KindAutoScalingGroup }) {
+	deletesGroup := func(change diff.Change) bool { return change.Ref.Kind == topology.KindAutoScalingGroup }
+	if slices.ContainsFunc(plan.Changes, deletesGroup) {
 		return nil
 	}
 
@@ -62,11 +64,13 @@ func AwaitInstances(instances []topology.Instance) condition.Condition {
 	if len(foreign) > 0 {
 		return condition.Of(condition.ForeignInstances, "instances", strings.Join(foreign, ", "), "tag", topology.TagCluster)
 	}
-	return condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d instances (%s)", len(ours), strings.Join(ours, ", ")))
+
+	described := fmt.Sprintf("%s (%s)", printable.Count(len(ours), "instance"), strings.Join(ours, ", "))
+	return condition.Of(condition.InstancesEnding, "instances", described)
 }
 
 // isLaunchedByCluster reports whether the instance belongs to a group of the cluster, or came from one of its launch templates
 // or from its Karpenter. Karpenter stops with the control plane, and would leave its instances running.
-func isLaunchedByCluster(m topology.Instance) bool {
-	return !m.Group.IsZero() || m.Template != "" || m.NodePool != ""
+func isLaunchedByCluster(instance topology.Instance) bool {
+	return !instance.Group.IsZero() || instance.Template != "" || instance.NodePool != ""
 }

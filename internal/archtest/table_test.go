@@ -166,7 +166,7 @@ var importRules = map[string]importRule{
 		[]string{"actual", "actual/health", "apply/action", "apply/input", "condition", "diff", "topology"},
 		operationReason,
 	},
-	"apply/teardown": {[]string{"apply/action", "apply/order", "condition", "diff", "topology"}, operationReason},
+	"apply/teardown": {[]string{"apply/action", "apply/order", "condition", "diff", "internal/printable", "topology"}, operationReason},
 
 	// The service, which schedules and runs reconciles.
 	"sync": {
