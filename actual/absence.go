@@ -2,7 +2,6 @@ package actual
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,16 +14,16 @@ import (
 // IsResourceGone reports whether the EC2 resource with the given ID does not exist, has failed or is being deleted. It describes the
 // resource by ID, because being absent from a list does not prove that a resource is gone. It supports volumes, and the network
 // resources that AWS would create a second time if asked.
-func IsResourceGone(ctx context.Context, c awsapi.Clients, id string) (bool, error) {
-	output, err := describeByID(ctx, c.EC2, id)
-	if err == nil && awsapi.CountEntries(output) == 0 {
-		err = errors.New("AWS neither shows it nor says that there is none")
-	}
-	if err != nil && awsapi.IsNotFound(err) {
+func IsResourceGone(ctx context.Context, clients awsapi.Clients, id string) (bool, error) {
+	output, err := describeByID(ctx, clients.EC2, id)
+	if awsapi.IsNotFound(err) {
 		return true, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("ask for %s: %w", id, err)
+		return false, fmt.Errorf("describe %s: %w", id, err)
+	}
+	if awsapi.CountEntries(output) == 0 {
+		return false, fmt.Errorf("describe %s: AWS returned neither the resource nor an error", id)
 	}
 
 	var state string
@@ -40,7 +39,9 @@ func IsResourceGone(ctx context.Context, c awsapi.Clients, id string) (bool, err
 // describeByID makes the Describe call that matches the ID's prefix. Any other ID is treated as a volume ID.
 func describeByID(ctx context.Context, api *ec2.Client, id string) (any, error) {
 	ids := []string{id}
-	switch prefix, _, _ := strings.Cut(id, "-"); prefix {
+	prefix, _, _ := strings.Cut(id, "-")
+
+	switch prefix {
 	case "vpc":
 		return api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: ids})
 	case "dopt":

@@ -3,6 +3,7 @@ package actual
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -16,7 +17,7 @@ import (
 
 type alarmResponses struct {
 	found []cwtypes.MetricAlarm
-	tags  []topology.Tags // tags[i] belongs to found[i]
+	tags  map[string]topology.Tags // by ARN
 }
 
 // observeAlarms finds alarms by name prefix, because CloudWatch cannot filter by tag. The prefix excludes the alarms that AWS
@@ -32,33 +33,40 @@ func observeAlarms(ctx context.Context, o *discovery) error {
 		AlarmTypes:      []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm},
 		MaxRecords:      page100,
 	})
-	var err error
-	o.alarms.found, err = awsapi.CollectPages(ctx, pages, func(p *cloudwatch.DescribeAlarmsOutput) []cwtypes.MetricAlarm {
+	alarms, err := awsapi.CollectPages(ctx, pages, func(p *cloudwatch.DescribeAlarmsOutput) []cwtypes.MetricAlarm {
 		return p.MetricAlarms
 	})
-	return err
+	if err != nil {
+		return fmt.Errorf("list the cluster's alarms: %w", err)
+	}
+
+	o.alarms.found = alarms
+	return nil
 }
 
 func observeAlarmTags(ctx context.Context, o *discovery) (err error) {
-	o.alarms.tags, err = awsapi.MapConcurrently(ctx, o.alarms.found,
-		awsapi.IgnoreNotFound(func(ctx context.Context, a cwtypes.MetricAlarm) (topology.Tags, error) {
-			out, err := o.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: a.AlarmArn})
-			if err != nil {
-				return nil, err
-			}
-			return convertTags(out.Tags, func(t cwtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
-		}))
+	arns := awsapi.MapToStrings(o.alarms.found, func(alarm cwtypes.MetricAlarm) *string { return alarm.AlarmArn })
+	o.alarms.tags, err = fetchByKey(ctx, arns, awsapi.IgnoreNotFound(o.readAlarmTags))
 	return err
+}
+
+func (o *discovery) readAlarmTags(ctx context.Context, arn string) (topology.Tags, error) {
+	out, err := o.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: &arn})
+	if err != nil {
+		return nil, fmt.Errorf("read the tags of %s: %w", arn, err)
+	}
+	return convertTags(out.Tags, func(tag cwtypes.Tag) (*string, *string) { return tag.Key, tag.Value }), nil
 }
 
 // convertAlarms adds the alarms that have the cluster's tags to the observed resources, and reports the others as unmanaged. An
 // alarm's ID is its name rather than its ARN, because nearly all CloudWatch calls take the name.
 func convertAlarms(o *discovery) {
-	for i, alarm := range o.alarms.found {
-		tags := o.alarms.tags[i]
+	for _, alarm := range o.alarms.found {
+		arn := aws.ToString(alarm.AlarmArn)
+		tags := o.alarms.tags[arn]
 		name := aws.ToString(alarm.AlarmName)
 		if !o.hasOwnershipTags(tags) {
-			o.addLeftover(candidate{kind: topology.KindAlarm, id: aws.ToString(alarm.AlarmArn), tags: tags}, reasonUntagged)
+			o.addLeftover(candidate{kind: topology.KindAlarm, id: arn, tags: tags}, reasonUntagged)
 			continue
 		}
 
@@ -91,9 +99,9 @@ func convertAlarms(o *discovery) {
 // resolveDimensions returns the resource that an alarm's metric measures, and its load balancer if it has one. CloudWatch
 // identifies target groups and load balancers by the suffix of their ARN.
 func (o *discovery) resolveDimensions(dimensions []cwtypes.Dimension) (watches, balancer topology.Ref) {
-	for _, d := range dimensions {
-		value := aws.ToString(d.Value)
-		switch aws.ToString(d.Name) {
+	for _, dimension := range dimensions {
+		value := aws.ToString(dimension.Value)
+		switch aws.ToString(dimension.Name) {
 		case "AutoScalingGroupName":
 			watches = o.refByName(topology.KindAutoScalingGroup, value)
 		case "TargetGroup":

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -45,36 +46,53 @@ func observeAPIAddresses(ctx context.Context, o *discovery) error {
 	interfaces, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
 		return p.NetworkInterfaces
 	})
+	if err != nil {
+		return fmt.Errorf("list the network interfaces of load balancer %s: %w", aws.ToString(balancer.LoadBalancerName), err)
+	}
 
+	o.apiAddresses = listBalancerAddresses(*balancer, interfaces)
+	return nil
+}
+
+// listBalancerAddresses returns the sorted addresses of a load balancer, or nil until it has all of them. Its interfaces appear
+// one at a time, and instances that booted with a partial list would all be replaced later.
+func listBalancerAddresses(balancer elbtypes.LoadBalancer, interfaces []ec2types.NetworkInterface) []string {
+	descriptionPrefix := "ELB net/" + aws.ToString(balancer.LoadBalancerName) + "/"
 	needsIPv6 := balancer.IpAddressType == elbtypes.IpAddressTypeDualstack
+
+	var addresses []string
 	ready := map[string]bool{} // by subnet ID
 	for _, eni := range interfaces {
-		if !strings.HasPrefix(aws.ToString(eni.Description), "ELB net/"+aws.ToString(balancer.LoadBalancerName)+"/") {
+		if !strings.HasPrefix(aws.ToString(eni.Description), descriptionPrefix) {
 			continue
 		}
 
 		if address := aws.ToString(eni.PrivateIpAddress); address != "" {
-			o.apiAddresses = append(o.apiAddresses, address)
+			addresses = append(addresses, address)
 		}
-		ready[aws.ToString(eni.SubnetId)] = eni.PrivateIpAddress != nil && (!needsIPv6 || len(eni.Ipv6Addresses) > 0)
 		for _, address := range eni.Ipv6Addresses {
-			o.apiAddresses = append(o.apiAddresses, aws.ToString(address.Ipv6Address))
+			addresses = append(addresses, aws.ToString(address.Ipv6Address))
+		}
+
+		lacksIPv6 := needsIPv6 && len(eni.Ipv6Addresses) == 0
+		ready[aws.ToString(eni.SubnetId)] = eni.PrivateIpAddress != nil && !lacksIPv6
+	}
+
+	for _, zone := range balancer.AvailabilityZones {
+		if !ready[aws.ToString(zone.SubnetId)] {
+			return nil
 		}
 	}
 
-	// The interfaces appear one at a time. Never report a partial list: instances that booted with it would all be replaced later.
-	if slices.ContainsFunc(balancer.AvailabilityZones, func(z elbtypes.AvailabilityZone) bool { return !ready[aws.ToString(z.SubnetId)] }) {
-		o.apiAddresses = nil
-	}
-	slices.Sort(o.apiAddresses)
-	return err
+	slices.Sort(addresses)
+	return addresses
 }
 
 // apiBalancer returns the newest network load balancer for the API servers, or nil if there is none.
 func (o *discovery) apiBalancer() *elbtypes.LoadBalancer {
-	for _, l := range o.ownedLoadBalancers() {
-		if o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][topology.TagName] == "api."+o.scope.Cluster {
-			return &l
+	for _, balancer := range o.ownedLoadBalancers() {
+		if o.balancerTags(balancer)[topology.TagName] == "api."+o.scope.Cluster {
+			return &balancer
 		}
 	}
 	return nil
@@ -85,9 +103,9 @@ func (o *discovery) apiEndpoint() APIEndpoint {
 	if balancer := o.apiBalancer(); balancer != nil {
 		return APIEndpoint{DNSName: aws.ToString(balancer.DNSName), Addresses: o.apiAddresses}
 	}
-	for _, c := range o.classicELBs {
-		if c.tags[topology.TagName] == "api."+o.scope.Cluster {
-			return APIEndpoint{DNSName: aws.ToString(c.DNSName), Classic: true}
+	for _, classic := range o.classicELBs {
+		if classic.tags[topology.TagName] == "api."+o.scope.Cluster {
+			return APIEndpoint{DNSName: aws.ToString(classic.DNSName), Classic: true}
 		}
 	}
 	return APIEndpoint{}

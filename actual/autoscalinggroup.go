@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -33,14 +34,17 @@ func observeAutoScalingGroups(ctx context.Context, o *discovery) error {
 	found, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
 		return p.AutoScalingGroups
 	})
+	if err != nil {
+		return fmt.Errorf("list the cluster's Auto Scaling groups: %w", err)
+	}
 
 	o.groups.found = slices.DeleteFunc(found, func(g asgtypes.AutoScalingGroup) bool { return aws.ToString(g.Status) != "" })
-	return err
+	return nil
 }
 
 // launchedVersion returns the launch template version that a group launches new instances from.
-func (o *discovery) launchedVersion(g asgtypes.AutoScalingGroup) templateVersion {
-	spec := awsapi.LaunchTemplateOf(g)
+func (o *discovery) launchedVersion(group asgtypes.AutoScalingGroup) templateVersion {
+	spec := awsapi.LaunchTemplateOf(group)
 	if spec == nil {
 		return templateVersion{}
 	}
@@ -48,8 +52,8 @@ func (o *discovery) launchedVersion(g asgtypes.AutoScalingGroup) templateVersion
 }
 
 // versionAlias returns "$Latest" or "$Default" if the group uses that alias, or "" if it is pinned to a version number.
-func versionAlias(g asgtypes.AutoScalingGroup) string {
-	spec := awsapi.LaunchTemplateOf(g)
+func versionAlias(group asgtypes.AutoScalingGroup) string {
+	spec := awsapi.LaunchTemplateOf(group)
 	if spec == nil {
 		return ""
 	}
@@ -72,10 +76,11 @@ func convertAutoScalingGroups(o *discovery) {
 		}
 
 		tags = markUnpropagated(tags, group.Tags)
+		role := topology.RoleOf(tags)
 		launched := o.launchedVersion(group)
 		o.addResource(name, topology.AutoScalingGroup{
 			Name:                 name,
-			Role:                 topology.RoleOf(tags),
+			Role:                 role,
 			LaunchTemplate:       o.refByID(&launched.template),
 			Template:             o.launchTemplates.digests[launched],
 			Follows:              versionAlias(group),
@@ -92,7 +97,7 @@ func convertAutoScalingGroups(o *discovery) {
 			SuspendedProcesses:   suspendedProcesses(group),
 			MaxInstanceLifetime:  int(aws.ToInt32(group.MaxInstanceLifetime)),
 			CapacityRebalance:    aws.ToBool(group.CapacityRebalance),
-			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(group.HealthCheckType), "ELB"),
+			BalancerHealth:       role == topology.ControlPlane && strings.Contains(aws.ToString(group.HealthCheckType), "ELB"),
 			WarmPool:             convertWarmPool(group.WarmPoolConfiguration),
 			FormerTags:           o.formerTags(launched.template, tags),
 			Tags:                 tags,
@@ -121,25 +126,35 @@ func (o *discovery) formerTags(template string, onGroup topology.Tags) []string 
 }
 
 // minSize returns the minimum size of a group. Quorate lowers it during a swap, which does not count as drift.
-func minSize(g asgtypes.AutoScalingGroup) int {
+func minSize(group asgtypes.AutoScalingGroup) int {
 	var swap topology.Swap
-	for _, tag := range g.Tags {
+	for _, tag := range group.Tags {
 		if aws.ToString(tag.Key) == topology.TagSwap {
 			swap, _ = topology.ParseSwap(aws.ToString(tag.Value))
 		}
 	}
-	return int(swap.RestoredMin(aws.ToInt32(g.MinSize)))
+	return int(swap.RestoredMin(aws.ToInt32(group.MinSize)))
 }
 
 // suspendedProcesses returns a group's suspended processes, except the one that Quorate has suspended during a scale-down and
 // noted in a tag. That suspension is not drift, and must not appear in a plan.
-func suspendedProcesses(g asgtypes.AutoScalingGroup) []string {
-	others := slices.DeleteFunc(slices.Clone(g.SuspendedProcesses), func(p asgtypes.SuspendedProcess) bool {
-		return slices.ContainsFunc(g.Tags, func(t asgtypes.TagDescription) bool {
-			return aws.ToString(t.Key) == topology.TagSuspended && aws.ToString(t.Value) == aws.ToString(p.ProcessName)
-		})
-	})
-	return sortedStrings(others, func(p asgtypes.SuspendedProcess) *string { return p.ProcessName })
+func suspendedProcesses(group asgtypes.AutoScalingGroup) []string {
+	names := sortedStrings(group.SuspendedProcesses, func(p asgtypes.SuspendedProcess) *string { return p.ProcessName })
+	for _, tag := range group.Tags {
+		if aws.ToString(tag.Key) == topology.TagSuspended {
+			names = slices.DeleteFunc(names, func(name string) bool { return name == aws.ToString(tag.Value) })
+		}
+	}
+
+	if len(names) == 0 {
+		return nil
+	}
+	return names
+}
+
+// groupRef returns the reference to the Auto Scaling group with the given name.
+func groupRef(name *string) topology.Ref {
+	return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(name)}
 }
 
 func groupTags(list []asgtypes.TagDescription) topology.Tags {
@@ -147,11 +162,11 @@ func groupTags(list []asgtypes.TagDescription) topology.Tags {
 }
 
 // groupNamesWithTag returns the names of the groups that have the tag key.
-func (o *discovery) groupNamesWithTag(tag string) []*string {
-	var names []*string
-	for _, g := range o.groups.found {
-		if _, has := groupTags(g.Tags)[tag]; has {
-			names = append(names, g.AutoScalingGroupName)
+func (o *discovery) groupNamesWithTag(key string) []string {
+	var names []string
+	for _, group := range o.groups.found {
+		if _, has := groupTags(group.Tags)[key]; has {
+			names = append(names, aws.ToString(group.AutoScalingGroupName))
 		}
 	}
 	return names
@@ -165,11 +180,11 @@ func (o *discovery) collectMarks() map[topology.Ref]topology.Tags {
 		marks[ref] = topology.Tags{topology.TagApplied: value}
 	}
 
-	for _, g := range o.groups.found {
-		ref := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)}
-		for _, t := range g.Tags {
-			if key := aws.ToString(t.Key); topology.IsMarkTag(key) && o.resources[ref] != nil {
-				marks[ref] = marks[ref].With(topology.Tags{key: aws.ToString(t.Value)})
+	for _, group := range o.groups.found {
+		ref := groupRef(group.AutoScalingGroupName)
+		for _, tag := range group.Tags {
+			if key := aws.ToString(tag.Key); topology.IsMarkTag(key) && o.resources[ref] != nil {
+				marks[ref] = marks[ref].With(topology.Tags{key: aws.ToString(tag.Value)})
 			}
 		}
 	}
@@ -178,8 +193,8 @@ func (o *discovery) collectMarks() map[topology.Ref]topology.Tags {
 
 func (o *discovery) desiredCapacities() map[topology.Ref]int {
 	desired := map[topology.Ref]int{}
-	for _, g := range o.groups.found {
-		desired[topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)}] = int(aws.ToInt32(g.DesiredCapacity))
+	for _, group := range o.groups.found {
+		desired[groupRef(group.AutoScalingGroupName)] = int(aws.ToInt32(group.DesiredCapacity))
 	}
 	return desired
 }
@@ -188,9 +203,10 @@ func (o *discovery) desiredCapacities() map[topology.Ref]int {
 // reach the instances, so this makes the plan show a difference.
 func markUnpropagated(tags topology.Tags, list []asgtypes.TagDescription) topology.Tags {
 	marked := maps.Clone(tags)
-	for _, t := range list {
-		if _, kept := marked[aws.ToString(t.Key)]; kept && !aws.ToBool(t.PropagateAtLaunch) {
-			marked[aws.ToString(t.Key)] += " (not passed on to instances)"
+	for _, tag := range list {
+		key := aws.ToString(tag.Key)
+		if _, kept := marked[key]; kept && !aws.ToBool(tag.PropagateAtLaunch) {
+			marked[key] += " (not passed on to instances)"
 		}
 	}
 	return marked
@@ -198,9 +214,6 @@ func markUnpropagated(tags topology.Tags, list []asgtypes.TagDescription) topolo
 
 // splitSubnetIDs parses a group's comma-separated list of subnet IDs.
 func splitSubnetIDs(list string) []string {
-	return slices.DeleteFunc(strings.Split(strings.ReplaceAll(list, " ", ""), ","), func(s string) bool { return s == "" })
-}
-
-func sortedStrings[T any](list []T, text func(T) *string) []string {
-	return slices.Sorted(slices.Values(awsapi.MapToStrings(list, text)))
+	ids := strings.Split(strings.ReplaceAll(list, " ", ""), ",")
+	return slices.DeleteFunc(ids, func(id string) bool { return id == "" })
 }

@@ -37,6 +37,7 @@ func NewBalancers() *Balancers {
 	}
 }
 
+// saveTags keeps the tags of a resource for the other clusters. All saved tags expire together.
 func (b *Balancers) saveTags(arn string, tags topology.Tags) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -31,7 +31,8 @@ func bootHash(userData string) string {
 
 // decompressBase64 decodes and decompresses text. On an error, it returns what it has read so far.
 func decompressBase64(text string) string {
-	reader, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text)))
+	compressed := base64.NewDecoder(base64.StdEncoding, strings.NewReader(text))
+	reader, err := gzip.NewReader(compressed)
 	if err != nil {
 		return ""
 	}

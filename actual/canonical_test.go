@@ -230,11 +230,11 @@ func TestDefaultTargetGroupIsReadFromForwardAction(t *testing.T) {
 }
 
 func TestEtcdMemberIsParsedFromVolumeTags(t *testing.T) {
-	etcd, member, members, ok := parseEtcdTag(topology.Tags{"Name": "x", "k8s.io/etcd/events": "b/c,a,b"})
-	if !ok || etcd != "events" || member != "b" || !cmp.Equal(members, []string{"a", "b", "c"}) {
-		t.Errorf("parseEtcdTag = %s %s %v %v, want events b [a b c] true", etcd, member, members, ok)
+	tag, ok := parseEtcdTag(topology.Tags{"Name": "x", "k8s.io/etcd/events": "b/c,a,b"})
+	if !ok || tag.cluster != "events" || tag.member != "b" || !cmp.Equal(tag.members, []string{"a", "b", "c"}) {
+		t.Errorf("parseEtcdTag = %v %v, want {events b [a b c]} true", tag, ok)
 	}
-	if _, _, _, ok := parseEtcdTag(topology.Tags{"Name": "pvc-1", "kubernetes.io/created-for/pvc/name": "data"}); ok {
+	if _, ok := parseEtcdTag(topology.Tags{"Name": "pvc-1", "kubernetes.io/created-for/pvc/name": "data"}); ok {
 		t.Error("parseEtcdTag accepted the volume of a PersistentVolumeClaim")
 	}
 }

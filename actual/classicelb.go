@@ -3,6 +3,7 @@ package actual
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -41,20 +42,20 @@ func (o *discovery) classicNames() []string {
 		names = append(names, topology.LoadBalancerName(prefix, o.scope.Cluster))
 	}
 
-	for _, g := range o.groups.found {
-		if topology.RoleOf(groupTags(g.Tags)) != topology.Worker {
-			names = append(names, g.LoadBalancerNames...)
+	for _, group := range o.groups.found {
+		if topology.RoleOf(groupTags(group.Tags)) != topology.Worker {
+			names = append(names, group.LoadBalancerNames...)
 		}
 	}
 
-	for _, r := range o.records {
-		if r.AliasTarget != nil {
-			names = append(names, o.classicNamesForHost(aws.ToString(r.AliasTarget.DNSName))...)
+	for _, record := range o.records {
+		if record.AliasTarget != nil {
+			names = append(names, o.classicNamesForHost(aws.ToString(record.AliasTarget.DNSName))...)
 		}
 	}
 
-	for _, l := range o.ownedLoadBalancers() {
-		if replaces, ok := topology.ParseReplacesTag(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][topology.TagReplaces]); ok {
+	for _, balancer := range o.ownedLoadBalancers() {
+		if replaces, ok := topology.ParseReplacesTag(o.balancerTags(balancer)[topology.TagReplaces]); ok {
 			names = append(names, replaces.AWSName)
 		}
 	}
@@ -86,29 +87,46 @@ func (o *discovery) classicNamesForHost(host string) []string {
 // describeClassicELB reads the description, tags and attributes of a Classic load balancer concurrently.
 func (o *discovery) describeClassicELB(ctx context.Context, name string) (*classicResponse, error) {
 	var response classicResponse
-	return &response, awsapi.RunConcurrently(func() error {
-		out, err := o.clients.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{name}})
-		if err == nil {
-			response.LoadBalancerDescription = firstOrZero(out.LoadBalancerDescriptions)
-		}
-		return err
-	}, func() error {
-		out, err := o.clients.ClassicELB.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{name}})
-		if err == nil {
-			response.tags = convertTags(firstOrZero(out.TagDescriptions).Tags, func(t classictypes.Tag) (*string, *string) {
-				return t.Key, t.Value
-			})
-		}
-		return err
-	}, func() error {
-		out, err := o.clients.ClassicELB.DescribeLoadBalancerAttributes(ctx, &classicelb.DescribeLoadBalancerAttributesInput{
-			LoadBalancerName: &name,
-		})
-		if err == nil && out.LoadBalancerAttributes != nil {
-			response.attributes = *out.LoadBalancerAttributes
-		}
-		return err
-	})
+	err := awsapi.RunConcurrently(
+		func() error { return response.readDescription(ctx, o.clients.ClassicELB, name) },
+		func() error { return response.readTags(ctx, o.clients.ClassicELB, name) },
+		func() error { return response.readAttributes(ctx, o.clients.ClassicELB, name) },
+	)
+	if err != nil {
+		return nil, err
+	}
+	return &response, nil
+}
+
+func (r *classicResponse) readDescription(ctx context.Context, api *classicelb.Client, name string) error {
+	out, err := api.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{name}})
+	if err != nil {
+		return fmt.Errorf("describe Classic load balancer %s: %w", name, err)
+	}
+
+	r.LoadBalancerDescription = firstOrZero(out.LoadBalancerDescriptions)
+	return nil
+}
+
+func (r *classicResponse) readTags(ctx context.Context, api *classicelb.Client, name string) error {
+	out, err := api.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{name}})
+	if err != nil {
+		return fmt.Errorf("read the tags of Classic load balancer %s: %w", name, err)
+	}
+
+	tags := firstOrZero(out.TagDescriptions).Tags
+	r.tags = convertTags(tags, func(tag classictypes.Tag) (*string, *string) { return tag.Key, tag.Value })
+	return nil
+}
+
+func (r *classicResponse) readAttributes(ctx context.Context, api *classicelb.Client, name string) error {
+	out, err := api.DescribeLoadBalancerAttributes(ctx, &classicelb.DescribeLoadBalancerAttributesInput{LoadBalancerName: &name})
+	if err != nil {
+		return fmt.Errorf("read the attributes of Classic load balancer %s: %w", name, err)
+	}
+
+	r.attributes = valueOrZero(out.LoadBalancerAttributes)
+	return nil
 }
 
 // convertClassicELBs adds the cluster's Classic load balancers for the API and the bastions to the observed resources.
@@ -126,9 +144,9 @@ func convertClassicELBs(o *discovery) {
 			Subnets:         o.refsByID(balancer.Subnets),
 			SecurityGroups:  o.refsByID(balancer.SecurityGroups),
 			Listeners:       convertClassicListeners(balancer.ListenerDescriptions),
-			HealthCheck:     convertClassicHealthCheck(balancer.HealthCheck),
-			CrossZone:       cmp.Or(balancer.attributes.CrossZoneLoadBalancing, &classictypes.CrossZoneLoadBalancing{}).Enabled,
-			IdleTimeout:     int(aws.ToInt32(cmp.Or(balancer.attributes.ConnectionSettings, &classictypes.ConnectionSettings{}).IdleTimeout)),
+			HealthCheck:     convertClassicHealthCheck(valueOrZero(balancer.HealthCheck)),
+			CrossZone:       valueOrZero(balancer.attributes.CrossZoneLoadBalancing).Enabled,
+			IdleTimeout:     int(aws.ToInt32(valueOrZero(balancer.attributes.ConnectionSettings).IdleTimeout)),
 			DrainingTimeout: balancer.drainingTimeout(),
 			AccessLog:       balancer.accessLog(),
 			Tags:            balancer.tags,
@@ -139,14 +157,14 @@ func convertClassicELBs(o *discovery) {
 
 func convertClassicListeners(list []classictypes.ListenerDescription) []topology.ClassicListener {
 	var listeners []topology.ClassicListener
-	for _, d := range list {
-		if l := d.Listener; l != nil {
+	for _, description := range list {
+		if listener := description.Listener; listener != nil {
 			listeners = append(listeners, topology.ClassicListener{
-				Port:             int(l.LoadBalancerPort),
-				Protocol:         strings.ToUpper(aws.ToString(l.Protocol)),
-				InstancePort:     int(aws.ToInt32(l.InstancePort)),
-				InstanceProtocol: strings.ToUpper(aws.ToString(l.InstanceProtocol)),
-				Certificate:      aws.ToString(l.SSLCertificateId),
+				Port:             int(listener.LoadBalancerPort),
+				Protocol:         strings.ToUpper(aws.ToString(listener.Protocol)),
+				InstancePort:     int(aws.ToInt32(listener.InstancePort)),
+				InstanceProtocol: strings.ToUpper(aws.ToString(listener.InstanceProtocol)),
+				Certificate:      aws.ToString(listener.SSLCertificateId),
 			})
 		}
 	}
@@ -154,28 +172,27 @@ func convertClassicListeners(list []classictypes.ListenerDescription) []topology
 	return listeners
 }
 
-func convertClassicHealthCheck(c *classictypes.HealthCheck) topology.ClassicCheck {
-	c = cmp.Or(c, &classictypes.HealthCheck{})
+func convertClassicHealthCheck(check classictypes.HealthCheck) topology.ClassicCheck {
 	return topology.ClassicCheck{
-		Target:             aws.ToString(c.Target),
-		Interval:           int(aws.ToInt32(c.Interval)),
-		Timeout:            int(aws.ToInt32(c.Timeout)),
-		HealthyThreshold:   int(aws.ToInt32(c.HealthyThreshold)),
-		UnhealthyThreshold: int(aws.ToInt32(c.UnhealthyThreshold)),
+		Target:             aws.ToString(check.Target),
+		Interval:           int(aws.ToInt32(check.Interval)),
+		Timeout:            int(aws.ToInt32(check.Timeout)),
+		HealthyThreshold:   int(aws.ToInt32(check.HealthyThreshold)),
+		UnhealthyThreshold: int(aws.ToInt32(check.UnhealthyThreshold)),
 	}
 }
 
 // drainingTimeout returns the connection draining timeout in seconds, or zero if draining is off. AWS keeps reporting the last
 // timeout in that case.
-func (a classicResponse) drainingTimeout() int {
-	if d := a.attributes.ConnectionDraining; d != nil && d.Enabled {
-		return int(aws.ToInt32(d.Timeout))
+func (r classicResponse) drainingTimeout() int {
+	if draining := r.attributes.ConnectionDraining; draining != nil && draining.Enabled {
+		return int(aws.ToInt32(draining.Timeout))
 	}
 	return 0
 }
 
-func (a classicResponse) accessLog() topology.AccessLog {
-	if log := a.attributes.AccessLog; log != nil && log.Enabled {
+func (r classicResponse) accessLog() topology.AccessLog {
+	if log := r.attributes.AccessLog; log != nil && log.Enabled {
 		return topology.AccessLog{
 			Bucket:   aws.ToString(log.S3BucketName),
 			Prefix:   aws.ToString(log.S3BucketPrefix),
@@ -203,7 +220,7 @@ func (o *discovery) classicRefs(names []string) []topology.Ref {
 // is obsolete, and shows up as a difference.
 func (o *discovery) isReplacingClassicELB(tags topology.Tags) bool {
 	replaces, ok := topology.ParseReplacesTag(tags[topology.TagReplaces])
-	return ok && slices.ContainsFunc(o.classicELBs, func(a classicResponse) bool {
-		return aws.ToString(a.LoadBalancerName) == replaces.AWSName && o.isOwnedBalancer(a.tags)
+	return ok && slices.ContainsFunc(o.classicELBs, func(classic classicResponse) bool {
+		return aws.ToString(classic.LoadBalancerName) == replaces.AWSName && o.isOwnedBalancer(classic.tags)
 	})
 }

@@ -68,9 +68,9 @@ func (c ControlPlane) EndpointsOf(etcd string) etcdclient.Cluster {
 // EtcdByVolumeID maps the ID of each etcd volume to the name of its etcd cluster.
 func (c ControlPlane) EtcdByVolumeID() map[string]string {
 	names := map[string]string{}
-	for _, h := range c.Hosts {
-		for _, v := range h.Volumes {
-			names[c.AWS.Volumes[v.Ref()].ID] = v.EtcdCluster
+	for _, host := range c.Hosts {
+		for _, volume := range host.Volumes {
+			names[c.AWS.Volumes[volume.Ref()].ID] = volume.EtcdCluster
 		}
 	}
 	return names
@@ -86,10 +86,11 @@ func (o Observer) ReadControlPlane(ctx context.Context, want topology.Topology, 
 func (o Observer) readControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings, nodes Nodes) (*ControlPlane, error) {
 	plane := &ControlPlane{KubeNodes: nodes}
 	if len(topology.ControlPlaneGroups(want)) > 0 {
-		var err error
-		if plane.AWS, err = o.AWS.ControlPlane(ctx, want, ids); err != nil {
+		resources, err := o.AWS.ControlPlane(ctx, want, ids)
+		if err != nil {
 			return nil, fmt.Errorf("observe the control plane: %w", err)
 		}
+		plane.AWS = resources
 	}
 
 	plane.Hosts = listHosts(want, plane.AWS)
@@ -109,6 +110,7 @@ func (o Observer) readControlPlane(ctx context.Context, want topology.Topology, 
 	return plane, nil
 }
 
+// listHosts pairs each desired control-plane group with its instance and its etcd volumes.
 func listHosts(want topology.Topology, live Resources) (hosts []Host) {
 	volumes := topology.EtcdVolumesByGroup(want, func(v topology.Volume) topology.Ref { return live.attachedGroup(v.Ref()) })
 	for _, group := range topology.ControlPlaneGroups(want) {
@@ -131,6 +133,7 @@ func listHosts(want topology.Topology, live Resources) (hosts []Host) {
 	return hosts
 }
 
+// listEndpoints returns the addresses of the members of each etcd cluster. A member whose host has no instance has none.
 func listEndpoints(cluster string, hosts []Host) (clusters []etcdclient.Cluster) {
 	members := map[string][]etcdclient.Member{}
 	for _, host := range hosts {
@@ -151,54 +154,58 @@ func listEndpoints(cluster string, hosts []Host) (clusters []etcdclient.Cluster)
 	return clusters
 }
 
-func (o Observer) probeEtcd(ctx context.Context, c *ControlPlane) {
+// probeEtcd asks the etcd members for their health, and records when it did.
+func (o Observer) probeEtcd(ctx context.Context, plane *ControlPlane) {
 	if o.Etcd == nil {
-		c.Reports = unreachableReports(c.Endpoints)
+		plane.Reports = unreachableReports(plane.Endpoints)
 	} else {
-		c.Reports = o.Etcd.Observe(ctx, c.Endpoints)
+		plane.Reports = o.Etcd.Observe(ctx, plane.Endpoints)
 	}
-	c.ProbedAt = time.Now()
-	c.At = o.Now()
+	plane.ProbedAt = time.Now()
+	plane.At = o.Now()
 }
 
 // unreachableReports returns reports in which the health of every member is unknown.
 func unreachableReports(clusters []etcdclient.Cluster) []etcdclient.Report {
-	reports := make([]etcdclient.Report, len(clusters))
-	for i, c := range clusters {
-		reports[i] = etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Reasons: map[string]string{}}
-		for _, m := range c.Members {
-			reports[i].Members = append(reports[i].Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone})
-			reports[i].Reasons[m.Name] = "it cannot be reached from here"
+	reports := make([]etcdclient.Report, 0, len(clusters))
+	for _, cluster := range clusters {
+		report := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: cluster.Name}, Reasons: map[string]string{}}
+		for _, member := range cluster.Members {
+			report.Members = append(report.Members, topology.EtcdMember{Name: member.Name, Zone: member.Zone})
+			report.Reasons[member.Name] = "it cannot be reached from here"
 		}
+		reports = append(reports, report)
 	}
 	return reports
 }
 
 // mayBeBroken reports whether further checks of an instance are worth their requests: its kubelet or a load balancer fails, or
 // an etcd member does while neither of those works.
-func (c ControlPlane) mayBeBroken(h Host) bool {
-	isReady := c.KubeNodes.ByInstance[h.Instance.ID].Ready
+func (c ControlPlane) mayBeBroken(host Host) bool {
+	isReady := c.KubeNodes.ByInstance[host.Instance.ID].Ready
 	switch {
-	case h.Instance.ID == "":
+	case host.Instance.ID == "":
 		return false
-	case c.KubeNodes.AreKnown() && !isReady, c.hasTargetState(h, TargetUnhealthy):
+	case c.KubeNodes.AreKnown() && !isReady, c.hasTargetState(host, TargetUnhealthy):
 		return true
 	}
-	return !isReady && !c.hasTargetState(h, TargetHealthy) && !c.runsAllMembers(h)
+	return !isReady && !c.hasTargetState(host, TargetHealthy) && !c.runsAllMembers(host)
 }
 
-func (c ControlPlane) hasTargetState(h Host, state TargetState) bool {
-	return slices.ContainsFunc(BalancersOf(h.Group), func(ref topology.Ref) bool { return c.AWS.Targets[ref][h.Instance.ID] == state })
+func (c ControlPlane) hasTargetState(host Host, state TargetState) bool {
+	return slices.ContainsFunc(BalancersOf(host.Group), func(ref topology.Ref) bool {
+		return c.AWS.Targets[ref][host.Instance.ID] == state
+	})
 }
 
 // runsAllMembers reports whether the host has all its volumes attached, and etcd reports all its members as healthy.
-func (c ControlPlane) runsAllMembers(h Host) bool {
-	for _, v := range h.Volumes {
-		isHealthy := func(m topology.EtcdMember) bool { return m.Name == v.Member && m.Health == topology.MemberHealthy }
+func (c ControlPlane) runsAllMembers(host Host) bool {
+	for _, volume := range host.Volumes {
+		isHealthy := func(m topology.EtcdMember) bool { return m.Name == volume.Member && m.Health == topology.MemberHealthy }
 		runs := func(r etcdclient.Report) bool {
-			return r.Name == v.EtcdCluster && slices.ContainsFunc(r.Members, isHealthy)
+			return r.Name == volume.EtcdCluster && slices.ContainsFunc(r.Members, isHealthy)
 		}
-		if !c.AWS.Volumes[v.Ref()].IsAttachedTo(h.Instance.ID) || !slices.ContainsFunc(c.Reports, runs) {
+		if !c.AWS.Volumes[volume.Ref()].IsAttachedTo(host.Instance.ID) || !slices.ContainsFunc(c.Reports, runs) {
 			return false
 		}
 	}

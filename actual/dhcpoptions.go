@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -11,13 +12,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeDHCPOptions(ctx context.Context, o *discovery) (err error) {
+func observeDHCPOptions(ctx context.Context, o *discovery) error {
 	pages := ec2.NewDescribeDhcpOptionsPaginator(o.clients.EC2, &ec2.DescribeDhcpOptionsInput{
 		Filters:    o.ownershipFilters(),
 		MaxResults: page1000,
 	})
-	o.dhcpOptions, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeDhcpOptionsOutput) []ec2types.DhcpOptions { return p.DhcpOptions })
-	return err
+	sets, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeDhcpOptionsOutput) []ec2types.DhcpOptions { return p.DhcpOptions })
+	if err != nil {
+		return fmt.Errorf("list the cluster's DHCP options: %w", err)
+	}
+
+	o.dhcpOptions = sets
+	return nil
 }
 
 // convertDHCPOptions adds the cluster's DHCP option sets to the observed resources.
@@ -32,7 +38,8 @@ func convertDHCPOptions(o *discovery) {
 
 		options := topology.DHCPOptions{Name: ident.name, Tags: tags, Ownership: ident.owner}
 		for _, setting := range set.DhcpConfigurations {
-			switch values := awsapi.MapToStrings(setting.Values, func(v ec2types.AttributeValue) *string { return v.Value }); aws.ToString(setting.Key) {
+			values := awsapi.MapToStrings(setting.Values, func(v ec2types.AttributeValue) *string { return v.Value })
+			switch aws.ToString(setting.Key) {
 			case "domain-name":
 				options.DomainName = firstOrZero(values)
 			case "domain-name-servers":
@@ -41,12 +48,4 @@ func convertDHCPOptions(o *discovery) {
 		}
 		o.addResource(id, options)
 	}
-}
-
-// firstOrZero returns the first element of list, or the zero value if it is empty.
-func firstOrZero[T any](list []T) (value T) {
-	if len(list) > 0 {
-		value = list[0]
-	}
-	return value
 }

@@ -74,14 +74,14 @@ type discovery struct {
 	problems           []error
 }
 
-func newDiscovery(c awsapi.Clients, s Scope) (*discovery, error) {
-	if s.Balancers == nil {
-		s.Balancers = NewBalancers()
+func newDiscovery(clients awsapi.Clients, scope Scope) (*discovery, error) {
+	if scope.Balancers == nil {
+		scope.Balancers = NewBalancers()
 	}
 
 	o := &discovery{
-		clients:   c,
-		scope:     s,
+		clients:   clients,
+		scope:     scope,
 		shared:    map[topology.Kind][]string{},
 		refs:      map[string]topology.Ref{},
 		bindings:  topology.Bindings{},
@@ -89,9 +89,9 @@ func newDiscovery(c awsapi.Clients, s Scope) (*discovery, error) {
 		applied:   map[topology.Ref]string{},
 	}
 
-	for _, ref := range s.Shared {
+	for _, ref := range scope.Shared {
 		if !kindObservers[ref.Kind].canBeShared {
-			return nil, fmt.Errorf("observe %s: a resource of this kind cannot be given by id", ref)
+			return nil, fmt.Errorf("observe %s: a resource of this kind cannot be referenced by ID", ref)
 		}
 		o.shared[ref.Kind] = append(o.shared[ref.Kind], ref.Name)
 	}
@@ -99,8 +99,8 @@ func newDiscovery(c awsapi.Clients, s Scope) (*discovery, error) {
 }
 
 // addResource adds a resource with its AWS ID to the topology. A second resource with the same name fails the observation.
-func (o *discovery) addResource(id string, r topology.Resource) {
-	ref := r.Ref()
+func (o *discovery) addResource(id string, resource topology.Resource) {
+	ref := resource.Ref()
 	if existingID, taken := o.bindings[ref]; taken {
 		o.problems = append(o.problems, fmt.Errorf("observe %s: both %s and %s have this name and the cluster's tags; "+
 			"remove the one that is not in use, or its %s tag", ref, existingID, id, topology.TagCluster))
@@ -109,7 +109,7 @@ func (o *discovery) addResource(id string, r topology.Resource) {
 
 	o.bindings[ref] = id
 	o.refs[id] = ref
-	o.resources[ref] = r
+	o.resources[ref] = resource
 }
 
 // refByID returns the reference for an AWS ID or ARN. If no observed resource has the ID, the reference just holds the raw ID. It
@@ -143,14 +143,21 @@ func (o *discovery) wantedNames(kind topology.Kind) []string {
 	return names
 }
 
+// isShared reports whether the manifest names the existing resource with that ID.
 func (o *discovery) isShared(kind topology.Kind, id string) bool {
 	return slices.Contains(o.shared[kind], id)
 }
 
-// recordParseError records err, unless it is nil, as a failure to parse part of a response. Any such error fails the
-// observation.
-func (o *discovery) recordParseError(what string, err error) {
-	if err != nil {
-		o.problems = append(o.problems, fmt.Errorf("observe %s: %w", what, err))
+// addParseError records a failure to parse part of a response. Any such error fails the observation, once all are known.
+func (o *discovery) addParseError(what string, err error) {
+	o.problems = append(o.problems, fmt.Errorf("parse %s: %w", what, err))
+}
+
+// refsByID converts AWS IDs to sorted references.
+func (o *discovery) refsByID(ids []string) []topology.Ref {
+	var refs []topology.Ref
+	for _, id := range ids {
+		refs = append(refs, o.refByID(&id))
 	}
+	return topology.SortRefs(refs)
 }

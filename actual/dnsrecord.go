@@ -3,6 +3,7 @@ package actual
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -34,8 +35,9 @@ func (s Scope) possibleRecordNames() (names []string) {
 
 // recordNames returns the entries of [Scope.possibleRecordNames] that can be in the hosted zone, in Route 53's sort order.
 func (o *discovery) recordNames() []string {
+	zone := topology.HostedZone{Name: o.zone.name}
 	names := slices.DeleteFunc(o.scope.possibleRecordNames(), func(name string) bool {
-		return !o.isInClusterDomain(name) && !(topology.HostedZone{Name: o.zone.name}).Encloses(name)
+		return !o.isInClusterDomain(name) && !zone.Encloses(name)
 	})
 	slices.SortFunc(names, func(a, b string) int { return strings.Compare(awsapi.DNSSortKey(a), awsapi.DNSSortKey(b)) })
 	return slices.Compact(names)
@@ -53,7 +55,7 @@ func (o *discovery) recordRanges() []nameRange {
 		if last >= 0 && o.isInClusterDomain(name) && o.isInClusterDomain(ranges[last].to) {
 			ranges[last].to = name
 		} else {
-			ranges = append(ranges, nameRange{name, name})
+			ranges = append(ranges, nameRange{from: name, to: name})
 		}
 	}
 	return ranges
@@ -70,36 +72,46 @@ func observeDNSRecords(ctx context.Context, o *discovery) error {
 	}
 
 	responses, err := awsapi.MapConcurrently(ctx, o.recordRanges(), o.listRecords)
+	if err != nil {
+		return err
+	}
+
 	names := o.recordNames()
-	for _, r := range slices.Concat(responses...) {
-		if slices.Contains(names, recordName(r)) && (r.Type == dnstypes.RRTypeA || r.Type == dnstypes.RRTypeAaaa) {
-			o.records = append(o.records, r)
+	for _, record := range slices.Concat(responses...) {
+		isAddress := record.Type == dnstypes.RRTypeA || record.Type == dnstypes.RRTypeAaaa
+		if isAddress && slices.Contains(names, recordName(record)) {
+			o.records = append(o.records, record)
 		}
 	}
-	return err
+	return nil
 }
 
 func (o *discovery) listRecords(ctx context.Context, span nameRange) ([]dnstypes.ResourceRecordSet, error) {
-	in := &route53.ListResourceRecordSetsInput{HostedZoneId: &o.zone.id, StartRecordName: &span.from, MaxItems: page300}
+	pages := route53.NewListResourceRecordSetsPaginator(o.clients.Route53, &route53.ListResourceRecordSetsInput{
+		HostedZoneId:    &o.zone.id,
+		StartRecordName: &span.from,
+		MaxItems:        page300,
+	})
+
 	var found []dnstypes.ResourceRecordSet
-	for pages := route53.NewListResourceRecordSetsPaginator(o.clients.Route53, in); pages.HasMorePages(); {
+	for pages.HasMorePages() {
 		page, err := pages.NextPage(ctx)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("list the records of hosted zone %s: %w", o.zone.name, err)
 		}
 
-		for _, r := range page.ResourceRecordSets {
-			if awsapi.DNSSortKey(recordName(r)) > awsapi.DNSSortKey(span.to) {
+		for _, record := range page.ResourceRecordSets {
+			if awsapi.DNSSortKey(recordName(record)) > awsapi.DNSSortKey(span.to) {
 				return found, nil
 			}
-			found = append(found, r)
+			found = append(found, record)
 		}
 	}
 	return found, nil
 }
 
-func recordName(r dnstypes.ResourceRecordSet) string {
-	return strings.TrimSuffix(aws.ToString(r.Name), ".")
+func recordName(record dnstypes.ResourceRecordSet) string {
+	return strings.TrimSuffix(aws.ToString(record.Name), ".")
 }
 
 // convertDNSRecords adds the cluster's records to the observed resources. If a desired record exists but points to something
@@ -143,50 +155,53 @@ func (o *discovery) reportNamesOutsideZone() {
 // isOwnedRecord reports whether a record belongs to the cluster. Records have no tags, so it checks the target. An alias is
 // owned if it points to a load balancer of the cluster, even a deleted one. An address record is owned if it is under the
 // cluster's domain, where dns-controller manages it, or if it has an address of the cluster.
-func (o *discovery) isOwnedRecord(r dnstypes.ResourceRecordSet) bool {
-	if r.SetIdentifier != nil {
+func (o *discovery) isOwnedRecord(record dnstypes.ResourceRecordSet) bool {
+	if record.SetIdentifier != nil {
 		return false // it has a routing policy, which neither kops nor Quorate uses
 	}
-	if r.AliasTarget == nil {
-		return o.isInClusterDomain(recordName(r)) || slices.ContainsFunc(r.ResourceRecords, o.isOwnedAddress)
+	if record.AliasTarget == nil {
+		return o.isInClusterDomain(recordName(record)) || slices.ContainsFunc(record.ResourceRecords, o.isOwnedAddress)
 	}
 
-	host := normalizeHost(aws.ToString(r.AliasTarget.DNSName))
-	if o.resolveAlias(*r.AliasTarget).Kind != topology.KindGiven {
+	if o.resolveAlias(*record.AliasTarget).Kind != topology.KindGiven {
 		return true
 	}
+
+	// AWS puts "internal-" before the names of internal Classic load balancers.
+	host := normalizeHost(aws.ToString(record.AliasTarget.DNSName))
+	host = strings.TrimPrefix(host, "internal-")
 	return slices.ContainsFunc(balancerPrefixes, func(prefix string) bool {
-		// AWS puts "internal-" before the names of internal Classic load balancers.
-		return strings.HasPrefix(strings.TrimPrefix(host, "internal-"), topology.LoadBalancerName(prefix, o.scope.Cluster)+"-")
+		return strings.HasPrefix(host, topology.LoadBalancerName(prefix, o.scope.Cluster)+"-")
 	})
 }
 
 // isOwnedAddress reports whether a record value is the address of one of the cluster's instances, or one of kops's
 // placeholders.
-func (o *discovery) isOwnedAddress(r dnstypes.ResourceRecord) bool {
-	address := aws.ToString(r.Value)
-	return address == topology.PlaceholderIPv4 || address == topology.PlaceholderIPv6 ||
-		slices.ContainsFunc(o.ec2Instances, func(i ec2types.Instance) bool {
-			return slices.Contains([]string{
-				aws.ToString(i.PublicIpAddress),
-				aws.ToString(i.PrivateIpAddress),
-				aws.ToString(i.Ipv6Address),
-			}, address)
-		})
+func (o *discovery) isOwnedAddress(value dnstypes.ResourceRecord) bool {
+	address := aws.ToString(value.Value)
+	if address == topology.PlaceholderIPv4 || address == topology.PlaceholderIPv6 {
+		return true
+	}
+
+	return slices.ContainsFunc(o.ec2Instances, func(instance ec2types.Instance) bool {
+		return address == aws.ToString(instance.PublicIpAddress) ||
+			address == aws.ToString(instance.PrivateIpAddress) ||
+			address == aws.ToString(instance.Ipv6Address)
+	})
 }
 
 // resolveAlias returns a reference to the observed load balancer that an alias points to. For any other target, the reference has
 // the kind KindGiven and just holds the host name.
 func (o *discovery) resolveAlias(target dnstypes.AliasTarget) topology.Ref {
 	host := normalizeHost(aws.ToString(target.DNSName))
-	for _, l := range o.loadBalancers.found {
-		if normalizeHost(aws.ToString(l.DNSName)) == host {
-			return o.refByID(l.LoadBalancerArn)
+	for _, balancer := range o.loadBalancers.found {
+		if normalizeHost(aws.ToString(balancer.DNSName)) == host {
+			return o.refByID(balancer.LoadBalancerArn)
 		}
 	}
-	for _, l := range o.classicELBs {
-		if normalizeHost(aws.ToString(l.DNSName)) == host {
-			return o.refByID(l.LoadBalancerName)
+	for _, balancer := range o.classicELBs {
+		if normalizeHost(aws.ToString(balancer.DNSName)) == host {
+			return o.refByID(balancer.LoadBalancerName)
 		}
 	}
 	return topology.Given(host)
@@ -199,13 +214,13 @@ func normalizeHost(name string) string {
 }
 
 // describeRecordTarget describes what a record points to, for use in a message.
-func describeRecordTarget(r dnstypes.ResourceRecordSet) string {
-	if r.AliasTarget != nil {
-		return "an alias to " + normalizeHost(aws.ToString(r.AliasTarget.DNSName))
+func describeRecordTarget(record dnstypes.ResourceRecordSet) string {
+	if record.AliasTarget != nil {
+		return "an alias to " + normalizeHost(aws.ToString(record.AliasTarget.DNSName))
 	}
-	return cmp.Or(strings.Join(recordValues(r), ", "), "no address")
+	return cmp.Or(strings.Join(recordValues(record), ", "), "no address")
 }
 
-func recordValues(r dnstypes.ResourceRecordSet) []string {
-	return awsapi.MapToStrings(r.ResourceRecords, func(v dnstypes.ResourceRecord) *string { return v.Value })
+func recordValues(record dnstypes.ResourceRecordSet) []string {
+	return awsapi.MapToStrings(record.ResourceRecords, func(v dnstypes.ResourceRecord) *string { return v.Value })
 }

@@ -5,7 +5,8 @@
 // part of the topology. The package only makes Describe, Get and List calls, and a test enforces this.
 //
 // kinds.go maps each resource kind to the calls that read it, and each kind has its own file, such as subnet.go. An observation
-// takes at most three rounds of calls, regardless of the size of the cluster. The calls of one round run in parallel.
+// takes at most three rounds of calls, regardless of the size of the cluster. The calls of one round run in parallel. Their errors
+// are joined, so each is wrapped where the call is made, with what was being read.
 //
 // Values are canonical, so they can be compared for equality: slices are sorted, prefixes are masked and AWS's own tags are
 // removed. A resource belongs to the cluster if it has both of the ownership tags that kops writes (owns.go). Two resources

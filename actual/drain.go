@@ -1,7 +1,6 @@
 package actual
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -31,35 +30,45 @@ type Drain struct {
 }
 
 // ReadDrains returns the drains of the observed nodes, in the order of their instances.
-func ReadDrains(ctx context.Context, api DrainInspector, seen Observation, rolling map[topology.Ref]topology.RollingUpdate) (all []Drain) {
+func ReadDrains(ctx context.Context, api DrainInspector, seen Observation, rolling map[topology.Ref]topology.RollingUpdate) []Drain {
+	var drains []Drain
 	for _, instance := range seen.Instances {
 		node := seen.Kubernetes.Nodes.ByInstance[instance.ID]
-		if node.Draining.IsZero() && !node.DrainPostponed {
-			continue
+		if !node.Draining.IsZero() || node.DrainPostponed {
+			drains = append(drains, readDrain(ctx, api, node, rolling[instance.Owner()]))
 		}
-
-		settings := rolling[instance.Owner()]
-		found, err := api.DryRunDrain(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
-		drain := Drain{Node: node, ForceAfter: settings.ForceAfter, Blockers: slices.Concat(found...), Err: err}
-		if len(drain.Blockers) > 0 {
-			drain.Owners, drain.Err = api.Owners(ctx, drain.Blockers[0].Pods)
-		}
-		all = append(all, drain)
 	}
-	return all
+	return drains
+}
+
+// readDrain finds what blocks the drain of one node. A failure to do so is part of the result.
+func readDrain(ctx context.Context, api DrainInspector, node kube.Node, settings topology.RollingUpdate) Drain {
+	drain := Drain{Node: node, ForceAfter: settings.ForceAfter}
+
+	blockers, err := api.DryRunDrain(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
+	if err != nil {
+		drain.Err = err
+		return drain
+	}
+
+	drain.Blockers = slices.Concat(blockers...)
+	if len(drain.Blockers) > 0 {
+		drain.Owners, drain.Err = api.Owners(ctx, drain.Blockers[0].Pods)
+	}
+	return drain
 }
 
 // Describe says what the drain waits for, since when, and who can unblock it.
 func (d Drain) Describe() condition.Condition {
-	c := d.waitReason().WithSince(d.Node.Draining)
+	wait := d.waitReason().WithSince(d.Node.Draining)
 	if d.Node.DrainPostponed && len(d.Blockers) > 0 {
-		c = c.Suffix("; the other nodes come first")
+		wait = wait.Suffix("; the other nodes come first")
 	}
 	if d.ForceAfter > 0 && !d.Node.Draining.IsZero() {
-		c = c.WithPeriod(d.Node.Draining, d.Node.Draining.Add(d.ForceAfter)).
+		wait = wait.WithPeriod(d.Node.Draining, d.Node.Draining.Add(d.ForceAfter)).
 			Suffix("; then it is drained by force (quorate.dev/drain-force-after)")
 	}
-	return c
+	return wait
 }
 
 func (d Drain) waitReason() condition.Condition {
@@ -78,9 +87,12 @@ func (d Drain) waitReason() condition.Condition {
 		remedy = "let its owner move or delete the pod"
 	}
 	if !obstacle.Permanent {
-		remedy += "; it goes on by itself when they are healthy"
+		remedy += "; the drain continues by itself once the pods are healthy"
 	}
 
 	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", obstacle, "how", remedy)
-	return blocked.WithActor(cmp.Or(condition.Actor(strings.Join(d.Owners, ", ")), blocked.Who))
+	if owners := strings.Join(d.Owners, ", "); owners != "" {
+		blocked = blocked.WithActor(condition.Actor(owners))
+	}
+	return blocked
 }

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -21,10 +22,10 @@ type egressOnlyGatewayResponses struct {
 // VPC that the cluster does not own, it lists all gateways, because that gateway lacks the cluster's tags and AWS can only filter
 // by tag.
 func observeEgressOnlyGateways(ctx context.Context, o *discovery) error {
-	switch kind := topology.KindEgressOnlyGateway; {
-	case len(o.shared[kind]) > 0:
+	switch {
+	case len(o.shared[topology.KindEgressOnlyGateway]) > 0:
 		return o.describeEgressOnlyGateways(ctx, nil)
-	case len(o.wantedNames(kind)) > 0:
+	case len(o.wantedNames(topology.KindEgressOnlyGateway)) > 0:
 		return o.describeEgressOnlyGateways(ctx, o.ownershipFilters())
 	}
 	return nil
@@ -33,8 +34,8 @@ func observeEgressOnlyGateways(ctx context.Context, o *discovery) error {
 // observeRoutedEgressOnlyGateways reads the gateways if a route still points to one. This finds a gateway that was removed from
 // the manifest.
 func observeRoutedEgressOnlyGateways(ctx context.Context, o *discovery) error {
-	routed := slices.ContainsFunc(o.routeTables, func(t ec2types.RouteTable) bool {
-		return slices.ContainsFunc(t.Routes, func(r ec2types.Route) bool { return r.EgressOnlyInternetGatewayId != nil })
+	routed := slices.ContainsFunc(o.routeTables, func(table ec2types.RouteTable) bool {
+		return slices.ContainsFunc(table.Routes, func(route ec2types.Route) bool { return route.EgressOnlyInternetGatewayId != nil })
 	})
 	if o.egressOnly.observed || !routed {
 		return nil
@@ -42,29 +43,36 @@ func observeRoutedEgressOnlyGateways(ctx context.Context, o *discovery) error {
 	return o.describeEgressOnlyGateways(ctx, o.ownershipFilters())
 }
 
-func (o *discovery) describeEgressOnlyGateways(ctx context.Context, filters []ec2types.Filter) (err error) {
+func (o *discovery) describeEgressOnlyGateways(ctx context.Context, filters []ec2types.Filter) error {
 	const page255 = 255 // the largest page that this call allows
 	pages := ec2.NewDescribeEgressOnlyInternetGatewaysPaginator(o.clients.EC2, &ec2.DescribeEgressOnlyInternetGatewaysInput{
 		Filters:    filters,
 		MaxResults: aws.Int32(page255),
 	})
 
-	o.egressOnly.observed = true
-	o.egressOnly.found, err = awsapi.CollectPages(ctx, pages,
-		func(p *ec2.DescribeEgressOnlyInternetGatewaysOutput) []ec2types.EgressOnlyInternetGateway {
-			return p.EgressOnlyInternetGateways
-		})
-	return err
+	gatewaysOf := func(p *ec2.DescribeEgressOnlyInternetGatewaysOutput) []ec2types.EgressOnlyInternetGateway {
+		return p.EgressOnlyInternetGateways
+	}
+	gateways, err := awsapi.CollectPages(ctx, pages, gatewaysOf)
+	if err != nil {
+		return fmt.Errorf("list the cluster's egress-only internet gateways: %w", err)
+	}
+
+	o.egressOnly = egressOnlyGatewayResponses{observed: true, found: gateways}
+	return nil
 }
 
 // convertEgressOnlyGateways adds the gateways that the cluster owns, or whose VPC the manifest names, to the observed resources.
 func convertEgressOnlyGateways(o *discovery) {
-	for _, g := range o.egressOnly.found {
-		id := aws.ToString(g.EgressOnlyInternetGatewayId)
-		tags := ec2Tags(g.Tags)
-		vpc := attachedVPC(g.Attachments)
-		if ident, ok := o.identifyByKey(vpc, candidate{kind: topology.KindEgressOnlyGateway, id: id, tags: tags}); ok {
-			o.addResource(id, topology.EgressOnlyGateway{Name: ident.name, VPC: o.refByID(vpc), Tags: tags, Ownership: ident.owner})
+	for _, gateway := range o.egressOnly.found {
+		id := aws.ToString(gateway.EgressOnlyInternetGatewayId)
+		tags := ec2Tags(gateway.Tags)
+		vpc := attachedVPC(gateway.Attachments)
+		ident, ok := o.identifyByKey(vpc, candidate{kind: topology.KindEgressOnlyGateway, id: id, tags: tags})
+		if !ok {
+			continue
 		}
+
+		o.addResource(id, topology.EgressOnlyGateway{Name: ident.name, VPC: o.refByID(vpc), Tags: tags, Ownership: ident.owner})
 	}
 }

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -14,7 +15,7 @@ import (
 
 // observeElasticIPs reads the cluster's own Elastic IPs, and the existing ("shared") ones that the manifest specifies by public
 // IP or allocation ID. A shared address is named the way the manifest specifies it.
-func observeElasticIPs(ctx context.Context, o *discovery) (err error) {
+func observeElasticIPs(ctx context.Context, o *discovery) error {
 	lookups := [][]ec2types.Filter{o.ownershipFilters()}
 	for _, given := range o.shared[topology.KindElasticIP] {
 		filterName := "public-ip"
@@ -24,22 +25,28 @@ func observeElasticIPs(ctx context.Context, o *discovery) (err error) {
 		lookups = append(lookups, []ec2types.Filter{awsapi.Filter(filterName, given)})
 	}
 
-	o.elasticIPs, err = describeAll(lookups, func(filters []ec2types.Filter) ([]ec2types.Address, error) {
+	describe := func(filters []ec2types.Filter) ([]ec2types.Address, error) {
 		out, err := o.clients.EC2.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: filters})
 		if err != nil {
 			return nil, err
 		}
 		return out.Addresses, nil
-	}, func(found ec2types.Address) *string { return found.AllocationId })
-	return err
+	}
+	addresses, err := describeAll(lookups, describe, func(address ec2types.Address) *string { return address.AllocationId })
+	if err != nil {
+		return fmt.Errorf("list the cluster's elastic IPs: %w", err)
+	}
+
+	o.elasticIPs = addresses
+	return nil
 }
 
 // convertElasticIPs adds the cluster's own and shared Elastic IPs to the observed resources.
 func convertElasticIPs(o *discovery) {
-	for _, a := range o.elasticIPs {
-		id := aws.ToString(a.AllocationId)
-		tags := ec2Tags(a.Tags)
-		if ident, ok := o.identifyByKey(a.PublicIp, candidate{kind: topology.KindElasticIP, id: id, tags: tags}); ok {
+	for _, address := range o.elasticIPs {
+		id := aws.ToString(address.AllocationId)
+		tags := ec2Tags(address.Tags)
+		if ident, ok := o.identifyByKey(address.PublicIp, candidate{kind: topology.KindElasticIP, id: id, tags: tags}); ok {
 			o.addResource(id, topology.ElasticIP{Name: ident.name, Tags: tags, Ownership: ident.owner})
 		}
 	}

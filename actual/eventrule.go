@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -14,7 +15,7 @@ import (
 
 type eventRuleResponses struct {
 	found []ebtypes.Rule
-	tags  []topology.Tags // tags[i] belongs to found[i]
+	tags  map[string]topology.Tags // by ARN
 	// targetingQueue has the names of the rules that send events to the cluster's queue.
 	targetingQueue []string
 }
@@ -30,7 +31,7 @@ func observeEventRules(ctx context.Context, o *discovery) error {
 	for {
 		out, err := o.clients.EventBridge.ListRules(ctx, in)
 		if err != nil {
-			return err
+			return fmt.Errorf("list the cluster's event rules: %w", err)
 		}
 
 		o.eventRules.found = append(o.eventRules.found, out.Rules...)
@@ -50,15 +51,17 @@ func observeEventRuleDetails(ctx context.Context, o *discovery) error {
 }
 
 func observeEventRuleTags(ctx context.Context, o *discovery) (err error) {
-	o.eventRules.tags, err = awsapi.MapConcurrently(ctx, o.eventRules.found,
-		awsapi.IgnoreNotFound(func(ctx context.Context, r ebtypes.Rule) (topology.Tags, error) {
-			out, err := o.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: r.Arn})
-			if err != nil {
-				return nil, err
-			}
-			return convertTags(out.Tags, func(t ebtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
-		}))
+	arns := awsapi.MapToStrings(o.eventRules.found, func(rule ebtypes.Rule) *string { return rule.Arn })
+	o.eventRules.tags, err = fetchByKey(ctx, arns, awsapi.IgnoreNotFound(o.readEventRuleTags))
 	return err
+}
+
+func (o *discovery) readEventRuleTags(ctx context.Context, arn string) (topology.Tags, error) {
+	out, err := o.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: &arn})
+	if err != nil {
+		return nil, fmt.Errorf("read the tags of %s: %w", arn, err)
+	}
+	return convertTags(out.Tags, func(tag ebtypes.Tag) (*string, *string) { return tag.Key, tag.Value }), nil
 }
 
 // observeEventRuleTargets lists the rules that target the cluster's queue. That is all a plan needs, and it avoids one call per
@@ -72,7 +75,7 @@ func observeEventRuleTargets(ctx context.Context, o *discovery) error {
 	for {
 		out, err := o.clients.EventBridge.ListRuleNamesByTarget(ctx, in)
 		if err != nil {
-			return err
+			return fmt.Errorf("list the event rules that target %s: %w", o.queueARN(), err)
 		}
 
 		o.eventRules.targetingQueue = append(o.eventRules.targetingQueue, out.RuleNames...)
@@ -86,26 +89,29 @@ func observeEventRuleTargets(ctx context.Context, o *discovery) error {
 // convertEventRules adds the cluster's EventBridge rules to the observed resources. It skips rules without the cluster's tags,
 // because another cluster's name may start with the same prefix.
 func convertEventRules(o *discovery) {
-	for i, r := range o.eventRules.found {
-		name := aws.ToString(r.Name)
-		tags := o.eventRules.tags[i]
+	for _, found := range o.eventRules.found {
+		name := aws.ToString(found.Name)
+		arn := aws.ToString(found.Arn)
+		tags := o.eventRules.tags[arn]
 		if !o.hasOwnershipTags(tags) {
 			continue
 		}
 
-		pattern, err := topology.CanonicalPattern(aws.ToString(r.EventPattern))
-		o.recordParseError("event rule "+name, err)
+		pattern, err := topology.CanonicalPattern(aws.ToString(found.EventPattern))
+		if err != nil {
+			o.addParseError("the pattern of event rule "+name, err)
+			continue
+		}
 		rule := topology.EventRule{
 			Name:      name,
 			Pattern:   pattern,
-			Enabled:   r.State != ebtypes.RuleStateDisabled,
+			Enabled:   found.State != ebtypes.RuleStateDisabled,
 			Tags:      tags,
 			Ownership: topology.Owned,
 		}
 		if slices.Contains(o.eventRules.targetingQueue, name) {
-			arn := o.queueARN()
-			rule.Target = o.refByID(&arn)
+			rule.Target = o.refByID(new(o.queueARN()))
 		}
-		o.addResource(aws.ToString(r.Arn), rule)
+		o.addResource(arn, rule)
 	}
 }

@@ -91,7 +91,9 @@ func (o Observer) readGroups(ctx context.Context, req Request, plane ControlPlan
 	groups := map[topology.Ref]GroupDetails{}
 	for _, host := range plane.Hosts {
 		if live, exists := plane.AWS.Groups[host.Group.Name]; exists {
-			groups[host.Group.Ref()] = o.readHost(ctx, plane, host, live)
+			details := GroupDetails{Group: live}
+			details.Err = o.readHost(ctx, plane, host, &details)
+			groups[host.Group.Ref()] = details
 		}
 	}
 
@@ -107,75 +109,95 @@ func (o Observer) readGroups(ctx context.Context, req Request, plane ControlPlan
 			return instance.InService() && (!expectsNode || nodes.ByInstance[instance.ID].Ready)
 		})
 		isShort := req.State.CountInService(ref) < max(have.Min, want.Min, req.State.Facts.Desired[ref])
-		if isShort || len(unready) > 0 || len(req.State.Facts.Marks[ref]) > 0 {
-			groups[ref] = o.readWorkers(ctx, req, want, unready)
+		hasMarks := len(req.State.Facts.Marks[ref]) > 0
+		if isShort || hasMarks || len(unready) > 0 {
+			var details GroupDetails
+			details.Err = o.readWorkers(ctx, req, want, unready, &details)
+			groups[ref] = details
 		}
 	}
 	return groups
 }
 
-// readHost asks AWS why a control-plane instance is missing, or slow to become ready.
-func (o Observer) readHost(ctx context.Context, plane ControlPlane, host Host, live Group) GroupDetails {
-	details := GroupDetails{Group: live}
-	switch count := len(live.ActiveInstances()); {
-	case count == 0:
-		if details.Launch, details.Err = o.AWS.LastLaunch(ctx, host.Group.Name); details.Err != nil {
-			return details
-		}
-	case count > 1, plane.At.Sub(host.Instance.Launched) < VolumeMoveLimit, plane.runsAllMembers(host) && !plane.mayBeBroken(host):
-		return details
+// readHost asks AWS why a control-plane instance is missing, or slow to become ready, and adds the answers to details.
+func (o Observer) readHost(ctx context.Context, plane ControlPlane, host Host, details *GroupDetails) (err error) {
+	count := len(details.ActiveInstances())
+	if count > 1 || (count == 1 && !plane.needsExplanation(host)) {
+		return nil
 	}
 
-	if details.ZoneDown, details.Err = o.AWS.ZoneDown(ctx, host.Group.Zones[0]); details.Err != nil {
-		return details
+	if count == 0 {
+		details.Launch, err = o.AWS.LastLaunch(ctx, host.Group.Name)
+		if err != nil {
+			return err
+		}
+	}
+
+	details.ZoneDown, err = o.AWS.ZoneDown(ctx, host.Group.Zones[0])
+	if err != nil {
+		return err
 	}
 
 	for _, want := range host.Volumes {
-		volume := plane.AWS.describeVolume(want.Ref(), live)
-		if volume.AttachedTo != "" && volume.AttachedTo != host.Instance.ID && !volume.InstanceTerminating {
-			if volume.InstanceState, volume.ShutdownBegan, details.Err = o.AWS.DescribeState(ctx, volume.AttachedTo); details.Err != nil {
-				return details
+		volume := plane.AWS.describeVolume(want.Ref(), details.Group)
+		isElsewhere := volume.AttachedTo != "" && volume.AttachedTo != host.Instance.ID
+		if isElsewhere && !volume.InstanceTerminating {
+			volume.InstanceState, volume.ShutdownBegan, err = o.AWS.DescribeState(ctx, volume.AttachedTo)
+			if err != nil {
+				return err
 			}
 		}
 		details.Volumes = append(details.Volumes, volume)
 	}
-	return details
+	return nil
+}
+
+// needsExplanation reports whether the host's instance has had the time to attach its volumes, and does not work.
+func (c ControlPlane) needsExplanation(host Host) bool {
+	if c.At.Sub(host.Instance.Launched) < VolumeMoveLimit {
+		return false
+	}
+	return !c.runsAllMembers(host) || c.mayBeBroken(host)
 }
 
 // describeVolume describes an etcd volume of the group, and the instance that it is attached to.
 func (r Resources) describeVolume(ref topology.Ref, group Group) EtcdVolume {
 	volume := EtcdVolume{Ref: ref, ID: r.Volumes[ref].ID}
-	for _, a := range r.Volumes[ref].Attachments {
-		volume.AttachedTo = a.Instance
-		volume.Attachment = a.State
-		volume.AttachedAt = a.Since
+	for _, attachment := range r.Volumes[ref].Attachments {
+		volume.AttachedTo = attachment.Instance
+		volume.Attachment = attachment.State
+		volume.AttachedAt = attachment.Since
 	}
-	volume.InstanceTerminating = slices.ContainsFunc(group.Instances, func(i GroupInstance) bool {
-		return i.ID == volume.AttachedTo && !topology.IsActiveLifecycle(i.Lifecycle)
+	volume.InstanceTerminating = slices.ContainsFunc(group.Instances, func(instance GroupInstance) bool {
+		return instance.ID == volume.AttachedTo && !topology.IsActiveLifecycle(instance.Lifecycle)
 	})
 	return volume
 }
 
+// readWorkers fills in the details of a worker group. unready are its instances that are not in service, or have no Ready node.
 func (o Observer) readWorkers(
 	ctx context.Context,
 	req Request,
 	group topology.AutoScalingGroup,
 	unready []topology.Instance,
-) (details GroupDetails) {
-	if details.Group, details.Err = o.AWS.Group(ctx, group.Name); details.Err != nil {
-		return details
+	details *GroupDetails,
+) (err error) {
+	details.Group, err = o.AWS.Group(ctx, group.Name)
+	if err != nil {
+		return err
 	}
 
 	if len(details.ActiveInstances()) < details.Desired {
-		if details.Launch, details.Err = o.AWS.LastLaunch(ctx, group.Name); details.Err != nil {
-			return details
+		details.Launch, err = o.AWS.LastLaunch(ctx, group.Name)
+		if err != nil {
+			return err
 		}
 	}
 
 	limit := req.Rolling[group.Ref()].RecoveryLimit()
 	late := slices.DeleteFunc(unready, func(instance topology.Instance) bool { return o.Now().Sub(instance.Launched) <= limit })
 	if len(late) == 0 {
-		return details
+		return nil
 	}
 
 	// The newest instances are checked first, because old ones are never repaired.
@@ -185,6 +207,6 @@ func (o Observer) readWorkers(
 		details.StatusChecks[instance.ID] = o.AWS.StatusCheck(ctx, instance.ID)
 	}
 
-	details.Targets, details.Err = o.AWS.Targets(ctx, BalancersOf(group), req.State.Bindings)
-	return details
+	details.Targets, err = o.AWS.Targets(ctx, BalancersOf(group), req.State.Bindings)
+	return err
 }

@@ -3,6 +3,7 @@ package actual
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -50,11 +51,16 @@ func observeHostedZone(ctx context.Context, o *discovery) error {
 func (o *discovery) observeZoneByID(ctx context.Context, id string) error {
 	out, err := o.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &id})
 	if awsapi.IsNotFound(err) {
-		o.zone.problem = condition.Of(condition.ReferenceNotFound, "kind", "hosted zone", "id", id, "where", "this account", "field", "dnsZone")
+		o.zone.problem = condition.Of(condition.ReferenceNotFound,
+			"kind", "hosted zone",
+			"id", id,
+			"where", "this account",
+			"field", "dnsZone",
+		)
 		return nil
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("read hosted zone %s: %w", id, err)
 	}
 
 	if isPrivate(*out.HostedZone) != o.scope.Zone.Private {
@@ -85,7 +91,7 @@ func (o *discovery) listZonesByName(ctx context.Context, names []string) ([]dnst
 		for listedUpTo <= awsapi.DNSSortKey(name) {
 			out, err := o.clients.Route53.ListHostedZonesByName(ctx, in)
 			if err != nil {
-				return nil, err
+				return nil, fmt.Errorf("find the hosted zone %s: %w", name, err)
 			}
 
 			found = append(found, out.HostedZones...)
@@ -101,48 +107,53 @@ func (o *discovery) listZonesByName(ctx context.Context, names []string) ([]dnst
 	return uniqueByID(found, zoneKey), nil
 }
 
-func zoneKey(z dnstypes.HostedZone) *string { return z.Id }
+func zoneKey(zone dnstypes.HostedZone) *string { return zone.Id }
 
 // selectZone selects the zone that has the wanted visibility and the longest of the names. If there is no such zone, or more
 // than one, it records a problem instead.
-func (a *hostedZoneResponses) selectZone(wanted topology.HostedZone, names []string, zones []dnstypes.HostedZone) {
-	matches := slices.DeleteFunc(zones, func(z dnstypes.HostedZone) bool {
-		return isPrivate(z) != wanted.Private || !slices.Contains(names, zoneName(z))
+func (r *hostedZoneResponses) selectZone(wanted topology.HostedZone, names []string, zones []dnstypes.HostedZone) {
+	matches := slices.DeleteFunc(zones, func(zone dnstypes.HostedZone) bool {
+		return isPrivate(zone) != wanted.Private || !slices.Contains(names, zoneName(zone))
 	})
-	slices.SortFunc(matches, func(x, y dnstypes.HostedZone) int {
-		return cmp.Or(cmp.Compare(len(zoneName(y)), len(zoneName(x))), cmp.Compare(zoneIDOf(x), zoneIDOf(y)))
+
+	// The longest name comes first.
+	slices.SortFunc(matches, func(a, b dnstypes.HostedZone) int {
+		return cmp.Or(cmp.Compare(len(zoneName(b)), len(zoneName(a))), cmp.Compare(zoneIDOf(a), zoneIDOf(b)))
 	})
 
 	kind := zoneVisibility(wanted)
 	switch {
 	case len(matches) == 0:
-		a.problem = condition.Of(condition.HostedZoneMissing, "kind", kind, "name", wanted.Name)
+		r.problem = condition.Of(condition.HostedZoneMissing, "kind", kind, "name", wanted.Name)
 	case len(matches) > 1 && zoneName(matches[0]) == zoneName(matches[1]):
-		a.problem = condition.Of(condition.HostedZoneAmbiguous,
+		r.problem = condition.Of(condition.HostedZoneAmbiguous,
 			"one", zoneIDOf(matches[0]),
 			"other", zoneIDOf(matches[1]),
 			"kind", kind,
-			"name", zoneName(matches[0]))
+			"name", zoneName(matches[0]),
+		)
 	default:
-		a.setZone(matches[0])
+		r.setZone(matches[0])
 	}
 }
 
-func (a *hostedZoneResponses) setZone(z dnstypes.HostedZone) {
-	a.id = zoneIDOf(z)
-	a.name = zoneName(z)
+func (r *hostedZoneResponses) setZone(zone dnstypes.HostedZone) {
+	r.id = zoneIDOf(zone)
+	r.name = zoneName(zone)
 }
 
-func zoneName(z dnstypes.HostedZone) string { return strings.TrimSuffix(aws.ToString(z.Name), ".") }
-
-func zoneIDOf(z dnstypes.HostedZone) string {
-	return strings.TrimPrefix(aws.ToString(z.Id), "/hostedzone/")
+func zoneName(zone dnstypes.HostedZone) string {
+	return strings.TrimSuffix(aws.ToString(zone.Name), ".")
 }
 
-func isPrivate(z dnstypes.HostedZone) bool { return z.Config != nil && z.Config.PrivateZone }
+func zoneIDOf(zone dnstypes.HostedZone) string {
+	return strings.TrimPrefix(aws.ToString(zone.Id), "/hostedzone/")
+}
 
-func zoneVisibility(z topology.HostedZone) string {
-	if z.Private {
+func isPrivate(zone dnstypes.HostedZone) bool { return zone.Config != nil && zone.Config.PrivateZone }
+
+func zoneVisibility(zone topology.HostedZone) string {
+	if zone.Private {
 		return "private"
 	}
 	return "public"

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -16,13 +17,14 @@ import (
 )
 
 type iamRoleResponses struct {
-	found    []iamtypes.Role
-	policies []inlinePolicy
-	managed  map[string][]string // ARNs by role name
+	found []iamtypes.Role
+	// inline has the inline policies, and managed the ARNs of the attached ones. Both are keyed by role name.
+	inline  map[string][]inlinePolicy
+	managed map[string][]string
 }
 
 // inlinePolicy is an inline policy of a role. document is still URL-encoded, as IAM returns it.
-type inlinePolicy struct{ role, name, document string }
+type inlinePolicy struct{ name, document string }
 
 // roleNames returns the names of the desired roles and of kops's standard instance roles. Roles are read by name, because IAM
 // cannot filter by tag.
@@ -40,64 +42,90 @@ func observeIAMRoles(ctx context.Context, o *discovery) (err error) {
 	return err
 }
 
-// observePolicyNames lists the inline and attached policies of the cluster's roles.
-func observePolicyNames(ctx context.Context, o *discovery) error {
-	type request struct {
-		role string
-		list func(ctx context.Context, role string) ([]string, error)
+func (o *discovery) getRole(ctx context.Context, name string) (*iamtypes.Role, error) {
+	out, err := o.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &name})
+	if err != nil {
+		return nil, fmt.Errorf("read IAM role %s: %w", name, err)
 	}
-
-	var requests []request // two per role: inline policies, then attached policies
-	for _, role := range o.clusterRoleNames() {
-		requests = append(requests, request{role, o.listInlinePolicyNames}, request{role, o.listAttachedPolicyARNs})
-	}
-	responses, err := awsapi.MapConcurrently(ctx, requests, func(ctx context.Context, r request) ([]string, error) {
-		return r.list(ctx, r.role)
-	})
-
-	o.roles.managed = map[string][]string{}
-	for i := 0; i < len(requests); i += 2 {
-		role := requests[i].role
-		for _, policy := range responses[i] {
-			o.roles.policies = append(o.roles.policies, inlinePolicy{role: role, name: policy})
-		}
-		o.roles.managed[role] = responses[i+1]
-	}
-	return err
+	return out.Role, nil
 }
 
-// clusterRoleNames returns the names of the observed roles that the cluster owns, or that it uses but does not manage.
+// observePolicyNames lists the inline and attached policies of the cluster's roles.
+func observePolicyNames(ctx context.Context, o *discovery) error {
+	roles := o.clusterRoleNames()
+	return awsapi.RunConcurrently(
+		func() (err error) {
+			o.roles.inline, err = fetchByKey(ctx, roles, o.listInlinePolicies)
+			return err
+		},
+		func() (err error) {
+			o.roles.managed, err = fetchByKey(ctx, roles, o.listAttachedPolicyARNs)
+			return err
+		},
+	)
+}
+
+// clusterRoleNames returns the names of the observed roles that belong to the cluster.
 func (o *discovery) clusterRoleNames() []string {
 	var names []string
-	for _, r := range o.roles.found {
-		if o.hasOwnershipTags(iamTags(r.Tags)) || o.isExternallyManaged(topology.KindIAMRole, aws.ToString(r.RoleName)) {
-			names = append(names, aws.ToString(r.RoleName))
+	for _, role := range o.roles.found {
+		if o.isClusterRole(role) {
+			names = append(names, aws.ToString(role.RoleName))
 		}
 	}
 	return names
 }
 
-func (o *discovery) listInlinePolicyNames(ctx context.Context, role string) ([]string, error) {
+// isClusterRole reports whether the cluster owns a role, or uses it but leaves it to another tool.
+func (o *discovery) isClusterRole(role iamtypes.Role) bool {
+	return o.hasOwnershipTags(iamTags(role.Tags)) || o.isExternallyManaged(topology.KindIAMRole, aws.ToString(role.RoleName))
+}
+
+// listInlinePolicies returns the inline policies of a role, without their documents.
+func (o *discovery) listInlinePolicies(ctx context.Context, role string) ([]inlinePolicy, error) {
 	pages := iam.NewListRolePoliciesPaginator(o.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &role, MaxItems: page1000})
-	return awsapi.CollectPages(ctx, pages, func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
+	names, err := awsapi.CollectPages(ctx, pages, func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
+	if err != nil {
+		return nil, fmt.Errorf("list the inline policies of IAM role %s: %w", role, err)
+	}
+
+	var policies []inlinePolicy
+	for _, name := range names {
+		policies = append(policies, inlinePolicy{name: name})
+	}
+	return policies, nil
 }
 
 func (o *discovery) listAttachedPolicyARNs(ctx context.Context, role string) ([]string, error) {
-	pages := iam.NewListAttachedRolePoliciesPaginator(o.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &role, MaxItems: page1000})
-	return awsapi.CollectPages(ctx, pages, func(p *iam.ListAttachedRolePoliciesOutput) []string {
-		return awsapi.MapToStrings(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
+	pages := iam.NewListAttachedRolePoliciesPaginator(o.clients.IAM, &iam.ListAttachedRolePoliciesInput{
+		RoleName: &role,
+		MaxItems: page1000,
 	})
+	policies, err := awsapi.CollectPages(ctx, pages, func(p *iam.ListAttachedRolePoliciesOutput) []iamtypes.AttachedPolicy {
+		return p.AttachedPolicies
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the attached policies of IAM role %s: %w", role, err)
+	}
+	return awsapi.MapToStrings(policies, func(policy iamtypes.AttachedPolicy) *string { return policy.PolicyArn }), nil
 }
 
+// observeInlinePolicies reads the documents of the inline policies that the previous round has listed.
 func observeInlinePolicies(ctx context.Context, o *discovery) (err error) {
-	o.roles.policies, err = awsapi.MapConcurrently(ctx, o.roles.policies, func(ctx context.Context, p inlinePolicy) (inlinePolicy, error) {
-		out, err := o.clients.IAM.GetRolePolicy(ctx, &iam.GetRolePolicyInput{RoleName: &p.role, PolicyName: &p.name})
-		if err == nil {
-			p.document = aws.ToString(out.PolicyDocument)
-		}
-		return p, err
-	})
+	o.roles.inline, err = fetchByKey(ctx, o.clusterRoleNames(), o.readInlinePolicies)
 	return err
+}
+
+func (o *discovery) readInlinePolicies(ctx context.Context, role string) ([]inlinePolicy, error) {
+	return awsapi.MapConcurrently(ctx, o.roles.inline[role], func(ctx context.Context, policy inlinePolicy) (inlinePolicy, error) {
+		out, err := o.clients.IAM.GetRolePolicy(ctx, &iam.GetRolePolicyInput{RoleName: &role, PolicyName: &policy.name})
+		if err != nil {
+			return inlinePolicy{}, fmt.Errorf("read policy %s of IAM role %s: %w", policy.name, role, err)
+		}
+
+		policy.document = aws.ToString(out.PolicyDocument)
+		return policy, nil
+	})
 }
 
 // convertIAMRoles adds the roles that the cluster owns, or that another tool manages for it, to the observed resources, and
@@ -110,14 +138,19 @@ func convertIAMRoles(o *discovery) {
 		return
 	}
 
-	for _, r := range o.roles.found {
-		name := aws.ToString(r.RoleName)
-		tags := iamTags(r.Tags)
-		if !o.hasOwnershipTags(tags) && !o.isExternallyManaged(topology.KindIAMRole, name) {
-			o.addLeftover(candidate{topology.KindIAMRole, name, tags, aws.ToTime(r.CreateDate)}, reasonUntagged)
+	for _, role := range o.roles.found {
+		if o.isClusterRole(role) {
+			o.addRole(role)
 			continue
 		}
-		o.addRole(r)
+
+		untagged := candidate{
+			kind:    topology.KindIAMRole,
+			id:      aws.ToString(role.RoleName),
+			tags:    iamTags(role.Tags),
+			created: aws.ToTime(role.CreateDate),
+		}
+		o.addLeftover(untagged, reasonUntagged)
 	}
 }
 
@@ -125,7 +158,10 @@ func convertIAMRoles(o *discovery) {
 func (o *discovery) addRole(found iamtypes.Role) {
 	name := aws.ToString(found.RoleName)
 	trust, provider, err := o.trustPolicy(found)
-	o.recordParseError("the trust policy of "+name, err)
+	if err != nil {
+		o.addParseError("the trust policy of IAM role "+name, err)
+		return
+	}
 
 	role := topology.IAMRole{
 		Name:            name,
@@ -148,34 +184,35 @@ func (o *discovery) addRole(found iamtypes.Role) {
 
 // trustPolicy returns a role's canonical trust policy. If the policy trusts an OIDC provider of the cluster, the provider's ARN
 // is replaced by its reference, which is also returned.
-func (o *discovery) trustPolicy(r iamtypes.Role) (policy string, provider topology.Ref, err error) {
-	policy, err = decodePolicy(aws.ToString(r.AssumeRolePolicyDocument))
-	for _, p := range o.oidcProviders.found {
-		ref, inTopology := o.refs[p.arn]
-		if arn := strconv.Quote(p.arn); inTopology && strings.Contains(policy, arn) {
-			return strings.ReplaceAll(policy, arn, strconv.Quote(ref.String())), ref, err
+func (o *discovery) trustPolicy(role iamtypes.Role) (policy string, provider topology.Ref, err error) {
+	policy, err = decodePolicy(aws.ToString(role.AssumeRolePolicyDocument))
+	if err != nil {
+		return "", topology.Ref{}, err
+	}
+
+	for _, found := range o.oidcProviders.found {
+		ref, inTopology := o.refs[found.arn]
+		quotedARN := strconv.Quote(found.arn)
+		if inTopology && strings.Contains(policy, quotedARN) {
+			return strings.ReplaceAll(policy, quotedARN, strconv.Quote(ref.String())), ref, nil
 		}
 	}
-	return policy, topology.Ref{}, err
+	return policy, topology.Ref{}, nil
 }
-
-// reasonUntagged tells the user why Quorate does not manage a resource that has its kops name but lacks the cluster's tags.
-const reasonUntagged = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, leave it to its owner with quorate.dev/lifecycle-overrides, or remove it"
 
 // inlinePolicies returns the inline policies of a role in canonical form, sorted by name.
 func (o *discovery) inlinePolicies(role string) []topology.InlinePolicy {
 	var policies []topology.InlinePolicy
-	for _, p := range o.roles.policies {
-		if p.role != role {
+	for _, policy := range o.roles.inline[role] {
+		document, err := decodePolicy(policy.document)
+		if err != nil {
+			o.addParseError("policy "+policy.name+" of IAM role "+role, err)
 			continue
 		}
-
-		document, err := decodePolicy(p.document)
-		o.recordParseError("policy "+p.name+" of "+role, err)
-		if p.name == role && o.zone.id != "" { // kops names its policy after the role; users write the others
+		if policy.name == role && o.zone.id != "" { // kops names its policy after the role; users write the others
 			document = topology.WithoutZone(document, o.zone.id)
 		}
-		policies = append(policies, topology.InlinePolicy{Name: p.name, Document: document})
+		policies = append(policies, topology.InlinePolicy{Name: policy.name, Document: document})
 	}
 
 	slices.SortFunc(policies, func(a, b topology.InlinePolicy) int { return strings.Compare(a.Name, b.Name) })

@@ -62,7 +62,7 @@ func (o *discovery) resolveImage(ctx context.Context, name string) (*ec2types.Im
 	if parameter, isParameter := strings.CutPrefix(name, parameterPrefix); isParameter {
 		out, err := o.clients.SSM.GetParameter(ctx, &ssm.GetParameterInput{Name: &parameter})
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+			return nil, fmt.Errorf("read the parameter of image %s: %w", name, err)
 		}
 		id = aws.ToString(out.Parameter.Value)
 	}
@@ -70,7 +70,7 @@ func (o *discovery) resolveImage(ctx context.Context, name string) (*ec2types.Im
 	input := describeImagesInput(id)
 	images, err := awsapi.Images(ctx, o.clients.EC2, &input)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return nil, fmt.Errorf("find image %s: %w", name, err)
 	}
 	return newestImage(images), nil
 }
@@ -105,26 +105,30 @@ func (o *discovery) collectAMIs() map[string]AMI {
 // templateAMIs returns the sorted AMI IDs of the observed versions of each launch template.
 func (o *discovery) templateAMIs() map[topology.Ref][]string {
 	amis := map[topology.Ref][]string{}
-	for version, v := range o.launchTemplates.versions {
-		if ref, owned := o.refs[version.template]; owned && v.LaunchTemplateData != nil {
-			amis[ref] = append(amis[ref], aws.ToString(v.LaunchTemplateData.ImageId))
+	for version, content := range o.launchTemplates.versions {
+		if ref, owned := o.refs[version.template]; owned && content.LaunchTemplateData != nil {
+			amis[ref] = append(amis[ref], aws.ToString(content.LaunchTemplateData.ImageId))
 			slices.Sort(amis[ref])
 		}
 	}
 	return amis
 }
 
+// observeImages resolves the image names of the manifest. One that matches no image gets no entry.
 func observeImages(ctx context.Context, o *discovery) error {
 	names := slices.Compact(slices.Sorted(slices.Values(o.scope.Images)))
-	responses, err := awsapi.MapConcurrently(ctx, names, awsapi.IgnoreNotFound(o.resolveImage))
+	images, err := fetchByKey(ctx, names, awsapi.IgnoreNotFound(o.resolveImage))
+	if err != nil {
+		return err
+	}
 
 	o.images.byName = map[string]ec2types.Image{}
-	for i, image := range responses {
+	for name, image := range images {
 		if image != nil {
-			o.images.byName[names[i]] = *image
+			o.images.byName[name] = *image
 		}
 	}
-	return err
+	return nil
 }
 
 // newestImage returns the most recently created image, which is the one that kops picks, or nil if there is none. AWS's
@@ -133,17 +137,19 @@ func newestImage(images []ec2types.Image) *ec2types.Image {
 	if len(images) == 0 {
 		return nil
 	}
-	latest := slices.MaxFunc(images, func(a, b ec2types.Image) int {
-		return strings.Compare(aws.ToString(a.CreationDate)+aws.ToString(a.ImageId), aws.ToString(b.CreationDate)+aws.ToString(b.ImageId))
-	})
+
+	sortKey := func(image ec2types.Image) string {
+		return aws.ToString(image.CreationDate) + aws.ToString(image.ImageId)
+	}
+	latest := slices.MaxFunc(images, func(a, b ec2types.Image) int { return strings.Compare(sortKey(a), sortKey(b)) })
 	return &latest
 }
 
 // rootSize returns the size of an image's root volume in GiB, or zero if the image does not specify it.
 func rootSize(image ec2types.Image) int {
-	for _, d := range image.BlockDeviceMappings {
-		if d.Ebs != nil && aws.ToString(d.DeviceName) == aws.ToString(image.RootDeviceName) {
-			return int(aws.ToInt32(d.Ebs.VolumeSize))
+	for _, device := range image.BlockDeviceMappings {
+		if device.Ebs != nil && aws.ToString(device.DeviceName) == aws.ToString(image.RootDeviceName) {
+			return int(aws.ToInt32(device.Ebs.VolumeSize))
 		}
 	}
 	return 0
@@ -159,12 +165,12 @@ func observeTemplateOnlyImages(ctx context.Context, o *discovery) (err error) {
 
 // allByName returns the manifest's images by name, and all other observed images by AMI ID. A plan can refer to the latter,
 // because a group without an image in its manifest keeps its current one.
-func (a imageResponses) allByName() map[string]ec2types.Image {
+func (r imageResponses) allByName() map[string]ec2types.Image {
 	known := map[string]ec2types.Image{}
-	for _, image := range a.templateOnly {
+	for _, image := range r.templateOnly {
 		known[aws.ToString(image.ImageId)] = image
 	}
-	maps.Copy(known, a.byName)
+	maps.Copy(known, r.byName)
 	return known
 }
 
@@ -193,8 +199,8 @@ func (o *discovery) imageName(template, ami string) string {
 }
 
 // findByID returns the observed image with an AMI ID. It returns zero if the AMI no longer exists or has not been read yet.
-func (a imageResponses) findByID(ami string) ec2types.Image {
-	for _, image := range a.allByName() {
+func (r imageResponses) findByID(ami string) ec2types.Image {
+	for _, image := range r.allByName() {
 		if aws.ToString(image.ImageId) == ami {
 			return image
 		}

@@ -3,6 +3,7 @@ package actual
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -19,13 +20,18 @@ import (
 )
 
 // observeInstances reads the cluster's instances, except terminated ones, which AWS keeps listing for about an hour.
-func observeInstances(ctx context.Context, o *discovery) (err error) {
+func observeInstances(ctx context.Context, o *discovery) error {
 	alive := awsapi.Filter("instance-state-name", "pending", "running", "shutting-down", "stopping", "stopped")
-	o.ec2Instances, err = awsapi.Instances(ctx, o.clients.EC2, &ec2.DescribeInstancesInput{
+	instances, err := awsapi.Instances(ctx, o.clients.EC2, &ec2.DescribeInstancesInput{
 		Filters:    append(o.ownershipFilters(), alive),
 		MaxResults: page1000,
 	})
-	return err
+	if err != nil {
+		return fmt.Errorf("list the cluster's instances: %w", err)
+	}
+
+	o.ec2Instances = instances
+	return nil
 }
 
 // A membership is an Auto Scaling group's record of one of its instances.
@@ -38,10 +44,10 @@ type membership struct {
 // group name, and is nil if they have not been read yet.
 func (o *discovery) membershipsByInstance(warmPools map[string][]asgtypes.Instance) map[string]membership {
 	byInstance := map[string]membership{}
-	for _, g := range o.groups.found {
-		name := aws.ToString(g.AutoScalingGroupName)
-		for _, i := range slices.Concat(g.Instances, warmPools[name]) {
-			byInstance[aws.ToString(i.InstanceId)] = membership{name, i}
+	for _, group := range o.groups.found {
+		name := aws.ToString(group.AutoScalingGroupName)
+		for _, instance := range slices.Concat(group.Instances, warmPools[name]) {
+			byInstance[aws.ToString(instance.InstanceId)] = membership{group: name, Instance: instance}
 		}
 	}
 	return byInstance
@@ -59,7 +65,7 @@ func (o *discovery) launchedFrom(found ec2types.Instance, member membership) tem
 	id := awsapi.TagValue(found.Tags, tagTemplateID)
 	version := awsapi.TagValue(found.Tags, tagTemplateVersion)
 	if id != "" && version != "" {
-		return templateVersion{id, version}
+		return templateVersion{template: id, number: version}
 	}
 
 	if member.LaunchTemplate == nil {
@@ -72,57 +78,57 @@ func (o *discovery) launchedFrom(found ec2types.Instance, member membership) tem
 func convertInstances(o *discovery) {
 	members := o.membershipsByInstance(o.groups.warmInstances)
 	for _, found := range o.ec2Instances {
-		tags := ec2Tags(found.Tags)
-		if !o.hasOwnershipTags(tags) {
-			continue
+		if o.hasOwnershipTags(ec2Tags(found.Tags)) {
+			member := members[aws.ToString(found.InstanceId)]
+			o.instances = append(o.instances, o.convertInstance(found, member))
 		}
-
-		member := members[aws.ToString(found.InstanceId)]
-		version := o.launchedFrom(found, member)
-		if topology.IsDetaching(string(member.LifecycleState)) && tags[topology.TagDetachedFrom] != "" {
-			member = membership{}
-		}
-
-		instance := topology.Instance{
-			ID:              aws.ToString(found.InstanceId),
-			Role:            topology.RoleOf(tags),
-			NodePool:        tags[topology.TagNodePool],
-			Subnet:          o.refByID(found.SubnetId),
-			InstanceType:    string(found.InstanceType),
-			Template:        o.launchTemplates.digests[version],
-			TemplateVersion: version.number,
-			EtcdVersions:    tags[topology.TagEtcdVersions],
-			Lifecycle:       string(member.LifecycleState),
-			Protected:       aws.ToBool(member.ProtectedFromScaleIn),
-			Healthy:         strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
-			Launched:        aws.ToTime(found.LaunchTime),
-			MountedGiB:      parseMountedSizes(tags),
-		}
-
-		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: member.group}
-		detachedFrom := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: tags[topology.TagDetachedFrom]}
-		if o.resources[group] != nil {
-			instance.Group = group
-		} else if o.resources[detachedFrom] != nil {
-			instance.Detached = detachedFrom
-			instance.AttachRefused = tags[topology.TagAttachRefused] != ""
-		} else if instance.NodePool != "" {
-			instance.Pool = topology.NodePool{Name: cmp.Or(tags[topology.TagGroup], instance.NodePool)}.Ref()
-		}
-
-		if found.State != nil {
-			instance.State = string(found.State.Name)
-		}
-		if found.Placement != nil {
-			instance.Zone = aws.ToString(found.Placement.AvailabilityZone)
-		}
-		instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter])     // zero if the tag is missing or invalid
-		instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(found.PrivateIpAddress)) // a pending instance may have no address yet
-
-		o.instances = append(o.instances, instance)
 	}
 
 	slices.SortFunc(o.instances, func(a, b topology.Instance) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// convertInstance combines what EC2 and Auto Scaling know about an instance. member is zero for one that is in no group.
+func (o *discovery) convertInstance(found ec2types.Instance, member membership) topology.Instance {
+	tags := ec2Tags(found.Tags)
+	version := o.launchedFrom(found, member)
+
+	// An instance that Quorate has detached counts as detached even while its group still lists it.
+	if topology.IsDetaching(string(member.LifecycleState)) && tags[topology.TagDetachedFrom] != "" {
+		member = membership{}
+	}
+
+	instance := topology.Instance{
+		ID:              aws.ToString(found.InstanceId),
+		State:           string(valueOrZero(found.State).Name),
+		Role:            topology.RoleOf(tags),
+		NodePool:        tags[topology.TagNodePool],
+		Zone:            aws.ToString(valueOrZero(found.Placement).AvailabilityZone),
+		Subnet:          o.refByID(found.SubnetId),
+		InstanceType:    string(found.InstanceType),
+		Template:        o.launchTemplates.digests[version],
+		TemplateVersion: version.number,
+		EtcdVersions:    tags[topology.TagEtcdVersions],
+		Lifecycle:       string(member.LifecycleState),
+		Protected:       aws.ToBool(member.ProtectedFromScaleIn),
+		Healthy:         strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
+		Launched:        aws.ToTime(found.LaunchTime),
+		MountedGiB:      parseMountedSizes(tags),
+	}
+	instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter])     // zero if the tag is missing or invalid
+	instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(found.PrivateIpAddress)) // a pending instance may have no address yet
+
+	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: member.group}
+	detachedFrom := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: tags[topology.TagDetachedFrom]}
+	switch {
+	case o.resources[group] != nil:
+		instance.Group = group
+	case o.resources[detachedFrom] != nil:
+		instance.Detached = detachedFrom
+		instance.AttachRefused = tags[topology.TagAttachRefused] != ""
+	case instance.NodePool != "":
+		instance.Pool = topology.NodePool{Name: cmp.Or(tags[topology.TagGroup], instance.NodePool)}.Ref()
+	}
+	return instance
 }
 
 // parseMountedSizes returns, by ETCD/MEMBER, the size in GiB that each resized etcd volume had when the instance mounted it.
@@ -130,12 +136,18 @@ func convertInstances(o *discovery) {
 func parseMountedSizes(tags topology.Tags) (sizes map[string]int) {
 	for key, value := range tags {
 		member, found := strings.CutPrefix(key, topology.TagMountedSize)
-		if size, err := strconv.Atoi(value); found && err == nil {
-			if sizes == nil {
-				sizes = map[string]int{}
-			}
-			sizes[member] = size
+		if !found {
+			continue
 		}
+		size, err := strconv.Atoi(value)
+		if err != nil {
+			continue // a user has edited the tag
+		}
+
+		if sizes == nil {
+			sizes = map[string]int{}
+		}
+		sizes[member] = size
 	}
 	return sizes
 }

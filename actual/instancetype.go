@@ -1,9 +1,10 @@
 package actual
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -23,13 +24,18 @@ func observeInstanceTypes(ctx context.Context, o *discovery) error {
 	pages := ec2.NewDescribeInstanceTypesPaginator(o.clients.EC2, &ec2.DescribeInstanceTypesInput{
 		Filters: []types.Filter{awsapi.Filter("instance-type", o.scope.InstanceTypes...)},
 	})
-	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return p.InstanceTypes })
+	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo {
+		return p.InstanceTypes
+	})
+	if err != nil {
+		return fmt.Errorf("describe the instance types %s: %w", strings.Join(o.scope.InstanceTypes, ", "), err)
+	}
 
 	o.instanceTypes = map[string]instancetype.Type{}
 	for _, info := range found {
 		o.instanceTypes[string(info.InstanceType)] = ConvertInstanceType(info)
 	}
-	return err
+	return nil
 }
 
 // ConvertInstanceType extracts the properties that kops and Quorate's checks before an apply need from EC2's description of an
@@ -39,22 +45,22 @@ func ConvertInstanceType(info types.InstanceTypeInfo) instancetype.Type {
 		Name:          string(info.InstanceType),
 		BareMetal:     aws.ToBool(info.BareMetal),
 		Burstable:     aws.ToBool(info.BurstablePerformanceSupported),
-		VCPUs:         int(aws.ToInt32(cmp.Or(info.VCpuInfo, &types.VCpuInfo{}).DefaultVCpus)),
-		MemoryMiB:     int(aws.ToInt64(cmp.Or(info.MemoryInfo, &types.MemoryInfo{}).SizeInMiB)),
-		Interfaces:    int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).MaximumNetworkInterfaces)),
-		AddressesEach: int(aws.ToInt32(cmp.Or(info.NetworkInfo, &types.NetworkInfo{}).Ipv4AddressesPerInterface)),
+		VCPUs:         int(aws.ToInt32(valueOrZero(info.VCpuInfo).DefaultVCpus)),
+		MemoryMiB:     int(aws.ToInt64(valueOrZero(info.MemoryInfo).SizeInMiB)),
+		Interfaces:    int(aws.ToInt32(valueOrZero(info.NetworkInfo).MaximumNetworkInterfaces)),
+		AddressesEach: int(aws.ToInt32(valueOrZero(info.NetworkInfo).Ipv4AddressesPerInterface)),
 	}
 	converted.Nitro = info.Hypervisor == types.InstanceTypeHypervisorNitro || converted.BareMetal
 
-	for _, architecture := range cmp.Or(info.ProcessorInfo, &types.ProcessorInfo{}).SupportedArchitectures {
+	for _, architecture := range valueOrZero(info.ProcessorInfo).SupportedArchitectures {
 		converted.Architectures = append(converted.Architectures, string(architecture))
 	}
 	slices.Sort(converted.Architectures)
 
-	for _, gpu := range cmp.Or(info.GpuInfo, &types.GpuInfo{}).Gpus {
+	for _, gpu := range valueOrZero(info.GpuInfo).Gpus {
 		converted.GPUs += int(aws.ToInt32(gpu.Count))
 	}
-	for _, disk := range cmp.Or(info.InstanceStorageInfo, &types.InstanceStorageInfo{}).Disks {
+	for _, disk := range valueOrZero(info.InstanceStorageInfo).Disks {
 		converted.Disks += int(aws.ToInt32(disk.Count))
 	}
 	return converted

@@ -7,16 +7,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// maxRounds is the number of sequential rounds of calls in an observation.
-const maxRounds = 3
+// The sequential rounds of calls in an observation, and their number.
+const (
+	firstRound = iota
+	secondRound
+	thirdRound
+	maxRounds
+)
 
 // A kindObserver defines how one kind of AWS resource is read from AWS and converted.
 type kindObserver struct {
-	// description names the kind in error messages.
-	description string
 	// calls has one function per round, or nil to skip that round. The calls of all kinds in a round run concurrently, and may
 	// use any response from an earlier round.
-	calls []func(context.Context, *discovery) error
+	calls roundCalls
 	// convert turns the responses into resources.
 	convert func(*discovery)
 	// canBeShared is true if a manifest can refer to existing resources of this kind by ID.
@@ -26,95 +29,182 @@ type kindObserver struct {
 // roundCalls is the type of [kindObserver.calls].
 type roundCalls = []func(context.Context, *discovery) error
 
+// noCalls is for a kind that is converted from the responses for another, or that [ObserveStore] reads.
+var noCalls = roundCalls{nil}
+
+// kindObservers has an entry for every kind of resource.
 var kindObservers = map[topology.Kind]kindObserver{
-	topology.KindDHCPOptions:     {"DHCP options", roundCalls{observeDHCPOptions}, convertDHCPOptions, false},
-	topology.KindVPC:             {"VPCs", roundCalls{observeVPCs, observeVPCAttributes}, convertVPCs, true},
-	topology.KindVPCCIDR:         {"additional ranges of VPCs", roundCalls{nil}, convertVPCCIDRs, true},
-	topology.KindInternetGateway: {"internet gateways", roundCalls{observeInternetGateways}, convertInternetGateways, true},
-	topology.KindEgressOnlyGateway: {
-		"egress-only internet gateways",
-		roundCalls{observeEgressOnlyGateways, observeRoutedEgressOnlyGateways},
-		convertEgressOnlyGateways,
-		true,
+	topology.KindDHCPOptions: {
+		calls:   roundCalls{observeDHCPOptions},
+		convert: convertDHCPOptions,
 	},
-	topology.KindSubnet:            {"subnets", roundCalls{observeSubnets}, convertSubnets, true},
-	topology.KindElasticIP:         {"elastic IPs", roundCalls{observeElasticIPs}, convertElasticIPs, true},
-	topology.KindNATGateway:        {"NAT gateways", roundCalls{observeNATGateways}, convertNATGateways, true},
-	topology.KindRouteTable:        {"route tables", roundCalls{observeRouteTables}, convertRouteTables, false},
-	topology.KindSecurityGroup:     {"security groups", roundCalls{observeSecurityGroups}, convertSecurityGroups, true},
-	topology.KindSecurityGroupRule: {"security group rules", roundCalls{nil, observeSecurityGroupRules}, convertSecurityGroupRules, false},
+	topology.KindVPC: {
+		calls:       roundCalls{observeVPCs, observeVPCAttributes},
+		convert:     convertVPCs,
+		canBeShared: true,
+	},
+	topology.KindVPCCIDR: {
+		calls:       noCalls,
+		convert:     convertVPCCIDRs,
+		canBeShared: true,
+	},
+	topology.KindInternetGateway: {
+		calls:       roundCalls{observeInternetGateways},
+		convert:     convertInternetGateways,
+		canBeShared: true,
+	},
+	topology.KindEgressOnlyGateway: {
+		calls:       roundCalls{observeEgressOnlyGateways, observeRoutedEgressOnlyGateways},
+		convert:     convertEgressOnlyGateways,
+		canBeShared: true,
+	},
+	topology.KindSubnet: {
+		calls:       roundCalls{observeSubnets},
+		convert:     convertSubnets,
+		canBeShared: true,
+	},
+	topology.KindElasticIP: {
+		calls:       roundCalls{observeElasticIPs},
+		convert:     convertElasticIPs,
+		canBeShared: true,
+	},
+	topology.KindNATGateway: {
+		calls:       roundCalls{observeNATGateways},
+		convert:     convertNATGateways,
+		canBeShared: true,
+	},
+	topology.KindRouteTable: {
+		calls:   roundCalls{observeRouteTables},
+		convert: convertRouteTables,
+	},
+	topology.KindSecurityGroup: {
+		calls:       roundCalls{observeSecurityGroups},
+		convert:     convertSecurityGroups,
+		canBeShared: true,
+	},
+	topology.KindSecurityGroupRule: {
+		calls:   roundCalls{secondRound: observeSecurityGroupRules},
+		convert: convertSecurityGroupRules,
+	},
 	topology.KindOIDCProvider: {
-		"OIDC providers",
-		tolerateAccessDenied(topology.KindOIDCProvider, observeOIDCProviders, observeOIDCProviderDetails),
-		convertOIDCProviders,
-		false,
+		calls:   tolerateAccessDenied(topology.KindOIDCProvider, observeOIDCProviders, observeOIDCProviderDetails),
+		convert: convertOIDCProviders,
 	},
 	topology.KindIAMRole: {
-		"IAM roles",
-		tolerateAccessDenied(topology.KindIAMRole, observeIAMRoles, observePolicyNames, observeInlinePolicies),
-		convertIAMRoles,
-		false,
+		calls:   tolerateAccessDenied(topology.KindIAMRole, observeIAMRoles, observePolicyNames, observeInlinePolicies),
+		convert: convertIAMRoles,
 	},
 	topology.KindInstanceProfile: {
-		"instance profiles",
-		tolerateAccessDenied(topology.KindInstanceProfile, observeInstanceProfiles, observeProfilesOfRoles),
-		convertInstanceProfiles,
-		true,
+		calls:       tolerateAccessDenied(topology.KindInstanceProfile, observeInstanceProfiles, observeProfilesOfRoles),
+		convert:     convertInstanceProfiles,
+		canBeShared: true,
 	},
-	topology.KindKeyPair:   {"key pairs", roundCalls{observeKeyPairs}, convertKeyPairs, true},
-	topology.KindVolume:    {"volumes", roundCalls{observeVolumes}, convertVolumes, false},
-	topology.KindQueue:     {"queues", roundCalls{observeQueues, observeQueueAttributes}, convertQueues, false},
-	topology.KindEventRule: {"event rules", roundCalls{nil, observeEventRules, observeEventRuleDetails}, convertEventRules, false},
+	topology.KindKeyPair: {
+		calls:       roundCalls{observeKeyPairs},
+		convert:     convertKeyPairs,
+		canBeShared: true,
+	},
+	topology.KindVolume: {
+		calls:   roundCalls{observeVolumes},
+		convert: convertVolumes,
+	},
+	topology.KindQueue: {
+		calls:   roundCalls{observeQueues, observeQueueAttributes},
+		convert: convertQueues,
+	},
+	topology.KindEventRule: {
+		calls:   roundCalls{secondRound: observeEventRules, thirdRound: observeEventRuleDetails},
+		convert: convertEventRules,
+	},
 	topology.KindTargetGroup: {
-		"target groups",
-		roundCalls{observeTargetGroups, nil, observeTargetGroupAttributes},
-		convertTargetGroups,
-		true,
+		calls:       roundCalls{firstRound: observeTargetGroups, thirdRound: observeTargetGroupAttributes},
+		convert:     convertTargetGroups,
+		canBeShared: true,
 	},
 	topology.KindLoadBalancer: {
-		"load balancers",
-		roundCalls{observeLoadBalancers, observeLoadBalancerTags, observeLoadBalancerAttributes},
-		convertLoadBalancers,
-		false,
+		calls:   roundCalls{observeLoadBalancers, observeLoadBalancerTags, observeLoadBalancerAttributes},
+		convert: convertLoadBalancers,
 	},
-	topology.KindListener:        {"listeners", roundCalls{nil, nil, observeListeners}, convertListeners, false},
-	topology.KindClassicELB:      {"classic load balancers", roundCalls{nil, nil, observeClassicELBs}, convertClassicELBs, false},
-	topology.KindDNSRecord:       {"DNS records", roundCalls{nil, observeDNSRecords}, convertDNSRecords, false},
-	topology.KindZoneAssociation: {"zone associations", roundCalls{nil, observeZoneAssociations}, convertZoneAssociations, false},
-	topology.KindStoreSecret:     {"secrets of the state store", roundCalls{nil}, convertNothing, false},
-	topology.KindStoreFile:       {"files of the state store", roundCalls{nil}, convertNothing, false},
+	topology.KindListener: {
+		calls:   roundCalls{thirdRound: observeListeners},
+		convert: convertListeners,
+	},
+	topology.KindClassicELB: {
+		calls:   roundCalls{thirdRound: observeClassicELBs},
+		convert: convertClassicELBs,
+	},
+	topology.KindDNSRecord: {
+		calls:   roundCalls{secondRound: observeDNSRecords},
+		convert: convertDNSRecords,
+	},
+	topology.KindZoneAssociation: {
+		calls:   roundCalls{secondRound: observeZoneAssociations},
+		convert: convertZoneAssociations,
+	},
+	topology.KindStoreSecret: {
+		calls:   noCalls,
+		convert: convertNothing,
+	},
+	topology.KindStoreFile: {
+		calls:   noCalls,
+		convert: convertNothing,
+	},
 	topology.KindLaunchTemplate: {
-		"launch templates",
-		roundCalls{observeLaunchTemplates, observeTemplateVersions},
-		convertLaunchTemplates,
-		false,
+		calls:   roundCalls{observeLaunchTemplates, observeTemplateVersions},
+		convert: convertLaunchTemplates,
 	},
 	topology.KindAutoScalingGroup: {
-		"Auto Scaling groups",
-		roundCalls{observeAutoScalingGroups, observeWarmPools},
-		convertAutoScalingGroups,
-		false,
+		calls:   roundCalls{observeAutoScalingGroups, observeWarmPools},
+		convert: convertAutoScalingGroups,
 	},
-	topology.KindLifecycleHook: {"lifecycle hooks", roundCalls{nil, observeLifecycleHooks}, convertLifecycleHooks, false},
-	topology.KindScalingPolicy: {"scaling policies", roundCalls{nil, observeScalingPolicies}, convertScalingPolicies, false},
-	topology.KindAlarm:         {"alarms", roundCalls{nil, observeAlarms, observeAlarmTags}, convertAlarms, false},
+	topology.KindLifecycleHook: {
+		calls:   roundCalls{secondRound: observeLifecycleHooks},
+		convert: convertLifecycleHooks,
+	},
+	topology.KindScalingPolicy: {
+		calls:   roundCalls{secondRound: observeScalingPolicies},
+		convert: convertScalingPolicies,
+	},
+	topology.KindAlarm: {
+		calls:   roundCalls{secondRound: observeAlarms, thirdRound: observeAlarmTags},
+		convert: convertAlarms,
+	},
 }
 
 // Observers for data that is not a managed resource, such as images, for service account roles that were removed from the
 // manifest, and for what remains of a cluster that is being deleted.
 var (
-	imageObserver           = kindObserver{"images", roundCalls{observeImages, nil, observeTemplateOnlyImages}, convertImages, false}
-	instanceTypeObserver    = kindObserver{"instance types", roundCalls{observeInstanceTypes}, convertNothing, false}
-	hostedZoneObserver      = kindObserver{"hosted zones", roundCalls{observeHostedZone}, convertHostedZone, false}
-	apiAddressObserver      = kindObserver{"the address of the API", roundCalls{nil, nil, observeAPIAddresses}, convertNothing, false}
-	instanceObserver        = kindObserver{"instances", roundCalls{observeInstances}, convertInstances, false}
-	scheduledActionObserver = kindObserver{"scheduled actions", roundCalls{observeScheduledActions}, convertNothing, false}
-	leftoverObserver        = kindObserver{"what remains", roundCalls{nil, observeLeftovers}, convertLeftovers, false}
-	orphanedRoleObserver    = kindObserver{
-		"IAM roles of service accounts",
-		roundCalls{nil, observeOrphanedRoleNames, observeOrphanedRoles},
-		convertOrphanedRoles,
-		false,
+	imageObserver = kindObserver{
+		calls:   roundCalls{firstRound: observeImages, thirdRound: observeTemplateOnlyImages},
+		convert: convertImages,
+	}
+	instanceTypeObserver = kindObserver{
+		calls:   roundCalls{observeInstanceTypes},
+		convert: convertNothing,
+	}
+	hostedZoneObserver = kindObserver{
+		calls:   roundCalls{observeHostedZone},
+		convert: convertHostedZone,
+	}
+	apiAddressObserver = kindObserver{
+		calls:   roundCalls{thirdRound: observeAPIAddresses},
+		convert: convertNothing,
+	}
+	instanceObserver = kindObserver{
+		calls:   roundCalls{observeInstances},
+		convert: convertInstances,
+	}
+	scheduledActionObserver = kindObserver{
+		calls:   roundCalls{observeScheduledActions},
+		convert: convertNothing,
+	}
+	leftoverObserver = kindObserver{
+		calls:   roundCalls{secondRound: observeLeftovers},
+		convert: convertLeftovers,
+	}
+	orphanedRoleObserver = kindObserver{
+		calls:   roundCalls{secondRound: observeOrphanedRoleNames, thirdRound: observeOrphanedRoles},
+		convert: convertOrphanedRoles,
 	}
 )
 

@@ -13,8 +13,8 @@ func TestEveryKindHasAnObserver(t *testing.T) {
 			t.Errorf("%s has no entry in kindObservers", kind)
 			continue
 		}
-		if row.description == "" || row.convert == nil || len(row.calls) == 0 || len(row.calls) > maxRounds {
-			t.Errorf("the kindObservers entry of %s needs a description, a convert function and 1 to maxRounds calls", kind)
+		if row.convert == nil || len(row.calls) == 0 || len(row.calls) > maxRounds {
+			t.Errorf("the kindObservers entry of %s needs a convert function and 1 to maxRounds calls", kind)
 		}
 	}
 	if len(kindObservers) != len(topology.Kinds()) {

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
@@ -10,10 +11,10 @@ import (
 )
 
 // ResolveKeyAlias resolves a KMS key alias to the key's ARN. EC2 reports a volume's key only by ARN.
-func ResolveKeyAlias(ctx context.Context, c awsapi.Clients, alias string) (string, error) {
-	out, err := c.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &alias})
+func ResolveKeyAlias(ctx context.Context, clients awsapi.Clients, alias string) (string, error) {
+	out, err := clients.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &alias})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("describe KMS key %s: %w", alias, err)
 	}
 	return aws.ToString(out.KeyMetadata.Arn), nil
 }

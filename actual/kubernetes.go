@@ -74,6 +74,7 @@ func ListNodes(ctx context.Context, api NodeLister) Nodes {
 	return Nodes{HasAccess: true, ByInstance: nodes}
 }
 
+// readWorkloads reads the pods, and whatever else the request asks of Kubernetes. Failures are part of the result.
 func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (seen Kubernetes) {
 	defer condition.Recover(&seen.Err)
 
@@ -89,7 +90,8 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 	if req.AllPods {
 		podNamespaces = nil
 	}
-	if seen.Pods, seen.Err = listIn(ctx, podNamespaces, o.Kubernetes.Pods); seen.Err != nil {
+	seen.Pods, seen.Err = listIn(ctx, podNamespaces, o.Kubernetes.Pods)
+	if seen.Err != nil {
 		return seen
 	}
 
@@ -104,11 +106,12 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 }
 
 // listIn lists objects in the given namespaces, or in all if there are none.
-func listIn[T any](ctx context.Context, namespaces []string, list func(context.Context, string) ([]T, error)) (all []T, _ error) {
+func listIn[T any](ctx context.Context, namespaces []string, list func(context.Context, string) ([]T, error)) ([]T, error) {
 	if len(namespaces) == 0 {
 		return list(ctx, "")
 	}
 
+	var all []T
 	for _, namespace := range namespaces {
 		listed, err := list(ctx, namespace)
 		if err != nil {
@@ -122,8 +125,8 @@ func listIn[T any](ctx context.Context, namespaces []string, list func(context.C
 // CriticalNamespaces returns kube-system and the namespaces that have or want system-critical pods.
 func (k Kubernetes) CriticalNamespaces() []string {
 	namespaces := map[string]bool{"kube-system": true}
-	for _, w := range k.Workloads {
-		namespaces[w.Namespace] = true
+	for _, workload := range k.Workloads {
+		namespaces[workload.Namespace] = true
 	}
 	for _, pod := range k.Pods {
 		if pod.Critical {

@@ -9,9 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
-
 	"github.com/aws/aws-sdk-go-v2/aws"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
@@ -35,80 +34,119 @@ type templateVersion struct {
 	number   string
 }
 
-func observeLaunchTemplates(ctx context.Context, o *discovery) (err error) {
+func observeLaunchTemplates(ctx context.Context, o *discovery) error {
 	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{
 		Filters:    o.ownershipFilters(),
 		MaxResults: page200,
 	})
-	o.launchTemplates.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate {
+	templates, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate {
 		return p.LaunchTemplates
 	})
+	if err != nil {
+		return fmt.Errorf("list the cluster's launch templates: %w", err)
+	}
 
 	if !o.scope.DeletesCluster { // Karpenter manages its own templates, which have the cluster's tags
-		o.launchTemplates.found = slices.DeleteFunc(o.launchTemplates.found, func(t ec2types.LaunchTemplate) bool {
-			return strings.HasPrefix(aws.ToString(t.LaunchTemplateName), "karpenter.k8s.aws/")
+		templates = slices.DeleteFunc(templates, func(template ec2types.LaunchTemplate) bool {
+			return strings.HasPrefix(aws.ToString(template.LaunchTemplateName), "karpenter.k8s.aws/")
 		})
 	}
-	return err
+
+	o.launchTemplates.found = templates
+	return nil
 }
 
 // observeTemplateVersions reads the latest version of each template, and the versions that groups and instances use.
 func observeTemplateVersions(ctx context.Context, o *discovery) error {
 	responses, err := awsapi.MapConcurrently(ctx, o.launchTemplates.found, o.readVersions)
-	o.launchTemplates.versions = map[templateVersion]ec2types.LaunchTemplateVersion{}
-	for _, v := range slices.Concat(responses...) {
-		o.launchTemplates.versions[templateVersion{aws.ToString(v.LaunchTemplateId), formatVersion(v.VersionNumber)}] = v
+	if err != nil {
+		return err
 	}
 
-	// Every template has a version, so an empty response is incomplete. Accepting it would make the whole template differ and
-	// roll all its instances.
-	if err == nil && slices.ContainsFunc(responses, func(all []ec2types.LaunchTemplateVersion) bool { return len(all) == 0 }) {
-		return &awsapi.IncompleteError{Operation: "DescribeLaunchTemplateVersions"}
+	o.launchTemplates.versions = map[templateVersion]ec2types.LaunchTemplateVersion{}
+	for _, found := range slices.Concat(responses...) {
+		version := templateVersion{template: aws.ToString(found.LaunchTemplateId), number: formatVersion(found.VersionNumber)}
+		o.launchTemplates.versions[version] = found
 	}
-	return err
+	return nil
 }
 
 // readVersions returns the needed versions of a template. It only uses the cache if the latest version is the only one needed.
 // Versions are immutable but can be deleted, and the template list only proves that the latest one still exists.
-func (o *discovery) readVersions(ctx context.Context, template ec2types.LaunchTemplate) (versions []ec2types.LaunchTemplateVersion, err error) {
+func (o *discovery) readVersions(ctx context.Context, template ec2types.LaunchTemplate) ([]ec2types.LaunchTemplateVersion, error) {
+	name := aws.ToString(template.LaunchTemplateName)
 	needed := o.versionsNeeded(template)
-	if len(needed) > 1 {
-		return o.describeVersions(ctx, template, needed)
-	}
+	needsOnlyLatest := len(needed) == 1
+	cacheKey := fmt.Sprintln(o.scope.Region, aws.ToString(template.LaunchTemplateId), name, aws.ToTime(template.CreateTime).UnixNano(), needed)
 
-	key := fmt.Sprintln(o.scope.Region, aws.ToString(template.LaunchTemplateId), aws.ToString(template.LaunchTemplateName),
-		aws.ToTime(template.CreateTime).UnixNano(), needed)
-	if data, found := o.scope.Cache.Load(key); found && json.Unmarshal(data, &versions) == nil {
-		return versions, nil
-	}
-
-	versions, err = o.describeVersions(ctx, template, needed)
-	if len(versions) == 1 && formatVersion(versions[0].VersionNumber) == needed[0] && versions[0].LaunchTemplateData != nil {
-		if data, err := json.Marshal(versions); err == nil {
-			o.scope.Cache.Store(key, data)
+	if needsOnlyLatest {
+		if versions, found := o.loadCachedVersions(cacheKey); found {
+			return versions, nil
 		}
 	}
-	return versions, err
+
+	versions, err := o.describeVersions(ctx, template, needed)
+	if err != nil {
+		return nil, fmt.Errorf("read the versions of launch template %s: %w", name, err)
+	}
+
+	// Every template has a version, so an empty response is incomplete. Accepting it would make the whole template differ and
+	// roll all its instances.
+	if len(versions) == 0 {
+		incomplete := &awsapi.IncompleteError{Operation: "DescribeLaunchTemplateVersions"}
+		return nil, fmt.Errorf("read the versions of launch template %s: %w", name, incomplete)
+	}
+
+	isWhatWasAsked := len(versions) == 1 && formatVersion(versions[0].VersionNumber) == needed[0]
+	if needsOnlyLatest && isWhatWasAsked && versions[0].LaunchTemplateData != nil {
+		o.cacheVersions(cacheKey, versions)
+	}
+	return versions, nil
 }
 
+// loadCachedVersions returns what [discovery.cacheVersions] has stored. A damaged entry counts as missing.
+func (o *discovery) loadCachedVersions(key string) (versions []ec2types.LaunchTemplateVersion, found bool) {
+	data, found := o.scope.Cache.Load(key)
+	if !found {
+		return nil, false
+	}
+	if err := json.Unmarshal(data, &versions); err != nil {
+		return nil, false
+	}
+	return versions, true
+}
+
+// cacheVersions stores versions for later observations. A failure only costs them a call.
+func (o *discovery) cacheVersions(key string, versions []ec2types.LaunchTemplateVersion) {
+	if data, err := json.Marshal(versions); err == nil {
+		o.scope.Cache.Store(key, data)
+	}
+}
+
+// describeVersions returns at least those of the numbered versions that still exist.
 func (o *discovery) describeVersions(
 	ctx context.Context,
-	t ec2types.LaunchTemplate,
+	template ec2types.LaunchTemplate,
 	numbers []string,
 ) ([]ec2types.LaunchTemplateVersion, error) {
-	input := ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: t.LaunchTemplateId, Versions: numbers}
-	out, err := o.clients.EC2.DescribeLaunchTemplateVersions(ctx, &input)
-	if err == nil {
-		return out.LaunchTemplateVersions, nil
+	out, err := o.clients.EC2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
+		LaunchTemplateId: template.LaunchTemplateId,
+		Versions:         numbers,
+	})
+	if awsapi.IsNotFound(err) { // one of them was deleted
+		return o.listAllVersions(ctx, template)
 	}
-	if !awsapi.IsNotFound(err) {
+	if err != nil {
 		return nil, err
 	}
+	return out.LaunchTemplateVersions, nil
+}
 
-	// One of the requested versions was deleted, so list all versions that still exist.
-	input.Versions = nil
-	input.MaxResults = page200
-	pages := ec2.NewDescribeLaunchTemplateVersionsPaginator(o.clients.EC2, &input)
+func (o *discovery) listAllVersions(ctx context.Context, template ec2types.LaunchTemplate) ([]ec2types.LaunchTemplateVersion, error) {
+	pages := ec2.NewDescribeLaunchTemplateVersionsPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplateVersionsInput{
+		LaunchTemplateId: template.LaunchTemplateId,
+		MaxResults:       page200,
+	})
 	return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplateVersionsOutput) []ec2types.LaunchTemplateVersion {
 		return p.LaunchTemplateVersions
 	})
@@ -141,26 +179,26 @@ func formatVersion(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 1
 // resolveVersion resolves "$Latest", "$Default" or an empty version to the template's current version number. Any other version
 // is returned unchanged.
 func (o *discovery) resolveVersion(template, version string) templateVersion {
-	for _, t := range o.launchTemplates.found {
-		if aws.ToString(t.LaunchTemplateId) != template {
+	for _, found := range o.launchTemplates.found {
+		if aws.ToString(found.LaunchTemplateId) != template {
 			continue
 		}
 		switch version {
 		case topology.LatestVersion:
-			return templateVersion{template, formatVersion(t.LatestVersionNumber)}
+			return templateVersion{template: template, number: formatVersion(found.LatestVersionNumber)}
 		case topology.DefaultVersion, "":
-			return templateVersion{template, formatVersion(t.DefaultVersionNumber)}
+			return templateVersion{template: template, number: formatVersion(found.DefaultVersionNumber)}
 		}
 	}
-	return templateVersion{template, version}
+	return templateVersion{template: template, number: version}
 }
 
 // templateImageIDs returns the distinct AMI IDs of all observed template versions, sorted.
 func (o *discovery) templateImageIDs() []string {
 	ids := map[string]bool{}
-	for _, v := range o.launchTemplates.versions {
-		if v.LaunchTemplateData != nil && v.LaunchTemplateData.ImageId != nil {
-			ids[*v.LaunchTemplateData.ImageId] = true
+	for _, described := range o.launchTemplates.versions {
+		if described.LaunchTemplateData != nil && described.LaunchTemplateData.ImageId != nil {
+			ids[*described.LaunchTemplateData.ImageId] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(ids))
@@ -170,22 +208,22 @@ func (o *discovery) templateImageIDs() []string {
 // content and extracts the nodeup configuration hash, for the groups and instances that use it.
 func convertLaunchTemplates(o *discovery) {
 	names := map[string]string{}
-	for _, t := range o.launchTemplates.found {
-		names[aws.ToString(t.LaunchTemplateId)] = aws.ToString(t.LaunchTemplateName)
+	for _, found := range o.launchTemplates.found {
+		names[aws.ToString(found.LaunchTemplateId)] = aws.ToString(found.LaunchTemplateName)
 	}
 
 	o.launchTemplates.tags = map[templateVersion]topology.Tags{}
 	o.launchTemplates.digests = map[templateVersion]string{}
 	o.launchTemplates.bootHashes = map[templateVersion]string{}
-	for version, v := range o.launchTemplates.versions {
-		content := o.convertTemplateVersion(names[version.template], v)
+	for version, described := range o.launchTemplates.versions {
+		content := o.convertTemplateVersion(names[version.template], described)
 		o.launchTemplates.tags[version] = content.Tags
 		o.launchTemplates.digests[version] = content.Digest()
 		o.launchTemplates.bootHashes[version] = bootHash(content.UserData)
 	}
 
-	for _, t := range o.launchTemplates.found {
-		o.convertLatestVersion(t)
+	for _, found := range o.launchTemplates.found {
+		o.convertLatestVersion(found)
 	}
 }
 
@@ -199,7 +237,7 @@ func (o *discovery) convertLatestVersion(template ec2types.LaunchTemplate) {
 	}
 
 	latest := formatVersion(template.LatestVersionNumber)
-	content := o.convertTemplateVersion(name, o.launchTemplates.versions[templateVersion{id, latest}])
+	content := o.convertTemplateVersion(name, o.launchTemplates.versions[templateVersion{template: id, number: latest}])
 
 	// Ignore the tags that users added to the template resource itself, because they do not reach any instance.
 	maps.DeleteFunc(tags, func(key, _ string) bool {
@@ -216,12 +254,12 @@ func (o *discovery) convertLatestVersion(template ec2types.LaunchTemplate) {
 }
 
 // markedVersions returns the versions that a group's rollout began from or has halted at. A rollback compares their content.
-func (o *discovery) markedVersions(g asgtypes.AutoScalingGroup) (versions []templateVersion) {
-	marks := topology.ParseMarks(GroupOf(g).Marks)
+func (o *discovery) markedVersions(group asgtypes.AutoScalingGroup) (versions []templateVersion) {
+	marks := topology.ParseMarks(GroupOf(group).Marks)
 
 	for _, number := range []string{marks.RolledFrom.Version, marks.Halt.Version, marks.Halt.LastGoodVersion} {
 		if topology.IsNewerTemplateVersion(number, "0") { // a tag can be edited, and EC2 rejects anything but a number
-			versions = append(versions, templateVersion{o.launchedVersion(g).template, number})
+			versions = append(versions, templateVersion{template: o.launchedVersion(group).template, number: number})
 		}
 	}
 	return versions

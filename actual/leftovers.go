@@ -45,33 +45,47 @@ func observeLeftovers(ctx context.Context, o *discovery) error {
 		return nil
 	}
 
-	var err error
-	o.leftoverCandidates.snapshots, err = awsapi.OwnSnapshots(ctx, o.clients.EC2, awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster))
-	vpcs := o.vpcIDs()
-	if err != nil || len(vpcs) == 0 {
-		return err
-	}
-
-	interfaces := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
-		Filters:    []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)},
-		MaxResults: page1000,
-	})
-	o.leftoverCandidates.interfaces, err = awsapi.CollectPages(ctx, interfaces,
-		func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
-			return p.NetworkInterfaces
-		})
+	snapshots, err := awsapi.OwnSnapshots(ctx, o.clients.EC2, awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster))
 	if err != nil {
-		return err
+		return fmt.Errorf("list the cluster's snapshots: %w", err)
 	}
+	o.leftoverCandidates.snapshots = snapshots
 
-	groups := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
-		Filters:    []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)},
+	if vpcs := o.vpcIDs(); len(vpcs) > 0 {
+		return o.observeVPCContents(ctx, vpcs)
+	}
+	return nil
+}
+
+// observeVPCContents reads all network interfaces and security groups in the VPCs, whatever their tags.
+func (o *discovery) observeVPCContents(ctx context.Context, vpcs []string) error {
+	inVPCs := []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)}
+
+	interfacePages := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
+		Filters:    inVPCs,
 		MaxResults: page1000,
 	})
-	o.leftoverCandidates.groups, err = awsapi.CollectPages(ctx, groups, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
+	interfaces, err := awsapi.CollectPages(ctx, interfacePages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
+		return p.NetworkInterfaces
+	})
+	if err != nil {
+		return fmt.Errorf("list the network interfaces in %s: %w", strings.Join(vpcs, ", "), err)
+	}
+
+	groupPages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
+		Filters:    inVPCs,
+		MaxResults: page1000,
+	})
+	groups, err := awsapi.CollectPages(ctx, groupPages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
 		return p.SecurityGroups
 	})
-	return err
+	if err != nil {
+		return fmt.Errorf("list the security groups in %s: %w", strings.Join(vpcs, ", "), err)
+	}
+
+	o.leftoverCandidates.interfaces = interfaces
+	o.leftoverCandidates.groups = groups
+	return nil
 }
 
 // vpcIDs returns the sorted IDs of the observed VPCs, and of the VPCs of the observed subnets.
@@ -92,23 +106,29 @@ func convertLeftovers(o *discovery) {
 	o.addLeftoverBalancers()
 	o.addLeftoverSecurityGroups()
 	o.addLeftoverInterfaces()
+	o.addLeftoverSnapshots()
+}
 
-	for _, s := range o.leftoverCandidates.snapshots {
-		tags := ec2Tags(s.Tags)
+// addLeftoverSnapshots reports the snapshots that have the cluster's tag.
+func (o *discovery) addLeftoverSnapshots() {
+	for _, snapshot := range o.leftoverCandidates.snapshots {
+		tags := ec2Tags(snapshot.Tags)
 		reason := "it carries the cluster's tag; remove it if it is not needed"
 		if tags[topology.TagRetired] != "" {
-			reason = "final snapshot of an etcd volume of the deleted cluster: " + aws.ToString(s.Description)
+			reason = "final snapshot of an etcd volume of the deleted cluster: " + aws.ToString(snapshot.Description)
 		}
-		o.addLeftover(candidate{KindSnapshot, aws.ToString(s.SnapshotId), tags, aws.ToTime(s.StartTime)}, reason)
+
+		found := candidate{kind: KindSnapshot, id: aws.ToString(snapshot.SnapshotId), tags: tags, created: aws.ToTime(snapshot.StartTime)}
+		o.addLeftover(found, reason)
 	}
 }
 
 // addBlockingLeftover records a leftover that an operator must remove before the cluster's network can be deleted. It replaces
 // any earlier entry for the same resource.
-func (o *discovery) addBlockingLeftover(c candidate, reason string) {
-	isSame := func(l Leftover) bool { return l.Kind == c.kind && l.ID == c.id }
+func (o *discovery) addBlockingLeftover(found candidate, reason string) {
+	isSame := func(leftover Leftover) bool { return leftover.Kind == found.kind && leftover.ID == found.id }
 	o.leftovers = slices.DeleteFunc(o.leftovers, isSame)
-	o.addLeftover(c, reason)
+	o.addLeftover(found, reason)
 	o.leftovers[len(o.leftovers)-1].BlocksDeletion = true
 }
 
@@ -117,10 +137,11 @@ func (o *discovery) addBlockingLeftover(c candidate, reason string) {
 func (o *discovery) addLeftoverVolumes() {
 	for _, volume := range o.volumes {
 		tags := ec2Tags(volume.Tags)
-		_, _, _, isEtcd := parseEtcdTag(tags)
+		_, isEtcd := parseEtcdTag(tags)
 
 		var reason string
-		switch claim := tags[tagClaimName]; {
+		claim := tags[tagClaimName]
+		switch {
 		case claim != "":
 			reason = fmt.Sprintf("Kubernetes created it for the claim %s/%s", tags[tagClaimNamespace], claim)
 		case !isEtcd && !topology.IsRetiredVolume(tags) && volume.State == ec2types.VolumeStateAvailable:
@@ -129,16 +150,14 @@ func (o *discovery) addLeftoverVolumes() {
 			continue
 		}
 
-		o.addLeftover(candidate{topology.KindVolume, aws.ToString(volume.VolumeId), tags, aws.ToTime(volume.CreateTime)},
-			reason+"; it is never removed: delete it when its data is not needed")
+		o.addLeftover(volumeCandidate(volume), reason+"; "+keptVolumeRemedy)
 	}
 }
 
 // addLeftoverBalancers reports the load balancers that Kubernetes created for Services and Ingresses.
 func (o *discovery) addLeftoverBalancers() {
 	for _, balancer := range o.loadBalancers.found {
-		arn := aws.ToString(balancer.LoadBalancerArn)
-		tags := o.loadBalancers.tags[arn]
+		tags := o.balancerTags(balancer)
 		_, tagged := tags[topology.OwnershipTag(o.scope.Cluster)]
 		belongsToCluster := tagged || o.hasOwnershipTags(tags) || tags["elbv2.k8s.aws/cluster"] == o.scope.Cluster
 		service := cmp.Or(tags[tagService], tags[tagStack], tags[tagIngressStack])
@@ -146,9 +165,13 @@ func (o *discovery) addLeftoverBalancers() {
 			continue
 		}
 
-		o.addBlockingLeftover(
-			candidate{topology.KindLoadBalancer, aws.ToString(balancer.LoadBalancerName), tags, aws.ToTime(balancer.CreatedTime)},
-			"Kubernetes created it for "+service+"; it is never removed: delete it, because it uses addresses in the cluster's subnets")
+		found := candidate{
+			kind:    topology.KindLoadBalancer,
+			id:      aws.ToString(balancer.LoadBalancerName),
+			tags:    tags,
+			created: aws.ToTime(balancer.CreatedTime),
+		}
+		o.addBlockingLeftover(found, "Kubernetes created it for "+service+"; delete it yourself, because it uses the cluster's subnets")
 	}
 }
 
@@ -156,22 +179,18 @@ func (o *discovery) addLeftoverBalancers() {
 // of them, because any group blocks the VPC's deletion. In a shared VPC it reports those with the cluster's ownership tag.
 func (o *discovery) addLeftoverSecurityGroups() {
 	for _, group := range o.leftoverCandidates.groups {
-		id := aws.ToString(group.GroupId)
-		tags := ec2Tags(group.Tags)
-		if _, known := o.refs[id]; known || aws.ToString(group.GroupName) == "default" {
+		name := aws.ToString(group.GroupName)
+		found := candidate{kind: topology.KindSecurityGroup, id: aws.ToString(group.GroupId), tags: ec2Tags(group.Tags)}
+		if _, known := o.refs[found.id]; known || name == "default" {
 			continue
 		}
 
-		_, tagged := tags[topology.OwnershipTag(o.scope.Cluster)]
-		vpc := o.resources[o.refByID(group.VpcId)]
-		inOwnedVPC := vpc != nil && topology.OwnershipOf(vpc) == topology.Owned
-		switch name := aws.ToString(group.GroupName); {
+		_, tagged := found.tags[topology.OwnershipTag(o.scope.Cluster)]
+		switch {
 		case tagged:
-			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags},
-				"Kubernetes created the group "+name+"; it is never removed: delete it with the load balancer that uses it")
-		case inOwnedVPC:
-			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags},
-				"the group "+name+" in the cluster's VPC does not belong to the cluster; delete it")
+			o.addBlockingLeftover(found, "Kubernetes created the group "+name+"; delete it yourself, with the load balancer that uses it")
+		case o.ownsResource(aws.ToString(group.VpcId)):
+			o.addBlockingLeftover(found, "the group "+name+" in the cluster's VPC does not belong to the cluster; delete it")
 		}
 	}
 }
@@ -186,13 +205,13 @@ func (o *discovery) addLeftoverInterfaces() {
 		}
 
 		found := candidate{kind: KindNetworkInterface, id: aws.ToString(eni.NetworkInterfaceId), tags: ec2Tags(eni.TagSet)}
-		balancer, isBalancer := strings.CutPrefix(aws.ToString(eni.Description), "ELB ")
+		description := aws.ToString(eni.Description)
+		balancer, isBalancer := strings.CutPrefix(description, "ELB ")
 		switch {
 		case !isBalancer && eni.Status == ec2types.NetworkInterfaceStatusAvailable:
-			o.addBlockingLeftover(found, fmt.Sprintf("it is no longer used (%s); delete it", aws.ToString(eni.Description)))
+			o.addBlockingLeftover(found, fmt.Sprintf("it is no longer used (%s); delete it", description))
 		case !isBalancer:
-			o.addBlockingLeftover(found,
-				fmt.Sprintf("it holds an address in the cluster's network (%s); delete what it belongs to", aws.ToString(eni.Description)))
+			o.addBlockingLeftover(found, fmt.Sprintf("it holds an address in the cluster's network (%s); delete what it belongs to", description))
 		case !o.balancerExists(balancer):
 			o.addBlockingLeftover(found, fmt.Sprintf("it belongs to the load balancer %s, and AWS removes it when that is deleted", balancer))
 		}
@@ -207,12 +226,15 @@ func isNATGatewayInterface(eni ec2types.NetworkInterface) bool {
 
 // usesOwnedResource reports whether an interface uses a security group, subnet or VPC that the cluster owns.
 func (o *discovery) usesOwnedResource(eni ec2types.NetworkInterface) bool {
-	ids := append(awsapi.MapToStrings(eni.Groups, func(g ec2types.GroupIdentifier) *string { return g.GroupId }),
-		aws.ToString(eni.SubnetId), aws.ToString(eni.VpcId))
-	return slices.ContainsFunc(ids, func(id string) bool {
-		r := o.resources[o.refs[id]]
-		return r != nil && topology.OwnershipOf(r) == topology.Owned
-	})
+	ids := awsapi.MapToStrings(eni.Groups, func(group ec2types.GroupIdentifier) *string { return group.GroupId })
+	ids = append(ids, aws.ToString(eni.SubnetId), aws.ToString(eni.VpcId))
+	return slices.ContainsFunc(ids, o.ownsResource)
+}
+
+// ownsResource reports whether the resource with an AWS ID is in the topology, and the cluster owns it.
+func (o *discovery) ownsResource(id string) bool {
+	resource := o.resources[o.refs[id]]
+	return resource != nil && topology.OwnershipOf(resource) == topology.Owned
 }
 
 // balancerExists reports whether a load balancer still exists. name has the form "net/NAME/ID", as in the description of a

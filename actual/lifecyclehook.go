@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -17,48 +18,55 @@ import (
 // creates hooks: all groups if the node termination handler's SQS queue exists, and otherwise those with a warm pool. Hooks are
 // deleted before the queue and the pool, so none are missed.
 func observeLifecycleHooks(ctx context.Context, o *discovery) error {
-	groups := slices.DeleteFunc(slices.Clone(o.groups.found), func(g asgtypes.AutoScalingGroup) bool {
-		return o.queues.url == "" && !hadWarmPool(g)
-	})
+	var groups []string
+	for _, group := range o.groups.found {
+		if o.queues.url != "" || hadWarmPool(group) {
+			groups = append(groups, aws.ToString(group.AutoScalingGroupName))
+		}
+	}
 
-	responses, err := awsapi.MapConcurrently(ctx, groups,
-		awsapi.IgnoreNotFound(func(ctx context.Context, g asgtypes.AutoScalingGroup) ([]asgtypes.LifecycleHook, error) {
-			out, err := o.clients.AutoScaling.DescribeLifecycleHooks(ctx, &autoscaling.DescribeLifecycleHooksInput{
-				AutoScalingGroupName: g.AutoScalingGroupName,
-			})
-			if err != nil {
-				return nil, err
-			}
-			return out.LifecycleHooks, nil
-		}))
+	responses, err := awsapi.MapConcurrently(ctx, groups, awsapi.IgnoreNotFound(o.listLifecycleHooks))
+	if err != nil {
+		return err
+	}
+
 	o.hooks = slices.Concat(responses...)
-	return err
+	return nil
+}
+
+func (o *discovery) listLifecycleHooks(ctx context.Context, group string) ([]asgtypes.LifecycleHook, error) {
+	out, err := o.clients.AutoScaling.DescribeLifecycleHooks(ctx, &autoscaling.DescribeLifecycleHooksInput{AutoScalingGroupName: &group})
+	if err != nil {
+		return nil, fmt.Errorf("list the lifecycle hooks of Auto Scaling group %s: %w", group, err)
+	}
+	return out.LifecycleHooks, nil
 }
 
 // hadWarmPool reports whether a group has a warm pool, or still has warm pool metrics enabled. A user may have deleted only the
 // pool, and the remaining hook would then pause every new instance.
-func hadWarmPool(g asgtypes.AutoScalingGroup) bool {
-	return g.WarmPoolConfiguration != nil || slices.ContainsFunc(g.EnabledMetrics, func(m asgtypes.EnabledMetric) bool {
-		return strings.HasPrefix(aws.ToString(m.Metric), "WarmPool")
+func hadWarmPool(group asgtypes.AutoScalingGroup) bool {
+	return group.WarmPoolConfiguration != nil || slices.ContainsFunc(group.EnabledMetrics, func(metric asgtypes.EnabledMetric) bool {
+		return strings.HasPrefix(aws.ToString(metric.Metric), "WarmPool")
 	})
 }
 
 // convertLifecycleHooks adds the hooks with a name that kops uses to the observed resources. Hooks have no tags, so the name is
 // the only sign of ownership.
 func convertLifecycleHooks(o *discovery) {
-	for _, h := range o.hooks {
-		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(h.AutoScalingGroupName)}
+	for _, found := range o.hooks {
+		name := aws.ToString(found.LifecycleHookName)
+		group := groupRef(found.AutoScalingGroupName)
 		resource, inTopology := o.resources[group]
-		if !inTopology || !isKopsHook(aws.ToString(h.LifecycleHookName), topology.TagsOf(resource)[topology.TagGroup]) {
+		if !inTopology || !isKopsHook(name, topology.TagsOf(resource)[topology.TagGroup]) {
 			continue
 		}
 
 		hook := topology.LifecycleHook{
-			Name:          aws.ToString(h.LifecycleHookName),
+			Name:          name,
 			Group:         group,
-			Transition:    aws.ToString(h.LifecycleTransition),
-			DefaultResult: aws.ToString(h.DefaultResult),
-			Heartbeat:     int(aws.ToInt32(h.HeartbeatTimeout)),
+			Transition:    aws.ToString(found.LifecycleTransition),
+			DefaultResult: aws.ToString(found.DefaultResult),
+			Heartbeat:     int(aws.ToInt32(found.HeartbeatTimeout)),
 			Ownership:     topology.Owned,
 		}
 		o.addResource(hook.Ref().Name, hook)

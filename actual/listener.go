@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -13,45 +14,54 @@ import (
 )
 
 func observeListeners(ctx context.Context, o *discovery) error {
-	responses, err := awsapi.MapConcurrently(ctx, o.ownedLoadBalancers(),
-		func(ctx context.Context, l elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
-			pages := elb.NewDescribeListenersPaginator(o.clients.ELB, &elb.DescribeListenersInput{
-				LoadBalancerArn: l.LoadBalancerArn,
-				PageSize:        page400,
-			})
-			return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
-		})
+	responses, err := awsapi.MapConcurrently(ctx, o.ownedLoadBalancers(), o.listListeners)
+	if err != nil {
+		return err
+	}
+
 	o.listeners = slices.Concat(responses...)
-	return err
+	return nil
+}
+
+func (o *discovery) listListeners(ctx context.Context, balancer elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
+	pages := elb.NewDescribeListenersPaginator(o.clients.ELB, &elb.DescribeListenersInput{
+		LoadBalancerArn: balancer.LoadBalancerArn,
+		PageSize:        page400,
+	})
+	listeners, err := awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
+	if err != nil {
+		return nil, fmt.Errorf("list the listeners of load balancer %s: %w", aws.ToString(balancer.LoadBalancerName), err)
+	}
+	return listeners, nil
 }
 
 // convertListeners adds the listeners of the cluster's current network load balancers to the observed resources.
 func convertListeners(o *discovery) {
-	for _, l := range o.listeners {
-		balancer := o.refByID(l.LoadBalancerArn)
+	for _, found := range o.listeners {
+		balancer := o.refByID(found.LoadBalancerArn)
 		if balancer.Kind == topology.KindGiven {
 			continue // kops has replaced its load balancer with a newer one
 		}
 
 		listener := topology.Listener{
 			LoadBalancer: balancer,
-			Port:         int(aws.ToInt32(l.Port)),
-			Protocol:     string(l.Protocol),
-			TargetGroup:  o.refByID(defaultTargetGroup(l)),
+			Port:         int(aws.ToInt32(found.Port)),
+			Protocol:     string(found.Protocol),
+			TargetGroup:  o.refByID(defaultTargetGroup(found)),
 			Ownership:    topology.Owned,
 		}
-		if l.Protocol == elbtypes.ProtocolEnumTls {
-			listener.Certificate = aws.ToString(firstOrZero(l.Certificates).CertificateArn)
-			listener.SSLPolicy = aws.ToString(l.SslPolicy)
+		if found.Protocol == elbtypes.ProtocolEnumTls {
+			listener.Certificate = aws.ToString(firstOrZero(found.Certificates).CertificateArn)
+			listener.SSLPolicy = aws.ToString(found.SslPolicy)
 		}
-		o.addResource(aws.ToString(l.ListenerArn), listener)
+		o.addResource(aws.ToString(found.ListenerArn), listener)
 	}
 }
 
 // defaultTargetGroup returns the ARN of the target group that a listener forwards to, or nil. ELB reports it in either of two
 // fields.
-func defaultTargetGroup(l elbtypes.Listener) *string {
-	for _, action := range l.DefaultActions {
+func defaultTargetGroup(listener elbtypes.Listener) *string {
+	for _, action := range listener.DefaultActions {
 		if action.Type != elbtypes.ActionTypeEnumForward {
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -34,20 +35,63 @@ const (
 // observeLoadBalancers reads the network load balancers that have not failed. ELB cannot filter by tag, so it lists the whole
 // account.
 func observeLoadBalancers(ctx context.Context, o *discovery) error {
-	found, err := o.scope.Balancers.loadBalancers.get(ctx, func() ([]elbtypes.LoadBalancer, error) {
-		pages := elb.NewDescribeLoadBalancersPaginator(o.clients.ELB, &elb.DescribeLoadBalancersInput{PageSize: page400})
-		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
+	all, err := o.scope.Balancers.loadBalancers.get(ctx, func() ([]elbtypes.LoadBalancer, error) {
+		return listLoadBalancers(ctx, o.clients.ELB)
 	})
+	if err != nil {
+		return err
+	}
 
-	o.loadBalancers.found = slices.DeleteFunc(found, func(l elbtypes.LoadBalancer) bool {
-		return l.Type != elbtypes.LoadBalancerTypeEnumNetwork || (l.State != nil && l.State.Code == elbtypes.LoadBalancerStateEnumFailed)
+	o.loadBalancers.found = slices.DeleteFunc(all, func(balancer elbtypes.LoadBalancer) bool {
+		hasFailed := balancer.State != nil && balancer.State.Code == elbtypes.LoadBalancerStateEnumFailed
+		return hasFailed || balancer.Type != elbtypes.LoadBalancerTypeEnumNetwork
 	})
-	return err
+	return nil
 }
 
-// observeLoadBalancerTags reads the tags of the load balancers and target groups in the cluster's VPCs only, so that hundreds
-// of others in the account cost no extra calls.
+func listLoadBalancers(ctx context.Context, api *elb.Client) ([]elbtypes.LoadBalancer, error) {
+	pages := elb.NewDescribeLoadBalancersPaginator(api, &elb.DescribeLoadBalancersInput{PageSize: page400})
+	all, err := awsapi.CollectPages(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
+	if err != nil {
+		return nil, fmt.Errorf("list the region's load balancers: %w", err)
+	}
+	return all, nil
+}
+
+// observeLoadBalancerTags reads the tags of the load balancers and target groups that may be the cluster's.
 func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
+	// Saved tags are only used for the resources of others. The cluster's own are always read again.
+	o.loadBalancers.tags = map[string]topology.Tags{}
+	var unread []string
+	for _, arn := range o.candidateBalancerARNs() {
+		tags, isForeign := o.scope.Balancers.foreignTags(arn, o.scope.Cluster)
+		if isForeign && !o.isShared(topology.KindTargetGroup, arn) {
+			o.loadBalancers.tags[arn] = tags
+		} else {
+			unread = append(unread, arn)
+		}
+	}
+
+	batches := slices.Collect(slices.Chunk(unread, maxTagARNs))
+	responses, err := awsapi.MapConcurrently(ctx, batches, func(ctx context.Context, arns []string) ([]elbtypes.TagDescription, error) {
+		return describeBalancerTags(ctx, o.clients.ELB, arns...)
+	})
+	if err != nil {
+		return err
+	}
+
+	for _, description := range slices.Concat(responses...) {
+		arn := aws.ToString(description.ResourceArn)
+		tags := elbTags(description.Tags)
+		o.loadBalancers.tags[arn] = tags
+		o.scope.Balancers.saveTags(arn, tags)
+	}
+	return nil
+}
+
+// candidateBalancerARNs returns the load balancers and target groups in the cluster's VPCs, so that hundreds of others in the
+// account cost no extra calls.
+func (o *discovery) candidateBalancerARNs() []string {
 	var arns []string
 	for _, balancer := range o.loadBalancers.found {
 		if o.isClusterVPC(balancer.VpcId) {
@@ -59,36 +103,21 @@ func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
 			arns = append(arns, aws.ToString(group.TargetGroupArn))
 		}
 	}
+	return arns
+}
 
-	// Saved tags are only used for the resources of others. The cluster's own are always read again.
-	o.loadBalancers.tags = map[string]topology.Tags{}
-	var unread []string
-	for _, arn := range arns {
-		tags, isForeign := o.scope.Balancers.foreignTags(arn, o.scope.Cluster)
-		if isForeign && !o.isShared(topology.KindTargetGroup, arn) {
-			o.loadBalancers.tags[arn] = tags
-		} else {
-			unread = append(unread, arn)
-		}
-	}
-
-	responses, err := awsapi.MapConcurrently(ctx, slices.Collect(slices.Chunk(unread, maxTagARNs)),
-		func(ctx context.Context, arns []string) (*elb.DescribeTagsOutput, error) {
-			return o.clients.ELB.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: arns})
-		})
+// describeBalancerTags reads the tags of up to maxTagARNs load balancers and target groups.
+func describeBalancerTags(ctx context.Context, api *elb.Client, arns ...string) ([]elbtypes.TagDescription, error) {
+	out, err := api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: arns})
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("read the tags of %s: %w", printable.JoinFirst(arns, 1, ", "), err)
 	}
+	return out.TagDescriptions, nil
+}
 
-	for _, response := range responses {
-		for _, description := range response.TagDescriptions {
-			arn := aws.ToString(description.ResourceArn)
-			tags := convertTags(description.Tags, func(t elbtypes.Tag) (*string, *string) { return t.Key, t.Value })
-			o.loadBalancers.tags[arn] = tags
-			o.scope.Balancers.saveTags(arn, tags)
-		}
-	}
-	return nil
+// balancerTags returns the tags of a load balancer, or nil if they were not read.
+func (o *discovery) balancerTags(balancer elbtypes.LoadBalancer) topology.Tags {
+	return o.loadBalancers.tags[aws.ToString(balancer.LoadBalancerArn)]
 }
 
 // isClusterVPC reports whether a VPC is the cluster's or contains one of its subnets. A VPC that has lost its tags therefore
@@ -108,10 +137,12 @@ func (o *discovery) isOwnedBalancer(tags topology.Tags) bool {
 
 // ownedLoadBalancers returns the cluster's network load balancers, newest revision first.
 func (o *discovery) ownedLoadBalancers() []elbtypes.LoadBalancer {
-	owned := slices.DeleteFunc(slices.Clone(o.loadBalancers.found), func(l elbtypes.LoadBalancer) bool {
-		return !o.isOwnedBalancer(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)])
+	owned := slices.DeleteFunc(slices.Clone(o.loadBalancers.found), func(balancer elbtypes.LoadBalancer) bool {
+		return !o.isOwnedBalancer(o.balancerTags(balancer))
 	})
-	slices.SortStableFunc(owned, func(a, b elbtypes.LoadBalancer) int { return cmp.Compare(o.balancerRevision(b), o.balancerRevision(a)) })
+	slices.SortStableFunc(owned, func(a, b elbtypes.LoadBalancer) int {
+		return cmp.Compare(o.balancerRevision(b), o.balancerRevision(a))
+	})
 	return owned
 }
 
@@ -121,20 +152,22 @@ func revisionOf(tags topology.Tags) int64 {
 	return revision
 }
 
-func (o *discovery) balancerRevision(l elbtypes.LoadBalancer) int64 {
-	return revisionOf(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)])
+func (o *discovery) balancerRevision(balancer elbtypes.LoadBalancer) int64 {
+	return revisionOf(o.balancerTags(balancer))
 }
 
 func observeLoadBalancerAttributes(ctx context.Context, o *discovery) (err error) {
-	arns := awsapi.MapToStrings(o.ownedLoadBalancers(), func(l elbtypes.LoadBalancer) *string { return l.LoadBalancerArn })
-	o.loadBalancers.attributes, err = fetchByKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
-		out, err := o.clients.ELB.DescribeLoadBalancerAttributes(ctx, &elb.DescribeLoadBalancerAttributesInput{LoadBalancerArn: &arn})
-		if err != nil {
-			return nil, err
-		}
-		return convertAttributes(out.Attributes, func(a elbtypes.LoadBalancerAttribute) (*string, *string) { return a.Key, a.Value }), nil
-	})
+	arns := awsapi.MapToStrings(o.ownedLoadBalancers(), func(balancer elbtypes.LoadBalancer) *string { return balancer.LoadBalancerArn })
+	o.loadBalancers.attributes, err = fetchByKey(ctx, arns, o.readLoadBalancerAttributes)
 	return err
+}
+
+func (o *discovery) readLoadBalancerAttributes(ctx context.Context, arn string) (attributes, error) {
+	out, err := o.clients.ELB.DescribeLoadBalancerAttributes(ctx, &elb.DescribeLoadBalancerAttributesInput{LoadBalancerArn: &arn})
+	if err != nil {
+		return nil, fmt.Errorf("read the attributes of %s: %w", arn, err)
+	}
+	return convertAttributes(out.Attributes, func(a elbtypes.LoadBalancerAttribute) (*string, *string) { return a.Key, a.Value }), nil
 }
 
 // convertLoadBalancers adds the newest revision of each of the cluster's network load balancers to the observed resources. It
@@ -148,8 +181,8 @@ func convertLoadBalancers(o *discovery) {
 
 		revision := o.balancerRevision(balancer)
 		if latest, ok := newest[name]; ok && revision < latest {
-			o.addLeftover(candidate{topology.KindLoadBalancer, arn, tags, aws.ToTime(balancer.CreatedTime)},
-				fmt.Sprintf("revision %d took its place", latest))
+			replaced := candidate{kind: topology.KindLoadBalancer, id: arn, tags: tags, created: aws.ToTime(balancer.CreatedTime)}
+			o.addLeftover(replaced, fmt.Sprintf("revision %d has replaced it", latest))
 			continue
 		}
 		newest[name] = revision
@@ -196,56 +229,51 @@ func (a attributes) accessLog() topology.AccessLog {
 	return topology.AccessLog{Bucket: a["access_logs.s3.bucket"], Prefix: a["access_logs.s3.prefix"]}
 }
 
-// refsByID converts AWS IDs to sorted references.
-func (o *discovery) refsByID(ids []string) []topology.Ref {
-	var refs []topology.Ref
-	for _, id := range ids {
-		refs = append(refs, o.refByID(&id))
-	}
-	return topology.SortRefs(refs)
-}
-
 // FindAPIBalancer returns the newest revision of the network load balancer of a cluster's API servers. awsName is the name of its
 // first revision. If there is none, the error is one for [awsapi.IsNotFound].
-func FindAPIBalancer(ctx context.Context, api *elb.Client, cluster, awsName string) (newest elbtypes.LoadBalancer, err error) {
-	pages := elb.NewDescribeLoadBalancersPaginator(api, &elb.DescribeLoadBalancersInput{PageSize: page400})
-	all, err := awsapi.CollectPages(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
+func FindAPIBalancer(ctx context.Context, api *elb.Client, cluster, awsName string) (elbtypes.LoadBalancer, error) {
+	all, err := listLoadBalancers(ctx, api)
 	if err != nil {
-		return newest, fmt.Errorf("list the load balancers: %w", err)
+		return elbtypes.LoadBalancer{}, err
 	}
 
+	// The names of the revisions differ only in the hash at their end.
 	withoutHash := awsName[:strings.LastIndex(awsName, "-")+1]
-	var revision int64
+
+	var newest elbtypes.LoadBalancer
+	var newestRevision int64
 	for _, balancer := range all {
-		switch name := aws.ToString(balancer.LoadBalancerName); {
-		case name == awsName && revision == 0:
+		name := aws.ToString(balancer.LoadBalancerName)
+		switch {
+		case name == awsName && newestRevision == 0:
 			newest = balancer
 		case name != awsName && strings.HasPrefix(name, withoutHash):
-			found, err := readRevision(ctx, api, aws.ToString(balancer.LoadBalancerArn), "api."+cluster)
+			revision, err := readRevision(ctx, api, aws.ToString(balancer.LoadBalancerArn), "api."+cluster)
 			if err != nil {
-				return newest, fmt.Errorf("read the tags of %s: %w", name, err)
+				return elbtypes.LoadBalancer{}, err
 			}
-			if found > revision {
+			if revision > newestRevision {
 				newest = balancer
-				revision = found
+				newestRevision = revision
 			}
 		}
 	}
 
 	if newest.LoadBalancerArn == nil {
-		return newest, &elbtypes.LoadBalancerNotFoundException{Message: aws.String("the load balancer " + awsName + " is not there")}
+		message := "the load balancer " + awsName + " does not exist"
+		return elbtypes.LoadBalancer{}, &elbtypes.LoadBalancerNotFoundException{Message: &message}
 	}
 	return newest, nil
 }
 
-// readRevision returns zero unless the load balancer has the given Name tag.
+// readRevision returns the revision of a load balancer, or zero unless it has the given Name tag.
 func readRevision(ctx context.Context, api *elb.Client, arn, name string) (int64, error) {
-	out, err := api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: []string{arn}})
-	if err != nil || len(out.TagDescriptions) == 0 {
+	descriptions, err := describeBalancerTags(ctx, api, arn)
+	if err != nil {
 		return 0, err
 	}
 
-	tags := convertTags(out.TagDescriptions[0].Tags, func(t elbtypes.Tag) (*string, *string) { return t.Key, t.Value })
+	tags := elbTags(firstOrZero(descriptions).Tags)
 	if tags[topology.TagName] != name {
 		return 0, nil
 	}

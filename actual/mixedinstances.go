@@ -16,7 +16,7 @@ func convertMixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.Mixed
 		return topology.MixedInstances{}
 	}
 
-	distribution := cmp.Or(policy.InstancesDistribution, &asgtypes.InstancesDistribution{})
+	distribution := valueOrZero(policy.InstancesDistribution)
 	mixed := topology.MixedInstances{
 		OnDemandBase:    int(aws.ToInt32(distribution.OnDemandBaseCapacity)),
 		OnDemandPercent: intOr(distribution.OnDemandPercentageAboveBaseCapacity, topology.DefaultOnDemandPercent),
@@ -36,20 +36,20 @@ func convertMixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.Mixed
 	return mixed
 }
 
-func convertInstanceOverride(o asgtypes.LaunchTemplateOverrides) topology.InstanceOverride {
-	override := topology.InstanceOverride{InstanceType: aws.ToString(o.InstanceType)}
-	required := o.InstanceRequirements
+func convertInstanceOverride(found asgtypes.LaunchTemplateOverrides) topology.InstanceOverride {
+	override := topology.InstanceOverride{InstanceType: aws.ToString(found.InstanceType)}
+	required := found.InstanceRequirements
 	if required == nil {
 		return override
 	}
 
 	override.Requirements.Excluded = slices.Sorted(slices.Values(required.ExcludedInstanceTypes))
 	override.Requirements.Burstable = string(cmp.Or(required.BurstablePerformance, asgtypes.BurstablePerformanceExcluded))
-	if v := required.VCpuCount; v != nil {
-		override.Requirements.VCPUs = topology.Bounds{Min: int(aws.ToInt32(v.Min)), Max: int(aws.ToInt32(v.Max))}
+	if bounds := required.VCpuCount; bounds != nil {
+		override.Requirements.VCPUs = topology.Bounds{Min: int(aws.ToInt32(bounds.Min)), Max: int(aws.ToInt32(bounds.Max))}
 	}
-	if v := required.MemoryMiB; v != nil {
-		override.Requirements.MemoryMiB = topology.Bounds{Min: int(aws.ToInt32(v.Min)), Max: int(aws.ToInt32(v.Max))}
+	if bounds := required.MemoryMiB; bounds != nil {
+		override.Requirements.MemoryMiB = topology.Bounds{Min: int(aws.ToInt32(bounds.Min)), Max: int(aws.ToInt32(bounds.Max))}
 	}
 	return override
 }

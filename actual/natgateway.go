@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -12,44 +13,53 @@ import (
 )
 
 // observeNATGateways reads the pending and available NAT gateways. AWS keeps listing failed and deleted ones for about an hour.
-func observeNATGateways(ctx context.Context, o *discovery) (err error) {
+func observeNATGateways(ctx context.Context, o *discovery) error {
 	alive := awsapi.Filter("state", string(ec2types.NatGatewayStatePending), string(ec2types.NatGatewayStateAvailable))
-	o.natGateways, err = describeAll(o.filterSets(topology.KindNATGateway, "nat-gateway-id"),
-		func(filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
-			pages := ec2.NewDescribeNatGatewaysPaginator(o.clients.EC2, &ec2.DescribeNatGatewaysInput{
-				Filter:     append(filters, alive),
-				MaxResults: page1000,
-			})
-			return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNatGatewaysOutput) []ec2types.NatGateway { return p.NatGateways })
-		}, func(found ec2types.NatGateway) *string { return found.NatGatewayId })
-	return err
+	describe := func(filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
+		pages := ec2.NewDescribeNatGatewaysPaginator(o.clients.EC2, &ec2.DescribeNatGatewaysInput{
+			Filter:     append(filters, alive),
+			MaxResults: page1000,
+		})
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNatGatewaysOutput) []ec2types.NatGateway { return p.NatGateways })
+	}
+	idOf := func(gateway ec2types.NatGateway) *string { return gateway.NatGatewayId }
+
+	gateways, err := describeAll(o.filterSets(topology.KindNATGateway, "nat-gateway-id"), describe, idOf)
+	if err != nil {
+		return fmt.Errorf("list the cluster's NAT gateways: %w", err)
+	}
+
+	o.natGateways = gateways
+	return nil
 }
 
 // convertNATGateways adds the NAT gateways that the cluster owns or the manifest names by ID to the observed resources.
 func convertNATGateways(o *discovery) {
-	for _, n := range o.natGateways {
-		id := aws.ToString(n.NatGatewayId)
-		tags := ec2Tags(n.Tags)
-		ident, ok := o.identifyResource(candidate{topology.KindNATGateway, id, tags, aws.ToTime(n.CreateTime)})
-		if ok {
-			o.addResource(id, topology.NATGateway{
-				Name:      ident.name,
-				Subnet:    o.refByID(n.SubnetId),
-				ElasticIP: o.refByID(primaryAllocation(n)),
-				Tags:      tags,
-				Ownership: ident.owner,
-			})
+	for _, gateway := range o.natGateways {
+		id := aws.ToString(gateway.NatGatewayId)
+		tags := ec2Tags(gateway.Tags)
+		ident, ok := o.identifyResource(candidate{kind: topology.KindNATGateway, id: id, tags: tags, created: aws.ToTime(gateway.CreateTime)})
+		if !ok {
+			continue
 		}
+
+		o.addResource(id, topology.NATGateway{
+			Name:      ident.name,
+			Subnet:    o.refByID(gateway.SubnetId),
+			ElasticIP: o.refByID(primaryAllocation(gateway)),
+			Tags:      tags,
+			Ownership: ident.owner,
+		})
 	}
 }
 
 // primaryAllocation returns the allocation ID of the Elastic IP that a NAT gateway was created with. Secondary addresses can be
 // added later.
-func primaryAllocation(n ec2types.NatGateway) *string {
-	for _, a := range n.NatGatewayAddresses {
-		if aws.ToBool(a.IsPrimary) {
-			return a.AllocationId
+func primaryAllocation(gateway ec2types.NatGateway) *string {
+	for _, address := range gateway.NatGatewayAddresses {
+		if aws.ToBool(address.IsPrimary) {
+			return address.AllocationId
 		}
 	}
-	return firstOrZero(n.NatGatewayAddresses).AllocationId
+	return firstOrZero(gateway.NatGatewayAddresses).AllocationId
 }

@@ -130,8 +130,8 @@ type Facts struct {
 	Unreadable []topology.Kind
 }
 
-// UnmetPrerequisite is a prerequisite of the manifest that is not met and that Quorate cannot provide, such as a missing hosted zone or a
-// DNS name that is already in use.
+// UnmetPrerequisite is a prerequisite of the manifest that is not met and that Quorate cannot provide, such as a missing hosted
+// zone or a DNS name that is already in use.
 type UnmetPrerequisite struct {
 	Ref    topology.Ref
 	Reason condition.Condition
@@ -156,8 +156,8 @@ type Leftover struct {
 
 // Observe reads the cluster's state from AWS. It sends its calls in up to three concurrent rounds. The errors of all calls in a
 // round are joined, so that a user sees all missing permissions at once. They wrap the SDK's errors.
-func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
-	o, err := newDiscovery(c, s)
+func Observe(ctx context.Context, clients awsapi.Clients, scope Scope) (State, error) {
+	o, err := newDiscovery(clients, scope)
 	if err != nil {
 		return State{}, err
 	}
@@ -172,18 +172,18 @@ func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 
 // runRound runs the calls of all kinds for one round concurrently.
 func (o *discovery) runRound(ctx context.Context, round int) error {
-	_, err := awsapi.MapConcurrently(ctx, o.selectObservers(), func(ctx context.Context, observer kindObserver) (done bool, err error) {
+	var calls []func() error
+	for _, observer := range o.selectObservers() {
 		if round < len(observer.calls) && observer.calls[round] != nil {
-			err = observer.calls[round](ctx, o)
+			calls = append(calls, func() error { return observer.calls[round](ctx, o) })
 		}
-		if err != nil {
-			err = fmt.Errorf("observe %s: %w", observer.description, err)
-		}
-		return true, err
-	})
+	}
 
-	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("observe %s: %w", o.scope.Cluster, err)
+	err := awsapi.RunConcurrently(calls...)
+
+	// Once the context is done, every call fails for that reason. It is reported only once.
+	if ctx.Err() != nil {
+		return fmt.Errorf("observe %s: %w", o.scope.Cluster, ctx.Err())
 	}
 	return err
 }

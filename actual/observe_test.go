@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -349,13 +350,46 @@ func TestErrorListsEveryDeniedCall(t *testing.T) {
 		awssim.OnOperation("ec2", "DescribeSubnets", awssim.Deny), awssim.OnOperation("iam", "GetRole", awssim.Deny),
 	))
 	_, err := w.tryObserve()
-	for _, part := range []string{"observe subnets", "ec2:DescribeSubnets", "observe IAM roles", "iam:GetRole"} {
+	for _, part := range []string{"list the cluster's subnets", "ec2:DescribeSubnets", "read IAM role nodes." + cluster, "iam:GetRole"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("want an error that contains %q, got %v", part, err)
 		}
 	}
 	if action, denied := awsapi.DeniedAction(err); !denied || action == "" {
 		t.Errorf("DeniedAction does not recognize the error: %v", err)
+	}
+}
+
+func TestEveryFailedReadSaysWhatWasBeingRead(t *testing.T) {
+	w := newSimulatorWorld(t)
+	w.createHACluster()
+	w.settle()
+	w.createHostedZone("example.com", "")
+	scope := func(s *actual.Scope) {
+		withZone(enclosingZone, "api."+cluster)(s)
+		s.InstanceTypes = []string{"t3.medium"}
+		s.APIAddresses = true
+		s.DeletesCluster = true
+	}
+
+	before := w.calls.ByOperation()
+	w.observe(scope)
+
+	saysWhat := regexp.MustCompile(`^(list|read|describe|find) .+: `)
+	for operation, count := range w.calls.ByOperation() {
+		if count == before[operation] {
+			continue
+		}
+
+		w.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
+			if call.Operation == operation {
+				return awssim.Deny
+			}
+			return awssim.Proceed
+		})
+		if _, err := w.tryObserve(scope); err == nil || !saysWhat.MatchString(err.Error()) {
+			t.Errorf("%s is denied: error = %v, want one that begins with what was being read", operation, err)
+		}
 	}
 }
 

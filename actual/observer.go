@@ -72,7 +72,8 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	var reading sync.WaitGroup
 	reading.Go(func() { seen.Kubernetes = o.readWorkloads(ctx, nodes, req) })
 
-	if req.Recent == nil || req.Recent.IsStale() || req.Recent.KubeNodes.HasAccess != nodes.HasAccess {
+	canReuse := req.Recent != nil && !req.Recent.IsStale() && req.Recent.KubeNodes.HasAccess == nodes.HasAccess
+	if !canReuse {
 		seen.ControlPlane, seen.ControlPlaneErr = o.readControlPlane(ctx, req.Want, req.State.Bindings, nodes)
 	}
 	if seen.ControlPlane != nil && req.Groups {
@@ -87,16 +88,24 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	return seen
 }
 
+// readWorkerTargets reads the load balancers of the worker groups one by one, so that one which fails hides no other.
 func (o Observer) readWorkerTargets(ctx context.Context, state State) Targets {
 	targets := Targets{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
+		if group.Role != topology.Worker {
+			continue
+		}
+
 		for _, ref := range slices.Concat(group.TargetGroups, group.ClassicLoadBalancers) {
-			if group.Role != topology.Worker || targets[ref] != nil {
+			if targets[ref] != nil {
 				continue
 			}
-			if read, err := o.AWS.Targets(ctx, []topology.Ref{ref}, state.Bindings); err == nil {
-				targets[ref] = read[ref]
+
+			read, err := o.AWS.Targets(ctx, []topology.Ref{ref}, state.Bindings)
+			if err != nil {
+				continue // without an entry, its health is unknown
 			}
+			targets[ref] = read[ref]
 		}
 	}
 	return targets
@@ -120,18 +129,18 @@ func (o Observer) Refresh(ctx context.Context, last Observation, namespaces []st
 // Compact returns what [Observer.Refresh] needs of the observation. That is small enough to keep for each cluster of a fleet.
 func (o Observation) Compact() Observation {
 	var kept []topology.Resource
-	for _, g := range topology.Of[topology.AutoScalingGroup](o.Topology) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](o.Topology) {
 		kept = append(kept, topology.AutoScalingGroup{
-			Name: g.Name,
-			Role: g.Role,
-			Min:  g.Min,
-			Tags: topology.Tags{topology.TagCluster: g.Tags[topology.TagCluster]},
+			Name: group.Name,
+			Role: group.Role,
+			Min:  group.Min,
+			Tags: topology.Tags{topology.TagCluster: group.Tags[topology.TagCluster]},
 		})
 	}
 
 	// Health takes a missing volume for a deleted one.
-	for _, v := range topology.EtcdVolumes(o.Topology) {
-		kept = append(kept, topology.Volume{Name: v.Name, EtcdCluster: v.EtcdCluster})
+	for _, volume := range topology.EtcdVolumes(o.Topology) {
+		kept = append(kept, topology.Volume{Name: volume.Name, EtcdCluster: volume.EtcdCluster})
 	}
 
 	compact := Observation{At: o.At}
@@ -150,25 +159,28 @@ func (s State) HasControlPlane() bool { return len(topology.ControlPlaneGroups(s
 
 // IsScaledToZero reports whether there is a control plane, and its groups neither have nor allow an instance.
 func (s State) IsScaledToZero() bool {
-	return s.HasControlPlane() && !slices.ContainsFunc(topology.ControlPlaneGroups(s.Topology), func(g topology.AutoScalingGroup) bool {
-		return g.Max > 0 || len(topology.ActiveInstances(g.Ref(), s.Instances)) > 0
-	})
+	for _, group := range topology.ControlPlaneGroups(s.Topology) {
+		if group.Max > 0 || len(topology.ActiveInstances(group.Ref(), s.Instances)) > 0 {
+			return false
+		}
+	}
+	return s.HasControlPlane()
 }
 
 // CountInService counts the instances of a group that AWS has in service.
 func (s State) CountInService(group topology.Ref) int {
-	n := 0
-	for _, m := range s.Instances {
-		if m.Group == group && m.InService() {
-			n++
+	count := 0
+	for _, instance := range s.Instances {
+		if instance.Group == group && instance.InService() {
+			count++
 		}
 	}
-	return n
+	return count
 }
 
 // InstancesOf returns the instances of a group outside its warm pool, and those that it has detached.
 func (s State) InstancesOf(group topology.Ref) []topology.Instance {
-	return slices.DeleteFunc(slices.Clone(s.Instances), func(m topology.Instance) bool {
-		return m.IsInWarmPool() || m.Owner() != group
+	return slices.DeleteFunc(slices.Clone(s.Instances), func(instance topology.Instance) bool {
+		return instance.IsInWarmPool() || instance.Owner() != group
 	})
 }

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -27,11 +28,11 @@ type oidcProviderResponse struct {
 func observeOIDCProviders(ctx context.Context, o *discovery) error {
 	out, err := o.clients.IAM.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})
 	if err != nil {
-		return err
+		return fmt.Errorf("list the account's OIDC providers: %w", err)
 	}
 
-	for _, p := range out.OpenIDConnectProviderList {
-		arn := aws.ToString(p.Arn)
+	for _, provider := range out.OpenIDConnectProviderList {
+		arn := aws.ToString(provider.Arn)
 		if _, issuer, ok := strings.Cut(arn, ":oidc-provider/"); ok && o.mayBeClusterIssuer(issuer) {
 			o.oidcProviders.candidates = append(o.oidcProviders.candidates, arn)
 		}
@@ -42,10 +43,10 @@ func observeOIDCProviders(ctx context.Context, o *discovery) error {
 // mayBeClusterIssuer reports whether an issuer URL, without its scheme, is desired or contains the cluster name the way kops
 // writes it: as a path segment, or at the end of the host.
 func (o *discovery) mayBeClusterIssuer(issuer string) bool {
-	if slices.ContainsFunc(o.wantedNames(topology.KindOIDCProvider), func(w string) bool {
-		return topology.WithWildcardRegion(w) == topology.WithWildcardRegion(issuer)
-	}) {
-		return true
+	for _, wanted := range o.wantedNames(topology.KindOIDCProvider) {
+		if topology.WithWildcardRegion(wanted) == topology.WithWildcardRegion(issuer) {
+			return true
+		}
 	}
 
 	return slices.ContainsFunc(strings.Split(issuer, "/"), func(part string) bool {
@@ -60,12 +61,16 @@ func (o *discovery) mayHaveOIDCProvider() bool {
 }
 
 func observeOIDCProviderDetails(ctx context.Context, o *discovery) (err error) {
-	o.oidcProviders.found, err = fetchExisting(ctx, o.oidcProviders.candidates,
-		func(ctx context.Context, arn string) (*oidcProviderResponse, error) {
-			out, err := o.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn})
-			return &oidcProviderResponse{arn, out}, err
-		})
+	o.oidcProviders.found, err = fetchExisting(ctx, o.oidcProviders.candidates, o.getOIDCProvider)
 	return err
+}
+
+func (o *discovery) getOIDCProvider(ctx context.Context, arn string) (*oidcProviderResponse, error) {
+	out, err := o.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn})
+	if err != nil {
+		return nil, fmt.Errorf("read OIDC provider %s: %w", arn, err)
+	}
+	return &oidcProviderResponse{arn: arn, GetOpenIDConnectProviderOutput: out}, nil
 }
 
 // convertOIDCProviders adds the providers with the cluster's tags to the observed resources. It reports a desired provider that
@@ -86,7 +91,8 @@ func convertOIDCProviders(o *discovery) {
 				Ownership:   topology.Owned,
 			})
 		case slices.Contains(o.wantedNames(topology.KindOIDCProvider), ref.Name):
-			o.addLeftover(candidate{topology.KindOIDCProvider, provider.arn, tags, aws.ToTime(provider.CreateDate)}, reasonUntagged)
+			untagged := candidate{kind: topology.KindOIDCProvider, id: provider.arn, tags: tags, created: aws.ToTime(provider.CreateDate)}
+			o.addLeftover(untagged, reasonUntagged)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -30,13 +31,17 @@ func observeOrphanedRoleNames(ctx context.Context, o *discovery) error {
 
 	pages := iam.NewListRolesPaginator(o.clients.IAM, &iam.ListRolesInput{MaxItems: page1000})
 	roles, err := awsapi.CollectPages(ctx, pages, func(p *iam.ListRolesOutput) []iamtypes.Role { return p.Roles })
-	for _, r := range roles {
-		name := aws.ToString(r.RoleName)
+	if err != nil {
+		return fmt.Errorf("list the account's IAM roles: %w", err)
+	}
+
+	for _, role := range roles {
+		name := aws.ToString(role.RoleName)
 		if isServiceAccountRole(name, o.scope.Cluster) && !slices.Contains(o.roleNames(), name) {
 			o.orphanedRoles.names = append(o.orphanedRoles.names, name)
 		}
 	}
-	return err
+	return nil
 }
 
 // isServiceAccountRole reports whether name has the form that kops uses for the cluster's service account roles:
@@ -44,8 +49,11 @@ func observeOrphanedRoleNames(ctx context.Context, o *discovery) error {
 // role's tags are checked later.
 func isServiceAccountRole(name, cluster string) bool {
 	_, owner, ok := strings.Cut(name, ".sa.")
-	if !ok || owner == cluster {
-		return ok
+	if !ok {
+		return false
+	}
+	if owner == cluster {
+		return true
 	}
 
 	hashStart := strings.LastIndex(owner, "-")
@@ -57,18 +65,11 @@ func observeOrphanedRoles(ctx context.Context, o *discovery) (err error) {
 	return err
 }
 
+// convertOrphanedRoles adds the roles that have the cluster's tags to the observed resources, so that the plan can delete them.
 func convertOrphanedRoles(o *discovery) {
-	for _, r := range o.orphanedRoles.found {
-		if o.hasOwnershipTags(iamTags(r.Tags)) {
-			o.addRole(r)
+	for _, role := range o.orphanedRoles.found {
+		if o.hasOwnershipTags(iamTags(role.Tags)) {
+			o.addRole(role)
 		}
 	}
-}
-
-func (o *discovery) getRole(ctx context.Context, name string) (*iamtypes.Role, error) {
-	out, err := o.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &name})
-	if err != nil {
-		return nil, err
-	}
-	return out.Role, nil
 }

@@ -56,47 +56,51 @@ type identity struct {
 
 // identifyResource returns the identity of a candidate. ok is true if the candidate is shared, or has the ownership tags and a
 // Name tag. An owned candidate without a Name tag is reported to the user as unmanaged.
-func (o *discovery) identifyResource(c candidate) (ident identity, ok bool) {
+func (o *discovery) identifyResource(found candidate) (ident identity, ok bool) {
 	switch {
-	case o.isShared(c.kind, c.id) && !o.isWantedAsOwned(c):
-		return identity{c.id, topology.Shared}, true
-	case !o.hasOwnershipTags(c.tags):
+	case o.isShared(found.kind, found.id) && !o.isWantedAsOwned(found):
+		return identity{name: found.id, owner: topology.Shared}, true
+	case !o.hasOwnershipTags(found.tags):
 		return identity{}, false
-	case c.tags[topology.TagName] == "":
-		o.addLeftover(c, "it has no Name tag")
+	case found.tags[topology.TagName] == "":
+		o.addLeftover(found, "it has no Name tag")
 		return identity{}, false
 	}
-	return identity{c.tags[topology.TagName], topology.Owned}, true
+	return identity{name: found.tags[topology.TagName], owner: topology.Owned}, true
 }
 
 // isWantedAsOwned reports whether the candidate is one of the resources that the manifest has the cluster create.
-func (o *discovery) isWantedAsOwned(c candidate) bool {
-	ref := topology.Ref{Kind: c.kind, Name: c.tags[topology.TagName]}
-	return o.hasOwnershipTags(c.tags) && slices.Contains(o.scope.Owned, ref)
+func (o *discovery) isWantedAsOwned(found candidate) bool {
+	ref := topology.Ref{Kind: found.kind, Name: found.tags[topology.TagName]}
+	return o.hasOwnershipTags(found.tags) && slices.Contains(o.scope.Owned, ref)
 }
 
 // identifyByKey is like [discovery.identifyResource] for resources that a manifest can share by a key other than their ID,
 // such as a public IP or a VPC ID.
-func (o *discovery) identifyByKey(key *string, c candidate) (ident identity, ok bool) {
-	if name := aws.ToString(key); o.isShared(c.kind, name) {
-		return identity{name, topology.Shared}, true
+func (o *discovery) identifyByKey(key *string, found candidate) (ident identity, ok bool) {
+	if name := aws.ToString(key); o.isShared(found.kind, name) {
+		return identity{name: name, owner: topology.Shared}, true
 	}
-	return o.identifyResource(c)
+	return o.identifyResource(found)
 }
 
+// reasonUntagged tells the user why Quorate does not manage a resource that has its kops name but lacks the cluster's tags.
+const reasonUntagged = "it has the name that kops would give it, but not the cluster's tags; add them to have it adopted, " +
+	"leave it to its owner with quorate.dev/lifecycle-overrides, or remove it"
+
 // addLeftover records a candidate that Quorate reports to the user but does not manage, with the reason.
-func (o *discovery) addLeftover(c candidate, reason string) {
+func (o *discovery) addLeftover(found candidate, reason string) {
 	o.leftovers = append(o.leftovers, Leftover{
-		Kind:    c.kind,
-		ID:      c.id,
-		Name:    c.tags[topology.TagName],
-		Tags:    c.tags,
-		Created: c.created,
+		Kind:    found.kind,
+		ID:      found.id,
+		Name:    found.tags[topology.TagName],
+		Tags:    found.tags,
+		Created: found.created,
 		Reason:  reason,
 	})
 }
 
 // addUnmetPrerequisite records a problem that an operator must fix before the manifest can be applied.
 func (o *discovery) addUnmetPrerequisite(ref topology.Ref, reason condition.Condition) {
-	o.unmetPrerequisites = append(o.unmetPrerequisites, UnmetPrerequisite{ref, reason})
+	o.unmetPrerequisites = append(o.unmetPrerequisites, UnmetPrerequisite{Ref: ref, Reason: reason})
 }

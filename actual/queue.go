@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -21,12 +22,13 @@ type queueResponses struct {
 }
 
 func observeQueues(ctx context.Context, o *discovery) error {
-	out, err := o.clients.SQS.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: aws.String(topology.TerminationQueueName(o.scope.Cluster))})
+	name := topology.TerminationQueueName(o.scope.Cluster)
+	out, err := o.clients.SQS.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &name})
 	if awsapi.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("find queue %s: %w", name, err)
 	}
 
 	o.queues.url = aws.ToString(out.QueueUrl)
@@ -40,28 +42,41 @@ func observeQueueAttributes(ctx context.Context, o *discovery) error {
 		return nil
 	}
 
-	err := awsapi.RunConcurrently(func() error {
-		out, err := o.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
-			QueueUrl: &o.queues.url,
-			AttributeNames: []sqstypes.QueueAttributeName{
-				sqstypes.QueueAttributeNameQueueArn, sqstypes.QueueAttributeNameMessageRetentionPeriod, sqstypes.QueueAttributeNamePolicy,
-			},
-		})
-		if err == nil {
-			o.queues.attributes = out.Attributes
-		}
-		return err
-	}, func() error {
-		out, err := o.clients.SQS.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &o.queues.url})
-		if err == nil {
-			o.queues.tags = out.Tags
-		}
-		return err
-	})
+	err := awsapi.RunConcurrently(
+		func() error { return o.queues.readAttributes(ctx, o.clients.SQS) },
+		func() error { return o.queues.readTags(ctx, o.clients.SQS) },
+	)
 	if awsapi.IsNotFound(err) {
 		return nil
 	}
 	return err
+}
+
+func (q *queueResponses) readAttributes(ctx context.Context, api *sqs.Client) error {
+	out, err := api.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
+		QueueUrl: &q.url,
+		AttributeNames: []sqstypes.QueueAttributeName{
+			sqstypes.QueueAttributeNameQueueArn,
+			sqstypes.QueueAttributeNameMessageRetentionPeriod,
+			sqstypes.QueueAttributeNamePolicy,
+		},
+	})
+	if err != nil {
+		return fmt.Errorf("read the attributes of queue %s: %w", q.url, err)
+	}
+
+	q.attributes = out.Attributes
+	return nil
+}
+
+func (q *queueResponses) readTags(ctx context.Context, api *sqs.Client) error {
+	out, err := api.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &q.url})
+	if err != nil {
+		return fmt.Errorf("read the tags of queue %s: %w", q.url, err)
+	}
+
+	q.tags = out.Tags
+	return nil
 }
 
 // queueARN returns the ARN of the cluster's queue, or "" if there is none.
@@ -84,9 +99,16 @@ func convertQueues(o *discovery) {
 	}
 
 	retention, err := strconv.Atoi(o.queues.attributes[string(sqstypes.QueueAttributeNameMessageRetentionPeriod)])
-	o.recordParseError("the retention of "+name, err)
+	if err != nil {
+		o.addParseError("the retention of queue "+name, err)
+		return
+	}
+
 	policy, err := queuePolicy(o.queues.attributes[string(sqstypes.QueueAttributeNamePolicy)], name, topology.AccountOf(arn))
-	o.recordParseError("the policy of "+name, err)
+	if err != nil {
+		o.addParseError("the policy of queue "+name, err)
+		return
+	}
 
 	o.addResource(arn, topology.Queue{
 		Name:      name,

@@ -43,7 +43,7 @@ type AWSReader struct {
 }
 
 // ControlPlane concurrently reads the control-plane groups of want, their instances and targets, and the etcd volumes.
-func (r AWSReader) ControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings) (found Resources, err error) {
+func (r AWSReader) ControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings) (Resources, error) {
 	var names []string
 	var balancers []topology.Ref
 	for _, group := range topology.ControlPlaneGroups(want) {
@@ -51,47 +51,68 @@ func (r AWSReader) ControlPlane(ctx context.Context, want topology.Topology, ids
 		balancers = append(balancers, BalancersOf(group)...)
 	}
 
-	err = awsapi.RunConcurrently(
-		func() (err error) { found.Groups, err = r.readGroups(ctx, names...); return },
-		func() (err error) { found.Instances, err = r.readInstances(ctx); return },
-		func() (err error) { found.Volumes, err = r.readVolumes(ctx, topology.EtcdVolumes(want), ids); return },
-		func() (err error) { found.Targets, err = r.Targets(ctx, topology.SortRefs(balancers), ids); return },
+	var found Resources
+	err := awsapi.RunConcurrently(
+		func() (err error) {
+			found.Groups, err = r.readGroups(ctx, names...)
+			return err
+		},
+		func() (err error) {
+			found.Instances, err = r.readInstances(ctx)
+			return err
+		},
+		func() (err error) {
+			found.Volumes, err = r.readVolumes(ctx, topology.EtcdVolumes(want), ids)
+			return err
+		},
+		func() (err error) {
+			found.Targets, err = r.Targets(ctx, topology.SortRefs(balancers), ids)
+			return err
+		},
 	)
-	return found, err
+	if err != nil {
+		return Resources{}, err
+	}
+	return found, nil
 }
 
 // Group returns the current state of the named group, or a [*condition.WaitError] if AWS does not show it.
 func (r AWSReader) Group(ctx context.Context, name string) (Group, error) {
 	found, err := r.readGroups(ctx, name)
-	if err == nil && len(found) == 0 {
-		err = condition.Wait(condition.Of(condition.NotShownYet, "what", "the group"))
+	if err != nil {
+		return Group{}, err
 	}
-	return found[name], err
+	if len(found) == 0 {
+		return Group{}, condition.Wait(condition.Of(condition.NotShownYet, "what", "the group"))
+	}
+	return found[name], nil
 }
 
 func (r AWSReader) readGroups(ctx context.Context, names ...string) (map[string]Group, error) {
-	out, err := r.Clients.AutoScaling.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: names})
+	out, err := r.Clients.AutoScaling.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{
+		AutoScalingGroupNames: names,
+	})
 	if err != nil {
-		return nil, fmt.Errorf("describe groups %s: %w", strings.Join(names, ", "), err)
+		return nil, fmt.Errorf("describe Auto Scaling group %s: %w", strings.Join(names, ", "), err)
 	}
 
 	groups := map[string]Group{}
-	for _, g := range out.AutoScalingGroups {
-		groups[aws.ToString(g.AutoScalingGroupName)] = GroupOf(g)
+	for _, group := range out.AutoScalingGroups {
+		groups[aws.ToString(group.AutoScalingGroupName)] = GroupOf(group)
 	}
 	return groups, nil
 }
 
 // GroupOf converts an Auto Scaling group from the SDK's type to a [Group]. Of the tags it keeps only those in which
 // Quorate records the progress of rollouts and repairs.
-func GroupOf(g asgtypes.AutoScalingGroup) Group {
-	spec := awsapi.LaunchTemplateOf(g)
+func GroupOf(found asgtypes.AutoScalingGroup) Group {
+	spec := awsapi.LaunchTemplateOf(found)
 	group := Group{
 		Marks:              topology.Tags{},
 		UsesLaunchTemplate: spec != nil,
-		Desired:            int(aws.ToInt32(g.DesiredCapacity)),
-		Deleting:           aws.ToString(g.Status) != "",
-		Suspended: slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool {
+		Desired:            int(aws.ToInt32(found.DesiredCapacity)),
+		Deleting:           aws.ToString(found.Status) != "",
+		Suspended: slices.ContainsFunc(found.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool {
 			return aws.ToString(p.ProcessName) == "Launch"
 		}),
 	}
@@ -99,17 +120,17 @@ func GroupOf(g asgtypes.AutoScalingGroup) Group {
 		group.Version = aws.ToString(spec.Version)
 	}
 
-	for _, t := range g.Tags {
-		if topology.IsMarkTag(aws.ToString(t.Key)) {
-			group.Marks[aws.ToString(t.Key)] = aws.ToString(t.Value)
+	for _, tag := range found.Tags {
+		if topology.IsMarkTag(aws.ToString(tag.Key)) {
+			group.Marks[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
 		}
 	}
 
-	for _, i := range g.Instances {
+	for _, instance := range found.Instances {
 		group.Instances = append(group.Instances, GroupInstance{
-			ID:        aws.ToString(i.InstanceId),
-			Lifecycle: string(i.LifecycleState),
-			Health:    aws.ToString(i.HealthStatus),
+			ID:        aws.ToString(instance.InstanceId),
+			Lifecycle: string(instance.LifecycleState),
+			Health:    aws.ToString(instance.HealthStatus),
 		})
 	}
 	return group
@@ -122,40 +143,43 @@ func (r AWSReader) readInstances(ctx context.Context) (map[string]Instance, erro
 		awsapi.Filter("tag:"+topology.TagRoleControl, "1"),
 		awsapi.Filter("instance-state-name", "pending", "running"),
 	}})
+	if err != nil {
+		return nil, fmt.Errorf("list the control-plane instances of %s: %w", r.Cluster, err)
+	}
 
 	found := map[string]Instance{}
-	for _, i := range instances {
-		found[aws.ToString(i.InstanceId)] = instanceOf(i)
+	for _, instance := range instances {
+		found[aws.ToString(instance.InstanceId)] = instanceOf(instance)
 	}
-	return found, err
+	return found, nil
 }
 
 // instanceOf converts an EC2 instance to an [Instance]. Missing or malformed tags give zero values.
-func instanceOf(i ec2types.Instance) Instance {
-	instance := Instance{
-		ID:               aws.ToString(i.InstanceId),
-		Version:          awsapi.TagValue(i.Tags, tagTemplateVersion),
-		Image:            aws.ToString(i.ImageId),
-		Launched:         aws.ToTime(i.LaunchTime),
-		HasReadyAfterTag: awsapi.TagValue(i.Tags, topology.TagReadyAfter) != "",
-	}
-	if i.Placement != nil {
-		instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
-	}
+func instanceOf(found ec2types.Instance) Instance {
+	tag := func(key string) string { return awsapi.TagValue(found.Tags, key) }
+	leaving, _ := time.Parse(time.RFC3339, tag(topology.TagLeaving))
+	address, _ := netip.ParseAddr(aws.ToString(found.PrivateIpAddress))
 
-	instance.Leaving, _ = time.Parse(time.RFC3339, awsapi.TagValue(i.Tags, topology.TagLeaving))
-	instance.Transfers = ParseTransferAttempts(awsapi.TagValue(i.Tags, topology.TagLeadershipTransfer))
-	instance.EtcdVersions = awsapi.TagValue(i.Tags, topology.TagEtcdVersions)
-	instance.Address, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress))
-	return instance
+	return Instance{
+		ID:               aws.ToString(found.InstanceId),
+		Version:          tag(tagTemplateVersion),
+		Image:            aws.ToString(found.ImageId),
+		Launched:         aws.ToTime(found.LaunchTime),
+		Zone:             aws.ToString(valueOrZero(found.Placement).AvailabilityZone),
+		Address:          address,
+		Leaving:          leaving,
+		HasReadyAfterTag: tag(topology.TagReadyAfter) != "",
+		Transfers:        ParseTransferAttempts(tag(topology.TagLeadershipTransfer)),
+		EtcdVersions:     tag(topology.TagEtcdVersions),
+	}
 }
 
 // readVolumes returns the tags and attachments of the given volumes. Volumes whose AWS ID is unknown are skipped.
 func (r AWSReader) readVolumes(ctx context.Context, volumes []topology.Volume, ids topology.Bindings) (map[topology.Ref]Volume, error) {
 	refsByID := map[string]topology.Ref{}
-	for _, v := range volumes {
-		if id, ok := ids.ID(v.Ref()); ok {
-			refsByID[id] = v.Ref()
+	for _, volume := range volumes {
+		if id, ok := ids.ID(volume.Ref()); ok {
+			refsByID[id] = volume.Ref()
 		}
 	}
 	if len(refsByID) == 0 {
@@ -164,17 +188,17 @@ func (r AWSReader) readVolumes(ctx context.Context, volumes []topology.Volume, i
 
 	out, err := r.Clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: slices.Sorted(maps.Keys(refsByID))})
 	if err != nil {
-		return nil, fmt.Errorf("describe the etcd volumes: %w", err)
+		return nil, fmt.Errorf("describe the etcd volumes of %s: %w", r.Cluster, err)
 	}
 
 	found := map[topology.Ref]Volume{}
-	for _, v := range out.Volumes {
-		volume := Volume{ID: aws.ToString(v.VolumeId), Tags: ec2Tags(v.Tags)}
-		for _, a := range v.Attachments {
+	for _, described := range out.Volumes {
+		volume := Volume{ID: aws.ToString(described.VolumeId), Tags: ec2Tags(described.Tags)}
+		for _, attachment := range described.Attachments {
 			volume.Attachments = append(volume.Attachments, Attachment{
-				Instance: aws.ToString(a.InstanceId),
-				State:    string(a.State),
-				Since:    aws.ToTime(a.AttachTime),
+				Instance: aws.ToString(attachment.InstanceId),
+				State:    string(attachment.State),
+				Since:    aws.ToTime(attachment.AttachTime),
 			})
 		}
 		found[refsByID[volume.ID]] = volume
@@ -186,15 +210,18 @@ func (r AWSReader) readVolumes(ctx context.Context, volumes []topology.Volume, i
 func (r AWSReader) StatusCheck(ctx context.Context, instance string) StatusCheck {
 	out, err := r.Clients.EC2.DescribeInstanceStatus(ctx, &ec2.DescribeInstanceStatusInput{InstanceIds: []string{instance}})
 	if err != nil {
-		return StatusCheck{Err: err}
+		return StatusCheck{Err: fmt.Errorf("read the status of instance %s: %w", instance, err)}
 	}
 
 	impaired := func(check *ec2types.InstanceStatusSummary) bool {
 		return check != nil && check.Status == ec2types.SummaryStatusImpaired
 	}
-	return StatusCheck{Impaired: slices.ContainsFunc(out.InstanceStatuses, func(s ec2types.InstanceStatus) bool {
-		return impaired(s.InstanceStatus) || impaired(s.SystemStatus)
-	})}
+	for _, status := range out.InstanceStatuses {
+		if impaired(status.InstanceStatus) || impaired(status.SystemStatus) {
+			return StatusCheck{Impaired: true}
+		}
+	}
+	return StatusCheck{}
 }
 
 // DescribeState returns the EC2 state of an instance, or [StateNotListed] if EC2 does not list it. ended is when the instance was
@@ -208,9 +235,9 @@ func (r AWSReader) DescribeState(ctx context.Context, instance string) (state st
 	}
 
 	for _, reservation := range out.Reservations {
-		for _, i := range reservation.Instances {
-			if i.State != nil {
-				return string(i.State.Name), parseTransitionTime(aws.ToString(i.StateTransitionReason)), nil
+		for _, found := range reservation.Instances {
+			if found.State != nil {
+				return string(found.State.Name), parseTransitionTime(aws.ToString(found.StateTransitionReason)), nil
 			}
 		}
 	}
@@ -228,21 +255,25 @@ func parseTransitionTime(reason string) time.Time {
 
 // ListAPIServers lists the control-plane and API server instances that are not terminated. It searches by tag, so it also finds
 // instances that are detached from their group. Only ID, Role and State are filled in.
-func (r AWSReader) ListAPIServers(ctx context.Context) (found []topology.Instance, err error) {
+func (r AWSReader) ListAPIServers(ctx context.Context) ([]topology.Instance, error) {
 	instances, err := awsapi.Instances(ctx, r.Clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
 		awsapi.Filter("tag:"+topology.TagCluster, r.Cluster),
 		awsapi.Filter("tag-key", topology.TagRoleControl, topology.TagRoleMaster, topology.TagRoleAPI),
 		awsapi.Filter("instance-state-name", "pending", "running", "stopping", "stopped", "shutting-down"),
 	}})
+	if err != nil {
+		return nil, fmt.Errorf("list the control-plane and API server instances of %s: %w", r.Cluster, err)
+	}
 
-	for _, i := range instances {
+	var found []topology.Instance
+	for _, instance := range instances {
 		found = append(found, topology.Instance{
-			ID:    aws.ToString(i.InstanceId),
-			Role:  topology.RoleOf(ec2Tags(i.Tags)),
-			State: string(i.State.Name),
+			ID:    aws.ToString(instance.InstanceId),
+			Role:  topology.RoleOf(ec2Tags(instance.Tags)),
+			State: string(instance.State.Name),
 		})
 	}
-	return found, err
+	return found, nil
 }
 
 // ZoneDown reports whether AWS lists the availability zone as impaired or unavailable.
@@ -268,13 +299,14 @@ func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error)
 		MaxRecords:           aws.Int32(maxActivities),
 	})
 	if err != nil {
-		return Launch{}, fmt.Errorf("list the activities of %s: %w", group, err)
+		return Launch{}, fmt.Errorf("list the scaling activities of Auto Scaling group %s: %w", group, err)
 	}
 
 	var last Launch
 	for i, activity := range out.Activities { // newest first
-		if i == maxActivities-1 {
-			last.Succeeded = aws.ToTime(activity.StartTime) // the list is cut off here, so assume that an older launch succeeded
+		isCutOffHere := i == maxActivities-1
+		if isCutOffHere {
+			last.Succeeded = aws.ToTime(activity.StartTime) // assume that an older launch succeeded
 		}
 		if !strings.HasPrefix(aws.ToString(activity.Description), "Launching") {
 			continue
@@ -286,7 +318,7 @@ func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error)
 
 		last.Failure = cmp.Or(last.Failure, aws.ToString(activity.StatusMessage), string(activity.StatusCode))
 		last.Since = aws.ToTime(activity.StartTime)
-		last.MayBeOlder = i == maxActivities-1
+		last.MayBeOlder = isCutOffHere
 	}
 	return last, nil
 }
@@ -308,7 +340,7 @@ func (r AWSReader) ImageOf(ctx context.Context, templateID, version string) (str
 		Versions:         []string{version},
 	})
 	if err != nil {
-		return "", fmt.Errorf("describe version %s of %s: %w", version, templateID, err)
+		return "", fmt.Errorf("describe version %s of launch template %s: %w", version, templateID, err)
 	}
 
 	for _, v := range out.LaunchTemplateVersions {

@@ -97,9 +97,9 @@ type Targets map[topology.Ref]map[string]TargetState
 
 // attachedGroup returns the control-plane group whose instance has the volume attached, or the zero Ref.
 func (r Resources) attachedGroup(volume topology.Ref) topology.Ref {
-	for _, a := range r.Volumes[volume].Attachments {
+	for _, attachment := range r.Volumes[volume].Attachments {
 		for name, group := range r.Groups {
-			if slices.ContainsFunc(group.Instances, func(i GroupInstance) bool { return i.ID == a.Instance }) {
+			if slices.ContainsFunc(group.Instances, func(i GroupInstance) bool { return i.ID == attachment.Instance }) {
 				return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: name}
 			}
 		}
@@ -113,8 +113,11 @@ func BalancersOf(group topology.AutoScalingGroup) []topology.Ref {
 	classics := slices.DeleteFunc(topology.SortRefs(group.ClassicLoadBalancers), func(ref topology.Ref) bool {
 		return ref.Kind != topology.KindClassicELB
 	})
-	targets := slices.DeleteFunc(slices.Clone(group.TargetGroups), func(ref topology.Ref) bool { return ref.Kind == topology.KindGiven })
-	if len(targets)+len(classics) == 0 {
+	targets := slices.DeleteFunc(slices.Clone(group.TargetGroups), func(ref topology.Ref) bool {
+		return ref.Kind == topology.KindGiven
+	})
+
+	if len(targets) == 0 && len(classics) == 0 {
 		return group.TargetGroups // AWS may have omitted the cluster's own from its list
 	}
 	return slices.Concat(targets, classics)
@@ -134,20 +137,26 @@ const maxTagValue = 256
 
 // String returns the tag value, truncated to the length that EC2 allows.
 func (t TransferAttempts) String() string {
-	return printable.Shorten(fmt.Sprintf("count=%d at=%s error=%s", t.Count, t.Last.UTC().Format(time.RFC3339), t.Error), maxTagValue)
+	value := fmt.Sprintf("count=%d at=%s error=%s", t.Count, t.Last.UTC().Format(time.RFC3339), t.Error)
+	return printable.Shorten(value, maxTagValue)
 }
 
 // ParseTransferAttempts reads what [TransferAttempts.String] wrote. Any other value counts as no attempt.
 func ParseTransferAttempts(value string) TransferAttempts {
-	var attempts TransferAttempts
+	fields, message, _ := strings.Cut(value, " error=")
+
+	var count int
 	var at string
-	value, attempts.Error, _ = strings.Cut(value, " error=")
-	_, err := fmt.Sscanf(value, "count=%d at=%s", &attempts.Count, &at)
-	if err == nil {
-		attempts.Last, err = time.Parse(time.RFC3339, at)
-	}
-	if err != nil || attempts.Count < 1 {
+	if _, err := fmt.Sscanf(fields, "count=%d at=%s", &count, &at); err != nil {
 		return TransferAttempts{}
 	}
-	return attempts
+
+	last, err := time.Parse(time.RFC3339, at)
+	if err != nil {
+		return TransferAttempts{}
+	}
+	if count < 1 {
+		return TransferAttempts{}
+	}
+	return TransferAttempts{Count: count, Last: last, Error: message}
 }

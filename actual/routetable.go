@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -11,20 +12,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeRouteTables(ctx context.Context, o *discovery) (err error) {
+func observeRouteTables(ctx context.Context, o *discovery) error {
 	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{
 		Filters:    o.ownershipFilters(),
 		MaxResults: page100,
 	})
-	o.routeTables, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
-	return err
+	tables, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
+	if err != nil {
+		return fmt.Errorf("list the cluster's route tables: %w", err)
+	}
+
+	o.routeTables = tables
+	return nil
 }
 
 // convertRouteTables adds the cluster's route tables, with their routes and subnets, to the observed resources.
 func convertRouteTables(o *discovery) {
-	for _, t := range o.routeTables {
-		id := aws.ToString(t.RouteTableId)
-		tags := ec2Tags(t.Tags)
+	for _, table := range o.routeTables {
+		id := aws.ToString(table.RouteTableId)
+		tags := ec2Tags(table.Tags)
 		ident, ok := o.identifyResource(candidate{kind: topology.KindRouteTable, id: id, tags: tags})
 		if !ok {
 			continue
@@ -32,9 +38,9 @@ func convertRouteTables(o *discovery) {
 
 		o.addResource(id, topology.RouteTable{
 			Name:      ident.name,
-			VPC:       o.refByID(t.VpcId),
-			Routes:    o.convertRoutes(id, t.Routes),
-			Subnets:   o.associatedSubnets(t),
+			VPC:       o.refByID(table.VpcId),
+			Routes:    o.convertRoutes(id, table.Routes),
+			Subnets:   o.associatedSubnets(table),
 			Tags:      tags,
 			Ownership: ident.owner,
 		})
@@ -45,31 +51,41 @@ func convertRouteTables(o *discovery) {
 // gateway, and routes to prefix lists, which belong to gateway endpoints.
 func (o *discovery) convertRoutes(table string, list []ec2types.Route) []topology.Route {
 	var routes []topology.Route
-	for _, r := range list {
-		if aws.ToString(r.GatewayId) == "local" ||
-			r.Origin == ec2types.RouteOriginEnableVgwRoutePropagation ||
-			r.DestinationPrefixListId != nil {
+	for _, route := range list {
+		isLocal := aws.ToString(route.GatewayId) == "local"
+		isPropagated := route.Origin == ec2types.RouteOriginEnableVgwRoutePropagation
+		if isLocal || isPropagated || route.DestinationPrefixListId != nil {
 			continue
 		}
 
-		destination := o.parseCIDR(table, firstNonEmpty(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock))
-		routes = append(routes, topology.Route{Destination: destination, Target: o.refByID(routeTarget(r))})
+		destination := o.parseCIDR(table, firstNonEmpty(route.DestinationCidrBlock, route.DestinationIpv6CidrBlock))
+		routes = append(routes, topology.Route{Destination: destination, Target: o.refByID(routeTarget(route))})
 	}
 	return topology.SortRoutes(routes)
 }
 
 // routeTarget returns the ID of a route's target. The order matters, because a route to an instance also has the ID of the
 // instance's network interface.
-func routeTarget(r ec2types.Route) *string {
-	return firstNonEmpty(r.GatewayId, r.NatGatewayId, r.TransitGatewayId, r.EgressOnlyInternetGatewayId, r.VpcPeeringConnectionId,
-		r.InstanceId, r.NetworkInterfaceId, r.LocalGatewayId, r.CarrierGatewayId, r.CoreNetworkArn)
+func routeTarget(route ec2types.Route) *string {
+	return firstNonEmpty(
+		route.GatewayId,
+		route.NatGatewayId,
+		route.TransitGatewayId,
+		route.EgressOnlyInternetGatewayId,
+		route.VpcPeeringConnectionId,
+		route.InstanceId,
+		route.NetworkInterfaceId,
+		route.LocalGatewayId,
+		route.CarrierGatewayId,
+		route.CoreNetworkArn,
+	)
 }
 
 // firstNonEmpty returns the first string that is neither nil nor empty, or nil.
 func firstNonEmpty(texts ...*string) *string {
-	for _, t := range texts {
-		if aws.ToString(t) != "" {
-			return t
+	for _, text := range texts {
+		if aws.ToString(text) != "" {
+			return text
 		}
 	}
 	return nil
@@ -77,14 +93,14 @@ func firstNonEmpty(texts ...*string) *string {
 
 // associatedSubnets returns the subnets that are associated, or being associated, with a route table. It skips the main
 // association, which has no subnet.
-func (o *discovery) associatedSubnets(t ec2types.RouteTable) []topology.Ref {
+func (o *discovery) associatedSubnets(table ec2types.RouteTable) []topology.Ref {
 	var subnets []topology.Ref
-	for _, a := range t.Associations {
-		isActive := a.AssociationState == nil ||
-			a.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociated ||
-			a.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociating
-		if a.SubnetId != nil && isActive {
-			subnets = append(subnets, o.refByID(a.SubnetId))
+	for _, association := range table.Associations {
+		isActive := association.AssociationState == nil ||
+			association.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociated ||
+			association.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociating
+		if association.SubnetId != nil && isActive {
+			subnets = append(subnets, o.refByID(association.SubnetId))
 		}
 	}
 	return topology.SortRefs(subnets)

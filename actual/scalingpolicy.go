@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -15,37 +16,48 @@ import (
 // observeScalingPolicies reads only the groups with [topology.TagScaling], because AWS needs one call per group and most groups
 // have no policy.
 func observeScalingPolicies(ctx context.Context, o *discovery) error {
-	responses, err := awsapi.MapConcurrently(ctx, o.groupNamesWithTag(topology.TagScaling),
-		awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
-			pages := autoscaling.NewDescribePoliciesPaginator(o.clients.AutoScaling, &autoscaling.DescribePoliciesInput{
-				AutoScalingGroupName: group,
-				MaxRecords:           page100,
-			})
-			return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy {
-				return p.ScalingPolicies
-			})
-		}))
+	groups := o.groupNamesWithTag(topology.TagScaling)
+	responses, err := awsapi.MapConcurrently(ctx, groups, awsapi.IgnoreNotFound(o.listScalingPolicies))
+	if err != nil {
+		return err
+	}
+
 	o.scalingPolicies = slices.Concat(responses...)
-	return err
+	return nil
+}
+
+func (o *discovery) listScalingPolicies(ctx context.Context, group string) ([]asgtypes.ScalingPolicy, error) {
+	pages := autoscaling.NewDescribePoliciesPaginator(o.clients.AutoScaling, &autoscaling.DescribePoliciesInput{
+		AutoScalingGroupName: &group,
+		MaxRecords:           page100,
+	})
+	policies, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy {
+		return p.ScalingPolicies
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the scaling policies of Auto Scaling group %s: %w", group, err)
+	}
+	return policies, nil
 }
 
 // convertScalingPolicies adds the policies whose names start with "quorate-" to the observed resources. Policies added by users
 // or other tools are ignored.
 func convertScalingPolicies(o *discovery) {
-	for _, p := range o.scalingPolicies {
-		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(p.AutoScalingGroupName)}
-		if _, inTopology := o.resources[group]; !inTopology || !topology.IsScalingName(aws.ToString(p.PolicyName)) {
+	for _, found := range o.scalingPolicies {
+		name := aws.ToString(found.PolicyName)
+		group := groupRef(found.AutoScalingGroupName)
+		if o.resources[group] == nil || !topology.IsScalingName(name) {
 			continue
 		}
 
 		policy := topology.ScalingPolicy{
-			Name:      aws.ToString(p.PolicyName),
+			Name:      name,
 			Group:     group,
-			Type:      aws.ToString(p.PolicyType),
-			Enabled:   p.Enabled == nil || *p.Enabled,
+			Type:      aws.ToString(found.PolicyType),
+			Enabled:   found.Enabled == nil || *found.Enabled,
 			Ownership: topology.Owned,
 		}
-		if tracking := p.TargetTrackingConfiguration; tracking != nil {
+		if tracking := found.TargetTrackingConfiguration; tracking != nil {
 			policy.Target = aws.ToFloat64(tracking.TargetValue)
 			policy.ScaleIn = !aws.ToBool(tracking.DisableScaleIn)
 			policy.Metric = trackedMetric(tracking)
@@ -56,9 +68,9 @@ func convertScalingPolicies(o *discovery) {
 
 // trackedMetric returns the name of the predefined metric that a policy tracks. For a custom metric it returns "customized",
 // which never matches a manifest.
-func trackedMetric(t *asgtypes.TargetTrackingConfiguration) string {
-	if t.PredefinedMetricSpecification == nil {
+func trackedMetric(tracking *asgtypes.TargetTrackingConfiguration) string {
+	if tracking.PredefinedMetricSpecification == nil {
 		return "customized"
 	}
-	return string(t.PredefinedMetricSpecification.PredefinedMetricType)
+	return string(tracking.PredefinedMetricSpecification.PredefinedMetricType)
 }

@@ -3,6 +3,7 @@ package actual
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -14,31 +15,36 @@ import (
 )
 
 // observeScheduledActions lists the actions of the whole region, because asking by group would take one call for each.
-func observeScheduledActions(ctx context.Context, o *discovery) (err error) {
+func observeScheduledActions(ctx context.Context, o *discovery) error {
 	pages := autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, &autoscaling.DescribeScheduledActionsInput{
 		MaxRecords: page100,
 	})
-	o.scheduledActions, err = awsapi.CollectPages(ctx, pages,
-		func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
-			return p.ScheduledUpdateGroupActions
-		})
-	return err
+	actionsOf := func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
+		return p.ScheduledUpdateGroupActions
+	}
+	actions, err := awsapi.CollectPages(ctx, pages, actionsOf)
+	if err != nil {
+		return fmt.Errorf("list the region's scheduled actions: %w", err)
+	}
+
+	o.scheduledActions = actions
+	return nil
 }
 
 // collectScheduledActions returns the actions of each of the cluster's groups, sorted by name.
 func (o *discovery) collectScheduledActions() map[topology.Ref][]topology.ScheduledAction {
 	byGroup := map[topology.Ref][]topology.ScheduledAction{}
-	for _, a := range o.scheduledActions {
-		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(a.AutoScalingGroupName)}
+	for _, found := range o.scheduledActions {
+		group := groupRef(found.AutoScalingGroupName)
 		if o.resources[group] == nil {
 			continue
 		}
 
 		byGroup[group] = append(byGroup[group], topology.ScheduledAction{
-			Name:     aws.ToString(a.ScheduledActionName),
-			Min:      optionalInt(a.MinSize),
-			Max:      optionalInt(a.MaxSize),
-			RunsOnce: aws.ToString(a.Recurrence) == "",
+			Name:     aws.ToString(found.ScheduledActionName),
+			Min:      optionalInt(found.MinSize),
+			Max:      optionalInt(found.MaxSize),
+			RunsOnce: aws.ToString(found.Recurrence) == "",
 		})
 	}
 

@@ -12,16 +12,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeSecurityGroups(ctx context.Context, o *discovery) (err error) {
-	o.securityGroups, err = describeAll(o.filterSets(topology.KindSecurityGroup, "group-id"),
-		func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
-			pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
-				Filters:    filters,
-				MaxResults: page1000,
-			})
-			return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
-		}, func(found ec2types.SecurityGroup) *string { return found.GroupId })
-	return err
+func observeSecurityGroups(ctx context.Context, o *discovery) error {
+	describe := func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
+		pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
+			Filters:    filters,
+			MaxResults: page1000,
+		})
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
+			return p.SecurityGroups
+		})
+	}
+	idOf := func(group ec2types.SecurityGroup) *string { return group.GroupId }
+
+	groups, err := describeAll(o.filterSets(topology.KindSecurityGroup, "group-id"), describe, idOf)
+	if err != nil {
+		return fmt.Errorf("list the cluster's security groups: %w", err)
+	}
+
+	o.securityGroups = groups
+	return nil
 }
 
 // convertSecurityGroups adds the groups that the cluster owns or the manifest names by ID to the observed resources. It also

@@ -3,6 +3,7 @@ package actual
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -14,7 +15,7 @@ import (
 
 // observeSecurityGroupRules filters by group rather than by tag, because kops leaves some rules untagged and users add their
 // own.
-func observeSecurityGroupRules(ctx context.Context, o *discovery) (err error) {
+func observeSecurityGroupRules(ctx context.Context, o *discovery) error {
 	groups := awsapi.MapToStrings(o.securityGroups, func(g ec2types.SecurityGroup) *string { return g.GroupId })
 	if len(groups) == 0 {
 		return nil
@@ -24,10 +25,15 @@ func observeSecurityGroupRules(ctx context.Context, o *discovery) (err error) {
 		Filters:    []ec2types.Filter{awsapi.Filter("group-id", groups...)},
 		MaxResults: page1000,
 	})
-	o.rules, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
+	rules, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
 		return p.SecurityGroupRules
 	})
-	return err
+	if err != nil {
+		return fmt.Errorf("list the rules of the cluster's security groups: %w", err)
+	}
+
+	o.rules = rules
+	return nil
 }
 
 // convertSecurityGroupRules adds the rules of the observed security groups to the observed resources. A rule counts as owned if
@@ -56,8 +62,8 @@ func convertSecurityGroupRules(o *discovery) {
 		rule.CIDR = o.parseCIDR(id, firstNonEmpty(found.CidrIpv4, found.CidrIpv6))
 		rule.FromPort, rule.ToPort = portRange(rule.Protocol, found)
 
-		rule.Ownership = topology.Shared
 		// A rule in one of the cluster's own groups is owned even if a user has added it.
+		rule.Ownership = topology.Shared
 		if topology.OwnershipOf(o.resources[group]) == topology.Owned || o.hasOwnershipTags(rule.Tags) {
 			rule.Ownership = topology.Owned
 		}
@@ -74,11 +80,11 @@ func protocolName(number string) string {
 
 // portRange returns a rule's ports. It returns -1, -1 for a protocol without ports, regardless of the values that the rule was
 // created with.
-func portRange(protocol string, r ec2types.SecurityGroupRule) (from, to int) {
+func portRange(protocol string, rule ec2types.SecurityGroupRule) (from, to int) {
 	switch protocol {
 	case "tcp", "udp", "icmp", "icmpv6":
-		if r.FromPort != nil && r.ToPort != nil {
-			return int(*r.FromPort), int(*r.ToPort)
+		if rule.FromPort != nil && rule.ToPort != nil {
+			return int(*rule.FromPort), int(*rule.ToPort)
 		}
 	}
 	return -1, -1

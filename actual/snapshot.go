@@ -45,23 +45,27 @@ type Snapshots []Snapshot
 
 // Routine returns the snapshots that Quorate has taken of the given volumes. etcdByVolume maps their IDs to etcd clusters.
 func (all Snapshots) Routine(etcdByVolume map[string]string) (found Snapshots) {
-	for _, s := range all {
-		if s.Etcd = etcdByVolume[s.Volume]; s.IsRoutine && s.Etcd != "" {
-			found = append(found, s)
+	for _, snapshot := range all {
+		snapshot.Etcd = etcdByVolume[snapshot.Volume]
+		if snapshot.IsRoutine && snapshot.Etcd != "" {
+			found = append(found, snapshot)
 		}
 	}
 	return found
 }
 
 // Snapshots finds the cluster's etcd snapshots by the tags that were copied from their volumes, which need not exist any more.
-func (r AWSReader) Snapshots(ctx context.Context) (found Snapshots, _ error) {
+func (r AWSReader) Snapshots(ctx context.Context) (Snapshots, error) {
 	listed, err := awsapi.OwnSnapshots(ctx, r.Clients.EC2, awsapi.Filter("tag:"+topology.TagCluster, r.Cluster))
 	if err != nil {
-		return nil, fmt.Errorf("list snapshots of etcd: %w", err)
+		return nil, fmt.Errorf("list the etcd snapshots of %s: %w", r.Cluster, err)
 	}
 
+	var found Snapshots
 	for _, snapshot := range listed {
-		member, etcd, isEtcd := strings.Cut(strings.TrimSuffix(awsapi.TagValue(snapshot.Tags, "Name"), "."+r.Cluster), ".etcd-")
+		// kops names a volume MEMBER.etcd-ETCD.CLUSTER.
+		name := strings.TrimSuffix(awsapi.TagValue(snapshot.Tags, "Name"), "."+r.Cluster)
+		member, etcd, isEtcd := strings.Cut(name, ".etcd-")
 		taggedAt, _ := time.Parse(time.RFC3339, awsapi.TagValue(snapshot.Tags, topology.TagBackup))
 		if !isEtcd && taggedAt.IsZero() {
 			continue

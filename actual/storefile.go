@@ -21,10 +21,14 @@ func IsEtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string)
 		return false, err
 	}
 
-	if _, err = store.Stat(ctx, "control/etcd-cluster-created"); errors.Is(err, fs.ErrNotExist) {
+	_, err = store.Stat(ctx, "control/etcd-cluster-created")
+	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return err == nil, err
+	if err != nil {
+		return false, fmt.Errorf("check whether the etcd cluster was created: %w", err)
+	}
+	return true, nil
 }
 
 // ObserveStore returns state with the cluster's files and secrets from the kops state store added. base is the URL of the cluster's
@@ -39,21 +43,13 @@ func ObserveStore(ctx context.Context, stores kopsstore.Opener, base string, wan
 		contents: map[string]string{},
 	}
 
-	var err error
-	observer.clusterStore, err = stores.Open(ctx, base)
-	if err == nil {
-		err = errors.Join(observer.listObjects(ctx), observer.statUnlisted(ctx))
-	}
-	if err == nil {
-		err = observer.readContents(ctx)
-	}
-	if err != nil {
+	if err := observer.readStore(ctx, base); err != nil {
 		return State{}, fmt.Errorf("observe the state store: %w", err)
 	}
-
 	return observer.buildState(base)
 }
 
+// completedSpec is the file in which kops stores the cluster's spec with all its defaults.
 const completedSpec = "cluster-completed.spec"
 
 // A storeObserver is the working state of one call to [ObserveStore].
@@ -68,55 +64,117 @@ type storeObserver struct {
 	contents map[string]string
 }
 
+// readStore fills in found and contents. Its errors need no wrapping, because the store's own name the action and the URL.
+func (s *storeObserver) readStore(ctx context.Context, base string) error {
+	store, err := s.stores.Open(ctx, base)
+	if err != nil {
+		return err
+	}
+	s.clusterStore = store
+
+	// Both are tried, so that a user sees all missing permissions at once.
+	listErr := s.listObjects(ctx)
+	statErr := s.statUnlisted(ctx)
+	if err := errors.Join(listErr, statErr); err != nil {
+		return err
+	}
+	return s.readContents(ctx)
+}
+
 // listObjects lists the cluster's folder in two ranges, to skip the backups that sort between them.
 func (s *storeObserver) listObjects(ctx context.Context) error {
 	type keyRange struct{ prefix, after string }
-	ranges := []keyRange{{kopsstore.AddonsFolder, ""}, {"", kopsstore.AfterBackups}}
-	lists, err := awsapi.MapConcurrently(ctx, ranges, func(ctx context.Context, r keyRange) ([]kopsstore.Object, error) {
-		return s.clusterStore.Objects(ctx, r.prefix, r.after)
+	ranges := []keyRange{{prefix: kopsstore.AddonsFolder}, {after: kopsstore.AfterBackups}}
+	lists, err := awsapi.MapConcurrently(ctx, ranges, func(ctx context.Context, keys keyRange) ([]kopsstore.Object, error) {
+		return s.clusterStore.Objects(ctx, keys.prefix, keys.after)
 	})
-	for _, o := range slices.Concat(lists...) {
-		s.found[o.Key] = o
+	if err != nil {
+		return err
 	}
-	return err
+
+	for _, object := range slices.Concat(lists...) {
+		s.found[object.Key] = object
+	}
+	return nil
 }
 
 // isListed reports whether [storeObserver.listObjects] covers a path.
 func isListed(path string) bool {
-	return !strings.Contains(path, "://") && (strings.HasPrefix(path, kopsstore.AddonsFolder) || path > kopsstore.AfterBackups)
+	if isURL := strings.Contains(path, "://"); isURL {
+		return false
+	}
+	return strings.HasPrefix(path, kopsstore.AddonsFolder) || path > kopsstore.AfterBackups
 }
 
 // statUnlisted reads the metadata of each desired file that [storeObserver.listObjects] does not cover.
 func (s *storeObserver) statUnlisted(ctx context.Context) error {
 	var paths []string
-	for _, f := range topology.Of[topology.StoreFile](s.want) {
-		if !isListed(f.Path) {
-			paths = append(paths, f.Path)
+	for _, file := range topology.Of[topology.StoreFile](s.want) {
+		if !isListed(file.Path) {
+			paths = append(paths, file.Path)
 		}
 	}
 
-	objects, err := awsapi.MapConcurrently(ctx, paths, func(ctx context.Context, path string) (*kopsstore.Object, error) {
-		store, key, err := kopsstore.ResolvePath(ctx, s.stores, s.clusterStore, path)
-		if err != nil {
-			return nil, err
-		}
-		object, err := store.Stat(ctx, key)
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil, nil
-		}
-		return &object, err
-	})
+	objects, err := fetchByKey(ctx, paths, s.statFile)
+	if err != nil {
+		return err
+	}
 
-	for i, o := range objects {
-		if o != nil {
-			s.found[paths[i]] = *o
+	for path, object := range objects {
+		if object != nil {
+			s.found[path] = *object
 		}
 	}
-	return err
+	return nil
+}
+
+// statFile returns the metadata of a file, or nil if it does not exist.
+func (s *storeObserver) statFile(ctx context.Context, path string) (*kopsstore.Object, error) {
+	store, key, err := kopsstore.ResolvePath(ctx, s.stores, s.clusterStore, path)
+	if err != nil {
+		return nil, err
+	}
+
+	object, err := store.Stat(ctx, key)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &object, nil
 }
 
 // readContents fills in contents. It only downloads a file if its digest differs from that of the desired content.
 func (s *storeObserver) readContents(ctx context.Context) error {
+	wanted := s.wantedContents()
+
+	var changed []string
+	for _, path := range slices.Sorted(maps.Keys(wanted)) {
+		object, exists := s.found[path]
+		if !exists {
+			continue
+		}
+
+		if object.Digest == kopsstore.DigestOf([]byte(wanted[path])) {
+			s.contents[path] = wanted[path]
+		} else {
+			changed = append(changed, path)
+		}
+	}
+
+	texts, err := fetchByKey(ctx, changed, s.readFile)
+	if err != nil {
+		return err
+	}
+
+	maps.Copy(s.contents, texts)
+	s.hideIPsecKeys()
+	return nil
+}
+
+// wantedContents returns the files whose content the plan needs, by path, each with its desired content.
+func (s *storeObserver) wantedContents() map[string]string {
 	wanted := map[string]string{}
 	for _, file := range topology.Of[topology.StoreFile](s.want) {
 		if file.Pending == "" || file.Path == completedSpec { // the guards compare the spec before its keys exist
@@ -128,34 +186,30 @@ func (s *storeObserver) readContents(ctx context.Context) error {
 			wanted[file.Path] = file.Content
 		}
 	}
+	if len(wanted) == 0 {
+		return nil
+	}
+
+	// The manifest of a removed group shows the resources that it owns.
 	for path := range s.found {
-		if _, known := wanted[path]; !known && strings.HasPrefix(path, groupFolder) && len(wanted) > 0 {
-			wanted[path] = "" // read the manifest of a removed group, which shows the resources that it owns
+		if _, known := wanted[path]; !known && strings.HasPrefix(path, groupFolder) {
+			wanted[path] = ""
 		}
 	}
+	return wanted
+}
 
-	var changed []string
-	for _, path := range slices.Sorted(maps.Keys(wanted)) {
-		switch object, exists := s.found[path]; {
-		case !exists:
-		case object.Digest == kopsstore.DigestOf([]byte(wanted[path])):
-			s.contents[path] = wanted[path]
-		default:
-			changed = append(changed, path)
-		}
+func (s *storeObserver) readFile(ctx context.Context, path string) (string, error) {
+	store, key, err := kopsstore.ResolvePath(ctx, s.stores, s.clusterStore, path)
+	if err != nil {
+		return "", err
 	}
 
-	texts, err := fetchByKey(ctx, changed, func(ctx context.Context, path string) (string, error) {
-		store, key, err := kopsstore.ResolvePath(ctx, s.stores, s.clusterStore, path)
-		if err != nil {
-			return "", err
-		}
-		text, err := store.Read(ctx, key)
-		return string(text), err
-	})
-	maps.Copy(s.contents, texts)
-	s.hideIPsecKeys()
-	return err
+	text, err := store.Read(ctx, key)
+	if err != nil {
+		return "", err
+	}
+	return string(text), nil
 }
 
 // hideIPsecKeys replaces the IPsec keys in the Cilium addon with a placeholder before any other code sees them. If the keys are
@@ -182,18 +236,20 @@ func (s *storeObserver) hideIPsecKeys() {
 // buildState returns a copy of the AWS state with the observed files and secrets added.
 func (s *storeObserver) buildState(base string) (State, error) {
 	resources := append(s.storeSecrets(), s.storeFiles()...)
-	for _, r := range s.state.Topology.All() {
-		if group, ok := r.(topology.AutoScalingGroup); ok {
-			r = s.withBootFiles(group)
+	for _, resource := range s.state.Topology.All() {
+		if group, ok := resource.(topology.AutoScalingGroup); ok {
+			resource = s.withBootFiles(group)
 		}
-		resources = append(resources, r)
+		resources = append(resources, resource)
+	}
+
+	combined, err := topology.New(resources...)
+	if err != nil {
+		return State{}, fmt.Errorf("add the state store's files to the observed resources: %w", err)
 	}
 
 	state := s.state
-	var err error
-	if state.Topology, err = topology.New(resources...); err != nil {
-		return State{}, fmt.Errorf("the state store does not fit: %w", err)
-	}
+	state.Topology = combined
 	state.Instances = s.withKubernetesVersions(state)
 
 	state.Bindings = state.Bindings.Clone()
@@ -240,9 +296,9 @@ func (s *storeObserver) storeFiles() []topology.Resource {
 // the files of a different template version.
 func (s *storeObserver) withBootFiles(group topology.AutoScalingGroup) topology.AutoScalingGroup {
 	wanted, _ := topology.Find[topology.AutoScalingGroup](s.want, group.Ref())
-	for _, f := range wanted.BootFiles {
-		if text, exists := s.contents[f.Path]; exists {
-			group.BootFiles = append(group.BootFiles, topology.BootFile{Path: f.Path, Content: text})
+	for _, file := range wanted.BootFiles {
+		if text, exists := s.contents[file.Path]; exists {
+			group.BootFiles = append(group.BootFiles, topology.BootFile{Path: file.Path, Content: text})
 		}
 	}
 
@@ -258,7 +314,8 @@ func (s *storeObserver) withKubernetesVersions(state State) []topology.Instance 
 	instances := slices.Clone(state.Instances)
 	for i, instance := range instances {
 		group, _ := topology.Find[topology.AutoScalingGroup](state.Topology, instance.Group)
-		if instance.KubernetesVersion == "" && instance.Template == group.Template && len(group.BootFiles) > 0 {
+		bootedFromGroupFiles := instance.Template == group.Template && len(group.BootFiles) > 0
+		if instance.KubernetesVersion == "" && bootedFromGroupFiles {
 			instances[i].KubernetesVersion = group.KubernetesVersion
 		}
 	}
@@ -273,15 +330,18 @@ func ReadImageFiles(ctx context.Context, store kopsstore.Store, others []kopssto
 		return nil, err
 	}
 
-	for _, o := range others {
-		if strings.HasPrefix(o.Key, "igconfig/") || strings.HasPrefix(o.Key, "manifests/") || o.Key == completedSpec {
-			files = append(files, o)
+	for _, object := range others {
+		if strings.HasPrefix(object.Key, "igconfig/") || strings.HasPrefix(object.Key, "manifests/") || object.Key == completedSpec {
+			files = append(files, object)
 		}
 	}
 	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.LastModified.Compare(b.LastModified) })
 
-	return awsapi.MapConcurrently(ctx, files, func(ctx context.Context, o kopsstore.Object) (topology.BootFile, error) {
-		text, err := store.Read(ctx, o.Key)
-		return topology.BootFile{Path: o.Key, Content: string(text)}, err
+	return awsapi.MapConcurrently(ctx, files, func(ctx context.Context, object kopsstore.Object) (topology.BootFile, error) {
+		text, err := store.Read(ctx, object.Key)
+		if err != nil {
+			return topology.BootFile{}, err
+		}
+		return topology.BootFile{Path: object.Key, Content: string(text)}, nil
 	})
 }

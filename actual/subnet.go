@@ -16,12 +16,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func observeSubnets(ctx context.Context, o *discovery) (err error) {
-	o.subnets, err = describeAll(o.filterSets(topology.KindSubnet, "subnet-id"), func(filters []ec2types.Filter) ([]ec2types.Subnet, error) {
+func observeSubnets(ctx context.Context, o *discovery) error {
+	describe := func(filters []ec2types.Filter) ([]ec2types.Subnet, error) {
 		pages := ec2.NewDescribeSubnetsPaginator(o.clients.EC2, &ec2.DescribeSubnetsInput{Filters: filters, MaxResults: page1000})
 		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
-	}, func(found ec2types.Subnet) *string { return found.SubnetId })
-	return err
+	}
+	idOf := func(subnet ec2types.Subnet) *string { return subnet.SubnetId }
+
+	subnets, err := describeAll(o.filterSets(topology.KindSubnet, "subnet-id"), describe, idOf)
+	if err != nil {
+		return fmt.Errorf("list the cluster's subnets: %w", err)
+	}
+
+	o.subnets = subnets
+	return nil
 }
 
 // convertSubnets adds the subnets that the cluster owns or the manifest names by ID to the observed resources.
@@ -34,7 +42,7 @@ func convertSubnets(o *discovery) {
 			continue
 		}
 
-		names := cmp.Or(subnet.PrivateDnsNameOptionsOnLaunch, &ec2types.PrivateDnsNameOptionsOnLaunch{})
+		names := valueOrZero(subnet.PrivateDnsNameOptionsOnLaunch)
 		o.addResource(id, topology.Subnet{
 			Name:             ident.name,
 			VPC:              o.refByID(subnet.VpcId),
@@ -95,7 +103,7 @@ func formatRelativeCIDR(block, cidr netip.Prefix) string {
 }
 
 // upper64Bits returns the first 64 bits of an IPv6 prefix.
-func upper64Bits(p netip.Prefix) uint64 {
-	b := p.Masked().Addr().As16()
-	return binary.BigEndian.Uint64(b[:8])
+func upper64Bits(prefix netip.Prefix) uint64 {
+	address := prefix.Masked().Addr().As16()
+	return binary.BigEndian.Uint64(address[:8])
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 
 	"github.com/quorate/quorate/condition"
@@ -42,7 +43,8 @@ func (o *discovery) findNewerTag(marks map[topology.Ref]topology.Tags) condition
 	byOwner := map[string]topology.Tags{}
 	for ref, resource := range o.resources {
 		// The conversions leave out the marks, and what a load balancer replaces.
-		byOwner[ref.String()] = topology.TagsOf(resource).With(marks[ref]).With(o.loadBalancers.tags[o.bindings[ref]])
+		balancerTags := o.loadBalancers.tags[o.bindings[ref]]
+		byOwner[ref.String()] = topology.TagsOf(resource).With(marks[ref]).With(balancerTags)
 	}
 	for _, instance := range o.ec2Instances {
 		byOwner[aws.ToString(instance.InstanceId)] = ec2Tags(instance.Tags)
@@ -57,4 +59,8 @@ func (o *discovery) findNewerTag(marks map[topology.Ref]topology.Tags) condition
 		}
 	}
 	return condition.Condition{}
+}
+
+func elbTags(list []elbtypes.Tag) topology.Tags {
+	return convertTags(list, func(tag elbtypes.Tag) (*string, *string) { return tag.Key, tag.Value })
 }

@@ -20,55 +20,64 @@ type targetGroupResponses struct {
 	attributes map[string]attributes // by ARN
 }
 
-func observeTargetGroups(ctx context.Context, o *discovery) (err error) {
-	o.targetGroups.found, err = o.scope.Balancers.targetGroups.get(ctx, func() ([]elbtypes.TargetGroup, error) {
+// observeTargetGroups lists the target groups of the whole region, because ELB cannot filter by tag.
+func observeTargetGroups(ctx context.Context, o *discovery) error {
+	groups, err := o.scope.Balancers.targetGroups.get(ctx, func() ([]elbtypes.TargetGroup, error) {
 		pages := elb.NewDescribeTargetGroupsPaginator(o.clients.ELB, &elb.DescribeTargetGroupsInput{PageSize: page400})
 		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeTargetGroupsOutput) []elbtypes.TargetGroup { return p.TargetGroups })
 	})
-	return err
+	if err != nil {
+		return fmt.Errorf("list the region's target groups: %w", err)
+	}
+
+	o.targetGroups.found = groups
+	return nil
 }
 
 func observeTargetGroupAttributes(ctx context.Context, o *discovery) (err error) {
 	var arns []string
-	for _, g := range o.targetGroups.found {
-		if ident, _ := o.identifyTargetGroup(g); ident.name != "" {
-			arns = append(arns, aws.ToString(g.TargetGroupArn))
+	for _, group := range o.targetGroups.found {
+		if ident, _ := o.identifyTargetGroup(group); ident.name != "" {
+			arns = append(arns, aws.ToString(group.TargetGroupArn))
 		}
 	}
 
-	o.targetGroups.attributes, err = fetchByKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
-		out, err := o.clients.ELB.DescribeTargetGroupAttributes(ctx, &elb.DescribeTargetGroupAttributesInput{TargetGroupArn: &arn})
-		if err != nil {
-			return nil, err
-		}
-		return convertAttributes(out.Attributes, func(a elbtypes.TargetGroupAttribute) (*string, *string) { return a.Key, a.Value }), nil
-	})
+	o.targetGroups.attributes, err = fetchByKey(ctx, arns, o.readTargetGroupAttributes)
 	return err
+}
+
+func (o *discovery) readTargetGroupAttributes(ctx context.Context, arn string) (attributes, error) {
+	out, err := o.clients.ELB.DescribeTargetGroupAttributes(ctx, &elb.DescribeTargetGroupAttributesInput{TargetGroupArn: &arn})
+	if err != nil {
+		return nil, fmt.Errorf("read the attributes of %s: %w", arn, err)
+	}
+	return convertAttributes(out.Attributes, func(a elbtypes.TargetGroupAttribute) (*string, *string) { return a.Key, a.Value }), nil
 }
 
 // identifyTargetGroup returns the name and ownership of a target group that the cluster owns or the manifest names by ARN. For
 // any other group the name is empty, and reason is set if the user should be told why it is not managed. Kubernetes controllers
 // also create target groups with the cluster's tags, but only kops sets the Name tag to the group's AWS name, or a revision.
-func (o *discovery) identifyTargetGroup(g elbtypes.TargetGroup) (ident identity, reason string) {
-	arn := aws.ToString(g.TargetGroupArn)
+func (o *discovery) identifyTargetGroup(group elbtypes.TargetGroup) (ident identity, reason string) {
+	arn := aws.ToString(group.TargetGroupArn)
 	tags := o.loadBalancers.tags[arn]
 	switch {
 	case o.isShared(topology.KindTargetGroup, arn):
-		return identity{arn, topology.Shared}, ""
+		return identity{name: arn, owner: topology.Shared}, ""
 	case !o.hasOwnershipTags(tags) || tags[tagService] != "" || tags[topology.TagName] == "":
 		return identity{}, ""
 	case o.hasNewerRevision(tags):
-		return identity{}, "a newer revision took its place"
-	case tags[topology.TagName] != aws.ToString(g.TargetGroupName) && revisionOf(tags) == 0:
-		return identity{}, fmt.Sprintf("the target group is named %q, unlike its Name tag", aws.ToString(g.TargetGroupName))
+		return identity{}, "a newer revision has replaced it"
+	case tags[topology.TagName] != aws.ToString(group.TargetGroupName) && revisionOf(tags) == 0:
+		return identity{}, fmt.Sprintf("the target group is named %q, unlike its Name tag", aws.ToString(group.TargetGroupName))
 	}
-	return identity{tags[topology.TagName], topology.Owned}, ""
+	return identity{name: tags[topology.TagName], owner: topology.Owned}, ""
 }
 
 func (o *discovery) hasNewerRevision(tags topology.Tags) bool {
-	return slices.ContainsFunc(o.targetGroups.found, func(g elbtypes.TargetGroup) bool {
-		other := o.loadBalancers.tags[aws.ToString(g.TargetGroupArn)]
-		return other[topology.TagName] == tags[topology.TagName] && o.hasOwnershipTags(other) && revisionOf(other) > revisionOf(tags)
+	return slices.ContainsFunc(o.targetGroups.found, func(group elbtypes.TargetGroup) bool {
+		other := o.loadBalancers.tags[aws.ToString(group.TargetGroupArn)]
+		isSameGroup := other[topology.TagName] == tags[topology.TagName] && o.hasOwnershipTags(other)
+		return isSameGroup && revisionOf(other) > revisionOf(tags)
 	})
 }
 
@@ -112,12 +121,12 @@ func convertTargetGroups(o *discovery) {
 type attributes map[string]string
 
 func convertAttributes[T any](list []T, pair func(T) (key, value *string)) attributes {
-	a := attributes{}
+	converted := attributes{}
 	for _, entry := range list {
 		key, value := pair(entry)
-		a[aws.ToString(key)] = aws.ToString(value)
+		converted[aws.ToString(key)] = aws.ToString(value)
 	}
-	return a
+	return converted
 }
 
 func (a attributes) boolValue(key string) bool { return a[key] == "true" }

@@ -9,28 +9,24 @@ import (
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
 // Targets returns the state of each instance, by instance ID, for each target group or Classic load balancer in refs.
 func (r AWSReader) Targets(ctx context.Context, refs []topology.Ref, ids topology.Bindings) (Targets, error) {
-	results, err := awsapi.MapConcurrently(ctx, refs, func(ctx context.Context, ref topology.Ref) (map[string]TargetState, error) {
+	return fetchByKey(ctx, refs, func(ctx context.Context, ref topology.Ref) (map[string]TargetState, error) {
 		id, ok := ids.ID(ref)
-		switch {
-		case !ok:
+		if !ok {
 			return nil, fmt.Errorf("%s has no id yet", ref)
-		case ref.Kind == topology.KindClassicELB, ref.Kind == topology.KindGiven && !strings.HasPrefix(id, "arn:"):
+		}
+
+		// An external target group is given by its ARN, and an external Classic load balancer by its name.
+		isExternalClassic := ref.Kind == topology.KindGiven && !strings.HasPrefix(id, "arn:")
+		if ref.Kind == topology.KindClassicELB || isExternalClassic {
 			return ReadClassicHealth(ctx, r.Clients.ClassicELB, id)
 		}
 		return ReadTargetHealth(ctx, r.Clients.ELB, id)
 	})
-
-	targets := Targets{}
-	for i, ref := range refs {
-		targets[ref] = results[i]
-	}
-	return targets, err
 }
 
 // ReadTargetHealth returns the state of each instance in a target group, by instance ID.
@@ -41,9 +37,9 @@ func ReadTargetHealth(ctx context.Context, api elb.DescribeTargetHealthAPIClient
 	}
 
 	byInstance := map[string]TargetState{}
-	for _, d := range out.TargetHealthDescriptions {
-		if d.Target != nil && d.TargetHealth != nil {
-			byInstance[aws.ToString(d.Target.Id)] = TargetState(d.TargetHealth.State)
+	for _, description := range out.TargetHealthDescriptions {
+		if description.Target != nil && description.TargetHealth != nil {
+			byInstance[aws.ToString(description.Target.Id)] = TargetState(description.TargetHealth.State)
 		}
 	}
 	return byInstance, nil
@@ -62,15 +58,15 @@ func ReadClassicHealth(ctx context.Context, api classicelb.DescribeInstanceHealt
 	}
 
 	byInstance := map[string]TargetState{}
-	for _, s := range out.InstanceStates {
+	for _, instance := range out.InstanceStates {
 		state := TargetUnhealthy
 		switch {
-		case aws.ToString(s.Description) == classicDraining:
+		case aws.ToString(instance.Description) == classicDraining:
 			state = TargetDraining
-		case aws.ToString(s.State) == "InService":
+		case aws.ToString(instance.State) == "InService":
 			state = TargetHealthy
 		}
-		byInstance[aws.ToString(s.InstanceId)] = state
+		byInstance[aws.ToString(instance.InstanceId)] = state
 	}
 	return byInstance, nil
 }

@@ -16,44 +16,40 @@ import (
 // convertTemplateVersion converts one launch template version from EC2's format to Quorate's. It refers to the key pair and
 // instance profile by name even if they no longer exist, so that deleting a key pair does not change the hash of the template's
 // content, which would replace the instances.
-func (o *discovery) convertTemplateVersion(name string, v ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
-	data := cmp.Or(v.LaunchTemplateData, &ec2types.ResponseLaunchTemplateData{})
+func (o *discovery) convertTemplateVersion(name string, version ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
+	data := valueOrZero(version.LaunchTemplateData)
 	image := o.images.findByID(aws.ToString(data.ImageId))
+	rootDevice := cmp.Or(aws.ToString(image.RootDeviceName), guessRootDevice(data.BlockDeviceMappings))
 	eni := primaryInterface(data)
-	metadata := cmp.Or(data.MetadataOptions, &ec2types.LaunchTemplateInstanceMetadataOptions{})
+	metadata := valueOrZero(data.MetadataOptions)
 
 	content := topology.LaunchTemplate{
-		Name:              name,
-		Image:             o.imageName(name, aws.ToString(data.ImageId)),
-		InstanceType:      string(data.InstanceType),
-		KeyPair:           optionalRef(topology.KindKeyPair, aws.ToString(data.KeyName)),
-		InstanceProfile:   optionalRef(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),
-		SecurityGroups:    o.refsByID(eni.Groups),
-		AssociatePublicIP: aws.ToBool(eni.AssociatePublicIpAddress),
-		IPv6Addresses:     int(aws.ToInt32(eni.Ipv6AddressCount)),
-		BlockDevices: convertBlockDevices(data.BlockDeviceMappings,
-			cmp.Or(aws.ToString(image.RootDeviceName), guessRootDevice(data.BlockDeviceMappings))),
+		Name:               name,
+		Image:              o.imageName(name, aws.ToString(data.ImageId)),
+		InstanceType:       string(data.InstanceType),
+		KeyPair:            optionalRef(topology.KindKeyPair, aws.ToString(data.KeyName)),
+		InstanceProfile:    optionalRef(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),
+		SecurityGroups:     o.refsByID(eni.Groups),
+		AssociatePublicIP:  aws.ToBool(eni.AssociatePublicIpAddress),
+		IPv6Addresses:      int(aws.ToInt32(eni.Ipv6AddressCount)),
+		BlockDevices:       convertBlockDevices(data.BlockDeviceMappings, rootDevice),
 		HTTPTokens:         string(cmp.Or(metadata.HttpTokens, ec2types.LaunchTemplateHttpTokensStateOptional)),
 		HTTPHopLimit:       int(cmp.Or(aws.ToInt32(metadata.HttpPutResponseHopLimit), 1)),
 		MetadataIPv6:       metadata.HttpProtocolIpv6 == ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled,
 		Monitoring:         data.Monitoring != nil && aws.ToBool(data.Monitoring.Enabled),
 		EBSOptimized:       aws.ToBool(data.EbsOptimized),
+		CPUCredits:         aws.ToString(valueOrZero(data.CreditSpecification).CpuCredits),
+		Tenancy:            string(valueOrZero(data.Placement).Tenancy),
+		Spot:               convertSpotOptions(data.InstanceMarketOptions),
 		UserData:           decodeUserData(aws.ToString(data.UserData)),
 		Tags:               specifiedTags(data.TagSpecifications),
 		UntaggedInterfaces: omitsInterfaces(data.TagSpecifications),
 		Ownership:          topology.Owned,
 	}
 
-	if data.CreditSpecification != nil {
-		content.CPUCredits = aws.ToString(data.CreditSpecification.CpuCredits)
-	}
-	if data.Placement != nil {
-		content.Tenancy = string(data.Placement.Tenancy)
-	}
-	if setup, ok := strings.CutPrefix(aws.ToString(v.VersionDescription), topology.EtcdSetupPrefix); ok {
+	if setup, ok := strings.CutPrefix(aws.ToString(version.VersionDescription), topology.EtcdSetupPrefix); ok {
 		content.EtcdSetup = setup
 	}
-	content.Spot = convertSpotOptions(data.InstanceMarketOptions)
 	return content
 }
 
@@ -70,7 +66,7 @@ func convertSpotOptions(market *ec2types.LaunchTemplateInstanceMarketOptions) to
 
 // primaryInterface returns a template's first network interface. If it has none, the result has the template's top-level
 // security groups.
-func primaryInterface(data *ec2types.ResponseLaunchTemplateData) ec2types.LaunchTemplateInstanceNetworkInterfaceSpecification {
+func primaryInterface(data ec2types.ResponseLaunchTemplateData) ec2types.LaunchTemplateInstanceNetworkInterfaceSpecification {
 	if len(data.NetworkInterfaces) == 0 {
 		return ec2types.LaunchTemplateInstanceNetworkInterfaceSpecification{Groups: data.SecurityGroupIds}
 	}
@@ -86,19 +82,19 @@ func optionalRef(kind topology.Kind, name string) topology.Ref {
 }
 
 // profileName returns the name of an instance profile that a template specifies by name or ARN.
-func profileName(p *ec2types.LaunchTemplateIamInstanceProfileSpecification) string {
-	if p == nil {
+func profileName(profile *ec2types.LaunchTemplateIamInstanceProfileSpecification) string {
+	if profile == nil {
 		return ""
 	}
-	arn := aws.ToString(p.Arn)
-	return cmp.Or(aws.ToString(p.Name), arn[strings.LastIndex(arn, "/")+1:])
+	arn := aws.ToString(profile.Arn)
+	return cmp.Or(aws.ToString(profile.Name), arn[strings.LastIndex(arn, "/")+1:])
 }
 
 // guessRootDevice returns the first device with a common root device name. It is the fallback for a deregistered image, so that
 // deregistering an image does not change the hash of the template's content. Manifests may not use these names for other volumes.
 func guessRootDevice(mappings []ec2types.LaunchTemplateBlockDeviceMapping) string {
-	for _, m := range mappings {
-		if name := aws.ToString(m.DeviceName); slices.Contains([]string{"/dev/xvda", "/dev/sda", "/dev/sda1"}, name) {
+	for _, mapping := range mappings {
+		if name := aws.ToString(mapping.DeviceName); slices.Contains([]string{"/dev/xvda", "/dev/sda", "/dev/sda1"}, name) {
 			return name
 		}
 	}
@@ -108,15 +104,15 @@ func guessRootDevice(mappings []ec2types.LaunchTemplateBlockDeviceMapping) strin
 // convertBlockDevices converts block device mappings. The root device comes first, followed by the others sorted by name.
 func convertBlockDevices(mappings []ec2types.LaunchTemplateBlockDeviceMapping, root string) []topology.BlockDevice {
 	var devices []topology.BlockDevice
-	for _, m := range mappings {
-		devices = append(devices, convertBlockDevice(m, root))
+	for _, mapping := range mappings {
+		devices = append(devices, convertBlockDevice(mapping, root))
 	}
 
 	slices.SortFunc(devices, func(a, b topology.BlockDevice) int {
-		switch topology.RootDevice {
-		case a.Device:
+		switch {
+		case a.Device == topology.RootDevice:
 			return -1
-		case b.Device:
+		case b.Device == topology.RootDevice:
 			return 1
 		}
 		return cmp.Compare(a.Device, b.Device)

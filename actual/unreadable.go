@@ -19,12 +19,11 @@ func tolerateAccessDenied(kind topology.Kind, all ...func(context.Context, *disc
 			}
 
 			err := call(ctx, o)
-			if _, denied := awsapi.DeniedAction(err); !denied || !o.mayBeUnreadable(kind) {
-				return err
+			if _, denied := awsapi.DeniedAction(err); denied && o.mayBeUnreadable(kind) {
+				o.denied.Store(kind, true)
+				return nil
 			}
-
-			o.denied.Store(kind, true)
-			return nil
+			return err
 		})
 	}
 	return tolerant
@@ -37,10 +36,17 @@ func (o *discovery) mayBeUnreadable(kind topology.Kind) bool {
 		return len(o.wantedNames(kind)) == 0 && o.mayBeUnreadable(topology.KindIAMRole)
 	}
 
-	return len(o.shared[kind]) == 0 && !slices.ContainsFunc(topology.TasksOf(kind), func(t topology.Task) bool {
-		lifecycle := o.scope.Lifecycles.Find(t.Name, "").Lifecycle
-		return lifecycle != topology.Ignore && lifecycle != topology.WarnIfInsufficientAccess
-	})
+	if len(o.shared[kind]) > 0 {
+		return false
+	}
+
+	for _, task := range topology.TasksOf(kind) {
+		lifecycle := o.scope.Lifecycles.Find(task.Name, "").Lifecycle
+		if lifecycle != topology.Ignore && lifecycle != topology.WarnIfInsufficientAccess {
+			return false
+		}
+	}
+	return true
 }
 
 func (o *discovery) isUnreadable(kind topology.Kind) bool {

@@ -10,15 +10,15 @@ import (
 // convertVPCCIDRs adds the secondary IPv4 CIDR blocks of the cluster's VPCs to the observed resources. It skips blocks that are
 // still being associated or disassociated.
 func convertVPCCIDRs(o *discovery) {
-	for _, v := range o.vpcs.found {
-		vpc, known := o.resources[o.refByID(v.VpcId)].(topology.VPC)
+	for _, found := range o.vpcs.found {
+		vpc, known := o.resources[o.refByID(found.VpcId)].(topology.VPC)
 		if !known {
 			continue
 		}
 
-		for _, association := range v.CidrBlockAssociationSet {
-			isPrimary := aws.ToString(association.CidrBlock) == aws.ToString(v.CidrBlock)
-			isAssociated := association.CidrBlockState != nil && association.CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated
+		for _, association := range found.CidrBlockAssociationSet {
+			isPrimary := aws.ToString(association.CidrBlock) == aws.ToString(found.CidrBlock)
+			isAssociated := valueOrZero(association.CidrBlockState).State == ec2types.VpcCidrBlockStateCodeAssociated
 			if isPrimary || !isAssociated {
 				continue
 			}

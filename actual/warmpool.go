@@ -3,6 +3,7 @@ package actual
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
@@ -16,32 +17,37 @@ import (
 // without a pool cost no call.
 func observeWarmPools(ctx context.Context, o *discovery) (err error) {
 	var names []string
-	for _, g := range o.groups.found {
-		if g.WarmPoolConfiguration != nil {
-			names = append(names, aws.ToString(g.AutoScalingGroupName))
+	for _, group := range o.groups.found {
+		if group.WarmPoolConfiguration != nil {
+			names = append(names, aws.ToString(group.AutoScalingGroupName))
 		}
 	}
 
-	o.groups.warmInstances, err = fetchByKey(ctx, names,
-		awsapi.IgnoreNotFound(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
-			pages := autoscaling.NewDescribeWarmPoolPaginator(o.clients.AutoScaling, &autoscaling.DescribeWarmPoolInput{
-				AutoScalingGroupName: &name,
-			})
-			return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []asgtypes.Instance { return p.Instances })
-		}))
+	o.groups.warmInstances, err = fetchByKey(ctx, names, awsapi.IgnoreNotFound(o.listWarmInstances))
 	return err
 }
 
-func convertWarmPool(c *asgtypes.WarmPoolConfiguration) topology.WarmPool {
-	if c == nil {
+func (o *discovery) listWarmInstances(ctx context.Context, group string) ([]asgtypes.Instance, error) {
+	pages := autoscaling.NewDescribeWarmPoolPaginator(o.clients.AutoScaling, &autoscaling.DescribeWarmPoolInput{
+		AutoScalingGroupName: &group,
+	})
+	instances, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []asgtypes.Instance { return p.Instances })
+	if err != nil {
+		return nil, fmt.Errorf("list the warm pool of Auto Scaling group %s: %w", group, err)
+	}
+	return instances, nil
+}
+
+func convertWarmPool(pool *asgtypes.WarmPoolConfiguration) topology.WarmPool {
+	if pool == nil {
 		return topology.WarmPool{}
 	}
 	return topology.WarmPool{
-		State:       string(cmp.Or(c.PoolState, asgtypes.WarmPoolStateStopped)),
-		MinSize:     int(aws.ToInt32(c.MinSize)),
-		MaxPrepared: intOr(c.MaxGroupPreparedCapacity, topology.GroupMaximum),
-		Reuse:       c.InstanceReusePolicy != nil && aws.ToBool(c.InstanceReusePolicy.ReuseOnScaleIn),
-		Removing:    c.Status == asgtypes.WarmPoolStatusPendingDelete,
+		State:       string(cmp.Or(pool.PoolState, asgtypes.WarmPoolStateStopped)),
+		MinSize:     int(aws.ToInt32(pool.MinSize)),
+		MaxPrepared: intOr(pool.MaxGroupPreparedCapacity, topology.GroupMaximum),
+		Reuse:       pool.InstanceReusePolicy != nil && aws.ToBool(pool.InstanceReusePolicy.ReuseOnScaleIn),
+		Removing:    pool.Status == asgtypes.WarmPoolStatusPendingDelete,
 	}
 }
 

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/route53"
@@ -16,10 +17,12 @@ func observeZoneAssociations(ctx context.Context, o *discovery) error {
 	}
 
 	out, err := o.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &o.zone.id})
-	if err == nil {
-		o.zone.vpcs = out.VPCs
+	if err != nil {
+		return fmt.Errorf("read the VPCs of hosted zone %s: %w", o.zone.name, err)
 	}
-	return err
+
+	o.zone.vpcs = out.VPCs
+	return nil
 }
 
 // convertZoneAssociations adds the zone's association with the cluster's VPC to the observed resources. The cluster owns the
@@ -27,12 +30,15 @@ func observeZoneAssociations(ctx context.Context, o *discovery) error {
 func convertZoneAssociations(o *discovery) {
 	for _, network := range o.zone.vpcs {
 		vpc, known := o.resources[o.refByID(network.VPCId)]
-		if known {
-			o.addResource(o.zone.id+"/"+aws.ToString(network.VPCId), topology.ZoneAssociation{
-				Zone:      o.scope.Zone,
-				VPC:       vpc.Ref(),
-				Ownership: topology.OwnershipOf(vpc),
-			})
+		if !known {
+			continue
 		}
+
+		id := o.zone.id + "/" + aws.ToString(network.VPCId)
+		o.addResource(id, topology.ZoneAssociation{
+			Zone:      o.scope.Zone,
+			VPC:       vpc.Ref(),
+			Ownership: topology.OwnershipOf(vpc),
+		})
 	}
 }

@@ -56,7 +56,7 @@ func (h *History) Changes(ctx context.Context, id string, since time.Time) ([]Ch
 	if h.self == "" {
 		identity, err := h.caller.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {
-			return nil, fmt.Errorf("ask AWS who we are: %w", err)
+			return nil, fmt.Errorf("identify Quorate's own role: %w", err)
 		}
 		h.self = trimSessionName(aws.ToString(identity.Arn))
 	}
@@ -71,9 +71,9 @@ func (h *History) Changes(ctx context.Context, id string, since time.Time) ([]Ch
 	}
 
 	var changes []Change
-	for _, e := range out.Events {
-		if c, ok := h.parseChange(e); ok {
-			changes = append(changes, c)
+	for _, event := range out.Events {
+		if change, ok := h.parseChange(event); ok {
+			changes = append(changes, change)
 		}
 	}
 	return changes, nil
@@ -94,8 +94,10 @@ type eventRecord struct {
 // caller's own role, or without an identity.
 func (h *History) parseChange(event trailtypes.Event) (Change, bool) {
 	var record eventRecord
-	if err := json.Unmarshal([]byte(aws.ToString(event.CloudTrailEvent)), &record); err != nil ||
-		record.ErrorCode != "" || aws.ToString(event.ReadOnly) == "true" {
+	if err := json.Unmarshal([]byte(aws.ToString(event.CloudTrailEvent)), &record); err != nil {
+		return Change{}, false
+	}
+	if record.ErrorCode != "" || aws.ToString(event.ReadOnly) == "true" {
 		return Change{}, false
 	}
 
@@ -109,12 +111,15 @@ func (h *History) parseChange(event trailtypes.Event) (Change, bool) {
 	case identity.ARN != "":
 		by = arnResource(identity.ARN)
 	}
+	if by == "" {
+		return Change{}, false
+	}
 
 	return Change{
 		Call: sanitizeName(aws.ToString(event.EventName)),
 		By:   sanitizeName(by),
 		At:   aws.ToTime(event.EventTime),
-	}, by != ""
+	}, true
 }
 
 // arnResource returns the resource part of an ARN, such as user/alice for arn:aws:iam::123456789012:user/alice.
@@ -132,13 +137,16 @@ func trimSessionName(arn string) string {
 	return arn
 }
 
-// sanitizeName limits an untrusted name to 128 printable ASCII characters.
-func sanitizeName(s string) string {
-	s = strings.Map(func(r rune) rune {
+// maxNameLength is the most characters that are kept of a name from an event.
+const maxNameLength = 128
+
+// sanitizeName limits an untrusted name to maxNameLength printable ASCII characters.
+func sanitizeName(name string) string {
+	name = strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
 			return -1
 		}
 		return r
-	}, s)
-	return s[:min(len(s), 128)]
+	}, name)
+	return name[:min(len(name), maxNameLength)]
 }
