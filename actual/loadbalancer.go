@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
@@ -90,7 +91,7 @@ func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
 }
 
 // candidateBalancerARNs returns the load balancers and target groups in the cluster's VPCs, so that hundreds of others in the
-// account cost no extra calls.
+// account cost no extra calls. A health check reads no VPC, so it finds the cluster's target groups by their attachments.
 func (o *discovery) candidateBalancerARNs() []string {
 	var arns []string
 	for _, balancer := range o.loadBalancers.found {
@@ -99,11 +100,20 @@ func (o *discovery) candidateBalancerARNs() []string {
 		}
 	}
 	for _, group := range o.targetGroups.found {
-		if o.isClusterVPC(group.VpcId) {
-			arns = append(arns, aws.ToString(group.TargetGroupArn))
+		arn := aws.ToString(group.TargetGroupArn)
+		if o.isClusterVPC(group.VpcId) || (o.scope.HealthOnly && o.isAttachedToNonWorkers(arn)) {
+			arns = append(arns, arn)
 		}
 	}
 	return arns
+}
+
+// isAttachedToNonWorkers reports whether a target group is attached to the control plane, the API servers or the bastions. kops
+// attaches its own target groups only to those.
+func (o *discovery) isAttachedToNonWorkers(arn string) bool {
+	return slices.ContainsFunc(o.groups.found, func(group asgtypes.AutoScalingGroup) bool {
+		return slices.Contains(group.TargetGroupARNs, arn) && topology.RoleOf(groupTags(group.Tags)) != topology.Worker
+	})
 }
 
 // describeBalancerTags reads the tags of up to maxTagARNs load balancers and target groups.

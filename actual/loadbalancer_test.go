@@ -2,9 +2,11 @@ package actual_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/actual"
@@ -100,5 +102,27 @@ func TestSharedListingShowsWhatWasJustCreatedAndSavesCalls(t *testing.T) {
 	w.createTargetGroup(vpc, "tcp-1", baseTags("tcp-1"))
 	if groups, _ := observe(); groups != 1 {
 		t.Errorf("got %d target groups, want the new one", groups)
+	}
+}
+
+// An external target group says nothing about the API. If it counted, its health check would close the quorum gate.
+func TestHealthOnlyObservationTellsOwnTargetGroupsFromExternalOnes(t *testing.T) {
+	w := newSimulatorWorld(t)
+	w.createHACluster()
+	w.settle()
+	before := w.observe()
+	group := topology.ControlPlaneGroups(before.Topology)[0]
+
+	vpc := before.Bindings[topology.VPC{Name: cluster}.Ref()]
+	external := w.createTargetGroup(vpc, "ingress", topology.Tags{"team": "shop"})
+	must[*autoscaling.AttachLoadBalancerTargetGroupsOutput](w)(w.AutoScaling.AttachLoadBalancerTargetGroups(t.Context(),
+		&autoscaling.AttachLoadBalancerTargetGroupsInput{AutoScalingGroupName: &group.Name, TargetGroupARNs: []string{external}}))
+
+	for _, healthOnly := range []bool{false, true} {
+		state := w.observe(func(s *actual.Scope) { s.HealthOnly = healthOnly })
+		observed, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
+		if got := actual.BalancersOf(observed); !slices.Equal(got, group.TargetGroups) {
+			t.Errorf("with HealthOnly = %t, the group's balancers are %v, want %v", healthOnly, got, group.TargetGroups)
+		}
 	}
 }

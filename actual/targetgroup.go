@@ -35,6 +35,10 @@ func observeTargetGroups(ctx context.Context, o *discovery) error {
 }
 
 func observeTargetGroupAttributes(ctx context.Context, o *discovery) (err error) {
+	if o.scope.HealthOnly {
+		return nil // they cost a call for each group, and only a plan compares them
+	}
+
 	var arns []string
 	for _, group := range o.targetGroups.found {
 		if ident, _ := o.identifyTargetGroup(group); ident.name != "" {
