@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/resource"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -113,7 +114,13 @@ func (e *executor) abandonRollback(ctx context.Context, g input.Group, out *Outc
 	if err != nil && !errors.Is(err, resource.ErrNoWayBack) {
 		return err
 	}
-	return e.do(ctx, markNoWayBack(g), out)
+	if err := e.do(ctx, markNoWayBack(g), out); err != nil {
+		return err
+	}
+
+	// The mark matters more than its explanation.
+	_ = e.recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRollbackRefusal(g.Ref, g.Refusal) })
+	return nil
 }
 
 func markNoWayBack(g input.Group) action.Mark {

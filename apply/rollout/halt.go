@@ -243,3 +243,16 @@ func hashAddons(cluster topology.Topology, names []string) string {
 func (t *Tracker) RecordRefusal(group topology.Ref, why string) {
 	t.Record.Causes[group] = Cause{Problem: Problem{Text: why, Short: why}}
 }
+
+// RecordRollbackRefusal adds AWS's reason for refusing the earlier launch template to the cause of a group's halt.
+func (t *Tracker) RecordRollbackRefusal(group topology.Ref, why string) {
+	refusal := "AWS refuses the rollback: " + why
+
+	cause := t.Record.Causes[group]
+	if cause.Exists() {
+		cause.Text += "; " + refusal
+	} else {
+		cause.Problem = Problem{Text: refusal, Short: refusal}
+	}
+	t.Record.Causes[group] = cause
+}
