@@ -77,8 +77,9 @@ func (o *discovery) readVersions(ctx context.Context, template ec2types.LaunchTe
 	name := aws.ToString(template.LaunchTemplateName)
 	needed := o.versionsNeeded(template)
 	needsOnlyLatest := len(needed) == 1
-	cacheKey := fmt.Sprintln(o.scope.Region, aws.ToString(template.LaunchTemplateId), name, aws.ToTime(template.CreateTime).UnixNano(), needed)
 
+	created := aws.ToTime(template.CreateTime).UnixNano()
+	cacheKey := fmt.Sprintln(o.scope.Region, aws.ToString(template.LaunchTemplateId), name, created, needed)
 	if needsOnlyLatest {
 		if versions, found := o.loadCachedVersions(cacheKey); found {
 			return versions, nil

@@ -209,11 +209,11 @@ func (o *discovery) addLeftoverInterfaces() {
 		balancer, isBalancer := strings.CutPrefix(description, "ELB ")
 		switch {
 		case !isBalancer && eni.Status == ec2types.NetworkInterfaceStatusAvailable:
-			o.addBlockingLeftover(found, fmt.Sprintf("it is no longer used (%s); delete it", description))
+			o.addBlockingLeftover(found, "it is no longer used ("+description+"); delete it")
 		case !isBalancer:
-			o.addBlockingLeftover(found, fmt.Sprintf("it holds an address in the cluster's network (%s); delete what it belongs to", description))
+			o.addBlockingLeftover(found, "it holds an address in the cluster's network ("+description+"); delete what it belongs to")
 		case !o.balancerExists(balancer):
-			o.addBlockingLeftover(found, fmt.Sprintf("it belongs to the load balancer %s, and AWS removes it when that is deleted", balancer))
+			o.addBlockingLeftover(found, "it belongs to the load balancer "+balancer+", and AWS removes it when that is deleted")
 		}
 	}
 }

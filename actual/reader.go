@@ -354,5 +354,8 @@ func (r AWSReader) ImageOf(ctx context.Context, templateID, version string) (str
 // IsImageGone reports whether EC2 answers, and no longer lists the AMI.
 func (r AWSReader) IsImageGone(ctx context.Context, ami string) bool {
 	images, err := awsapi.Images(ctx, r.Clients.EC2, &ec2.DescribeImagesInput{ImageIds: []string{ami}})
-	return err == nil && len(images) == 0
+	if err != nil {
+		return false // absence needs proof
+	}
+	return len(images) == 0
 }

@@ -62,7 +62,8 @@ func checkLogBucketPolicy(ctx context.Context, api *s3.Client, bucket string, fi
 	}
 
 	if len(writers) == 0 {
-		findings.addWarning("bucket %s has no policy that lets load balancers write into it, and AWS may refuse to put the access log there; "+
+		findings.addWarning("bucket %s has no policy that lets load balancers write into it, "+
+			"and AWS may refuse to put the access log there; "+
 			`see "Attach a policy to your S3 bucket" in its guide to Elastic Load Balancing`, bucket)
 	}
 	return nil
