@@ -1,14 +1,16 @@
 // Package condition defines the reasons why a cluster waits or fails, who can resolve each of them, and how.
 //
-// A [Condition] is a [Code] with parameters. [Of] creates one at the place where a wait, a refusal or a failure arises. Statuses,
-// web pages, logs and metrics display it. Code that makes a decision compares the Code, and never parses the message.
+// A [Condition] is a message from this package's catalog, with parameters. [Of] creates one at the place where a wait, a refusal
+// or a failure arises. Statuses, web pages, logs and metrics display its text and its [Code]. Code that makes a decision asks
+// [Condition.Is], and never parses the text.
 //
-// The codes are defined in one file per subject, such as etcd.go. Before you add one, check whether an existing code asks the
-// same actor to do the same thing. docs/reference/conditions.md is generated from the definitions (go test ./condition -update).
-// A test in internal/archtest checks that each code is used, with exactly the parameters of its message and remedy.
+// The catalog has one file per subject, such as etcd.go. Add a new message to the code that asks for the same response, and add
+// a code only for a new response. docs/reference/conditions.md is generated from the catalog (go test ./condition -update).
+// A test in internal/archtest checks that each message is used, with exactly the parameters of its text and remedy.
 package condition
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -18,9 +20,6 @@ import (
 
 	"github.com/quorate/quorate/internal/printable"
 )
-
-// A Code identifies a kind of condition, like the reason of a Kubernetes condition.
-type Code string
 
 // An Actor is who can resolve a condition. It is one of the constants below, or the owner of a workload, such as "Deployment/web".
 type Actor string
@@ -37,29 +36,10 @@ const (
 // IsPerson reports whether the actor is a person, as opposed to AWS or Quorate itself.
 func (a Actor) IsPerson() bool { return a != "" && a != AWS && a != Service }
 
-// A definition holds the default actor and the texts of a code.
-type definition struct {
-	actor Actor
-	// message says what is wrong. Parameters are written in braces, such as {zone}. If it ends in {do}, the remedy is
-	// inserted there.
-	message string
-	// explanation gives background. It appears only in the documentation.
-	explanation string
-	// remedy says what to do, and may have parameters. It is required if the actor is a person.
-	remedy string
-}
-
-var definitions = map[Code]definition{}
-
-// define registers the definition of a code, and returns the code.
-func define(code Code, actor Actor, message, explanation, remedy string) Code {
-	definitions[code] = definition{actor: actor, message: message, explanation: explanation, remedy: remedy}
-	return code
-}
-
-// A Condition is a code with its parameters. The zero value means that there is no condition.
+// A Condition is a message with its parameters. The zero value means that there is no condition.
 type Condition struct {
-	Code Code `json:"code"`
+	Code      Code      `json:"code"`
+	MessageID MessageID `json:"messageID,omitempty"`
 	// About names the resource or instance group concerned. It is empty if the condition concerns the whole cluster.
 	About string `json:"about,omitempty"`
 	// Who can resolve the condition.
@@ -75,14 +55,14 @@ type Condition struct {
 	// Before and After are added around the message, for example to show progress or the error code from AWS.
 	Before string `json:"-"`
 	After  string `json:"-"`
-	// Decoded is set if the condition was read from JSON. Its texts are used instead of the local definition, because the
+	// Decoded is set if the condition was read from JSON. Its texts are used instead of the local catalog's, because the
 	// process that wrote them may be another version of Quorate.
 	Decoded *Sentences `json:"-"`
 }
 
 // Sentences holds the rendered texts of a condition.
 type Sentences struct {
-	// Whole is the full message: Cause, followed by Remedy if the code's message includes the remedy.
+	// Whole is the full message: Cause, followed by Remedy if the message includes the remedy.
 	Whole  string `json:"what"`
 	Cause  string `json:"cause"`
 	Remedy string `json:"action,omitempty"`
@@ -96,10 +76,15 @@ func (l Long) String() string { return l.Whole }
 // MarshalText encodes the long form, so that the parameter is a plain string in JSON.
 func (l Long) MarshalText() ([]byte, error) { return []byte(l.Whole), nil }
 
-// Of returns a condition with the code's default actor. args alternates parameter names and values, as in log/slog.
-// Values other than an int, a Condition or a Long are converted to strings.
-func Of(code Code, args ...any) Condition {
-	c := Condition{Code: code, Who: definitions[code].actor}
+// Of returns a condition with the message's code and default actor. args alternates parameter names and values, as in
+// log/slog. Values other than an int, a Condition or a Long are converted to strings.
+func Of(id MessageID, args ...any) Condition {
+	c := Condition{
+		Code:      messages[id].code,
+		MessageID: id,
+		Who:       messages[id].actor,
+	}
+
 	for i := 0; i+1 < len(args); i += 2 {
 		value := args[i+1]
 		switch v := value.(type) {
@@ -134,6 +119,9 @@ func Join(all []Condition) Condition {
 // IsSet reports whether there is a condition, as opposed to the zero value.
 func (c Condition) IsSet() bool { return c.Code != "" }
 
+// Is reports whether the condition has one of the given messages.
+func (c Condition) Is(ids ...MessageID) bool { return slices.Contains(ids, c.MessageID) }
+
 // Prefix returns a copy with text added before the message.
 func (c Condition) Prefix(text string) Condition {
 	c.Before = text + c.Before
@@ -152,7 +140,7 @@ func (c Condition) WithSubject(about fmt.Stringer) Condition {
 	return c
 }
 
-// WithActor returns a copy with the given actor instead of the code's default.
+// WithActor returns a copy with the given actor instead of the message's default.
 func (c Condition) WithActor(who Actor) Condition {
 	c.Who = who
 	return c
@@ -171,10 +159,9 @@ func (c Condition) WithPeriod(since, until time.Time) Condition {
 	return c
 }
 
-// HasSameCodeAndSubject reports whether both conditions have the same code and concern the same resource. Their parameters may
-// differ.
-func (c Condition) HasSameCodeAndSubject(other Condition) bool {
-	return c.Code == other.Code && c.About == other.About
+// IsSame reports whether both conditions have the same message and concern the same resource. Their parameters may differ.
+func (c Condition) IsSame(other Condition) bool {
+	return c.MessageID == other.MessageID && c.About == other.About
 }
 
 // String returns the message, with its parameters filled in.
@@ -182,7 +169,7 @@ func (c Condition) String() string {
 	if c.Decoded != nil {
 		return c.withAffixes(c.Decoded.Whole)
 	}
-	return c.withAffixes(c.expand(definitions[c.Code].message))
+	return c.withAffixes(c.expand(messages[c.MessageID].text))
 }
 
 // withAffixes adds Before and After to text. If After starts with a comma, it drops the full stop that ends text.
@@ -220,7 +207,7 @@ func (c Condition) Cause() string {
 		return c.withAffixes(c.Decoded.Cause)
 	}
 
-	cause, _ := strings.CutSuffix(definitions[c.Code].message, "{do}")
+	cause, _ := strings.CutSuffix(messages[c.MessageID].text, "{do}")
 	return c.withAffixes(c.expand(strings.TrimRight(cause, " ;:,")))
 }
 
@@ -230,11 +217,11 @@ func (c Condition) WithRemedy() string {
 		return c.Cause() + "; " + c.Remedy()
 	}
 
-	def := definitions[c.Code]
-	includesRemedy := strings.HasSuffix(def.message, "{do}")
+	template := messages[c.MessageID]
+	includesRemedy := strings.HasSuffix(template.text, "{do}")
 	hasRemedyForPerson := c.Who.IsPerson() && c.Remedy() != ""
 	// A quoted error is more specific than a remedy without parameters, such as "fix the reported error".
-	onlyQuotesError := def.message == "{why}" && !strings.Contains(def.remedy, "{")
+	onlyQuotesError := template.text == "{why}" && !strings.Contains(template.remedy, "{")
 	if includesRemedy || !hasRemedyForPerson || onlyQuotesError {
 		return c.String()
 	}
@@ -254,7 +241,7 @@ func (c Condition) Shorten() Condition {
 
 // expand replaces {do} in text by the remedy, and then each {parameter} by its value.
 func (c Condition) expand(text string) string {
-	text = strings.Replace(text, "{do}", definitions[c.Code].remedy, 1)
+	text = strings.Replace(text, "{do}", messages[c.MessageID].remedy, 1)
 	var pairs []string
 	for name, value := range c.Args {
 		pairs = append(pairs, "{"+name+"}", fmt.Sprint(value))
@@ -273,18 +260,29 @@ type plainCondition Condition
 
 // MarshalJSON encodes the fields together with the rendered texts.
 func (c Condition) MarshalJSON() ([]byte, error) {
-	return json.Marshal(jsonCondition{Sentences{Whole: c.String(), Cause: c.Cause(), Remedy: c.Remedy()}, plainCondition(c)})
+	sentences := Sentences{
+		Whole:  c.String(),
+		Cause:  c.Cause(),
+		Remedy: c.Remedy(),
+	}
+	return json.Marshal(jsonCondition{Sentences: sentences, plainCondition: plainCondition(c)})
 }
 
 // UnmarshalJSON decodes the fields, and keeps the rendered texts in [Condition.Decoded].
 func (c *Condition) UnmarshalJSON(data []byte) error {
-	var e jsonCondition
-	if err := json.Unmarshal(data, &e); err != nil {
-		return err
+	var decoded jsonCondition
+	if err := json.Unmarshal(data, &decoded); err != nil {
+		return fmt.Errorf("decode a condition: %w", err)
 	}
 
-	*c = Condition(e.plainCondition)
-	c.Decoded = &e.Sentences
+	*c = Condition(decoded.plainCondition)
+	c.Decoded = &decoded.Sentences
+
+	// Format 1 was first written without message IDs. Each message then had a code of its own, with the same name.
+	if c.MessageID == "" {
+		c.MessageID = MessageID(c.Code)
+		c.Code = cmp.Or(messages[c.MessageID].code, c.Code)
+	}
 	return nil
 }
 

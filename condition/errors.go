@@ -40,7 +40,7 @@ func (e *WaitError) Error() string { return "waiting: " + e.Reason.String() }
 type FailureError struct{ Reason Condition }
 
 // Fail returns a [*FailureError] with the given reason.
-func Fail(reason Condition) error { return &FailureError{reason} }
+func Fail(reason Condition) error { return &FailureError{Reason: reason} }
 
 func (e *FailureError) Error() string { return e.Reason.String() }
 
@@ -60,7 +60,8 @@ func Recover(err *error) {
 		frame, more = frames.Next()
 	}
 
-	*err = Fail(Of(ReconcileCrashed, "what", "the reconcile stopped", "detail", fmt.Sprintf("%v, at %s:%d", bug, frame.File, frame.Line)))
+	detail := fmt.Sprintf("%v, at %s:%d", bug, frame.File, frame.Line)
+	*err = Fail(Of(ReconcileCrashed, "what", "the reconcile stopped", "detail", detail))
 }
 
 // WaitReason returns the reason of a [*WaitError], and the zero condition for any other error.

@@ -1,28 +1,346 @@
 package condition
 
-// Conditions of etcd members, and results of the quorum check that precedes the termination of a control-plane instance.
+// This file has the codes for the quorum gate, and the maintenance and members of etcd.
+
+// The code EtcdFull, and its messages.
 var (
-	DowntimeAllowed      = define("DowntimeAllowed", Service, "{etcd}: its only member may be down, because the manifest allows downtime.", "The only control-plane node is being replaced. The API is down until the new one is ready.", "")
-	EtcdHealthUnknown    = define("EtcdHealthUnknown", Service, "{etcd}: the health of {members} is unknown.", "Quorate terminates no control-plane instance while an etcd member on another one is unreachable, because quorum may depend on that member.", "see why with quorate check")
-	EtcdHealthy          = define("EtcdHealthy", Service, "{etcd}: {healthy} of {voters} voters are healthy, and a majority is {majority}.", "The etcd cluster has quorum.", "")
-	EtcdLearnerPresent   = define("EtcdLearnerPresent", Service, "{etcd}: {members} must catch up and become a voter first.", "A learner (a non-voting etcd member) can be promoted at any moment, which changes the size of the quorum.", "")
-	EtcdGrowthGated      = define("EtcdGrowthGated", Operator, "etcd members are added only while all control-plane nodes are healthy: {why}", "Adding a member raises the size of the quorum before the new member can vote.", "repair the nodes that quorate check lists; if that takes a commit, revert the new members until the nodes have recovered")
-	EtcdMemberLearner    = define("EtcdMemberLearner", Service, "member {member} of etcd {etcd} is still a learner", "A learner is a non-voting member. etcd-manager promotes it when it has caught up.", "")
-	EtcdMemberUnhealthy  = define("EtcdMemberUnhealthy", Service, "member {member} of etcd {etcd} is unhealthy{why}", "The member is down, lags behind the leader, or has raised an alarm.", "see why with quorate check")
-	EtcdMemberUnknown    = define("EtcdMemberUnknown", Service, "the health of member {member} of etcd {etcd} is unknown{why}", "The member is unreachable, or a majority of the members could not confirm its state.", "see why with quorate check")
-	EtcdMembersMayGo     = define("EtcdMembersMayGo", Service, "{etcd}: {members} may be down: {healthy} of {voters} voters stay healthy, and a majority is {majority}.", "etcd keeps quorum without these members, so their instance can be replaced.", "")
-	EtcdNotChecked       = define("EtcdNotChecked", Operator, "No etcd cluster was checked.", "Quorate terminates no control-plane instance without checking the health of etcd.", "let the service reach etcd: docs/how-to/access-kubernetes.md")
-	EtcdTooFewHealthy    = define("EtcdTooFewHealthy", Service, "{etcd}: {without}only {healthy} of {voters} voters {are} healthy, and a majority is {majority}; {down} must recover first.", "etcd would lose quorum if another member went down.", "check the members with quorate check")
-	EtcdUpgrades         = define("EtcdUpgrades", Service, "{etcd}: its members run etcd {versions}, and etcd-manager is restarting them one by one.", "etcd would lose quorum if a member restarted while another member's instance was being replaced.", "")
-	EtcdVolumeUnknown    = define("EtcdVolumeUnknown", Operator, "no etcd volume was found for {group}, so terminating its instance may be unsafe", "A control-plane group should have one volume in its zone for each etcd cluster.", "list the volumes with quorate check")
-	EtcdWithoutVoters    = define("EtcdWithoutVoters", Operator, "{etcd}: it has no voting members.", "An etcd cluster without voting members accepts no writes.", "restore it: docs/how-to/restore-etcd.md")
-	OnlyControlPlaneNode = define("OnlyControlPlaneNode", Author, "{why} It is the only control-plane node: {do}", "A single-member etcd cluster is down while its node is replaced.", "set quorate.dev/allow-downtime: \"true\" on the cluster or the instance group; the API is then down until the new node is up")
-	QuorumUnproven       = define("QuorumUnproven", Operator, "etcd {etcd} may have no quorum: {healthy} of {voters} members are known to be healthy", "Without quorum the Kubernetes API fails, and Quorate replaces no control-plane node.", "follow docs/how-to/restore-etcd.md")
-	QuorumWouldBeLost    = define("QuorumWouldBeLost", Author, "{etcd}: without {members} only {stay} of {voters} voters would be left, and a majority is {majority}.", "The etcd cluster has too few members to keep quorum without these. Waiting does not help.", "add control-plane nodes in other zones")
-	SeveralZonesAsked    = define("SeveralZonesAsked", Service, "{etcd}: {members} are in different zones, and only one zone at a time may be down.", "Quorate never takes two control-plane zones down at once, even if etcd would keep quorum.", "")
-	ZoneInProgress       = define("ZoneInProgress", Service, "{etcd}: work in {zones} is not finished, and only one zone at a time may be down.", "The next zone starts when the control plane in the current zone has recovered.", "")
-	ZoneNotRecovered     = define("ZoneNotRecovered", Service, "another control-plane node in {zone} is not ready: {why}", "The zone has several control-plane nodes, and Quorate replaces one only while the others are ready.", "")
+	CodeEtcdFull = defineCode("EtcdFull", "etcd is out of space, or nearly so. Raise its quota, or delete objects.")
+
+	EtcdRejectsWrites = CodeEtcdFull.define("EtcdRejectsWrites", message{
+		actor:  Operator,
+		text:   "etcd {etcd} is out of space, and rejects writes",
+		remedy: "follow docs/how-to/on-call.md#etcd-is-full",
+		explanation: "etcd has raised the NOSPACE alarm. Quorate compacts and defragments it, and disarms the alarm if that frees " +
+			"enough space.",
+	})
+
+	EtcdFull = CodeEtcdFull.define("EtcdFull", message{
+		actor:  Author,
+		text:   "etcd {etcd} is full (NOSPACE), with {used} of {quota} in use: {do}",
+		remedy: "commit ETCD_QUOTA_BACKEND_BYTES={bytes} in etcdClusters[{etcd}].manager.env",
+		explanation: "etcd rejects writes. Quorate compacts and defragments it, and disarms the alarm if that frees enough space. If " +
+			"this condition persists, the data needs a larger quota.",
+	})
+
+	EtcdNeedsRoute = CodeEtcdFull.define("EtcdNeedsRoute", message{
+		actor:  Operator,
+		text:   "etcd {etcd} is full (NOSPACE), so new nodes could not be checked through Kubernetes: {do}",
+		remedy: "give Quorate a route to etcd (--proxy), or delete objects",
+		explanation: "A new node cannot register while the API rejects writes, so Quorate cannot reach its etcd members by port " +
+			"forwarding. To roll out the larger quota, it needs another route to them.",
+	})
+
+	EtcdNearQuota = CodeEtcdFull.define("EtcdNearQuota", message{
+		actor:       Author,
+		text:        "etcd {etcd} is over {percent}% of its quota",
+		remedy:      "run quorate check",
+		explanation: "At its quota etcd raises the NOSPACE alarm and rejects writes.",
+	})
+
+	EtcdNoSpace = CodeEtcdFull.define("EtcdNoSpace", message{
+		actor: Service,
+		text:  "etcd {etcd} rejects writes (NOSPACE) until Quorate has compacted and defragmented it, and disarmed the alarm",
+		explanation: "The data fits the quota, so quorate run or quorate apply repairs this without a commit. A service with " +
+			"--plan-only does not.",
+	})
+
+	EtcdQuotaPending = CodeEtcdFull.define("EtcdQuotaPending", message{
+		actor:       Service,
+		text:        "etcd {etcd} rejects writes (NOSPACE) until its quota of {quota} is rolled out; Quorate then disarms the alarm",
+		explanation: "A member with the old quota would raise the alarm again with the next write.",
+	})
+
+	EtcdReadOnly = CodeEtcdFull.define("EtcdReadOnly", message{
+		actor:       Service,
+		text:        "the Kubernetes API rejects writes, because etcd is out of space",
+		remedy:      "run quorate check",
+		explanation: "No node can be drained or register, so only a rollout that raises etcd's quota goes on.",
+	})
 )
 
-// EtcdLeaderUnreachable is the wait for a leader that works, but that Quorate cannot ask to step down.
-var EtcdLeaderUnreachable = define("EtcdLeaderUnreachable", Operator, "instance {instance} in {zone} leads etcd, and Quorate cannot reach it to move leadership", "The other members follow it, so it works. If you terminate the instance, writes stall until a leader is elected.", "check how Quorate reaches it (--kubeconfig, --proxy), or terminate {instance}")
+// The code QuorumWouldBeLost, and its messages.
+var (
+	CodeQuorumWouldBeLost = defineCode("QuorumWouldBeLost",
+		"etcd has too few members to keep quorum during the change. Add members, or allow downtime.")
+
+	QuorumWouldBeLost = CodeQuorumWouldBeLost.define("QuorumWouldBeLost", message{
+		actor:       Author,
+		text:        "without {members}, etcd {etcd} would have {stay} of {voters} members left, and quorum takes {majority}",
+		remedy:      "add control-plane nodes in other zones",
+		explanation: "The etcd cluster has too few members to keep quorum without these. Waiting does not help.",
+	})
+
+	OnlyControlPlaneNode = CodeQuorumWouldBeLost.define("OnlyControlPlaneNode", message{
+		actor: Author,
+		text:  "{why}; this is the only control-plane node: {do}",
+		remedy: "set quorate.dev/allow-downtime: \"true\" on the cluster or the instance group; the API is then down until the new " +
+			"node is up",
+		explanation: "A single-member etcd cluster is down while its node is replaced.",
+	})
+)
+
+// The code ChangeGated, and its messages.
+var (
+	CodeChangeGated = defineCode("ChangeGated", "The change is safe only on a healthy control plane. Repair that first.")
+
+	ChangeGated = CodeChangeGated.define("ChangeGated", message{
+		actor: Operator,
+		text:  "changing {what} can terminate the control-plane instance in {zone}, which is not safe yet: {why}",
+		remedy: "repair the nodes that quorate check lists; if they need this change to recover, make it by hand for one group at " +
+			"a time, for example: aws autoscaling resume-processes --auto-scaling-group-name NAME",
+		explanation: "Some settings of an Auto Scaling group, such as its size or suspended processes, can make AWS terminate an " +
+			"instance. Quorate changes them in one zone at a time, and only while all other zones are healthy.",
+	})
+
+	EtcdGrowthGated = CodeChangeGated.define("EtcdGrowthGated", message{
+		actor: Operator,
+		text:  "etcd members are added only while all control-plane nodes are healthy: {why}",
+		remedy: "repair the nodes that quorate check lists; if that takes a commit, revert the new members until the nodes have " +
+			"recovered",
+		explanation: "Adding a member raises the size of the quorum before the new member can vote.",
+	})
+
+	SnapshotImpossible = CodeChangeGated.define("SnapshotImpossible", message{
+		actor:       Operator,
+		text:        "there is no fresh snapshot of etcd {etcd}, and none can be taken: {why}",
+		remedy:      "check the etcd members with quorate check",
+		explanation: "Quorate takes a snapshot of etcd before it terminates a control-plane instance.",
+	})
+
+	EtcdVolumeUnknown = CodeChangeGated.define("EtcdVolumeUnknown", message{
+		actor:       Operator,
+		text:        "no etcd volume was found for {group}, so terminating its instance may be unsafe",
+		remedy:      "list the volumes with quorate check",
+		explanation: "A control-plane group should have one volume in its zone for each etcd cluster.",
+	})
+)
+
+// The code UpgradeGated, and its messages.
+var (
+	CodeUpgradeGated = defineCode("UpgradeGated",
+		"An upgrade cannot begin on a broken control plane. Revert the version change, and keep the fix.")
+
+	UpgradeGated = CodeUpgradeGated.define("UpgradeGated", message{
+		actor: Author,
+		text:  "the version of Kubernetes or etcd cannot change while {groups} have no instance; {do}",
+		remedy: "revert the version change and keep the fix, or list other instance types in mixedInstancesPolicy, which needs no " +
+			"new template",
+		explanation: "The launch template of a control-plane group without an instance is updated without the quorum check only if the " +
+			"Kubernetes and etcd versions stay the same.",
+	})
+
+	UpgradeAwaitsQuorum = CodeUpgradeGated.define("UpgradeAwaitsQuorum", message{
+		actor:  Author,
+		text:   "{outage}, so no upgrade of Kubernetes or etcd begins; {do}",
+		remedy: "if nodes need a fix, revert the version change and keep the fix",
+		explanation: "An upgrade cannot be undone, so it only begins behind the quorum check. A fix in the same launch template waits " +
+			"with it.",
+	})
+)
+
+// The code EtcdLeaderStuck, and its messages.
+var (
+	CodeEtcdLeaderStuck = defineCode("EtcdLeaderStuck",
+		"Leadership of etcd cannot be moved off the node that is next. Terminate that node yourself, or confirm its replacement.")
+
+	EtcdLeaderStuck = CodeEtcdLeaderStuck.define("EtcdLeaderStuck", message{
+		actor:  Operator,
+		text:   "leadership of etcd {etcd} did not move in {count} attempts{detail}; {do}",
+		remedy: "terminate {instance}, or set quorate.dev/confirm: {confirm}",
+		explanation: "The rollout has stopped, and the node is in service again. The logs of the other etcd members say why none became " +
+			"leader. If you terminate the instance, writes stall until a leader is elected, and then the rollout continues.",
+	})
+
+	EtcdLeaderUnreachable = CodeEtcdLeaderStuck.define("EtcdLeaderUnreachable", message{
+		actor:       Operator,
+		text:        "instance {instance} in {zone} leads etcd, and Quorate cannot reach it to move leadership",
+		remedy:      "check how Quorate reaches it (--kubeconfig, --proxy), or terminate {instance}",
+		explanation: "The other members follow it, so it works. If you terminate the instance, writes stall until a leader is elected.",
+	})
+)
+
+// The code MemberDamaged, and its message.
+var (
+	CodeMemberDamaged = defineCode("MemberDamaged", "The data of one etcd member is damaged. Give the member an empty volume.")
+
+	MemberDamaged = CodeMemberDamaged.define("MemberDamaged", message{
+		actor: Operator,
+		text: "member {member} of etcd {etcd} in {zone}: {why}. Its data is on its volume, so replacing the instance would not " +
+			"help: {do}",
+		remedy:      `to give it an empty volume, set quorate.dev/replace-volume: "{volume}"`,
+		explanation: "A new instance would attach the same volume with the same damaged data.",
+	})
+)
+
+// The code ZoneInProgress, and its messages.
+var (
+	CodeZoneInProgress = defineCode("ZoneInProgress",
+		"Only one control-plane zone may be down at a time, and another has not recovered yet.")
+
+	ZoneInProgress = CodeZoneInProgress.define("ZoneInProgress", message{
+		actor:       Service,
+		text:        "work in {zones} is not finished, and etcd {etcd} may lose only one zone at a time",
+		explanation: "The next zone starts when the control plane in the current zone has recovered.",
+	})
+
+	SeveralZonesAsked = CodeZoneInProgress.define("SeveralZonesAsked", message{
+		actor:       Service,
+		text:        "{members} of etcd {etcd} are in different zones, and only one zone at a time may be down",
+		explanation: "Quorate never takes two control-plane zones down at once, even if etcd would keep quorum.",
+	})
+
+	ZoneNotRecovered = CodeZoneInProgress.define("ZoneNotRecovered", message{
+		actor:       Service,
+		text:        "another control-plane node in {zone} is not ready: {why}",
+		explanation: "The zone has several control-plane nodes, and Quorate replaces one only while the others are ready.",
+	})
+)
+
+// The code EtcdHealthUnknown, and its messages.
+var (
+	CodeEtcdHealthUnknown = defineCode("EtcdHealthUnknown",
+		"No control-plane node is taken out while the health of another etcd member is unknown.")
+
+	EtcdHealthUnknown = CodeEtcdHealthUnknown.define("EtcdHealthUnknown", message{
+		actor:  Service,
+		text:   "the health of {members} of etcd {etcd} is unknown",
+		remedy: "see why with quorate check",
+		explanation: "Quorate terminates no control-plane instance while an etcd member on another one is unreachable, because quorum " +
+			"may depend on that member.",
+	})
+
+	EtcdMemberUnknown = CodeEtcdHealthUnknown.define("EtcdMemberUnknown", message{
+		actor:       Service,
+		text:        "the health of member {member} of etcd {etcd} is unknown{why}",
+		remedy:      "see why with quorate check",
+		explanation: "The member is unreachable, or a majority of the members could not confirm its state.",
+	})
+)
+
+// The code EtcdNotReady, and its messages.
+var (
+	CodeEtcdNotReady = defineCode("EtcdNotReady", "An etcd member is joining, restarting or unhealthy, so no other may go down.")
+
+	EtcdTooFewHealthy = CodeEtcdNotReady.define("EtcdTooFewHealthy", message{
+		actor: Service,
+		text: "{without}only {healthy} of {voters} members of etcd {etcd} {are} healthy, and quorum takes {majority}; {down} " +
+			"must recover first",
+		remedy:      "check the members with quorate check",
+		explanation: "etcd would lose quorum if another member went down.",
+	})
+
+	EtcdMemberUnhealthy = CodeEtcdNotReady.define("EtcdMemberUnhealthy", message{
+		actor:       Service,
+		text:        "member {member} of etcd {etcd} is unhealthy{why}",
+		remedy:      "see why with quorate check",
+		explanation: "The member is down, lags behind the leader, or has raised an alarm.",
+	})
+
+	EtcdLearnerPresent = CodeEtcdNotReady.define("EtcdLearnerPresent", message{
+		actor:       Service,
+		text:        "{members} of etcd {etcd} must catch up and become a voter first",
+		explanation: "A learner (a non-voting etcd member) can be promoted at any moment, which changes the size of the quorum.",
+	})
+
+	EtcdMemberLearner = CodeEtcdNotReady.define("EtcdMemberLearner", message{
+		actor:       Service,
+		text:        "member {member} of etcd {etcd} is still a learner",
+		explanation: "A learner is a non-voting member. etcd-manager promotes it when it has caught up.",
+	})
+
+	EtcdUpgrades = CodeEtcdNotReady.define("EtcdUpgrades", message{
+		actor:       Service,
+		text:        "etcd {etcd} runs the versions {versions}, and etcd-manager is restarting its members one by one",
+		explanation: "etcd would lose quorum if a member restarted while another member's instance was being replaced.",
+	})
+)
+
+// The code EtcdHealthy, and its messages.
+var (
+	CodeEtcdHealthy = defineCode("EtcdHealthy", "The quorum gate has found nothing against the next step.")
+
+	EtcdHealthy = CodeEtcdHealthy.define("EtcdHealthy", message{
+		actor:       Service,
+		text:        "{healthy} of {voters} members of etcd {etcd} are healthy, and quorum takes {majority}",
+		explanation: "The etcd cluster has quorum.",
+	})
+
+	EtcdMembersMayGo = CodeEtcdHealthy.define("EtcdMembersMayGo", message{
+		actor:       Service,
+		text:        "{members} of etcd {etcd} may go down: {healthy} of {voters} members stay healthy, and quorum takes {majority}",
+		explanation: "etcd keeps quorum without these members, so their instance can be replaced.",
+	})
+
+	DowntimeAllowed = CodeEtcdHealthy.define("DowntimeAllowed", message{
+		actor:       Service,
+		text:        "the only member of etcd {etcd} may go down, because the manifest allows downtime",
+		explanation: "The only control-plane node is being replaced. The API is down until the new one is ready.",
+	})
+)
+
+// The code EtcdMaintenance, and its messages.
+var (
+	CodeEtcdMaintenance = defineCode("EtcdMaintenance", "Quorate is compacting or defragmenting etcd, or disarming an alarm.")
+
+	EtcdCompacted = CodeEtcdMaintenance.define("EtcdCompacted", message{
+		actor:       Service,
+		text:        "compacted etcd {etcd} up to revision {revision}",
+		explanation: "Old revisions were dropped, so that etcd can reuse their space.",
+	})
+
+	EtcdDefragmented = CodeEtcdMaintenance.define("EtcdDefragmented", message{
+		actor:       Service,
+		text:        "defragmented member {member} of etcd {etcd}: {free} of its {size} were unused",
+		explanation: "The member's database file was rewritten without its free pages.",
+	})
+
+	EtcdDefragWaits = CodeEtcdMaintenance.define("EtcdDefragWaits", message{
+		actor:       Service,
+		text:        "the defragmentation of etcd {etcd} waits: {why}",
+		remedy:      "see why with quorate check",
+		explanation: "A member serves no requests while it is defragmented, so the other members must keep quorum without it.",
+	})
+
+	EtcdDisarmed = CodeEtcdMaintenance.define("EtcdDisarmed", message{
+		actor:       Service,
+		text:        "disarmed the NOSPACE alarm of etcd {etcd}",
+		explanation: "Every member is below its quota again, so etcd accepts writes.",
+	})
+
+	AlarmOutlivesMember = CodeEtcdMaintenance.define("AlarmOutlivesMember", message{
+		actor:       Service,
+		text:        "disarming the alarm CORRUPT of etcd {etcd}, whose damaged member has been removed",
+		explanation: "etcd keeps the alarm of a removed member, and rejects writes until the alarm is disarmed.",
+	})
+
+	EtcdMaintenanceFailed = CodeEtcdMaintenance.define("EtcdMaintenanceFailed", message{
+		actor:       Service,
+		text:        "cannot {operation} {what}: {why}",
+		remedy:      "read the log of the member's etcd-manager",
+		explanation: "The next reconcile tries again. A defragmentation needs free disk space for a copy of the data.",
+	})
+)
+
+// The code MemberReplaced, and its messages.
+var (
+	CodeMemberReplaced = defineCode("MemberReplaced", "An etcd member gets an empty volume, and copies its data from the others.")
+
+	MemberReplaced = CodeMemberReplaced.define("MemberReplaced", message{
+		actor: Service,
+		text: "member {member} of etcd {etcd} gets an empty volume in {to} and copies its data from the others; its instance in " +
+			"{from} is terminated, and the old volume is kept",
+		explanation: "Members are replaced one node at a time, while all other control-plane nodes are healthy.",
+	})
+
+	MemberRejoins = CodeMemberReplaced.define("MemberRejoins", message{
+		actor:       Service,
+		text:        "the control-plane node in {from} was removed; its members of etcd rejoin in {to} with empty volumes",
+		explanation: "etcd-manager removes the old member about a minute after the new instance is up, and adds the new one.",
+	})
+
+	StaleInstance = CodeMemberReplaced.define("StaleInstance", message{
+		actor:       Service,
+		text:        "terminating instance {instance} in {zone}, whose members of etcd were replaced",
+		explanation: "AWS may be unable to terminate an instance while its zone is down. Quorate retries until the instance is terminated.",
+	})
+)

@@ -1,27 +1,195 @@
 package condition
 
-// Conditions that keep a commit from being applied, or a pull request from being planned.
+// This file has the codes for commits that cannot be read or applied.
+
+// The code ManifestInvalid, and its messages.
 var (
-	BranchRewritten       = define("BranchRewritten", Operator, "the branch was force-pushed: it no longer contains {commit}, its former head", "Commits that were applied may be missing from the history.", "protect the branch")
-	ClusterNotPlanned     = define("ClusterNotPlanned", Author, "no plan: its manifests are not valid; {do}", "The comment on the pull request lists the problems.", "run quorate validate")
-	CommitSuperseded      = define("CommitSuperseded", Service, "an irreversible step was not started, because the branch has moved on to commit {commit}", "The newer commit may revert the change. Quorate continues with that commit once it is accepted; if it is rejected, its status says why.", "")
-	CommitUnconfirmed     = define("CommitUnconfirmed", Operator, "an irreversible step waits until Git shows that {commit} is still the latest commit: {why}", "The Git host is unreachable, so Quorate cannot rule out that a newer commit reverts the change. A step that has already started is finished, and failed nodes are still replaced.", "restore access to the Git host")
-	CommitUnreadable      = define("CommitUnreadable", Operator, "Quorate cannot read the commit: {why}", "Git could not read the files of the commit, or they exceed a limit.", "correct this and push again")
-	CommitUnsigned        = define("CommitUnsigned", Author, "commit {commit} is not signed; {do}", "The service applies the head only if a key in --trusted-keys-file has signed it. Repairs continue.", "push a signed commit")
-	DeletionUnfinished    = define("DeletionUnfinished", Author, "its manifest is gone before its deletion was finished: {resources} resources and {instances} instances are still there; {do}", "The cluster's folder was removed while the cluster was still being deleted. Quorate deletes resources only while the manifest is in Git.", "restore the folder to finish it")
-	FolderMissing         = define("FolderMissing", Operator, "the commit has no folder {path}; {do}", "Quorate reads clusters from the folder that --path names, and applies nothing from a commit without it.", "correct --path, or add the folder")
-	ForkNotPlanned        = define("ForkNotPlanned", Reviewer, "it comes from a fork, so it is not planned yet: {do}", "A plan reveals details of the AWS account, so pull requests from forks are planned only on request.", "have a user with write access comment /quorate plan")
-	ForkNeedsSandbox      = define("ForkNeedsSandbox", Operator, "forks are not planned, because the sandbox for kops is not enforced: {why}; {do}", "Without the sandbox, a manifest could make kops read the service's files. An operator can move the service to a host with Landlock; quorate doctor checks that.", "review it, and push it to a branch")
-	ManifestGone          = define("ManifestGone", Author, "its manifest is gone from the branch; nothing is destroyed or repaired: {do}", "Only the annotation quorate.dev/deletion deletes a cluster. Quorate monitors it until you hand it back: see docs/how-to/adopt-a-cluster.md#going-back-to-kops.", "put it back, or hand the cluster back")
-	RepositoryUnavailable = define("RepositoryUnavailable", Operator, "no commit could be read since the service started: {why}", "No change is applied. Quorate still checks the cluster and replaces failed nodes, using the last valid manifests.", "restore access to the Git host; the service continues by itself")
-	RepositoryUnreachable = define("RepositoryUnreachable", Operator, "the Git repository cannot be read: {why}", "A newer commit may exist. Quorate keeps the cluster in sync with the last commit that it has read.", "restore access to the Git host; the service continues by itself")
-	ManifestInvalid       = define("ManifestInvalid", Author, "{why}", "Quorate neither plans nor applies files that have an error. It still checks their clusters and replaces failed nodes, using the last valid manifests.", "run quorate validate")
-	OrphansCluster        = define("OrphansCluster", Author, "removing the folder destroys nothing, and leaves {resources} resources and {instances} instances unmanaged", "Removing a manifest does not delete the cluster, which keeps running. To delete it, set quorate.dev/deletion first. To only stop managing it, merge despite this check.", "delete the cluster first")
-	NeverPlanned          = define("NeverPlanned", Service, "never planned: the pull request was merged, closed or updated first", "Only the latest commit of an open pull request is planned.", "")
-	PullRequestTooLarge   = define("PullRequestTooLarge", Author, "the pull request is too large: {why}; {do}", "The service limits the size of the pull requests that it plans, and how many clusters each may change (--plan-clusters).", "split the pull request")
-	MergeConflict         = define("MergeConflict", Author, "merge conflict with {base} in {files}; {do}", "Quorate plans the result of the merge, so the conflict must be resolved first.", "merge {base} into the pull request")
-	PullRequestMalformed  = define("PullRequestMalformed", Author, "the pull request has a tree that git fsck rejects; {do}", "Git never writes such a tree. A merge could change other files than those that Quorate sees in it.", "make the commit again with git")
-	PullRequestUnrelated  = define("PullRequestUnrelated", Author, "it shares no history with {base}: {do}", "A plan needs a common ancestor of the two branches.", "rebase it onto {base}")
-	SignatureRefused      = define("SignatureRefused", Author, "commit {commit} {why}; {do}", "The signature is invalid, or its key has expired, is revoked or is not in --trusted-keys-file. Repairs continue.", "sign with a trusted key")
-	SignaturesUnchecked   = define("SignaturesUnchecked", Operator, "commit {commit}: {why}", "The trusted keys cannot be read, so no new commit is applied.", "correct --trusted-keys-file")
+	CodeManifestInvalid = defineCode("ManifestInvalid", "A manifest has an error. Correct it.")
+
+	ManifestInvalid = CodeManifestInvalid.define("ManifestInvalid", message{
+		actor:  Author,
+		text:   "{why}",
+		remedy: "run quorate validate",
+		explanation: "Quorate neither plans nor applies files that have an error. It still checks their clusters and replaces failed " +
+			"nodes, using the last valid manifests.",
+	})
+
+	ManifestRefused = CodeManifestInvalid.define("ManifestRefused", message{
+		actor:  Author,
+		text:   "{why}",
+		remedy: "run quorate plan",
+		explanation: "kops rejects the manifest. Quorate still checks the cluster and replaces failed nodes, using the last valid " +
+			"manifests.",
+	})
+
+	ClusterNotPlanned = CodeManifestInvalid.define("ClusterNotPlanned", message{
+		actor:       Author,
+		text:        "no plan: its manifests are not valid; {do}",
+		remedy:      "run quorate validate",
+		explanation: "The comment on the pull request lists the problems.",
+	})
+)
+
+// The code ManifestGone, and its messages.
+var (
+	CodeManifestGone = defineCode("ManifestGone",
+		"A cluster's manifests were removed, which deletes nothing. Put them back, or hand the cluster back to kops.")
+
+	ManifestGone = CodeManifestGone.define("ManifestGone", message{
+		actor:  Author,
+		text:   "its manifest is gone from the branch; nothing is destroyed or repaired: {do}",
+		remedy: "put it back, or hand the cluster back",
+		explanation: "Only the annotation quorate.dev/deletion deletes a cluster. Quorate monitors it until you hand it back: see " +
+			"docs/how-to/adopt-a-cluster.md#going-back-to-kops.",
+	})
+
+	DeletionUnfinished = CodeManifestGone.define("DeletionUnfinished", message{
+		actor: Author,
+		text: "its manifest is gone before its deletion was finished: {resources} resources and {instances} instances are still " +
+			"there; {do}",
+		remedy: "restore the folder to finish it",
+		explanation: "The cluster's folder was removed while the cluster was still being deleted. Quorate deletes resources only while " +
+			"the manifest is in Git.",
+	})
+
+	OrphansCluster = CodeManifestGone.define("OrphansCluster", message{
+		actor:  Author,
+		text:   "removing the folder destroys nothing, and leaves {resources} resources and {instances} instances unmanaged",
+		remedy: "delete the cluster first",
+		explanation: "Removing a manifest does not delete the cluster, which keeps running. To delete it, set quorate.dev/deletion " +
+			"first. To only stop managing it, merge despite this check.",
+	})
+)
+
+// The code CommitUnreadable, and its messages.
+var (
+	CodeCommitUnreadable = defineCode("CommitUnreadable", "Quorate cannot read clusters from the commit. Correct the commit, or --path.")
+
+	CommitUnreadable = CodeCommitUnreadable.define("CommitUnreadable", message{
+		actor:       Operator,
+		text:        "Quorate cannot read the commit: {why}",
+		remedy:      "correct this and push again",
+		explanation: "Git could not read the files of the commit, or they exceed a limit.",
+	})
+
+	FolderMissing = CodeCommitUnreadable.define("FolderMissing", message{
+		actor:       Operator,
+		text:        "the commit has no folder {path}; {do}",
+		remedy:      "correct --path, or add the folder",
+		explanation: "Quorate reads clusters from the folder that --path names, and applies nothing from a commit without it.",
+	})
+)
+
+// The code CommitUnsigned, and its messages.
+var (
+	CodeCommitUnsigned = defineCode("CommitUnsigned", "No trusted key has signed the commit. Sign it, or correct the trusted keys.")
+
+	CommitUnsigned = CodeCommitUnsigned.define("CommitUnsigned", message{
+		actor:       Author,
+		text:        "commit {commit} is not signed; {do}",
+		remedy:      "push a signed commit",
+		explanation: "The service applies the head only if a key in --trusted-keys-file has signed it. Repairs continue.",
+	})
+
+	SignatureRefused = CodeCommitUnsigned.define("SignatureRefused", message{
+		actor:       Author,
+		text:        "commit {commit} {why}; {do}",
+		remedy:      "sign with a trusted key",
+		explanation: "The signature is invalid, or its key has expired, is revoked or is not in --trusted-keys-file. Repairs continue.",
+	})
+
+	SignaturesUnchecked = CodeCommitUnsigned.define("SignaturesUnchecked", message{
+		actor:       Operator,
+		text:        "commit {commit}: {why}",
+		remedy:      "correct --trusted-keys-file",
+		explanation: "The trusted keys cannot be read, so no new commit is applied.",
+	})
+)
+
+// The code BranchRewritten, and its message.
+var (
+	CodeBranchRewritten = defineCode("BranchRewritten", "The branch was force-pushed. Protect it.")
+
+	BranchRewritten = CodeBranchRewritten.define("BranchRewritten", message{
+		actor:       Operator,
+		text:        "the branch was force-pushed: it no longer contains {commit}, its former head",
+		remedy:      "protect the branch",
+		explanation: "Commits that were applied may be missing from the history.",
+	})
+)
+
+// The code RepositoryUnreachable, and its messages.
+var (
+	CodeRepositoryUnreachable = defineCode("RepositoryUnreachable", "The Git repository cannot be read. Restore access to it.")
+
+	RepositoryUnreachable = CodeRepositoryUnreachable.define("RepositoryUnreachable", message{
+		actor:       Operator,
+		text:        "the Git repository cannot be read: {why}",
+		remedy:      "restore access to the Git host; the service continues by itself",
+		explanation: "A newer commit may exist. Quorate keeps the cluster in sync with the last commit that it has read.",
+	})
+
+	RepositoryUnavailable = CodeRepositoryUnreachable.define("RepositoryUnavailable", message{
+		actor:       Operator,
+		text:        "no commit could be read since the service started: {why}",
+		remedy:      "restore access to the Git host; the service continues by itself",
+		explanation: "No change is applied. Quorate still checks the cluster and replaces failed nodes, using the last valid manifests.",
+	})
+
+	CommitUnconfirmed = CodeRepositoryUnreachable.define("CommitUnconfirmed", message{
+		actor:  Operator,
+		text:   "an irreversible step waits until Git shows that {commit} is still the latest commit: {why}",
+		remedy: "restore access to the Git host",
+		explanation: "The Git host is unreachable, so Quorate cannot rule out that a newer commit reverts the change. A step that has " +
+			"already started is finished, and failed nodes are still replaced.",
+	})
+)
+
+// The code AuditLogNotPushed, and its message.
+var (
+	CodeAuditLogNotPushed = defineCode("AuditLogNotPushed", "The audit log cannot be pushed. Allow the service to push its notes.")
+
+	AuditLogNotPushed = CodeAuditLogNotPushed.define("AuditLogNotPushed", message{
+		actor:  Operator,
+		text:   "the audit log cannot be pushed ({records} waiting): {why}",
+		remedy: "allow the service to push refs/notes/quorate",
+		explanation: "The records are kept in the state store, and the push is retried at every poll. Rollouts continue. After 1,000 " +
+			"records, the oldest are dropped.",
+	})
+)
+
+// The code CommitSuperseded, and its messages.
+var (
+	CodeCommitSuperseded = defineCode("CommitSuperseded", "A newer commit takes the place of this one.")
+
+	CommitSuperseded = CodeCommitSuperseded.define("CommitSuperseded", message{
+		actor: Service,
+		text:  "an irreversible step was not started, because the branch has moved on to commit {commit}",
+		explanation: "The newer commit may revert the change. Quorate continues with that commit once it is accepted; if it is " +
+			"rejected, its status says why.",
+	})
+
+	NewerCommit = CodeCommitSuperseded.define("NewerCommit", message{
+		actor:       Service,
+		text:        "a newer commit has arrived; the next reconcile applies it",
+		explanation: "The current plan is out of date.",
+	})
+
+	CommitOvertaken = CodeCommitSuperseded.define("CommitOvertaken", message{
+		actor:       Service,
+		text:        "{holder} was applying commit {newer}, which is newer than {commit}; the next poll of the repository fetches it",
+		explanation: "Quorate never applies an older commit over a newer one.",
+	})
+
+	NeverPlanned = CodeCommitSuperseded.define("NeverPlanned", message{
+		actor:       Service,
+		text:        "never planned: the pull request was merged, closed or updated first",
+		explanation: "Only the latest commit of an open pull request is planned.",
+	})
+
+	NeverApproved = CodeCommitSuperseded.define("NeverApproved", message{
+		actor:       Service,
+		text:        "never approved: the pull request was merged, closed or updated",
+		explanation: "The commit is no longer the head of an open pull request.",
+	})
 )

@@ -1,18 +1,230 @@
 package condition
 
-// Conditions that say why a running cluster is unhealthy, or why its health is unknown. docs/how-to/on-call.md says what to do
-// about each.
+// This file has the codes for why a running cluster is unhealthy, or why its health is unknown.
+
+// The code QuorumLost, and its messages.
 var (
-	QuorumLost           = define("QuorumLost", Operator, "etcd {etcd} has lost quorum: {why}", "The Kubernetes API fails. Pods that are running keep running.", "{first}follow docs/how-to/on-call.md#quorum-is-lost")
-	EtcdRejectsWrites    = define("EtcdRejectsWrites", Operator, "etcd {etcd} is out of space, and rejects writes", "etcd has raised the NOSPACE alarm. Quorate compacts and defragments it, and disarms the alarm if that frees enough space.", "follow docs/how-to/on-call.md#etcd-is-full")
-	APIDown              = define("APIDown", Operator, "the Kubernetes API is down: {why}", "The API does not answer, and every control-plane node has a fault.", "{first}follow docs/how-to/on-call.md#a-control-plane-node-is-down")
-	ControlPlaneMissing  = define("ControlPlaneMissing", Operator, "the cluster has no control plane", "AWS has no Auto Scaling group for the control plane. That is normal before a cluster is created, and after it is deleted.", "see quorate plan")
-	ControlPlaneNodeDown = define("ControlPlaneNodeDown", Operator, "the control-plane node in {zone} is down: {why}", "etcd still has quorum, but can tolerate one failure fewer. Auto Scaling or Quorate replaces the instance.", "{first}follow docs/how-to/on-call.md#a-control-plane-node-is-down")
-	NoWorkerReady        = define("NoWorkerReady", Operator, "no worker is ready: {why}", "The control plane works, but workloads have no node to run on.", "{remedy}")
-	WorkerDown           = define("WorkerDown", Operator, "{why}", "A worker instance has no Ready node in Kubernetes.", "{remedy}")
-	WorkersMissing       = define("WorkersMissing", Operator, "{group} has {count} of at least {least} instances", "Auto Scaling has not launched the missing instances, for example for lack of capacity.", "aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name {group}")
-	SystemPodFailing     = define("SystemPodFailing", Operator, "{why}", "A pod with a system-critical priority class is not ready, or its controller has not created it.", "{remedy}")
-	HealthStale          = define("HealthStale", Operator, "the cluster has not been observed for {age}", "The service probes each cluster every 30 seconds. The latest result is too old to rely on.", "read the service's log")
-	HealthNoAccess       = define("HealthNoAccess", Operator, "Quorate has no credentials for {what}", "Quorate needs credentials for Kubernetes and etcd to determine the health of the cluster.", "give --keys-from-state or --kubeconfig: docs/how-to/access-kubernetes.md")
-	ClusterUnreachable   = define("ClusterUnreachable", Operator, "{what} cannot be reached: {why}", "Either the network between Quorate and the cluster fails, or the cluster is down. A loss of etcd quorum can have the same symptom.", "run kubectl get --raw /readyz; then follow docs/how-to/on-call.md#health-is-unknown")
+	CodeQuorumLost = defineCode("QuorumLost",
+		"An etcd cluster has no quorum, so the Kubernetes API fails. Repair the control plane, or restore etcd.")
+
+	QuorumLost = CodeQuorumLost.define("QuorumLost", message{
+		actor:       Operator,
+		text:        "etcd {etcd} has lost quorum: {why}",
+		remedy:      "{first}follow docs/how-to/on-call.md#quorum-is-lost",
+		explanation: "The Kubernetes API fails. Pods that are running keep running.",
+	})
+
+	QuorumUnproven = CodeQuorumLost.define("QuorumUnproven", message{
+		actor:       Operator,
+		text:        "etcd {etcd} may have no quorum: {healthy} of {voters} members are known to be healthy",
+		remedy:      "follow docs/how-to/restore-etcd.md",
+		explanation: "Without quorum the Kubernetes API fails, and Quorate replaces no control-plane node.",
+	})
+
+	EtcdWithoutVoters = CodeQuorumLost.define("EtcdWithoutVoters", message{
+		actor:       Operator,
+		text:        "etcd {etcd} has no voting members",
+		remedy:      "restore it: docs/how-to/restore-etcd.md",
+		explanation: "An etcd cluster without voting members accepts no writes.",
+	})
+)
+
+// The code APIDown, and its message.
+var (
+	CodeAPIDown = defineCode("APIDown", "No API server works. Repair the control-plane nodes.")
+
+	APIDown = CodeAPIDown.define("APIDown", message{
+		actor:       Operator,
+		text:        "the Kubernetes API is down: {why}",
+		remedy:      "{first}follow docs/how-to/on-call.md#a-control-plane-node-is-down",
+		explanation: "The API does not answer, and every control-plane node has a fault.",
+	})
+)
+
+// The code ControlPlaneMissing, and its message.
+var (
+	CodeControlPlaneMissing = defineCode("ControlPlaneMissing", "The cluster has no control-plane group in AWS.")
+
+	ControlPlaneMissing = CodeControlPlaneMissing.define("ControlPlaneMissing", message{
+		actor:  Operator,
+		text:   "the cluster has no control plane",
+		remedy: "run quorate plan",
+		explanation: "AWS has no Auto Scaling group for the control plane. That is normal before a cluster is created, and after it is " +
+			"deleted.",
+	})
+)
+
+// The code ControlPlaneNodeDown, and its message.
+var (
+	CodeControlPlaneNodeDown = defineCode("ControlPlaneNodeDown",
+		"A control-plane node is down, and etcd still has quorum. Find out why, unless it is replaced soon.")
+
+	ControlPlaneNodeDown = CodeControlPlaneNodeDown.define("ControlPlaneNodeDown", message{
+		actor:       Operator,
+		text:        "the control-plane node in {zone} is down: {why}",
+		remedy:      "{first}follow docs/how-to/on-call.md#a-control-plane-node-is-down",
+		explanation: "etcd still has quorum, but can tolerate one failure fewer. Auto Scaling or Quorate replaces the instance.",
+	})
+)
+
+// The code NoWorkerReady, and its message.
+var (
+	CodeNoWorkerReady = defineCode("NoWorkerReady", "Workloads have no node to run on. Repair the workers.")
+
+	NoWorkerReady = CodeNoWorkerReady.define("NoWorkerReady", message{
+		actor:       Operator,
+		text:        "no worker is ready: {why}",
+		remedy:      "{remedy}",
+		explanation: "The control plane works, but workloads have no node to run on.",
+	})
+)
+
+// The code WorkerDown, and its message.
+var (
+	CodeWorkerDown = defineCode("WorkerDown", "A worker has no Ready node. Repair or terminate it.")
+
+	WorkerDown = CodeWorkerDown.define("WorkerDown", message{
+		actor:       Operator,
+		text:        "{why}",
+		remedy:      "{remedy}",
+		explanation: "A worker instance has no Ready node in Kubernetes.",
+	})
+)
+
+// The code WorkersMissing, and its message.
+var (
+	CodeWorkersMissing = defineCode("WorkersMissing", "A worker group has fewer instances than it should. Read its scaling activities.")
+
+	WorkersMissing = CodeWorkersMissing.define("WorkersMissing", message{
+		actor:       Operator,
+		text:        "{group} has {count} of at least {least} instances",
+		remedy:      "run aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name {group}",
+		explanation: "Auto Scaling has not launched the missing instances, for example for lack of capacity.",
+	})
+)
+
+// The code SystemPodFailing, and its message.
+var (
+	CodeSystemPodFailing = defineCode("SystemPodFailing", "A system pod is not ready. Repair it.")
+
+	SystemPodFailing = CodeSystemPodFailing.define("SystemPodFailing", message{
+		actor:       Operator,
+		text:        "{why}",
+		remedy:      "{remedy}",
+		explanation: "A pod with a system-critical priority class is not ready, or its controller has not created it.",
+	})
+)
+
+// The code HealthStale, and its message.
+var (
+	CodeHealthStale = defineCode("HealthStale", "The service has stopped observing the cluster. Read its log.")
+
+	HealthStale = CodeHealthStale.define("HealthStale", message{
+		actor:       Operator,
+		text:        "the cluster has not been observed for {age}",
+		remedy:      "read the service's log",
+		explanation: "The service probes each cluster every 30 seconds. The latest result is too old to rely on.",
+	})
+)
+
+// The code HealthNoAccess, and its messages.
+var (
+	CodeHealthNoAccess = defineCode("HealthNoAccess", "Quorate has no credentials for Kubernetes or etcd. Give it some.")
+
+	HealthNoAccess = CodeHealthNoAccess.define("HealthNoAccess", message{
+		actor:       Operator,
+		text:        "Quorate has no credentials for {what}",
+		remedy:      "give --keys-from-state or --kubeconfig: docs/how-to/access-kubernetes.md",
+		explanation: "Quorate needs credentials for Kubernetes and etcd to determine the health of the cluster.",
+	})
+
+	DrainNeedsKubernetes = CodeHealthNoAccess.define("DrainNeedsKubernetes", message{
+		actor:       Operator,
+		text:        "the workers of {group} cannot be drained without access to Kubernetes; {do}",
+		remedy:      "give --keys-from-state or --kubeconfig, or set quorate.dev/cloud-only: \"true\" on the Cluster",
+		explanation: "Quorate terminates no running worker that it cannot drain, unless the manifests allow that.",
+	})
+
+	EtcdNotChecked = CodeHealthNoAccess.define("EtcdNotChecked", message{
+		actor:       Operator,
+		text:        "the health of etcd could not be checked",
+		remedy:      "let the service reach etcd: docs/how-to/access-kubernetes.md",
+		explanation: "Quorate terminates no control-plane instance without checking the health of etcd.",
+	})
+
+	RestoreNeedsEtcd = CodeHealthNoAccess.define("RestoreNeedsEtcd", message{
+		actor:       Operator,
+		text:        "a restore needs a client certificate for etcd; {do}",
+		remedy:      "run Quorate with --keys-from-state",
+		explanation: "Quorate connects to etcd to confirm the restore, and to remove the entries of old API servers.",
+	})
+)
+
+// The code ClusterUnreachable, and its messages.
+var (
+	CodeClusterUnreachable = defineCode("ClusterUnreachable",
+		"Kubernetes or etcd does not answer. Check whether the cluster is down, or Quorate's route to it.")
+
+	ClusterUnreachable = CodeClusterUnreachable.define("ClusterUnreachable", message{
+		actor:  Operator,
+		text:   "{what} cannot be reached: {why}",
+		remedy: "run kubectl get --raw /readyz; then follow docs/how-to/on-call.md#health-is-unknown",
+		explanation: "Either the network between Quorate and the cluster fails, or the cluster is down. A loss of etcd quorum can have " +
+			"the same symptom.",
+	})
+
+	ControlPlaneNoAnswer = CodeClusterUnreachable.define("ControlPlaneNoAnswer", message{
+		actor:       Operator,
+		text:        "the control plane cannot be observed: {why}",
+		remedy:      "give access to AWS and to etcd (--keys-from-state and access to Kubernetes, or --proxy), or try again in a moment",
+		explanation: "No control-plane instance is replaced until Quorate can check the health of the control plane.",
+	})
+
+	HealthUnknown = CodeClusterUnreachable.define("HealthUnknown", message{
+		actor:       Operator,
+		text:        "the health of nodes and pods is unknown: {why}",
+		remedy:      "check that Quorate's credentials can run kubectl get pods --all-namespaces",
+		explanation: "No healthy node is replaced until the Kubernetes API responds.",
+	})
+
+	DrainUnknown = CodeClusterUnreachable.define("DrainUnknown", message{
+		actor:       Operator,
+		text:        "cannot tell whether instance {instance} in {zone} is drained: {why}",
+		remedy:      "check that the API server responds: kubectl get nodes",
+		explanation: "Quorate does not terminate an instance that may still be running pods.",
+	})
+
+	DrainNotObserved = CodeClusterUnreachable.define("DrainNotObserved", message{
+		actor:       Operator,
+		text:        "{drain} cannot be observed: {why}",
+		remedy:      "check that the API server responds: kubectl get nodes",
+		explanation: "The Kubernetes API did not respond.",
+	})
+
+	StopCannotDrain = CodeClusterUnreachable.define("StopCannotDrain", message{
+		actor: Operator,
+		text:  "the workers cannot be drained for the stop: {why}",
+		remedy: "restore access to the API, or terminate the workers undrained: aws autoscaling update-auto-scaling-group " +
+			"--min-size 0 --desired-capacity 0 --auto-scaling-group-name NAME",
+		explanation: "The manifests scale all groups to zero to stop the cluster. Quorate drains the workers first, which needs the " +
+			"Kubernetes API.",
+	})
+
+	KubernetesSilent = CodeClusterUnreachable.define("KubernetesSilent", message{
+		actor:       Service,
+		text:        "Kubernetes does not answer: {why}",
+		explanation: "This can happen while a control-plane instance is being replaced.",
+	})
+
+	GroupNotJudged = CodeClusterUnreachable.define("GroupNotJudged", message{
+		actor:       AWS,
+		text:        "the health of {group} is unknown",
+		explanation: "AWS or Kubernetes did not respond, so Quorate does not repair this group until the next check.",
+	})
+
+	WaitsForCluster = CodeClusterUnreachable.define("WaitsForCluster", message{
+		actor:       Service,
+		text:        "nothing is changed or repaired until the cluster answers",
+		explanation: "The cluster's health status says why it is unreachable.",
+	})
 )

@@ -1,52 +1,579 @@
 package condition
 
-// Conditions that explain why a plan forbids a change, or what a change does and why.
+// This file has the codes for changes that a plan refuses, and the reasons that it gives for others.
+
+// The code ChangeForbidden, and its messages.
 var (
-	AnotherVPC            = define("AnotherVPC", Author, "AWS cannot move {what} to another VPC", "The VPC of this resource is fixed when it is created.", "restore the previous VPC in the manifest")
-	ClassicDeprecated     = define("ClassicDeprecated", Author, "the API uses a network load balancer, and kops has deprecated Classic ones; {do}", "A cluster cannot migrate back to a Classic load balancer.", "restore api.loadBalancer.class: Network (or, while the API's DNS record still points to the Classic one, delete the network load balancer by hand)")
-	ClassicImmutable      = define("ClassicImmutable", Author, "AWS cannot change it on a Classic load balancer without closing the port; {do}", "API clients would lose their connections.", "set api.loadBalancer.class: Network to migrate to a network load balancer without API downtime")
-	ClassicWithoutDNS     = define("ClassicWithoutDNS", Author, "without DNS, clients and nodes reach the API at the Classic load balancer's address, which a network load balancer cannot take over; {do}", "The migration to a network load balancer is refused, because clients and nodes would keep using the old address.", "give the cluster DNS records (topology.dns) first, or restore api.loadBalancer.class: Classic")
-	ClusterDomainMoved    = define("ClusterDomainMoved", Author, "running pods would keep resolving names under {old}, and fail; {do}", "Cluster DNS serves only one domain.", "set clusterDNSDomain: {old}")
-	ClusterEnds           = define("ClusterEnds", Service, "the cluster is being deleted", "Its manifest has the annotation quorate.dev/deletion.", "")
-	ControlPlaneMoves     = define("ControlPlaneMoves", Author, "an etcd volume cannot leave its zone, so a control-plane group moves only if its member can be replaced, which takes three members; {do}", "An EBS volume is tied to its availability zone. See docs/how-to/replace-an-etcd-member.md.", "restore the old subnet")
-	DeletionTakenBack     = define("DeletionTakenBack", Service, "the cluster's deletion was cancelled: the existing volume is reused", "No etcd data is lost.", "")
-	NotAdoptable          = define("NotAdoptable", Operator, "AWS cannot {change}; {do}", "A resource has the cluster's tags, but was created by hand or by another tool. It differs from what kops would create, in a setting that is fixed at creation.", "remove the cluster's tags from it, and Quorate creates a correct one")
-	EtcdBackupsMoved      = define("EtcdBackupsMoved", Author, "with a different backup store, etcd-manager would initialize etcd {etcd} as a new, empty cluster; {do}", "etcd-manager recognizes an existing etcd cluster by a file in the backup store. Without that file, the cluster's data would be lost.", "set backupStore: {old}")
-	EtcdClusterAdded      = define("EtcdClusterAdded", Author, "control-plane nodes are replaced one at a time, and the new etcd {etcd} would have no quorum on the first; {do}", "The first control-plane node would never become healthy.", "remove it from the manifest: an etcd cluster cannot be added to a running cluster")
-	EtcdClusterRemoved    = define("EtcdClusterRemoved", Author, "the control-plane nodes keep data in etcd {etcd}, which would be lost; {do}", "The data is stored nowhere else.", "restore the etcd cluster in the manifest")
-	EtcdScaleDown         = define("EtcdScaleDown", Author, "etcd-manager removes members at random when their number is reduced, which can lose quorum; {do}", "Reducing the number of control-plane nodes is a manual procedure.", "restore the instance group and its members in the manifest (docs/how-to/restore-etcd.md, Fewer control-plane nodes)")
-	EtcdVersionSkips      = define("EtcdVersionSkips", Author, "etcd-manager can roll only to the next minor version; for any other it stops all members of etcd {etcd} and restores a backup; {do}", "The Kubernetes API would be down during the restore.", "set version: {old}, or the next minor version")
-	EtcdMemberRenamed     = define("EtcdMemberRenamed", Author, "etcd member {member} cannot be renamed, because its volume is tagged with that name; {do}", "With a different name, its instance would wait for a volume that does not exist.", "restore the name {member}, which it can keep in another zone or instance group")
-	EtcdVolumeReassigned  = define("EtcdVolumeReassigned", Author, "an etcd volume cannot be reassigned to another member; {do}", "The volume contains the data of its current member.", "restore the member's name, or add a new member with its own volume")
-	GatewayElsewhere      = define("GatewayElsewhere", Operator, "it is attached to another VPC; {do}", "Detaching the gateway would cut the other VPC off from the internet.", "detach it there, or remove the cluster's tags from it")
-	SharedResourceDiffers = define("SharedResourceDiffers", Author, "the manifest references it by ID, so Quorate does not change it, but its settings in AWS differ; {do}", "A resource that is referenced by ID is shared, and managed outside Quorate.", "correct the manifest")
-	SharedResourceMissing = define("SharedResourceMissing", Author, "the manifest references it by ID, but it does not exist in this region; {do}", "The manifest names an existing VPC, subnet or gateway by its ID. The ID is wrong, or the resource was deleted.", "correct the ID, or remove it to have the resource created")
-	KopsUnavailable       = define("KopsUnavailable", Operator, "{why}; {do}", "The kops version that the cluster needs is in none of the allowed sources (--kops-sources), or this Quorate release does not support it. Nothing is planned or applied. Failed nodes are still replaced.", "{remedy}")
-	KopsVersionDiffers    = define("KopsVersionDiffers", Author, "kops {version} {why}; {do}", "A different kops version may replace every instance, and kops cannot be downgraded, so a commit must request the change. If the previous version is just not installed, an operator can install it instead. Failed nodes are still replaced.", `{action} quorate.dev/kops-version: "{build}"`)
-	KubernetesDowngrade   = define("KubernetesDowngrade", Author, "Kubernetes cannot be downgraded from {from} to {to}; {do}", "An older API server may be unable to read what a newer one stored. See the Kubernetes version skew policy.", "restore version 1.{minor}")
-	KubernetesSkips       = define("KubernetesSkips", Author, "Kubernetes upgrades one minor version at a time, and {from} to {to} is {count}; {do}", "See the Kubernetes version skew policy.", "upgrade to 1.{next} first, and continue when all instances run it")
-	LoadBalancerGroups    = define("LoadBalancerGroups", Author, "AWS cannot add security groups to a network load balancer created without any (kops before 1.29), or remove the last one: {do}", "This is a restriction of AWS network load balancers.", "run kops update cluster (1.29 or newer) once to create a new load balancer, which Quorate then adopts")
-	LoadBalancerSubnets   = define("LoadBalancerSubnets", Author, "a load balancer cannot change its address in a zone, or leave a zone whose address clients may use; {do}", "Clients would keep connecting to the old address.", "restore the previous subnet")
-	LoadBalancerScheme    = define("LoadBalancerScheme", Author, "AWS cannot change the scheme of a load balancer, or create a second one with the same name; {do}", "An internal load balancer cannot be made public, nor a public one internal.", "restore the old type (you can create a second load balancer yourself, and list its target group in the groups' externalLoadBalancers)")
-	PlanFailed            = define("PlanFailed", Operator, "planning failed: {why}", "The manifests could not be compared with AWS, so no change is applied. Quorate still checks the cluster and replaces failed nodes, using the last valid manifests.", "run quorate plan, and fix what it reports")
-	ManifestRefused       = define("ManifestRefused", Author, "{why}", "kops rejects the manifest. Quorate still checks the cluster and replaces failed nodes, using the last valid manifests.", "run quorate plan")
-	APINameUnresolved     = define("APINameUnresolved", Author, "without the load balancer, the API's DNS name would not resolve until the instances are replaced; {do}", "The Kubernetes API would be unreachable.", "restore api.loadBalancer")
-	AppliedSpecUnknown    = define("AppliedSpecUnknown", Author, "the state store has no readable copy of the applied cluster spec, so this change cannot be checked against it; {do}", "Quorate compares the network plugin, address ranges and etcd settings with cluster-completed.spec before it changes any node.", "first apply the manifests that the cluster runs, which writes the file again")
-	NetworkIsCut          = define("NetworkIsCut", Service, "pods on old instances and pods on new ones cannot reach each other until every instance is replaced", "The network plugin is changing. The author has confirmed this change.", "")
-	NetworkWouldBeCut     = define("NetworkWouldBeCut", Author, "pods on old instances and pods on new ones cannot reach each other until every instance is replaced; {do}", "Pods that use different network plugins cannot reach each other.", "go back to {old}, or set quorate.dev/confirm: {confirm}")
-	NoLongerWanted        = define("NoLongerWanted", Service, "it belongs to the cluster, and is no longer in the manifest", "A resource with the cluster's ownership tag is deleted when the manifest no longer needs it.", "")
-	PodRangeMoved         = define("PodRangeMoved", Author, "nodes keep their pod CIDRs, and kube-controller-manager fails if one is outside the new range; {do}", "The pod CIDR can only be expanded.", "set podCIDR: {old}, or a range that contains it")
-	OIDCProviderInUse     = define("OIDCProviderInUse", Author, "IAM roles of service accounts still trust this OIDC provider; {do}", "Pods that use these roles would get no AWS credentials.", "set enableAWSOIDCProvider: true")
-	SecretsMoved          = define("SecretsMoved", Author, "the cluster's keys or secrets are in {old}, and moving them would generate new ones; {do}", "The manifest changes keyStore or secretStore. Instances with the new keys and instances with the old ones would not trust each other.", "set the store back to {old}")
-	ServiceRangeMoved     = define("ServiceRangeMoved", Author, "existing Services keep their IPs, so new nodes would use the wrong address for cluster DNS; {do}", "The service CIDR can only be expanded, and must keep its first address.", "set serviceClusterIPRange: {old}")
-	SpotControlPlane      = define("SpotControlPlane", Author, "AWS would replace this control-plane node without checking etcd quorum; {do}", "Auto Scaling replaces running instances until the group has the requested share of spot instances.", "restore onDemandBase and onDemandAboveBase, or remove mixedInstancesPolicy")
-	SpotShareChanged      = define("SpotShareChanged", AWS, "AWS replaces running instances by itself to meet the new share of spot instances", "As with kops, it launches each replacement first, and only the node termination handler drains the old node. To have Quorate drain the nodes at the pace of rollingUpdate, rename the instance group in the same commit.", "")
-	SubnetImmutable       = define("SubnetImmutable", Author, "AWS cannot change it on a subnet; {do}", "The VPC, zone and CIDR of a subnet are fixed when it is created.", "add a subnet with a new name, move the groups, then remove this one")
-	SurplusDrained        = define("SurplusDrained", Service, "instances above the new size are drained gradually before the group is resized", "Otherwise AWS would terminate them all at once, without draining.", "")
-	TargetGroupImmutable  = define("TargetGroupImmutable", Operator, "AWS cannot change it on a target group, or create a second one with the same name; {do}", "The plan would change the VPC, port or protocol of a target group. These are fixed when it is created.", "delete the listener and the target group by hand, and Quorate recreates them")
-	IssuerChanged         = define("IssuerChanged", Author, "API servers with the new issuer and those with the old one would refuse each other's tokens; {do}", "Pods could not authenticate to the Kubernetes API.", "add {new} to kubeAPIServer.additionalServiceAccountIssuers first, and swap it with {old} when all API servers have it")
-	VolumeImmutable       = define("VolumeImmutable", Author, "AWS cannot change it on a volume, and an etcd volume is never replaced in a cluster of fewer than three members, or to remove encryption; {do}", "A member with a new volume copies its data from the other etcd members. See docs/how-to/replace-an-etcd-member.md.", "restore the old value in the manifest")
-	VolumeRecreated       = define("VolumeRecreated", Operator, "the cluster's deletion was cancelled after this volume was deleted: an empty one is created; the old data is in a snapshot with the tag {tag}", "The etcd data is not lost, but must be restored by hand.", "restore the data from the snapshot: docs/how-to/restore-etcd.md")
-	VolumeShrinks         = define("VolumeShrinks", Author, "AWS cannot shrink a volume; {do}", "EBS volumes can only grow. With three or more etcd members, Quorate replaces the volume instead. If the volume was enlarged outside Git, you must also list its ID in quorate.dev/replace-volume.", "set a size that is at least the volume's current size")
-	VPCRangeImmutable     = define("VPCRangeImmutable", Author, "AWS cannot change the CIDR of a VPC; {do}", "The primary CIDR of a VPC is fixed when it is created.", "add an additional CIDR, or migrate to a new cluster")
+	CodeChangeForbidden = defineCode("ChangeForbidden",
+		"AWS, etcd or Kubernetes cannot make this change to a running cluster, or it would break the cluster. Revert it.")
+
+	AnotherVPC = CodeChangeForbidden.define("AnotherVPC", message{
+		actor:       Author,
+		text:        "AWS cannot move {what} to another VPC",
+		remedy:      "restore the previous VPC in the manifest",
+		explanation: "The VPC of this resource is fixed when it is created.",
+	})
+
+	APINameUnresolved = CodeChangeForbidden.define("APINameUnresolved", message{
+		actor:       Author,
+		text:        "without the load balancer, the API's DNS name would not resolve until the instances are replaced; {do}",
+		remedy:      "restore api.loadBalancer",
+		explanation: "The Kubernetes API would be unreachable.",
+	})
+
+	ClassicDeprecated = CodeChangeForbidden.define("ClassicDeprecated", message{
+		actor: Author,
+		text:  "the API uses a network load balancer, and kops has deprecated Classic ones; {do}",
+		remedy: "restore api.loadBalancer.class: Network (or, while the API's DNS record still points to the Classic one, delete " +
+			"the network load balancer by hand)",
+		explanation: "A cluster cannot migrate back to a Classic load balancer.",
+	})
+
+	ClassicImmutable = CodeChangeForbidden.define("ClassicImmutable", message{
+		actor:       Author,
+		text:        "AWS cannot change it on a Classic load balancer without closing the port; {do}",
+		remedy:      "set api.loadBalancer.class: Network to migrate to a network load balancer without API downtime",
+		explanation: "API clients would lose their connections.",
+	})
+
+	ClassicWithoutDNS = CodeChangeForbidden.define("ClassicWithoutDNS", message{
+		actor: Author,
+		text: "without DNS, clients and nodes reach the API at the Classic load balancer's address, which a network load " +
+			"balancer cannot take over; {do}",
+		remedy:      "give the cluster DNS records (topology.dns) first, or restore api.loadBalancer.class: Classic",
+		explanation: "The migration to a network load balancer is refused, because clients and nodes would keep using the old address.",
+	})
+
+	ClusterDomainMoved = CodeChangeForbidden.define("ClusterDomainMoved", message{
+		actor:       Author,
+		text:        "running pods would keep resolving names under {old}, and fail; {do}",
+		remedy:      "set clusterDNSDomain: {old}",
+		explanation: "Cluster DNS serves only one domain.",
+	})
+
+	ControlPlaneMoves = CodeChangeForbidden.define("ControlPlaneMoves", message{
+		actor: Author,
+		text: "an etcd volume cannot leave its zone, so a control-plane group moves only if its member can be replaced, which " +
+			"takes three members; {do}",
+		remedy:      "restore the old subnet",
+		explanation: "An EBS volume is tied to its availability zone. See docs/how-to/replace-an-etcd-member.md.",
+	})
+
+	EtcdBackupsMoved = CodeChangeForbidden.define("EtcdBackupsMoved", message{
+		actor:  Author,
+		text:   "with a different backup store, etcd-manager would initialize etcd {etcd} as a new, empty cluster; {do}",
+		remedy: "set backupStore: {old}",
+		explanation: "etcd-manager recognizes an existing etcd cluster by a file in the backup store. Without that file, the cluster's " +
+			"data would be lost.",
+	})
+
+	EtcdClusterAdded = CodeChangeForbidden.define("EtcdClusterAdded", message{
+		actor:       Author,
+		text:        "control-plane nodes are replaced one at a time, and the new etcd {etcd} would have no quorum on the first; {do}",
+		remedy:      "remove it from the manifest: an etcd cluster cannot be added to a running cluster",
+		explanation: "The first control-plane node would never become healthy.",
+	})
+
+	EtcdClusterRemoved = CodeChangeForbidden.define("EtcdClusterRemoved", message{
+		actor:       Author,
+		text:        "the control-plane nodes keep data in etcd {etcd}, which would be lost; {do}",
+		remedy:      "restore the etcd cluster in the manifest",
+		explanation: "The data is stored nowhere else.",
+	})
+
+	EtcdMemberRenamed = CodeChangeForbidden.define("EtcdMemberRenamed", message{
+		actor:       Author,
+		text:        "etcd member {member} cannot be renamed, because its volume is tagged with that name; {do}",
+		remedy:      "restore the name {member}, which it can keep in another zone or instance group",
+		explanation: "With a different name, its instance would wait for a volume that does not exist.",
+	})
+
+	EtcdScaleDown = CodeChangeForbidden.define("EtcdScaleDown", message{
+		actor:       Author,
+		text:        "etcd-manager removes members at random when their number is reduced, which can lose quorum; {do}",
+		remedy:      "restore the instance group and its members in the manifest (docs/how-to/restore-etcd.md, Fewer control-plane nodes)",
+		explanation: "Reducing the number of control-plane nodes is a manual procedure.",
+	})
+
+	EtcdVolumeReassigned = CodeChangeForbidden.define("EtcdVolumeReassigned", message{
+		actor:       Author,
+		text:        "an etcd volume cannot be reassigned to another member; {do}",
+		remedy:      "restore the member's name, or add a new member with its own volume",
+		explanation: "The volume contains the data of its current member.",
+	})
+
+	KubernetesDowngrade = CodeChangeForbidden.define("KubernetesDowngrade", message{
+		actor:       Author,
+		text:        "Kubernetes cannot be downgraded from {from} to {to}; {do}",
+		remedy:      "restore version 1.{minor}",
+		explanation: "An older API server may be unable to read what a newer one stored. See the Kubernetes version skew policy.",
+	})
+
+	LoadBalancerScheme = CodeChangeForbidden.define("LoadBalancerScheme", message{
+		actor: Author,
+		text:  "AWS cannot change the scheme of a load balancer, or create a second one with the same name; {do}",
+		remedy: "restore the old type (you can create a second load balancer yourself, and list its target group in the groups' " +
+			"externalLoadBalancers)",
+		explanation: "An internal load balancer cannot be made public, nor a public one internal.",
+	})
+
+	LoadBalancerSubnets = CodeChangeForbidden.define("LoadBalancerSubnets", message{
+		actor:       Author,
+		text:        "a load balancer cannot change its address in a zone, or leave a zone whose address clients may use; {do}",
+		remedy:      "restore the previous subnet",
+		explanation: "Clients would keep connecting to the old address.",
+	})
+
+	MemberNotReplaceable = CodeChangeForbidden.define("MemberNotReplaceable", message{
+		actor:       Author,
+		text:        "{volume} cannot be replaced, because etcd has fewer than three members; {do}",
+		remedy:      "remove it from quorate.dev/replace-volume; if its data is damaged, restore a backup (docs/how-to/restore-etcd.md)",
+		explanation: "A member with a new volume copies its data from the other members, which must keep quorum without it.",
+	})
+
+	MembersMoveTogether = CodeChangeForbidden.define("MembersMoveTogether", message{
+		actor:       Author,
+		text:        "the node of {group} runs the members {members}, and they can only move together; {do}",
+		remedy:      "point all of them to one zone, and either give {group} a subnet there or replace it by a new instance group",
+		explanation: "In a zone with several control-plane nodes, any of them may have attached a member's volume.",
+	})
+
+	OIDCProviderInUse = CodeChangeForbidden.define("OIDCProviderInUse", message{
+		actor:       Author,
+		text:        "IAM roles of service accounts still trust this OIDC provider; {do}",
+		remedy:      "set enableAWSOIDCProvider: true",
+		explanation: "Pods that use these roles would get no AWS credentials.",
+	})
+
+	PodRangeMoved = CodeChangeForbidden.define("PodRangeMoved", message{
+		actor:       Author,
+		text:        "nodes keep their pod CIDRs, and kube-controller-manager fails if one is outside the new range; {do}",
+		remedy:      "set podCIDR: {old}, or a range that contains it",
+		explanation: "The pod CIDR can only be expanded.",
+	})
+
+	SecretsMoved = CodeChangeForbidden.define("SecretsMoved", message{
+		actor:  Author,
+		text:   "the cluster's keys or secrets are in {old}, and moving them would generate new ones; {do}",
+		remedy: "set the store back to {old}",
+		explanation: "The manifest changes keyStore or secretStore. Instances with the new keys and instances with the old ones would " +
+			"not trust each other.",
+	})
+
+	ServiceRangeMoved = CodeChangeForbidden.define("ServiceRangeMoved", message{
+		actor:       Author,
+		text:        "existing Services keep their IPs, so new nodes would use the wrong address for cluster DNS; {do}",
+		remedy:      "set serviceClusterIPRange: {old}",
+		explanation: "The service CIDR can only be expanded, and must keep its first address.",
+	})
+
+	SpotControlPlane = CodeChangeForbidden.define("SpotControlPlane", message{
+		actor:       Author,
+		text:        "AWS would replace this control-plane node without checking etcd quorum; {do}",
+		remedy:      "restore onDemandBase and onDemandAboveBase, or remove mixedInstancesPolicy",
+		explanation: "Auto Scaling replaces running instances until the group has the requested share of spot instances.",
+	})
+
+	StopOverridden = CodeChangeForbidden.define("StopOverridden", message{
+		actor:       Author,
+		text:        "a lifecycle override keeps this group running, so the cluster cannot stop; {do}",
+		remedy:      "take the group out of quorate.dev/lifecycle-overrides, or have its owner scale it to zero",
+		explanation: "To stop a cluster, Quorate must be able to scale every group to zero.",
+	})
+
+	SubnetImmutable = CodeChangeForbidden.define("SubnetImmutable", message{
+		actor:       Author,
+		text:        "AWS cannot change it on a subnet; {do}",
+		remedy:      "add a subnet with a new name, move the groups, then remove this one",
+		explanation: "The VPC, zone and CIDR of a subnet are fixed when it is created.",
+	})
+
+	VolumeImmutable = CodeChangeForbidden.define("VolumeImmutable", message{
+		actor: Author,
+		text: "AWS cannot change it on a volume, and an etcd volume is never replaced in a cluster of fewer than three members, " +
+			"or to remove encryption; {do}",
+		remedy:      "restore the old value in the manifest",
+		explanation: "A member with a new volume copies its data from the other etcd members. See docs/how-to/replace-an-etcd-member.md.",
+	})
+
+	VolumeShrinks = CodeChangeForbidden.define("VolumeShrinks", message{
+		actor:  Author,
+		text:   "AWS cannot shrink a volume; {do}",
+		remedy: "set a size that is at least the volume's current size",
+		explanation: "EBS volumes can only grow. With three or more etcd members, Quorate replaces the volume instead. If the volume " +
+			"was enlarged outside Git, you must also list its ID in quorate.dev/replace-volume.",
+	})
+
+	VolumeTooSmall = CodeChangeForbidden.define("VolumeTooSmall", message{
+		actor:       Author,
+		text:        "the data of etcd {etcd} does not fit on a volume of {size} GiB; {do}",
+		remedy:      "set volumeSize to at least {least}",
+		explanation: "An etcd member needs space for two copies of its database, and for its write-ahead log.",
+	})
+
+	VPCRangeImmutable = CodeChangeForbidden.define("VPCRangeImmutable", message{
+		actor:       Author,
+		text:        "AWS cannot change the CIDR of a VPC; {do}",
+		remedy:      "add an additional CIDR, or migrate to a new cluster",
+		explanation: "The primary CIDR of a VPC is fixed when it is created.",
+	})
+
+	WorkersBehindTLS = CodeChangeForbidden.define("WorkersBehindTLS", message{
+		actor:  Author,
+		text:   "workers would connect to port 443 of the load balancer, where sslCertificate blocks their client certificates; {do}",
+		remedy: "remove sslCertificate, or use a hosted zone without useForInternalApi",
+		explanation: "Workers use the load balancer with useForInternalApi, and in a cluster without a hosted zone. They cannot use " +
+			"port 8443.",
+	})
+)
+
+// The code ChangeNeedsSteps, and its messages.
+var (
+	CodeChangeNeedsSteps = defineCode("ChangeNeedsSteps",
+		"The change is possible, but not in one commit. Make it in the steps that the message gives.")
+
+	KubernetesSkips = CodeChangeNeedsSteps.define("KubernetesSkips", message{
+		actor:       Author,
+		text:        "Kubernetes upgrades one minor version at a time, and {from} to {to} is {count}; {do}",
+		remedy:      "upgrade to 1.{next} first, and continue when all instances run it",
+		explanation: "See the Kubernetes version skew policy.",
+	})
+
+	EtcdVersionSkips = CodeChangeNeedsSteps.define("EtcdVersionSkips", message{
+		actor: Author,
+		text: "etcd-manager can roll only to the next minor version; for any other it stops all members of etcd {etcd} and " +
+			"restores a backup; {do}",
+		remedy:      "set version: {old}, or the next minor version",
+		explanation: "The Kubernetes API would be down during the restore.",
+	})
+
+	IssuerChanged = CodeChangeNeedsSteps.define("IssuerChanged", message{
+		actor: Author,
+		text:  "API servers with the new issuer and those with the old one would refuse each other's tokens; {do}",
+		remedy: "add {new} to kubeAPIServer.additionalServiceAccountIssuers first, and swap it with {old} when all API servers " +
+			"have it",
+		explanation: "Pods could not authenticate to the Kubernetes API.",
+	})
+
+	MemberReplacementMixed = CodeChangeNeedsSteps.define("MemberReplacementMixed", message{
+		actor:       Author,
+		text:        "a member of etcd cannot be replaced by a commit that also {what}; {do}",
+		remedy:      "make the two changes in separate commits",
+		explanation: "A new member can join only a running etcd cluster whose members all have the same version.",
+	})
+
+	EtcdManagerTooOld = CodeChangeNeedsSteps.define("EtcdManagerTooOld", message{
+		actor:  Author,
+		text:   "{group} runs etcd-manager {version}, and replacing a member takes {least} or newer; {do}",
+		remedy: "revert this change, upgrade to kops 1.36.2 or newer in a commit of its own, and let the control plane roll first",
+		explanation: "An older etcd-manager cannot add a member that has an empty volume. Quorate reads the version from the tag of the " +
+			"etcd-manager image.",
+	})
+
+	RangeNotFreeYet = CodeChangeNeedsSteps.define("RangeNotFreeYet", message{
+		actor:       Author,
+		text:        "it needs addresses of {other}, which is removed only at the end of the plan; {do}",
+		remedy:      "choose a free range, or remove {other} in one commit and add this in the next",
+		explanation: "Quorate creates new resources before it deletes old ones, and AWS does not allow overlapping CIDRs.",
+	})
+
+	StoppedCannotChange = CodeChangeNeedsSteps.define("StoppedCannotChange", message{
+		actor:       Author,
+		text:        "the versions of Kubernetes and etcd, and the members of etcd, change only while the cluster runs; {do}",
+		remedy:      "make this change before the stop or after the start",
+		explanation: "These changes are made one control-plane node at a time, and need the other nodes to be healthy.",
+	})
+
+	KarpenterStillNeeded = CodeChangeNeedsSteps.define("KarpenterStillNeeded", message{
+		actor:  Author,
+		text:   "Karpenter is switched off, but its deleted group {group} still has nodes; {do}",
+		remedy: "keep Karpenter on until they are gone",
+		explanation: "Without Karpenter's addon, nothing would drain or terminate them. Quorate drains a deleted group; a NodePool that " +
+			"you wrote yourself is yours to delete.",
+	})
+
+	AppliedSpecUnknown = CodeChangeNeedsSteps.define("AppliedSpecUnknown", message{
+		actor:  Author,
+		text:   "the state store has no readable copy of the applied cluster spec, so this change cannot be checked against it; {do}",
+		remedy: "first apply the manifests that the cluster runs, which writes the file again",
+		explanation: "Quorate compares the network plugin, address ranges and etcd settings with cluster-completed.spec before it " +
+			"changes any node.",
+	})
+)
+
+// The code RiskUnconfirmed, and its messages.
+var (
+	CodeRiskUnconfirmed = defineCode("RiskUnconfirmed",
+		"The change would cut something off. Revert it, or accept that with its confirmation ID.")
+
+	NetworkWouldBeCut = CodeRiskUnconfirmed.define("NetworkWouldBeCut", message{
+		actor:       Author,
+		text:        "pods on old instances and pods on new ones cannot reach each other until every instance is replaced; {do}",
+		remedy:      "go back to {old}, or set quorate.dev/confirm: {confirm}",
+		explanation: "Pods that use different network plugins cannot reach each other.",
+	})
+
+	APIRecordWouldGoStale = CodeRiskUnconfirmed.define("APIRecordWouldGoStale", message{
+		actor: Author,
+		text: "nothing would update {record} any more, so existing workers would lose the API when the control plane is " +
+			"replaced; {do}",
+		remedy:      "revert the change, or update the record by hand during the rollout and set quorate.dev/confirm: {confirm}",
+		explanation: "Workers find the API servers by this record, which dns-controller updates. See docs/reference/change-effects.md.",
+	})
+
+	VolumesStranded = CodeRiskUnconfirmed.define("VolumesStranded", message{
+		actor:       Author,
+		text:        "no worker would remain for {volumes}",
+		remedy:      "keep a worker there, or set quorate.dev/confirm: {confirm}",
+		explanation: "The change removes the last worker of a zone, and a pod there has a volume that cannot leave that zone.",
+	})
+)
+
+// The code PlanUnconfirmed, and its message.
+var (
+	CodePlanUnconfirmed = defineCode("PlanUnconfirmed", "The first plan for an existing cluster is disruptive. Read it, and confirm it.")
+
+	PlanUnconfirmed = CodePlanUnconfirmed.define("PlanUnconfirmed", message{
+		actor:  Author,
+		text:   "the first plan has {count}; {do}",
+		remedy: "see quorate plan, then set quorate.dev/confirm: {confirm}",
+		explanation: "Quorate has never applied this cluster, and would remove, replace or overwrite something. It changes nothing, and " +
+			"replaces no failed node, until the Cluster has this annotation (docs/how-to/adopt-a-cluster.md).",
+	})
+)
+
+// The code ResourceConflict, and its messages.
+var (
+	CodeResourceConflict = defineCode("ResourceConflict",
+		"A resource in AWS is in the way, and Quorate will not change it. Remove it, or free it.")
+
+	NotAdoptable = CodeResourceConflict.define("NotAdoptable", message{
+		actor:  Operator,
+		text:   "AWS cannot {change}; {do}",
+		remedy: "remove the cluster's tags from it, and Quorate creates a correct one",
+		explanation: "A resource has the cluster's tags, but was created by hand or by another tool. It differs from what kops would " +
+			"create, in a setting that is fixed at creation.",
+	})
+
+	GatewayElsewhere = CodeResourceConflict.define("GatewayElsewhere", message{
+		actor:       Operator,
+		text:        "it is attached to another VPC; {do}",
+		remedy:      "detach it there, or remove the cluster's tags from it",
+		explanation: "Detaching the gateway would cut the other VPC off from the internet.",
+	})
+
+	TargetGroupImmutable = CodeResourceConflict.define("TargetGroupImmutable", message{
+		actor:       Operator,
+		text:        "AWS cannot change it on a target group, or create a second one with the same name; {do}",
+		remedy:      "delete the listener and the target group by hand, and Quorate recreates them",
+		explanation: "The plan would change the VPC, port or protocol of a target group. These are fixed when it is created.",
+	})
+
+	LoadBalancerGroups = CodeResourceConflict.define("LoadBalancerGroups", message{
+		actor: Author,
+		text: "AWS cannot add security groups to a network load balancer created without any (kops before 1.29), or remove the " +
+			"last one: {do}",
+		remedy:      "run kops update cluster (1.29 or newer) once to create a new load balancer, which Quorate then adopts",
+		explanation: "This is a restriction of AWS network load balancers.",
+	})
+
+	RecordTaken = CodeResourceConflict.define("RecordTaken", message{
+		actor:       Operator,
+		text:        "the hosted zone {zone} already has this record, with {content}, and the cluster does not own it; {do}",
+		remedy:      "remove the record, or choose another name",
+		explanation: "Quorate changes only DNS records that belong to the cluster.",
+	})
+
+	ElasticIPInUse = CodeResourceConflict.define("ElasticIPInUse", message{
+		actor:       Author,
+		text:        "elastic IP {id} is associated with {user}; {do}",
+		remedy:      "use another, or free it: aws ec2 disassociate-address --association-id {association}",
+		explanation: "An Elastic IP can be associated with only one network interface at a time.",
+	})
+
+	DeletionBlocked = CodeResourceConflict.define("DeletionBlocked", message{
+		actor:       Operator,
+		text:        "the deletion is blocked by {leftovers}; {then}",
+		remedy:      "remove it; quorate plan lists what is left over",
+		explanation: "A resource that Quorate did not create depends on one that must be deleted.",
+	})
+
+	ForeignInstances = CodeResourceConflict.define("ForeignInstances", message{
+		actor:       Operator,
+		text:        "instance {instances} has the cluster's tags, but none of its groups launched it: {do}",
+		remedy:      "terminate it, or remove its tag {tag}",
+		explanation: "Quorate terminates only instances that the cluster's Auto Scaling groups launched.",
+	})
+)
+
+// The code KopsUnavailable, and its message.
+var (
+	CodeKopsUnavailable = defineCode("KopsUnavailable", "The kops version that the cluster needs is not available. Install it.")
+
+	KopsUnavailable = CodeKopsUnavailable.define("KopsUnavailable", message{
+		actor:  Operator,
+		text:   "{why}; {do}",
+		remedy: "{remedy}",
+		explanation: "The kops version that the cluster needs is in none of the allowed sources (--kops-sources), or this Quorate " +
+			"release does not support it. Nothing is planned or applied. Failed nodes are still replaced.",
+	})
+)
+
+// The code KopsVersionDiffers, and its message.
+var (
+	CodeKopsVersionDiffers = defineCode("KopsVersionDiffers",
+		"Another version of kops has written the cluster. Name the version to use in a commit.")
+
+	KopsVersionDiffers = CodeKopsVersionDiffers.define("KopsVersionDiffers", message{
+		actor:  Author,
+		text:   "kops {version} {why}; {do}",
+		remedy: `{action} quorate.dev/kops-version: "{build}"`,
+		explanation: "A different kops version may replace every instance, and kops cannot be downgraded, so a commit must request the " +
+			"change. If the previous version is just not installed, an operator can install it instead. Failed nodes are still replaced.",
+	})
+)
+
+// The code APIAccessChanges, and its messages.
+var (
+	CodeAPIAccessChanges = defineCode("APIAccessChanges", "The change is applied, but some clients lose the Kubernetes API. Move them.")
+
+	APICertificateAdded = CodeAPIAccessChanges.define("APICertificateAdded", message{
+		actor: Operator,
+		text: "port 443 terminates TLS, so API clients that use a client certificate or trust only the cluster's CA lose access; " +
+			"{do}",
+		remedy: "open port 8443 in your firewalls, and move these clients to it (kops export kubeconfig --admin), including a " +
+			"kubeconfig given to Quorate",
+		explanation: "With sslCertificate, only port 8443 forwards TLS to the API servers.",
+	})
+
+	APICertificateRemoved = CodeAPIAccessChanges.define("APICertificateRemoved", message{
+		actor:       Operator,
+		text:        "port 8443 closes, so API clients that use it, or that do not trust the cluster's CA, lose access; {do}",
+		remedy:      "move them to port 443 and the cluster's CA (kops export kubeconfig), including a kubeconfig given to Quorate",
+		explanation: "Without sslCertificate, port 443 forwards TLS to the API servers.",
+	})
+
+	APIRecordGoesStale = CodeAPIAccessChanges.define("APIRecordGoesStale", message{
+		actor:  Operator,
+		text:   "nothing updates {record} any more, so existing workers lose the API when the control plane is replaced; {do}",
+		remedy: "point the record at the API load balancer or the new nodes before the last control-plane node is replaced",
+		explanation: "dns-controller no longer updates the record. The author has confirmed this change. See " +
+			"docs/reference/change-effects.md.",
+	})
+
+	APIZoneChanged = CodeAPIAccessChanges.define("APIZoneChanged", message{
+		actor: Operator,
+		text: "the API's records in the old hosted zone are no longer updated, so nodes and clients that resolve them there lose " +
+			"access; {do}",
+		remedy:      "check that they can resolve the new zone, and remove an old private zone from the VPC",
+		explanation: "topology.dns.type changes between Public and Private. Inside the VPC, a private zone hides a public one.",
+	})
+)
+
+// The code UnmanagedGroup, and its message.
+var (
+	CodeUnmanagedGroup = defineCode("UnmanagedGroup", "A group has the cluster's tags, but no manifest. Add it to Git, or have it removed.")
+
+	UnmanagedGroup = CodeUnmanagedGroup.define("UnmanagedGroup", message{
+		actor:  Author,
+		text:   "{fields}; {do}",
+		remedy: "add it to Git, or to quorate.dev/remove-unmanaged",
+		explanation: "An Auto Scaling group has the cluster's tags, but was never in a manifest that Quorate applied. Quorate neither " +
+			"upgrades nor deletes it. To ignore it, add AutoscalingGroup/NAME=Ignore to quorate.dev/lifecycle-overrides.",
+	})
+)
+
+// The code UnmanagedRuleExposes, and its message.
+var (
+	CodeUnmanagedRuleExposes = defineCode("UnmanagedRuleExposes",
+		"A security group rule that is not in the manifests exposes the cluster. Have it revoked, or accept it.")
+
+	UnmanagedRuleExposes = CodeUnmanagedRuleExposes.define("UnmanagedRuleExposes", message{
+		actor:  Author,
+		text:   "an unmanaged rule exposes {services}: {rules}; {do}",
+		remedy: "run quorate plan",
+		explanation: "Someone added a security group rule that the manifests do not have. Like kops update cluster, Quorate keeps it. " +
+			"To have it revoked, set quorate.dev/remove-unmanaged: exposed. To accept it, add the source to the manifests, or add " +
+			"SecurityGroupRule/NAME=Ignore to quorate.dev/lifecycle-overrides.",
+	})
+)
+
+// The code ChangeExplained, and its messages.
+var (
+	CodeChangeExplained = defineCode("ChangeExplained", "The plan says why it makes a change, or what else the change does.")
+
+	ClusterEnds = CodeChangeExplained.define("ClusterEnds", message{
+		actor:       Service,
+		text:        "the cluster is being deleted",
+		explanation: "Its manifest has the annotation quorate.dev/deletion.",
+	})
+
+	DeletionTakenBack = CodeChangeExplained.define("DeletionTakenBack", message{
+		actor:       Service,
+		text:        "the cluster's deletion was cancelled: the existing volume is reused",
+		explanation: "No etcd data is lost.",
+	})
+
+	LoadBalancerDetached = CodeChangeExplained.define("LoadBalancerDetached", message{
+		actor: Service,
+		text:  "the instances no longer get traffic from {balancers}",
+		explanation: "The plan detaches this group from these load balancers. Clients may lose their connections, so the change is " +
+			"classified as destructive.",
+	})
+
+	NetworkIsCut = CodeChangeExplained.define("NetworkIsCut", message{
+		actor:       Service,
+		text:        "pods on old instances and pods on new ones cannot reach each other until every instance is replaced",
+		explanation: "The network plugin is changing. The author has confirmed this change.",
+	})
+
+	NoLongerWanted = CodeChangeExplained.define("NoLongerWanted", message{
+		actor:       Service,
+		text:        "it belongs to the cluster, and is no longer in the manifest",
+		explanation: "A resource with the cluster's ownership tag is deleted when the manifest no longer needs it.",
+	})
+
+	PermissionRemoved = CodeChangeExplained.define("PermissionRemoved", message{
+		actor:       Service,
+		text:        "this removes permissions: {permissions}",
+		explanation: "Nodes or pods may rely on these permissions, so the change is classified as destructive.",
+	})
+
+	RestoreLosesWrites = CodeChangeExplained.define("RestoreLosesWrites", message{
+		actor:       Service,
+		text:        "everything written to Kubernetes after {taken} is lost",
+		explanation: "quorate.dev/restore replaces the data of all etcd clusters with their backups.",
+	})
+
+	SpotShareChanged = CodeChangeExplained.define("SpotShareChanged", message{
+		actor: AWS,
+		text:  "AWS replaces running instances by itself to meet the new share of spot instances",
+		explanation: "As with kops, it launches each replacement first, and only the node termination handler drains the old node. To " +
+			"have Quorate drain the nodes at the pace of rollingUpdate, rename the instance group in the same commit.",
+	})
+
+	SurplusDrained = CodeChangeExplained.define("SurplusDrained", message{
+		actor:       Service,
+		text:        "instances above the new size are drained gradually before the group is resized",
+		explanation: "Otherwise AWS would terminate them all at once, without draining.",
+	})
+
+	UnmanagedDeletedWithParent = CodeChangeExplained.define("UnmanagedDeletedWithParent", message{
+		actor:       Service,
+		text:        "someone else added it, but it cannot exist without {resource}, which is deleted",
+		explanation: "AWS deletes a rule or a listener together with its security group or load balancer.",
+	})
+
+	UnmanagedRemovalRequested = CodeChangeExplained.define("UnmanagedRemovalRequested", message{
+		actor:       Service,
+		text:        "someone else added it, and quorate.dev/remove-unmanaged lists it",
+		explanation: "Without that annotation it would be kept.",
+	})
+
+	RulesOverridden = CodeChangeExplained.define("RulesOverridden", message{
+		actor: Service,
+		text:  "windows, freezes and the order of environments are overridden for each plan that quorate.dev/confirm names",
+		explanation: "The ID in quorate.dev/confirm lets one plan of one cluster be applied without waiting for a maintenance window, " +
+			"the end of a freeze, or an earlier environment such as staging.",
+	})
 )

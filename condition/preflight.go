@@ -1,32 +1,262 @@
 package condition
 
-// Conditions that Quorate checks for before it applies a plan: reasons why AWS would reject one of its changes.
+// This file has the codes for why AWS would reject a change, as found before the plan is applied.
+
+// The code LaunchRefused, and its messages.
 var (
-	ArchitectureDiffers    = define("ArchitectureDiffers", Author, "image {image} is for {architecture}, and a {type} is {other}; {do}", "EC2 cannot launch an instance whose type and image have different CPU architectures.", "choose an image and an instance type with the same architecture")
-	ReferenceNotFound      = define("ReferenceNotFound", Author, "there is no {kind} {id} in {where}; {do}", "The manifest references a certificate, an Elastic IP, a hosted zone, a KMS key or a security group by its ID or ARN. Quorate does not create such resources.", "correct {field}, or leave it out")
-	CertificateNotIssued   = define("CertificateNotIssued", Operator, "certificate {arn} is {status}, and a load balancer needs an issued one; {do}", "ACM issues a certificate after it has validated the domain.", "see what ACM waits for: aws acm describe-certificate --certificate-arn {arn}")
-	ElasticIPInUse         = define("ElasticIPInUse", Author, "elastic IP {id} is associated with {user}; {do}", "An Elastic IP can be associated with only one network interface at a time.", "use another, or free it: aws ec2 disassociate-address --association-id {association}")
-	HostedZoneAmbiguous    = define("HostedZoneAmbiguous", Author, "{one} and {other} are both {kind} hosted zones called {name}; {do}", "More than one Route 53 hosted zone matches the name.", "set dnsZone to the ID of the right one")
-	HostedZoneMissing      = define("HostedZoneMissing", Operator, "there is no {kind} hosted zone for {name}; {do}", "Quorate does not create Route 53 hosted zones. A cluster with topology.dns.type None needs none.", "create one, or correct dnsZone or topology.dns.type")
-	HostedZoneVisibility   = define("HostedZoneVisibility", Author, "the hosted zone {id} is not {kind}; {do}", "The hosted zone must be public or private as topology.dns.type says.", "correct dnsZone or topology.dns.type")
-	ImageMissing           = define("ImageMissing", Author, "image {image} was not found in {region}, or this account may not use it; {do}", "An AMI exists in one region only, and its owner can deregister it or stop sharing it.", "correct the image of the instance group")
-	KeyDisabled            = define("KeyDisabled", Operator, "KMS key {key} is {state}, and no disk can be encrypted with it; {do}", "EBS uses only enabled keys.", "enable it again, or choose another: aws kms enable-key --key-id {id}")
-	KeyNotGranted          = define("KeyNotGranted", Operator, "Auto Scaling may not use KMS key {key} (no key policy or grant allows it), so every instance would be terminated at launch; {do}", "Auto Scaling creates encrypted volumes with its service-linked role, which needs access to the key.", "grant it: aws kms create-grant --key-id {key} --grantee-principal {role} --operations Encrypt Decrypt ReEncryptFrom ReEncryptTo GenerateDataKey GenerateDataKeyWithoutPlaintext DescribeKey CreateGrant")
-	KeyUnsuitable          = define("KeyUnsuitable", Author, "KMS key {key} is for {usage} with {spec}, and disks need a symmetric one for encryption; {do}", "EBS volumes can only be encrypted with a symmetric encryption key.", "choose a symmetric key")
-	LaunchRefused          = define("LaunchRefused", Author, "EC2 cannot launch an instance from it: {why}; {do}", "EC2 rejected a dry run of the launch template.", "correct the instance group")
-	IssuerBucketPrivate    = define("IssuerBucketPrivate", Operator, "bucket {bucket} has ACLs disabled and no public policy, so AWS could not read the service account keys; {do}", "The documents in a discoveryStore must be readable without credentials.", "give the bucket a policy that allows s3:GetObject to all")
-	LogBucketElsewhere     = define("LogBucketElsewhere", Author, "bucket {bucket} for its access log is in {other}, and load balancers write only into buckets of their own region; {do}", "AWS checks the bucket when access logs are enabled.", "use a bucket in {region}")
-	LogBucketMissing       = define("LogBucketMissing", Author, "there is no bucket {bucket} for its access log; {do}", "AWS checks the bucket when access logs are enabled.", "create it in {region}, or correct spec.api.loadBalancer.accessLog")
-	NameOutsideZone        = define("NameOutsideZone", Author, "the name is not in the hosted zone {zone}; {do}", "A hosted zone can contain only records under its own domain.", "choose a name in that zone")
-	PermissionMissing      = define("PermissionMissing", Operator, "IAM does not allow this role {action}, and {changes} it; {how}", "Without this permission the plan would fail partway through.", "allow {action} (quorate iam-policy --apply)")
-	QuotaExceeded          = define("QuotaExceeded", Operator, "the account has a quota of {limit} {what} in {region} and uses {used}, so there is no room for {more} more; {do}", "The plan would exceed an AWS service quota and fail partway through.", "ask AWS to raise the quota {quota} of {service}, or remove some")
-	RecordTaken            = define("RecordTaken", Operator, "the hosted zone {zone} already has this record, with {content}, and the cluster does not own it; {do}", "Quorate changes only DNS records that belong to the cluster.", "remove the record, or choose another name")
-	RootVolumeTooSmall     = define("RootVolumeTooSmall", Author, "its instances would have a root volume of {size} GiB, and image {image} needs {needed}; {do}", "A root volume cannot be smaller than the AMI's snapshot.", "raise rootVolumeSize of the instance group")
-	SecurityGroupElsewhere = define("SecurityGroupElsewhere", Author, "security group {id} is in {other}, but the instances are in {vpc}; {do}", "A security group belongs to one VPC.", "choose a security group of {vpc}")
-	SubnetFull             = define("SubnetFull", Author, "{available}, and {needed}; {do}", "Instances, load balancers and NAT gateways each need IP addresses in a subnet.", "free some addresses, or use a larger subnet")
-	RangeNotFreeYet        = define("RangeNotFreeYet", Author, "it needs addresses of {other}, which is removed only at the end of the plan; {do}", "Quorate creates new resources before it deletes old ones, and AWS does not allow overlapping CIDRs.", "choose a free range, or remove {other} in one commit and add this in the next")
-	SubnetsOverlap         = define("SubnetsOverlap", Author, "its range {range} overlaps {taken} of subnet {other}, which is in the VPC already; {do}", "The subnets of a VPC cannot overlap.", "give it a free range")
-	TypeNotOffered         = define("TypeNotOffered", Author, "AWS does not offer {types} in zone {zone}{elsewhere}; {do}", "Not every zone has every instance type.", "choose another machineType, or other subnets")
-	ZoneMissing            = define("ZoneMissing", Author, "there is no zone {zone} in {region}; {do}", "EC2 does not list this zone.", "use {zones}")
-	ZoneNotEnabled         = define("ZoneNotEnabled", Operator, "zone {zone} is not enabled for this account; {do}", "An account must opt in to some zones.", "opt in to {group} in the EC2 console, or use {zones}")
+	CodeLaunchRefused = defineCode("LaunchRefused", "EC2 could not launch the instances. Correct the instance group.")
+
+	LaunchRefused = CodeLaunchRefused.define("LaunchRefused", message{
+		actor:       Author,
+		text:        "EC2 cannot launch an instance from it: {why}; {do}",
+		remedy:      "correct the instance group",
+		explanation: "EC2 rejected a dry run of the launch template.",
+	})
+
+	TemplateRefused = CodeLaunchRefused.define("TemplateRefused", message{
+		actor:       Author,
+		text:        "AWS refuses version {version} of the launch template of {group}: {why}",
+		remedy:      "commit a launch template that AWS accepts",
+		explanation: "Auto Scaling has tried the version in a dry run, and could not launch it. No node is replaced for it.",
+	})
+
+	ArchitectureDiffers = CodeLaunchRefused.define("ArchitectureDiffers", message{
+		actor:       Author,
+		text:        "image {image} is for {architecture}, and a {type} is {other}; {do}",
+		remedy:      "choose an image and an instance type with the same architecture",
+		explanation: "EC2 cannot launch an instance whose type and image have different CPU architectures.",
+	})
+
+	ImageMissing = CodeLaunchRefused.define("ImageMissing", message{
+		actor:       Author,
+		text:        "image {image} was not found in {region}, or this account may not use it; {do}",
+		remedy:      "correct the image of the instance group",
+		explanation: "An AMI exists in one region only, and its owner can deregister it or stop sharing it.",
+	})
+
+	RootVolumeTooSmall = CodeLaunchRefused.define("RootVolumeTooSmall", message{
+		actor:       Author,
+		text:        "its instances would have a root volume of {size} GiB, and image {image} needs {needed}; {do}",
+		remedy:      "raise rootVolumeSize of the instance group",
+		explanation: "A root volume cannot be smaller than the AMI's snapshot.",
+	})
+
+	TypeNotOffered = CodeLaunchRefused.define("TypeNotOffered", message{
+		actor:       Author,
+		text:        "AWS does not offer {types} in zone {zone}{elsewhere}; {do}",
+		remedy:      "choose another machineType, or other subnets",
+		explanation: "Not every zone has every instance type.",
+	})
+)
+
+// The code ReferenceInvalid, and its messages.
+var (
+	CodeReferenceInvalid = defineCode("ReferenceInvalid",
+		"The manifest names something that does not exist or does not fit. Correct the reference.")
+
+	ReferenceNotFound = CodeReferenceInvalid.define("ReferenceNotFound", message{
+		actor:  Author,
+		text:   "there is no {kind} {id} in {where}; {do}",
+		remedy: "correct {field}, or leave it out",
+		explanation: "The manifest references a certificate, an Elastic IP, a hosted zone, a KMS key or a security group by its ID or " +
+			"ARN. Quorate does not create such resources.",
+	})
+
+	SharedResourceMissing = CodeReferenceInvalid.define("SharedResourceMissing", message{
+		actor:       Author,
+		text:        "the manifest references it by ID, but it does not exist in this region; {do}",
+		remedy:      "correct the ID, or remove it to have the resource created",
+		explanation: "The manifest names an existing VPC, subnet or gateway by its ID. The ID is wrong, or the resource was deleted.",
+	})
+
+	SharedResourceDiffers = CodeReferenceInvalid.define("SharedResourceDiffers", message{
+		actor:       Author,
+		text:        "the manifest references it by ID, so Quorate does not change it, but its settings in AWS differ; {do}",
+		remedy:      "correct the manifest",
+		explanation: "A resource that is referenced by ID is shared, and managed outside Quorate.",
+	})
+
+	HostedZoneAmbiguous = CodeReferenceInvalid.define("HostedZoneAmbiguous", message{
+		actor:       Author,
+		text:        "{one} and {other} are both {kind} hosted zones called {name}; {do}",
+		remedy:      "set dnsZone to the ID of the right one",
+		explanation: "More than one Route 53 hosted zone matches the name.",
+	})
+
+	HostedZoneVisibility = CodeReferenceInvalid.define("HostedZoneVisibility", message{
+		actor:       Author,
+		text:        "the hosted zone {id} is not {kind}; {do}",
+		remedy:      "correct dnsZone or topology.dns.type",
+		explanation: "The hosted zone must be public or private as topology.dns.type says.",
+	})
+
+	NameOutsideZone = CodeReferenceInvalid.define("NameOutsideZone", message{
+		actor:       Author,
+		text:        "the name is not in the hosted zone {zone}; {do}",
+		remedy:      "choose a name in that zone",
+		explanation: "A hosted zone can contain only records under its own domain.",
+	})
+
+	KeyUnsuitable = CodeReferenceInvalid.define("KeyUnsuitable", message{
+		actor:       Author,
+		text:        "KMS key {key} is for {usage} with {spec}, and disks need a symmetric one for encryption; {do}",
+		remedy:      "choose a symmetric key",
+		explanation: "EBS volumes can only be encrypted with a symmetric encryption key.",
+	})
+
+	LogBucketElsewhere = CodeReferenceInvalid.define("LogBucketElsewhere", message{
+		actor: Author,
+		text: "bucket {bucket} for its access log is in {other}, and load balancers write only into buckets of their own region; " +
+			"{do}",
+		remedy:      "use a bucket in {region}",
+		explanation: "AWS checks the bucket when access logs are enabled.",
+	})
+
+	LogBucketMissing = CodeReferenceInvalid.define("LogBucketMissing", message{
+		actor:       Author,
+		text:        "there is no bucket {bucket} for its access log; {do}",
+		remedy:      "create it in {region}, or correct spec.api.loadBalancer.accessLog",
+		explanation: "AWS checks the bucket when access logs are enabled.",
+	})
+
+	SecurityGroupElsewhere = CodeReferenceInvalid.define("SecurityGroupElsewhere", message{
+		actor:       Author,
+		text:        "security group {id} is in {other}, but the instances are in {vpc}; {do}",
+		remedy:      "choose a security group of {vpc}",
+		explanation: "A security group belongs to one VPC.",
+	})
+
+	ZoneMissing = CodeReferenceInvalid.define("ZoneMissing", message{
+		actor:       Author,
+		text:        "there is no zone {zone} in {region}; {do}",
+		remedy:      "use {zones}",
+		explanation: "EC2 does not list this zone.",
+	})
+)
+
+// The code PrerequisiteMissing, and its messages.
+var (
+	CodePrerequisiteMissing = defineCode("PrerequisiteMissing",
+		"The change needs something in AWS that Quorate does not manage. Prepare it.")
+
+	CertificateNotIssued = CodePrerequisiteMissing.define("CertificateNotIssued", message{
+		actor:       Operator,
+		text:        "certificate {arn} is {status}, and a load balancer needs an issued one; {do}",
+		remedy:      "see what ACM waits for: aws acm describe-certificate --certificate-arn {arn}",
+		explanation: "ACM issues a certificate after it has validated the domain.",
+	})
+
+	HostedZoneMissing = CodePrerequisiteMissing.define("HostedZoneMissing", message{
+		actor:       Operator,
+		text:        "there is no {kind} hosted zone for {name}; {do}",
+		remedy:      "create one, or correct dnsZone or topology.dns.type",
+		explanation: "Quorate does not create Route 53 hosted zones. A cluster with topology.dns.type None needs none.",
+	})
+
+	IssuerBucketPrivate = CodePrerequisiteMissing.define("IssuerBucketPrivate", message{
+		actor:       Operator,
+		text:        "bucket {bucket} has ACLs disabled and no public policy, so AWS could not read the service account keys; {do}",
+		remedy:      "give the bucket a policy that allows s3:GetObject to all",
+		explanation: "The documents in a discoveryStore must be readable without credentials.",
+	})
+
+	KeyDisabled = CodePrerequisiteMissing.define("KeyDisabled", message{
+		actor:       Operator,
+		text:        "KMS key {key} is {state}, and no disk can be encrypted with it; {do}",
+		remedy:      "enable it again, or choose another: aws kms enable-key --key-id {id}",
+		explanation: "EBS uses only enabled keys.",
+	})
+
+	KeyNotGranted = CodePrerequisiteMissing.define("KeyNotGranted", message{
+		actor: Operator,
+		text: "Auto Scaling may not use KMS key {key} (no key policy or grant allows it), so every instance would be terminated " +
+			"at launch; {do}",
+		remedy: "grant it: aws kms create-grant --key-id {key} --grantee-principal {role} --operations Encrypt Decrypt " +
+			"ReEncryptFrom ReEncryptTo GenerateDataKey GenerateDataKeyWithoutPlaintext DescribeKey CreateGrant",
+		explanation: "Auto Scaling creates encrypted volumes with its service-linked role, which needs access to the key.",
+	})
+
+	ZoneNotEnabled = CodePrerequisiteMissing.define("ZoneNotEnabled", message{
+		actor:       Operator,
+		text:        "zone {zone} is not enabled for this account; {do}",
+		remedy:      "opt in to {group} in the EC2 console, or use {zones}",
+		explanation: "An account must opt in to some zones.",
+	})
+
+	LifecycleDependencyMissing = CodePrerequisiteMissing.define("LifecycleDependencyMissing", message{
+		actor:       Operator,
+		text:        "it needs {resource}, which does not exist and has the lifecycle override {override}; {do}",
+		remedy:      "ask its owner to create it, or remove the override",
+		explanation: "The lifecycle override tells Quorate not to create this resource.",
+	})
+
+	LifecycleValidationFailed = CodePrerequisiteMissing.define("LifecycleValidationFailed", message{
+		actor:       Operator,
+		text:        "it {problem}, and has the lifecycle override {override}; {do}",
+		remedy:      "ask its owner to correct it, or use ExistsAndWarnIfChanges",
+		explanation: "As in kops, ExistsAndValidates stops the update unless the resource matches the manifests.",
+	})
+)
+
+// The code QuotaExceeded, and its message.
+var (
+	CodeQuotaExceeded = defineCode("QuotaExceeded", "The change would exceed a service quota. Have AWS raise it.")
+
+	QuotaExceeded = CodeQuotaExceeded.define("QuotaExceeded", message{
+		actor:       Operator,
+		text:        "the account has a quota of {limit} {what} in {region} and uses {used}, so there is no room for {more} more; {do}",
+		remedy:      "ask AWS to raise the quota {quota} of {service}, or remove some",
+		explanation: "The plan would exceed an AWS service quota and fail partway through.",
+	})
+)
+
+// The code AddressesUnavailable, and its messages.
+var (
+	CodeAddressesUnavailable = defineCode("AddressesUnavailable",
+		"A subnet lacks free addresses, or its range is taken. Choose another range.")
+
+	SubnetFull = CodeAddressesUnavailable.define("SubnetFull", message{
+		actor:       Author,
+		text:        "{available}, and {needed}; {do}",
+		remedy:      "free some addresses, or use a larger subnet",
+		explanation: "Instances, load balancers and NAT gateways each need IP addresses in a subnet.",
+	})
+
+	SubnetsOverlap = CodeAddressesUnavailable.define("SubnetsOverlap", message{
+		actor:       Author,
+		text:        "its range {range} overlaps {taken} of subnet {other}, which is in the VPC already; {do}",
+		remedy:      "give it a free range",
+		explanation: "The subnets of a VPC cannot overlap.",
+	})
+)
+
+// The code ImageDeregistered, and its message.
+var (
+	CodeImageDeregistered = defineCode("ImageDeregistered", "A group's AMI no longer exists. Choose another.")
+
+	ImageDeregistered = CodeImageDeregistered.define("ImageDeregistered", message{
+		actor:  Author,
+		text:   "image {ami} of {groups} is deregistered; {do}",
+		remedy: "set quorate.dev/refresh-image, or change spec.image",
+		explanation: "These groups cannot launch instances, so Quorate terminates none of their instances. Other groups and changes are " +
+			"not affected. Setting the annotation to any new value resolves spec.image to an AMI again.",
+	})
+)
+
+// The code ImageOutdated, and its messages.
+var (
+	CodeImageOutdated = defineCode("ImageOutdated", "A newer AMI exists. Roll it out when you want it.")
+
+	ImageOutdated = CodeImageOutdated.define("ImageOutdated", message{
+		actor:       Author,
+		text:        "newer image {ami} exists for {groups}; {do}",
+		remedy:      "to roll it out, set quorate.dev/refresh-image",
+		explanation: "spec.image now resolves to a different AMI than the one in use. No instance is replaced until a commit requests it.",
+	})
+
+	ImageUpdateWaits = CodeImageOutdated.define("ImageUpdateWaits", message{
+		actor:       Service,
+		text:        "newer image {ami} for {groups} waits: {why}",
+		explanation: "These groups have quorate.dev/follow-image. The update is retried at each drift check.",
+	})
 )

@@ -1,31 +1,149 @@
 package condition
 
-// Conditions of unhealthy instance groups, and of their repairs and rollbacks.
+// This file has the codes for unhealthy instances and groups, and their repairs.
+
+// The code GroupCannotLaunch, and its message.
 var (
-	BootFilesRestored   = define("BootFilesRestored", Service, "restoring the boot files of {group}, which did not match its launch template version", "A rollout was interrupted and left the wrong nodeup configuration in the state store. The group's next instance could not have booted.", "")
-	GroupCannotLaunch   = define("GroupCannotLaunch", Operator, "{group} has failed to launch instances for {since}: {why}", "Auto Scaling keeps retrying, and EC2 rejects each launch.", "fix the error that AWS reports")
-	GroupLaunches       = define("GroupLaunches", AWS, "{group} has no instance in {zone}; AWS is launching one", "Auto Scaling replaces a lost instance automatically.", "")
-	GroupNotJudged      = define("GroupNotJudged", AWS, "the health of {group} is unknown", "AWS or Kubernetes did not respond, so Quorate does not repair this group until the next check.", "")
-	FixAwaitsQuorum     = define("FixAwaitsQuorum", Author, "{outage}, so instance {instance} in {zone} is not replaced{evidence}; {do}", "Unless it sees quorum, Quorate replaces a running control-plane instance by itself only if that has not attached its etcd volumes within quorate.dev/ready-within. The volumes and their data are kept. If Quorate is only cut off from the cluster, replacing a working node can cost quorum.", "if {instance} is broken, set quorate.dev/confirm: {confirm}")
-	GroupStepsBack      = define("GroupStepsBack", Service, "{story}; {group} rolls back to version {version}", "The group returns to the last launch template version that worked.", "")
-	GroupSuspended      = define("GroupSuspended", Operator, "{group} has no instance: its Launch process is suspended; {do}", "The Auto Scaling process was suspended outside Quorate.", "run aws autoscaling resume-processes --auto-scaling-group-name {name} --scaling-processes Launch")
-	GroupWantsNone      = define("GroupWantsNone", Operator, "{group} has no instance: its desired capacity was set to 0; {do}", "The capacity was changed outside Quorate.", "run aws autoscaling update-auto-scaling-group --auto-scaling-group-name {name} --min-size 1 --max-size 1")
-	MemberDamaged       = define("MemberDamaged", Operator, "member {member} of etcd {etcd} in {zone}: {why}. Its data is on its volume, so replacing the instance would not help: {do}", "A new instance would attach the same volume with the same damaged data.", `to give it an empty volume, set quorate.dev/replace-volume: "{volume}"`)
-	NodeEnded           = define("NodeEnded", Service, "{failure}; it is terminated, and {group} launches a replacement", "Two independent health checks failed for the instance, and none reported it healthy.", "")
-	ReplacementsFailing = define("ReplacementsFailing", Operator, "{failures}; Quorate has stopped replacing them: {do}", "Several replacement instances in a row did not become healthy, and another would probably fail in the same way.", "commit a fix, or terminate the instance")
-	NodeInDoubt         = define("NodeInDoubt", Operator, "{what}; {doubt}. One failed check is not enough to replace it: {do}", "The instance may be healthy and only unreachable from Quorate. Quorate replaces it when two independent health checks fail. If the disk of a member is full, commit a larger volumeSize. If its data is damaged, use quorate.dev/replace-volume.", "check how Quorate reaches it (--kubeconfig, --proxy), or terminate the instance if you know that it is broken")
-	NodeNotGivenBack    = define("NodeNotGivenBack", AWS, "a node whose replacement was cancelled is not in service again yet", "The node was taken out of service to be replaced, but is needed again. Quorate is returning it to service.", "")
-	NodeUnhealthy       = define("NodeUnhealthy", AWS, "the control-plane node {instance} in {zone} {is}: {why}", "If the node does not recover in time, Quorate terminates it so that its group launches a new one.", "")
-	RollHalted          = define("RollHalted", Author, "{story}{state}: {do}", "A new instance, a workload or a health check did not become healthy during the rollout. The halt ends when a commit changes the launch template that failed or an addon of that rollout, or when you confirm a retry. Changes that replace no instance are still applied.", "fix it, or set quorate.dev/confirm: {confirm}")
-	RollStillHalted     = define("RollStillHalted", Author, "the rollout of {group} has halted", "No instance is replaced until a commit changes the launch template that failed, or you confirm a retry.", "fix it, or set quorate.dev/confirm: {confirm}")
-	RollHalts           = define("RollHalts", Service, "{where} did not recover within {limit} with template version {version}{image} ({why}); the rollout halts", "The group rolls back to the last launch template version that worked.", "")
-	VolumeDetached      = define("VolumeDetached", Service, "{attachment}: it is detached{how}, because the new instance {instance} needs it", "AWS usually detaches a terminated instance's volumes within a minute. This one is still attached, so Quorate detaches it.", "")
-	VolumeDetaching     = define("VolumeDetaching", Service, "{attachment}, and AWS is detaching it", "If that takes too long, Quorate force-detaches the volume.", "")
-	VolumeInUse         = define("VolumeInUse", Operator, "{attachment} and may write to it: {do}", "Quorate detaches an etcd volume only from an instance that is known not to be running.", "terminate that instance, or detach the volume by hand")
-	VolumeKept          = define("VolumeKept", AWS, "the volume stays attached: its instance is {state} now", "The instance changed state after Quorate decided to detach the volume.", "")
-	WorkerNotReady      = define("WorkerNotReady", Operator, "instance {instance} of {group} {why}; {doubt}; {do}", "Quorate terminates a worker only if it is new, two independent health checks fail, and none reports it healthy. A rollout that needs this worker's capacity waits.", "restart its kubelet, or run aws ec2 terminate-instances --instance-ids {instance}")
-	ZoneDown            = define("ZoneDown", AWS, "AWS reports that zone {zone} is down; no other zone is changed until its control-plane node recovers", "The node cannot be repaired until AWS restores the zone.", "")
+	CodeGroupCannotLaunch = defineCode("GroupCannotLaunch", "EC2 rejects each launch of a group. Fix the error that AWS reports.")
+
+	GroupCannotLaunch = CodeGroupCannotLaunch.define("GroupCannotLaunch", message{
+		actor:       Operator,
+		text:        "{group} has failed to launch instances for {since}: {why}",
+		remedy:      "fix the error that AWS reports",
+		explanation: "Auto Scaling keeps retrying, and EC2 rejects each launch.",
+	})
 )
 
-// UpgradeAwaitsQuorum takes the place of FixAwaitsQuorum if the new template also begins an upgrade.
-var UpgradeAwaitsQuorum = define("UpgradeAwaitsQuorum", Author, "{outage}, so no upgrade of Kubernetes or etcd begins; {do}", "An upgrade cannot be undone, so it only begins behind the quorum check. A fix in the same launch template waits with it.", "if nodes need a fix, revert the version change and keep the fix")
+// The code GroupMisconfigured, and its messages.
+var (
+	CodeGroupMisconfigured = defineCode("GroupMisconfigured",
+		"A control-plane group was scaled or suspended outside Quorate. Undo that with the command in the message.")
+
+	GroupSuspended = CodeGroupMisconfigured.define("GroupSuspended", message{
+		actor:       Operator,
+		text:        "{group} has no instance: its Launch process is suspended; {do}",
+		remedy:      "run aws autoscaling resume-processes --auto-scaling-group-name {name} --scaling-processes Launch",
+		explanation: "The Auto Scaling process was suspended outside Quorate.",
+	})
+
+	GroupWantsNone = CodeGroupMisconfigured.define("GroupWantsNone", message{
+		actor:       Operator,
+		text:        "{group} has no instance: its desired capacity was set to 0; {do}",
+		remedy:      "run aws autoscaling update-auto-scaling-group --auto-scaling-group-name {name} --min-size 1 --max-size 1",
+		explanation: "The capacity was changed outside Quorate.",
+	})
+
+	ControlPlaneScaled = CodeGroupMisconfigured.define("ControlPlaneScaled", message{
+		actor: Operator,
+		text:  "the group is scaled to {count} instances, and AWS could terminate the one with the etcd volumes; {do}",
+		remedy: "lower the group's minimum (aws autoscaling update-auto-scaling-group --min-size 1), then terminate each instance " +
+			"that has no etcd volume attached: aws autoscaling terminate-instance-in-auto-scaling-group " +
+			"--should-decrement-desired-capacity --instance-id ID",
+		explanation: "A user or an autoscaler has scaled a control-plane group up.",
+	})
+)
+
+// The code FixAwaitsQuorum, and its message.
+var (
+	CodeFixAwaitsQuorum = defineCode("FixAwaitsQuorum",
+		"Without quorum, Quorate replaces no running control-plane node by itself. Confirm that the node is broken.")
+
+	FixAwaitsQuorum = CodeFixAwaitsQuorum.define("FixAwaitsQuorum", message{
+		actor:  Author,
+		text:   "{outage}, so instance {instance} in {zone} is not replaced{evidence}; {do}",
+		remedy: "if {instance} is broken, set quorate.dev/confirm: {confirm}",
+		explanation: "Unless it sees quorum, Quorate replaces a running control-plane instance by itself only if that has not attached " +
+			"its etcd volumes within quorate.dev/ready-within. The volumes and their data are kept. If Quorate is only cut off from the " +
+			"cluster, replacing a working node can cost quorum.",
+	})
+)
+
+// The code ReplacementsFailing, and its message.
+var (
+	CodeReplacementsFailing = defineCode("ReplacementsFailing",
+		"Several replacements in a row have failed, so Quorate has stopped replacing the node. Commit a fix.")
+
+	ReplacementsFailing = CodeReplacementsFailing.define("ReplacementsFailing", message{
+		actor:       Operator,
+		text:        "{failures}; Quorate has stopped replacing them: {do}",
+		remedy:      "commit a fix, or terminate the instance",
+		explanation: "Several replacement instances in a row did not become healthy, and another would probably fail in the same way.",
+	})
+)
+
+// The code NodeInDoubt, and its messages.
+var (
+	CodeNodeInDoubt = defineCode("NodeInDoubt",
+		"A node seems broken, but Quorate has too little evidence to replace it. Check it, and terminate it if it is broken.")
+
+	NodeInDoubt = CodeNodeInDoubt.define("NodeInDoubt", message{
+		actor:  Operator,
+		text:   "{what}; {doubt}. One failed check is not enough to replace it: {do}",
+		remedy: "check how Quorate reaches it (--kubeconfig, --proxy), or terminate the instance if you know that it is broken",
+		explanation: "The instance may be healthy and only unreachable from Quorate. Quorate replaces it when two independent health " +
+			"checks fail. If the disk of a member is full, commit a larger volumeSize. If its data is damaged, use " +
+			"quorate.dev/replace-volume.",
+	})
+
+	WorkerNotReady = CodeNodeInDoubt.define("WorkerNotReady", message{
+		actor:  Operator,
+		text:   "instance {instance} of {group} {why}; {doubt}; {do}",
+		remedy: "restart its kubelet, or run aws ec2 terminate-instances --instance-ids {instance}",
+		explanation: "Quorate terminates a worker only if it is new, two independent health checks fail, and none reports it healthy. A " +
+			"rollout that needs this worker's capacity waits.",
+	})
+)
+
+// The code VolumeInUse, and its message.
+var (
+	CodeVolumeInUse = defineCode("VolumeInUse",
+		"Another instance has an etcd volume that a new node needs. Terminate that instance, or detach the volume.")
+
+	VolumeInUse = CodeVolumeInUse.define("VolumeInUse", message{
+		actor:       Operator,
+		text:        "{attachment} and may write to it: {do}",
+		remedy:      "terminate that instance, or detach the volume by hand",
+		explanation: "Quorate detaches an etcd volume only from an instance that is known not to be running.",
+	})
+)
+
+// The code NodeUnhealthy, and its messages.
+var (
+	CodeNodeUnhealthy = defineCode("NodeUnhealthy", "Quorate is watching or repairing a broken node.")
+
+	NodeUnhealthy = CodeNodeUnhealthy.define("NodeUnhealthy", message{
+		actor:       AWS,
+		text:        "the control-plane node {instance} in {zone} {is}: {why}",
+		explanation: "If the node does not recover in time, Quorate terminates it so that its group launches a new one.",
+	})
+
+	NodeEnded = CodeNodeUnhealthy.define("NodeEnded", message{
+		actor:       Service,
+		text:        "{failure}; it is terminated, and {group} launches a replacement",
+		explanation: "Two independent health checks failed for the instance, and none reported it healthy.",
+	})
+
+	NoLongerBroken = CodeNodeUnhealthy.define("NoLongerBroken", message{
+		actor:       Service,
+		text:        "the instance has recovered, so it is not replaced",
+		explanation: "It recovered before Quorate terminated it, so the repair is cancelled.",
+	})
+
+	BootFilesRestored = CodeNodeUnhealthy.define("BootFilesRestored", message{
+		actor: Service,
+		text:  "restoring the boot files of {group}, which did not match its launch template version",
+		explanation: "A rollout was interrupted and left the wrong nodeup configuration in the state store. The group's next instance " +
+			"could not have booted.",
+	})
+)
+
+// The code ZoneDown, and its message.
+var (
+	CodeZoneDown = defineCode("ZoneDown", "AWS reports an outage of an availability zone.")
+
+	ZoneDown = CodeZoneDown.define("ZoneDown", message{
+		actor:       AWS,
+		text:        "AWS reports that zone {zone} is down; no other zone is changed until its control-plane node recovers",
+		explanation: "The node cannot be repaired until AWS restores the zone.",
+	})
+)

@@ -1,29 +1,246 @@
 package condition
 
-// Conditions for restoring etcd from a backup.
+// This file has the codes for the backups of etcd, and restoring one.
+
+// The code BackupStale, and its messages.
 var (
-	RestoreNoBackup      = define("RestoreNoBackup", Author, "etcd {etcd} has no backup {which}; {do}", "quorate.dev/restore names a backup or a time that the backup store does not have. etcd-manager keeps only some of the backups that are older than an hour.", "choose one that quorate backups lists, or remove quorate.dev/restore")
-	RestoreBackupCorrupt = define("RestoreBackupCorrupt", Author, "the backup of etcd {etcd} is corrupt ({why}); {do}", "Quorate verifies every backup before it stops the control plane. Nothing was changed. To verify the same backup again, confirm a new ID from quorate backups.", "choose another backup")
-	RestoreUnconfirmed   = define("RestoreUnconfirmed", Author, "{why}; {do}", "quorate.dev/restore needs a confirmation ID, which depends on the backup, the etcd volumes and whether etcd has quorum. An ID expires after four hours. An ID from an outage also expires when etcd recovers. Meanwhile no other change is applied, but failed nodes are still replaced.", "{otherwise}set quorate.dev/confirm: {confirm}")
-	RestoreMismatch      = define("RestoreMismatch", Operator, "the restored data differs from the backup in {keys}; {do}", "Quorate compares the result of a restore with the backup, on keys that Kubernetes does not rewrite. It never repeats a restore by itself. It applies no change until you accept the data or restore again: see docs/how-to/restore-etcd.md.", "restore again, or set quorate.dev/confirm: {confirm}")
-	EtcdClusterReplaced  = define("EtcdClusterReplaced", Operator, "the cluster ID of etcd has changed{ids}, so data may be lost; {do}", "Something other than Quorate has restored or recreated etcd main. Quorate applies no change until you accept the data or restore a backup: see docs/how-to/restore-etcd.md.", "check the data, then set quorate.dev/confirm: {confirm}")
-	RestoreImpossible    = define("RestoreImpossible", Author, "etcd {version} cannot be restored on these nodes: {why}; {do}", "Restoring a backup of etcd 3.6 requires etcdutl. kops provides it only with Kubernetes 1.33 and containerd 2.1 or later, and etcd-manager uses it from kops 1.34.3 and 1.35.1 on. A newer etcd-manager image is not enough, because it needs an etcd release that older kops versions do not install. Without etcdutl, the restore could never finish.", "in the same commit, set {fix}")
-	RestoreConflict      = define("RestoreConflict", Author, "a restore cannot be combined with {what}; {do}", "etcd-manager restores a backup to the members that the cluster already has, and all of them must be running.", "revert that change until the restore has finished")
-	RestoreCommandQueued = define("RestoreCommandQueued", Operator, "another restore is queued in {url}; {do}", "etcd-manager-ctl has left a command that etcd-manager has not executed yet. It would run before or after this restore.", "delete that object")
-	RestoreKeepsZones    = define("RestoreKeepsZones", Author, "the restore in progress has its etcd volumes in other zones; {do}", "A restore keeps the zones that it started with.", "to start over in the new zones, confirm a new ID from quorate backups")
-	RestoreBackupGone    = define("RestoreBackupGone", Author, "backup {backup} of etcd {etcd} no longer exists; {do}", "The backup was removed after the restore had verified it. If the control plane is still running, Quorate does not stop it.", "restore another backup")
-	RestoreExpired       = define("RestoreExpired", Service, "the restore is canceled before it began: {why}", "No instance was terminated. The cluster was paused, etcd recovered, or too much time passed. A restore whose confirmation is still valid is queued again.", "")
-	RestoreNeeded        = define("RestoreNeeded", Author, "most members of etcd {etcd} get empty volumes, so it will have no quorum; {do}", "A member with an empty volume copies its data from the others, which requires quorum. Without quorum, the data can only be restored from a backup.", "restore a backup instead")
-	RestoreNeedsEtcd     = define("RestoreNeedsEtcd", Operator, "a restore needs a client certificate for etcd; {do}", "Quorate connects to etcd to confirm the restore, and to remove the entries of old API servers.", "run Quorate with --keys-from-state")
-	RestoreWaits         = define("RestoreWaits", Service, "a restore of etcd from backup {backup} is confirmed, and begins as soon as nothing holds it back", "To cancel the restore, remove quorate.dev/restore. Its confirmation expires after four hours.", "")
-	RestoreInProgress    = define("RestoreInProgress", Service, "etcd is being restored from backup {backup}, and the API is down until that is done", "Do not replace nodes or change etcd meanwhile. The commit status, or quorate restore, shows the progress.", "")
-	RestoreStopping      = define("RestoreStopping", AWS, "restore 1/3, stopping the control plane: waiting for {what}", "Quorate terminates the control-plane instances, and then snapshots and retires the etcd volumes. Workers and their pods keep running.", "")
-	RestoreStarting      = define("RestoreStarting", AWS, "restore 2/3, starting the control plane: waiting for {what}", "The control plane starts on new, empty volumes. The first member gets its volume before the others. Most control-plane zones must be up; if they are not, move the nodes and confirm a new ID from quorate backups in one commit.", "")
-	RestoreRunning       = define("RestoreRunning", Service, "restore 3/3: waiting for etcd-manager to restore {etcd}", "etcd-manager starts when a majority of the control-plane nodes is up. It copies the keys one by one.", "")
-	RestoreFencing       = define("RestoreFencing", AWS, "restore 3/3: the data is restored; waiting for {what}", "An etcd-manager that was leader during the restore can keep the restore command in memory, and would run it again when it next becomes leader. Quorate replaces every control-plane node on which that is possible.", "")
-	RestoreCannotLaunch  = define("RestoreCannotLaunch", Author, "the control plane could not start again: {why}", "A restore terminates all control-plane nodes. It begins only if most of them can be launched again, on new volumes.", "see quorate plan")
-	RestoreNoQuorum      = define("RestoreNoQuorum", Service, "restore 3/3: the data is restored; waiting for etcd {etcd} to serve", "etcd-manager restarts the members after a restore, and the API servers start after that.", "")
-	RestoreOverdue       = define("RestoreOverdue", Operator, "the restore has not moved on for {for} ({why}); {do}", "Quorate keeps waiting. The volumes from before the restore are kept. A new confirmation restarts the restore, with the launch templates of the commit that contains it.", "run quorate check and read /var/log/etcd.log on the control-plane nodes, and terminate any that hangs; to start over, confirm a new ID from quorate backups")
-	Restored             = define("Restored", Service, "restored backup {backup} ({keys} keys at revision {from}) in {took}; etcd is now at revision {revision}", "Quorate now replaces the workers, because they have seen newer data than the backup.", "")
-	RestoreLosesWrites   = define("RestoreLosesWrites", Service, "everything written to Kubernetes after {taken} is lost", "quorate.dev/restore replaces the data of all etcd clusters with their backups.", "")
+	CodeBackupStale = defineCode("BackupStale", "etcd-manager is not writing backups. Read its log.")
+
+	BackupStale = CodeBackupStale.define("BackupStale", message{
+		actor:  Operator,
+		text:   "the newest backup of etcd {etcd} is from {time}; {do}",
+		remedy: "check etcd-manager's log",
+		explanation: "The backup is older than two hours, and than twice the manifest's backupInterval. By default, etcd-manager writes " +
+			"one every 15 minutes while etcd has a leader.",
+	})
+
+	BackupMissing = CodeBackupStale.define("BackupMissing", message{
+		actor:  Operator,
+		text:   "etcd {etcd} has no backup in {store}; {do}",
+		remedy: "check etcd-manager's log",
+		explanation: "By default, etcd-manager writes a backup every 15 minutes. The usual cause is that the control-plane nodes lack " +
+			"permission to write to the bucket.",
+	})
+)
+
+// The code BackupCorrupt, and its message.
+var (
+	CodeBackupCorrupt = defineCode("BackupCorrupt", "The newest backup cannot be restored. Check the others.")
+
+	BackupCorrupt = CodeBackupCorrupt.define("BackupCorrupt", message{
+		actor:  Operator,
+		text:   "backup {backup} of etcd {etcd} is corrupt: {why}; {do}",
+		remedy: "run quorate backups",
+		explanation: "The backup cannot be restored. Quorate verifies each newer backup until one is good. If those are corrupt too, " +
+			"the database of etcd's leader may be damaged.",
+	})
+)
+
+// The code BackupUnverified, and its messages.
+var (
+	CodeBackupUnverified = defineCode("BackupUnverified",
+		"Quorate cannot list or verify the backups. Check its permissions and its disk space.")
+
+	BackupUnverified = CodeBackupUnverified.define("BackupUnverified", message{
+		actor:  Operator,
+		text:   "cannot verify the backup of etcd {etcd}: {why}; {do}",
+		remedy: "check IAM and disk space",
+		explanation: "Quorate could not download or restore the backup. The backup itself may be intact. Verification needs the " +
+			"permissions that quorate iam-policy --apply prints for the cluster, and disk space for twice the database. It is retried " +
+			"every 15 minutes.",
+	})
+
+	BackupsUnknown = CodeBackupUnverified.define("BackupsUnknown", message{
+		actor:       Operator,
+		text:        "cannot list the backups of etcd: {why}; {do}",
+		remedy:      "update the role with quorate iam-policy",
+		explanation: "Quorate could not list a backup store, or read the results of its verifications.",
+	})
+)
+
+// The code RestoreUnconfirmed, and its messages.
+var (
+	CodeRestoreUnconfirmed = defineCode("RestoreUnconfirmed", "A restore needs your confirmation.")
+
+	RestoreUnconfirmed = CodeRestoreUnconfirmed.define("RestoreUnconfirmed", message{
+		actor:  Author,
+		text:   "{why}; {do}",
+		remedy: "{otherwise}set quorate.dev/confirm: {confirm}",
+		explanation: "quorate.dev/restore needs a confirmation ID, which depends on the backup, the etcd volumes and whether etcd has " +
+			"quorum. An ID expires after four hours. An ID from an outage also expires when etcd recovers. Meanwhile no other change is " +
+			"applied, but failed nodes are still replaced.",
+	})
+
+	RestoreKeepsZones = CodeRestoreUnconfirmed.define("RestoreKeepsZones", message{
+		actor:       Author,
+		text:        "the restore in progress has its etcd volumes in other zones; {do}",
+		remedy:      "to start over in the new zones, confirm a new ID from quorate backups",
+		explanation: "A restore keeps the zones that it started with.",
+	})
+)
+
+// The code RestoreNoBackup, and its messages.
+var (
+	CodeRestoreNoBackup = defineCode("RestoreNoBackup", "The backup to restore is missing or corrupt. Choose another.")
+
+	RestoreNoBackup = CodeRestoreNoBackup.define("RestoreNoBackup", message{
+		actor:  Author,
+		text:   "etcd {etcd} has no backup {which}; {do}",
+		remedy: "choose one that quorate backups lists, or remove quorate.dev/restore",
+		explanation: "quorate.dev/restore names a backup or a time that the backup store does not have. etcd-manager keeps only some of " +
+			"the backups that are older than an hour.",
+	})
+
+	RestoreBackupCorrupt = CodeRestoreNoBackup.define("RestoreBackupCorrupt", message{
+		actor:  Author,
+		text:   "the backup of etcd {etcd} is corrupt ({why}); {do}",
+		remedy: "choose another backup",
+		explanation: "Quorate verifies every backup before it stops the control plane. Nothing was changed. To verify the same backup " +
+			"again, confirm a new ID from quorate backups.",
+	})
+
+	RestoreBackupGone = CodeRestoreNoBackup.define("RestoreBackupGone", message{
+		actor:  Author,
+		text:   "backup {backup} of etcd {etcd} no longer exists; {do}",
+		remedy: "restore another backup",
+		explanation: "The backup was removed after the restore had verified it. If the control plane is still running, Quorate does not " +
+			"stop it.",
+	})
+)
+
+// The code RestoreImpossible, and its messages.
+var (
+	CodeRestoreImpossible = defineCode("RestoreImpossible",
+		"The restore could not finish, so it does not begin. Remove the obstacle that the message names.")
+
+	RestoreImpossible = CodeRestoreImpossible.define("RestoreImpossible", message{
+		actor:  Author,
+		text:   "etcd {version} cannot be restored on these nodes: {why}; {do}",
+		remedy: "in the same commit, set {fix}",
+		explanation: "Restoring a backup of etcd 3.6 requires etcdutl. kops provides it only with Kubernetes 1.33 and containerd 2.1 or " +
+			"later, and etcd-manager uses it from kops 1.34.3 and 1.35.1 on. A newer etcd-manager image is not enough, because it needs " +
+			"an etcd release that older kops versions do not install. Without etcdutl, the restore could never finish.",
+	})
+
+	RestoreConflict = CodeRestoreImpossible.define("RestoreConflict", message{
+		actor:       Author,
+		text:        "a restore cannot be combined with {what}; {do}",
+		remedy:      "revert that change until the restore has finished",
+		explanation: "etcd-manager restores a backup to the members that the cluster already has, and all of them must be running.",
+	})
+
+	RestoreCommandQueued = CodeRestoreImpossible.define("RestoreCommandQueued", message{
+		actor:  Operator,
+		text:   "another restore is queued in {url}; {do}",
+		remedy: "delete that object",
+		explanation: "etcd-manager-ctl has left a command that etcd-manager has not executed yet. It would run before or after this " +
+			"restore.",
+	})
+
+	RestoreCannotLaunch = CodeRestoreImpossible.define("RestoreCannotLaunch", message{
+		actor:       Author,
+		text:        "the control plane could not start again: {why}",
+		remedy:      "run quorate plan",
+		explanation: "A restore terminates all control-plane nodes. It begins only if most of them can be launched again, on new volumes.",
+	})
+)
+
+// The code RestoreOverdue, and its message.
+var (
+	CodeRestoreOverdue = defineCode("RestoreOverdue", "A restore has stalled. Terminate the node that hangs, or start over.")
+
+	RestoreOverdue = CodeRestoreOverdue.define("RestoreOverdue", message{
+		actor: Operator,
+		text:  "the restore has made no progress for {for} ({why}); {do}",
+		remedy: "run quorate check and read /var/log/etcd.log on the control-plane nodes, and terminate any that hangs; to start " +
+			"over, confirm a new ID from quorate backups",
+		explanation: "Quorate keeps waiting. The volumes from before the restore are kept. A new confirmation restarts the restore, " +
+			"with the launch templates of the commit that contains it.",
+	})
+)
+
+// The code EtcdDataChanged, and its messages.
+var (
+	CodeEtcdDataChanged = defineCode("EtcdDataChanged",
+		"The data of etcd is not what Quorate expects. Check it, then accept it or restore a backup.")
+
+	EtcdClusterReplaced = CodeEtcdDataChanged.define("EtcdClusterReplaced", message{
+		actor:  Operator,
+		text:   "the cluster ID of etcd has changed{ids}, so data may be lost; {do}",
+		remedy: "check the data, then set quorate.dev/confirm: {confirm}",
+		explanation: "Something other than Quorate has restored or recreated etcd main. Quorate applies no change until you accept the " +
+			"data or restore a backup: see docs/how-to/restore-etcd.md.",
+	})
+
+	RestoreMismatch = CodeEtcdDataChanged.define("RestoreMismatch", message{
+		actor:  Operator,
+		text:   "the restored data differs from the backup in {keys}; {do}",
+		remedy: "restore again, or set quorate.dev/confirm: {confirm}",
+		explanation: "Quorate compares the result of a restore with the backup, on keys that Kubernetes does not rewrite. It never " +
+			"repeats a restore by itself. It applies no change until you accept the data or restore again: see " +
+			"docs/how-to/restore-etcd.md.",
+	})
+)
+
+// The code RestoreProgress, and its messages.
+var (
+	CodeRestoreProgress = defineCode("RestoreProgress", "A confirmed restore of etcd is queued, running or finished.")
+
+	RestoreInProgress = CodeRestoreProgress.define("RestoreInProgress", message{
+		actor:       Service,
+		text:        "etcd is being restored from backup {backup}, and the API is down until that is done",
+		explanation: "Do not replace nodes or change etcd meanwhile. The commit status, or quorate restore, shows the progress.",
+	})
+
+	RestoreStopping = CodeRestoreProgress.define("RestoreStopping", message{
+		actor: AWS,
+		text:  "restore 1/3, stopping the control plane: waiting for {what}",
+		explanation: "Quorate terminates the control-plane instances, and then snapshots and retires the etcd volumes. Workers and " +
+			"their pods keep running.",
+	})
+
+	RestoreStarting = CodeRestoreProgress.define("RestoreStarting", message{
+		actor: AWS,
+		text:  "restore 2/3, starting the control plane: waiting for {what}",
+		explanation: "The control plane starts on new, empty volumes. The first member gets its volume before the others. Most " +
+			"control-plane zones must be up; if they are not, move the nodes and confirm a new ID from quorate backups in one commit.",
+	})
+
+	RestoreRunning = CodeRestoreProgress.define("RestoreRunning", message{
+		actor:       Service,
+		text:        "restore 3/3: waiting for etcd-manager to restore {etcd}",
+		explanation: "etcd-manager starts when a majority of the control-plane nodes is up. It copies the keys one by one.",
+	})
+
+	RestoreNoQuorum = CodeRestoreProgress.define("RestoreNoQuorum", message{
+		actor:       Service,
+		text:        "restore 3/3: the data is restored; waiting for etcd {etcd} to serve",
+		explanation: "etcd-manager restarts the members after a restore, and the API servers start after that.",
+	})
+
+	RestoreFencing = CodeRestoreProgress.define("RestoreFencing", message{
+		actor: AWS,
+		text:  "restore 3/3: the data is restored; waiting for {what}",
+		explanation: "An etcd-manager that was leader during the restore can keep the restore command in memory, and would run it again " +
+			"when it next becomes leader. Quorate replaces every control-plane node on which that is possible.",
+	})
+
+	RestoreWaits = CodeRestoreProgress.define("RestoreWaits", message{
+		actor:       Service,
+		text:        "a restore of etcd from backup {backup} is confirmed, and begins as soon as nothing holds it back",
+		explanation: "To cancel the restore, remove quorate.dev/restore. Its confirmation expires after four hours.",
+	})
+
+	RestoreExpired = CodeRestoreProgress.define("RestoreExpired", message{
+		actor: Service,
+		text:  "the restore was cancelled before it began: {why}",
+		explanation: "No instance was terminated. The cluster was paused, etcd recovered, or too much time passed. A restore whose " +
+			"confirmation is still valid is queued again.",
+	})
+
+	Restored = CodeRestoreProgress.define("Restored", message{
+		actor:       Service,
+		text:        "restored backup {backup} ({keys} keys at revision {from}) in {took}; etcd is now at revision {revision}",
+		explanation: "Quorate now replaces the workers, because they have seen newer data than the backup.",
+	})
 )

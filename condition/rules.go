@@ -1,29 +1,109 @@
 package condition
 
-// Conditions that result from the rules in quorate.yaml: required approvals, maintenance windows, and the order in which
-// environments such as staging and production get a change.
+// This file has the codes for the rules in quorate.yaml: maintenance windows, freezes, limits, and the order of environments.
+
+// The code RulesBroken, and its messages.
 var (
-	ApprovalOutdated      = define("ApprovalOutdated", Reviewer, "{reviewers} approved before the plan showed {subject}", "An approval counts only for what the plan comment showed when it was given. The plan changes with the base branch and with AWS.", "read the plan, and approve again")
-	ApprovalsMissing      = define("ApprovalsMissing", Reviewer, "{subject} needs {needed}, and has {has}", "An approval counts if it is for the last commit of the pull request, and from a user with write access who is not its author.", "approve the pull request")
-	ApprovalsNeedHost     = define("ApprovalsNeedHost", Operator, "approvals are not enforced: plain Git has no pull requests; {do}", "quorate.yaml asks for approvals, which needs a Git host such as GitHub or Gitea. Quorate applies every commit of the branch.", "set --host and its token")
-	ApprovalsNotEnforced  = define("ApprovalsNotEnforced", Operator, "approvals are not enforced: {branch} does not require {status}; {do}", "Quorate applies whatever is merged. Only the Git host can keep a pull request without its approvals from being merged.", "require it, and forbid pushes")
-	ApprovalsUnknown      = define("ApprovalsUnknown", Service, "approvals are unknown: {why}", "Quorate could not read the reviews from the Git host, and retries.", "")
-	BaseRulesInvalid      = define("BaseRulesInvalid", Operator, "the approvals are unknown, because quorate.yaml on {branch} is invalid; {do}", "A pull request is judged by the rules of its base branch. The pull request that corrects them must bypass the branch protection.", "have an administrator merge the fix")
-	EnforcementUnknown    = define("EnforcementUnknown", Operator, "cannot tell whether {branch} requires {status}: {why}", "Quorate applies whatever is merged, and could not confirm that the Git host enforces the approvals.", "check the branch protection")
-	NeverApproved         = define("NeverApproved", Service, "never approved: the pull request was merged, closed or updated", "The commit is no longer the head of an open pull request.", "")
-	RiskUnknown           = define("RiskUnknown", Author, "the risk is unknown until quorate/plan succeeds", "The approvals that a pull request needs depend on the risk of its plans.", "see the status quorate/plan")
-	ChangeSoaks           = define("ChangeSoaks", Service, "{environment} comes {soak} after {earlier}, at {ready}: {cluster} is healthy with the change since {since}", "The change waits until it has run without problems in the earlier environment for the soak time in quorate.yaml.", "")
-	ClustersAtWork        = define("ClustersAtWork", Service, "at most {most} at once, and in progress: {busy}", "This cluster waits for the listed ones, because quorate.yaml limits how many clusters change at the same time.", "")
-	DestroysTooMuch       = define("DestroysTooMuch", Author, "it would delete {destroys} of {resources} resources, and {environment} allows at most {most} % at once; {do}", "The destroy limit in quorate.yaml keeps a mistake in a manifest from deleting much of a cluster.", "split it, or raise destroy")
-	EarlierLacksChange    = define("EarlierLacksChange", Service, "{order}{cluster} does not have the change yet{why}", "Changes reach environments in the order that quorate.yaml sets.", "")
-	EarlierUnhealthy      = define("EarlierUnhealthy", Operator, "{order}{cluster} is not healthy with the change{why}", "The change waits, because a cluster in an earlier environment has been unhealthy since it got the change.", "run quorate check")
-	EarlierUnmanaged      = define("EarlierUnmanaged", Operator, "{order}{cluster} is outside --path; {do}", "A service observes only the clusters under its --path, so it cannot tell whether the earlier environment is healthy with the change.", "widen --path, or edit after in quorate.yaml")
-	EnvironmentFrozen     = define("EnvironmentFrozen", Service, "{environment} is frozen until {until}{why}", "No change starts during a freeze that quorate.yaml sets.", "")
-	NeighbourUnhealthy    = define("NeighbourUnhealthy", Operator, "{cluster} {how}{why}; until it recovers, no other cluster of {environment} gets the change", "A change that makes one cluster unhealthy is not applied to the other clusters of the environment.", "run quorate check")
-	NewerCommit           = define("NewerCommit", Service, "a newer commit has arrived; the next reconcile applies it", "The current plan is out of date.", "")
-	OutsideWindows        = define("OutsideWindows", Service, "{how}; the next opens at {next}", "Changes start only during the maintenance windows that quorate.yaml sets.", "")
-	RulesBroken           = define("RulesBroken", Author, "{why}", "quorate.yaml has an error. Quorate does not skip a rule that it cannot read.", "correct quorate.yaml")
-	RulesOverridden       = define("RulesOverridden", Service, "windows, freezes and the order of environments are overridden for each plan that quorate.dev/confirm names", "The ID in quorate.dev/confirm lets one plan of one cluster be applied without waiting for a maintenance window, the end of a freeze, or an earlier environment such as staging.", "")
-	TeamHidden            = define("TeamHidden", Operator, "the Git host does not show the team {team}", "The team does not exist, or the service's token may not read it. Quorate cannot tell whose approval counts.", "check its name, and let the token read teams")
-	QueuedPlanNotApproved = define("QueuedPlanNotApproved", Author, "in the merge queue, {subject} lacks approvals", "The queue's commit has a risk that the reviewers of its pull requests have not approved. Once those ahead are merged, the plan of this one shows it.", "have the new plan approved, and queue it again")
+	CodeRulesBroken = defineCode("RulesBroken", "quorate.yaml has an error, or a rule that cannot be met. Correct it.")
+
+	RulesBroken = CodeRulesBroken.define("RulesBroken", message{
+		actor:       Author,
+		text:        "{why}",
+		remedy:      "correct quorate.yaml",
+		explanation: "quorate.yaml has an error. Quorate does not skip a rule that it cannot read.",
+	})
+
+	BaseRulesInvalid = CodeRulesBroken.define("BaseRulesInvalid", message{
+		actor:  Operator,
+		text:   "the approvals are unknown, because quorate.yaml on {branch} is invalid; {do}",
+		remedy: "have an administrator merge the fix",
+		explanation: "A pull request is judged by the rules of its base branch. The pull request that corrects them must bypass the " +
+			"branch protection.",
+	})
+
+	EarlierUnmanaged = CodeRulesBroken.define("EarlierUnmanaged", message{
+		actor:  Operator,
+		text:   "{order}{cluster} is outside --path; {do}",
+		remedy: "widen --path, or edit after in quorate.yaml",
+		explanation: "A service observes only the clusters under its --path, so it cannot tell whether the earlier environment is " +
+			"healthy with the change.",
+	})
+)
+
+// The code DestroysTooMuch, and its message.
+var (
+	CodeDestroysTooMuch = defineCode("DestroysTooMuch",
+		"The plan deletes more than the environment allows at once. Split the change, or raise the limit.")
+
+	DestroysTooMuch = CodeDestroysTooMuch.define("DestroysTooMuch", message{
+		actor:       Author,
+		text:        "it would delete {destroys} of {resources} resources, and {environment} allows at most {most} % at once; {do}",
+		remedy:      "split the change, or raise destroy in quorate.yaml",
+		explanation: "The destroy limit in quorate.yaml keeps a mistake in a manifest from deleting much of a cluster.",
+	})
+)
+
+// The code OtherClusterUnhealthy, and its messages.
+var (
+	CodeOtherClusterUnhealthy = defineCode("OtherClusterUnhealthy",
+		"A cluster that already has the change is unhealthy. Repair it, or revert the change.")
+
+	EarlierUnhealthy = CodeOtherClusterUnhealthy.define("EarlierUnhealthy", message{
+		actor:       Operator,
+		text:        "{order}{cluster} is not healthy with the change{why}",
+		remedy:      "run quorate check",
+		explanation: "The change waits, because a cluster in an earlier environment has been unhealthy since it got the change.",
+	})
+
+	NeighbourUnhealthy = CodeOtherClusterUnhealthy.define("NeighbourUnhealthy", message{
+		actor:       Operator,
+		text:        "{cluster} {how}{why}; until it recovers, no other cluster of {environment} gets the change",
+		remedy:      "run quorate check",
+		explanation: "A change that makes one cluster unhealthy is not applied to the other clusters of the environment.",
+	})
+)
+
+// The code WaitingForOtherClusters, and its messages.
+var (
+	CodeWaitingForOtherClusters = defineCode("WaitingForOtherClusters", "Other clusters get the change first.")
+
+	EarlierLacksChange = CodeWaitingForOtherClusters.define("EarlierLacksChange", message{
+		actor:       Service,
+		text:        "{order}{cluster} does not have the change yet{why}",
+		explanation: "Changes reach environments in the order that quorate.yaml sets.",
+	})
+
+	ChangeSoaks = CodeWaitingForOtherClusters.define("ChangeSoaks", message{
+		actor:       Service,
+		text:        "{environment} gets the change at {ready}, {soak} after {earlier}; {cluster} has been healthy with it since {since}",
+		explanation: "The change waits until it has run without problems in the earlier environment for the soak time in quorate.yaml.",
+	})
+
+	ClustersAtWork = CodeWaitingForOtherClusters.define("ClustersAtWork", message{
+		actor:       Service,
+		text:        "quorate.yaml allows changes to {most} at a time, and these are in progress: {busy}",
+		explanation: "This cluster waits for the listed ones, because quorate.yaml limits how many clusters change at the same time.",
+	})
+)
+
+// The code EnvironmentFrozen, and its message.
+var (
+	CodeEnvironmentFrozen = defineCode("EnvironmentFrozen", "No change starts during a freeze.")
+
+	EnvironmentFrozen = CodeEnvironmentFrozen.define("EnvironmentFrozen", message{
+		actor:       Service,
+		text:        "{environment} is frozen until {until}{why}",
+		explanation: "No change starts during a freeze that quorate.yaml sets.",
+	})
+)
+
+// The code OutsideWindows, and its message.
+var (
+	CodeOutsideWindows = defineCode("OutsideWindows", "The change waits for a maintenance window.")
+
+	OutsideWindows = CodeOutsideWindows.define("OutsideWindows", message{
+		actor:       Service,
+		text:        "{how}; the next opens at {next}",
+		explanation: "Changes start only during the maintenance windows that quorate.yaml sets.",
+	})
 )

@@ -1,36 +1,205 @@
 package condition
 
-// Conditions of a reconcile as a whole: the lock that lets one process at a time change a cluster (its lease), pauses, drift and
-// the state of the service.
+// This file has the codes for a reconcile as a whole, pauses, and the service.
+
+// The code Paused, and its messages.
 var (
-	BehindStep         = define("BehindStep", Service, "it comes after {step}", "This step depends on another. quorate plan shows the order.", "")
-	ChangesAtWork      = define("ChangesAtWork", Service, "{changes}; {holder}", "A Quorate process is applying these changes. Only one process at a time may change a cluster.", "")
-	ChangesToCome      = define("ChangesToCome", Service, "{changes}; the service has not planned that yet", "The service is running. These manifests are not on its branch yet, or AWS has changed since its last reconcile.", "")
-	FirstReconcile     = define("FirstReconcile", Service, "waiting for the first reconcile since the service started", "Clusters are reconciled a few at a time.", "")
-	WaitsForCluster    = define("WaitsForCluster", Service, "nothing is changed or repaired until the cluster answers", "The cluster's health status says why it is unreachable.", "")
-	ServiceNotRunning  = define("ServiceNotRunning", Operator, "{what}; no service is running for this cluster", "No process changes, repairs or watches the cluster, and no notification is sent.", "start the service, or run quorate apply")
-	ServiceConflict    = define("ServiceConflict", Operator, "{holder} last applied {commit}, which this commit does not contain; the other service follows {source}; {do}", "Two services that follow different repositories or branches would undo each other's changes. Stop the service that should not manage the cluster. If you stop the other service, also delete the cluster's lease (its lock file) with aws s3 rm, because the lease records that service's last commit.", "stop one service, then delete {lease}")
-	CommitOvertaken    = define("CommitOvertaken", Service, "{holder} was applying commit {newer}, which is newer than {commit}; the next poll of the repository fetches it", "Quorate never applies an older commit over a newer one.", "")
-	ConfirmationUnused = define("ConfirmationUnused", Author, "{ids} in quorate.dev/confirm matches nothing, and can be removed", "The confirmed action is done, or the situation that the ID was printed for has changed. An unused ID has no effect. The ID of a restore works only together with quorate.dev/restore.", "remove it")
-	DriftBlocked       = define("DriftBlocked", Author, "{count} drifted{by}: {fields}, since {since}; {do}", "AWS was changed outside Quorate, and quorate.dev/drift is set to report. The message counts the fields that differ. To keep the change, add it to the manifest. To undo it, confirm the ID in the message.", "commit it, or set quorate.dev/confirm: {confirm}")
-	DriftConflict      = define("DriftConflict", Author, "this would overwrite the drift in {fields}; {do}", "The commit changes a resource that has drifted and is always written as a whole, such as a launch template or a policy. Or it changes something that depends on a drifted resource. No part of the commit is applied. To keep the drift, make the same change in the manifest.", "commit the drift, or set quorate.dev/confirm: {confirm}")
-	DriftCorrecting    = define("DriftCorrecting", Service, "correcting {count}, drifted since {since}: {fields}", "AWS was changed outside Quorate, and Quorate is reverting the change.", "")
-	DriftForbidden     = define("DriftForbidden", Author, "cannot be corrected, drifted since {since}: {fields}; {do}", "AWS was changed outside Quorate. Reverting it would be a forbidden change, which blocks the whole plan.", "run quorate plan")
-	DriftPaused        = define("DriftPaused", Operator, "paused, and {count} drifted since {since}: {fields}; {do}", "AWS was changed outside Quorate. The change is reverted when the cluster is resumed.", "run quorate resume, or remove quorate.dev/paused")
-	DriftReturns       = define("DriftReturns", Author, "returned after {corrections} corrections: {fields}, since {since}; {do}", "Another program or user keeps making the same change in AWS. Stop that before you confirm another correction.", "commit it, or set quorate.dev/confirm: {confirm}")
-	DriftUnrecorded    = define("DriftUnrecorded", Operator, "the drift record cannot be saved: {why}", "Quorate records which manifests it has applied, to tell drift from a new commit.", "fix the reported error")
-	ForeignInstances   = define("ForeignInstances", Operator, "instance {instances} has the cluster's tags, but none of its groups launched it: {do}", "Quorate terminates only instances that the cluster's Auto Scaling groups launched.", "terminate it, or remove its tag {tag}")
-	KarpenterLags      = define("KarpenterLags", Operator, "Karpenter has yet to replace nodes that are too old for the next step", "A kubelet may be at most three minor versions older than the API servers.", "see what blocks them: kubectl describe nodeclaims")
-	LeaseHeld          = define("LeaseHeld", Service, "another process is changing this cluster: {holder}", "A process must hold the cluster's lease, a lock in the state store, to change the cluster.", "")
-	LeaseUnreadable    = define("LeaseUnreadable", Operator, "the cluster's lease cannot be read, so nothing is changed: {why}", "The lease is a lock in the state store that keeps two processes from changing the cluster at once.", "make its lease in the state store readable: docs/reference/iam-permissions.md")
-	LeftToNext         = define("LeftToNext", Service, "{why}; the next reconcile continues", "Quorate must read the current state from AWS before it continues.", "")
-	DeletionBlocked    = define("DeletionBlocked", Operator, "in the way: {leftovers}; then {then}", "A resource that Quorate did not create depends on one that must be deleted.", "remove it; quorate plan lists what is left over")
-	OnlyPlanned        = define("OnlyPlanned", Operator, "{plan} to be applied, but this service only plans", "The service runs with --plan-only.", "run quorate apply, or use kops")
-	Paused             = define("Paused", Operator, "paused: {why}", "No new change starts. A node replacement in progress continues until it is safe to stop.", "run quorate resume {cluster}, or remove quorate.dev/paused")
-	PlanUnconfirmed    = define("PlanUnconfirmed", Author, "first plan has {count}; {do}", "Quorate has never applied this cluster, and would remove, replace or overwrite something. It changes nothing, and replaces no failed node, until the Cluster has this annotation (docs/how-to/adopt-a-cluster.md).", "see quorate plan, then set quorate.dev/confirm: {confirm}")
-	StateTooNew        = define("StateTooNew", Operator, "a newer Quorate wrote {what} in format {format}, and this one reads up to {known}; {do}", "Quorate does not overwrite or act on state that it may misread. To go back to an older release, see docs/how-to/upgrade-quorate.md.", "upgrade Quorate")
-	StateUnreadable    = define("StateUnreadable", Operator, "no disruptive change starts, because it is unknown whether the cluster is paused: {why}", "Before each disruptive change, Quorate checks the state store for a pause.", "let Quorate read .quorate in the state store; it continues by itself")
-	ReconcileCrashed   = define("ReconcileCrashed", Operator, "{what} because of a bug in Quorate: {detail}", "A reconcile or the plan of a pull request panicked. Nothing more was changed, and other clusters are not affected. The service's log has the details.", "report the bug")
-	ServiceStopping    = define("ServiceStopping", Service, "the service is stopping; the work continues when it starts again", "AWS calls in progress were completed first.", "")
-	UpgradeSteps       = define("UpgradeSteps", Service, "Kubernetes upgrades one minor version at a time: {step}", "The Kubernetes version skew policy does not allow API servers to skip a minor version.", "")
+	CodePaused = defineCode("Paused", "The cluster is paused. Resume it when you are ready.")
+
+	Paused = CodePaused.define("Paused", message{
+		actor:       Operator,
+		text:        "paused: {why}",
+		remedy:      "run quorate resume {cluster}, or remove quorate.dev/paused",
+		explanation: "No new change starts. A node replacement in progress continues until it is safe to stop.",
+	})
+
+	DriftPaused = CodePaused.define("DriftPaused", message{
+		actor:       Operator,
+		text:        "drift waits for the end of the pause: {fields}, since {since}; {do}",
+		remedy:      "run quorate resume, or remove quorate.dev/paused",
+		explanation: "AWS was changed outside Quorate. The change is reverted when the cluster is resumed.",
+	})
+)
+
+// The code ServiceNotRunning, and its messages.
+var (
+	CodeServiceNotRunning = defineCode("ServiceNotRunning", "No service applies changes to the cluster. Start one, or run quorate apply.")
+
+	ServiceNotRunning = CodeServiceNotRunning.define("ServiceNotRunning", message{
+		actor:       Operator,
+		text:        "{what}; no service is running for this cluster",
+		remedy:      "start the service, or run quorate apply",
+		explanation: "No process changes, repairs or watches the cluster, and no notification is sent.",
+	})
+
+	OnlyPlanned = CodeServiceNotRunning.define("OnlyPlanned", message{
+		actor:       Operator,
+		text:        "{plan} to be applied, but this service only plans",
+		remedy:      "run quorate apply, or use kops",
+		explanation: "The service runs with --plan-only.",
+	})
+)
+
+// The code ServiceConflict, and its message.
+var (
+	CodeServiceConflict = defineCode("ServiceConflict", "Two services manage the cluster. Stop one.")
+
+	ServiceConflict = CodeServiceConflict.define("ServiceConflict", message{
+		actor:  Operator,
+		text:   "{holder} last applied {commit}, which this commit does not contain; the other service follows {source}; {do}",
+		remedy: "stop one service, then delete {lease}",
+		explanation: "Two services that follow different repositories or branches would undo each other's changes. Stop the service " +
+			"that should not manage the cluster. If you stop the other service, also delete the cluster's lease (its lock file) with aws " +
+			"s3 rm, because the lease records that service's last commit.",
+	})
+)
+
+// The code StateUnreadable, and its messages.
+var (
+	CodeStateUnreadable = defineCode("StateUnreadable",
+		"Quorate cannot read or write its own state. Restore its access to the state store.")
+
+	StateUnreadable = CodeStateUnreadable.define("StateUnreadable", message{
+		actor:       Operator,
+		text:        "no disruptive change starts, because it is unknown whether the cluster is paused: {why}",
+		remedy:      "let Quorate read .quorate in the state store; it continues by itself",
+		explanation: "Before each disruptive change, Quorate checks the state store for a pause.",
+	})
+
+	LeaseUnreadable = CodeStateUnreadable.define("LeaseUnreadable", message{
+		actor:       Operator,
+		text:        "the cluster's lease cannot be read, so nothing is changed: {why}",
+		remedy:      "make its lease in the state store readable: docs/reference/iam-permissions.md",
+		explanation: "The lease is a lock in the state store that keeps two processes from changing the cluster at once.",
+	})
+
+	DriftUnrecorded = CodeStateUnreadable.define("DriftUnrecorded", message{
+		actor:       Operator,
+		text:        "the drift record cannot be saved: {why}",
+		remedy:      "fix the reported error",
+		explanation: "Quorate records which manifests it has applied, to tell drift from a new commit.",
+	})
+)
+
+// The code StateTooNew, and its message.
+var (
+	CodeStateTooNew = defineCode("StateTooNew", "A newer release has written the state. Upgrade Quorate.")
+
+	StateTooNew = CodeStateTooNew.define("StateTooNew", message{
+		actor:  Operator,
+		text:   "a newer Quorate wrote {what} in format {format}, and this one reads up to {known}; {do}",
+		remedy: "upgrade Quorate",
+		explanation: "Quorate does not overwrite or act on state that it may misread. To go back to an older release, see " +
+			"docs/how-to/upgrade-quorate.md.",
+	})
+)
+
+// The code ConfirmationUnused, and its message.
+var (
+	CodeConfirmationUnused = defineCode("ConfirmationUnused", "An ID in quorate.dev/confirm has no effect. Remove it.")
+
+	ConfirmationUnused = CodeConfirmationUnused.define("ConfirmationUnused", message{
+		actor:  Author,
+		text:   "{ids} in quorate.dev/confirm matches nothing, and can be removed",
+		remedy: "remove it",
+		explanation: "The confirmed action is done, or the situation that the ID was printed for has changed. An unused ID has no " +
+			"effect. The ID of a restore works only together with quorate.dev/restore.",
+	})
+)
+
+// The code ReconcileCrashed, and its messages.
+var (
+	CodeReconcileCrashed = defineCode("ReconcileCrashed", "Quorate has a bug. Report it.")
+
+	ReconcileCrashed = CodeReconcileCrashed.define("ReconcileCrashed", message{
+		actor:  Operator,
+		text:   "{what} because of a bug in Quorate: {detail}",
+		remedy: "report the bug",
+		explanation: "A reconcile or the plan of a pull request panicked. Nothing more was changed, and other clusters are not " +
+			"affected. The service's log has the details.",
+	})
+
+	PermitMissing = CodeReconcileCrashed.define("PermitMissing", message{
+		actor:       Operator,
+		text:        "{operation} was not sent: it can remove capacity, and no safety check allowed it; {do}",
+		remedy:      "report the bug, and revert the commit or make this change with kops",
+		explanation: "A bug in Quorate attempted a disruptive AWS call without a safety check. The call was stopped before it reached AWS.",
+	})
+)
+
+// The code LeaseHeld, and its message.
+var (
+	CodeLeaseHeld = defineCode("LeaseHeld", "Another process is changing the cluster.")
+
+	LeaseHeld = CodeLeaseHeld.define("LeaseHeld", message{
+		actor:       Service,
+		text:        "another process is changing this cluster: {holder}",
+		explanation: "A process must hold the cluster's lease, a lock in the state store, to change the cluster.",
+	})
+)
+
+// The code LeftToNext, and its messages.
+var (
+	CodeLeftToNext = defineCode("LeftToNext", "A later reconcile continues the work.")
+
+	LeftToNext = CodeLeftToNext.define("LeftToNext", message{
+		actor:       Service,
+		text:        "{why}; the next reconcile continues",
+		explanation: "Quorate must read the current state from AWS before it continues.",
+	})
+
+	BehindStep = CodeLeftToNext.define("BehindStep", message{
+		actor:       Service,
+		text:        "it comes after {step}",
+		explanation: "This step depends on another. quorate plan shows the order.",
+	})
+
+	AnswerLost = CodeLeftToNext.define("AnswerLost", message{
+		actor:       Service,
+		text:        "AWS did not answer {operation}, so the next reconcile checks whether it took effect: {why}",
+		explanation: "AWS did not answer a request that is not safe to retry.",
+	})
+
+	VerdictExpired = CodeLeftToNext.define("VerdictExpired", message{
+		actor: Service,
+		text:  "{operation} was not sent: its safety check has expired, and the next reconcile checks again",
+		explanation: "Quorate checks etcd quorum or worker capacity right before each AWS call that terminates an instance. More than " +
+			"five seconds went by in between.",
+	})
+
+	FirstReconcile = CodeLeftToNext.define("FirstReconcile", message{
+		actor:       Service,
+		text:        "waiting for the first reconcile since the service started",
+		explanation: "Clusters are reconciled a few at a time.",
+	})
+
+	ChangesToCome = CodeLeftToNext.define("ChangesToCome", message{
+		actor:       Service,
+		text:        "{changes}; the service has not planned that yet",
+		explanation: "The service is running. These manifests are not on its branch yet, or AWS has changed since its last reconcile.",
+	})
+
+	ServiceStopping = CodeLeftToNext.define("ServiceStopping", message{
+		actor:       Service,
+		text:        "the service is stopping; the work continues when it starts again",
+		explanation: "AWS calls in progress were completed first.",
+	})
+)
+
+// The code ClusterStopped, and its messages.
+var (
+	CodeClusterStopped = defineCode("ClusterStopped", "The manifests scale the cluster to zero.")
+
+	ClusterStopped = CodeClusterStopped.define("ClusterStopped", message{
+		actor: Service,
+		text:  "stopped: no node runs, and the etcd volumes are kept",
+		explanation: "The manifests scale the control plane to zero, with quorate.dev/allow-downtime. To start the cluster, restore the " +
+			"sizes in a commit.",
+	})
+
+	ClusterStops = CodeClusterStopped.define("ClusterStops", message{
+		actor:       Service,
+		text:        "the cluster is being stopped: workers are drained, etcd gets a snapshot, and then the API goes down",
+		explanation: "The manifests scale the control plane to zero, with quorate.dev/allow-downtime. The etcd volumes are kept.",
+	})
 )

@@ -19,7 +19,7 @@ var (
 	textInspectors = regexp.MustCompile(`^(Contains|ContainsAny|Count|Cut|CutPrefix|CutSuffix|EqualFold|Fields|Find\w*|HasPrefix|HasSuffix|Index|MatchString|ReplaceAllString|Split|SplitN|TrimPrefix|TrimSuffix)$`)
 )
 
-// Each code of package condition must be used somewhere, and always with exactly the parameters of its message and remedy.
+// Each message of package condition must be used somewhere, and always with exactly the parameters of its text and remedy.
 func TestEveryConditionIsUsedWithItsParameters(t *testing.T) {
 	declared := declaredConditions(t)
 	used := map[string]bool{"ReconcileCrashed": true} // condition.Recover creates it
@@ -46,7 +46,7 @@ func TestEveryConditionIsUsedWithItsParameters(t *testing.T) {
 	}
 }
 
-// declaredConditions returns the sorted parameter names of each code that package condition defines.
+// declaredConditions returns the sorted parameter names of each message that package condition defines.
 func declaredConditions(t *testing.T) map[string][]string {
 	t.Helper()
 	declared := map[string][]string{}
@@ -56,13 +56,13 @@ func declaredConditions(t *testing.T) map[string][]string {
 			if !is || len(spec.Values) != 1 {
 				return true
 			}
-			if call, is := spec.Values[0].(*ast.CallExpr); is && len(call.Args) == 5 {
+			if call, is := spec.Values[0].(*ast.CallExpr); is && len(call.Args) == 2 && isMessageLiteral(call.Args[1]) {
 				code := spec.Names[0].Name
 				if stringLiteral(call.Args[0]) != code {
 					t.Errorf("%s: condition.%s is defined with the different name %q", name, code, stringLiteral(call.Args[0]))
 				}
 				declared[code] = []string{}
-				for _, found := range parameterPattern.FindAllStringSubmatch(stringLiteral(call.Args[2])+stringLiteral(call.Args[4]), -1) {
+				for _, found := range parameterPattern.FindAllStringSubmatch(joinStringLiterals(call.Args[1]), -1) {
 					declared[code] = append(declared[code], found[1])
 				}
 				declared[code] = sortedUnique(slices.DeleteFunc(declared[code], func(name string) bool { return name == "do" }))
@@ -71,6 +71,22 @@ func declaredConditions(t *testing.T) map[string][]string {
 		})
 	}
 	return declared
+}
+
+func isMessageLiteral(e ast.Expr) bool {
+	literal, is := e.(*ast.CompositeLit)
+	return is && types.ExprString(literal.Type) == "message"
+}
+
+// joinStringLiterals concatenates all string literals in an expression.
+func joinStringLiterals(e ast.Expr) (text string) {
+	ast.Inspect(e, func(n ast.Node) bool {
+		if literal, is := n.(*ast.BasicLit); is {
+			text += stringLiteral(literal)
+		}
+		return true
+	})
+	return text
 }
 
 // parseConditionOf returns the code and the sorted parameter names of a call of condition.Of. For other nodes, code is "".

@@ -121,9 +121,9 @@ func Build(in Input) Status {
 }
 
 func (in Input) oldestRunningVersion() (oldest string) {
-	for _, m := range in.State.Instances {
-		version := strings.TrimPrefix(m.KubernetesVersion, "v")
-		if version == "" || m.IsGone() || m.IsInWarmPool() {
+	for _, instance := range in.State.Instances {
+		version := strings.TrimPrefix(instance.KubernetesVersion, "v")
+		if version == "" || instance.IsGone() || instance.IsInWarmPool() {
 			continue
 		}
 		if oldest == "" || semver.Compare("v"+version, "v"+oldest) < 0 {
@@ -136,8 +136,11 @@ func (in Input) oldestRunningVersion() (oldest string) {
 // withRestoreFirst puts a running restore before whatever holds the plan, because the restore continues regardless. That is not
 // so if it may be waiting for a new request, which is part of the plan.
 func (in Input) withRestoreFirst() Input {
+	if !in.RestoreRuns {
+		return in
+	}
+
 	switch {
-	case !in.RestoreRuns:
 	case in.RestoreRequested && in.isPaused():
 		in.Report.Paused = in.Pause
 	case !in.RestoreRequested && in.State.HasControlPlane():
@@ -159,15 +162,15 @@ func (in Input) classifySync(s Status) Sync {
 		return Failed
 	case in.isRefused() && in.StaleRead.IsSet():
 		return Waiting
-	case in.isRefused(), why.Code == condition.EtcdLeaderStuck:
+	case in.isRefused(), why.Is(condition.EtcdLeaderStuck):
 		return Blocked
 	case in.Report.State() == apply.Failed:
 		return Failed
-	case why.Code == condition.Paused, in.isPaused() && in.Report.Superseded:
+	case why.Is(condition.Paused), in.isPaused() && in.Report.Superseded:
 		return Paused
 	case in.isBlocking(why), in.Hold.Refused:
 		return Blocked
-	case in.Hold.Active, in.isUnreachable(), why.Code == condition.KarpenterLags, why.Code == condition.ChangesToCome:
+	case in.Hold.Active, in.isUnreachable(), why.Is(condition.KarpenterLags, condition.ChangesToCome):
 		return Waiting
 	case s.Applied:
 		return Synced
@@ -180,9 +183,9 @@ func (in Input) classifySync(s Status) Sync {
 // isBlocking reports whether the condition stops all progress until a user acts.
 func (in Input) isBlocking(c condition.Condition) bool {
 	switch {
-	case !c.NeedsPerson(), c.Code == condition.Paused:
+	case !c.NeedsPerson(), c.Is(condition.Paused):
 		return false
-	case in.Hold.Active && c.Code == in.Hold.Reason.Code:
+	case in.Hold.Active && c.Is(in.Hold.Reason.MessageID):
 		return true
 	case in.isRollingBack(), in.Report.Superseded:
 		return false // a halt blocks only after the rollback, and only if no fix is pending
@@ -222,7 +225,7 @@ func (in Input) listConditions() []condition.Condition {
 	return uniqueConditions(slices.Concat(all, warnings))
 }
 
-// mergeUnobservable keeps only one "cannot be observed" condition per code, instead of one per etcd member. If the cluster is
+// mergeUnobservable keeps only one "cannot be observed" condition per message, instead of one per etcd member. If the cluster is
 // known to be down, it replaces them with WaitsForCluster, because their remedy is about access and does not apply.
 func (in Input) mergeUnobservable(all []condition.Condition) (kept []condition.Condition) {
 	isDown := in.Health.State == health.Down && !in.Health.Expected
@@ -230,24 +233,23 @@ func (in Input) mergeUnobservable(all []condition.Condition) (kept []condition.C
 		if c.IsUnobservable() && isDown {
 			c = condition.Of(condition.WaitsForCluster)
 		}
-		hasSameCode := func(other condition.Condition) bool { return other.Code == c.Code }
-		if !c.IsUnobservable() || !slices.ContainsFunc(kept, hasSameCode) {
+		if !c.IsUnobservable() || !hasMessage(kept, c.MessageID) {
 			kept = append(kept, c)
 		}
 	}
 	return kept
 }
 
-// listOtherFailures returns the first failed step of each code, except for the code of the main reason.
+// listOtherFailures returns the first failed step with each message, except for the message of the main reason.
 func (in Input) listOtherFailures() (failures []condition.Condition) {
 	if in.isRefused() {
 		return nil
 	}
 
-	listed := []condition.Code{in.mainReason().Code}
+	listed := []condition.MessageID{in.mainReason().MessageID}
 	for _, out := range in.Report.Outcomes {
-		if out.State == apply.Failed && !slices.Contains(listed, out.Reason.Code) {
-			listed = append(listed, out.Reason.Code)
+		if out.State == apply.Failed && !out.Reason.Is(listed...) {
+			listed = append(listed, out.Reason.MessageID)
 			failures = append(failures, out.Reason.WithSubject(out.Ref).Prefix(out.Ref.String()+": "))
 		}
 	}
@@ -256,13 +258,20 @@ func (in Input) listOtherFailures() (failures []condition.Condition) {
 
 // listWaits returns what the reconcile waited for, except for steps that only wait for a pause to end or for the rules.
 func (in Input) listWaits() []condition.Condition {
-	return slices.DeleteFunc(in.Report.WaitReasons(), func(c condition.Condition) bool { return c.Code == in.Report.Paused.Code })
+	return slices.DeleteFunc(in.Report.WaitReasons(), in.isPauseWait)
+}
+
+// isPauseWait reports whether a condition is the one with which steps wait for a pause to end, or for the rules.
+func (in Input) isPauseWait(c condition.Condition) bool { return c.Is(in.Report.Paused.MessageID) }
+
+func hasMessage(all []condition.Condition, id condition.MessageID) bool {
+	return slices.ContainsFunc(all, func(c condition.Condition) bool { return c.Is(id) })
 }
 
 // uniqueConditions returns the conditions without zero values and duplicates.
 func uniqueConditions(all []condition.Condition) (kept []condition.Condition) {
 	for _, c := range all {
-		if c.IsSet() && !slices.ContainsFunc(kept, c.HasSameCodeAndSubject) {
+		if c.IsSet() && !slices.ContainsFunc(kept, c.IsSame) {
 			kept = append(kept, c)
 		}
 	}
@@ -299,7 +308,7 @@ func (in Input) mainReason() condition.Condition {
 func (in Input) holdReason() condition.Condition {
 	why := in.Hold.Reason
 	if in.Plan.Empty() && in.Plan.HasRelaxedSettings() {
-		why = why.Suffix("; the commit lets rolls and repairs do more")
+		why = why.Suffix("; the commit relaxes the limits on rollouts and repairs")
 	}
 	if len(in.Report.Repairs) > 0 {
 		why = why.Suffix("; " + in.Report.Repairs[0].Reason.String())
@@ -314,9 +323,9 @@ func (in Input) deletionBlockers() (blockers []string) {
 		return nil
 	}
 
-	for _, l := range in.State.Leftovers {
-		if l.BlocksDeletion {
-			blockers = append(blockers, fmt.Sprintf("%s %s: %s", l.Kind, l.ID, l.Reason))
+	for _, leftover := range in.State.Leftovers {
+		if leftover.BlocksDeletion {
+			blockers = append(blockers, fmt.Sprintf("%s %s: %s", leftover.Kind, leftover.ID, leftover.Reason))
 		}
 	}
 	return blockers
@@ -391,7 +400,7 @@ func (in Input) isFinishingWork() bool {
 		}
 	}
 	for _, outcome := range in.Report.Outcomes {
-		if outcome.State == apply.Waiting && outcome.BlockedBy.IsZero() && outcome.Reason.Code != in.Report.Paused.Code {
+		if outcome.State == apply.Waiting && outcome.BlockedBy.IsZero() && !in.isPauseWait(outcome.Reason) {
 			return true
 		}
 	}
@@ -450,14 +459,16 @@ func (in Input) operationKind() OperationKind {
 // to do.
 func isActiveRepair(r apply.Repair) bool { return r.Acted || !r.Reason.Who.IsPerson() }
 
-// haltCodes are the codes of the conditions that give the cause and the remedy of a halted rollout.
-var haltCodes = []condition.Code{condition.RollHalted, condition.HealthRegressed, condition.RemovalHalted}
+// explainsHalt reports whether a condition gives the cause and the remedy of a halted rollout.
+func explainsHalt(c condition.Condition) bool {
+	return c.Is(condition.RollHalted, condition.HealthRegressed, condition.RemovalHalted)
+}
 
 // describeHalt returns the condition that explains a halt. During a rollback it builds one, because the rollback's own
 // conditions have no remedy.
 func (in Input) describeHalt(conditions []condition.Condition) condition.Condition {
 	for _, c := range conditions {
-		if slices.Contains(haltCodes, c.Code) {
+		if explainsHalt(c) {
 			return c
 		}
 	}

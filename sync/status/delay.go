@@ -11,7 +11,7 @@ import (
 const maxRequeueDelay = time.Minute
 
 // briefWaits normally end within seconds.
-var briefWaits = []condition.Code{
+var briefWaits = []condition.MessageID{
 	condition.ConnectionsDraining, condition.ContentUnknown, condition.DrainEnding, condition.InstanceDraining,
 	condition.LeaseHeld, condition.LeftToNext, condition.NotShownYet,
 }
@@ -26,12 +26,12 @@ var briefWaits = []condition.Code{
 func (s Status) RequeueDelay(shortest time.Duration) time.Duration {
 	endsByItself := func(c condition.Condition) bool { return !c.Who.IsPerson() }
 	delay := 2 * shortest
-	switch code := s.SyncReason().Code; {
+	switch why := s.SyncReason(); {
 	case s.Sync == Blocked && !slices.ContainsFunc(s.Conditions, endsByItself):
 		delay = 12 * shortest
-	case code == condition.CanaryBaking:
+	case why.Is(condition.CanaryBaking):
 		delay = 6 * shortest
-	case code == "", slices.Contains(briefWaits, code):
+	case !why.IsSet(), why.Is(briefWaits...):
 		delay = shortest
 	}
 	return max(shortest, min(delay, maxRequeueDelay))

@@ -19,21 +19,21 @@ func (s Status) IsOutage() bool {
 func (s Status) Fold() (folded Status, omitted int) {
 	folded = s
 	if s.IsOutage() {
-		folded.Health.Findings = firstOfEachCode(s.Health.Findings, 1)
+		folded.Health.Findings = firstOfEachMessage(s.Health.Findings, 1)
 		folded.Conditions = slices.DeleteFunc(slices.Clone(s.Conditions), s.isConsequence)
 	}
 
-	folded.Health.Findings = firstOfEachCode(folded.Health.Findings, maxFolded)
-	folded.Health.Pending = firstOfEachCode(s.Health.Pending, 1)
-	folded.Conditions = firstOfEachCode(folded.Conditions, maxFolded)
-	folded.Notices = firstOfEachCode(s.Notices, maxFolded)
+	folded.Health.Findings = firstOfEachMessage(folded.Health.Findings, maxFolded)
+	folded.Health.Pending = firstOfEachMessage(s.Health.Pending, 1)
+	folded.Conditions = firstOfEachMessage(folded.Conditions, maxFolded)
+	folded.Notices = firstOfEachMessage(s.Notices, maxFolded)
 	return folded, s.countConditions() - folded.countConditions()
 }
 
 // isConsequence reports whether a condition adds nothing that a person can do about an outage.
 func (s Status) isConsequence(c condition.Condition) bool {
 	endsByItself := !c.NeedsPerson() || !c.Until.IsZero()
-	repeatsCause := c.Code == s.Health.WorstFinding().Code
+	repeatsCause := c.Is(s.Health.WorstFinding().MessageID)
 	return c.IsUnobservable() || endsByItself || repeatsCause
 }
 
@@ -41,9 +41,10 @@ func (s Status) countConditions() int {
 	return len(s.Health.Findings) + len(s.Health.Pending) + len(s.Conditions) + len(s.Notices)
 }
 
-func firstOfEachCode(all []condition.Condition, limit int) (kept []condition.Condition) {
+// firstOfEachMessage returns at most limit conditions, each with a different message.
+func firstOfEachMessage(all []condition.Condition, limit int) (kept []condition.Condition) {
 	for _, c := range all {
-		if len(kept) < limit && !slices.ContainsFunc(kept, func(other condition.Condition) bool { return other.Code == c.Code }) {
+		if len(kept) < limit && !hasMessage(kept, c.MessageID) {
 			kept = append(kept, c)
 		}
 	}

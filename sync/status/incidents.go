@@ -181,7 +181,8 @@ func (i *healthIncident) suspendRecovery() {
 
 // isStillPending reports whether the node of the last event is being replaced, and its replacement is not ready yet.
 func (i *healthIncident) isStillPending(report health.Report) bool {
-	return i.Last.Kind != "" && hasCode(report.Pending, i.Last.Code)
+	hasLastCode := func(c condition.Condition) bool { return c.Code == i.Last.Code }
+	return i.Last.Kind != "" && slices.ContainsFunc(report.Pending, hasLastCode)
 }
 
 // emitNewFinding returns an event for an additional problem of a cluster whose state has already been reported. If the cluster is
@@ -234,14 +235,10 @@ func (i *healthIncident) forgetEndedFindings(report health.Report, now time.Time
 // findingKey returns the key that deduplicates a finding. All failed workers share one key, because a cluster can lose
 // hundreds for one reason.
 func findingKey(c condition.Condition) string {
-	if c.Code == condition.WorkerDown {
-		return string(c.Code)
+	if c.Is(condition.WorkerDown) {
+		return string(c.MessageID)
 	}
-	return string(c.Code) + " " + c.About
-}
-
-func hasCode(all []condition.Condition, code condition.Code) bool {
-	return slices.ContainsFunc(all, func(c condition.Condition) bool { return c.Code == code })
+	return string(c.MessageID) + " " + c.About
 }
 
 // healthDelay returns how long a state with these findings must last before it causes an event.

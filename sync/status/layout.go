@@ -95,7 +95,10 @@ type Worker struct {
 }
 
 func (in Input) describeLayout() Layout {
-	layout := Layout{Stages: in.Rollout.Stages, StagesDuration: time.Duration(in.Rollout.Seconds) * time.Second}
+	layout := Layout{
+		Stages:         in.Rollout.Stages,
+		StagesDuration: time.Duration(in.Rollout.Seconds) * time.Second,
+	}
 	if len(topology.EtcdVolumes(in.State.Topology)) > 0 {
 		layout.ZoneLoss = zoneloss.Assess(in.State.Topology, in.State.Facts.Desired)
 	}
@@ -107,15 +110,18 @@ func (in Input) describeLayout() Layout {
 	}
 
 	for _, scalingGroup := range topology.Of[topology.AutoScalingGroup](in.Cluster.Topology) {
-		if scalingGroup.Role != topology.ControlPlane {
-			group := Group{
-				Name:  strings.TrimSuffix(scalingGroup.Name, "."+in.Cluster.Name),
-				Zones: scalingGroup.Zones,
-				Min:   scalingGroup.Min,
-				Max:   scalingGroup.Max,
-			}
-			layout.Workers = append(layout.Workers, in.withInstances(group, scalingGroup.Ref(), layout.stageNumber(scalingGroup.Ref())))
+		if scalingGroup.Role == topology.ControlPlane {
+			continue
 		}
+
+		ref := scalingGroup.Ref()
+		group := Group{
+			Name:  strings.TrimSuffix(scalingGroup.Name, "."+in.Cluster.Name),
+			Zones: scalingGroup.Zones,
+			Min:   scalingGroup.Min,
+			Max:   scalingGroup.Max,
+		}
+		layout.Workers = append(layout.Workers, in.withInstances(group, ref, layout.stageNumber(ref)))
 	}
 
 	addon := karpenter.ReadAddon(in.Cluster.Topology)
@@ -137,8 +143,8 @@ func (l Layout) stageNumber(group topology.Ref) int {
 // withInstances adds the instances of a group, and its position in the rollout, to its description.
 func (in Input) withInstances(out Group, group topology.Ref, turn int) Group {
 	out.RolloutPosition = turn
-	for _, m := range in.State.Instances {
-		if m.Owner() == group && m.InService() {
+	for _, instance := range in.State.Instances {
+		if instance.Owner() == group && instance.InService() {
 			out.InService++
 		}
 	}
@@ -203,21 +209,24 @@ func describeRole(member health.Member) string {
 
 // worstBalancerState returns the worst state that an instance has in any of the load balancers, or "" if there are none.
 func worstBalancerState(all []health.Balancer) string {
-	states := []string{"", "healthy", "unhealthy", "draining", "out"} // from best to worst
+	bestToWorst := []string{"", "healthy", "unhealthy", "draining", "out"}
 	worst := 0
-	for _, b := range all {
-		switch {
-		case b.State == health.Deregistered:
-			worst = max(worst, 4)
-		case b.State == health.Draining:
-			worst = max(worst, 3)
-		case !b.Healthy:
-			worst = max(worst, 2)
-		default:
-			worst = max(worst, 1)
-		}
+	for _, balancer := range all {
+		worst = max(worst, slices.Index(bestToWorst, describeBalancerState(balancer)))
 	}
-	return states[worst]
+	return bestToWorst[worst]
+}
+
+func describeBalancerState(balancer health.Balancer) string {
+	switch {
+	case balancer.State == health.Deregistered:
+		return "out"
+	case balancer.State == health.Draining:
+		return "draining"
+	case !balancer.Healthy:
+		return "unhealthy"
+	}
+	return "healthy"
 }
 
 // listWorkers lists the instances of a group, without those in its warm pool.
@@ -238,9 +247,10 @@ func (in Input) listWorkers(group topology.Ref, outdated []render.OutgoingInstan
 		if instance.Detached == group {
 			worker.State = "Detached"
 		}
+
+		isOutgoing := slices.ContainsFunc(outdated, func(old render.OutgoingInstance) bool { return old.ID == instance.ID })
 		worker.Held = in.Plan.IsHeld(instance)
-		worker.Outdated = worker.Held ||
-			slices.ContainsFunc(outdated, func(old render.OutgoingInstance) bool { return old.ID == instance.ID })
+		worker.Outdated = worker.Held || isOutgoing
 		workers = append(workers, worker)
 	}
 	return workers

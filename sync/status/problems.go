@@ -2,7 +2,6 @@ package status
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/quorate/quorate/condition"
 )
@@ -29,16 +28,16 @@ type problem struct {
 }
 
 var (
-	// gitCodes say that Git is down. A restart of the service turns the first into the second.
-	gitCodes = []condition.Code{condition.RepositoryUnreachable, condition.RepositoryUnavailable}
-	// connectionCodes have one cause, whichever resource a request was for.
-	connectionCodes = []condition.Code{
+	// gitFailures say that Git is down. A restart of the service turns the first into the second.
+	gitFailures = []condition.MessageID{condition.RepositoryUnreachable, condition.RepositoryUnavailable}
+	// connectionFailures have one cause, whichever resource a request was for.
+	connectionFailures = []condition.MessageID{
 		condition.AWSUnreachable, condition.CredentialsFailed, condition.CredentialsMissing, condition.CredentialsRefused,
 	}
-	// driftSummaryCodes sum up what [Status.Drifted] lists one by one.
-	driftSummaryCodes = []condition.Code{condition.DriftBlocked, condition.DriftForbidden, condition.DriftReturns}
-	// notReconciledCodes are the reasons for a reconcile that did not run.
-	notReconciledCodes = []condition.Code{condition.LeaseHeld, condition.CommitOvertaken, condition.FirstReconcile}
+	// driftSummaries sum up what [Status.Drifted] lists one by one.
+	driftSummaries = []condition.MessageID{condition.DriftBlocked, condition.DriftForbidden, condition.DriftReturns}
+	// reasonsNotToRun are the reasons for a reconcile that did not run.
+	reasonsNotToRun = []condition.MessageID{condition.LeaseHeld, condition.CommitOvertaken, condition.FirstReconcile}
 )
 
 // key identifies a problem from one status to the next. It leaves out the message, which has durations and counts.
@@ -50,14 +49,14 @@ func (p problem) key() string {
 	case p.source == sourceHalt:
 		retryID, _ := p.why.Args["confirm"].(string) // each halt has its own
 		return string(sourceHalt) + " " + retryID
-	case p.why.Code == condition.ManifestInvalid:
+	case p.why.Is(condition.ManifestInvalid):
 		subject = p.why.Cause() // a different mistake in the manifests is a different problem
-	case p.why.Code == condition.AccessDenied:
+	case p.why.Is(condition.AccessDenied):
 		subject = fmt.Sprint(p.why.Shorten().Args["actions"]) // the short form names no resource
-	case slices.Contains(connectionCodes, p.why.Code):
+	case p.why.Is(connectionFailures...):
 		subject = ""
 	}
-	return fmt.Sprintf("%s %s %s", p.kind, p.why.Code, subject)
+	return fmt.Sprintf("%s %s %s", p.kind, p.why.MessageID, subject)
 }
 
 func (p problem) isRefusal() bool { return p.source == sourceReconcile && p.kind == EventBlocked }
@@ -89,7 +88,7 @@ func (s Status) classifyCondition(c condition.Condition, isFirst bool) (_ proble
 	}
 
 	switch {
-	case slices.Contains(gitCodes, c.Code):
+	case c.Is(gitFailures...):
 		return problem{kind: EventFailed, source: sourceGit, why: c}, true
 	case s.isInconclusive():
 		return problem{}, false
@@ -97,7 +96,7 @@ func (s Status) classifyCondition(c condition.Condition, isFirst bool) (_ proble
 		return problem{kind: EventFailed, source: sourceReconcile, why: c, isMain: true}, true
 	case isHalt(c):
 		return problem{kind: EventHalted, source: sourceHalt, why: c}, s.isOpenHalt(c)
-	case slices.Contains(driftSummaryCodes, c.Code):
+	case c.Is(driftSummaries...):
 		return problem{}, false // listProblems adds each drifted field
 	case isFirst && s.Sync == Blocked:
 		return problem{kind: EventBlocked, source: from, why: c, isMain: true}, true
@@ -107,7 +106,7 @@ func (s Status) classifyCondition(c condition.Condition, isFirst bool) (_ proble
 
 // isOpenHalt reports whether a condition about a halt gives the cause of one that is still in force.
 func (s Status) isOpenHalt(c condition.Condition) bool {
-	switch c.Code {
+	switch c.MessageID {
 	case condition.RollStillHalted:
 		return false // the group only waits for the halt of another
 	case condition.RollHalted:
@@ -120,9 +119,9 @@ func (s Status) isOpenHalt(c condition.Condition) bool {
 // needsOwnEvent reports whether a condition waits for a person, who has not heard of its cause in another way.
 func (s Status) needsOwnEvent(c condition.Condition) bool {
 	switch {
-	case !c.NeedsPerson(), !c.Until.IsZero(), c.Code == condition.Paused:
+	case !c.NeedsPerson(), !c.Until.IsZero(), c.Is(condition.Paused):
 		return false
-	case s.Sync == Failed && c.Code == s.SyncReason().Code:
+	case s.Sync == Failed && c.Is(s.SyncReason().MessageID):
 		return false
 	}
 	return !s.IsOutage() || !s.isConsequence(c)
@@ -131,7 +130,7 @@ func (s Status) needsOwnEvent(c condition.Condition) bool {
 // isInconclusive reports whether the status says nothing about the cluster's sync: the reconcile did not run, or its plan is
 // refused on the basis of a read that may be stale.
 func (s Status) isInconclusive() bool {
-	return slices.Contains(notReconciledCodes, s.SyncReason().Code) || (s.NoUsablePlan && s.Sync == Waiting)
+	return s.SyncReason().Is(reasonsNotToRun...) || (s.NoUsablePlan && s.Sync == Waiting)
 }
 
 // canShow reports whether the status would have a problem from this source, if the problem still existed.
@@ -150,5 +149,5 @@ func (s Status) canShow(from source) bool {
 }
 
 func isHalt(c condition.Condition) bool {
-	return slices.Contains(haltCodes, c.Code) || c.Code == condition.RollStillHalted
+	return explainsHalt(c) || c.Is(condition.RollStillHalted)
 }

@@ -135,6 +135,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Paused:   in.Pause.IsSet(),
 		Stopped:  in.Stopped,
 		Deleted:  in.Deleted,
+		Steps:    in.listSteps(),
 		Drift:    in.countDrift(),
 		Images:   in.Images,
 		Change:   in.describeChange(),
@@ -143,28 +144,45 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		reconcile.RequeueAt = in.Hold.Until
 	}
 
-	for _, outcome := range in.Report.Outcomes {
-		switch {
-		case !outcome.BlockedBy.IsZero():
-		case outcome.Refused():
-			reconcile.Steps = append(reconcile.Steps, Step{outcome.Effect.String(), "refused"})
-		default:
-			reconcile.Steps = append(reconcile.Steps, Step{outcome.Effect.String(), string(outcome.State)})
-		}
-	}
 	for _, wait := range in.Report.WaitReasons() {
 		reconcile.WaitCodes = append(reconcile.WaitCodes, wait.Code)
 	}
 
 	if seen := in.Report.ControlPlane; seen != nil {
 		for _, usage := range seen.EtcdUsage() {
-			reconcile.EtcdUsage = append(reconcile.EtcdUsage, EtcdUsage{usage.Name, usage.File, usage.InUse, usage.Quota, usage.NoSpace})
+			reconcile.EtcdUsage = append(reconcile.EtcdUsage, EtcdUsage{
+				Name:    usage.Name,
+				File:    usage.File,
+				InUse:   usage.InUse,
+				Quota:   usage.Quota,
+				NoSpace: usage.NoSpace,
+			})
 		}
 	}
 	for _, action := range in.Report.Maintenance.Actions {
-		reconcile.EtcdMaintenance = append(reconcile.EtcdMaintenance, EtcdAction{action.Etcd, action.Operation, action.Failed})
+		reconcile.EtcdMaintenance = append(reconcile.EtcdMaintenance, EtcdAction{
+			Etcd:      action.Etcd,
+			Operation: action.Operation,
+			Failed:    action.Failed,
+		})
 	}
 	return reconcile
+}
+
+// listSteps returns the steps that ran, without those that waited for an earlier step.
+func (in Input) listSteps() (steps []Step) {
+	for _, outcome := range in.Report.Outcomes {
+		if !outcome.BlockedBy.IsZero() {
+			continue
+		}
+
+		step := Step{Effect: outcome.Effect.String(), State: string(outcome.State)}
+		if outcome.Refused() {
+			step.State = "refused"
+		}
+		steps = append(steps, step)
+	}
+	return steps
 }
 
 func (in Input) classifyOutcome(s Status) Outcome {
@@ -203,7 +221,7 @@ func (in Input) decideRequeue() Requeue {
 // a failed rollout has been rolled back, or a limit has been reached.
 func (in Input) isStuck() bool {
 	isEtcdFull := func(r apply.Repair) bool {
-		return r.Reason.Code == condition.EtcdFull || r.Reason.Code == condition.EtcdNeedsRoute
+		return r.Reason.Is(condition.EtcdFull, condition.EtcdNeedsRoute)
 	}
 	switch {
 	case len(in.deletionBlockers()) > 0 && !in.Report.Acted():
@@ -249,7 +267,7 @@ func (in Input) describeChange() Change {
 	}
 
 	for _, repair := range in.Report.Repairs {
-		if repair.Reason.Code == condition.GroupStepsBack && repair.Err == nil {
+		if repair.Reason.Is(condition.GroupStepsBack) && repair.Err == nil {
 			change.RolledBack = append(change.RolledBack, repair.Group.Name)
 		}
 	}
@@ -273,7 +291,7 @@ func (in Input) onlyRemovesInstances() bool {
 // control-plane node.
 func (in Input) listQuorums() (all []health.Quorum) {
 	isStoppedByRestore := in.RestoreRuns && in.Health.State == health.Down
-	if isStoppedByRestore || (in.Health.WorstFinding().Code == condition.QuorumLost && !in.Health.Expected) {
+	if isStoppedByRestore || (in.Health.WorstFinding().Is(condition.QuorumLost) && !in.Health.Expected) {
 		voters := len(topology.ControlPlaneGroups(in.State.Topology))
 		return []health.Quorum{{Name: "main", Voters: voters, Majority: voters/2 + 1}}
 	}
@@ -281,7 +299,7 @@ func (in Input) listQuorums() (all []health.Quorum) {
 	seen := cmp.Or(in.Report.ControlPlane, &health.ControlPlane{})
 	for _, verdict := range quorum.CheckAll(*seen) {
 		// A probe that timed out says nothing of the members.
-		if verdict.Reason.Code != condition.EtcdHealthUnknown || seen.EtcdReport(verdict.Cluster).Leaderless {
+		if !verdict.Reason.Is(condition.EtcdHealthUnknown) || seen.EtcdReport(verdict.Cluster).Leaderless {
 			all = append(all, health.Quorum{
 				Name:     verdict.Cluster,
 				Voters:   verdict.Margin.Voters,

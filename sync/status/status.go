@@ -116,7 +116,7 @@ func (s Status) SyncReason() condition.Condition {
 
 // MainCondition returns the one reason to show for the cluster. A health problem takes precedence over the sync reason.
 func (s Status) MainCondition() condition.Condition {
-	lacksAccess := s.Health.WorstFinding().Code == condition.HealthNoAccess && s.Sync == Synced
+	lacksAccess := s.Health.WorstFinding().Is(condition.HealthNoAccess) && s.Sync == Synced
 	isUnhealthy := s.Health.NeedsAttention() && len(s.Health.Findings) > 0
 	if isUnhealthy || lacksAccess {
 		return s.Health.WorstFinding()
@@ -167,7 +167,7 @@ func (s Status) WithRepositoryFailure(why condition.Condition) Status {
 // WithRefusedHead returns the status with the reason why the head of the branch is not applied, if there is one. A synced cluster
 // becomes [Blocked].
 func (s Status) WithRefusedHead(why condition.Condition) Status {
-	if why.IsSet() && s.SyncReason().Code == condition.RepositoryUnavailable { // the refusal is why there is no commit
+	if why.IsSet() && s.SyncReason().Is(condition.RepositoryUnavailable) { // the refusal is why there is no commit
 		s.Sync = Blocked
 		s.Conditions = slices.Concat([]condition.Condition{why}, s.Conditions[1:])
 		return s
@@ -176,14 +176,18 @@ func (s Status) WithRefusedHead(why condition.Condition) Status {
 }
 
 func (s Status) withUnappliedHead(sync Sync, why condition.Condition) Status {
-	switch {
-	case !why.IsSet(), s.SyncReason().Code == condition.RepositoryUnavailable:
-	case s.Sync == Synced:
-		s.Sync = sync
-		s.Conditions = slices.Concat([]condition.Condition{why}, s.Conditions)
-	default:
-		s.Conditions = append(slices.Clip(s.Conditions), why)
+	if !why.IsSet() || s.SyncReason().Is(condition.RepositoryUnavailable) {
+		return s
 	}
+
+	// A cluster that is not synced keeps its own reason first.
+	if s.Sync != Synced {
+		s.Conditions = append(slices.Clip(s.Conditions), why)
+		return s
+	}
+
+	s.Sync = sync
+	s.Conditions = slices.Concat([]condition.Condition{why}, s.Conditions)
 	return s
 }
 

@@ -163,7 +163,7 @@ func (i *syncIncident) report(due problem, all []problem) Event {
 
 	var subjects []string
 	for _, p := range all {
-		isAlike := p.kind == due.kind && p.why.Code == due.why.Code && p.why.About != ""
+		isAlike := p.kind == due.kind && p.why.Is(due.why.MessageID) && p.why.About != ""
 		if isAlike && !i.Open[p.key()].isReported() {
 			i.markReported(p)
 			subjects = append(subjects, p.why.About)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 )
@@ -23,23 +22,26 @@ type noteEditor interface {
 type Notes struct{ repo noteEditor }
 
 // NewNotes returns a Notes that pushes to the remote of repo.
-func NewNotes(repo noteEditor) *Notes { return &Notes{repo} }
+func NewNotes(repo noteEditor) *Notes { return &Notes{repo: repo} }
 
 // Post writes the line of the status's context and pushes the note. Nothing is pushed if the
 // line already says the same, so a restarted service does not repeat itself.
 func (n *Notes) Post(ctx context.Context, s Status) error { return n.PostAll(ctx, []Status{s}) }
 
 // PostAll writes several statuses of one commit to its note, in a single push.
-func (n *Notes) PostAll(ctx context.Context, statuses []Status) (err error) {
-	normalized := make([]Status, len(statuses))
-	for i, s := range statuses {
-		if normalized[i], err = s.Normalize(); err != nil {
-			return err
+func (n *Notes) PostAll(ctx context.Context, statuses []Status) error {
+	var normalized []Status
+	for _, status := range statuses {
+		valid, err := status.Normalize()
+		if err != nil {
+			return fmt.Errorf("post %s: %w", status.Context, err)
 		}
+		normalized = append(normalized, valid)
 	}
 
 	first := normalized[0]
-	if err := n.repo.EditNote(ctx, NotesRef, first.Commit, func(old string) string { return setLines(old, normalized) }); err != nil {
+	edit := func(old string) string { return setLines(old, normalized) }
+	if err := n.repo.EditNote(ctx, NotesRef, first.Commit, edit); err != nil {
 		return fmt.Errorf("post %s to commit %.12s: %w", first.Context, first.Commit, err)
 	}
 	return nil
@@ -54,14 +56,7 @@ func setLines(note string, statuses []Status) string {
 
 	changed := false
 	for _, s := range statuses {
-		var old Status
-		prefix := s.Context + ": "
-		i := slices.IndexFunc(lines, func(line string) (found bool) {
-			if strings.HasPrefix(line, prefix) {
-				old, found = parseLine(line)
-			}
-			return found
-		})
+		i, old := findLine(lines, s.Context)
 		old.Commit = s.Commit // the line does not contain it
 
 		if i < 0 {
@@ -79,6 +74,19 @@ func setLines(note string, statuses []Status) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
+// findLine returns the index and the content of the line with the status of a context. The index is -1 if there is none.
+func findLine(lines []string, statusContext string) (int, Status) {
+	for i, line := range lines {
+		if !strings.HasPrefix(line, statusContext+": ") {
+			continue
+		}
+		if status, isStatus := parseLine(line); isStatus {
+			return i, status
+		}
+	}
+	return -1, Status{}
+}
+
 // noteLine formats the status as "context: state: description (time, URL)".
 func (s Status) noteLine() string {
 	suffix := s.At.Format(time.RFC3339)
@@ -91,13 +99,21 @@ func (s Status) noteLine() string {
 var statusLine = regexp.MustCompile(`^(\S+): (pending|success|failure|error): (.*) \(([^\s,()]+)(?:, (\S+))?\)$`)
 
 func parseLine(line string) (Status, bool) {
-	m := statusLine.FindStringSubmatch(line)
-	if m == nil {
+	match := statusLine.FindStringSubmatch(line)
+	if match == nil {
 		return Status{}, false
 	}
-	at, err := time.Parse(time.RFC3339, m[4])
+
+	at, err := time.Parse(time.RFC3339, match[4])
 	if err != nil {
 		return Status{}, false
 	}
-	return Status{Context: m[1], State: State(m[2]), Description: m[3], URL: m[5], At: at}, true
+
+	return Status{
+		Context:     match[1],
+		State:       State(match[2]),
+		Description: match[3],
+		At:          at,
+		URL:         match[5],
+	}, true
 }

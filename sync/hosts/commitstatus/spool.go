@@ -70,7 +70,7 @@ const (
 func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
 	var all []entry
 	if err := doc.Load(&all); err != nil {
-		return nil, fmt.Errorf("status spool: %w", err)
+		return nil, fmt.Errorf("load the queue of commit statuses: %w", err)
 	}
 
 	s := &Spool{
@@ -140,11 +140,14 @@ func (s *Spool) Post(ctx context.Context, status Status) error {
 	}
 
 	// Save before posting, so that the status survives if the process is killed.
-	queued, err := s.enqueue(status)
+	// If that fails, the status is still queued in memory, and is posted all the same.
+	queued, saveErr := s.enqueue(status)
 	if !queued || s.Window.Collect(status.Context) {
-		return err
+		return saveErr
 	}
-	return errors.Join(err, s.flush(ctx, status.key()))
+
+	postErr := s.flush(ctx, status.key())
+	return errors.Join(saveErr, postErr)
 }
 
 // enqueue updates and saves the entry for status, and reports whether the entry has something to post.
@@ -251,7 +254,7 @@ func (s *Spool) sendGroup(ctx context.Context, group []entry) error {
 		case !errors.Is(err, ErrRejected) && now.Sub(sent.QueuedAt) < maxRetryAge:
 			deferred = fmt.Errorf("%w: %w", ErrDeferred, err)
 		default:
-			lost = append(lost, fmt.Errorf("status spool: gave up %s of %.12s: %w", status.Context, status.Commit, err))
+			lost = append(lost, fmt.Errorf("gave up posting %s to commit %.12s: %w", status.Context, status.Commit, err))
 			// A newer status may have been queued while the request was in flight, and must stay.
 			if current.Queued == sent.Queued {
 				current = current.withoutQueued()
@@ -263,7 +266,9 @@ func (s *Spool) sendGroup(ctx context.Context, group []entry) error {
 	if deferred != nil && lost == nil {
 		return deferred
 	}
-	return errors.Join(append(lost, deferred, s.save())...)
+
+	saveErr := s.save()
+	return errors.Join(append(lost, deferred, saveErr)...)
 }
 
 func (s *Spool) postGroup(ctx context.Context, group []entry) error {
@@ -338,7 +343,7 @@ func (s *Spool) setEntry(k key, e entry) {
 
 func (s *Spool) save() error {
 	if err := s.doc.SaveBatched(&s.mu, func() any { return s.prune() }); err != nil {
-		return fmt.Errorf("status spool: %w", err)
+		return fmt.Errorf("save the queue of commit statuses: %w", err)
 	}
 	return nil
 }

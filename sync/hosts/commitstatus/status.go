@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -72,7 +73,7 @@ type BatchPoster interface {
 // key identifies a status. A later status replaces an earlier one with the same key.
 type key struct{ commit, context string }
 
-func (s Status) key() key { return key{s.Commit, s.Context} }
+func (s Status) key() key { return key{commit: s.Commit, context: s.Context} }
 
 // isEquivalent reports whether two statuses are equal apart from At and First.
 func (s Status) isEquivalent(other Status) bool {
@@ -86,18 +87,16 @@ func (s Status) isEquivalent(other Status) bool {
 // Normalize validates the status, shortens its description, and sets At to whole seconds in UTC. It returns ErrRejected if the
 // status is invalid.
 func (s Status) Normalize() (Status, error) {
-	if s.Context == "" || strings.ContainsFunc(s.Context, unicode.IsSpace) || s.Context != printable.Line(s.Context) {
+	if s.Context == "" || !isPrintableWord(s.Context) {
 		return s, fmt.Errorf("%w: context %q must be one printable word", ErrRejected, s.Context)
 	}
 	if len(s.Commit) != 40 || strings.Trim(s.Commit, "0123456789abcdef") != "" {
 		return s, fmt.Errorf("%w: %q is not a commit hash", ErrRejected, s.Commit)
 	}
-	switch s.State {
-	case Pending, Success, Failure, Error:
-	default:
+	if !slices.Contains([]State{Pending, Success, Failure, Error}, s.State) {
 		return s, fmt.Errorf("%w: state %q is not one of pending, success, failure, error", ErrRejected, s.State)
 	}
-	if strings.ContainsFunc(s.URL, unicode.IsSpace) || s.URL != printable.Line(s.URL) {
+	if !isPrintableWord(s.URL) {
 		return s, fmt.Errorf("%w: URL %q must be one printable word", ErrRejected, s.URL)
 	}
 
@@ -107,6 +106,10 @@ func (s Status) Normalize() (Status, error) {
 	}
 	s.At = s.At.UTC().Truncate(time.Second)
 	return s, nil
+}
+
+func isPrintableWord(text string) bool {
+	return !strings.ContainsFunc(text, unicode.IsSpace) && text == printable.Line(text)
 }
 
 // The minimum number of characters kept for the cause when there is a remedy. A remedy with an ID that the user must copy into
@@ -149,10 +152,17 @@ func Describe(why condition.Condition, omit ...string) string {
 	if strings.Contains(remedy, "quorate.dev/confirm") {
 		minCauseLength = minCauseBesideID
 	}
-	if utf8.RuneCountInString(joinRemedy("", remedy)) > available-minCauseLength {
+	if roomBeside(remedy, available) < minCauseLength {
 		remedy = "run quorate check"
 	}
-	return joinRemedy(printable.Shorten(cause, available-utf8.RuneCountInString(joinRemedy("", remedy))), remedy) + code
+
+	cause = printable.Shorten(cause, roomBeside(remedy, available))
+	return joinRemedy(cause, remedy) + code
+}
+
+// roomBeside returns how many of the available characters a remedy leaves for the cause.
+func roomBeside(remedy string, available int) int {
+	return available - utf8.RuneCountInString(joinRemedy("", remedy))
 }
 
 // prefixLength counts the characters before the cause itself, such as the name of a resource. It returns 0 for a prefix that

@@ -47,7 +47,7 @@ func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, st
 // omittableTexts returns the substrings to drop first from a description that is too long: the cluster's name, and the group of
 // an instance that is being drained.
 func omittableTexts(s status.Status) []string {
-	if why := s.SyncReason(); why.Code == condition.InstanceDraining {
+	if why := s.SyncReason(); why.Is(condition.InstanceDraining) {
 		return []string{why.About + ": ", "." + s.Name}
 	}
 	return []string{"." + s.Name}

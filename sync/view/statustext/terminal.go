@@ -22,8 +22,16 @@ func WriteTable(w io.Writer, all []status.Status, now time.Time) error {
 
 	for _, s := range all {
 		cells := []string{
-			s.Name, s.Region, s.Kubernetes, fmt.Sprintf("%.7s", s.Commit), describeQuorum(s.Health), string(s.Health.State), string(s.Sync),
-			describeAge(s.Health, now), string(s.MainCondition().Who), Reason(s),
+			s.Name,
+			s.Region,
+			s.Kubernetes,
+			fmt.Sprintf("%.7s", s.Commit),
+			describeQuorum(s.Health),
+			string(s.Health.State),
+			string(s.Sync),
+			describeAge(s.Health, now),
+			string(s.MainCondition().Who),
+			Reason(s),
 		}
 		for i := range cells {
 			cells[i] = cmp.Or(printable.Line(cells[i]), "-")
@@ -46,7 +54,7 @@ func Line(s status.Status) string {
 // etcd restore that waits to begin is listed first.
 func Reason(s status.Status) string {
 	var parts []string
-	if restore := s.Operation.Restore; restore.Code == condition.RestoreWaits {
+	if restore := s.Operation.Restore; restore.Is(condition.RestoreWaits) {
 		parts = append(parts, restore.Cause())
 	}
 	switch why := s.MainCondition(); {
@@ -62,7 +70,7 @@ func Reason(s status.Status) string {
 // describeMissingService returns an extra warning if no Quorate service runs for the cluster and why is about something else.
 // Without a service, nothing repairs or reports that other problem.
 func describeMissingService(s status.Status, why condition.Condition) []string {
-	isAboutService := func(c condition.Condition) bool { return c.Code == condition.ServiceNotRunning }
+	isAboutService := func(c condition.Condition) bool { return c.Is(condition.ServiceNotRunning) }
 	if isAboutService(why) || !slices.ContainsFunc(slices.Concat(s.Conditions, s.Notices), isAboutService) {
 		return nil
 	}
@@ -136,7 +144,12 @@ func describeOperation(s status.Status) string {
 	default:
 		state = "not running"
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%s, %s; %s", operation.Kind, state, operation.UpgradeStep), "; ")
+
+	text := fmt.Sprintf("%s, %s", operation.Kind, state)
+	if operation.UpgradeStep != "" {
+		text += "; " + operation.UpgradeStep
+	}
+	return text
 }
 
 func describeHealth(report health.Report, now time.Time) string {
@@ -185,7 +198,9 @@ func describeCondition(c condition.Condition, now time.Time) (lines []string) {
 	if c.Until.After(now) {
 		facts = append(facts, "no action needed before "+formatClock(c.Until, now))
 	}
-	return append(lines, strings.Join(append(facts, "code: "+string(c.Code)), "; "))
+	facts = append(facts, "code: "+string(c.Code))
+
+	return append(lines, strings.Join(facts, "; "))
 }
 
 // formatClock formats t in local time, and includes the date unless it is today.

@@ -1,0 +1,41 @@
+package condition
+
+// A Code says what a user must do about a condition, or what kind of thing Quorate waits for. Conditions that call for the same
+// response share a code, and differ in their messages. Codes are what users see, search for and alert on, so they stay stable.
+type Code string
+
+// A MessageID identifies one message of a code. It is finer than users need, and may change between releases.
+type MessageID string
+
+// A message is the template of a condition's texts, with its default actor.
+type message struct {
+	actor Actor
+	// text says what is wrong. Parameters are written in braces, such as {zone}. If it ends in {do}, the remedy is inserted there.
+	text string
+	// remedy says what to do, and may have parameters. It is required if the actor is a person.
+	remedy string
+	// explanation gives background. It appears only in the documentation.
+	explanation string
+
+	// code is set by [Code.define].
+	code Code
+}
+
+// The catalog. It is filled while the package is initialized, and only read afterwards.
+var (
+	summaries = map[Code]string{}
+	messages  = map[MessageID]message{}
+)
+
+// defineCode adds a code to the catalog. The summary says what all its messages have in common, and what to do about them.
+func defineCode(code Code, summary string) Code {
+	summaries[code] = summary
+	return code
+}
+
+// define adds a message of this code to the catalog.
+func (c Code) define(id MessageID, m message) MessageID {
+	m.code = c
+	messages[id] = m
+	return id
+}

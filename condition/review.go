@@ -1,0 +1,148 @@
+package condition
+
+// This file has the codes for pull requests and their approvals.
+
+// The code ForkNotPlanned, and its messages.
+var (
+	CodeForkNotPlanned = defineCode("ForkNotPlanned",
+		"A pull request from a fork is not planned by itself. Review it, and ask for its plan.")
+
+	ForkNotPlanned = CodeForkNotPlanned.define("ForkNotPlanned", message{
+		actor:       Reviewer,
+		text:        "it comes from a fork, so it is not planned yet: {do}",
+		remedy:      "have a user with write access comment /quorate plan",
+		explanation: "A plan reveals details of the AWS account, so pull requests from forks are planned only on request.",
+	})
+
+	ForkNeedsSandbox = CodeForkNotPlanned.define("ForkNeedsSandbox", message{
+		actor:  Operator,
+		text:   "forks are not planned, because the sandbox for kops is not enforced: {why}; {do}",
+		remedy: "review it, and push it to a branch",
+		explanation: "Without the sandbox, a manifest could make kops read the service's files. An operator can move the service to a " +
+			"host with Landlock; quorate doctor checks that.",
+	})
+)
+
+// The code MergeConflict, and its messages.
+var (
+	CodeMergeConflict = defineCode("MergeConflict", "The pull request cannot be merged. Merge or rebase its base branch.")
+
+	MergeConflict = CodeMergeConflict.define("MergeConflict", message{
+		actor:       Author,
+		text:        "merge conflict with {base} in {files}; {do}",
+		remedy:      "merge {base} into the pull request",
+		explanation: "Quorate plans the result of the merge, so the conflict must be resolved first.",
+	})
+
+	PullRequestUnrelated = CodeMergeConflict.define("PullRequestUnrelated", message{
+		actor:       Author,
+		text:        "it shares no history with {base}: {do}",
+		remedy:      "rebase it onto {base}",
+		explanation: "A plan needs a common ancestor of the two branches.",
+	})
+)
+
+// The code PullRequestRefused, and its messages.
+var (
+	CodePullRequestRefused = defineCode("PullRequestRefused",
+		"The pull request is too large, or malformed. Split it, or make its commits again.")
+
+	PullRequestTooLarge = CodePullRequestRefused.define("PullRequestTooLarge", message{
+		actor:  Author,
+		text:   "the pull request is too large: {why}; {do}",
+		remedy: "split the pull request",
+		explanation: "The service limits the size of the pull requests that it plans, and how many clusters each may change " +
+			"(--plan-clusters).",
+	})
+
+	PullRequestMalformed = CodePullRequestRefused.define("PullRequestMalformed", message{
+		actor:       Author,
+		text:        "the pull request has a tree that git fsck rejects; {do}",
+		remedy:      "make the commit again with git",
+		explanation: "Git never writes such a tree. A merge could change other files than those that Quorate sees in it.",
+	})
+)
+
+// The code ApprovalsMissing, and its messages.
+var (
+	CodeApprovalsMissing = defineCode("ApprovalsMissing", "The plan of a pull request needs approvals. Read it, and approve.")
+
+	ApprovalsMissing = CodeApprovalsMissing.define("ApprovalsMissing", message{
+		actor:  Reviewer,
+		text:   "{subject} needs {needed}, and has {has}",
+		remedy: "approve the pull request",
+		explanation: "An approval counts if it is for the last commit of the pull request, and from a user with write access who is not " +
+			"its author.",
+	})
+
+	ApprovalOutdated = CodeApprovalsMissing.define("ApprovalOutdated", message{
+		actor:  Reviewer,
+		text:   "{reviewers} approved before the plan showed {subject}",
+		remedy: "read the plan, and approve again",
+		explanation: "An approval counts only for what the plan comment showed when it was given. The plan changes with the base branch " +
+			"and with AWS.",
+	})
+
+	QueuedPlanNotApproved = CodeApprovalsMissing.define("QueuedPlanNotApproved", message{
+		actor:  Author,
+		text:   "in the merge queue, {subject} lacks approvals",
+		remedy: "have the new plan approved, and queue it again",
+		explanation: "The queue's commit has a risk that the reviewers of its pull requests have not approved. Once those ahead are " +
+			"merged, the plan of this one shows it.",
+	})
+)
+
+// The code ApprovalsUnknown, and its messages.
+var (
+	CodeApprovalsUnknown = defineCode("ApprovalsUnknown",
+		"Quorate cannot tell which approvals a pull request needs or has. Fix the cause that the message names.")
+
+	ApprovalsUnknown = CodeApprovalsUnknown.define("ApprovalsUnknown", message{
+		actor:       Service,
+		text:        "approvals are unknown: {why}",
+		explanation: "Quorate could not read the reviews from the Git host, and retries.",
+	})
+
+	RiskUnknown = CodeApprovalsUnknown.define("RiskUnknown", message{
+		actor:       Author,
+		text:        "the risk is unknown until quorate/plan succeeds",
+		remedy:      "see the status quorate/plan",
+		explanation: "The approvals that a pull request needs depend on the risk of its plans.",
+	})
+
+	TeamHidden = CodeApprovalsUnknown.define("TeamHidden", message{
+		actor:       Operator,
+		text:        "the Git host does not show the team {team}",
+		remedy:      "check its name, and let the token read teams",
+		explanation: "The team does not exist, or the service's token may not read it. Quorate cannot tell whose approval counts.",
+	})
+)
+
+// The code ApprovalsNotEnforced, and its messages.
+var (
+	CodeApprovalsNotEnforced = defineCode("ApprovalsNotEnforced",
+		"The Git host may allow a merge without the approvals. Protect the branch.")
+
+	ApprovalsNotEnforced = CodeApprovalsNotEnforced.define("ApprovalsNotEnforced", message{
+		actor:  Operator,
+		text:   "approvals are not enforced: {branch} does not require {status}; {do}",
+		remedy: "require it, and forbid pushes",
+		explanation: "Quorate applies whatever is merged. Only the Git host can keep a pull request without its approvals from being " +
+			"merged.",
+	})
+
+	ApprovalsNeedHost = CodeApprovalsNotEnforced.define("ApprovalsNeedHost", message{
+		actor:  Operator,
+		text:   "approvals are not enforced: plain Git has no pull requests; {do}",
+		remedy: "set --host and its token",
+		explanation: "quorate.yaml asks for approvals, which needs a Git host such as GitHub or Gitea. Quorate applies every commit of " +
+			"the branch.",
+	})
+
+	EnforcementUnknown = CodeApprovalsNotEnforced.define("EnforcementUnknown", message{
+		actor:       Operator,
+		text:        "cannot tell whether {branch} requires {status}: {why}",
+		remedy:      "check the branch protection",
+		explanation: "Quorate applies whatever is merged, and could not confirm that the Git host enforces the approvals.",
+	})
+)
