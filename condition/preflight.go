@@ -64,9 +64,9 @@ var (
 
 	SharedResourceMissing = CodeReferenceInvalid.define("SharedResourceMissing", message{
 		actor:       Author,
-		text:        "the manifest references it by ID, but it does not exist in this region; {do}",
-		remedy:      "correct the ID, or remove it to have the resource created",
-		explanation: "The manifest names an existing VPC, subnet or gateway by its ID. The ID is wrong, or the resource was deleted.",
+		text:        "the manifest references it, but it does not exist in this region; {do}",
+		remedy:      "correct the reference, or remove it",
+		explanation: "The manifest names an existing VPC, subnet, gateway or key pair. The ID or name is wrong, or the resource was deleted.",
 	})
 
 	SharedResourceDiffers = CodeReferenceInvalid.define("SharedResourceDiffers", message{

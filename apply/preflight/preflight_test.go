@@ -53,7 +53,7 @@ func TestCheckReportsWhatAWSWouldReject(t *testing.T) {
 		},
 		"a type that one zone does not offer": {
 			setUp:    func(r *awssim.Region) { r.SetUnoffered(awssim.Offer{Type: "t3.medium", Zone: "us-east-1b"}) },
-			problems: []string{"autoscaling-group/nodes: AWS does not offer t3.medium in zone us-east-1b (but in us-east-1a)"},
+			problems: []string{"autoscaling-group/nodes: AWS does not offer t3.medium in zone us-east-1b, only in us-east-1a"},
 		},
 		"quotas that just suffice": {
 			setUp: func(r *awssim.Region) { r.SetQuotas(map[string]float64{"L-F678F1CE": 1, "L-1216C47A": 6}) },

@@ -219,7 +219,7 @@ func checkOfferings(
 	}
 }
 
-// formatOtherZones returns " (but in ZONES)" with the group's zones that offer its only instance type. It returns "" if none does,
+// formatOtherZones returns ", only in ZONES" with the group's zones that offer its only instance type. It returns "" if none does,
 // or if there are several types.
 func formatOtherZones(types []string, group topology.AutoScalingGroup, offered map[offering]bool) string {
 	if len(types) != 1 {
@@ -232,5 +232,5 @@ func formatOtherZones(types []string, group topology.AutoScalingGroup, offered m
 	if len(others) == 0 {
 		return ""
 	}
-	return " (but in " + strings.Join(others, ", ") + ")"
+	return ", only in " + strings.Join(others, ", ")
 }

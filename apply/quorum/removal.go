@@ -115,11 +115,11 @@ func addCause(status health.ControlPlane, verdict Verdict, group topology.Ref) V
 		return verdict
 	}
 
-	cause := other.Zone + ": " + other.NotReady[0].String()
+	cause := "in " + other.Zone + ", " + other.NotReady[0].String()
 	if verdict.Reason.Code == condition.ZoneInProgress {
 		verdict.Reason = verdict.Reason.Prefix(cause + "; ") // first, because a long commit status is truncated
 	} else {
-		verdict.Reason = verdict.Reason.Suffix(" (" + cause + ")")
+		verdict.Reason = verdict.Reason.Suffix("; " + cause)
 	}
 	return verdict
 }

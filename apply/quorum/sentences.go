@@ -65,7 +65,7 @@ func (q request) tooFewHealthyReason() condition.Condition {
 	without := ""
 	if len(q.out) > 0 {
 		are = "would stay"
-		without = "without " + formatMembers(q.out) + " "
+		without = "without " + formatMembers(q.out) + ", "
 	}
 
 	down := filterMembers(q.Members, func(m topology.EtcdMember) bool {
@@ -86,8 +86,8 @@ func filterMembers(members []topology.EtcdMember, keep func(topology.EtcdMember)
 	return slices.DeleteFunc(slices.Clone(members), func(m topology.EtcdMember) bool { return !keep(m) })
 }
 
-// formatMembers lists members with their zones: "a (us-test-1a) and b (us-test-1b)". A member that is not in the manifests has
-// no zone.
+// formatMembers lists members with their zones: "members a (us-test-1a) and b (us-test-1b)". A member that is not in the
+// manifests has no zone.
 func formatMembers(members []topology.EtcdMember) string {
 	names := make([]string, len(members))
 	for i, member := range members {
@@ -96,7 +96,11 @@ func formatMembers(members []topology.EtcdMember) string {
 			names[i] += " (" + member.Zone + ")"
 		}
 	}
-	return joinWithAnd(names)
+
+	if len(members) == 1 {
+		return "member " + names[0]
+	}
+	return "members " + joinWithAnd(names)
 }
 
 // joinWithAnd lists words as in "a, b and c".

@@ -165,9 +165,9 @@ func waitWhileHalted(group input.Group, where, state string) action.Advice {
 	return action.Advice{Verb: action.VerbWait, Reason: reason.WithSince(group.Marks.Halt.At)}
 }
 
-// describeHalt says why the rollout halted. It returns a string, or a [condition.Long] if the cause is an unhealthy node, pod or
-// check in Kubernetes. The short form has only that cause, to fit into a commit status.
-func describeHalt(group input.Group, where string) any {
+// describeHalt says why the rollout halted. If the cause is an unhealthy node, pod or check in Kubernetes, the short form has only
+// that cause, to fit into a commit status.
+func describeHalt(group input.Group, where string) condition.Long {
 	halt := group.Marks.Halt
 	summary := fmt.Sprintf("halted: %s did not recover within %s with template version %s%s",
 		where, printable.Duration(group.ReadyLimit()), halt.Version, formatImageID(halt.Image))
@@ -178,5 +178,5 @@ func describeHalt(group input.Group, where string) any {
 	if cause := group.Health.HaltCause; cause.Whole != "" {
 		return condition.Long{Whole: summary + ": " + cause.Whole, Short: "halted: " + cause.Short}
 	}
-	return summary
+	return condition.Long{Whole: summary, Short: summary}
 }

@@ -205,7 +205,7 @@ func (d *decoder) checkVersion(v *value) bool {
 		return true
 	}
 	d.errorf(v, "apiVersion",
-		"version %q is not read; write the document as kops.k8s.io/v1alpha2, the form that `kops get -o yaml` prints",
+		"version %q is not supported; write the document as kops.k8s.io/v1alpha2, the form that `kops get -o yaml` prints",
 		truncate(v.text))
 	return false
 }

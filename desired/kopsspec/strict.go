@@ -57,10 +57,10 @@ func (r *Report) Errorf(path, format string, args ...any) {
 func (r *Report) ExpectKind(wanted, apiVersion, kind string) {
 	const version = "quorate.dev/v1"
 	if apiVersion != version {
-		r.Errorf("apiVersion", "%q is not read; write apiVersion: %s", apiVersion, version)
+		r.Errorf("apiVersion", "%q is not supported; write apiVersion: %s", apiVersion, version)
 	}
 	if kind != wanted {
-		r.Errorf("kind", "%q is not read; write kind: %s", kind, wanted)
+		r.Errorf("kind", "%q is not supported; write kind: %s", kind, wanted)
 	}
 }
 

@@ -33,11 +33,11 @@ quorumAtOnce: 1
 
 func TestReadReportsEachProblemWithItsPosition(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
-		{"kind: Rules", "kind: Rulez", `quorate.yaml:2:7: kind: "Rulez" is not read`},
+		{"kind: Rules", "kind: Rulez", `quorate.yaml:2:7: kind: "Rulez" is not supported`},
 		{"kind: Rules", "kind: Rules\nsignatures: {allowedSignersFile: keys}", `quorate.yaml:3:1: signatures: `},
 		{"kind: Rules", "kind: Rules\nupgrades: {schedule: '0 8 * * *'}", `quorate.yaml:3:1: upgrades: `},
 		{"kind: Rules", "kind: Rules\noverride: {by: [ann]}", `quorate.yaml:3:1: override: this key was replaced by quorate.dev/confirm; remove it`},
-		{"quorate.dev/v1", "v9", `quorate.yaml:1:13: apiVersion: "v9" is not read`},
+		{"quorate.dev/v1", "v9", `quorate.yaml:1:13: apiVersion: "v9" is not supported`},
 		{"name: dev", "name: prod", `quorate.yaml:6:9: environments[1].name: "prod" is not a unique name`},
 		{"paths: [clusters/dev/**]", "paths: []", `environments[0].paths: the environment has no paths`},
 		{"clusters/dev/**", "/dev/**", `quorate.yaml:5:11: environments[0].paths[0]: "/dev/**" is not a valid pattern`},
