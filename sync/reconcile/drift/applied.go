@@ -87,42 +87,53 @@ func (a Applied) withCurrentImageNames(applied topology.Topology, imageName func
 	return renamed
 }
 
-// withTopology returns the record with t as its compressed topology. It skips the compression if the hash is unchanged.
-func (a Applied) withTopology(t topology.Topology) (Applied, error) {
-	data, hash, err := encodeTopology(t)
-	if err != nil || hash == a.Hash {
-		return a, err
+// withTopology returns the record with the given topology, compressed. It skips the compression if the hash is unchanged.
+func (a Applied) withTopology(applied topology.Topology) (Applied, error) {
+	data, hash, err := encodeTopology(applied)
+	if err != nil {
+		return Applied{}, err
+	}
+	if hash == a.Hash {
+		return a, nil
 	}
 
 	var packed bytes.Buffer
 	writer := gzip.NewWriter(&packed)
 	if _, err := writer.Write(data); err != nil {
-		return a, err
+		return Applied{}, fmt.Errorf("compress the applied topology: %w", err)
 	}
-	err = writer.Close()
+	if err := writer.Close(); err != nil {
+		return Applied{}, fmt.Errorf("compress the applied topology: %w", err)
+	}
+
 	a.Hash = hash
 	a.Topology = packed.Bytes()
-	return a, err
+	return a, nil
 }
 
 // loadTopology returns the recorded topology, or false if it is missing or damaged. If current has the recorded hash, it is
 // returned without decoding anything.
-func (a Applied) loadTopology(current topology.Topology) (t topology.Topology, found bool) {
+func (a Applied) loadTopology(current topology.Topology) (applied topology.Topology, found bool) {
 	if _, hash, err := encodeTopology(current); err == nil && hash == a.Hash {
 		return current, true
 	}
 
 	reader, err := gzip.NewReader(bytes.NewReader(a.Topology))
 	if err != nil {
-		return t, false
+		return topology.Topology{}, false
 	}
-	err = json.NewDecoder(reader).Decode(&t)
-	return t, err == nil
+	if err := json.NewDecoder(reader).Decode(&applied); err != nil {
+		return topology.Topology{}, false
+	}
+	return applied, true
 }
 
 func encodeTopology(t topology.Topology) (data []byte, hash string, err error) {
 	data, err = t.MarshalJSON()
-	return data, fmt.Sprintf("%x", sha256.Sum256(data)), err
+	if err != nil {
+		return nil, "", fmt.Errorf("encode the applied topology: %w", err)
+	}
+	return data, fmt.Sprintf("%x", sha256.Sum256(data)), nil
 }
 
 func pruningOf(c desired.Cluster) string { return fmt.Sprint(c.Policy.Prune, c.Policy.RemoveUnmanaged) }
@@ -136,7 +147,9 @@ const wholeResource = "*"
 
 func (p Parts) add(ref topology.Ref, parts ...string) {
 	if len(parts) > 0 {
-		p[ref] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p[ref], parts))))
+		all := slices.Concat(p[ref], parts)
+		slices.Sort(all)
+		p[ref] = slices.Compact(all)
 	}
 }
 
@@ -203,15 +216,18 @@ func (p Parts) withoutApplied(want, have topology.Topology) Parts {
 // correcting drift.
 func sideEffects(plan diff.Plan) Parts {
 	parts := Parts{}
-	for _, c := range plan.Changes {
+	for _, change := range plan.Changes {
+		replacesResource := change.Effect == diff.Replace && !change.RestoresEtcd()
+		deletesGroup := change.Effect == diff.Delete && change.Ref.Kind == topology.KindAutoScalingGroup
+
 		switch {
-		case c.Member != nil:
-			parts.add(c.Ref, wholeResource)
-			parts.add(c.Member.From.Ref(), "min", "max", "suspendedProcesses")
-		case c.Effect == diff.Replace && !c.RestoresEtcd(), c.Effect == diff.Delete && c.Ref.Kind == topology.KindAutoScalingGroup:
-			parts.add(c.Ref, wholeResource)
-		case c.Has(diff.SurplusField):
-			parts.add(c.Ref, "suspendedProcesses")
+		case change.Member != nil:
+			parts.add(change.Ref, wholeResource)
+			parts.add(change.Member.From.Ref(), "min", "max", "suspendedProcesses")
+		case replacesResource, deletesGroup:
+			parts.add(change.Ref, wholeResource)
+		case change.Has(diff.SurplusField):
+			parts.add(change.Ref, "suspendedProcesses")
 		}
 	}
 	return parts

@@ -103,15 +103,16 @@ func (t Trace) isDue(now time.Time) bool { return t.isOpen() && now.Sub(t.Last) 
 
 // attributeFindings sets each finding's Event from CloudTrail, and returns the history with the updated traces. It queries
 // CloudTrail only for current or recent findings with an unknown cause. A repeated failure is logged only once.
-func (t *Tracker) attributeFindings(
-	ctx context.Context, cluster string, history History, plan diff.Plan, ids topology.Bindings, findings []Finding, now time.Time,
-) History {
-	history.Traces = history.updatedTraces(findings, plan, ids)
+func (t *Tracker) attributeFindings(ctx context.Context, in Input, history History, findings []Finding) History {
+	cluster := in.Cluster.Name
+	now := in.Now
+	history.Traces = history.updatedTraces(findings, in.Plan, in.IDs)
+
 	events, err := t.fetchEvents(ctx, history.Traces, now)
-	if err != nil && history.LookupError == "" {
-		t.Log.Info("cannot attribute drift", "cluster", cluster, "error", err)
-	}
 	if err != nil {
+		if history.LookupError == "" {
+			t.Log.Info("cannot attribute drift", "cluster", cluster, "error", err)
+		}
 		history.LookupError = err.Error()
 	} else if len(events) > 0 {
 		history.LookupError = ""
@@ -131,7 +132,7 @@ func (t *Tracker) attributeFindings(
 		trace.Last = now
 		trace.Event = trace.findCause(events)
 		if trace.Event != nil {
-			t.Log.Warn("drift was made",
+			t.Log.Warn("found the cause of drift",
 				"cluster", cluster,
 				"what", finding,
 				"by", trace.Event.By,
@@ -149,7 +150,7 @@ func (t *Tracker) attributeFindings(
 }
 
 // fetchEvents reads the events for all traces that are due, by resource ID. It stops at the first error, because later requests
-// would probably fail too.
+// would probably fail too, and returns the events that it has read until then.
 func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now time.Time) (map[string][]Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -157,10 +158,15 @@ func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now 
 	events := map[string][]Event{}
 	for _, finding := range slices.Sorted(maps.Keys(traces)) {
 		trace := traces[finding]
+		if !trace.isDue(now) {
+			continue
+		}
+
 		for _, id := range trace.IDs {
-			if _, fetched := events[id]; fetched || !trace.isDue(now) || len(events) >= maxLookups {
+			if _, fetched := events[id]; fetched || len(events) >= maxLookups {
 				continue
 			}
+
 			found, err := t.Events(ctx, id, trace.Since.Add(-lookback))
 			if err != nil {
 				return events, err
@@ -174,18 +180,18 @@ func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now 
 // updatedTraces returns a trace for each current finding, plus the older traces that are still open.
 func (h History) updatedTraces(findings []Finding, plan diff.Plan, ids topology.Bindings) map[string]Trace {
 	traces := map[string]Trace{}
-	for key, t := range h.Traces {
-		if t.isOpen() {
-			traces[key] = t
+	for key, trace := range h.Traces {
+		if trace.isOpen() {
+			traces[key] = trace
 		}
 	}
 
-	for _, f := range findings {
-		t, known := h.Traces[f.key()]
-		if !known || !t.Since.Equal(f.Since) {
-			t = Trace{Category: categoryOf(f), Since: f.Since, IDs: lookupIDs(f.Ref, plan, ids)}
+	for _, finding := range findings {
+		trace, known := h.Traces[finding.key()]
+		if !known || !trace.Since.Equal(finding.Since) {
+			trace = Trace{Category: categoryOf(finding), Since: finding.Since, IDs: lookupIDs(finding.Ref, plan, ids)}
 		}
-		traces[f.key()] = t
+		traces[finding.key()] = trace
 	}
 	return traces
 }
@@ -210,12 +216,14 @@ func lookupIDs(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string
 	if bound {
 		all = append(all, id)
 	}
+	if bound && !kindsChangedViaParent[ref.Kind] {
+		return all
+	}
 
-	if c := plan.Change(ref); !bound || kindsChangedViaParent[ref.Kind] {
-		for _, parent := range topology.Dependencies(cmp.Or(c.Have, c.Want)) {
-			if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < 2 {
-				all = append(all, id)
-			}
+	change := plan.Change(ref)
+	for _, parent := range topology.Dependencies(cmp.Or(change.Have, change.Want)) {
+		if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < 2 {
+			all = append(all, id)
 		}
 	}
 	return all
@@ -239,12 +247,12 @@ var routineCalls = []string{
 func (t Trace) findCause(events map[string][]Event) *Event {
 	var best *Event
 	for _, id := range t.IDs {
-		for _, e := range events[id] {
-			if e.At.After(t.Since) || !t.Category.canBeCausedBy(e.Call) {
+		for _, event := range events[id] {
+			if event.At.After(t.Since) || !t.Category.canBeCausedBy(event.Call) {
 				continue
 			}
-			if best == nil || e.At.After(best.At) {
-				best = &e
+			if best == nil || event.At.After(best.At) {
+				best = &event
 			}
 		}
 	}

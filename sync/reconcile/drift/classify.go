@@ -57,6 +57,7 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 	}
 }
 
+// A classifier decides for each difference in one plan whether it was requested.
 type classifier struct {
 	Input
 	history History
@@ -87,10 +88,11 @@ func newClassifier(in Input, history History) *classifier {
 
 	// A commit asked for what a hold has postponed, so doing it later corrects no drift.
 	for _, group := range applied.Held {
-		if change := in.Plan.Change(group); len(change.Old) > 0 && !change.Has("template") {
+		change := in.Plan.Change(group)
+		if len(change.Old) > 0 && !change.Has("template") {
 			c.requested.add(group, diff.TemplatePart)
 		}
-		if in.Plan.Change(group).ShortensLifetime() {
+		if change.ShortensLifetime() {
 			c.requested.add(group, "maxInstanceLifetime")
 		}
 	}
@@ -121,9 +123,11 @@ func (c *classifier) requestCommitChanges() {
 
 	for ref, parts := range c.changed {
 		drifted := c.driftedDocuments(ref, before)
-		c.requested.add(ref, slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return slices.Contains(drifted, part) })...)
+		intact := slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return slices.Contains(drifted, part) })
+		c.requested.add(ref, intact...)
 	}
 
+	// A commit can also ask for changes that are no difference between the two topologies.
 	prunesMore := isFirst || (recorded && applied.Pruning != pruningOf(c.Cluster))
 	for _, change := range c.Plan.Changes {
 		if change.Effect == diff.Delete && prunesMore {
@@ -204,20 +208,24 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 	if change.Effect == diff.Forbid && !c.known {
 		return nil
 	}
-	found := slices.DeleteFunc(listDifferences(change), func(f Finding) bool { return c.requested.has(f.Ref, f.part) })
+	found := slices.DeleteFunc(listDifferences(change), func(finding Finding) bool { return c.requested.has(finding.Ref, finding.part) })
 	if len(found) == 0 {
 		return nil
 	}
 
 	correction := change.WithOnlyParts(partsOf(found))
 	risk := riskOf(c.Plan, correction)
+
+	// Only a confirmation may replace an etcd member.
+	isNeverCorrected := correction.Effect == diff.Forbid || correction.Member != nil
+
 	for i := range found {
-		f := &found[i]
-		f.Risk = risk
-		f.Occurrence = c.history.findOccurrence(*f, c.Now)
-		f.Mode = c.Cluster.Policy.Drift.Mode(risk.String())
-		if f.Recurring || correction.Effect == diff.Forbid || correction.Member != nil { // only a confirmation may replace an etcd member
-			f.Mode = desired.ReportDrift
+		finding := &found[i]
+		finding.Risk = risk
+		finding.Occurrence = c.history.findOccurrence(*finding, c.Now)
+		finding.Mode = c.Cluster.Policy.Drift.Mode(risk.String())
+		if finding.Recurring || isNeverCorrected {
+			finding.Mode = desired.ReportDrift
 		}
 	}
 	return found
@@ -258,15 +266,15 @@ func (c *classifier) reportedDependencies(change diff.Change, reported Parts) (r
 }
 
 // dependsOn reports whether a change cannot be made without the other one.
-func dependsOn(c, other diff.Change) bool {
-	group, isGroup := c.Want.(topology.AutoScalingGroup)
+func dependsOn(change, other diff.Change) bool {
+	group, isGroup := change.Want.(topology.AutoScalingGroup)
 	switch {
 	case other.Effect == diff.Create:
-		return c.Want != nil && slices.Contains(topology.Dependencies(c.Want), other.Ref)
-	case c.Effect == diff.Delete || c.Effect == diff.Replace:
-		return other.Have != nil && slices.Contains(topology.Dependencies(other.Have), c.Ref)
+		return change.Want != nil && slices.Contains(topology.Dependencies(change.Want), other.Ref)
+	case change.Effect == diff.Delete || change.Effect == diff.Replace:
+		return other.Have != nil && slices.Contains(topology.Dependencies(other.Have), change.Ref)
 	case isGroup && group.LaunchTemplate == other.Ref:
-		return c.Effect == diff.Create || c.ChangesTemplateVersion() // the group gets the newest version of the template
+		return change.Effect == diff.Create || change.ChangesTemplateVersion() // the group gets the newest version of the template
 	}
 	return false
 }
@@ -330,10 +338,10 @@ func (c *classifier) dropReportedParts(change diff.Change, reported []string, re
 	}
 
 	remaining := partsOf(listDifferences(replanned))
-	for _, f := range listDifferences(change) {
-		stays := slices.Contains(remaining, f.part)
-		isReported := slices.Contains(reported, f.part)
-		overwritesDrift := isReported && (stays || c.changed.has(f.Ref, f.part))
+	for _, difference := range listDifferences(change) {
+		stays := slices.Contains(remaining, difference.part)
+		isReported := slices.Contains(reported, difference.part)
+		overwritesDrift := isReported && (stays || c.changed.has(difference.Ref, difference.part))
 		losesChange := !isReported && !stays
 		if (overwritesDrift || losesChange) && c.isRequested(change) {
 			return diff.Change{}, true
@@ -351,6 +359,8 @@ func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) 
 	if c.Confirmations == nil || report.Refused {
 		return nil
 	}
+
+	// A finding that is not recorded yet has no serial to derive an ID from.
 	all := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return !f.AwaitsConfirmation() })
 	isUnrecorded := func(f Finding) bool { return f.Serial == 0 }
 	if len(all) == 0 || slices.ContainsFunc(all, isUnrecorded) {
@@ -419,17 +429,23 @@ func listDifferences(change diff.Change) []Finding {
 	switch {
 	case change.IsNodePool():
 		return nil // a pool that no commit asked for is drift of Karpenter's addon
-	case change.Effect == diff.Create || (change.Effect == diff.Forbid && change.Have == nil):
+	case change.Effect == diff.Create, change.Effect == diff.Forbid && change.Have == nil:
 		return []Finding{{Ref: change.Ref, part: wholeResource, Have: missing, Want: "there"}}
-	case change.Effect == diff.Delete || (change.Effect == diff.Forbid && len(change.Fields) == 0):
+	case change.Effect == diff.Delete, change.Effect == diff.Forbid && len(change.Fields) == 0:
 		return []Finding{{Ref: change.Ref, part: wholeResource, Have: "there", Want: "gone"}}
 	}
 
-	hasOutdated := slices.ContainsFunc(change.Old, func(m diff.OldInstance) bool { return m.Outdated })
+	hasOutdated := slices.ContainsFunc(change.Old, func(instance diff.OldInstance) bool { return instance.Outdated })
 	var found []Finding
-	for _, f := range change.Fields {
-		if f.Path != diff.InstancesField || hasOutdated {
-			found = append(found, Finding{Ref: change.Ref, part: change.PartOf(f), Path: f.Path, Have: f.Have, Want: f.Want})
+	for _, field := range change.Fields {
+		if field.Path != diff.InstancesField || hasOutdated {
+			found = append(found, Finding{
+				Ref:  change.Ref,
+				part: change.PartOf(field),
+				Path: field.Path,
+				Have: field.Have,
+				Want: field.Want,
+			})
 		}
 	}
 	return found

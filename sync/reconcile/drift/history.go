@@ -59,14 +59,16 @@ func (h History) findOccurrence(f Finding, now time.Time) Occurrence {
 		seen.Serial = h.Serial
 	}
 
+	corrections := h.Corrected[finding]
 	recent := 0
-	for _, at := range h.Corrected[finding] {
+	for _, at := range corrections {
 		if now.Sub(at) <= correctionWindow {
 			recent++
 		}
 	}
+
 	// AWS may still return the old value shortly after the last correction.
-	justCorrected := recent > 0 && now.Sub(h.Corrected[finding][len(h.Corrected[finding])-1]) < readLag
+	justCorrected := recent > 0 && now.Sub(corrections[len(corrections)-1]) < readLag
 	seen.Recurring = seen.Recurring || (recent >= maxCorrections && !justCorrected)
 	return seen
 }
@@ -107,9 +109,11 @@ func (h History) withCorrections(findings []Finding, now time.Time) History {
 		if len(before) > 0 && now.Sub(before[len(before)-1]) < readLag {
 			continue
 		}
-		before = append(slices.Clone(before), now)
-		corrected[f.key()] = before[max(0, len(before)-maxCorrections):]
+
+		times := append(slices.Clone(before), now)
+		corrected[f.key()] = times[max(0, len(times)-maxCorrections):]
 	}
+
 	h.Corrected = corrected
 	return h
 }

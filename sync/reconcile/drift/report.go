@@ -15,7 +15,7 @@ import (
 // A Finding is a field that differs from what was applied, or a resource that is missing or unwanted.
 type Finding struct {
 	Ref topology.Ref
-	// Path is the field; empty for the whole resource.
+	// Path is the field. It is empty for the whole resource.
 	Path       string
 	Have, Want string
 	// Risk is how disruptive the correction is, such as a tag change or a replacement of instances.
@@ -92,6 +92,17 @@ func (r Report) CountCorrections() int {
 	return n
 }
 
+// CountConfirmable returns the number of findings that wait for a commit or a confirmation.
+func (r Report) CountConfirmable() int {
+	n := 0
+	for _, f := range r.Findings {
+		if f.AwaitsConfirmation() {
+			n++
+		}
+	}
+	return n
+}
+
 // HasConflicts reports whether the plan must wait until [Report.Overwrite] is confirmed.
 func (r Report) HasConflicts() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Conflicts })
@@ -104,22 +115,26 @@ func ReportUnmanaged(plan diff.Plan, now time.Time) Report {
 	return report
 }
 
+// addUnmanaged adds a finding for each resource that was added outside Quorate. Such drift is only reported.
 func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now time.Time) {
-	for _, u := range unmanaged {
-		if u.IsDrift() {
-			f := Finding{
-				Ref:       u.Ref,
-				Have:      "there",
-				Want:      "gone",
-				Risk:      diff.RiskInPlace,
-				Mode:      desired.ReportDrift,
-				Unmanaged: true,
-				Exposes:   u.Exposes,
-			}
-			f.Occurrence = history.findOccurrence(f, now)
-			r.Findings = append(r.Findings, f)
-			r.Blocked = append(r.Blocked, diff.Change{Ref: u.Ref, Effect: diff.Delete})
+	for _, resource := range unmanaged {
+		if !resource.IsDrift() {
+			continue
 		}
+
+		finding := Finding{
+			Ref:       resource.Ref,
+			Have:      "there",
+			Want:      "gone",
+			Risk:      diff.RiskInPlace,
+			Mode:      desired.ReportDrift,
+			Unmanaged: true,
+			Exposes:   resource.Exposes,
+		}
+		finding.Occurrence = history.findOccurrence(finding, now)
+
+		r.Findings = append(r.Findings, finding)
+		r.Blocked = append(r.Blocked, diff.Change{Ref: resource.Ref, Effect: diff.Delete})
 	}
 }
 

@@ -30,13 +30,13 @@ func (r Report) Status(cluster string) (commitstatus.State, string) {
 // severe finding determines its code.
 func (r Report) Condition(cluster string) condition.Condition {
 	var names, rules, services []string
-	for _, f := range r.byUrgency() {
-		names = append(names, f.shortName(cluster))
-		if f.Exposes == "" {
+	for _, finding := range r.byUrgency() {
+		names = append(names, finding.shortName(cluster))
+		if finding.Exposes == "" {
 			continue
 		}
-		rules = append(rules, strings.ReplaceAll(f.Ref.Name, "."+cluster, ""))
-		for service := range strings.SplitSeq(f.Exposes, ", ") {
+		rules = append(rules, strings.ReplaceAll(finding.Ref.Name, "."+cluster, ""))
+		for service := range strings.SplitSeq(finding.Exposes, ", ") {
 			if !slices.Contains(services, service) {
 				services = append(services, service)
 			}
@@ -74,7 +74,7 @@ func (r Report) Condition(cluster string) condition.Condition {
 			"services", strings.Join(services, ", "),
 			"rules", strings.Join(rules, ", ")+addedBy,
 		)
-	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Unmanaged }):
+	case slices.ContainsFunc(r.Findings, func(finding Finding) bool { return finding.Unmanaged }):
 		return condition.Of(condition.UnmanagedGroup, "fields", fields+addedBy)
 	case r.Paused:
 		return condition.Of(condition.DriftPaused, "count", len(names), "since", since+by, "fields", fields)
@@ -85,25 +85,20 @@ func (r Report) Condition(cluster string) condition.Condition {
 // DescribeUncorrected returns one condition for each finding that is left to a person, the most urgent first. Its subject is
 // the resource, followed by the field if there is one. It omits forbidden corrections, which the plan already refuses.
 func (r Report) DescribeUncorrected(cluster string, plan diff.Plan) []condition.Condition {
-	confirmable := 0
-	for _, f := range r.Findings {
-		if f.AwaitsConfirmation() {
-			confirmable++
-		}
-	}
+	confirmable := r.CountConfirmable()
 
 	var all []condition.Condition
-	for _, f := range r.byUrgency() {
-		if !f.Blocked() || plan.Change(f.Ref).Effect == diff.Forbid {
+	for _, finding := range r.byUrgency() {
+		if !finding.Blocked() || plan.Change(finding.Ref).Effect == diff.Forbid {
 			continue
 		}
 
-		c := Report{Findings: []Finding{f}, Correct: r.Correct}.Condition(cluster)
-		c.About = strings.TrimSpace(f.key())
-		if f.AwaitsConfirmation() && confirmable > 1 {
-			c = c.Suffix(fmt.Sprintf(" (one of %d that a confirmation corrects together)", confirmable))
+		why := Report{Findings: []Finding{finding}, Correct: r.Correct}.Condition(cluster)
+		why.About = strings.TrimSpace(finding.key())
+		if finding.AwaitsConfirmation() && confirmable > 1 {
+			why = why.Suffix(fmt.Sprintf(" (one of %d that a confirmation corrects together)", confirmable))
 		}
-		all = append(all, c)
+		all = append(all, why)
 	}
 	return all
 }

@@ -54,22 +54,25 @@ type Tracker struct {
 // Evaluate compares the plan with the last applied manifests to find the drift. It returns the plan without the drift that is
 // only reported, and a report of all drift. Unless the role is [Preview], it saves the findings in the history. It returns an
 // error if the history cannot be read. A failure to save it goes into [Report.SaveError].
-func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, report Report, err error) {
+func (t *Tracker) Evaluate(ctx context.Context, in Input) (diff.Plan, Report, error) {
 	if t.Role == Preview && in.Plan.Empty() {
 		return in.Plan, ReportUnmanaged(in.Plan, in.Now), nil
 	}
 
-	if t.saved, err = t.Store.Load(ctx); err != nil {
-		return in.Plan, Report{}, fmt.Errorf("read the drift history of %s: %w", in.Cluster.Name, err)
+	history, err := t.Store.Load(ctx)
+	if err != nil {
+		return diff.Plan{}, Report{}, fmt.Errorf("read the drift history of %s: %w", in.Cluster.Name, err)
 	}
+	t.saved = history
 	t.cluster = in.Cluster
 
-	history := t.saved
 	if t.Role != Preview && history.Serial == 0 {
 		history = history.withNextSerial(in.Now)
 	}
-	plan, report = Classify(in, history)
-	if t.Role == Preview || (t.saved.Serial == 0 && len(report.Findings) == 0) {
+	plan, report := Classify(in, history)
+
+	hasNothingToRecord := t.saved.Serial == 0 && len(report.Findings) == 0
+	if t.Role == Preview || hasNothingToRecord {
 		return plan, report, nil
 	}
 
@@ -80,7 +83,7 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, repor
 	}
 	if t.Role == Service {
 		t.logNewFindings(report.Findings)
-		history = t.attributeFindings(ctx, in.Cluster.Name, history, in.Plan, in.IDs, report.Findings, in.Now)
+		history = t.attributeFindings(ctx, in, history, report.Findings)
 	}
 
 	if err := t.save(ctx, history); err != nil {
@@ -145,13 +148,14 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 // resources are then recreated, whatever the drift policy says.
 func (t *Tracker) RecordDeletion(ctx context.Context) (err error) {
 	if t.saved, err = t.Store.Load(ctx); err != nil {
+		return fmt.Errorf("read the drift history: %w", err)
+	}
+
+	empty, err := Applied{}.withTopology(topology.Topology{})
+	if err != nil {
 		return err
 	}
-	var next History
-	if next.Applied, err = next.Applied.withTopology(topology.Topology{}); err != nil {
-		return err
-	}
-	return t.save(ctx, next)
+	return t.save(ctx, History{Applied: empty})
 }
 
 // RecordCorrections records a correction for each finding that the plan corrects and whose resource is in done, so that drift
@@ -168,9 +172,11 @@ func (t *Tracker) RecordCorrections(ctx context.Context, report Report, done []t
 
 // save writes the history if it has changed.
 func (t *Tracker) save(ctx context.Context, next History) error {
-	if cmp.Equal(t.saved, next, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Applied{}, "Topology")) { // comparing Hash is enough
+	withoutTopology := cmpopts.IgnoreFields(Applied{}, "Topology") // comparing Hash is enough
+	if cmp.Equal(t.saved, next, cmpopts.EquateEmpty(), withoutTopology) {
 		return nil
 	}
+
 	if err := t.Store.Save(ctx, next); err != nil {
 		return err
 	}
@@ -179,7 +185,7 @@ func (t *Tracker) save(ctx context.Context, next History) error {
 }
 
 // NewStateStore returns a Store that keeps the history in the cluster's folder of the state store.
-func NewStateStore(s *state.Store) Store { return stateStore{s} }
+func NewStateStore(s *state.Store) Store { return stateStore{store: s} }
 
 type stateStore struct{ store *state.Store }
 
