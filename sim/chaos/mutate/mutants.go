@@ -122,7 +122,7 @@ func evidenceMutants() []mutant {
 		// Absence needs proof, and unknown is neither healthy nor unhealthy.
 		{"what is not shown is not believed to be gone", scene("AWS answers with nothing"), []edit{
 			{"internal/awsapi/incomplete.go", "err == nil && isIncomplete(", "err == nil && !MISSING && isIncomplete("},
-			{"sync/reconcile/identity/check.go", "\tif c.ConfigBase == \"\" {", "\tif c.ConfigBase == \"\" || MISSING {"},
+			{"sync/reconcile/identity/check.go", "\tif cluster.ConfigBase == \"\" {", "\tif cluster.ConfigBase == \"\" || MISSING {"},
 		}},
 		{"a volume that was there is not made again", scene("somebody deletes the volume"), []edit{
 			{"sync/reconcile/identity/check.go", "\tcase known.Deleting:", "\tcase known.Deleting, MISSING:"},

@@ -65,64 +65,82 @@ func (r Result) DeletionBegan() bool { return r.known != nil && r.known.Deleting
 
 // Check compares the observed state with the recorded identity. After an error, the caller must change nothing: the cluster is in
 // another account or region, AWS has a resource that it did not list, or a request failed.
-func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.State, confirmLoss ConfirmLoss) (Result, error) {
-	if c.ConfigBase == "" { // the planner reports a missing state store
+func (k *Checker) Check(
+	ctx context.Context, cluster desired.Cluster, state actual.State, confirmLoss ConfirmLoss,
+) (Result, error) {
+	if cluster.ConfigBase == "" { // the planner reports a missing state store
 		return Result{}, nil
 	}
 
-	account, err := k.Account(ctx)
+	known, observed, err := k.loadIdentities(ctx, cluster, state)
 	if err != nil {
 		return Result{}, err
-	}
-	observed := observedIdentity(account, c, state)
-	known, err := k.loadRecord(ctx, c, observed)
-	if err != nil {
-		return Result{}, fmt.Errorf("find out where %s lives: %w", c.Name, err)
 	}
 
 	result := Result{Refused: map[topology.Ref]condition.Condition{}, known: &known}
-	if err := k.checkLocation(ctx, c, observed, confirmLoss, &result); err != nil {
+	if err := k.checkLocation(ctx, cluster, observed, confirmLoss, &result); err != nil {
 		return Result{}, err
 	}
 
+	var unlisted []string
 	result.Identity = known.merge(observed)
 	switch {
-	case c.Policy.Deletion && hasVolumesOrVPC(state):
+	case cluster.Policy.Deletion && hasVolumesOrVPC(state):
 		result.Identity.Deleting = true
-	case c.Policy.Deletion:
+	case cluster.Policy.Deletion:
 		result.Identity = Identity{}
-		err = k.proveGone(ctx, withoutRetired(known.unlistedIDs(observed), state)...)
+		unlisted = withoutRetired(known.unlistedIDs(observed), state)
 	case known.Deleting: // the deletion was reverted
 		result.Identity = Identity{Recreated: true}.merge(observed)
-		err = k.proveGone(ctx, withoutRetired(known.unlistedIDs(observed), state)...)
+		unlisted = withoutRetired(known.unlistedIDs(observed), state)
 	case len(result.Refused) == 0:
-		err = k.checkVolumes(ctx, c, state, confirmLoss, &result)
-		if err == nil && len(result.Refused) == 0 {
-			err = k.proveGone(ctx, known.missingNetworkIDs(c.Topology, state.Bindings)...)
+		if err := k.checkVolumes(ctx, cluster, state, confirmLoss, &result); err != nil {
+			return Result{}, err
+		}
+		if len(result.Refused) == 0 {
+			unlisted = known.missingNetworkIDs(cluster.Topology, state.Bindings)
 		}
 	}
-	return result, err
+
+	// The plan treats these resources as gone, and a list that omits them is no proof of that.
+	if err := k.proveGone(ctx, unlisted...); err != nil {
+		return Result{}, err
+	}
+	return result, nil
+}
+
+// loadIdentities returns the cluster's record, and the identity that the credentials and the observed state show.
+func (k *Checker) loadIdentities(
+	ctx context.Context, cluster desired.Cluster, state actual.State,
+) (known record, observed Identity, err error) {
+	account, err := k.Account(ctx)
+	if err != nil {
+		return record{}, Identity{}, fmt.Errorf("look up the AWS account: %w", err)
+	}
+	observed = observedIdentity(account, cluster, state)
+
+	known, err = k.loadRecord(ctx, cluster, observed)
+	if err != nil {
+		return record{}, Identity{}, fmt.Errorf("read the recorded identity of %s: %w", cluster.Name, err)
+	}
+	return known, observed, nil
 }
 
 // Verify compares a cluster that was observed without its manifests with its recorded identity. It returns an error for another
 // account or region. intact reports whether it may be repaired: it has all its recorded etcd volumes, and its deletion has not
 // started.
-func (k *Checker) Verify(ctx context.Context, c desired.Cluster, state actual.State) (intact bool, err error) {
-	account, err := k.Account(ctx)
+func (k *Checker) Verify(ctx context.Context, cluster desired.Cluster, state actual.State) (intact bool, err error) {
+	known, observed, err := k.loadIdentities(ctx, cluster, state)
 	if err != nil {
 		return false, err
 	}
-	observed := observedIdentity(account, c, state)
-	known, err := k.loadRecord(ctx, c, observed)
-	if err != nil {
+	if err := checkAccountAndRegion(cluster.Name, known.Identity, observed); err != nil {
 		return false, err
 	}
 
-	if err := checkAccountAndRegion(c.Name, known.Identity, observed); err != nil {
-		return false, err
-	}
 	known.VPC = "" // the VPC is not observed here; finding the volumes is proof enough
-	return !known.Deleting && len(observed.Volumes) > 0 && len(known.unlistedIDs(observed)) == 0, nil
+	hasAllVolumes := len(observed.Volumes) > 0 && len(known.unlistedIDs(observed)) == 0
+	return hasAllVolumes && !known.Deleting, nil
 }
 
 // checkAccountAndRegion returns an error if the observed account or region differs from the recorded one.
@@ -135,23 +153,30 @@ func checkAccountAndRegion(cluster string, known, observed Identity) error {
 			"observed", observed.Account,
 		))
 	case known.Region != "" && known.Region != observed.Region:
-		return condition.Fail(condition.Of(condition.AnotherRegion, "cluster", cluster, "known", known.Region, "observed", observed.Region))
+		return condition.Fail(condition.Of(condition.AnotherRegion,
+			"cluster", cluster,
+			"known", known.Region,
+			"observed", observed.Region,
+		))
 	}
 	return nil
 }
 
 // hasVolumesOrVPC reports whether AWS still lists a volume of the cluster, or a VPC that it owns.
 func hasVolumesOrVPC(state actual.State) bool {
-	return len(topology.Of[topology.Volume](state.Topology)) > 0 ||
-		slices.ContainsFunc(topology.Of[topology.VPC](state.Topology), func(v topology.VPC) bool { return v.Ownership == topology.Owned })
+	isOwned := func(vpc topology.VPC) bool { return vpc.Ownership == topology.Owned }
+	hasVolumes := len(topology.Of[topology.Volume](state.Topology)) > 0
+	return hasVolumes || slices.ContainsFunc(topology.Of[topology.VPC](state.Topology), isOwned)
 }
 
 // checkLocation refuses any account, region or VPC other than the recorded ones. If the loss of the recorded VPC is confirmed, it
 // resets the record instead.
-func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed Identity, confirmLoss ConfirmLoss, result *Result) error {
+func (k *Checker) checkLocation(
+	ctx context.Context, cluster desired.Cluster, observed Identity, confirmLoss ConfirmLoss, result *Result,
+) error {
 	known := result.known
-	locationErr := checkAccountAndRegion(c.Name, known.Identity, observed)
-	isDeleted := locationErr == nil && (c.Policy.Deletion || known.Deleting)
+	locationErr := checkAccountAndRegion(cluster.Name, known.Identity, observed)
+	isDeleted := locationErr == nil && (cluster.Policy.Deletion || known.Deleting)
 	if known.VPC == "" || known.VPC == observed.VPC || isDeleted {
 		return locationErr
 	}
@@ -168,11 +193,13 @@ func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed
 	}
 
 	var ref topology.Ref
-	for _, v := range topology.Of[topology.VPC](c.Topology) {
-		ref = v.Ref()
+	for _, vpc := range topology.Of[topology.VPC](cluster.Topology) {
+		ref = vpc.Ref()
 	}
+
+	request := confirmLoss(loss)
 	failure, isElsewhere := errors.AsType[*condition.FailureError](locationErr)
-	switch request := confirmLoss(loss); {
+	switch {
 	case request.Confirmed:
 		result.GivenUp = loss.IDs
 		known.Identity = Identity{Recreated: true}
@@ -187,15 +214,19 @@ func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed
 }
 
 // checkVolumes refuses to recreate a lost etcd volume without a confirmation, because it may have had the only copy of the data.
-func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, confirmLoss ConfirmLoss, result *Result) error {
+func (k *Checker) checkVolumes(
+	ctx context.Context, cluster desired.Cluster, state actual.State, confirmLoss ConfirmLoss, result *Result,
+) error {
+	lostIDs := map[topology.Ref]string{}
 	var volumes []topology.Volume
 	loss := Loss{Deleted: true}
-	for _, volume := range topology.EtcdVolumes(c.Topology) {
-		id, err := k.findLostVolume(ctx, c, state, *result.known, volume)
+	for _, volume := range topology.EtcdVolumes(cluster.Topology) {
+		id, err := k.findLostVolume(ctx, cluster, state, *result.known, volume)
 		if err != nil {
 			return err
 		}
 		if id != "" {
+			lostIDs[volume.Ref()] = id
 			volumes = append(volumes, volume)
 			loss.IDs = append(loss.IDs, id)
 		}
@@ -211,9 +242,9 @@ func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state act
 		return nil
 	}
 
-	for i, volume := range volumes {
+	for _, volume := range volumes {
 		result.Refused[volume.Ref()] = condition.Of(condition.EtcdVolumeLost,
-			"volume", loss.IDs[i],
+			"volume", lostIDs[volume.Ref()],
 			"restore", adviseRestore(volume, state),
 			"confirm", request.Value,
 		)
@@ -224,7 +255,7 @@ func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state act
 // findLostVolume returns the ID of a desired volume that existed and is gone, or its name if no ID was recorded. It returns "" if
 // the volume is not lost.
 func (k *Checker) findLostVolume(
-	ctx context.Context, c desired.Cluster, state actual.State, known record, volume topology.Volume,
+	ctx context.Context, cluster desired.Cluster, state actual.State, known record, volume topology.Volume,
 ) (string, error) {
 	_, listed := state.Topology.Get(volume.Ref())
 	id, recorded := known.Volumes[volume.Name]
@@ -232,13 +263,20 @@ func (k *Checker) findLostVolume(
 	case listed, isRetired(id, state): // Quorate detached a retired volume, and its data still exists
 		return "", nil
 	case recorded:
-		return id, k.proveGone(ctx, id)
-	case len(known.Volumes) > 0 || known.Recreated:
+		if err := k.proveGone(ctx, id); err != nil {
+			return "", err
+		}
+		return id, nil
+	case len(known.Volumes) > 0 || known.Recreated: // the record is complete, so the volume is new
 		return "", nil
 	}
 
-	if existed, err := k.wasMember(ctx, c, state, volume); err != nil || !existed {
-		return "", err
+	existed, err := k.wasMember(ctx, cluster, state, volume)
+	if err != nil {
+		return "", fmt.Errorf("find out whether volume %s has existed: %w", volume.Name, err)
+	}
+	if !existed {
+		return "", nil
 	}
 	return volume.Name, nil
 }
@@ -260,13 +298,13 @@ func (k *Checker) proveGone(ctx context.Context, ids ...string) error {
 
 // wasMember reports whether a volume existed, for a cluster without a record. It did if the tags of the other volumes name its
 // member, and etcd-manager has created the etcd cluster.
-func (k *Checker) wasMember(ctx context.Context, c desired.Cluster, state actual.State, v topology.Volume) (bool, error) {
+func (k *Checker) wasMember(ctx context.Context, cluster desired.Cluster, state actual.State, volume topology.Volume) (bool, error) {
 	for _, other := range topology.Of[topology.Volume](state.Topology) {
-		if other.EtcdCluster == v.EtcdCluster && !slices.Contains(other.Members, v.Member) {
+		if other.EtcdCluster == volume.EtcdCluster && !slices.Contains(other.Members, volume.Member) {
 			return false, nil
 		}
 	}
-	return actual.IsEtcdCreated(ctx, k.Stores, c.BackupStore(v.EtcdCluster))
+	return actual.IsEtcdCreated(ctx, k.Stores, cluster.BackupStore(volume.EtcdCluster))
 }
 
 func isRetired(id string, state actual.State) bool {
@@ -280,7 +318,9 @@ func withoutRetired(ids []string, state actual.State) []string {
 // adviseRestore returns the advice to restore etcd, as part of a message. It returns "" if a majority of the members still have
 // their volumes, because they can replicate the data to an empty one.
 func adviseRestore(lost topology.Volume, state actual.State) condition.Long {
-	left := slices.DeleteFunc(topology.EtcdVolumes(state.Topology), func(v topology.Volume) bool { return v.EtcdCluster != lost.EtcdCluster })
+	left := slices.DeleteFunc(topology.EtcdVolumes(state.Topology), func(volume topology.Volume) bool {
+		return volume.EtcdCluster != lost.EtcdCluster
+	})
 	if 2*len(left) > len(lost.Members) {
 		return condition.Long{}
 	}

@@ -32,8 +32,8 @@ type Survey struct {
 
 // CheckClaims returns an error with [condition.ClaimConflict] if the cluster newly claims something that belongs to another
 // cluster.
-func (k *Checker) CheckClaims(ctx context.Context, c desired.Cluster) error {
-	survey, err := k.SurveyClaims(ctx, c)
+func (k *Checker) CheckClaims(ctx context.Context, cluster desired.Cluster) error {
+	survey, err := k.SurveyClaims(ctx, cluster)
 	if err != nil {
 		return err
 	}
@@ -42,13 +42,13 @@ func (k *Checker) CheckClaims(ctx context.Context, c desired.Cluster) error {
 	if k.ManagedClaims != nil {
 		managed = k.ManagedClaims()
 	}
-	return survey.Check(c, managed)
+	return survey.Check(cluster, managed)
 }
 
 // Check returns an error if one of the cluster's new claims belongs to another cluster. It does no I/O. managed are the claims of
 // the service's clusters. The error names the other cluster only if it is one of those.
-func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
-	conflict, found := desired.FindConflict(c.Name, s.New, slices.Concat(managed, s.OtherClaimants))
+func (s Survey) Check(cluster desired.Cluster, managed []desired.Claims) error {
+	conflict, found := desired.FindConflict(cluster.Name, s.New, slices.Concat(managed, s.OtherClaimants))
 	if !found {
 		return nil
 	}
@@ -60,10 +60,10 @@ func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
 	}
 	var sharing condition.Long
 	if conflict.Shareable() {
-		sharing.Whole = fmt.Sprintf(", which could allow this with quorate.dev/share: %s=%s", claim.Kind, c.Name)
+		sharing.Whole = fmt.Sprintf(", which could allow this with quorate.dev/share: %s=%s", claim.Kind, cluster.Name)
 	}
 
-	at := c.Problem(claim.Group, claim.Field, "")
+	at := cluster.Problem(claim.Group, claim.Field, "")
 	what := condition.Long{
 		Whole: fmt.Sprintf("%s:%d: %s: %s", at.File, at.Line, claim.Field, claim.Value),
 		Short: path.Ext("." + claim.Field)[1:], // the last element of the field's path
@@ -74,61 +74,69 @@ func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
 // SurveyClaims finds the cluster's new claims, and the clusters that already have them. It is read-only. Without a new claim, it
 // reads only the cluster's own folder. Otherwise it also reads the manifests of sibling clusters, and of the clusters above and
 // directly below each store that the cluster names.
-func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, error) {
-	own := desired.NormalizeStore(c.ConfigBase)
+func (k *Checker) SurveyClaims(ctx context.Context, cluster desired.Cluster) (Survey, error) {
+	own := desired.NormalizeStore(cluster.ConfigBase)
 	if !strings.HasPrefix(own, "s3://") {
 		return Survey{}, nil // the planner refuses it
 	}
 
-	claims := c.Claims()
-	stored, err := k.readClaims(ctx, own, true)
+	claims := cluster.Claims()
+	stored, err := k.readClaims(ctx, own, allManifests)
 	if err != nil {
-		return Survey{}, err
+		return Survey{}, fmt.Errorf("read the cluster's stored manifests: %w", err)
 	}
+
 	survey := Survey{New: claims.Items}
-	if stored.Cluster == c.Name {
-		if survey.New = claims.Without(stored.Items); len(survey.New) == 0 {
+	if stored.Cluster == cluster.Name {
+		survey.New = claims.Without(stored.Items)
+		if len(survey.New) == 0 {
 			return Survey{}, nil
 		}
 	}
 
 	folders, err := k.findNeighbors(ctx, own, survey.New)
 	if err != nil {
-		return Survey{}, err
+		return Survey{}, fmt.Errorf("list the other clusters in the state store: %w", err)
 	}
-	withGroups := slices.ContainsFunc(survey.New, func(claim desired.Claim) bool { return claim.Group != "" })
+
+	scope := onlyCluster
+	if slices.ContainsFunc(survey.New, func(claim desired.Claim) bool { return claim.Group != "" }) {
+		scope = allManifests
+	}
 	neighbors, err := awsapi.MapConcurrently(ctx, folders, func(ctx context.Context, folder string) (desired.Claims, error) {
-		other, err := k.readClaims(ctx, folder, withGroups)
-		return k.completeHolder(ctx, c, folder, other, survey.New), err
+		other, err := k.readClaims(ctx, folder, scope)
+		if err != nil {
+			return desired.Claims{}, err
+		}
+		return k.completeHolder(ctx, cluster, folder, other, survey.New), nil
 	})
+	if err != nil {
+		return Survey{}, fmt.Errorf("read the manifests of the other clusters in the state store: %w", err)
+	}
+
+	// The cluster's own folder may hold another cluster. If it cannot be read, it is not taken for a claimant of itself.
 	neighbors = append(neighbors, stored)
-	survey.OtherClaimants = slices.DeleteFunc(neighbors, func(n desired.Claims) bool {
-		return len(n.Items) == 0 || (n.Cluster == "" && n.Items[0].Value == own)
+	survey.OtherClaimants = slices.DeleteFunc(neighbors, func(neighbor desired.Claims) bool {
+		return len(neighbor.Items) == 0 || (neighbor.Cluster == "" && neighbor.Items[0].Value == own)
 	})
-	return survey, err
+	return survey, nil
 }
 
 // findNeighbors returns the folders, other than the cluster's own, that may have the config of a cluster with a conflicting
 // claim.
 func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desired.Claim) ([]string, error) {
 	parents := []string{topology.ParentFolder(own)}
-	folders := []string{}
+	var folders []string
 	for _, claim := range claims {
 		if !claim.IsStore() || !strings.HasPrefix(claim.Value, "s3://") || strings.HasPrefix(claim.Value, own+"/") {
 			continue
 		}
 		parents = append(parents, claim.Value)
-		for folder, last := claim.Value, ""; folder != last; folder, last = topology.ParentFolder(folder), folder {
-			folders = append(folders, folder)
-		}
+		folders = append(folders, listWithAncestors(claim.Value)...)
 	}
 
 	for _, parent := range parents {
-		store, err := k.Stores.Open(ctx, parent)
-		var names []string
-		if err == nil {
-			names, err = kopsstore.Folders(ctx, store)
-		}
+		names, err := k.listFolders(ctx, parent)
 		if err != nil && !isInaccessible(err) {
 			return nil, err
 		}
@@ -143,6 +151,24 @@ func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desire
 	return slices.DeleteFunc(slices.Compact(folders), func(folder string) bool { return folder == own }), nil
 }
 
+// listWithAncestors returns a folder and all folders above it, up to its bucket.
+func listWithAncestors(folder string) []string {
+	folders := []string{folder}
+	for parent := topology.ParentFolder(folder); parent != folder; parent = topology.ParentFolder(folder) {
+		folders = append(folders, parent)
+		folder = parent
+	}
+	return folders
+}
+
+func (k *Checker) listFolders(ctx context.Context, url string) ([]string, error) {
+	store, err := k.Stores.Open(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	return kopsstore.Folders(ctx, store)
+}
+
 // isInaccessible reports whether err means that a bucket is missing, or that access was denied. If the cluster needs that bucket,
 // the plan fails later.
 func isInaccessible(err error) bool {
@@ -150,23 +176,29 @@ func isInaccessible(err error) bool {
 	return denied || awsapi.Code(err) == "NoSuchBucket"
 }
 
+// A manifestScope says which of a cluster's stored manifests are read.
+type manifestScope int
+
+const (
+	onlyCluster manifestScope = iota
+	allManifests
+)
+
 // readClaims returns the claims of the cluster in a folder, or the zero value if there is none. A cluster whose config can be
 // listed but not read claims only its folder.
-func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool) (desired.Claims, error) {
-	store, err := k.Stores.Open(ctx, folder)
-	var objects []kopsstore.Object
-	if err == nil {
-		objects, err = store.Objects(ctx, "config", "")
+func (k *Checker) readClaims(ctx context.Context, folder string, scope manifestScope) (desired.Claims, error) {
+	store, objects, err := k.findConfig(ctx, folder)
+	if isInaccessible(err) {
+		return desired.Claims{}, nil
 	}
-	objects = slices.DeleteFunc(objects, func(o kopsstore.Object) bool { return o.Key != "config" })
-	if len(objects) == 0 {
-		if isInaccessible(err) {
-			err = nil
-		}
+	if err != nil {
 		return desired.Claims{}, err
 	}
+	if len(objects) == 0 {
+		return desired.Claims{}, nil
+	}
 
-	if withGroups {
+	if scope == allManifests {
 		groups, err := store.Objects(ctx, "instancegroup/", "")
 		if err != nil {
 			return desired.Claims{}, err
@@ -174,12 +206,12 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 		objects = append(objects, groups...)
 	}
 
-	files, err := awsapi.MapConcurrently(ctx, objects, func(ctx context.Context, o kopsstore.Object) (desired.File, error) {
-		data, err := store.Read(ctx, o.Key)
-		if errors.Is(err, fs.ErrNotExist) {
-			err = nil
+	files, err := awsapi.MapConcurrently(ctx, objects, func(ctx context.Context, object kopsstore.Object) (desired.File, error) {
+		data, err := store.Read(ctx, object.Key)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // it may have been deleted since it was listed
+			return desired.File{}, err
 		}
-		return desired.File{Name: o.Key, Data: data}, err
+		return desired.File{Name: object.Key, Data: data}, nil
 	})
 	if isInaccessible(err) {
 		return desired.Claims{Items: []desired.Claim{{Kind: desired.ClaimStateStore, Value: folder}}}, nil
@@ -194,26 +226,42 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 	return desired.Claims{}, nil
 }
 
+// findConfig opens a folder, and returns its Cluster manifest as the only object, or no object.
+func (k *Checker) findConfig(ctx context.Context, folder string) (kopsstore.Store, []kopsstore.Object, error) {
+	store, err := k.Stores.Open(ctx, folder)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	objects, err := store.Objects(ctx, "config", "")
+	if err != nil {
+		return nil, nil, err
+	}
+	return store, slices.DeleteFunc(objects, func(object kopsstore.Object) bool { return object.Key != "config" }), nil
+}
+
 // completeHolder returns the zero value if holder, the claims of the other cluster in folder, overlaps none of claims. Otherwise
 // it adds what Quorate has recorded about the holder: what it shares, and whether it was deleted, which frees all its claims
 // except stores. If those records cannot be read, nothing is shared or freed.
 func (k *Checker) completeHolder(
-	ctx context.Context, c desired.Cluster, folder string, holder desired.Claims, claims []desired.Claim,
+	ctx context.Context, cluster desired.Cluster, folder string, holder desired.Claims, claims []desired.Claim,
 ) desired.Claims {
-	if !slices.ContainsFunc(claims, func(claim desired.Claim) bool { return slices.ContainsFunc(holder.Items, claim.Overlaps) }) {
+	isHeld := func(claim desired.Claim) bool { return slices.ContainsFunc(holder.Items, claim.Overlaps) }
+	if !slices.ContainsFunc(claims, isHeld) {
 		return desired.Claims{}
 	}
 	if holder.Cluster == "" {
 		return holder
 	}
 
-	store, err := k.Store(ctx, desired.Cluster{Name: holder.Cluster, Region: c.Region, ConfigBase: folder})
+	store, err := k.Store(ctx, desired.Cluster{Name: holder.Cluster, Region: cluster.Region, ConfigBase: folder})
 	if err != nil {
 		return holder
 	}
 	if settings, _, err := state.Get[desired.Settings](ctx, store, SettingsDocument); err == nil {
 		holder.Shares = desired.Shares(settings.Annotations[""])
 	}
+
 	// A deletion leaves an empty record.
 	if known, found, err := state.Get[Identity](ctx, store, document); err == nil && found && known.Account == "" {
 		holder.Items = slices.DeleteFunc(holder.Items, func(claim desired.Claim) bool { return !claim.IsStore() })

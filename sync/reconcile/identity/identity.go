@@ -52,7 +52,13 @@ var duplicableKinds = []topology.Kind{
 
 // observedIdentity returns the identity that an observation of AWS shows.
 func observedIdentity(account string, c desired.Cluster, state actual.State) Identity {
-	ident := Identity{Account: account, Region: c.Region, Volumes: map[string]string{}, Network: map[topology.Ref]string{}}
+	ident := Identity{
+		Account: account,
+		Region:  c.Region,
+		Volumes: map[string]string{},
+		Network: map[topology.Ref]string{},
+	}
+
 	for ref, r := range state.Topology.All() {
 		if slices.Contains(duplicableKinds, ref.Kind) && topology.OwnershipOf(r) == topology.Owned {
 			ident.Network[ref] = state.Bindings[ref]
@@ -73,6 +79,7 @@ func (ident Identity) merge(observed Identity) Identity {
 	volumes := map[string]string{}
 	maps.Copy(volumes, ident.Volumes)
 	maps.Copy(volumes, observed.Volumes)
+
 	observed.VPC = cmp.Or(observed.VPC, ident.VPC)
 	observed.Volumes = volumes
 	observed.Recreated = ident.Recreated && len(volumes) == 0
@@ -95,7 +102,7 @@ func (ident Identity) unlistedIDs(observed Identity) []string {
 
 // missingNetworkIDs returns the IDs in Network that are still desired, but were not observed under any name.
 func (ident Identity) missingNetworkIDs(want topology.Topology, observed topology.Bindings) []string {
-	ids := []string{}
+	var ids []string
 	listed := slices.Collect(maps.Values(observed))
 	for ref := range want.All() {
 		if id := ident.Network[ref]; id != "" && !slices.Contains(listed, id) {

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -22,10 +23,11 @@ const document = "identity.json"
 // recreate a lost resource. A deletion, or a loss that a user has confirmed, is recorded only if the plan is about to be applied
 // (proceeds).
 func (k *Checker) Save(ctx context.Context, c desired.Cluster, result Result, proceeds bool) error {
-	givesUp := c.Policy.Deletion || len(result.GivenUp) > 0
 	if result.known == nil || len(result.Refused) > 0 {
 		return nil
 	}
+
+	givesUp := c.Policy.Deletion || len(result.GivenUp) > 0
 	if givesUp && !proceeds {
 		return nil
 	}
@@ -35,7 +37,7 @@ func (k *Checker) Save(ctx context.Context, c desired.Cluster, result Result, pr
 
 	store, err := k.Store(ctx, c)
 	if err != nil {
-		return err
+		return fmt.Errorf("open the state store: %w", err)
 	}
 	return state.Update(ctx, store, document, func(stored **Identity) error {
 		*stored = &result.Identity
@@ -56,7 +58,7 @@ func (r *Result) PruneCreated(shown topology.Topology, now time.Time) {
 func (k *Checker) SaveCreated(ctx context.Context, c desired.Cluster, changes creation.Log) error {
 	store, err := k.Store(ctx, c)
 	if err != nil {
-		return err
+		return fmt.Errorf("open the state store: %w", err)
 	}
 	return state.Update(ctx, store, document, func(stored *Identity) error {
 		stored.Created = stored.Created.With(changes)
@@ -73,19 +75,25 @@ type record struct {
 
 // loadRecord reads the cluster's record. If there is none and AWS lists no VPC either, the bucket may also belong to another
 // account. It then falls back to the audit log.
-func (k *Checker) loadRecord(ctx context.Context, c desired.Cluster, observed Identity) (r record, err error) {
+func (k *Checker) loadRecord(ctx context.Context, c desired.Cluster, observed Identity) (record, error) {
 	stored, found, err := k.readDocument(ctx, c)
-	switch {
-	case err != nil:
-		return r, err
-	case found:
-		r.Identity = stored
-		r.stored = &stored
-		r.Recreated = r.Recreated || r.Account == "" // a deletion leaves an empty record
-	case k.AuditedIdentity != nil && observed.VPC == "":
-		r.Identity, err = k.AuditedIdentity(ctx, c.Name)
+	if err != nil {
+		return record{}, err
 	}
-	return r, err
+	if found {
+		known := record{Identity: stored, stored: &stored}
+		known.Recreated = stored.Recreated || stored.Account == "" // a deletion leaves an empty record
+		return known, nil
+	}
+
+	if k.AuditedIdentity == nil || observed.VPC != "" {
+		return record{}, nil
+	}
+	audited, err := k.AuditedIdentity(ctx, c.Name)
+	if err != nil {
+		return record{}, err
+	}
+	return record{Identity: audited}, nil
 }
 
 func (k *Checker) readDocument(ctx context.Context, c desired.Cluster) (stored Identity, found bool, err error) {
@@ -94,7 +102,7 @@ func (k *Checker) readDocument(ctx context.Context, c desired.Cluster) (stored I
 	}
 	store, err := k.Store(ctx, c)
 	if err != nil {
-		return stored, false, err
+		return Identity{}, false, fmt.Errorf("open the state store: %w", err)
 	}
 	return state.Get[Identity](ctx, store, document)
 }
@@ -103,14 +111,17 @@ func (k *Checker) readDocument(ctx context.Context, c desired.Cluster) (stored I
 // cluster. That call reports any read errors.
 func (k *Checker) Prefetch(ctx context.Context, c desired.Cluster) *Checker {
 	cached := *k
-	_ = awsapi.RunConcurrently(func() error { // after a panic, Check reads again
+	readAccount := func() error {
 		account, err := k.Account(ctx)
 		cached.Account = func(context.Context) (string, error) { return account, err }
 		return nil
-	}, func() error {
+	}
+	readRecord := func() error {
 		stored, found, err := k.readDocument(ctx, c)
 		cached.prefetched = func() (Identity, bool, error) { return stored, found, err }
 		return nil
-	})
+	}
+
+	_ = awsapi.RunConcurrently(readAccount, readRecord) // after a panic, Check reads again
 	return &cached
 }

@@ -98,27 +98,35 @@ type Lease struct {
 // Acquire takes the lease, and renews it in the background. If another process has it, Acquire waits until that process renews it,
 // and then returns [ErrHeld], or until it expires. Acquire also waits if the holder is known to be dead, such as an earlier run of
 // this process, because a call from that holder may still be on its way to AWS.
-func Acquire(ctx context.Context, object Object, c Claim) (*Lease, error) {
-	if c.Now == nil {
-		c.Now = time.Now
+func Acquire(ctx context.Context, object Object, claim Claim) (*Lease, error) {
+	if claim.Now == nil {
+		claim.Now = time.Now
 	}
-	c.Duration = cmp.Or(c.Duration, DefaultDuration)
+	claim.Duration = cmp.Or(claim.Duration, DefaultDuration)
 
-	l := &Lease{claim: c, object: object, id: rand.Text(), renewalDone: make(chan struct{}), lost: make(chan struct{})}
+	l := &Lease{
+		claim:       claim,
+		object:      object,
+		id:          rand.Text(),
+		renewalDone: make(chan struct{}),
+		lost:        make(chan struct{}),
+	}
 	l.record = Record{
 		ID:      l.id,
-		Holder:  c.Holder,
-		Commit:  c.Commit,
-		Since:   c.Now().UTC().Round(time.Second),
-		Seconds: c.Duration.Seconds(),
+		Holder:  claim.Holder,
+		Commit:  claim.Commit,
+		Since:   claim.Now().UTC().Round(time.Second),
+		Seconds: claim.Duration.Seconds(),
 	}
-	if c.Parent != nil {
-		l.record.Parent = c.Parent.ID()
+	if claim.Parent != nil {
+		l.record.Parent = claim.Parent.ID()
 	}
 
 	if err := l.acquire(ctx); err != nil {
 		return nil, err
 	}
+
+	// The renewal must outlast ctx, so that the holder can still finish its calls during a shutdown.
 	renewing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l.stopRenewal = cancel
 	go l.renewLoop(renewing)
@@ -155,7 +163,9 @@ func (l *Lease) acquire(ctx context.Context) error {
 			if l.claim.OnWait != nil {
 				l.claim.OnWait(current, unchangedSince.Add(current.duration()))
 			}
-			if err := sleep(ctx, min(current.duration()/pollsPerDuration, current.duration()-now.Sub(unchangedSince))); err != nil {
+
+			untilExpiry := current.duration() - now.Sub(unchangedSince)
+			if err := sleep(ctx, min(current.duration()/pollsPerDuration, untilExpiry)); err != nil {
 				return err
 			}
 		}
@@ -213,13 +223,15 @@ func (l *Lease) isFromPreviousLeader(r Record) bool {
 // renewLoop renews the lease until it is released or lost.
 func (l *Lease) renewLoop(ctx context.Context) {
 	defer close(l.renewalDone)
-	for pause := l.claim.Duration / renewalsPerDuration; ; {
+
+	pause := l.claim.Duration / renewalsPerDuration
+	for {
 		if sleep(ctx, pause) != nil {
 			return
 		}
 
-		pause = l.claim.Duration / renewalsPerDuration
 		err := l.write(ctx, l.claim.Duration/pollsPerDuration, func(*Record) {})
+
 		l.mu.Lock()
 		l.renewErr = err
 		if errors.Is(err, ErrHeld) {
@@ -232,6 +244,8 @@ func (l *Lease) renewLoop(ctx context.Context) {
 		if ended {
 			return
 		}
+
+		pause = l.claim.Duration / renewalsPerDuration
 		if err != nil {
 			pause = l.claim.Duration / retriesPerDuration
 		}

@@ -24,6 +24,7 @@ type Holder struct {
 	Secret string `json:"secret,omitempty"`
 }
 
+// String names the process for a message. It leaves out the secret.
 func (h Holder) String() string {
 	return fmt.Sprintf("%s on %s (process %d)", h.Service, h.Host, h.Process)
 }
@@ -75,12 +76,12 @@ func (e *HeldError) Error() string { return ErrHeld.Error() + ": " + e.Record.St
 // Is makes [errors.Is] match [ErrHeld].
 func (e *HeldError) Is(target error) bool { return target == ErrHeld }
 
-func newHeldError(r Record) error { return &HeldError{r} }
+func newHeldError(r Record) error { return &HeldError{Record: r} }
 
 // Observe reads a lease without changing it. A lease that was never taken is reported as free.
 func Observe(ctx context.Context, object Object) (Record, error) {
-	r, _, err := readRecord(ctx, object)
-	return r, err
+	record, _, err := readRecord(ctx, object)
+	return record, err
 }
 
 // readRecord returns the lease's record and its tag. A missing object yields a free record and an empty tag.
@@ -93,13 +94,13 @@ func readRecord(ctx context.Context, object Object) (Record, string, error) {
 		return Record{}, "", err
 	}
 
-	r := Record{Seconds: DefaultDuration.Seconds()}
-	err = format.Unmarshal("the lease", data, &r)
+	record := Record{Seconds: DefaultDuration.Seconds()}
+	err = format.Unmarshal("the lease", data, &record)
 	if format.IsTooNew(err) {
 		return Record{}, "", err
 	}
 	if err != nil {
 		return Record{}, "", fmt.Errorf("it is damaged; remove it when no service works on the cluster: %w", err)
 	}
-	return r, tag, nil
+	return record, tag, nil
 }
