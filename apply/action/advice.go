@@ -40,7 +40,7 @@ const (
 type Advice struct {
 	Verb  Verb
 	Group topology.Ref
-	// Volume and Instance are the AWS ids of what is acted upon.
+	// Volume and Instance are the AWS IDs of what is acted upon.
 	Volume, Instance string
 
 	// Inconclusive is set if it is unknown whether the instance is broken.
@@ -58,10 +58,10 @@ type Advice struct {
 	Reason condition.Condition
 }
 
-// IsEmpty reports whether the advice is empty.
+// IsEmpty reports whether there is nothing to do or report.
 func (a Advice) IsEmpty() bool { return a.Verb == "" }
 
-// For returns the advice as that for the given group. Empty advice stays empty.
+// For returns the advice with the group that it is about. Empty advice stays empty.
 func (a Advice) For(group topology.Ref) Advice {
 	if !a.IsEmpty() {
 		a.Group = group

@@ -61,6 +61,7 @@ func (d Decision) String() string {
 	return strings.Join(words, " ")
 }
 
+// listNames flattens the lists among the actions. A question mark follows each action whose failure is ignored.
 func listNames(actions []Action) (names []string) {
 	for _, a := range actions {
 		switch a := a.(type) {

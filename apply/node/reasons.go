@@ -264,7 +264,7 @@ func (r *Remover) ReplaceUnjoined(
 		group:       group,
 		workers:     workers,
 		phase:       disruption.Start,
-		decision:    pace.Decision{Actions: []pace.Action{{Verb: pace.Replace, Instance: instance}}},
+		decision:    pace.Batch{Actions: []pace.Action{{Verb: pace.Replace, Instance: instance}}},
 		admit:       func(worker, pace.Verb) error { return nil },
 		beforeDrain: func(worker) error { return record(ctx) },
 	}
@@ -277,12 +277,12 @@ func (r *Remover) ReplaceUnjoined(
 
 // restrictIfPaused returns the decision unchanged unless the cluster is paused. During a pause, it keeps only the actions on
 // workers that are already draining or detached.
-func (r *Remover) restrictIfPaused(decision pace.Decision, workers []worker) pace.Decision {
+func (r *Remover) restrictIfPaused(decision pace.Batch, workers []worker) pace.Batch {
 	if !r.in.Paused.IsSet() {
 		return decision
 	}
 
-	restricted := pace.Decision{Wait: decision.Wait}
+	restricted := pace.Batch{Wait: decision.Wait}
 	for _, a := range decision.Actions {
 		if slices.ContainsFunc(workers, func(w worker) bool { return w.ID == a.Instance && (w.Draining || w.Detached) }) {
 			restricted.Actions = append(restricted.Actions, a)

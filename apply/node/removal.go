@@ -24,7 +24,7 @@ type removal struct {
 	*Remover
 	group    topology.InstanceGroup
 	workers  []worker
-	decision pace.Decision
+	decision pace.Batch
 
 	// The next three fields apply, in this order, to a worker whose drain has not started. admit returns nil if the action may
 	// start, and otherwise a wait. phase determines whether a pause blocks the action. beforeDrain is called just before the

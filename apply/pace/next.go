@@ -52,14 +52,15 @@ type Group struct {
 	// RunsQuorate is true if the service has a pod in the group. The group then surges by one even if maxSurge is zero: an evicted
 	// service cannot terminate the instance whose replacement it needs to run again.
 	RunsQuorate bool
-	// CannotSurge is true if no instance can be detached, as in a node pool of Karpenter. It overrides maxSurge, NeedsRoom and RunsQuorate.
+	// CannotSurge is true if no instance can be detached, as in a node pool of Karpenter. It overrides maxSurge, NeedsRoom and
+	// RunsQuorate.
 	CannotSurge bool
 }
 
 // A Verb is an operation on an instance.
 type Verb string
 
-// The operations that a [Decision] can ask for.
+// The operations that a [Batch] can ask for.
 const (
 	// Detach removes the instance from its group without lowering the desired capacity. The group launches a replacement while
 	// the instance keeps running.
@@ -78,8 +79,8 @@ type Action struct {
 	Instance string
 }
 
-// A Decision lists the actions to perform now. If both of its fields are empty, the group is done.
-type Decision struct {
+// A Batch lists the actions to perform now. If both of its fields are empty, the group is done.
+type Batch struct {
 	Actions []Action
 	// Wait is the reason why the group cannot proceed further yet.
 	Wait condition.Condition
@@ -87,28 +88,28 @@ type Decision struct {
 
 // Next returns the next actions of a group's rolling update. It keeps at least the desired capacity minus maxUnavailable
 // instances available. The first new instance is a canary: it must be ready before a second old instance is touched.
-func Next(group Group) Decision {
+func Next(group Group) Batch {
 	state := newGroupState(group)
 	if len(state.old) == 0 {
-		return Decision{Wait: state.terminationWait()}
+		return Batch{Wait: state.terminationWait()}
 	}
 
-	decision := Decision{Actions: state.continueDrains()}
+	batch := Batch{Actions: state.continueDrains()}
 	switch {
 	case state.canaryReady:
 		started := state.startReplacements(state.freeSlots(), len(state.old))
-		decision.Actions = append(decision.Actions, started...)
-		decision.Actions = append(decision.Actions, state.detachForSurge(state.maxSurge-state.detached, started)...)
+		detached := state.detachForSurge(state.maxSurge-state.detached, started)
+		batch.Actions = slices.Concat(batch.Actions, started, detached)
 	case state.isCanaryInFlight():
-		decision.Wait = condition.Of(condition.CanaryFirst)
+		batch.Wait = condition.Of(condition.CanaryFirst)
 	default:
-		decision.Actions = append(decision.Actions, state.startCanary()...)
+		batch.Actions = append(batch.Actions, state.startCanary()...)
 	}
 
-	if len(decision.Actions) == 0 && !decision.Wait.IsSet() {
-		decision.Wait = state.waitReason()
+	if len(batch.Actions) == 0 && !batch.Wait.IsSet() {
+		batch.Wait = state.waitReason()
 	}
-	return decision
+	return batch
 }
 
 // startCanary starts with a single instance, whose replacement shows whether the new launch template works. It prefers to
@@ -200,8 +201,12 @@ func newGroupState(group Group) groupState {
 			state.available++
 		}
 
+		// An instance that waits is neither replaced nor a canary, unless its drain has already begun.
+		if inst.Waits && !inst.Draining {
+			continue
+		}
+
 		switch {
-		case inst.Waits && !inst.Draining:
 		case inst.Old:
 			state.old = append(state.old, inst)
 		case inst.Ready:
@@ -214,8 +219,8 @@ func newGroupState(group Group) groupState {
 }
 
 // sortOldInstances sorts the old instances into replacement order. The criteria, by priority, are: unblocked before blocked,
-// attached before detached (the surge capacity), not ready before ready, those with a failing pod first,
-// zones with more old instances first, and oldest first.
+// attached before detached (the surge capacity), not ready before ready, those with a failing pod first, zones with more old
+// instances first, and oldest first.
 func (s *groupState) sortOldInstances() {
 	perZone := map[string]int{}
 	for _, inst := range s.old {
@@ -245,7 +250,10 @@ func boolToInt(b bool) int {
 // isCanaryInFlight reports whether a replacement has already started: an instance is terminating, draining or new, or the group
 // is below its desired capacity. It is called only while no new instance is ready.
 func (s groupState) isCanaryInFlight() bool {
-	return s.terminating > 0 || s.attached < s.Desired || slices.ContainsFunc(s.Instances, func(inst Instance) bool {
+	if s.terminating > 0 || s.attached < s.Desired {
+		return true
+	}
+	return slices.ContainsFunc(s.Instances, func(inst Instance) bool {
 		return !inst.Leaving && (inst.Draining || !inst.Old)
 	})
 }
@@ -259,16 +267,19 @@ func (s groupState) freeSlots() int {
 // there are others to replace, but only if it is ready. One that is not ready adds no capacity, so it would be drained again at
 // once, and its drain would never time out.
 func (s groupState) continueDrains() []Action {
-	var actions []Action
 	othersWaiting := slices.ContainsFunc(s.old, func(inst Instance) bool { return !inst.Blocked && !inst.Draining })
+
+	var actions []Action
 	for _, inst := range s.old {
-		switch {
-		case !inst.Draining:
-		case inst.Blocked && inst.Ready && othersWaiting:
-			actions = append(actions, Action{PostponeDrain, inst.ID})
-		default:
-			actions = append(actions, Action{Replace, inst.ID})
+		if !inst.Draining {
+			continue
 		}
+
+		verb := Replace
+		if inst.Blocked && inst.Ready && othersWaiting {
+			verb = PostponeDrain
+		}
+		actions = append(actions, Action{Verb: verb, Instance: inst.ID})
 	}
 	return actions
 }
@@ -281,7 +292,7 @@ func (s groupState) detachForSurge(n int, started []Action) []Action {
 		isStarted := slices.ContainsFunc(started, func(a Action) bool { return a.Instance == inst.ID })
 		canDetach := !inst.Detached && inst.isAvailable() && !isStarted
 		if canDetach && len(actions) < n {
-			actions = append(actions, Action{Detach, inst.ID})
+			actions = append(actions, Action{Verb: Detach, Instance: inst.ID})
 		}
 	}
 	return actions
@@ -296,10 +307,10 @@ func (s groupState) startReplacements(slots, limit int) []Action {
 			continue
 		}
 		if !inst.Ready {
-			actions = append(actions, Action{Replace, inst.ID})
+			actions = append(actions, Action{Verb: Replace, Instance: inst.ID})
 		} else if slots > 0 {
 			slots--
-			actions = append(actions, Action{Replace, inst.ID})
+			actions = append(actions, Action{Verb: Replace, Instance: inst.ID})
 		}
 	}
 	return actions

@@ -30,7 +30,7 @@ func parseInstances(text string) []Instance {
 	return instances
 }
 
-func formatDecision(d Decision) string {
+func formatDecision(d Batch) string {
 	var words []string
 	for _, a := range d.Actions {
 		words = append(words, string(a.Verb)+" "+a.Instance)
@@ -116,7 +116,7 @@ func TestNoDecisionExceedsMaxSurgeOrMaxUnavailable(t *testing.T) {
 	t.Logf("%d groups", groups)
 }
 
-func checkDecision(g Group, d Decision) (violation string) {
+func checkDecision(g Group, d Batch) (violation string) {
 	surge, maxUnavailable := g.Settings.MaxSurge.N, g.Settings.MaxUnavailable.N
 	if surge+maxUnavailable == 0 {
 		maxUnavailable = 1
@@ -218,7 +218,7 @@ func (w *simulation) launch(old, ready bool) {
 	})
 }
 
-func (w *simulation) applyDecision(d Decision) {
+func (w *simulation) applyDecision(d Batch) {
 	for _, a := range d.Actions {
 		m := &w.group.Instances[slices.IndexFunc(w.group.Instances, func(m Instance) bool { return m.ID == a.Instance })]
 		switch a.Verb {
@@ -281,7 +281,7 @@ func TestRetireRespectsRollingUpdateSettings(t *testing.T) {
 }
 
 // done reports whether the decision has no action and no reason to wait.
-func (d Decision) done() bool { return len(d.Actions) == 0 && !d.Wait.IsSet() }
+func (d Batch) done() bool { return len(d.Actions) == 0 && !d.Wait.IsSet() }
 
 func TestAGroupGivesUpOneInstanceForACanary(t *testing.T) {
 	for name, tc := range map[string]struct{ instances, want string }{
