@@ -96,9 +96,7 @@ func fillRecord(result reconcile.Result, record *audit.Record, c desired.Cluster
 	record.Trigger = string(reason)
 	record.Manifest, record.Plan, record.Identity = c.Digest, result.Planned.Plan.Digest(), auditedIdentity(result)
 	record.PreflightOverridden = printable.JoinFirst(result.Planned.Overridden, 3, "; ")
-	if d := result.Decision; d != nil {
-		record.Override = d.Override
-	}
+	record.Override = result.Override
 }
 
 // auditedIdentity returns the account, region and VPC in which the cluster was observed, or an empty identity while it is being

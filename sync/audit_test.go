@@ -20,9 +20,9 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
@@ -71,7 +71,7 @@ func (c *fakeAuditor) Flush(context.Context) error { return nil }
 func TestReconcileIsAuditedIfItChangedOrRefusedAnything(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a.masters.ha.example.com"}
-	forbidden := reconcile.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "a CIDR cannot be changed")}}}}
+	forbidden := planning.Planned{Plan: diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "a CIDR cannot be changed")}}}}
 	refuse := quorum.Verdict{Answer: quorum.Refuse, Cluster: "main", Reason: newReason("never a majority"), Margin: quorum.Margin{Voters: 1, HealthyNow: 1, Majority: 1}}
 	wait := refuse
 	wait.Answer = quorum.Wait
@@ -106,7 +106,7 @@ func TestReconcileIsAuditedIfItChangedOrRefusedAnything(t *testing.T) {
 }
 
 func TestOnlyATeardownRemovesTheIdentityFromTheAuditLog(t *testing.T) {
-	deleting := reconcile.Planned{Identity: identity.Result{Identity: identity.Identity{Account: "111111111111", VPC: "vpc-1", Deleting: true}}}
+	deleting := planning.Planned{Identity: identity.Result{Identity: identity.Identity{Account: "111111111111", VPC: "vpc-1", Deleting: true}}}
 	for mode, want := range map[input.Mode]string{input.ModeFinishInFlight: "vpc-1", input.ModePlanOnly: "vpc-1", input.ModeTeardown: ""} {
 		var record audit.Record
 		fillRecord(reconcile.Result{Planned: deleting, Mode: mode}, &record, desired.Cluster{}, "abc", "")
@@ -184,8 +184,8 @@ func TestControllerReportsEveryReconcileToTheAuditor(t *testing.T) {
 func TestStartRecordNamesAuthorAndOverride(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "one.example.com"}
 	result := reconcile.Result{
-		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
-		Decision: &promotion.Decision{Override: "now-3fa2b81c90de"},
+		Planned:  planning.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
+		Override: "now-3fa2b81c90de",
 	}
 	if r := newStartRecord(built(result), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.Override != "now-3fa2b81c90de" {
 		t.Errorf("start record = %+v, want the author, one step and the override", r)
@@ -195,7 +195,7 @@ func TestStartRecordNamesAuthorAndOverride(t *testing.T) {
 func TestAPreflightOverrideIsAudited(t *testing.T) {
 	const overridden = "vpc/one.example.com: IAM does not allow this role ec2:CreateVpc"
 	var record audit.Record
-	fillRecord(reconcile.Result{Planned: reconcile.Planned{Overridden: []string{overridden}}}, &record, desired.Cluster{}, "abc", "")
+	fillRecord(reconcile.Result{Planned: planning.Planned{Overridden: []string{overridden}}}, &record, desired.Cluster{}, "abc", "")
 	if record.PreflightOverridden != overridden {
 		t.Errorf("PreflightOverridden = %q, want %q", record.PreflightOverridden, overridden)
 	}

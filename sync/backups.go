@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/web"
 )
@@ -93,7 +93,7 @@ func (s *Service) verifyBackups(ctx context.Context, cluster desired.Cluster) (b
 	var all []backups.Status
 	client, err := s.access.Backups(ctx, cluster)
 	if err == nil {
-		settings, _, err = reconcile.AcceptedSettings(ctx, client.State)
+		settings, _, err = records.AcceptedSettings(ctx, client.State)
 	}
 	if err == nil && settings.VerifyBackups == 0 {
 		return backupReport{result: verificationOff}, nil

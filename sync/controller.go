@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
@@ -73,8 +74,8 @@ type controllerConfig struct {
 	// Schema, if set, finds the fields of manifests that kops does not know.
 	Schema desired.SchemaFunc
 
-	// Plan computes the plan for a cluster without changing anything, like [reconcile.Planner.Plan].
-	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
+	// Plan computes the plan for a cluster without changing anything, like [planning.Planner.Plan].
+	Plan func(ctx context.Context, c desired.Cluster) (planning.Planned, error)
 	// IsHandedBack reports whether a cluster whose manifests were removed may be forgotten, like [Service.isHandedBack].
 	IsHandedBack func(context.Context, desired.Cluster) bool
 	// Queue runs the reconciles.

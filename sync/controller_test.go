@@ -32,6 +32,7 @@ import (
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
@@ -119,7 +120,7 @@ type testEnv struct {
 	// results overrides the result of a cluster's reconciles. By default a cluster is up to date.
 	results map[string]func() reconcile.Result
 	// planned is what plan returns for every cluster.
-	planned   reconcile.Planned
+	planned   planning.Planned
 	stop      context.CancelFunc
 	auditor   audit.Recorder
 	inventory memoryDocument
@@ -195,7 +196,7 @@ func (env *testEnv) run(_ context.Context, t task) reconcile.Result {
 	if result := env.results[c.Name]; result != nil {
 		return built(result())
 	}
-	return built(reconcile.Result{Planned: reconcile.Planned{Cluster: c}})
+	return built(reconcile.Result{Planned: planning.Planned{Cluster: c}})
 }
 
 // takeRuns returns the reconciles since the last call, sorted.
@@ -532,7 +533,7 @@ func TestForbiddenChangeIsRefusedAndNotRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		forbidden := diff.Plan{Changes: []diff.Change{{Ref: topology.Ref{Kind: topology.KindVPC, Name: "one"}, Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "AWS cannot change the CIDR of a VPC")}}}
 		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
-			return reconcile.Result{Planned: reconcile.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}}
+			return reconcile.Result{Planned: planning.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}}
 		}}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
 		startController(t, env)

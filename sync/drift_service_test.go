@@ -14,13 +14,14 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
 func TestNoDriftStatusIsPostedOncePerCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		report := &drift.Report{PreviouslyApplied: true}
-		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: reconcile.Planned{Drift: report}} }}}
+		env := &testEnv{results: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: planning.Planned{Drift: report}} }}}
 		env.branch.push("a", map[string]string{"one": manifestNamed("one.example.com")})
 		startController(t, env)
 		driftStatuses := func() (texts []string) {
@@ -53,7 +54,7 @@ func TestNoDriftStatusIsPostedOncePerCommit(t *testing.T) {
 
 func TestANewerKopsInTheStateStoreFailsTheDriftStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		planned := reconcile.Planned{KopsDrift: condition.Of(condition.KopsVersionDiffers, "version", "1.37.9")}
+		planned := planning.Planned{KopsDrift: condition.Of(condition.KopsVersionDiffers, "version", "1.37.9")}
 		env := &testEnv{results: map[string]func() reconcile.Result{
 			"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: planned} },
 		}}
@@ -86,7 +87,7 @@ func TestDriftCorrectionIsAuditedWithTheDriftTrigger(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				planned := reconcile.Planned{Drift: c.report, Steps: steps}
+				planned := planning.Planned{Drift: c.report, Steps: steps}
 				if record := newStartRecord(built(reconcile.Result{Planned: planned}), "a", ""); record.Trigger != c.startTrigger {
 					t.Errorf("the start record has the wrong trigger: %+v", record)
 				}

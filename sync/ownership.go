@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/state"
 )
 
@@ -184,6 +184,6 @@ func hasResources(ctx context.Context, provider *access.Provider, c desired.Clus
 	if err != nil {
 		return false, err
 	}
-	found, err := planner.Observe(ctx, reconcile.ScopeOf(desired.Cluster{Name: c.Name, Region: c.Region}))
+	found, err := planner.Observe(ctx, planning.ScopeOf(desired.Cluster{Name: c.Name, Region: c.Region}))
 	return found.Topology.Len()+len(found.Instances) > 0, err
 }

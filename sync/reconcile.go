@@ -12,15 +12,16 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 )
 
 // planCluster computes the plan for a cluster without changing anything.
-func (r *repository) planCluster(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
+func (r *repository) planCluster(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
 	c = r.upgradeSteps.addTo(c)
 	planner, err := r.service.access.Planner(ctx, c)
 	if err != nil {
-		return reconcile.Planned{}, err
+		return planning.Planned{}, err
 	}
 	return planner.Plan(ctx, c)
 }
@@ -124,7 +125,7 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 }
 
 // onPlan shows a plan with changes in the UI, and calls the listener.
-func (s *Service) onPlan(p reconcile.Planned) {
+func (s *Service) onPlan(p planning.Planned) {
 	if len(p.Plan.Changes) > 0 {
 		s.board.SetPlan(p.Render())
 	}

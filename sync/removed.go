@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -58,7 +59,7 @@ func (cr *commitReporter) removedManifestStatus(ctx context.Context, c desired.C
 		return commitstatus.Error,
 			commitstatus.Describe(apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: "))
 	case planned.IsDeleted():
-		return commitstatus.Success, planned.DescribeLeftovers()
+		return commitstatus.Success, reconcile.DescribeLeftovers(planned.State.Leftovers)
 	}
 	return commitstatus.Failure, commitstatus.Describe(condition.Of(condition.DeletionUnfinished,
 		"resources", len(planned.Plan.Changes),
@@ -75,7 +76,7 @@ func (s *Service) isHandedBack(ctx context.Context, c desired.Cluster) bool {
 		return false
 	}
 
-	settings, _, err := reconcile.AcceptedSettings(ctx, store)
+	settings, _, err := records.AcceptedSettings(ctx, store)
 	if err != nil {
 		return awsapi.Code(err) == "NoSuchBucket"
 	}

@@ -14,12 +14,13 @@ import (
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/statustext"
 	"github.com/quorate/quorate/topology"
 )
 
-func (env *testEnv) plan(context.Context, desired.Cluster) (reconcile.Planned, error) {
+func (env *testEnv) plan(context.Context, desired.Cluster) (planning.Planned, error) {
 	env.mu.Lock()
 	defer env.mu.Unlock()
 	return env.planned, nil
@@ -36,13 +37,13 @@ var leftovers = []actual.Leftover{
 }
 
 // teardownPlan returns the plan that deletes the remaining resources.
-func teardownPlan(t *testing.T, remaining ...topology.Resource) reconcile.Planned {
+func teardownPlan(t *testing.T, remaining ...topology.Resource) planning.Planned {
 	t.Helper()
 	have, err := topology.New(remaining...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return reconcile.Planned{Plan: diff.Teardown(have, nil), State: actual.State{Topology: have, Leftovers: leftovers}}
+	return planning.Planned{Plan: diff.Teardown(have, nil), State: actual.State{Topology: have, Leftovers: leftovers}}
 }
 
 func TestRemovingAFolderSucceedsOnlyAfterDeletionFinished(t *testing.T) {
@@ -79,8 +80,8 @@ func TestDeletedClusterStatusListsRetainedResources(t *testing.T) {
 }
 
 func TestUnobservableClusterIsNotReportedAsDeleted(t *testing.T) {
-	s := newController(controllerConfig{Inventory: &memoryDocument{}, LastHead: &memoryDocument{}, Plan: func(context.Context, desired.Cluster) (reconcile.Planned, error) {
-		return reconcile.Planned{}, errors.New("no credentials")
+	s := newController(controllerConfig{Inventory: &memoryDocument{}, LastHead: &memoryDocument{}, Plan: func(context.Context, desired.Cluster) (planning.Planned, error) {
+		return planning.Planned{}, errors.New("no credentials")
 	}})
 	if state, text := s.reporter.removedManifestStatus(t.Context(), desired.Cluster{Policy: desired.Policy{Deletion: true}}); state != commitstatus.Error || !strings.Contains(text, "no credentials") {
 		t.Errorf("status = %s: %s; want an error that mentions the credentials", state, text)

@@ -79,7 +79,7 @@ type repository struct {
 
 	reviews      *review.Service
 	upgradeSteps *upgradeSteps
-	// lastLiveFacts maps a cluster name to a reconcile.LiveFacts with the control-plane status that its last reconcile observed,
+	// lastLiveFacts maps a cluster name to a planning.LiveFacts with the control-plane status that its last reconcile observed,
 	// for the plans of pull requests.
 	lastLiveFacts sync.Map
 }

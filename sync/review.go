@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/schedule"
@@ -73,7 +74,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 		Kops: func(ctx context.Context) manifests.Kops {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
-		Plan: func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error) {
+		Plan: func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (planning.Proposal, error) {
 			if base != nil {
 				base = new(r.upgradeSteps.addTo(*base))
 			}
@@ -121,17 +122,17 @@ func (s *Service) pullRequestAccess() *access.Provider {
 
 // liveFacts returns the last observed control-plane status of the merged cluster that has the name and region of a proposed
 // cluster, and a way to reach its API. If there is no such cluster, opening the API fails.
-func (r *repository) liveFacts(proposed desired.Cluster) reconcile.LiveFacts {
+func (r *repository) liveFacts(proposed desired.Cluster) planning.LiveFacts {
 	if merged, found := r.managedClusters()[proposed.Name]; found && merged.Region == proposed.Region {
 		last, _ := r.lastLiveFacts.Load(merged.Name)
-		live, _ := last.(reconcile.LiveFacts)
-		live.OpenAPI = func(ctx context.Context) (reconcile.UpgradeAPI, error) {
+		live, _ := last.(planning.LiveFacts)
+		live.OpenAPI = func(ctx context.Context) (planning.UpgradeAPI, error) {
 			return r.service.access.OpenUpgradeAPI(ctx, merged)
 		}
 		return live
 	}
 
-	return reconcile.LiveFacts{OpenAPI: func(context.Context) (reconcile.UpgradeAPI, error) {
+	return planning.LiveFacts{OpenAPI: func(context.Context) (planning.UpgradeAPI, error) {
 		return nil, errors.New("this service knows no merged cluster of that name and region")
 	}}
 }
@@ -147,13 +148,13 @@ func (s *Service) planPullRequest(
 	c desired.Cluster,
 	base *desired.Cluster,
 	trustedStore bool,
-	live reconcile.LiveFacts,
+	live planning.LiveFacts,
 	managed func() []desired.Claims,
-) (reconcile.Proposal, error) {
+) (planning.Proposal, error) {
 	provider.TrimClients(maxPullRequestClients)
 	planner, err := provider.Planner(ctx, c)
 	if err != nil {
-		return reconcile.Proposal{}, err
+		return planning.Proposal{}, err
 	}
 
 	planner.Prices = s.cfg.Prices
@@ -164,11 +165,11 @@ func (s *Service) planPullRequest(
 	}
 
 	if len(c.CustomStores()) > 0 {
-		return reconcile.Proposal{}, fmt.Errorf(
+		return planning.Proposal{}, fmt.Errorf(
 			"no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan",
 			c.Name)
 	}
-	return reconcile.Proposal{}, fmt.Errorf(
+	return planning.Proposal{}, fmt.Errorf(
 		"no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
 		c.Name, rules.File, strings.TrimSuffix(c.ConfigBase, "/"+c.Name))
 }
@@ -191,7 +192,7 @@ func validateRules(repo *gitrepo.PullMirror, commit string) []desired.Problem {
 // check.
 func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reconcile.Result) {
 	return func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
-		var live reconcile.LiveFacts
+		var live planning.LiveFacts
 		if seen := result.Report.ControlPlane; seen != nil {
 			live.ControlPlane = new(*seen)
 			live.ControlPlane.ControlPlane = seen.Compact()

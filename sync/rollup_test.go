@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -37,7 +38,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const one, two = "c1.example.com", "c2.example.com"
 		healthy := func() reconcile.Result {
-			return reconcile.Result{Mode: input.ModeApply, Planned: reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true}}}
+			return reconcile.Result{Mode: input.ModeApply, Planned: planning.Planned{Drift: &drift.Report{PreviouslyApplied: true}}}
 		}
 		env, files := &testEnv{results: map[string]func() reconcile.Result{}}, map[string]string{}
 		for i := range 40 {
@@ -85,7 +86,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 
 		setResult(two, func() reconcile.Result {
 			finding := drift.Finding{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "a"}, Path: "dns64", Mode: "report", Occurrence: drift.Occurrence{Since: time.Now()}}
-			return reconcile.Result{Planned: reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{finding}}}}
+			return reconcile.Result{Planned: planning.Planned{Drift: &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{finding}}}}
 		})
 		time.Sleep(11 * time.Minute)
 		expect("an untouched cluster drifts", "c", "failure: needs attention: "+two+"; 39 clusters up to date", states{"apply/" + two: "success", "drift/" + two: "failure"})

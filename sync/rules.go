@@ -23,12 +23,12 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 		return // a reconcile that a shutdown interrupted says nothing about the cluster
 	}
 
-	if result.Decision != nil && result.Decision.Override != "" && !result.Status.Reconcile.Gated {
+	if result.Override != "" && !result.Status.Reconcile.Gated {
 		s.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      head.Hash,
 			Context:     rulesContext,
 			State:       commitstatus.Success,
-			Description: result.Decision.Reason.String(),
+			Description: result.Verdict.Reason.String(),
 		})
 		s.reporter.rollUpStale.Store(true)
 	}

@@ -39,6 +39,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
@@ -277,7 +278,7 @@ func (e *scriptEnv) confirmOverride(name, idOf string) (err error) {
 	c := buildCluster(e.t, e.workingCopy[defaultManifestPath(idOf)])
 	planner, _ := e.backend.Planner(e.t.Context(), c)
 
-	var planned reconcile.Planned
+	var planned planning.Planned
 	e.whileUnlocked(func() { planned, err = planner.Plan(e.t.Context(), c) })
 	if err != nil {
 		return err
@@ -352,7 +353,7 @@ func (e *scriptEnv) startService() {
 	run := func(ctx context.Context, t task) reconcile.Result {
 		return reconciler.Run(ctx, reconcile.Request{Cluster: t.cluster, Commit: t.commit, Skip: t.skipErr, Source: sourceWithRules{promotion: progress}, Lease: &lease.Lease{}})
 	}
-	plan := func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
+	plan := func(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
 		planner, _ := e.backend.Planner(ctx, c)
 		return planner.Plan(ctx, c)
 	}
@@ -523,7 +524,7 @@ type sourceWithRules struct {
 	promotion *promotion.Promotion
 }
 
-func (r sourceWithRules) EvaluateRules(req promotion.Request) promotion.Decision {
+func (r sourceWithRules) EvaluateRules(req promotion.Request) rules.Verdict {
 	return r.promotion.Decide(req)
 }
 
@@ -534,8 +535,8 @@ type fakeAWS struct {
 	kopsstore.Notes
 }
 
-func (b *fakeAWS) Planner(_ context.Context, c desired.Cluster) (reconcile.Planner, error) {
-	return reconcile.Planner{
+func (b *fakeAWS) Planner(_ context.Context, c desired.Cluster) (planning.Planner, error) {
+	return planning.Planner{
 		Now: time.Now, Kops: sketchtest.New(b.t), Store: b.ClusterStore,
 		Observe: func(_ context.Context, scope actual.Scope) (actual.State, error) {
 			state, err := b.cluster(c.Name).observe()

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
@@ -109,7 +110,7 @@ func newFleet(t testing.TB, url string) fleet {
 		Schedule: must(schedule.New(schedule.Config{})),
 		Auditor:  must(audit.Open(audit.Config{State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }})),
 		Run: func(_ context.Context, t task) reconcile.Result {
-			return built(reconcile.Result{Mode: input.ModeApply, Planned: reconcile.Planned{Cluster: t.cluster}, Err: claims.recordAccepted(t.cluster)})
+			return built(reconcile.Result{Mode: input.ModeApply, Planned: planning.Planned{Cluster: t.cluster}, Err: claims.recordAccepted(t.cluster)})
 		},
 	}))
 	return f

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/metrics"
@@ -75,7 +76,7 @@ type Config struct {
 // Listeners are callbacks that observe the service. They are called from many goroutines. Each is optional, and none can affect
 // the service.
 type Listeners struct {
-	OnPlan   func(reconcile.Planned)
+	OnPlan   func(planning.Planned)
 	OnStep   func(cluster string, o apply.Outcome)
 	OnResult func(schedule.Reason, desired.Cluster, reconcile.Result)
 	OnStatus func(commitstatus.Status)
@@ -87,7 +88,7 @@ type Listeners struct {
 
 func (l Listeners) withDefaults() Listeners {
 	if l.OnPlan == nil {
-		l.OnPlan = func(reconcile.Planned) {}
+		l.OnPlan = func(planning.Planned) {}
 	}
 	if l.OnStep == nil {
 		l.OnStep = func(string, apply.Outcome) {}

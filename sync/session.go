@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // A Session lets an operator plan and reconcile one cluster from the command line, as quorate apply does. It keeps the cluster's
@@ -47,10 +48,10 @@ func (s *Session) Close(ctx context.Context) error {
 }
 
 // Plan computes the plan for the cluster, with cost estimates, without changing anything.
-func (s *Session) Plan(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
+func (s *Session) Plan(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
 	planner, err := s.service.access.Planner(ctx, c)
 	if err != nil {
-		return reconcile.Planned{}, err
+		return planning.Planned{}, err
 	}
 	planner.Prices = s.service.cfg.Prices
 	return planner.Plan(ctx, c)
@@ -75,6 +76,6 @@ func (s *Session) GiveBack(ctx context.Context, c desired.Cluster) error {
 func (s *Service) AWSRequestCount() int { return s.access.AWSRequestCount() }
 
 // Planner returns a planner for the cluster. It takes no lease, and is also used to start restores of etcd backups.
-func (s *Service) Planner(ctx context.Context, c desired.Cluster) (reconcile.Planner, error) {
+func (s *Service) Planner(ctx context.Context, c desired.Cluster) (planning.Planner, error) {
 	return s.access.Planner(ctx, c)
 }

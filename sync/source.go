@@ -31,7 +31,7 @@ func (s gitSource) RecordStart(ctx context.Context, result reconcile.Result, com
 }
 
 // EvaluateRules decides by the rules in quorate.yaml whether a plan may proceed.
-func (s gitSource) EvaluateRules(req promotion.Request) promotion.Decision {
+func (s gitSource) EvaluateRules(req promotion.Request) rules.Verdict {
 	return s.repo.promotion.Decide(req)
 }
 

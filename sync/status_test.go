@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
 )
@@ -135,7 +136,7 @@ func (f *statusFixture) successes(commit string) (descriptions []string) {
 
 // resultWithChanges returns the result of a reconcile that changed the named VPCs.
 func resultWithChanges(d *drift.Report, names ...string) reconcile.Result {
-	r := reconcile.Result{Planned: reconcile.Planned{Drift: d}}
+	r := reconcile.Result{Planned: planning.Planned{Drift: d}}
 	for _, name := range names {
 		ref := topology.Ref{Kind: topology.KindVPC, Name: name}
 		r.Planned.Plan.Changes = append(r.Planned.Plan.Changes, diff.Change{Ref: ref, Effect: diff.InPlace})

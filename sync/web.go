@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/web"
@@ -80,7 +80,7 @@ func serviceNameSuffixes(address net.Addr) []string {
 }
 
 // collectExpiryMetrics sets the metrics of when a cluster's etcd was last backed up and when its certificates expire.
-func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Planned) {
+func (s *Service) collectExpiryMetrics(c desired.Cluster, planned planning.Planned) {
 	ctx := context.Background() // each request has its own timeout
 	if planned.Stopped() {
 		return

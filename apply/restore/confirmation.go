@@ -41,29 +41,65 @@ type ConfirmationState struct {
 	Now                    time.Time
 }
 
-// A Verdict says whether a restore is confirmed.
-type Verdict struct {
+// A ConfirmationResult says whether a restore is confirmed.
+type ConfirmationResult struct {
 	// Requests holds the confirmed request. If there is none, it holds one new request for each state that etcd may be in, with
 	// that for lost quorum first.
 	Requests []confirm.Request
-	// InvalidReason says why a given ID is not valid; empty if there is no invalid ID.
+	// InvalidReason says why a given ID is not valid. It is empty if there is no invalid ID.
 	InvalidReason string
 	// Refusals are the IDs that the caller must record in [Log.Refusals], so that they never become valid.
 	Refusals map[string]condition.Condition
 }
 
-// Confirmed returns the ID that confirms the restore; empty if there is none.
-func (v Verdict) Confirmed() string {
-	if len(v.Requests) == 0 || !v.Requests[0].Confirmed {
+// Confirmed returns the ID that confirms the restore, or "" if there is none.
+func (r ConfirmationResult) Confirmed() string {
+	if len(r.Requests) == 0 || !r.Requests[0].Confirmed {
 		return ""
 	}
-	return v.Requests[0].ID
+	return r.Requests[0].ID
+}
+
+// AddTo adds the requests to a plan's ledger. It returns a condition that explains how to confirm the restore, or zero if the
+// restore is confirmed.
+func (r ConfirmationResult) AddTo(ledger *confirm.Ledger) condition.Condition {
+	var first confirm.Request
+	for i, request := range r.Requests {
+		added := ledger.Add(request)
+		if i == 0 {
+			first = added
+		}
+	}
+	if first.Confirmed {
+		return condition.Condition{}
+	}
+
+	var why condition.Long
+	var otherwise string
+	switch {
+	case first.Action == confirm.Overwrite:
+		why.Short = "etcd has quorum"
+		why.Whole = "etcd has quorum, and the restore that would overwrite its data is not confirmed"
+		otherwise = "remove quorate.dev/restore, or "
+	case len(r.Requests) > 1:
+		why.Short = "restore unconfirmed"
+		why.Whole = "the restore is not confirmed, and whether etcd has quorum is unknown"
+		otherwise = "if quorum is lost, "
+	default:
+		why.Short = "the restore is not confirmed"
+		why.Whole = "etcd has lost quorum, and the restore is not confirmed"
+	}
+
+	if r.InvalidReason != "" {
+		why.Whole += " (" + r.InvalidReason + ")"
+	}
+	return condition.Of(condition.RestoreUnconfirmed, "why", why, "otherwise", otherwise, "confirm", first.Value)
 }
 
 // Review checks whether one of the IDs that are set for the cluster confirms the restore. If none does, it returns new IDs. They
 // carry the time printAt, or a later time if that would make them invalid at once.
-func (s ConfirmationState) Review(printAt time.Time) Verdict {
-	verdict := Verdict{Refusals: map[string]condition.Condition{}}
+func (s ConfirmationState) Review(printAt time.Time) ConfirmationResult {
+	result := ConfirmationResult{Refusals: map[string]condition.Condition{}}
 	for _, id := range s.Scope.ConfirmationIDs {
 		action, at, isRestore := ParseID(id)
 		if !isRestore {
@@ -72,15 +108,17 @@ func (s ConfirmationState) Review(printAt time.Time) Verdict {
 
 		request := s.newRequest(action, at)
 		if request.ID != id {
-			verdict.InvalidReason = "the ID is for another cluster, another backup or other etcd volumes"
+			result.InvalidReason = "the ID is for another cluster, another backup or other etcd volumes"
 			continue
 		}
 
 		if at.After(s.Now.Add(maxClockSkew)) {
-			verdict.Refusals[id] = condition.Condition{} // refuse it permanently, or it would become valid once its time is reached
+			result.Refusals[id] = condition.Condition{} // refuse it permanently, or it would become valid once its time is reached
 		}
-		if verdict.InvalidReason = s.invalidReason(id, action, at); verdict.InvalidReason == "" {
-			return Verdict{Requests: []confirm.Request{request}}
+
+		result.InvalidReason = s.invalidReason(id, action, at)
+		if result.InvalidReason == "" {
+			return ConfirmationResult{Requests: []confirm.Request{request}}
 		}
 	}
 
@@ -92,15 +130,15 @@ func (s ConfirmationState) Review(printAt time.Time) Verdict {
 	}
 
 	if s.Quorum != QuorumKept {
-		verdict.Requests = append(verdict.Requests, s.newRequest(confirm.Restore, printAt))
+		result.Requests = append(result.Requests, s.newRequest(confirm.Restore, printAt))
 	}
 	if s.Quorum != QuorumLost {
-		verdict.Requests = append(verdict.Requests, s.newRequest(confirm.Overwrite, printAt))
+		result.Requests = append(result.Requests, s.newRequest(confirm.Overwrite, printAt))
 	}
-	for i := range verdict.Requests {
-		verdict.Requests[i].Confirmed = false
+	for i := range result.Requests {
+		result.Requests[i].Confirmed = false
 	}
-	return verdict
+	return result
 }
 
 // newRequest returns the confirmation request for an action, bound to the backup and the volumes.
@@ -145,8 +183,10 @@ func (s ConfirmationState) invalidReason(id string, action confirm.Action, at ti
 func ParseID(id string) (action confirm.Action, at time.Time, isRestore bool) {
 	word, _, _ := strings.Cut(id, "-")
 	action = confirm.Action(word)
+	restores := action == confirm.Restore || action == confirm.Overwrite
+
 	at, hasTime := confirm.TimeOf(id)
-	return action, at, hasTime && (action == confirm.Restore || action == confirm.Overwrite)
+	return action, at, restores && hasTime
 }
 
 // MayRepeat reports whether one of the IDs is an unexpired restore ID from after the start of the last restore. Only such an ID

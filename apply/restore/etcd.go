@@ -1,15 +1,20 @@
 package restore
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
 // Etcd is the persisted state of etcd main between restores.
 type Etcd struct {
-	// ClusterID is in hexadecimal; empty until etcd has been seen with quorum.
+	// ClusterID is in hexadecimal. It is empty until etcd has been seen with quorum.
 	ClusterID string `json:"clusterID,omitempty"`
 	// Outage is set while etcd is not seen with quorum. QuorumSeen is a time at which it had quorum. To save writes, it is only
 	// updated at the first probe, when an outage begins or ends, or to invalidate a confirmation ID, the token with which an
@@ -58,11 +63,14 @@ func (e Etcd) Observe(probe ProbeResult) Etcd {
 	if probe.ClusterID == "" {
 		if e.ClusterID != "" && !e.Outage {
 			e.Outage = true
-			e.QuorumSeen = slices.MaxFunc([]time.Time{e.QuorumSeen, probe.QuorumSeen}, time.Time.Compare)
+			if probe.QuorumSeen.After(e.QuorumSeen) {
+				e.QuorumSeen = probe.QuorumSeen
+			}
 		}
 		return e
 	}
 
+	// An ID that was printed for an outage must not stay valid once etcd has quorum.
 	voidsID := slices.ContainsFunc(probe.ConfirmationIDs, func(id string) bool {
 		_, at, isRestore := ParseID(id)
 		return isRestore && !e.QuorumSeen.Truncate(time.Second).After(at) && probe.At.After(at)
@@ -77,6 +85,46 @@ func (e Etcd) Observe(probe ProbeResult) Etcd {
 	}
 	e.ClusterID = probe.ClusterID
 	return e
+}
+
+// ReviewAlert returns the condition for an unexpected change of etcd's data, and adds a request to accept that data to a plan's
+// ledger. The condition is zero if there is no alert, or if the request is confirmed.
+func (e Etcd) ReviewAlert(ledger *confirm.Ledger) (why condition.Condition, accepted bool) {
+	alert := e.Alert
+	if alert.Since.IsZero() {
+		return condition.Condition{}, false
+	}
+
+	request := ledger.Request(confirm.AcceptData, "accept the data that etcd has now", e.ClusterID, confirm.TimeFact(alert.Since))
+	request = ledger.Add(request)
+	if request.Confirmed {
+		return condition.Condition{}, true
+	}
+
+	if alert.Mismatches > 0 {
+		why = condition.Of(condition.RestoreMismatch, "keys", printable.Count(alert.Mismatches, "key"), "confirm", request.Value)
+	} else {
+		ids := condition.Long{Whole: fmt.Sprintf(" from %s to %s", alert.PreviousID, e.ClusterID)}
+		why = condition.Of(condition.EtcdClusterReplaced, "ids", ids, "confirm", request.Value)
+	}
+	return why.WithSince(alert.Since), false
+}
+
+// CountRunningMembers returns how many members of etcd main have their volume on a running instance, and how many it has in all.
+func CountRunningMembers(observed actual.State) (running, members int) {
+	for _, volume := range topology.EtcdVolumes(observed.Topology) {
+		if volume.EtcdCluster != "main" {
+			continue
+		}
+		members = len(volume.Members)
+
+		holder := observed.Facts.AttachedTo[volume.Ref()]
+		isRunningHolder := func(instance topology.Instance) bool { return instance.ID == holder && instance.State == "running" }
+		if slices.ContainsFunc(observed.Instances, isRunningHolder) {
+			running++
+		}
+	}
+	return running, members
 }
 
 // A Membership is the member list of one etcd cluster after etcd-manager has restored it.
@@ -102,12 +150,12 @@ func (m Membership) Fence() (replace []string, retire []topology.Volume) {
 	first := slices.IndexFunc(m.Members, func(v topology.Volume) bool { return slices.Contains(m.Listed, v.Member) })
 
 	for i, volume := range m.Members {
+		isHealthyLeader := i == first && slices.Contains(m.Healthy, volume.Member)
 		switch {
 		case !slices.Contains(m.Listed, volume.Member):
 			replace = append(replace, volume.Member)
 			retire = append(retire, volume)
-		case i == first && slices.Contains(m.Healthy, volume.Member):
-		case i < mayLead:
+		case i < mayLead && !isHealthyLeader:
 			replace = append(replace, volume.Member)
 		}
 	}

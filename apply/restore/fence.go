@@ -14,9 +14,9 @@ import (
 // planFence records which instances and volumes must be replaced after the restore; see [Membership.Fence]. It runs once
 // etcd-manager has deleted all commands, which it does after copying the last key. It records IDs, so that a replacement is never
 // mistaken for its predecessor.
-func planFence(in Input, record Restore) Decision {
+func planFence(in Input, record Restore) Transition {
 	if wait := condition.First(awaitQuorum(in, record), awaitJoining(in, record)); wait.IsSet() {
-		return Decision{Decision: action.Wait(wait)}
+		return Transition{Decision: action.Wait(wait)}
 	}
 
 	record.Fence = Fence{At: in.At, Volumes: map[topology.Ref]string{}}
@@ -24,6 +24,7 @@ func planFence(in Input, record Restore) Decision {
 	for _, backup := range record.Backups {
 		membership := Membership{Members: record.Members(backup.Etcd)}
 		membership.Listed, membership.Healthy = in.Current.MemberNames(backup.Etcd)
+
 		members, volumes := membership.Fence()
 		for _, member := range members {
 			replaced = append(replaced, in.Current.GroupOf(backup.Etcd, member))
@@ -43,13 +44,14 @@ func planFence(in Input, record Restore) Decision {
 			record.Fence.Instances = append(record.Fence.Instances, instance.ID)
 		}
 	}
-	return Decision{Record: record}
+	return Transition{Record: record}
 }
 
 // awaitQuorum returns a condition unless every restored etcd cluster has a healthy majority.
 func awaitQuorum(in Input, record Restore) condition.Condition {
 	for _, backup := range record.Backups {
-		if listed, healthy := in.Current.MemberNames(backup.Etcd); len(listed) == 0 || 2*len(healthy) <= len(listed) {
+		listed, healthy := in.Current.MemberNames(backup.Etcd)
+		if len(listed) == 0 || 2*len(healthy) <= len(listed) {
 			return in.escalate(condition.Of(condition.RestoreNoQuorum, "etcd", backup.Etcd), record.Stopped)
 		}
 	}
@@ -58,20 +60,27 @@ func awaitQuorum(in Input, record Restore) condition.Condition {
 
 // awaitJoining returns a condition while a new node still has time for its members to become healthy.
 func awaitJoining(in Input, record Restore) condition.Condition {
-	for _, n := range in.Current.Nodes {
-		isHealthy := !slices.ContainsFunc(n.Members, func(m health.Member) bool { return m.Health != topology.MemberHealthy })
-		if n.Instance != "" && !isHealthy && in.At.Sub(n.Launched) < deadZoneWait {
-			return in.escalate(condition.Of(condition.RestoreFencing, "what", "the node in "+n.Zone+" to join"), record.Stopped)
+	for _, node := range in.Current.Nodes {
+		isHealthy := !slices.ContainsFunc(node.Members, func(m health.Member) bool { return m.Health != topology.MemberHealthy })
+		if node.Instance != "" && !isHealthy && in.At.Sub(node.Launched) < deadZoneWait {
+			return in.escalate(condition.Of(condition.RestoreFencing, "what", "the node in "+node.Zone+" to join"), record.Stopped)
 		}
 	}
 	return condition.Condition{}
 }
 
 // enforceFence retires the volumes in the fence, and terminates its instances. Their replacements find no restore command.
-func enforceFence(in Input, record Restore) (decision Decision) {
-	for _, volume := range topology.EtcdVolumes(in.Have()) { // volumes first, or a replacement instance would attach them
+func enforceFence(in Input, record Restore) Transition {
+	var next Transition
+
+	// The volumes come first, or a replacement instance would attach them.
+	for _, volume := range topology.EtcdVolumes(in.Have()) {
 		if id := record.Fence.Volumes[volume.Ref()]; id != "" && id == in.Bindings[volume.Ref()] {
-			decision.Actions = append(decision.Actions, action.RetireVolume{Volume: volume, ID: id, Reason: "its member did not join during a restore"})
+			next.Actions = append(next.Actions, action.RetireVolume{
+				Volume: volume,
+				ID:     id,
+				Reason: "its member did not join during a restore",
+			})
 		}
 	}
 
@@ -79,24 +88,24 @@ func enforceFence(in Input, record Restore) (decision Decision) {
 		return !slices.Contains(record.Fence.Instances, instance.ID)
 	})
 	terminations, pending := terminateAll(fenced, in.At.Sub(record.Fence.At))
-	decision.Actions = append(decision.Actions, terminations)
+	next.Actions = append(next.Actions, terminations)
 
-	decision.Wait = awaitQuorum(in, record)
 	if len(pending) > 0 {
-		decision.Wait = in.escalate(
-			condition.Of(condition.RestoreFencing, "what", "the termination of "+printable.JoinFirst(pending, 3, ", ")),
-			record.Fence.At,
-		)
+		why := condition.Of(condition.RestoreFencing, "what", "the termination of "+printable.JoinFirst(pending, 3, ", "))
+		next.Wait = in.escalate(why, record.Fence.At)
+		return next
 	}
-	decision.Verify = !decision.Wait.IsSet()
-	return decision
+
+	next.Wait = awaitQuorum(in, record)
+	next.Verify = !next.Wait.IsSet()
+	return next
 }
 
 // Finish records the result of comparing the restored etcd main with its backup. It waits if the comparison failed with err.
-func Finish(in Input, record Restore, restored etcdclient.Restored, err error) Decision {
+func Finish(in Input, record Restore, restored etcdclient.Restored, err error) Transition {
 	if err != nil {
 		why := condition.Of(condition.RestoreNoQuorum, "etcd", "main").Suffix(": " + err.Error())
-		return Decision{Decision: action.Wait(in.escalate(why, record.Stopped))}
+		return Transition{Decision: action.Wait(in.escalate(why, record.Stopped))}
 	}
 
 	record.Phase = Finished
@@ -105,5 +114,5 @@ func Finish(in Input, record Restore, restored etcdclient.Restored, err error) D
 	record.Revision = restored.Revision
 	record.Mismatches = restored.Mismatches
 	record.Sample = nil
-	return Decision{Record: record}
+	return Transition{Record: record}
 }

@@ -50,8 +50,8 @@ type Input struct {
 	PendingCommands []string
 }
 
-// A Decision is the next part of a restore. Unless it waits, the caller continues with the new record.
-type Decision struct {
+// A Transition is the decision of a restore, with the record that it leads to. Unless it waits, the caller continues with that record.
+type Transition struct {
 	action.Decision
 	// Record is to be saved once the actions have succeeded. It is zero if nothing changes.
 	Record Restore
@@ -61,18 +61,24 @@ type Decision struct {
 
 // Steps returns the steps of the plan that run before [Next].
 func Steps(in input.Cluster, record Restore) []order.Step {
-	switch _, resolved := resolveSubnets(in, record.Groups); {
-	case !in.Mode.AppliesPlan():
-	case record.Phase == Restoring: // new instances get the templates of the commit, and a lost VPC is created again
+	if !in.Mode.AppliesPlan() {
+		return nil
+	}
+
+	// New instances get the templates of the commit, and a lost VPC is created again.
+	if record.Phase == Restoring {
 		return in.Steps
-	case record.Phase == Queued && !resolved:
-		return slices.DeleteFunc(slices.Clone(in.Steps), func(s order.Step) bool { return !s.Prepares })
+	}
+
+	// A restore into other zones needs their subnets before it stops the control plane.
+	if _, resolved := resolveSubnets(in, record.Groups); record.Phase == Queued && !resolved {
+		return slices.DeleteFunc(slices.Clone(in.Steps), func(step order.Step) bool { return !step.Prepares })
 	}
 	return nil
 }
 
 // Next returns the actions that are due for a restore in progress, or what it waits for.
-func Next(in Input, record Restore) Decision {
+func Next(in Input, record Restore) Transition {
 	switch {
 	case record.Phase == Queued:
 		return leaveQueue(in, record)
@@ -85,24 +91,24 @@ func Next(in Input, record Restore) Decision {
 }
 
 // leaveQueue starts a queued restore, or cancels it.
-func leaveQueue(in Input, record Restore) Decision {
+func leaveQueue(in Input, record Restore) Transition {
 	if why := findReasonToCancel(in, record); why != "" {
 		record.Phase = Canceled
-		return Decision{Decision: action.Wait(condition.Of(condition.RestoreExpired, "why", why)), Record: record}
+		return Transition{Decision: action.Wait(condition.Of(condition.RestoreExpired, "why", why)), Record: record}
 	}
 
 	groups, resolved := resolveSubnets(in.Cluster, record.Groups)
 	if !resolved {
-		return Decision{Decision: action.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))}
+		return Transition{Decision: action.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))}
 	}
 	if wait := condition.First(in.PauseCheck, awaitBackups(in, record)); wait.IsSet() {
-		return Decision{Decision: action.Wait(wait)}
+		return Transition{Decision: action.Wait(wait)}
 	}
 
 	record.Phase = Stopping
 	record.Started = in.At.Truncate(time.Second)
 	record.Groups = withOldTemplates(in.Cluster, groups)
-	return Decision{Record: record}
+	return Transition{Record: record}
 }
 
 // IsForOutage reports whether the restore was confirmed on the condition that etcd has lost quorum.
@@ -113,7 +119,8 @@ func (r Restore) IsForOutage() bool {
 
 // findReasonToCancel checks that the operator's confirmation still applies, right before the first instance is terminated.
 func findReasonToCancel(in Input, record Restore) string {
-	switch _, issuedAt, _ := ParseID(record.Confirmation); {
+	_, issuedAt, _ := ParseID(record.Confirmation)
+	switch {
 	case in.At.Sub(record.Started) > maxQueueTime, in.At.Sub(issuedAt) > ConfirmationTTL:
 		return "it has waited for too long"
 	case record.IsForOutage() && in.Current.ClusterID("main") != "":
@@ -129,7 +136,7 @@ func findReasonToCancel(in Input, record Restore) string {
 func resolveSubnets(in input.Cluster, groups map[string]Group) (map[string]Group, bool) {
 	groups = maps.Clone(groups)
 	for name, group := range groups {
-		have, exists := topology.Find[topology.AutoScalingGroup](in.Have(), topology.AutoScalingGroup{Name: name}.Ref())
+		have, exists := findGroup(in.Have(), name)
 		if !exists || slices.Equal(have.Zones, group.Zones) {
 			continue
 		}
@@ -158,22 +165,31 @@ func awaitBackups(in Input, record Restore) condition.Condition {
 }
 
 // stopControlPlane writes the restore commands once no etcd-manager is left that could execute them, and no old volume.
-func stopControlPlane(in Input, record Restore) Decision {
-	decision := action.Wait(awaitBackups(in, record)).Then(terminateAPIServers(in, record)).Then(retireVolumes(in, record))
+func stopControlPlane(in Input, record Restore) Transition {
+	decision := action.Wait(awaitBackups(in, record)).
+		Then(terminateAPIServers(in, record)).
+		Then(retireVolumes(in, record))
 	if decision.Wait.IsSet() {
-		return Decision{Decision: decision}
+		return Transition{Decision: decision}
 	}
 
 	for _, backup := range record.Backups {
-		decision.Actions = append(decision.Actions, action.PutObject{Store: backup.Store, Path: CommandPath, Content: record.Command(backup)})
+		decision.Actions = append(decision.Actions, action.PutObject{
+			Store:   backup.Store,
+			Path:    CommandPath,
+			Content: record.Command(backup),
+		})
 	}
+	decision = decision.ThenWait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes"))
 
 	record.Phase = Restoring
 	record.Stopped = in.At
-	return Decision{Decision: decision.ThenWait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes")), Record: record}
+	return Transition{Decision: decision, Record: record}
 }
 
-func terminateAPIServers(in Input, record Restore) (decision action.Decision) {
+// terminateAPIServers scales the groups that serve the API to zero, and waits until their instances are gone.
+func terminateAPIServers(in Input, record Restore) action.Decision {
+	var decision action.Decision
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		if group.Role.ServesAPI() {
 			want, _ := topology.Find[topology.AutoScalingGroup](in.Want, group.Ref())
@@ -184,38 +200,39 @@ func terminateAPIServers(in Input, record Restore) (decision action.Decision) {
 	terminations, running := terminateAll(in.APIServers, in.At.Sub(record.Started))
 	decision.Actions = append(decision.Actions, terminations)
 	if pending := slices.Concat(in.ActiveGroups, running); len(pending) > 0 {
-		decision.Wait = in.escalate(condition.Of(condition.RestoreStopping, "what", printable.JoinFirst(pending, 3, ", ")), record.Started)
+		why := condition.Of(condition.RestoreStopping, "what", printable.JoinFirst(pending, 3, ", "))
+		decision.Wait = in.escalate(why, record.Started)
 	}
 	return decision
 }
 
-// terminateAll also returns the IDs of the instances to wait for. One that is still shutting down after deadZoneWait is left
-// out: its zone is down, and it will never run again.
+// terminateAll returns the actions that terminate the instances, and the IDs of those to wait for. One that is still shutting down
+// after deadZoneWait is not waited for: its zone is down, and it will never run again.
 func terminateAll(instances []topology.Instance, waited time.Duration) (terminations action.Each, pending []string) {
 	for _, instance := range instances {
-		if instance.State != "shutting-down" {
+		isShuttingDown := instance.State == "shutting-down"
+		if !isShuttingDown {
 			terminations = append(terminations, action.Terminate{Instance: instance.ID})
-		} else if waited > deadZoneWait {
-			continue
 		}
-		pending = append(pending, instance.ID)
+		if !isShuttingDown || waited <= deadZoneWait {
+			pending = append(pending, instance.ID)
+		}
 	}
 	return terminations, pending
 }
 
 // retireVolumes snapshots and retires every etcd volume. None is reused: etcd-manager restores as soon as a majority is up, and
 // never adds a member that arrives later with the old data.
-func retireVolumes(in Input, record Restore) (decision action.Decision) {
+func retireVolumes(in Input, record Restore) action.Decision {
+	var decision action.Decision
 	pending := slices.Clone(in.UsableVolumes)
 	for _, volume := range topology.EtcdVolumes(in.Have()) {
 		id := in.Bindings[volume.Ref()]
-		snapshot := action.Snapshot{Etcd: volume.EtcdCluster, Member: volume.Member, Volume: actual.Volume{ID: id, Tags: volume.Tags}}
-		switch {
-		case slices.ContainsFunc(in.Snapshots, func(s actual.Snapshot) bool { return s.Volume == id && !s.Time.Before(record.Started) }):
-		case in.At.Sub(record.Started) > 2*deadZoneWait: // the volume itself is kept too
-			decision.Actions = append(decision.Actions, action.BestEffort{snapshot})
-		default:
-			decision.Actions = append(decision.Actions, snapshot)
+		hasSnapshot := slices.ContainsFunc(in.Snapshots, func(snapshot actual.Snapshot) bool {
+			return snapshot.Volume == id && !snapshot.Time.Before(record.Started)
+		})
+		if !hasSnapshot {
+			decision.Actions = append(decision.Actions, snapshotVolume(volume, id, in.At.Sub(record.Started)))
 		}
 
 		decision.Actions = append(decision.Actions, action.RetireVolume{
@@ -227,49 +244,64 @@ func retireVolumes(in Input, record Restore) (decision action.Decision) {
 	}
 
 	if len(pending) > 0 {
-		decision.Wait = in.escalate(
-			condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.JoinFirst(pending, 3, ", ")),
-			record.Started,
-		)
+		why := condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.JoinFirst(pending, 3, ", "))
+		decision.Wait = in.escalate(why, record.Started)
 	}
 	return decision
 }
 
+// snapshotVolume returns the action that snapshots a volume. After a while its failure no longer blocks the restore: the zone may be
+// down, and the volume itself is kept too.
+func snapshotVolume(volume topology.Volume, id string, waited time.Duration) action.Action {
+	snapshot := action.Snapshot{
+		Etcd:   volume.EtcdCluster,
+		Member: volume.Member,
+		Volume: actual.Volume{ID: id, Tags: volume.Tags},
+	}
+	if waited > 2*deadZoneWait {
+		return action.BestEffort{snapshot}
+	}
+	return snapshot
+}
+
 // startControlPlane creates the new volumes, starts the groups, and waits for etcd-manager to execute the commands. Calls that
 // fail because one zone is down do not block the other zones.
-func startControlPlane(in Input, record Restore) Decision {
-	start, missing := createVolumes(in, record)
-	starts, awaited := startGroups(in, record)
-	start = slices.Concat(start, starts, replaceFailedStarts(in))
-	missing = cmp.Or(awaited, missing)
+func startControlPlane(in Input, record Restore) Transition {
+	creations, missingVolumes := createVolumes(in, record)
+	starts, missingTemplate := startGroups(in, record)
+	actions := slices.Concat(creations, starts, replaceFailedStarts(in))
 
 	if len(in.PendingCommands) == 0 {
-		decision := planFence(in, record)
-		decision.Actions = []action.Action{action.BestEffort(start)}
-		return decision
+		next := planFence(in, record)
+		next.Actions = []action.Action{action.BestEffort(actions)}
+		return next
 	}
 	if gone := awaitBackups(in, record); gone.IsSet() {
-		return Decision{Decision: action.Do(action.BestEffort(start)).ThenWait(gone)}
+		return Transition{Decision: action.Do(action.BestEffort(actions)).ThenWait(gone)}
 	}
 
 	wait := condition.Of(condition.RestoreRunning, "etcd", strings.Join(in.PendingCommands, " and "))
-	if missing != "" {
+	if missing := cmp.Or(missingTemplate, missingVolumes); missing != "" {
 		wait = condition.Of(condition.RestoreStarting, "what", missing)
 	}
-	return Decision{Decision: action.Do(action.Each(start)).ThenWait(in.escalate(wait, record.Stopped))}
+	return Transition{Decision: action.Do(action.Each(actions)).ThenWait(in.escalate(wait, record.Stopped))}
 }
 
-// createVolumes also describes what is still missing. The first member of each etcd cluster gets its volume before the others,
-// so that its etcd-manager leads from the start and performs the restore.
+// createVolumes returns the actions that create the new volumes, and describes what is still missing. The first member of each etcd
+// cluster gets its volume before the others, so that its etcd-manager leads from the start and performs the restore.
 func createVolumes(in Input, record Restore) (actions []action.Action, missing string) {
-	exists := func(volume topology.Volume) bool { _, found := in.Have().Get(volume.Ref()); return found }
+	exists := func(volume topology.Volume) bool {
+		_, found := in.Have().Get(volume.Ref())
+		return found
+	}
 	isOverdue := slices.ContainsFunc(in.Instances, func(m topology.Instance) bool {
 		return m.Role == topology.ControlPlane && !m.IsGone() && in.At.Sub(m.Launched) > deadZoneWait
 	})
 
 	for _, backup := range record.Backups {
 		members := record.Members(backup.Etcd)
-		if in.Facts.AttachedTo[members[0].Ref()] == "" && !isOverdue && !slices.ContainsFunc(members[1:], exists) {
+		awaitsFirst := in.Facts.AttachedTo[members[0].Ref()] == "" && !slices.ContainsFunc(members[1:], exists)
+		if awaitsFirst && !isOverdue {
 			missing = "the control-plane node in " + members[0].Zone
 			members = members[:1]
 		}
@@ -287,7 +319,7 @@ func createVolumes(in Input, record Restore) (actions []action.Action, missing s
 func startGroups(in Input, record Restore) (actions []action.Action, awaited string) {
 	for _, name := range slices.Sorted(maps.Keys(record.Groups)) {
 		want := record.Groups[name]
-		group, exists := topology.Find[topology.AutoScalingGroup](in.Have(), topology.AutoScalingGroup{Name: name}.Ref())
+		group, exists := findGroup(in.Have(), name)
 		moves := len(want.SubnetIDs) > 0 && !slices.Equal(group.Zones, want.Zones)
 		isStarted := group.Min >= want.Min && !moves
 		if !exists || isStarted {
@@ -323,6 +355,7 @@ func withOldTemplates(in input.Cluster, groups map[string]Group) map[string]Grou
 	return groups
 }
 
+// awaitsTemplate reports whether a group must not start yet, because it is to get another launch template first.
 func awaitsTemplate(in input.Cluster, have topology.AutoScalingGroup, recorded Group) bool {
 	if in.Mode.AppliesPlan() {
 		return in.MaySwitchEarly(have.Ref(), input.Idle)
@@ -344,10 +377,10 @@ func replaceFailedStarts(in Input) (actions []action.Action) {
 	for _, group := range topology.ControlPlaneGroups(in.Have()) {
 		latest := in.Bindings.VersionNumber(group.LaunchTemplate, group.Follows)
 
-		for _, m := range topology.ActiveInstances(group.Ref(), in.Instances) {
-			isOutdated := m.Template != group.Template && topology.IsNewerTemplateVersion(latest, m.TemplateVersion)
-			if isOutdated && !in.HasEtcdVolume(m) && in.At.Sub(m.Launched) > deadZoneWait {
-				actions = append(actions, action.Terminate{Instance: m.ID, InGroup: true})
+		for _, instance := range topology.ActiveInstances(group.Ref(), in.Instances) {
+			isOutdated := instance.Template != group.Template && topology.IsNewerTemplateVersion(latest, instance.TemplateVersion)
+			if isOutdated && !in.HasEtcdVolume(instance) && in.At.Sub(instance.Launched) > deadZoneWait {
+				actions = append(actions, action.Terminate{Instance: instance.ID, InGroup: true})
 			}
 		}
 	}

@@ -1,8 +1,12 @@
 // Package restore decides how etcd is restored from a backup, and validates the confirmations for that. It does no I/O.
 //
-// [Next] advances the newest [Restore] of the [Log], which sync/reconcile/restore.go has queued. Nothing is validated, repaired
-// or drained meanwhile, because there is no Kubernetes API. A pause does not stop a restore that has started: the cluster works
-// again only when it ends. docs/adr/etcd-restore.md explains the design.
+// Before a restore, confirmation.go decides whether it is confirmed, plan.go how it fits into a plan, and alone.go what may go ahead
+// while the rest of that plan waits. Package sync/reconcile/restoring reads what these rules need, and queues the restore.
+//
+// [Next] then advances the newest [Restore] of the [Log]. Nothing is validated, repaired or drained meanwhile, because there is no
+// Kubernetes API. A pause does not stop a restore that has started: the cluster works again only when it ends.
+//
+// docs/adr/etcd-restore.md explains the design.
 package restore
 
 import (
@@ -158,23 +162,40 @@ var (
 // phase it only records a fence, and only once. It returns [ErrCanceled] if the restore is no longer in the log, and
 // [ErrAlreadyStarted] if r cancels a restore that has left the queue.
 func (l *Log) Advance(r Restore) error {
-	order := []Phase{Queued, Stopping, Restoring, Finished}
-	switch i := l.indexOf(r); {
-	case i < 0 && r.Phase != Canceled:
+	if r.Phase == Canceled {
+		return l.cancel(r)
+	}
+
+	i := l.indexOf(r)
+	if i < 0 {
 		return ErrCanceled
-	case i < 0:
-	case r.Phase == Canceled && l.Restores[i].Phase != Queued:
-		return ErrAlreadyStarted
-	case r.Phase == Canceled:
-		l.Restores = slices.Delete(l.Restores, i, i+1)
-	case slices.Index(order, r.Phase) > slices.Index(order, l.Restores[i].Phase):
-		l.Restores[i] = r
+	}
+	stored := &l.Restores[i]
+
+	phases := []Phase{Queued, Stopping, Restoring, Finished}
+	switch {
+	case slices.Index(phases, r.Phase) > slices.Index(phases, stored.Phase):
+		*stored = r
 		if r.Phase == Finished {
 			l.Etcd = r.resultingEtcd()
 		}
-	case l.Restores[i].Phase == Restoring && l.Restores[i].Fence.At.IsZero():
-		l.Restores[i].Fence = r.Fence
+	case stored.Phase == Restoring && stored.Fence.At.IsZero():
+		stored.Fence = r.Fence
 	}
+	return nil
+}
+
+// cancel removes a queued restore. It does nothing if the log does not have the restore.
+func (l *Log) cancel(r Restore) error {
+	i := l.indexOf(r)
+	if i < 0 {
+		return nil
+	}
+	if l.Restores[i].Phase != Queued {
+		return ErrAlreadyStarted
+	}
+
+	l.Restores = slices.Delete(l.Restores, i, i+1)
 	return nil
 }
 
@@ -204,7 +225,7 @@ func (r Restore) Members(etcd string) []topology.Volume {
 // control/, and deletes it afterwards. The folder is fixed, so that a second write cannot queue a second restore.
 const CommandPath = "control/quorate-restore/_command.json"
 
-// Command is the content of the command file for one backup, as etcd-manager-ctl restore-backup writes it.
+// Command returns the content of the command file for one backup, as etcd-manager-ctl restore-backup writes it.
 func (r Restore) Command(b Backup) string {
 	type object = map[string]any
 	data, _ := json.Marshal(object{ // cannot fail

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
@@ -109,7 +110,7 @@ func (a *applyOptions) createService(accessConfig access.Config) error {
 		Version: versionText(),
 		Log:     log,
 		Listeners: sync.Listeners{
-			OnPlan: func(p reconcile.Planned) { a.progress.startReconcile(len(p.Steps)) },
+			OnPlan: func(p planning.Planned) { a.progress.startReconcile(len(p.Steps)) },
 			OnStep: func(_ string, o apply.Outcome) { a.progress.recordOutcome(o) },
 		},
 	})
@@ -145,7 +146,7 @@ func (a *applyOptions) converge(ctx context.Context, session *sync.Session) erro
 	result, err := a.reconcileUntilDone(ctx, session)
 	a.progress.stop()
 
-	if last := result.Planned.LastRestore(); last.Phase == restore.Finished && last.Request == a.cluster.Policy.Restore.Text {
+	if last := result.Planned.Restore.Log.Last(); last.Phase == restore.Finished && last.Request == a.cluster.Policy.Restore.Text {
 		fmt.Fprintf(a.cmd.OutOrStdout(), "etcd: %s.\n", last.Describe())
 	}
 	if err != nil {
@@ -171,10 +172,10 @@ func (a *applyOptions) giveBack(ctx context.Context, session *sync.Session) {
 	}
 }
 
-func (a *applyOptions) printSuccess(planned reconcile.Planned) {
+func (a *applyOptions) printSuccess(planned planning.Planned) {
 	out := a.cmd.OutOrStdout()
 	if planned.IsDeleted() {
-		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", planned.DescribeLeftovers(), a.service.AWSRequestCount())
+		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", reconcile.DescribeLeftovers(planned.State.Leftovers), a.service.AWSRequestCount())
 		return
 	}
 	if drift := planned.ReportedDrift(); drift.IsSet() {
@@ -187,7 +188,7 @@ func (a *applyOptions) printSuccess(planned reconcile.Planned) {
 
 // confirmPlan prints the plan and reports whether to apply it. It prompts unless the plan is empty or --yes was given. It fails
 // without a prompt if the plan has a forbidden change, or an action that needs --confirm.
-func (a *applyOptions) confirmPlan(ctx context.Context, planned reconcile.Planned) (bool, error) {
+func (a *applyOptions) confirmPlan(ctx context.Context, planned planning.Planned) (bool, error) {
 	if err := a.printAllowedPlan(planned); err != nil {
 		return false, err
 	}
@@ -202,7 +203,7 @@ func (a *applyOptions) confirmPlan(ctx context.Context, planned reconcile.Planne
 }
 
 // printAllowedPlan prints the plan, and fails if it has a forbidden change.
-func (a *applyOptions) printAllowedPlan(planned reconcile.Planned) error {
+func (a *applyOptions) printAllowedPlan(planned planning.Planned) error {
 	if err := render.Text(a.cmd.OutOrStdout(), planned.Render(a.warnings...), effectPainter(a.cmd)); err != nil {
 		return err
 	}

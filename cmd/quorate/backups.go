@@ -167,7 +167,7 @@ func (x *backupsOptions) buildRestoreOffer(ctx context.Context, cluster desired.
 	if err != nil {
 		return nil, err
 	}
-	requests, err := planner.RestoreRequests(ctx, cluster, rows[i].Name)
+	requests, err := planner.Restorer().ListRequests(ctx, cluster, rows[i].Name)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
@@ -220,7 +220,7 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 // has stopped after making something unhealthy, or if quorate.dev/paused is set in the local manifest or in the last one that
 // Quorate accepted.
 func (c locatedCluster) reportRemainingBlockers(ctx context.Context, out io.Writer) error {
-	accepted, _, err := reconcile.AcceptedSettings(ctx, c.store)
+	accepted, _, err := records.AcceptedSettings(ctx, c.store)
 	if accepted.WaitingRestore != "" {
 		fmt.Fprintf(out, "Warning: the manifests ask to restore etcd from %s. That begins now if its confirmation is still valid; see quorate status.\n",
 			printable.Line(accepted.WaitingRestore))

@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 func restoreCommand() *cobra.Command {
@@ -82,8 +82,8 @@ again, or leave the rest to the service.`,
 // startRestore plans, confirms and queues a restore, or finds the same one already in progress. It returns the ID by which the
 // operator confirmed the restore, even with an error, if the restore may be recorded in the state store. Otherwise the ID is
 // empty.
-func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Planner) (string, error) {
-	last, err := planner.LoadLastRestore(ctx, a.cluster)
+func (a *applyOptions) startRestore(ctx context.Context, planner planning.Planner) (string, error) {
+	last, err := planner.Restorer().Last(ctx, a.cluster)
 	if err != nil {
 		return "", explainAWSError(err)
 	}
@@ -101,11 +101,12 @@ func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Plann
 	}
 
 	fmt.Fprintln(a.cmd.OutOrStdout(), "Verifying the backups.")
-	if err := planner.QueueRestore(ctx, &planned, func(context.Context) error { return nil }); err != nil {
+	refusal, err := planner.Restorer().Queue(ctx, planned.Cluster, &planned.Restore, func(context.Context) error { return nil })
+	if err != nil {
 		return id, explainAWSError(err)
 	}
-	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
-		return "", fmt.Errorf("nothing was changed: %s", forbidden[0].Reason)
+	if refusal.IsSet() {
+		return "", fmt.Errorf("nothing was changed: %s", refusal)
 	}
 
 	fmt.Fprintln(a.cmd.OutOrStdout(), "The backups are good. Starting the restore.")
@@ -113,7 +114,7 @@ func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Plann
 }
 
 // planConfirmedRestore shows the plan, and asks unless the restore is confirmed already. id is empty if the operator declines.
-func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconcile.Planner) (planned reconcile.Planned, id string, err error) {
+func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner planning.Planner) (planned planning.Planned, id string, err error) {
 	request := a.cluster
 	request.Policy.Restore.Repeat = true
 	if planned, err = planner.Plan(ctx, request); err != nil {
@@ -150,14 +151,14 @@ func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconci
 
 // listRestoreRequests returns the plan's requests for the operator to confirm an etcd restore, each with its ID. There is at
 // least one if the plan asks for a restore and is not refused, and two if it is unknown whether etcd has quorum.
-func listRestoreRequests(p reconcile.Planned) []confirm.Request {
-	return slices.DeleteFunc(slices.Clone(p.Confirmations()), func(r confirm.Request) bool {
+func listRestoreRequests(p planning.Planned) []confirm.Request {
+	return slices.DeleteFunc(slices.Clone(p.Confirmations.Requests()), func(r confirm.Request) bool {
 		return r.Action != confirm.Restore && r.Action != confirm.Overwrite
 	})
 }
 
 // askToRestore returns the confirmation ID that the operator accepts, by --yes or at the prompt. It is empty if they decline.
-func (a *applyOptions) askToRestore(ctx context.Context, planned reconcile.Planned) (string, error) {
+func (a *applyOptions) askToRestore(ctx context.Context, planned planning.Planned) (string, error) {
 	requests := listRestoreRequests(planned)
 	first := requests[0]
 	switch {
@@ -166,7 +167,7 @@ func (a *applyOptions) askToRestore(ctx context.Context, planned reconcile.Plann
 			fmt.Errorf("nothing was changed: whether etcd has quorum cannot be seen from here; if it has lost quorum, add --confirm %s; if not, add --confirm %s", first.ID, requests[1].ID)
 	case len(a.confirmed) > 0:
 		return "", fmt.Errorf("nothing was changed: %s; use --confirm %s", planned.UnconfirmedAction().Cause(), first.ID)
-	case a.yes && planned.WasRestored():
+	case a.yes && planned.Restore.Log.Has(a.cluster.Policy.Restore.Text):
 		return "",
 			fmt.Errorf("nothing was changed: %s was already restored. To finish replacing the workers, run quorate apply; to restore it again, add --confirm %s", a.cluster.Policy.Restore.Text, first.ID)
 	case a.yes && first.Action == confirm.Overwrite:
@@ -186,11 +187,11 @@ const cancelTimeout = 20 * time.Second
 
 // cancelRestore tries to cancel the restore after the command failed or was interrupted, and tells the user whether it may
 // still run. It returns cause.
-func (a *applyOptions) cancelRestore(ctx context.Context, planner reconcile.Planner, id string, cause error) error {
+func (a *applyOptions) cancelRestore(ctx context.Context, planner planning.Planner, id string, cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
 	defer cancel()
 
-	switch err := planner.CancelRestore(ctx, a.cluster, id); {
+	switch err := planner.Restorer().Cancel(ctx, a.cluster, id); {
 	case err == nil:
 		fmt.Fprintln(a.cmd.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
 	case errors.Is(err, restore.ErrAlreadyStarted):
@@ -204,7 +205,7 @@ func (a *applyOptions) cancelRestore(ctx context.Context, planner reconcile.Plan
 
 // followRestore runs the restore if it can take the cluster's lease (its lock in the state store). While another process holds
 // the lease, it prints that process's progress.
-func (a *applyOptions) followRestore(ctx context.Context, planner reconcile.Planner, id string) error {
+func (a *applyOptions) followRestore(ctx context.Context, planner planning.Planner, id string) error {
 	for printedPhase := restore.Phase(""); ctx.Err() == nil; sleep(ctx, a.interval) {
 		session, leaseErr := a.service.OpenSession(ctx, a.cluster)
 		if leaseErr == nil {
@@ -215,7 +216,7 @@ func (a *applyOptions) followRestore(ctx context.Context, planner reconcile.Plan
 			return explainAWSError(leaseErr)
 		}
 
-		last, err := planner.LoadLastRestore(ctx, a.cluster)
+		last, err := planner.Restorer().Last(ctx, a.cluster)
 		switch {
 		case err != nil:
 			return explainAWSError(err)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/records"
 )
 
 // A selection is the clusters that a command works on, from its PATH arguments and --file, --cluster and --state-store.
@@ -188,7 +188,7 @@ func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local
 		})
 		var settings desired.Settings
 		if err == nil {
-			settings, _, err = reconcile.AcceptedSettings(ctx, store)
+			settings, _, err = records.AcceptedSettings(ctx, store)
 		}
 
 		switch {

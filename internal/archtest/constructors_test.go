@@ -10,10 +10,10 @@ import (
 // constructedIn lists, for each part of the service, the only files outside tests that may construct it. The simulator and
 // the chaos suite are included: they must test the real service.
 var constructedIn = map[string][]string{
-	"reconcile.New":     {"sync/service.go"},
-	"reconcile.Planner": {"sync/access/stages.go"},
-	"apply.New":         {"sync/access/stages.go"},
-	"leader.New":        {"sync/service.go"},
+	"reconcile.New":    {"sync/service.go"},
+	"planning.Planner": {"sync/access/stages.go"},
+	"apply.New":        {"sync/access/stages.go"},
+	"leader.New":       {"sync/service.go"},
 }
 
 func TestTheServiceIsConstructedInOnePlace(t *testing.T) {

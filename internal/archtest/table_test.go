@@ -150,8 +150,8 @@ var importRules = map[string]importRule{
 	},
 	"apply/restore": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/input", "apply/order", "condition", "internal/confirm",
-			"internal/etcdclient", "internal/keysample", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "condition", "diff",
+			"internal/confirm", "internal/etcdclient", "internal/keysample", "internal/printable", "topology",
 		},
 		operationReason,
 	},
@@ -183,7 +183,7 @@ var importRules = map[string]importRule{
 			"condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec",
 			"desired/rendering", "desired/templates", "internal/awsapi", "internal/durable", "internal/etcdbackup",
 			"internal/etcdclient", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/kube", "internal/netutil",
-			"internal/printable", "sync/backups", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/bootfiles",
+			"internal/printable", "sync/backups", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/planning", "sync/reconcile/records", "sync/reconcile/bootfiles",
 			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease", "sync/rules", "sync/state",
 			"sync/status", "sync/view/bundle", "sync/view/findings", "topology",
 		},
@@ -199,12 +199,11 @@ var importRules = map[string]importRule{
 	"sync/queue": {nil, "it runs jobs without knowing what they do"},
 	"sync/reconcile": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/backstop", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
-			"apply/order", "apply/preflight", "apply/quorum", "apply/restore", "apply/rollout", "condition", "desired",
-			"desired/channel", "desired/kopsbin", "desired/rendering", "diff", "diff/render", "internal/awsapi",
-			"internal/confirm", "internal/durable", "internal/etcdbackup", "internal/format", "internal/karpenter", "internal/kopsstore", "internal/kube",
-			"internal/prices", "internal/printable", "internal/zoneloss", "sync/backups", "sync/hosts/commitstatus",
-			"sync/promotion", "sync/reconcile/...", "sync/rules", "sync/state", "sync/status", "topology",
+			"actual", "actual/health", "apply", "apply/backstop", "apply/creation", "apply/etcd", "apply/input", "apply/order",
+			"apply/restore", "apply/rollout", "condition", "desired", "diff", "diff/render", "internal/confirm", "internal/format",
+			"internal/karpenter", "internal/printable", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
+			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
+			"sync/reconcile/records", "sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status", "topology",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
 	},
@@ -237,11 +236,44 @@ var importRules = map[string]importRule{
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
 	"sync/reconcile/lease": {[]string{"internal/format", "internal/watchdog"}, "it decides who may change a cluster, independently of the change and of where the lease is stored"},
+	"sync/reconcile/pinning": {
+		[]string{"actual", "condition", "desired", "diff", "internal/printable", "topology"},
+		"it chooses AMIs from an observation, and does not call AWS",
+	},
+	"sync/reconcile/planning": {
+		[]string{
+			"actual", "actual/health", "apply/disruption", "apply/input", "apply/order", "apply/preflight", "apply/quorum",
+			"apply/restore", "apply/rollout", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering",
+			"diff", "diff/render", "internal/awsapi", "internal/confirm", "internal/durable", "internal/etcdbackup",
+			"internal/kopsstore", "internal/kube", "internal/prices", "internal/printable", "internal/zoneloss", "sync/backups",
+			"sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning",
+			"sync/reconcile/records", "sync/reconcile/restoring", "sync/reconcile/upgradepath", "topology",
+		},
+		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
+	},
+	"sync/reconcile/records": {
+		[]string{
+			"apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "sync/reconcile/identity",
+			"sync/state",
+		},
+		"it stores records, and makes no decisions",
+	},
+	"sync/reconcile/restoring": {
+		[]string{
+			"actual", "actual/health", "apply", "apply/preflight", "apply/restore", "condition", "desired", "diff",
+			"internal/confirm", "internal/etcdbackup", "sync/reconcile/identity", "sync/reconcile/records", "topology",
+		},
+		"it reads and stores what the rules in apply/restore need, and changes no AWS resource",
+	},
+	"sync/reconcile/upgradepath": {
+		[]string{"actual", "condition", "desired", "desired/channel", "diff", "sync/reconcile/bootfiles", "topology"},
+		"it chooses Kubernetes versions from an observation, and does not plan or apply",
+	},
 	"sync/review": {
 		[]string{
 			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "diff/render",
 			"internal/confirm", "internal/printable", "internal/watchdog", "sync/rules", "sync/git/gitrepo", "sync/git/manifests",
-			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/state", "sync/status",
+			"sync/hosts/commitstatus", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning", "sync/state", "sync/status",
 			"sync/view/rollouts", "topology",
 		},
 		"it connects plans to the Git host; its access to AWS is injected and read-only",
@@ -408,7 +440,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "apply", "apply/quorum", "desired", "desired/kopsbin", "desired/rendering", "internal/awsapi",
 			"internal/etcdclient", "internal/kube", "sim/awssim", "sim/chaos/observer", "sim/kopsnode", "sim/kubesim", "sim/simnet",
-			"sim/socks", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/host", "sync/reconcile",
+			"sim/socks", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning",
 			"sync/reconcile/bootfiles", "sync/schedule", "topology",
 		},
 		"it assembles the service as the command line does, and injects faults around it",
@@ -422,7 +454,7 @@ var importRules = map[string]importRule{
 	"sim/cmd/quorate-sim": {
 		[]string{
 			"desired", "desired/rendering", "examples", "internal/cli", "sim/demo", "sim/kopsnode", "sim/standalone", "sync",
-			"sync/access", "sync/git/gitrepo", "sync/reconcile",
+			"sync/access", "sync/git/gitrepo", "sync/reconcile/planning",
 		},
 		"it gives the demo the same service as quorate run",
 	},
@@ -430,7 +462,7 @@ var importRules = map[string]importRule{
 	"sim/demo": {
 		[]string{
 			"apply", "desired", "diff", "diff/render", "internal/awsapi", "internal/permissions", "internal/printable",
-			"sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sync/access", "sync/hosts/commitstatus", "sync/reconcile",
+			"sim/awssim", "sim/kopsnode", "sim/simnet", "sim/socks", "sync/access", "sync/hosts/commitstatus", "sync/reconcile", "sync/reconcile/planning",
 			"sync/schedule", "topology",
 		},
 		"it drives the product from end to end, and the product does not depend on it",

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -90,7 +91,7 @@ func (t *testbed) environment() access.Environment {
 }
 
 func (t *testbed) listeners() sync.Listeners {
-	return sync.Listeners{OnPlan: func(reconcile.Planned) { t.planning.Store(false) }}
+	return sync.Listeners{OnPlan: func(planning.Planned) { t.planning.Store(false) }}
 }
 
 // watchCalls intercepts the AWS calls of one reconcile. The observer checks them, and the scene decides their outcome.

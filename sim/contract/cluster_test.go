@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sim/sketchtest"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -48,7 +48,7 @@ func (c *cluster) setManifest(manifest string) {
 
 func (c *cluster) observe() actual.State {
 	c.Helper()
-	state, err := actual.Observe(c.Context(), c.clients, reconcile.ScopeOf(c.want))
+	state, err := actual.Observe(c.Context(), c.clients, planning.ScopeOf(c.want))
 	if err != nil {
 		c.Fatal(err)
 	}

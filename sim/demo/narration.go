@@ -9,11 +9,11 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // onPlan prints a plan, unless all of its changes have already been printed.
-func (d *runner) onPlan(p reconcile.Planned) {
+func (d *runner) onPlan(p planning.Planned) {
 	hasNewChange := false
 	d.mu.Lock()
 	for _, c := range p.Plan.Changes {

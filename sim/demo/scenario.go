@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/permissions"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
 )
 
@@ -30,7 +31,7 @@ type Config struct {
 	// Serve runs the service until its context ends.
 	Serve func(ctx context.Context, d ServiceConfig) error
 	// Plan observes AWS and plans the cluster, independently of the service.
-	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
+	Plan func(ctx context.Context, c desired.Cluster) (planning.Planned, error)
 	// Stay keeps the environment running after the last step, until the context ends.
 	Stay bool
 }
@@ -42,7 +43,7 @@ type ServiceConfig struct {
 	State      string // the service's state directory
 	Pace       schedule.Config
 	Proxy      string // the URL of the proxy to the instances
-	OnPlan     func(reconcile.Planned)
+	OnPlan     func(planning.Planned)
 	Progress   func(cluster string, o apply.Outcome)
 	OnResult   func(schedule.Reason, desired.Cluster, reconcile.Result)
 	OnStatus   func(commitstatus.Status)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sync"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -16,7 +16,7 @@ func TestGeneratedFleetIsAdoptedUnchangedAndDriftIsDetected(t *testing.T) {
 	Simulate(t, 3, func(t *testing.T, f *Fleet) {
 		kinds := make(chan []topology.Kind, 1)
 		s := f.Start(func(cfg *sync.Config) {
-			cfg.Listeners.OnPlan = func(p reconcile.Planned) {
+			cfg.Listeners.OnPlan = func(p planning.Planned) {
 				var all []topology.Kind
 				for ref := range p.Cluster.Topology.All() {
 					all = append(all, ref.Kind)

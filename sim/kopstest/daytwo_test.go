@@ -73,7 +73,7 @@ func TestKopsClusterSwitchesItsNetworkOnAConfirmation(t *testing.T) {
 	w.CreateCluster(t, name, s.manifest)
 
 	calico := s.withEdits(t, step{edits: []edit{histories[0].refusals[0].edit}})
-	id := calico.newOperator(t, w, "")().Planned.Confirmations()[0].ID
+	id := calico.newOperator(t, w, "")().Planned.Confirmations.Requests()[0].ID
 	calico.newOperator(t, w, id)()
 	if !strings.Contains(readStore(t, w, kopstest.Bucket)[topology.BootstrapChannel], "projectcalico") {
 		t.Errorf("Calico is not published with the confirmation %s", id)

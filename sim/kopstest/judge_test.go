@@ -18,12 +18,12 @@ import (
 	"github.com/quorate/quorate/sim/kopstest"
 	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // planFromStore returns the plan for the manifests that kops wrote to the state store. The manifests must be valid.
-func planFromStore(t *testing.T, w *kopstest.World, name string) reconcile.Planned {
+func planFromStore(t *testing.T, w *kopstest.World, name string) planning.Planned {
 	t.Helper()
 	p, err := planCluster(t.Context(), newTopologyBuilder(t, w), importCluster(t, w, name))
 	if err != nil {
@@ -51,7 +51,7 @@ func checkAdoption(t *testing.T, w *kopstest.World, source string) {
 	checkEmpty(t, "the source file", must(planCluster(t.Context(), newTopologyBuilder(t, w), clusters[0])).of(t))
 }
 
-func checkEmpty(t *testing.T, origin string, planned reconcile.Planned) {
+func checkEmpty(t *testing.T, origin string, planned planning.Planned) {
 	t.Helper()
 	if planned.Plan.Empty() {
 		return
@@ -126,10 +126,10 @@ func newEnvironment(kops bootfiles.TopologyBuilder) access.Environment {
 }
 
 // planCluster does what quorate plan does.
-func planCluster(ctx context.Context, kops bootfiles.TopologyBuilder, c desired.Cluster) (reconcile.Planned, error) {
+func planCluster(ctx context.Context, kops bootfiles.TopologyBuilder, c desired.Cluster) (planning.Planned, error) {
 	planner, err := access.New(access.Config{ReadOnly: true, Environment: newEnvironment(kops)}).Planner(ctx, c)
 	if err != nil {
-		return reconcile.Planned{}, err
+		return planning.Planned{}, err
 	}
 	return planner.Plan(ctx, c)
 }

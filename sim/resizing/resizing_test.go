@@ -141,7 +141,7 @@ func replaceLostVolume(t *testing.T, s *chaos.Stage) {
 	if forbidden := r.Planned.Plan.Forbidden(); err != nil || len(forbidden) != 1 || !strings.Contains(forbidden[0].Reason.String(), lost) {
 		t.Fatalf("got error %v and refused changes %v, want no error and one refusal that names the lost volume", err, forbidden)
 	}
-	confirmation := r.Planned.Confirmations()[0].Line()
+	confirmation := r.Planned.Confirmations.Requests()[0].Line()
 	buildAndCheckMembers(t, s, strings.Replace(chaos.ControlPlaneManifest("abcde"), "\nmetadata:\n", "\nmetadata:\n  annotations: {"+confirmation+"}\n", 1), "abcde")
 	if after := requireMembers(t, s, "abcde")["main"]["b"]; after == before {
 		t.Errorf("member b still has the ID %x, want a new one", after)

@@ -1,6 +1,6 @@
 // Package access opens the clients for a cluster's AWS account, state store, etcd and Kubernetes API.
 //
-// Start with [New]. A [Provider] opens and caches the clients. It builds the read-only [reconcile.Planner]
+// Start with [New]. A [Provider] opens and caches the clients. It builds the read-only [planning.Planner]
 // that all commands share, and the [apply.Applier], whose clients work only while the cluster's lease is held.
 package access
 
@@ -24,10 +24,10 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // Dialer opens connections to instances by their private addresses.
@@ -85,7 +85,7 @@ type Environment struct {
 	// Renderer replaces the renderer that runs the installed kops. Kops goes further and also replaces kops's files in the state
 	// store, for simulated instances that do not boot from them.
 	Renderer bootfiles.Renderer
-	Kops     reconcile.Kops
+	Kops     planning.Kops
 	// Schema checks manifest fields when Renderer or Kops is set. If it is nil, fields are not checked in that case.
 	Schema desired.SchemaFunc
 }

@@ -75,8 +75,8 @@ func (x Inspector) collectTopology(ctx context.Context, cluster desired.Cluster,
 		collected.Plan[change.Ref] = change.Effect.String()
 	}
 
-	if planned.PlanFailure.IsSet() {
-		collected.Gaps = append(collected.Gaps, bundle.Gap{Name: "the plan", Code: planned.PlanFailure.Code})
+	if inspection.PlanFailure.IsSet() {
+		collected.Gaps = append(collected.Gaps, bundle.Gap{Name: "the plan", Code: inspection.PlanFailure.Code})
 	}
 	return nil
 }

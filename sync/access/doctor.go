@@ -22,8 +22,8 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/topology"
 )
@@ -147,7 +147,7 @@ func (d *doctor) checkCredentials(ctx context.Context) []findings.Finding {
 // checkPermissions makes the read calls that a plan needs, and has IAM simulate the write calls.
 func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 	cluster, sketchErr := d.sketchCluster(ctx)
-	scope := reconcile.ScopeOf(cluster)
+	scope := planning.ScopeOf(cluster)
 	scope.HealthOnly = sketchErr != nil
 	state, err := actual.Observe(ctx, d.aws.reader, scope)
 	found := okFinding("the cluster's resources can be read")

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/topology"
@@ -42,7 +43,7 @@ func (x Inspector) inspect(ctx context.Context, cluster desired.Cluster) (reconc
 	planner.Preflight = func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil }
 	planner.Backups = nil
 
-	return planner.Inspect(ctx, cluster, func() (found reconcile.Processes) {
+	return reconcile.Inspect(ctx, planner, cluster, func() (found reconcile.Processes) {
 		ctx, cancel := context.WithTimeout(ctx, factTimeout)
 		defer cancel()
 		found.Holder, found.HolderErr = x.Provider.leaseHolder(ctx, cluster)
@@ -105,12 +106,12 @@ func factsOf(inspection reconcile.Inspection) findings.Facts {
 		Drains:      inspection.Drains,
 		Plan:        planned.Plan,
 		PlanWarnings: append(
-			[]condition.Condition{planned.PlanFailure, planned.WaitingRestore(), planned.AwaitsConfirmation(), planned.ReportedDrift()},
-			planned.DeregisteredImages()...),
+			[]condition.Condition{inspection.PlanFailure, planned.Restore.Waiting(), planned.AwaitsConfirmation(), planned.ReportedDrift()},
+			planned.Images.DescribeDeregistered()...),
 		Stopped:     planned.Stopped(),
-		Restoring:   planned.Restoring(),
+		Restoring:   planned.Restore.Running(),
 		LeaseHolder: newFact(inspection.Holder.Text, inspection.HolderErr),
-		ZoneLoss:    planned.ZoneLoss(),
+		ZoneLoss:    planning.AssessZoneLoss(planned.State),
 	}
 
 	if inspection.Input.Health != nil {
@@ -143,11 +144,11 @@ func (x Inspector) readAPIVersion(ctx context.Context, cluster desired.Cluster, 
 	case hasAccess:
 		return api.ServerVersion()
 	}
-	return "", reconcile.ErrNoKubernetes
+	return "", planning.ErrNoKubernetes
 }
 
 // Backups returns the newest backup and snapshot of each etcd cluster, sorted by name.
-func (x Inspector) Backups(ctx context.Context, planned reconcile.Planned) (all []findings.BackupTimes) {
+func (x Inspector) Backups(ctx context.Context, planned planning.Planned) (all []findings.BackupTimes) {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
 

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/netutil"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // kopsVariables are the environment variables that kops copies into the boot configuration of instances.
@@ -72,8 +72,8 @@ func rendererConfig() (config rendering.Config, err error) {
 	return config, err
 }
 
-// newKops returns the [reconcile.Kops] that renders the cluster with kops, using the contents of its state store.
-func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconcile.Kops, error) {
+// newKops returns the [planning.Kops] that renders the cluster with kops, using the contents of its state store.
+func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (planning.Kops, error) {
 	if replaced := p.cfg.Environment.Kops; replaced != nil {
 		return replaced, nil
 	}

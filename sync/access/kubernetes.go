@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/records"
 )
 
 // openKubernetes opens the cluster's Kubernetes API. It uses --kubeconfig, or else a client certificate signed with the CA in the
@@ -200,7 +200,7 @@ func apiServerName(cluster desired.Cluster) string { return "api.internal." + cl
 func (n *connector) apiServers(ctx context.Context, cluster desired.Cluster) (servers []string, err error) {
 	var accepted desired.Settings
 	if store, err := n.accounts.ClusterStore(ctx, cluster); err == nil {
-		accepted, _, _ = reconcile.AcceptedSettings(ctx, store) // the planner reports an error
+		accepted, _, _ = records.AcceptedSettings(ctx, store) // the planner reports an error
 	}
 
 	for _, endpoint := range []*desired.APIEndpoint{accepted.PreviousAPI, &accepted.APIEndpoint} {

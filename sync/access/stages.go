@@ -21,25 +21,27 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
 
 // Planner returns a planner for the cluster. All of its clients are read-only.
-func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconcile.Planner, error) {
+func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planning.Planner, error) {
 	conn, err := p.connector.connect(ctx, cluster)
 	if err != nil {
-		return reconcile.Planner{}, err
+		return planning.Planner{}, err
 	}
 
 	observer := p.newObserver(conn, cluster)
-	planner := reconcile.Planner{
+	planner := planning.Planner{
 		Now:            p.cfg.Environment.Now,
 		Store:          p.ClusterStore,
 		Channel:        p.Channels(),
 		Backups:        p.loadBackups,
 		Cache:          p.cacheOf(cluster.Name),
-		OpenUpgradeAPI: func(ctx context.Context) (reconcile.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
+		OpenUpgradeAPI: func(ctx context.Context) (planning.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			scope.Cache = p.cacheOf(cluster.Name)
 			scope.Balancers = conn.balancers
@@ -77,19 +79,19 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		Observer:     observer,
 		CanProbeEtcd: conn.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
-	planner.Kubernetes, _ = conn.nodes.(reconcile.Kubernetes)
+	planner.Kubernetes, _ = conn.nodes.(planning.Kubernetes)
 
 	planner.Kops, err = p.newKops(ctx, cluster)
 	if builder, ok := planner.Kops.(*bootfiles.TopologyBuilder); ok {
 		planner.Prefetch = builder.Prefetch
-		planner.RenderCache, _ = builder.Renderer.(reconcile.RenderCache)
+		planner.RenderCache, _ = builder.Renderer.(records.RenderCache)
 	}
 	return planner, err
 }
 
 // OpenUpgradeAPI connects to the Kubernetes API that the cluster's manifests name. Never call it with the manifests of a pull
 // request, which could name any address.
-func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) (reconcile.UpgradeAPI, error) {
+func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) (planning.UpgradeAPI, error) {
 	conn, err := p.connector.connect(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -97,7 +99,7 @@ func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) 
 
 	api, ok := conn.nodes.(*kube.Cluster)
 	if !ok {
-		return nil, reconcile.ErrNoKubernetes
+		return nil, planning.ErrNoKubernetes
 	}
 	return kube.PortForwarder{
 		Cluster: *api,

@@ -25,31 +25,24 @@ type Request struct {
 	Overridden bool
 }
 
-// A Decision says whether a plan may be applied.
-type Decision struct {
-	rules.Verdict
-	// Override is the confirmation ID with which a user overrode the rules, or empty.
-	Override string
-}
-
 // Decide decides whether the plan may be applied now. If so, the cluster counts as busy until [Promotion.Record] reports that
 // nothing is left to apply.
-func (p *Promotion) Decide(request Request) Decision {
+func (p *Promotion) Decide(request Request) rules.Verdict {
 	// One lock covers all steps. Otherwise invalid rules could arrive after their check, or two clusters could take the last slot.
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	cluster := p.findCluster(request.Cluster)
 	if cluster.Digest != request.Digest || p.head.Hash != request.Commit {
-		return Decision{Verdict: rules.Verdict{
+		return rules.Verdict{
 			Answer: rules.Wait,
 			Reason: condition.Of(condition.NewerCommit),
 			Until:  time.Now(),
-		}}
+		}
 	}
 	if why := p.book.InvalidReason(); why.IsSet() {
 		p.blocked[request.Cluster] = true
-		return Decision{Verdict: rules.Verdict{Answer: rules.Refuse, Reason: why}}
+		return rules.Verdict{Answer: rules.Refuse, Reason: why}
 	}
 
 	ruleRequest := rules.Request{
@@ -62,7 +55,7 @@ func (p *Promotion) Decide(request Request) Decision {
 		Resources:      request.Resources,
 		DeletesCluster: request.DeletesCluster,
 	}
-	return Decision{Verdict: p.admit(ruleRequest, request.Digest)}
+	return p.admit(ruleRequest, request.Digest)
 }
 
 // admit evaluates the rules, and marks the cluster busy if they allow the change. The caller holds p.mu.
@@ -99,7 +92,12 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 		}
 
 		progress := p.progress[cluster.Name]
-		other := rules.OtherCluster{Cluster: cluster.Name, Path: cluster.Path, UnhealthyReason: cluster.ReadError}
+		other := rules.OtherCluster{
+			Cluster:         cluster.Name,
+			Path:            cluster.Path,
+			UnhealthyReason: cluster.ReadError,
+			Unmanaged:       cluster.Unmanaged,
+		}
 		if cluster.Digest != "" {
 			other.Busy = progress.Busy != ""
 			other.Risk = progress.Risk
@@ -110,7 +108,6 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 		if other.UpToDate && progress.UnhealthyReason == "" {
 			other.Healthy = progress.Healthy
 		}
-		other.Unmanaged = cluster.Unmanaged
 		others = append(others, other)
 	}
 

@@ -91,6 +91,7 @@ func (p progress) withOutcome(outcome Outcome, now time.Time) progress {
 		p.UnhealthySince = now
 	}
 
+	// A short and transient problem does not restart the soak.
 	lastedTooLong := !p.UnhealthySince.IsZero() && now.Sub(p.UnhealthySince) > maxTransientDuration
 	if lastedTooLong || (unhealthyReason != "" && !outcome.Transient) {
 		p.Healthy = time.Time{}

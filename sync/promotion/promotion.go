@@ -1,6 +1,7 @@
 package promotion
 
 import (
+	"cmp"
 	"log/slog"
 	"maps"
 	"slices"
@@ -64,7 +65,7 @@ func New(cfg Config) *Promotion {
 	p := &Promotion{cfg: cfg, progress: map[string]progress{}, blocked: map[string]bool{}}
 	if err := cfg.State.Load(&p.progress); err != nil {
 		p.progress = map[string]progress{}
-		cfg.Log.Warn("what was known of the clusters is lost: every soak begins anew", "error", err)
+		cfg.Log.Warn("cannot read the saved progress of the clusters; every soak starts again", "error", err)
 	}
 	return p
 }
@@ -88,7 +89,8 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 	slices.SortFunc(p.clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })
 
 	// Drop the progress of removed clusters only if all manifests are readable. A missing cluster may be in an unreadable one.
-	if !slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Digest == "" && !c.Unmanaged }) {
+	isUnreadable := func(c Cluster) bool { return c.Digest == "" && !c.Unmanaged }
+	if !slices.ContainsFunc(p.clusters, isUnreadable) {
 		maps.DeleteFunc(p.progress, func(name string, _ progress) bool { return p.findCluster(name).Digest == "" })
 	}
 
@@ -98,8 +100,9 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 
 // findCluster returns the named cluster at the head, or the zero value if it has no readable manifests. The caller holds p.mu.
 func (p *Promotion) findCluster(name string) Cluster {
-	i, _ := slices.BinarySearchFunc(p.clusters, name, func(c Cluster, name string) int { return strings.Compare(c.Name, name) })
-	for ; i < len(p.clusters) && p.clusters[i].Name == name; i++ {
+	// Several manifests may have the name, and not all of them need be readable.
+	first, _ := slices.BinarySearchFunc(p.clusters, name, func(c Cluster, name string) int { return strings.Compare(c.Name, name) })
+	for i := first; i < len(p.clusters) && p.clusters[i].Name == name; i++ {
 		if p.clusters[i].Digest != "" {
 			return p.clusters[i]
 		}
@@ -123,9 +126,10 @@ func (p *Promotion) setProgress(cluster string, updated progress) {
 	}
 }
 
+// saveState saves the progress of all clusters, and logs a failure. The caller holds p.mu.
 func (p *Promotion) saveState() {
 	if err := p.cfg.State.SaveBatched(&p.mu, func() any { return p.progress }); err != nil {
-		p.cfg.Log.Warn("what is known of the clusters is not kept over a restart", "error", err)
+		p.cfg.Log.Warn("cannot save the progress of the clusters; a restart would lose it", "error", err)
 	}
 }
 
@@ -136,8 +140,8 @@ func (p *Promotion) LastChange(cluster, head string) string {
 	p.mu.Unlock()
 
 	commit, err := p.cfg.History.LastChange(head, c.hasFile)
-	if err != nil || commit == "" {
+	if err != nil {
 		return head
 	}
-	return commit
+	return cmp.Or(commit, head)
 }

@@ -3,6 +3,7 @@ package promotion
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"strings"
 	"time"
@@ -29,14 +30,15 @@ func (p *Promotion) Read(commit string) (Rulebook, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return Rulebook{}, nil
 	case errors.Is(err, gitrepo.ErrTooLarge):
-		return Rulebook{Problems: []desired.Problem{{File: rules.File, Severity: desired.Error, Message: err.Error()}}}, nil
+		problem := desired.Problem{File: rules.File, Severity: desired.Error, Message: err.Error()}
+		return Rulebook{Problems: []desired.Problem{problem}}, nil
 	case err != nil:
-		return Rulebook{}, err
+		return Rulebook{}, fmt.Errorf("read %s: %w", rules.File, err)
 	}
 
-	b := Rulebook{Text: string(data)}
-	b.Rules, b.Problems = rules.Read(data)
-	return b, nil
+	book := Rulebook{Text: string(data)}
+	book.Rules, book.Problems = rules.Read(data)
+	return book, nil
 }
 
 // InvalidReason returns the reason why the rules are invalid, or the zero condition if they are valid.
@@ -54,8 +56,8 @@ func (b Rulebook) Summary() string {
 	}
 
 	var names []string
-	for _, e := range b.Rules.Environments {
-		names = append(names, e.Name)
+	for _, environment := range b.Rules.Environments {
+		names = append(names, environment.Name)
 	}
 	return "the rules are valid; environments: " + cmp.Or(strings.Join(names, ", "), "none")
 }

@@ -158,8 +158,8 @@ func (a guardedAction) wantNoAction(n *scenario, situation string, manifests ...
 		n.commitManifest(manifest, situation)
 		for range 3 {
 			n.reconcileForMinutes(1)
-			if slices.ContainsFunc(n.last.Planned.Confirmations(), func(r confirm.Request) bool { return r.Confirmed }) {
-				n.Fatalf("%s: want no confirmed request, got %+v", situation, n.last.Planned.Confirmations())
+			if slices.ContainsFunc(n.last.Planned.Confirmations.Requests(), func(r confirm.Request) bool { return r.Confirmed }) {
+				n.Fatalf("%s: want no confirmed request, got %+v", situation, n.last.Planned.Confirmations.Requests())
 			}
 		}
 	}

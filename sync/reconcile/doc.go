@@ -1,7 +1,13 @@
 // Package reconcile moves one cluster toward the state that its manifests describe, one reconcile at a time.
 //
-// A [Planner] observes AWS and computes a plan. It is read-only. A [Reconciler] plans, decides the [input.Mode], and does what that
-// mode allows. If there is no plan, it still observes and repairs the cluster. A [Result] describes how the reconcile ended.
+// Start with [Reconciler.Run] in reconciler.go, which takes these steps:
 //
-// Start with reconciler.go, then read mode.go, health.go and planner.go.
+//  1. Get a plan from package planning, and ask the rules about it (plan.go, rules.go).
+//  2. Decide the [input.Mode] (mode.go), and store what must be on record before anything changes (records.go).
+//  3. Observe etcd and Kubernetes (observe.go), and judge the cluster's health (health.go).
+//  4. Run the operations that the mode allows (operations.go).
+//  5. Build the status from the [Result] (result.go).
+//
+// Without a plan, the cluster is still observed and repaired. [Reconciler.Probe] repeats step 3 between reconciles, and [Inspect]
+// leaves out all that writes.
 package reconcile

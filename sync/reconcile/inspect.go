@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +16,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -26,7 +25,9 @@ import (
 type Inspection struct {
 	Processes
 	// Planned has the observed state, and the plan if planning succeeded.
-	Planned Planned
+	Planned planning.Planned
+	// PlanFailure is why the cluster could only be observed, and not compared with its manifests.
+	PlanFailure condition.Condition
 	// Input is what the operations would get, and Repairs is what they would do first.
 	Input   apply.Input
 	Repairs []apply.Repair
@@ -53,78 +54,87 @@ type Holder struct {
 
 // Inspect plans, observes the cluster, and builds its status. findProcesses is called after the observation. It fails only if
 // AWS cannot be read, or if there is neither a plan nor a cluster.
-func (p Planner) Inspect(ctx context.Context, c desired.Cluster, findProcesses func() Processes) (i Inspection, err error) {
-	if i.Planned, err = p.planOrObserve(ctx, c); err != nil {
-		return i, err
+func Inspect(ctx context.Context, planner planning.Planner, cluster desired.Cluster, findProcesses func() Processes) (Inspection, error) {
+	inspection, err := planOrObserve(ctx, planner, cluster)
+	if err != nil {
+		return Inspection{}, err
 	}
 
-	i.Input = i.Planned.Input(c)
-	i.Input.Cluster = i.Input.WithMode(input.ModePlanOnly)
-	i.Input = reconcileRun{Request: Request{Cluster: c}, planner: p, inspects: true}.observe(ctx, i.Input, nil)
-	if reason := findNewerState(i.Input); reason.IsSet() {
-		i.Planned.PlanFailure = reason
+	run := reconcileRun{Request: Request{Cluster: cluster}, planner: planner, inspects: true}
+	in := inputOf(inspection.Planned, cluster)
+	in.Cluster = in.WithMode(input.ModePlanOnly)
+	in = run.observe(ctx, in, nil)
+	if reason := findNewerState(in); reason.IsSet() {
+		inspection.PlanFailure = reason
 	}
 
-	i.Repairs = apply.PredictRepairs(i.Input)
-	if api, ok := p.Observer.Kubernetes.(actual.DrainInspector); ok {
-		i.Drains = actual.ReadDrains(ctx, api, i.Input.Observation, i.Input.Rolling)
+	inspection.Input = in
+	inspection.Repairs = apply.PredictRepairs(in)
+	if api, ok := planner.Observer.Kubernetes.(actual.DrainInspector); ok {
+		inspection.Drains = actual.ReadDrains(ctx, api, in.Observation, in.Rolling)
 	}
+	inspection.Processes = findProcesses()
 
-	i.Processes = findProcesses()
-	i.Status = i.withServiceStatus(status.Build(p.predictResult(i).StatusInput()))
-	return i, nil
+	predicted := inspection.predictResult(planner)
+	inspection.Status = inspection.withServiceStatus(status.Build(predicted.StatusInput()))
+	return inspection, nil
 }
 
-// planOrObserve is like [Planner.Plan]. If planning fails, it still reads AWS, and puts the
-// reason in [Planned.PlanFailure]. A cluster that was built from stored settings has no manifests, and is only observed.
-func (p Planner) planOrObserve(ctx context.Context, c desired.Cluster) (Planned, error) {
-	planned := Planned{}
+// planOrObserve starts an inspection with a plan. If planning fails, it still reads AWS, and sets PlanFailure. A cluster that was
+// built from stored settings has no manifests, and is only observed.
+func planOrObserve(ctx context.Context, planner planning.Planner, cluster desired.Cluster) (Inspection, error) {
+	var planned planning.Planned
 	planErr := errors.New("no valid manifests were given")
-	if c.File != "" {
-		planned, planErr = p.plan(ctx, c)
+	if cluster.File != "" {
+		planned, planErr = planner.PlanWith(ctx, cluster, planning.Options{})
 	}
 
-	if planned.State.Topology.Len() == 0 && (planErr != nil || len(planned.Plan.Forbidden()) > 0) {
-		observed, err := p.ObserveHealth(ctx, c)
+	mayHaveEndedEarly := planErr != nil || len(planned.Plan.Forbidden()) > 0
+	if mayHaveEndedEarly && planned.State.Topology.Len() == 0 {
+		observed, err := observeAWS(ctx, planner, cluster)
 		if err != nil {
-			return Planned{}, err
+			return Inspection{}, err
 		}
 
-		// The error is ignored here: the command also reads the cluster's lock from the state store, and reports the failure
-		// then.
-		stored, _ := p.loadStored(ctx, c)
+		// The command also reads the cluster's lease from the state store, and reports a failure then.
+		stored, _ := planner.Store.Load(ctx, cluster, planner.Identity)
 		observed.Plan = planned.Plan
-		observed.accepted = stored.accepted
-		observed.restore.log = stored.restores
-		observed.Cluster.Policy.Paused = stored.pauseReason(cmp.Or(c.Policy.Paused, stored.accepted.Paused))
+		observed.Accepted = stored.Accepted
+		observed.Restore.Log = stored.Restores
+		observed.Cluster.Policy.Paused = findPause(cluster, stored)
 		planned = observed
 	}
 
 	if planErr == nil {
-		return planned, nil
+		return Inspection{Planned: planned}, nil
 	}
 	if !planned.State.HasControlPlane() {
-		return Planned{}, planErr // there is no cluster to report on
+		return Inspection{}, planErr // there is no cluster to report on
 	}
 
-	planned.PlanFailure = apply.ReasonOf(planErr)
+	failure := apply.ReasonOf(planErr)
 	if !format.IsTooNew(planErr) {
-		planned.PlanFailure = condition.Of(condition.PlanFailed, "why", planned.PlanFailure)
+		failure = condition.Of(condition.PlanFailed, "why", failure)
 	}
-	return planned, nil
+	return Inspection{Planned: planned, PlanFailure: failure}, nil
 }
 
 // predictResult returns the result that a reconcile would have before changing anything.
-func (p Planner) predictResult(i Inspection) Result {
-	result := Result{Planned: i.Planned, Report: i.predictReport(), Decision: requireConfirmation(Operator{}, i.Planned)}
-	if failure := i.Planned.PlanFailure; failure.IsSet() {
-		result.Err = condition.Fail(failure)
+func (i Inspection) predictResult(planner planning.Planner) Result {
+	result := Result{
+		Planned: i.Planned,
+		Report:  i.predictReport(),
+		Verdict: requireConfirmation(Operator{}, i.Planned),
 	}
-	if why := condition.First(i.Planned.unconfirmedFirstPlan(), i.unattendedReason()); result.Decision == nil && why.IsSet() {
-		result.Decision = &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
+	if i.PlanFailure.IsSet() {
+		result.Err = condition.Fail(i.PlanFailure)
+	}
+	if why := condition.First(i.Planned.UnconfirmedFirstPlan(), i.unattendedReason()); result.Verdict == nil && why.IsSet() {
+		result.Verdict = &rules.Verdict{Answer: rules.Wait, Reason: why}
 	}
 
-	result.Mode, result.Hold = decideMode(result, true)
+	const mayWrite = true // the prediction is for the process that holds the lease
+	result.Mode, result.Hold = decideMode(result, mayWrite)
 	if result.Hold.Code == condition.Paused {
 		result.Report.Paused = result.Hold
 	}
@@ -133,14 +143,13 @@ func (p Planner) predictResult(i Inspection) Result {
 	if i.isServiceRunning() {
 		last.report = i.Service.Status.Health // it has the start time of each problem
 	}
-	facts, ok := p.assessHealth(i.Input, result, last)
-	result.Health = facts.report
+
+	facts, ok := last.assess(i.Input, result, planner.CanProbeEtcd)
 	if !ok {
-		result.Health = health.Unobserved(
-			condition.Of(condition.ClusterUnreachable, "what", "the control plane", "why", "it cannot be read from AWS"),
-			p.Now(),
-		)
+		why := condition.Of(condition.ClusterUnreachable, "what", "the control plane", "why", "it cannot be read from AWS")
+		facts.report = health.Unobserved(why, planner.Now())
 	}
+	result.Health = facts.report
 	return result
 }
 
@@ -149,30 +158,30 @@ func (i Inspection) predictReport() apply.Report {
 	report := apply.Report{ControlPlane: i.Input.Health, Halted: i.Planned.Halted()}
 	report.Repairs = slices.DeleteFunc(slices.Clone(i.Repairs), func(r apply.Repair) bool { return r.Reason.IsUnobservable() })
 
-	var lease []condition.Condition
+	var leaseWaits []condition.Condition
 	if i.HolderErr != nil {
-		lease = append(lease, condition.Of(condition.LeaseUnreadable,
-			"why", printable.WithoutDialErrors(apply.ReasonOf(i.HolderErr).String()),
-		))
+		why := printable.WithoutDialErrors(apply.ReasonOf(i.HolderErr).String())
+		leaseWaits = append(leaseWaits, condition.Of(condition.LeaseUnreadable, "why", why))
 	}
 
-	switch restoring := i.Planned.Restoring(); {
+	switch restoring := i.Planned.Restore.Running(); {
 	case restoring.IsSet():
-		report.NotReady = append([]condition.Condition{restoring}, lease...)
+		report.NotReady = append([]condition.Condition{restoring}, leaseWaits...)
 	case i.Planned.Plan.IsTeardown():
-		report.NotReady = slices.Concat(lease, i.deletionWaits(), i.pendingChangeWaits())
+		report.NotReady = slices.Concat(leaseWaits, i.deletionWaits(), i.pendingChangeWaits())
 	default:
-		report.NotReady = slices.Concat(lease, apply.PredictWaits(i.Input.Cluster, report.Repairs, i.Drains), i.pendingChangeWaits())
+		inProgress := apply.PredictWaits(i.Input.Cluster, report.Repairs, i.Drains)
+		report.NotReady = slices.Concat(leaseWaits, inProgress, i.pendingChangeWaits())
 	}
 	return report
 }
 
 // deletionWaits returns a condition for each resource outside Quorate's control that blocks the deletion of the cluster.
 func (i Inspection) deletionWaits() (all []condition.Condition) {
-	for _, l := range i.Planned.State.Leftovers {
-		if l.BlocksDeletion && !i.Planned.Plan.Empty() {
+	for _, leftover := range i.Planned.State.Leftovers {
+		if leftover.BlocksDeletion && !i.Planned.Plan.Empty() {
 			all = append(all, condition.Of(condition.DeletionBlocked,
-				"leftovers", string(l.Kind)+" "+l.ID+": "+l.Reason,
+				"leftovers", string(leftover.Kind)+" "+leftover.ID+": "+leftover.Reason,
 				"then", "the deletion can finish",
 			))
 		}
@@ -183,8 +192,12 @@ func (i Inspection) deletionWaits() (all []condition.Condition) {
 // pendingChangeWaits returns a condition that says which process will apply the pending changes. It returns nil if no process
 // will, or if the changes wait for a pause to end or for a user's confirmation.
 func (i Inspection) pendingChangeWaits() []condition.Condition {
-	switch changes := i.describeSteps(); {
-	case changes == "", i.Planned.Cluster.Policy.Paused != "", i.Planned.AwaitsConfirmation().IsSet():
+	changes := i.describeSteps()
+	if changes == "" || i.Planned.Pause().IsSet() || i.Planned.AwaitsConfirmation().IsSet() {
+		return nil
+	}
+
+	switch {
 	case i.Holder.Text != "":
 		return []condition.Condition{condition.Of(condition.ChangesAtWork, "changes", changes, "holder", i.Holder.Text)}
 	case i.isServiceRunning():
@@ -212,7 +225,7 @@ func (i Inspection) describeSteps() string {
 // unattendedReason returns what the cluster waits for while no process is working on it, so that it is not shown as
 // progressing. It is zero if a process is active, the cluster is paused, or a user must act anyway.
 func (i Inspection) unattendedReason() condition.Condition {
-	if i.isServiceRunning() || i.Holder.Text != "" || i.Planned.Cluster.Policy.Paused != "" {
+	if i.isServiceRunning() || i.Holder.Text != "" || i.Planned.Pause().IsSet() {
 		return condition.Condition{}
 	}
 	waits := i.predictReport().WaitReasons()
@@ -258,9 +271,9 @@ func (i Inspection) isServiceCurrent() bool {
 	switch {
 	case !i.isServiceRunning(), service.Status.Sync == status.Synced, i.Holder.ByCommand:
 		return false
-	case i.Planned.PlanFailure.Code == condition.StateTooNew:
+	case i.PlanFailure.Code == condition.StateTooNew:
 		return false // a service of this release no longer stores its status
-	case service.Paused != (i.Planned.Cluster.Policy.Paused != ""):
+	case service.Paused != i.Planned.Pause().IsSet():
 		return false
 	}
 	return service.HeadRefused || service.Digest == "" || service.Digest == i.Input.Digest

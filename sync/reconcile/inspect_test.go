@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -18,7 +19,7 @@ func TestPendingChangesWithoutAProcessReportServiceNotRunning(t *testing.T) {
 		"quorate apply": {func(f *Inspection) { f.Holder.Text = "quorate apply" }, ""},
 		"a pause":       {func(f *Inspection) { f.Planned.Cluster.Policy.Paused = "the sale" }, ""},
 	} {
-		f := Inspection{Planned: Planned{Steps: []order.Step{{}}}}
+		f := Inspection{Planned: planning.Planned{Steps: []order.Step{{}}}}
 		if c.setup(&f); f.unattendedReason().Code != c.want {
 			t.Errorf("%s: got %q, want %q", name, f.unattendedReason().Code, c.want)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubetest"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -97,7 +97,7 @@ func TestKubernetesWorkersAreDrainedBeforeTermination(t *testing.T) {
 
 // checkDrainWarnings checks the plan's warnings without access to Kubernetes, and with a workload that can never be evicted. It
 // deletes that workload afterwards.
-func checkDrainWarnings(t *testing.T, k8s *kubetest.ControlPlane, planner reconcile.Planner, want desired.Cluster) {
+func checkDrainWarnings(t *testing.T, k8s *kubetest.ControlPlane, planner planning.Planner, want desired.Cluster) {
 	t.Helper()
 	without, err := planner.Plan(t.Context(), want)
 	if err != nil || len(without.Warnings) != 1 || !strings.Contains(without.Warnings[0], "unless the Cluster has quorate.dev/cloud-only; give --keys-from-state") {
@@ -113,7 +113,7 @@ func checkDrainWarnings(t *testing.T, k8s *kubetest.ControlPlane, planner reconc
 	k8s.Await(t, "the plan names the budget", func(ctx context.Context) (bool, error) {
 		planned, err := planner.Plan(ctx, want)
 		return slices.ContainsFunc(planned.Warnings, func(note string) bool {
-			return strings.HasPrefix(note, "the roll of "+workers+" can never end: PodDisruptionBudget default/db")
+			return strings.HasPrefix(note, "the rollout of "+workers+" can never finish: PodDisruptionBudget default/db")
 		}), err
 	})
 	for _, err := range []error{

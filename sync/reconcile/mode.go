@@ -10,53 +10,60 @@ import (
 )
 
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
-// Teardown. writable means that this process holds the cluster's lease, the lock that allows it to make changes.
-func decideMode(result Result, writable bool) (input.Mode, condition.Condition) {
+// Teardown. mayWrite means that this process holds the cluster's lease, the lock that allows it to make changes.
+func decideMode(result Result, mayWrite bool) (input.Mode, condition.Condition) {
 	planned := result.Planned
 	reason := holdReason(result)
+
+	isUnconfirmedTakeover := result.Verdict != nil && result.Verdict.Reason.Code == condition.PlanUnconfirmed
+	isPartlyDeleted := planned.Plan.IsTeardown() && planned.Identity.DeletionBegan()
+
 	switch {
 	case format.IsTooNew(result.Err):
 		return input.ModePlanOnly, reason // even a repair could undo what the newer release has begun
-	case !writable, result.Decision != nil && result.Decision.Reason.Code == condition.PlanUnconfirmed:
+	case !mayWrite, isUnconfirmedTakeover:
 		return input.ModePlanOnly, reason
 	case !reason.IsSet() && planned.Plan.IsTeardown():
 		return input.ModeTeardown, reason
 	case !reason.IsSet():
 		return input.ModeApply, reason
-	case len(planned.Identity.Refused) > 0, planned.Plan.IsTeardown() && planned.Identity.DeletionBegan():
+	case len(planned.Identity.Refused) > 0, isPartlyDeleted:
 		return input.ModePlanOnly, reason // parts of the cluster are gone, so a repair cannot make it healthy
 	}
 	return input.ModeFinishInFlight, reason
 }
 
 // holdReason returns the first reason why the plan must not be applied, or the zero condition.
-func holdReason(r Result) condition.Condition {
-	switch forbidden := r.Planned.Plan.Forbidden(); {
-	case r.Err != nil:
-		return apply.ReasonOf(r.Err)
-	case len(forbidden) > 0:
+func holdReason(result Result) condition.Condition {
+	if result.Err != nil {
+		return apply.ReasonOf(result.Err)
+	}
+	if forbidden := result.Planned.Plan.Forbidden(); len(forbidden) > 0 {
 		return describeRefusal(forbidden[0])
-	case r.Planned.Cluster.Policy.Paused != "":
-		return r.Planned.pauseCondition()
-	case isGated(r.Decision):
-		return r.Decision.Reason
+	}
+	if pause := result.Planned.Pause(); pause.IsSet() {
+		return pause
+	}
+	if isGated(result.Verdict) {
+		return result.Verdict.Reason
 	}
 	return condition.Condition{}
 }
 
 // describeRefusal returns the reason for a forbidden change, prefixed with its resource. A manifest error is prefixed with its
 // position, as quorate validate prints it.
-func describeRefusal(c diff.Change) condition.Condition {
-	if c.Ref.Kind == topology.KindManifest {
-		return c.Reason.WithSubject(c.Ref).Prefix(c.Ref.Name + ": ")
+func describeRefusal(change diff.Change) condition.Condition {
+	where := change.Ref.String()
+	if change.Ref.Kind == topology.KindManifest {
+		where = change.Ref.Name
 	}
-	return c.Reason.WithSubject(c.Ref).Prefix(c.Ref.String() + ": ")
+	return change.Reason.WithSubject(change.Ref).Prefix(where + ": ")
 }
 
-// pauseCondition returns a condition if the cluster is paused, by annotation or by quorate pause, and otherwise zero.
-func (p Planned) pauseCondition() condition.Condition {
-	if why := p.Cluster.Policy.Paused; why != "" {
-		return condition.Of(condition.Paused, "why", why, "cluster", p.Cluster.Name)
+// findNewerState returns a condition if the observation has met a tag or a rollout record of a newer release.
+func findNewerState(in apply.Input) condition.Condition {
+	if failure := in.Rollout.StoreFailure; failure.Code == condition.StateTooNew {
+		return failure
 	}
-	return condition.Condition{}
+	return in.Facts.NewerTag
 }

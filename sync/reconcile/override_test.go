@@ -40,7 +40,7 @@ func (n *scenario) wantRestored() {
 		n.Errorf("got %d etcd volumes, want 6", got)
 	}
 	for _, m := range n.last.Planned.State.Instances {
-		if !m.IsGone() && m.Launched.Before(n.last.Planned.LastRestore().Started) {
+		if !m.IsGone() && m.Launched.Before(n.last.Planned.Restore.Log.Last().Started) {
 			n.Errorf("%s of %s is older than the restore", m.ID, m.Group)
 		}
 	}
@@ -90,7 +90,7 @@ func TestARestoreInAFreezeBringsBackTheMemberOfADeadZone(t *testing.T) {
 		n.sim.region.ZoneDown("us-east-1b")
 		n.commitFrozen(withRestoreRequest(n.manifest))
 		n.annotate("confirm", n.awaitRequest(confirm.Overwrite))
-		n.until("etcd is restored in two zones", time.Hour, func() bool { return n.last.Planned.LastRestore().Phase == restore.Finished })
+		n.until("etcd is restored in two zones", time.Hour, func() bool { return n.last.Planned.Restore.Log.Last().Phase == restore.Finished })
 
 		n.sim.region.ZoneUp("us-east-1b")
 		n.until("nothing is left", time.Hour, n.isConverged)
@@ -108,13 +108,13 @@ func TestARestoreThatNeedsItsPlanStartsAndEndsWithIt(t *testing.T) {
 		id := n.awaitRequest(confirm.Overwrite)
 		n.annotate("confirm", id)
 		n.reconcileForMinutes(2)
-		if why := n.last.Status.SyncReason(); !strings.HasSuffix(why.Override, ","+id) || n.last.Planned.LastRestore().InProgress() {
+		if why := n.last.Status.SyncReason(); !strings.HasSuffix(why.Override, ","+id) || n.last.Planned.Restore.Log.Last().InProgress() {
 			t.Fatalf("want the restore to wait, and an annotation with both IDs; got: %s", why.WithRemedy())
 		}
 
 		n.frozen = false
 		n.reconcile()
 		n.frozen = true
-		n.until("etcd is restored", time.Hour, func() bool { return n.last.Planned.LastRestore().Phase == restore.Finished })
+		n.until("etcd is restored", time.Hour, func() bool { return n.last.Planned.Restore.Log.Last().Phase == restore.Finished })
 	})
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
@@ -60,7 +61,7 @@ type serviceProcess struct {
 	// latency is added to every request.
 	latency time.Duration
 	// kops, if set, replaces the default, which renders no boot files; see plainKops.
-	kops reconcile.Kops
+	kops planning.Kops
 	// buckets, if set, is the region that has the state store.
 	buckets *awssim.Region
 	// reconciling is set during a reconcile. Only then do rewriteResponse and latePause apply, because the service also polls the
@@ -147,7 +148,7 @@ func (proc *serviceProcess) clients(t testing.TB, region string, guard awsapi.Gu
 	return clients
 }
 
-func (proc *serviceProcess) kopsOrDefault(t testing.TB) reconcile.Kops {
+func (proc *serviceProcess) kopsOrDefault(t testing.TB) planning.Kops {
 	t.Helper()
 	if proc.kops == nil {
 		proc.kops = sketchtest.New(t)
@@ -201,7 +202,7 @@ func (c *callCounter) Total() (n int) {
 
 // dependencies are the parts that tests swap between the reconciles of one service. Calls are forwarded to the current ones.
 type dependencies struct {
-	reconcile.Kops
+	planning.Kops
 	apply.Etcd
 	nodes apply.Kubernetes // nil without access to Kubernetes
 }
@@ -227,13 +228,13 @@ func (proc *serviceProcess) fetchChannel(context.Context, string) (string, error
 }
 
 // planner returns a planner like that of quorate plan without access to etcd.
-func (proc *serviceProcess) planner(t testing.TB, c desired.Cluster) reconcile.Planner {
+func (proc *serviceProcess) planner(t testing.TB, c desired.Cluster) planning.Planner {
 	t.Helper()
 	return proc.plannerWithEtcd(t, nil, c)
 }
 
 // plannerWithEtcd returns a planner that observes the sim's etcd members. If sim is nil, etcd is unreachable.
-func (proc *serviceProcess) plannerWithEtcd(t testing.TB, sim *sim, c desired.Cluster) reconcile.Planner {
+func (proc *serviceProcess) plannerWithEtcd(t testing.TB, sim *sim, c desired.Cluster) planning.Planner {
 	t.Helper()
 	w := &dependencies{Kops: proc.kopsOrDefault(t), Etcd: unreachableEtcd{}}
 	if sim != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -226,7 +226,7 @@ func TestTheOldAPIEndpointIsRememberedUntilTheChangeIsComplete(t *testing.T) {
 		previous := func() *desired.APIEndpoint {
 			store, err := access.New(n.process.accessConfig(&n.process.deps)).ClusterStore(t.Context(), n.want)
 			n.must(err)
-			settings, _, err := reconcile.AcceptedSettings(t.Context(), store)
+			settings, _, err := records.AcceptedSettings(t.Context(), store)
 			n.must(err)
 			return settings.PreviousAPI
 		}

@@ -7,10 +7,11 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/state"
 )
 
-// A textCache is a [RenderCache] with one rendering, which is also its revision.
+// A textCache is a [records.RenderCache] with one rendering, which is also its revision.
 type textCache struct{ text string }
 
 func (c *textCache) IsCached(string, []string) bool { return c.text != "" }
@@ -27,8 +28,8 @@ func (c *textCache) Import(_ string, archive []byte) error {
 func TestAReplicaWithAnEmptyCacheGetsTheLeadersRendering(t *testing.T) {
 	t.Parallel()
 	store := state.New(&statetest.Bucket{}, "a/")
-	plannerWith := func(cache *textCache) Planner {
-		return Planner{
+	plannerWith := func(cache *textCache) planning.Planner {
+		return planning.Planner{
 			RenderCache: cache,
 			Store:       func(context.Context, desired.Cluster) (*state.Store, error) { return store, nil },
 		}
@@ -37,7 +38,7 @@ func TestAReplicaWithAnEmptyCacheGetsTheLeadersRendering(t *testing.T) {
 	for _, rendering := range []string{"first commit", "second commit"} {
 		leader.exportRendering(t.Context(), reconcileRun{planner: plannerWith(&textCache{text: rendering})})
 		replica := &textCache{}
-		plannerWith(replica).importRendering(t.Context(), desired.Cluster{})
+		plannerWith(replica).Store.ImportRendering(t.Context(), desired.Cluster{}, replica)
 		if replica.text != rendering {
 			t.Errorf("the replica has %q, want %q", replica.text, rendering)
 		}

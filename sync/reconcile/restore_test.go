@@ -155,9 +155,9 @@ func TestARestoreDoesNotWaitForTheInstancesOfTwoDeadZones(t *testing.T) {
 		if calls := n.process.calls.ByOperation()["RunInstances"]; calls != 3 {
 			t.Errorf("the preflight made %d dry runs, want one for each zone", calls)
 		}
-		n.until("the control plane starts again", 15*time.Minute, func() bool { return n.last.Planned.LastRestore().Phase == restore.Restoring })
+		n.until("the control plane starts again", 15*time.Minute, func() bool { return n.last.Planned.Restore.Log.Last().Phase == restore.Restoring })
 		n.sim.region.ZoneUp("us-east-1c")
-		n.until("etcd is restored in two zones", time.Hour, func() bool { return n.last.Planned.LastRestore().Phase == restore.Finished })
+		n.until("etcd is restored in two zones", time.Hour, func() bool { return n.last.Planned.Restore.Log.Last().Phase == restore.Finished })
 		n.sim.region.ZoneUp("us-east-1b")
 		n.until("the third member has joined", 2*time.Hour, n.isConverged)
 		if n.restores != 1 {

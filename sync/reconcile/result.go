@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
@@ -9,21 +10,26 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/pinning"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/topology"
 )
 
 // Result describes one reconcile. Status is its summary, which is built from the other fields.
 type Result struct {
 	Status status.Status
 
-	Planned Planned
+	Planned planning.Planned
 	Health  health.Report
 	Report  apply.Report
-	// Decision says whether the plan has its confirmations, and the rules allow it. It is nil if that was not evaluated.
-	Decision *promotion.Decision
+	// Verdict says whether the plan has its confirmations, and the rules allow it. It is nil if that was not evaluated.
+	Verdict *rules.Verdict
+	// Override is the confirmation ID with which a user overrode the rules, or empty.
+	Override string
 	// Mode is what the reconcile was allowed to do. Hold is why it did not apply the plan.
 	Mode input.Mode
 	Hold condition.Condition
@@ -34,13 +40,52 @@ type Result struct {
 	postponed condition.Condition
 }
 
+// NotRun returns the result of a reconcile that could not begin, or that has panicked.
+func NotRun(err error) Result {
+	result := Result{Err: err, Mode: input.ModePlanOnly, Hold: apply.ReasonOf(err)}
+	result.Status = status.Build(result.StatusInput())
+	return result
+}
+
 // AppliesManifests reports whether the reconcile works towards the manifests, which makes them the accepted ones.
 func (r Result) AppliesManifests() bool { return r.Mode.AppliesPlan() && !r.postponed.IsSet() }
 
-// NotRun returns the result of a reconcile that could not begin, or that has panicked.
-func NotRun(err error) Result {
-	r := Result{Err: err, Mode: input.ModePlanOnly, Hold: apply.ReasonOf(err)}
-	r.Status = status.Build(r.StatusInput())
+// hasPlan reports whether the operations get a plan, even one that they may not apply.
+func (r Result) hasPlan() bool { return r.Mode.AppliesPlan() || (r.Err == nil && r.Planned.Compared) }
+
+// mayAddCapacity reports whether the plan waits only for a window, a freeze or the order of environments. The rules are not asked
+// about a plan that is paused, refused or unconfirmed.
+func (r Result) mayAddCapacity() bool {
+	if r.Err != nil || r.Verdict == nil {
+		return false
+	}
+	return r.Verdict.Answer == rules.Wait && r.Verdict.Overridable
+}
+
+// restoresAlone reports whether a restore runs while the plan waits for a window, a freeze or the order of environments.
+func (r Result) restoresAlone() bool {
+	waits := isGated(r.Verdict) && r.Verdict.Overridable
+	return waits && r.Planned.Restore.Log.Last().InProgress() && !r.Planned.Plan.IsTeardown()
+}
+
+// addObservation fills in the state that was observed without a plan. It keeps an existing plan and its state.
+func (r *Result) addObservation(observed planning.Planned) {
+	planned := &r.Planned
+	if !planned.Restore.Loaded {
+		planned.Restore = observed.Restore
+	}
+
+	if planned.State.Topology.Len() == 0 && !planned.Plan.IsTeardown() {
+		planned.Cluster = observed.Cluster
+		planned.State = observed.State
+		planned.At = observed.At
+	}
+}
+
+// withClusterOf returns the result with the health and the repairs of another.
+func (r Result) withClusterOf(other Result) Result {
+	r.Health = other.Health
+	r.Report = other.Report
 	return r
 }
 
@@ -54,42 +99,38 @@ func (r Result) StatusInput() status.Input {
 		Plan:             planned.Plan,
 		Rollout:          planned.Rollout,
 		Render:           func() render.Plan { return planned.Render() },
-		Drift:            planned.describeDrift(),
+		Drift:            describeDrift(planned),
 		AppliesPlan:      r.Mode.AppliesPlan(),
-		Pause:            planned.pauseCondition(),
+		Pause:            planned.Pause(),
+		Override:         r.Override,
+		RetryID:          findRetryID(planned.Confirmations),
 		Report:           r.Report,
-		Restore:          planned.Restoring(),
-		RestoreRuns:      r.Report.Recovering && planned.LastRestore().InProgress(),
-		RestoreRequested: planned.restore.requested,
-		Warnings:         planned.DeregisteredImages(),
-		Notices:          append(planned.Notices(), listRegressions(r.Report, r.Health)...),
-		Images:           planned.countImages(),
+		Restore:          condition.First(planned.Restore.Running(), planned.Restore.Waiting()),
+		RestoreRuns:      r.Report.Recovering && planned.Restore.Log.Last().InProgress(),
+		RestoreRequested: planned.Restore.Requested,
+		Warnings:         planned.Images.DescribeDeregistered(),
+		Notices:          append(listNotices(planned), listRegressions(r.Report, r.Health)...),
+		Images:           countImages(planned.Images),
 		Stopped:          planned.Stopped(),
 		Deleted:          r.Err == nil && planned.IsDeleted(),
-		ExternalWait:     planned.karpenterWait(),
+		ExternalWait:     findKarpenterWait(planned),
 		Summary:          buildSummary(planned, r.Report),
 	}
-	if !in.Restore.IsSet() {
-		in.Restore = planned.WaitingRestore()
-	}
 
-	for _, c := range planned.Plan.Forbidden() {
-		in.Refusals = append(in.Refusals, describeRefusal(c))
+	for _, change := range planned.Plan.Forbidden() {
+		in.Refusals = append(in.Refusals, describeRefusal(change))
 	}
 	if len(in.Refusals) > 0 {
 		in.StaleRead = planned.StaleRead()
 	}
 
-	for _, request := range planned.Confirmations() {
-		if request.Action == confirm.Retry && !request.Confirmed {
-			in.RetryID = request.ID
-			break // the requests of halts come first
+	if verdict := r.Verdict; verdict != nil {
+		in.Hold = status.Hold{
+			Active:  isGated(verdict),
+			Reason:  verdict.Reason,
+			Refused: verdict.Answer == rules.Refuse,
+			Until:   verdict.Until,
 		}
-	}
-
-	if d := r.Decision; d != nil {
-		in.Hold = status.Hold{Active: isGated(d), Reason: d.Reason, Refused: d.Answer == rules.Refuse, Until: d.Until}
-		in.Override = d.Override
 	}
 	if r.postponed.IsSet() {
 		in.Notices = append(in.Notices, r.postponed)
@@ -107,14 +148,43 @@ func (r Result) StatusInput() status.Input {
 	return in
 }
 
-// isGated reports whether the rules or a missing confirmation currently block the plan.
-func isGated(d *promotion.Decision) bool { return d != nil && d.Answer != rules.Proceed }
+// findRetryID returns the ID of the first retry that a user can confirm, or "". The requests of halts come first.
+func findRetryID(ledger *confirm.Ledger) string {
+	for _, request := range ledger.Requests() {
+		if request.Action == confirm.Retry && !request.Confirmed {
+			return request.ID
+		}
+	}
+	return ""
+}
 
 func describeFailure(err error) condition.Condition {
-	if taken, byOther := errors.AsType[*lease.HeldError](err); byOther {
-		return condition.Of(condition.LeaseHeld, "holder", taken.Record)
+	if held, isHeld := errors.AsType[*lease.HeldError](err); isHeld {
+		return condition.Of(condition.LeaseHeld, "holder", held.Record)
 	}
 	return apply.ReasonOf(err)
+}
+
+// listNotices returns the conditions of a plan that block nothing, such as resources added outside Quorate, a stopped cluster, held
+// groups, unused IDs in quorate.dev/confirm and newer images.
+func listNotices(planned planning.Planned) []condition.Condition {
+	var notices []condition.Condition
+	if report := drift.ReportUnmanaged(planned.Plan, planned.At); len(report.Findings) > 0 && !planned.Restore.IsActive() {
+		notices = append(notices, report.Condition(planned.Cluster.Name))
+	}
+	if planned.Stopped() {
+		notices = append(notices, condition.Of(condition.ClusterStopped))
+	}
+	if left := planned.Plan.KarpenterNotice(); left.IsSet() {
+		notices = append(notices, left)
+	}
+	if held := planned.Plan.HeldNotice(); held.IsSet() {
+		notices = append(notices, held)
+	}
+	if unused := planned.UnusedConfirmations(); unused.IsSet() {
+		notices = append(notices, unused)
+	}
+	return append(notices, planned.Images.DescribeNewer(planned.ImageWait)...)
 }
 
 // listRegressions returns a condition if workloads got worse during the latest rollout. That keeps the commit from being applied
@@ -123,6 +193,7 @@ func listRegressions(report apply.Report, current health.Report) []condition.Con
 	if current.NeedsAttention() {
 		return nil // the health findings already report it
 	}
+
 	summary := report.Rollout
 	if !summary.Observed || summary.RolloutActive || !summary.Problem.IsSet() {
 		return nil
@@ -130,38 +201,41 @@ func listRegressions(report apply.Report, current health.Report) []condition.Con
 	return []condition.Condition{summary.Problem}
 }
 
-func (p Planned) describeDrift() status.Drift {
-	if p.Drift == nil {
+// findKarpenterWait returns a condition if an upgrade to an intermediate Kubernetes version is done except for the nodes that
+// Karpenter replaces, and otherwise zero.
+func findKarpenterWait(planned planning.Planned) condition.Condition {
+	hasKarpenter := slices.ContainsFunc(planned.State.Instances, func(instance topology.Instance) bool { return instance.NodePool != "" })
+	if hasKarpenter && planned.Plan.Empty() && !planned.Plan.UpgradeStep.IsLast() {
+		return condition.Of(condition.KarpenterLags)
+	}
+	return condition.Condition{}
+}
+
+func describeDrift(planned planning.Planned) status.Drift {
+	report := planned.Drift
+	if report == nil {
 		return status.Drift{}
 	}
+
 	return status.Drift{
-		Known:       p.Drift.PreviouslyApplied,
-		Correcting:  p.Drift.PreviouslyApplied && p.Drift.CountCorrections() > 0,
-		Reported:    p.ReportedDrift(),
-		Uncorrected: p.Drift.Blocked,
-		Paths:       p.Drift.ListPaths(p.Plan),
-		Findings:    p.Drift.DescribeUncorrected(p.Cluster.Name, p.Plan),
+		Known:       report.PreviouslyApplied,
+		Correcting:  report.PreviouslyApplied && report.CountCorrections() > 0,
+		Reported:    planned.ReportedDrift(),
+		Uncorrected: report.Blocked,
+		Paths:       report.ListPaths(planned.Plan),
+		Findings:    report.DescribeUncorrected(planned.Cluster.Name, planned.Plan),
 	}
 }
 
-func (p Planned) countImages() (count status.Images) {
-	for _, g := range p.Images {
-		if g.Outdated() {
+func countImages(images pinning.Images) status.Images {
+	var count status.Images
+	for _, image := range images {
+		if image.Outdated() {
 			count.Outdated++
 		}
-		if g.Deregistered {
+		if image.Deregistered {
 			count.Deregistered++
 		}
 	}
 	return count
-}
-
-// hasPlan reports whether the operations get a plan, even one that they may not apply.
-func (r Result) hasPlan() bool { return r.Mode.AppliesPlan() || (r.Err == nil && r.Planned.compared) }
-
-// withClusterOf returns the result with the health and the repairs of another.
-func (r Result) withClusterOf(other Result) Result {
-	r.Health = other.Health
-	r.Report = other.Report
-	return r
 }

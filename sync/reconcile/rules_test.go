@@ -7,7 +7,6 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -41,16 +40,16 @@ func TestOnlyAHealthyClusterLetsAChangeBePromoted(t *testing.T) {
 }
 
 func TestWorkerGroupsGrowOnlyIfThePlanMerelyWaitsForItsTime(t *testing.T) {
-	frozen := &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Overridable: true}}
+	frozen := &rules.Verdict{Answer: rules.Wait, Overridable: true}
 	for name, c := range map[string]struct {
 		result Result
 		want   bool
 	}{
-		"a freeze":                      {result: Result{Decision: frozen}, want: true},
-		"a freeze, and no audit record": {result: Result{Decision: frozen, Err: errors.New("denied")}},
+		"a freeze":                      {result: Result{Verdict: frozen}, want: true},
+		"a freeze, and no audit record": {result: Result{Verdict: frozen, Err: errors.New("denied")}},
 		"the rules were not asked":      {},
-		"another wait":                  {result: Result{Decision: &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}}}},
-		"a refusal":                     {result: Result{Decision: &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Refuse, Overridable: true}}}},
+		"another wait":                  {result: Result{Verdict: &rules.Verdict{Answer: rules.Wait}}},
+		"a refusal":                     {result: Result{Verdict: &rules.Verdict{Answer: rules.Refuse, Overridable: true}}},
 	} {
 		run := reconcileRun{Request: Request{Source: Operator{}}}
 		if got := run.newInput(c.result).MayAddCapacity; got != c.want {

@@ -282,7 +282,7 @@ func (n *scenario) isApplied() bool { return n.last.Status.Applied }
 func (n *scenario) awaitRequest(action confirm.Action) (id string) {
 	n.Helper()
 	n.until("it asks to confirm "+string(action), 2*time.Hour, func() bool {
-		for _, r := range n.last.Planned.Confirmations() {
+		for _, r := range n.last.Planned.Confirmations.Requests() {
 			if r.Action == action && !r.Confirmed {
 				id = r.ID
 			}

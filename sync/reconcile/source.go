@@ -14,7 +14,7 @@ import (
 type Source interface {
 	// EvaluateRules decides whether a plan may be applied now. It is called in every reconcile that has a plan, so that a rollout
 	// stops when its maintenance window closes.
-	EvaluateRules(r promotion.Request) promotion.Decision
+	EvaluateRules(r promotion.Request) rules.Verdict
 	// ConfirmCommit is called before a step that cannot be undone. It returns a [*condition.WaitError], which makes the step
 	// wait, unless the commit is known to be the newest.
 	ConfirmCommit(ctx context.Context, commit string) error
@@ -40,18 +40,20 @@ type Source interface {
 type Operator struct{}
 
 // EvaluateRules lets every plan proceed.
-func (Operator) EvaluateRules(promotion.Request) promotion.Decision {
-	return promotion.Decision{Verdict: rules.Verdict{Answer: rules.Proceed}}
+func (Operator) EvaluateRules(promotion.Request) rules.Verdict {
+	return rules.Verdict{Answer: rules.Proceed}
 }
 
 // ConfirmCommit always confirms: the operator has just asked for these manifests.
 func (Operator) ConfirmCommit(context.Context, string) error { return nil }
 
 // HealthChecks returns no checks, because quorate apply does not read quorate.yaml.
-func (Operator) HealthChecks(desired.Cluster) (none rules.HealthChecks, _ error) { return none, nil }
+func (Operator) HealthChecks(desired.Cluster) (rules.HealthChecks, error) {
+	return rules.HealthChecks{}, nil
+}
 
 // CheckWindow always allows maintenance, because quorate apply does not read quorate.yaml.
-func (Operator) CheckWindow(desired.Cluster) (open condition.Condition) { return open }
+func (Operator) CheckWindow(desired.Cluster) condition.Condition { return condition.Condition{} }
 
 // RecordStart does nothing: there is no repository to hold an audit log.
 func (Operator) RecordStart(context.Context, Result, string) error { return nil }

@@ -3,6 +3,7 @@ package reconcile
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
@@ -10,6 +11,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -17,7 +19,8 @@ import (
 func DriftContext(cluster string) string { return "quorate/drift/" + cluster }
 
 // buildSummary returns one line that tells users what the reconcile did. It is "" if a step is waiting or has failed.
-func buildSummary(planned Planned, report apply.Report) string {
+func buildSummary(planned planning.Planned, report apply.Report) string {
+	deregistered := planned.Images.DescribeDeregistered()
 	switch {
 	case report.State() != apply.Done:
 		return ""
@@ -25,93 +28,87 @@ func buildSummary(planned Planned, report apply.Report) string {
 		return "applying " + planned.Render().Summary() + "; nodes are replaced once the addon is updated"
 	case !planned.Plan.Empty() || !planned.Plan.UpgradeStep.IsLast():
 		return "applied " + planned.Render().Summary() + "; checking again"
-	case len(planned.DeregisteredImages()) > 0: // the commit is applied, but the remedy takes up the whole status text
-		return commitstatus.Describe(planned.DeregisteredImages()[0])
+	case len(deregistered) > 0: // the commit is applied, but the remedy takes up the whole status text
+		return commitstatus.Describe(deregistered[0])
 	case planned.IsDeleted():
-		return planned.DescribeLeftovers() + "; remove the folder"
+		return DescribeLeftovers(planned.State.Leftovers) + "; remove the folder"
 	}
 
-	text := fmt.Sprintf("%d resources as the manifest says", planned.State.Topology.Len())
-	if planned.Stopped() {
-		text = condition.Of(condition.ClusterStopped).String()
-	}
-	if n := planned.countReportedDrift(); n > 0 {
-		text = fmt.Sprintf("%d drifted and left as found, see %s", n, DriftContext(planned.Cluster.Name))
-	}
+	text := describeSynced(planned)
 	if why := planned.Cluster.Policy.Paused; why != "" {
 		text = "paused: " + why + "; " + text
 	}
-	return text + describeCaveats(planned, report)
+
+	parts := slices.Concat([]string{text}, listEtcdWarnings(report), listCaveats(planned, report))
+	return strings.Join(parts, "; ")
 }
 
-// karpenterWait returns a condition if an upgrade to an intermediate Kubernetes version is done except for the nodes that
-// Karpenter replaces, and otherwise zero.
-func (p Planned) karpenterWait() condition.Condition {
-	hasKarpenter := slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return m.NodePool != "" })
-	if hasKarpenter && p.Plan.Empty() && !p.Plan.UpgradeStep.IsLast() {
-		return condition.Of(condition.KarpenterLags)
+// describeSynced describes a cluster whose plan is empty.
+func describeSynced(planned planning.Planned) string {
+	if planned.ReportedDrift().IsSet() {
+		return fmt.Sprintf("%d drifted and left as found, see %s", planned.Drift.CountConfirmable(), DriftContext(planned.Cluster.Name))
 	}
-	return condition.Condition{}
+	if planned.Stopped() {
+		return condition.Of(condition.ClusterStopped).String()
+	}
+	return fmt.Sprintf("%d resources as the manifest says", planned.State.Topology.Len())
 }
 
-// describeCaveats returns the notes to append to the summary of a successful reconcile. Each starts with "; ".
-func describeCaveats(planned Planned, report apply.Report) string {
-	text := describeEtcdUsage(report)
-	if last := planned.LastRestore(); last.Phase == restore.Finished && last.Request == planned.Cluster.Policy.Restore.Text {
-		text += fmt.Sprintf("; restored %s, revision %d", last.Backups[0].Name, last.Revision)
+// listCaveats returns the notes to append to the summary of a successful reconcile.
+func listCaveats(planned planning.Planned, report apply.Report) []string {
+	var caveats []string
+	if last := planned.Restore.Log.Last(); last.Phase == restore.Finished && last.Request == planned.Cluster.Policy.Restore.Text {
+		caveats = append(caveats, fmt.Sprintf("restored %s, revision %d", last.Backups[0].Name, last.Revision))
 	}
-	if unused := planned.unusedConfirmations(); unused.IsSet() {
-		text += "; quorate.dev/confirm can be removed"
+	if planned.UnusedConfirmations().IsSet() {
+		caveats = append(caveats, "quorate.dev/confirm can be removed")
 	}
 
 	if n := planned.Plan.CountHeld(); n > 0 {
-		text += "; " + printable.Count(n, "outdated node") + " held (drainAndTerminate: false)"
+		caveats = append(caveats, printable.Count(n, "outdated node")+" held (drainAndTerminate: false)")
 	}
 	if n := len(planned.Plan.LeftToKarpenter); n > 0 {
-		text += "; " + printable.Count(n, "outdated node") + " left to Karpenter"
+		caveats = append(caveats, printable.Count(n, "outdated node")+" left to Karpenter")
 	}
 	if warnings := report.Rollout.Warnings; len(warnings) > 0 {
-		text += "; was already failing: " + printable.JoinFirst(warnings, 1, ", ")
+		caveats = append(caveats, "was already failing: "+printable.JoinFirst(warnings, 1, ", "))
 	}
 
-	switch newer := planned.newerImages(); {
-	case len(newer) == 0:
-	case newer[0].Code == condition.ImageUpdateWaits:
-		text += "; a newer image waits: " + planned.imageWait.String()
-	default: // the full condition would be truncated before its remedy
-		text += "; a newer image exists: set quorate.dev/refresh-image"
+	// The full condition of a newer image would be truncated before its remedy.
+	newer := planned.Images.DescribeNewer(planned.ImageWait)
+	if len(newer) == 0 {
+		return caveats
 	}
-	return text
+	if newer[0].Code == condition.ImageUpdateWaits {
+		return append(caveats, "a newer image waits: "+planned.ImageWait.String())
+	}
+	return append(caveats, "a newer image exists: set quorate.dev/refresh-image")
 }
 
-// describeEtcdUsage returns warnings about etcd's storage quota, each starting with "; ". It omits exact numbers, so that the
-// commit status is not posted again for every change in size.
-func describeEtcdUsage(report apply.Report) (text string) {
-	for _, u := range report.EtcdUsage() {
+// listEtcdWarnings returns warnings about etcd's storage quota. They omit exact numbers, so that the commit status is not posted
+// again for every change in size.
+func listEtcdWarnings(report apply.Report) []string {
+	var warnings []string
+	for _, usage := range report.EtcdUsage() {
 		switch {
-		case u.NoSpace: // only reached if the service may not repair it; otherwise it reports no success
-			text += "; etcd " + u.Name + " rejects writes (NOSPACE): see quorate check"
-		case u.Warning.IsSet():
-			text += "; " + u.Warning.String()
+		case usage.NoSpace: // only reached if the service may not repair it; otherwise it reports no success
+			warnings = append(warnings, "etcd "+usage.Name+" rejects writes (NOSPACE): see quorate check")
+		case usage.Warning.IsSet():
+			warnings = append(warnings, usage.Warning.String())
 		}
 	}
-	return text
-}
-
-// IsDeleted reports whether the cluster's deletion is complete.
-func (p Planned) IsDeleted() bool {
-	return p.Plan.IsTeardown() && p.Plan.Empty() && len(p.Plan.Instances) == 0
+	return warnings
 }
 
 // DescribeLeftovers describes what remains of a deleted cluster: etcd snapshots and other leftover resources.
-func (p Planned) DescribeLeftovers() string {
+func DescribeLeftovers(leftovers []actual.Leftover) string {
 	snapshots := 0
-	others := []string{}
-	for _, l := range p.State.Leftovers {
-		if l.Kind == actual.KindSnapshot && l.Tags[topology.TagRetired] != "" {
+	var others []string
+	for _, leftover := range leftovers {
+		if leftover.Kind == actual.KindSnapshot && leftover.Tags[topology.TagRetired] != "" {
 			snapshots++
 		} else {
-			others = append(others, string(l.Kind)+" "+l.ID)
+			others = append(others, string(leftover.Kind)+" "+leftover.ID)
 		}
 	}
 

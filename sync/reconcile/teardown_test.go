@@ -120,7 +120,7 @@ func TestDeletionReportsAndKeepsResourcesCreatedByKubernetes(t *testing.T) {
 		_, err = o.EC2.DeleteSecurityGroup(t.Context(), &ec2.DeleteSecurityGroupInput{GroupId: group.GroupId})
 		o.must(err)
 		end := proc.reconcileUntil(t, g, deletionManifest, isDeleted)
-		leftovers := end.Planned.DescribeLeftovers()
+		leftovers := reconcile.DescribeLeftovers(end.Planned.State.Leftovers)
 		if !strings.HasPrefix(leftovers, "deleted; 6 snapshots of its etcd volumes are kept; left to you: ") ||
 			!strings.Contains(leftovers, "volume "+*volume.VolumeId) || !strings.Contains(leftovers, "volume "+*outlived.VolumeId) {
 			t.Errorf("leftovers = %q, want the snapshots and both volumes", leftovers)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // Repository reads commits. [gitrepo.PullMirror] implements it.
@@ -37,7 +37,7 @@ type Config struct {
 	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
 	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
 	// base is the cluster on the base branch, or nil.
-	Plan   func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error)
+	Plan   func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (planning.Proposal, error)
 	Poster commitstatus.Poster
 	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
 	Kops func(ctx context.Context) manifests.Kops

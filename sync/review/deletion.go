@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
 // describeDeletion returns sentences that say what is deleted with a cluster, what is kept, and what an operator must remove.
-func describeDeletion(planned reconcile.Planned) []string {
+func describeDeletion(planned planning.Planned) []string {
 	deleted := map[topology.Kind]int{}
 	for _, c := range planned.Plan.Changes {
 		deleted[c.Ref.Kind]++

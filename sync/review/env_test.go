@@ -26,8 +26,8 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
@@ -322,7 +322,7 @@ func (d *fakeEnv) File(commit, path string) ([]byte, error) {
 	return nil, fs.ErrNotExist
 }
 
-func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (reconcile.Proposal, error) {
+func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (planning.Proposal, error) {
 	d.mu.Lock()
 	d.planned, d.stores[c.ConfigBase] = append(d.planned, c.Name), trustedStore
 	observe := d.observe
@@ -331,7 +331,7 @@ func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desi
 		return state.New(&d.bucket, c.Name+"/"), nil
 	}
 	checker := &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: clusterStore, Stores: emptyKopsStore{}}
-	return reconcile.Planner{Now: time.Now, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: noFindings, Observe: func(context.Context, actual.Scope) (actual.State, error) {
+	return planning.Planner{Now: time.Now, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: noFindings, Observe: func(context.Context, actual.Scope) (actual.State, error) {
 		if observe == nil {
 			return actual.State{Topology: topology.Topology{}}, nil
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
@@ -212,7 +213,7 @@ func TestIdleDayUsesFewGitHubRequests(t *testing.T) {
 		s := d.newService(t, g.connect(t))
 		reconcileAll := func() {
 			for _, name := range names {
-				seen := reconcile.Planned{At: time.Now()}
+				seen := planning.Planned{At: time.Now()}
 				seen.State.Instances = []topology.Instance{{ID: "i-1"}}
 				s.Clusters.Observe(name, built(reconcile.Result{Planned: seen}))
 			}

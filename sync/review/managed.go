@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // markDescribed marks the clusters that the base branch has at the same configBase, or that its quorate.yaml lists under adopt,
@@ -21,10 +21,10 @@ func (l *loader) markDescribed(impact pullImpact, base string) {
 }
 
 // planManaged plans a cluster. It returns an error instead if the cluster exists outside the repository.
-func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (reconcile.Proposal, error) {
+func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (planning.Proposal, error) {
 	if c.trustedStore && cp.cfg.CheckManaged != nil { // Plan rejects an untrusted store without reading it
 		if err := cp.cfg.CheckManaged(ctx, c.want, c.described); err != nil {
-			return reconcile.Proposal{}, err
+			return planning.Proposal{}, err
 		}
 	}
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // exemptions say how much of a plan waits for no window, freeze or earlier environment.
@@ -20,7 +20,7 @@ type exemptions struct {
 	restores, canRestoreAlone      bool
 }
 
-func findExemptions(p reconcile.Planned) exemptions {
+func findExemptions(p planning.Planned) exemptions {
 	override := p.OverrideRequest()
 	return exemptions{
 		annotation:       override.Line(),

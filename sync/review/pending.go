@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // alsoPending is the part of a plan that happens without the pull request too. It is zero if there is none.
@@ -20,7 +20,7 @@ type alsoPending struct {
 
 // separatePending makes the summary, the details and the status text of a plan describe the pull request's own changes, with
 // the rest beside them. The risks stay those of the whole plan, because one confirmation can release all of it.
-func (plan *clusterPlan) separatePending(proposal reconcile.Proposal) {
+func (plan *clusterPlan) separatePending(proposal planning.Proposal) {
 	if proposal.Undivided != nil {
 		plan.notes = append(plan.notes, fmt.Sprintf(
 			"This plan may include drift and earlier commits, which cannot be told from this pull request: %v.", proposal.Undivided))

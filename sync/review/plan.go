@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // planTimeout limits the time to plan one cluster.
@@ -153,7 +154,7 @@ func failedPlan(c change, why condition.Condition) clusterPlan {
 }
 
 // completedPlan returns the result for a cluster that was planned. It is a failure if the plan has a forbidden change.
-func completedPlan(c change, planned reconcile.Planned) clusterPlan {
+func completedPlan(c change, planned planning.Planned) clusterPlan {
 	plan := renderPlan(c, planned)
 	plan.risk = planned.Plan.Risk()
 	plan.assessRisks(c, planned)
@@ -173,12 +174,12 @@ func completedPlan(c change, planned reconcile.Planned) clusterPlan {
 
 // removalPlan returns the result for a cluster whose manifests are removed. Removing them destroys nothing, so the result is a
 // failure unless the cluster is already deleted. remaining is a deletion plan, which lists what still exists.
-func removalPlan(c change, remaining reconcile.Planned) clusterPlan {
+func removalPlan(c change, remaining planning.Planned) clusterPlan {
 	plan := renderPlan(c, remaining)
 	plan.summary = render.Summary{Headline: "remove the manifests"}
 	if remaining.IsDeleted() {
 		plan.state = commitstatus.Success
-		plan.why = noCondition(remaining.DescribeLeftovers())
+		plan.why = noCondition(reconcile.DescribeLeftovers(remaining.State.Leftovers))
 		plan.notes = append(plan.notes, "The cluster is already deleted, so removing its manifests destroys nothing.")
 		return plan
 	}
@@ -194,7 +195,7 @@ func removalPlan(c change, remaining reconcile.Planned) clusterPlan {
 }
 
 // renderPlan returns a clusterPlan with only the texts and digests. The caller sets its state.
-func renderPlan(c change, planned reconcile.Planned) clusterPlan {
+func renderPlan(c change, planned planning.Planned) clusterPlan {
 	rendered := planned.Render()
 	var full strings.Builder
 	_ = render.Text(&full, rendered, render.Plain) // a builder returns no error
@@ -212,7 +213,7 @@ func renderPlan(c change, planned reconcile.Planned) clusterPlan {
 }
 
 // statusText returns the commit status description for a plan that can be applied.
-func (plan clusterPlan) statusText(riskLabel string, planned reconcile.Planned) string {
+func (plan clusterPlan) statusText(riskLabel string, planned planning.Planned) string {
 	const maxHeadline = 80 // a host shows 140 characters
 	rendered := planned.Render()
 	parts := []string{riskLabel + ": " + printable.Shorten(rendered.Headline(), maxHeadline)}
@@ -234,7 +235,7 @@ func (plan clusterPlan) statusText(riskLabel string, planned reconcile.Planned) 
 
 // digestAWSState returns the hex SHA-256 of what a plan observed in AWS: the resources, their IDs, the instances, and the
 // leftovers, which have the cluster's tags but are not managed.
-func digestAWSState(planned reconcile.Planned) string {
+func digestAWSState(planned planning.Planned) string {
 	sum := sha256.New()
 	encoder := json.NewEncoder(sum)
 	write := func(value any) {

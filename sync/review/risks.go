@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // findAddedConfirmations returns the IDs in quorate.dev/confirm that the base branch lacks.
@@ -44,11 +44,11 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 }
 
 // assessRisks sets what the plan needs approvals for: its changes, and the confirmations that the pull request adds.
-func (plan *clusterPlan) assessRisks(c change, planned reconcile.Planned) {
+func (plan *clusterPlan) assessRisks(c change, planned planning.Planned) {
 	counts := planned.Plan.Risks()
 	plan.targets = findTargets(planned.Plan)
 
-	requests := slices.Concat(planned.Confirmations(), []confirm.Request{planned.OverrideRequest()})
+	requests := slices.Concat(planned.Confirmations.Requests(), []confirm.Request{planned.OverrideRequest()})
 	for _, id := range c.addedConfirmations {
 		matches := slices.ContainsFunc(requests, func(r confirm.Request) bool { return r.ID == id })
 		risks := confirmationRisks(id, matches && planned.Plan.Risk() != diff.RiskNothing)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 func TestASlowPullRequestDelaysNoOther(t *testing.T) {
@@ -20,7 +20,7 @@ func TestASlowPullRequestDelaysNoOther(t *testing.T) {
 		finish := make(chan struct{})
 		s := d.startService(t, func(c *Config) {
 			plan := c.Plan
-			c.Plan = func(ctx context.Context, want desired.Cluster, base *desired.Cluster, store bool) (reconcile.Proposal, error) {
+			c.Plan = func(ctx context.Context, want desired.Cluster, base *desired.Cluster, store bool) (planning.Proposal, error) {
 				if want.Name == "slow.example.com" {
 					select {
 					case <-finish:

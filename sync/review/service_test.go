@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
@@ -178,7 +179,7 @@ func TestReconcileTriggersAReplanOnlyIfItSeesAChange(t *testing.T) {
 			{name: "a repair starts", instance: "i-5", sync: status.Progressing, operation: status.Repair},
 			{name: "the group grows again", instance: "i-6", sync: status.Progressing, operation: status.Repair, planned: true},
 		} {
-			seen := reconcile.Planned{At: time.Now(), Blockers: step.blockers}
+			seen := planning.Planned{At: time.Now(), Blockers: step.blockers}
 			seen.State.Instances = []topology.Instance{{ID: step.instance}}
 			s.Clusters.Observe("one.example.com", reconcile.Result{
 				Planned: seen,

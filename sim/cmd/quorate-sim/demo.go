@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 func demoCommand() *cobra.Command {
@@ -59,10 +59,10 @@ correct drift. Without --exit, everything stays up for you to try until Ctrl-C.`
 			Serve: func(ctx context.Context, s demo.ServiceConfig) error {
 				return serveDemo(ctx, s, kops, log)
 			},
-			Plan: func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
+			Plan: func(ctx context.Context, c desired.Cluster) (planning.Planned, error) {
 				planner, err := access.New(access.Config{Environment: access.Environment{Renderer: kops}}).Planner(ctx, c) // shares no clients with the service
 				if err != nil {
-					return reconcile.Planned{}, err
+					return planning.Planned{}, err
 				}
 				return planner.Plan(ctx, c)
 			},

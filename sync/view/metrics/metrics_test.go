@@ -29,6 +29,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
@@ -72,7 +73,7 @@ func statusOf(r reconcile.Result) status.Status {
 func mixedResult() reconcile.Result {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "a"}
 	plan := diff.Plan{Changes: []diff.Change{{Ref: vpc, Effect: diff.Create}}}
-	return reconcile.Result{Planned: reconcile.Planned{Plan: plan}, Report: apply.Report{
+	return reconcile.Result{Planned: planning.Planned{Plan: plan}, Report: apply.Report{
 		Outcomes: []apply.Outcome{
 			{Effect: diff.Create, State: apply.Done, Acted: true},
 			{Effect: diff.Roll, State: apply.Waiting, Reason: condition.Of(condition.EtcdHealthUnknown), Verdict: &quorum.Verdict{Answer: quorum.Wait}},
@@ -125,10 +126,10 @@ func TestReconcileResultMapsToItsOutcome(t *testing.T) {
 	for want, r := range map[status.Outcome]reconcile.Result{
 		status.OutcomeLocked:    {Err: fmt.Errorf("lease: %w", lease.ErrHeld)},
 		status.OutcomeError:     {Err: errors.New("no credentials")},
-		status.OutcomeRefused:   {Planned: reconcile.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}},
-		status.OutcomeFailed:    {Planned: reconcile.Planned{Plan: some}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}, {State: apply.Done, Acted: true}}}},
+		status.OutcomeRefused:   {Planned: planning.Planned{Plan: forbidden}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}}}},
+		status.OutcomeFailed:    {Planned: planning.Planned{Plan: some}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}, {State: apply.Done, Acted: true}}}},
 		status.OutcomeConverged: {},
-		status.OutcomeChanged:   {Planned: reconcile.Planned{Plan: some}, Report: acted},
+		status.OutcomeChanged:   {Planned: planning.Planned{Plan: some}, Report: acted},
 		status.OutcomeWaiting:   {Report: apply.Report{NotReady: []condition.Condition{condition.Of(condition.GroupShort)}}},
 	} {
 		if got := statusOf(r).Reconcile.Outcome; got != want {
@@ -171,13 +172,13 @@ func TestHealthThatWasNotRefreshedHasNoSeries(t *testing.T) {
 func TestDriftIsCountedOnlyAfterTheManifestWasApplied(t *testing.T) {
 	changes := mixedResult().Planned.Plan.Changes
 	for name, c := range map[string]struct {
-		planned reconcile.Planned
+		planned planning.Planned
 		want    float64
 	}{
-		"a new commit":           {reconcile.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{}}, 0},
-		"drift that is put back": {reconcile.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{PreviouslyApplied: true}}, 1},
-		"drift that is left":     {reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true, Blocked: changes}}, 1},
-		"no drift any more":      {reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true}}, 0},
+		"a new commit":           {planning.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{}}, 0},
+		"drift that is put back": {planning.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{PreviouslyApplied: true}}, 1},
+		"drift that is left":     {planning.Planned{Drift: &drift.Report{PreviouslyApplied: true, Blocked: changes}}, 1},
+		"no drift any more":      {planning.Planned{Drift: &drift.Report{PreviouslyApplied: true}}, 0},
 	} {
 		m := New("")
 		m.Reconciled(statusOf(reconcile.Result{Planned: c.planned}), 0, noon, noon)

@@ -20,7 +20,6 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sim/statetest"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/rules"
@@ -75,7 +74,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		rollsBack, halted = step{"1", repairingResult(condition.GroupStepsBack)}, step{"1", repairingResult(condition.RollHalted)}
 		noManifests       = step{"", reconcile.Result{Err: errors.New("no manifests")}}
 		window            = step{"1", modified(begin.result, func(r *reconcile.Result) {
-			r.Mode, r.Decision = input.ModeFinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}}
+			r.Mode, r.Verdict = input.ModeFinishInFlight, &rules.Verdict{Answer: rules.Wait}
 		})}
 		drifted  = modified(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{PreviouslyApplied: true} })
 		withHeld = modified(done.result, func(r *reconcile.Result) {

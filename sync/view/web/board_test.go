@@ -29,6 +29,7 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/topology"
@@ -89,9 +90,9 @@ func (b *Board) wrapFakeRecorder(p *fakeRecorder) audit.Recorder {
 }
 
 // twoZonePlan returns a plan that replaces the control-plane nodes of two zones.
-func twoZonePlan() reconcile.Planned {
+func twoZonePlan() planning.Planned {
 	change := func(ref topology.Ref) diff.Change { return diff.Change{Ref: ref, Effect: diff.Roll} }
-	return reconcile.Planned{
+	return planning.Planned{
 		Cluster: desired.Cluster{Name: ha},
 		Plan:    diff.Plan{Cluster: ha, Changes: []diff.Change{change(zoneA), change(zoneB)}},
 		Steps: []order.Step{

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -51,7 +52,7 @@ func rollingResult() reconcile.Result {
 	c := healthyNode("c", "events")
 	drains := condition.Of(condition.DrainEnding, "node", "ip-172-20-64-5").Prefix("control plane 1/3: ").WithSince(time.Now().Add(-90 * time.Second))
 	return reconcile.Result{
-		Planned: reconcile.Planned{
+		Planned: planning.Planned{
 			Cluster: desired.Cluster{Name: ha, Region: "us-east-1", KubernetesVersion: "v1.36.3", Topology: wanted},
 			Plan:    diff.Plan{Changes: []diff.Change{{Ref: b.Group, Effect: diff.Roll}, {Ref: c.Group, Effect: diff.Roll}, {Ref: workers.Ref(), Effect: diff.Roll}}},
 			State:   actual.State{Instances: []topology.Instance{{ID: "i-1", Group: workers.Ref(), State: "running", Lifecycle: "InService", Healthy: true}, {ID: "i-2", Group: workers.Ref(), State: "pending"}}},

@@ -1,0 +1,160 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+)
+
+// plan compares the manifests with AWS, and checks whether the plan has its confirmations and the rules allow it. A panic becomes
+// the result's error.
+func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Checks) (run reconcileRun, result Result) {
+	defer condition.Recover(&result.Err)
+
+	run = reconcileRun{Request: req, cfg: r.cfg}
+	if req.Skip != nil {
+		return run, Result{Err: req.Skip}
+	}
+	if r.cfg.PlanOnly {
+		run.Cluster.Policy.Drift = desired.DriftPolicy(desired.ReportDrift)
+	}
+
+	if err := run.connect(ctx); err != nil {
+		return run, Result{Err: err}
+	}
+
+	planned, err := run.planWithImageUpdates(ctx, planning.Options{
+		Drift:      run.tracker,
+		PlanOnly:   r.cfg.PlanOnly,
+		QuorumSeen: r.etcd.LastQuorum(req.Cluster),
+		Checks:     checks,
+	})
+	if err != nil {
+		return run, Result{Err: err}
+	}
+	result.Planned = planned
+	r.cfg.OnPlan(planned)
+
+	if !run.mayWrite() {
+		result.Verdict = planOnlyVerdict(planned)
+		return run, result
+	}
+
+	// The rules count a cluster as busy once they allow its plan, so they are asked last.
+	result.Verdict = requireConfirmation(req.Source, planned)
+	if result.Verdict == nil {
+		result.Err = run.enforceRules(ctx, &result)
+	}
+	return run, result
+}
+
+// connect creates the planner and the drift tracker, and the applier if the reconcile may write.
+func (run *reconcileRun) connect(ctx context.Context) (err error) {
+	if run.planner, err = run.cfg.Backend.Planner(ctx, run.Cluster); err != nil {
+		return err
+	}
+	run.planner.Identity.AuditedIdentity = run.Source.AuditedIdentity
+
+	if run.tracker, err = run.newDriftTracker(ctx); err != nil {
+		return err
+	}
+
+	if run.mayWrite() {
+		run.applier, err = run.cfg.Backend.Applier(ctx, run.Cluster, run.Commit, run.Lease)
+	}
+	return err
+}
+
+// newDriftTracker creates the tracker that finds the changes to AWS that no commit asked for. It keeps its history in the state
+// store, or on the local disk if the service only plans.
+func (run reconcileRun) newDriftTracker(ctx context.Context) (*drift.Tracker, error) {
+	tracker := &drift.Tracker{Role: drift.Operator, Log: run.cfg.Log}
+	if run.Source.TracksDrift() {
+		events, err := run.cfg.Backend.Events(ctx, run.Cluster)
+		if err != nil {
+			return nil, fmt.Errorf("connect to CloudTrail: %w", err)
+		}
+		tracker.Role = drift.Service
+		tracker.Events = events
+	}
+
+	if run.cfg.PlanOnly {
+		tracker.Store = drift.File(filepath.Join(run.cfg.CacheDir, "drift", run.Cluster.Name+".json"))
+		return tracker, nil
+	}
+
+	store, err := run.cfg.Backend.ClusterStore(ctx, run.Cluster)
+	if err != nil {
+		return nil, fmt.Errorf("open the state store: %w", err)
+	}
+	tracker.Store = drift.NewStateStore(store)
+	return tracker, nil
+}
+
+// planWithImageUpdates plans with the newest images for the groups that have quorate.dev/follow-image. If that plan could not
+// proceed now, it plans again with the pinned images. No commit asked for the update, so the update must not block other changes
+// or get a commit refused.
+func (run reconcileRun) planWithImageUpdates(ctx context.Context, opts planning.Options) (planning.Planned, error) {
+	planned, err := run.planner.PlanWith(ctx, run.Cluster, opts)
+	if err != nil {
+		return planning.Planned{}, err
+	}
+	if !planned.Images.HasUpdate() {
+		return planned, nil
+	}
+
+	verdict := planOnlyVerdict(planned)
+	if run.mayWrite() {
+		verdict = run.evaluateRules(planned, withoutOverride) // an override is not for an image that no commit asked for
+	}
+
+	opts.ImageWait = holdReason(Result{Planned: planned})
+	if isGated(verdict) {
+		opts.ImageWait = verdict.Reason
+	}
+	if !opts.ImageWait.IsSet() {
+		return planned, nil
+	}
+
+	return run.planner.PlanWith(ctx, run.Cluster, opts)
+}
+
+// planChecks are the results of the preflight and the dry runs for a plan in progress, with what they are valid for.
+type planChecks struct {
+	commit, digest string
+	lease          *lease.Lease
+
+	results planning.Checks
+}
+
+// takeChecks returns the checks of the plan in progress. They are empty if the commit, the manifests or the lease have changed.
+// Between two leases, another process may have changed the cluster.
+func (r *Reconciler) takeChecks(req Request) *planChecks {
+	if stored, found := r.checked.LoadAndDelete(req.Cluster.ConfigBase); found {
+		checks := stored.(*planChecks)
+		if checks.commit == req.Commit && checks.digest == req.Cluster.Digest && checks.lease == req.Lease {
+			return checks
+		}
+	}
+
+	return &planChecks{
+		commit: req.Commit,
+		digest: req.Cluster.Digest,
+		lease:  req.Lease,
+	}
+}
+
+// keepChecks saves the checks for the next reconcile, if that continues the plan.
+func (r *Reconciler) keepChecks(req Request, result Result, checks *planChecks) {
+	isApplying := result.Mode == input.ModeApply && result.AppliesManifests() && !isGated(result.Verdict)
+	if isApplying && result.Status.Operation.InFlight {
+		r.checked.Store(req.Cluster.ConfigBase, checks)
+	}
+}

@@ -1,0 +1,65 @@
+package planning
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/etcdbackup"
+	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestBackupsBlockOnlyAnIrreversibleChangeThatHasNotBegun(t *testing.T) {
+	now := time.Now()
+	group := func(name, version string) topology.AutoScalingGroup {
+		return topology.AutoScalingGroup{Name: name, Role: topology.ControlPlane, KubernetesVersion: version, Ownership: topology.Owned}
+	}
+	volume := topology.Volume{Name: "a.etcd-main", EtcdCluster: "main", Ownership: topology.Owned}
+	type fixture struct {
+		Planned
+		cluster desired.Cluster
+		status  backups.Status
+		err     error
+	}
+	for name, c := range map[string]struct {
+		edit func(*fixture)
+		want condition.Code
+	}{
+		"no backup":       {func(*fixture) {}, condition.BackupMissing},
+		"a stale backup":  {func(s *fixture) { s.status.Backups = []etcdbackup.Backup{{Time: now.Add(-3 * time.Hour)}} }, condition.BackupStale},
+		"a recent backup": {func(s *fixture) { s.status.Backups = []etcdbackup.Backup{{Time: now}} }, ""},
+		"a failed verification": {func(s *fixture) {
+			s.status.Backups, s.status.Verifications = []etcdbackup.Backup{{Time: now}}, []backups.Verification{{Outcome: backups.Failed}}
+		}, ""},
+		"an unreadable store":             {func(s *fixture) { s.err = errors.New("denied") }, condition.BackupsUnknown},
+		"the commit removes the opt-in":   {func(s *fixture) { s.cluster.Policy.VerifyBackups = 0 }, condition.BackupMissing},
+		"a patch release":                 {func(s *fixture) { s.Plan.Changes[0].Want = group("a", "1.34.9") }, ""},
+		"these manifests were accepted":   {func(s *fixture) { s.Accepted.Digest = s.cluster.Digest }, ""},
+		"another group has been upgraded": {func(s *fixture) { s.State.Topology, _ = topology.New(volume, group("b", "1.35.0")) }, ""},
+		"an instance runs the new version": {func(s *fixture) {
+			s.State.Instances = []topology.Instance{{Role: topology.ControlPlane, KubernetesVersion: "1.35.0"}}
+		}, ""},
+		"there is no data": {func(s *fixture) { s.State.Topology = topology.Topology{} }, ""},
+	} {
+		s := fixture{cluster: desired.Cluster{Digest: "new", Policy: desired.Policy{VerifyBackups: time.Hour}}}
+		s.Accepted = desired.Settings{Name: "a", Digest: "old", VerifyBackups: time.Hour}
+		s.State.Topology, _ = topology.New(volume, group("a", "1.34.2"))
+		s.Plan.Changes = []diff.Change{{Effect: diff.Roll, Have: group("a", "1.34.2"), Want: group("a", "1.35.5")}}
+		c.edit(&s)
+		planner := Planner{Now: func() time.Time { return now }, Backups: func(context.Context, desired.Settings) ([]backups.Status, error) {
+			return []backups.Status{s.status}, s.err
+		}}
+		var got condition.Code
+		if problems := planner.checkBackups(t.Context(), s.cluster, s.Planned); len(problems) > 0 {
+			got = problems[0].Reason.Code
+		}
+		if got != c.want {
+			t.Errorf("%s: blocked by %q, want %q", name, got, c.want)
+		}
+	}
+}

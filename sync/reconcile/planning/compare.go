@@ -1,0 +1,196 @@
+package planning
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/sync/reconcile/upgradepath"
+	"github.com/quorate/quorate/topology"
+)
+
+// computeDiff plans the cluster's deletion, its next upgrade step, or all changes that the manifests ask for.
+func (p Planner) computeDiff(ctx context.Context, planned *draft) error {
+	cluster := planned.manifests
+	lifecycles, warnings := effectiveLifecycles(cluster, planned.State.Facts)
+
+	if cluster.Policy.Deletion {
+		planned.Plan = diff.Teardown(planned.State.Topology, planned.State.Instances)
+		planned.Plan.KeepOverridden(lifecycles)
+		planned.Plan.Cluster = cluster.Name
+		planned.Plan.Region = cluster.Region
+		planned.Plan.Warnings = append(warnings, planned.Plan.Warnings...)
+		planned.State.UnmetPrerequisites = nil // they do not matter for a deletion
+		return nil
+	}
+
+	target, err := p.resolveTarget(ctx, cluster, planned.State, planned.Accepted.UpgradeSteps)
+	if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
+		planned.Plan = refusedPlan(cluster, refusal)
+		return nil
+	}
+	if err != nil {
+		return planned.refuseMissingKops(err)
+	}
+	want := target.Cluster.Topology
+	have := target.state.Topology
+
+	policy := planned.diffPolicy(target)
+	policy.Lifecycles = lifecycles
+	if policy.UnlaunchedUpgrade, err = upgradepath.IsUnlaunched(ctx, p.Observer.AWS, want, target.state); err != nil {
+		return err
+	}
+
+	var keyWarnings []string
+	policy.KeyARNs, keyWarnings = resolveKeyAliases(ctx, p.KeyARN, want, have)
+	warnings = slices.Concat(warnings, warnOfUnknownVolumes(cluster, planned.State), keyWarnings)
+
+	if planned.inventory, err = loadInventory(ctx, p.Kops, target.Cluster, have, planned.Accepted.Inventory); err != nil {
+		return err
+	}
+	policy.Unmanaged = diff.FindUnmanaged(want, have, planned.inventory, cluster.Policy.RemoveUnmanaged)
+
+	planned.compare(target, policy)
+	planned.Plan.Warnings = append(warnings, planned.Plan.Warnings...)
+	return nil
+}
+
+// A planTarget is the fully rendered state that a plan aims for: that of the manifests, or an intermediate upgrade step, which is
+// one Kubernetes minor version on the way to theirs.
+type planTarget struct {
+	upgradepath.Stage
+	// state is the observed state, with the files of the state store.
+	state actual.State
+	// blockingHolds has a condition for each held group that the upgrade waits for, now or in a later step.
+	blockingHolds []condition.Condition
+	// versions has the full version of each intermediate minor version.
+	versions map[int]string
+	// minorUpgrade is set if an API server runs an older minor version than the manifests ask for.
+	minorUpgrade bool
+}
+
+// resolveTarget renders the cluster, and picks the Kubernetes version to plan for. pinned are the intermediate versions that an
+// earlier reconcile has chosen.
+func (p Planner) resolveTarget(
+	ctx context.Context, manifests desired.Cluster, observed actual.State, pinned map[int]string,
+) (planTarget, error) {
+	// The manifests' version is rendered first, even if it is not the next one. That also reads the state store, which shows the
+	// running versions when Kubernetes is unreachable.
+	cluster, state, err := p.Kops.Complete(ctx, manifests, observed)
+	if err != nil {
+		return planTarget{}, err
+	}
+
+	minors, minorUpgrade := upgradepath.IntermediateMinors(manifests, state)
+	if cluster.UpgradeSteps, err = upgradepath.ResolveVersions(ctx, p.Channel, manifests, minors, pinned); err != nil {
+		return planTarget{}, err
+	}
+
+	target := planTarget{
+		Stage:         upgradepath.Next(cluster, state),
+		state:         state,
+		blockingHolds: upgradepath.FindBlockingHolds(cluster, state),
+		versions:      cluster.UpgradeSteps,
+		minorUpgrade:  minorUpgrade,
+	}
+	if target.Cluster.KubernetesVersion != manifests.KubernetesVersion {
+		if target.Cluster, target.state, err = p.Kops.Complete(ctx, target.Cluster, observed); err != nil {
+			return planTarget{}, err
+		}
+	}
+
+	target.Cluster.Topology = diff.RetainPermissions(target.Cluster.Topology, target.state.Topology, target.state.Facts.Marks)
+	return target, nil
+}
+
+// diffPolicy returns the options for comparing the desired with the observed topology, except for those that need I/O.
+func (d *draft) diffPolicy(target planTarget) diff.Policy {
+	confirmations := d.Confirmations
+	confirmNetwork := func(from, to string) (value string, confirmed bool) {
+		effect := "switch the network from " + printable.Line(from) + " to " + printable.Line(to)
+		request := confirmations.RequestOnce(confirm.SwitchNetwork, effect, from+" "+to)
+		return request.Value, request.Confirmed
+	}
+
+	return diff.Policy{
+		KeepUnwanted:     !d.manifests.Policy.Prune,
+		Now:              d.At,
+		Rolling:          target.Cluster.Rolling,
+		NeedsUpdate:      d.nodes.markedForUpdate(),
+		Drifted:          d.nodes.drifted,
+		Usefulness:       d.nodes.rankUsefulness(),
+		Deferred:         target.Deferred,
+		RestoredAt:       d.Restore.Log.Last().Started,
+		Restoring:        d.manifests.Policy.Restoring,
+		Enlarged:         findEnlargedVolumes(d.State, d.Accepted),
+		Blocked:          d.Images.Unlaunchable(),
+		Stopped:          d.manifests.Policy.Stopped,
+		AttachedTo:       d.State.Facts.AttachedTo,
+		ReplaceVolumes:   volumesToReplace(d.manifests, d.State),
+		ScheduledActions: d.State.Facts.ScheduledActions,
+		ConfirmNetwork:   confirmNetwork,
+	}
+}
+
+// compare makes the target that of the draft, computes the differences, and refuses those that cannot be applied.
+func (d *draft) compare(target planTarget, policy diff.Policy) {
+	d.Cluster = target.Cluster
+	d.State = target.state
+	d.UpgradeSteps = target.versions
+	d.minorUpgrade = target.minorUpgrade
+
+	d.Compared = true
+	d.Comparison = Comparison{Policy: policy, Want: target.Cluster.Topology}
+	d.Comparison.Policy.ConfirmNetwork = nil // it would add requests to the plan
+
+	d.replan = func(asFound map[topology.Ref][]string) diff.Plan {
+		keeping := policy
+		keeping.KeptDrift = asFound
+		return keeping.Between(target.Cluster.Topology, target.state.Topology, target.state.Instances)
+	}
+	d.Plan = d.replan(nil)
+	d.Plan.Cluster = d.manifests.Name
+	d.Plan.Region = d.manifests.Region
+	d.Plan.UpgradeStep = target.Step
+	d.Plan.Blocked = append(d.Plan.Blocked, target.blockingHolds...)
+
+	d.refuseUnexpectedKops()
+	d.refuseUpgrade(policy.Blocked)
+	d.checkStop(policy.Blocked)
+	for _, unmet := range d.State.UnmetPrerequisites {
+		d.Plan.Refuse(unmet.Ref, unmet.Reason)
+	}
+
+	d.Plan.Notes = append(d.Plan.Notes, d.Images.Notes(d.State.Topology)...)
+	for _, why := range d.Images.DescribeDeregistered() {
+		d.Cluster.Warnings = append(slices.Clip(d.Cluster.Warnings), why.String())
+	}
+}
+
+// classifySecurity adds the security-relevant changes to the plan. It compares the manifests with those in the state store, so
+// that a pull request, quorate plan and the reconcile after the merge all agree.
+func (d *draft) classifySecurity() {
+	// Applying the accepted manifests again grants no new access.
+	if d.Accepted.Digest == d.manifests.Digest {
+		return
+	}
+
+	d.Plan.ClassifySecurity(
+		diff.Manifests{Documents: d.Cluster.StoredManifests, Annotations: d.Accepted.Annotations},
+		diff.Manifests{Documents: d.Cluster.RenderedManifests, Annotations: d.manifests.Annotations()},
+	)
+
+	// A restore that ran ahead of its manifests leaves an annotation that asks for nothing any more.
+	if d.Restore.Log.Has(d.Cluster.Policy.Restore.Text) && !d.Restore.IsActive() {
+		d.Plan.Security = slices.DeleteFunc(d.Plan.Security, func(finding diff.SecurityFinding) bool {
+			return finding.Path == "Cluster metadata.annotations[quorate.dev/restore]"
+		})
+	}
+}

@@ -1,0 +1,163 @@
+package planning
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/topology"
+)
+
+// newLedger creates the ledger that collects the confirmation requests of one plan. A request stands for a risky action, which a
+// user confirms by adding the request's ID to the annotation quorate.dev/confirm.
+func newLedger(cluster desired.Cluster, observed actual.State, accepted desired.Settings) *confirm.Ledger {
+	record := accepted.Confirmations
+	if record.Serial == 0 && HasAppliedTag(observed) {
+		record.Serial = -1 // the record was lost; IDs from before the first apply must not become valid again
+	}
+	ledger := confirm.NewLedger(cluster.Confirmations(), record)
+
+	// A given override comes first, so that the annotation that is printed for any other request keeps it.
+	if override := ledger.OverrideRequest(cluster.SpecDigest); slices.Contains(ledger.ConfirmationIDs, override.ID) {
+		ledger.Add(override)
+	}
+	return ledger
+}
+
+// AwaitsConfirmation returns why the whole plan must wait for a user's confirmation, or the zero condition if it need not.
+func (p Planned) AwaitsConfirmation() condition.Condition {
+	if why := p.UnconfirmedFirstPlan(); why.IsSet() {
+		return why
+	}
+	return p.UnconfirmedAction()
+}
+
+// UnconfirmedFirstPlan returns a condition if a disruptive first plan still needs its confirmation, and otherwise zero.
+func (p Planned) UnconfirmedFirstPlan() condition.Condition {
+	request, found := p.Confirmations.Find(confirm.FirstPlan)
+	if !found || request.Confirmed {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.PlanUnconfirmed,
+		"count", printable.Count(len(p.FirstPlan.Disruptive), "disruptive change"),
+		"confirm", request.Value,
+	)
+}
+
+// UnconfirmedAction is like [Planned.AwaitsConfirmation], but ignores the confirmation that Quorate's first plan for an existing
+// cluster needs. It is for a user who approves the plan directly, as in quorate apply.
+func (p Planned) UnconfirmedAction() condition.Condition {
+	if p.Plan.IsTeardown() {
+		return condition.Condition{}
+	}
+	if why := condition.First(p.Restore.Unconfirmed, p.Restore.Alert, p.stranded); why.IsSet() {
+		return why
+	}
+	if p.Drift != nil {
+		return p.Drift.Conflict(p.Cluster.Name)
+	}
+	return condition.Condition{}
+}
+
+// OverrideRequest returns what a user must confirm for the plan to wait for no window, freeze or earlier environment.
+func (p Planned) OverrideRequest() confirm.Request {
+	return p.Confirmations.OverrideRequest(p.SpecDigest)
+}
+
+// maxUnusedLength limits the list of unused IDs to the length of three valid ones. The IDs are user input, and can be of any
+// length.
+const maxUnusedLength = 100
+
+// UnusedConfirmations returns a condition that lists the IDs in quorate.dev/confirm that match no request, or zero if there are
+// none.
+func (p Planned) UnusedConfirmations() condition.Condition {
+	unused := p.Confirmations.Unused()
+	if len(unused) == 0 || !p.Compared {
+		return condition.Condition{}
+	}
+
+	ids := printable.Shorten(printable.JoinFirst(unused, 3, ", "), maxUnusedLength)
+	return condition.Of(condition.ConfirmationUnused, "ids", ids)
+}
+
+// reviewHalts finds the rollouts that halted after a health failure and may now resume, because the manifests fix them or a retry
+// is confirmed. It adds a retry request to the ledger for each halt without a fix.
+func (d *draft) reviewHalts() {
+	d.endedHalts = map[topology.Ref]topology.Mark{}
+	if !d.Compared {
+		return
+	}
+
+	for _, group := range slices.SortedFunc(maps.Keys(d.State.Facts.Marks), topology.CompareRefs) {
+		halt := topology.ParseMarks(d.State.Facts.Marks[group]).Halt
+		if !halt.IsSet() {
+			continue
+		}
+		if rollout.HasFix(d.Cluster.Topology, d.State.Facts, group, halt) {
+			d.endedHalts[group] = halt
+			continue
+		}
+
+		retry := d.Confirmations.Add(input.RetryHalt(d.Confirmations.Scope, group, halt))
+		if retry.Confirmed {
+			d.endedHalts[group] = halt
+		}
+	}
+}
+
+// listLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. Applying the plan retries a
+// transfer only if its request is confirmed.
+func (d *draft) listLeadershipRetries() {
+	if d.ControlPlane == nil {
+		return
+	}
+	for _, node := range d.ControlPlane.Nodes {
+		if request, stuck := input.RetryTransfer(d.Confirmations.Scope, node); stuck {
+			d.Confirmations.Add(request)
+		}
+	}
+}
+
+// listDeadNodes adds a request to the ledger for each control-plane node that a user can have replaced without quorum.
+func (d *draft) listDeadNodes() {
+	in := d.Input(d.manifests)
+	in.Health = d.probed
+
+	for _, dead := range rollout.ListDeadNodes(in) {
+		if !dead.Proven {
+			d.Confirmations.Add(dead.Confirmation)
+		}
+	}
+}
+
+// listStoppedWork adds a request to the ledger for each step that has reached a limit, and for a scale-down of workers that has
+// halted because their pods may have nowhere to run.
+func (d *draft) listStoppedWork(ctx context.Context, store records.Store) {
+	if d.Plan.Empty() && !d.Halted() {
+		return
+	}
+	stored, _ := store.LoadRollout(ctx, d.Cluster) // applying the plan reports the error
+
+	in := d.Input(d.manifests).WithMode(input.ModePlanOnly)
+	for _, stop := range stored.Backstops.ListStops(in) {
+		if retry := d.Confirmations.Add(stop.Retry); !retry.Confirmed {
+			d.Warnings = append(d.Warnings, stop.Reason.Cause())
+			d.Blockers = append(slices.Clip(d.Blockers), stop.Reason.Cause())
+		}
+	}
+
+	scalesDown := slices.ContainsFunc(d.Plan.Changes, func(change diff.Change) bool { return len(change.Surplus()) > 0 })
+	request, removalHalted := stored.Removal.ConfirmationRequest(d.Confirmations.Scope)
+	if removalHalted && (scalesDown || d.Halted()) {
+		d.Confirmations.Add(request)
+	}
+}

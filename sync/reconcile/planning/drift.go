@@ -1,0 +1,124 @@
+package planning
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/records"
+	"github.com/quorate/quorate/topology"
+)
+
+// applyDriftPolicy sets the drift report, and removes from the plan the drift that the cluster's policy says to report rather
+// than correct.
+func (d *draft) applyDriftPolicy(ctx context.Context, open records.Store) error {
+	cluster := d.manifests
+	if !d.Compared || cluster.ConfigBase == "" {
+		return nil
+	}
+
+	tracker := d.opts.Drift
+	if tracker == nil {
+		store, err := open(ctx, cluster)
+		if err != nil {
+			return fmt.Errorf("open the state store: %w", err)
+		}
+		tracker = &drift.Tracker{Role: drift.Preview, Store: drift.NewStateStore(store)}
+	}
+
+	cluster.SecretsDigest = d.Cluster.SecretsDigest
+	cluster.Topology = d.Cluster.Topology
+	in := drift.Input{
+		Cluster:       cluster,
+		Have:          d.State.Topology,
+		IDs:           d.State.Bindings,
+		Plan:          d.Plan,
+		Replan:        d.replan,
+		ImageName:     func(template topology.Ref, ami string) string { return d.Images.NameOf(template, ami, d.State) },
+		Requested:     listRequestedResources(d.Planned),
+		RolledBack:    d.Input(cluster).ListRolledBack(),
+		NeverApplied:  !d.wasApplied(),
+		Confirmations: d.Confirmations,
+		Now:           d.At,
+	}
+
+	// A plan-only service has a separate history, so the service that applies would reject its confirmation IDs.
+	if d.opts.PlanOnly {
+		in.NeverApplied = true
+		in.Confirmations = nil
+	}
+
+	plan, report, err := tracker.Evaluate(ctx, in)
+	if err != nil {
+		return err
+	}
+
+	report.Paused = d.Cluster.Policy.Paused != ""
+	d.Plan = plan
+	d.Drift = &report
+	d.Cluster.Topology = withReportedDrift(d.Cluster.Topology, plan, report)
+	return nil
+}
+
+// listRequestedResources returns the resources whose changes are not drift, because they are needed to restore etcd, to recreate
+// resources whose loss a user has confirmed, or for quorate.dev/replace-volume.
+func listRequestedResources(planned Planned) []topology.Ref {
+	var refs []topology.Ref
+	var neededByRestore map[topology.Ref]bool
+	if planned.Restore.IsActive() {
+		refs = restore.ListResources(planned.Cluster.Topology)
+		neededByRestore = restore.FindNeededResources(planned.Cluster.Topology)
+	}
+
+	mayRebuild := planned.Restore.IsActive() || len(planned.Identity.GivenUp) > 0
+	hasLostVPC := len(topology.Of[topology.SecurityGroup](planned.State.Topology)) == 0 // they are deleted with the VPC
+
+	for _, change := range planned.Plan.Changes {
+		isLost := hasLostVPC || change.Ref.Kind == topology.KindVolume
+		mayCreate := (mayRebuild && isLost) || neededByRestore[change.Ref]
+		rebuilds := change.Effect == diff.Create && mayCreate
+		replacesVolume := change.Member != nil && change.Has("id")
+
+		if change.RestoresEtcd() || replacesVolume || rebuilds {
+			refs = append(refs, change.Ref)
+		}
+	}
+	return refs
+}
+
+// withReportedDrift returns the desired topology with AWS's current values wherever drift is only reported. Otherwise steps would
+// wait for corrections that are never made.
+func withReportedDrift(want topology.Topology, plan diff.Plan, report drift.Report) topology.Topology {
+	blocked := diff.Plan{Changes: report.Blocked}
+	if blocked.Empty() {
+		return want
+	}
+
+	var resources []topology.Resource
+	for ref, resource := range want.All() {
+		if change := blocked.Change(ref); change.Want != nil && change.Have != nil {
+			resource = change.Have
+			if rest := plan.Change(ref); rest.Want != nil {
+				resource = rest.Want
+			}
+		}
+		resources = append(resources, resource)
+	}
+
+	merged, err := topology.New(resources...)
+	if err != nil {
+		return want // a drifted resource refers to one that is not desired, so steps have to wait for the correction
+	}
+	return merged
+}
+
+// ReportedDrift describes the drift that waits for a commit or a confirmation. It returns the zero condition if there is none.
+func (p Planned) ReportedDrift() condition.Condition {
+	if p.Drift == nil || p.Drift.CountConfirmable() == 0 {
+		return condition.Condition{}
+	}
+	return p.Drift.Condition(p.Cluster.Name).WithSince(p.Drift.Oldest())
+}

@@ -1,0 +1,114 @@
+package planning
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// Kubernetes is the part of a cluster's Kubernetes API that planning uses. [kube.Cluster] implements it.
+type Kubernetes interface {
+	Nodes(ctx context.Context) (map[string]kube.Node, error)
+	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
+	ZonalClaims(ctx context.Context) (map[string]bool, error)
+	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
+	DriftedInstances(ctx context.Context) (map[string]bool, error)
+}
+
+// listNodesTimeout limits the request for nodes, so that an API server that is down does not delay its own repair.
+const listNodesTimeout = 20 * time.Second
+
+// nodeList holds the Kubernetes nodes by instance ID, or the error from listing them.
+type nodeList struct {
+	byInstance map[string]kube.Node
+	err        error
+	// drifted has the IDs of the instances that Karpenter means to replace, and driftErr says why they are unknown.
+	drifted  map[string]bool
+	driftErr error
+}
+
+// listNodes lists the cluster's nodes, once per plan. It skips the request if api is nil, if the cluster has no instances, or if it
+// is being deleted or stopped.
+func listNodes(ctx context.Context, api Kubernetes, cluster desired.Cluster, instances []topology.Instance) nodeList {
+	isShuttingDown := cluster.Policy.Deletion || cluster.Policy.Stopped
+	if api == nil || len(instances) == 0 || isShuttingDown {
+		return nodeList{}
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, listNodesTimeout)
+	defer cancel()
+
+	var nodes nodeList
+	nodes.byInstance, nodes.err = api.Nodes(ctx)
+
+	hasKarpenter := slices.ContainsFunc(instances, func(instance topology.Instance) bool { return !instance.Pool.IsZero() })
+	if nodes.err == nil && hasKarpenter {
+		nodes.drifted, nodes.driftErr = api.DriftedInstances(ctx)
+	}
+	return nodes
+}
+
+// markedForUpdate returns, by instance ID, whether the node has the annotation kops.k8s.io/needs-update.
+func (n nodeList) markedForUpdate() map[string]bool {
+	marked := map[string]bool{}
+	for instance, node := range n.byInstance {
+		marked[instance] = node.NeedsUpdate
+	}
+	return marked
+}
+
+// How useful a node is. A group that shrinks gives up its least useful nodes first.
+const (
+	rankDraining = iota - 1 // a drain that has begun is finished
+	rankUnusable            // also the rank of an instance without a node
+	rankCordoned
+	rankInService
+	rankProtected
+)
+
+// rankUsefulness returns [diff.Policy.Usefulness].
+func (n nodeList) rankUsefulness() map[string]int {
+	ranks := map[string]int{}
+	for instance, node := range n.byInstance {
+		switch {
+		case !node.Draining.IsZero():
+			ranks[instance] = rankDraining
+		case !node.Ready, node.Deleting:
+			ranks[instance] = rankUnusable
+		case node.IsScaleDownDisabled():
+			ranks[instance] = rankProtected
+		case !node.Schedulable:
+			ranks[instance] = rankCordoned
+		default:
+			ranks[instance] = rankInService
+		}
+	}
+	return ranks
+}
+
+// fillVersions returns a copy of instances in which a missing Kubernetes version is taken from the instance's node.
+func (n nodeList) fillVersions(instances []topology.Instance) []topology.Instance {
+	instances = slices.Clone(instances)
+	for i, instance := range instances {
+		if instance.KubernetesVersion == "" {
+			instances[i].KubernetesVersion = n.byInstance[instance.ID].Version
+		}
+	}
+	return instances
+}
+
+// replacedBy returns the nodes of the instances that a change terminates.
+func (n nodeList) replacedBy(change diff.Change) []kube.Node {
+	var replaced []kube.Node
+	for _, instance := range change.Old {
+		if node, known := n.byInstance[instance.ID]; known {
+			replaced = append(replaced, node)
+		}
+	}
+	return replaced
+}

@@ -1,0 +1,161 @@
+package planning
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/prices"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/reconcile/pinning"
+	"github.com/quorate/quorate/topology"
+)
+
+// Planned is a plan, with the desired and the observed state that it was computed from.
+type Planned struct {
+	// Cluster is the plan's target: what the manifests describe, or an intermediate upgrade step, which is one Kubernetes minor
+	// version on the way to theirs.
+	Cluster desired.Cluster
+	// SpecDigest identifies the manifests, also if Cluster is an intermediate upgrade step.
+	SpecDigest string
+	// Accepted are the settings of the last manifests that were allowed to proceed, or zero.
+	Accepted desired.Settings
+	// State is what AWS had at the time At, when its observation started.
+	State actual.State
+	At    time.Time
+
+	Plan  diff.Plan
+	Steps []order.Step
+	// Compared is set if kops accepted the manifests, and they do not delete the cluster. State then also has the files of the state
+	// store, and Comparison is what it was compared with.
+	Compared   bool
+	Comparison Comparison
+	// Confirmations has the requests for a user's confirmation, both confirmed and unconfirmed.
+	Confirmations *confirm.Ledger
+
+	// Identity is the result of checking the cluster's account, region, VPC and etcd volumes.
+	Identity identity.Result
+	Restore  restore.State
+	// ControlPlane is the one that the steps were ordered by, or nil if it was not observed.
+	ControlPlane *health.ControlPlane
+	// Drift has the differences that no commit asked for. It is nil if the manifests were not compared with AWS.
+	Drift *drift.Report
+	// KopsDrift is set if a newer kops than Git asks for has written the state store.
+	KopsDrift condition.Condition
+	// Images has the AMI of each group. ImageWait is why their automatic updates must wait, or zero.
+	Images    pinning.Images
+	ImageWait condition.Condition
+	// UpgradeSteps are the Kubernetes versions between the running one and the desired one, by minor version.
+	UpgradeSteps map[int]string
+
+	// FirstPlan explains the likely cause of each change. It is nil unless the cluster exists in AWS, and Quorate has never
+	// applied it.
+	FirstPlan *render.FirstPlan
+	// Rollout describes how the plan replaces instances.
+	Rollout render.Rollout
+	// Cost is zero if the planner has no prices.
+	Cost prices.Comparison
+	// Warnings do not block the plan. They come from checks such as the preflight and the dry-run eviction of pods.
+	Warnings []string
+	// Blockers are the Warnings that a rollout would wait for.
+	Blockers []string
+	// Overridden are the preflight failures that a user has chosen to ignore, with quorate.dev/confirm.
+	Overridden []string
+
+	inventory  diff.Inventory                 // the resources that the cluster is proven to own
+	orderedBy  order.Status                   // the group statuses that Steps is sorted by
+	incomplete bool                           // AWS omitted something, or Kubernetes did not respond
+	stranded   condition.Condition            // the volumes that would be left without a node, until that is confirmed
+	endedHalts map[topology.Ref]topology.Mark // the halted rollouts that may resume, by group
+}
+
+// A Comparison is the desired side of a diff. Unlike the topology of [Planned.Cluster], Want has not adopted any drift.
+type Comparison struct {
+	Policy diff.Policy
+	Want   topology.Topology
+}
+
+// Input converts the plan into the input of the operations, which still needs its mode. manifests differs from p.Cluster while an
+// upgrade goes through an intermediate Kubernetes version.
+func (p Planned) Input(manifests desired.Cluster) input.Cluster {
+	return input.Cluster{
+		Observation: actual.Observation{At: p.At, State: p.State},
+		Target: input.Target{
+			Want:       p.Cluster.Topology,
+			Plan:       p.Plan,
+			Steps:      p.Steps,
+			Rolling:    p.rollingSettings(),
+			EndedHalts: p.endedHalts,
+		},
+		Paused:        p.Pause(),
+		OutageSince:   p.Restore.Log.Etcd.OutageSince,
+		Digest:        manifests.Digest,
+		Confirmations: manifests.Confirmations(),
+		Approved:      p.Accepted.Rolling,
+		Stopped:       p.Stopped(),
+		Created:       p.Identity.Identity.Created,
+	}
+}
+
+// Pause returns a condition if the cluster is paused, by annotation or by quorate pause, and otherwise zero.
+func (p Planned) Pause() condition.Condition {
+	if why := p.Cluster.Policy.Paused; why != "" {
+		return condition.Of(condition.Paused, "why", why, "cluster", p.Cluster.Name)
+	}
+	return condition.Condition{}
+}
+
+// Stopped reports whether the control plane is scaled to zero because the current manifests, or the last ones that were allowed
+// to proceed, ask for that.
+func (p Planned) Stopped() bool {
+	return (p.Cluster.Policy.Stopped || p.Accepted.Stopped) && p.State.IsScaledToZero()
+}
+
+// IsDeleted reports whether the cluster's deletion is complete.
+func (p Planned) IsDeleted() bool {
+	return p.Plan.IsTeardown() && p.Plan.Empty() && len(p.Plan.Instances) == 0
+}
+
+// Halted reports whether a rollout has halted, and neither the manifests nor a confirmation resume it.
+func (p Planned) Halted() bool {
+	for group, tags := range p.State.Facts.Marks {
+		if topology.ParseMarks(tags).Halt.IsSet() && !p.endedHalts[group].IsSet() {
+			return true
+		}
+	}
+	return false
+}
+
+// OnlyAddsCapacity reports whether the manifests ask for nothing but larger worker groups. During a restore that is unknown,
+// because the plan leaves out rollouts.
+func (p Planned) OnlyAddsCapacity() bool { return !p.Restore.IsActive() && p.Plan.OnlyAddsCapacity() }
+
+// StaleRead returns a condition if the observation lacks a resource that Quorate has just created, and otherwise zero. AWS reads
+// lag behind writes, so the plan may then be out of date.
+func (p Planned) StaleRead() condition.Condition {
+	target := input.Target{Want: p.Cluster.Topology, Plan: p.Plan}
+	return target.StaleRead(p.Identity.Identity.Created)
+}
+
+// HasAppliedTag reports whether AWS has the tag with which a service records that it has fully applied the cluster.
+func HasAppliedTag(observed actual.State) bool {
+	for _, tags := range observed.Facts.Marks {
+		if tags[topology.TagApplied] != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// wasApplied reports whether Quorate has ever applied the cluster. It checks two records, neither of which is on the local disk:
+// the settings that every apply saves before its first change, and the tag that a service writes after its last.
+func (p Planned) wasApplied() bool { return HasAppliedTag(p.State) || p.Accepted.Digest != "" }

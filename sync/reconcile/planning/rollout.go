@@ -1,0 +1,264 @@
+package planning
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/topology"
+)
+
+// defaultReadyDuration is the estimated time for an instance to become ready if none has been measured. It is about half of what
+// the alarms allow for a planned replacement.
+const defaultReadyDuration = 5 * time.Minute
+
+// describeRollout describes how the plan replaces instances, and estimates how long that takes. If the control plane was not
+// observed, it assumes the etcd members that the manifests describe.
+func describeRollout(planned Planned) render.Rollout {
+	planned = planned.withAddonRolls()
+	seen := planned.ControlPlane
+	out := render.Rollout{UpgradeStep: planned.Plan.UpgradeStep}
+	_, out.VolumesLost = topology.CountLostVolumes(planned.State.Topology, "main")
+
+	voters := desiredVoters(planned.Cluster.Topology)
+	if seen != nil {
+		voters = observedVoters(*seen)
+		out.QuorumLost = seen.HasLostQuorum()
+	}
+
+	// All times are in seconds from the start of the rollout.
+	stepEnds := map[topology.Ref]int{}
+	canaryEnds := map[topology.Role]int{}
+	for _, step := range planned.Steps {
+		elapsed := 0
+		for _, ref := range step.After {
+			elapsed = max(elapsed, stepEnds[ref])
+		}
+
+		group, isDrained := step.Change.DrainedGroup()
+		if !isDrained || planned.Cluster.Policy.Stopped {
+			stepEnds[step.Change.Ref] = elapsed
+			continue
+		}
+
+		role := group.InstanceRole()
+		stage := describeStage(planned, step, group)
+		if role == topology.ControlPlane && stage.Held == 0 {
+			stage.Margins = voters.marginsWithout(group.Ref())
+			out.Members = voters.source
+
+			// Later stages have to wait for the first one anyway.
+			if seen != nil && len(out.Stages) == 0 {
+				stage.Now = describeGateVerdict(*seen, group.Ref())
+			}
+		}
+		out.Stages = append(out.Stages, stage)
+
+		// A group that rolls in parallel waits for the first group's first new node.
+		if canaryEnd, exists := canaryEnds[role]; exists {
+			elapsed = max(elapsed, canaryEnd)
+		} else {
+			canaryEnds[role] = elapsed + min(stage.SecondsPerInstance, stage.Seconds)
+		}
+
+		elapsed += stage.Seconds
+		stepEnds[step.Change.Ref] = elapsed
+		out.Seconds = max(out.Seconds, elapsed)
+	}
+	return out
+}
+
+// describeStage describes the rolling update of one group. The caller adds its effect on etcd.
+func describeStage(planned Planned, step order.Step, group topology.InstanceGroup) render.Stage {
+	stage := render.Stage{
+		Group:     group.Ref(),
+		Role:      group.InstanceRole(),
+		Zones:     listZones(group, step.Change.Old),
+		Instances: []render.OutgoingInstance{},
+		Order:     step.OrderReason,
+		Gate:      describeGate(group),
+	}
+
+	stage.Held = len(planned.Plan.Held[group.Ref()])
+	for _, old := range step.Change.Old {
+		if old.IsInWarmPool() {
+			stage.Warm++
+		} else {
+			stage.Instances = append(stage.Instances, render.OutgoingInstance{ID: old.ID, Zone: old.Zone, Reason: old.Reason})
+		}
+	}
+	slices.SortFunc(stage.Instances, func(a, b render.OutgoingInstance) int {
+		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ID, b.ID))
+	})
+
+	each, samples := medianReadyDuration(planned.State.Instances, group.InstanceRole())
+	limits := planned.rollingSettings()[group.Ref()]
+	stage.SecondsPerInstance = render.RoundToSeconds(each)
+	stage.SampleSize = samples
+	stage.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
+
+	batches := len(stage.Instances)
+	onlyHolds := stage.Held > 0 && len(stage.Instances) == 0
+	if group.InstanceRole() != topology.ControlPlane && !onlyHolds {
+		stage.Pace = estimatePace(step.Change, planned.State.Instances, limits, len(stage.Instances))
+		batches = stage.Pace.Batches
+	}
+	stage.Seconds = batches * stage.SecondsPerInstance
+	return stage
+}
+
+// listZones returns the zones of an Auto Scaling group, or those in which a node pool has old instances.
+func listZones(group topology.InstanceGroup, old []diff.OldInstance) (zones []string) {
+	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok {
+		return scalingGroup.Zones
+	}
+
+	for _, instance := range old {
+		zones = append(zones, instance.Zone)
+	}
+	slices.Sort(zones)
+	return slices.Compact(zones)
+}
+
+// medianReadyDuration returns the median time that instances of a role took to become ready, and the number of samples.
+func medianReadyDuration(instances []topology.Instance, role topology.Role) (typical time.Duration, samples int) {
+	var took []time.Duration
+	for _, instance := range instances {
+		if instance.Role == role && instance.ReadyAfter > 0 {
+			took = append(took, instance.ReadyAfter)
+		}
+	}
+
+	if len(took) == 0 {
+		return defaultReadyDuration, 0
+	}
+	slices.Sort(took)
+	return took[len(took)/2], len(took)
+}
+
+// estimatePace returns how many instances of a group are replaced at a time, and how many batches that takes.
+func estimatePace(change diff.Change, instances []topology.Instance, limits topology.RollingUpdate, outdated int) *render.Pace {
+	members := topology.ActiveInstances(change.Ref, instances)
+	hasUpdatedInstance := slices.ContainsFunc(members, func(instance topology.Instance) bool {
+		return instance.InService() && !diff.ContainsInstance(change.Old, instance)
+	})
+
+	surge, unavailable := limits.SurgeAndUnavailable(len(members))
+	batchSize := surge + unavailable
+	pace := &render.Pace{
+		Surge:       surge,
+		Unavailable: unavailable,
+		Canary:      !hasUpdatedInstance && outdated > 1,
+	}
+
+	// Nothing is launched for instances that are only surplus.
+	if outdated > 0 && len(change.Surplus()) == outdated {
+		pace = &render.Pace{Unavailable: batchSize}
+	}
+
+	rest := outdated
+	if pace.Canary {
+		pace.Batches = 1
+		rest--
+	}
+	pace.Batches += (rest + batchSize - 1) / batchSize
+	return pace
+}
+
+// describeGate returns the precondition for terminating an instance of the group, as text for the plan.
+func describeGate(group topology.InstanceGroup) string {
+	if group.InstanceRole() == topology.ControlPlane {
+		return "every other control-plane node is ready, the members of etcd are healthy voters without it, and a snapshot is fresh"
+	}
+	return "every control-plane node is ready"
+}
+
+// describeGateVerdict says whether the group's control-plane node could be terminated now.
+func describeGateVerdict(seen health.ControlPlane, group topology.Ref) string {
+	verdict := quorum.CheckRemoval(seen, group)
+	if verdict.Answer == quorum.Proceed {
+		return render.GateOpen
+	}
+	return fmt.Sprintf("%s: %s", verdict.Answer, verdict.Reason)
+}
+
+// A voter is a voting member of an etcd cluster, with the Auto Scaling group of its instance.
+type voter struct {
+	etcd    string
+	group   topology.Ref
+	healthy bool
+}
+
+// etcdVoters are the voters of all etcd clusters. source tells the user where the list comes from.
+type etcdVoters struct {
+	voters []voter
+	source string
+}
+
+// observedVoters returns the voters that etcd reported. Learners are left out.
+func observedVoters(seen health.ControlPlane) etcdVoters {
+	all := etcdVoters{source: "members as etcd answered at " + seen.At.UTC().Format(time.TimeOnly) + " UTC"}
+	for _, node := range seen.Nodes {
+		for _, member := range node.Members {
+			if !member.Learner {
+				all.voters = append(all.voters, voter{
+					etcd:    member.Etcd,
+					group:   node.Group,
+					healthy: member.Health == topology.MemberHealthy,
+				})
+			}
+		}
+	}
+	return all
+}
+
+// desiredVoters returns the members that the manifests describe, and assumes that all are healthy.
+func desiredVoters(want topology.Topology) etcdVoters {
+	all := etcdVoters{source: "members as the manifest wants them, all taken for healthy: etcd was not asked"}
+	unattached := func(topology.Volume) topology.Ref { return topology.Ref{} }
+	for group, volumes := range topology.EtcdVolumesByGroup(want, unattached) {
+		for _, volume := range volumes {
+			all.voters = append(all.voters, voter{etcd: volume.EtcdCluster, group: group, healthy: true})
+		}
+	}
+	return all
+}
+
+// marginsWithout returns the number of healthy voters in each etcd cluster before, during and after the replacement of the
+// group's control-plane node. It assumes that all other voters are healthy, because the rollout waits for that.
+func (all etcdVoters) marginsWithout(group topology.Ref) []render.Margin {
+	voters := map[string]int{}
+	for _, member := range all.voters {
+		voters[member.etcd]++
+	}
+
+	var margins []render.Margin
+	for _, member := range all.voters {
+		if member.group != group {
+			continue
+		}
+
+		n := voters[member.etcd]
+		margin := render.Margin{
+			Etcd:     member.etcd,
+			Voters:   n,
+			Majority: n/2 + 1,
+			Before:   n,
+			During:   n - 1,
+			After:    n,
+		}
+		if !member.healthy {
+			margin.Before--
+		}
+		margins = append(margins, margin)
+	}
+
+	slices.SortFunc(margins, func(a, b render.Margin) int { return cmp.Compare(a.Etcd, b.Etcd) })
+	return margins
+}

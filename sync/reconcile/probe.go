@@ -1,0 +1,104 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+)
+
+// awsFactsMaxAge is how long a probe reuses AWS data while the cluster is unhealthy, or nodes are starting or being replaced.
+const awsFactsMaxAge = 2 * time.Minute
+
+// Probe checks the health of a cluster. It needs no Git, kops or lock on the cluster, and uses only the cluster's name, region
+// and configBase. While the cluster is healthy and its nodes do not change, it queries only etcd and Kubernetes.
+func (r *Reconciler) Probe(ctx context.Context, cluster desired.Cluster) health.Report {
+	last := r.health.get(cluster)
+	facts, err := r.probeHealth(ctx, cluster, last)
+	if err != nil {
+		why := condition.Of(condition.ClusterUnreachable, "what", "the cluster", "why", apply.ReasonOf(err))
+		return health.Unobserved(why, r.cfg.Now())
+	}
+	return r.health.putProbed(cluster, last, facts)
+}
+
+// probeHealth refreshes the last facts from etcd and Kubernetes. It reads AWS again only if a health problem may be due to stale
+// data. A panic becomes its error.
+func (r *Reconciler) probeHealth(ctx context.Context, cluster desired.Cluster, last healthFacts) (_ healthFacts, err error) {
+	defer condition.Recover(&err)
+
+	if last.observed.At.IsZero() {
+		return r.probeFirstTime(ctx, cluster)
+	}
+
+	planner, err := r.cfg.Backend.Planner(ctx, last.cluster)
+	if err != nil {
+		return healthFacts{}, err
+	}
+
+	seen := planner.Observer.Refresh(ctx, last.observed, last.namespaces)
+	refreshed := last.withReport(seen, planner.CanProbeEtcd)
+	if last.observed.ControlPlane == nil || !needsAWS(last, refreshed.report, r.cfg.Now()) {
+		return refreshed, nil // a new control plane is only discovered by a reconcile
+	}
+
+	// etcd and Kubernetes are still worth reporting while AWS is down.
+	if reread, ok := rereadAWS(ctx, planner, last); ok {
+		return reread, nil
+	}
+	return refreshed, nil
+}
+
+// rereadAWS returns the facts with a whole new observation, or false if AWS cannot be read.
+func rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) (healthFacts, bool) {
+	state, err := planner.Observe.ForHealth(ctx, last.cluster)
+	if err != nil {
+		return healthFacts{}, false
+	}
+
+	seen := planner.Observer.Observe(ctx, actual.Request{State: state, Want: state.Topology, Namespaces: last.namespaces})
+	if seen.ControlPlaneErr != nil {
+		return healthFacts{}, false
+	}
+
+	last.observed = seen.Compact()
+	return last.withReport(seen, planner.CanProbeEtcd), true
+}
+
+// needsAWS reports whether a health problem may be due to stale AWS data, such as an instance that an autoscaler has since
+// terminated.
+func needsAWS(last healthFacts, report health.Report, now time.Time) bool {
+	switch {
+	case report.IsSteady() && !report.HasNewNodes:
+		return false
+	case !report.HasSameFindings(last.report):
+		return true
+	}
+	return now.Sub(last.observed.At) > awsFactsMaxAge
+}
+
+// probeFirstTime observes a cluster that this process has not reconciled yet, using the stored settings of the last manifests
+// that were allowed to proceed.
+func (r *Reconciler) probeFirstTime(ctx context.Context, cluster desired.Cluster) (healthFacts, error) {
+	read, err := r.readWithoutPlan(ctx, Request{Cluster: cluster})
+	if err != nil {
+		return healthFacts{}, err
+	}
+
+	result := Result{Mode: input.ModePlanOnly}
+	result.addObservation(read.observed)
+	in := read.run.observe(ctx, read.input, nil)
+
+	facts, ok := healthFacts{}.assess(in, result, read.run.planner.CanProbeEtcd)
+	if !ok {
+		return healthFacts{}, errors.Join(errors.New("its control plane cannot be read from AWS"), in.ControlPlaneErr)
+	}
+	return facts, nil
+}

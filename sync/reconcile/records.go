@@ -1,0 +1,223 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/topology"
+)
+
+// saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's
+// identity (account, region, VPC and etcd volumes), its settings, and the audit record.
+func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
+	planned := result.Planned
+	if !planned.Compared && !planned.Plan.IsTeardown() {
+		return nil // kops refused the manifests
+	}
+
+	if err := run.recordDriftStart(ctx, result); err != nil {
+		return fmt.Errorf("nothing was changed: cannot record which manifests are being applied: %w", err)
+	}
+
+	proceeds := result.AppliesManifests() || result.restoresAlone()
+	if err := run.planner.Identity.Save(ctx, run.Cluster, planned.Identity, proceeds); err != nil {
+		return fmt.Errorf("nothing was changed: cannot save the cluster's identity: %w", err)
+	}
+
+	if err := run.saveSettings(ctx, result); err != nil {
+		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
+	}
+
+	if len(planned.Steps) > 0 && len(planned.Plan.Forbidden()) == 0 {
+		if err := run.Source.RecordStart(ctx, result, run.Commit); err != nil {
+			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
+		}
+	}
+
+	if result.Mode != input.ModeApply {
+		return nil
+	}
+	return run.planner.Restorer().ResetEtcd(ctx, run.Cluster, planned.Restore, planned.Plan)
+}
+
+// recordDriftStart saves which changes a commit or a user's confirmation asks for, so that later reconciles do not take them for
+// drift.
+func (run reconcileRun) recordDriftStart(ctx context.Context, result Result) error {
+	planned := result.Planned
+	switch {
+	case result.Mode == input.ModeTeardown && len(planned.Steps) > 0:
+		return run.tracker.RecordDeletion(ctx)
+	case planned.Drift == nil:
+		return nil
+	case result.AppliesManifests():
+		return run.tracker.RecordStart(ctx, *planned.Drift, planned.At)
+	}
+	return run.tracker.RecordPending(ctx, listPartsAhead(result))
+}
+
+// listPartsAhead returns what may change although the manifests wait: the sizes of worker groups, and the volumes of a restore.
+func listPartsAhead(result Result) drift.Parts {
+	parts := drift.Parts{}
+	if result.mayAddCapacity() || result.postponed.IsSet() {
+		for _, change := range result.Planned.Plan.Changes {
+			for _, field := range change.AddedCapacity().Fields {
+				parts[change.Ref] = append(parts[change.Ref], field.Path)
+			}
+		}
+	}
+
+	if result.restoresAlone() {
+		for _, volume := range result.Planned.Restore.Log.Last().Volumes {
+			parts.AddResource(volume.Ref())
+		}
+	}
+	return parts
+}
+
+// saveSettings writes the cluster's settings if they have changed.
+func (run reconcileRun) saveSettings(ctx context.Context, result Result) error {
+	next := nextSettings(run.Cluster, result)
+	if cmp.Equal(next, result.Planned.Accepted, cmpopts.EquateEmpty()) {
+		return nil
+	}
+	return run.planner.Store.UpdateSettings(ctx, run.Cluster, func(stored *desired.Settings) { *stored = next })
+}
+
+// nextSettings returns the settings of the manifests if their plan is about to be applied. Otherwise it returns the accepted
+// settings, with the little that must be known of manifests that wait.
+func nextSettings(manifests desired.Cluster, result Result) desired.Settings {
+	planned := result.Planned
+	accepts := result.Mode == input.ModeApply && result.AppliesManifests()
+
+	next := planned.Accepted
+	switch {
+	case accepts:
+		next = planned.SettingsToAccept(manifests)
+	case next.Name == "": // a cluster without a record gets only what is needed to connect to it
+		next = manifests.Settings()
+		next.Digest = ""
+		next.Rolling = nil
+		next.VerifyBackups = 0
+	case manifests.Policy.Paused != "": // a pause is always safe
+		next.Paused = manifests.Policy.Paused
+	}
+
+	// Other manifests end an override even if they have to wait, so that it does not survive a revert.
+	if request := planned.OverrideRequest(); request.Confirmed && result.AppliesManifests() {
+		override := confirm.Override{ID: request.ID, Manifests: planned.SpecDigest}
+		next.Confirmations = next.Confirmations.StartOverride(override, planned.At)
+	} else if next.Confirmations.Override.Manifests != planned.SpecDigest {
+		next.Confirmations.Override = confirm.Override{}
+	}
+
+	next.WaitingRestore = ""
+	if planned.Restore.Requested {
+		next.WaitingRestore = manifests.Policy.Restore.Text
+	}
+
+	// The intermediate Kubernetes versions are fixed even while the plan waits for a window or a confirmation.
+	if planned.Compared && (accepts || len(planned.UpgradeSteps) > 0) {
+		next.UpgradeSteps = planned.UpgradeSteps
+	}
+	return next
+}
+
+// recordOutcome stores what later reconciles need to know of one that has ended. None of its failures fails the reconcile.
+func (r *Reconciler) recordOutcome(ctx context.Context, run reconcileRun, result Result) {
+	if result.Mode == input.ModeApply {
+		r.exportRendering(ctx, run)
+	}
+
+	if report := result.Planned.Drift; report != nil && result.Err == nil {
+		if err := run.recordDriftEnd(ctx, result); err != nil {
+			report.SaveError = err.Error()
+		}
+	}
+
+	if err := run.endOverride(ctx, result); err != nil && ctx.Err() == nil {
+		r.cfg.Log.Warn("cannot record that the override of the rules has ended", "cluster", run.Cluster.Name, "error", err)
+	}
+}
+
+// exportRendering saves the cluster's cached kops output in the state store. It tries only once per revision, and logs a failure.
+func (r *Reconciler) exportRendering(ctx context.Context, run reconcileRun) {
+	cluster := run.Cluster
+	cache := run.planner.RenderCache
+	if cache == nil {
+		return
+	}
+
+	revision := cache.Revision(cluster.ConfigBase, cluster.Documents())
+	previous, _ := r.exported.Swap(cluster.ConfigBase, revision)
+	if revision == "" || revision == previous {
+		return
+	}
+
+	if err := run.planner.Store.ExportRendering(ctx, cluster, cache, revision); err != nil && ctx.Err() == nil {
+		r.cfg.Log.Warn("cannot save kops's output; another replica will run kops again", "cluster", cluster.Name, "error", err)
+	}
+}
+
+// recordDriftEnd saves that the manifests are fully applied, or else which drift was corrected. The result must have a drift report.
+func (run reconcileRun) recordDriftEnd(ctx context.Context, result Result) error {
+	planned := result.Planned
+	switch {
+	case run.cfg.PlanOnly && result.Status.Reconcile.PlanDone:
+		return run.tracker.RecordDone(ctx, planned.At)
+	case !run.mayWrite():
+		return nil
+	case result.Status.Applied:
+		if err := run.tracker.RecordDone(ctx, planned.At); err != nil {
+			return err
+		}
+		return run.setAppliedTag(ctx, planned)
+	case planned.Drift.CountCorrections() > 0:
+		return run.tracker.RecordCorrections(ctx, *planned.Drift, result.Report.CompletedRefs(), planned.At)
+	}
+	return nil
+}
+
+// setAppliedTag tags the security groups that Quorate manages, as a record in AWS that a service has fully applied the cluster at
+// least once. It does nothing for quorate apply, or if the cluster already has the tag.
+func (run reconcileRun) setAppliedTag(ctx context.Context, planned planning.Planned) error {
+	if !run.Source.TracksDrift() || planning.HasAppliedTag(planned.State) {
+		return nil
+	}
+
+	var ids []string
+	for _, group := range topology.Of[topology.SecurityGroup](planned.State.Topology) {
+		_, isWanted := planned.Cluster.Topology.Get(group.Ref())
+		isManaged := group.Ownership == topology.Owned && planned.Cluster.Policy.Lifecycles.Manages(group.Ref())
+		if isWanted && isManaged {
+			ids = append(ids, planned.State.Bindings[group.Ref()])
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+
+	slices.Sort(ids)
+	return run.applier.MarkApplied(ctx, ids)
+}
+
+// endOverride forgets an override once its plan is applied, so that it releases no later drift or maintenance. An empty plan is
+// not enough: a rollout can still roll back, and a restore is followed by a rollout.
+func (run reconcileRun) endOverride(ctx context.Context, result Result) error {
+	isOver := result.Status.Reconcile.PlanDone && !result.Report.Rollout.RolloutActive && !result.Planned.Restore.IsActive()
+	if !isOver || !result.Mode.AppliesPlan() || !result.Planned.OverrideRequest().Confirmed {
+		return nil
+	}
+
+	return run.planner.Store.UpdateSettings(ctx, run.Cluster, func(stored *desired.Settings) {
+		stored.Confirmations.Override = confirm.Override{}
+	})
+}

@@ -1,0 +1,26 @@
+package records
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sim/formattest"
+	"github.com/quorate/quorate/sync/backups"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/identity"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/status"
+)
+
+func TestStoredFormats(t *testing.T) {
+	formattest.Check(t, "backups.json", map[string][]backups.Verification{})
+	formattest.Check(t, "drift.json", drift.History{})
+	formattest.Check(t, "identity.json", identity.Identity{})
+	formattest.Check(t, "lease.json", lease.Record{})
+	formattest.Check(t, "rendering.json", storedRendering{})
+	formattest.Check(t, "restore.json", restore.Log{})
+	formattest.Check(t, "rollout.json", Rollout{})
+	formattest.Check(t, "settings.json", desired.Settings{})
+	formattest.Check(t, "status.json", status.Stored{})
+}
