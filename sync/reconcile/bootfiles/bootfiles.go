@@ -7,25 +7,15 @@
 package bootfiles
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"path"
-	"regexp"
 	"slices"
 	"strings"
-
-	"sigs.k8s.io/yaml"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
 )
@@ -58,58 +48,82 @@ type Account struct{ ID, Partition string }
 // the state with the state store's current files added. If kops rejects the manifests, the error is a [RefusalError].
 func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
 	if c.ConfigBase == "" {
-		return c, state, fmt.Errorf("the state store of %s is not given: write spec.configBase, as in s3://bucket/%[1]s", c.Name)
+		err := fmt.Errorf("%s has no state store: set spec.configBase, as in s3://bucket/%[1]s", c.Name)
+		return desired.Cluster{}, actual.State{}, err
 	}
-
 	f = f.withMounts(c)
-	request, err := f.buildRequest(ctx, c, state)
+
+	req, err := f.buildRequest(ctx, c, state)
 	if err != nil {
-		return c, state, err
+		return desired.Cluster{}, actual.State{}, err
+	}
+	result, warnings, err := f.render(ctx, c, req)
+	if err != nil {
+		return desired.Cluster{}, actual.State{}, err
+	}
+	c.Warnings = warnings
+
+	if c, err = withFullRendering(c, state, req, result); err != nil {
+		return desired.Cluster{}, actual.State{}, err
+	}
+	if err := f.refuseRecreation(ctx, c, state); err != nil {
+		return desired.Cluster{}, actual.State{}, err
 	}
 
+	if state, err = f.observeStore(ctx, c, state, slices.Concat(req.unpublished, result.MissingSecrets)); err != nil {
+		return desired.Cluster{}, actual.State{}, err
+	}
+	if c.Topology, state.Topology, err = adjustToStore(c, state, karpenterFiles(result)); err != nil {
+		return desired.Cluster{}, actual.State{}, err
+	}
+	return c, state, nil
+}
+
+// render chooses the version of kops, checks the manifests against its schema, and runs it.
+func (f TopologyBuilder) render(ctx context.Context, c desired.Cluster, req request) (_ rendering.Result, warnings []string, _ error) {
 	// If Git did not ask for this version, the planner refuses the result.
-	version, err := c.ChooseKopsVersion(request.Store[topology.KopsVersionFile])
+	version, err := c.ChooseKopsVersion(req.Store[topology.KopsVersionFile])
 	if err != nil {
-		return c, state, err
+		return rendering.Result{}, nil, err
 	}
 
-	ignored, err := f.checkFields(ctx, c, version)
+	ignoredFields, err := f.checkFields(ctx, c, version)
 	if err != nil {
-		return c, state, err
+		return rendering.Result{}, nil, err
 	}
 
-	var result rendering.Result
-	result, c.Warnings, err = f.renderWithPins(ctx, version, request)
-	c.Warnings = append(ignored, c.Warnings...)
+	result, err := f.renderWithPins(ctx, version, req)
 	if err != nil {
-		return c, state, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
+		return rendering.Result{}, nil, fmt.Errorf("render %s with kops: %w", c.Name, err)
 	}
 	if len(result.Problems) > 0 {
-		return c, state, newRefusal(c, result)
+		return rendering.Result{}, nil, newRefusal(c, result)
 	}
+	return result, slices.Concat(ignoredFields, warnOfUnpinnedImages(result)), nil
+}
+
+// withFullRendering returns the cluster with all that kops has rendered for the observed state.
+func withFullRendering(c desired.Cluster, state actual.State, req request, result rendering.Result) (desired.Cluster, error) {
 	if slices.Contains(result.MissingSecrets, caKeysetPath) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
-		return c, state, fmt.Errorf(
+		return desired.Cluster{}, fmt.Errorf(
 			"%s has instances, and %s does not contain their keys: correct spec.configBase, because new keys would split the cluster",
 			c.Name, c.ConfigBase)
 	}
 
 	zone, _ := state.Bindings.ID(topology.HostedZoneRef(c.Name))
-	if c, err = withRendering(c, result, zone); err != nil {
-		return c, state, err
+	c, err := withRendering(c, result, zone)
+	if err != nil {
+		return desired.Cluster{}, err
 	}
 
-	// The names must be final before observeStore compares the digests of templates with those in AWS.
+	// The names must be final before adjustToStore compares the digests of templates with those in AWS.
 	c.Topology = c.Topology.ResolveIDs(state.Topology, state.Bindings)
 
-	c.StoredManifests = manifestsAmong(request.Store, nil)
-	c.RenderedManifests = manifestsAmong(result.Files, request.Store)
-	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, request.Store, result.Files)...)
-	c.SecretsDigest = request.secretsDigest(result.Secrets)
-
-	if err := f.refuseRecreation(ctx, c, state); err != nil {
-		return c, state, err
-	}
-	return f.observeStore(ctx, c, state, request, result)
+	c.StoredManifests = manifestsAmong(req.Store, nil)
+	c.RenderedManifests = manifestsAmong(result.Files, req.Store)
+	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, req.Store, result.Files)...)
+	c.SecretsDigest = req.secretsDigest(result.Secrets)
+	return c, nil
 }
 
 // warnOfKeptFiles names what kops keeps using from the state store, although the manifests no longer have it.
@@ -134,37 +148,43 @@ func warnOfKeptFiles(c desired.Cluster, stored, rendered map[string]string) (war
 	return warnings
 }
 
-// observeStore adds the state store's current files to the state. It then adjusts the desired topology where that depends on them.
-func (f TopologyBuilder) observeStore(
-	ctx context.Context, c desired.Cluster, state actual.State, req request, result rendering.Result,
-) (desired.Cluster, actual.State, error) {
-	// Treat an existing keyset with unknown certificates as missing. The step that creates it then publishes the certificates: it
-	// stores a copy without the private keys, which plans can read.
-	seen, err := replaceResources(c.Topology, append(req.unpublished, result.MissingSecrets...))
-	if err == nil {
-		state, err = actual.ObserveStore(ctx, f.Stores, c.ConfigBase, seen, state)
-	}
+// observeStore adds the state store's current files to the state, except for the secrets at the paths in missing.
+//
+// An existing keyset with unknown certificates counts as missing. The step that creates it then publishes the certificates: it stores
+// a copy without the private keys, which plans can read.
+func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, state actual.State, missing []string) (actual.State, error) {
+	toRead, err := replaceResources(c.Topology, missing)
 	if err != nil {
-		return c, state, err
+		return actual.State{}, fmt.Errorf("leave out the missing secrets: %w", err)
 	}
+
+	state, err = actual.ObserveStore(ctx, f.Stores, c.ConfigBase, toRead, state)
+	if err != nil {
+		return actual.State{}, err
+	}
+
 	for folder, url := range c.CustomStores() {
 		state.Bindings[topology.Ref{Kind: topology.KindStateStore, Name: folder}] = url
 	}
+	return state, nil
+}
 
-	c.Topology, err = withEtcdSetupHashes(c.Topology, state)
-	if err == nil && c.API != "" {
-		c.Topology, err = deferBalancerName(c.Topology, state)
-	}
-	if err != nil {
-		return c, state, err
+// adjustToStore returns the desired and the observed topology, changed where they depend on the state store's current files.
+func adjustToStore(c desired.Cluster, state actual.State, karpenterPaths []string) (want, have topology.Topology, err error) {
+	if c.Topology, err = withEtcdSetupHashes(c.Topology, state); err != nil {
+		return topology.Topology{}, topology.Topology{}, fmt.Errorf("add the etcd setup to the launch templates: %w", err)
 	}
 
-	paths := karpenterFiles(result)
-	if c.Topology, err = retainNodePools(c, state, paths); err != nil {
-		return c, state, fmt.Errorf("retain the node pools of deleted groups: %w", err)
+	if c.API != "" {
+		if c.Topology, err = deferBalancerName(c.Topology, state); err != nil {
+			return topology.Topology{}, topology.Topology{}, fmt.Errorf("defer the name of the API load balancer: %w", err)
+		}
 	}
-	c.Topology, state.Topology, err = bundleKarpenterFiles(c.Topology, state.Topology, paths)
-	return c, state, err
+
+	if c.Topology, err = retainNodePools(c, state, karpenterPaths); err != nil {
+		return topology.Topology{}, topology.Topology{}, fmt.Errorf("retain the node pools of deleted groups: %w", err)
+	}
+	return bundleKarpenterFiles(c.Topology, state.Topology, karpenterPaths)
 }
 
 // withMounts returns a copy that finds the cluster's keys and secrets at their default paths, even if the manifests store them
@@ -174,244 +194,8 @@ func (f TopologyBuilder) withMounts(c desired.Cluster) TopologyBuilder {
 	return f
 }
 
-// refuseRecreation refuses to create a cluster whose backup store belongs to an earlier cluster. etcd-manager would learn from
-// the store that the etcd cluster exists, and would wait for its volumes forever.
-func (f TopologyBuilder) refuseRecreation(ctx context.Context, c desired.Cluster, state actual.State) error {
-	if c.Policy.Restoring || len(topology.ControlPlaneGroups(state.Topology)) > 0 || len(topology.EtcdVolumes(state.Topology)) > 0 {
-		return nil
-	}
-
-	for _, file := range topology.Of[topology.StoreFile](c.Topology) {
-		backups, ok := strings.CutSuffix(file.Path, kopsstore.EtcdClusterSpecSuffix)
-		if !ok {
-			continue
-		}
-
-		where := backups
-		remedy := "write another backupStore" // kops delete cluster does not remove an external backup store
-		if !strings.Contains(backups, "://") {
-			where = c.ConfigBase
-			remedy = "delete that folder with the backups: kops delete cluster --name " + c.Name + " --yes"
-			backups = strings.TrimRight(where, "/") + "/" + backups
-		}
-
-		created, err := actual.IsEtcdCreated(ctx, f.Stores, backups)
-		if err != nil {
-			return err
-		}
-		if created {
-			return RefusalError{Problems: []desired.Problem{c.Problem("", "metadata.name", fmt.Sprintf(
-				"nothing of this cluster is in %s, and %s has the backups of its etcd: it was deleted, or the credentials are for another account; "+
-					"to rebuild it from a backup, set quorate.dev/restore; to create it empty, %s",
-				c.Region, where, remedy))}}
-		}
-	}
-	return nil
-}
-
 // caKeysetPath is the keyset of the CA that every instance of a cluster trusts. It exists before the first group is created.
 const caKeysetPath = "pki/private/kubernetes-ca/keyset.yaml"
-
-// A RefusalError lists the problems that the author must fix in the manifests.
-type RefusalError struct{ Problems []desired.Problem }
-
-var unknownType = regexp.MustCompile(`instance type "[^"]*" is not known$`)
-
-// newRefusal converts the problems that kops reported into a [RefusalError] with positions in the manifests.
-func newRefusal(c desired.Cluster, result rendering.Result) (r RefusalError) {
-	for _, p := range result.Problems {
-		if blamesMachineType(p, result.Problems) {
-			continue
-		}
-
-		// Shorten the message: a commit status has 140 characters, and kops names an unknown instance type three times.
-		message := cmp.Or(unknownType.FindString(p.Message), "kops "+result.KopsVersion+" does not take it: "+p.Message)
-		problem := c.Problem(p.Group, p.Path, message)
-		if remedy := c.Remedy(p.Group, problem.Path); remedy != "" {
-			problem.Message += "; " + remedy
-		}
-		r.Problems = append(r.Problems, problem)
-	}
-	return r
-}
-
-// blamesMachineType reports whether p is kops's misleading error about a valid machineType, which it adds when an instance type
-// in the mixedInstancesPolicy is unknown.
-func blamesMachineType(p rendering.Problem, all []rendering.Problem) bool {
-	return strings.Contains(p.Message, "type specified is invalid") && slices.ContainsFunc(all, func(other rendering.Problem) bool {
-		return other != p && other.Group == p.Group && strings.Contains(other.Message, "is not known")
-	})
-}
-
-func (r RefusalError) Error() string {
-	var all []string
-	for _, p := range r.Problems {
-		all = append(all, p.String())
-	}
-	return strings.Join(all, "; ")
-}
-
-// A request is the input of one run of kops, with related data from the state store.
-type request struct {
-	rendering.Request
-	unpublished []string            // the keysets whose current certificates are not published
-	imageFiles  []topology.BootFile // the stored files that name container images
-	objects     []kopsstore.Object  // the objects in the cluster's folder that sort after backups/
-}
-
-// secretsDigest hashes the stored versions of the secrets that kops uses, and of those that an operator writes.
-func (r request) secretsDigest(used []string) string {
-	sum := sha256.New()
-	for _, o := range r.objects {
-		if slices.Contains(used, o.Key) || o.Key == topology.EncryptionConfig || o.Key == topology.CiliumPassword {
-			fmt.Fprintln(sum, o.Key, o.Digest)
-		}
-	}
-	return fmt.Sprintf("%.8x", sum.Sum(nil))
-}
-
-// buildRequest collects everything that kops needs from the manifests, the observed state and the state store.
-func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, state actual.State) (req request, err error) {
-	account, err := f.Account(ctx)
-	if err != nil {
-		return req, err
-	}
-
-	req.Request = rendering.Request{
-		Manifests:   c.Documents(),
-		StateStore:  c.StateStore(),
-		Environment: f.Environment,
-		Account: rendering.Account{
-			ID:        account.ID,
-			Partition: account.Partition,
-			Region:    c.Region,
-			Zones:     zonesOf(c.Topology),
-		},
-		LoadBalancer:  rendering.LoadBalancer(state.Facts.API),
-		Images:        imagesOf(c, state),
-		InstanceTypes: state.Facts.InstanceTypes,
-		Network:       networkOf(c.Topology, state),
-		HostedZone:    hostedZoneOf(c, state),
-		Profiles:      rolesOf(state.Topology),
-		Store:         map[string]string{},
-	}
-
-	if url := c.DiscoveryStore(); url != "" {
-		store, err := f.Stores.Open(ctx, url)
-		if err != nil {
-			return req, err
-		}
-		req.DiscoveryRegion = store.Region()
-	}
-
-	err = f.addStored(ctx, c, &req)
-	return req, err
-}
-
-// addStored reads the state store's files that kops's output depends on into req: the kops version, the manifests, a nodeup
-// configuration, the SSH keys, the files that name container images, and the public parts of the keysets.
-func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, req *request) error {
-	store, err := f.Stores.Open(ctx, c.ConfigBase)
-	if err != nil {
-		return err
-	}
-	objects, err := store.Objects(ctx, "", kopsstore.AfterBackups)
-	if err != nil {
-		return err
-	}
-
-	config := nodeupConfig(objects)
-	req.objects = objects
-	inputs := slices.DeleteFunc(slices.Clone(objects), func(o kopsstore.Object) bool {
-		isInput := slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key)
-		return !isInput && !strings.HasPrefix(o.Key, "instancegroup/") && !strings.HasPrefix(o.Key, "pki/ssh/public/")
-	})
-	texts, err := awsapi.MapConcurrently(ctx, inputs, func(ctx context.Context, o kopsstore.Object) ([]byte, error) {
-		return store.Read(ctx, o.Key)
-	})
-	if err != nil {
-		return err
-	}
-	for i, o := range inputs {
-		req.Store[o.Key] = string(texts[i])
-	}
-
-	if req.imageFiles, err = actual.ReadImageFiles(ctx, store, objects); err != nil {
-		return err
-	}
-	req.unpublished, err = f.addPublic(ctx, c, objects, config, req.Store)
-	return err
-}
-
-// nodeupConfig returns the nodeup configuration of the first control-plane group that still exists. That of a deleted group stays
-// in the store with old certificates, and is used only if there is no other.
-func nodeupConfig(objects []kopsstore.Object) (config kopsstore.Object) {
-	for _, o := range slices.Backward(objects) {
-		group, ok := strings.CutPrefix(path.Dir(o.Key), "igconfig/control-plane/")
-		if ok && (config.Key == "" ||
-			slices.ContainsFunc(objects, func(g kopsstore.Object) bool { return g.Key == "instancegroup/"+group })) {
-			config = o
-		}
-	}
-	return config
-}
-
-// encryptionConfigHash matches the hash of the API servers' encryption config in a nodeup configuration.
-var encryptionConfigHash = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
-
-// addPublic adds the public parts of the keysets and of the encryption config to files. It reads them from the copies that
-// Quorate publishes next to the cluster's folder, so that planning needs no private key. It returns the paths of those that have
-// changed and must be published. Published parts take precedence over the nodeup configuration, which lags during a rollout and
-// is reverted when a rollout fails.
-func (f TopologyBuilder) addPublic(
-	ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string,
-) (unpublished []string, err error) {
-	parent, published, err := f.listPublished(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-
-	for _, object := range objects {
-		name := topology.StoreSecret{Path: object.Key}.PublicPartName()
-		current := kopskeys.PublicPath(c.Name, name, object.Digest)
-		anyVersion := strings.TrimSuffix(kopskeys.PublicPath(c.Name, name, ""), ".yaml")
-
-		if object.Key == topology.CiliumPassword {
-			files[object.Key] = ""
-		}
-		if object.Key == topology.EncryptionConfig {
-			files[object.Key] = ""
-			if known := encryptionConfigHash.FindStringSubmatch(files[config.Key]); known != nil {
-				files[object.Key] = known[1]
-			}
-		}
-
-		switch {
-		case name == "":
-		case slices.ContainsFunc(published, func(p kopsstore.Object) bool { return p.Key == current }):
-			public, err := parent.Read(ctx, current)
-			if err != nil {
-				return nil, err
-			}
-			files[object.Key] = string(public)
-		case object.LastModified.After(config.LastModified),
-			slices.ContainsFunc(published, func(p kopsstore.Object) bool { return strings.HasPrefix(p.Key, anyVersion) }):
-			unpublished = append(unpublished, object.Key)
-		}
-	}
-	return unpublished, nil
-}
-
-// listPublished lists the published public parts of the cluster's keysets. It also returns their store, which is the parent of
-// the cluster's folder.
-func (f TopologyBuilder) listPublished(
-	ctx context.Context, c desired.Cluster,
-) (parent kopsstore.Store, published []kopsstore.Object, err error) {
-	if parent, err = f.Stores.Open(ctx, topology.ParentFolder(c.ConfigBase)); err == nil {
-		published, err = parent.Objects(ctx, path.Dir(kopskeys.PublicPath(c.Name, "", ""))+"/", "")
-	}
-	return parent, published, err
-}
 
 // Keys returns the function that generates the cluster's keysets and secrets at the given paths. The plan's steps call it for
 // those that the state store lacks.
@@ -427,108 +211,4 @@ func (f TopologyBuilder) Keys(c desired.Cluster) func(ctx context.Context, paths
 		request.Environment = f.Environment
 		return f.Renderer.Keys(ctx, version, request)
 	}
-}
-
-func zonesOf(t topology.Topology) []string {
-	zones := map[string]bool{}
-	for _, s := range topology.Of[topology.Subnet](t) {
-		zones[s.Zone] = true
-	}
-	return slices.Sorted(maps.Keys(zones))
-}
-
-// imagesOf describes the AMIs, by the image names in the manifests. If Quorate has fixed the AMI for a name, the name maps to
-// that AMI, whatever the name currently resolves to.
-func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image {
-	images := map[string]rendering.Image{}
-	describe := func(name string) (rendering.Image, bool) {
-		id, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindImage, Name: name})
-		root, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindRootDevice, Name: name})
-		return rendering.Image{ID: id, Architecture: state.Facts.Architectures[name], RootDevice: root}, id != ""
-	}
-
-	for _, name := range c.Images() {
-		if image, exists := describe(name); exists {
-			images[name] = image
-		}
-	}
-
-	for _, pinned := range c.PinnedImages() {
-		if image, exists := describe(pinned.Image); exists {
-			images[pinned.Name] = image
-		} else if pinned.AMI != "" && images[pinned.Name].ID == "" {
-			// The AMI is deregistered. Use a placeholder, so that the other groups can still be rendered.
-			images[pinned.Name] = rendering.Image{
-				ID:           pinned.AMI,
-				Architecture: c.Architecture(pinned.InstanceGroup),
-				RootDevice:   rendering.DefaultRootDevice,
-			}
-		}
-	}
-	return images
-}
-
-// StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.
-func StoredImage(
-	ctx context.Context, stores kopsstore.Opener, c desired.Cluster, instanceGroup string,
-) (image string, found bool, err error) {
-	store, err := stores.Open(ctx, c.ConfigBase)
-	if err != nil {
-		return "", false, err
-	}
-	text, err := store.Read(ctx, "instancegroup/"+instanceGroup)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", false, nil
-	}
-
-	var group struct {
-		Spec struct {
-			Image string `json:"image"`
-		} `json:"spec"`
-	}
-	if err == nil {
-		err = yaml.Unmarshal(text, &group)
-	}
-	return group.Spec.Image, err == nil, err
-}
-
-// rolesOf returns the IAM role of each shared instance profile, by profile name.
-func rolesOf(have topology.Topology) map[string]string {
-	roles := map[string]string{}
-	for _, p := range topology.Of[topology.InstanceProfile](have) {
-		if p.Ownership == topology.Shared {
-			roles[p.Name] = p.Role.Name
-		}
-	}
-	return roles
-}
-
-// networkOf returns the shared VPC and its shared subnets. It returns the zero value if the cluster owns its VPC.
-func networkOf(want topology.Topology, state actual.State) rendering.Network {
-	var network rendering.Network
-	for _, v := range topology.Of[topology.VPC](want) {
-		if v.Ownership != topology.Shared {
-			return network
-		}
-		have, _ := topology.Find[topology.VPC](state.Topology, v.Ref())
-		network.ID = v.Name
-		network.CIDR = have.CIDR.String()
-	}
-
-	for _, s := range topology.Of[topology.Subnet](state.Topology) {
-		if s.Ownership == topology.Shared {
-			network.Subnets = append(network.Subnets, rendering.Subnet{ID: s.Name, Zone: s.Zone, CIDR: s.CIDR.String()})
-		}
-	}
-	return network
-}
-
-// hostedZoneOf returns the cluster's hosted zone, or the zero value if the cluster has no DNS records or the zone was not found.
-func hostedZoneOf(c desired.Cluster, state actual.State) rendering.HostedZone {
-	records := topology.Of[topology.DNSRecord](c.Topology)
-	id, found := state.Bindings.ID(topology.HostedZoneRef(c.Name))
-	if len(records) == 0 || !found {
-		return rendering.HostedZone{}
-	}
-	return rendering.HostedZone{ID: id, Name: c.Name, Private: records[0].Zone.Private}
 }

@@ -64,9 +64,9 @@ func TestKopsValidationErrorsPointToTheManifestLine(t *testing.T) {
 		got = append(got, p.String())
 	}
 	want := []string{
-		"cluster.yaml:57:11: spec.subnets[1].cidr: kops 1.36.2 does not take it: it overlaps",
-		"cluster.yaml:8:1: spec.nothing.of.ours: kops 1.36.2 does not take it: it is odd",
-		"cluster.yaml:4:1: kops 1.36.2 does not take it: it cannot be",
+		"cluster.yaml:57:11: spec.subnets[1].cidr: kops 1.36.2 rejects this: it overlaps",
+		"cluster.yaml:8:1: spec.nothing.of.ours: kops 1.36.2 rejects this: it is odd",
+		"cluster.yaml:4:1: kops 1.36.2 rejects this: it cannot be",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

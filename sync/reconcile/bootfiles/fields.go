@@ -3,6 +3,7 @@ package bootfiles
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsfields"
@@ -16,16 +17,21 @@ func (f TopologyBuilder) checkFields(ctx context.Context, c desired.Cluster, ver
 	}
 
 	refusals, ignored, err := c.CheckFields(version, f.Schema(ctx))
-	switch {
-	case errors.Is(err, kopsfields.ErrNoKops):
+	if errors.Is(err, kopsfields.ErrNoKops) {
 		return nil, nil // the renderer reports the missing kops
-	case len(refusals) > 0:
-		return nil, RefusalError{Problems: refusals}
 	}
 
-	for _, p := range ignored {
-		p.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
-		warnings = append(warnings, p.String())
+	// The fields that were refused before an error are the more useful answer.
+	if len(refusals) > 0 {
+		return nil, RefusalError{Problems: refusals}
 	}
-	return warnings, err
+	if err != nil {
+		return nil, fmt.Errorf("check the fields of the manifests: %w", err)
+	}
+
+	for _, problem := range ignored {
+		problem.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
+		warnings = append(warnings, problem.String())
+	}
+	return warnings, nil
 }

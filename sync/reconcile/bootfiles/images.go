@@ -13,14 +13,17 @@ import (
 
 // renderWithPins runs kops, but keeps each container image as the state store has it, with or without a digest. kops alone would
 // pin every image to its current digest, so a moved tag would start a rollout. Only a new image is resolved in its registry. If
-// that fails, its tag is used, as in kops, and a warning is returned.
-func (f TopologyBuilder) renderWithPins(
-	ctx context.Context, version string, req request,
-) (result rendering.Result, warnings []string, err error) {
+// that fails, its tag is used, as in kops.
+func (f TopologyBuilder) renderWithPins(ctx context.Context, version string, req request) (rendering.Result, error) {
 	req.Registries = f.Registries
 	req.Digests = f.guessPins(req)
-	if result, err = f.Renderer.Render(ctx, version, req.Request); err != nil || len(result.Pins) == 0 {
-		return result, nil, err
+
+	result, err := f.Renderer.Render(ctx, version, req.Request)
+	if err != nil {
+		return rendering.Result{}, err
+	}
+	if len(result.Pins) == 0 {
+		return result, nil
 	}
 
 	// Only the rendered files show which stored images are still used. If the guess was wrong, kops must run again.
@@ -29,32 +32,39 @@ func (f TopologyBuilder) renderWithPins(
 		maps.Copy(files, g.Files)
 	}
 	confirmed := req.storedPins(files)
+
 	differs := func(image string) bool {
 		before, guessed := req.Digests[image]
 		after, known := confirmed[image]
 		return before != after || guessed != known
 	}
-	if slices.ContainsFunc(slices.Collect(maps.Keys(result.Pins)), differs) {
-		req.Digests = confirmed
-		result, err = f.Renderer.Render(ctx, version, req.Request)
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(result.Pins)), differs) {
+		return result, nil
 	}
 
+	req.Digests = confirmed
+	return f.Renderer.Render(ctx, version, req.Request)
+}
+
+// warnOfUnpinnedImages returns a warning for each container image that could not be resolved in its registry.
+func warnOfUnpinnedImages(result rendering.Result) []string {
+	var warnings []string
 	for _, image := range slices.Sorted(maps.Keys(result.Pins)) {
 		if failure := result.Pins[image].Failure; failure != "" {
 			warnings = append(warnings, "the image "+image+" is not pinned to a digest, so its tag is used: "+failure)
 		}
 	}
-	return result, warnings, err
+	return warnings
 }
 
 // guessPins returns the container image digests found in the state store, on the assumption that every image in the store is
 // still used. It returns nil if kops should not resolve digests at all.
-func (f TopologyBuilder) guessPins(r request) map[string]string {
-	hasPins := slices.ContainsFunc(r.imageFiles, func(s topology.BootFile) bool { return strings.Contains(s.Content, "@sha256:") })
+func (f TopologyBuilder) guessPins(req request) map[string]string {
+	hasPins := slices.ContainsFunc(req.imageFiles, func(file topology.BootFile) bool { return strings.Contains(file.Content, "@sha256:") })
 	if !hasPins && f.Registries == nil {
 		return nil
 	}
-	return r.storedPins(nil)
+	return req.storedPins(nil)
 }
 
 // storedPins returns the digests of the images in the store, by normalized image name. An image that is used by tag maps to "".
@@ -71,7 +81,8 @@ func (r request) storedPins(rendered map[string]string) map[string]string {
 	for _, file := range r.imageFiles { // later files take precedence
 		for image, pins := range imagesIn(file.Content) {
 			name := rendering.ImageName(image)
-			if name == "" || (rendered != nil && !strings.Contains(rendered[file.Path], image)) {
+			isDropped := rendered != nil && !strings.Contains(rendered[file.Path], image)
+			if name == "" || isDropped {
 				continue
 			}
 
@@ -94,8 +105,9 @@ func imagesIn(text string) map[string][]string {
 	for word := range strings.FieldsFuncSeq(text, separatesWords) {
 		image, digest, _ := strings.Cut(word, "@")
 		if strings.Contains(strings.Trim(image, ":"), ":") && !slices.Contains(images[image], digest) {
+			// A cached rendering must not keep the whole file in memory.
 			image = strings.Clone(image)
-			digest = strings.Clone(digest) // a cached rendering must not keep the whole file in memory
+			digest = strings.Clone(digest)
 			images[image] = append(images[image], digest)
 		}
 	}

@@ -51,7 +51,7 @@ func retainNodePools(c desired.Cluster, state actual.State, paths []string) (top
 		} else if len(karpenter.InstancesOf(pool, state.Instances)) > 0 {
 			closed, err := stored.ClosedDocuments(pool.Name)
 			if err != nil {
-				return c.Topology, err
+				return topology.Topology{}, fmt.Errorf("close node pool %s: %w", pool.Name, err)
 			}
 			retained += closed
 		}
@@ -75,7 +75,7 @@ func retainNodePools(c desired.Cluster, state actual.State, paths []string) (top
 //
 // The addon channel is still written first for the other addons, but keeps its old Karpenter entry until that step. A control
 // plane that saw the new entry early would apply the old addon, and never the new one.
-func bundleKarpenterFiles(want, have topology.Topology, paths []string) (topology.Topology, topology.Topology, error) {
+func bundleKarpenterFiles(want, have topology.Topology, paths []string) (newWant, newHave topology.Topology, err error) {
 	if len(paths) == 0 || len(topology.ControlPlaneGroups(have)) == 0 { // a new cluster has no nodes to replace
 		return want, have, nil
 	}
@@ -94,12 +94,13 @@ func bundleKarpenterFiles(want, have topology.Topology, paths []string) (topolog
 		found.With = append(found.With, topology.BootFile{Path: channel.Path, Content: channel.Content})
 	}
 
-	want, err := replaceResources(want, paths, wanted, channel)
-	if err != nil {
-		return want, have, err
+	if want, err = replaceResources(want, paths, wanted, channel); err != nil {
+		return topology.Topology{}, topology.Topology{}, fmt.Errorf("bundle Karpenter's desired files: %w", err)
 	}
-	have, err = replaceResources(have, paths, found)
-	return want, have, err
+	if have, err = replaceResources(have, paths, found); err != nil {
+		return topology.Topology{}, topology.Topology{}, fmt.Errorf("bundle Karpenter's stored files: %w", err)
+	}
+	return want, have, nil
 }
 
 // bundleFiles returns the file at the first path, with the other files that exist attached to it.
@@ -122,14 +123,14 @@ func fileOf(t topology.Topology, path string) topology.StoreFile {
 
 // replaceResources returns a copy of the topology without the store files and secrets at paths. Each resource in versions
 // replaces the existing one with the same ref.
-func replaceResources(t topology.Topology, paths []string, versions ...topology.Resource) (topology.Topology, error) {
+func replaceResources(original topology.Topology, paths []string, versions ...topology.Resource) (topology.Topology, error) {
 	var resources []topology.Resource
-	for ref, r := range t.All() {
+	for ref, resource := range original.All() {
 		isStoreObject := ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret
-		if i := slices.IndexFunc(versions, func(v topology.Resource) bool { return v.Ref() == ref }); i >= 0 {
+		if i := slices.IndexFunc(versions, func(version topology.Resource) bool { return version.Ref() == ref }); i >= 0 {
 			resources = append(resources, versions[i])
 		} else if !isStoreObject || !slices.Contains(paths, ref.Name) {
-			resources = append(resources, r)
+			resources = append(resources, resource)
 		}
 	}
 	return topology.New(resources...)

@@ -3,6 +3,7 @@ package bootfiles
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
@@ -15,28 +16,37 @@ import (
 // kops.
 func (f TopologyBuilder) observeFacts(ctx context.Context, c desired.Cluster, sketch rendering.Request) (rendering.Request, error) {
 	if f.Observe == nil || c.ConfigBase == "" || c.Policy.Deletion {
-		return rendering.Request{}, errors.New("no full request follows")
+		return rendering.Request{}, errors.New("this rendering is not followed by a full one")
 	}
 
 	state, err := f.Observe(ctx, scopeOfFacts(c, sketch))
 	if err != nil {
-		return rendering.Request{}, err
+		return rendering.Request{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
 
 	c.Topology = state.Topology
 	full, err := f.withMounts(c).buildRequest(ctx, c, state)
+	if err != nil {
+		return rendering.Request{}, err
+	}
+
 	if id, found := state.Bindings.ID(topology.HostedZoneRef(c.Name)); found {
 		full.HostedZone = sketch.HostedZone
 		full.HostedZone.ID = id
 	}
 	full.Digests = f.guessPins(full)
-	return full.Request, err
+	return full.Request, nil
 }
 
 // scopeOfFacts returns what observeFacts reads from AWS: the cluster's own resources, and the shared ones that the manifests give
 // by name or ID.
 func scopeOfFacts(c desired.Cluster, sketch rendering.Request) actual.Scope {
-	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Zone: c.HostedZone(), InstanceTypes: c.UnlistedTypes()}
+	scope := actual.Scope{
+		Cluster:       c.Name,
+		Region:        c.Region,
+		Zone:          c.HostedZone(),
+		InstanceTypes: c.UnlistedTypes(),
+	}
 	scope.APIAddresses = scope.Zone.Name == ""
 
 	if sketch.Network.ID != "" {

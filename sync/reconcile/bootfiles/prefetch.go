@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
 )
@@ -18,31 +19,37 @@ func (f TopologyBuilder) Prefetch(ctx context.Context, c desired.Cluster) {
 		return
 	}
 
-	reads := []func() error{func() error {
-		r := request{}
-		r.Store = map[string]string{}
-		return f.addStored(ctx, c, &r)
-	}, func() error {
+	readInputs := func() error {
+		discarded := request{Request: rendering.Request{Store: map[string]string{}}}
+		return f.addStored(ctx, c, &discarded)
+	}
+	listAddons := func() error {
 		_, err := home.Objects(ctx, kopsstore.AddonsFolder, "")
 		return err
-	}, func() error {
+	}
+	listPublished := func() error {
 		_, _, err := f.listPublished(ctx, c)
 		return err
-	}}
+	}
 
+	reads := []func() error{readInputs, listAddons, listPublished}
 	for _, etcd := range []string{"main", "events", "cilium"} {
-		if !c.HasEtcd(etcd) {
-			continue
+		if c.HasEtcd(etcd) {
+			reads = append(reads, func() error { return f.statEtcdSpec(ctx, c, home, etcd) })
 		}
-		reads = append(reads, func() error {
-			spec := strings.TrimPrefix(c.BackupStore(etcd), strings.TrimRight(c.ConfigBase, "/")+"/") + kopsstore.EtcdClusterSpecSuffix
-			store, key, err := kopsstore.ResolvePath(ctx, f.Stores, home, spec)
-			if err == nil {
-				_, err = store.Stat(ctx, key)
-			}
-			return err
-		})
 	}
 
 	_ = awsapi.RunConcurrently(reads...)
+}
+
+// statEtcdSpec requests the metadata of an etcd cluster's spec. Its backup store may be outside home, the cluster's folder.
+func (f TopologyBuilder) statEtcdSpec(ctx context.Context, c desired.Cluster, home kopsstore.Store, etcd string) error {
+	folder := strings.TrimPrefix(c.BackupStore(etcd), strings.TrimRight(c.ConfigBase, "/")+"/")
+	store, key, err := kopsstore.ResolvePath(ctx, f.Stores, home, folder+kopsstore.EtcdClusterSpecSuffix)
+	if err != nil {
+		return err
+	}
+
+	_, err = store.Stat(ctx, key)
+	return err
 }

@@ -23,12 +23,8 @@ func (f TopologyBuilder) Sketch(ctx context.Context, c desired.Cluster) (desired
 	request.Registries = f.Registries
 	request.Predict = func() (rendering.Request, error) { return f.observeFacts(ctx, c, request) }
 
-	sketched := c
-	version, err := c.ChooseKopsVersion(f.readKopsVersion(ctx, c))
-	if err == nil {
-		sketched, err = renderSketch(ctx, f.Renderer, c, version, request)
-	}
-	if errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported) {
+	sketched, err := f.sketchWithStoredKops(ctx, c, request)
+	if isKopsUnavailable(err) {
 		// The kops version that Git asks for is good enough to decide what to observe. The full run of kops fails later, when the
 		// planner can name a remedy.
 		if other, otherErr := renderSketch(ctx, f.Renderer, c, c.Policy.KopsVersion, request); otherErr == nil {
@@ -36,6 +32,19 @@ func (f TopologyBuilder) Sketch(ctx context.Context, c desired.Cluster) (desired
 		}
 	}
 	return sketched, err
+}
+
+func (f TopologyBuilder) sketchWithStoredKops(ctx context.Context, c desired.Cluster, request rendering.Request) (desired.Cluster, error) {
+	stored := f.readKopsVersion(ctx, c)
+	version, err := c.ChooseKopsVersion(stored)
+	if err != nil {
+		return desired.Cluster{}, err
+	}
+	return renderSketch(ctx, f.Renderer, c, version, request)
+}
+
+func isKopsUnavailable(err error) bool {
+	return errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported)
 }
 
 // readKopsVersion returns the state store's kops version file. The version is empty if the store cannot be
@@ -48,7 +57,11 @@ func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster)
 	if err != nil {
 		return ""
 	}
-	text, _ := store.Read(ctx, topology.KopsVersionFile)
+
+	text, err := store.Read(ctx, topology.KopsVersionFile)
+	if err != nil {
+		return ""
+	}
 	return string(text)
 }
 
@@ -61,15 +74,15 @@ func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) 
 func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version string, request rendering.Request) (desired.Cluster, error) {
 	result, err := r.Render(ctx, version, request)
 	if err != nil {
-		return c, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
+		return desired.Cluster{}, fmt.Errorf("render %s with kops: %w", c.Name, err)
 	}
 	if len(result.Problems) > 0 {
-		return c, sketchRefusal(c, result)
+		return desired.Cluster{}, sketchRefusal(c, result)
 	}
 
 	sketched, err := withRendering(c, result, "")
 	if err != nil { // the sketch depends only on the manifests, so they are the cause
-		return c, RefusalError{Problems: []desired.Problem{c.Problem("", "", err.Error())}}
+		return desired.Cluster{}, RefusalError{Problems: []desired.Problem{c.Problem("", "", err.Error())}}
 	}
 	return sketched, nil
 }
@@ -94,18 +107,24 @@ func NewValidator(ctx context.Context, r Renderer, all bool, failed func(error))
 		}
 
 		sketched, err := Sketch(ctx, r, c, PlaceholderAccount)
+		if err == nil {
+			return sketched, nil
+		}
+
 		refusal, isRefusal := errors.AsType[RefusalError](err)
 		switch {
 		case refused: // a kops problem without a field path results from the error that was already found
-			return sketched, slices.DeleteFunc(refusal.Problems, func(p desired.Problem) bool { return p.Path == "" })
-		case err == nil || isRefusal:
+			return c, slices.DeleteFunc(refusal.Problems, func(p desired.Problem) bool { return p.Path == "" })
+		case isRefusal:
+			return c, refusal.Problems
 		case ctx.Err() != nil:
 			failed(err)
-		case errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported):
+			return c, nil
+		case isKopsUnavailable(err):
 			return c, []desired.Problem{c.KopsVersionProblem(errors.Unwrap(err).Error())}
-		default: // kops crashed on these manifests, which does not affect the other clusters
-			return c, []desired.Problem{c.Problem("", "", err.Error())}
 		}
-		return sketched, refusal.Problems
+
+		// kops crashed on these manifests, which does not affect the other clusters.
+		return c, []desired.Problem{c.Problem("", "", err.Error())}
 	}
 }

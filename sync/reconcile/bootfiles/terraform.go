@@ -21,8 +21,10 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 		if i < 0 {
 			continue
 		}
+
 		template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
-		if newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate); newest.Digest() == template.Digest() {
+		newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate)
+		if newest.Digest() == template.Digest() {
 			continue // a roll has begun
 		}
 
@@ -33,9 +35,8 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 
 		// The name is left out only if it is the sole difference from what the group has now.
 		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
-		if current.Template == template.Digest() &&
-			slices.Contains(current.BootFiles, without) &&
-			hasEtcdSetup(state.Topology, current, etcdSetup(want, group)) {
+		bootsWithout := current.Template == template.Digest() && slices.Contains(current.BootFiles, without)
+		if bootsWithout && hasEtcdSetup(state.Topology, current, etcdSetup(want, group)) {
 			group.Template = template.Digest()
 			group.BootFiles = slices.Replace(slices.Clone(group.BootFiles), i, i+1, without)
 			kept = append(kept, template, group)

@@ -16,17 +16,20 @@ var etcdVersion = regexp.MustCompile(`"etcdVersion": *"[^"]*"`)
 
 // etcdSetup returns the inputs that the group's etcd-manager reads at startup, by path: its manifests and the etcd versions. It
 // is empty for a group without etcd.
-func etcdSetup(t topology.Topology, group topology.AutoScalingGroup) map[string]string {
+func etcdSetup(resources topology.Topology, group topology.AutoScalingGroup) map[string]string {
 	setup := map[string]string{}
-	for _, f := range group.BootFiles {
-		if !f.IsNodeupConfig() {
-			setup[f.Path] = f.Content
+	for _, file := range group.BootFiles {
+		if !file.IsNodeupConfig() {
+			setup[file.Path] = file.Content
 		}
 	}
+	if len(setup) == 0 {
+		return setup
+	}
 
-	for _, f := range topology.Of[topology.StoreFile](t) {
-		if len(setup) > 0 && strings.HasSuffix(f.Path, kopsstore.EtcdClusterSpecSuffix) {
-			setup[f.Path] = etcdVersion.FindString(f.Content)
+	for _, file := range topology.Of[topology.StoreFile](resources) {
+		if strings.HasSuffix(file.Path, kopsstore.EtcdClusterSpecSuffix) {
+			setup[file.Path] = etcdVersion.FindString(file.Content)
 		}
 	}
 	return setup
@@ -57,20 +60,22 @@ func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.T
 		template.EtcdSetup = fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, setup))) // fmt prints maps in key order
 
 		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
-		usesTemplate := func(m topology.Instance) bool { return m.Template == group.Template }
-		inUse := current.Template == group.Template ||
-			slices.ContainsFunc(topology.ActiveInstances(group.Ref(), state.Instances), usesTemplate)
+		instances := topology.ActiveInstances(group.Ref(), state.Instances)
+		usesTemplate := func(instance topology.Instance) bool { return instance.Template == group.Template }
+		inUse := current.Template == group.Template || slices.ContainsFunc(instances, usesTemplate)
 		unchanged := inUse && hasEtcdSetup(state.Topology, current, setup)
 
 		// A new etcd version is written to the store before the group's turn. Only a tag on the instance then shows that it has
 		// yet to roll.
-		hasOtherEtcd := func(m topology.Instance) bool {
-			return m.EtcdVersions != "" && m.EtcdVersions != topology.EtcdVersions(want)
+		hasOtherEtcd := func(instance topology.Instance) bool {
+			return instance.EtcdVersions != "" && instance.EtcdVersions != topology.EtcdVersions(want)
 		}
-		awaitsEtcd := slices.ContainsFunc(topology.ActiveInstances(group.Ref(), state.Instances), hasOtherEtcd)
+		awaitsEtcd := slices.ContainsFunc(instances, hasOtherEtcd)
 
 		newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate)
-		if !unchanged || awaitsEtcd || newest.Digest() == template.Digest() {
+		isWritten := newest.Digest() == template.Digest()
+
+		if !unchanged || awaitsEtcd || isWritten {
 			group.Template = template.Digest()
 			versions = append(versions, template, group)
 		}

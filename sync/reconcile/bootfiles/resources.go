@@ -16,16 +16,17 @@ import (
 // instances read at boot, and the state store's files and secrets. zone is the ID of the hosted zone, or "".
 func withRendering(c desired.Cluster, result rendering.Result, zone string) (desired.Cluster, error) {
 	if err := checkUserDataSize(result.Groups); err != nil {
-		return c, err
+		return desired.Cluster{}, err
 	}
+
 	c, err := c.WithTopology(result.Topology)
 	if err != nil {
-		return c, err
+		return desired.Cluster{}, err
 	}
 
 	groups := map[string]rendering.Group{}
-	for _, g := range result.Groups {
-		groups[g.Template] = g
+	for _, group := range result.Groups {
+		groups[group.Template] = group
 	}
 
 	digests := map[topology.Ref]string{}
@@ -60,10 +61,13 @@ func withRendering(c desired.Cluster, result rendering.Result, zone string) (des
 		resources = append(resources, topology.StoreSecret{Path: path, Ownership: topology.Owned})
 	}
 
-	c.Topology, err = topology.New(resources...)
-	return c, err
+	if c.Topology, err = topology.New(resources...); err != nil {
+		return desired.Cluster{}, err
+	}
+	return c, nil
 }
 
+// storeFiles returns a resource for each file that kops writes to the state store.
 func storeFiles(result rendering.Result) (files []topology.Resource) {
 	ipsecAddons := map[string]string{}
 	for path, text := range result.Files {
@@ -92,9 +96,8 @@ const maxUserData = 16384
 func checkUserDataSize(groups map[string]rendering.Group) error {
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		if n := len(groups[name].UserData); n > maxUserData {
-			return fmt.Errorf(
-				"the instances of group %s would boot from %d bytes of user data, and EC2 takes %d; shorten its spec.additionalUserData, or set spec.compressUserData",
-				name, n, maxUserData)
+			return fmt.Errorf("the instances of group %s would boot from %d bytes of user data, and EC2 allows %d; "+
+				"shorten its spec.additionalUserData, or set spec.compressUserData", name, n, maxUserData)
 		}
 	}
 	return nil

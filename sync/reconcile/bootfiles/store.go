@@ -1,0 +1,170 @@
+package bootfiles
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kopskeys"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/topology"
+)
+
+// addStored reads the state store's files that kops's output depends on into req: the kops version, the manifests, a nodeup
+// configuration, the SSH keys, the files that name container images, and the public parts of the keysets.
+func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, req *request) error {
+	store, err := f.Stores.Open(ctx, c.ConfigBase)
+	if err != nil {
+		return err
+	}
+	objects, err := store.Objects(ctx, "", kopsstore.AfterBackups)
+	if err != nil {
+		return err
+	}
+	req.objects = objects
+
+	config := nodeupConfig(objects)
+	inputs := slices.DeleteFunc(slices.Clone(objects), func(o kopsstore.Object) bool {
+		isInputFile := slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key)
+		isInInputFolder := strings.HasPrefix(o.Key, "instancegroup/") || strings.HasPrefix(o.Key, "pki/ssh/public/")
+		return !isInputFile && !isInInputFolder
+	})
+	texts, err := awsapi.MapConcurrently(ctx, inputs, func(ctx context.Context, o kopsstore.Object) ([]byte, error) {
+		return store.Read(ctx, o.Key)
+	})
+	if err != nil {
+		return err
+	}
+	for i, o := range inputs {
+		req.Store[o.Key] = string(texts[i])
+	}
+
+	if req.imageFiles, err = actual.ReadImageFiles(ctx, store, objects); err != nil {
+		return err
+	}
+	req.unpublished, err = f.addPublic(ctx, c, objects, config, req.Store)
+	return err
+}
+
+// nodeupConfig returns the nodeup configuration of the first control-plane group that still exists. That of a deleted group stays
+// in the store with old certificates, and is used only if there is no other.
+func nodeupConfig(objects []kopsstore.Object) kopsstore.Object {
+	var config kopsstore.Object
+	for _, object := range slices.Backward(objects) {
+		group, isControlPlane := strings.CutPrefix(path.Dir(object.Key), "igconfig/control-plane/")
+		if !isControlPlane {
+			continue
+		}
+
+		exists := slices.ContainsFunc(objects, func(manifest kopsstore.Object) bool { return manifest.Key == "instancegroup/"+group })
+		if exists || config.Key == "" {
+			config = object
+		}
+	}
+	return config
+}
+
+// encryptionConfigHash matches the hash of the API servers' encryption config in a nodeup configuration.
+var encryptionConfigHash = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
+
+// addPublic adds the public parts of the keysets and of the encryption config to files. It reads them from the copies that
+// Quorate publishes next to the cluster's folder, so that planning needs no private key. It returns the paths of those that have
+// changed and must be published. Published parts take precedence over the nodeup configuration, which lags during a rollout and
+// is reverted when a rollout fails.
+func (f TopologyBuilder) addPublic(
+	ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string,
+) (unpublished []string, err error) {
+	parent, published, err := f.listPublished(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, object := range objects {
+		if object.Key == topology.CiliumPassword {
+			files[object.Key] = ""
+		}
+		if object.Key == topology.EncryptionConfig {
+			files[object.Key] = ""
+			if known := encryptionConfigHash.FindStringSubmatch(files[config.Key]); known != nil {
+				files[object.Key] = known[1]
+			}
+		}
+
+		name := topology.StoreSecret{Path: object.Key}.PublicPartName()
+		if name == "" {
+			continue
+		}
+
+		current := kopskeys.PublicPath(c.Name, name, object.Digest)
+		if slices.ContainsFunc(published, func(part kopsstore.Object) bool { return part.Key == current }) {
+			public, err := parent.Read(ctx, current)
+			if err != nil {
+				return nil, fmt.Errorf("read the public part of %s: %w", name, err)
+			}
+			files[object.Key] = string(public)
+			continue
+		}
+
+		anyVersion := strings.TrimSuffix(kopskeys.PublicPath(c.Name, name, ""), ".yaml")
+		hasOlderPart := slices.ContainsFunc(published, func(part kopsstore.Object) bool { return strings.HasPrefix(part.Key, anyVersion) })
+		if hasOlderPart || object.LastModified.After(config.LastModified) {
+			unpublished = append(unpublished, object.Key)
+		}
+	}
+	return unpublished, nil
+}
+
+// listPublished lists the published public parts of the cluster's keysets. It also returns their store, which is the parent of
+// the cluster's folder.
+func (f TopologyBuilder) listPublished(
+	ctx context.Context, c desired.Cluster,
+) (parent kopsstore.Store, published []kopsstore.Object, err error) {
+	parent, err = f.Stores.Open(ctx, topology.ParentFolder(c.ConfigBase))
+	if err != nil {
+		return nil, nil, err
+	}
+
+	folder := path.Dir(kopskeys.PublicPath(c.Name, "", "")) + "/"
+	published, err = parent.Objects(ctx, folder, "")
+	if err != nil {
+		return nil, nil, fmt.Errorf("list the public parts of the keysets: %w", err)
+	}
+	return parent, published, nil
+}
+
+// StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.
+func StoredImage(
+	ctx context.Context, stores kopsstore.Opener, c desired.Cluster, instanceGroup string,
+) (image string, found bool, err error) {
+	store, err := stores.Open(ctx, c.ConfigBase)
+	if err != nil {
+		return "", false, err
+	}
+	text, err := store.Read(ctx, "instancegroup/"+instanceGroup)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", false, nil
+	}
+	if err != nil {
+		return "", false, err
+	}
+
+	var group struct {
+		Spec struct {
+			Image string `json:"image"`
+		} `json:"spec"`
+	}
+	if err := yaml.Unmarshal(text, &group); err != nil {
+		return "", false, fmt.Errorf("decode its manifest: %w", err)
+	}
+	return group.Spec.Image, true, nil
+}
