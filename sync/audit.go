@@ -104,9 +104,7 @@ func fillRecord(result reconcile.Result, record *audit.Record, c desired.Cluster
 	record.Plan = result.Planned.Plan.Digest()
 	record.Identity = auditedIdentity(result)
 	record.PreflightOverridden = printable.JoinFirst(result.Planned.Overridden, 3, "; ")
-	if result.Decision != nil {
-		record.Override = result.Decision.Override
-	}
+	record.Override = result.Override
 }
 
 // auditedIdentity returns the account, region and VPC in which the cluster was observed, or an empty identity while it is being

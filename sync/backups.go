@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/web"
 )
@@ -109,7 +109,7 @@ func (s *Service) verifyBackups(ctx context.Context, cluster desired.Cluster) (b
 	if err != nil {
 		return summarizeBackupError(err)
 	}
-	settings, _, err := reconcile.AcceptedSettings(ctx, client.State)
+	settings, _, err := records.AcceptedSettings(ctx, client.State)
 	if err != nil {
 		return summarizeBackupError(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -62,7 +63,7 @@ func (cr *commitReporter) checkDeletion(ctx context.Context, cluster desired.Clu
 		return newApplyStatus(commitstatus.Error, why)
 	}
 	if planned.IsDeleted() {
-		return applyStatus{state: commitstatus.Success, text: planned.DescribeLeftovers()}
+		return applyStatus{state: commitstatus.Success, text: reconcile.DescribeLeftovers(planned.State.Leftovers)}
 	}
 
 	return newApplyStatus(commitstatus.Failure, condition.Of(condition.DeletionUnfinished,
@@ -80,7 +81,7 @@ func (s *Service) isHandedBack(ctx context.Context, c desired.Cluster) bool {
 		return false
 	}
 
-	settings, _, err := reconcile.AcceptedSettings(ctx, store)
+	settings, _, err := records.AcceptedSettings(ctx, store)
 	if err != nil {
 		return awsapi.Code(err) == "NoSuchBucket"
 	}

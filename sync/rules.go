@@ -23,13 +23,12 @@ func (c *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 		return // a reconcile that a shutdown interrupted says nothing about the cluster
 	}
 
-	isOverridden := result.Decision != nil && result.Decision.Override != ""
-	if isOverridden && !result.Status.Reconcile.Gated {
+	if result.Override != "" && !result.Status.Reconcile.Gated {
 		c.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      head.Hash,
 			Context:     rulesContext,
 			State:       commitstatus.Success,
-			Description: result.Decision.Reason.String(),
+			Description: result.Verdict.Reason.String(),
 		})
 		c.reporter.rollUpStale.Store(true)
 	}

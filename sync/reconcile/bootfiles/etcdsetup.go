@@ -1,0 +1,84 @@
+package bootfiles
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/kopsstore"
+	"github.com/quorate/quorate/topology"
+)
+
+var etcdVersion = regexp.MustCompile(`"etcdVersion": *"[^"]*"`)
+
+// etcdSetup returns the inputs that the group's etcd-manager reads at startup, by path: its manifests and the etcd versions. It
+// is empty for a group without etcd.
+func etcdSetup(resources topology.Topology, group topology.AutoScalingGroup) map[string]string {
+	setup := map[string]string{}
+	for _, file := range group.BootFiles {
+		if !file.IsNodeupConfig() {
+			setup[file.Path] = file.Content
+		}
+	}
+	if len(setup) == 0 {
+		return setup
+	}
+
+	for _, file := range topology.Of[topology.StoreFile](resources) {
+		if strings.HasSuffix(file.Path, kopsstore.EtcdClusterSpecSuffix) {
+			setup[file.Path] = etcdVersion.FindString(file.Content)
+		}
+	}
+	return setup
+}
+
+// hasEtcdSetup reports whether all of the group's etcd setup in the state store matches want.
+func hasEtcdSetup(have topology.Topology, group topology.AutoScalingGroup, want map[string]string) bool {
+	for path, text := range etcdSetup(have, group) {
+		if text != want[path] {
+			return false
+		}
+	}
+	return true
+}
+
+// withEtcdSetupHashes adds a hash of the etcd manifests and versions to the control plane's launch templates, so that changing
+// them replaces the instances. A template version that kops created has no hash, and gets none while it is in use and the setup
+// is unchanged. Taking over a cluster from kops or reverting a commit therefore replaces no instance.
+func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.Topology, error) {
+	var versions []topology.Resource
+	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		setup := etcdSetup(want, group)
+		if len(setup) == 0 {
+			continue
+		}
+
+		template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
+		template.EtcdSetup = fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, setup))) // fmt prints maps in key order
+
+		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
+		instances := topology.ActiveInstances(group.Ref(), state.Instances)
+		usesTemplate := func(instance topology.Instance) bool { return instance.Template == group.Template }
+		inUse := current.Template == group.Template || slices.ContainsFunc(instances, usesTemplate)
+		unchanged := inUse && hasEtcdSetup(state.Topology, current, setup)
+
+		// A new etcd version is written to the store before the group's turn. Only a tag on the instance then shows that it has
+		// yet to roll.
+		hasOtherEtcd := func(instance topology.Instance) bool {
+			return instance.EtcdVersions != "" && instance.EtcdVersions != topology.EtcdVersions(want)
+		}
+		awaitsEtcd := slices.ContainsFunc(instances, hasOtherEtcd)
+
+		newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate)
+		isWritten := newest.Digest() == template.Digest()
+
+		if !unchanged || awaitsEtcd || isWritten {
+			group.Template = template.Digest()
+			versions = append(versions, template, group)
+		}
+	}
+	return replaceResources(want, nil, versions...)
+}
