@@ -81,7 +81,7 @@ var (
 
 	ClustersAtWork = CodeWaitingForOtherClusters.define("ClustersAtWork", message{
 		actor:       Service,
-		text:        "quorate.yaml allows changes to {most} at a time, and these are in progress: {busy}",
+		text:        "quorate.yaml allows {most} at a time, and work is in progress on {busy}",
 		explanation: "This cluster waits for the listed ones, because quorate.yaml limits how many clusters change at the same time.",
 	})
 )

@@ -43,7 +43,7 @@ func TestReplacingASingleControlPlaneNodeRequiresAllowDowntime(t *testing.T) {
 			n.reconcile()
 			n.advanceMinute()
 		}
-		if n.last.Report.State() != apply.Failed || !strings.Contains(n.last.Report.Reason(), "It is the only control-plane node: set quorate.dev/allow-downtime") {
+		if n.last.Report.State() != apply.Failed || !strings.Contains(n.last.Report.Reason(), "this is the only control-plane node: set quorate.dev/allow-downtime") {
 			t.Errorf("want the rollout refused without allow-downtime, got: %s", n.last.Report.Reason())
 		}
 		if n.instanceOf(controlPlaneGroup("a")) != first || n.tagsOf(first)[topology.TagLeaving] != "" {

@@ -46,7 +46,7 @@ func buildSummary(planned planning.Planned, report apply.Report) string {
 // describeSynced describes a cluster whose plan is empty.
 func describeSynced(planned planning.Planned) string {
 	if planned.ReportedDrift().IsSet() {
-		return fmt.Sprintf("%d drifted and left as found, see %s", planned.Drift.CountConfirmable(), DriftContext(planned.Cluster.Name))
+		return "drift is left uncorrected, see " + DriftContext(planned.Cluster.Name)
 	}
 	if planned.Stopped() {
 		return condition.Of(condition.ClusterStopped).String()

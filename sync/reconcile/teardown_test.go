@@ -98,7 +98,7 @@ func TestDeletionReportsAndKeepsResourcesCreatedByKubernetes(t *testing.T) {
 		kept := g.region.Inventory()
 
 		stuck := proc.reconcileUntil(t, g, deletionManifest, func(r reconcile.Result) bool {
-			return strings.HasPrefix(r.Status.SyncReason().String(), "in the way: ") && !r.Report.Acted() || isDeleted(r)
+			return strings.HasPrefix(r.Status.SyncReason().String(), "the deletion is blocked by ") && !r.Report.Acted() || isDeleted(r)
 		})
 		for _, part := range []string{"load-balancer a1b2: Kubernetes created it for shop/web", "security-group " + *group.GroupId + ": Kubernetes created the group k8s-elb-a1b2"} {
 			if !strings.Contains(stuck.Status.SyncReason().String(), part) {

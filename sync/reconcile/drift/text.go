@@ -63,7 +63,6 @@ func (r Report) Condition(cluster string) condition.Condition {
 		)
 	case slices.ContainsFunc(r.Findings, Finding.AwaitsConfirmation):
 		return condition.Of(condition.DriftBlocked,
-			"count", len(names),
 			"by", by,
 			"since", since,
 			"fields", fields,
@@ -77,9 +76,9 @@ func (r Report) Condition(cluster string) condition.Condition {
 	case slices.ContainsFunc(r.Findings, func(finding Finding) bool { return finding.Unmanaged }):
 		return condition.Of(condition.UnmanagedGroup, "fields", fields+addedBy)
 	case r.Paused:
-		return condition.Of(condition.DriftPaused, "count", len(names), "since", since+by, "fields", fields)
+		return condition.Of(condition.DriftPaused, "since", since+by, "fields", fields)
 	}
-	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since+by, "fields", fields)
+	return condition.Of(condition.DriftCorrecting, "since", since+by, "fields", fields)
 }
 
 // DescribeUncorrected returns one condition for each finding that is left to a person, the most urgent first. Its subject is
