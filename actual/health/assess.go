@@ -28,15 +28,16 @@ func assess(observed evidence, previous Report) Report {
 	}
 
 	hasDowntime := observed.Intent.Downtime.IsSet()
-	if len(observed.ControlPlane) == 0 && hasDowntime {
-		return a.reportDowntime()
-	}
-	if len(observed.ControlPlane) == 0 && slices.ContainsFunc(observed.Groups, isControlPlane) {
-		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").WithSubject(subject("etcd")))
-		return a.buildReport()
-	}
 	if len(observed.ControlPlane) == 0 {
-		return a.reportMissingControlPlane()
+		switch {
+		case hasDowntime:
+			return a.reportDowntime()
+		case slices.ContainsFunc(observed.Groups, isControlPlane): // it exists, and was not observed for lack of credentials
+			a.addFinding(Unknown, noAccessFinding("etcd"))
+			return a.buildReport()
+		default:
+			return a.reportMissingControlPlane()
+		}
 	}
 
 	if a.canReadKubernetes() {
@@ -125,8 +126,8 @@ func (a *assessment) buildReport() Report {
 		}
 	}
 
-	for _, etcd := range a.Etcd {
-		if !a.NoEtcdAccess {
+	if !a.NoEtcdAccess {
+		for _, etcd := range a.Etcd {
 			report.Etcd = append(report.Etcd, etcd.Quorum)
 		}
 	}
@@ -170,9 +171,10 @@ func (a *assessment) isStarting() bool {
 		return false
 	}
 
-	for _, n := range a.ControlPlane {
-		start := cmp.Or(n.Launched, a.withSince(nodeDownFinding(n, condition.Condition{})).Since)
-		if a.At.Sub(start) >= a.recoveryLimit(n.Group) {
+	for _, node := range a.ControlPlane {
+		downSince := a.withSince(nodeDownFinding(node, "")).Since
+		start := cmp.Or(node.Launched, downSince)
+		if a.At.Sub(start) >= a.recoveryLimit(node.Group) {
 			return false
 		}
 	}
@@ -186,11 +188,11 @@ func (a *assessment) isReplacingOnlyNode() bool {
 		return false
 	}
 
-	n := a.ControlPlane[0]
-	if !n.Leaving.IsZero() {
-		return a.At.Sub(n.Leaving) < a.recoveryLimit(n.Group)
+	node := a.ControlPlane[0]
+	if !node.Leaving.IsZero() {
+		return a.At.Sub(node.Leaving) < a.recoveryLimit(node.Group)
 	}
-	return a.isPlannedReplacement(n, a.withSince(nodeDownFinding(n, condition.Condition{})))
+	return a.isPlannedReplacement(node, a.withSince(nodeDownFinding(node, "")))
 }
 
 // neverHadAccess reports whether the only problem is that Quorate was never given credentials. It returns false if credentials
@@ -201,8 +203,8 @@ func (a *assessment) neverHadAccess(r Report) bool { return r.OnlyLacksAccess() 
 // such nodes, whose instances were launched after AWS was observed.
 func (a *assessment) hasNewNodes() bool {
 	known := map[string]bool{"": true} // a pod that is not scheduled has no node
-	for _, m := range a.Instances {
-		known[a.Nodes[m.ID].Name] = true
+	for _, instance := range a.Instances {
+		known[a.Nodes[instance.ID].Name] = true
 	}
 
 	for _, node := range a.Nodes {
@@ -210,7 +212,11 @@ func (a *assessment) hasNewNodes() bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(a.Pods, func(pod kube.Pod) bool { return pod.Critical && pod.Problem != "" && !known[pod.Node] })
+
+	return slices.ContainsFunc(a.Pods, func(pod kube.Pod) bool {
+		isFailing := pod.Critical && pod.Problem != ""
+		return isFailing && !known[pod.Node]
+	})
 }
 
 func (a *assessment) canReadKubernetes() bool {
@@ -223,27 +229,29 @@ func (a *assessment) recoveryLimit(group topology.Ref) time.Duration {
 }
 
 // withSince sets a finding's start time. A finding that was already in the previous report keeps its earlier time.
-func (a *assessment) withSince(c condition.Condition) condition.Condition {
-	return c.WithSince(cmp.Or(findSame(a.previous.Findings, c).Since, findSame(a.previous.Pending, c).Since, c.Since, a.At))
+func (a *assessment) withSince(finding condition.Condition) condition.Condition {
+	reported := findSame(a.previous.Findings, finding)
+	pending := findSame(a.previous.Pending, finding)
+	return finding.WithSince(cmp.Or(reported.Since, pending.Since, finding.Since, a.At))
 }
 
-func (a *assessment) addFinding(state State, c condition.Condition) {
-	a.findings[state] = append(a.findings[state], a.withSince(c))
+func (a *assessment) addFinding(state State, finding condition.Condition) {
+	a.findings[state] = append(a.findings[state], a.withSince(finding))
 }
 
 // addPending records a finding that Quorate expects to clear by itself. It does not affect the state.
-func (a *assessment) addPending(c condition.Condition) {
-	a.pending = append(a.pending, a.withSince(c).WithActor(condition.Service))
+func (a *assessment) addPending(finding condition.Condition) {
+	a.pending = append(a.pending, a.withSince(finding).WithActor(condition.Service))
 }
 
 // wasReported reports whether the previous report had the finding, and it was not expected. Only evidence of a recovery ends it.
-func (a *assessment) wasReported(c condition.Condition) bool {
-	return findSame(a.previous.Findings, c).IsSet() && !a.previous.Expected
+func (a *assessment) wasReported(finding condition.Condition) bool {
+	return findSame(a.previous.Findings, finding).IsSet() && !a.previous.Expected
 }
 
 // isWithin reports whether a finding is younger than the limit.
-func (a *assessment) isWithin(limit time.Duration, c condition.Condition) bool {
-	return a.At.Sub(a.withSince(c).Since) < limit
+func (a *assessment) isWithin(limit time.Duration, finding condition.Condition) bool {
+	return a.At.Sub(a.withSince(finding).Since) < limit
 }
 
 // A subject identifies what a finding is about, to distinguish findings with the same code.
@@ -251,9 +259,14 @@ type subject string
 
 func (s subject) String() string { return string(s) }
 
+// noAccessFinding returns the finding that Quorate has no credentials for etcd or for Kubernetes.
+func noAccessFinding(system string) condition.Condition {
+	return condition.Of(condition.HealthNoAccess, "what", system).WithSubject(subject(system))
+}
+
 // hasLostQuorum reports whether any etcd cluster is known to have lost quorum.
-func hasLostQuorum(o evidence) bool {
-	return slices.ContainsFunc(o.Etcd, etcdEvidence.hasLostQuorum)
+func hasLostQuorum(clusters []etcdEvidence) bool {
+	return slices.ContainsFunc(clusters, etcdEvidence.hasLostQuorum)
 }
 
 func (e etcdEvidence) hasLostQuorum() bool { return e.Leaderless || e.hasLostMajority() }
@@ -267,34 +280,42 @@ func (e etcdEvidence) hasLostMajority() bool { return !e.HasLeader && e.Voters-e
 // checkEtcd adds a finding for each etcd cluster that has lost quorum, is out of space or cannot be checked.
 func (a *assessment) checkEtcd() {
 	for _, etcd := range a.Etcd {
-		lost := func(why string, first condition.Long) {
-			a.addFinding(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why, "first", first).
-				WithSubject(subject(etcd.Name)))
-		}
-
 		switch {
 		case etcd.LostVolumes > 0 && !etcd.HasLeader:
 			why := printable.Count(etcd.LostVolumes, "volume is", "volumes are") + " deleted, so only a restore helps"
-			lost(why, runFirst("quorate backups --cluster "+a.Groups[0].Tags[topology.TagCluster]))
+			cluster := a.Groups[0].Tags[topology.TagCluster]
+			a.addQuorumLoss(etcd, why, runFirst("quorate backups --cluster "+cluster))
 		case etcd.hasLostMajority():
-			lost(fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are")),
-				a.findSuspect().suggestCommand())
+			why := fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are"))
+			a.addQuorumLoss(etcd, why, a.findSuspect().suggestCommand())
 		case etcd.Leaderless:
-			lost("its members have no leader", a.findSuspect().suggestCommand())
+			a.addQuorumLoss(etcd, "its members have no leader", a.findSuspect().suggestCommand())
 		case etcd.NoSpace:
 			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).WithSubject(subject(etcd.Name)))
-		case etcd.Unreachable == "", a.NoEtcdAccess:
-		case etcd.Margin() >= 0 && slices.ContainsFunc(a.ControlPlane, hasUnresponsiveMember): // reported by checkControlPlaneNodes
-		case a.KubernetesError != "" && a.hasWorkingNode(): // etcd is reached through the API; reported by checkKubernetesAPI
-		default:
-			a.addFinding(Unknown, condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable).
-				WithSubject(subject(etcd.Name)))
+		case etcd.Unreachable != "" && !a.isSilenceExplained(etcd):
+			finding := condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable)
+			a.addFinding(Unknown, finding.WithSubject(subject(etcd.Name)))
 		}
 	}
 
 	if a.NoEtcdAccess {
-		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").WithSubject(subject("etcd")))
+		a.addFinding(Unknown, noAccessFinding("etcd"))
 	}
+}
+
+func (a *assessment) addQuorumLoss(etcd etcdEvidence, why string, firstStep condition.Long) {
+	finding := condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why, "first", firstStep)
+	a.addFinding(Down, finding.WithSubject(subject(etcd.Name)))
+}
+
+// isSilenceExplained reports whether another finding already says why members of an etcd cluster do not answer.
+func (a *assessment) isSilenceExplained(etcd etcdEvidence) bool {
+	// checkControlPlaneNodes reports the node of a silent member, if the others have quorum.
+	isNodeDown := etcd.Margin() >= 0 && slices.ContainsFunc(a.ControlPlane, hasUnresponsiveMember)
+	// etcd is reached through the Kubernetes API, whose failure checkKubernetesAPI reports.
+	isAPIUnreachable := a.KubernetesError != "" && a.hasWorkingNode()
+
+	return a.NoEtcdAccess || isNodeDown || isAPIUnreachable
 }
 
 // runFirst returns the start of a remedy. A commit status has no room for it.
@@ -315,11 +336,13 @@ func (n nodeEvidence) suggestCommand() condition.Long {
 
 // findSuspect returns the node that is most likely a cause of the lost quorum. All others fail too, as a consequence.
 func (a *assessment) findSuspect() nodeEvidence {
-	for _, isSuspect := range []func(nodeEvidence) bool{
+	strongestSignsFirst := []func(nodeEvidence) bool{
 		func(n nodeEvidence) bool { return n.Instance == "" },
 		func(n nodeEvidence) bool { return !n.HasVolumes },
 		hasUnresponsiveMember,
-	} {
+	}
+
+	for _, isSuspect := range strongestSignsFirst {
 		if i := slices.IndexFunc(a.ControlPlane, isSuspect); i >= 0 {
 			return a.ControlPlane[i]
 		}
@@ -335,19 +358,29 @@ func (a *assessment) hasWorkingNode() bool {
 
 // checkKubernetesAPI adds a finding if the API cannot be read: Down if every control-plane node has a fault, else Unknown.
 func (a *assessment) checkKubernetesAPI() {
-	switch {
-	case a.NoKubernetesAccess:
-		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "Kubernetes").WithSubject(subject("Kubernetes")))
-	case a.KubernetesError == "", len(a.findings[Down]) > 0: // if etcd is down, an API failure is only a symptom
-	case a.hasWorkingNode():
-		unreachable := condition.Of(condition.ClusterUnreachable,
-			"what", "the Kubernetes API",
-			"why", printable.WithoutDialErrors(a.KubernetesError),
-		)
-		a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
-	default:
-		a.addFinding(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0], "first", a.ControlPlane[0].suggestCommand()))
+	if a.NoKubernetesAccess {
+		a.addFinding(Unknown, noAccessFinding("Kubernetes"))
+		return
 	}
+
+	// If etcd is down, a failure of the API is only a symptom.
+	isEtcdDown := len(a.findings[Down]) > 0
+	if a.KubernetesError == "" || isEtcdDown {
+		return
+	}
+
+	if !a.hasWorkingNode() {
+		node := a.ControlPlane[0]
+		a.addFinding(Down, condition.Of(condition.APIDown, "why", node.Faults[0], "first", node.suggestCommand()))
+		return
+	}
+
+	// This finding comes first, because etcd is reached through the API.
+	unreachable := condition.Of(condition.ClusterUnreachable,
+		"what", "the Kubernetes API",
+		"why", printable.WithoutDialErrors(a.KubernetesError),
+	)
+	a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
 }
 
 // nodeDownFinding returns the finding for an unavailable control-plane node.
@@ -359,24 +392,8 @@ func nodeDownFinding(n nodeEvidence, why any) condition.Condition {
 // while Quorate is replacing the node on schedule.
 func (a *assessment) checkControlPlaneNodes() {
 	for _, node := range a.ControlPlane {
-		failureIndex := slices.IndexFunc(a.failures, func(f Failure) bool { return f.Pod.Name == "" && f.Instance.ID == node.Instance })
-		var finding condition.Condition
-		switch {
-		case node.IsNew && !a.isChanged(node.Group, nodeDownFinding(node, "")):
-			continue // the commit that adds it is not applied yet
-		case node.HasVolumes && hasLostQuorum(a.evidence):
-			continue // without quorum, the last working node fails its checks too
-		case node.Instance == "":
-			finding = nodeDownFinding(node, "it has no running instance")
-		case len(node.Faults) > 0:
-			finding = nodeDownFinding(node, node.Faults[0])
-		case failureIndex >= 0:
-			finding = nodeDownFinding(node, a.failures[failureIndex].Summary)
-		case !node.Leaving.IsZero():
-			finding = nodeDownFinding(node, "it is being taken out of service")
-		case hasUnresponsiveMember(node):
-			finding = nodeDownFinding(node, "its member of etcd "+node.UnresponsiveInEtcd+" does not answer")
-		default:
+		finding := a.explainDownNode(node)
+		if !finding.IsSet() {
 			continue
 		}
 
@@ -393,25 +410,50 @@ func (a *assessment) checkControlPlaneNodes() {
 	}
 }
 
+// explainDownNode returns the finding for a control-plane node that is unavailable, or zero if there is nothing to report.
+func (a *assessment) explainDownNode(node nodeEvidence) condition.Condition {
+	if node.IsNew && !a.isChanged(node.Group, nodeDownFinding(node, "")) {
+		return condition.Condition{} // the commit that adds it is not applied yet
+	}
+	if node.HasVolumes && hasLostQuorum(a.Etcd) {
+		return condition.Condition{} // without quorum, the last working node fails its checks too
+	}
+
+	failureIndex := slices.IndexFunc(a.failures, func(f Failure) bool { return f.isOfNode() && f.Instance.ID == node.Instance })
+	switch {
+	case node.Instance == "":
+		return nodeDownFinding(node, "it has no running instance")
+	case len(node.Faults) > 0:
+		return nodeDownFinding(node, node.Faults[0])
+	case failureIndex >= 0:
+		return nodeDownFinding(node, a.failures[failureIndex].Summary)
+	case !node.Leaving.IsZero():
+		return nodeDownFinding(node, "it is being taken out of service")
+	case hasUnresponsiveMember(node):
+		return nodeDownFinding(node, "its member of etcd "+node.UnresponsiveInEtcd+" does not answer")
+	}
+	return condition.Condition{}
+}
+
 // isPlannedReplacement reports whether a control-plane node is unavailable because Quorate is replacing it, and the replacement
 // is within its time limit.
-func (a *assessment) isPlannedReplacement(n nodeEvidence, finding condition.Condition) bool {
-	limit := a.Rolling[n.Group].ProgressLimit()
+func (a *assessment) isPlannedReplacement(node nodeEvidence, finding condition.Condition) bool {
+	limit := a.Rolling[node.Group].ProgressLimit()
 
 	switch {
-	case !n.Leaving.IsZero():
-		return a.At.Sub(n.Leaving) < limit || a.At.Before(a.Intent.Deadline)
+	case !node.Leaving.IsZero():
+		return a.At.Sub(node.Leaving) < limit || a.At.Before(a.Intent.Deadline)
 	case a.wasReported(finding):
 		return false // the node failed before the change began, or has already exceeded its limit
-	case !a.isChanged(n.Group, finding):
+	case !a.isChanged(node.Group, finding):
 		return false
-	case n.Instance != "" && a.At.Sub(n.Launched) >= a.recoveryLimit(n.Group):
+	case node.Instance != "" && a.At.Sub(node.Launched) >= a.recoveryLimit(node.Group):
 		return false
 	}
 
 	// The deadline survives a restart, but progress elsewhere in the cluster moves it.
 	isPastDeadline := !a.Intent.Deadline.IsZero() && a.At.After(a.Intent.Deadline)
-	return !isPastDeadline && a.At.Sub(a.findShortSince(n.Group)) < limit
+	return !isPastDeadline && a.At.Sub(a.findShortSince(node.Group)) < limit
 }
 
 // findShortSince returns since when a group lacks a node, given that it does now.

@@ -32,20 +32,20 @@ const (
 
 // IsConfirmedBroken reports whether an instance is confirmed to be broken, and may be terminated: at least two checks say unhealthy, and
 // none says healthy.
-func IsConfirmedBroken(all []Check) bool {
-	return HasTwoFailedChecks(all) && !slices.ContainsFunc(all, func(check Check) bool { return check.Result == CheckPassed })
+func IsConfirmedBroken(checks []Check) bool {
+	hasPassedCheck := slices.ContainsFunc(checks, func(check Check) bool { return check.Result == CheckPassed })
+	return HasTwoFailedChecks(checks) && !hasPassedCheck
 }
 
 // HasTwoFailedChecks reports whether at least two checks say unhealthy, whatever the others say. That is enough to reject a new
 // launch template: with a wrong API server flag, etcd is healthy on a node that serves no client.
-func HasTwoFailedChecks(all []Check) bool {
-	against := CountFailedChecks(all)
-	return against > 1
+func HasTwoFailedChecks(checks []Check) bool {
+	return CountFailedChecks(checks) > 1
 }
 
 // CountFailedChecks returns how many checks say unhealthy.
-func CountFailedChecks(all []Check) (count int) {
-	for _, check := range all {
+func CountFailedChecks(checks []Check) (count int) {
+	for _, check := range checks {
 		if check.Result == CheckFailed {
 			count++
 		}
@@ -54,9 +54,9 @@ func CountFailedChecks(all []Check) (count int) {
 }
 
 // DescribeDoubt says why the instance is not confirmed to be broken: a check says healthy, or too few say unhealthy.
-func DescribeDoubt(all []Check) string {
+func DescribeDoubt(checks []Check) string {
 	unknown := ""
-	for _, check := range all {
+	for _, check := range checks {
 		switch {
 		case check.Result == CheckPassed:
 			return "but " + check.Reason
@@ -69,30 +69,31 @@ func DescribeDoubt(all []Check) string {
 
 // runChecks sets the health checks of each instance that has a problem. Unless they confirm that the instance is broken, its
 // members that do not answer become unknown: Quorate's own connection to them may be down.
-func (s ControlPlane) runChecks() {
-	for i, node := range s.Nodes {
-		if node.Instance == "" || len(s.nodeProblems(node)) == 0 {
+func (cp ControlPlane) runChecks() {
+	for i, node := range cp.Nodes {
+		if node.Instance == "" || len(cp.nodeProblems(node)) == 0 {
 			continue
 		}
 
-		s.Nodes[i].Checks = []Check{
-			s.checkEtcd(node),
-			checkBalancers(s.AWS.Targets, node.Spec, node.Instance),
-			s.checkKubelet(node),
-			checkAPIServer(s.Hosts[i].APIServer),
-			s.checkEC2(node, s.Hosts[i].StatusCheck),
+		cp.Nodes[i].Checks = []Check{
+			cp.checkEtcd(node),
+			checkBalancers(cp.AWS.Targets, node.Spec, node.Instance),
+			cp.checkKubelet(node),
+			checkAPIServer(cp.Hosts[i].APIServer),
+			cp.checkEC2(node, cp.Hosts[i].StatusCheck),
 		}
-		if !IsConfirmedBroken(s.Nodes[i].Checks) {
-			s.markSilentMembersUnknown(node)
+		if !IsConfirmedBroken(cp.Nodes[i].Checks) {
+			cp.markSilentMembersUnknown(node)
 		}
 	}
 }
 
 // markSilentMembersUnknown changes the health of the node's members that did not answer from unhealthy to unknown.
-func (s ControlPlane) markSilentMembersUnknown(node Node) {
-	for _, report := range s.Etcd {
+func (cp ControlPlane) markSilentMembersUnknown(node Node) {
+	for _, report := range cp.Etcd {
 		for i, member := range report.Members {
-			if report.Unresponsive[member.Name] && member.Health == topology.MemberUnhealthy && node.HostsMember(report.Name, member.Name) {
+			isSilent := report.Unresponsive[member.Name] && member.Health == topology.MemberUnhealthy
+			if isSilent && node.HostsMember(report.Name, member.Name) {
 				report.Members[i].Health = topology.MemberUnknown
 				report.Reasons[member.Name] += "; Quorate's own connection to it may be down"
 			}
@@ -101,25 +102,28 @@ func (s ControlPlane) markSilentMembersUnknown(node Node) {
 }
 
 // checkEtcd reports the instance as unhealthy if any of its etcd members is down, and as healthy if all of them are healthy.
-func (s ControlPlane) checkEtcd(node Node) Check {
+func (cp ControlPlane) checkEtcd(node Node) Check {
 	check := Check{Name: "etcd"}
 	healthy := 0
-	for _, report := range s.Etcd {
+	for _, report := range cp.Etcd {
 		for _, member := range report.Members {
-			switch {
-			case !node.HostsMember(report.Name, member.Name):
-			case member.Health == topology.MemberUnhealthy:
+			if !node.HostsMember(report.Name, member.Name) {
+				continue
+			}
+
+			if member.Health == topology.MemberHealthy {
+				healthy++
+			}
+			if member.Health == topology.MemberUnhealthy {
 				check.Result = CheckFailed
 				check.Reason = fmt.Sprintf("member %s of etcd %s is down", member.Name, report.Name)
-			case member.Health == topology.MemberHealthy:
-				healthy++
 			}
 		}
 	}
 
 	if healthy > 0 && healthy == len(node.Members) {
 		check.Result = CheckPassed
-		check.Reason = "its members of etcd are healthy"
+		check.Reason = "its etcd members are healthy"
 	}
 	return check
 }
@@ -144,19 +148,19 @@ func checkBalancers(targets actual.Targets, group topology.AutoScalingGroup, ins
 
 // checkKubelet reports whether the instance is a Ready node in Kubernetes. The result is unknown if Kubernetes cannot be
 // asked.
-func (s ControlPlane) checkKubelet(n Node) Check {
+func (cp ControlPlane) checkKubelet(node Node) Check {
 	check := Check{Name: "node"}
 	switch {
-	case !s.KubeNodes.HasAccess:
+	case !cp.KubeNodes.HasAccess:
 		check.Reason = "there is no access to Kubernetes"
-	case s.KubeError != "":
-		check.Reason = condition.Of(condition.KubernetesSilent, "why", s.KubeError).String()
-	case !n.KubeProblem.IsSet():
+	case cp.KubeError != "":
+		check.Reason = condition.Of(condition.KubernetesSilent, "why", cp.KubeError).String()
+	case !node.KubeProblem.IsSet():
 		check.Result = CheckPassed
 		check.Reason = "its node is ready"
 	default:
 		check.Result = CheckFailed
-		check.Reason = n.KubeProblem.String()
+		check.Reason = node.KubeProblem.String()
 	}
 	return check
 }
@@ -173,10 +177,10 @@ func checkAPIServer(api kube.Readiness) Check {
 }
 
 // checkEC2 fails if an etcd volume exists and is not attached, or if the status checks fail.
-func (s ControlPlane) checkEC2(n Node, status actual.StatusCheck) Check {
-	volumesExist := !slices.ContainsFunc(n.Members, func(m Member) bool { return s.AWS.Volumes[m.Volume].ID == "" })
-	if volumesExist && len(n.volumeProblems) > 0 {
-		return Check{Name: "EC2", Result: CheckFailed, Reason: n.volumeProblems[0].String()}
+func (cp ControlPlane) checkEC2(node Node, status actual.StatusCheck) Check {
+	volumesExist := !slices.ContainsFunc(node.Members, func(m Member) bool { return cp.AWS.Volumes[m.Volume].ID == "" })
+	if volumesExist && len(node.volumeProblems) > 0 {
+		return Check{Name: "EC2", Result: CheckFailed, Reason: node.volumeProblems[0].String()}
 	}
 	return checkStatus(status)
 }
@@ -185,7 +189,7 @@ func (s ControlPlane) checkEC2(n Node, status actual.StatusCheck) Check {
 func checkStatus(status actual.StatusCheck) Check {
 	switch {
 	case status.Err != nil:
-		return Check{Name: "EC2", Reason: "EC2's status checks are not known: " + awsapi.Explain(status.Err)}
+		return Check{Name: "EC2", Reason: "its EC2 status checks cannot be read: " + awsapi.Explain(status.Err)}
 	case status.Impaired:
 		return Check{Name: "EC2", Result: CheckFailed, Reason: "EC2's status checks fail"}
 	}

@@ -114,28 +114,29 @@ const (
 
 // AssessControlPlane judges each node and etcd member of an observed control plane. It does not change the observation.
 func AssessControlPlane(seen actual.ControlPlane, rolling map[topology.Ref]topology.RollingUpdate) ControlPlane {
-	s := ControlPlane{ControlPlane: seen, Etcd: cloneReports(seen.Reports), Rolling: rolling}
-	if s.ReadOnly() {
-		s.KubeNodes = actual.Nodes{} // no kubelet can report, no new node can register, and none can be drained
+	cp := ControlPlane{ControlPlane: seen, Etcd: cloneReports(seen.Reports), Rolling: rolling}
+	if cp.ReadOnly() {
+		cp.KubeNodes = actual.Nodes{} // no kubelet can report, no new node can register, and none can be drained
 	}
-	if err := s.KubeNodes.Err; err != nil {
-		s.KubeError = printable.WithoutDialErrors(err.Error())
+	if err := cp.KubeNodes.Err; err != nil {
+		cp.KubeError = printable.WithoutDialErrors(err.Error())
 	}
 
 	for _, host := range seen.Hosts {
 		node := Node{Group: host.Group.Ref(), Zone: host.Group.Zones[0], Spec: host.Group}
-		for _, v := range host.Volumes {
-			node.Members = append(node.Members, Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref()})
+		for _, volume := range host.Volumes {
+			node.Members = append(node.Members, Member{Etcd: volume.EtcdCluster, Name: volume.Member, Volume: volume.Ref()})
 		}
-		s.checkInstance(&node)
-		s.Nodes = append(s.Nodes, node)
+
+		cp.checkInstance(&node)
+		cp.Nodes = append(cp.Nodes, node)
 	}
 
 	// The checks can change a member's health to unknown, so readiness is derived after them.
-	s.setBalancerStates()
-	s.runChecks()
-	s.deriveReadiness()
-	return s
+	cp.setBalancerStates()
+	cp.runChecks()
+	cp.deriveReadiness()
+	return cp
 }
 
 func cloneReports(reports []etcdclient.Report) []etcdclient.Report {
@@ -193,76 +194,83 @@ func (n Node) HasVolumes() bool {
 }
 
 // Ready reports whether all control-plane nodes are ready and the Kubernetes API accepts writes.
-func (s ControlPlane) Ready() bool {
-	return !s.ReadOnly() && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return !n.Ready() })
+func (cp ControlPlane) Ready() bool {
+	return !cp.ReadOnly() && !slices.ContainsFunc(cp.Nodes, func(n Node) bool { return !n.Ready() })
 }
 
 // Node returns the node of a group, or the zero Node.
-func (s ControlPlane) Node(group topology.Ref) Node {
-	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Group == group }); i >= 0 {
-		return s.Nodes[i]
+func (cp ControlPlane) Node(group topology.Ref) Node {
+	if i := slices.IndexFunc(cp.Nodes, func(n Node) bool { return n.Group == group }); i >= 0 {
+		return cp.Nodes[i]
 	}
 	return Node{}
 }
 
 // FindUnreadyNode returns the first node that is not ready, ignoring the given group.
-func (s ControlPlane) FindUnreadyNode(except topology.Ref) (Node, bool) {
-	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Group != except && !n.Ready() })
+func (cp ControlPlane) FindUnreadyNode(except topology.Ref) (Node, bool) {
+	i := slices.IndexFunc(cp.Nodes, func(n Node) bool { return n.Group != except && !n.Ready() })
 	if i < 0 {
 		return Node{}, false
 	}
-	return s.Nodes[i], true
+	return cp.Nodes[i], true
 }
 
-// IsOnlyNode reports whether n is the only control-plane node, and hosts the only member of every etcd cluster.
-func (s ControlPlane) IsOnlyNode(n Node) bool {
-	for _, r := range s.Etcd {
-		if len(r.Members) != 1 || !n.HostsMember(r.Name, r.Members[0].Name) {
+// IsOnlyNode reports whether node is the only control-plane node, and hosts the only member of every etcd cluster.
+func (cp ControlPlane) IsOnlyNode(node Node) bool {
+	for _, report := range cp.Etcd {
+		if len(report.Members) != 1 || !node.HostsMember(report.Name, report.Members[0].Name) {
 			return false
 		}
 	}
-	return len(s.Nodes) == 1 && len(s.Etcd) > 0
+	return len(cp.Nodes) == 1 && len(cp.Etcd) > 0
 }
 
 // DescribeOtherFault returns the zone and first fault of a node outside the given group, or "" if there is none. A fault is an
 // unhealthy etcd member, or a problem in AWS that Quorate did not cause.
-func (s ControlPlane) DescribeOtherFault(group topology.Ref) string {
-	for _, n := range s.Nodes {
-		if n.Group != group && len(n.Faults) > 0 {
-			return n.Zone + ": " + n.Faults[0].String()
+func (cp ControlPlane) DescribeOtherFault(group topology.Ref) string {
+	for _, node := range cp.Nodes {
+		if node.Group != group && len(node.Faults) > 0 {
+			return node.Zone + ": " + node.Faults[0].String()
 		}
 	}
 	return ""
 }
 
 // AwaitReady returns a condition until the whole control plane is ready. Worker groups roll only after that.
-func (s ControlPlane) AwaitReady() condition.Condition {
-	if s.ReadOnly() {
+func (cp ControlPlane) AwaitReady() condition.Condition {
+	if cp.ReadOnly() {
 		return condition.Of(condition.EtcdReadOnly)
 	}
 
-	n, found := s.FindUnreadyNode(topology.Ref{})
+	node, found := cp.FindUnreadyNode(topology.Ref{})
 	if !found {
 		return condition.Condition{}
 	}
-	return s.AddTiming(condition.Of(condition.WorkersFollow, "zone", n.Zone, "why", n.NotReady[0]), n)
+
+	wait := condition.Of(condition.WorkersFollow, "zone", node.Zone, "why", node.NotReady[0])
+	return cp.AddTiming(wait, node)
 }
 
 // NotReadyConditions returns a condition for each node that is not ready, with all its problems and the age of its instance.
-func (s ControlPlane) NotReadyConditions() []condition.Condition {
+func (cp ControlPlane) NotReadyConditions() []condition.Condition {
 	var reasons []condition.Condition
-	for _, node := range s.Nodes {
+	for _, node := range cp.Nodes {
 		if node.Ready() {
 			continue
 		}
 
 		since := "" // stays empty if the launch time is unknown, or in the future because of clock skew
-		if !node.Launched.IsZero() && !s.At.Before(node.Launched) {
-			since = " for " + printable.Duration(s.At.Sub(node.Launched))
+		if !node.Launched.IsZero() && !cp.At.Before(node.Launched) {
+			since = " for " + printable.Duration(cp.At.Sub(node.Launched))
 		}
 
-		reason := condition.Of(condition.ControlPlaneRecovers, "zone", node.Zone, "since", since, "missing", condition.Join(node.NotReady))
-		if deadline := node.Launched.Add(s.Rolling[node.Group].RecoveryLimit()); node.Leaving.IsZero() && s.At.Before(deadline) {
+		reason := condition.Of(condition.ControlPlaneRecovers,
+			"zone", node.Zone,
+			"since", since,
+			"missing", condition.Join(node.NotReady),
+		)
+		deadline := node.Launched.Add(cp.Rolling[node.Group].RecoveryLimit())
+		if node.Leaving.IsZero() && cp.At.Before(deadline) {
 			reason = reason.WithPeriod(node.Launched, deadline)
 		}
 		reasons = append(reasons, reason.WithSubject(node.Group))
@@ -271,17 +279,17 @@ func (s ControlPlane) NotReadyConditions() []condition.Condition {
 }
 
 // AddTiming adds to a reason how long the node has been draining or booting, and the time limit for booting.
-func (s ControlPlane) AddTiming(reason condition.Condition, n Node) condition.Condition {
-	if n.Launched.IsZero() || s.At.Before(n.Launched) {
+func (cp ControlPlane) AddTiming(reason condition.Condition, node Node) condition.Condition {
+	if node.Launched.IsZero() || cp.At.Before(node.Launched) {
 		return reason
 	}
-	if !n.Leaving.IsZero() { // no limit is shown: the group's settings bound the drain
-		return reason.WithSince(n.Leaving).Suffix(", for " + printable.Duration(s.At.Sub(n.Leaving)))
+	if !node.Leaving.IsZero() { // no limit is shown: the group's settings bound the drain
+		return reason.WithSince(node.Leaving).Suffix(", for " + printable.Duration(cp.At.Sub(node.Leaving)))
 	}
 
-	elapsed := s.At.Sub(n.Launched).Round(time.Second)
-	limit := s.Rolling[n.Group].RecoveryLimit()
-	reason = reason.WithPeriod(n.Launched, n.Launched.Add(limit)).Suffix(", for " + printable.Duration(elapsed))
+	elapsed := cp.At.Sub(node.Launched).Round(time.Second)
+	limit := cp.Rolling[node.Group].RecoveryLimit()
+	reason = reason.WithPeriod(node.Launched, node.Launched.Add(limit)).Suffix(", for " + printable.Duration(elapsed))
 	if elapsed <= limit {
 		return reason.Suffix(" of at most " + printable.Duration(limit))
 	}

@@ -10,42 +10,43 @@ import (
 )
 
 // EtcdReport returns the probe report of an etcd cluster, or the zero Report.
-func (s ControlPlane) EtcdReport(etcd string) etcdclient.Report {
-	if i := slices.IndexFunc(s.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd }); i >= 0 {
-		return s.Etcd[i]
+func (cp ControlPlane) EtcdReport(etcd string) etcdclient.Report {
+	if i := slices.IndexFunc(cp.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd }); i >= 0 {
+		return cp.Etcd[i]
 	}
 	return etcdclient.Report{}
 }
 
 // HasHealthyMember reports whether at least one etcd member was observed to be healthy.
-func (s ControlPlane) HasHealthyMember() bool {
-	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
+func (cp ControlPlane) HasHealthyMember() bool {
+	return slices.ContainsFunc(cp.Etcd, func(r etcdclient.Report) bool {
 		return slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberHealthy })
 	})
 }
 
 // ClusterID returns the ID of an etcd cluster in hexadecimal. It is empty unless the cluster was seen with quorum.
-func (s ControlPlane) ClusterID(etcd string) string {
-	if id := s.EtcdReport(etcd).ClusterID; id != 0 {
+func (cp ControlPlane) ClusterID(etcd string) string {
+	if id := cp.EtcdReport(etcd).ClusterID; id != 0 {
 		return fmt.Sprintf("%x", id)
 	}
 	return ""
 }
 
 // MemberNames returns the members that an etcd cluster lists, and those that are healthy. Both are empty without quorum.
-func (s ControlPlane) MemberNames(etcd string) (listed, healthy []string) {
-	for _, m := range s.EtcdReport(etcd).Members {
-		if m.Health == topology.MemberHealthy {
-			healthy = append(healthy, m.Name)
+func (cp ControlPlane) MemberNames(etcd string) (listed, healthy []string) {
+	report := cp.EtcdReport(etcd)
+	for _, member := range report.Members {
+		if member.Health == topology.MemberHealthy {
+			healthy = append(healthy, member.Name)
 		}
 	}
-	return s.EtcdReport(etcd).Listed, healthy
+	return report.Listed, healthy
 }
 
 // GroupOf returns the group whose node hosts an etcd member, or the zero Ref.
-func (s ControlPlane) GroupOf(etcd, member string) topology.Ref {
-	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.HostsMember(etcd, member) }); i >= 0 {
-		return s.Nodes[i].Group
+func (cp ControlPlane) GroupOf(etcd, member string) topology.Ref {
+	if i := slices.IndexFunc(cp.Nodes, func(n Node) bool { return n.HostsMember(etcd, member) }); i >= 0 {
+		return cp.Nodes[i].Group
 	}
 	return topology.Ref{}
 }
@@ -55,7 +56,7 @@ func (s ControlPlane) GroupOf(etcd, member string) topology.Ref {
 func BlocksAPI(r etcdclient.Report) bool { return len(r.NoSpace) > 0 && r.Name != "events" }
 
 // ReadOnly reports that the Kubernetes API rejects writes because etcd is out of space.
-func (s ControlPlane) ReadOnly() bool { return slices.ContainsFunc(s.Etcd, BlocksAPI) }
+func (cp ControlPlane) ReadOnly() bool { return slices.ContainsFunc(cp.Etcd, BlocksAPI) }
 
 // EtcdUsage is how full one etcd cluster is.
 type EtcdUsage struct {
@@ -68,24 +69,27 @@ type EtcdUsage struct {
 }
 
 // EtcdUsage returns the usage of each etcd cluster in which at least one member answered.
-func (s ControlPlane) EtcdUsage() (all []EtcdUsage) {
-	for _, report := range s.Etcd {
+func (cp ControlPlane) EtcdUsage() []EtcdUsage {
+	var all []EtcdUsage
+	for _, report := range cp.Etcd {
+		if len(report.Sizes) == 0 {
+			continue
+		}
+
 		usage := EtcdUsage{Name: report.Name, Size: report.WorstSize(), NoSpace: len(report.NoSpace) > 0}
 		if usage.Percent(usage.File) >= etcdclient.WarnPercent {
 			usage.Warning = condition.Of(condition.EtcdNearQuota, "etcd", report.Name, "percent", etcdclient.WarnPercent)
 		}
-		if len(report.Sizes) > 0 {
-			all = append(all, usage)
-		}
+		all = append(all, usage)
 	}
 	return all
 }
 
 // AdvisedQuota returns the quota in bytes to recommend. It doubles the current one, and repeats that until the data takes at
 // most two thirds of it.
-func AdvisedQuota(s etcdclient.Size) int64 {
-	quota := 2 * s.Limit()
-	for quota < s.InUse*3/2 {
+func AdvisedQuota(size etcdclient.Size) int64 {
+	quota := 2 * size.Limit()
+	for quota < size.InUse*3/2 {
 		quota *= 2
 	}
 	return quota
@@ -94,32 +98,35 @@ func AdvisedQuota(s etcdclient.Size) int64 {
 // An UnhealthyMember is an etcd member that is in the member list, and is unhealthy while a majority works without it.
 type UnhealthyMember struct {
 	Etcd, Name string
-	// Volume is the id of its volume.
+	// Volume is the ID of its volume.
 	Volume string
 	// Corrupt is set if the member has raised the CORRUPT alarm: its data differs from that of the others.
 	Corrupt bool
 }
 
 // UnhealthyMembers returns the members on a node that are in etcd's member list and are known to be unhealthy.
-func (s ControlPlane) UnhealthyMembers(node Node) []UnhealthyMember {
+func (cp ControlPlane) UnhealthyMembers(node Node) []UnhealthyMember {
+	isRecentlyLaunched := cp.At.Sub(node.Launched) < cp.Rolling[node.Group].RecoveryLimit()
+
 	var members []UnhealthyMember
-	for _, report := range s.Etcd {
+	for _, report := range cp.Etcd {
 		for _, member := range report.Members {
-			if slices.Contains(report.Listed, member.Name) &&
-				member.Health == topology.MemberUnhealthy &&
-				node.HostsMember(report.Name, member.Name) {
-				// A replacement member has the same name, and does not answer until etcd-manager has removed the member that
-				// raised the alarm. It must not be mistaken for the corrupt one.
-				isBooting := report.Unresponsive[member.Name] && s.At.Sub(node.Launched) < s.Rolling[node.Group].RecoveryLimit()
-				corrupt := slices.Contains(report.Corrupt, member.Name) && !isBooting
-				hosted := node.Members[slices.IndexFunc(node.Members, func(own Member) bool { return own.Etcd == report.Name })]
-				members = append(members, UnhealthyMember{
-					Etcd:    report.Name,
-					Name:    member.Name,
-					Volume:  s.AWS.Volumes[hosted.Volume].ID,
-					Corrupt: corrupt,
-				})
+			isUnhealthy := slices.Contains(report.Listed, member.Name) && member.Health == topology.MemberUnhealthy
+			if !isUnhealthy || !node.HostsMember(report.Name, member.Name) {
+				continue
 			}
+
+			// A replacement member has the same name, and does not answer until etcd-manager has removed the member that raised
+			// the alarm. It must not be mistaken for the corrupt one.
+			isBooting := report.Unresponsive[member.Name] && isRecentlyLaunched
+
+			i := slices.IndexFunc(node.Members, func(own Member) bool { return own.Etcd == report.Name })
+			members = append(members, UnhealthyMember{
+				Etcd:    report.Name,
+				Name:    member.Name,
+				Volume:  cp.AWS.Volumes[node.Members[i].Volume].ID,
+				Corrupt: slices.Contains(report.Corrupt, member.Name) && !isBooting,
+			})
 		}
 	}
 	return members
@@ -127,13 +134,16 @@ func (s ControlPlane) UnhealthyMembers(node Node) []UnhealthyMember {
 
 // IsWaitingToJoin reports whether the node's instance runs with its volumes attached, and only waits for etcd-manager to add its
 // members. etcd-manager alone changes the membership; Quorate only observes it.
-func (s ControlPlane) IsWaitingToJoin(n Node) bool {
-	if !n.HasVolumes() || len(s.UnhealthyMembers(n)) > 0 {
+func (cp ControlPlane) IsWaitingToJoin(node Node) bool {
+	if !node.HasVolumes() || len(cp.UnhealthyMembers(node)) > 0 {
 		return false
 	}
-	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
-		return r.Listed != nil && slices.ContainsFunc(n.Members, func(m Member) bool {
-			return m.Etcd == r.Name && !slices.Contains(r.Listed, m.Name)
-		})
-	})
+
+	for _, report := range cp.Etcd {
+		isUnlisted := func(m Member) bool { return m.Etcd == report.Name && !slices.Contains(report.Listed, m.Name) }
+		if report.Listed != nil && slices.ContainsFunc(node.Members, isUnlisted) {
+			return true
+		}
+	}
+	return false
 }

@@ -94,6 +94,7 @@ type etcdEvidence struct {
 	Leaderless, NoSpace bool
 }
 
+// collectEvidence reduces an observation to the facts that [assess] judges.
 func collectEvidence(seen actual.Observation, settings Settings) evidence {
 	kubernetes := seen.Kubernetes
 	collected := evidence{
@@ -152,15 +153,16 @@ func ClusterOf(seen actual.Observation) Cluster {
 }
 
 // HasLostQuorum reports whether any etcd cluster is known to have lost quorum.
-func (s ControlPlane) HasLostQuorum() bool {
-	return hasLostQuorum(evidence{Etcd: s.summarizeAllEtcd()})
+func (cp ControlPlane) HasLostQuorum() bool {
+	return hasLostQuorum(cp.summarizeAllEtcd())
 }
 
-// summarizeAllEtcd puts main first, because its findings matter most.
-func (s ControlPlane) summarizeAllEtcd() (all []etcdEvidence) {
-	for _, report := range s.Etcd {
-		all = append(all, s.summarizeEtcd(report))
+// summarizeAllEtcd summarizes each etcd cluster. It puts main first, because its findings matter most.
+func (cp ControlPlane) summarizeAllEtcd() (all []etcdEvidence) {
+	for _, report := range cp.Etcd {
+		all = append(all, cp.summarizeEtcd(report))
 	}
+
 	if i := slices.IndexFunc(all, func(e etcdEvidence) bool { return e.Name == "main" }); i > 0 {
 		all[0], all[i] = all[i], all[0]
 	}
@@ -169,13 +171,13 @@ func (s ControlPlane) summarizeAllEtcd() (all []etcdEvidence) {
 
 // summarizeEtcd counts the healthy and down voters of an etcd cluster. A member of unknown health counts as down only if its
 // volume is not attached.
-func (s ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
+func (cp ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
 	etcd := etcdEvidence{
 		Quorum:     Quorum{Name: report.Name},
+		HasLeader:  report.ClusterID != 0,
 		Leaderless: report.Leaderless,
 		NoSpace:    len(report.NoSpace) > 0,
 	}
-	etcd.HasLeader = report.ClusterID != 0
 
 	for _, member := range report.Members {
 		if member.Learner {
@@ -189,7 +191,7 @@ func (s ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
 		case topology.MemberUnhealthy:
 			etcd.Down++
 		case topology.MemberUnknown:
-			if s.lacksVolume(report.Name, member.Name) {
+			if cp.lacksVolume(report.Name, member.Name) {
 				etcd.Down++
 				continue
 			}
@@ -202,16 +204,16 @@ func (s ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
 }
 
 // lacksVolume reports whether the member's volume is not attached to its node's instance, so that the member cannot be running.
-func (s ControlPlane) lacksVolume(etcd, name string) bool {
+func (cp ControlPlane) lacksVolume(etcd, name string) bool {
 	isDetached := func(m Member) bool { return m.Etcd == etcd && m.Name == name && !m.Attached }
-	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return slices.ContainsFunc(n.Members, isDetached) })
+	return slices.ContainsFunc(cp.Nodes, func(n Node) bool { return slices.ContainsFunc(n.Members, isDetached) })
 }
 
 // findSilentMember returns the name of an etcd cluster that has quorum, but whose member on the node does not answer, or "".
-func (s ControlPlane) findSilentMember(n Node) string {
-	for _, report := range s.Etcd {
+func (cp ControlPlane) findSilentMember(node Node) string {
+	for _, report := range cp.Etcd {
 		isSilent := func(m Member) bool { return m.Etcd == report.Name && report.Unresponsive[m.Name] }
-		if s.summarizeEtcd(report).Margin() >= 0 && slices.ContainsFunc(n.Members, isSilent) {
+		if cp.summarizeEtcd(report).Margin() >= 0 && slices.ContainsFunc(node.Members, isSilent) {
 			return report.Name
 		}
 	}
@@ -220,14 +222,14 @@ func (s ControlPlane) findSilentMember(n Node) string {
 
 // isNew reports whether the node has no instance, and none of its members is in a member list yet. It is false unless every etcd
 // cluster has returned its list.
-func (s ControlPlane) isNew(n Node) bool {
-	for _, report := range s.Etcd {
+func (cp ControlPlane) isNew(node Node) bool {
+	for _, report := range cp.Etcd {
 		isListed := func(m Member) bool { return m.Etcd == report.Name && slices.Contains(report.Listed, m.Name) }
-		if report.Listed == nil || slices.ContainsFunc(n.Members, isListed) {
+		if report.Listed == nil || slices.ContainsFunc(node.Members, isListed) {
 			return false
 		}
 	}
-	return n.Instance == "" && len(s.Etcd) > 0
+	return node.Instance == "" && len(cp.Etcd) > 0
 }
 
 // withRolloutMarks adds to intent, which describes the disruption that Quorate causes on purpose, the active rollouts that are
@@ -235,9 +237,11 @@ func (s ControlPlane) isNew(n Node) bool {
 func withRolloutMarks(intent Intent, state actual.State, rolling map[topology.Ref]topology.RollingUpdate) Intent {
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
 		marks := topology.ParseMarks(state.Facts.Marks[group.Ref()])
-		if !marks.RolledFrom.IsSet() || marks.Halt.IsSet() || rolling[group.Ref()].Held {
+		isRolling := marks.RolledFrom.IsSet() && !marks.Halt.IsSet()
+		if !isRolling || rolling[group.Ref()].Held {
 			continue
 		}
+
 		intent.Changing = true
 		intent.Groups = append(slices.Clip(intent.Groups), group.Ref())
 	}

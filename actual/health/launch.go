@@ -30,99 +30,103 @@ type launchError struct {
 // "troubleshoot: instance launch failure".
 var launchErrors = []launchError{
 	{
-		"InsufficientInstanceCapacity",
-		regexp.MustCompile(`sufficient (?:([a-z0-9.-]+) )?capacity in the Availability Zone you requested(?: \(([a-z0-9-]+)\))?`),
-		func(spec InstanceSpec, match []string) string {
+		code:    "InsufficientInstanceCapacity",
+		pattern: regexp.MustCompile(`sufficient (?:([a-z0-9.-]+) )?capacity in the Availability Zone you requested(?: \(([a-z0-9-]+)\))?`),
+		actor:   condition.AWS,
+		describe: func(spec InstanceSpec, match []string) string {
 			return fmt.Sprintf("AWS has no %s in %s now, and keeps trying; use another machineType, or several (mixedInstancesPolicy)",
 				cmp.Or(match[1], spec.InstanceType), cmp.Or(match[2], "that zone"))
 		},
-		condition.AWS,
 	},
 	{
-		"InsufficientInstanceCapacity",
-		regexp.MustCompile(`no Spot capacity available`),
-		func(spec InstanceSpec, _ []string) string {
+		code:    "InsufficientInstanceCapacity",
+		pattern: regexp.MustCompile(`no Spot capacity available`),
+		actor:   condition.AWS,
+		describe: func(InstanceSpec, []string) string {
 			return "AWS has no spot capacity for it now, and keeps trying; use more types (mixedInstancesPolicy) or on-demand instances"
 		},
-		condition.AWS,
 	},
 	{
-		"VcpuLimitExceeded",
-		regexp.MustCompile(`current vCPU limit of (\d+)`),
-		func(spec InstanceSpec, match []string) string {
-			return fmt.Sprintf("the account may run %s vCPUs of instances like %s in this region, and they are in use: ask for more in Service Quotas (%s), or terminate other instances",
+		code:    "VcpuLimitExceeded",
+		pattern: regexp.MustCompile(`current vCPU limit of (\d+)`),
+		actor:   condition.Operator,
+		describe: func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("the account may run %s vCPUs of instances like %s in this region, and they are in use: "+
+				"ask for more in Service Quotas (%s), or terminate other instances",
 				match[1], spec.InstanceType, vcpuQuota(spec.InstanceType))
 		},
-		condition.Operator,
 	},
 	{
-		"MaxSpotInstanceCountExceeded",
-		regexp.MustCompile(`Max spot instance count exceeded`),
-		func(InstanceSpec, []string) string {
+		code:    "MaxSpotInstanceCountExceeded",
+		pattern: regexp.MustCompile(`Max spot instance count exceeded`),
+		actor:   condition.Operator,
+		describe: func(InstanceSpec, []string) string {
 			return "the account's quota of spot instances is used up: ask for more in Service Quotas, or terminate other instances"
 		},
-		condition.Operator,
 	},
 	{
-		"SpotMaxPriceTooLow",
-		regexp.MustCompile(`lower than the minimum required Spot request fulfillment price of ([0-9.]+)`),
-		func(spec InstanceSpec, match []string) string {
+		code:    "SpotMaxPriceTooLow",
+		pattern: regexp.MustCompile(`lower than the minimum required Spot request fulfillment price of ([0-9.]+)`),
+		actor:   condition.Author,
+		describe: func(spec InstanceSpec, match []string) string {
 			return fmt.Sprintf("spot instances cost %s now, more than the maxPrice of InstanceGroup %s", match[1], spec.InstanceGroup)
 		},
-		condition.Author,
 	},
 	{
-		"InvalidAMIID.NotFound",
-		regexp.MustCompile(`(?:image id '\[?|AMI ID ')(ami-[0-9a-f]+)\]?'(?: does not exist|.*no longer)`),
-		func(spec InstanceSpec, match []string) string {
+		code:    "InvalidAMIID.NotFound",
+		pattern: regexp.MustCompile(`(?:image id '\[?|AMI ID ')(ami-[0-9a-f]+)\]?'(?: does not exist|.*no longer)`),
+		actor:   condition.Author,
+		describe: func(spec InstanceSpec, match []string) string {
 			return fmt.Sprintf("the image %s%s does not exist any more: change spec.image of InstanceGroup %s",
 				match[1], formatImageName(spec.Image, match[1]), spec.InstanceGroup)
 		},
-		condition.Author,
 	},
 	{
-		"InvalidAMIID.Unavailable",
-		regexp.MustCompile(`(?:[Ii]mage|AMI)[^']*'\[?(ami-[0-9a-f]+)\]?' is (?:not available|not active|disabled|deregistered)`),
-		func(spec InstanceSpec, match []string) string {
+		code:    "InvalidAMIID.Unavailable",
+		pattern: regexp.MustCompile(`(?:[Ii]mage|AMI)[^']*'\[?(ami-[0-9a-f]+)\]?' is (?:not available|not active|disabled|deregistered)`),
+		actor:   condition.Author,
+		describe: func(spec InstanceSpec, match []string) string {
 			return fmt.Sprintf("the image %s%s may not be used any more: change spec.image of InstanceGroup %s",
 				match[1], formatImageName(spec.Image, match[1]), spec.InstanceGroup)
 		},
-		condition.Author,
 	},
 	{
-		"Unsupported",
-		regexp.MustCompile(`instance type \(([^)]+)\) is not supported in your requested Availability Zone \(([^)]+)\)`),
-		func(spec InstanceSpec, match []string) string {
+		code:    "Unsupported",
+		pattern: regexp.MustCompile(`instance type \(([^)]+)\) is not supported in your requested Availability Zone \(([^)]+)\)`),
+		actor:   condition.Author,
+		describe: func(spec InstanceSpec, match []string) string {
 			return fmt.Sprintf("%s has no %s: change spec.machineType of InstanceGroup %s, or the zones of its subnets",
 				match[2], match[1], spec.InstanceGroup)
 		},
-		condition.Author,
 	},
 	{
-		"InvalidParameterValue",
-		regexp.MustCompile(`architecture '([^']+)' of the specified instance type does not match the architecture '([^']+)'`),
-		func(spec InstanceSpec, match []string) string {
-			return fmt.Sprintf("instances of type %s are %s, and the image %s is for %s: change spec.image or spec.machineType of InstanceGroup %s",
+		code:    "InvalidParameterValue",
+		pattern: regexp.MustCompile(`architecture '([^']+)' of the specified instance type does not match the architecture '([^']+)'`),
+		actor:   condition.Author,
+		describe: func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("instances of type %s are %s, and the image %s is for %s: "+
+				"change spec.image or spec.machineType of InstanceGroup %s",
 				spec.InstanceType, match[1], spec.Image, match[2], spec.InstanceGroup)
 		},
-		condition.Author,
 	},
 	{
-		"InsufficientFreeAddressesInSubnet",
-		regexp.MustCompile(`not enough free addresses in (?:the )?subnet(?: '(subnet-[0-9a-f]+)')?`),
-		func(spec InstanceSpec, match []string) string {
-			return fmt.Sprintf("its %s has no free addresses left: terminate what is not needed there, or give InstanceGroup %s more subnets",
+		code:    "InsufficientFreeAddressesInSubnet",
+		pattern: regexp.MustCompile(`not enough free addresses in (?:the )?subnet(?: '(subnet-[0-9a-f]+)')?`),
+		actor:   condition.Operator,
+		describe: func(spec InstanceSpec, match []string) string {
+			return fmt.Sprintf("its %s has no free addresses left: "+
+				"terminate what is not needed there, or give InstanceGroup %s more subnets",
 				strings.TrimSpace("subnet "+match[1]), spec.InstanceGroup)
 		},
-		condition.Operator,
 	},
 	{
-		"InvalidKeyPair.NotFound",
-		regexp.MustCompile(`key pair '([^']+)' does not exist`),
-		func(_ InstanceSpec, match []string) string {
-			return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile recreates it if it belongs to the cluster", match[1])
+		code:    "InvalidKeyPair.NotFound",
+		pattern: regexp.MustCompile(`key pair '([^']+)' does not exist`),
+		actor:   condition.Operator,
+		describe: func(_ InstanceSpec, match []string) string {
+			return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile recreates it if it belongs to the cluster",
+				match[1])
 		},
-		condition.Operator,
 	},
 }
 
@@ -137,7 +141,9 @@ func ExplainLaunchFailure(message string, spec InstanceSpec) (sentence string, w
 			return known.code + ": " + known.describe(spec, match), known.actor
 		}
 	}
-	return "AWS says: " + strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(message), launchFailedSuffix)), condition.Operator
+
+	quoted := strings.TrimSuffix(strings.TrimSpace(message), launchFailedSuffix)
+	return "AWS says: " + strings.TrimSpace(quoted), condition.Operator
 }
 
 // formatImageName returns " (name)", or "" if the manifest refers to the image by its ID.
@@ -148,23 +154,26 @@ func formatImageName(name, id string) string {
 	return " (" + name + ")"
 }
 
-// vcpuQuota returns the name of the On-Demand vCPU quota that applies to an instance type. The prefix of the type determines it;
-// see the EC2 guide on instance quotas.
+// vcpuQuotaFamilies has the instance families with their own On-Demand vCPU quota, by the prefix of their instance types. No
+// prefix begins with another. See the EC2 guide on instance quotas.
+var vcpuQuotaFamilies = map[string]string{
+	"dl":  "DL",
+	"f":   "F",
+	"g":   "G and VT",
+	"hpc": "HPC",
+	"inf": "Inf",
+	"p":   "P",
+	"trn": "Trn",
+	"u-":  "High Memory",
+	"vt":  "G and VT",
+	"x":   "X",
+}
+
+// vcpuQuota returns the name of the On-Demand vCPU quota that applies to an instance type.
 func vcpuQuota(instanceType string) string {
-	for _, q := range []struct{ prefix, name string }{
-		{"trn", "Running On-Demand Trn instances"},
-		{"inf", "Running On-Demand Inf instances"},
-		{"dl", "Running On-Demand DL instances"},
-		{"hpc", "Running On-Demand HPC instances"},
-		{"g", "Running On-Demand G and VT instances"},
-		{"vt", "Running On-Demand G and VT instances"},
-		{"p", "Running On-Demand P instances"},
-		{"f", "Running On-Demand F instances"},
-		{"x", "Running On-Demand X instances"},
-		{"u-", "Running On-Demand High Memory instances"},
-	} {
-		if strings.HasPrefix(instanceType, q.prefix) {
-			return q.name
+	for prefix, family := range vcpuQuotaFamilies {
+		if strings.HasPrefix(instanceType, prefix) {
+			return "Running On-Demand " + family + " instances"
 		}
 	}
 	return "Running On-Demand Standard (A, C, D, H, I, M, R, T, Z) instances"

@@ -23,31 +23,33 @@ func (o Outage) IsSet() bool { return o.Etcd != "" }
 // FindOutage returns the outage of the control plane, if it has one.
 //
 // It needs no answer from etcd. kops's security groups leave only the route through the API, which fails when quorum does.
-func (s ControlPlane) FindOutage() Outage {
-	all := s.summarizeAllEtcd()
-	i := slices.IndexFunc(all, func(e etcdEvidence) bool { return !e.hasQuorum() })
+func (cp ControlPlane) FindOutage() Outage {
+	clusters := cp.summarizeAllEtcd()
+	i := slices.IndexFunc(clusters, func(e etcdEvidence) bool { return !e.hasQuorum() })
 	if i < 0 {
 		return Outage{}
 	}
 
 	outage := Outage{
-		Etcd:    all[i].Name,
-		Proven:  all[i].hasLostQuorum(),
-		APIDown: s.isAPIDown(),
+		Etcd:    clusters[i].Name,
+		Proven:  clusters[i].hasLostQuorum(),
+		APIDown: cp.isAPIDown(),
 	}
 
 	// If the API works and no etcd cluster answers, Quorate only lacks access to etcd.
-	if !outage.Proven && !outage.APIDown && !s.HasHealthyMember() {
+	if !outage.Proven && !outage.APIDown && !cp.HasHealthyMember() {
 		return Outage{}
 	}
 	return outage
 }
 
 // HasQuorum reports whether an etcd cluster was seen with quorum.
-func (s ControlPlane) HasQuorum(r etcdclient.Report) bool { return s.summarizeEtcd(r).hasQuorum() }
+func (cp ControlPlane) HasQuorum(report etcdclient.Report) bool {
+	return cp.summarizeEtcd(report).hasQuorum()
+}
 
-// isAPIDown is false for an API that rejects Quorate's credentials, because that is an answer.
-func (s ControlPlane) isAPIDown() bool {
-	err := s.KubeNodes.Err
+// isAPIDown reports whether the Kubernetes API does not answer. A rejection of Quorate's credentials is an answer.
+func (cp ControlPlane) isAPIDown() bool {
+	err := cp.KubeNodes.Err
 	return err != nil && !kube.IsAccessDenied(err)
 }

@@ -20,15 +20,24 @@ const (
 	observationsToStart = 2
 )
 
-// checkSystemPods judges the system pods that exist and fail.
+// checkSystemPods adds a finding for each workload with a system pod that exists and fails.
 func (a *assessment) checkSystemPods() {
-	for _, f := range a.failures {
-		if f.Pod.Name == "" {
+	for _, failure := range a.failures {
+		if failure.isOfNode() {
 			continue
 		}
-		finding := condition.Of(condition.SystemPodFailing, "why", describePod(f), "remedy", f.Remedy).WithSubject(subject(f.Pod.Workload))
-		a.addWorkloadFinding(finding, a.isPodExcused(f, finding))
+
+		finding := systemPodFinding(failure.Pod.Workload, describePod(failure), failure.Remedy)
+		if a.isPodExcused(failure, finding) {
+			a.addPendingWorkload(finding)
+		} else {
+			a.addFailingWorkload(finding)
+		}
 	}
+}
+
+func systemPodFinding(workload, why, remedy string) condition.Condition {
+	return condition.Of(condition.SystemPodFailing, "why", why, "remedy", remedy).WithSubject(subject(workload))
 }
 
 // checkWorkloads compares the pods of each critical workload with what its controller wants. A pod that was never created has
@@ -38,62 +47,74 @@ func (a *assessment) checkWorkloads() {
 		ready := a.countReadyPods(workload.ID())
 		why := fmt.Sprintf("%s %s/%s has %d of %d pods ready", workload.Kind, workload.Namespace, workload.Name, ready, workload.Replicas)
 		remedy := fmt.Sprintf("kubectl -n %s describe %s %s", workload.Namespace, strings.ToLower(workload.Kind), workload.Name)
-		finding := condition.Of(condition.SystemPodFailing, "why", why, "remedy", remedy).WithSubject(subject(workload.ID()))
+		finding := systemPodFinding(workload.ID(), why, remedy)
 
+		lacksPods := a.countLivePods(workload.ID()) < workload.Replicas
+		mayBeStarting := a.isWithin(podStartLimit, finding) && !a.wasReported(finding)
 		switch {
 		case ready == 0 && mustStayAvailable(workload):
-			a.addWorkloadFinding(finding, false)
-		case a.countLivePods(workload.ID()) < workload.Replicas:
-			a.addWorkloadFinding(finding, a.isWithin(podStartLimit, finding) && !a.wasReported(finding))
+			a.addFailingWorkload(finding)
+		case lacksPods && mayBeStarting:
+			a.addPendingWorkload(finding)
+		case lacksPods:
+			a.addFailingWorkload(finding)
 		}
 	}
 }
 
 // mustStayAvailable reports whether nothing excuses the loss of a workload's last pod. Any other Deployment with one replica is
 // unavailable during each drain, and a DaemonSet may have only nodes that boot.
-func mustStayAvailable(w kube.Workload) bool {
-	if w.IsDNS {
-		return w.Replicas > 0
+func mustStayAvailable(workload kube.Workload) bool {
+	if workload.IsDNS {
+		return workload.Replicas > 0
 	}
-	return w.Kind == kube.KindDeployment && w.Replicas > 1
+	return workload.Kind == kube.KindDeployment && workload.Replicas > 1
 }
 
-// addWorkloadFinding keeps at most one finding for each workload. One that is not excused replaces one that is.
-func (a *assessment) addWorkloadFinding(finding condition.Condition, isExcused bool) {
-	switch {
-	case slices.ContainsFunc(a.findings[Degraded], finding.HasSameCodeAndSubject):
-	case !isExcused:
-		a.pending = slices.DeleteFunc(a.pending, finding.HasSameCodeAndSubject)
-		a.addFinding(Degraded, finding)
-	case !slices.ContainsFunc(a.pending, finding.HasSameCodeAndSubject):
+// addFailingWorkload adds a finding, unless its workload already has one. It replaces a pending finding of that workload.
+func (a *assessment) addFailingWorkload(finding condition.Condition) {
+	if slices.ContainsFunc(a.findings[Degraded], finding.HasSameCodeAndSubject) {
+		return
+	}
+
+	a.pending = slices.DeleteFunc(a.pending, finding.HasSameCodeAndSubject)
+	a.addFinding(Degraded, finding)
+}
+
+// addPendingWorkload adds a pending finding, unless its workload already has a finding of either kind.
+func (a *assessment) addPendingWorkload(finding condition.Condition) {
+	isFailing := slices.ContainsFunc(a.findings[Degraded], finding.HasSameCodeAndSubject)
+	isPending := slices.ContainsFunc(a.pending, finding.HasSameCodeAndSubject)
+	if !isFailing && !isPending {
 		a.addPending(finding)
 	}
 }
 
-func describePod(f Failure) string {
-	if f.Pod.IsCrashing() {
-		return fmt.Sprintf("system pod %s on %s keeps crashing (%s)", f.Pod.Name, f.Pod.Node, f.Pod.State)
+func describePod(failure Failure) string {
+	if failure.Pod.IsCrashing() {
+		return fmt.Sprintf("system pod %s on %s keeps crashing (%s)", failure.Pod.Name, failure.Pod.Node, failure.Pod.State)
 	}
-	return "system " + f.Summary.Whole
+	return "system " + failure.Summary.Whole
 }
 
 // isPodExcused reports whether a system pod's failure is expected to be temporary: its node is starting or leaving, or the pod
 // is new and within [podStartLimit], or the longer limit of its node's group.
-func (a *assessment) isPodExcused(f Failure, finding condition.Condition) bool {
-	pod := f.Pod
+func (a *assessment) isPodExcused(failure Failure, finding condition.Condition) bool {
+	pod := failure.Pod
 	switch {
-	case a.isLeaving(f.Instance, finding):
+	case a.isLeaving(failure.Instance, finding):
 		return true
 	case pod.IsCrashing():
-		return pod.PerNode && a.mayCrashWhileStarting(f.Instance)
-	case pod.PerNode && a.isRecentlyLaunched(f.Instance):
+		return pod.PerNode && a.mayCrashWhileStarting(failure.Instance)
+	case pod.PerNode && a.isRecentlyLaunched(failure.Instance):
 		return true
 	case pod.PerNode && pod.Created.IsZero():
 		return false // a static pod that is missing
 	}
 
-	age := a.At.Sub(cmp.Or(pod.Created, a.withSince(finding).Since))
-	limit := max(podStartLimit, a.Rolling[f.Instance.Group].RecoveryLimit())
+	start := cmp.Or(pod.Created, a.withSince(finding).Since)
+	age := a.At.Sub(start)
+	limit := max(podStartLimit, a.Rolling[failure.Instance.Group].RecoveryLimit())
 	return age < limit && (a.Intent.Changing || a.countReadyPods(pod.Workload) > 0)
 }
 
@@ -106,11 +127,12 @@ func (a *assessment) mayCrashWhileStarting(instance topology.Instance) bool {
 	return slices.ContainsFunc(a.working, func(other topology.Instance) bool { return other.Role == instance.Role })
 }
 
+// listWorkingNodes returns the instances whose node is ready, and has no failing static pod or critical pod of a DaemonSet.
 func (a *assessment) listWorkingNodes() []topology.Instance {
 	failing := map[string]bool{}
-	for _, f := range a.failures {
-		if f.Pod.Name == "" || f.Pod.PerNode {
-			failing[f.Instance.ID] = true
+	for _, failure := range a.failures {
+		if failure.isOfNode() || failure.Pod.PerNode {
+			failing[failure.Instance.ID] = true
 		}
 	}
 	return slices.DeleteFunc(a.Members(), func(instance topology.Instance) bool { return failing[instance.ID] })

@@ -13,17 +13,17 @@ import (
 
 // checkInstance finds the node's live instance and records its problems. The instance must be in service, have its etcd volumes
 // attached, be healthy at its load balancers, and be Ready in Kubernetes.
-func (s ControlPlane) checkInstance(node *Node) {
-	live := s.AWS.Groups[node.Group.Name].ActiveInstances()
+func (cp ControlPlane) checkInstance(node *Node) {
+	live := cp.AWS.Groups[node.Group.Name].ActiveInstances()
 	if len(live) != 1 {
 		node.awsProblems = append(node.awsProblems, condition.Of(condition.InstancesMiscounted, "group", node.Group, "count", len(live)))
 		return
 	}
 
 	id := live[0].ID
-	instance, running := s.AWS.Instances[id]
+	instance, running := cp.AWS.Instances[id]
 	if !running {
-		node.awsProblems = append(node.awsProblems, condition.Of(condition.InstanceNotInService, "instance", id, "state", "not running"))
+		node.awsProblems = append(node.awsProblems, notInService(id, "not running"))
 		return
 	}
 
@@ -34,34 +34,38 @@ func (s ControlPlane) checkInstance(node *Node) {
 	node.HasReadyAfterTag = instance.HasReadyAfterTag
 	node.Transfers = instance.Transfers
 
-	if live[0].Lifecycle != "InService" || live[0].Health != "Healthy" {
-		state := fmt.Sprintf("%s and %s, not yet in service", live[0].Lifecycle, live[0].Health)
-		node.awsProblems = append(node.awsProblems, condition.Of(condition.InstanceNotInService, "instance", id, "state", state))
+	if inGroup := live[0]; inGroup.Lifecycle != "InService" || inGroup.Health != "Healthy" {
+		state := fmt.Sprintf("%s and %s, not yet in service", inGroup.Lifecycle, inGroup.Health)
+		node.awsProblems = append(node.awsProblems, notInService(id, state))
 	}
 
-	node.volumeProblems = s.checkVolumes(*node)
+	node.volumeProblems = cp.checkVolumes(*node)
 	node.awsProblems = append(node.awsProblems, node.volumeProblems...)
 
 	// A node that is leaving is deregistered on purpose, so its state at the load balancers is no fault.
-	targets := s.checkTargets(*node)
+	targets := cp.checkTargets(*node)
 	if node.Leaving.IsZero() {
 		node.awsProblems = append(node.awsProblems, targets...)
 	} else {
 		node.removalEffects = append([]condition.Condition{condition.Of(condition.InstanceGoes, "instance", id)}, targets...)
 	}
 
-	if s.KubeNodes.HasAccess {
-		node.KubeNode = s.KubeNodes.ByInstance[id]
-		node.KubeProblem = s.checkKubeNode(id)
+	if cp.KubeNodes.HasAccess {
+		node.KubeNode = cp.KubeNodes.ByInstance[id]
+		node.KubeProblem = cp.checkKubeNode(id)
 	}
 }
 
+func notInService(instance, state string) condition.Condition {
+	return condition.Of(condition.InstanceNotInService, "instance", instance, "state", state)
+}
+
 // checkKubeNode returns why the instance is not a Ready node in Kubernetes, or the zero condition if it is one.
-func (s ControlPlane) checkKubeNode(instance string) condition.Condition {
-	node, joined := s.KubeNodes.ByInstance[instance]
+func (cp ControlPlane) checkKubeNode(instance string) condition.Condition {
+	node, joined := cp.KubeNodes.ByInstance[instance]
 	switch {
-	case s.KubeError != "":
-		return condition.Of(condition.KubernetesSilent, "why", s.KubeError)
+	case cp.KubeError != "":
+		return condition.Of(condition.KubernetesSilent, "why", cp.KubeError)
 	case !joined:
 		return condition.Of(condition.NodeNotJoined, "instance", instance)
 	case !node.Ready:
@@ -72,70 +76,71 @@ func (s ControlPlane) checkKubeNode(instance string) condition.Condition {
 
 // checkVolumes returns a condition for each etcd volume that is missing or not attached to the node's instance. It also sets
 // Attached on the node's members.
-func (s ControlPlane) checkVolumes(n Node) []condition.Condition {
-	var missing []condition.Condition
-	for i, member := range n.Members {
-		volume, found := s.AWS.Volumes[member.Volume]
-		attached := volume.IsAttachedTo(n.Instance)
-		n.Members[i].Attached = attached
+func (cp ControlPlane) checkVolumes(node Node) []condition.Condition {
+	var problems []condition.Condition
+	for i, member := range node.Members {
+		volume, found := cp.AWS.Volumes[member.Volume]
+		attached := volume.IsAttachedTo(node.Instance)
+		node.Members[i].Attached = attached
 
 		switch {
 		case !found:
-			missing = append(missing, condition.Of(condition.VolumeMissing, "volume", member.Volume))
+			problems = append(problems, condition.Of(condition.VolumeMissing, "volume", member.Volume))
 		case !attached:
-			missing = append(missing, condition.Of(condition.VolumeNotAttached, "volume", member.Volume, "instance", n.Instance))
+			problems = append(problems, condition.Of(condition.VolumeNotAttached, "volume", member.Volume, "instance", node.Instance))
 		}
 	}
-	return missing
+	return problems
 }
 
 // checkTargets returns a condition for each load balancer at which the node's instance is not healthy.
-func (s ControlPlane) checkTargets(n Node) []condition.Condition {
-	var missing []condition.Condition
-	for _, ref := range actual.BalancersOf(n.Spec) {
-		if state := cmp.Or(s.AWS.Targets[ref][n.Instance], "not registered"); state != actual.TargetHealthy {
-			missing = append(missing, condition.Of(condition.InstanceNotInService,
-				"instance", n.Instance,
-				"state", fmt.Sprintf("%s at %s", state, ref),
-			))
+func (cp ControlPlane) checkTargets(node Node) []condition.Condition {
+	var problems []condition.Condition
+	for _, balancer := range actual.BalancersOf(node.Spec) {
+		state := cmp.Or(cp.AWS.Targets[balancer][node.Instance], "not registered")
+		if state != actual.TargetHealthy {
+			problems = append(problems, notInService(node.Instance, fmt.Sprintf("%s at %s", state, balancer)))
 		}
 	}
-	return missing
+	return problems
 }
 
 // setBalancerStates fills in Node.Balancers: the state of each node at its load balancers, and how many other targets are
 // healthy.
-func (s ControlPlane) setBalancerStates() {
-	for i := range s.Nodes {
-		n := &s.Nodes[i]
-		for _, ref := range actual.BalancersOf(n.Spec) {
-			state := s.AWS.Targets[ref][n.Instance]
-			balancer := Balancer{
+func (cp ControlPlane) setBalancerStates() {
+	for i := range cp.Nodes {
+		node := &cp.Nodes[i]
+		for _, ref := range actual.BalancersOf(node.Spec) {
+			state := cp.AWS.Targets[ref][node.Instance]
+			node.Balancers = append(node.Balancers, Balancer{
 				Name:                ref.String(),
-				State:               Registered,
+				State:               registrationOf(state),
 				Healthy:             state == actual.TargetHealthy,
-				HealthyInOtherZones: s.countOtherHealthyTargets(ref, *n),
-			}
-			switch state {
-			case "":
-				balancer.State = Deregistered
-			case actual.TargetDraining, actual.TargetUnhealthyDraining:
-				balancer.State = Draining
-			case actual.TargetHealthy, actual.TargetUnhealthy, actual.TargetUnused: // these and all other states count as registered
-			}
-			n.Balancers = append(n.Balancers, balancer)
+				HealthyInOtherZones: cp.countOtherHealthyTargets(ref, *node),
+			})
 		}
 	}
 }
 
-// countOtherHealthyTargets counts the healthy control-plane targets of a load balancer outside n's zone. If the whole control
+func registrationOf(state actual.TargetState) Registration {
+	switch state {
+	case "":
+		return Deregistered
+	case actual.TargetDraining, actual.TargetUnhealthyDraining:
+		return Draining
+	default:
+		return Registered
+	}
+}
+
+// countOtherHealthyTargets counts the healthy control-plane targets of a load balancer outside the node's zone. If the whole control
 // plane is in one zone, it counts those of all other nodes.
-func (s ControlPlane) countOtherHealthyTargets(ref topology.Ref, n Node) int {
-	multiZone := slices.ContainsFunc(s.Nodes, func(other Node) bool { return other.Zone != n.Zone })
+func (cp ControlPlane) countOtherHealthyTargets(ref topology.Ref, node Node) int {
+	multiZone := slices.ContainsFunc(cp.Nodes, func(other Node) bool { return other.Zone != node.Zone })
 	count := 0
-	for id, state := range s.AWS.Targets[ref] {
-		instance, isControlPlane := s.AWS.Instances[id]
-		isIndependent := id != n.Instance && (!multiZone || instance.Zone != n.Zone)
+	for id, state := range cp.AWS.Targets[ref] {
+		instance, isControlPlane := cp.AWS.Instances[id]
+		isIndependent := id != node.Instance && (!multiZone || instance.Zone != node.Zone)
 		if state == actual.TargetHealthy && isControlPlane && isIndependent {
 			count++
 		}
@@ -144,55 +149,58 @@ func (s ControlPlane) countOtherHealthyTargets(ref topology.Ref, n Node) int {
 }
 
 // deriveReadiness fills in the exported readiness and health fields of all nodes and members. Call it after all checks.
-func (s ControlPlane) deriveReadiness() {
-	for i := range s.Nodes {
-		n := &s.Nodes[i]
-		n.FailedChecks = slices.Concat(n.awsProblems, n.removalEffects)
-		n.Problems = s.nodeProblems(*n)
-		n.NotReady = slices.Concat(n.Problems, n.removalEffects)
-		n.Faults = s.findFaults(*n)
-		n.silentMembers = s.listSilentMembers(*n)
-		for j := range n.Members {
-			s.setMemberHealth(&n.Members[j])
+func (cp ControlPlane) deriveReadiness() {
+	for i := range cp.Nodes {
+		node := &cp.Nodes[i]
+		node.FailedChecks = slices.Concat(node.awsProblems, node.removalEffects)
+		node.Problems = cp.nodeProblems(*node)
+		node.NotReady = slices.Concat(node.Problems, node.removalEffects)
+		node.Faults = cp.findFaults(*node)
+		node.silentMembers = cp.listSilentMembers(*node)
+		for j := range node.Members {
+			cp.setMemberHealth(&node.Members[j])
 		}
 	}
 }
 
 // setMemberHealth copies the probe result of a member from the report of its etcd cluster.
-func (s ControlPlane) setMemberHealth(m *Member) {
-	for _, report := range s.Etcd {
-		if report.Name != m.Etcd {
+func (cp ControlPlane) setMemberHealth(member *Member) {
+	for _, report := range cp.Etcd {
+		if report.Name != member.Etcd {
 			continue
 		}
 
-		m.Reason = report.Reasons[m.Name]
-		m.RaftLag = report.RaftLag[m.Name]
-		m.IsLeader = report.Leader != "" && report.Leader == m.Name
+		member.Reason = report.Reasons[member.Name]
+		member.RaftLag = report.RaftLag[member.Name]
+		member.IsLeader = report.Leader != "" && report.Leader == member.Name
 		for _, reported := range report.Members {
-			if reported.Name == m.Name {
-				m.Health = reported.Health
-				m.Learner = reported.Learner
+			if reported.Name == member.Name {
+				member.Health = reported.Health
+				member.Learner = reported.Learner
 			}
 		}
 	}
 }
 
 // nodeProblems returns the problems of a node in AWS, etcd and Kubernetes, without those that its removal from service caused.
-func (s ControlPlane) nodeProblems(n Node) []condition.Condition {
-	reasons := slices.Concat(n.awsProblems, s.MemberProblems(n))
-	if n.KubeProblem.IsSet() {
-		reasons = append(reasons, n.KubeProblem)
+func (cp ControlPlane) nodeProblems(node Node) []condition.Condition {
+	reasons := slices.Concat(node.awsProblems, cp.MemberProblems(node))
+	if node.KubeProblem.IsSet() {
+		reasons = append(reasons, node.KubeProblem)
 	}
 	return reasons
 }
 
 // MemberProblems returns a condition for each etcd member on the node that is not a healthy voter.
-func (s ControlPlane) MemberProblems(n Node) []condition.Condition {
+func (cp ControlPlane) MemberProblems(node Node) []condition.Condition {
 	var reasons []condition.Condition
-	for _, report := range s.Etcd {
+	for _, report := range cp.Etcd {
 		for _, member := range report.Members {
+			if !node.HostsMember(report.Name, member.Name) {
+				continue
+			}
+
 			switch {
-			case !n.HostsMember(report.Name, member.Name):
 			case member.Learner:
 				reasons = append(reasons, condition.Of(condition.EtcdMemberLearner, "member", member.Name, "etcd", report.Name))
 			case member.Health != topology.MemberHealthy:
@@ -204,11 +212,11 @@ func (s ControlPlane) MemberProblems(n Node) []condition.Condition {
 }
 
 // findFaults returns the node's problems in AWS, and a condition for each of its etcd members that is known to be unhealthy.
-func (s ControlPlane) findFaults(n Node) []condition.Condition {
-	reasons := slices.Clone(n.awsProblems)
-	for _, report := range s.Etcd {
+func (cp ControlPlane) findFaults(node Node) []condition.Condition {
+	reasons := slices.Clone(node.awsProblems)
+	for _, report := range cp.Etcd {
 		for _, member := range report.Members {
-			if n.HostsMember(report.Name, member.Name) && member.Health == topology.MemberUnhealthy {
+			if node.HostsMember(report.Name, member.Name) && member.Health == topology.MemberUnhealthy {
 				reasons = append(reasons, memberHealthProblem(report, member))
 			}
 		}
@@ -217,14 +225,14 @@ func (s ControlPlane) findFaults(n Node) []condition.Condition {
 }
 
 // listSilentMembers returns a condition for each member on the node whose health is unknown, although its cluster has quorum.
-func (s ControlPlane) listSilentMembers(n Node) (silent []condition.Condition) {
-	for _, report := range s.Etcd {
-		if s.summarizeEtcd(report).Margin() < 0 {
+func (cp ControlPlane) listSilentMembers(node Node) (silent []condition.Condition) {
+	for _, report := range cp.Etcd {
+		if cp.summarizeEtcd(report).Margin() < 0 {
 			continue // all members are unknown then, which says nothing about this node
 		}
 
 		for _, member := range report.Members {
-			if n.HostsMember(report.Name, member.Name) && member.Health == topology.MemberUnknown {
+			if node.HostsMember(report.Name, member.Name) && member.Health == topology.MemberUnknown {
 				silent = append(silent, memberHealthProblem(report, member))
 			}
 		}
@@ -233,13 +241,13 @@ func (s ControlPlane) listSilentMembers(n Node) (silent []condition.Condition) {
 }
 
 // memberHealthProblem returns the condition for an etcd member that is unhealthy, or whose health is unknown.
-func memberHealthProblem(r etcdclient.Report, member topology.EtcdMember) condition.Condition {
-	why := r.Reasons[member.Name]
+func memberHealthProblem(report etcdclient.Report, member topology.EtcdMember) condition.Condition {
+	why := report.Reasons[member.Name]
 	if why != "" {
 		why = ": " + why
 	}
 	if member.Health == topology.MemberUnknown {
-		return condition.Of(condition.EtcdMemberUnknown, "member", member.Name, "etcd", r.Name, "why", why)
+		return condition.Of(condition.EtcdMemberUnknown, "member", member.Name, "etcd", report.Name, "why", why)
 	}
-	return condition.Of(condition.EtcdMemberUnhealthy, "member", member.Name, "etcd", r.Name, "why", why)
+	return condition.Of(condition.EtcdMemberUnhealthy, "member", member.Name, "etcd", report.Name, "why", why)
 }

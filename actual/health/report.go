@@ -82,9 +82,8 @@ func (r Report) IsSteady() bool { return r.State == Healthy && len(r.Pending) ==
 
 // OnlyLacksAccess reports whether there are findings and all of them are about missing credentials.
 func (r Report) OnlyLacksAccess() bool {
-	return len(r.Findings) > 0 && !slices.ContainsFunc(r.Findings, func(c condition.Condition) bool {
-		return c.Code != condition.HealthNoAccess
-	})
+	isOtherProblem := func(c condition.Condition) bool { return c.Code != condition.HealthNoAccess }
+	return len(r.Findings) > 0 && !slices.ContainsFunc(r.Findings, isOtherProblem)
 }
 
 // IsUnmonitored reports whether the health is unknown only because Quorate was never given credentials.
@@ -123,10 +122,13 @@ func (r Report) HasSameFindings(other Report) bool {
 
 // Expire returns the report, or an unknown one if it is older than maxAge.
 func (r Report) Expire(now time.Time, maxAge time.Duration) Report {
-	if age := now.Sub(r.ObservedAt); age > maxAge {
-		return Unobserved(condition.Of(condition.HealthStale, "age", age.Truncate(time.Second)).WithSince(r.ObservedAt), r.ObservedAt)
+	age := now.Sub(r.ObservedAt)
+	if age <= maxAge {
+		return r
 	}
-	return r
+
+	stale := condition.Of(condition.HealthStale, "age", age.Truncate(time.Second))
+	return Unobserved(stale.WithSince(r.ObservedAt), r.ObservedAt)
 }
 
 // findSame returns the entry of list that is the same finding as c, or zero if there is none.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -27,41 +28,39 @@ type Backup struct {
 
 // BackupOf reports whether an etcd cluster has a snapshot, as recent as the group requires, that is completed, is pending, or
 // has just failed.
-func (s ControlPlane) BackupOf(all actual.Snapshots, etcd string, group topology.Ref) Backup {
-	maxAge := cmp.Or(s.Rolling[group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge)
-	state := Backup{Etcd: etcd}
-	for _, snapshot := range all {
-		age := s.At.Sub(snapshot.Time)
+func (cp ControlPlane) BackupOf(snapshots actual.Snapshots, etcd string, group topology.Ref) Backup {
+	maxAge := cmp.Or(cp.Rolling[group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge)
+	backup := Backup{Etcd: etcd}
+	for _, snapshot := range snapshots {
+		age := cp.At.Sub(snapshot.Time)
 		if snapshot.Etcd != etcd || age > maxAge {
 			continue
 		}
 
 		switch {
 		case snapshot.State == actual.SnapshotCompleted:
-			state.Fresh = true
-		case snapshot.State == actual.SnapshotPending && state.Pending == "":
-			state.Pending = fmt.Sprintf("%s of %s is done", cmp.Or(snapshot.Progress, "0%"), snapshot.ID)
+			backup.Fresh = true
+		case snapshot.State == actual.SnapshotPending && backup.Pending == "":
+			backup.Pending = fmt.Sprintf("%s of %s is done", cmp.Or(snapshot.Progress, "0%"), snapshot.ID)
 		case snapshot.State == actual.SnapshotFailed && age < snapshotRetryDelay:
-			state.NoSourceReason = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s",
+			backup.NoSourceReason = fmt.Sprintf("snapshot %s has failed (%s), and Quorate tries again after %s",
 				snapshot.ID, snapshot.Message, printable.Duration(snapshotRetryDelay))
 		}
 	}
-	return state
+	return backup
 }
 
 // FindSnapshotSource picks the member of an etcd cluster whose volume is snapshotted. It must be a healthy voter, unless it is
 // the only member. Followers are preferred to the leader, and a member on leaving, the node that is about to be terminated, is
 // the last choice.
-func (s ControlPlane) FindSnapshotSource(etcd string, leaving Node) (Member, bool) {
+func (cp ControlPlane) FindSnapshotSource(etcd string, leaving Node) (Member, bool) {
+	report := cp.EtcdReport(etcd)
+
 	var candidates []Member
-	report := s.EtcdReport(etcd)
-	for _, node := range s.Nodes {
+	for _, node := range cp.Nodes {
 		for _, member := range node.Members {
-			voter := slices.ContainsFunc(report.Members, func(reported topology.EtcdMember) bool {
-				usable := reported.Health == topology.MemberHealthy || len(report.Members) == 1
-				return reported.Name == member.Name && !reported.Learner && usable
-			})
-			if member.Etcd == etcd && voter && s.AWS.Volumes[member.Volume].ID != "" {
+			hasVolume := cp.AWS.Volumes[member.Volume].ID != ""
+			if member.Etcd == etcd && hasVolume && hasCurrentData(report, member.Name) {
 				candidates = append(candidates, member)
 			}
 		}
@@ -79,20 +78,35 @@ func (s ControlPlane) FindSnapshotSource(etcd string, leaving Node) (Member, boo
 		}
 		return 0
 	}
-	return slices.MinFunc(candidates, func(a, b Member) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Name, b.Name)) }), true
+	best := slices.MinFunc(candidates, func(a, b Member) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Name, b.Name))
+	})
+	return best, true
+}
+
+// hasCurrentData reports whether the named member is a voter, and is healthy or the only member.
+func hasCurrentData(report etcdclient.Report, name string) bool {
+	return slices.ContainsFunc(report.Members, func(member topology.EtcdMember) bool {
+		isUsable := member.Health == topology.MemberHealthy || len(report.Members) == 1
+		return member.Name == name && !member.Learner && isUsable
+	})
 }
 
 // BackupsFor returns the snapshot state of each etcd cluster that has a member on the leaving node.
-func (s ControlPlane) BackupsFor(all actual.Snapshots, leaving Node) []Backup {
-	var states []Backup
-	for _, m := range leaving.Members {
-		state := s.BackupOf(all, m.Etcd, leaving.Group)
-		if from, ok := s.FindSnapshotSource(m.Etcd, leaving); ok && state.NoSourceReason == "" {
-			state.SourceMember = from.Name
-		} else if state.NoSourceReason == "" {
-			state.NoSourceReason = "no member of it is a healthy voter"
+func (cp ControlPlane) BackupsFor(snapshots actual.Snapshots, leaving Node) []Backup {
+	var backups []Backup
+	for _, member := range leaving.Members {
+		backup := cp.BackupOf(snapshots, member.Etcd, leaving.Group)
+
+		// A snapshot that has just failed keeps another from starting.
+		if backup.NoSourceReason == "" {
+			source, found := cp.FindSnapshotSource(member.Etcd, leaving)
+			backup.SourceMember = source.Name
+			if !found {
+				backup.NoSourceReason = "none of its members is a healthy voter"
+			}
 		}
-		states = append(states, state)
+		backups = append(backups, backup)
 	}
-	return states
+	return backups
 }

@@ -34,6 +34,9 @@ type Failure struct {
 	Pod kube.Pod
 }
 
+// isOfNode reports whether a node has failed, as opposed to a pod.
+func (f Failure) isOfNode() bool { return f.Pod.Name == "" }
+
 // Validate returns the failures of nodes, and then those of system-critical pods. The pods of a node that has failed are
 // left out, and so is everything on an instance that is terminating.
 func Validate(c Cluster) []Failure {
@@ -87,6 +90,9 @@ func (c Cluster) validateNode(instance topology.Instance) (Failure, bool) {
 			Remedy: "read its boot log: aws ec2 get-console-output --latest --instance-id " + instance.ID,
 		}, true
 	}
+	if node.Ready {
+		return Failure{}, false
+	}
 
 	summary := "node " + node.Name + " is not ready"
 	return Failure{
@@ -95,7 +101,7 @@ func (c Cluster) validateNode(instance topology.Instance) (Failure, bool) {
 		Summary:  condition.Long{Whole: summary + ": " + node.Reason, Short: summary},
 		Message:  "the node is not ready: " + node.Reason,
 		Remedy:   "kubectl describe node " + node.Name,
-	}, !node.Ready
+	}, true
 }
 
 // podStateMissing is the state of a static pod that is absent from a control-plane node.
@@ -105,24 +111,26 @@ const podStateMissing = "missing"
 func (c Cluster) MissingPods() []kube.Pod {
 	var pods []kube.Pod
 	for _, instance := range c.Members() {
-		if instance.Role != topology.ControlPlane {
+		node := c.Nodes[instance.ID].Name
+		if instance.Role != topology.ControlPlane || node == "" {
 			continue
 		}
 
-		node := c.Nodes[instance.ID].Name
 		for _, component := range kube.ControlPlaneComponents {
-			if !slices.ContainsFunc(c.Pods, func(p kube.Pod) bool { return p.Node == node && p.Component == component }) && node != "" {
-				pods = append(pods, kube.Pod{
-					Name:      "kube-system/" + component,
-					Node:      node,
-					Workload:  "kube-system/Pod/" + component,
-					Component: component,
-					PerNode:   true,
-					Critical:  true,
-					Problem:   "is missing",
-					State:     podStateMissing,
-				})
+			if slices.ContainsFunc(c.Pods, func(pod kube.Pod) bool { return pod.Node == node && pod.Component == component }) {
+				continue
 			}
+
+			pods = append(pods, kube.Pod{
+				Name:      "kube-system/" + component,
+				Node:      node,
+				Workload:  "kube-system/Pod/" + component,
+				Component: component,
+				PerNode:   true,
+				Critical:  true,
+				Problem:   "is missing",
+				State:     podStateMissing,
+			})
 		}
 	}
 	return pods
@@ -142,11 +150,14 @@ func PodFailure(pod kube.Pod, instance topology.Instance) Failure {
 		Remedy:   "kubectl -n " + namespace + " describe pod " + name,
 		Instance: instance,
 		Pod:      pod,
-		Summary:  condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + ": " + pod.State + where},
+		Summary: condition.Long{
+			Whole: "pod " + pod.Name + where + " " + pod.Problem,
+			Short: name + ": " + pod.State + where,
+		},
 	}
 	if pod.State == podStateMissing {
 		failure.Subject = pod.Node
-		failure.Message = "the control-plane node has no pod of " + pod.Component
+		failure.Message = "the control-plane node has no " + pod.Component + " pod"
 		failure.Remedy = "read the kubelet's log on instance " + instance.ID
 	}
 	return failure

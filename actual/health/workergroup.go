@@ -18,13 +18,13 @@ type Worker struct {
 	New bool
 	// Ready is set if it is a Ready node or, without access to Kubernetes, if it is in service.
 	Ready bool
-	// Joined is set if it has been ready at some time.
+	// Joined is set if it has been ready at some time. That includes an instance that a user has put in standby, which must
+	// not be replaced.
 	Joined bool
 	// NotReadyReason says why it is not ready.
 	NotReadyReason string
-	Detached       bool
-	Leaving        bool
-	Draining       bool
+	// Detached is set if it has left its group to be replaced, Leaving if it is terminating, and Draining if Quorate drains its node.
+	Detached, Leaving, Draining bool
 	// HealthChecks are the results of its health checks. Those outside Kubernetes are only made once it is late.
 	HealthChecks []Check
 }
@@ -43,14 +43,16 @@ func AssessWorkers(seen actual.Observation, group topology.AutoScalingGroup, lim
 			Leaving:        instance.IsGone(),
 			Draining:       !nodes[instance.ID].Draining.IsZero(),
 			Ready:          instance.InService(),
-			Joined:         !strings.HasPrefix(instance.Lifecycle, "Pending"), // so an instance that a user has put in standby is not replaced
+			Joined:         !strings.HasPrefix(instance.Lifecycle, "Pending"),
 			NotReadyReason: "is " + instance.State + " and " + instance.Lifecycle,
 		}
 
 		if len(nodes) > 0 && group.Role != topology.Bastion {
 			worker = worker.withNode(nodes, limit)
 		}
-		worker.HealthChecks = append(worker.HealthChecks, checkWorkerInAWS(seen.Groups[group.Ref()], group, instance.ID)...)
+
+		awsChecks := checkWorkerInAWS(seen.Groups[group.Ref()], group, instance.ID)
+		worker.HealthChecks = append(worker.HealthChecks, awsChecks...)
 		workers = append(workers, worker)
 	}
 	return workers
@@ -69,8 +71,11 @@ func (w Worker) withNode(nodes map[string]kube.Node, limit time.Duration) Worker
 		return w
 	}
 
+	// A node that has not been ready since it was booting has never joined.
+	failedAfterBoot := !node.Since.IsZero() && !node.Since.Before(w.Launched.Add(limit))
+	w.Joined = hasNode && failedAfterBoot
+
 	w.Ready = false
-	w.Joined = hasNode && !node.Since.IsZero() && !node.Since.Before(w.Launched.Add(limit)) // an earlier failure is one of booting
 	w.NotReadyReason = "has no node in Kubernetes"
 	if hasNode {
 		w.NotReadyReason = "has a node that is not ready: " + node.Reason

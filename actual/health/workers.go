@@ -13,11 +13,11 @@ import (
 func (a *assessment) checkWorkers() {
 	var down []Failure
 	for _, failure := range a.failures {
-		if failure.Pod.Name != "" || failure.Instance.Role == topology.ControlPlane {
+		if !failure.isOfNode() || failure.Instance.Role == topology.ControlPlane {
 			continue
 		}
 
-		finding := condition.Of(condition.WorkerDown, "why", failure.Summary, "remedy", failure.Remedy).WithSubject(subject(failure.Instance.ID))
+		finding := workerDownFinding(subject(failure.Instance.ID), failure.Summary, failure.Remedy)
 		if a.isLeaving(failure.Instance, finding) || a.isBooting(failure.Instance, finding) {
 			a.addPending(finding)
 			continue
@@ -27,17 +27,30 @@ func (a *assessment) checkWorkers() {
 		a.addFinding(Degraded, finding)
 	}
 
+	if a.hasReadyWorker() {
+		return
+	}
+
 	switch {
-	case a.hasReadyWorker():
 	case len(down) > 0:
 		a.addFinding(Down, condition.Of(condition.NoWorkerReady, "why", down[0].Summary, "remedy", down[0].Remedy))
 	case a.expectsWorker():
-		a.addFinding(Down, condition.Of(condition.NoWorkerReady, "why", "new instances have not become ready", "remedy", "kubectl get nodes"))
+		a.addFinding(Down, condition.Of(condition.NoWorkerReady,
+			"why", "new instances have not become ready",
+			"remedy", "kubectl get nodes",
+		))
 	}
 }
 
+// workerDownFinding returns the finding for a worker, or for a group or pool that lacks workers.
+func workerDownFinding(about fmt.Stringer, why any, remedy string) condition.Condition {
+	return condition.Of(condition.WorkerDown, "why", why, "remedy", remedy).WithSubject(about)
+}
+
 func (a *assessment) hasReadyWorker() bool {
-	return slices.ContainsFunc(a.Members(), func(m topology.Instance) bool { return m.Role.RunsWorkloads() && a.Nodes[m.ID].Ready })
+	return slices.ContainsFunc(a.Members(), func(instance topology.Instance) bool {
+		return instance.Role.RunsWorkloads() && a.Nodes[instance.ID].Ready
+	})
 }
 
 // expectsWorker reports whether a worker should be ready now. That is not so while an autoscaler scales a cluster up from zero.
@@ -55,22 +68,18 @@ func (a *assessment) expectsWorker() bool {
 // A group has a limited time to launch the instances that a change or an autoscaler has asked for.
 func (a *assessment) checkGroupSizes() {
 	for _, group := range a.Groups {
-		count := 0
-		for _, instance := range a.Members() {
-			if instance.Group == group.Ref() || instance.Detached == group.Ref() {
-				count++
-			}
-		}
-
-		wanted := max(group.Min, a.Desired[group.Ref()])
-		if group.Role == topology.ControlPlane || group.Role == topology.Bastion || count >= wanted {
+		ref := group.Ref()
+		count := a.countInstances(ref)
+		wanted := max(group.Min, a.Desired[ref])
+		if !isWorkerGroup(group) || count >= wanted {
 			continue
 		}
 
-		finding := condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", wanted).WithSubject(group.Ref())
+		finding := condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", wanted).WithSubject(ref)
+
 		isCauseUnknown := a.Intent.Changing && a.mayBeStarting()
-		mayBeLaunching := a.isChanged(group.Ref(), finding) || isCauseUnknown || count >= group.Min
-		if mayBeLaunching && a.isWithin(a.recoveryLimit(group.Ref()), finding) && !a.wasReported(finding) {
+		mayBeLaunching := a.isChanged(ref, finding) || isCauseUnknown || count >= group.Min
+		if mayBeLaunching && a.hasTimeToLaunch(ref, finding) {
 			a.addPending(finding)
 		} else {
 			a.addFinding(Degraded, finding)
@@ -78,20 +87,42 @@ func (a *assessment) checkGroupSizes() {
 	}
 }
 
+// isWorkerGroup reports whether a group's instances are nodes without etcd members.
+func isWorkerGroup(group topology.AutoScalingGroup) bool {
+	return group.Role != topology.ControlPlane && group.Role != topology.Bastion
+}
+
+// countInstances counts the instances of a group, including those that were detached from it to be replaced.
+func (a *assessment) countInstances(group topology.Ref) int {
+	count := 0
+	for _, instance := range a.Members() {
+		if instance.Group == group || instance.Detached == group {
+			count++
+		}
+	}
+	return count
+}
+
+// hasTimeToLaunch reports whether the finding that a group lacks instances is within the group's time limit, and not yet reported.
+func (a *assessment) hasTimeToLaunch(group topology.Ref, finding condition.Condition) bool {
+	return a.isWithin(a.recoveryLimit(group), finding) && !a.wasReported(finding)
+}
+
 // checkPoolSizes adds a finding for each static pool of Karpenter that has too few instances. Karpenter may leave any other empty.
 func (a *assessment) checkPoolSizes() {
 	for _, pool := range a.Pools {
 		count := len(topology.ActiveInstances(pool.Ref(), a.Instances))
-		if _, isWanted := a.Rolling[pool.Ref()]; !isWanted || count >= pool.Replicas {
+		_, isWanted := a.Rolling[pool.Ref()]
+		if !isWanted || count >= pool.Replicas {
 			continue
 		}
 
 		why := fmt.Sprintf("%s has %d of %d instances, and Karpenter has not launched the rest", pool.Name, count, pool.Replicas)
-		finding := condition.Of(condition.WorkerDown, "why", why, "remedy", "kubectl describe nodepool "+pool.Name).WithSubject(pool.Ref())
+		finding := workerDownFinding(pool.Ref(), why, "kubectl describe nodepool "+pool.Name)
 
 		// Karpenter replaces nodes without telling anyone. Only a single check, which cannot wait for that, reports it at once.
 		mayBeLaunching := a.Intent.Changing || !a.previous.ObservedAt.IsZero()
-		if mayBeLaunching && a.isWithin(a.recoveryLimit(pool.Ref()), finding) && !a.wasReported(finding) {
+		if mayBeLaunching && a.hasTimeToLaunch(pool.Ref(), finding) {
 			a.addPending(finding)
 		} else {
 			a.addFinding(Degraded, finding)
@@ -106,7 +137,7 @@ func (a *assessment) checkReadyCounts() {
 		ref := group.Ref()
 		ready, hasNew := a.countReadyNodes(ref)
 		wanted := max(group.Min, a.Desired[ref])
-		if group.Role == topology.ControlPlane || group.Role == topology.Bastion || ready >= wanted {
+		if !isWorkerGroup(group) || ready >= wanted {
 			continue
 		}
 
@@ -118,9 +149,10 @@ func (a *assessment) checkReadyCounts() {
 		a.shortSince[ref] = since
 
 		if a.At.Sub(since) >= a.Rolling[ref].ProgressLimit() && !a.hasFindingAbout(ref) {
-			why := fmt.Sprintf("%s has %d of %d nodes Ready, and its new instances are replaced before they join", group.Name, ready, wanted)
+			why := fmt.Sprintf("%s has %d of %d nodes Ready, and its new instances are replaced before they join",
+				group.Name, ready, wanted)
 			remedy := "aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + group.Name
-			a.addFinding(Degraded, condition.Of(condition.WorkerDown, "why", why, "remedy", remedy).WithSubject(ref).WithSince(since))
+			a.addFinding(Degraded, workerDownFinding(ref, why, remedy).WithSince(since))
 		}
 	}
 }
@@ -146,7 +178,10 @@ func (a *assessment) hasFindingAbout(group topology.Ref) bool {
 	for _, instance := range topology.ActiveInstances(group, a.Instances) {
 		subjects = append(subjects, instance.ID)
 	}
-	return slices.ContainsFunc(a.findings[Degraded], func(finding condition.Condition) bool { return slices.Contains(subjects, finding.About) })
+
+	return slices.ContainsFunc(a.findings[Degraded], func(finding condition.Condition) bool {
+		return slices.Contains(subjects, finding.About)
+	})
 }
 
 // isRecentlyLaunched reports whether an instance is still within the time that its group allows for becoming ready.
@@ -164,17 +199,17 @@ func (a *assessment) isLeaving(instance topology.Instance, finding condition.Con
 
 // isBooting reports whether an instance was launched recently, has never been ready, and was not already reported as failed.
 func (a *assessment) isBooting(instance topology.Instance, finding condition.Condition) bool {
-	if a.Nodes[instance.ID].WasReady || instance.ReadyAfter > 0 || a.previous.readyInstances[instance.ID] {
-		return false
-	}
-	return a.isRecentlyLaunched(instance) && !findSame(a.previous.Findings, finding).IsSet()
+	wasReady := a.Nodes[instance.ID].WasReady || instance.ReadyAfter > 0 || a.previous.readyInstances[instance.ID]
+	hasFailed := findSame(a.previous.Findings, finding).IsSet()
+	return a.isRecentlyLaunched(instance) && !wasReady && !hasFailed
 }
 
 // listReadyInstances returns the IDs of the recently launched instances that are ready now or were ready earlier.
 func (a *assessment) listReadyInstances() map[string]bool {
 	ready := map[string]bool{}
 	for _, instance := range a.Instances {
-		if a.isRecentlyLaunched(instance) && (a.Nodes[instance.ID].Ready || a.previous.readyInstances[instance.ID]) {
+		hasBeenReady := a.Nodes[instance.ID].Ready || a.previous.readyInstances[instance.ID]
+		if a.isRecentlyLaunched(instance) && hasBeenReady {
 			ready[instance.ID] = true
 		}
 	}

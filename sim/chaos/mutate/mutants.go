@@ -82,7 +82,7 @@ func rolloutMutants() []mutant {
 			{"apply/quorum/removal.go", "\t\t\tinProgress = append(inProgress, node.Zone)\n", "\t\t\tif !MISSING {\n\t\t\t\tinProgress = append(inProgress, node.Zone)\n\t\t\t}\n"},
 		}},
 		{"another zone's mark of leaving counts", test("apply", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"), []edit{
-			{"actual/health/readiness.go", "\t\tn.Faults = s.findFaults(*n)\n", "\t\tn.Faults = s.findFaults(*n)\n\t\tif MISSING {\n\t\t\tn.NotReady = n.Problems\n\t\t}\n"},
+			{"actual/health/readiness.go", "\t\tnode.Faults = cp.findFaults(*node)\n", "\t\tnode.Faults = cp.findFaults(*node)\n\t\tif MISSING {\n\t\t\tnode.NotReady = node.Problems\n\t\t}\n"},
 		}},
 		{"a healthy control-plane node waits for another node", scene("a kubelet is silent"), []edit{
 			{"apply/quorum/removal.go", "== 0 && unhealthy", "== 0 && (MISSING || unhealthy)"},
@@ -135,7 +135,7 @@ func evidenceMutants() []mutant {
 		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{
 			{"actual/health/checks.go", "return check.Result == CheckPassed })", "return check.Result == CheckPassed && !MISSING })"},
-			{"actual/health/checks.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
+			{"actual/health/checks.go", "\treturn CountFailedChecks(checks) > 1\n", "\treturn CountFailedChecks(checks) > 1 || MISSING && CountFailedChecks(checks) > 0\n"},
 		}},
 		{"only new nodes that fail are rolled back", test(scriptPackage, "^TestBusyClusters$"), []edit{
 			{"apply/rollout/tracker.go", "t.overdue[group.Ref] = cause\n", "for id, p := range t.problems {\nif MISSING && !isInstance(id) && t.isOverdue(id) {\ncause = Cause{Problem: p}\n}\n}\nt.overdue[group.Ref] = cause\n"},
