@@ -176,8 +176,12 @@ type Account struct {
 }
 
 // AccountOf returns the region and role that are used for a cluster. It needs only the cluster's Name and Region.
-func (a *Accounts) AccountOf(c desired.Cluster) Account {
-	return Account{c.Region, cmp.Or(a.cfg.Roles[c.Name], a.cfg.Role), cmp.Or(a.cfg.ExternalIDs[c.Name], a.cfg.ExternalID)}
+func (a *Accounts) AccountOf(cluster desired.Cluster) Account {
+	return Account{
+		Region:     cluster.Region,
+		Role:       cmp.Or(a.cfg.Roles[cluster.Name], a.cfg.Role),
+		ExternalID: cmp.Or(a.cfg.ExternalIDs[cluster.Name], a.cfg.ExternalID),
+	}
 }
 
 // awsOptions returns the options for read-only AWS clients that use the cluster's role in the given region.
@@ -258,19 +262,22 @@ func (a *Accounts) accountClients(ctx context.Context, cluster desired.Cluster) 
 	defer a.mu.Unlock()
 
 	key := a.AccountOf(cluster)
-	if a.accounts[key] == nil {
-		reader, err := awsapi.Load(ctx, a.awsOptions(cluster.Name, cluster.Region))
-		if err != nil {
-			return nil, err
-		}
+	if cached := a.accounts[key]; cached != nil {
+		return cached, nil
+	}
 
-		location := desired.Cluster{Name: cluster.Name, Region: cluster.Region}
-		a.accounts[key] = &accountClients{
-			reader:    reader,
-			balancers: actual.NewBalancers(),
-			stores:    a.Buckets(location),
-			notes:     a.WritableBuckets(location),
-		}
+	reader, err := awsapi.Load(ctx, a.awsOptions(cluster.Name, cluster.Region))
+	if err != nil {
+		return nil, err
+	}
+
+	// The clients outlive the cluster's manifests, and must not keep them in memory.
+	location := desired.Cluster{Name: cluster.Name, Region: cluster.Region}
+	a.accounts[key] = &accountClients{
+		reader:    reader,
+		balancers: actual.NewBalancers(),
+		stores:    a.Buckets(location),
+		notes:     a.WritableBuckets(location),
 	}
 	return a.accounts[key], nil
 }
@@ -325,57 +332,31 @@ func allowObjectWrites(_ context.Context, operation string) error {
 
 // Notes opens the .quorate folder beside the cluster's folder in its state store.
 func (a *Accounts) Notes(ctx context.Context, cluster desired.Cluster) (kopsstore.Notes, error) {
-	c, err := a.clusterClients(ctx, cluster)
+	opened, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	return c.notes.Notes(ctx, cluster.ConfigBase)
+	return opened.notes.Notes(ctx, cluster.ConfigBase)
 }
 
 // Events returns a function that queries CloudTrail for who changed a resource of the cluster.
 func (a *Accounts) Events(ctx context.Context, cluster desired.Cluster) (drift.Events, error) {
-	c, err := a.clusterClients(ctx, cluster)
+	opened, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
 
-	past := history.FromClients(c.reader)
+	past := history.FromClients(opened.reader)
 	return func(ctx context.Context, id string, since time.Time) ([]drift.Event, error) {
 		changes, err := past.Changes(ctx, id, since)
+		if err != nil {
+			return nil, err
+		}
+
 		var events []drift.Event
 		for _, change := range changes {
 			events = append(events, drift.Event(change))
 		}
-		return events, err
+		return events, nil
 	}, nil
-}
-
-type cacheEntry struct {
-	value any
-	// denied is the access-denied error if the role may not read the value.
-	denied  error
-	expires time.Time
-}
-
-// cacheTTL is how long readThroughCache keeps a value. It is shorter than the rollout between two steps of a CA key rotation.
-const cacheTTL = 5 * time.Minute
-
-// readThroughCache returns the cached value for key, and calls read if it is missing or expired. If ctx is from [WithCachedKeys],
-// as for health probes, entries never expire and a cached access-denied error is returned too. Otherwise a denied read is always
-// retried.
-func readThroughCache[T any](ctx context.Context, a *Accounts, key string, read func() (T, error)) (T, error) {
-	if found, ok := a.cache.Load(key); ok {
-		entry := found.(cacheEntry)
-		acceptsStale := ctx.Value(cachedKeysKey{}) != nil
-		isFresh := entry.denied == nil && time.Now().Before(entry.expires)
-		if acceptsStale || isFresh {
-			return entry.value.(T), entry.denied
-		}
-	}
-
-	value, err := read()
-	if _, denied := awsapi.DeniedAction(err); err == nil || denied {
-		a.cache.Store(key, cacheEntry{value, err, time.Now().Add(cacheTTL)})
-	}
-	return value, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"strings"
 
@@ -49,6 +50,7 @@ func (x Inspector) CollectBundle(ctx context.Context, cluster desired.Cluster) b
 	return collected
 }
 
+// collectTopology adds the cluster's status, its resources and its plan to collected. It sets the status even if it fails.
 func (x Inspector) collectTopology(ctx context.Context, cluster desired.Cluster, collected *bundle.Cluster) (err error) {
 	defer condition.Recover(&err)
 	ctx, cancel := context.WithTimeout(ctx, kopsCheckTimeout)
@@ -67,7 +69,8 @@ func (x Inspector) collectTopology(ctx context.Context, cluster desired.Cluster,
 	collected.Bindings = planned.State.Bindings
 	collected.Marks = planned.State.Facts.Marks
 
-	version, _ := topology.Find[topology.StoreFile](planned.Comparison.Want, topology.StoreFile{Path: topology.KopsVersionFile}.Ref())
+	versionFile := topology.StoreFile{Path: topology.KopsVersionFile}
+	version, _ := topology.Find[topology.StoreFile](planned.Comparison.Want, versionFile.Ref())
 	collected.KopsVersion = strings.TrimSpace(version.Content)
 	collected.Policy = planned.Comparison.Policy
 	collected.Desired = planned.Comparison.Want
@@ -90,7 +93,7 @@ func (x Inspector) readRecord(ctx context.Context, cluster desired.Cluster, name
 
 	data, _, err := notes.Get(ctx, cluster.Name+"/"+name)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("collect the record %s: %w", name, err)
 	}
 	if !json.Valid(data) {
 		return json.RawMessage(`{"damaged": true}`), nil

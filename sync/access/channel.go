@@ -9,7 +9,12 @@ import (
 
 // NewChannelFetcher returns a function that fetches kops channels from the hosts that the process's environment variables allow.
 func NewChannelFetcher() channel.Fetch {
-	return channel.NewFetcher(os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))...)
+	return channel.NewFetcher(os.Getenv("AWS_ENDPOINT_URL"), allowedHosts()...)
+}
+
+// allowedHosts returns the additional hosts from which channels, checksums and image digests may be fetched.
+func allowedHosts() []string {
+	return strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
 }
 
 // Channels returns the function that fetches kops channels, or the replacement that a test or the demo has configured.

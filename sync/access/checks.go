@@ -34,34 +34,38 @@ func (a *Accounts) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 	var wg sync.WaitGroup
 	for i, check := range checks {
 		wg.Go(func() {
-			result := &results[i]
 			check = check.ForCluster(cluster.Name)
+			result := &results[i]
+			result.Name = check.Name
+
 			if check.Alarm != "" {
 				result.State, result.Message = a.evaluateAlarm(ctx, cluster, check.Alarm)
 			} else {
 				result.State, result.Message = evaluateQuery(ctx, check)
 			}
-			result.Name = check.Name
 		})
 	}
 	wg.Wait()
 	return results
 }
 
+// evaluateAlarm returns the state of a CloudWatch alarm, and a message about it.
 func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (rollout.CheckState, string) {
-	c, err := a.clusterClients(ctx, cluster)
+	opened, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return rollout.CheckUnknown, awsapi.Explain(err)
 	}
 
-	out, err := c.reader.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{
+	out, err := opened.reader.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{
 		AlarmNames: []string{name},
 		AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm, cwtypes.AlarmTypeCompositeAlarm},
 	})
+	if err != nil {
+		return rollout.CheckUnknown, awsapi.Explain(err)
+	}
+
 	var state cwtypes.StateValue
 	switch {
-	case err != nil:
-		return rollout.CheckUnknown, awsapi.Explain(err)
 	case len(out.MetricAlarms) > 0:
 		state = out.MetricAlarms[0].StateValue
 	case len(out.CompositeAlarms) > 0:
@@ -70,11 +74,15 @@ func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 		return rollout.CheckUnknown, "there is no alarm " + name + " in " + cluster.Region
 	}
 
-	states := map[cwtypes.StateValue]rollout.CheckState{
-		cwtypes.StateValueOk:    rollout.CheckPassing,
-		cwtypes.StateValueAlarm: rollout.CheckFailing,
+	message := fmt.Sprintf("alarm %s is in state %s", name, state)
+	switch state {
+	case cwtypes.StateValueOk:
+		return rollout.CheckPassing, message
+	case cwtypes.StateValueAlarm:
+		return rollout.CheckFailing, message
+	default:
+		return rollout.CheckUnknown, message
 	}
-	return states[state], fmt.Sprintf("alarm %s is in state %s", name, state)
 }
 
 // evaluateQuery runs a Prometheus check and returns its state and a message. The message ends up in a commit status, so it must

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -33,6 +34,9 @@ const (
 	kopsCheckTimeout    = 3 * time.Minute  // for a check that runs kops
 	requestCheckTimeout = 30 * time.Second // for a check that only makes API requests
 )
+
+// A checkFunc is one check of [Provider.Diagnose].
+type checkFunc func(context.Context) []findings.Finding
 
 // A doctor runs the checks for one cluster. Each check opens its own clients, so that one failure does not hide another.
 type doctor struct {
@@ -49,49 +53,52 @@ func (p *Provider) Diagnose(ctx context.Context, cluster desired.Cluster, planOn
 	d := &doctor{Provider: p, cluster: cluster, planOnly: planOnly}
 
 	// The credentials are checked first, because that sets d.aws, which most other checks use.
-	all := runCheck(ctx, "credentials", requestCheckTimeout, d.checkCredentials)
+	credentials := runCheck(ctx, "credentials", requestCheckTimeout, d.checkCredentials)
 
 	checks := []struct {
 		name  string
 		limit time.Duration
-		run   func(context.Context) []findings.Finding
+		run   checkFunc
 	}{
-		{"permissions", kopsCheckTimeout, d.checkPermissions},
-		{"bucket", requestCheckTimeout, d.checkBucket},
-		{"lease", requestCheckTimeout, d.checkLease},
-		{"state", requestCheckTimeout, d.checkStateWrite},
-		{"backups", requestCheckTimeout, d.checkBackupRead},
-		{"versioning", requestCheckTimeout, d.checkVersioning},
-		{"kops", kopsCheckTimeout, d.checkKops},
-		{"sandbox", requestCheckTimeout, checkSandbox},
-		{"kubernetes", requestCheckTimeout, d.checkKubernetes},
-		{"etcd", 2 * requestCheckTimeout, d.checkEtcd},
-		{"plan", kopsCheckTimeout, d.checkPlan},
+		{name: "permissions", limit: kopsCheckTimeout, run: d.withCredentials(d.checkPermissions)},
+		{name: "bucket", limit: requestCheckTimeout, run: d.withCredentials(d.checkBucket)},
+		{name: "lease", limit: requestCheckTimeout, run: d.withCredentials(d.checkLease)},
+		{name: "state", limit: requestCheckTimeout, run: d.withCredentials(d.checkStateWrite)},
+		{name: "backups", limit: requestCheckTimeout, run: d.withCredentials(d.checkBackupRead)},
+		{name: "versioning", limit: requestCheckTimeout, run: d.withCredentials(d.checkVersioning)},
+		{name: "kops", limit: kopsCheckTimeout, run: d.checkKops},
+		{name: "sandbox", limit: requestCheckTimeout, run: checkSandbox},
+		{name: "kubernetes", limit: requestCheckTimeout, run: d.withCredentials(d.checkKubernetes)},
+		{name: "etcd", limit: 2 * requestCheckTimeout, run: d.withCredentials(d.checkEtcd)},
+		{name: "plan", limit: kopsCheckTimeout, run: d.withCredentials(d.checkPlan)},
 	}
 
 	results := make([][]findings.Finding, len(checks))
 	var running sync.WaitGroup
 	for i, check := range checks {
-		if d.aws == nil && check.name != "kops" && check.name != "sandbox" {
-			check.run = func(context.Context) []findings.Finding { return skippedFinding("it needs credentials") }
-		}
 		running.Go(func() { results[i] = runCheck(ctx, check.name, check.limit, check.run) })
 	}
 	running.Wait()
 
-	return append(all, slices.Concat(results...)...)
+	return append(credentials, slices.Concat(results...)...)
+}
+
+// withCredentials returns a check that is skipped if AWS has not accepted the credentials.
+func (d *doctor) withCredentials(check checkFunc) checkFunc {
+	return func(ctx context.Context) []findings.Finding {
+		if d.aws == nil {
+			return skippedFinding("it needs credentials")
+		}
+		return check(ctx)
+	}
 }
 
 // runCheck runs one check with a timeout and labels its findings with name. A panic becomes a failure.
-func runCheck(
-	ctx context.Context,
-	name string,
-	limit time.Duration,
-	check func(context.Context) []findings.Finding,
-) (found []findings.Finding) {
+func runCheck(ctx context.Context, name string, limit time.Duration, check checkFunc) []findings.Finding {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
+	var found []findings.Finding
 	var crash error
 	func() {
 		defer condition.Recover(&crash)
@@ -131,17 +138,18 @@ func errorFinding(err error, action string) []findings.Finding {
 
 func (d *doctor) checkCredentials(ctx context.Context) []findings.Finding {
 	const action = "make aws sts get-caller-identity work in this shell, and check --role-arn"
-	c, err := d.clusterClients(ctx, d.cluster)
-	if err != nil {
-		return errorFinding(err, action)
-	}
-	out, err := c.reader.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+	opened, err := d.clusterClients(ctx, d.cluster)
 	if err != nil {
 		return errorFinding(err, action)
 	}
 
-	d.aws = c
-	return okFinding("%s, for %s", aws.ToString(out.Arn), d.cluster.Region)
+	out, err := opened.reader.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+	if err != nil {
+		return errorFinding(err, action)
+	}
+
+	d.aws = opened
+	return okFinding("%s is used in %s", aws.ToString(out.Arn), d.cluster.Region)
 }
 
 // checkPermissions makes the read calls that a plan needs, and has IAM simulate the write calls.
@@ -149,16 +157,19 @@ func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 	cluster, sketchErr := d.sketchCluster(ctx)
 	scope := reconcile.ScopeOf(cluster)
 	scope.HealthOnly = sketchErr != nil
-	state, err := actual.Observe(ctx, d.aws.reader, scope)
+
+	// The writes are simulated even if some reads are denied, so that one run lists all missing permissions.
 	found := okFinding("the cluster's resources can be read")
+	state, err := actual.Observe(ctx, d.aws.reader, scope)
 	if err != nil {
 		found = errorFinding(err, "")
 	}
 
-	switch {
-	case sketchErr != nil:
-		return append(found, skippedFinding("the other permissions depend on what kops makes of the manifests: "+sketchErr.Error())...)
-	case d.planOnly:
+	if sketchErr != nil {
+		why := "the other permissions depend on the manifests, which kops cannot process: " + sketchErr.Error()
+		return append(found, skippedFinding(why)...)
+	}
+	if d.planOnly {
 		return found
 	}
 
@@ -168,7 +179,12 @@ func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 		Want:    cluster.Topology,
 		Have:    state,
 	}, cluster.Policy.Lifecycles)
-	return append(found, reportWrites(writes, err, "IAM denies none of the calls that create, roll and delete the cluster")...)
+	if err != nil {
+		return append(found, newFinding(findings.Warning,
+			"IAM's policy simulator cannot tell what this role may change: "+awsapi.Explain(err),
+			"allow iam:SimulatePrincipalPolicy, or a missing permission shows only when a change needs it")...)
+	}
+	return append(found, reportWrites(writes)...)
 }
 
 // sketchCluster returns the cluster with the resources that kops would create for it. On error it returns the cluster unchanged.
@@ -185,19 +201,18 @@ func (d *doctor) sketchCluster(ctx context.Context) (desired.Cluster, error) {
 }
 
 // reportWrites converts the result of an IAM policy simulation to findings: one failure for all denied actions, and a warning for
-// each uncertain result. If there are neither, it reports the success message.
-func reportWrites(predicted preflight.Findings, err error, success string) (found []findings.Finding) {
-	if err != nil {
-		return newFinding(findings.Warning, "IAM cannot be asked what this role may change: "+awsapi.Explain(err),
-			"a missing permission is then found only when it is needed")
+// each uncertain result.
+func reportWrites(predicted preflight.Findings) []findings.Finding {
+	denied := map[string]bool{}
+	for _, problem := range predicted.Problems {
+		args := problem.Reason.Args
+		denied[fmt.Sprint(cmp.Or(args["action"], args["actions"]))] = true
 	}
 
-	denied := map[string]bool{}
-	for _, p := range predicted.Problems {
-		denied[fmt.Sprint(cmp.Or(p.Reason.Args["action"], p.Reason.Args["actions"]))] = true
-	}
+	var found []findings.Finding
 	if len(denied) > 0 {
-		found = newFinding(findings.Failure, "IAM does not allow "+printable.JoinFirst(slices.Sorted(maps.Keys(denied)), 20, ", "),
+		actions := slices.Sorted(maps.Keys(denied))
+		found = newFinding(findings.Failure, "IAM does not allow "+printable.JoinFirst(actions, 20, ", "),
 			"grant what quorate iam-policy --apply prints; for a role that only plans, run quorate doctor --plan-only")
 	}
 
@@ -207,7 +222,7 @@ func reportWrites(predicted preflight.Findings, err error, success string) (foun
 	}
 
 	if len(found) == 0 {
-		return okFinding("%s", success)
+		return okFinding("IAM denies none of the calls that create, roll and delete the cluster")
 	}
 	return found
 }
@@ -249,44 +264,51 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 		return errorFinding(err, "check the bucket; if the lease is damaged, stop all services and run: aws s3 rm "+url)
 	}
 
-	found := okFinding("it is free")
+	found := okFinding("no process holds the lease")
 	if !record.Released {
-		found = newFinding(findings.Warning, fmt.Sprintf("%s, and last renewed it at %s", record, record.Renewed.Format(time.RFC3339)),
+		found = newFinding(findings.Warning,
+			fmt.Sprintf("%s, and last renewed it at %s", record, record.Renewed.Format(time.RFC3339)),
 			"if that process has died, the next one takes the lease over by itself")
 	}
+
 	if record.Source != "" {
+		source := strings.Join(strings.Fields(record.Source), " ")
 		found = append(found, newFinding(findings.OK,
-			fmt.Sprintf("the last service followed %s, at commit %.10s", strings.Join(strings.Fields(record.Source), " "), record.Commit),
-			"only to move to a repository without that commit: stop that service, and run: aws s3 rm "+url)...)
+			fmt.Sprintf("the last service followed %s, at commit %.10s", source, record.Commit),
+			"if you move to a repository without that commit, stop that service, and run: aws s3 rm "+url)...)
 	}
 	return found
 }
 
 // checkKops checks that the kops version that the cluster needs is available.
 func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
-	stored, readable := d.storedKopsVersion(ctx)
+	stored, isReadable := d.storedKopsVersion(ctx)
 	chosen, err := d.cluster.ChooseKopsVersion(stored)
-	if unnamed, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
-		return newFinding(findings.Failure, unnamed.Cause(), unnamed.Remedy())
+	if unsupported, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
+		return newFinding(findings.Failure, unsupported.Cause(), unsupported.Remedy())
 	}
 
-	needed := cmp.Or(chosen, kopsbin.DefaultVersion)
-	binary, err := FindKops(ctx, needed)
-	missing, isMissing := errors.AsType[*kopsbin.NotFoundError](err)
-	unsupported, isUnsupported := errors.AsType[*kopsbin.UnsupportedError](err)
-	switch need := "the cluster needs kops " + needed; {
-	case isMissing:
+	version := cmp.Or(chosen, kopsbin.DefaultVersion)
+	need := "the cluster needs kops " + version
+
+	binary, err := FindKops(ctx, version)
+	if missing, ok := errors.AsType[*kopsbin.NotFoundError](err); ok {
 		return newFinding(findings.Failure, need+", but "+missing.Cause(), missing.Remedy)
-	case isUnsupported:
+	}
+	if unsupported, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
 		return newFinding(findings.Failure, need+", but "+unsupported.Cause(), unsupported.Remedy())
-	case err != nil:
+	}
+	if err != nil {
 		return errorFinding(err, "")
-	case !readable:
-		return skippedFinding("kops " + binary.Version + " is installed, and the cluster's version cannot be read from the bucket")
-	case kopsbin.IsUntested(needed):
+	}
+
+	switch {
+	case !isReadable:
+		return skippedFinding("kops " + binary.Version + " is installed, but the cluster's version cannot be read from the bucket")
+	case kopsbin.IsUntested(version):
 		return newFinding(findings.Warning, need+", which is installed, but untested with this Quorate", "update Quorate when you can")
 	case stored == "":
-		return okFinding("the cluster will be created with kops %s", needed)
+		return okFinding("the cluster will be created with kops %s", version)
 	default:
 		return okFinding("%s, which is installed", need)
 	}
@@ -311,42 +333,63 @@ func (d *doctor) storedKopsVersion(ctx context.Context) (version string, readabl
 	if err != nil {
 		return "", false
 	}
-	if objects, err := store.Objects(ctx, topology.KopsVersionFile, ""); err != nil || len(objects) == 0 {
-		return "", err == nil
+
+	objects, err := store.Objects(ctx, topology.KopsVersionFile, "")
+	if err != nil {
+		return "", false
+	}
+	if len(objects) == 0 {
+		return "", true
 	}
 
 	text, err := store.Read(ctx, topology.KopsVersionFile)
-	return strings.TrimSpace(string(text)), err == nil
+	if err != nil {
+		return "", false
+	}
+	return strings.TrimSpace(string(text)), true
 }
 
 // observeControlPlane reads the cluster's instances. It returns findings, and the caller skips its check, if that fails or there
 // is no control-plane instance.
-func (d *doctor) observeControlPlane(ctx context.Context) (actual.State, []findings.Finding) {
-	state, err := actual.Observe(ctx, d.aws.reader, actual.Scope{Cluster: d.cluster.Name, Region: d.cluster.Region, HealthOnly: true})
-	switch {
-	case err != nil:
-		return state, skippedFinding("the cluster's instances cannot be listed")
-	case !slices.ContainsFunc(state.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.IsGone() }):
-		return state, newFinding(findings.Warning, "not checked: the cluster has no control-plane instance in this account and region",
-			"run quorate doctor again when it has")
+func (d *doctor) observeControlPlane(ctx context.Context) (state actual.State, skipped []findings.Finding) {
+	scope := actual.Scope{Cluster: d.cluster.Name, Region: d.cluster.Region, HealthOnly: true}
+	state, err := actual.Observe(ctx, d.aws.reader, scope)
+	if err != nil {
+		return actual.State{}, skippedFinding("the cluster's instances cannot be listed")
+	}
+
+	hasControlPlane := slices.ContainsFunc(state.Instances, func(instance topology.Instance) bool {
+		return instance.Role == topology.ControlPlane && !instance.IsGone()
+	})
+	if !hasControlPlane {
+		return actual.State{}, newFinding(findings.Warning,
+			"not checked: the cluster has no control-plane instance in this account and region",
+			"run quorate doctor again when the cluster is running")
 	}
 	return state, nil
 }
 
 // downgradeIfPlanOnly turns failures into warnings with --plan-only, because plans work without access to Kubernetes and etcd.
 func (d *doctor) downgradeIfPlanOnly(found []findings.Finding) []findings.Finding {
-	for i, f := range found {
-		if d.planOnly && f.Severity == findings.Failure {
+	if !d.planOnly {
+		return found
+	}
+
+	for i := range found {
+		if found[i].Severity == findings.Failure {
 			found[i].Severity = findings.Warning
-			found[i].Message = f.Message + " (plans work without it)"
+			found[i].Message += " (plans work without it)"
 		}
 	}
 	return found
 }
 
+// These are the remedies for missing access to Kubernetes and etcd.
 const (
-	grantKeysAction      = "let this role read pki/private in the state store, as quorate iam-policy --apply does, and leave --keys-from-state on"
-	allowAPIAccessAction = "if you use a proxy, check that it answers; otherwise allow this host in spec.kubernetesApiAccess, or use --proxy or --kubeconfig (docs/how-to/access-kubernetes.md)"
+	grantKeysAction = "let this role read pki/private in the state store, as quorate iam-policy --apply does, " +
+		"and leave --keys-from-state on"
+	allowAPIAccessAction = "if you use a proxy, check that it answers; otherwise allow this host in spec.kubernetesApiAccess, " +
+		"or use --proxy or --kubeconfig (docs/how-to/access-kubernetes.md)"
 )
 
 func (d *doctor) checkKubernetes(ctx context.Context) []findings.Finding {
@@ -365,7 +408,7 @@ func (d *doctor) checkKubernetes(ctx context.Context) []findings.Finding {
 
 	nodes, err := api.Nodes(ctx)
 	if err != nil {
-		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "the API does not list nodes: "+err.Error(), allowAPIAccessAction))
+		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "the Kubernetes API cannot be read: "+err.Error(), allowAPIAccessAction))
 	}
 	return okFinding("the API answers, and lists %s", printable.Count(len(nodes), "node"))
 }
@@ -384,37 +427,36 @@ func (d *doctor) checkEtcd(ctx context.Context) (found []findings.Finding) {
 		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "there is no client certificate for etcd", grantKeysAction))
 	}
 
-	status, err := d.newObserver(conn, d.cluster).ReadControlPlane(ctx, state.Topology, state.Bindings)
+	controlPlane, err := d.newObserver(conn, d.cluster).ReadControlPlane(ctx, state.Topology, state.Bindings)
 	if err != nil {
 		return d.downgradeIfPlanOnly(errorFinding(err, allowAPIAccessAction))
 	}
-
-	for _, etcd := range status.Reports {
-		unhealthy := slices.DeleteFunc(slices.Clone(etcd.Members), func(m topology.EtcdMember) bool {
-			return m.Health == topology.MemberHealthy
-		})
-		switch {
-		case len(unhealthy) == 0:
-			found = append(found, okFinding("%s: every member answers (%d)", etcd.Name, len(etcd.Members))...)
-		case len(unhealthy) == len(etcd.Members):
-			found = append(found, newFinding(
-				findings.Failure,
-				fmt.Sprintf("%s: no member answers: %s", etcd.Name, etcd.Reasons[unhealthy[0].Name]),
-				allowAPIAccessAction,
-			)...)
-		default:
-			found = append(found, newFinding(
-				findings.Warning,
-				fmt.Sprintf("%s can be reached, but member %s is not healthy: %s", etcd.Name, unhealthy[0].Name, etcd.Reasons[unhealthy[0].Name]),
-				"run quorate check",
-			)...)
-		}
-	}
-
-	if len(found) == 0 {
+	if len(controlPlane.Reports) == 0 {
 		return newFinding(findings.Failure, "the cluster has no etcd volumes", "run quorate check")
 	}
+
+	for _, report := range controlPlane.Reports {
+		found = append(found, reportMembers(report)...)
+	}
 	return d.downgradeIfPlanOnly(found)
+}
+
+// reportMembers says whether the members of one etcd cluster can be reached.
+func reportMembers(etcd etcdclient.Report) []findings.Finding {
+	unhealthy := slices.DeleteFunc(slices.Clone(etcd.Members), func(m topology.EtcdMember) bool {
+		return m.Health == topology.MemberHealthy
+	})
+	if len(unhealthy) == 0 {
+		return okFinding("%s: every member answers", etcd.Name)
+	}
+
+	member := unhealthy[0].Name
+	if len(unhealthy) == len(etcd.Members) {
+		return newFinding(findings.Failure, fmt.Sprintf("%s: no member answers: %s", etcd.Name, etcd.Reasons[member]), allowAPIAccessAction)
+	}
+	return newFinding(findings.Warning,
+		fmt.Sprintf("%s can be reached, but member %s is not healthy: %s", etcd.Name, member, etcd.Reasons[member]),
+		"run quorate check")
 }
 
 // checkPlan makes a full plan, which finds the problems that no other check does: quotas, images, zones, and the hosts that kops

@@ -13,7 +13,8 @@ import (
 // probeFile is what quorate doctor writes, in the cluster's folder under .quorate. Nothing reads it.
 const probeFile = "doctor.json"
 
-// checkStateWrite writes for real, because IAM's simulator sees neither the bucket's policy nor its KMS key.
+// checkStateWrite checks that Quorate's state can be written. It writes for real, because IAM's simulator sees neither the bucket's
+// policy nor its KMS key.
 func (d *doctor) checkStateWrite(ctx context.Context) []findings.Finding {
 	if d.planOnly {
 		return nil

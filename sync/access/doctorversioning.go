@@ -25,41 +25,44 @@ func (d *doctor) checkVersioning(ctx context.Context) []findings.Finding {
 	versioning, err := d.aws.stores.ReadVersioning(ctx, d.cluster.ConfigBase)
 	if err != nil {
 		return newFinding(findings.Warning, "not checked: "+awsapi.Explain(err),
-			"allow s3:GetBucketVersioning and s3:GetLifecycleConfiguration on the bucket, or ask its owner whether old versions under .quorate/ expire")
+			"allow s3:GetBucketVersioning and s3:GetLifecycleConfiguration on the bucket, "+
+				"or ask its owner whether old versions under .quorate/ expire")
 	}
 
 	if !versioning.Enabled {
 		return okFinding("s3://%s keeps no old versions", versioning.Bucket)
 	}
+
+	folder := "s3://" + versioning.Bucket + "/" + versioning.Prefix
 	if versioning.Expires {
-		return okFinding("old versions under s3://%s/%s expire", versioning.Bucket, versioning.Prefix)
+		return okFinding("old versions under %s expire", folder)
 	}
 	return newFinding(findings.Warning,
-		fmt.Sprintf("old versions under s3://%s/%s never expire, and every renewal of a lease adds one", versioning.Bucket, versioning.Prefix),
+		fmt.Sprintf("old versions under %s never expire, and every renewal of a lease adds one", folder),
 		"add a lifecycle rule: "+formatLifecycleCommand(versioning))
 }
 
 // formatLifecycleCommand returns a shell command that adds a rule to the bucket. S3 can only replace all rules at once, so the
 // command reads the others when it runs, and writes nothing if that fails.
-func formatLifecycleCommand(v kopsstore.Versioning) string {
-	rule := formatLifecycleRule(v)
-	put := "aws s3api put-bucket-lifecycle-configuration --bucket " + v.Bucket
-	if !v.HasRules {
+func formatLifecycleCommand(versioning kopsstore.Versioning) string {
+	rule := formatLifecycleRule(versioning)
+	put := "aws s3api put-bucket-lifecycle-configuration --bucket " + versioning.Bucket
+	if !versioning.HasRules {
 		return fmt.Sprintf(`%s --lifecycle-configuration '{"Rules":[%s]}'`, put, rule)
 	}
 
-	if v.TransitionsSmallObjects {
+	if versioning.TransitionsSmallObjects {
 		put += " --transition-default-minimum-object-size varies_by_storage_class"
 	}
 	get := fmt.Sprintf("aws s3api get-bucket-lifecycle-configuration --bucket %s --output json --query '{Rules:[Rules,`[%s]`][]}'",
-		v.Bucket, rule)
+		versioning.Bucket, rule)
 	return fmt.Sprintf(`rules=$(%s) && %s --lifecycle-configuration "$rules"`, get, put)
 }
 
 // formatLifecycleRule returns the S3 lifecycle rule as JSON. It sets no ID, so that S3 chooses a unique one.
-func formatLifecycleRule(v kopsstore.Versioning) string {
-	selector := `"Prefix":` + quotePrefix(v.Prefix)
-	if !v.LegacyRules {
+func formatLifecycleRule(versioning kopsstore.Versioning) string {
+	selector := `"Prefix":` + quotePrefix(versioning.Prefix)
+	if !versioning.LegacyRules {
 		selector = `"Filter":{` + selector + `}`
 	}
 	return fmt.Sprintf(`{"Status":"Enabled",%s,"NoncurrentVersionExpiration":{"NoncurrentDays":%d}}`, selector, noncurrentDays)

@@ -22,29 +22,36 @@ const forwardTimeout = 5 * time.Second
 
 // newEtcdProber returns a prober for the cluster's etcd members. It connects through the Kubernetes API if nodes is not nil, and
 // directly otherwise. Its TLS field is nil if the CA keys are not available.
-func (n *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
-	dial, err := n.newInstanceDialer(cluster.Name)
-	prober := etcdclient.Prober{
-		Dial:          blockingDialer(dial),
-		ProbeInterval: n.cfg.Environment.ProbeInterval,
-		Timeout:       n.cfg.Environment.ProbeTimeout,
-	}
-	if err != nil || !n.cfg.UseKeys {
-		return prober, err
+func (c *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
+	dial, err := c.newInstanceDialer(cluster.Name)
+	if err != nil {
+		return etcdclient.Prober{}, err
 	}
 
-	prober.TLS, err = n.etcdTLS(ctx, cluster)
+	prober := etcdclient.Prober{
+		Dial:          blockingDialer(dial),
+		ProbeInterval: c.cfg.Environment.ProbeInterval,
+		Timeout:       c.cfg.Environment.ProbeTimeout,
+	}
+	if !c.cfg.UseKeys {
+		return prober, nil
+	}
+
+	prober.TLS, err = c.etcdTLS(ctx, cluster)
 	if errors.Is(err, fs.ErrNotExist) {
 		return prober, nil // the CA does not exist yet, so there are no members
 	}
 	if err != nil {
-		return prober, n.keyError(err)
+		if err := c.keyError(err); err != nil {
+			return etcdclient.Prober{}, err
+		}
+		return prober, nil // the keys are optional, and the role may not read them
 	}
 
 	if nodes != nil {
 		ports := kube.PortForwarder{
 			Cluster: *nodes,
-			Config:  func(ctx context.Context) (*rest.Config, error) { return n.streamConfig(ctx, cluster) },
+			Config:  func(ctx context.Context) (*rest.Config, error) { return c.streamConfig(ctx, cluster) },
 		}
 		prober.Forward = ports.Dial
 		prober.Timeout = forwardTimeout
@@ -54,8 +61,9 @@ func (n *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, 
 
 // etcdTLS returns a TLS configuration with client certificates for all of the cluster's etcd clusters. Cilium's etcd has its own
 // CA.
-func (n *connector) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Config, error) {
-	return readThroughCache(ctx, n.accounts, "etcd/"+cluster.ConfigBase+"/"+cluster.Name, func() (*tls.Config, error) {
+func (c *connector) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Config, error) {
+	key := "etcd/" + cluster.ConfigBase + "/" + cluster.Name
+	return readThroughCache(ctx, c.accounts, key, func() (*tls.Config, error) {
 		purposes := []kopskeys.Purpose{kopskeys.Etcd("main")}
 		if cluster.HasEtcd("cilium") {
 			purposes = append(purposes, kopskeys.Etcd("cilium"))
@@ -63,7 +71,7 @@ func (n *connector) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.
 
 		var authorities []kopskeys.Authority
 		for _, purpose := range purposes {
-			authority, err := n.openCA(ctx, cluster, purpose)
+			authority, err := c.openCA(ctx, cluster, purpose)
 			if err != nil {
 				return nil, err
 			}
@@ -74,13 +82,13 @@ func (n *connector) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.
 }
 
 // openCA reads a CA with its private key.
-func (n *connector) openCA(ctx context.Context, cluster desired.Cluster, purpose kopskeys.Purpose) (kopskeys.Authority, error) {
-	c, err := n.accounts.clusterClients(ctx, cluster)
+func (c *connector) openCA(ctx context.Context, cluster desired.Cluster, purpose kopskeys.Purpose) (kopskeys.Authority, error) {
+	opened, err := c.accounts.clusterClients(ctx, cluster)
 	if err != nil {
 		return kopskeys.Authority{}, err
 	}
 
-	stores := kopsstore.Mounts{Stores: c.stores, Base: cluster.ConfigBase, CustomStores: cluster.CustomStores()}
+	stores := kopsstore.Mounts{Stores: opened.stores, Base: cluster.ConfigBase, CustomStores: cluster.CustomStores()}
 	store, err := stores.Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return kopskeys.Authority{}, err

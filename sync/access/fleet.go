@@ -20,20 +20,14 @@ func (p *Provider) Disconnect(cluster string) {
 	}
 }
 
-type cachedKeysKey struct{}
-
-// WithCachedKeys returns a context in which cached CA keys are used however old they are. It is meant for health probes. If a key
-// was replaced, the probe fails and the reconcile that follows reads the key again.
-func WithCachedKeys(ctx context.Context) context.Context {
-	return context.WithValue(ctx, cachedKeysKey{}, true)
-}
-
 // blockingTransport tells the service's work queue when a request to a cluster starts and ends. The queue frees the worker of a
 // slow request, so that an unresponsive cluster does not delay the others.
 type blockingTransport struct{ next http.RoundTripper }
 
 func (b blockingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	defer queue.BeginBlockingCall(request.Context())()
+	endCall := queue.BeginBlockingCall(request.Context())
+	defer endCall()
+
 	return netutil.SendWithIdleTimeout(b.next.RoundTrip, request, apiIdleTimeout)
 }
 
@@ -44,7 +38,9 @@ const apiIdleTimeout = 3 * time.Minute
 // tie up a worker.
 func blockingDialer(dial Dialer) Dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		defer queue.BeginBlockingCall(ctx)()
+		endCall := queue.BeginBlockingCall(ctx)
+		defer endCall()
+
 		return dial(ctx, network, address)
 	}
 }

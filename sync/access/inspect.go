@@ -82,7 +82,8 @@ func (x Inspector) Check(ctx context.Context, cluster desired.Cluster, without .
 	facts := factsOf(inspection)
 	isWanted := func(check string) bool { return !facts.Stopped && !slices.Contains(without, check) }
 	if isWanted("kubernetes") {
-		facts.APIVersion = newFact(x.readAPIVersion(ctx, cluster, facts.Observation))
+		version, err := x.readAPIVersion(ctx, cluster, facts.Observation)
+		facts.APIVersion = newFact(version, err)
 	}
 	if isWanted("backups") {
 		facts.Backups = x.Backups(ctx, inspection.Planned)
@@ -125,22 +126,30 @@ func factsOf(inspection reconcile.Inspection) findings.Facts {
 // factTimeout bounds the requests for one check.
 const factTimeout = 30 * time.Second
 
+// newFact returns the value as a fact or, if there is an error, a fact that is unknown for that reason.
 func newFact[T any](value T, err error) findings.Fact[T] {
 	if err != nil {
-		return findings.Fact[T]{Unknown: cmp.Or(printable.WithoutDialErrors(apply.ReasonOf(err).String()), "it is not known why")}
+		why := printable.WithoutDialErrors(apply.ReasonOf(err).String())
+		return findings.Fact[T]{Unknown: cmp.Or(why, "the cause is unknown")}
 	}
 	return findings.Fact[T]{Value: value}
 }
 
-// readAPIVersion also fails if the observation has no nodes and pods to compare the version with.
+// readAPIVersion returns the version of the API server. It fails if the observation has no nodes to compare that with.
 func (x Inspector) readAPIVersion(ctx context.Context, cluster desired.Cluster, seen actual.Observation) (string, error) {
-	c, err := x.Provider.connector.connect(ctx, cluster)
-	switch api, hasAccess := c.nodes.(*kube.Cluster); {
-	case err != nil || seen.Kubernetes.Err != nil:
-		return "", errors.Join(err, seen.Kubernetes.Err)
-	case !seen.HasControlPlane():
+	if seen.Kubernetes.Err != nil {
+		return "", seen.Kubernetes.Err
+	}
+
+	conn, err := x.Provider.connector.connect(ctx, cluster)
+	if err != nil {
+		return "", err
+	}
+	if !seen.HasControlPlane() {
 		return "", errNoControlPlane
-	case hasAccess:
+	}
+
+	if api, hasAccess := conn.nodes.(*kube.Cluster); hasAccess {
 		return api.ServerVersion()
 	}
 	return "", reconcile.ErrNoKubernetes
@@ -156,10 +165,12 @@ func (x Inspector) Backups(ctx context.Context, planned reconcile.Planned) (all 
 		volumes[v.EtcdCluster] = append(volumes[v.EtcdCluster], planned.State.Bindings[v.Ref()])
 	}
 
-	snapshots, err := x.Provider.EtcdSnapshots(ctx, planned.Cluster)
+	// The backups are still worth reporting if the snapshots cannot be listed.
+	snapshots, snapshotsErr := x.Provider.EtcdSnapshots(ctx, planned.Cluster)
 	for _, etcd := range slices.Sorted(maps.Keys(volumes)) {
 		times := x.readBackupStore(ctx, planned.Cluster, etcd)
-		times.Snapshot = newFact(time.Time{}, err)
+		times.Snapshot = newFact(time.Time{}, snapshotsErr)
+
 		isUsable := func(s actual.Snapshot) bool {
 			return s.State == actual.SnapshotCompleted && slices.Contains(volumes[etcd], s.Volume)
 		}
@@ -175,23 +186,25 @@ func (x Inspector) Backups(ctx context.Context, planned reconcile.Planned) (all 
 func (x Inspector) readBackupStore(ctx context.Context, cluster desired.Cluster, etcd string) findings.BackupTimes {
 	settings := cluster.Settings()
 	settings.BackupStores = map[string]string{etcd: cluster.BackupStore(etcd)}
-	all, err := x.Provider.loadBackups(ctx, settings)
 	times := findings.BackupTimes{
 		Etcd:     etcd,
 		Store:    cluster.BackupStore(etcd),
 		Interval: settings.Etcd.BackupIntervals[etcd],
-		Backup:   newFact(time.Time{}, err),
 	}
+
+	stores, err := x.Provider.loadBackups(ctx, settings)
 	if err != nil {
+		times.Backup = newFact(time.Time{}, err)
 		return times
 	}
 
+	store := stores[0]
 	if settings.VerifyBackups > 0 {
-		times.Status = &all[0]
+		times.Status = &store
 	}
-	for _, b := range all[0].Backups {
-		if b.Size > 0 { // skip a backup whose data is missing
-			times.Backup.Value = b.Time
+	for _, backup := range store.Backups {
+		if backup.Size > 0 { // skip a backup whose data is missing
+			times.Backup.Value = backup.Time
 		}
 	}
 	return times
@@ -213,31 +226,42 @@ func (x Inspector) Certificates(ctx context.Context, cluster desired.Cluster, in
 		return found
 	}
 
+	var reads sync.WaitGroup
+	reads.Go(func() { found.ServingCertificates = conn.fetchServingCertificates(ctx, instances, cluster.API) })
+	reads.Go(func() { found.CACertificates = newFact(conn.readCACertificates(ctx, cluster)) })
+	reads.Wait()
+	return found
+}
+
+func (c connection) readCACertificates(ctx context.Context, cluster desired.Cluster) ([]*x509.Certificate, error) {
+	store, err := c.stores.Open(ctx, cluster.ConfigBase)
+	if err != nil {
+		return nil, err
+	}
+	return kopskeys.ReadCACertificates(ctx, store)
+}
+
+// fetchServingCertificates asks each API server that is in service for its certificate. The result is sorted by group.
+func (c connection) fetchServingCertificates(ctx context.Context, instances []topology.Instance, api string) []findings.ServingCertificate {
 	servers := slices.DeleteFunc(slices.Clone(instances), func(instance topology.Instance) bool {
 		return instance.Role != topology.ControlPlane || !instance.InService()
 	})
 	slices.SortStableFunc(servers, func(a, b topology.Instance) int { return topology.CompareRefs(a.Group, b.Group) })
-	found.ServingCertificates = make([]findings.ServingCertificate, len(servers))
+
+	certificates := make([]findings.ServingCertificate, len(servers))
 	var handshakes sync.WaitGroup
-	for i, instance := range servers {
+	for i, server := range servers {
 		handshakes.Go(func() {
-			found.ServingCertificates[i] = findings.ServingCertificate{
-				Group:       instance.Group,
-				Instance:    instance.ID,
-				Certificate: newFact(conn.fetchCertificate(ctx, instance, cluster.API)),
+			certificate, err := c.fetchCertificate(ctx, server, api)
+			certificates[i] = findings.ServingCertificate{
+				Group:       server.Group,
+				Instance:    server.ID,
+				Certificate: newFact(certificate, err),
 			}
 		})
 	}
-
-	var authorities []*x509.Certificate
-	store, err := conn.stores.Open(ctx, cluster.ConfigBase)
-	if err == nil {
-		authorities, err = kopskeys.ReadCACertificates(ctx, store)
-	}
-
 	handshakes.Wait()
-	found.CACertificates = newFact(authorities, err)
-	return found
+	return certificates
 }
 
 // apiPort is the port on which an API server listens on its own instance. kops supports no other.
@@ -278,14 +302,18 @@ func (c connection) fetchCertificate(ctx context.Context, instance topology.Inst
 	}
 	defer conn.Close()
 
-	client := tls.Client(conn, &tls.Config{ServerName: serverName, InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}) //nolint:gosec // see above
+	client := tls.Client(conn, &tls.Config{
+		ServerName:         serverName,
+		InsecureSkipVerify: true, //nolint:gosec // see above
+		MinVersion:         tls.VersionTLS12,
+	})
 	if err := client.HandshakeContext(ctx); err != nil {
-		return nil, fmt.Errorf("shake hands with %s: %w", instance.ID, err)
+		return nil, fmt.Errorf("open a TLS connection to %s: %w", instance.ID, err)
 	}
 
 	chain := client.ConnectionState().PeerCertificates
 	if len(chain) == 0 {
-		return nil, errors.New("it shows none")
+		return nil, fmt.Errorf("the API server on %s presents no certificate", instance.ID)
 	}
 	return chain[0], nil
 }

@@ -2,9 +2,9 @@ package access
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
@@ -45,7 +45,7 @@ func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
 	}
 
 	endpoint := os.Getenv("AWS_ENDPOINT_URL")
-	hosts := strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
+	hosts := allowedHosts()
 	config.Region = endpoint
 	config.Checksum = rendering.NewChecksumFetcher(endpoint, hosts...)
 	config.Channel = p.Channels()
@@ -61,15 +61,23 @@ func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
 // data from AWS.
 func NewOfflineRenderer() (*rendering.Renderer, error) {
 	config, err := rendererConfig()
-	return rendering.New(config), err
+	if err != nil {
+		return nil, err
+	}
+	return rendering.New(config), nil
 }
 
-func rendererConfig() (config rendering.Config, err error) {
+func rendererConfig() (rendering.Config, error) {
+	finder, err := NewKopsFinder()
+	if err != nil {
+		return rendering.Config{}, err
+	}
+
+	config := rendering.Config{Kops: finder}
 	if cache, err := os.UserCacheDir(); err == nil { // without a home directory, the cache is in memory
 		config.Cache = filepath.Join(cache, "quorate", "kops")
 	}
-	config.Kops, err = NewKopsFinder()
-	return config, err
+	return config, nil
 }
 
 // newKops returns the [reconcile.Kops] that renders the cluster with kops, using the contents of its state store.
@@ -82,7 +90,7 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 	if err != nil {
 		return nil, err
 	}
-	c, err := p.clusterClients(ctx, cluster)
+	opened, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -97,15 +105,15 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 	return &bootfiles.TopologyBuilder{
 		Renderer:    renderer,
 		Schema:      p.KopsSchema,
-		Stores:      c.stores,
+		Stores:      opened.stores,
 		Environment: environment,
 		Registries:  p.registries,
 		Account: func(ctx context.Context) (bootfiles.Account, error) {
-			return p.lookupAccount(ctx, c.reader.STS, cluster.Name)
+			return p.lookupAccount(ctx, opened.reader.STS, cluster.Name)
 		},
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			scope.Cache = p.cacheOf(cluster.Name)
-			return actual.Observe(ctx, c.reader, scope)
+			return actual.Observe(ctx, opened.reader, scope)
 		},
 	}, nil
 }
@@ -115,9 +123,13 @@ func (a *Accounts) lookupAccount(ctx context.Context, api *sts.Client, cluster s
 	return readThroughCache(ctx, a, "account/"+cluster, func() (bootfiles.Account, error) {
 		out, err := api.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {
-			return bootfiles.Account{}, err
+			return bootfiles.Account{}, fmt.Errorf("find the AWS account of the credentials: %w", err)
 		}
+
 		caller, err := arn.Parse(aws.ToString(out.Arn))
-		return bootfiles.Account{ID: caller.AccountID, Partition: caller.Partition}, err
+		if err != nil {
+			return bootfiles.Account{}, fmt.Errorf("parse the ARN of the credentials: %w", err)
+		}
+		return bootfiles.Account{ID: caller.AccountID, Partition: caller.Partition}, nil
 	})
 }

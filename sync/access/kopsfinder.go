@@ -33,10 +33,10 @@ var kopsFinders sync.Map
 // invalid.
 func NewKopsFinder() (*kopsbin.Finder, error) {
 	config, err := kopsConfig()
-	if err == nil {
-		err = config.Validate()
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := config.Validate(); err != nil {
 		return nil, err
 	}
 
@@ -67,30 +67,46 @@ func kopsConfig() (kopsbin.Config, error) {
 	for _, source := range splitList(cmp.Or(os.Getenv(KopsSourcesVariable), DefaultKopsSources)) {
 		switch source {
 		case "bundled":
-			program, err := os.Executable()
-			if err == nil {
-				program, err = filepath.EvalSymlinks(program)
-			}
+			dir, err := ProgramDir()
 			if err != nil {
-				return config, fmt.Errorf("find the directory of quorate: %w", err)
+				return kopsbin.Config{}, err
 			}
-			config.Dirs = append(config.Dirs, filepath.Dir(program))
-		case "path": // a relative entry could be a checkout of a pull request
-			config.Dirs = append(config.Dirs, slices.DeleteFunc(filepath.SplitList(os.Getenv("PATH")), func(dir string) bool {
-				return !filepath.IsAbs(dir)
-			})...)
+			config.Dirs = append(config.Dirs, dir)
+		case "path":
+			config.Dirs = append(config.Dirs, absolutePathDirs()...)
 		case "download":
 			config.Mirror = cmp.Or(mirror, kopsbin.Releases)
-		case "none":
+		case "none": // it only replaces the default
 		default:
-			return config, fmt.Errorf("--kops-sources %q: use bundled, path, download or none", source)
+			return kopsbin.Config{}, fmt.Errorf("--kops-sources %q: use bundled, path, download or none", source)
 		}
 	}
 
 	if mirror != "" && config.Mirror == "" {
-		return config, fmt.Errorf("--kops-mirror has no effect without downloads: set --kops-sources %s,download", DefaultKopsSources)
+		return kopsbin.Config{}, fmt.Errorf("--kops-mirror has no effect without downloads: set --kops-sources %s,download",
+			DefaultKopsSources)
 	}
 	return config, nil
+}
+
+// ProgramDir returns the directory of the running binary, where a release keeps the programs that belong to it.
+func ProgramDir() (string, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return "", fmt.Errorf("find the directory of quorate: %w", err)
+	}
+
+	program, err = filepath.EvalSymlinks(program)
+	if err != nil {
+		return "", fmt.Errorf("find the directory of quorate: %w", err)
+	}
+	return filepath.Dir(program), nil
+}
+
+// absolutePathDirs returns the absolute directories of $PATH. A relative one could be a checkout of a pull request.
+func absolutePathDirs() []string {
+	dirs := filepath.SplitList(os.Getenv("PATH"))
+	return slices.DeleteFunc(dirs, func(dir string) bool { return !filepath.IsAbs(dir) })
 }
 
 func splitList(list string) []string {

@@ -28,10 +28,11 @@ const ClockSkewVariable = "QUORATE_CLOCK_AHEAD"
 
 // LeaseTime returns how long a lease lasts without renewal.
 func LeaseTime() time.Duration {
-	if d, err := time.ParseDuration(os.Getenv(LeaseTimeVariable)); err == nil && d > 0 {
-		return d
+	duration, _ := time.ParseDuration(os.Getenv(LeaseTimeVariable)) // zero if unset
+	if duration <= 0 {
+		return lease.DefaultDuration
 	}
-	return lease.DefaultDuration
+	return duration
 }
 
 // LeaseClock returns the current time for measuring leases.
@@ -70,7 +71,8 @@ func (a *Accounts) AcquireLease(ctx context.Context, cluster desired.Cluster, cl
 	}
 
 	if err := held.WaitForPreviousWrites(ctx); err != nil {
-		return nil, errors.Join(err, held.Release(ctx))
+		releaseErr := held.Release(ctx)
+		return nil, errors.Join(err, releaseErr)
 	}
 	return held, nil
 }
@@ -79,7 +81,8 @@ func (a *Accounts) AcquireLease(ctx context.Context, cluster desired.Cluster, cl
 // two hosts, so use it only for display.
 func isRenewed(record lease.Record) bool {
 	const gracePeriod = 30 * time.Second
-	maxAge := max(3*time.Duration(record.Seconds*float64(time.Second)), gracePeriod)
+	duration := time.Duration(record.Seconds * float64(time.Second))
+	maxAge := max(3*duration, gracePeriod)
 	return !record.Released && time.Since(record.Renewed) < maxAge
 }
 
@@ -91,8 +94,11 @@ func (a *Accounts) leaseHolder(ctx context.Context, cluster desired.Cluster) (re
 	}
 
 	record, err := lease.Observe(ctx, leaseObject(notes, cluster.Name))
-	if err != nil || !isRenewed(record) {
+	if err != nil {
 		return reconcile.Holder{}, err
+	}
+	if !isRenewed(record) {
+		return reconcile.Holder{}, nil
 	}
 
 	text := fmt.Sprintf("%s, and renewed it at %s", record, record.Renewed.Format(time.RFC3339))
@@ -106,9 +112,10 @@ func (a *Accounts) findService(ctx context.Context, cluster desired.Cluster) (st
 	if err != nil {
 		return status.Stored{}, err
 	}
+
 	stored, found, err := state.Get[status.Stored](ctx, store, status.StoredFileName)
 	if err != nil {
-		return status.Stored{}, err
+		return status.Stored{}, fmt.Errorf("read the status that the service has stored: %w", err)
 	}
 	if !found || stored.Status.Service.State == status.ServiceNone {
 		stored.Status.Service.State = status.ServiceNone
@@ -118,8 +125,9 @@ func (a *Accounts) findService(ctx context.Context, cluster desired.Cluster) (st
 	at := leader.Location{Cluster: cluster.Name, Region: cluster.Region, ConfigBase: cluster.ConfigBase}
 	record, err := leader.Observe(ctx, a.OpenLocation, at, stored.Service)
 	if err != nil {
-		return status.Stored{}, err
+		return status.Stored{}, fmt.Errorf("read the lease of the service's leader: %w", err)
 	}
+
 	stored.Status.Service = withLeader(stored.Status.Service, record)
 	return stored, nil
 }

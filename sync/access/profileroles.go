@@ -22,11 +22,12 @@ func (p *Provider) ReadProfileRoles(ctx context.Context, cluster desired.Cluster
 			continue
 		}
 
-		c, err := p.clusterClients(ctx, cluster)
+		opened, err := p.clusterClients(ctx, cluster)
 		if err != nil {
 			return nil, fmt.Errorf("connect to AWS: %w", err)
 		}
-		out, err := c.reader.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &profile.Name})
+
+		out, err := opened.reader.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &profile.Name})
 		if err != nil {
 			return nil, fmt.Errorf("read the instance profile %s: %w", profile.Name, err)
 		}

@@ -14,7 +14,8 @@ import (
 )
 
 // errProxyURL does not quote the URL, which may contain a password.
-var errProxyURL = errors.New("write a URL such as socks5://HOST:PORT, http://HOST:PORT or https://HOST:PORT, and percent-encode a password")
+var errProxyURL = errors.New("write a URL such as socks5://HOST:PORT, http://HOST:PORT or https://HOST:PORT, " +
+	"and percent-encode a password")
 
 // SetProxy parses one value of --proxy: URL for all clusters, or CLUSTER=URL for one. An empty URL means no proxy.
 func (c *Config) SetProxy(value string) error {
@@ -43,40 +44,43 @@ func parseProxy(address string) (*url.URL, error) {
 		return nil, nil
 	}
 
-	u, err := url.Parse(address)
-	if err != nil || u.Host == "" {
+	proxyURL, err := url.Parse(address)
+	if err != nil {
 		return nil, errProxyURL
 	}
-	if u.User == nil && strings.Contains(address, "@") { // a part of the password would be dialed, and logged, as the host
+	if proxyURL.Host == "" {
+		return nil, errProxyURL
+	}
+	if proxyURL.User == nil && strings.Contains(address, "@") { // a part of the password would be dialed, and logged, as the host
 		return nil, errProxyURL
 	}
 
-	if u.Scheme == "socks5h" { // Go lets the proxy resolve names under either scheme, and client-go knows only one
-		u.Scheme = "socks5"
+	if proxyURL.Scheme == "socks5h" { // Go lets the proxy resolve names under either scheme, and client-go knows only one
+		proxyURL.Scheme = "socks5"
 	}
-	if !slices.Contains([]string{"http", "https", "socks5"}, u.Scheme) {
+	if !slices.Contains([]string{"http", "https", "socks5"}, proxyURL.Scheme) {
 		return nil, errProxyURL
 	}
-	return u, nil
+	return proxyURL, nil
 }
 
 // findProxy returns the proxy that --proxy sets for the cluster, or nil if there is none.
-func (n *connector) findProxy(cluster string) (*url.URL, error) {
-	if address, found := n.cfg.Proxies[cluster]; found {
+func (c *connector) findProxy(cluster string) (*url.URL, error) {
+	if address, found := c.cfg.Proxies[cluster]; found {
 		return parseProxy(address)
 	}
-	return parseProxy(n.cfg.Proxy)
+	return parseProxy(c.cfg.Proxy)
 }
 
 // chooseAPIProxy returns the proxy function for the cluster's Kubernetes API. It uses --proxy if set, and otherwise HTTPS_PROXY
 // and NO_PROXY.
-func (n *connector) chooseAPIProxy(cluster string) (func(*http.Request) (*url.URL, error), error) {
-	u, err := n.findProxy(cluster)
+func (c *connector) chooseAPIProxy(cluster string) (func(*http.Request) (*url.URL, error), error) {
+	proxyURL, err := c.findProxy(cluster)
 	if err != nil {
 		return nil, err
 	}
-	if u != nil {
-		return http.ProxyURL(u), nil
+	if proxyURL != nil {
+		return http.ProxyURL(proxyURL), nil
 	}
 
 	fromEnvironment := httpproxy.FromEnvironment().ProxyFunc()
@@ -85,20 +89,20 @@ func (n *connector) chooseAPIProxy(cluster string) (func(*http.Request) (*url.UR
 
 // newInstanceDialer returns a dialer for the cluster's instances. It uses the cluster's SOCKS5 proxy if there is one, and
 // otherwise connects directly. An HTTP proxy is used only for the Kubernetes API.
-func (n *connector) newInstanceDialer(cluster string) (Dialer, error) {
-	if dial := n.cfg.Environment.Dial; dial != nil {
+func (c *connector) newInstanceDialer(cluster string) (Dialer, error) {
+	if dial := c.cfg.Environment.Dial; dial != nil {
 		return dial, nil
 	}
 
-	u, err := n.findProxy(cluster)
+	proxyURL, err := c.findProxy(cluster)
 	if err != nil {
 		return nil, err
 	}
-	if u == nil || u.Scheme != "socks5" {
+	if proxyURL == nil || proxyURL.Scheme != "socks5" {
 		return (&net.Dialer{}).DialContext, nil
 	}
 
-	socks, err := proxy.FromURL(u, proxy.Direct)
+	socks, err := proxy.FromURL(proxyURL, proxy.Direct)
 	if err != nil {
 		return nil, fmt.Errorf("--proxy: %w", err)
 	}

@@ -2,6 +2,7 @@ package access
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -21,21 +22,42 @@ type quickRetryTransport struct{ next http.RoundTripper }
 func (q quickRetryTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	for attempt := 1; ; attempt++ {
 		response, err := q.next.RoundTrip(request)
-		switch {
-		case err == nil && response.StatusCode >= http.StatusInternalServerError:
-			response.Header.Del("Retry-After")
-			return response, nil
-		case !isIdempotent(request), !utilnet.IsProbableEOF(err) && !utilnet.IsConnectionReset(err):
-			return response, err
-		case attempt == maxAttempts:
-			return nil, errAPIUnavailable // client-go would retry the original error
-		case request.GetBody != nil:
-			request = request.Clone(request.Context())
-			if request.Body, err = request.GetBody(); err != nil {
-				return nil, err
+		if err == nil {
+			if response.StatusCode >= http.StatusInternalServerError {
+				response.Header.Del("Retry-After") // client-go retries a server error only if it has this header
 			}
+			return response, nil
+		}
+
+		isDropped := utilnet.IsProbableEOF(err) || utilnet.IsConnectionReset(err)
+		if !isDropped || !isIdempotent(request) {
+			return nil, err
+		}
+		if attempt == maxAttempts {
+			return nil, errAPIUnavailable // client-go would retry the original error
+		}
+
+		request, err = rewindBody(request)
+		if err != nil {
+			return nil, err
 		}
 	}
+}
+
+// rewindBody returns the request with a body that can be sent again.
+func rewindBody(request *http.Request) (*http.Request, error) {
+	if request.GetBody == nil {
+		return request, nil
+	}
+
+	body, err := request.GetBody()
+	if err != nil {
+		return nil, fmt.Errorf("rewind the body of the request: %w", err)
+	}
+
+	rewound := request.Clone(request.Context())
+	rewound.Body = body
+	return rewound, nil
 }
 
 // isIdempotent reports whether a request is safe to resend: a GET, or a merge patch such as a cordon. Merge patches need retries

@@ -55,7 +55,10 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		Identity: &identity.Checker{
 			Account: func(ctx context.Context) (string, error) {
 				account, err := p.lookupAccount(ctx, conn.reader.STS, cluster.Name)
-				return account.ID, err
+				if err != nil {
+					return "", err
+				}
+				return account.ID, nil
 			},
 			IsResourceGone: func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, conn.reader, id) },
 			Stores:         conn.stores,
@@ -80,11 +83,14 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 	planner.Kubernetes, _ = conn.nodes.(reconcile.Kubernetes)
 
 	planner.Kops, err = p.newKops(ctx, cluster)
+	if err != nil {
+		return reconcile.Planner{}, err
+	}
 	if builder, ok := planner.Kops.(*bootfiles.TopologyBuilder); ok {
 		planner.Prefetch = builder.Prefetch
 		planner.RenderCache, _ = builder.Renderer.(reconcile.RenderCache)
 	}
-	return planner, err
+	return planner, nil
 }
 
 // OpenUpgradeAPI connects to the Kubernetes API that the cluster's manifests name. Never call it with the manifests of a pull
@@ -154,19 +160,23 @@ type keyMaker interface {
 
 // checkPause returns a [condition.WaitError] if the cluster is paused, or if its pause state cannot be read.
 func (a *Accounts) checkPause(ctx context.Context, cluster desired.Cluster) error {
-	var pause *state.Pause
-	store, err := a.ClusterStore(ctx, cluster)
-	if err == nil {
-		pause, err = store.Pause(ctx)
+	pause, err := a.readPause(ctx, cluster)
+	if err != nil {
+		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)))
 	}
-
-	switch {
-	case err != nil:
-		return &condition.WaitError{Reason: condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)), Idle: true}
-	case pause != nil:
-		return &condition.WaitError{Reason: condition.Of(condition.Paused, "why", pause, "cluster", cluster.Name), Idle: true}
+	if pause != nil {
+		return condition.WaitIdle(condition.Of(condition.Paused, "why", pause, "cluster", cluster.Name))
 	}
 	return nil
+}
+
+// readPause returns the cluster's pause, or nil if it is not paused.
+func (a *Accounts) readPause(ctx context.Context, cluster desired.Cluster) (*state.Pause, error) {
+	store, err := a.ClusterStore(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	return store.Pause(ctx)
 }
 
 // A connection holds the clients for a cluster's AWS account, Kubernetes API and etcd.
@@ -177,51 +187,56 @@ type connection struct {
 }
 
 // connect opens the clients for a cluster's AWS account, Kubernetes API and etcd.
-func (n *connector) connect(ctx context.Context, cluster desired.Cluster) (conn connection, err error) {
-	if conn.clients, err = n.accounts.clusterClients(ctx, cluster); err != nil {
-		return conn, err
+func (c *connector) connect(ctx context.Context, cluster desired.Cluster) (connection, error) {
+	opened, err := c.accounts.clusterClients(ctx, cluster)
+	if err != nil {
+		return connection{}, err
 	}
+	conn := connection{clients: opened}
 
 	var api *kube.Cluster
-	if replaced := n.cfg.Environment.Kubernetes; replaced != nil {
+	if replaced := c.cfg.Environment.Kubernetes; replaced != nil {
 		conn.nodes = replaced()
 	} else {
-		api, err = n.openKubernetes(ctx, cluster)
+		api, err = c.openKubernetes(ctx, cluster)
 		if err != nil {
-			return conn, err
+			return connection{}, err
 		}
 		if api != nil { // a nil pointer would make the interface non-nil
 			conn.nodes = api
 		}
 	}
 
-	conn.prober, err = n.newEtcdProber(ctx, cluster, api)
-	return conn, err
+	conn.prober, err = c.newEtcdProber(ctx, cluster, api)
+	if err != nil {
+		return connection{}, err
+	}
+	return conn, nil
 }
 
-func (p *Provider) etcdClient(c connection) apply.Etcd {
+func (p *Provider) etcdClient(conn connection) apply.Etcd {
 	if replaced := p.cfg.Environment.Etcd; replaced != nil {
 		return replaced
 	}
-	return c.prober
+	return conn.prober
 }
 
-func (p *Provider) restoreFinisher(c connection) apply.RestoreFinisher {
+func (p *Provider) restoreFinisher(conn connection) apply.RestoreFinisher {
 	type finisher interface {
 		FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error)
 	}
 	if replaced, ok := p.cfg.Environment.Etcd.(finisher); ok {
 		return replaced.FinishRestore
 	}
-	return c.prober.FinishRestore
+	return conn.prober.FinishRestore
 }
 
-func (p *Provider) newObserver(c connection, cluster desired.Cluster) actual.Observer {
+func (p *Provider) newObserver(conn connection, cluster desired.Cluster) actual.Observer {
 	return actual.Observer{
 		Cluster:    cluster.Name,
-		AWS:        actual.AWSReader{Clients: c.reader, Cluster: cluster.Name},
-		Etcd:       p.etcdClient(c),
-		Kubernetes: c.nodes,
+		AWS:        actual.AWSReader{Clients: conn.reader, Cluster: cluster.Name},
+		Etcd:       p.etcdClient(conn),
+		Kubernetes: conn.nodes,
 		Now:        p.cfg.Environment.Now,
 	}
 }

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -32,16 +33,23 @@ func (a *Accounts) ClusterExists(ctx context.Context, cluster desired.Cluster) (
 	}
 
 	objects, err := notes.List(ctx, cluster.Name+"/")
-	if err != nil || len(objects) > 0 {
-		return err == nil, err
+	if err != nil {
+		return false, fmt.Errorf("search for Quorate's state of %s: %w", cluster.Name, err)
+	}
+	if len(objects) > 0 {
+		return true, nil
 	}
 
 	store, err := a.Buckets(cluster).Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return false, err
 	}
+
 	objects, err = store.Objects(ctx, "config", "")
-	return len(objects) > 0, err
+	if err != nil {
+		return false, fmt.Errorf("search for kops's state of %s: %w", cluster.Name, err)
+	}
+	return len(objects) > 0, nil
 }
 
 // CallerARN returns the ARN of the user's own credentials, before any role is assumed. The assumed role would not identify the
@@ -57,7 +65,7 @@ func (a *Accounts) CallerARN(ctx context.Context, region string) (string, error)
 
 	out, err := clients.STS.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("identify the caller: %w", err)
 	}
 	return aws.ToString(out.Arn), nil
 }
@@ -68,11 +76,19 @@ const probeTimeout = 15 * time.Second
 // Probe checks that EC2 and the state store can be read. It makes two requests for each group of clusters that share a role, a
 // region and a state store. It returns an error, or nil on success, for each cluster name.
 func (a *Accounts) Probe(ctx context.Context, clusters []desired.Cluster) map[string]error {
+	type probeKey struct{ role, externalID, region, stateStore string }
+
 	results := map[string]error{}
-	probed := map[[4]string]error{}
+	probed := map[probeKey]error{}
 	for _, cluster := range clusters {
 		options := a.awsOptions(cluster.Name, cluster.Region)
-		key := [4]string{options.RoleARN, options.ExternalID, cluster.Region, topology.ParentFolder(cluster.ConfigBase)}
+		key := probeKey{
+			role:       options.RoleARN,
+			externalID: options.ExternalID,
+			region:     cluster.Region,
+			stateStore: topology.ParentFolder(cluster.ConfigBase),
+		}
+
 		if _, done := probed[key]; !done {
 			probed[key] = a.probeCluster(ctx, cluster)
 		}
@@ -85,13 +101,16 @@ func (a *Accounts) probeCluster(ctx context.Context, cluster desired.Cluster) er
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 
-	c, err := a.clusterClients(ctx, cluster)
+	opened, err := a.clusterClients(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	if _, err := c.reader.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{MaxResults: aws.Int32(5)}); err != nil {
-		return err
+
+	if _, err := opened.reader.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{MaxResults: aws.Int32(5)}); err != nil {
+		return fmt.Errorf("list the VPCs in %s: %w", cluster.Region, err)
 	}
-	_, err = a.leaseHolder(ctx, cluster)
-	return err
+	if _, err := a.leaseHolder(ctx, cluster); err != nil {
+		return fmt.Errorf("check the lease of %s: %w", cluster.Name, err)
+	}
+	return nil
 }

@@ -2,21 +2,20 @@ package access
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"sync"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsfields"
 	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/desired/templates"
-	"github.com/quorate/quorate/internal/durable"
 )
 
 // ExpandTemplates returns a function that expands templates with a kops binary from the allowed sources. The function works until
 // ctx ends. Results are cached in the user's cache directory.
 func ExpandTemplates(ctx context.Context) templates.ExpandFunc {
-	return func(in templates.Input) ([]byte, []kopsspec.Problem, error) { return expander().Expand(ctx, in) }
+	return func(in templates.Input) ([]byte, []kopsspec.Problem, error) {
+		return expander().Expand(ctx, in)
+	}
 }
 
 var expander = sync.OnceValue(func() *templates.Expander {
@@ -34,8 +33,8 @@ func KopsSchema(ctx context.Context) desired.SchemaFunc {
 // KopsSchema returns a function that asks kops which manifest fields it knows. If a test or the demo replaces kops, it returns
 // Environment.Schema, which may be nil.
 func (p *Provider) KopsSchema(ctx context.Context) desired.SchemaFunc {
-	if e := p.cfg.Environment; e.Renderer != nil || e.Kops != nil {
-		return e.Schema
+	if env := p.cfg.Environment; env.Renderer != nil || env.Kops != nil {
+		return env.Schema
 	}
 	return KopsSchema(ctx)
 }
@@ -43,13 +42,3 @@ func (p *Provider) KopsSchema(ctx context.Context) desired.SchemaFunc {
 var schemaProber = sync.OnceValue(func() *kopsfields.Prober {
 	return &kopsfields.Prober{Find: FindKops, Cache: newUserCache("fields")}
 })
-
-// newUserCache returns a cache in the named folder of the user's cache directory. Without such a directory, the cache is in
-// memory.
-func newUserCache(name string) *durable.Cache {
-	dir, err := os.UserCacheDir()
-	if err != nil {
-		return &durable.Cache{}
-	}
-	return &durable.Cache{Dir: filepath.Join(dir, "quorate", name)}
-}
