@@ -49,16 +49,20 @@ var recordPathPattern = regexp.MustCompile(`^` + recordsDir + `/([^/]+)/(\d{5,})
 
 // parseRecordPath is the inverse of [recordPath]. ok is false for a path that recordPath would not return.
 func parseRecordPath(name string) (cluster string, sequence int, ok bool) {
-	m := recordPathPattern.FindStringSubmatch(name)
-	if m == nil {
+	match := recordPathPattern.FindStringSubmatch(name)
+	if match == nil {
 		return "", 0, false
 	}
 
-	folder, err := strconv.Atoi(m[2])
-	offset, _ := strconv.Atoi(m[3]) // three digits always parse
-	cluster = m[1]
+	folder, err := strconv.Atoi(match[2])
+	if err != nil {
+		return "", 0, false
+	}
+	offset, _ := strconv.Atoi(match[3]) // three digits always parse
+
+	cluster = match[1]
 	sequence = folder*recordsPerFolder + offset
-	return cluster, sequence, err == nil && name == recordPath(cluster, sequence)
+	return cluster, sequence, name == recordPath(cluster, sequence)
 }
 
 var clusterNamePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`)
@@ -69,55 +73,64 @@ type hashedRecord struct {
 	SHA256 string
 }
 
-func (w hashedRecord) link() *Link { return &Link{w.Cluster, w.Sequence, w.SHA256} }
+func (r hashedRecord) link() *Link {
+	return &Link{Cluster: r.Cluster, Sequence: r.Sequence, SHA256: r.SHA256}
+}
 
 // readLatestRecord returns the cluster's record with the highest sequence number, or a zero record if there is none.
-func readLatestRecord(t Tree, cluster string) (hashedRecord, error) {
+func readLatestRecord(tree Tree, cluster string) (hashedRecord, error) {
 	dir := path.Join(recordsDir, cluster)
 	for range 2 { // first the highest folder, then the highest file in it
-		names, err := t.Names(dir)
-		if err != nil || len(names) == 0 {
-			return hashedRecord{}, err
+		names, err := tree.Names(dir)
+		if err != nil {
+			return hashedRecord{}, fmt.Errorf("list %s: %w", dir, err)
 		}
-		// Comparing the lengths first orders the names as numbers.
-		highest := slices.MaxFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) })
-		dir = path.Join(dir, highest)
+		if len(names) == 0 {
+			return hashedRecord{}, nil
+		}
+
+		dir = path.Join(dir, slices.MaxFunc(names, compareAsNumbers))
 	}
-	return readRecord(t, dir)
+	return readRecord(tree, dir)
+}
+
+// compareAsNumbers orders names that are numbers, which may have more digits than they are padded to.
+func compareAsNumbers(a, b string) int {
+	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
 }
 
 // readRecord reads the record at a path. For a damaged file it returns only the cluster, the sequence number and the hash.
-func readRecord(t Tree, name string) (hashedRecord, error) {
-	data, err := t.Read(name)
+func readRecord(tree Tree, name string) (hashedRecord, error) {
+	data, err := tree.Read(name)
 	if err != nil {
-		return hashedRecord{}, err
+		return hashedRecord{}, fmt.Errorf("read a record: %w", err)
 	}
 
 	text := strings.TrimSuffix(string(data), "\n")
-	var r Record
-	if err := json.Unmarshal([]byte(text), &r); err != nil {
-		r = Record{} // Verify reports the damage; new records are still chained to this file
+	var record Record
+	if err := json.Unmarshal([]byte(text), &record); err != nil {
+		record = Record{} // Verify reports the damage; new records are still chained to this file
 	}
-	r.Cluster, r.Sequence, _ = parseRecordPath(name)
-	return hashedRecord{r, sha256Hex([]byte(text))}, nil
+	record.Cluster, record.Sequence, _ = parseRecordPath(name)
+	return hashedRecord{Record: record, SHA256: sha256Hex([]byte(text))}, nil
 }
 
 // readLastLink returns the cluster, sequence number and hash of the newest record from last.json, or nil if that file is
 // missing or damaged.
-func readLastLink(t Tree) (*Link, error) {
-	data, err := t.Read(lastFile)
+func readLastLink(tree Tree) (*Link, error) {
+	data, err := tree.Read(lastFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read the link to the last record: %w", err)
 	}
 
-	var l Link
-	if err := json.Unmarshal(data, &l); err != nil {
+	var link Link
+	if err := json.Unmarshal(data, &link); err != nil {
 		return nil, nil //nolint:nilerr // Verify reports a damaged file; it must not block new records
 	}
-	return &l, nil
+	return &link, nil
 }
 
 // duplicateSearchDepth is how many of a cluster's newest records are searched for the ID of a new one. A push is repeated if its
@@ -134,12 +147,17 @@ func appendRecord(tree Tree, record Record, lastPushed Link) (hashedRecord, erro
 	}
 
 	for n := latest.Sequence; n > max(0, latest.Sequence-duplicateSearchDepth); n-- {
-		if old, err := readRecord(tree, recordPath(record.Cluster, n)); err == nil && old.ID == record.ID {
+		old, err := readRecord(tree, recordPath(record.Cluster, n))
+		if err != nil {
+			continue // Verify reports a missing record; it must not block new ones
+		}
+		if old.ID == record.ID {
 			return old, nil
 		}
 	}
 
-	if record.After, err = readLastLink(tree); err != nil {
+	record.After, err = readLastLink(tree)
+	if err != nil {
 		return hashedRecord{}, err
 	}
 	if record.Identity == nil {
@@ -154,53 +172,69 @@ func appendRecord(tree Tree, record Record, lastPushed Link) (hashedRecord, erro
 		record.Previous = lastPushed.SHA256
 	}
 
+	return writeRecord(tree, record)
+}
+
+// writeRecord writes a record, and names it in last.json and in the note of its commit.
+func writeRecord(tree Tree, record Record) (hashedRecord, error) {
 	data, err := record.encode()
 	if err != nil {
-		return hashedRecord{}, err
+		return hashedRecord{}, fmt.Errorf("encode record %d: %w", record.Sequence, err)
+	}
+	if err := tree.Put(recordPath(record.Cluster, record.Sequence), append(data, '\n')); err != nil {
+		return hashedRecord{}, fmt.Errorf("store record %d: %w", record.Sequence, err)
+	}
+	stored := hashedRecord{Record: record, SHA256: sha256Hex(data)}
+
+	link, err := marshalCanonical(stored.link())
+	if err != nil {
+		return hashedRecord{}, fmt.Errorf("encode the link to record %d: %w", record.Sequence, err)
+	}
+	if err := tree.Put(lastFile, append(link, '\n')); err != nil {
+		return hashedRecord{}, fmt.Errorf("link to record %d: %w", record.Sequence, err)
 	}
 
-	stored := hashedRecord{record, sha256Hex(data)}
-	link, err := marshalCanonical(stored.link())
-	return stored, errors.Join(
-		err,
-		tree.Put(recordPath(stored.Cluster, stored.Sequence), append(data, '\n')),
-		tree.Put(lastFile, append(link, '\n')),
-		tree.EditNote(stored.Commit, func(old string) string { return setNoteLine(old, *stored.link()) }),
-	)
+	nameRecord := func(note string) string { return setNoteLine(note, *stored.link()) }
+	if err := tree.EditNote(record.Commit, nameRecord); err != nil {
+		return hashedRecord{}, fmt.Errorf("edit the note of commit %.10s: %w", record.Commit, err)
+	}
+	return stored, nil
 }
 
 // formatNoteLine returns the line of a commit's note that names a cluster's newest record about that commit. An attacker who
 // deletes that record must therefore edit the note, too.
-func formatNoteLine(l Link) string {
-	return fmt.Sprintf("audit: %s record %d sha256:%s", l.Cluster, l.Sequence, l.SHA256)
+func formatNoteLine(link Link) string {
+	return fmt.Sprintf("audit: %s record %d sha256:%s", link.Cluster, link.Sequence, link.SHA256)
 }
 
 var noteLinePattern = regexp.MustCompile(`^audit: (\S+) record (\d+) sha256:([0-9a-f]{64})$`)
 
 // parseNoteLine is the inverse of [formatNoteLine]. It returns false for any other line.
 func parseNoteLine(text string) (Link, bool) {
-	m := noteLinePattern.FindStringSubmatch(text)
-	if m == nil {
+	match := noteLinePattern.FindStringSubmatch(text)
+	if match == nil {
 		return Link{}, false
 	}
 
-	n, err := strconv.Atoi(m[2])
-	l := Link{m[1], n, m[3]}
-	return l, err == nil && formatNoteLine(l) == text
+	sequence, err := strconv.Atoi(match[2])
+	if err != nil {
+		return Link{}, false
+	}
+
+	link := Link{Cluster: match[1], Sequence: sequence, SHA256: match[3]}
+	return link, formatNoteLine(link) == text
 }
 
-// setNoteLine returns the note with a line for l at its end, and without any earlier audit line for the same cluster.
-func setNoteLine(note string, l Link) string {
+// setNoteLine returns the note with a line for link at its end, and without any earlier audit line for the same cluster.
+func setNoteLine(note string, link Link) string {
 	var lines []string
-	prefix := "audit: " + l.Cluster + " "
 	for text := range strings.Lines(note) {
 		text = strings.TrimRight(text, "\n")
-		if strings.HasPrefix(text, prefix) {
-			if _, ok := parseNoteLine(text); ok {
-				continue
-			}
+		if old, isAuditLine := parseNoteLine(text); !isAuditLine || old.Cluster != link.Cluster {
+			lines = append(lines, text)
 		}
-		lines = append(lines, text)
 	}
-	return strings.Join(append(lines, formatNoteLine(l)), "\n") + "\n"
+
+	lines = append(lines, formatNoteLine(link))
+	return strings.Join(lines, "\n") + "\n"
 }

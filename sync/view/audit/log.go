@@ -100,8 +100,9 @@ func (l *Log) updateSpool(change func(*spool)) error {
 	defer l.mu.Unlock()
 
 	change(&l.spool)
-	for ; len(l.spool.Backlog) > maxBacklog; l.spool.Backlog = l.spool.Backlog[1:] {
+	for len(l.spool.Backlog) > maxBacklog {
 		dropped := l.spool.Backlog[0]
+		l.spool.Backlog = l.spool.Backlog[1:]
 		l.cfg.Log.Error("dropped the oldest audit record, because too many wait; let the service push "+Ref,
 			"cluster", dropped.Cluster,
 			"commit", dropped.Commit,
@@ -154,35 +155,41 @@ func (l *Log) enqueueInterrupted(cluster, reason string) (begun bool, err error)
 	}
 
 	err = l.updateSpool(func(s *spool) {
-		var r Record
-		if r, begun = s.InProgress[cluster]; !begun {
-			return
+		record, found := s.InProgress[cluster]
+		if !found {
+			return // another goroutine has ended it meanwhile
 		}
+
+		begun = true
 		delete(s.InProgress, cluster)
-		if r.validateClusterAndCommit() != nil {
+		if err := record.validateClusterAndCommit(); err != nil {
 			return // it could never be pushed, and would block the records behind it
 		}
 
-		r.Result = Interrupted
-		r.Reason = reason
-		r.Ended = r.Began
-		s.enqueue(r.normalize())
+		record.Result = Interrupted
+		record.Reason = reason
+		record.Ended = record.Began
+		s.enqueue(record.normalize())
 	})
 	return begun, err
 }
 
 // Interrupt ends a reconcile whose progress is unknown. It writes no record if the reconcile never called Begin.
 func (l *Log) Interrupt(ctx context.Context, cluster, reason string) error {
-	if begun, err := l.enqueueInterrupted(cluster, reason); err != nil || !begun {
+	begun, err := l.enqueueInterrupted(cluster, reason)
+	if err != nil {
 		return err
+	}
+	if !begun {
+		return nil
 	}
 	return l.Push(ctx, cluster)
 }
 
 // Begin saves that a reconcile is about to change its cluster, and returns once the state store has the change. The reconcile
 // then leaves a record even if the process is killed. Record, Forget or Interrupt ends it.
-func (l *Log) Begin(r Record) error {
-	return l.updateSpoolDurably(func(s *spool) { s.InProgress[r.Cluster] = l.withDefaults(r) })
+func (l *Log) Begin(record Record) error {
+	return l.updateSpoolDurably(func(s *spool) { s.InProgress[record.Cluster] = l.withDefaults(record) })
 }
 
 // Forget ends a reconcile that neither changed nor refused anything.
@@ -197,35 +204,39 @@ func (l *Log) Forget(cluster string) error {
 
 // Record ends a reconcile, saves its record and pushes it. If the push fails, the error wraps [ErrDeferred]. A record that
 // changed nothing and repeats the cluster's previous one is dropped, or every drift check would record the same refusal again.
-func (l *Log) Record(ctx context.Context, r Record) error {
-	if l.isRepeatedRefusal(r) {
+func (l *Log) Record(ctx context.Context, record Record) error {
+	if l.isRepeatedRefusal(record) {
 		return nil
 	}
-	if err := l.enqueueFinished(r); err != nil {
+	if err := l.enqueueFinished(record); err != nil {
 		return err
 	}
-	return l.Push(ctx, r.Cluster)
+	return l.Push(ctx, record.Cluster)
 }
 
 // Append queues a record that is not about a reconcile, and does not affect a reconcile in progress. It returns once the state
 // store has the record. [Log.Flush] pushes it, unless a recent record has the same ID.
-func (l *Log) Append(r Record) error {
-	r = l.withDefaults(r)
-	if err := r.validateClusterAndCommit(); err != nil {
+func (l *Log) Append(record Record) error {
+	record = l.withDefaults(record)
+	if err := record.validateClusterAndCommit(); err != nil {
 		return err
 	}
-	return l.updateSpoolDurably(func(s *spool) { s.enqueue(r) })
+	return l.updateSpoolDurably(func(s *spool) { s.enqueue(record) })
 }
 
 // Identity returns the account, region and VPC in the cluster's newest pushed record. It is zero if no record has them.
 func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
 	var identity Identity
-	err := l.cfg.Write(ctx, func(t Tree) error { // only reads
-		newest, err := readLatestRecord(t, cluster)
+	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
+		newest, err := readLatestRecord(tree, cluster)
+		if err != nil {
+			return err
+		}
+
 		if newest.Identity != nil {
 			identity = *newest.Identity
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return Identity{}, fmt.Errorf("read the trail of %s: %w", cluster, err)
@@ -241,32 +252,42 @@ func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (i
 	all := slices.Clone(l.spool.Backlog) // read first, because a concurrent push moves records from the backlog to the notes
 	l.mu.Unlock()
 
-	err := l.cfg.Write(ctx, func(t Tree) error { // only reads
+	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
+		latest, err := readLatestRecord(tree, cluster)
+		if err != nil {
+			return err
+		}
+
 		// Walk back from the newest record to the first reconcile of another commit.
-		stored, err := readLatestRecord(t, cluster)
-		for n := stored.Sequence; n > 0 && err == nil; n-- {
+		for n := latest.Sequence; n > 0; n-- {
+			stored, err := readRecord(tree, recordPath(cluster, n))
+			if err != nil {
+				return err
+			}
 			if stored.Manifest != "" && !slices.Contains(commits, stored.Commit) {
 				break
 			}
-			stored, err = readRecord(t, recordPath(cluster, n))
 			all = append(all, stored.Record)
 		}
-		return err
+		return nil
 	})
-	return countChangedResources(all, cluster, commits), err
+	if err != nil {
+		return 0, fmt.Errorf("read the trail of %s: %w", cluster, err)
+	}
+	return countChangedResources(all, cluster, commits), nil
 }
 
 // countChangedResources counts the distinct resources in the steps that applied the commits to the cluster.
 func countChangedResources(records []Record, cluster string, commits []string) int {
 	changed := map[string]bool{}
-	for _, r := range records {
-		appliesCommit := r.Cluster == cluster && slices.Contains(commits, r.Commit)
-		if !appliesCommit || r.Maintenance || r.Result == Refused {
+	for _, record := range records {
+		appliesCommit := record.Cluster == cluster && slices.Contains(commits, record.Commit)
+		if !appliesCommit || record.Maintenance || record.Result == Refused {
 			continue
 		}
-		for _, s := range r.Steps {
-			if s.Effect != "repair" {
-				changed[s.Ref] = true
+		for _, step := range record.Steps {
+			if step.Effect != "repair" {
+				changed[step.Ref] = true
 			}
 		}
 	}
@@ -276,54 +297,54 @@ func countChangedResources(records []Record, cluster string, commits []string) i
 // validateClusterAndCommit checks the two fields that determine where the record is stored: its path and its commit's note.
 func (r Record) validateClusterAndCommit() error {
 	if !clusterNamePattern.MatchString(r.Cluster) || len(r.Cluster) > 253 {
-		return fmt.Errorf("record of %q: not the name of a cluster", r.Cluster)
+		return fmt.Errorf("cannot write an audit record: %q is not the name of a cluster", r.Cluster)
 	}
 	if len(r.Commit) != 40 || strings.Trim(r.Commit, "0123456789abcdef") != "" {
-		return fmt.Errorf("record of %s: %q is no commit hash", r.Cluster, r.Commit)
+		return fmt.Errorf("cannot write an audit record of %s: %q is not a commit hash", r.Cluster, r.Commit)
 	}
 	return nil
 }
 
 // isRepeatedRefusal reports whether a reconcile never called Begin, changed nothing, and has the same content, apart from IDs
 // and times, as the cluster's previous reconcile.
-func (l *Log) isRepeatedRefusal(r Record) bool {
-	r = l.withDefaults(r)
+func (l *Log) isRepeatedRefusal(record Record) bool {
+	record = l.withDefaults(record)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, begun := l.spool.InProgress[r.Cluster]
-	return !begun && !r.hasChanges() && l.spool.Heads[r.Cluster].Fingerprint == r.fingerprint()
+	_, begun := l.spool.InProgress[record.Cluster]
+	return !begun && !record.hasChanges() && l.spool.Heads[record.Cluster].Fingerprint == record.fingerprint()
 }
 
 // enqueueFinished ends the cluster's reconcile in progress and queues its record. It drops a record that changed nothing and
 // repeats the previous one.
-func (l *Log) enqueueFinished(r Record) error {
-	if err := r.validateClusterAndCommit(); err != nil {
+func (l *Log) enqueueFinished(record Record) error {
+	if err := record.validateClusterAndCommit(); err != nil {
 		return err
 	}
 
 	return l.updateSpool(func(s *spool) {
-		r.ID = cmp.Or(s.InProgress[r.Cluster].ID, r.ID)
-		r = l.withDefaults(r)
-		delete(s.InProgress, r.Cluster)
+		record.ID = cmp.Or(s.InProgress[record.Cluster].ID, record.ID)
+		record = l.withDefaults(record)
+		delete(s.InProgress, record.Cluster)
 
-		head := s.Heads[r.Cluster]
-		fingerprint := r.fingerprint()
-		if !r.hasChanges() && head.Fingerprint == fingerprint {
+		head := s.Heads[record.Cluster]
+		fingerprint := record.fingerprint()
+		if !record.hasChanges() && head.Fingerprint == fingerprint {
 			return
 		}
 
-		s.Heads[r.Cluster] = clusterHead{head.Link, fingerprint}
-		s.enqueue(r)
+		s.Heads[record.Cluster] = clusterHead{Link: head.Link, Fingerprint: fingerprint}
+		s.enqueue(record)
 	})
 }
 
 // withDefaults returns the record normalized, with an ID, Quorate's version and the lease holder filled in.
-func (l *Log) withDefaults(r Record) Record {
-	r.ID = cmp.Or(r.ID, rand.Text())
-	r.Version = l.cfg.Version
-	r.Holder = l.cfg.Holder
-	return r.normalize()
+func (l *Log) withDefaults(record Record) Record {
+	record.ID = cmp.Or(record.ID, rand.Text())
+	record.Version = l.cfg.Version
+	record.Holder = l.cfg.Holder
+	return record.normalize()
 }
 
 // Flush pushes all queued records. If a push fails, the error wraps [ErrDeferred] and the cause.
@@ -357,8 +378,8 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 
 	var sent []hashedRecord
 	var tampered []Finding
-	err := l.cfg.Write(ctx, func(t Tree) (err error) {
-		sent, tampered, err = appendRecords(t, records, heads)
+	err := l.cfg.Write(ctx, func(tree Tree) (err error) {
+		sent, tampered, err = appendRecords(tree, records, heads)
 		return err
 	})
 	if err != nil {
@@ -374,38 +395,48 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 
 // appendRecords appends each record to its cluster's hash chain in the tree. tampered has a finding for each cluster whose
 // last pushed record, according to heads, is missing or was edited.
-func appendRecords(t Tree, records []Record, heads map[string]clusterHead) (sent []hashedRecord, tampered []Finding, err error) {
+func appendRecords(tree Tree, records []Record, heads map[string]clusterHead) (sent []hashedRecord, tampered []Finding, err error) {
 	heads = maps.Clone(heads) // Config.Write may try again with the same map
 	for _, record := range records {
 		previous := heads[record.Cluster].Link
-		if previous.Sequence > 0 {
-			if old, err := readRecord(t, recordPath(previous.Cluster, previous.Sequence)); err != nil || old.SHA256 != previous.SHA256 {
-				tampered = append(tampered, Finding{
-					previous.Cluster,
-					previous.Sequence,
-					fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited",
-						previous.Sequence, previous.Cluster),
-				})
-			}
+		if previous.Sequence > 0 && !isIntact(tree, previous) {
+			tampered = append(tampered, Finding{
+				Cluster:  previous.Cluster,
+				Sequence: previous.Sequence,
+				Text: fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited",
+					previous.Sequence, previous.Cluster),
+			})
 		}
 
-		stored, err := appendRecord(t, record, previous)
+		stored, err := appendRecord(tree, record, previous)
 		if err != nil {
 			return nil, nil, fmt.Errorf("append to the trail of %s: %w", record.Cluster, err)
 		}
+
 		sent = append(sent, stored)
 		heads[record.Cluster] = clusterHead{Link: *stored.link()}
 	}
 	return sent, tampered, nil
 }
 
+// isIntact reports whether the tree has the record that link names, with the same content.
+func isIntact(tree Tree, link Link) bool {
+	stored, err := readRecord(tree, recordPath(link.Cluster, link.Sequence))
+	if err != nil {
+		return false
+	}
+	return stored.SHA256 == link.SHA256
+}
+
 // markPushed removes the records from the backlog, and remembers the newest one of each cluster.
 func (l *Log) markPushed(sent []hashedRecord) error {
 	return l.updateSpool(func(s *spool) {
 		for _, stored := range sent {
-			if head := s.Heads[stored.Cluster]; stored.Sequence >= head.Link.Sequence { // a lower number is a duplicate of an earlier push
-				s.Heads[stored.Cluster] = clusterHead{*stored.link(), head.Fingerprint}
+			// A lower number is a duplicate of an earlier push.
+			if head := s.Heads[stored.Cluster]; stored.Sequence >= head.Link.Sequence {
+				s.Heads[stored.Cluster] = clusterHead{Link: *stored.link(), Fingerprint: head.Fingerprint}
 			}
+
 			s.Backlog = slices.DeleteFunc(s.Backlog, func(r Record) bool { return r.ID == stored.ID })
 		}
 	})

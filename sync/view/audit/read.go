@@ -1,13 +1,13 @@
 package audit
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path"
 	"slices"
-	"strings"
 )
 
 // A ReadTree is read-only access to a notes ref. gitrepo.Notes implements it.
@@ -19,42 +19,48 @@ type ReadTree interface {
 }
 
 // Load reads the whole audit trail, all record files and the notes of all commits, from a notes ref.
-func Load(t ReadTree) (Trail, error) {
+func Load(tree ReadTree) (Trail, error) {
 	trail := Trail{Files: map[string][]byte{}, Notes: map[string]string{}}
-	if err := trail.loadFiles(t, Root); err != nil {
+	if err := trail.loadFiles(tree, Root); err != nil {
 		return Trail{}, fmt.Errorf("read the audit trail: %w", err)
 	}
 
-	commits, err := t.Annotated()
+	commits, err := tree.Annotated()
 	if err != nil {
-		return Trail{}, fmt.Errorf("read the audit trail: %w", err)
+		return Trail{}, fmt.Errorf("list the commits that have notes: %w", err)
 	}
+
 	for _, commit := range commits {
-		if trail.Notes[commit], err = t.Note(commit); err != nil {
-			return Trail{}, fmt.Errorf("read the audit trail: note of %s: %w", commit, err)
+		note, err := tree.Note(commit)
+		if err != nil {
+			return Trail{}, fmt.Errorf("read the note of commit %s: %w", commit, err)
 		}
+		trail.Notes[commit] = note
 	}
 	return trail, nil
 }
 
-// loadFiles reads the files below dir into t.Files, recursively. Read returns fs.ErrNotExist for a directory.
+// loadFiles reads the files below dir into t.Files, recursively.
 func (t Trail) loadFiles(tree ReadTree, dir string) error {
 	names, err := tree.Names(dir)
 	if err != nil {
-		return err
+		return fmt.Errorf("list %s: %w", dir, err)
 	}
 
 	for _, name := range names {
 		entry := path.Join(dir, name)
 		data, err := tree.Read(entry)
-		if errors.Is(err, fs.ErrNotExist) {
-			err = t.loadFiles(tree, entry)
-		} else if err == nil {
-			t.Files[entry] = data
+		if errors.Is(err, fs.ErrNotExist) { // the entry is a directory
+			if err := t.loadFiles(tree, entry); err != nil {
+				return err
+			}
+			continue
 		}
 		if err != nil {
-			return err
+			return fmt.Errorf("read %s: %w", entry, err)
 		}
+
+		t.Files[entry] = data
 	}
 	return nil
 }
@@ -68,9 +74,12 @@ func (t Trail) Records() []Record {
 			continue
 		}
 
-		r, err := decodeRecord([]byte(strings.TrimSuffix(string(data), "\n")))
-		if err == nil && r.Cluster == cluster && r.Sequence == sequence {
-			all = append(all, r)
+		record, err := decodeRecord(bytes.TrimSuffix(data, []byte("\n")))
+		if err != nil {
+			continue
+		}
+		if record.Cluster == cluster && record.Sequence == sequence {
+			all = append(all, record)
 		}
 	}
 
@@ -83,13 +92,12 @@ func (t Trail) Records() []Record {
 // Heads returns the sequence number and hash of each cluster's newest record, sorted by cluster. An operator who stores them
 // elsewhere can later detect that the whole trail was rewritten.
 func (t Trail) Heads() []Link {
-	v := verifier{trail: t, chains: map[string][]hashedRecord{}, byLink: map[Link]hashedRecord{}}
-	v.decodeRecords()
-
 	var heads []Link
-	for _, chain := range v.chains {
-		heads = append(heads, *chain[len(chain)-1].link())
+	for _, chain := range newVerifier(t).chains {
+		newest := chain[len(chain)-1]
+		heads = append(heads, *newest.link())
 	}
+
 	slices.SortFunc(heads, func(a, b Link) int { return cmp.Compare(a.Cluster, b.Cluster) })
 	return heads
 }

@@ -11,6 +11,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -157,23 +158,25 @@ type Link struct {
 // they survive a JSON round trip.
 func (r Record) normalize() Record {
 	r.Format = Format
-	for _, text := range []*string{
-		&r.Author, &r.PullRequest, &r.Approver, &r.Override, &r.PreflightOverridden, &r.Trigger, &r.Reason, &r.Version, &r.Holder,
-	} {
-		*text = shortenText(*text)
-	}
 	r.Began = truncateToMillis(r.Began)
 	r.Ended = truncateToMillis(r.Ended)
+
+	texts := []*string{
+		&r.Author, &r.PullRequest, &r.Approver, &r.Override, &r.PreflightOverridden, &r.Trigger, &r.Reason, &r.Version, &r.Holder,
+	}
+	for _, text := range texts {
+		*text = shortenText(*text)
+	}
 
 	steps := r.Steps[:min(len(r.Steps), maxSteps)]
 	r.Omitted += len(r.Steps) - len(steps)
 	r.Steps = nil
-	for _, s := range steps {
-		s.Ref = shortenText(s.Ref)
-		s.Reason = shortenText(s.Reason)
-		s.Zone = shortenText(s.Zone)
-		s.Began = truncateToMillis(s.Began)
-		r.Steps = append(r.Steps, s)
+	for _, step := range steps {
+		step.Ref = shortenText(step.Ref)
+		step.Reason = shortenText(step.Reason)
+		step.Zone = shortenText(step.Zone)
+		step.Began = truncateToMillis(step.Began)
+		r.Steps = append(r.Steps, step)
 	}
 	return r
 }
@@ -205,11 +208,11 @@ func (r Record) fingerprint() string {
 	r.Holder = ""
 
 	for i := range r.Steps {
-		s := &r.Steps[i]
-		s.Began = time.Time{}
-		s.Milliseconds = 0
-		s.Requests = nil
-		s.MoreRequests = 0
+		step := &r.Steps[i]
+		step.Began = time.Time{}
+		step.Milliseconds = 0
+		step.Requests = nil
+		step.MoreRequests = 0
 	}
 
 	data, err := r.encode()
@@ -227,7 +230,7 @@ func (r Record) encode() ([]byte, error) { return marshalCanonical(r) }
 func marshalCanonical(v any) ([]byte, error) {
 	plain, err := json.Marshal(v)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("encode as JSON: %w", err)
 	}
 
 	// Structs are encoded in the order of their fields, so they are turned into maps first.
@@ -235,38 +238,38 @@ func marshalCanonical(v any) ([]byte, error) {
 	decoder.UseNumber()
 	var tree any
 	if err := decoder.Decode(&tree); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("convert JSON to maps: %w", err)
 	}
 
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out) // sorts the keys of maps
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(tree); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("encode as canonical JSON: %w", err)
 	}
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
 }
 
 // decodeRecord parses a record. It fails unless data is byte for byte what [Record.encode] returns for that record.
 func decodeRecord(data []byte) (Record, error) {
-	var r Record
+	var record Record
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&r); err != nil {
+	if err := decoder.Decode(&record); err != nil {
 		return Record{}, err
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return Record{}, fmt.Errorf("something follows the record")
+		return Record{}, errors.New("other data follows the record")
 	}
 
-	reencoded, err := r.encode()
+	reencoded, err := record.encode()
 	if err != nil {
 		return Record{}, err
 	}
 	if !bytes.Equal(reencoded, data) {
-		return Record{}, fmt.Errorf("it is not written as quorate writes it")
+		return Record{}, errors.New("it is not in the canonical form that Quorate writes")
 	}
-	return r, nil
+	return record, nil
 }
 
 // sha256Hex returns the hash by which records are chained.

@@ -41,23 +41,26 @@ type Entry struct {
 
 // Entries returns one entry for each rollout and one for each other record, sorted by end time.
 func (t Trail) Entries() []Entry {
-	var entries []Entry
-	index := map[[2]string]int{}
+	// Clocks can differ between replicas, so only the sequence numbers give the order of a rollout's records.
 	records := t.Records()
 	slices.SortStableFunc(records, func(a, b Record) int { return cmp.Compare(a.Sequence, b.Sequence) })
 
-	for _, r := range records {
-		if r.Rollout == "" {
-			entries = append(entries, Entry{Record: r})
+	type rolloutKey struct{ cluster, rollout string }
+	index := map[rolloutKey]int{}
+
+	var entries []Entry
+	for _, record := range records {
+		if record.Rollout == "" {
+			entries = append(entries, Entry{Record: record})
 			continue
 		}
 
-		key := [2]string{r.Cluster, r.Rollout}
+		key := rolloutKey{cluster: record.Cluster, rollout: record.Rollout}
 		if _, found := index[key]; !found {
 			index[key] = len(entries)
 			entries = append(entries, Entry{})
 		}
-		entries[index[key]].addRecord(r)
+		entries[index[key]].addRecord(record)
 	}
 
 	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Ended.Compare(b.Ended) })
@@ -66,30 +69,32 @@ func (t Trail) Entries() []Entry {
 
 // addRecord adds the next record of a rollout to its entry. A rollout that halted and then resumed has two results, and the
 // later one wins. Until there is a result, or after a resume, the entry gets a synthetic InProgress record.
-func (e *Entry) addRecord(r Record) {
-	if r.Summary != nil {
-		e.Record = r
+func (e *Entry) addRecord(record Record) {
+	if record.Summary != nil {
+		e.Record = record
 		return
 	}
 
-	e.Reconciles = append(e.Reconciles, r)
-	if e.Summary == nil || r.Began.After(e.Ended) {
+	e.Reconciles = append(e.Reconciles, record)
+
+	hasResumed := record.Began.After(e.Ended)
+	if e.Summary == nil || hasResumed {
 		first := e.Reconciles[0]
 		e.Record = Record{
-			Format:      r.Format,
-			ID:          r.Rollout,
-			Rollout:     r.Rollout,
-			Cluster:     r.Cluster,
-			Sequence:    r.Sequence,
+			Format:      record.Format,
+			ID:          record.Rollout,
+			Rollout:     record.Rollout,
+			Cluster:     record.Cluster,
+			Sequence:    record.Sequence,
 			Commit:      first.Commit,
 			Author:      first.Author,
 			PullRequest: first.PullRequest,
 			Approver:    first.Approver,
 			Result:      InProgress,
-			Reason:      r.Reason,
-			Code:        r.Code,
+			Reason:      record.Reason,
+			Code:        record.Code,
 			Began:       first.Began,
-			Ended:       r.Ended,
+			Ended:       record.Ended,
 		}
 	}
 }

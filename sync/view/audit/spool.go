@@ -37,7 +37,8 @@ type clusterHead struct {
 // enqueue adds a record to the backlog, replacing any record with the same ID. It sorts the backlog by end time, and drops the
 // steps of older records beyond maxBacklogSteps.
 func (s *spool) enqueue(r Record) {
-	s.Backlog = append(slices.DeleteFunc(s.Backlog, func(old Record) bool { return old.ID == r.ID }), r)
+	s.Backlog = slices.DeleteFunc(s.Backlog, func(old Record) bool { return old.ID == r.ID })
+	s.Backlog = append(s.Backlog, r)
 	slices.SortFunc(s.Backlog, func(a, b Record) int {
 		return cmp.Or(a.Ended.Compare(b.Ended), a.Began.Compare(b.Began), strings.Compare(a.ID, b.ID))
 	})

@@ -41,9 +41,7 @@ type Finding struct {
 // Verify checks the trail for tampering, and returns the findings sorted by cluster and sequence number. An intact trail has
 // none.
 func (t Trail) Verify() []Finding {
-	v := verifier{trail: t, chains: map[string][]hashedRecord{}, byLink: map[Link]hashedRecord{}}
-	v.decodeRecords()
-
+	v := newVerifier(t)
 	for _, cluster := range slices.Sorted(maps.Keys(v.chains)) {
 		v.checkClusterChain(cluster, v.chains[cluster])
 	}
@@ -65,8 +63,15 @@ type verifier struct {
 	findings []Finding
 }
 
+// newVerifier returns a verifier that has decoded the trail's records.
+func newVerifier(trail Trail) *verifier {
+	v := &verifier{trail: trail, chains: map[string][]hashedRecord{}, byLink: map[Link]hashedRecord{}}
+	v.decodeRecords()
+	return v
+}
+
 func (v *verifier) addFinding(cluster string, sequence int, format string, args ...any) {
-	v.findings = append(v.findings, Finding{cluster, sequence, fmt.Sprintf(format, args...)})
+	v.findings = append(v.findings, Finding{Cluster: cluster, Sequence: sequence, Text: fmt.Sprintf(format, args...)})
 }
 
 // decodeRecords fills chains and byLink from the trail's files. A damaged record is reported, and keeps its position in the
@@ -78,7 +83,7 @@ func (v *verifier) decodeRecords() {
 		}
 		cluster, sequence, ok := parseRecordPath(name)
 		if !ok {
-			v.addFinding("", 0, "%s is no record of the trail", name)
+			v.addFinding("", 0, "%s is not a record, and does not belong in the audit log", name)
 			continue
 		}
 
@@ -92,13 +97,13 @@ func (v *verifier) decodeRecords() {
 			v.addFinding(cluster, sequence, "record %d of %s was edited: it does not end in one line break", sequence, cluster)
 		case record.Cluster != cluster || record.Sequence != sequence:
 			v.addFinding(cluster, sequence,
-				"where record %d of %s should be is record %d of %s",
+				"the file of record %d of %s contains record %d of %s",
 				sequence, cluster, record.Sequence, record.Cluster)
 		}
 
 		record.Cluster = cluster
 		record.Sequence = sequence
-		hashed := hashedRecord{record, sha256Hex([]byte(text))}
+		hashed := hashedRecord{Record: record, SHA256: sha256Hex([]byte(text))}
 		v.chains[cluster] = append(v.chains[cluster], hashed)
 		v.byLink[*hashed.link()] = hashed
 	}
@@ -122,7 +127,7 @@ func (v *verifier) checkClusterChain(cluster string, chain []hashedRecord) {
 		}
 		if first, duplicate := sequenceByID[record.ID]; duplicate && record.ID != "" {
 			v.addFinding(cluster, record.Sequence,
-				"record %d of %s tells of the same reconcile as record %d",
+				"record %d of %s describes the same reconcile as record %d",
 				record.Sequence, cluster, first)
 		}
 		if v.trail.HasCommit != nil && record.Commit != "" && !v.trail.HasCommit(record.Commit) {
@@ -131,7 +136,8 @@ func (v *verifier) checkClusterChain(cluster string, chain []hashedRecord) {
 				record.Sequence, cluster, record.Commit)
 		}
 
-		if record.Result != Command && record.Summary == nil { // commands and rollout results begin long before they are recorded
+		// Commands and the results of rollouts begin long before they are recorded.
+		if record.Result != Command && record.Summary == nil {
 			v.checkTimes(lastReconcile, record)
 			lastReconcile = record
 		}
@@ -158,7 +164,9 @@ func (v *verifier) checkTimes(previous, record hashedRecord) {
 	if record.Ended.Before(record.Began) {
 		v.addFinding(record.Cluster, record.Sequence, "record %d of %s ended before it began", record.Sequence, record.Cluster)
 	}
-	if previous.Sequence > 0 && previous.Holder != record.Holder && record.Began.Before(previous.Ended) {
+
+	hasOtherWriter := previous.Sequence > 0 && previous.Holder != record.Holder
+	if hasOtherWriter && record.Began.Before(previous.Ended) {
 		v.addFinding(record.Cluster, record.Sequence,
 			"record %d of %s began before record %d ended, and another service wrote it (%s, %s): two worked on the cluster at once",
 			record.Sequence, record.Cluster, previous.Sequence, record.Holder, previous.Holder)
@@ -214,13 +222,8 @@ func (v *verifier) checkLastFile(successors map[Link]hashedRecord) {
 		return
 	}
 
-	var last Link
-	reencoded := []byte(nil)
-	err := json.Unmarshal(data, &last)
-	if err == nil {
-		reencoded, err = marshalCanonical(last)
-	}
-	if err != nil || string(reencoded)+"\n" != string(data) {
+	last, isIntact := decodeLastFile(data)
+	if !isIntact {
 		v.addFinding("", 0, "%s, which names the last record, is missing or was edited", lastFile)
 		return
 	}
@@ -245,12 +248,26 @@ func (v *verifier) checkLastFile(successors map[Link]hashedRecord) {
 	}
 }
 
+// decodeLastFile parses last.json. It returns false unless the file is byte for byte what Quorate writes.
+func decodeLastFile(data []byte) (Link, bool) {
+	var last Link
+	if err := json.Unmarshal(data, &last); err != nil {
+		return Link{}, false
+	}
+
+	reencoded, err := marshalCanonical(last)
+	if err != nil {
+		return Link{}, false
+	}
+	return last, string(reencoded)+"\n" == string(data)
+}
+
 // checkCommitNotes checks that the note of each commit names exactly the newest record of each cluster about that commit.
 func (v *verifier) checkCommitNotes() {
 	type noteKey struct{ commit, cluster string }
 	newest := map[noteKey]hashedRecord{}
 	for _, record := range v.allRecords() {
-		newest[noteKey{record.Commit, record.Cluster}] = record
+		newest[noteKey{commit: record.Commit, cluster: record.Cluster}] = record
 	}
 
 	for _, commit := range slices.Sorted(maps.Keys(v.trail.Notes)) {
@@ -260,7 +277,7 @@ func (v *verifier) checkCommitNotes() {
 				continue
 			}
 
-			key := noteKey{commit, link.Cluster}
+			key := noteKey{commit: commit, cluster: link.Cluster}
 			if record, exists := newest[key]; !exists || *record.link() != link {
 				v.addFinding(link.Cluster, link.Sequence,
 					"the note of commit %.12s names record %d of %s, which is missing, was edited, or is not the newest about it",
@@ -281,21 +298,21 @@ func (v *verifier) checkCommitNotes() {
 // reportLosses reports each file that was deleted or changed. Changes of last.json are normal.
 func (v *verifier) reportLosses() {
 	for _, loss := range v.trail.Losses {
-		verb := "taken away"
+		if loss.Path == lastFile && loss.Changed {
+			continue
+		}
+
+		verb := "deleted"
 		if loss.Changed {
 			verb = "changed"
 		}
+		event := fmt.Sprintf("was %s by %s at %s, in commit %.12s of the notes",
+			verb, loss.By, loss.When.UTC().Format(time.RFC3339), loss.Commit)
 
-		cluster, sequence, ok := parseRecordPath(loss.Path)
-		switch {
-		case ok:
-			v.addFinding(cluster, sequence,
-				"record %d of %s was %s by %s at %s, in the commit %.12s of the notes",
-				sequence, cluster, verb, loss.By, loss.When.UTC().Format(time.RFC3339), loss.Commit)
-		case loss.Path != lastFile || !loss.Changed:
-			v.addFinding("", 0,
-				"%s was %s by %s at %s, in the commit %.12s of the notes",
-				loss.Path, verb, loss.By, loss.When.UTC().Format(time.RFC3339), loss.Commit)
+		if cluster, sequence, isRecord := parseRecordPath(loss.Path); isRecord {
+			v.addFinding(cluster, sequence, "record %d of %s %s", sequence, cluster, event)
+		} else {
+			v.addFinding("", 0, "%s %s", loss.Path, event)
 		}
 	}
 }

@@ -77,6 +77,7 @@ func isAllowedTag(key string) bool {
 
 func isDocument(field string) bool { return slices.Contains(documentFields, field) }
 
+// lastKeys returns the last key of a path and the one before it. Each is empty if the path is too short.
 func lastKeys(path []string) (field, parent string) {
 	padded := append([]string{"", ""}, path...)
 	return padded[len(padded)-1], padded[len(padded)-2]

@@ -95,16 +95,18 @@ func (b Bundle) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode the bundle: %w", err)
 	}
+
 	tree, err := decodeTree(data)
 	if err != nil {
 		return nil, fmt.Errorf("redact the bundle: %w", err)
 	}
 
-	return json.MarshalIndent(file[any]{
+	redacted := file[any]{
 		Kind:     kind,
 		Contents: Contents(),
 		Bundle:   redactor{}.redact(nil, tree),
-	}, "", "  ")
+	}
+	return json.MarshalIndent(redacted, "", "  ")
 }
 
 // file is the format of a bundle on disk.

@@ -36,6 +36,7 @@ func (r redactor) redact(path []string, value any) any {
 	}
 }
 
+// redactObject redacts each value, and leaves out omittedFields. A tag may have the name of such a field, and stays.
 func (r redactor) redactObject(path []string, object map[string]any) map[string]any {
 	isTags := slices.Contains(path, "tags")
 
@@ -48,6 +49,7 @@ func (r redactor) redactObject(path []string, object map[string]any) map[string]
 	return kept
 }
 
+// redactText returns the text if it may be kept, and otherwise its placeholder.
 func (r redactor) redactText(path []string, text string) string {
 	if text == "" || isTime(text) || isAllowed(path) {
 		return text
@@ -65,6 +67,7 @@ func (r redactor) redactText(path []string, text string) string {
 	return fmt.Sprintf("redacted-%d", r[text])
 }
 
+// redactDocument redacts a text that holds a JSON object, and keeps its structure.
 func (r redactor) redactDocument(path []string, text string) (document string, isJSON bool) {
 	tree, err := decodeTree([]byte(text))
 	if err != nil {
@@ -72,7 +75,10 @@ func (r redactor) redactDocument(path []string, text string) (document string, i
 	}
 
 	data, err := json.Marshal(r.redact(path, tree))
-	return string(data), err == nil
+	if err != nil {
+		return "", false
+	}
+	return string(data), true
 }
 
 func isTime(text string) bool {
@@ -81,10 +87,13 @@ func isTime(text string) bool {
 }
 
 // decodeTree decodes a JSON object. It does not convert numbers to float64, which would round durations.
-func decodeTree(data []byte) (tree map[string]any, err error) {
+func decodeTree(data []byte) (map[string]any, error) {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 
-	err = decoder.Decode(&tree)
-	return tree, err
+	var tree map[string]any
+	if err := decoder.Decode(&tree); err != nil {
+		return nil, fmt.Errorf("decode a JSON object: %w", err)
+	}
+	return tree, nil
 }

@@ -14,7 +14,7 @@ type etcdMetrics struct {
 
 // addEtcdMetrics creates and registers the etcd metrics.
 func (m *Metrics) addEtcdMetrics() {
-	e := etcdMetrics{
+	etcd := etcdMetrics{
 		size: newGauge("etcd_database_bytes",
 			"Size of the largest database file of an etcd cluster. The quota applies to this size.",
 			"cluster", "etcd"),
@@ -32,36 +32,38 @@ func (m *Metrics) addEtcdMetrics() {
 			"cluster", "etcd", "operation", "outcome"),
 	}
 
-	m.registry.MustRegister(e.size, e.inUse, e.quota, e.noSpace, e.actions)
-	m.etcd = e
-	m.perCluster = append(m.perCluster, e.size.MetricVec, e.inUse.MetricVec, e.quota.MetricVec, e.noSpace.MetricVec, e.actions.MetricVec)
+	m.registry.MustRegister(etcd.size, etcd.inUse, etcd.quota, etcd.noSpace, etcd.actions)
+	m.etcd = etcd
+	m.perCluster = append(m.perCluster,
+		etcd.size.MetricVec, etcd.inUse.MetricVec, etcd.quota.MetricVec, etcd.noSpace.MetricVec, etcd.actions.MetricVec)
 }
 
 // recordReconcile updates the etcd metrics from one reconcile. It removes the gauges if the reconcile did not measure etcd.
-func (e etcdMetrics) recordReconcile(cluster string, r status.Reconcile) {
-	usage := r.EtcdUsage
-	if len(usage) == 0 {
+func (e etcdMetrics) recordReconcile(cluster string, reconcile status.Reconcile) {
+	if len(reconcile.EtcdUsage) == 0 {
 		for _, vec := range []*prometheus.GaugeVec{e.size, e.inUse, e.quota, e.noSpace} {
 			vec.DeletePartialMatch(prometheus.Labels{"cluster": cluster})
 		}
 	}
 
-	for _, u := range usage {
-		e.size.WithLabelValues(cluster, u.Name).Set(float64(u.File))
-		e.inUse.WithLabelValues(cluster, u.Name).Set(float64(u.InUse))
-		e.quota.WithLabelValues(cluster, u.Name).Set(float64(u.Quota))
-		e.noSpace.WithLabelValues(cluster, u.Name).Set(boolToFloat(u.NoSpace))
-		for _, operation := range status.EtcdOperations() { // start at 0, because increase() misses the first value of a series
-			e.actions.WithLabelValues(cluster, u.Name, operation, "done")
-			e.actions.WithLabelValues(cluster, u.Name, operation, "failed")
+	for _, usage := range reconcile.EtcdUsage {
+		e.size.WithLabelValues(cluster, usage.Name).Set(float64(usage.File))
+		e.inUse.WithLabelValues(cluster, usage.Name).Set(float64(usage.InUse))
+		e.quota.WithLabelValues(cluster, usage.Name).Set(float64(usage.Quota))
+		e.noSpace.WithLabelValues(cluster, usage.Name).Set(boolToFloat(usage.NoSpace))
+
+		// The counters start at 0, because increase() misses the first value of a series.
+		for _, operation := range status.EtcdOperations() {
+			e.actions.WithLabelValues(cluster, usage.Name, operation, "done")
+			e.actions.WithLabelValues(cluster, usage.Name, operation, "failed")
 		}
 	}
 
-	for _, a := range r.EtcdMaintenance {
+	for _, action := range reconcile.EtcdMaintenance {
 		outcome := "done"
-		if a.Failed {
+		if action.Failed {
 			outcome = "failed"
 		}
-		e.actions.WithLabelValues(cluster, a.Etcd, a.Operation, outcome).Inc()
+		e.actions.WithLabelValues(cluster, action.Etcd, action.Operation, outcome).Inc()
 	}
 }

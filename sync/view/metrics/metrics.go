@@ -100,7 +100,8 @@ func New(version string) *Metrics {
 			"1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.",
 			"cluster"),
 		quorumMargin: newGauge("quorum_margin",
-			"Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.",
+			"Number of etcd members that can fail before quorum is lost: "+
+				"1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.",
 			"cluster", "etcd"),
 		unhealthyMembers: newGauge("etcd_unhealthy_members",
 			"Number of voting etcd members that are unhealthy or whose health is unknown.",
@@ -136,7 +137,8 @@ func New(version string) *Metrics {
 			"Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.",
 			"cluster", "class"),
 		images: newGauge("image_groups",
-			"Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.",
+			"Number of instance groups, by the state of their AMI: "+
+				"outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.",
 			"cluster", "state"),
 		stopped: newGauge("stopped",
 			"1 if the cluster was stopped on purpose through its manifests.",
@@ -155,6 +157,13 @@ func New(version string) *Metrics {
 		}),
 	}
 
+	m.register(version)
+	m.addEtcdMetrics()
+	return m
+}
+
+// register adds the metrics to the registry, together with those that need no field because they are constant or computed.
+func (m *Metrics) register(version string) {
 	build := newGauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
 	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -171,12 +180,15 @@ func New(version string) *Metrics {
 		m.notifications, m.unpushedRecords, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
+
 	for command := range kopsbin.RunCounts() {
-		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		opts := prometheus.CounterOpts{
 			Name:        "quorate_kops_runs_total",
 			Help:        "Number of kops processes started. Each change to a cluster runs one create and one update.",
 			ConstLabels: prometheus.Labels{"command": command},
-		}, func() float64 { return float64(kopsbin.RunCounts()[command]) }))
+		}
+		countRuns := func() float64 { return float64(kopsbin.RunCounts()[command]) }
+		m.registry.MustRegister(prometheus.NewCounterFunc(opts, countRuns))
 	}
 
 	m.perCluster = []*prometheus.MetricVec{
@@ -185,8 +197,6 @@ func New(version string) *Metrics {
 		m.backup.MetricVec, m.backupMaxAge.MetricVec, m.verification.MetricVec, m.certificate.MetricVec,
 		m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}
-	m.addEtcdMetrics()
-	return m
 }
 
 func newCounter(name, help string, labels ...string) *prometheus.CounterVec {
@@ -221,6 +231,7 @@ func (m *Metrics) countSpooledStatuses() float64 {
 // RecordAWSCall counts one request to AWS. service and operation are the SDK's names.
 func (m *Metrics) RecordAWSCall(service, operation string, throttled bool) {
 	m.awsCalls.WithLabelValues(service, operation).Inc()
+
 	// The lookup creates the series at 0, before the first request is throttled.
 	throttles := m.awsThrottles.WithLabelValues(service, operation)
 	if throttled {

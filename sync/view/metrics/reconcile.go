@@ -25,9 +25,9 @@ func (m *Metrics) SetStatus(s status.Status) {
 		m.quorumMargin.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
 		m.unhealthyMembers.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
 	}
-	for _, q := range s.Health.Etcd {
-		m.quorumMargin.WithLabelValues(s.Name, q.Name).Set(float64(q.Margin()))
-		m.unhealthyMembers.WithLabelValues(s.Name, q.Name).Set(float64(q.Voters - q.Healthy))
+	for _, quorum := range s.Health.Etcd {
+		m.quorumMargin.WithLabelValues(s.Name, quorum.Name).Set(float64(quorum.Margin()))
+		m.unhealthyMembers.WithLabelValues(s.Name, quorum.Name).Set(float64(quorum.Voters - quorum.Healthy))
 	}
 }
 
@@ -44,6 +44,7 @@ func (m *Metrics) Reconciled(s status.Status, took time.Duration, now, due time.
 		m.stopped.WithLabelValues(cluster).Set(boolToFloat(reconcile.Stopped))
 	}
 
+	// A reconcile without a plan knows nothing of drift and images, so their last values stay.
 	if reconcile.Outcome == status.OutcomeLocked || reconcile.Outcome == status.OutcomeError {
 		return
 	}

@@ -21,61 +21,82 @@ type mailReceiver struct {
 
 // newMailReceiver parses a URL such as smtps://user:password@host:465/?from=a@example.com&to=b@example.com,c@example.com. The
 // scheme smtp requires STARTTLS. For a local relay without TLS, add tls=none.
-func newMailReceiver(u *url.URL) (Receiver, error) {
-	query := u.Query()
-	receiver := mailReceiver{host: u.Hostname(), from: query.Get("from"), to: strings.Split(query.Get("to"), ",")}
-	if receiver.from == "" || query.Get("to") == "" {
-		return nil, errors.New("an email receiver needs from and to behind a question mark")
+func newMailReceiver(address *url.URL) (Receiver, error) {
+	query := address.Query()
+	if query.Get("from") == "" || query.Get("to") == "" {
+		return nil, errors.New("an email receiver needs from and to, as in smtps://HOST/?from=ADDRESS&to=ADDRESS")
 	}
 
-	receiver.options = []mail.Option{mail.WithTimeout(sendTimeout)}
-	port := 587
-	switch {
-	case u.Scheme == "smtps":
-		receiver.options = append(receiver.options, mail.WithSSL())
-		port = 465
-	case u.Scheme == "smtp" && query.Get("tls") == "none":
-		receiver.options = append(receiver.options, mail.WithTLSPolicy(mail.NoTLS))
-		port = 25
-	case u.Scheme == "smtp":
-		receiver.options = append(receiver.options, mail.WithTLSPolicy(mail.TLSMandatory))
-	default:
-		return nil, errors.New("the address of an email receiver begins with smtps:// or smtp://")
+	options, err := smtpOptions(address)
+	if err != nil {
+		return nil, err
 	}
 
-	if text := u.Port(); text != "" {
-		var err error
-		if port, err = strconv.Atoi(text); err != nil {
-			return nil, errors.New("the port of the mail server is no number")
-		}
-	}
-	receiver.options = append(receiver.options, mail.WithPort(port))
-
-	if password, set := u.User.Password(); set {
-		receiver.options = append(receiver.options,
-			mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover),
-			mail.WithUsername(u.User.Username()),
-			mail.WithPassword(password))
+	receiver := mailReceiver{
+		host:    address.Hostname(),
+		options: options,
+		from:    query.Get("from"),
+		to:      strings.Split(query.Get("to"), ","),
 	}
 
 	// A trial message finds an invalid address now, and not with the first notification.
 	if _, err := receiver.buildMessage(Notice{}); err != nil {
-		return nil, errors.New("from or to of an email receiver is no address")
+		return nil, errors.New("from and to of an email receiver must be email addresses")
 	}
 	return receiver, nil
 }
 
-func (m mailReceiver) Service() string { return "email" }
-
-func (m mailReceiver) buildMessage(n Notice) (*mail.Msg, error) {
-	message := mail.NewMsg()
-	if err := errors.Join(message.From(m.from), message.To(m.to...)); err != nil {
-		return nil, err
+// smtpOptions returns the encryption, the port and the credentials that the URL of a mail server asks for.
+func smtpOptions(address *url.URL) ([]mail.Option, error) {
+	var encryption mail.Option
+	var port int
+	switch {
+	case address.Scheme == "smtps":
+		encryption = mail.WithSSL()
+		port = 465
+	case address.Scheme == "smtp" && address.Query().Get("tls") == "none":
+		encryption = mail.WithTLSPolicy(mail.NoTLS)
+		port = 25
+	case address.Scheme == "smtp":
+		encryption = mail.WithTLSPolicy(mail.TLSMandatory)
+		port = 587
+	default:
+		return nil, errors.New("the URL of an email receiver must begin with smtps:// or smtp://")
 	}
 
-	title, body := n.formatText()
-	if n.URL != "" {
-		body += "\n\n" + n.URL
+	if text := address.Port(); text != "" {
+		number, err := strconv.Atoi(text)
+		if err != nil {
+			return nil, errors.New("the port of the mail server is not a number")
+		}
+		port = number
+	}
+
+	options := []mail.Option{mail.WithTimeout(sendTimeout), encryption, mail.WithPort(port)}
+	if password, set := address.User.Password(); set {
+		options = append(options,
+			mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover),
+			mail.WithUsername(address.User.Username()),
+			mail.WithPassword(password),
+		)
+	}
+	return options, nil
+}
+
+func (m mailReceiver) Service() string { return "email" }
+
+func (m mailReceiver) buildMessage(notice Notice) (*mail.Msg, error) {
+	message := mail.NewMsg()
+	if err := message.From(m.from); err != nil {
+		return nil, fmt.Errorf("set the sender: %w", err)
+	}
+	if err := message.To(m.to...); err != nil {
+		return nil, fmt.Errorf("set the recipients: %w", err)
+	}
+
+	title, body := notice.formatText()
+	if notice.URL != "" {
+		body += "\n\n" + notice.URL
 	}
 	message.Subject("[quorate] " + title)
 	message.SetBodyString(mail.TypeTextPlain, body+"\n")
@@ -83,15 +104,15 @@ func (m mailReceiver) buildMessage(n Notice) (*mail.Msg, error) {
 }
 
 // Send submits the message to the SMTP server. It does not learn whether the server delivers it.
-func (m mailReceiver) Send(ctx context.Context, n Notice) error {
-	message, err := m.buildMessage(n)
+func (m mailReceiver) Send(ctx context.Context, notice Notice) error {
+	message, err := m.buildMessage(notice)
 	if err != nil {
-		return fmt.Errorf("email: %w: no message can be made of it", ErrRefused)
+		return fmt.Errorf("email: %w: the sender or a recipient is not valid", ErrRefused)
 	}
 
 	client, err := mail.NewClient(m.host, m.options...)
 	if err != nil {
-		return fmt.Errorf("email through %s: %w: the server cannot be asked like that", m.host, ErrRefused)
+		return fmt.Errorf("email through %s: %w: the settings of the mail server are not valid", m.host, ErrRefused)
 	}
 
 	if err := client.DialAndSendWithContext(ctx, message); err != nil {

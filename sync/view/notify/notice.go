@@ -50,9 +50,14 @@ type savedState struct {
 
 // loadState reads the state that an earlier process saved. It discards a damaged document, so notifications may be repeated.
 func loadState(doc *state.Document) savedState {
+	empty := savedState{Clusters: map[string]status.Incidents{}, Outbox: map[string][]queuedNotice{}}
+
 	var saved savedState
-	if doc.Load(&saved) != nil || saved.Clusters == nil || saved.Outbox == nil {
-		return savedState{map[string]status.Incidents{}, map[string][]queuedNotice{}}
+	if err := doc.Load(&saved); err != nil {
+		return empty
+	}
+	if saved.Clusters == nil || saved.Outbox == nil {
+		return empty
 	}
 	return saved
 }

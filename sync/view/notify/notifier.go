@@ -67,30 +67,25 @@ type Notifier struct {
 
 // New returns a Notifier with the state that an earlier process saved. It drops the queues of receivers that are no longer
 // configured.
-func New(c Config) *Notifier {
-	if c.OnResult == nil {
-		c.OnResult = func(string, bool) {}
+func New(cfg Config) *Notifier {
+	if cfg.OnResult == nil {
+		cfg.OnResult = func(string, bool) {}
 	}
 
-	restored := loadState(c.State)
+	restored := loadState(cfg.State)
 	var keys []string
-	for i, r := range c.Receivers {
-		keys = append(keys, outboxKey(i, r))
+	for i, receiver := range cfg.Receivers {
+		keys = append(keys, outboxKey(i, receiver))
 	}
 	maps.DeleteFunc(restored.Outbox, func(key string, _ []queuedNotice) bool { return !slices.Contains(keys, key) })
 
-	return &Notifier{cfg: c, wake: make(chan struct{}, 1), saved: restored}
+	return &Notifier{cfg: cfg, wake: make(chan struct{}, 1), saved: restored}
 }
 
 // Observe must be called with every new status of a cluster. It queues a notification for each event that the status reveals,
 // such as a new problem or a recovery, and returns the events. It saves the queue, but does not wait for delivery.
 func (n *Notifier) Observe(s status.Status) []status.Event {
-	var halted Rollout
-	if s.Operation.Halted && n.cfg.Rollout != nil {
-		if record := n.cfg.Rollout(s.Name); record.State == rollouts.Halted {
-			halted = summarizeRollout(record)
-		}
-	}
+	halted := n.findHaltedRollout(s)
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -130,6 +125,19 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 	return events
 }
 
+// findHaltedRollout returns the cluster's rollout if it has halted, and otherwise zero.
+func (n *Notifier) findHaltedRollout(s status.Status) Rollout {
+	if !s.Operation.Halted || n.cfg.Rollout == nil {
+		return Rollout{}
+	}
+
+	record := n.cfg.Rollout(s.Name)
+	if record.State != rollouts.Halted {
+		return Rollout{}
+	}
+	return summarizeRollout(record)
+}
+
 // Forget drops the open incidents of a cluster that is no longer managed.
 func (n *Notifier) Forget(cluster string) {
 	n.mu.Lock()
@@ -141,7 +149,8 @@ func (n *Notifier) Forget(cluster string) {
 // enqueue adds a notice to the queue of each receiver, and wakes Run. A full queue drops its oldest notice. n.mu must be locked.
 func (n *Notifier) enqueue(notice Notice) {
 	for i, receiver := range n.cfg.Receivers {
-		queue := append(n.saved.Outbox[outboxKey(i, receiver)], queuedNotice{notice, time.Now()})
+		key := outboxKey(i, receiver)
+		queue := append(n.saved.Outbox[key], queuedNotice{Notice: notice, Queued: time.Now()})
 		if len(queue) > maxQueued {
 			n.cfg.Log.Warn("the notification queue is full; dropping the oldest",
 				"service", receiver.Service(),
@@ -151,28 +160,29 @@ func (n *Notifier) enqueue(notice Notice) {
 			n.cfg.OnResult(receiver.Service(), false)
 			queue = queue[1:]
 		}
-		n.saved.Outbox[outboxKey(i, receiver)] = queue
+		n.saved.Outbox[key] = queue
 	}
 
 	select {
 	case n.wake <- struct{}{}:
-	default:
+	default: // Run has been woken already
 	}
 }
 
 // saveState saves the incidents and the queues, and only logs a failure. n.mu must be locked.
 func (n *Notifier) saveState() {
 	if err := n.cfg.State.Save(n.saved); err != nil {
-		n.cfg.Log.Warn("a restart may send notifications again, or not at all", "error", fmt.Errorf("what was notified: %w", err))
+		n.cfg.Log.Warn("a restart may send notifications again, or not at all", "error", fmt.Errorf("save what was notified: %w", err))
 	}
 }
 
 // Run delivers queued notices until ctx is canceled, and then makes a final round within shutdownTimeout. Notices that are still
 // undelivered stay saved for the next process.
 func (n *Notifier) Run(ctx context.Context) {
-	for backoff := initialBackoff; ctx.Err() == nil; {
+	backoff := initialBackoff
+	for ctx.Err() == nil {
 		var retry <-chan time.Time // stays nil, and never fires, if all queues are empty
-		if n.deliverAll(ctx) {
+		if hasPending := n.deliverAll(ctx); hasPending {
 			retry = time.After(backoff)
 			backoff = min(2*backoff, maxBackoff)
 		} else {
@@ -221,21 +231,22 @@ func (n *Notifier) deliverTo(ctx context.Context, receiver Receiver, key string)
 		err := receiver.Send(attemptCtx, queued.Notice)
 		cancel()
 
-		final := err == nil || errors.Is(err, ErrRefused) || time.Since(queued.Queued) > maxRetryAge
 		if err != nil {
+			givenUp := errors.Is(err, ErrRefused) || time.Since(queued.Queued) > maxRetryAge
 			n.cfg.Log.Warn("a notification was not sent",
 				"service", receiver.Service(),
 				"cluster", queued.Notice.Cluster,
 				"kind", queued.Notice.Kind,
-				"givenUp", final,
+				"givenUp", givenUp,
 				"error", err,
 			)
-		}
-		if !final {
-			return
+			if !givenUp {
+				return
+			}
 		}
 
-		n.cfg.OnResult(receiver.Service(), err == nil)
+		isSent := err == nil
+		n.cfg.OnResult(receiver.Service(), isSent)
 		n.dequeue(queued, key)
 		if ctx.Err() != nil {
 			return
@@ -249,7 +260,8 @@ func (n *Notifier) dequeue(queued queuedNotice, key string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 
-	n.saved.Outbox[key] = slices.DeleteFunc(n.saved.Outbox[key], func(other queuedNotice) bool { return other.Notice == queued.Notice })
+	isSame := func(other queuedNotice) bool { return other.Notice == queued.Notice }
+	n.saved.Outbox[key] = slices.DeleteFunc(n.saved.Outbox[key], isSame)
 	if len(n.saved.Outbox[key]) == 0 {
 		delete(n.saved.Outbox, key)
 	}

@@ -26,57 +26,59 @@ type httpReceiver struct {
 
 func newHTTPReceiver(service string, u *url.URL, payload func(Notice) any) (Receiver, error) {
 	if u.Scheme != "https" && u.Scheme != "http" {
-		return nil, errors.New("the address of a " + service + " receiver begins with https://")
+		return nil, errors.New("the URL of a " + service + " receiver must begin with https://")
 	}
 
 	client := &http.Client{
 		Transport:     netutil.Transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	return httpReceiver{service, u, payload, client}, nil
+	return httpReceiver{service: service, url: u, payload: payload, client: client}, nil
 }
 
-func (p httpReceiver) Service() string { return p.service }
+func (r httpReceiver) Service() string { return r.service }
 
 // Send posts the notice once. Errors leave out the response body, which could contain anything.
-func (p httpReceiver) Send(ctx context.Context, n Notice) error {
-	data, err := json.Marshal(p.payload(n))
+func (r httpReceiver) Send(ctx context.Context, notice Notice) error {
+	data, err := json.Marshal(r.payload(notice))
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrRefused, err)
+		return fmt.Errorf("%w: encode the notification: %w", ErrRefused, err)
 	}
 
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.url.String(), bytes.NewReader(data))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url.String(), bytes.NewReader(data))
 	if err != nil {
-		return fmt.Errorf("%w: the address is no address", ErrRefused)
+		return fmt.Errorf("%w: the receiver's URL is not valid", ErrRefused) // err would quote the URL
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "quorate")
 
-	resp, err := p.client.Do(req)
+	resp, err := r.client.Do(req)
 	if err != nil {
-		return fmt.Errorf("%s at %s: %w", p.service, p.url.Host, printable.WithoutURL(err))
+		return fmt.Errorf("%s at %s: %w", r.service, r.url.Host, printable.WithoutURL(err))
 	}
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // read the body, so that the connection can be reused
 
-	switch code := resp.StatusCode; {
-	case code < 300:
+	code := resp.StatusCode
+	if code < http.StatusMultipleChoices {
 		return nil
-	case code < 500 && code != http.StatusTooManyRequests && code != http.StatusRequestTimeout:
-		return fmt.Errorf("%s at %s: %w with HTTP %d", p.service, p.url.Host, ErrRefused, code)
-	default:
-		return fmt.Errorf("%s at %s: HTTP %d", p.service, p.url.Host, code)
 	}
+
+	isTemporary := code >= http.StatusInternalServerError || code == http.StatusTooManyRequests || code == http.StatusRequestTimeout
+	if isTemporary {
+		return fmt.Errorf("%s at %s: HTTP %d", r.service, r.url.Host, code)
+	}
+	return fmt.Errorf("%s at %s: %w with HTTP %d", r.service, r.url.Host, ErrRefused, code)
 }
 
 // slackPayload returns the payload for a Slack incoming webhook. See
 // https://docs.slack.dev/messaging/formatting-message-text#escaping
-func slackPayload(n Notice) any {
+func slackPayload(notice Notice) any {
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace
-	title, body := n.formatText()
+	title, body := notice.formatText()
 	text := "*" + escape(title) + "*\n" + escape(body)
-	if n.URL != "" {
-		text += "\n<" + escape(n.URL) + "|More>"
+	if notice.URL != "" {
+		text += "\n<" + escape(notice.URL) + "|More>"
 	}
 	return map[string]any{"text": text, "unfurl_links": false}
 }
@@ -84,9 +86,9 @@ func slackPayload(n Notice) any {
 // teamsPayload returns an Adaptive Card for the webhook of a Teams workflow. Microsoft has retired the older connectors, which
 // took message cards. See
 // https://learn.microsoft.com/en-us/microsoftteams/platform/webhooks-and-connectors/how-to/connectors-using
-func teamsPayload(n Notice) any {
+func teamsPayload(notice Notice) any {
 	escape := strings.NewReplacer("[", "\\[", "]", "\\]", "*", "\\*", "_", "\\_").Replace // Teams renders Markdown
-	title, body := n.formatText()
+	title, body := notice.formatText()
 
 	card := map[string]any{
 		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
@@ -97,8 +99,8 @@ func teamsPayload(n Notice) any {
 			map[string]any{"type": "TextBlock", "text": escape(body), "wrap": true},
 		},
 	}
-	if n.URL != "" {
-		card["actions"] = []any{map[string]any{"type": "Action.OpenUrl", "title": "More", "url": n.URL}}
+	if notice.URL != "" {
+		card["actions"] = []any{map[string]any{"type": "Action.OpenUrl", "title": "More", "url": notice.URL}}
 	}
 
 	return map[string]any{
@@ -109,34 +111,36 @@ func teamsPayload(n Notice) any {
 	}
 }
 
-// webhookPayload returns the generic JSON payload, which docs/how-to/send-notifications.md describes.
-func webhookPayload(n Notice) any {
-	title, _ := n.formatText()
-	return struct {
-		Title    string    `json:"title"`
-		Cluster  string    `json:"cluster"`
-		Commit   string    `json:"commit"`
-		Kind     Kind      `json:"kind"`
-		Sentence string    `json:"message"`
-		Code     string    `json:"code,omitempty"`
-		Remedy   string    `json:"remedy,omitempty"`
-		Since    time.Time `json:"since"`
-		Over     time.Time `json:"resolved,omitzero"`
-		URL      string    `json:"url,omitempty"`
-		Runbook  string    `json:"runbook"`
-		Rollout  Rollout   `json:"rollout,omitzero"`
-	}{
-		title,
-		n.Cluster,
-		n.Commit,
-		n.Kind,
-		printable.Line(n.Sentence),
-		string(n.Code),
-		printable.Line(n.Remedy),
-		n.Since.UTC(),
-		n.Over.UTC(),
-		n.URL,
-		runbookURL,
-		n.Rollout,
+// A webhookEvent is the generic JSON payload, which docs/how-to/send-notifications.md describes.
+type webhookEvent struct {
+	Title    string    `json:"title"`
+	Cluster  string    `json:"cluster"`
+	Commit   string    `json:"commit"`
+	Kind     Kind      `json:"kind"`
+	Message  string    `json:"message"`
+	Code     string    `json:"code,omitempty"`
+	Remedy   string    `json:"remedy,omitempty"`
+	Since    time.Time `json:"since"`
+	Resolved time.Time `json:"resolved,omitzero"`
+	URL      string    `json:"url,omitempty"`
+	Runbook  string    `json:"runbook"`
+	Rollout  Rollout   `json:"rollout,omitzero"`
+}
+
+func webhookPayload(notice Notice) any {
+	title, _ := notice.formatText()
+	return webhookEvent{
+		Title:    title,
+		Cluster:  notice.Cluster,
+		Commit:   notice.Commit,
+		Kind:     notice.Kind,
+		Message:  printable.Line(notice.Sentence),
+		Code:     string(notice.Code),
+		Remedy:   printable.Line(notice.Remedy),
+		Since:    notice.Since.UTC(),
+		Resolved: notice.Over.UTC(),
+		URL:      notice.URL,
+		Runbook:  runbookURL,
+		Rollout:  notice.Rollout,
 	}
 }

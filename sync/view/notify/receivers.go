@@ -20,7 +20,7 @@ var receiverFactories = map[string]func(*url.URL) (Receiver, error){
 func ReadReceivers(file string) ([]Receiver, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("receivers of notifications: %w", err)
+		return nil, fmt.Errorf("read the receivers of notifications: %w", err)
 	}
 	return ParseReceivers(string(data))
 }
@@ -28,7 +28,7 @@ func ReadReceivers(file string) ([]Receiver, error) {
 // ParseReceivers parses one receiver per line: its type, a space and its URL. Lines that begin with # are comments. URLs are
 // secrets, so errors give the line number instead of the line.
 func ParseReceivers(text string) ([]Receiver, error) {
-	var all []Receiver
+	var receivers []Receiver
 	var errs []error
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
@@ -36,14 +36,18 @@ func ParseReceivers(text string) ([]Receiver, error) {
 			continue
 		}
 
-		r, err := parseReceiver(line)
+		receiver, err := parseReceiver(line)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("receivers of notifications, line %d: %w", i+1, err))
 			continue
 		}
-		all = append(all, r)
+		receivers = append(receivers, receiver)
 	}
-	return all, errors.Join(errs...)
+
+	if len(errs) > 0 {
+		return nil, errors.Join(errs...)
+	}
+	return receivers, nil
 }
 
 func parseReceiver(line string) (Receiver, error) {
@@ -54,8 +58,11 @@ func parseReceiver(line string) (Receiver, error) {
 	}
 
 	u, err := url.Parse(strings.TrimSpace(address))
-	if err != nil || u.Host == "" {
-		return nil, errors.New("what follows " + name + " is no address") // err is left out, because it quotes the URL
+	if err != nil {
+		return nil, fmt.Errorf("%s must be followed by a valid URL", name) // err is left out, because it quotes the URL
+	}
+	if u.Host == "" {
+		return nil, fmt.Errorf("%s must be followed by a URL with a host", name)
 	}
 	return newReceiver(u)
 }

@@ -24,31 +24,55 @@ type Rollout struct {
 	Replaced    int            `json:"replaced"`
 }
 
-func summarizeRollout(r rollouts.Record) Rollout {
-	return Rollout{r.ID, r.Change, r.State, r.PullRequest.URL, r.Approvers, r.Instances, r.Replaced}
+func summarizeRollout(record rollouts.Record) Rollout {
+	return Rollout{
+		ID:          record.ID,
+		Change:      record.Change,
+		State:       record.State,
+		PullRequest: record.PullRequest.URL,
+		Approvers:   record.Approvers,
+		Instances:   record.Instances,
+		Replaced:    record.Replaced,
+	}
 }
 
 // SendRollout queues the notification that a rollout has [Started] or [Finished]. It does not detect duplicates.
-func (n *Notifier) SendRollout(r rollouts.Record, kind Kind) {
-	notice := Notice{Cluster: r.Cluster, Commit: r.Commit, Kind: kind, Since: r.Started, Rollout: summarizeRollout(r)}
-	switch {
-	case kind == Started && r.Approvers != "":
-		notice.Sentence = r.Change + " (approved by " + r.Approvers + ")"
-	case kind == Started:
-		notice.Sentence = r.Change
-	default:
-		notice.Over = r.Ended
-		notice.Sentence = r.Change + ": " + string(r.State) + " after " + r.Duration()
-		if details := cmp.Or(r.Reason.Message, r.Statistics()); details != "" {
-			notice.Sentence += "; " + details
-		}
+func (n *Notifier) SendRollout(record rollouts.Record, kind Kind) {
+	notice := Notice{
+		Cluster: record.Cluster,
+		Commit:  record.Commit,
+		Kind:    kind,
+		Since:   record.Started,
+		Rollout: summarizeRollout(record),
+	}
+
+	if kind == Started {
+		notice.Sentence = describeStart(record)
+	} else {
+		notice.Sentence = describeEnd(record)
+		notice.Over = record.Ended
 	}
 	if n.cfg.PageURL != nil {
-		notice.URL = n.cfg.PageURL(r.Cluster, r.Commit)
+		notice.URL = n.cfg.PageURL(record.Cluster, record.Commit)
 	}
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.enqueue(notice)
 	n.saveState()
+}
+
+func describeStart(record rollouts.Record) string {
+	if record.Approvers == "" {
+		return record.Change
+	}
+	return record.Change + " (approved by " + record.Approvers + ")"
+}
+
+func describeEnd(record rollouts.Record) string {
+	text := record.Change + ": " + string(record.State) + " after " + record.Duration()
+	if details := cmp.Or(record.Reason.Message, record.Statistics()); details != "" {
+		text += "; " + details
+	}
+	return text
 }

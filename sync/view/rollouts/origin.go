@@ -34,7 +34,8 @@ func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stag
 	r.Inherited = map[string]Origin{}
 	for _, stage := range stages {
 		template := topology.LaunchTemplate{Name: stage.Group.Name}.Ref()
-		if !slices.ContainsFunc(plan.Lines, func(l render.Line) bool { return l.Change.Ref == template }) {
+		changesAgain := slices.ContainsFunc(plan.Lines, func(line render.Line) bool { return line.Change.Ref == template })
+		if !changesAgain {
 			r.Inherited[stage.Group.Name] = cmp.Or(last.Inherited[stage.Group.Name], own)
 		}
 	}
@@ -54,12 +55,12 @@ func (r *Record) attributeHalt(stages []render.Stage) {
 
 // Attributed returns the record under the commit that has caused its halt, which is the one to revert.
 func (r Record) Attributed() Record {
-	if o := r.HaltedBy; o.Commit != "" {
-		r.Commit = o.Commit
-		r.Author = o.Author
-		r.PullRequest = o.PullRequest
-		r.Approvers = o.Approvers
-		r.Change = o.Change
+	if origin := r.HaltedBy; origin.Commit != "" {
+		r.Commit = origin.Commit
+		r.Author = origin.Author
+		r.PullRequest = origin.PullRequest
+		r.Approvers = origin.Approvers
+		r.Change = origin.Change
 	}
 	return r
 }

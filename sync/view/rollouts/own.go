@@ -53,8 +53,8 @@ func fingerprintOf(d diff.Difference) Fingerprint {
 }
 
 func listFingerprints(plan render.Plan) (all []Fingerprint) {
-	for _, l := range plan.Lines {
-		for _, d := range l.Change.Differences() {
+	for _, line := range plan.Lines {
+		for _, d := range line.Change.Differences() {
 			all = append(all, fingerprintOf(d))
 		}
 	}
@@ -82,8 +82,8 @@ func (r *Record) findOwnChange(last Record, plan render.Plan, drifted map[topolo
 	}
 
 	var own, pending []diff.Change
-	for _, l := range plan.Lines {
-		pendingPart, ownPart := l.Change.Split(func(d diff.Difference) bool {
+	for _, line := range plan.Lines {
+		pendingPart, ownPart := line.Change.Split(func(d diff.Difference) bool {
 			return slices.Contains(drifted[d.Ref], d.Path) || slices.Contains(last.Planned, fingerprintOf(d))
 		})
 		if ownPart.Effect != diff.None {
@@ -105,28 +105,31 @@ func (r *Record) findOwnChange(last Record, plan render.Plan, drifted map[topolo
 		r.Own.Change = shortenText(render.HeadlineOf(own))
 		r.Own.AlsoPending = shortenText(render.HeadlineOf(pending))
 	}
-	for _, c := range own {
-		r.Own.add(c)
+
+	for _, change := range own {
+		r.Own.add(change)
 	}
 }
 
-func (o *OwnChange) add(c diff.Change) {
-	settings := c.Settings()
-	for _, s := range settings {
-		o.Settings = append(o.Settings, newFingerprint(s.Group, s.Path, s.Want))
+// add notes the settings, the differences and the old instances of one change.
+func (o *OwnChange) add(change diff.Change) {
+	settings := change.Settings()
+	for _, setting := range settings {
+		o.Settings = append(o.Settings, newFingerprint(setting.Group, setting.Path, setting.Want))
 	}
 
 	// A group grows at once, while the copy of its manifest in the state store may wait for a window.
-	if len(settings) > 0 && !slices.ContainsFunc(settings, func(s diff.Setting) bool { return !s.IsGroupSize() }) {
+	editsMoreThanSize := slices.ContainsFunc(settings, func(setting diff.Setting) bool { return !setting.IsGroupSize() })
+	if len(settings) > 0 && !editsMoreThanSize {
 		return
 	}
 
-	for _, d := range c.Differences() {
-		o.Outstanding = append(o.Outstanding, fingerprintOf(d))
+	for _, difference := range change.Differences() {
+		o.Outstanding = append(o.Outstanding, fingerprintOf(difference))
 	}
-	for _, m := range c.Old {
-		if !m.IsInWarmPool() {
-			o.Remaining = append(o.Remaining, m.ID)
+	for _, instance := range change.Old {
+		if !instance.IsInWarmPool() {
+			o.Remaining = append(o.Remaining, instance.ID)
 			o.Instances++
 		}
 	}
@@ -134,7 +137,9 @@ func (o *OwnChange) add(c diff.Change) {
 
 // followsOwnChange reports whether the commit's own change has no result yet. After a halt, that is the result.
 func (r Record) followsOwnChange() bool {
-	return r.Own.State != "" && r.Own.Ended.IsZero() && (r.IsOpen() || r.State != Halted)
+	isUnfinished := r.Own.State != "" && r.Own.Ended.IsZero()
+	endedInHalt := !r.IsOpen() && r.State == Halted
+	return isUnfinished && !endedInHalt
 }
 
 // follow updates the change after a reconcile. current is the cluster's newest record, which may belong to a later commit.
@@ -149,6 +154,7 @@ func (o *OwnChange) follow(target Target, s status.Status, current Record, now t
 	if change.Render != nil {
 		plan = change.Render()
 	}
+
 	isComplete := change.Running != nil && !isRefused(plan) && s.Operation.Kind != status.Restore
 	if !isComplete && !s.Applied { // what the plan lacks may still have to be done
 		return
@@ -201,25 +207,26 @@ func (o *OwnChange) end(result State, message string, now time.Time) {
 
 // OfOwnChange returns the record with the description, progress and result of its commit's own change.
 func (r Record) OfOwnChange() Record {
-	o := r.Own
-	isWholeRollout := o.AlsoPending == "" && r.State != Superseded
-	if o.State == "" || isWholeRollout {
+	own := r.Own
+	isWholeRollout := own.AlsoPending == "" && r.State != Superseded
+	if own.State == "" || isWholeRollout {
 		return r
 	}
 
 	// The quorum and the rollbacks are known only for a rollout as a whole.
-	if o.Instances == 0 || (r.State == Superseded && o.State != Superseded) {
+	outlivesRollout := r.State == Superseded && own.State != Superseded
+	if own.Instances == 0 || outlivesRollout {
 		r.LowestQuorum = Quorum{}
 		r.Rollbacks = nil
 	}
 
-	r.Change = o.Change
-	r.Instances = o.Instances
-	r.Replaced = o.Instances - len(o.Remaining)
-	if r.State == Superseded || !o.Ended.IsZero() {
-		r.State = o.State
-		r.Reason = o.Reason
-		r.Ended = o.Ended
+	r.Change = own.Change
+	r.Instances = own.Instances
+	r.Replaced = own.Instances - len(own.Remaining)
+	if r.State == Superseded || !own.Ended.IsZero() {
+		r.State = own.State
+		r.Reason = own.Reason
+		r.Ended = own.Ended
 	}
 	return r
 }

@@ -39,6 +39,7 @@ func Open(doc *state.Document, log *slog.Logger, onChange func(cluster string, r
 		log.Warn("cannot read the rollout records; running rollouts get new ones", "error", err)
 		t.clusters = nil
 	}
+
 	if t.clusters == nil {
 		t.clusters = map[string][]Record{}
 	}
@@ -56,11 +57,11 @@ type Target struct {
 
 // Start must be called with a reconcile's status before the reconcile changes anything. It opens a record if the plan begins a
 // rollout.
-func (t *Tracker) Start(target Target, s status.Status) {
+func (t *Tracker) Start(target Target, current status.Status) {
 	now := currentTime()
-	t.modifyOpen(target, s, now, func(r *Record) {
-		r.addPlan(s)
-		if s.Reconcile.Change.AppliesPlan && r.Started.IsZero() {
+	t.modifyOpen(target, current, now, func(r *Record) {
+		r.addPlan(current)
+		if current.Reconcile.Change.AppliesPlan && r.Started.IsZero() {
 			r.Started = now
 			r.State = InProgress
 			r.Reason = Reason{}
@@ -70,14 +71,14 @@ func (t *Tracker) Start(target Target, s status.Status) {
 
 // Update must be called with the status after every reconcile. It opens, updates or ends the cluster's record, and reopens a
 // halted rollout (one that stopped because it made something unhealthy) that has resumed.
-func (t *Tracker) Update(target Target, s status.Status) {
-	if s.Reconcile.Outcome == status.OutcomeLocked {
+func (t *Tracker) Update(target Target, current status.Status) {
+	if current.Reconcile.Outcome == status.OutcomeLocked {
 		return
 	}
 
 	last, found := t.Latest(target.Cluster)
 	endedInHalt := found && last.State == Halted && !last.IsOpen()
-	if endedInHalt && last.Digest == target.Digest && hasResumed(s) {
+	if endedInHalt && last.Digest == target.Digest && hasResumed(current) {
 		t.Modify(last, func(r *Record) {
 			r.Ended = time.Time{}
 			r.Published.End = false
@@ -86,12 +87,13 @@ func (t *Tracker) Update(target Target, s status.Status) {
 	}
 
 	now := currentTime()
-	t.modifyOpen(target, s, now, func(r *Record) { r.applyStatus(s, now) })
+	t.modifyOpen(target, current, now, func(r *Record) { r.applyStatus(current, now) })
 
+	// The change of an earlier commit can end in this rollout.
 	records := t.Records(target.Cluster)
 	for _, r := range records {
 		if r.followsOwnChange() {
-			r.Own.follow(target, s, records[0], now)
+			r.Own.follow(target, current, records[0], now)
 			t.Modify(r, func(saved *Record) { saved.Own = r.Own })
 		}
 	}
@@ -105,7 +107,7 @@ func hasResumed(s status.Status) bool {
 
 // modifyOpen applies change to the target's open record, and creates that record if the plan starts a rollout. An open record
 // for other manifests is ended as superseded first.
-func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, change func(*Record)) {
+func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time, change func(*Record)) {
 	last, found := t.Latest(target.Cluster)
 	open := found && last.IsOpen()
 	if open && target.Digest != "" && target.Digest != last.Digest {
@@ -120,30 +122,41 @@ func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, chan
 		return
 	}
 
-	record, needed := newRecord(target, s, last, now)
+	record, needed := newRecord(target, current, last, now)
 	if !needed {
 		return
 	}
-	change(&record)
 
+	change(&record)
+	t.add(record)
+}
+
+// add saves a cluster's newest record, and drops the records beyond maxRecords.
+func (t *Tracker) add(record Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	records := []Record{record}
 	for i, old := range t.clusters[record.Cluster] {
 		if i < maxRecords-1 || old.followsOwnChange() {
-			// Only the newest record keeps its details.
-			old.Summary = nil
-			old.Diff = nil
-			old.Remaining = nil
-			old.Planned = nil
-			if !old.followsOwnChange() {
-				old.Own.Settings = nil
-				old.Own.Outstanding = nil
-			}
-			records = append(records, old)
+			records = append(records, old.withoutDetails())
 		}
 	}
 	t.saveLocked(record.Cluster, records)
+}
+
+// withoutDetails returns the record without the fields that only a cluster's newest record needs.
+func (r Record) withoutDetails() Record {
+	r.Summary = nil
+	r.Diff = nil
+	r.Remaining = nil
+	r.Planned = nil
+
+	if !r.followsOwnChange() {
+		r.Own.Settings = nil
+		r.Own.Outstanding = nil
+	}
+	return r
 }
 
 // newRecord returns the record for a new rollout. It returns false if the plan starts none: the plan is empty, it only corrects
@@ -159,7 +172,8 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 	}
 
 	maintenance := (unchanged && last.State == Succeeded) || change.Maintenance
-	if maintenance && (len(s.Stages) == 0 || !change.AppliesPlan) {
+	replacesInstances := len(s.Stages) > 0 && change.AppliesPlan
+	if maintenance && !replacesInstances {
 		return Record{}, false
 	}
 

@@ -3,6 +3,7 @@ package rollouts
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -43,13 +44,19 @@ func (r *Record) describePlan(plan render.Plan) {
 
 // listSettings lists the edits of the Cluster and the InstanceGroups.
 func listSettings(plan render.Plan) (lines []DiffLine) {
-	for _, l := range plan.Lines {
-		for _, s := range l.Change.Settings() {
+	for _, line := range plan.Lines {
+		for _, setting := range line.Change.Settings() {
 			object := "Cluster"
-			if s.Group != "" {
-				object = "InstanceGroup " + s.Group
+			if setting.Group != "" {
+				object = "InstanceGroup " + setting.Group
 			}
-			lines = append(lines, DiffLine{shortenText(object), shortenText(s.Path), shortenText(s.Have), shortenText(s.Want)})
+
+			lines = append(lines, DiffLine{
+				Resource: shortenText(object),
+				Field:    shortenText(setting.Path),
+				Old:      shortenText(setting.Have),
+				New:      shortenText(setting.Want),
+			})
 		}
 	}
 	return lines
@@ -57,23 +64,30 @@ func listSettings(plan render.Plan) (lines []DiffLine) {
 
 // listFields lists the changes of AWS resources. The same field change in several resources is listed once.
 func listFields(plan render.Plan) (lines []DiffLine) {
-	add := func(l DiffLine) {
-		isSameChange := func(other DiffLine) bool { return other.Field == l.Field && other.Old == l.Old && other.New == l.New }
-		if l.Field == "" || !slices.ContainsFunc(lines, isSameChange) {
-			lines = append(lines, l)
+	add := func(line DiffLine) {
+		isSameChange := func(other DiffLine) bool {
+			return other.Field == line.Field && other.Old == line.Old && other.New == line.New
+		}
+		if line.Field == "" || !slices.ContainsFunc(lines, isSameChange) {
+			lines = append(lines, line)
 		}
 	}
 
-	for _, l := range plan.Lines {
-		resource := shortenText(l.Change.Ref.String())
-		switch l.Change.Effect {
+	for _, line := range plan.Lines {
+		resource := shortenText(line.Change.Ref.String())
+		switch line.Change.Effect {
 		case diff.Create:
 			add(DiffLine{Resource: resource, New: resource})
 		case diff.Delete:
 			add(DiffLine{Resource: resource, Old: resource})
 		default:
-			for _, f := range l.Change.Fields {
-				add(DiffLine{resource, shortenText(f.Path), shortenText(f.Have), shortenText(f.Want)})
+			for _, field := range line.Change.Fields {
+				add(DiffLine{
+					Resource: resource,
+					Field:    shortenText(field.Path),
+					Old:      shortenText(field.Have),
+					New:      shortenText(field.Want),
+				})
 			}
 		}
 	}
@@ -113,11 +127,7 @@ func (r *Record) countInstances(s status.Status) {
 		}
 	}
 
-	r.Remaining = nil
-	for id := range remaining {
-		r.Remaining = append(r.Remaining, id)
-	}
-	slices.Sort(r.Remaining)
+	r.Remaining = slices.Sorted(maps.Keys(remaining))
 	r.Instances = r.Replaced + len(r.Remaining)
 	r.Held = s.Reconcile.Change.Held
 }
@@ -128,9 +138,10 @@ func (r *Record) addReport(s status.Status) {
 		return
 	}
 
-	for _, q := range s.Reconcile.Change.Quorums {
-		if r.Instances > 0 || s.Operation.Kind == status.Restore { // a new cluster starts without healthy members
-			r.trackLowestQuorum(Quorum{q.Healthy, q.Voters})
+	// A new cluster starts without healthy members, which says nothing about its rollout.
+	if r.Instances > 0 || s.Operation.Kind == status.Restore {
+		for _, quorum := range s.Reconcile.Change.Quorums {
+			r.trackLowestQuorum(Quorum{Healthy: quorum.Healthy, Members: quorum.Voters})
 		}
 	}
 
@@ -182,20 +193,31 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 	}
 }
 
+// describeReason converts a condition to a reason. If an earlier commit has caused the halt, the message names it.
 func (r *Record) describeReason(why condition.Condition) Reason {
 	if r.HaltedBy.Commit != "" {
 		why = why.Prefix(fmt.Sprintf("the change of commit %.10s: ", r.HaltedBy.Commit))
 	}
-	return Reason{why.Code, why.About, shortenText(why.Cause()), shortenText(why.Remedy())}
+
+	return Reason{
+		Code:    why.Code,
+		About:   why.About,
+		Message: shortenText(why.Cause()),
+		Remedy:  shortenText(why.Remedy()),
+	}
 }
 
 // nextState returns the rollout's state after a reconcile. A reconcile that failed before it had a plan does not end a halt.
 func (r *Record) nextState(s status.Status) State {
-	hasPlan := s.Reconcile.Outcome != status.OutcomeError
+	isHalted := s.Operation.Halted
+	if s.Reconcile.Outcome == status.OutcomeError {
+		isHalted = r.State == Halted
+	}
+
 	switch {
 	case s.Applied:
 		return Succeeded
-	case !hasPlan && r.State == Halted, hasPlan && s.Operation.Halted:
+	case isHalted:
 		return Halted
 	case s.Sync == status.Blocked, s.Sync == status.Failed:
 		return Blocked

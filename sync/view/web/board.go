@@ -53,7 +53,7 @@ type Head struct {
 // before use.
 func NewBoard(dir string, log *slog.Logger) *Board {
 	return &Board{
-		store:    runStore{dir},
+		store:    runStore{dir: dir},
 		log:      log,
 		now:      time.Now,
 		changed:  make(chan struct{}),
@@ -84,10 +84,10 @@ func (b *Board) nextChange() <-chan struct{} {
 }
 
 // SetPlan stores the plan of a reconcile. Call it before the first step runs.
-func (b *Board) SetPlan(p render.Plan) {
+func (b *Board) SetPlan(plan render.Plan) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.planned[p.Cluster] = newRunFromPlan(p)
+	b.planned[plan.Cluster] = newRunFromPlan(plan)
 }
 
 // UpdateStep updates the outcome of one step in the cluster's running reconcile, if there is one.
@@ -139,11 +139,11 @@ func (b *Board) SetPause(cluster string, pause *state.Pause) {
 func (b *Board) SetHead(commit Commit, units map[string]manifests.Unit, extraClusters ...string) {
 	head := Head{Commit: commit, clusters: slices.Clone(extraClusters)}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
-		for _, p := range units[path].Errors() {
-			head.Problems = append(head.Problems, p.String())
+		for _, problem := range units[path].Errors() {
+			head.Problems = append(head.Problems, problem.String())
 		}
-		for _, c := range units[path].Clusters {
-			head.clusters = append(head.clusters, c.Name)
+		for _, cluster := range units[path].Clusters {
+			head.clusters = append(head.clusters, cluster.Name)
 		}
 	}
 
@@ -164,42 +164,42 @@ func (b *Board) SetHead(commit Commit, units map[string]manifests.Unit, extraClu
 // WrapRecorder returns a Recorder that shows each reconcile on the board and forwards every call to next. subject returns the first
 // line of a commit's message.
 func (b *Board) WrapRecorder(next audit.Recorder, subject func(commit string) string) audit.Recorder {
-	return boardRecorder{b, subject, next}
+	return boardRecorder{Recorder: next, board: b, subject: subject}
 }
 
 // boardRecorder wraps an [audit.Recorder], and mirrors the start and end of each reconcile on a [Board].
 type boardRecorder struct {
+	audit.Recorder
 	board   *Board
 	subject func(commit string) string
-	audit.Recorder
 }
 
 // Begin saves the start of a reconcile in the audit log, and then shows the reconcile as running.
-func (rec boardRecorder) Begin(r audit.Record) error {
-	r.ID = cmp.Or(r.ID, rand.Text())
-	if err := rec.Recorder.Begin(r); err != nil {
+func (rec boardRecorder) Begin(record audit.Record) error {
+	record.ID = cmp.Or(record.ID, rand.Text())
+	if err := rec.Recorder.Begin(record); err != nil {
 		return err
 	}
 
-	subject := rec.subject(r.Commit)
-	rec.updateBoard(r.Cluster, func(b *Board) error {
-		run := b.planned[r.Cluster]
-		run.Record = r
+	subject := rec.subject(record.Commit)
+	rec.updateBoard(record.Cluster, func(b *Board) error {
+		run := b.planned[record.Cluster]
+		run.Record = record
 		run.Subject = subject
-		b.running[r.Cluster] = run
+		b.running[record.Cluster] = run
 		return b.store.write(run)
 	})
 	return nil
 }
 
 // Record stores a finished reconcile for the UI, and then forwards it to the audit log.
-func (rec boardRecorder) Record(ctx context.Context, r audit.Record) error {
-	subject := rec.subject(r.Commit)
-	rec.updateBoard(r.Cluster, func(b *Board) error {
-		r.ID = cmp.Or(r.ID, b.running[r.Cluster].Record.ID, rand.Text())
-		return b.finishRunLocked(r, subject)
+func (rec boardRecorder) Record(ctx context.Context, record audit.Record) error {
+	subject := rec.subject(record.Commit)
+	rec.updateBoard(record.Cluster, func(b *Board) error {
+		record.ID = cmp.Or(record.ID, b.running[record.Cluster].Record.ID, rand.Text())
+		return b.finishRunLocked(record, subject)
 	})
-	return rec.Recorder.Record(ctx, r)
+	return rec.Recorder.Record(ctx, record)
 }
 
 // Forget removes a reconcile that neither changed nor refused anything.
@@ -255,15 +255,15 @@ func (b *Board) takeRunLocked(cluster string) (run Run, begun bool) {
 }
 
 // finishRunLocked stores a finished reconcile, unless it only repeats the previous one. b.mu must be locked.
-func (b *Board) finishRunLocked(r audit.Record, subject string) error {
-	run, begun := b.takeRunLocked(r.Cluster)
+func (b *Board) finishRunLocked(record audit.Record, subject string) error {
+	run, begun := b.takeRunLocked(record.Cluster)
 	if begun {
-		r.Began = run.Record.Began // the file name contains this time
+		record.Began = run.Record.Began // the file name contains this time
 	}
-	run.Record = r
+	run.Record = record
 	run.Subject = subject
 
-	if before := b.store.finishedRuns(r.Cluster, 1); len(before) > 0 && run.isRepeatOf(before[0]) {
+	if before := b.store.finishedRuns(record.Cluster, 1); len(before) > 0 && run.isRepeatOf(before[0]) {
 		return b.store.remove(run)
 	}
 	return b.store.writeAndPrune(run)

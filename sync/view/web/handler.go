@@ -39,62 +39,104 @@ type Config struct {
 
 // Handler serves /healthz, /readyz, /metrics, the pages below /, and the same data as JSON below /api. A request with an unknown
 // host name gets only /healthz and /readyz.
-func Handler(c Config) http.Handler {
-	l := newLinks(c.PublicURL)
+func Handler(cfg Config) http.Handler {
+	urls := newLinks(cfg.PublicURL)
 	mux := http.NewServeMux()
 
-	mux.HandleFunc("GET /healthz", probeHandler(c.Health.Alive))
-	mux.HandleFunc("GET /readyz", probeHandler(c.Health.Ready))
-	mux.Handle("GET /metrics", c.Metrics)
+	mux.HandleFunc("GET /healthz", probeHandler(cfg.Health.Alive))
+	mux.HandleFunc("GET /readyz", probeHandler(cfg.Health.Ready))
+	mux.Handle("GET /metrics", cfg.Metrics)
 	for _, file := range []string{"/assets/style.css", "/assets/live.js", "/assets/icon.svg", "/api/openapi.yaml"} {
 		mux.HandleFunc("GET "+file, func(w http.ResponseWriter, r *http.Request) {
 			http.ServeFileFS(w, r, embeddedFiles, "pages/"+path.Base(file))
 		})
 	}
 
-	mux.HandleFunc("GET /api/events", c.Board.serveEvents)
-	mux.HandleFunc("POST /clusters/{cluster}/check", c.operatorAction(l, c.Check != nil, c.handleCheck))
-	mux.HandleFunc("POST /clusters/{cluster}/pause", c.operatorAction(l, c.Pause != nil, c.handlePause))
-	mux.HandleFunc("POST /clusters/{cluster}/resume", c.operatorAction(l, c.Resume != nil, c.handleResume))
-	for path, v := range c.views() {
-		mux.HandleFunc("GET "+cmp.Or(v.path, path), l.serveHTML(v))
-		mux.HandleFunc("GET /api"+path, l.serveJSON(v))
+	mux.HandleFunc("GET /api/events", cfg.Board.serveEvents)
+	mux.HandleFunc("POST /clusters/{cluster}/check", cfg.operatorAction(urls, cfg.Check != nil, cfg.handleCheck))
+	mux.HandleFunc("POST /clusters/{cluster}/pause", cfg.operatorAction(urls, cfg.Pause != nil, cfg.handlePause))
+	mux.HandleFunc("POST /clusters/{cluster}/resume", cfg.operatorAction(urls, cfg.Resume != nil, cfg.handleResume))
+
+	for _, v := range cfg.views() {
+		mux.HandleFunc("GET "+cmp.Or(v.pagePath, v.path), urls.serveHTML(v))
+		mux.HandleFunc("GET /api"+v.path, urls.serveJSON(v))
 	}
 
 	authorize := requireLoopback
-	if c.SignIn != nil {
-		authorize = (&authenticator{SignIn: *c.SignIn, links: l, sessions: map[string]session{}}).requireSignIn
+	if cfg.SignIn != nil {
+		auth := &authenticator{SignIn: *cfg.SignIn, links: urls, sessions: map[string]session{}}
+		authorize = auth.requireSignIn
 	}
-	return withSecurityHeaders(c.requireKnownHost(http.NewCrossOriginProtection().Handler(authorize(mux))))
+
+	// A request passes these from the last to the first.
+	handler := authorize(mux)
+	handler = http.NewCrossOriginProtection().Handler(handler)
+	handler = cfg.requireKnownHost(handler)
+	return withSecurityHeaders(handler)
 }
 
 // A view is one resource that is served both as an HTML page and as JSON.
 type view struct {
-	path, template string // an empty path means the API's path without /api
+	// path is that of the JSON below /api. The HTML page has the same path without /api, unless pagePath is set.
+	path, pagePath string
+	template       string
 	// buildPage returns false if the resource does not exist.
 	buildPage func(*http.Request) (page, bool)
 }
 
-// views returns all views, by their path below /api.
-func (c Config) views() map[string]view {
-	return map[string]view{
-		"/clusters": {"/{$}", "clusters", func(*http.Request) (page, bool) { return c.Board.indexPage(), true }},
-		"/clusters/{cluster}": {"", "cluster", func(r *http.Request) (page, bool) {
-			p, found := c.Board.clusterPage(r.PathValue("cluster"), c.Plans)
-			p.CanPause = c.Pause != nil
-			return p, found
-		}},
-		"/runs/{cluster}": {"", "runs", func(r *http.Request) (page, bool) { return c.Board.historyPage(r.PathValue("cluster"), "") }},
-		"/runs/{cluster}/{commit}": {"", "runs", func(r *http.Request) (page, bool) {
-			return c.Board.historyPage(r.PathValue("cluster"), r.PathValue("commit"))
-		}},
-		"/runs/{cluster}/{commit}/{id}": {"", "reconcile", func(r *http.Request) (page, bool) {
-			return c.Board.runPage(r.PathValue("cluster"), r.PathValue("commit"), r.PathValue("id"))
-		}},
-		"/plans/{head}": {"", "plans", func(r *http.Request) (page, bool) { return c.Plans.commitPage(r.PathValue("head")) }},
-		"/plans/{head}/{cluster}": {"", "plan", func(r *http.Request) (page, bool) {
-			return c.Plans.planPage(r.PathValue("head"), r.PathValue("cluster"))
-		}},
+// views returns all views.
+func (c Config) views() []view {
+	return []view{
+		{
+			path:      "/clusters",
+			pagePath:  "/{$}",
+			template:  "clusters",
+			buildPage: func(*http.Request) (page, bool) { return c.Board.indexPage(), true },
+		},
+		{
+			path:     "/clusters/{cluster}",
+			template: "cluster",
+			buildPage: func(r *http.Request) (page, bool) {
+				p, found := c.Board.clusterPage(r.PathValue("cluster"), c.Plans)
+				p.CanPause = c.Pause != nil
+				return p, found
+			},
+		},
+		{
+			path:     "/runs/{cluster}",
+			template: "runs",
+			buildPage: func(r *http.Request) (page, bool) {
+				return c.Board.historyPage(r.PathValue("cluster"), "")
+			},
+		},
+		{
+			path:     "/runs/{cluster}/{commit}",
+			template: "runs",
+			buildPage: func(r *http.Request) (page, bool) {
+				return c.Board.historyPage(r.PathValue("cluster"), r.PathValue("commit"))
+			},
+		},
+		{
+			path:     "/runs/{cluster}/{commit}/{id}",
+			template: "reconcile",
+			buildPage: func(r *http.Request) (page, bool) {
+				return c.Board.runPage(r.PathValue("cluster"), r.PathValue("commit"), r.PathValue("id"))
+			},
+		},
+		{
+			path:     "/plans/{head}",
+			template: "plans",
+			buildPage: func(r *http.Request) (page, bool) {
+				return c.Plans.commitPage(r.PathValue("head"))
+			},
+		},
+		{
+			path:     "/plans/{head}/{cluster}",
+			template: "plan",
+			buildPage: func(r *http.Request) (page, bool) {
+				return c.Plans.planPage(r.PathValue("head"), r.PathValue("cluster"))
+			},
+		},
 	}
 }
 
@@ -105,7 +147,7 @@ var errNoReason = errors.New("enter a reason, so that others know why the cluste
 
 // operatorAction returns the handler for a button on a cluster's page. The handler checks that the user is an operator, calls
 // act, and redirects to that page. It responds with 404 if available is false or the cluster is unknown.
-func (c Config) operatorAction(l links, available bool, act func(r *http.Request, cluster string) error) http.HandlerFunc {
+func (c Config) operatorAction(urls links, available bool, act func(r *http.Request, cluster string) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		cluster := r.PathValue("cluster")
 		if !requestUser(r).Operator {
@@ -118,13 +160,14 @@ func (c Config) operatorAction(l links, available bool, act func(r *http.Request
 		}
 
 		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
-		switch err := act(r, cluster); {
+		err := act(r, cluster)
+		switch {
 		case errors.Is(err, errNoReason):
-			l.writeMessagePage(w, http.StatusBadRequest, cluster+" was not paused", err.Error())
+			urls.writeMessagePage(w, http.StatusBadRequest, cluster+" was not paused", err.Error())
 		case err != nil:
-			l.writeMessagePage(w, http.StatusBadGateway, "The state store did not confirm the change", err.Error())
+			urls.writeMessagePage(w, http.StatusBadGateway, "The state store did not confirm the change", err.Error())
 		default:
-			http.Redirect(w, r, l.Link("clusters", cluster), http.StatusSeeOther)
+			http.Redirect(w, r, urls.Link("clusters", cluster), http.StatusSeeOther)
 		}
 	}
 }
@@ -155,7 +198,7 @@ func newLinks(public *url.URL) links {
 	if public == nil {
 		public = &url.URL{Path: "/"}
 	}
-	return links{public.JoinPath("/")} // a URL without a path would produce relative links
+	return links{base: public.JoinPath("/")} // a URL without a path would produce relative links
 }
 
 // withSecurityHeaders adds headers that restrict content sources, MIME sniffing, cross-origin embedding and caching.
@@ -189,7 +232,8 @@ func (l links) serveJSON(v view) http.HandlerFunc {
 	}
 }
 
-const notFoundMessage = "The UI keeps only recent reconciles; run quorate history for older ones. If the service has just started, try again in a few seconds."
+const notFoundMessage = "The UI keeps only recent reconciles; run quorate history for older ones. " +
+	"If the service has just started, try again in a few seconds."
 
 // writeView responds with the view's page, or with 404. It buffers the body, so that an encoding error never sends half a page.
 func (l links) writeView(w http.ResponseWriter, r *http.Request, v view, contentType string, encode func(io.Writer, page) error) {
@@ -256,7 +300,8 @@ var linkedContexts = []string{"quorate/apply/", "quorate/drift/"}
 // Post sets the URL of an apply or drift status that has none, and forwards the status to Next.
 func (l LinkingPoster) Post(ctx context.Context, s commitstatus.Status) error {
 	for _, prefix := range linkedContexts {
-		if cluster, hasPrefix := strings.CutPrefix(s.Context, prefix); hasPrefix && s.URL == "" && clusterNamePattern.MatchString(cluster) {
+		cluster, hasPrefix := strings.CutPrefix(s.Context, prefix)
+		if hasPrefix && s.URL == "" && clusterNamePattern.MatchString(cluster) {
 			s.URL = CommitPageURL(l.PublicURL, cluster, s.Commit)
 		}
 	}

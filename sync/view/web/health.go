@@ -124,14 +124,20 @@ func (h *Health) allObservationsFailed() bool {
 	return len(errs) > 0 && !slices.Contains(errs, nil)
 }
 
+// isWritable reports whether a file can be created in dir, written and removed.
 func isWritable(dir string) bool {
 	_ = os.MkdirAll(dir, 0o700) // it is a cache and may have been deleted; a failure shows below
-	f, err := os.CreateTemp(dir, "ready-*")
+
+	file, err := os.CreateTemp(dir, "ready-*")
 	if err != nil {
 		return false
 	}
-	_, err = f.WriteString("?")
-	return errors.Join(err, f.Close(), os.Remove(f.Name())) == nil
+
+	// The file is closed and removed even if the write fails.
+	_, writeErr := file.WriteString("?")
+	closeErr := file.Close()
+	removeErr := os.Remove(file.Name())
+	return errors.Join(writeErr, closeErr, removeErr) == nil
 }
 
 // probeHandler responds with 200 if check succeeds, and otherwise with 503 and the error.

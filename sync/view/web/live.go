@@ -20,10 +20,14 @@ func (b *Board) serveEvents(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer the events
 	controller := http.NewResponseController(w)
 
-	for event := "changed"; ; { // the board may have changed between the page load and this request
+	event := "changed" // the board may have changed between the page load and this request
+	for {
 		// The channel is taken before the event is sent, so that no change during the pause below is missed.
 		changed := b.nextChange()
-		if _, err := fmt.Fprintf(w, "data: %s\n\n", event); err != nil || controller.Flush() != nil {
+		if _, err := fmt.Fprintf(w, "data: %s\n\n", event); err != nil {
+			return
+		}
+		if err := controller.Flush(); err != nil {
 			return
 		}
 

@@ -17,7 +17,8 @@ var probePaths = map[string]bool{"/healthz": true, "/readyz": true}
 // attacker's name. IP addresses cannot be rebound, and are allowed for the kubelet and Prometheus.
 func (c Config) requireKnownHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if name := normalizeHost(r.Host); !probePaths[r.URL.Path] && !c.isKnownHost(name) {
+		name := normalizeHost(r.Host)
+		if !probePaths[r.URL.Path] && !c.isKnownHost(name) {
 			http.Error(w, "Unknown host name. Allow it with --public-url or --listen-name.", http.StatusMisdirectedRequest)
 			return
 		}
@@ -27,18 +28,24 @@ func (c Config) requireKnownHost(next http.Handler) http.Handler {
 
 // isKnownHost reports whether name is an IP address, localhost, the host of the public URL, or matches [Config.HostNames].
 func (c Config) isKnownHost(name string) bool {
-	if _, err := netip.ParseAddr(name); err == nil || name == "localhost" || strings.HasSuffix(name, ".localhost") {
+	if _, err := netip.ParseAddr(name); err == nil {
+		return true
+	}
+	if name == "localhost" || strings.HasSuffix(name, ".localhost") {
 		return true
 	}
 	if c.PublicURL != nil && name == normalizeHost(c.PublicURL.Host) {
 		return true
 	}
+
 	return slices.ContainsFunc(c.HostNames, func(own string) bool {
-		return name == normalizeHost(own) || (strings.HasPrefix(own, ".") && strings.HasSuffix(name, own))
+		isSubdomain := strings.HasPrefix(own, ".") && strings.HasSuffix(name, own)
+		return name == normalizeHost(own) || isSubdomain
 	})
 }
 
 // normalizeHost returns the name or address in a Host header, in lower case and without port or trailing dot.
 func normalizeHost(host string) string {
-	return strings.ToLower(strings.TrimSuffix((&url.URL{Host: host}).Hostname(), "."))
+	name := (&url.URL{Host: host}).Hostname()
+	return strings.ToLower(strings.TrimSuffix(name, "."))
 }

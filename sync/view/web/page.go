@@ -21,9 +21,12 @@ import (
 var embeddedFiles embed.FS
 
 // contentSecurityPolicy allows only this service's own styles, scripts, images, requests and forms, and forbids framing.
-const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; " +
+	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
-var templates = template.Must(template.New("").Funcs(template.FuncMap{
+var templates = template.Must(template.New("").Funcs(templateFuncs).ParseFS(embeddedFiles, "pages/*.html"))
+
+var templateFuncs = template.FuncMap{
 	"stamp":           func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 	"moment":          func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 	"about":           render.FormatEstimate,
@@ -36,7 +39,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"join":            strings.Join,
 	"trim":            func(name, cluster string) string { return strings.TrimSuffix(name, "."+cluster) },
 	"class":           func(state any) string { return strings.ToLower(fmt.Sprint(state)) },
-}).ParseFS(embeddedFiles, "pages/*.html"))
+}
 
 var guidePath = regexp.MustCompile(`docs/[a-z-]+/[a-z-]+\.md(#[a-z-]+)?`)
 
@@ -67,16 +70,16 @@ func formatStepOutcome(s audit.Step, running bool) string {
 
 // formatMargins describes the etcd members before, during and after the rolling update of one control-plane group. It merges
 // the etcd clusters into one text if they all have the same numbers.
-func formatMargins(all []render.Margin) string {
+func formatMargins(margins []render.Margin) string {
 	var perEtcd, unnamed []string
-	for _, m := range all {
-		perEtcd = append(perEtcd, "etcd "+m.String())
-		m.Etcd = "etcd"
-		unnamed = append(unnamed, m.String())
+	for _, margin := range margins {
+		perEtcd = append(perEtcd, "etcd "+margin.String())
+		margin.Etcd = "etcd"
+		unnamed = append(unnamed, margin.String())
 	}
 
-	if unnamed = slices.Compact(unnamed); len(unnamed) == 1 {
-		return unnamed[0]
+	if distinct := slices.Compact(unnamed); len(distinct) == 1 {
+		return distinct[0]
 	}
 	return strings.Join(perEtcd, " · ")
 }
@@ -123,18 +126,25 @@ func (l links) Link(parts ...string) string {
 	return u.String()
 }
 
+// indexData is the content of the page that lists all clusters.
+type indexData struct {
+	Clusters []Cluster `json:"clusters"`
+	Head     Head      `json:"head,omitzero"`
+	// Others are clusters that are no longer managed but still have a history.
+	Others []string `json:"others,omitempty"`
+}
+
 // indexPage returns the page that lists all clusters.
 func (b *Board) indexPage() page {
 	all, head, others := b.listClusters()
 	return page{
 		Title: "Clusters",
 		State: summarizeMostUrgent(all),
-		Data: struct {
-			Clusters []Cluster `json:"clusters"`
-			Head     Head      `json:"head,omitzero"`
-			// Others are clusters that are no longer managed but still have a history.
-			Others []string `json:"others,omitempty"`
-		}{append([]Cluster{}, all...), head, others},
+		Data: indexData{
+			Clusters: append([]Cluster{}, all...), // so that JSON shows [] and not null
+			Head:     head,
+			Others:   others,
+		},
 	}
 }
 
@@ -154,6 +164,14 @@ func summarizeMostUrgent(all []Cluster) string {
 // maxRecentItems is the number of reconciles, and of pull request plans, that a cluster's page lists.
 const maxRecentItems = 5
 
+// clusterData is the content of a cluster's page.
+type clusterData struct {
+	Cluster
+	Runs    []Run         `json:"runs,omitempty"`
+	Plans   []render.Page `json:"plans,omitempty"`
+	Warning *Warning      `json:"warning,omitempty"`
+}
+
 // clusterPage returns the page with a cluster's current state, or false if the cluster is not managed. plans may be nil.
 func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
 	all, head, _ := b.listClusters()
@@ -166,13 +184,21 @@ func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
 		Title: cluster,
 		State: all[i].Tone(),
 		Path:  []breadcrumb{{Name: cluster}},
-		Data: struct {
-			Cluster
-			Runs    []Run         `json:"runs,omitempty"`
-			Plans   []render.Page `json:"plans,omitempty"`
-			Warning *Warning      `json:"warning,omitempty"`
-		}{all[i], b.store.finishedRuns(cluster, maxRecentItems), plans.listByCluster(cluster), head.Warning},
+		Data: clusterData{
+			Cluster: all[i],
+			Runs:    b.store.finishedRuns(cluster, maxRecentItems),
+			Plans:   plans.listByCluster(cluster),
+			Warning: head.Warning,
+		},
 	}, true
+}
+
+// historyData is the content of the page with a cluster's reconciles.
+type historyData struct {
+	Cluster string   `json:"cluster"`
+	Commit  string   `json:"commit,omitempty"`
+	Now     *Cluster `json:"now,omitempty"`
+	Runs    []Run    `json:"runs"`
 }
 
 // historyPage returns the page with a cluster's reconciles, limited to one commit unless commit is empty. It returns false if
@@ -181,22 +207,15 @@ func (b *Board) historyPage(cluster, commit string) (page, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	var data struct {
-		Cluster string   `json:"cluster"`
-		Commit  string   `json:"commit,omitempty"`
-		Now     *Cluster `json:"now,omitempty"`
-		Runs    []Run    `json:"runs"`
-	}
-	data.Cluster = cluster
-	data.Commit = commit
-
-	p := page{Title: "History of " + cluster, Path: []breadcrumb{{cluster, "clusters/" + cluster}, {Name: "History"}}}
-	if commit != "" {
-		p.Title = cluster + " at " + shortHash(commit)
-		p.Path = []breadcrumb{p.Path[0], {"History", "runs/" + cluster}, {Name: shortHash(commit)}}
-	}
-
 	matchesCommit := func(hash string) bool { return commit == "" || commit == hash }
+
+	data := historyData{Cluster: cluster, Commit: commit, Runs: []Run{}}
+	for _, run := range b.store.finishedRuns(cluster, maxRunsPerCluster) {
+		if matchesCommit(run.Record.Commit) {
+			data.Runs = append(data.Runs, run)
+		}
+	}
+
 	current := b.clusterLocked(cluster)
 	_, hasStatus := b.statuses[cluster]
 	statusMatches := hasStatus && matchesCommit(current.Commit.Hash)
@@ -205,11 +224,24 @@ func (b *Board) historyPage(cluster, commit string) (page, bool) {
 		data.Now = &current
 	}
 
-	data.Runs = append([]Run{}, slices.DeleteFunc(b.store.finishedRuns(cluster, maxRunsPerCluster), func(r Run) bool {
-		return !matchesCommit(r.Record.Commit)
-	})...)
-	p.Data = data
-	return p, data.Now != nil || len(data.Runs) > 0
+	history := page{
+		Title: "History of " + cluster,
+		Path:  []breadcrumb{clusterCrumb(cluster), {Name: "History"}},
+		Data:  data,
+	}
+	if commit != "" {
+		history.Title = cluster + " at " + shortHash(commit)
+		history.Path = []breadcrumb{clusterCrumb(cluster), historyCrumb(cluster), {Name: shortHash(commit)}}
+	}
+	return history, data.Now != nil || len(data.Runs) > 0
+}
+
+func clusterCrumb(cluster string) breadcrumb {
+	return breadcrumb{Name: cluster, At: "clusters/" + cluster}
+}
+
+func historyCrumb(cluster string) breadcrumb {
+	return breadcrumb{Name: "History", At: "runs/" + cluster}
 }
 
 // runPage returns the page of one finished or running reconcile, or false if it is not stored.
@@ -228,9 +260,9 @@ func (b *Board) runPage(cluster, commit, id string) (page, bool) {
 		Title: "Reconcile of " + cluster + " at " + shortHash(commit) + ", " + began,
 		Data:  runs[i],
 		Path: []breadcrumb{
-			{cluster, "clusters/" + cluster},
-			{"History", "runs/" + cluster},
-			{shortHash(commit), "runs/" + cluster + "/" + commit},
+			clusterCrumb(cluster),
+			historyCrumb(cluster),
+			{Name: shortHash(commit), At: "runs/" + cluster + "/" + commit},
 			{Name: began},
 		},
 	}, true

@@ -38,35 +38,35 @@ var commitHashPattern = regexp.MustCompile(`^[0-9a-f]{40}$`)
 
 func (s *Plans) filePath(head, cluster string) (string, error) {
 	if !commitHashPattern.MatchString(head) || !clusterNamePattern.MatchString(cluster) {
-		return "", fmt.Errorf("plan of %q at %q: not the name of a cluster and a commit", cluster, head)
+		return "", fmt.Errorf("%q and %q are not the name of a cluster and a commit hash", cluster, head)
 	}
 	return filepath.Join(s.dir, head, cluster+".json"), nil
 }
 
 // Save stores a plan, replacing any earlier one for the same commit and cluster. A failure is only logged, because the plan is
 // also posted on the pull request.
-func (s *Plans) Save(p render.Page) {
+func (s *Plans) Save(plan render.Page) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.writeAndPrune(p); err != nil {
-		s.log.Warn("the page of a plan was not kept", "cluster", p.Cluster, "commit", p.Head, "error", err)
+	if err := s.writeAndPrune(plan); err != nil {
+		s.log.Warn("the page of a plan was not kept", "cluster", plan.Cluster, "commit", plan.Head, "error", err)
 	}
 }
 
 // writeAndPrune writes a plan, truncated to maxPlanText at a line break, and then deletes the oldest plans.
-func (s *Plans) writeAndPrune(p render.Page) error {
-	file, err := s.filePath(p.Head, p.Cluster)
+func (s *Plans) writeAndPrune(plan render.Page) error {
+	file, err := s.filePath(plan.Head, plan.Cluster)
 	if err != nil {
 		return err
 	}
 
-	if len(p.Plan) > maxPlanText {
-		kept := p.Plan[:maxPlanText]
-		p.Plan = kept[:strings.LastIndexByte(kept, '\n')+1] + "Cut here: the plan is too long for this page.\n"
+	if len(plan.Plan) > maxPlanText {
+		kept := plan.Plan[:maxPlanText]
+		plan.Plan = kept[:strings.LastIndexByte(kept, '\n')+1] + "Cut here: the plan is too long for this page.\n"
 	}
 
-	if err := durable.WriteJSON(file, p); err != nil {
-		return err
+	if err := durable.WriteJSON(file, plan); err != nil {
+		return fmt.Errorf("write the plan: %w", err)
 	}
 	return s.pruneOldest()
 }
@@ -74,13 +74,18 @@ func (s *Plans) writeAndPrune(p render.Page) error {
 // pruneOldest deletes the oldest plans beyond maxPlans.
 func (s *Plans) pruneOldest() error {
 	files, err := filepath.Glob(filepath.Join(s.dir, "*", "*.json"))
-	if err != nil || len(files) <= maxPlans {
-		return err
+	if err != nil {
+		return fmt.Errorf("list the stored plans: %w", err)
+	}
+	if len(files) <= maxPlans {
+		return nil
 	}
 
 	var errs []error
 	for _, file := range sortByAge(files)[:len(files)-maxPlans] {
-		errs = append(errs, os.Remove(file))
+		if err := os.Remove(file); err != nil {
+			errs = append(errs, fmt.Errorf("delete an old plan: %w", err))
+		}
 		_ = os.Remove(filepath.Dir(file)) // fails while the directory has other plans
 	}
 	return errors.Join(errs...)
@@ -99,12 +104,18 @@ func sortByAge(files []string) []string {
 	return files
 }
 
-func (s *Plans) readPlan(head, cluster string) (p render.Page, found bool) {
+// readPlan returns the stored plan of a cluster at a commit, or false if there is none that can be read.
+func (s *Plans) readPlan(head, cluster string) (render.Page, bool) {
 	file, err := s.filePath(head, cluster)
-	if err != nil || durable.ReadJSON(file, &p) != nil {
-		return p, false
+	if err != nil {
+		return render.Page{}, false
 	}
-	return p, p.Head == head && p.Cluster == cluster
+
+	var plan render.Page
+	if err := durable.ReadJSON(file, &plan); err != nil {
+		return render.Page{}, false
+	}
+	return plan, plan.Head == head && plan.Cluster == cluster
 }
 
 // listByCommit returns the plans of a commit, sorted by cluster.
@@ -116,8 +127,9 @@ func (s *Plans) listByCommit(head string) []render.Page {
 	files, _ := filepath.Glob(filepath.Join(s.dir, head, "*.json")) // Glob fails only for a malformed pattern
 	var all []render.Page
 	for _, file := range files {
-		if p, ok := s.readPlan(head, strings.TrimSuffix(filepath.Base(file), ".json")); ok {
-			all = append(all, p)
+		cluster := strings.TrimSuffix(filepath.Base(file), ".json")
+		if plan, found := s.readPlan(head, cluster); found {
+			all = append(all, plan)
 		}
 	}
 	return all
@@ -134,11 +146,11 @@ func (s *Plans) listByCluster(cluster string) []render.Page {
 	var all []render.Page
 	for _, file := range slices.Backward(sortByAge(files)) {
 		head := filepath.Base(filepath.Dir(file))
-		p, found := s.readPlan(head, cluster)
-		isSamePullRequest := func(newer render.Page) bool { return newer.PullRequest == p.PullRequest }
+		plan, found := s.readPlan(head, cluster)
+		isSamePullRequest := func(newer render.Page) bool { return newer.PullRequest == plan.PullRequest }
 		if found && !slices.ContainsFunc(all, isSamePullRequest) {
-			p.Plan = "" // the text is long, and the list does not show it
-			all = append(all, p)
+			plan.Plan = "" // the text is long, and the list does not show it
+			all = append(all, plan)
 		}
 		if len(all) == maxRecentItems {
 			break
@@ -147,13 +159,21 @@ func (s *Plans) listByCluster(cluster string) []render.Page {
 	return all
 }
 
+// planPage returns the page with a cluster's plan at a commit, or false if there is none.
 func (s *Plans) planPage(head, cluster string) (page, bool) {
-	p, found := s.readPlan(head, cluster)
+	plan, found := s.readPlan(head, cluster)
+	if !found {
+		return page{}, false
+	}
+
 	return page{
 		Title: "Plan of " + cluster + " at " + shortHash(head),
-		Data:  p,
-		Path:  []breadcrumb{{"Plans of " + shortHash(head), "plans/" + head}, {Name: cluster}},
-	}, found
+		Data:  plan,
+		Path: []breadcrumb{
+			{Name: "Plans of " + shortHash(head), At: "plans/" + head},
+			{Name: cluster},
+		},
+	}, true
 }
 
 // commitPage returns the page that lists the plans of a commit, or false if there are none.

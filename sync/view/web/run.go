@@ -62,18 +62,21 @@ func (r Run) isRepeatOf(previous Run) bool {
 		return false
 	}
 
+	sameCommit := r.Record.Commit == previous.Record.Commit
 	sameOutcome := r.Record.Result == previous.Record.Result && r.Record.Code == previous.Record.Code
-	sameStep := func(a, b audit.Step) bool { return a.Ref == b.Ref && a.Code == b.Code }
-	return r.Record.Commit == previous.Record.Commit && sameOutcome && slices.EqualFunc(r.Record.Steps, previous.Record.Steps, sameStep)
+	sameSteps := slices.EqualFunc(r.Record.Steps, previous.Record.Steps, func(a, b audit.Step) bool {
+		return a.Ref == b.Ref && a.Code == b.Code
+	})
+	return sameCommit && sameOutcome && sameSteps
 }
 
 // newRunFromPlan returns a run with the plan's summary, its risk class, and the reason for each step's position.
-func newRunFromPlan(p render.Plan) Run {
-	run := Run{Plan: p.Summary(), OrderReasons: map[string]string{}}
-	if p.Risk != diff.RiskNothing {
-		run.Risk = p.Risk.String()
+func newRunFromPlan(plan render.Plan) Run {
+	run := Run{Plan: plan.Summary(), OrderReasons: map[string]string{}}
+	if plan.Risk != diff.RiskNothing {
+		run.Risk = plan.Risk.String()
 	}
-	for _, line := range p.Lines {
+	for _, line := range plan.Lines {
 		run.OrderReasons[line.Change.Ref.String()] = line.OrderReason
 	}
 	return run

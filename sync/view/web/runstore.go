@@ -29,37 +29,41 @@ var (
 	runIDPattern       = regexp.MustCompile(`^[A-Za-z0-9]{1,64}$`)
 )
 
-func (s runStore) filePath(r Run) (string, error) {
-	if !clusterNamePattern.MatchString(r.Record.Cluster) || !runIDPattern.MatchString(r.Record.ID) {
-		return "", fmt.Errorf("page of %q: not the name of a cluster and a run", r.Record.Cluster)
+func (s runStore) filePath(run Run) (string, error) {
+	if !clusterNamePattern.MatchString(run.Record.Cluster) || !runIDPattern.MatchString(run.Record.ID) {
+		return "", fmt.Errorf("%q and %q are not the name of a cluster and the ID of a reconcile", run.Record.Cluster, run.Record.ID)
 	}
-	return filepath.Join(s.dir, r.Record.Cluster, fmt.Sprintf("%015d-%s.json", r.Record.Began.UnixMilli(), r.Record.ID)), nil
+
+	name := fmt.Sprintf("%015d-%s.json", run.Record.Began.UnixMilli(), run.Record.ID)
+	return filepath.Join(s.dir, run.Record.Cluster, name), nil
 }
 
-func (s runStore) write(r Run) error {
-	file, err := s.filePath(r)
+func (s runStore) write(run Run) error {
+	file, err := s.filePath(run)
 	if err != nil {
 		return err
 	}
-	return durable.WriteJSON(file, r)
+	return durable.WriteJSON(file, run)
 }
 
 // writeAndPrune writes a finished run, and deletes the cluster's oldest runs beyond maxRunsPerCluster.
-func (s runStore) writeAndPrune(r Run) error {
-	if err := s.write(r); err != nil {
+func (s runStore) writeAndPrune(run Run) error {
+	if err := s.write(run); err != nil {
 		return err
 	}
 
-	files := s.listFiles(r.Record.Cluster)
+	files := s.listFiles(run.Record.Cluster)
 	var errs []error
 	for _, file := range files[:max(0, len(files)-maxRunsPerCluster)] {
-		errs = append(errs, os.Remove(file))
+		if err := os.Remove(file); err != nil {
+			errs = append(errs, fmt.Errorf("delete an old reconcile: %w", err))
+		}
 	}
 	return errors.Join(errs...)
 }
 
-func (s runStore) remove(r Run) error {
-	file, err := s.filePath(r)
+func (s runStore) remove(run Run) error {
+	file, err := s.filePath(run)
 	if err != nil {
 		return err
 	}
@@ -92,40 +96,58 @@ func (s runStore) finishedRuns(cluster string, limit int) []Run {
 		if len(runs) == limit {
 			break
 		}
-		var run Run
-		if durable.ReadJSON(file, &run) == nil && !run.Running() {
+
+		if run, isReadable := readRun(file); isReadable && !run.Running() {
 			runs = append(runs, run)
 		}
 	}
 	return runs
 }
 
+// readRun returns the run in a file, or false if the file cannot be read.
+func readRun(file string) (Run, bool) {
+	var run Run
+	if err := durable.ReadJSON(file, &run); err != nil {
+		return Run{}, false
+	}
+	return run, true
+}
+
+// belongsAt reports whether the store would write the run to that file.
+func (s runStore) belongsAt(run Run, file string) bool {
+	expected, err := s.filePath(run)
+	if err != nil {
+		return false
+	}
+	return expected == file
+}
+
 // open creates the directory, and marks unfinished runs as interrupted. It deletes invalid files, and the oldest runs beyond
 // maxRunsTotal. That loses nothing, because the audit log has the same data.
 func (s runStore) open() error {
 	if err := durable.MakeCacheDir(filepath.Dir(s.dir), s.dir); err != nil {
-		return fmt.Errorf("pages: %w", err)
+		return fmt.Errorf("create the folder for reconciles: %w", err)
 	}
 
 	files := s.listFiles("*")
 	for i, file := range files {
-		var run Run
-		err := durable.ReadJSON(file, &run)
-		expectedPath, pathErr := s.filePath(run)
-		isValid := err == nil && pathErr == nil && expectedPath == file
-		overLimit := i < len(files)-maxRunsTotal
+		run, isReadable := readRun(file)
+		isValid := isReadable && s.belongsAt(run, file)
+		isOverLimit := i < len(files)-maxRunsTotal
 
 		switch {
-		case !isValid || overLimit:
-			err = os.RemoveAll(file) // a temporary file no longer exists if this loop has just rewritten its run
+		case !isValid || isOverLimit:
+			// RemoveAll accepts a missing file. A temporary one no longer exists if this loop has just rewritten its run.
+			if err := os.RemoveAll(file); err != nil {
+				return fmt.Errorf("delete an old or damaged reconcile: %w", err)
+			}
 		case run.Running():
 			run.Record.Result = audit.Interrupted
 			run.Record.Ended = run.Record.Began
 			run.Record.Reason = "the service stopped in the middle of this reconcile; each of its steps may have happened"
-			err = s.write(run)
-		}
-		if err != nil {
-			return fmt.Errorf("pages: %w", err)
+			if err := s.write(run); err != nil {
+				return fmt.Errorf("mark a reconcile as interrupted: %w", err)
+			}
 		}
 	}
 	return nil

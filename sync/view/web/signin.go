@@ -57,6 +57,8 @@ const (
 // publicPaths need no sign-in. They reveal nothing about a cluster, except for /metrics, which the network must protect.
 var publicPaths = []string{"/healthz", "/readyz", "/metrics", "/assets/style.css", "/assets/live.js", "/assets/icon.svg"}
 
+var errUnknownAttempt = errors.New("the sign-in was started in another browser, or has expired")
+
 // userKey is the context key for the user of a request.
 type userKey struct{}
 
@@ -72,15 +74,22 @@ func withUser(r *http.Request, u user) *http.Request {
 // requireLoopback is the access control without sign-in. Clients on this host are operators. Other clients get only publicPaths.
 func requireLoopback(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		from, err := netip.ParseAddrPort(r.RemoteAddr)
-		if !slices.Contains(publicPaths, r.URL.Path) && (err != nil || !from.Addr().Unmap().IsLoopback()) {
-			http.Error(w,
-				"Without sign-in, the UI is only served to localhost. Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md.",
-				http.StatusForbidden)
+		if !slices.Contains(publicPaths, r.URL.Path) && !isFromLoopback(r) {
+			const message = "Without sign-in, the UI is only served to localhost. " +
+				"Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md."
+			http.Error(w, message, http.StatusForbidden)
 			return
 		}
 		next.ServeHTTP(w, withUser(r, user{Operator: true}))
 	})
+}
+
+func isFromLoopback(r *http.Request) bool {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err != nil {
+		return false
+	}
+	return from.Addr().Unmap().IsLoopback()
 }
 
 // An authenticator signs users in with OpenID Connect, and keeps their sessions in memory.
@@ -108,7 +117,7 @@ func (a *authenticator) requireSignIn(next http.Handler) http.Handler {
 			next.ServeHTTP(w, withUser(r, u))
 		case slices.Contains(publicPaths, r.URL.Path):
 			next.ServeHTTP(w, r)
-		case r.Method == http.MethodGet && !strings.HasPrefix(r.URL.Path, "/api/") && r.Header.Get("Sec-Fetch-Mode") != "cors":
+		case isPageLoad(r):
 			a.startSignIn(w, r)
 		default:
 			w.Header().Set("WWW-Authenticate", "Bearer")
@@ -116,6 +125,12 @@ func (a *authenticator) requireSignIn(next http.Handler) http.Handler {
 		}
 	})
 	return mux
+}
+
+// isPageLoad reports whether a browser is navigating to a page, and so can follow a redirect to the identity provider.
+func isPageLoad(r *http.Request) bool {
+	isFromProgram := strings.HasPrefix(r.URL.Path, "/api/") || r.Header.Get("Sec-Fetch-Mode") == "cors"
+	return r.Method == http.MethodGet && !isFromProgram
 }
 
 // authenticate returns the user of a request, from a bearer ID token or else from the session cookie.
@@ -150,7 +165,9 @@ func (a *authenticator) startSignIn(w http.ResponseWriter, r *http.Request) {
 	state := rand.Text()
 	verifier := oauth2.GenerateVerifier()
 	a.setCookie(w, attemptCookiePrefix+state, verifier+"."+url.QueryEscape(r.URL.Path), signInTimeout)
-	http.Redirect(w, r, client.AuthCodeURL(state, oidc.Nonce(state), oauth2.S256ChallengeOption(verifier)), http.StatusFound)
+
+	signInURL := client.AuthCodeURL(state, oidc.Nonce(state), oauth2.S256ChallengeOption(verifier))
+	http.Redirect(w, r, signInURL, http.StatusFound)
 }
 
 // handleCallback handles the redirect from the identity provider. It creates a session, and redirects to the page that the user
@@ -166,7 +183,7 @@ func (a *authenticator) handleCallback(w http.ResponseWriter, r *http.Request) {
 	now := time.Now()
 	a.mu.Lock()
 	maps.DeleteFunc(a.sessions, func(_ string, s session) bool { return now.After(s.expires) })
-	a.sessions[id] = session{u, now.Add(sessionLifetime)}
+	a.sessions[id] = session{user: u, expires: now.Add(sessionLifetime)}
 	a.mu.Unlock()
 
 	a.setCookie(w, sessionCookie, id, sessionLifetime)
@@ -176,34 +193,41 @@ func (a *authenticator) handleCallback(w http.ResponseWriter, r *http.Request) {
 
 // finishSignIn exchanges the authorization code for an ID token. It returns the token's user and the path that startSignIn
 // saved.
-func (a *authenticator) finishSignIn(r *http.Request) (u user, returnPath string, err error) {
+func (a *authenticator) finishSignIn(r *http.Request) (signedIn user, returnPath string, err error) {
 	state := r.FormValue("state")
-	cookie, err := r.Cookie(attemptCookiePrefix + state)
-	if err != nil || state == "" {
-		return u, "", errors.New("the sign-in was started in another browser, or has expired")
+	if state == "" {
+		return user{}, "", errUnknownAttempt
 	}
+	cookie, err := r.Cookie(attemptCookiePrefix + state)
+	if err != nil {
+		return user{}, "", errUnknownAttempt
+	}
+	verifier, escapedPath, _ := strings.Cut(cookie.Value, ".")
 
-	verifier, path, _ := strings.Cut(cookie.Value, ".")
 	if refused := r.FormValue("error"); refused != "" {
-		return u, "", fmt.Errorf("the identity provider says %s", cmp.Or(r.FormValue("error_description"), refused))
+		return user{}, "", fmt.Errorf("the identity provider says %s", cmp.Or(r.FormValue("error_description"), refused))
 	}
 
 	client, err := a.oauthConfig(r.Context())
 	if err != nil {
-		return u, "", err
+		return user{}, "", err
 	}
 	token, err := client.Exchange(withProviderClient(r.Context()), r.FormValue("code"), oauth2.VerifierOption(verifier))
 	if err != nil {
-		return u, "", fmt.Errorf("the identity provider does not confirm it: %w", err)
+		return user{}, "", fmt.Errorf("the identity provider does not confirm the sign-in: %w", err)
 	}
 
 	idToken, _ := token.Extra("id_token").(string)
-	if u, err = a.verifyIDToken(r.Context(), idToken, state); err != nil {
-		return u, "", err
+	signedIn, err = a.verifyIDToken(r.Context(), idToken, state)
+	if err != nil {
+		return user{}, "", err
 	}
 
-	returnPath, err = url.QueryUnescape(path)
-	return u, returnPath, err
+	returnPath, err = url.QueryUnescape(escapedPath)
+	if err != nil {
+		return user{}, "", fmt.Errorf("read the page to return to: %w", err)
+	}
+	return signedIn, returnPath, nil
 }
 
 // verifyIDToken returns the user of a valid ID token, or an error if that user is neither a viewer nor an operator. An empty
@@ -213,14 +237,18 @@ func (a *authenticator) verifyIDToken(ctx context.Context, raw, nonce string) (u
 	if err != nil {
 		return user{}, err
 	}
+
 	token, err := provider.Verifier(&oidc.Config{ClientID: a.ClientID}).Verify(ctx, raw)
 	if err != nil {
-		return user{}, err
+		return user{}, fmt.Errorf("verify the ID token: %w", err)
+	}
+	if nonce != "" && token.Nonce != nonce {
+		return user{}, errors.New("the ID token belongs to another sign-in")
 	}
 
 	claims := map[string]any{}
-	if err := token.Claims(&claims); err != nil || (nonce != "" && token.Nonce != nonce) {
-		return user{}, errors.Join(errors.New("the identity provider's token is of another sign-in"), err)
+	if err := token.Claims(&claims); err != nil {
+		return user{}, fmt.Errorf("read the claims of the ID token: %w", err)
 	}
 
 	// The last of these claims that is set wins.
@@ -235,10 +263,12 @@ func (a *authenticator) verifyIDToken(ctx context.Context, raw, nonce string) (u
 	isMemberOfAny := func(allowed []string) bool {
 		return slices.ContainsFunc(allowed, func(group string) bool { return group == "*" || slices.Contains(groups, any(group)) })
 	}
-	if operator := isMemberOfAny(a.Operators); operator || isMemberOfAny(a.Viewers) {
-		return user{name, operator}, nil
+
+	isOperator := isMemberOfAny(a.Operators)
+	if !isOperator && !isMemberOfAny(a.Viewers) {
+		return user{}, fmt.Errorf("%s is in none of the groups that may see these pages", name)
 	}
-	return user{}, fmt.Errorf("%s is in none of the groups that may see these pages", name)
+	return user{Name: name, Operator: isOperator}, nil
 }
 
 // discoverProvider runs OIDC discovery on first use and caches the result, so that the service can start while the provider is
@@ -282,12 +312,13 @@ func (a *authenticator) oauthConfig(ctx context.Context) (oauth2.Config, error) 
 	}
 
 	secret, err := a.Secret()
-	scopes := []string{oidc.ScopeOpenID, "profile", "email"}
-	var metadata struct {
-		Scopes []string `json:"scopes_supported"`
+	if err != nil {
+		return oauth2.Config{}, fmt.Errorf("read the client secret: %w", err)
 	}
+
 	// Providers that do not list the groups scope reject it, and send the groups without it.
-	if provider.Claims(&metadata) == nil && slices.Contains(metadata.Scopes, "groups") {
+	scopes := []string{oidc.ScopeOpenID, "profile", "email"}
+	if supportsScope(provider, "groups") {
 		scopes = append(scopes, "groups")
 	}
 
@@ -297,7 +328,18 @@ func (a *authenticator) oauthConfig(ctx context.Context) (oauth2.Config, error) 
 		Endpoint:     provider.Endpoint(),
 		RedirectURL:  a.absoluteURL("signin"),
 		Scopes:       scopes,
-	}, err
+	}, nil
+}
+
+// supportsScope reports whether the provider's discovery document lists the scope.
+func supportsScope(provider *oidc.Provider, scope string) bool {
+	var metadata struct {
+		Scopes []string `json:"scopes_supported"`
+	}
+	if err := provider.Claims(&metadata); err != nil {
+		return false
+	}
+	return slices.Contains(metadata.Scopes, scope)
 }
 
 func (a *authenticator) signOut(w http.ResponseWriter, r *http.Request) {

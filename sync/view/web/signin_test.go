@@ -102,7 +102,7 @@ func TestConcurrentSignInsFromTwoPages(t *testing.T) {
 		}
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, r)
-		if !strings.Contains(w.Body.String(), "the identity provider does not confirm it") { // the state was valid, so the code exchange was tried
+		if !strings.Contains(w.Body.String(), "the identity provider does not confirm the sign-in") { // the state was valid, so the code exchange was tried
 			t.Errorf("got status %d and body %s, want a failed code exchange", w.Code, w.Body)
 		}
 	}
@@ -127,7 +127,7 @@ func TestClientSecretIsNotSentToARedirectTarget(t *testing.T) {
 	must(t, err)
 	r, w := httptest.NewRequest(http.MethodGet, "http://localhost/signin?code=x&state="+to.Query().Get("state"), nil), httptest.NewRecorder()
 	r.AddCookie(redirect.Cookies()[0])
-	if handler.ServeHTTP(w, r); !strings.Contains(w.Body.String(), "the identity provider does not confirm it") {
+	if handler.ServeHTTP(w, r); !strings.Contains(w.Body.String(), "the identity provider does not confirm the sign-in") {
 		t.Errorf("got status %d and body %s, want a failed code exchange", w.Code, w.Body)
 	}
 }
