@@ -119,7 +119,7 @@ func (o *historyOptions) printHistory(w io.Writer, args []string) error {
 		if len(args) == 1 {
 			ofCluster = " of " + args[0]
 		}
-		_, err := fmt.Fprintf(w, "No record%s in this time.\n", ofCluster)
+		_, err := fmt.Fprintf(w, "The audit log has no record%s in this period.\n", ofCluster)
 		return err
 	}
 
@@ -225,9 +225,8 @@ func formatStep(step audit.Step) string {
 	if step.Reason != "" {
 		parts[0] += ", " + appendCode(step.Reason, step.Code)
 	}
-	if q := step.Quorum; q != nil {
-		parts = append(parts, fmt.Sprintf("etcd-%s: %s, %d of %d healthy, %d after, %d needed",
-			q.Cluster, q.Answer, q.HealthyNow, q.Voters, q.HealthyAfter, q.Majority))
+	if step.Quorum != nil {
+		parts = append(parts, step.Quorum.String())
 	}
 	for _, request := range step.Requests {
 		parts = append(parts, request.Operation+" "+request.ID)
@@ -304,7 +303,7 @@ func printVerification(w io.Writer, output string, findings []audit.Finding, hea
 	}
 	if len(findings) == 0 {
 		for _, h := range heads {
-			fmt.Fprintf(w, "%s: ok, the last of %d records is %s\n", h.Cluster, h.Sequence, h.SHA256)
+			fmt.Fprintf(w, "%s: ok, the last of %d records has the SHA-256 %s\n", h.Cluster, h.Sequence, h.SHA256)
 		}
 	}
 	return nil

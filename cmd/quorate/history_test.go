@@ -89,7 +89,7 @@ func TestHistoryVerifyFindsTampering(t *testing.T) {
 		},
 		"the last record is removed": {
 			tamper: removeLast,
-			want:   `record 2 of small.example.com was taken away by Eve at `,
+			want:   `record 2 of small.example.com was deleted by Eve at `,
 		},
 		"the history of the notes is dropped too": {
 			tamper: removeLast + dropHistory,

@@ -153,7 +153,7 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 		fmt.Fprintln(w, "wrote", f.Name)
 	}
 	if len(cluster.Omitted) > 0 {
-		fmt.Fprintf(w, "not taken, and not opened: %s\n", strings.Join(cluster.Omitted, ", "))
+		fmt.Fprintf(w, "these stay in the state store, and were neither read nor exported: %s\n", strings.Join(cluster.Omitted, ", "))
 	}
 
 	binary, findKopsErr := access.FindKops(c.Context(), cluster.KopsVersion)

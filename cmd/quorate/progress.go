@@ -47,7 +47,7 @@ func (p *progress) formatCount(decor.Statistics) string {
 	defer p.mu.Unlock()
 
 	if p.steps == 0 {
-		return fmt.Sprintf("reconcile %d: all made, coming up", p.reconciles)
+		return fmt.Sprintf("reconcile %d: waiting until the cluster is ready", p.reconciles)
 	}
 	return fmt.Sprintf("reconcile %d: %d of %d done", p.reconciles, p.done, p.steps)
 }

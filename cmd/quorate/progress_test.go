@@ -90,6 +90,6 @@ func TestProgressShowsBarOnTerminal(t *testing.T) {
 	p.recordOutcome(subnetCreated)
 	out.await(t, "reconcile 2: 1 of 1 done")
 	p.startReconcile(0)
-	out.await(t, "reconcile 3: all made, coming up")
+	out.await(t, "reconcile 3: waiting until the cluster is ready")
 	p.stop()
 }

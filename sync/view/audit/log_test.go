@@ -327,7 +327,7 @@ func TestNotesHistoryShowsWhoRemovedARecord(t *testing.T) {
 	eve := strings.TrimSpace(u.git("-C", u.dir, "commit-tree", "-p", tip, "-m", "Notes", before))
 	u.git("-C", u.dir, "update-ref", "refs/notes/quorate", eve)
 	found := u.loadTrail().Verify()
-	if len(found) != 1 || !strings.HasPrefix(found[0].Text, "record 2 of ha.example.com was taken away by Eve at ") {
+	if len(found) != 1 || !strings.HasPrefix(found[0].Text, "record 2 of ha.example.com was deleted by Eve at ") {
 		t.Errorf("findings = %v, want only that Eve removed record 2", found)
 	}
 }

@@ -140,6 +140,12 @@ type Quorum struct {
 	Majority     int    `json:"majority"`
 }
 
+// String describes the decision for operators.
+func (q Quorum) String() string {
+	return fmt.Sprintf("quorum check of etcd %s: %s (%d of %d members healthy, %d without this node, %d needed)",
+		q.Cluster, q.Answer, q.HealthyNow, q.Voters, q.HealthyAfter, q.Majority)
+}
+
 // A Request is one request to AWS. Its ID finds it in CloudTrail.
 type Request struct {
 	Operation string `json:"operation"`

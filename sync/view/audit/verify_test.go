@@ -231,17 +231,17 @@ func TestFindingMessages(t *testing.T) {
 			return b
 		}, `record 2 of ha.example.com was edited: json: unknown field "a"`},
 		"dropped": {func(b Trail) Trail { delete(b.Files, ha(2)); return b }, "record 2 of ha.example.com is missing"},
-		"moved":   {func(b Trail) Trail { b.Files[ha(2)], b.Files[ha(3)] = b.Files[ha(3)], b.Files[ha(2)]; return b }, "where record 2 of ha.example.com should be is record 3 of ha.example.com"},
+		"moved":   {func(b Trail) Trail { b.Files[ha(2)], b.Files[ha(3)] = b.Files[ha(3)], b.Files[ha(2)]; return b }, "the file of record 2 of ha.example.com contains record 3 of ha.example.com"},
 		"an unknown commit": {func(b Trail) Trail { b.HasCommit = func(string) bool { return false }; return b },
 			"record 1 of ha.example.com is about commit aaaaaaaaaaaa, which is not in this clone"},
-		"something else": {func(b Trail) Trail { b.Files[Root+"/readme"] = nil; return b }, "audit/readme is no record of the trail"},
+		"something else": {func(b Trail) Trail { b.Files[Root+"/readme"] = nil; return b }, "audit/readme is not a record, and does not belong in the audit log"},
 		"two services": {func(b Trail) Trail {
 			return forge(t, b, "ha.example.com", 5, func(r *Record) { r.Holder, r.Began = "host/2", morning })
 		}, "record 5 of ha.example.com began before record 4 ended, and another service wrote it (host/2, host/1): two worked on the cluster at once"},
 		"lost": {func(b Trail) Trail {
 			b.Losses = []LostFile{{Path: ha(7), Commit: strings.Repeat("c", 40), By: "Eve", When: morning}}
 			return b
-		}, "record 7 of ha.example.com was taken away by Eve at 2026-03-01T08:00:00Z, in the commit cccccccccccc of the notes"},
+		}, "record 7 of ha.example.com was deleted by Eve at 2026-03-01T08:00:00Z, in commit cccccccccccc of the notes"},
 		"a fork": {func(b Trail) Trail {
 			return forge(t, b, "ha.example.com", 5, func(r *Record) { r.After = &Link{"ha.example.com", 4, ""} })
 		}, "record 4 of ha.example.com, after which record 5 of ha.example.com was written, is missing or was edited"},

@@ -15,10 +15,10 @@ const minBackupFailureAge = 24 * time.Hour
 // of a backup. A copy is an etcd-manager backup or a volume snapshot.
 func checkBackups(f Facts) []Finding {
 	var found []Finding
-	for _, c := range f.Backups {
-		found = append(found, checkBackupAge(c, f.At))
-		if c.Status != nil {
-			found = append(found, checkVerification(*c.Status, f.At))
+	for _, times := range f.Backups {
+		found = append(found, checkBackupAge(times, f.At))
+		if times.Status != nil {
+			found = append(found, checkVerification(*times.Status, f.At))
 		}
 	}
 	return found
@@ -30,12 +30,12 @@ func checkBackupAge(times BackupTimes, now time.Time) Finding {
 	source := "backup in " + times.Store
 	if times.Snapshot.Value.After(newest) {
 		newest = times.Snapshot.Value
-		source = "snapshot of a volume"
+		source = "volume snapshot"
 	}
 
 	age := now.Sub(newest)
-	text := fmt.Sprintf("the newest copy is %s old: a %s", printable.Age(age), source)
-	action := "see the log of etcd-manager on the leader's instance: it writes backups"
+	text := fmt.Sprintf("the newest %s is %s old", source, printable.Age(age))
+	action := "read the log of etcd-manager on the leader's instance, which writes the backups"
 
 	var unknownReason string
 	for _, fact := range []Fact[time.Time]{times.Backup, times.Snapshot} {
@@ -49,10 +49,10 @@ func checkBackupAge(times BackupTimes, now time.Time) Finding {
 		return Finding{Severity: OK, Subject: times.Etcd, Message: text}
 	case unknownReason != "": // the source that could not be read may have a newer copy
 		return unknownFinding(times.Etcd,
-			"how old the newest copy is: "+unknownReason,
-			"let quorate list "+times.Store+", or leave the check out (--without backups)")
+			"the age of the newest backup is unknown: "+unknownReason,
+			"let Quorate list "+times.Store+", or skip this check with --without backups")
 	case newest.IsZero():
-		return failureFinding(times.Etcd, "there is no backup in "+times.Store+", and no snapshot of a volume", action)
+		return failureFinding(times.Etcd, "there is no backup in "+times.Store+", and no volume snapshot", action)
 	case age >= max(minBackupFailureAge, 2*backups.MaxAge(times.Interval)):
 		return failureFinding(times.Etcd, text, action)
 	}
@@ -65,17 +65,18 @@ func checkVerification(status backups.Status, now time.Time) Finding {
 	problem := status.VerificationProblem()
 	switch {
 	case latest.Outcome == backups.Corrupt:
-		return failureFinding(status.Etcd, problem.Cause(), "").withCondition(problem)
+		return conditionFinding(Failure, status.Etcd, problem)
 	case latest.Outcome == backups.Failed:
-		return warningFinding(status.Etcd, problem.Cause(), "").withCondition(problem)
+		return conditionFinding(Warning, status.Etcd, problem)
 	case latest.Data == nil:
 		return warningFinding(status.Etcd, "no backup has been verified yet", "wait for the service, or run quorate backups --verify")
-	default:
-		return Finding{
-			Severity: OK,
-			Subject:  status.Etcd,
-			Message: fmt.Sprintf("backup %s was verified %s ago: %s at revision %d",
-				latest.Backup, printable.Age(now.Sub(latest.Time)), printable.Count(int(latest.Data.Keys), "key"), latest.Data.Revision),
-		}
+	}
+
+	age := printable.Age(now.Sub(latest.Time))
+	keys := printable.Count(int(latest.Data.Keys), "key")
+	return Finding{
+		Severity: OK,
+		Subject:  status.Etcd,
+		Message:  fmt.Sprintf("backup %s was verified %s ago: %s at revision %d", latest.Backup, age, keys, latest.Data.Revision),
 	}
 }

@@ -13,7 +13,7 @@ const followRepair = "if Sync above shows no replacement, follow docs/how-to/on-
 // their load balancer targets are healthy. checkEtcd checks the etcd members on them.
 func checkControlPlane(f Facts) []Finding {
 	if !f.Health.Known() {
-		return []Finding{unknownFinding("", "how the control plane is: "+f.Health.Unknown, "")}
+		return []Finding{unknownFinding("", "the control plane cannot be observed: "+f.Health.Unknown, "")}
 	}
 
 	var found []Finding
@@ -23,8 +23,8 @@ func checkControlPlane(f Facts) []Finding {
 		if !node.Launched.IsZero() {
 			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(node.Launched)))
 		}
-		for _, missing := range node.FailedChecks {
-			found = append(found, failureFinding(node.Group.Name, missing.String()+age, followRepair).withCondition(missing))
+		for _, problem := range node.FailedChecks {
+			found = append(found, failureFinding(node.Group.Name, problem.String()+age, followRepair).withCondition(problem))
 		}
 	}
 

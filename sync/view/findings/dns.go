@@ -1,7 +1,6 @@
 package findings
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/internal/printable"
@@ -15,7 +14,6 @@ var placeholders = []string{topology.PlaceholderIPv4, topology.PlaceholderIPv6}
 // failure, because no client can reach it. For other names it is a warning: instances have other ways to find them until
 // dns-controller runs.
 func checkDNS(f Facts) []Finding {
-	var found []Finding
 	records := topology.Of[topology.DNSRecord](f.Cluster.Topology)
 	if len(records) == 0 && f.Cluster.API != "" {
 		return []Finding{warningFinding(f.Cluster.API,
@@ -23,13 +21,14 @@ func checkDNS(f Facts) []Finding {
 			"run quorate plan")}
 	}
 	if len(records) == 0 {
-		return okFindings("the cluster publishes no names")
+		return okFindings("the cluster has no DNS records")
 	}
 
+	const action = "check that dns-controller is running in kube-system, and may write to the hosted zone"
+	var found []Finding
 	for _, want := range records {
 		have, exists := topology.Find[topology.DNSRecord](f.Topology, want.Ref())
 		isPlaceholder := slices.ContainsFunc(have.Values, func(v string) bool { return slices.Contains(placeholders, v) })
-		action := "check that dns-controller is running in kube-system, and may write to the hosted zone"
 		switch {
 		case !exists:
 			found = append(found, failureFinding(want.Name, "there is no record of type "+want.Type, "quorate apply creates it"))
@@ -41,7 +40,7 @@ func checkDNS(f Facts) []Finding {
 	}
 
 	if len(found) == 0 {
-		return okFindings(fmt.Sprintf("%s there, and none is a placeholder", printable.Count(len(records), "record")))
+		return okFindings(printable.Count(len(records), "record exists", "records exist") + ", and none is a placeholder")
 	}
 	return found
 }

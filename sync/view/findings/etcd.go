@@ -19,7 +19,7 @@ import (
 // quota.
 func checkEtcd(f Facts) []Finding {
 	if !f.Health.Known() {
-		return []Finding{unknownFinding("", "how the members are: "+f.Health.Unknown, "")}
+		return []Finding{unknownFinding("", "the members cannot be observed: "+f.Health.Unknown, "")}
 	}
 
 	var found []Finding
@@ -44,14 +44,18 @@ func checkEtcd(f Facts) []Finding {
 // checkMembers returns a finding for each member of an etcd cluster. It returns nil if all are healthy voters and have a
 // leader.
 func checkMembers(report etcdclient.Report) []Finding {
+	hasLostMember := slices.ContainsFunc(report.Members, func(m topology.EtcdMember) bool {
+		return m.Health == topology.MemberUnhealthy
+	})
+
 	var found, healthy []Finding
-	hasLostMember := slices.ContainsFunc(report.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnhealthy })
 	for _, member := range report.Members {
 		subject := report.Name + "/" + member.Name
-		reason := cmp.Or(report.Reasons[member.Name], "nothing more is known")
+		reason := cmp.Or(report.Reasons[member.Name], "it gave no reason")
 		switch {
 		case member.Health == topology.MemberUnknown:
-			finding := unknownFinding(subject, reason, "").withCondition(condition.Of(condition.ControlPlaneNoAnswer, "why", reason))
+			finding := unknownFinding(subject, "the member's health is unknown: "+reason, "")
+			finding = finding.withCondition(condition.Of(condition.ControlPlaneNoAnswer, "why", reason))
 			if hasLostMember { // the likely cause is a lost majority, so the advice about access does not apply
 				finding.Action = ""
 			}
@@ -60,7 +64,7 @@ func checkMembers(report etcdclient.Report) []Finding {
 			found = append(found, failureFinding(subject, "the member is unhealthy: "+reason, followRepair))
 		case member.Learner:
 			found = append(found, warningFinding(subject,
-				"it is a learner and has no vote yet",
+				"the member is a learner and has no vote yet",
 				"it becomes a voter when it has caught up"))
 		default:
 			healthy = append(healthy, Finding{Severity: OK, Subject: subject, Message: "the member votes and is healthy"})
@@ -70,7 +74,7 @@ func checkMembers(report etcdclient.Report) []Finding {
 	switch {
 	case len(found) == 0 && report.Leader == "":
 		found = append(found, failureFinding(report.Name,
-			"no leader that a majority agrees on",
+			"the members have not agreed on a leader",
 			"try again in a moment; an election takes seconds"))
 	case len(found) == 0:
 		return nil
@@ -88,15 +92,16 @@ func checkFaultTolerance(report etcdclient.Report) []Finding {
 	for i, m := range report.Members {
 		names[i] = m.Name
 	}
-	text := fmt.Sprintf("%s vote and are healthy, %s leads; %d more may fail", strings.Join(names, ", "), report.Leader, spare)
+	text := fmt.Sprintf("members %s are healthy, and %s is the leader; quorum survives the loss of %s",
+		strings.Join(names, ", "), report.Leader, printable.Count(spare, "member"))
 
 	switch {
 	case len(report.Members) == 1:
 		return []Finding{warningFinding(report.Name,
-			"it has one member, "+report.Leader+", which is healthy: none may fail",
+			"it has one member, "+report.Leader+", which is healthy; the cluster is down if that fails",
 			"three control-plane nodes in three zones survive the loss of one")}
 	case len(report.Members)%2 == 0:
-		return []Finding{warningFinding(report.Name, text+", as with one member fewer", "use an odd number of etcd members")}
+		return []Finding{warningFinding(report.Name, text+", as it would with one member fewer", "use an odd number of etcd members")}
 	}
 	return []Finding{{Severity: OK, Subject: report.Name, Message: text}}
 }
@@ -107,7 +112,8 @@ func checkDatabaseSize(report etcdclient.Report) []Finding {
 	var found []Finding
 	if len(report.NoSpace) > 0 {
 		found = append(found, failureFinding(report.Name, "it has raised the alarm NOSPACE, and rejects writes",
-			"quorate run compacts and defragments it, and disarms the alarm if that frees enough; otherwise follow the finding under repairs"))
+			"quorate run compacts and defragments it, and disarms the alarm if that frees enough; "+
+				"otherwise follow the finding under repairs"))
 	}
 
 	for _, member := range slices.Sorted(maps.Keys(report.Sizes)) {
@@ -125,7 +131,7 @@ func checkDatabaseSize(report etcdclient.Report) []Finding {
 		switch {
 		case len(report.NoSpace) > 0:
 			action = ""
-		case size.Free() >= size.File/4:
+		case size.Free() >= size.File/4: // a defragmentation frees enough
 			action = "quorate run defragments it in the next maintenance window; see docs/how-to/maintain-etcd.md if it does not"
 		}
 
@@ -142,10 +148,11 @@ func checkDatabaseSize(report etcdclient.Report) []Finding {
 	return found
 }
 
-func describeSize(s etcdclient.Size) string {
-	quota := fmt.Sprintf(" of %s (%.0f%%)", printable.Bytes(s.Limit()), s.Percent(s.File))
-	if s.Quota == math.MaxInt64 {
+// describeSize returns the end of a sentence about a database: its size, its quota and its unused space.
+func describeSize(size etcdclient.Size) string {
+	quota := fmt.Sprintf(" of %s (%.0f%%)", printable.Bytes(size.Limit()), size.Percent(size.File))
+	if size.Quota == math.MaxInt64 {
 		quota = ", and has no quota"
 	}
-	return fmt.Sprintf("takes %s%s; defragmenting would free %s", printable.Bytes(s.File), quota, printable.Bytes(s.Free()))
+	return fmt.Sprintf("takes %s%s; defragmenting would free %s", printable.Bytes(size.File), quota, printable.Bytes(size.Free()))
 }

@@ -14,23 +14,24 @@ import (
 func checkTemplates(f Facts) (found []Finding) {
 	groups := topology.Of[topology.AutoScalingGroup](f.Topology)
 	for _, group := range groups {
+		instances := topology.ActiveInstances(group.Ref(), f.Instances)
+
 		var old []string
-		all := topology.ActiveInstances(group.Ref(), f.Instances)
-		for _, instance := range all {
+		for _, instance := range instances {
 			if instance.Template != group.Template {
 				old = append(old, instance.ID)
 			}
 		}
 
 		if len(old) > 0 {
-			text := fmt.Sprintf("%d of %s run an older template: %s",
-				len(old), printable.Count(len(all), "instance"), strings.Join(old, ", "))
+			text := fmt.Sprintf("an older launch template is used by %d of %s: %s",
+				len(old), printable.Count(len(instances), "instance"), strings.Join(old, ", "))
 			found = append(found, warningFinding(group.Name, text, "a rollout replaces them, unless they are held"))
 		}
 	}
 
 	if len(found) == 0 && len(groups) > 0 {
-		return okFindings(printable.Count(len(groups), "group") + ", and no instance older than its template")
+		return okFindings("all instances of " + printable.Count(len(groups), "group") + " use the current launch template")
 	}
 	return found
 }
@@ -38,9 +39,10 @@ func checkTemplates(f Facts) (found []Finding) {
 // checkLaunches shows why a group that lacks an instance cannot launch one.
 func checkLaunches(f Facts) (found []Finding) {
 	for _, ref := range slices.SortedFunc(maps.Keys(f.Groups), topology.CompareRefs) {
-		switch group := f.Groups[ref]; {
+		group := f.Groups[ref]
+		switch {
 		case group.Err != nil:
-			found = append(found, unknownFinding(ref.Name, "what the group did last: "+group.Err.Error(), ""))
+			found = append(found, unknownFinding(ref.Name, "the group's scaling activities cannot be read: "+group.Err.Error(), ""))
 		case group.Launch.Failure != "":
 			text := fmt.Sprintf("launches have failed for %s: %s", printable.Age(f.At.Sub(group.Launch.Since)), group.Launch.Failure)
 			found = append(found, failureFinding(ref.Name, text, "fix the error that AWS reports; the group retries automatically"))

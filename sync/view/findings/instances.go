@@ -21,7 +21,7 @@ func checkInstances(f Facts) []Finding {
 
 		groups++
 		if _, exists := f.Topology.Get(group.Ref()); !exists {
-			found = append(found, failureFinding(group.Name, "the group is not there", "quorate apply creates it"))
+			found = append(found, failureFinding(group.Name, "the group does not exist", "quorate apply creates it"))
 			continue
 		}
 
@@ -38,42 +38,49 @@ func checkInstances(f Facts) []Finding {
 	if len(found) > 0 {
 		return found
 	}
-	return okFindings(fmt.Sprintf("%s of %s in service", printable.Count(total, "instance"), printable.Count(groups, "group")))
+	return okFindings(fmt.Sprintf("%s in service in %s",
+		printable.Count(total, "instance is", "instances are"), printable.Count(groups, "group")))
 }
 
 // countInService counts the instances of a group that are in service. detail describes the others in parentheses, or is empty.
-func (f Facts) countInService(group topology.Ref) (n int, detail string) {
+func (f Facts) countInService(group topology.Ref) (count int, detail string) {
 	var others []string
-	for _, m := range f.Instances {
-		switch {
-		case m.Group != group || m.IsInWarmPool():
-		case m.InService():
-			n++
-		default:
-			others = append(others, fmt.Sprintf("%s is %s for %s", m.ID, strings.ToLower(m.Lifecycle), printable.Age(f.At.Sub(m.Launched))))
+	for _, instance := range f.Instances {
+		if instance.Group != group || instance.IsInWarmPool() {
+			continue
 		}
+		if instance.InService() {
+			count++
+			continue
+		}
+
+		age := printable.Age(f.At.Sub(instance.Launched))
+		others = append(others, fmt.Sprintf("%s is %s, %s after its launch", instance.ID, instance.Lifecycle, age))
 	}
 
 	if len(others) == 0 {
-		return n, ""
+		return count, ""
 	}
-	return n, " (" + strings.Join(others, ", ") + ")"
+	return count, " (" + strings.Join(others, "; ") + ")"
 }
 
 // checkUnmanagedInstances returns a warning for each instance that neither a group nor Karpenter manages.
 func (f Facts) checkUnmanagedInstances() []Finding {
 	var found []Finding
-	for _, m := range f.Instances {
-		switch {
-		case m.IsGone() || !m.Group.IsZero() || m.NodePool != "":
-		case !m.Detached.IsZero():
-			found = append(found, warningFinding(m.ID,
-				"it was detached from "+m.Detached.Name+" to be replaced, and still runs",
-				"the roll terminates it when its successor is ready"))
-		default:
-			found = append(found, warningFinding(m.ID,
-				"it carries the cluster's tags and belongs to no group",
-				"terminate it, or take the tag "+topology.TagCluster+" from it"))
+	for _, instance := range f.Instances {
+		isManaged := !instance.Group.IsZero() || instance.NodePool != ""
+		if isManaged || instance.IsGone() {
+			continue
+		}
+
+		if instance.Detached.IsZero() {
+			found = append(found, warningFinding(instance.ID,
+				"the instance has the cluster's tags and belongs to no group",
+				"terminate it, or remove its tag "+topology.TagCluster))
+		} else {
+			found = append(found, warningFinding(instance.ID,
+				"the instance was detached from "+instance.Detached.Name+" to be replaced, and still runs",
+				"the rollout terminates it when its replacement is ready"))
 		}
 	}
 	return found

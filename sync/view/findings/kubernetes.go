@@ -19,7 +19,7 @@ func checkKubernetes(f Facts) []Finding {
 	if !kubernetes.Nodes.HasAccess {
 		return []Finding{unknownFinding("",
 			"nodes, pods and versions are unknown: there is no access to Kubernetes",
-			"give access (--kubeconfig, --keys-from-state), or leave the check out (--without kubernetes)")}
+			"give access with --kubeconfig or --keys-from-state")}
 	}
 	if !f.APIVersion.Known() {
 		return []Finding{unknownFinding("", "nodes, pods and versions are unknown: "+f.APIVersion.Unknown, "")}
@@ -35,22 +35,21 @@ func checkKubernetes(f Facts) []Finding {
 	}
 
 	critical := slices.DeleteFunc(slices.Clone(kubernetes.Pods), func(p kube.Pod) bool { return !p.Critical })
-	return append(found, okFindings(fmt.Sprintf("%s of version %s and %s of the system are ready",
-		printable.Count(len(f.Kubernetes.Nodes.ByInstance), "node"),
-		f.APIVersion.Value,
-		printable.Count(len(critical), "pod")))...)
+	summary := fmt.Sprintf("%s and %s are ready, and the API server runs %s",
+		printable.Count(len(kubernetes.Nodes.ByInstance), "node"), printable.Count(len(critical), "system pod"), f.APIVersion.Value)
+	return append(found, okFindings(summary)...)
 }
 
 // checkCordons returns a warning for each Ready node that is cordoned, but not by Quorate.
 func (f Facts) checkCordons() []Finding {
 	var found []Finding
-	for _, m := range f.Instances {
-		switch node := f.Kubernetes.Nodes.ByInstance[m.ID]; {
-		case !node.Ready, m.IsGone(), !node.Draining.IsZero(): // a drain has its own check
-		case !node.Schedulable:
+	for _, instance := range f.Instances {
+		node := f.Kubernetes.Nodes.ByInstance[instance.ID]
+		isLeaving := instance.IsGone() || !node.Draining.IsZero() // a drain has its own check
+		if node.Ready && !node.Schedulable && !isLeaving {
 			found = append(found, warningFinding(node.Name,
 				"the node was cordoned, and not by Quorate",
-				"kubectl uncordon "+node.Name+", when the reason is gone"))
+				"when it may run pods again, run kubectl uncordon "+node.Name))
 		}
 	}
 	return found
@@ -64,7 +63,7 @@ const maxKubeletSkew = 3
 func checkVersionSkew(f Facts) []Finding {
 	server, known := topology.MinorVersion(f.APIVersion.Value)
 	if !known {
-		return []Finding{unknownFinding("", "the API server's version reads "+strconv.Quote(f.APIVersion.Value), "")}
+		return []Finding{unknownFinding("", "the API server reports the invalid version "+strconv.Quote(f.APIVersion.Value), "")}
 	}
 
 	var found []Finding
@@ -73,14 +72,14 @@ func checkVersionSkew(f Facts) []Finding {
 		kubelet, known := topology.MinorVersion(node.Version)
 		switch {
 		case !known:
-			found = append(found, unknownFinding(node.Name, "the kubelet's version reads "+strconv.Quote(node.Version), ""))
+			found = append(found, unknownFinding(node.Name, "the kubelet reports the invalid version "+strconv.Quote(node.Version), ""))
 		case kubelet > server:
 			found = append(found, failureFinding(node.Name,
-				fmt.Sprintf("the kubelet is of version %s, newer than the API server's %s", node.Version, f.APIVersion.Value),
-				"control-plane nodes go first: see quorate plan"))
+				fmt.Sprintf("the kubelet runs %s, newer than the API server's %s", node.Version, f.APIVersion.Value),
+				"upgrade the control plane first: see quorate plan"))
 		case server-kubelet > maxKubeletSkew:
 			found = append(found, failureFinding(node.Name,
-				fmt.Sprintf("the kubelet is of version %s, more than %d minor versions older than the API server's %s",
+				fmt.Sprintf("the kubelet runs %s, more than %d minor versions older than the API server's %s",
 					node.Version, maxKubeletSkew, f.APIVersion.Value),
 				"replace the instance: see quorate plan"))
 		}
@@ -92,9 +91,10 @@ func checkVersionSkew(f Facts) []Finding {
 // that does not answer.
 func checkDrains(f Facts) []Finding {
 	var found []Finding
-	for _, d := range f.Drains {
-		found = append(found, warningFinding(d.Node.Name, d.Describe().Cause(), "").withCondition(d.Describe()))
+	for _, drain := range f.Drains {
+		found = append(found, conditionFinding(Warning, drain.Node.Name, drain.Describe()))
 	}
+
 	if len(found) == 0 {
 		return okFindings("no node is known to be draining")
 	}

@@ -23,12 +23,12 @@ func checkManifest(f Facts) []Finding {
 	var found []Finding
 	if f.Cluster.Policy.Paused != "" {
 		found = append(found, warningFinding("",
-			"it is paused: "+f.Cluster.Policy.Paused,
+			"the cluster is paused: "+f.Cluster.Policy.Paused,
 			"when the reason is gone, run quorate resume, or remove quorate.dev/paused"))
 	}
 	for _, why := range f.PlanWarnings {
 		if why.IsSet() {
-			found = append(found, warningFinding("", why.Cause(), "").withCondition(why))
+			found = append(found, conditionFinding(Warning, "", why))
 		}
 	}
 
@@ -38,18 +38,19 @@ func checkManifest(f Facts) []Finding {
 		}
 		found = append(found, failureFinding(
 			change.Ref.String(),
-			"the manifest asks for what is not allowed, so nothing is applied: "+change.Reason.String(),
+			"the manifest asks for a forbidden change, so nothing is applied: "+change.Reason.String(),
 			"change the manifest; quorate plan shows how",
 		).withCondition(change.Reason))
 	}
-	if n := len(f.Plan.Changes) - len(f.Plan.Forbidden()); n > 0 {
+
+	if pending := len(f.Plan.Changes) - len(f.Plan.Forbidden()); pending > 0 {
 		found = append(found, warningFinding("",
-			printable.Count(n, "change")+" to AWS to be made",
-			"see what with quorate plan; the service, or quorate apply, makes them"))
+			printable.Count(pending, "change is", "changes are")+" not applied yet",
+			"quorate plan shows the changes; the service or quorate apply makes them"))
 	}
 
 	if len(found) == 0 {
-		return okFindings(fmt.Sprintf("%d resources are as the manifest says", f.Topology.Len()))
+		return okFindings(fmt.Sprintf("%d resources match the manifests", f.Topology.Len()))
 	}
 	return found
 }

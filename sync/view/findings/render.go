@@ -30,10 +30,12 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 	folded, omitted := r.Status.Fold()
 	_ = statustext.WriteDetails(b, folded, r.At) // it writes to memory
 
-	const frameLines = 5 // two empty lines, the header, the summary and the hint
+	const frameLines = 5  // two empty lines, the header, the summary and the hint
+	const linesPerRow = 2 // a finding and its action
+	freeLines := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n"))
+
 	rows := r.listMainProblems()
-	room := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n")) / 2 // a finding and its action take two lines
-	rows = rows[:min(len(rows), room)]
+	rows = rows[:min(len(rows), freeLines/linesPerRow)]
 	if len(rows) > 0 {
 		b.WriteString("\n")
 		writeRows(b, rows, paint)
@@ -42,7 +44,9 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 	if len(r.Findings) > 0 {
 		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 	}
-	if omitted += len(r.Findings) - len(rows); omitted > 0 {
+
+	omitted += len(r.Findings) - len(rows)
+	if omitted > 0 {
 		fmt.Fprintf(b, "--output wide shows %s\n", printable.Count(omitted, "more result"))
 	}
 
@@ -57,11 +61,11 @@ var outageChecks = []string{"launches", "dns", "backups", "certificates"}
 func (r Report) listMainProblems() (rows []Finding) {
 	seen := map[string]bool{}
 	for _, severity := range []Severity{Failure, Unknown, Warning} {
-		for _, f := range r.Findings {
-			isConsequence := r.Status.IsOutage() && (severity != Failure || !slices.Contains(outageChecks, f.Check))
-			if f.Severity == severity && !seen[f.Check] && !isConsequence {
-				seen[f.Check] = true
-				rows = append(rows, f)
+		for _, finding := range r.Findings {
+			isConsequence := r.Status.IsOutage() && (severity != Failure || !slices.Contains(outageChecks, finding.Check))
+			if finding.Severity == severity && !seen[finding.Check] && !isConsequence {
+				seen[finding.Check] = true
+				rows = append(rows, finding)
 			}
 		}
 	}
@@ -85,22 +89,27 @@ func WriteText(w io.Writer, r Report, paint Painter) error {
 	return err
 }
 
+// writeRows writes a table of findings. It aligns the columns itself, because a tabwriter would count color codes as text.
 func writeRows(b *strings.Builder, rows []Finding, paint Painter) {
+	const stateWidth = len(Warning)
 	checkWidth := len("CHECK")
 	subjectWidth := len("SUBJECT")
-	for _, f := range rows {
-		checkWidth = max(checkWidth, len(f.Check))
-		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(f.Subject)))
+	for _, row := range rows {
+		checkWidth = max(checkWidth, len(row.Check))
+		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(row.Subject)))
 	}
 
-	fmt.Fprintf(b, "%-7s  %-*s  %-*s  %s\n", "STATE", checkWidth, "CHECK", subjectWidth, "SUBJECT", "FINDING")
-	for _, f := range rows {
-		state := paint(f.Severity, fmt.Sprintf("%-7s", f.Severity))
-		fmt.Fprintf(b, "%s  %-*s  %-*s  %s\n",
-			state, checkWidth, f.Check, subjectWidth, cmp.Or(printable.Line(f.Subject), "-"), printable.Line(f.Message))
-		if f.Action != "" {
-			// The action is indented to the FINDING column.
-			fmt.Fprintf(b, "%*s→ %s\n", 7+2+checkWidth+2+subjectWidth+2, "", printable.Line(f.Action))
+	writeLine := func(state, check, subject, text string) {
+		fmt.Fprintf(b, "%-*s  %-*s  %-*s  %s\n", stateWidth, state, checkWidth, check, subjectWidth, subject, text)
+	}
+
+	writeLine("STATE", "CHECK", "SUBJECT", "FINDING")
+	for _, row := range rows {
+		state := paint(row.Severity, fmt.Sprintf("%-*s", stateWidth, row.Severity))
+		subject := cmp.Or(printable.Line(row.Subject), "-")
+		writeLine(state, row.Check, subject, printable.Line(row.Message))
+		if row.Action != "" {
+			writeLine("", "", "", "→ "+printable.Line(row.Action))
 		}
 	}
 }
@@ -112,8 +121,8 @@ func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {
 
 	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "\nIF A ZONE IS LOST\t%s\n", strings.ToUpper(strings.Join(zoneloss.Columns(), "\t")))
-	for _, i := range impacts {
-		fmt.Fprintf(table, "%s\t%s\n", i.Zone, strings.Join(i.Cells(), "\t"))
+	for _, impact := range impacts {
+		fmt.Fprintf(table, "%s\t%s\n", impact.Zone, strings.Join(impact.Cells(), "\t"))
 	}
 	_ = table.Flush() // it writes to memory
 }

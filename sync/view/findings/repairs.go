@@ -3,6 +3,7 @@ package findings
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
@@ -12,39 +13,42 @@ import (
 // an operator can repair is a failure. One that AWS or Quorate is repairing is a warning.
 func checkRepairs(f Facts) []Finding {
 	if !f.Health.Known() {
-		return []Finding{unknownFinding("", "what is wrong with the groups: "+f.Health.Unknown, "")}
+		return []Finding{unknownFinding("", "it is unknown whether a group needs a repair: "+f.Health.Unknown, "")}
+	}
+	if len(f.Repairs) == 0 {
+		return okFindings("no rollout has halted, and nothing needs a repair")
 	}
 
 	var found []Finding
 	for _, reason := range f.Repairs {
-		_, group, _ := strings.Cut(reason.About, "/")
-		text := reason.String()
-		who := string(reason.Who)
-		if since := reason.Since; !since.IsZero() {
-			text += fmt.Sprintf(" (since %s)", printable.Age(f.At.Sub(since)))
-		}
-
-		if reason.IsUnobservable() {
-			found = append(found, unknownFinding(group, text, "").withCondition(reason))
-			continue
-		}
-		if reason.Who.IsPerson() {
-			found = append(found, failureFinding(group, text, "this waits for the "+who).withCondition(reason))
-			continue
-		}
-
-		action := "it is repaired by " + who
-		switch left := reason.Until.Sub(f.At); {
-		case reason.Code == condition.HealthPending && left > 0:
-			action = "the rollout halts in " + printable.Age(left) + " unless this recovers"
-		case left > 0:
-			action += ", and no action is needed for " + printable.Age(left)
-		}
-		found = append(found, Finding{Severity: Warning, Subject: group, Message: text, Action: action, Code: reason.Code})
-	}
-
-	if len(found) == 0 {
-		return okFindings("no roll has halted, and nothing waits to be repaired")
+		found = append(found, repairFinding(reason, f.At))
 	}
 	return found
+}
+
+// repairFinding returns the finding for one group's repair, with who must act and how much time is left.
+func repairFinding(reason condition.Condition, now time.Time) Finding {
+	_, group, _ := strings.Cut(reason.About, "/")
+	text := reason.String()
+	if !reason.Since.IsZero() {
+		text += fmt.Sprintf(" (began %s ago)", printable.Age(now.Sub(reason.Since)))
+	}
+
+	who := string(reason.Who)
+	if reason.IsUnobservable() {
+		return unknownFinding(group, text, "").withCondition(reason)
+	}
+	if reason.Who.IsPerson() {
+		return failureFinding(group, text, "the "+who+" must act").withCondition(reason)
+	}
+
+	action := who + " repairs it"
+	left := reason.Until.Sub(now)
+	switch {
+	case reason.Code == condition.HealthPending && left > 0:
+		action = "the rollout halts in " + printable.Age(left) + " unless this recovers"
+	case left > 0:
+		action += ", and no action is needed for " + printable.Age(left)
+	}
+	return Finding{Severity: Warning, Subject: group, Message: text, Action: action, Code: reason.Code}
 }

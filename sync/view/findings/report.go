@@ -160,13 +160,18 @@ func failureFinding(subject, message, action string) Finding {
 	return Finding{Severity: Failure, Subject: subject, Message: message, Action: action}
 }
 
+func warningFinding(subject, message, action string) Finding {
+	return Finding{Severity: Warning, Subject: subject, Message: message, Action: action}
+}
+
+// conditionFinding returns a finding with the condition's cause, code and remedy.
+func conditionFinding(severity Severity, subject string, c condition.Condition) Finding {
+	return Finding{Severity: severity, Subject: subject, Message: c.Cause()}.withCondition(c)
+}
+
 // withCondition returns the finding with the condition's code. The condition's remedy, if it has one, replaces the action.
 func (f Finding) withCondition(c condition.Condition) Finding {
 	f.Code = c.Code
 	f.Action = cmp.Or(c.Remedy(), f.Action)
 	return f
-}
-
-func warningFinding(subject, message, action string) Finding {
-	return Finding{Severity: Warning, Subject: subject, Message: message, Action: action}
 }

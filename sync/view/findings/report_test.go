@@ -169,43 +169,43 @@ func TestChecksDetectEachProblem(t *testing.T) {
 		setup func(f *Facts)
 		want  string // one of problemLines; its first word is the highest severity in the report
 	}{
-		"a change waits": {func(f *Facts) { f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Roll}} }, "warning manifest : 1 change to AWS to be made"},
+		"a change waits": {func(f *Facts) { f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Roll}} }, "warning manifest : 1 change is not applied yet"},
 		"a change is forbidden": {func(f *Facts) {
 			f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
-		}, "failure manifest autoscaling-group/nodes: the manifest asks for what is not allowed, so nothing is applied: it would destroy"},
+		}, "failure manifest autoscaling-group/nodes: the manifest asks for a forbidden change, so nothing is applied: it would destroy"},
 		"the lease is away":   {func(f *Facts) { f.LeaseHolder.Unknown = "S3 is throttling" }, "unknown lease : the cluster's lease cannot be read, so nothing is changed: S3 is throttling"},
-		"it is paused":        {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, "warning manifest : it is paused: the sale"},
-		"a worker starts":     {func(f *Facts) { f.Instances[3].Lifecycle = "Pending" }, "failure instances nodes: 1 of 2 instances in service (i-1 is pending for 1 h)"},
+		"it is paused":        {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, "warning manifest : the cluster is paused: the sale"},
+		"a worker starts":     {func(f *Facts) { f.Instances[3].Lifecycle = "Pending" }, "failure instances nodes: 1 of 2 instances in service (i-1 is Pending, 1 h after its launch)"},
 		"a worker is missing": {func(f *Facts) { f.Instances = f.Instances[:4] }, "failure instances nodes: 1 of 2 instances in service"},
-		"a group is missing":  {func(f *Facts) { f.Topology = topologyOf(t) }, "failure instances nodes: the group is not there"},
+		"a group is missing":  {func(f *Facts) { f.Topology = topologyOf(t) }, "failure instances nodes: the group does not exist"},
 		"an instance belongs to nobody": {func(f *Facts) {
 			f.Instances = append(f.Instances, topology.Instance{ID: "i-9", State: "running", Role: topology.Bastion})
-		}, "warning instances i-9: it carries the cluster's tags and belongs to no group"},
+		}, "warning instances i-9: the instance has the cluster's tags and belongs to no group"},
 		"a volume is elsewhere": {func(f *Facts) {
 			f.Health.Value.Nodes[1].FailedChecks = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
 		}, "failure control-plane master-b: volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)"},
-		"the control plane is unknown":           {func(f *Facts) { f.Health = Fact[health.ControlPlane]{Unknown: "nobody answers"} }, "unknown control-plane : how the control plane is: nobody answers"},
+		"the control plane is unknown":           {func(f *Facts) { f.Health = Fact[health.ControlPlane]{Unknown: "nobody answers"} }, "unknown control-plane : the control plane cannot be observed: nobody answers"},
 		"nobody has checked control-plane nodes": {func(f *Facts) { f.Health = Fact[health.ControlPlane]{} }, "unknown control-plane : nothing was found to check"},
 		"a member is unhealthy": {func(f *Facts) {
 			main(f).Members[1].Health = topology.MemberUnhealthy
 			main(f).Reasons["b"] = "it has raised the alarm CORRUPT"
 		}, "failure etcd main/b: the member is unhealthy: it has raised the alarm CORRUPT"},
 		"etcd is out of space":   {func(f *Facts) { main(f).NoSpace = []uint64{1} }, "failure etcd main: it has raised the alarm NOSPACE, and rejects writes"},
-		"a member is unknown":    {func(f *Facts) { main(f).Members[1].Health = topology.MemberUnknown }, "unknown etcd main/b: nothing more is known"},
+		"a member is unknown":    {func(f *Facts) { main(f).Members[1].Health = topology.MemberUnknown }, "unknown etcd main/b: the member's health is unknown: it gave no reason"},
 		"a node cannot be asked": {withRepair(condition.Of(condition.ControlPlaneNoAnswer, "why", "no route to host")), "unknown repairs master-b: the control plane cannot be observed: no route to host"},
-		"a member learns":        {func(f *Facts) { main(f).Members[1].Learner = true }, "warning etcd main/b: it is a learner and has no vote yet"},
-		"nobody leads":           {func(f *Facts) { main(f).Leader = "" }, "failure etcd main: no leader that a majority agrees on"},
-		"a member too few":       {func(f *Facts) { main(f).Members = main(f).Members[:2] }, "warning etcd main: a, b vote and are healthy, a leads; 0 more may fail, as with one member fewer"},
+		"a member learns":        {func(f *Facts) { main(f).Members[1].Learner = true }, "warning etcd main/b: the member is a learner and has no vote yet"},
+		"nobody leads":           {func(f *Facts) { main(f).Leader = "" }, "failure etcd main: the members have not agreed on a leader"},
+		"a member too few":       {func(f *Facts) { main(f).Members = main(f).Members[:2] }, "warning etcd main: members a, b are healthy, and a is the leader; quorum survives the loss of 0 members, as it would with one member fewer"},
 		"a database is nearly full": {func(f *Facts) {
 			main(f).Sizes["b"] = etcdclient.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30}
 		}, "warning etcd main/b: its database takes 1.8 GiB of 2.0 GiB (88%); defragmenting would free 100 MiB"},
 		"a database of an old member": {func(f *Facts) { main(f).Sizes["b"] = etcdclient.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
-		"a roll has halted":           {withRepair(newReason("halted: us-east-1b did not recover").WithSince(testTime.Add(-time.Hour))), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
+		"a roll has halted":           {withRepair(newReason("halted: us-east-1b did not recover").WithSince(testTime.Add(-time.Hour))), "failure repairs master-b: halted: us-east-1b did not recover (began 1 h ago)"},
 		"a volume hangs":              {withRepair(newReason("AWS is detaching it").WithActor(condition.AWS)), "warning repairs master-b: AWS is detaching it"},
 		"a kubelet's certificate can end": {func(f *Facts) {
 			f.Kubelets = []topology.Instance{{ID: "i-1", Group: groupRef("nodes"), Launched: f.At.Add(-440 * 24 * time.Hour)}}
-		}, "warning certificates nodes: at the earliest, the kubelet certificate of i-1 ends in 15 days"},
-		"an instance is older": {func(f *Facts) { f.Instances[3].Template = "old" }, "warning templates nodes: 1 of 2 instances run an older template: i-1"},
+		}, "warning certificates nodes: at the earliest, the kubelet certificate of i-1 expires in 15 days"},
+		"an instance is older": {func(f *Facts) { f.Instances[3].Template = "old" }, "warning templates nodes: an older launch template is used by 1 of 2 instances: i-1"},
 		"the last launch failed, and hurts": {func(f *Facts) {
 			f.Groups[groupRef("nodes")] = actual.GroupDetails{Launch: actual.Launch{Failure: "no capacity", Since: testTime.Add(-time.Minute)}}
 			f.Instances = f.Instances[:4]
@@ -218,35 +218,35 @@ func TestChecksDetectEachProblem(t *testing.T) {
 			node(f, "i-1", func(n *kube.Node) { n.Ready, n.Reason = false, "its kubelet stopped reporting" })
 		}, "failure kubernetes node-i-1: the node is not ready: its kubelet stopped reporting"},
 		"a node is cordoned":      {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Schedulable = false }) }, "warning kubernetes node-i-1: the node was cordoned, and not by Quorate"},
-		"a static pod is missing": {func(f *Facts) { f.Kubernetes.Pods = slices.Delete(f.Kubernetes.Pods, 5, 6) }, "failure kubernetes node-i-b: the control-plane node has no pod of kube-scheduler"},
+		"a static pod is missing": {func(f *Facts) { f.Kubernetes.Pods = slices.Delete(f.Kubernetes.Pods, 5, 6) }, "failure kubernetes node-i-b: the control-plane node has no kube-scheduler pod"},
 		"a pod of the system is unhealthy": {func(f *Facts) {
 			f.Kubernetes.Pods = append(f.Kubernetes.Pods, kube.Pod{Name: "kube-system/dns", Critical: true, Problem: "is pending"})
 		}, "failure kubernetes kube-system/dns: it is pending"},
-		"a kubelet is newer":                {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.37.0" }) }, "failure kubernetes node-i-1: the kubelet is of version v1.37.0, newer than the API server's v1.36.3"},
-		"a kubelet is four versions behind": {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.32.9" }) }, "failure kubernetes node-i-1: the kubelet is of version v1.32.9, more than 3 minor versions older than the API server's v1.36.3"},
-		"a version that nobody can read":    {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "new" }) }, "unknown kubernetes node-i-1: the kubelet's version reads \"new\""},
-		"backups are late":                  {func(f *Facts) { f.Backups[1].Backup.Value = testTime.Add(-3 * time.Hour) }, "warning backups main: the newest copy is 3 h old: a backup in s3://state/backups/main"},
-		"backups are days old":              {func(f *Facts) { f.Backups[1].Backup.Value = testTime.AddDate(0, 0, -3) }, "failure backups main: the newest copy is 3 days old: a backup in s3://state/backups/main"},
-		"there is no backup":                {func(f *Facts) { f.Backups[1].Backup.Value = time.Time{} }, "failure backups main: there is no backup in s3://state/backups/main, and no snapshot of a volume"},
-		"backups cannot be listed":          {func(f *Facts) { f.Backups[1].Backup = Fact[time.Time]{Unknown: "AWS denied s3:ListBucket"} }, "unknown backups main: how old the newest copy is: AWS denied s3:ListBucket"},
+		"a kubelet is newer":                {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.37.0" }) }, "failure kubernetes node-i-1: the kubelet runs v1.37.0, newer than the API server's v1.36.3"},
+		"a kubelet is four versions behind": {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.32.9" }) }, "failure kubernetes node-i-1: the kubelet runs v1.32.9, more than 3 minor versions older than the API server's v1.36.3"},
+		"a version that nobody can read":    {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "new" }) }, "unknown kubernetes node-i-1: the kubelet reports the invalid version \"new\""},
+		"backups are late":                  {func(f *Facts) { f.Backups[1].Backup.Value = testTime.Add(-3 * time.Hour) }, "warning backups main: the newest backup in s3://state/backups/main is 3 h old"},
+		"backups are days old":              {func(f *Facts) { f.Backups[1].Backup.Value = testTime.AddDate(0, 0, -3) }, "failure backups main: the newest backup in s3://state/backups/main is 3 days old"},
+		"there is no backup":                {func(f *Facts) { f.Backups[1].Backup.Value = time.Time{} }, "failure backups main: there is no backup in s3://state/backups/main, and no volume snapshot"},
+		"backups cannot be listed":          {func(f *Facts) { f.Backups[1].Backup = Fact[time.Time]{Unknown: "AWS denied s3:ListBucket"} }, "unknown backups main: the age of the newest backup is unknown: AWS denied s3:ListBucket"},
 		"nobody knows an etcd cluster":      {func(f *Facts) { f.Backups = nil }, "unknown backups : nothing was found to check"},
 		"an API server is silent": {func(f *Facts) {
 			f.ServingCertificates[1].Certificate = Fact[*x509.Certificate]{Unknown: "connection refused"}
-		}, "unknown certificates master-b: the certificate of the API server: connection refused"},
+		}, "unknown certificates master-b: the API server's certificate cannot be read: connection refused"},
 		"a certificate ends": {func(f *Facts) {
 			f.ServingCertificates[1].Certificate.Value = servingCertExpiringAt(testTime.AddDate(0, 0, 20))
-		}, "warning certificates master-b: the API server's certificate ends in 20 days"},
+		}, "warning certificates master-b: the API server's certificate expires in 20 days"},
 		"a certificate ends tomorrow": {func(f *Facts) {
 			f.ServingCertificates[1].Certificate.Value = servingCertExpiringAt(testTime.Add(30 * time.Hour))
-		}, "failure certificates master-b: the API server's certificate ends in 30 h"},
+		}, "failure certificates master-b: the API server's certificate expires in 30 h"},
 		"a certificate has ended": {func(f *Facts) {
 			f.ServingCertificates[1].Certificate.Value = servingCertExpiringAt(testTime.AddDate(0, 0, -2))
-		}, "failure certificates master-b: the API server's certificate ended 2 days ago"},
-		"an authority ends":        {func(f *Facts) { f.At = caCert.NotAfter.AddDate(0, 0, -100); f.ServingCertificates = nil }, "warning certificates kubernetes-ca: the authority 7 ends in 100 days"},
-		"the authority is unknown": {func(f *Facts) { f.CACertificates = Fact[[]*x509.Certificate]{Unknown: "AWS denied s3:GetObject"} }, "unknown certificates kubernetes-ca: when the authority ends: AWS denied s3:GetObject"},
+		}, "failure certificates master-b: the API server's certificate expired 2 days ago"},
+		"an authority ends":        {func(f *Facts) { f.At = caCert.NotAfter.AddDate(0, 0, -100); f.ServingCertificates = nil }, "warning certificates kubernetes-ca: the CA certificate 7 expires in 100 days"},
+		"the authority is unknown": {func(f *Facts) { f.CACertificates = Fact[[]*x509.Certificate]{Unknown: "AWS denied s3:GetObject"} }, "unknown certificates kubernetes-ca: the CA certificates cannot be read: AWS denied s3:GetObject"},
 		"somebody else signed": {func(f *Facts) {
 			_, f.ServingCertificates[1].Certificate.Value = newCertificates(testTime.AddDate(9, 0, 0), testTime.AddDate(1, 0, 0))
-		}, "failure certificates master-b: the API server shows a certificate that no CA in the state store signed"},
+		}, "failure certificates master-b: the API server presents a certificate that no CA in the state store signed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := healthyFacts(t)
@@ -337,26 +337,26 @@ func TestWriteTextFormatsTheReportAsATable(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = `STATE    CHECK          SUBJECT   FINDING
-warning  manifest       -         1 change to AWS to be made
-                                  → see what with quorate plan; the service, or quorate apply, makes them
+warning  manifest       -         1 change is not applied yet
+                                  → quorate plan shows the changes; the service or quorate apply makes them
 ok       lease          -         no process is changing the cluster
-ok       instances      -         2 instances of 1 group in service
+ok       instances      -         2 instances are in service in 1 group
 failure  control-plane  master-b  volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)
                                   → if Sync above shows no replacement, follow docs/how-to/on-call.md#a-control-plane-node-is-down
-ok       etcd           events    a, b, c vote and are healthy, a leads; 1 more may fail
+ok       etcd           events    members a, b, c are healthy, and a is the leader; quorum survives the loss of 1 member
 ok       etcd           events    the largest database takes 100 MiB of 2.0 GiB (5%); defragmenting would free 10 MiB
-ok       etcd           main      a, b, c vote and are healthy, a leads; 1 more may fail
+ok       etcd           main      members a, b, c are healthy, and a is the leader; quorum survives the loss of 1 member
 ok       etcd           main      the largest database takes 100 MiB of 2.0 GiB (5%); defragmenting would free 10 MiB
-ok       repairs        -         no roll has halted, and nothing waits to be repaired
-ok       templates      -         4 groups, and no instance older than its template
+ok       repairs        -         no rollout has halted, and nothing needs a repair
+ok       templates      -         all instances of 4 groups use the current launch template
 ok       launches       -         no group fails to launch an instance
-ok       dns            -         2 records there, and none is a placeholder
+ok       dns            -         2 records exist, and none is a placeholder
 unknown  kubernetes     -         nodes, pods and versions are unknown: there is no access to Kubernetes
-                                  → give access (--kubeconfig, --keys-from-state), or leave the check out (--without kubernetes)
+                                  → give access with --kubeconfig or --keys-from-state
 ok       drains         -         no node is known to be draining
-ok       backups        events    the newest copy is 10 min old: a backup in s3://state/backups/events
-ok       backups        main      the newest copy is 10 min old: a backup in s3://state/backups/main
-ok       certificates   -         4 certificates checked, the first ends in 365 days
+ok       backups        events    the newest backup in s3://state/backups/events is 10 min old
+ok       backups        main      the newest backup in s3://state/backups/main is 10 min old
+ok       certificates   -         4 certificates checked; the first expires in 365 days
 
 ha.example.com is not ready: 1 failure, 1 unknown, 1 warning
 `

@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/rollouts"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -179,7 +180,7 @@ func TestReconcileIsShownWhileRunningAndAfterwards(t *testing.T) {
 	runPath := "/runs/" + ha + "/" + commit
 	wantPage(t, b, runPath, "Running reconcile", "<dd>running", "2 roll", "etcd main catches up", "one zone after the other", "not finished",
 		"Grace", "https://git.example.com/pulls/7", "<dd>Lin</dd>",
-		"3 of 3 healthy, 2 after, 2 needed", "2026-03-01 12:00:00 UTC")
+		"3 of 3 members healthy, 2 without this node, 2 needed", "2026-03-01 12:00:00 UTC")
 
 	must(t, recorder.Record(t.Context(), finishedRecord(audit.Changed, "")))
 	page := wantPage(t, b, runPath, "Ada &lt;ada@example.com&gt;", "changed", "1 later step did not start", "42 s", "it leads no etcd cluster")
@@ -608,4 +609,35 @@ func etcdWith(name string, voters, healthy int) (r etcdclient.Report) {
 		slices.Repeat([]topology.EtcdMember{{Health: topology.MemberUnhealthy}}, voters-healthy),
 	)
 	return r
+}
+
+func TestANodeSaysWhichEtcdVolumesItLacks(t *testing.T) {
+	attached := status.Member{Etcd: "cilium", Attached: true}
+	for want, members := range map[string][]status.Member{
+		"":                                 {attached},
+		"none":                             nil,
+		"main is not attached":             {attached, {Etcd: "main"}},
+		"events and main are not attached": {{Etcd: "events"}, {Etcd: "main"}},
+		"main is deleted; events is not attached": {{Etcd: "events"}, {Etcd: "main", Deleted: true}},
+	} {
+		if got := describeMissingVolumes(members); got != want {
+			t.Errorf("describeMissingVolumes(%v) = %q, want %q", members, got, want)
+		}
+	}
+}
+
+func TestHeldNodesAreCounted(t *testing.T) {
+	result := rollingResult()
+	workers := result.Planned.State.Instances
+	result.Planned.Plan.Held = map[topology.Ref][]diff.OldInstance{workers[0].Group: {{Instance: workers[0]}, {Instance: workers[1]}}}
+	result.Planned.Rollout.Stages = result.Planned.Rollout.Stages[:2] // only the control plane rolls
+
+	b := newTestBoard(t)
+	b.setResult(ha, headCommit, result)
+	b.SetRollouts(ha, []rollouts.Record{{Cluster: ha, State: rollouts.InProgress, Held: 2}})
+
+	page := wantPage(t, b, "/clusters/"+ha, "<td>2 held</td>", "2 outdated instances held")
+	if got := strings.Count(page, "no, held"); got != 2 {
+		t.Errorf("%d instances are shown as held, want 2:\n%s", got, page)
+	}
 }

@@ -33,6 +33,7 @@ var templateFuncs = template.FuncMap{
 	"took":            func(s audit.Step) string { return formatStepDuration(time.Duration(s.Milliseconds) * time.Millisecond) },
 	"outcome":         formatStepOutcome,
 	"margins":         formatMargins,
+	"missingVolumes":  describeMissingVolumes,
 	"short":           shortHash,
 	"zoneLossColumns": zoneloss.Columns,
 	"splitAtGuide":    splitAtGuide,
@@ -82,6 +83,44 @@ func formatMargins(margins []render.Margin) string {
 		return distinct[0]
 	}
 	return strings.Join(perEtcd, " · ")
+}
+
+// describeMissingVolumes says which etcd volumes a control-plane node lacks, as in "events and main are not attached". It returns ""
+// if all are attached.
+func describeMissingVolumes(members []status.Member) string {
+	if len(members) == 0 {
+		return "none"
+	}
+
+	var detached, deleted []string
+	for _, member := range members {
+		if member.Attached {
+			continue
+		}
+		if member.Deleted {
+			deleted = append(deleted, member.Etcd)
+		} else {
+			detached = append(detached, member.Etcd)
+		}
+	}
+
+	var parts []string
+	if len(deleted) > 0 {
+		parts = append(parts, withVerb(deleted)+" deleted")
+	}
+	if len(detached) > 0 {
+		parts = append(parts, withVerb(detached)+" not attached")
+	}
+	return strings.Join(parts, "; ")
+}
+
+// withVerb returns the beginning of a sentence about one or more names, such as "main is" or "events and main are".
+func withVerb(names []string) string {
+	last := len(names) - 1
+	if last == 0 {
+		return names[0] + " is"
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last] + " are"
 }
 
 func shortHash(commit string) string { return commit[:min(len(commit), 10)] }
