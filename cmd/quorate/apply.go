@@ -30,8 +30,8 @@ import (
 
 func applyCommand() *cobra.Command {
 	var selected selection
-	var a applyOptions
-	c := &cobra.Command{
+	var opts applyOptions
+	cmd := &cobra.Command{
 		Use:   "apply [PATH…]",
 		Short: "Apply manifests to AWS, and wait until the clusters are ready",
 		Example: `  quorate apply clusters/ha.example.com
@@ -49,34 +49,34 @@ success, and 1 if a step failed, a change is forbidden, or there was no progress
 for the time given by --progress-deadline.`,
 	}
 
-	selected.addFlags(c)
-	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "apply without asking for confirmation")
-	addConfirmFlag(c, &a.confirmed)
-	c.Flags().DurationVar(&a.interval, "interval", 5*time.Second, "shortest interval between reconciles while waiting")
-	c.Flags().DurationVar(&a.progressDeadline, "progress-deadline", 20*time.Minute, "give up after this long without progress")
-	accessConfig := addAccessFlags(c, true)
+	selected.addFlags(cmd)
+	cmd.Flags().BoolVarP(&opts.yes, "yes", "y", false, "apply without asking for confirmation")
+	addConfirmFlag(cmd, &opts.confirmed)
+	cmd.Flags().DurationVar(&opts.interval, "interval", 5*time.Second, "shortest interval between reconciles while waiting")
+	cmd.Flags().DurationVar(&opts.progressDeadline, "progress-deadline", 20*time.Minute, "give up after this long without progress")
+	accessConfig := addAccessFlags(cmd, keysByDefault)
 
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		a.cmd = c
-		if err := a.createService(accessConfig()); err != nil {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		opts.cmd = cmd
+		if err := opts.createService(accessConfig()); err != nil {
 			return err
 		}
 
-		clusters, warnings, err := selected.loadClusters(c.Context(), c.ErrOrStderr())
+		clusters, warnings, err := selected.loadClusters(cmd.Context(), cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
-		a.warnings = warnings
+		opts.warnings = warnings
 
 		for _, cluster := range clusters {
-			a.cluster = withConfirmations(cluster, a.confirmed)
-			if err := a.applyCluster(c.Context()); err != nil {
+			opts.cluster = withConfirmations(cluster, opts.confirmed)
+			if err := opts.applyCluster(cmd.Context()); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	return c
+	return cmd
 }
 
 // applyOptions holds the flags and the state of quorate apply and quorate restore.
@@ -96,30 +96,33 @@ type applyOptions struct {
 }
 
 // createService creates a service without a Git repository, which reports its plans and steps to the progress display.
-func (a *applyOptions) createService(accessConfig access.Config) error {
+func (o *applyOptions) createService(accessConfig access.Config) error {
 	priceTable, err := prices.Bundled()
 	if err != nil {
 		return err
 	}
 
 	log := slog.New(slog.DiscardHandler) // the progress display replaces the log
-	a.service, err = sync.New(sync.Config{
+	o.service, err = sync.New(sync.Config{
 		Access:  accessConfig,
 		Prices:  priceTable,
 		Version: versionText(),
 		Log:     log,
 		Listeners: sync.Listeners{
-			OnPlan: func(p reconcile.Planned) { a.progress.startReconcile(len(p.Steps)) },
-			OnStep: func(_ string, o apply.Outcome) { a.progress.recordOutcome(o) },
+			OnPlan: func(p reconcile.Planned) { o.progress.startReconcile(len(p.Steps)) },
+			OnStep: func(_ string, outcome apply.Outcome) { o.progress.recordOutcome(outcome) },
 		},
 	})
-	return err
+	if err != nil {
+		return fmt.Errorf("create the service: %w", err)
+	}
+	return nil
 }
 
 // applyCluster takes the cluster's lease (its lock in the state store), prints the plan, asks for confirmation, and reconciles
 // until AWS matches the manifests.
-func (a *applyOptions) applyCluster(ctx context.Context) error {
-	session, err := a.service.OpenSession(ctx, a.cluster)
+func (o *applyOptions) applyCluster(ctx context.Context) error {
+	session, err := o.service.OpenSession(ctx, o.cluster)
 	if errors.Is(err, lease.ErrHeld) {
 		return err
 	}
@@ -128,53 +131,60 @@ func (a *applyOptions) applyCluster(ctx context.Context) error {
 	}
 	defer session.Close(ctx)
 
-	planned, err := session.Plan(ctx, a.cluster)
+	planned, err := session.Plan(ctx, o.cluster)
 	if err != nil {
 		return explainAWSError(err)
 	}
-	if agreed, err := a.confirmPlan(ctx, planned); !agreed || err != nil {
+
+	agreed, err := o.confirmPlan(ctx, planned)
+	if err != nil {
 		return err
 	}
-
-	return a.converge(ctx, session)
+	if !agreed {
+		return nil
+	}
+	return o.converge(ctx, session)
 }
 
 // converge reconciles with a progress display, and prints the result.
-func (a *applyOptions) converge(ctx context.Context, session *sync.Session) error {
-	a.progress = newProgress(a.cmd.OutOrStdout(), isTerminal(a.cmd))
-	result, err := a.reconcileUntilDone(ctx, session)
-	a.progress.stop()
+func (o *applyOptions) converge(ctx context.Context, session *sync.Session) error {
+	o.progress = newProgress(o.cmd.OutOrStdout(), isTerminal(o.cmd))
+	result, err := o.reconcileUntilDone(ctx, session)
+	o.progress.stop()
 
-	if last := result.Planned.LastRestore(); last.Phase == restore.Finished && last.Request == a.cluster.Policy.Restore.Text {
-		fmt.Fprintf(a.cmd.OutOrStdout(), "etcd: %s.\n", last.Describe())
+	// The operator must learn that the data is restored, even if a later step has failed.
+	last := result.Planned.LastRestore()
+	if last.Phase == restore.Finished && last.Request == o.cluster.Policy.Restore.Text {
+		fmt.Fprintf(o.cmd.OutOrStdout(), "etcd: %s.\n", last.Describe())
 	}
+
 	if err != nil {
-		a.giveBack(ctx, session)
+		o.giveBack(ctx, session)
 		return err
 	}
-	a.printSuccess(result.Planned)
+	o.printSuccess(result.Planned)
 	return nil
 }
 
 // giveBack undoes what the removal of workers has suspended and tainted, because no later reconcile may do that.
-func (a *applyOptions) giveBack(ctx context.Context, session *sync.Session) {
-	if !a.removesWorkers {
+func (o *applyOptions) giveBack(ctx context.Context, session *sync.Session) {
+	if !o.removesWorkers {
 		return
 	}
 
 	if ctx.Err() != nil {
-		fmt.Fprintln(a.cmd.OutOrStdout(), "A node that was being drained stays cordoned. To return it to service, use kubectl uncordon.")
+		fmt.Fprintln(o.cmd.OutOrStdout(), "A node that was being drained stays cordoned. To return it to service, use kubectl uncordon.")
 	}
-	if err := session.GiveBack(ctx, a.cluster); err != nil {
-		fmt.Fprintf(a.cmd.ErrOrStderr(), "warning: Launch may stay suspended, and nodes tainted, until you run the command again: %v\n",
+	if err := session.GiveBack(ctx, o.cluster); err != nil {
+		fmt.Fprintf(o.cmd.ErrOrStderr(), "warning: Launch may stay suspended, and nodes tainted, until you run the command again: %v\n",
 			explainAWSError(err))
 	}
 }
 
-func (a *applyOptions) printSuccess(planned reconcile.Planned) {
-	out := a.cmd.OutOrStdout()
+func (o *applyOptions) printSuccess(planned reconcile.Planned) {
+	out := o.cmd.OutOrStdout()
 	if planned.IsDeleted() {
-		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", planned.DescribeLeftovers(), a.service.AWSRequestCount())
+		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", planned.DescribeLeftovers(), o.service.AWSRequestCount())
 		return
 	}
 	if drift := planned.ReportedDrift(); drift.IsSet() {
@@ -182,51 +192,57 @@ func (a *applyOptions) printSuccess(planned reconcile.Planned) {
 		return
 	}
 	fmt.Fprintf(out, "Converged: %d resources as the manifest says, with %d AWS calls.\n",
-		planned.State.Topology.Len(), a.service.AWSRequestCount())
+		planned.State.Topology.Len(), o.service.AWSRequestCount())
 }
 
 // confirmPlan prints the plan and reports whether to apply it. It prompts unless the plan is empty or --yes was given. It fails
 // without a prompt if the plan has a forbidden change, or an action that needs --confirm.
-func (a *applyOptions) confirmPlan(ctx context.Context, planned reconcile.Planned) (bool, error) {
-	if err := a.printAllowedPlan(planned); err != nil {
+func (o *applyOptions) confirmPlan(ctx context.Context, planned reconcile.Planned) (bool, error) {
+	if err := o.printAllowedPlan(planned); err != nil {
 		return false, err
 	}
 	if why := planned.UnconfirmedAction(); why.IsSet() {
 		return false, unconfirmedError(why)
 	}
 
-	if a.yes || planned.Plan.Empty() {
+	if o.yes || planned.Plan.Empty() {
 		return true, nil
 	}
-	return a.askForConfirmation(ctx, "Apply?")
+	return o.askForConfirmation(ctx, "Apply?")
 }
 
 // printAllowedPlan prints the plan, and fails if it has a forbidden change.
-func (a *applyOptions) printAllowedPlan(planned reconcile.Planned) error {
-	if err := render.Text(a.cmd.OutOrStdout(), planned.Render(a.warnings...), effectPainter(a.cmd)); err != nil {
-		return err
+func (o *applyOptions) printAllowedPlan(planned reconcile.Planned) error {
+	if err := render.Text(o.cmd.OutOrStdout(), planned.Render(o.warnings...), effectPainter(o.cmd)); err != nil {
+		return fmt.Errorf("print the plan: %w", err)
 	}
+
 	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
-		return errors.New(strings.TrimSpace(fmt.Sprintf("nothing was changed: %s is not allowed: %s\n%s",
-			forbidden[0].Ref, forbidden[0].Reason, planned.OverrideHint())))
+		message := fmt.Sprintf("nothing was changed: %s is not allowed: %s", forbidden[0].Ref, forbidden[0].Reason)
+		return errorWithHint(message, planned.OverrideHint())
 	}
 	return nil
+}
+
+// errorWithHint returns an error with the hint, if there is one, on a line of its own.
+func errorWithHint(message, hint string) error {
+	return errors.New(strings.TrimSpace(message + "\n" + hint))
 }
 
 func unconfirmedError(why condition.Condition) error {
 	return fmt.Errorf("nothing was changed: %s; without a commit, give the ID in --confirm", why)
 }
 
-func addConfirmFlag(c *cobra.Command, ids *[]string) {
-	c.Flags().StringSliceVar(ids, "confirm", nil,
+func addConfirmFlag(cmd *cobra.Command, ids *[]string) {
+	cmd.Flags().StringSliceVar(ids, "confirm", nil,
 		"confirm one action by the `ID` that the plan prints, as quorate.dev/confirm does; can be repeated")
 }
 
-// withConfirmations returns a copy of c with ids added, as if they were in the annotation quorate.dev/confirm. Each ID
+// withConfirmations returns a copy of cluster with ids added, as if they were in the annotation quorate.dev/confirm. Each ID
 // approves one risky action that a plan has printed.
-func withConfirmations(c desired.Cluster, ids []string) desired.Cluster {
-	c.Policy.Confirm = slices.Concat(c.Policy.Confirm, ids)
-	return c
+func withConfirmations(cluster desired.Cluster, ids []string) desired.Cluster {
+	cluster.Policy.Confirm = slices.Concat(cluster.Policy.Confirm, ids)
+	return cluster
 }
 
 // promptTimeout limits the wait for an answer. Meanwhile this command holds the cluster's lease, so the service cannot make repairs.
@@ -234,15 +250,15 @@ const promptTimeout = 5 * time.Minute
 
 // askForConfirmation prompts, and reports whether the answer is "yes". Ctrl-C counts as no. The end of input is an error, because
 // a script that runs this command expects it to apply. So is a timeout.
-func (a *applyOptions) askForConfirmation(ctx context.Context, question string) (bool, error) {
-	out := a.cmd.OutOrStdout()
+func (o *applyOptions) askForConfirmation(ctx context.Context, question string) (bool, error) {
+	out := o.cmd.OutOrStdout()
 	fmt.Fprint(out, question+" Only 'yes' is accepted: ")
 
 	// A read cannot be canceled, so it runs in a goroutine.
 	answers := make(chan string, 1)
 	go func() {
 		defer close(answers)
-		if line, _ := bufio.NewReader(a.cmd.InOrStdin()).ReadString('\n'); line != "" {
+		if line, _ := bufio.NewReader(o.cmd.InOrStdin()).ReadString('\n'); line != "" {
 			answers <- line
 		}
 	}()
@@ -266,13 +282,17 @@ func (a *applyOptions) askForConfirmation(ctx context.Context, question string) 
 	return false, nil
 }
 
-// reconcileUntilDone reconciles until the manifests are applied, the work stops, or there is no progress for progressDeadline.
-func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
+// reconcileUntilDone reconciles until the manifests are applied, the work stops, or there is no progress for progressDeadline. It
+// returns the last result even with an error, because that says what was done.
+func (o *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
 	began := time.Now()
 	for {
-		result := session.Reconcile(ctx, a.cluster, a.cluster.Digest, reconcile.Operator{})
+		result := session.Reconcile(ctx, o.cluster, o.cluster.Digest, reconcile.Operator{})
 		report := result.Report
-		a.removesWorkers = a.removesWorkers || slices.ContainsFunc(result.Planned.Plan.Changes, removesWorkers)
+		if slices.ContainsFunc(result.Planned.Plan.Changes, removesWorkers) {
+			o.removesWorkers = true
+		}
+
 		switch {
 		case ctx.Err() != nil:
 			return result, errStopped
@@ -285,16 +305,16 @@ func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 		}
 
 		why := result.Status.SyncReason()
-		a.progress.recordWait(why)
+		o.progress.recordWait(why)
 
 		// The work may have stalled before this command began.
 		quietFor := min(time.Since(began), result.Planned.At.Sub(report.QuietSince))
-		if quietFor > a.progressDeadline {
-			return result, noProgressError(why, a.progressDeadline)
+		if quietFor > o.progressDeadline {
+			return result, noProgressError(why, o.progressDeadline)
 		}
 
 		if report.State() != apply.Done {
-			sleep(ctx, result.Status.RequeueDelay(a.interval))
+			sleep(ctx, result.Status.RequeueDelay(o.interval))
 		}
 	}
 }
@@ -306,8 +326,8 @@ func noProgressError(why condition.Condition, limit time.Duration) error {
 	return fmt.Errorf("no progress for %s: %s", printable.Duration(limit), why)
 }
 
-func removesWorkers(c diff.Change) bool {
-	group, drains := c.DrainedGroup()
+func removesWorkers(change diff.Change) bool {
+	group, drains := change.DrainedGroup()
 	return drains && group.InstanceRole() != topology.ControlPlane
 }
 
@@ -318,7 +338,7 @@ func describeStop(result reconcile.Result) error {
 	case result.Status.Sync == status.Paused:
 		return fmt.Errorf("stopped: %s", result.Status.SyncReason())
 	case result.Report.State() == apply.Failed:
-		return errors.New(strings.TrimSpace(result.Report.Reason() + "\n" + result.Planned.OverrideHint()))
+		return errorWithHint(result.Report.Reason(), result.Planned.OverrideHint())
 	}
 	return errors.New(result.Status.SyncReason().String())
 }

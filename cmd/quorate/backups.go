@@ -31,8 +31,8 @@ type backupsOptions struct {
 }
 
 func backupsCommand() *cobra.Command {
-	var x backupsOptions
-	c := &cobra.Command{
+	var opts backupsOptions
+	cmd := &cobra.Command{
 		Use:     "backups [PATH…]",
 		Short:   "List etcd backups and volume snapshots, and verify backups",
 		Example: "  quorate backups clusters --cluster ha.example.com --verify",
@@ -49,15 +49,15 @@ Exits 1 if --verify finds a corrupt backup or cannot verify one, and 2 if
 the command line or the manifest is invalid.`,
 	}
 
-	f := c.Flags()
-	f.BoolVar(&x.verify, "verify", false, "download and verify the newest backup of each etcd cluster")
-	f.StringVar(&x.backup, "backup", "", "show or verify only the backup with this name")
-	f.BoolVar(&x.all, "all", false, "show all backups, not only the newest and those with a verification result")
-	x.addHealthFlags(c)
-	cli.AddOutputFlag(c, &x.output, "text", "json")
+	flags := cmd.Flags()
+	flags.BoolVar(&opts.verify, "verify", false, "download and verify the newest backup of each etcd cluster")
+	flags.StringVar(&opts.backup, "backup", "", "show or verify only the backup with this name")
+	flags.BoolVar(&opts.all, "all", false, "show all backups, not only the newest and those with a verification result")
+	opts.addHealthFlags(cmd)
+	cli.AddOutputFlag(cmd, &opts.output, "text", "json")
 
-	x.runForEachCluster(c, x.run)
-	return c
+	opts.runForEachCluster(cmd, opts.run)
+	return cmd
 }
 
 // backupList is the command's output. Backups are sorted by etcd cluster, and then newest first.
@@ -87,11 +87,12 @@ type backupRow struct {
 }
 
 // run lists the backups and snapshots of one cluster, and verifies backups if --verify is set.
-func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
-	client, err := x.access().Backups(ctx, cluster)
+func (o *backupsOptions) run(ctx context.Context, cmd *cobra.Command, cluster desired.Cluster) error {
+	client, err := o.access().Backups(ctx, cluster)
 	if err != nil {
 		return explainAWSError(err)
 	}
+
 	stores, err := client.Load(ctx, cluster.Settings())
 	if err != nil {
 		return explainAWSError(err)
@@ -103,30 +104,32 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 		if problem := store.Problem(list.At, cluster.Policy.Stopped); problem.IsSet() {
 			list.Problems = append(list.Problems, problem.String())
 		}
-		rows := x.listRows(ctx, client, store)
-		if x.hasFailedVerification(rows) {
+
+		rows := o.listRows(ctx, client, store)
+		if o.hasFailedVerification(rows) {
 			verified = false
 		}
 		list.Backups = append(list.Backups, rows...)
 	}
-	if x.backup != "" && len(list.Backups) == 0 {
-		return fmt.Errorf("%s has no backup %q; list them with --all", cluster.Name, x.backup)
+	if o.backup != "" && len(list.Backups) == 0 {
+		return fmt.Errorf("%s has no backup %q; list them with --all", cluster.Name, o.backup)
 	}
 
-	if x.backup == "" {
-		snapshots, err := x.access().EtcdSnapshots(ctx, cluster)
+	if o.backup == "" {
+		snapshots, err := o.access().EtcdSnapshots(ctx, cluster)
 		if err != nil { // still list the backups, which matter most when EC2 is down
 			list.Problems = append(list.Problems, "cannot list the snapshots: "+explainAWSError(err).Error())
 		}
 		list.Snapshots = append(list.Snapshots, snapshots...)
 	}
 
-	if list.Restore, err = x.buildRestoreOffer(ctx, cluster, list.Backups); err != nil {
+	list.Restore, err = o.buildRestoreOffer(ctx, cluster, list.Backups)
+	if err != nil {
 		list.Problems = append(list.Problems, "cannot print the confirmation of a restore: "+explainAWSError(err).Error())
 	}
 
-	if err := x.printList(c.OutOrStdout(), list); err != nil {
-		return err
+	if err := o.printList(cmd.OutOrStdout(), list); err != nil {
+		return fmt.Errorf("print the backups: %w", err)
 	}
 	if !verified {
 		return errProblems
@@ -136,26 +139,26 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 
 // hasFailedVerification reports whether --verify failed for the rows of one etcd cluster. Having no backup is a failure, unless
 // --backup names one, which then belongs to another etcd cluster.
-func (x *backupsOptions) hasFailedVerification(rows []backupRow) bool {
-	if !x.verify {
+func (o *backupsOptions) hasFailedVerification(rows []backupRow) bool {
+	if !o.verify {
 		return false
 	}
 	if len(rows) == 0 {
-		return x.backup == ""
+		return o.backup == ""
 	}
 	return rows[0].Verification.Outcome != backups.Verified
 }
 
-func (x *backupsOptions) printList(w io.Writer, list backupList) error {
-	if x.output == "json" {
+func (o *backupsOptions) printList(w io.Writer, list backupList) error {
+	if o.output == "json" {
 		return writeJSON(w, list)
 	}
-	return list.writeText(w, x.all)
+	return list.writeText(w, o.all)
 }
 
 // buildRestoreOffer returns the offer for the newest backup of etcd main in rows that is not known to be corrupt, or nil if there
 // is none.
-func (x *backupsOptions) buildRestoreOffer(ctx context.Context, cluster desired.Cluster, rows []backupRow) (*restoreOffer, error) {
+func (o *backupsOptions) buildRestoreOffer(ctx context.Context, cluster desired.Cluster, rows []backupRow) (*restoreOffer, error) {
 	i := slices.IndexFunc(rows, func(b backupRow) bool {
 		return b.Etcd == "main" && (b.Verification == nil || b.Verification.Outcome != backups.Corrupt)
 	})
@@ -163,10 +166,11 @@ func (x *backupsOptions) buildRestoreOffer(ctx context.Context, cluster desired.
 		return nil, nil
 	}
 
-	planner, err := x.access().Planner(ctx, cluster)
+	planner, err := o.access().Planner(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
+
 	requests, err := planner.RestoreRequests(ctx, cluster, rows[i].Name)
 	if err != nil {
 		return nil, err
@@ -175,72 +179,100 @@ func (x *backupsOptions) buildRestoreOffer(ctx context.Context, cluster desired.
 }
 
 // listRows returns the selected backups, newest first. With --verify it verifies the first.
-func (x *backupsOptions) listRows(ctx context.Context, client backups.Client, s backups.Status) (rows []backupRow) {
-	for _, b := range slices.Backward(s.Backups) {
-		if x.backup != "" && b.Name != x.backup {
+func (o *backupsOptions) listRows(ctx context.Context, client backups.Client, store backups.Status) (rows []backupRow) {
+	for _, backup := range slices.Backward(store.Backups) {
+		if o.backup != "" && backup.Name != o.backup {
 			continue
 		}
 
-		row := backupRow{Etcd: s.Etcd, Store: s.Store, Name: b.Name, Time: b.Time, Size: b.Size}
-		if x.verify && len(rows) == 0 {
-			v, _ := client.Verify(ctx, s.Store, b)
-			row.Verification = &v
-		} else if v, found := s.Find(b); found {
-			row.Verification = &v
+		row := backupRow{Etcd: store.Etcd, Store: store.Store, Name: backup.Name, Time: backup.Time, Size: backup.Size}
+		if o.verify && len(rows) == 0 {
+			verification, _ := client.Verify(ctx, store.Store, backup)
+			row.Verification = &verification
+		} else if verification, found := store.Find(backup); found {
+			row.Verification = &verification
 		}
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-func (l backupList) writeText(w io.Writer, all bool) error {
+// writeText writes the tables, the problems and the annotations for a restore.
+func (l backupList) writeText(w io.Writer, showAll bool) error {
 	var text strings.Builder
+	fmt.Fprintf(&text, "%s\n\n", l.Cluster)
+
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "%s\n\nETCD\tBACKUP\tAGE\tSIZE\tVERIFICATION\n", l.Cluster)
-
-	count := map[string]int{}
-	hidden := 0
-	for _, b := range l.Backups {
-		count[b.Etcd]++
-		if count[b.Etcd] > backupsShown && !all && b.Verification == nil {
-			hidden++
-			continue
-		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n",
-			b.Etcd,
-			printable.Line(b.Name),
-			printable.Age(max(l.At.Sub(b.Time), 0)),
-			humanize.IBytes(uint64(b.Size)),
-			describeVerification(b.Verification))
-	}
-	if hidden > 0 {
-		fmt.Fprintf(table, "%s; see them with --all\n", printable.Count(hidden, "older backup"))
-	}
-
-	if len(l.Snapshots) > 0 {
-		fmt.Fprint(table, "\nETCD\tSNAPSHOT\tAGE\tVOLUME SIZE\tMEMBER\tSTATE\n")
-	}
-	for _, s := range l.Snapshots {
-		fmt.Fprintf(table, "%s\t%s\t%s\t%d GiB\t%s\t%s\n",
-			printable.Line(s.Etcd), s.ID, printable.Age(max(l.At.Sub(s.Time), 0)), s.SizeGiB, printable.Line(s.Member), s.State)
-	}
+	l.writeBackups(table, showAll)
+	l.writeSnapshots(table)
 	_ = table.Flush() // writing to a strings.Builder cannot fail
 
 	for _, problem := range l.Problems {
 		fmt.Fprintf(&text, "\nwarning: %s\n", printable.Line(problem))
 	}
-
-	if offer := l.Restore; offer != nil {
-		for _, request := range offer.Confirmations {
-			fmt.Fprintf(&text, "\nTo %s, commit this under metadata.annotations of the Cluster within four hours:\n", request.Effect)
-			fmt.Fprintf(&text, "    quorate.dev/restore: %q\n    %s\n", offer.Backup, request.Line())
-		}
-		fmt.Fprintln(&text,
-			"\nWithout Git, give the two values to quorate restore as --from and --confirm. For another backup, use --backup NAME.")
+	if l.Restore != nil {
+		l.Restore.writeText(&text)
 	}
 
 	_, err := io.WriteString(w, text.String())
 	return err
+}
+
+func (l backupList) writeBackups(table io.Writer, showAll bool) {
+	fmt.Fprintln(table, "ETCD\tBACKUP\tAGE\tSIZE\tVERIFICATION")
+
+	count := map[string]int{}
+	hidden := 0
+	for _, backup := range l.Backups {
+		count[backup.Etcd]++
+		isShown := showAll || count[backup.Etcd] <= backupsShown || backup.Verification != nil
+		if !isShown {
+			hidden++
+			continue
+		}
+
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n",
+			backup.Etcd,
+			printable.Line(backup.Name),
+			l.formatAge(backup.Time),
+			humanize.IBytes(uint64(backup.Size)),
+			describeVerification(backup.Verification),
+		)
+	}
+
+	if hidden > 0 {
+		fmt.Fprintf(table, "%s; see them with --all\n", printable.Count(hidden, "older backup"))
+	}
+}
+
+func (l backupList) writeSnapshots(table io.Writer) {
+	if len(l.Snapshots) == 0 {
+		return
+	}
+
+	fmt.Fprintln(table, "\nETCD\tSNAPSHOT\tAGE\tVOLUME SIZE\tMEMBER\tSTATE")
+	for _, snapshot := range l.Snapshots {
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d GiB\t%s\t%s\n",
+			printable.Line(snapshot.Etcd),
+			snapshot.ID,
+			l.formatAge(snapshot.Time),
+			snapshot.SizeGiB,
+			printable.Line(snapshot.Member),
+			snapshot.State,
+		)
+	}
+}
+
+func (l backupList) formatAge(taken time.Time) string {
+	return printable.Age(max(l.At.Sub(taken), 0))
+}
+
+func (r restoreOffer) writeText(w io.Writer) {
+	for _, request := range r.Confirmations {
+		fmt.Fprintf(w, "\nTo %s, commit this under metadata.annotations of the Cluster within four hours:\n", request.Effect)
+		fmt.Fprintf(w, "    quorate.dev/restore: %q\n    %s\n", r.Backup, request.Line())
+	}
+	fmt.Fprintln(w, "\nWithout Git, give the two values to quorate restore as --from and --confirm. For another backup, use --backup NAME.")
 }
 
 func describeVerification(v *backups.Verification) string {

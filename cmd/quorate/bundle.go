@@ -13,27 +13,27 @@ import (
 	"github.com/quorate/quorate/sync/view/bundle"
 )
 
-// addBundleFlag adds --bundle, and makes the command write the bundle after it has checked all clusters. c.RunE must be set.
-func (d *doctorOptions) addBundleFlag(c *cobra.Command) {
-	c.Flags().StringVar(&d.bundleFile, "bundle", "", "write a `file` without secrets, to attach to a bug report")
+// addBundleFlag adds --bundle, and makes the command write the bundle after it has checked all clusters. cmd.RunE must be set.
+func (o *doctorOptions) addBundleFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&o.bundleFile, "bundle", "", "write a `file` without secrets, to attach to a bug report")
 
-	diagnose := c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if d.bundleFile == "" {
-			return diagnose(c, args)
+	diagnose := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if o.bundleFile == "" {
+			return diagnose(cmd, args)
 		}
-		if err := checkBundleFile(d.bundleFile); err != nil {
+		if err := checkBundleFile(o.bundleFile); err != nil {
 			return err
 		}
 
 		// A check that fails is the reason for a bundle.
-		diagnoseErr := diagnose(c, args)
-		if len(d.collected) == 0 {
-			fmt.Fprintf(c.ErrOrStderr(), "%s was not written, because no cluster was checked.\n", d.bundleFile)
+		diagnoseErr := diagnose(cmd, args)
+		if len(o.collected) == 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s was not written, because no cluster was checked.\n", o.bundleFile)
 			return diagnoseErr
 		}
 
-		if err := d.writeBundle(c.ErrOrStderr()); err != nil {
+		if err := o.writeBundle(cmd.ErrOrStderr()); err != nil {
 			return err
 		}
 		return diagnoseErr
@@ -61,25 +61,27 @@ func checkBundleFile(name string) error {
 }
 
 // writeBundle writes the file, and lists its contents to w.
-func (d *doctorOptions) writeBundle(w io.Writer) error {
-	data, err := bundle.Bundle{
+func (o *doctorOptions) writeBundle(w io.Writer) error {
+	collected := bundle.Bundle{
 		Quorate:  versionText(),
 		Platform: fmt.Sprintf("%s %s/%s", runtime.Version(), runtime.GOOS, runtime.GOARCH),
-		Clusters: d.collected,
-	}.Encode()
+		Clusters: o.collected,
+	}
+
+	data, err := collected.Encode()
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(d.bundleFile, append(data, '\n'), 0o600); err != nil {
+	if err := os.WriteFile(o.bundleFile, append(data, '\n'), 0o600); err != nil {
 		return fmt.Errorf("write the bundle: %w", err)
 	}
 
-	fmt.Fprintf(w, "\nWrote %s. Read it before you share it. It contains:\n", d.bundleFile)
+	fmt.Fprintf(w, "\nWrote %s. Read it before you share it. It contains:\n", o.bundleFile)
 	for _, line := range bundle.Contents() {
 		fmt.Fprintln(w, "  -", line)
 	}
 
-	for _, cluster := range d.collected {
+	for _, cluster := range o.collected {
 		for _, gap := range cluster.Gaps {
 			fmt.Fprintf(w, "It lacks %s of %s [%s].\n", gap.Name, cluster.Name, gap.Code)
 		}

@@ -20,38 +20,42 @@ type commenter struct {
 	host   host.Config
 }
 
-func (m *commenter) addFlags(c *cobra.Command) {
-	addGroupedFlags(c, groupPullRequests, func(f *pflag.FlagSet) {
-		f.IntVar(&m.number, "pull-request", 0,
+func (c *commenter) addFlags(cmd *cobra.Command) {
+	addGroupedFlags(cmd, groupPullRequests, func(f *pflag.FlagSet) {
+		f.IntVar(&c.number, "pull-request", 0,
 			"post the plan as a comment on this pull request or merge request, or update the comment that is there")
-		f.StringVar(&m.host.Repository, "repo", "", "URL of the repository, for --pull-request")
-		f.StringVar((*string)(&m.host.Kind), "host", "", "type of Git host, such as github, gitlab or gitea (default detected from --repo)")
-		f.StringVar(&m.host.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
-		f.StringVar(&m.host.TokenFile, "host-token-file", "", "file with an access token that can comment")
+		f.StringVar(&c.host.Repository, "repo", "", "URL of the repository, for --pull-request")
+		f.StringVar((*string)(&c.host.Kind), "host", "",
+			"type of Git host, such as github, gitlab or gitea (default detected from --repo)")
+		f.StringVar(&c.host.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
+		f.StringVar(&c.host.TokenFile, "host-token-file", "", "file with an access token that can comment")
 	})
 
-	cli.AddCheck(c, func() error {
-		if m.number == 0 && m.host == (host.Config{}) {
-			return nil
-		}
-		if m.number <= 0 || m.host.Repository == "" || m.host.TokenFile == "" {
-			return errors.New("to post a comment, give all of --pull-request, --repo and --host-token-file")
-		}
+	cli.AddCheck(cmd, c.validate)
+}
 
-		kind, _, err := host.Locate(m.host)
-		if err != nil {
-			return err
-		}
-		if kind == host.Git {
-			return errors.New("the type of Git host cannot be detected from --repo; give it with --host")
-		}
+// validate fails if some of the flags for a comment are given, but not enough to post one.
+func (c *commenter) validate() error {
+	if c.number == 0 && c.host == (host.Config{}) {
 		return nil
-	})
+	}
+	if c.number <= 0 || c.host.Repository == "" || c.host.TokenFile == "" {
+		return errors.New("to post a comment, give all of --pull-request, --repo and --host-token-file")
+	}
+
+	kind, _, err := host.Locate(c.host)
+	if err != nil {
+		return fmt.Errorf("find the Git host of --repo: %w", err)
+	}
+	if kind == host.Git {
+		return errors.New("the type of Git host cannot be detected from --repo; give it with --host")
+	}
+	return nil
 }
 
 // postPlans creates or updates the plan comment. It includes the problems, so that a commit that could not be planned still
 // replaces the plan of an older commit.
-func (m *commenter) postPlans(ctx context.Context, plans []render.Plan, problems string) error {
+func (c *commenter) postPlans(ctx context.Context, plans []render.Plan, problems string) error {
 	var body strings.Builder
 	if problems != "" {
 		body.WriteString("### Quorate: problems\n\n")
@@ -62,11 +66,13 @@ func (m *commenter) postPlans(ctx context.Context, plans []render.Plan, problems
 	}
 	_ = render.Markdown(&body, plans...) // writing to a strings.Builder cannot fail
 
-	target, err := host.Open(m.host)
-	if err == nil {
-		err = target.UpsertComment(ctx, m.number, host.StickyComment{Name: "ci-plan", Body: body.String()})
-	}
+	target, err := host.Open(c.host)
 	if err != nil {
+		return fmt.Errorf("connect to the Git host to post the plan: %w", err)
+	}
+
+	comment := host.StickyComment{Name: "ci-plan", Body: body.String()}
+	if err := target.UpsertComment(ctx, c.number, comment); err != nil {
 		return fmt.Errorf("post the plan: %w", err)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -20,8 +19,8 @@ import (
 )
 
 func doctorCommand() *cobra.Command {
-	var d doctorOptions
-	c := &cobra.Command{
+	var opts doctorOptions
+	cmd := &cobra.Command{
 		Use:   "doctor [PATH…]",
 		Short: "Check that Quorate has the access that it needs to manage clusters",
 		Example: `  quorate doctor clusters --role-arn arn:aws:iam::123456789012:role/quorate
@@ -46,24 +45,24 @@ Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 2 if the command line or a manifest is invalid.`,
 	}
 
-	d.selection.addFlags(c)
-	config := addAccessFlags(c, true)
-	d.access = func() *access.Provider {
+	opts.selection.addFlags(cmd)
+	config := addAccessFlags(cmd, keysByDefault)
+	opts.access = func() *access.Provider {
 		cfg := config()
 		cfg.ReadOnly = true
 		return access.New(cfg)
 	}
 
-	c.Flags().BoolVar(&d.planOnly, "plan-only", false, "check only what quorate plan and quorate run --plan-only need")
-	addRepositoryFlags(c, &d.repository)
-	addGroupedFlags(c, groupRepository, func(f *pflag.FlagSet) {
-		f.StringVar(&d.shard, "shard", "", "name of the service, if it is one of several")
+	cmd.Flags().BoolVar(&opts.planOnly, "plan-only", false, "check only what quorate plan and quorate run --plan-only need")
+	addRepositoryFlags(cmd, &opts.repository)
+	addGroupedFlags(cmd, groupRepository, func(f *pflag.FlagSet) {
+		f.StringVar(&opts.shard, "shard", "", "name of the service, if it is one of several")
 	})
-	cli.AddOutputFlag(c, &d.output, "text", "json")
+	cli.AddOutputFlag(cmd, &opts.output, "text", "json")
 
-	d.runForEachCluster(c, d.diagnoseCluster)
-	d.addBundleFlag(c)
-	return c
+	opts.runForEachCluster(cmd, opts.diagnoseCluster)
+	opts.addBundleFlag(cmd)
+	return cmd
 }
 
 // doctorOptions holds the flags of quorate doctor.
@@ -79,46 +78,45 @@ type doctorOptions struct {
 	collected  []bundle.Cluster
 }
 
-func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
-	provider := d.access()
+// diagnoseCluster runs the checks for one cluster, and prints their results.
+func (o *doctorOptions) diagnoseCluster(ctx context.Context, cmd *cobra.Command, cluster desired.Cluster) error {
+	provider := o.access()
 	report := findings.Report{
 		Cluster:  cluster.Name,
 		Region:   cluster.Region,
-		Findings: provider.Diagnose(ctx, cluster, d.planOnly),
+		Findings: provider.Diagnose(ctx, cluster, o.planOnly),
 		At:       provider.Now(),
 	}
 
-	nearest, problems := findNearestRules(d.paths[0])
-	for _, p := range problems {
+	nearest, problems := findNearestRules(o.paths[0])
+	for _, problem := range problems {
 		report.Findings = append(report.Findings, findings.Finding{
 			Check:    "rules",
 			Severity: findings.Failure,
 			Code:     condition.RulesBroken,
-			Message:  p.String(),
+			Message:  problem.String(),
 		})
 	}
 
-	if d.repository.Git.URL != "" && !d.planOnly {
-		report.Findings = append(report.Findings, d.checkNotes(ctx))
+	if o.repository.Git.URL != "" && !o.planOnly {
+		report.Findings = append(report.Findings, o.checkNotes(ctx))
 	}
 	if nearest.HasApprovals() {
-		report.Findings = append(report.Findings, d.checkApprovals(ctx))
+		report.Findings = append(report.Findings, o.checkApprovals(ctx))
 	}
 
-	if d.bundleFile != "" {
+	if o.bundleFile != "" {
 		collected := access.Inspector{Provider: provider}.CollectBundle(ctx, cluster)
 		collected.Checks = report.Findings
-		d.collected = append(d.collected, collected)
+		o.collected = append(o.collected, collected)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 
-	report.Healthy = !slices.ContainsFunc(report.Findings, func(f findings.Finding) bool {
-		return f.Severity == findings.Failure || f.Severity == findings.Unknown
-	})
-	if err := d.printReport(c, report); err != nil {
-		return err
+	report.Healthy = report.Count(findings.Failure) == 0 && report.Count(findings.Unknown) == 0
+	if err := o.printReport(cmd, report); err != nil {
+		return fmt.Errorf("print the results: %w", err)
 	}
 	if !report.Healthy {
 		return errProblems
@@ -126,9 +124,10 @@ func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, c
 	return nil
 }
 
-func (d *doctorOptions) checkNotes(ctx context.Context) findings.Finding {
-	d.repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
-	if err := sync.PushTestNote(ctx, d.repository); err != nil {
+// checkNotes checks that the Git host accepts the notes in which the audit log is kept.
+func (o *doctorOptions) checkNotes(ctx context.Context) findings.Finding {
+	o.repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
+	if err := sync.PushTestNote(ctx, o.repository); err != nil {
 		return findings.Finding{
 			Check:    "audit-log",
 			Severity: findings.Failure,
@@ -140,15 +139,15 @@ func (d *doctorOptions) checkNotes(ctx context.Context) findings.Finding {
 }
 
 // checkApprovals checks that the Git host enforces the approvals. Quorate itself applies whatever is merged.
-func (d *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
+func (o *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 	finding := findings.Finding{Check: "approvals", Severity: findings.Warning}
-	if d.repository.Git.URL == "" {
+	if o.repository.Git.URL == "" {
 		finding.Message = "quorate.yaml asks for approvals; cannot tell whether the branch requires the status quorate/approvals"
 		finding.Action = "give --repo and the service's flags for the Git host"
 		return finding
 	}
 
-	why, err := sync.CheckEnforcement(ctx, d.repository, d.shard)
+	why, err := sync.CheckEnforcement(ctx, o.repository, o.shard)
 	if err != nil {
 		finding.Severity = findings.Failure
 		finding.Message = err.Error()
@@ -169,17 +168,17 @@ func (d *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 	return finding
 }
 
-func (d *doctorOptions) printReport(c *cobra.Command, report findings.Report) error {
-	w := c.OutOrStdout()
-	if d.output == "json" {
+func (o *doctorOptions) printReport(cmd *cobra.Command, report findings.Report) error {
+	w := cmd.OutOrStdout()
+	if o.output == "json" {
 		return writeJSON(w, report)
 	}
 
-	for _, f := range report.Findings {
-		fmt.Fprintf(w, "%s  %-11s  %s\n",
-			colorize(c, severityColors[f.Severity], fmt.Sprintf("%-7s", f.Severity)), f.Check, printable.Line(f.Message))
-		if f.Action != "" {
-			fmt.Fprintf(w, "%22s→ %s\n", "", printable.Line(f.Action))
+	for _, finding := range report.Findings {
+		severity := colorize(cmd, severityColors[finding.Severity], fmt.Sprintf("%-7s", finding.Severity))
+		fmt.Fprintf(w, "%s  %-11s  %s\n", severity, finding.Check, printable.Line(finding.Message))
+		if finding.Action != "" {
+			fmt.Fprintf(w, "%22s→ %s\n", "", printable.Line(finding.Action))
 		}
 	}
 
@@ -188,10 +187,12 @@ func (d *doctorOptions) printReport(c *cobra.Command, report findings.Report) er
 		verdict = "cannot yet"
 	}
 	task := "manage"
-	if d.planOnly {
+	if o.planOnly {
 		task = "plan for"
 	}
-	_, err := fmt.Fprintf(w, "\nQuorate %s %s %s from here: %s, %s.\n", verdict, task, report.Cluster,
-		printable.Count(report.Count(findings.Failure), "failure"), printable.Count(report.Count(findings.Warning), "warning"))
+
+	failures := printable.Count(report.Count(findings.Failure), "failure")
+	warnings := printable.Count(report.Count(findings.Warning), "warning")
+	_, err := fmt.Fprintf(w, "\nQuorate %s %s %s from here: %s, %s.\n", verdict, task, report.Cluster, failures, warnings)
 	return err
 }

@@ -25,30 +25,39 @@ const maxSearchedEntries = 20_000
 
 // findManifest searches paths for the cluster's Cluster document, and returns a zero summary if there is none. It fails if two
 // documents have different state stores.
-func findManifest(ctx context.Context, cluster string, paths []string) (found manifestSummary, err error) {
+func findManifest(ctx context.Context, cluster string, paths []string) (manifestSummary, error) {
+	var found manifestSummary
 	for _, root := range paths {
 		files, err := listYAMLFiles(root)
 		if err != nil {
-			return found, err
+			return manifestSummary{}, err
 		}
 
 		for _, file := range files {
-			for _, document := range documentSeparator.Split(string(readIfMentions(ctx, cluster, file)), -1) {
-				summary := summarizeManifest(document)
-				if summary.name != cluster {
-					continue
-				}
-
-				summary.file = file
+			for _, summary := range summarizeFile(ctx, cluster, file) {
 				if found.file != "" && found.configBase != summary.configBase {
-					return found, fmt.Errorf("%s and %s put %s into different state stores; choose one with --file or --state-store",
-						found.file, file, cluster)
+					return manifestSummary{}, fmt.Errorf(
+						"%s and %s put %s into different state stores; choose one with --file or --state-store", found.file, file, cluster)
 				}
 				found = summary
 			}
 		}
 	}
 	return found, nil
+}
+
+// summarizeFile returns a summary of each Cluster document in the file that has the cluster's name.
+func summarizeFile(ctx context.Context, cluster, file string) []manifestSummary {
+	content := readIfMentions(ctx, cluster, file)
+
+	var summaries []manifestSummary
+	for _, document := range documentSeparator.Split(string(content), -1) {
+		if summary := summarizeManifest(document); summary.name == cluster {
+			summary.file = file
+			summaries = append(summaries, summary)
+		}
+	}
+	return summaries
 }
 
 // readIfMentions returns the content of file if it contains the cluster's name, and nil otherwise. For a
@@ -62,34 +71,50 @@ func readIfMentions(ctx context.Context, cluster, file string) []byte {
 	if filepath.Base(file) != templates.ConfigFile {
 		return data
 	}
-	m, _ := readManifests(ctx, "", nil, file)
-	for _, u := range m.units {
-		if len(u.Files) > 0 {
-			return u.Files[0].Data
+
+	local, err := readManifests(ctx, "", nil, file)
+	if err != nil {
+		return nil
+	}
+	for _, unit := range local.units {
+		if len(unit.Files) > 0 {
+			return unit.Files[0].Data
 		}
 	}
 	return nil
 }
 
 // listYAMLFiles returns the YAML files below root, or root itself if it is a file. It skips hidden and unreadable folders.
-func listYAMLFiles(root string) (files []string, err error) {
+func listYAMLFiles(root string) ([]string, error) {
+	var files []string
 	visited := 0
-	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+	visit := func(path string, entry fs.DirEntry, err error) error {
+		isRoot := path == root
+		if err != nil && isRoot {
+			return err
+		}
+
 		visited++
-		isHiddenFolder := err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), ".")
-		switch {
-		case err != nil && path == root:
-			return fmt.Errorf("read manifests: %w", err)
-		case visited > maxSearchedEntries:
+		if visited > maxSearchedEntries {
 			return filepath.SkipAll
-		case err != nil, isHiddenFolder && path != root:
+		}
+		if err != nil {
 			return filepath.SkipDir
-		case !entry.IsDir() && (path == root || gitrepo.IsYAML(path)):
+		}
+
+		switch {
+		case entry.IsDir() && !isRoot && strings.HasPrefix(entry.Name(), "."):
+			return filepath.SkipDir
+		case !entry.IsDir() && (isRoot || gitrepo.IsYAML(path)):
 			files = append(files, path)
 		}
 		return nil
-	})
-	return files, err
+	}
+
+	if err := filepath.WalkDir(root, visit); err != nil {
+		return nil, fmt.Errorf("read manifests: %w", err)
+	}
+	return files, nil
 }
 
 var (
@@ -120,7 +145,7 @@ func summarizeManifest(document string) manifestSummary {
 			ConfigBase string `yaml:"configBase"`
 		}
 	}
-	if yaml.Unmarshal([]byte(document), &doc) != nil {
+	if err := yaml.Unmarshal([]byte(document), &doc); err != nil {
 		doc.Kind = match(kindLine)
 		doc.Metadata.Name = match(nameLine)
 		doc.Spec.ConfigBase = match(configBaseLine)

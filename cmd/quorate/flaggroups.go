@@ -33,13 +33,13 @@ var flagGroups = []flagGroup{
 // flagGroupAnnotation is the key of the flag annotation that holds a flag's group.
 const flagGroupAnnotation = "group"
 
-// addGroupedFlags adds the flags that define creates to c, and lists them under group in the help.
-func addGroupedFlags(c *cobra.Command, group flagGroup, define func(*pflag.FlagSet)) {
+// addGroupedFlags adds the flags that define creates to cmd, and lists them under group in the help.
+func addGroupedFlags(cmd *cobra.Command, group flagGroup, define func(*pflag.FlagSet)) {
 	flags := pflag.NewFlagSet(string(group), pflag.ContinueOnError)
 	define(flags)
 	flags.VisitAll(func(f *pflag.Flag) {
 		cobra.CheckErr(flags.SetAnnotation(f.Name, flagGroupAnnotation, []string{string(group)}))
-		c.Flags().AddFlag(f)
+		cmd.Flags().AddFlag(f)
 	})
 }
 
@@ -50,13 +50,13 @@ func groupOfFlag(f *pflag.Flag) flagGroup {
 	return groupDefault
 }
 
-// formatFlagGroups returns the help for the visible flags of c, without the global ones. It has one section per group, and is
+// formatFlagGroups returns the help for the visible flags of cmd, without the global ones. It has one section per group, and is
 // wrapped at width columns.
-func formatFlagGroups(c *cobra.Command, width int) string {
+func formatFlagGroups(cmd *cobra.Command, width int) string {
 	var sections []string
 	for _, group := range flagGroups {
 		flags := pflag.NewFlagSet(string(group), pflag.ContinueOnError)
-		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			if groupOfFlag(f) == group {
 				flags.AddFlag(f)
 			}
@@ -74,5 +74,8 @@ var registerTemplateFuncs = sync.OnceFunc(func() { cobra.AddTemplateFunc("format
 // enableFlagGroups makes the help of all commands list flags by group. Call it after cli.Setup, whose template it edits.
 func enableFlagGroups(root *cobra.Command) {
 	registerTemplateFuncs()
-	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "Flags:\n{{.LocalFlags.FlagUsagesWrapped 80", "{{formatFlagGroups . 80", 1))
+
+	const ungrouped = "Flags:\n{{.LocalFlags.FlagUsagesWrapped 80"
+	const grouped = "{{formatFlagGroups . 80"
+	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), ungrouped, grouped, 1))
 }

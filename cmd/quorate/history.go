@@ -29,24 +29,30 @@ func readAuditLog(dir string) (audit.Trail, *gitrepo.Archive, error) {
 	if err != nil {
 		return audit.Trail{}, nil, err
 	}
+
 	notes, err := archive.Notes(audit.Ref)
 	if err != nil {
 		return audit.Trail{}, nil, err
 	}
 
 	trail, err := audit.Load(notes)
-	return trail, archive, err
+	if err != nil {
+		return audit.Trail{}, nil, fmt.Errorf("read the audit log in %s: %w", dir, err)
+	}
+	return trail, archive, nil
 }
 
 // historyOptions holds the flags of quorate history.
 type historyOptions struct {
+	// cluster is the argument. It is empty for all clusters.
+	cluster             string
 	repo, since, output string
 	steps, verify       bool
 }
 
 func historyCommand() *cobra.Command {
-	var o historyOptions
-	c := &cobra.Command{
+	var opts historyOptions
+	cmd := &cobra.Command{
 		Use:     "history [CLUSTER]",
 		Short:   "Show rollouts and other changes from the audit log, or verify the log",
 		Example: "  quorate history ha.example.com --since 36h --steps\n  quorate history --verify --repo clusters",
@@ -59,74 +65,102 @@ With --verify, check the whole log for edited, deleted or reordered records
 instead. It prints each finding, and exits 1 if there is any.
 docs/reference/audit-log.md lists what it can and cannot detect.`,
 		Args: cobra.MaximumNArgs(1),
-		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
+		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
 			if len(args) == 0 {
-				trail, _, _ := readAuditLog(o.repo) // without notes, the manifests still provide names
-				clusters = append(listClusterNames(c.Context(), []string{o.repo}), recordedClusters(trail)...)
+				trail, _, _ := readAuditLog(opts.repo) // without notes, the manifests still provide names
+				clusters = append(listClusterNames(cmd.Context(), []string{opts.repo}), recordedClusters(trail)...)
 			}
 			slices.Sort(clusters)
 			return slices.Compact(clusters), cobra.ShellCompDirectiveNoFileComp
 		},
-		RunE: func(c *cobra.Command, args []string) error {
-			if !o.verify {
-				return o.printHistory(c.OutOrStdout(), args)
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				opts.cluster = args[0]
 			}
-			if len(args) > 0 || o.since != "" || o.steps {
+
+			if !opts.verify {
+				return opts.printHistory(cmd.OutOrStdout())
+			}
+			if len(args) > 0 || opts.since != "" || opts.steps {
 				return errors.New("--verify checks the whole audit log; it takes no CLUSTER, --since or --steps")
 			}
-			return o.verifyAuditLog(c.OutOrStdout())
+			return opts.verifyAuditLog(cmd.OutOrStdout())
 		},
 	}
 
-	f := c.Flags()
-	f.StringVar(&o.repo, "repo", ".", "a clone of the repository, with its notes: git fetch origin 'refs/notes/*:refs/notes/*'")
-	f.StringVar(&o.since, "since", "", "only entries that ended after this: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
-	f.BoolVar(&o.steps, "steps", false, "also show the steps, with their AWS request IDs")
-	f.BoolVar(&o.verify, "verify", false, "check the audit log for tampering instead of showing it")
-	cli.AddOutputFlag(c, &o.output, "text", "json")
-	return c
+	flags := cmd.Flags()
+	flags.StringVar(&opts.repo, "repo", ".", "a clone of the repository, with its notes: git fetch origin 'refs/notes/*:refs/notes/*'")
+	flags.StringVar(&opts.since, "since", "",
+		"only entries that ended after this: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
+	flags.BoolVar(&opts.steps, "steps", false, "also show the steps, with their AWS request IDs")
+	flags.BoolVar(&opts.verify, "verify", false, "check the audit log for tampering instead of showing it")
+	cli.AddOutputFlag(cmd, &opts.output, "text", "json")
+	return cmd
 }
 
-// printHistory prints the entries of the cluster in args, or of all clusters if args is empty.
-func (o *historyOptions) printHistory(w io.Writer, args []string) error {
+// printHistory prints the entries of the selected cluster, or of all clusters.
+func (o *historyOptions) printHistory(w io.Writer) error {
 	since, err := parseSince(o.since, time.Now())
 	if err != nil {
 		return err
 	}
 
-	// A path in place of a cluster is reported first, because it may be why no audit log was found.
-	trail, _, err := readAuditLog(o.repo)
-	if len(args) == 1 && isPathArgument(args[0], trail, err) {
-		return errors.New("name a cluster, not a path; give the folder of the clone in --repo")
-	}
+	trail, err := o.readTrail()
 	if err != nil {
 		return err
 	}
-	if recorded := recordedClusters(trail); len(args) == 1 && !slices.Contains(recorded, args[0]) {
-		return fmt.Errorf("the audit log has no cluster %s, only: %s", args[0], printable.Line(strings.Join(recorded, ", ")))
-	}
 
-	entries := slices.DeleteFunc(trail.Entries(), func(e audit.Entry) bool {
-		isOtherCluster := len(args) == 1 && e.Cluster != args[0]
-		return e.Ended.Before(since) || isOtherCluster
+	entries := slices.DeleteFunc(trail.Entries(), func(entry audit.Entry) bool {
+		isOtherCluster := o.cluster != "" && entry.Cluster != o.cluster
+		return entry.Ended.Before(since) || isOtherCluster
 	})
-
 	if o.output == "json" {
 		return writeJSON(w, nonNil(entries))
 	}
+
 	if len(entries) == 0 {
 		ofCluster := ""
-		if len(args) == 1 {
-			ofCluster = " of " + args[0]
+		if o.cluster != "" {
+			ofCluster = " of " + o.cluster
 		}
-		_, err := fmt.Fprintf(w, "The audit log has no record%s in this period.\n", ofCluster)
-		return err
+		fmt.Fprintf(w, "The audit log has no record%s in this period.\n", ofCluster)
 	}
 
-	for _, e := range entries {
-		printEntry(w, e, o.steps)
+	for _, entry := range entries {
+		printEntry(w, entry)
+		if o.steps {
+			printSteps(w, entry)
+		}
 	}
 	return nil
+}
+
+var errPathAsCluster = errors.New("name a cluster, not a path; give the folder of the clone in --repo")
+
+// readTrail reads the audit log, and checks that it has the selected cluster.
+func (o *historyOptions) readTrail() (audit.Trail, error) {
+	if strings.Contains(o.cluster, "/") {
+		return audit.Trail{}, errPathAsCluster
+	}
+
+	// A folder in place of a cluster may be why no clone was found. But a cluster's manifests are often in a folder of the same
+	// name, so that is no mistake if the clone only lacks its notes, or if the audit log has such a cluster.
+	trail, _, err := readAuditLog(o.repo)
+	if err != nil {
+		if isFolder(o.cluster) && !errors.Is(err, gitrepo.ErrNoNotes) {
+			return audit.Trail{}, errPathAsCluster
+		}
+		return audit.Trail{}, err
+	}
+
+	recorded := recordedClusters(trail)
+	if o.cluster == "" || slices.Contains(recorded, o.cluster) {
+		return trail, nil
+	}
+	if isFolder(o.cluster) {
+		return audit.Trail{}, errPathAsCluster
+	}
+	return audit.Trail{}, fmt.Errorf("the audit log has no cluster %s, only: %s", o.cluster, printable.Line(strings.Join(recorded, ", ")))
 }
 
 // recordedClusters returns the sorted names of the clusters that have a record in the audit log.
@@ -138,17 +172,13 @@ func recordedClusters(trail audit.Trail) (names []string) {
 	return slices.Compact(names)
 }
 
-// isPathArgument reports whether arg has a slash or is an existing folder. A cluster's manifests are often in a folder of the same
-// name, so a folder does not count if the audit log has that cluster, or if readErr says that the notes are not fetched yet.
-func isPathArgument(arg string, trail audit.Trail, readErr error) bool {
-	if strings.Contains(arg, "/") {
-		return true
-	}
-	if slices.Contains(recordedClusters(trail), arg) || errors.Is(readErr, gitrepo.ErrNoNotes) {
+// isFolder reports whether path names an existing folder.
+func isFolder(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil {
 		return false
 	}
-	info, err := os.Stat(arg)
-	return err == nil && info.IsDir()
+	return info.IsDir()
 }
 
 // parseSince parses --since: a duration before now, a date in the local time zone, or an RFC 3339 time. It returns the zero
@@ -164,30 +194,30 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 	if t, err := time.ParseInLocation(time.DateOnly, text, time.Local); err == nil {
 		return t, nil
 	}
-	t, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return t, fmt.Errorf("--since %q: write a duration such as 36h, a date such as 2006-01-02, or an RFC 3339 time", text)
+	if t, err := time.Parse(time.RFC3339, text); err == nil {
+		return t, nil
 	}
-	return t, nil
+	return time.Time{}, fmt.Errorf("--since %q: write a duration such as 36h, a date such as 2006-01-02, or an RFC 3339 time", text)
 }
 
-// printEntry prints one line for the entry and, if steps is set, one for each step. It removes control characters, because any
-// user who can push notes could have written the text.
-func printEntry(w io.Writer, e audit.Entry, steps bool) {
+// printEntry prints one line for the entry. It removes control characters, because any user who can push notes could have written
+// the text.
+func printEntry(w io.Writer, entry audit.Entry) {
 	author := ""
-	if e.Author != "" {
-		author = "  (" + e.Author + ")"
+	if entry.Author != "" {
+		author = "  (" + entry.Author + ")"
 	}
-	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s",
-		e.Ended.Format(time.RFC3339), e.Cluster, e.Sequence, e.Commit, e.Result, author, describeEntry(e))
-	fmt.Fprintln(w, printable.StripUnprintable(line))
 
-	if !steps {
-		return
-	}
-	for _, r := range slices.Concat(e.Reconciles, []audit.Record{e.Record}) {
-		for _, s := range r.Steps {
-			fmt.Fprintln(w, printable.StripUnprintable(formatStep(s)))
+	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s",
+		entry.Ended.Format(time.RFC3339), entry.Cluster, entry.Sequence, entry.Commit, entry.Result, author, describeEntry(entry))
+	fmt.Fprintln(w, printable.StripUnprintable(line))
+}
+
+// printSteps prints one line for each step of the entry's reconciles.
+func printSteps(w io.Writer, entry audit.Entry) {
+	for _, record := range slices.Concat(entry.Reconciles, []audit.Record{entry.Record}) {
+		for _, step := range record.Steps {
+			fmt.Fprintln(w, printable.StripUnprintable(formatStep(step)))
 		}
 	}
 }
@@ -212,11 +242,15 @@ func describeEntry(entry audit.Entry) string {
 		Rollbacks:    summary.Rollbacks,
 		LowestQuorum: rollouts.Quorum{Healthy: summary.LowestHealthy, Members: summary.Members},
 	}
+
 	parts := []string{summary.Change, appendCode(entry.Reason, entry.Code), "took " + rollout.Duration(), rollout.Statistics()}
 	if entry.Approver != "" {
 		parts = append(parts, "approved by "+entry.Approver)
 	}
-	return strings.Join(slices.DeleteFunc(append(parts, entry.PullRequest), func(part string) bool { return part == "" }), "; ")
+	parts = append(parts, entry.PullRequest)
+
+	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
+	return strings.Join(parts, "; ")
 }
 
 // formatStep returns one indented line with a step's result, its check of etcd quorum and its AWS request IDs.
@@ -235,7 +269,12 @@ func formatStep(step audit.Step) string {
 }
 
 // appendCode returns "reason [code]", as in a commit status, or only the reason if there is no code.
-func appendCode(reason, code string) string { return strings.TrimSuffix(reason+" ["+code+"]", " []") }
+func appendCode(reason, code string) string {
+	if code == "" {
+		return reason
+	}
+	return reason + " [" + code + "]"
+}
 
 // summarizeSteps counts a record's steps by state, and adds its reason, as in "3 done, 1 waiting".
 func summarizeSteps(record audit.Record) string {
@@ -274,16 +313,16 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 
 	losses, err := archive.FindLosses(audit.Ref, audit.Root)
 	if err != nil {
-		return err
+		return fmt.Errorf("search for deleted records: %w", err)
 	}
-	for _, l := range losses {
-		trail.Losses = append(trail.Losses, audit.LostFile(l))
+	for _, loss := range losses {
+		trail.Losses = append(trail.Losses, audit.LostFile(loss))
 	}
 	trail.HasCommit = archive.HasCommit
 
 	findings := trail.Verify()
 	if err := printVerification(w, o.output, findings, trail.Heads()); err != nil {
-		return err
+		return fmt.Errorf("print the findings: %w", err)
 	}
 	if len(findings) > 0 {
 		return errProblems
@@ -298,12 +337,12 @@ func printVerification(w io.Writer, output string, findings []audit.Finding, hea
 		return writeJSON(w, map[string]any{"findings": nonNil(findings), "heads": nonNil(heads)})
 	}
 
-	for _, f := range findings {
-		fmt.Fprintln(w, printable.Line(f.Text))
+	for _, finding := range findings {
+		fmt.Fprintln(w, printable.Line(finding.Text))
 	}
 	if len(findings) == 0 {
-		for _, h := range heads {
-			fmt.Fprintf(w, "%s: ok, the last of %d records has the SHA-256 %s\n", h.Cluster, h.Sequence, h.SHA256)
+		for _, head := range heads {
+			fmt.Fprintf(w, "%s: ok, the last of %d records has the SHA-256 %s\n", head.Cluster, head.Sequence, head.SHA256)
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ type iamPolicyOptions struct {
 func iamPolicyCommand() *cobra.Command {
 	opts := iamPolicyOptions{selection: selection{renderOffline: true}}
 	var files *[]string
-	c := &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "iam-policy --plan | --apply [PATH…]",
 		Short:   "Print the least-privilege IAM policy that Quorate needs",
 		Example: "  quorate iam-policy --apply clusters --account 123456789012 --dir policies",
@@ -43,106 +44,111 @@ the state store, or the one that --cluster and --region name.
 A managed policy is limited to 6,144 characters, so --apply produces several.
 They are printed one after another, or with --dir written to separate files.
 --output cloudformation prints a template of the whole role instead.`,
-		RunE: func(c *cobra.Command, paths []string) error {
+		RunE: func(cmd *cobra.Command, paths []string) error {
 			opts.paths = append(paths, *files...)
 			if len(opts.paths) > 0 && opts.cluster != "" {
 				return errors.New("use either --cluster (if there is no manifest yet) or paths, not both")
 			}
-			return opts.run(c)
+			return opts.run(cmd)
 		},
 	}
 
-	files = addFileFlag(c)
-	f := c.Flags()
-	f.BoolVar(&opts.plan, "plan", false, "print the policy for a read-only role that only plans")
-	f.BoolVar(&opts.apply, "apply", false, "print the policy for a role that also applies changes")
-	f.StringVar(&opts.cluster, "cluster", "", "cluster name, if there is no manifest yet")
-	f.StringVar(&opts.region, "region", "", "region of the cluster named by --cluster")
-	f.StringVar(&opts.account, "account", "", "12-digit AWS account ID")
-	f.StringVar(&opts.dir, "dir", "", "write the policies to this folder (quorate-plan-1.json and so on) instead of printing them")
-	addStateStoreFlag(c, &opts.store)
-	cli.AddOutputFlag(c, &opts.output, "json", "cloudformation")
+	files = addFileFlag(cmd)
+	flags := cmd.Flags()
+	flags.BoolVar(&opts.plan, "plan", false, "print the policy for a read-only role that only plans")
+	flags.BoolVar(&opts.apply, "apply", false, "print the policy for a role that also applies changes")
+	flags.StringVar(&opts.cluster, "cluster", "", "cluster name, if there is no manifest yet")
+	flags.StringVar(&opts.region, "region", "", "region of the cluster named by --cluster")
+	flags.StringVar(&opts.account, "account", "", "12-digit AWS account ID")
+	flags.StringVar(&opts.dir, "dir", "", "write the policies to this folder (quorate-plan-1.json and so on) instead of printing them")
+	addStateStoreFlag(cmd, &opts.store)
+	cli.AddOutputFlag(cmd, &opts.output, "json", "cloudformation")
 
-	c.MarkFlagsMutuallyExclusive("dir", "output")
-	c.MarkFlagsOneRequired("plan", "apply")
-	c.MarkFlagsMutuallyExclusive("plan", "apply")
-	return c
+	cmd.MarkFlagsMutuallyExclusive("dir", "output")
+	cmd.MarkFlagsOneRequired("plan", "apply")
+	cmd.MarkFlagsMutuallyExclusive("plan", "apply")
+	return cmd
 }
 
 // run prints the policies, or writes one file for each to --dir.
-func (r iamPolicyOptions) run(c *cobra.Command) error {
-	scope, err := r.buildScope(c)
+func (o iamPolicyOptions) run(cmd *cobra.Command) error {
+	scope, err := o.buildScope(cmd)
 	if err != nil {
 		return err
 	}
 
 	buildPolicies := permissions.Plan
 	name := "plan"
-	if r.apply {
+	if o.apply {
 		buildPolicies = permissions.Apply
 		name = "apply"
 	}
 	policies, err := buildPolicies(scope)
 	if err != nil {
-		return err
+		return fmt.Errorf("build the policy: %w", err)
 	}
+
 	if permissions.CanEscalate(policies) {
-		fmt.Fprintln(c.ErrOrStderr(), "warning: this role can make itself an administrator of the account, by way of the nodes' roles;",
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this role can make itself an administrator of the account, by way of the nodes' roles;",
 			"to prevent that, set spec.iam.permissionsBoundary in each cluster, and run this command on the manifests")
 	}
 
-	if r.output == "cloudformation" {
-		return permissions.WriteCloudFormation(c.OutOrStdout(), policies...)
+	if o.output == "cloudformation" {
+		return permissions.WriteCloudFormation(cmd.OutOrStdout(), policies...)
 	}
-	if r.dir == "" {
-		return permissions.Write(c.OutOrStdout(), policies...)
+	if o.dir == "" {
+		return permissions.Write(cmd.OutOrStdout(), policies...)
 	}
 
-	if err := os.MkdirAll(r.dir, 0o750); err != nil {
-		return err
+	if err := os.MkdirAll(o.dir, 0o750); err != nil {
+		return fmt.Errorf("create the folder for the policies: %w", err)
 	}
 	for i, policy := range policies {
-		file, err := os.Create(filepath.Join(r.dir, fmt.Sprintf("quorate-%s-%d.json", name, i+1)))
-		if err != nil {
-			return err
+		var document bytes.Buffer
+		if err := permissions.Write(&document, policy); err != nil {
+			return fmt.Errorf("encode policy %d: %w", i+1, err)
 		}
-		if err := errors.Join(permissions.Write(file, policy), file.Close()); err != nil {
-			return err
+
+		file := filepath.Join(o.dir, fmt.Sprintf("quorate-%s-%d.json", name, i+1))
+		if err := os.WriteFile(file, document.Bytes(), 0o666); err != nil {
+			return fmt.Errorf("write policy %d: %w", i+1, err)
 		}
-		fmt.Fprintln(c.OutOrStdout(), "wrote", file.Name())
+		fmt.Fprintln(cmd.OutOrStdout(), "wrote", file)
 	}
 	return nil
 }
 
 // buildScope returns the clusters and resources that the policy is limited to. They come from the manifests or, if no path is
 // given, from the flags.
-func (r iamPolicyOptions) buildScope(c *cobra.Command) (permissions.Scope, error) {
-	scope := permissions.Scope{Account: r.account, WritesACL: awsapi.StateACL() != ""}
-	if len(r.paths) == 0 {
-		folder := resolveConfigBase(r.store, "", ".", cmp.Or(r.cluster, "*"))
+func (o iamPolicyOptions) buildScope(cmd *cobra.Command) (permissions.Scope, error) {
+	scope := permissions.Scope{Account: o.account, WritesACL: awsapi.StateACL() != ""}
+	if len(o.paths) == 0 {
+		folder := resolveConfigBase(o.store, "", ".", cmp.Or(o.cluster, "*"))
 		if folder == "" {
-			return scope, errPolicyNeedsStore
+			return permissions.Scope{}, errPolicyNeedsStore
 		}
-		scope.Clusters = []permissions.Cluster{{Name: r.cluster, Region: r.region, Folder: folder}}
+		scope.Clusters = []permissions.Cluster{{Name: o.cluster, Region: o.region, Folder: folder}}
 		return scope, nil
 	}
 
-	clusters, _, err := r.loadClusters(c.Context(), c.ErrOrStderr())
+	clusters, _, err := o.loadClusters(cmd.Context(), cmd.ErrOrStderr())
 	if err != nil {
-		return scope, err
+		return permissions.Scope{}, err
 	}
 	for _, cluster := range clusters {
 		if cluster.ConfigBase == "" {
-			return scope, errPolicyNeedsStore
+			return permissions.Scope{}, errPolicyNeedsStore
 		}
-		scope.Clusters = append(scope.Clusters, r.describeCluster(c, cluster))
+		scope.Clusters = append(scope.Clusters, o.describeCluster(cmd, cluster))
 	}
 	return scope, nil
 }
 
-var errPolicyNeedsStore = errors.New("name the state store with --state-store or KOPS_STATE_STORE, so that the policy opens no other bucket")
+var errPolicyNeedsStore = errors.New(
+	"name the state store with --state-store or KOPS_STATE_STORE, so that the policy opens no other bucket")
 
-func (r iamPolicyOptions) describeCluster(c *cobra.Command, cluster desired.Cluster) permissions.Cluster {
+// describeCluster returns what the policy must allow for one cluster. It warns if AWS does not tell the roles of instance profiles.
+func (o iamPolicyOptions) describeCluster(cmd *cobra.Command, cluster desired.Cluster) permissions.Cluster {
 	described := permissions.Cluster{
 		Name:           cluster.Name,
 		Region:         cluster.Region,
@@ -154,18 +160,21 @@ func (r iamPolicyOptions) describeCluster(c *cobra.Command, cluster desired.Clus
 		Lifecycles:     cluster.Policy.Lifecycles,
 		VerifyBackups:  cluster.Policy.VerifyBackups > 0 || cluster.Policy.Restore.Text != "",
 	}
-	for _, v := range topology.EtcdVolumes(cluster.Topology) {
-		described.BackupStores = append(described.BackupStores, cluster.BackupStore(v.EtcdCluster))
+	for _, volume := range topology.EtcdVolumes(cluster.Topology) {
+		described.BackupStores = append(described.BackupStores, cluster.BackupStore(volume.EtcdCluster))
 	}
-	if !r.apply {
+	if !o.apply {
 		return described
 	}
 
-	var err error
-	described.ProfileRoles, err = access.New(access.Config{ReadOnly: true}).ReadProfileRoles(c.Context(), cluster)
+	provider := access.New(access.Config{ReadOnly: true})
+	roles, err := provider.ReadProfileRoles(cmd.Context(), cluster)
 	if err != nil {
-		fmt.Fprintf(c.ErrOrStderr(), "warning: %s: iam:PassRole assumes that each instance profile's role has the profile's name; "+
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: iam:PassRole assumes that each instance profile's role has the profile's name; "+
 			"run this command with credentials for the account to get the real roles: %v\n", cluster.Name, explainAWSError(err))
+		return described
 	}
+
+	described.ProfileRoles = roles
 	return described
 }

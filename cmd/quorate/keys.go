@@ -17,7 +17,6 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kopskeys"
-	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/topology"
@@ -25,34 +24,33 @@ import (
 
 // A storeEditFunc changes keys or secrets in a cluster's state store. choice is the command's first argument. It does not need
 // to lock the cluster: like a commit, it only changes the desired state, which a later reconcile applies.
-type storeEditFunc func(ctx context.Context, choice string, cluster desired.Cluster, stores *kopsstore.Buckets) error
+type storeEditFunc func(cmd *cobra.Command, choice string, cluster desired.Cluster) error
 
-// configureStoreEdit makes c take one of choices as its first argument, followed by the paths of one cluster's manifests, and call
+// configureStoreEdit makes cmd take one of choices as its first argument, followed by the paths of one cluster's manifests, and call
 // edit. Call it after addClusterFlags.
-func (x *clusterOptions) configureStoreEdit(c *cobra.Command, choices []string, edit storeEditFunc) *cobra.Command {
-	parsePaths := c.Args
-	c.Use += " " + strings.Join(choices, "|") + " [PATH…]"
-	c.ValidArgs = choices
-	c.Args = func(c *cobra.Command, args []string) error {
+func (o *clusterOptions) configureStoreEdit(cmd *cobra.Command, choices []string, edit storeEditFunc) {
+	parsePaths := cmd.Args
+	cmd.Use += " " + strings.Join(choices, "|") + " [PATH…]"
+	cmd.ValidArgs = choices
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || !slices.Contains(choices, args[0]) {
 			return errors.New("the first argument must be one of " + strings.Join(choices, ", "))
 		}
-		return parsePaths(c, args[1:])
+		return parsePaths(cmd, args[1:])
 	}
 
-	c.RunE = func(c *cobra.Command, args []string) error {
-		cluster, _, err := x.loadSingleCluster(c.Context(), c.ErrOrStderr())
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		cluster, _, err := o.loadSingleCluster(cmd.Context(), cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
-		return edit(c.Context(), args[0], cluster, x.access().WritableBuckets(cluster))
+		return edit(cmd, args[0], cluster)
 	}
-	return c
 }
 
 func secretCommand() *cobra.Command {
-	var x clusterOptions
-	c := &cobra.Command{
+	var opts secretOptions
+	cmd := &cobra.Command{
 		Use:     "secret",
 		Short:   "Store a secret in a cluster's state store",
 		Example: "  quorate secret encryptionconfig --from encryption.yaml clusters/ha.example.com",
@@ -62,41 +60,56 @@ dockerconfig: instances read that at boot, so replace them by setting
 quorate.dev/roll-at.`,
 	}
 
-	x.addClusterFlags(c)
+	opts.addClusterFlags(cmd)
 	for _, name := range []string{"keys-from-state", "kubeconfig", "proxy"} { // this command never connects to the cluster
-		cobra.CheckErr(c.Flags().MarkHidden(name))
+		cobra.CheckErr(cmd.Flags().MarkHidden(name))
 	}
-	from := c.Flags().String("from", "", "`FILE` with the secret, or - for standard input")
-	force := c.Flags().Bool("force", false, "replace the secret if it exists")
-	cobra.CheckErr(c.MarkFlagRequired("from"))
 
-	return x.configureStoreEdit(c, kopskeys.Secrets,
-		func(ctx context.Context, name string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
-			data, err := os.ReadFile(*from)
-			if *from == "-" {
-				data, err = io.ReadAll(c.InOrStdin())
-			}
-			if err != nil {
-				return fmt.Errorf("--from: %w", err)
-			}
+	cmd.Flags().StringVar(&opts.from, "from", "", "`FILE` with the secret, or - for standard input")
+	cmd.Flags().BoolVar(&opts.force, "force", false, "replace the secret if it exists")
+	cobra.CheckErr(cmd.MarkFlagRequired("from"))
 
-			url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "secrets/")
-			err = kopskeys.PutSecret(ctx, stores, url, name, data, *force)
-			if errors.Is(err, fs.ErrExist) {
-				return fmt.Errorf("%s%s exists; --force replaces it, and keeps no copy", url, name)
-			}
-			if err != nil {
-				return fmt.Errorf("%s is not written: %w", name, explainAWSError(err))
-			}
+	opts.configureStoreEdit(cmd, kopskeys.Secrets, opts.putSecret)
+	return cmd
+}
 
-			fmt.Fprintln(c.OutOrStdout(), "wrote", url+name)
-			return nil
-		})
+// secretOptions holds the flags of quorate secret.
+type secretOptions struct {
+	clusterOptions
+	from  string
+	force bool
+}
+
+// putSecret writes the secret with the given name into the cluster's state store.
+func (o *secretOptions) putSecret(cmd *cobra.Command, name string, cluster desired.Cluster) error {
+	data, err := o.readSecret(cmd.InOrStdin())
+	if err != nil {
+		return fmt.Errorf("--from: %w", err)
+	}
+
+	url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "secrets/")
+	err = kopskeys.PutSecret(cmd.Context(), o.access().WritableBuckets(cluster), url, name, data, o.force)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s%s exists; --force replaces it, and keeps no copy", url, name)
+	}
+	if err != nil {
+		return fmt.Errorf("%s is not written: %w", name, explainAWSError(err))
+	}
+
+	fmt.Fprintln(cmd.OutOrStdout(), "wrote", url+name)
+	return nil
+}
+
+func (o *secretOptions) readSecret(stdin io.Reader) ([]byte, error) {
+	if o.from == "-" {
+		return io.ReadAll(stdin)
+	}
+	return os.ReadFile(o.from)
 }
 
 func rotateCommand() *cobra.Command {
-	var x clusterOptions
-	c := &cobra.Command{
+	var opts rotateOptions
+	cmd := &cobra.Command{
 		Use:     "rotate",
 		Short:   "Rotate a cluster's certificate authorities, one step at a time",
 		Example: "  quorate rotate add clusters/ha.example.com --keyset kubernetes-ca",
@@ -109,31 +122,43 @@ etcd loses quorum if its members do not trust each other, so a step is refused
 until the plan has no changes and the control plane is ready. Repeating a step
 changes nothing.`,
 	}
-	x.addClusterFlags(c)
-	keyset := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
 
-	return x.configureStoreEdit(c, rendering.RotationSteps,
-		func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
-			url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "pki/")
-			written, err := kopskeys.Rotate(ctx, stores, url, *keyset, func(keysets map[string]string) (map[string]string, error) {
-				return rotateKeysets(ctx, x.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
-			})
+	opts.addClusterFlags(cmd)
+	cmd.Flags().StringVar(&opts.keyset, "keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
 
-			// Some keysets may have been written before an error.
-			for _, name := range written {
-				fmt.Fprintln(c.OutOrStdout(), "wrote", name)
-			}
-			if err != nil {
-				return explainAWSError(err)
-			}
+	opts.configureStoreEdit(cmd, rendering.RotationSteps, opts.rotate)
+	return cmd
+}
 
-			if len(written) == 0 {
-				fmt.Fprintln(c.OutOrStdout(), "no keyset has a key pair to", step)
-			} else {
-				fmt.Fprintln(c.OutOrStdout(), "next: let the service or quorate apply replace the instances")
-			}
-			return nil
-		})
+// rotateOptions holds the flags of quorate rotate.
+type rotateOptions struct {
+	clusterOptions
+	keyset string
+}
+
+// rotate runs one step of a rotation, and writes the new keysets into the cluster's state store.
+func (o *rotateOptions) rotate(cmd *cobra.Command, step string, cluster desired.Cluster) error {
+	ctx := cmd.Context()
+	url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "pki/")
+	runStep := func(keysets map[string]string) (map[string]string, error) {
+		return rotateKeysets(ctx, o.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
+	}
+
+	// Some keysets may have been written before an error.
+	written, err := kopskeys.Rotate(ctx, o.access().WritableBuckets(cluster), url, o.keyset, runStep)
+	for _, name := range written {
+		fmt.Fprintln(cmd.OutOrStdout(), "wrote", name)
+	}
+	if err != nil {
+		return explainAWSError(err)
+	}
+
+	if len(written) == 0 {
+		fmt.Fprintln(cmd.OutOrStdout(), "no keyset has a key pair to", step)
+	} else {
+		fmt.Fprintln(cmd.OutOrStdout(), "next: let the service or quorate apply replace the instances")
+	}
+	return nil
 }
 
 // rotateKeysets runs one step of a rotation with kops, and returns the new keysets. It refuses unless every instance has booted with
@@ -148,9 +173,10 @@ func rotateKeysets(
 	if err != nil {
 		return nil, err
 	}
+
 	planned, err := planner.Plan(ctx, cluster)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("check for pending changes: %w", err)
 	}
 
 	if !planned.Plan.Empty() {
@@ -161,14 +187,16 @@ func rotateKeysets(
 		return nil, fmt.Errorf("no keyset is changed while nodes may lack the last step of a rotation: %s", outdated)
 	}
 
-	status, err := planner.ControlPlane(ctx, planned.Cluster, planned.State.Bindings)
+	controlPlane, err := planner.ControlPlane(ctx, planned.Cluster, planned.State.Bindings)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("check the control plane: %w", err)
 	}
+
 	// An empty plan is not enough: it is empty as soon as the last old instance is gone. If the replacement then fails, the group
 	// rolls back to the old keys.
-	isRolling := func(marks topology.Tags) bool { return marks[topology.TagRolledFrom] != "" }
-	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), isRolling) {
+	allMarks := slices.Collect(maps.Values(planned.State.Facts.Marks))
+	isRolling := slices.ContainsFunc(allMarks, func(marks topology.Tags) bool { return marks[topology.TagRolledFrom] != "" })
+	if isRolling || !controlPlane.Ready() {
 		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate check")
 	}
 
@@ -176,6 +204,8 @@ func rotateKeysets(
 	if err != nil {
 		return nil, err
 	}
-	version, _ := topology.Find[topology.StoreFile](planned.Cluster.Topology, topology.StoreFile{Path: topology.KopsVersionFile}.Ref())
+
+	versionFile := topology.StoreFile{Path: topology.KopsVersionFile}
+	version, _ := topology.Find[topology.StoreFile](planned.Cluster.Topology, versionFile.Ref())
 	return kops.Rotate(ctx, version.Content, rotation)
 }

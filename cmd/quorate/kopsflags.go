@@ -11,17 +11,29 @@ import (
 // addKopsFlags adds the global flags that control where the kops binary is found. Each overrides an environment variable.
 func addKopsFlags(root *cobra.Command) {
 	flags := []struct{ name, variable, usage string }{
-		{"kops-dir", access.KopsDirVariable, "directory to search first for kops and kops-VERSION"},
 		{
-			"kops-sources",
-			access.KopsSourcesVariable,
-			"where else to find kops: bundled (beside quorate), path, download, or none; by default " + access.DefaultKopsSources,
+			name:     "kops-dir",
+			variable: access.KopsDirVariable,
+			usage:    "directory to search first for kops and kops-VERSION",
 		},
-		{"kops-mirror", access.KopsMirrorVariable, "URL to download kops from, instead of its GitHub releases"},
-		{"kops-sha256", access.KopsDigestsVariable, "comma-separated SHA-256 digests of the kops binaries that are allowed to run"},
+		{
+			name:     "kops-sources",
+			variable: access.KopsSourcesVariable,
+			usage:    "where else to find kops: bundled (beside quorate), path, download, or none; by default " + access.DefaultKopsSources,
+		},
+		{
+			name:     "kops-mirror",
+			variable: access.KopsMirrorVariable,
+			usage:    "URL to download kops from, instead of its GitHub releases",
+		},
+		{
+			name:     "kops-sha256",
+			variable: access.KopsDigestsVariable,
+			usage:    "comma-separated SHA-256 digests of the kops binaries that are allowed to run",
+		},
 	}
-	for _, f := range flags {
-		root.PersistentFlags().Var(&environmentFlag{variable: f.variable}, f.name, f.usage+" ($"+f.variable+")")
+	for _, flag := range flags {
+		root.PersistentFlags().Var(&environmentFlag{variable: flag.variable}, flag.name, flag.usage+" ($"+flag.variable+")")
 	}
 
 	// Invalid settings are rejected before any command runs.

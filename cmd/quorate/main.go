@@ -39,7 +39,7 @@ func asClusterError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return clusterError{err}
+	return clusterError{error: err}
 }
 
 // An exitError ends the command with that exit code, without printing a message.
@@ -51,7 +51,7 @@ func (e exitError) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 func run(ctx context.Context, args []string) int {
 	root := rootCommand()
 	root.SetArgs(args)
-	c, err := root.ExecuteContextC(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return exitOK
 	}
@@ -71,7 +71,7 @@ func run(ctx context.Context, args []string) int {
 	}
 
 	_, isClusterError := errors.AsType[clusterError](err)
-	if !isClusterError && c.Annotations[usageExitAnnotation] != "" {
+	if !isClusterError && cmd.Annotations[usageExitAnnotation] != "" {
 		return exitUsage
 	}
 	return int(code)

@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 
@@ -23,16 +23,29 @@ type localManifests struct {
 	rules    []gitrepo.File // the quorate.yaml files
 }
 
-// readManifests reads the manifests in files and folders. store is the state store for clusters without a configBase. judge
-// adds further validation of each cluster, and may be nil.
-func readManifests(ctx context.Context, store string, judge desired.ValidateFunc, paths ...string) (localManifests, error) {
+// invalidClusterNames returns the sorted names of the clusters whose files have errors.
+func (m localManifests) invalidClusterNames() []string {
+	var names []string
+	for _, unit := range m.units {
+		if len(unit.Errors()) > 0 {
+			names = append(names, unit.Names...)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// readManifests reads the manifests in files and folders. store is the state store for clusters without a configBase.
+// validate checks each cluster further, and may be nil.
+func readManifests(ctx context.Context, store string, validate desired.ValidateFunc, paths ...string) (localManifests, error) {
 	listing, rules, err := gitrepo.ListLocal(paths...)
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
 
 	reader := manifests.Reader{
-		Validate: judge,
+		Validate: validate,
 		Expand:   access.ExpandTemplates(ctx),
 		Schema:   access.KopsSchema(ctx),
 		Parallel: runtime.GOMAXPROCS(0),
@@ -52,18 +65,32 @@ func readManifests(ctx context.Context, store string, judge desired.ValidateFunc
 	return local, nil
 }
 
-// withKops calls build with a function that validates clusters by running kops offline. If renderAll is set, kops runs for
-// every cluster, and its output is added to the cluster. Otherwise it runs only for clusters that already have an error.
-func withKops(ctx context.Context, renderAll bool, build func(desired.ValidateFunc) error) error {
+// renderEveryCluster makes a [kopsValidator] run kops for every cluster, and add its output to the cluster. Otherwise kops runs only
+// for clusters that already have an error.
+const renderEveryCluster = true
+
+// A kopsValidator validates clusters by running kops offline.
+type kopsValidator struct {
+	// validate may be called for several clusters at once.
+	validate desired.ValidateFunc
+	// err is the first failure to run kops, as opposed to a problem in the manifests. Read it after all calls of validate.
+	err error
+}
+
+func newKopsValidator(ctx context.Context, renderAll bool) (*kopsValidator, error) {
 	kops, err := access.NewOfflineRenderer()
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	var kopsErr error
-	var once sync.Once // clusters are validated in parallel
-	err = build(bootfiles.NewValidator(ctx, kops, renderAll, func(err error) { once.Do(func() { kopsErr = err }) }))
-	return errors.Join(err, kopsErr)
+	validator := &kopsValidator{}
+	var once sync.Once
+	recordFailure := func(err error) {
+		once.Do(func() { validator.err = err })
+	}
+
+	validator.validate = bootfiles.NewValidator(ctx, kops, renderAll, recordFailure)
+	return validator, nil
 }
 
 // errProblems exits 1 without a message, for a command that has already printed its problems.
@@ -73,8 +100,8 @@ var errProblems = exitError(exitFailure)
 // explain why.
 func noClusterError(paths []string, warnings []desired.Problem) error {
 	var details strings.Builder
-	for _, w := range warnings {
-		fmt.Fprint(&details, "\n", w)
+	for _, warning := range warnings {
+		fmt.Fprint(&details, "\n", warning)
 	}
 	return fmt.Errorf("no cluster in %s; a manifest is a .yaml file with a kops document of kind Cluster%s",
 		strings.Join(paths, ", "), details.String())

@@ -29,25 +29,25 @@ func nonNil[T any](items []T) []T {
 }
 
 // isTerminal reports whether the command's standard output is a terminal.
-func isTerminal(c *cobra.Command) bool {
-	file, ok := c.OutOrStdout().(*os.File)
+func isTerminal(cmd *cobra.Command) bool {
+	file, ok := cmd.OutOrStdout().(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// isColorEnabled evaluates --color. With auto, it honours NO_COLOR (https://no-color.org).
-func isColorEnabled(c *cobra.Command) bool {
-	switch c.Flag("color").Value.String() {
+// isColorEnabled evaluates --color. With auto, it honors NO_COLOR (https://no-color.org).
+func isColorEnabled(cmd *cobra.Command) bool {
+	switch cmd.Flag("color").Value.String() {
 	case "never":
 		return false
 	case "auto":
-		return isTerminal(c) && os.Getenv("NO_COLOR") == ""
+		return isTerminal(cmd) && os.Getenv("NO_COLOR") == ""
 	}
 	return true
 }
 
-// colorize returns text in the given colour, or unchanged if colour is disabled.
-func colorize(c *cobra.Command, attribute color.Attribute, text string) string {
-	if !isColorEnabled(c) {
+// colorize returns text in the given color, or unchanged if color is disabled.
+func colorize(cmd *cobra.Command, attribute color.Attribute, text string) string {
+	if !isColorEnabled(cmd) {
 		return text
 	}
 	style := color.New(attribute)
@@ -65,7 +65,7 @@ var effectColors = map[diff.Effect]color.Attribute{
 	diff.Forbid:  color.FgHiRed,
 }
 
-// effectPainter returns a function that colours each line of a plan by its kind of change, such as create or delete.
-func effectPainter(c *cobra.Command) render.Painter {
-	return func(effect diff.Effect, text string) string { return colorize(c, effectColors[effect], text) }
+// effectPainter returns a function that colors each line of a plan by its kind of change, such as create or delete.
+func effectPainter(cmd *cobra.Command) render.Painter {
+	return func(effect diff.Effect, text string) string { return colorize(cmd, effectColors[effect], text) }
 }

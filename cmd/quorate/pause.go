@@ -32,10 +32,11 @@ running service.`
 func pauseCommand() *cobra.Command {
 	var target pauseTarget
 	var reason string
-	c := &cobra.Command{
-		Use:     "pause CLUSTER --reason TEXT",
-		Short:   "Pause all changes to a cluster",
-		Example: "  quorate pause ha.example.com --reason 'incident 4711'\n  quorate pause ha.example.com --reason 'incident 4711' --state-store s3://state.example.com",
+	cmd := &cobra.Command{
+		Use:   "pause CLUSTER --reason TEXT",
+		Short: "Pause all changes to a cluster",
+		Example: `  quorate pause ha.example.com --reason 'incident 4711'
+  quorate pause ha.example.com --reason 'incident 4711' --state-store s3://state.example.com`,
 		Long: `Pause a cluster until quorate resume. Neither the service nor quorate apply
 starts another change. A node replacement in progress continues until it is safe
 to stop. The service records the pause in the audit log.
@@ -43,15 +44,15 @@ to stop. The service records the pause in the audit log.
 ` + stateStoreHelp,
 	}
 
-	c.Flags().StringVar(&reason, "reason", "", "reason for the pause, shown in the cluster's status (required)")
-	cli.AddCheck(c, func() error {
+	cmd.Flags().StringVar(&reason, "reason", "", "reason for the pause, shown in the cluster's status (required)")
+	cli.AddCheck(cmd, func() error {
 		if strings.TrimSpace(reason) == "" {
 			return errors.New("--reason is required: say why the cluster is paused")
 		}
 		return nil
 	})
 
-	target.configureCommand(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
+	target.configureCommand(cmd, func(ctx context.Context, out io.Writer, found locatedCluster) error {
 		previous, err := found.store.SetPause(ctx, state.Request{Reason: reason, By: found.caller, Source: "cli"})
 		if err != nil {
 			return fmt.Errorf("%s may not be paused: %w", found.name, err)
@@ -68,12 +69,12 @@ to stop. The service records the pause in the audit log.
 		fmt.Fprintf(out, "To continue: quorate resume %s --state-store %s\n", found.name, found.storeURL)
 		return nil
 	})
-	return c
+	return cmd
 }
 
 func resumeCommand() *cobra.Command {
 	var target pauseTarget
-	c := &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "resume CLUSTER",
 		Short:   "Resume changes to a paused cluster",
 		Example: "  quorate resume ha.example.com",
@@ -85,7 +86,7 @@ need a commit.
 ` + stateStoreHelp,
 	}
 
-	target.configureCommand(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
+	target.configureCommand(cmd, func(ctx context.Context, out io.Writer, found locatedCluster) error {
 		ended, err := found.store.Resume(ctx, state.Request{By: found.caller, Source: "cli"})
 		if err != nil {
 			return fmt.Errorf("%s may still be paused: %w", found.name, err)
@@ -98,7 +99,7 @@ need a commit.
 		}
 		return found.reportRemainingBlockers(ctx, out)
 	})
-	return c
+	return cmd
 }
 
 // pauseTarget holds the flags that pause and resume share.
@@ -120,32 +121,32 @@ type locatedCluster struct {
 	caller string
 }
 
-// configureCommand adds the shared flags and the CLUSTER argument to c. The command then locates the cluster and calls run.
-func (t *pauseTarget) configureCommand(c *cobra.Command, run func(context.Context, io.Writer, locatedCluster) error) {
-	f := c.Flags()
-	t.files = f.StringSliceP("file", "f", nil, "manifest or folder of manifests (default the current folder)")
-	f.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; with it, no manifest is needed")
-	f.StringVar(&t.region, "region", "",
+// configureCommand adds the shared flags and the CLUSTER argument to cmd. The command then locates the cluster and calls run.
+func (t *pauseTarget) configureCommand(cmd *cobra.Command, run func(context.Context, io.Writer, locatedCluster) error) {
+	flags := cmd.Flags()
+	t.files = flags.StringSliceP("file", "f", nil, "manifest or folder of manifests (default the current folder)")
+	flags.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; with it, no manifest is needed")
+	flags.StringVar(&t.region, "region", "",
 		"region in which to look up the bucket's location (default the manifest's region, then $AWS_REGION, then us-east-1)")
-	f.StringVar(&t.access.Role, "role-arn", "", "IAM role to assume for the cluster's account")
-	f.StringVar(&t.access.ExternalID, "external-id", "", externalIDUsage)
+	flags.StringVar(&t.access.Role, "role-arn", "", "IAM role to assume for the cluster's account")
+	flags.StringVar(&t.access.ExternalID, "external-id", "", externalIDUsage)
 
-	c.Args = func(_ *cobra.Command, args []string) error {
+	cmd.Args = func(_ *cobra.Command, args []string) error {
 		if len(args) != 1 || !clusterNamePattern.MatchString(args[0]) {
-			return fmt.Errorf("name one cluster, as in: quorate %s ha.example.com", c.Name())
+			return fmt.Errorf("name one cluster, as in: quorate %s ha.example.com", cmd.Name())
 		}
 		return nil
 	}
-	c.ValidArgsFunction = func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-		return listClusterNames(c.Context(), []string{"."}), cobra.ShellCompDirectiveNoFileComp
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+		return listClusterNames(cmd.Context(), []string{"."}), cobra.ShellCompDirectiveNoFileComp
 	}
 
-	c.RunE = func(c *cobra.Command, args []string) error {
-		found, err := t.locateCluster(c.Context(), args[0])
-		if err == nil {
-			err = run(c.Context(), c.OutOrStdout(), found)
-		}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		found, err := t.locateCluster(cmd.Context(), args[0])
 		if err != nil {
+			return explainAWSError(err)
+		}
+		if err := run(cmd.Context(), cmd.OutOrStdout(), found); err != nil {
 			return explainAWSError(err)
 		}
 		return nil
@@ -157,47 +158,68 @@ var clusterNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{0,252}$`)
 // locateCluster finds and opens the cluster's state store. It fails unless the cluster is in a manifest or in the state store,
 // so that pausing a misspelt name does not appear to succeed.
 func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCluster, error) {
-	found := locatedCluster{name: name}
+	manifest, configBase, err := t.findConfigBase(ctx, name)
+	if err != nil {
+		return locatedCluster{}, err
+	}
+	storeURL := topology.ParentFolder(configBase)
+
+	cluster := desired.Cluster{
+		Name:       name,
+		ConfigBase: configBase,
+		Region:     cmp.Or(t.region, manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
+	}
+	provider := access.New(t.access)
+	exists, err := provider.ClusterExists(ctx, cluster)
+	if err != nil {
+		return locatedCluster{}, err
+	}
+
+	namesOtherStore := manifest.configBase != "" && manifest.configBase != configBase
+	isInManifest := manifest.file != "" && !namesOtherStore
+	if !exists && !isInManifest {
+		return locatedCluster{}, fmt.Errorf("there is no cluster %s in %s; check the name and the state store", name, storeURL)
+	}
+
+	store, err := provider.ClusterStore(ctx, cluster)
+	if err != nil {
+		return locatedCluster{}, fmt.Errorf("open Quorate's state of %s: %w", name, err)
+	}
+
+	return locatedCluster{
+		name:     name,
+		storeURL: storeURL,
+		store:    store,
+		manifest: manifest,
+		isNew:    !exists,
+		caller:   callerIdentity(ctx, provider, cluster.Region),
+	}, nil
+}
+
+// findConfigBase returns the cluster's manifest, which may be zero, and the URL of its folder in the state store.
+func (t *pauseTarget) findConfigBase(ctx context.Context, name string) (manifestSummary, string, error) {
 	paths := *t.files
 	if len(paths) == 0 {
 		paths = []string{"."}
 	}
 
-	var err error
+	// With only --state-store, the current folder is not searched.
+	var manifest manifestSummary
 	if len(*t.files) > 0 || t.stateStore == "" {
-		if found.manifest, err = findManifest(ctx, name, paths); err != nil {
-			return found, err
+		found, err := findManifest(ctx, name, paths)
+		if err != nil {
+			return manifestSummary{}, "", err
 		}
+		manifest = found
 	}
 
-	base := resolveConfigBase(t.stateStore, found.manifest.configBase, cmp.Or(found.manifest.file, paths[0]), name)
-	if base == "" {
-		return found, fmt.Errorf("no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET",
+	configBase := resolveConfigBase(t.stateStore, manifest.configBase, cmp.Or(manifest.file, paths[0]), name)
+	if configBase == "" {
+		return manifestSummary{}, "", fmt.Errorf(
+			"no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET",
 			strings.Join(paths, ", "), name)
 	}
-	found.storeURL = topology.ParentFolder(base)
-
-	cluster := desired.Cluster{
-		Name:       name,
-		ConfigBase: base,
-		Region:     cmp.Or(t.region, found.manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
-	}
-	provider := access.New(t.access)
-	exists, err := provider.ClusterExists(ctx, cluster)
-	if err != nil {
-		return found, err
-	}
-	found.isNew = !exists
-
-	hasManifest := found.manifest.file != ""
-	manifestNamesOtherStore := found.manifest.configBase != "" && found.manifest.configBase != base
-	if !exists && (!hasManifest || manifestNamesOtherStore) {
-		return found, fmt.Errorf("there is no cluster %s in %s; check the name and the state store", name, found.storeURL)
-	}
-
-	found.caller = callerIdentity(ctx, provider, cluster.Region)
-	found.store, err = provider.ClusterStore(ctx, cluster)
-	return found, err
+	return manifest, configBase, nil
 }
 
 // callerIdentity returns the ARN of the AWS caller. It falls back to the local user and host, because pausing must work during an
@@ -220,15 +242,17 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 // has stopped after making something unhealthy, or if quorate.dev/paused is set in the local manifest or in the last one that
 // Quorate accepted.
 func (c locatedCluster) reportRemainingBlockers(ctx context.Context, out io.Writer) error {
+	// An error is reported last: the local manifest may show the annotation even if the accepted settings cannot be read.
 	accepted, _, err := reconcile.AcceptedSettings(ctx, c.store)
 	if accepted.WaitingRestore != "" {
-		fmt.Fprintf(out, "Warning: the manifests ask to restore etcd from %s. That begins now if its confirmation is still valid; see quorate status.\n",
-			printable.Line(accepted.WaitingRestore))
+		fmt.Fprintf(out, "Warning: the manifests ask to restore etcd from %s. "+
+			"That begins now if its confirmation is still valid; see quorate status.\n", printable.Line(accepted.WaitingRestore))
 	}
 
 	switch {
 	case accepted.Paused != "":
-		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from the manifest, and push or apply that",
+		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); "+
+			"remove it from the manifest, and push or apply that",
 			c.name, printable.Line(accepted.Paused))
 	case c.manifest.paused != "":
 		return fmt.Errorf("%s is still paused by the annotation quorate.dev/paused (%s); remove it from %s, and push or apply that",

@@ -18,8 +18,8 @@ import (
 )
 
 func planCommand() *cobra.Command {
-	var p planOptions
-	c := &cobra.Command{
+	var opts planOptions
+	cmd := &cobra.Command{
 		Use:   "plan [PATH…]",
 		Short: "Compare manifests with AWS and print what would change, in order",
 		Example: `  quorate plan clusters/ha.example.com
@@ -33,13 +33,13 @@ Credentials come from the AWS SDK's default chain: environment variables, shared
 config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 	}
 
-	p.selection.addFlags(c)
-	p.comment.addFlags(c)
-	addConfirmFlag(c, &p.confirmed)
-	accessConfig := addAccessFlags(c, false)
-	cli.AddOutputFlag(c, &p.output, "text", "json", "markdown")
+	opts.selection.addFlags(cmd)
+	opts.comment.addFlags(cmd)
+	addConfirmFlag(cmd, &opts.confirmed)
+	accessConfig := addAccessFlags(cmd, keysOnRequest)
+	cli.AddOutputFlag(cmd, &opts.output, "text", "json", "markdown")
 
-	c.RunE = func(c *cobra.Command, _ []string) error {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		priceTable, err := prices.Bundled()
 		if err != nil {
 			return err
@@ -47,10 +47,10 @@ config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 
 		cfg := accessConfig()
 		cfg.ReadOnly = true
-		p.access = access.New(cfg)
-		return p.planAll(c.Context(), c, priceTable)
+		opts.access = access.New(cfg)
+		return opts.planAll(cmd.Context(), cmd, priceTable)
 	}
-	return c
+	return cmd
 }
 
 // planOptions holds the flags and the results of quorate plan.
@@ -65,51 +65,53 @@ type planOptions struct {
 }
 
 // planAll plans each selected cluster. With --pull-request, it then posts the plans, and all that went to standard error, as a comment.
-func (p *planOptions) planAll(ctx context.Context, c *cobra.Command, priceTable prices.Table) error {
+func (o *planOptions) planAll(ctx context.Context, cmd *cobra.Command, priceTable prices.Table) error {
 	var problems strings.Builder
-	if p.comment.number != 0 {
-		c.SetErr(io.MultiWriter(c.ErrOrStderr(), &problems))
+	if o.comment.number != 0 {
+		cmd.SetErr(io.MultiWriter(cmd.ErrOrStderr(), &problems))
 	}
 
-	err := p.forEachCluster(ctx, c, func(cluster desired.Cluster, warnings []desired.Problem) error {
-		return p.planCluster(ctx, c, cluster, priceTable, warnings)
+	err := o.forEachCluster(ctx, cmd, func(cluster desired.Cluster, warnings []desired.Problem) error {
+		return o.planCluster(ctx, cmd, cluster, priceTable, warnings)
 	})
-	if p.comment.number == 0 || ctx.Err() != nil {
+	if o.comment.number == 0 || ctx.Err() != nil {
 		return err
 	}
 
+	// The comment is posted after an error too, so that it replaces the plan of an older commit.
 	_, isReported := errors.AsType[exitError](err)
 	if err != nil && !isReported {
 		fmt.Fprintln(&problems, err)
 	}
-	if postErr := p.comment.postPlans(ctx, p.plans, problems.String()); postErr != nil {
+	if postErr := o.comment.postPlans(ctx, o.plans, problems.String()); postErr != nil {
 		return postErr
 	}
 	return err
 }
 
 // planCluster prints one cluster's plan. It returns an [exitError] if the plan has changes, drift or a forbidden change.
-func (p *planOptions) planCluster(
+func (o *planOptions) planCluster(
 	ctx context.Context,
-	c *cobra.Command,
+	cmd *cobra.Command,
 	cluster desired.Cluster,
 	priceTable prices.Table,
 	warnings []desired.Problem,
 ) error {
-	planner, err := p.access.Planner(ctx, cluster)
+	planner, err := o.access.Planner(ctx, cluster)
 	if err != nil {
 		return err
 	}
 	planner.Prices = priceTable
-	planned, err := planner.Plan(ctx, withConfirmations(cluster, p.confirmed))
+
+	planned, err := planner.Plan(ctx, withConfirmations(cluster, o.confirmed))
 	if err != nil {
 		return explainAWSError(err)
 	}
 
 	rendered := planned.Render(warnings...)
-	p.plans = append(p.plans, rendered)
-	if err := printPlan(c, p.output, rendered); err != nil {
-		return err
+	o.plans = append(o.plans, rendered)
+	if err := printPlan(cmd, o.output, rendered); err != nil {
+		return fmt.Errorf("print the plan: %w", err)
 	}
 
 	switch {
@@ -121,14 +123,14 @@ func (p *planOptions) planCluster(
 	return nil
 }
 
-func printPlan(c *cobra.Command, output string, p render.Plan) error {
+func printPlan(cmd *cobra.Command, output string, plan render.Plan) error {
 	switch output {
 	case "json":
-		return render.JSON(c.OutOrStdout(), p)
+		return render.JSON(cmd.OutOrStdout(), plan)
 	case "markdown":
-		return render.Markdown(c.OutOrStdout(), p)
+		return render.Markdown(cmd.OutOrStdout(), plan)
 	}
-	return render.Text(c.OutOrStdout(), p, effectPainter(c))
+	return render.Text(cmd.OutOrStdout(), plan, effectPainter(cmd))
 }
 
 // explainAWSError replaces an error of the AWS SDK with a message for the user. The result does not wrap err.

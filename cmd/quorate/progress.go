@@ -32,12 +32,18 @@ const barWidth = 24
 
 func newProgress(w io.Writer, terminal bool, options ...mpb.ContainerOption) *progress {
 	p := &progress{w: w}
-	if terminal {
-		p.screen = mpb.New(append(options, mpb.WithOutput(w))...)
-		p.w = p.screen // it redraws the bar below each line
-		p.bar = p.screen.AddBar(0, mpb.BarRemoveOnComplete(), mpb.BarWidth(barWidth),
-			mpb.PrependDecorators(decor.Any(p.formatCount)), mpb.AppendDecorators(decor.Any(p.formatReason)))
+	if !terminal {
+		return p
 	}
+
+	p.screen = mpb.New(append(options, mpb.WithOutput(w))...)
+	p.w = p.screen // it redraws the bar below each line
+	p.bar = p.screen.AddBar(0,
+		mpb.BarRemoveOnComplete(),
+		mpb.BarWidth(barWidth),
+		mpb.PrependDecorators(decor.Any(p.formatCount)),
+		mpb.AppendDecorators(decor.Any(p.formatReason)),
+	)
 	return p
 }
 
@@ -97,16 +103,16 @@ func (p *progress) startReconcile(steps int) {
 }
 
 // recordOutcome shows the outcome of one step.
-func (p *progress) recordOutcome(o apply.Outcome) {
+func (p *progress) recordOutcome(outcome apply.Outcome) {
 	p.update(func() string {
-		switch o.State {
+		switch outcome.State {
 		case apply.Done:
 			p.done++
 			p.reason = ""
-			return fmt.Sprintf("%s %s", o.Effect, o.Ref)
+			return fmt.Sprintf("%s %s", outcome.Effect, outcome.Ref)
 		case apply.Waiting:
-			p.reason = fmt.Sprintf("%s: %s", o.Ref, o.Reason)
-		case apply.Failed:
+			p.reason = fmt.Sprintf("%s: %s", outcome.Ref, outcome.Reason)
+		case apply.Failed: // the command ends with this error
 		}
 		return ""
 	})

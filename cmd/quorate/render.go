@@ -18,7 +18,7 @@ func renderCommand() *cobra.Command {
 	var selected selection
 	var resources bool
 	var output string
-	c := &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "render [PATH…]",
 		Short: "Print manifests with their templates expanded, or their AWS resources",
 		Example: `  quorate render clusters/dev
@@ -33,30 +33,31 @@ standard error. Exits 1 on an error.
 With --resources, print the AWS resources that one cluster's manifests describe,
 without calling AWS. Manifests do not contain the account ID; set AWS_ACCOUNT_ID
 to supply it.`,
-		RunE: func(c *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if resources {
-				return renderResources(c, &selected, output)
+				return renderResources(cmd, &selected, output)
 			}
-			return renderManifests(c, &selected)
+			return renderManifests(cmd, &selected)
 		},
 	}
 
-	selected.addFlags(c)
-	c.Flags().BoolVar(&resources, "resources", false, "print the cluster's AWS resources instead of its manifests")
-	cli.AddOutputFlag(c, &output, "text", "json")
-	c.Flag("output").Usage = "how to print --resources: text, json"
-	cli.AddCheck(c, func() error {
-		if c.Flags().Changed("output") && !resources {
+	selected.addFlags(cmd)
+	cmd.Flags().BoolVar(&resources, "resources", false, "print the cluster's AWS resources instead of its manifests")
+	cli.AddOutputFlag(cmd, &output, "text", "json")
+	cmd.Flag("output").Usage = "how to print --resources: text, json"
+	cli.AddCheck(cmd, func() error {
+		if cmd.Flags().Changed("output") && !resources {
 			return errors.New("--output needs --resources: manifests are always printed as YAML")
 		}
 		return nil
 	})
-	return c
+	return cmd
 }
 
 // renderManifests prints the expanded manifests of the selected clusters, even if they are invalid, and then their errors.
-func renderManifests(c *cobra.Command, selected *selection) error {
-	local, err := readManifests(c.Context(), resolveStateStore(selected.store, selected.paths[0]), nil, selected.paths...)
+func renderManifests(cmd *cobra.Command, selected *selection) error {
+	store := resolveStateStore(selected.store, selected.paths[0])
+	local, err := readManifests(cmd.Context(), store, nil, selected.paths...)
 	if err != nil {
 		return err
 	}
@@ -71,11 +72,11 @@ func renderManifests(c *cobra.Command, selected *selection) error {
 		}
 	}
 
-	if err := printDocuments(c.OutOrStdout(), files); err != nil {
-		return err
+	if err := printDocuments(cmd.OutOrStdout(), files); err != nil {
+		return fmt.Errorf("print the manifests: %w", err)
 	}
-	for _, p := range problems {
-		fmt.Fprintln(c.ErrOrStderr(), p)
+	for _, problem := range problems {
+		fmt.Fprintln(cmd.ErrOrStderr(), problem)
 	}
 
 	switch {
@@ -92,12 +93,12 @@ func renderManifests(c *cobra.Command, selected *selection) error {
 // printDocuments writes files as one YAML stream. There is no separator before the first file, so its line numbers stay the same.
 func printDocuments(w io.Writer, files []desired.File) error {
 	var out bytes.Buffer
-	for i, f := range files {
+	for i, file := range files {
 		if i > 0 {
 			out.WriteString("\n---\n") // kops takes the first line break for a part of the separator
 		}
-		out.Write(f.Data)
-		if !bytes.HasSuffix(f.Data, []byte("\n")) {
+		out.Write(file.Data)
+		if !bytes.HasSuffix(file.Data, []byte("\n")) {
 			out.WriteByte('\n')
 		}
 	}

@@ -17,30 +17,34 @@ import (
 )
 
 // renderResources prints the AWS resources of the selected cluster, for quorate render --resources. It runs kops offline.
-func renderResources(c *cobra.Command, selected *selection, output string) error {
-	cluster, warnings, err := selected.loadSingleCluster(c.Context(), c.ErrOrStderr())
+func renderResources(cmd *cobra.Command, selected *selection, output string) error {
+	cluster, warnings, err := selected.loadSingleCluster(cmd.Context(), cmd.ErrOrStderr())
 	if err != nil {
 		return err
 	}
 	for _, warning := range warnings {
-		fmt.Fprintln(c.ErrOrStderr(), warning)
+		fmt.Fprintln(cmd.ErrOrStderr(), warning)
 	}
 
 	kops, err := access.NewOfflineRenderer()
 	if err != nil {
 		return err
 	}
+
 	account := cmp.Or(os.Getenv("AWS_ACCOUNT_ID"), bootfiles.PlaceholderAccount)
-	if cluster, err = bootfiles.Sketch(c.Context(), kops, cluster, account); err != nil {
+	sketched, err := bootfiles.Sketch(cmd.Context(), kops, cluster, account)
+	if err != nil {
 		return err
 	}
 
 	var text strings.Builder
-	if err := printResources(&text, output, cluster); err != nil {
-		return err
+	if err := printResources(&text, output, sketched); err != nil {
+		return fmt.Errorf("format the resources: %w", err)
 	}
-	_, err = io.WriteString(c.OutOrStdout(), cluster.HidePlaceholders(text.String()))
-	return err
+	if _, err := io.WriteString(cmd.OutOrStdout(), sketched.HidePlaceholders(text.String())); err != nil {
+		return fmt.Errorf("print the resources: %w", err)
+	}
+	return nil
 }
 
 func printResources(w io.Writer, output string, cluster desired.Cluster) error {
@@ -50,8 +54,8 @@ func printResources(w io.Writer, output string, cluster desired.Cluster) error {
 
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "KIND\tNAME\tWHAT")
-	for ref, r := range cluster.Topology.All() {
-		fmt.Fprintf(table, "%s\t%s\t%s\n", ref.Kind, ref.Name, describeResource(r))
+	for ref, resource := range cluster.Topology.All() {
+		fmt.Fprintf(table, "%s\t%s\t%s\n", ref.Kind, ref.Name, describeResource(resource))
 	}
 	return table.Flush()
 }

@@ -15,11 +15,14 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
+// restoreDeadline is longer than the 30 minutes after which a restore reports that it is stuck.
+const restoreDeadline = time.Hour
+
 func restoreCommand() *cobra.Command {
 	var selected selection
 	var from string
-	a := applyOptions{progressDeadline: time.Hour} // longer than the 30 minutes after which a restore reports that it is stuck
-	c := &cobra.Command{
+	opts := applyOptions{progressDeadline: restoreDeadline}
+	cmd := &cobra.Command{
 		Use:   "restore [PATH…] --from BACKUP|TIME",
 		Short: "Restore etcd from a backup without a commit",
 		Example: `  quorate restore clusters/ha.example.com --from 2026-11-21T22:00:00Z
@@ -39,68 +42,90 @@ Ctrl-C cancels the restore if it has not begun. After that, run the command
 again, or leave the rest to the service.`,
 	}
 
-	selected.addFlags(c)
-	c.Flags().StringVar(&from, "from", "", "a backup of etcd main as quorate backups lists it, or a time to restore the last backup before it")
-	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "restore without asking, if etcd has lost quorum")
-	addConfirmFlag(c, &a.confirmed)
-	c.Flags().DurationVar(&a.interval, "interval", 5*time.Second, "shortest interval between reconciles while waiting")
-	accessConfig := addAccessFlags(c, true)
+	selected.addFlags(cmd)
+	cmd.Flags().StringVar(&from, "from", "",
+		"a backup of etcd main as quorate backups lists it, or a time to restore the last backup before it")
+	cmd.Flags().BoolVarP(&opts.yes, "yes", "y", false, "restore without asking, if etcd has lost quorum")
+	addConfirmFlag(cmd, &opts.confirmed)
+	cmd.Flags().DurationVar(&opts.interval, "interval", 5*time.Second, "shortest interval between reconciles while waiting")
+	accessConfig := addAccessFlags(cmd, keysByDefault)
 
-	c.RunE = func(c *cobra.Command, _ []string) (err error) {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if from == "" {
 			return errors.New("--from is required: give a backup that quorate backups lists, or a time such as 2026-11-21T22:00:00Z")
 		}
-		if a.cluster, a.warnings, err = selected.loadSingleCluster(c.Context(), c.ErrOrStderr()); err != nil {
+
+		cluster, warnings, err := selected.loadSingleCluster(cmd.Context(), cmd.ErrOrStderr())
+		if err != nil {
 			return err
 		}
-		if a.cluster.Policy.Restore, err = a.cluster.ParseRestore(from); err != nil {
+		cluster.Policy.Restore, err = cluster.ParseRestore(from)
+		if err != nil {
 			return fmt.Errorf("--from: %w", err)
 		}
 
-		a.cmd = c
-		if err := a.createService(accessConfig()); err != nil {
+		opts.cmd = cmd
+		opts.cluster = cluster
+		opts.warnings = warnings
+		if err := opts.createService(accessConfig()); err != nil {
 			return err
 		}
-		planner, err := a.service.Planner(c.Context(), a.cluster)
-		if err != nil {
-			return explainAWSError(err)
-		}
+		return opts.restoreCluster(cmd.Context())
+	}
+	return cmd
+}
 
-		a.cluster = withConfirmations(a.cluster, a.confirmed)
-		id, err := a.startRestore(c.Context(), planner)
-		if id != "" && err == nil {
-			err = a.followRestore(c.Context(), planner, id)
-		}
-		if id != "" && err != nil {
-			err = a.cancelRestore(c.Context(), planner, id, err)
+// restoreCluster starts the restore and follows it to its end. After a failure, it tries to cancel the restore.
+func (o *applyOptions) restoreCluster(ctx context.Context) error {
+	planner, err := o.service.Planner(ctx, o.cluster)
+	if err != nil {
+		return explainAWSError(err)
+	}
+
+	o.cluster = withConfirmations(o.cluster, o.confirmed)
+	id, err := o.startRestore(ctx, planner)
+	if err != nil {
+		if id != "" {
+			o.cancelRestore(ctx, planner, id)
 		}
 		return err
 	}
-	return c
+	if id == "" {
+		return nil // the operator has declined
+	}
+
+	if err := o.followRestore(ctx, planner, id); err != nil {
+		o.cancelRestore(ctx, planner, id)
+		return err
+	}
+	return nil
 }
 
 // startRestore plans, confirms and queues a restore, or finds the same one already in progress. It returns the ID by which the
 // operator confirmed the restore, even with an error, if the restore may be recorded in the state store. Otherwise the ID is
 // empty.
-func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Planner) (string, error) {
-	last, err := planner.LoadLastRestore(ctx, a.cluster)
+func (o *applyOptions) startRestore(ctx context.Context, planner reconcile.Planner) (string, error) {
+	last, err := planner.LoadLastRestore(ctx, o.cluster)
 	if err != nil {
 		return "", explainAWSError(err)
 	}
 
-	isSameBackup := last.Request == a.cluster.Policy.Restore.Text
-	isSameConfirmation := len(a.confirmed) == 0 || slices.Contains(a.confirmed, last.Confirmation)
+	isSameBackup := last.Request == o.cluster.Policy.Restore.Text
+	isSameConfirmation := len(o.confirmed) == 0 || slices.Contains(o.confirmed, last.Confirmation)
 	if isSameBackup && isSameConfirmation && last.InProgress() {
-		fmt.Fprintf(a.cmd.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
+		fmt.Fprintf(o.cmd.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
 		return last.Confirmation, nil
 	}
 
-	planned, id, err := a.planConfirmedRestore(ctx, planner)
-	if id == "" || err != nil {
+	planned, id, err := o.planConfirmedRestore(ctx, planner)
+	if err != nil {
 		return "", err
 	}
+	if id == "" {
+		return "", nil
+	}
 
-	fmt.Fprintln(a.cmd.OutOrStdout(), "Verifying the backups.")
+	fmt.Fprintln(o.cmd.OutOrStdout(), "Verifying the backups.")
 	if err := planner.QueueRestore(ctx, &planned, func(context.Context) error { return nil }); err != nil {
 		return id, explainAWSError(err)
 	}
@@ -108,42 +133,52 @@ func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Plann
 		return "", fmt.Errorf("nothing was changed: %s", forbidden[0].Reason)
 	}
 
-	fmt.Fprintln(a.cmd.OutOrStdout(), "The backups are good. Starting the restore.")
+	fmt.Fprintln(o.cmd.OutOrStdout(), "The backups are good. Starting the restore.")
 	return id, nil
 }
 
-// planConfirmedRestore shows the plan, and asks unless the restore is confirmed already. id is empty if the operator declines.
-func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconcile.Planner) (planned reconcile.Planned, id string, err error) {
-	request := a.cluster
+// planConfirmedRestore shows the plan, and asks unless the restore is confirmed already. It returns the plan and the ID that confirms
+// it. The ID is empty if the operator declines.
+func (o *applyOptions) planConfirmedRestore(ctx context.Context, planner reconcile.Planner) (reconcile.Planned, string, error) {
+	var none reconcile.Planned
+
+	request := o.cluster
 	request.Policy.Restore.Repeat = true
-	if planned, err = planner.Plan(ctx, request); err != nil {
-		return planned, "", explainAWSError(err)
+	planned, err := planner.Plan(ctx, request)
+	if err != nil {
+		return none, "", explainAWSError(err)
 	}
 
-	if err := a.printAllowedPlan(planned); err != nil {
-		return planned, "", err
+	if err := o.printAllowedPlan(planned); err != nil {
+		return none, "", err
 	}
 	if why := planned.Cluster.Policy.Paused; why != "" {
-		return planned, "", fmt.Errorf("nothing was changed: the cluster is paused (%s); run quorate resume, or remove quorate.dev/paused", why)
+		return none, "", fmt.Errorf("nothing was changed: the cluster is paused (%s); run quorate resume, or remove quorate.dev/paused", why)
 	}
 
 	if !listRestoreRequests(planned)[0].Confirmed {
-		if id, err = a.askToRestore(ctx, planned); id == "" || err != nil {
-			return planned, "", err
+		id, err := o.askToRestore(ctx, planned)
+		if err != nil {
+			return none, "", err
+		}
+		if id == "" {
+			return none, "", nil
 		}
 
-		a.cluster = withConfirmations(a.cluster, []string{id})
+		// Plan again, because the prompt may have taken minutes.
+		o.cluster = withConfirmations(o.cluster, []string{id})
 		request = withConfirmations(request, []string{id})
-		if planned, err = planner.Plan(ctx, request); err != nil { // plan again, because the prompt may have taken minutes
-			return planned, "", explainAWSError(err)
+		planned, err = planner.Plan(ctx, request)
+		if err != nil {
+			return none, "", explainAWSError(err)
 		}
 		if len(planned.Plan.Forbidden()) > 0 {
-			return planned, "", a.printAllowedPlan(planned)
+			return none, "", o.printAllowedPlan(planned)
 		}
 	}
 
 	if why := planned.UnconfirmedAction(); why.IsSet() {
-		return planned, "", unconfirmedError(why)
+		return none, "", unconfirmedError(why)
 	}
 	return planned, listRestoreRequests(planned)[0].ID, nil
 }
@@ -157,26 +192,30 @@ func listRestoreRequests(p reconcile.Planned) []confirm.Request {
 }
 
 // askToRestore returns the confirmation ID that the operator accepts, by --yes or at the prompt. It is empty if they decline.
-func (a *applyOptions) askToRestore(ctx context.Context, planned reconcile.Planned) (string, error) {
+func (o *applyOptions) askToRestore(ctx context.Context, planned reconcile.Planned) (string, error) {
 	requests := listRestoreRequests(planned)
 	first := requests[0]
 	switch {
 	case len(requests) > 1:
-		return "",
-			fmt.Errorf("nothing was changed: whether etcd has quorum cannot be seen from here; if it has lost quorum, add --confirm %s; if not, add --confirm %s", first.ID, requests[1].ID)
-	case len(a.confirmed) > 0:
+		return "", fmt.Errorf("nothing was changed: whether etcd has quorum cannot be seen from here; "+
+			"if it has lost quorum, add --confirm %s; if not, add --confirm %s", first.ID, requests[1].ID)
+	case len(o.confirmed) > 0:
 		return "", fmt.Errorf("nothing was changed: %s; use --confirm %s", planned.UnconfirmedAction().Cause(), first.ID)
-	case a.yes && planned.WasRestored():
-		return "",
-			fmt.Errorf("nothing was changed: %s was already restored. To finish replacing the workers, run quorate apply; to restore it again, add --confirm %s", a.cluster.Policy.Restore.Text, first.ID)
-	case a.yes && first.Action == confirm.Overwrite:
+	case o.yes && planned.WasRestored():
+		return "", fmt.Errorf("nothing was changed: %s was already restored. To finish replacing the workers, run quorate apply; "+
+			"to restore it again, add --confirm %s", o.cluster.Policy.Restore.Text, first.ID)
+	case o.yes && first.Action == confirm.Overwrite:
 		return "", fmt.Errorf("nothing was changed: etcd has quorum; to overwrite its data, add --confirm %s", first.ID)
-	case a.yes:
+	case o.yes:
 		return first.ID, nil
 	}
 
-	if agreed, err := a.askForConfirmation(ctx, "Do you want to "+first.Effect+"?"); !agreed || err != nil {
+	agreed, err := o.askForConfirmation(ctx, "Do you want to "+first.Effect+"?")
+	if err != nil {
 		return "", err
+	}
+	if !agreed {
+		return "", nil
 	}
 	return first.ID, nil
 }
@@ -185,51 +224,56 @@ func (a *applyOptions) askToRestore(ctx context.Context, planned reconcile.Plann
 const cancelTimeout = 20 * time.Second
 
 // cancelRestore tries to cancel the restore after the command failed or was interrupted, and tells the user whether it may
-// still run. It returns cause.
-func (a *applyOptions) cancelRestore(ctx context.Context, planner reconcile.Planner, id string, cause error) error {
+// still run.
+func (o *applyOptions) cancelRestore(ctx context.Context, planner reconcile.Planner, id string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
 	defer cancel()
 
-	switch err := planner.CancelRestore(ctx, a.cluster, id); {
+	err := planner.CancelRestore(ctx, o.cluster, id)
+	switch {
 	case err == nil:
-		fmt.Fprintln(a.cmd.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
+		fmt.Fprintln(o.cmd.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
 	case errors.Is(err, restore.ErrAlreadyStarted):
-		fmt.Fprintln(a.cmd.ErrOrStderr(),
+		fmt.Fprintln(o.cmd.ErrOrStderr(),
 			"The restore has begun, and cannot be canceled. Run this command again, or the service continues at its next drift check.")
 	default:
-		fmt.Fprintf(a.cmd.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)
+		fmt.Fprintf(o.cmd.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)
 	}
-	return cause
 }
 
 // followRestore runs the restore if it can take the cluster's lease (its lock in the state store). While another process holds
 // the lease, it prints that process's progress.
-func (a *applyOptions) followRestore(ctx context.Context, planner reconcile.Planner, id string) error {
-	for printedPhase := restore.Phase(""); ctx.Err() == nil; sleep(ctx, a.interval) {
-		session, leaseErr := a.service.OpenSession(ctx, a.cluster)
+func (o *applyOptions) followRestore(ctx context.Context, planner reconcile.Planner, id string) error {
+	var printedPhase restore.Phase
+	for ctx.Err() == nil {
+		session, leaseErr := o.service.OpenSession(ctx, o.cluster)
 		if leaseErr == nil {
 			defer session.Close(ctx)
-			return a.converge(ctx, session)
+			return o.converge(ctx, session)
 		}
 		if !errors.Is(leaseErr, lease.ErrHeld) {
 			return explainAWSError(leaseErr)
 		}
 
-		last, err := planner.LoadLastRestore(ctx, a.cluster)
-		switch {
-		case err != nil:
+		last, err := planner.LoadLastRestore(ctx, o.cluster)
+		if err != nil {
 			return explainAWSError(err)
+		}
+
+		switch {
 		case last.Confirmation != id:
 			return errors.New("the restore was canceled, or another one has superseded it; see quorate status")
 		case last.Mismatches > 0:
 			return errors.New("the restored data differs from the backup; see quorate status")
 		case last.Phase == restore.Finished:
-			fmt.Fprintf(a.cmd.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", last.Describe())
+			fmt.Fprintf(o.cmd.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", last.Describe())
 			return nil
 		case last.Phase != printedPhase:
 			printedPhase = last.Phase
-			fmt.Fprintf(a.cmd.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, leaseErr)
+			fmt.Fprintf(o.cmd.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, leaseErr)
 		}
+
+		sleep(ctx, o.interval)
 	}
 	return errStopped
 }

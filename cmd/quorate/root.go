@@ -24,33 +24,31 @@ without losing etcd quorum.`,
 	root.Version = versionText()
 	root.SetVersionTemplate("quorate {{.Version}}\n")
 
-	for _, g := range []struct {
-		title    string
-		commands []*cobra.Command
-	}{
-		{"Plan and apply manifests:", []*cobra.Command{
-			importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand(),
-		}},
-		{"Run the service, and read its audit log:", []*cobra.Command{runCommand(), historyCommand()}},
-		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), backupsCommand()}},
-		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},
-		{"Recover from lost data:", []*cobra.Command{restoreCommand()}},
-		{"Edit keys and secrets:", []*cobra.Command{secretCommand(), rotateCommand()}},
-		{"Get started:", []*cobra.Command{demoCommand(), simCommand(), iamPolicyCommand(), doctorCommand()}},
-	} {
-		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
-		for _, c := range g.commands {
-			c.GroupID = g.title
-			root.AddCommand(c)
-		}
-	}
-
+	addCommandGroup(root, "Plan and apply manifests:",
+		importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand())
+	addCommandGroup(root, "Run the service, and read its audit log:", runCommand(), historyCommand())
+	addCommandGroup(root, "Inspect clusters:", statusCommand(), checkCommand(), backupsCommand())
+	addCommandGroup(root, "Stop and continue changes:", pauseCommand(), resumeCommand())
+	addCommandGroup(root, "Recover from lost data:", restoreCommand())
+	addCommandGroup(root, "Edit keys and secrets:", secretCommand(), rotateCommand())
+	addCommandGroup(root, "Get started:", demoCommand(), simCommand(), iamPolicyCommand(), doctorCommand())
 	root.AddCommand(versionCommand(), manCommand())
 	root.InitDefaultCompletionCmd()
+
+	// These apply to the commands that exist by now.
 	addKopsFlags(root)
 	cli.Setup(root)
 	enableFlagGroups(root)
 	return root
+}
+
+// addCommandGroup adds commands to root, and lists them under title in the help.
+func addCommandGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
 }
 
 // manCommand returns the hidden command that `make release` uses to write the manual pages.
@@ -60,30 +58,34 @@ func manCommand() *cobra.Command {
 		Short:  "Write the manual pages of all commands into a folder",
 		Args:   cobra.ExactArgs(1),
 		Hidden: true,
-		RunE: func(c *cobra.Command, args []string) error {
-			c.Root().DisableAutoGenTag = true
-			return doc.GenManTree(c.Root(), &doc.GenManHeader{Section: "1", Source: "quorate " + versionText(), Manual: "Quorate"}, args[0])
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cmd.Root().DisableAutoGenTag = true
+			header := &doc.GenManHeader{Section: "1", Source: "quorate " + versionText(), Manual: "Quorate"}
+			if err := doc.GenManTree(cmd.Root(), header, args[0]); err != nil {
+				return fmt.Errorf("write the manual pages: %w", err)
+			}
+			return nil
 		},
 	}
 }
 
 func versionCommand() *cobra.Command {
 	var output string
-	c := &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version",
 		Args:    cobra.NoArgs,
 		Example: "  quorate version --output json",
-		RunE: func(c *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output == "json" {
-				return writeJSON(c.OutOrStdout(), map[string]string{"version": versionText()})
+				return writeJSON(cmd.OutOrStdout(), map[string]string{"version": versionText()})
 			}
-			_, err := fmt.Fprintln(c.OutOrStdout(), "quorate", versionText())
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), "quorate", versionText())
 			return err
 		},
 	}
-	cli.AddOutputFlag(c, &output, "text", "json")
-	return c
+	cli.AddOutputFlag(cmd, &output, "text", "json")
+	return cmd
 }
 
 func versionText() string {

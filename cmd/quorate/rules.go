@@ -2,6 +2,7 @@ package main
 
 import (
 	"path/filepath"
+	"slices"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -9,23 +10,33 @@ import (
 )
 
 // checkRules returns the problems of quorate.yaml files: invalid rules, and environments that match none of the clusters.
-func checkRules(files []gitrepo.File, clusters []desired.Cluster) (problems []desired.Problem) {
+func checkRules(files []gitrepo.File, clusters []desired.Cluster) []desired.Problem {
+	var problems []desired.Problem
 	for _, file := range files {
-		parsed, fileProblems := rules.Read(file.Data)
+		parsed, invalid := rules.Read(file.Data)
+		unmatched := parsed.FindUnmatchedEnvironments(manifestsBelow(filepath.Dir(file.Path), clusters))
 
-		manifests := map[string]string{}
-		for _, cluster := range clusters {
-			if path, err := filepath.Rel(filepath.Dir(file.Path), cluster.File); err == nil && filepath.IsLocal(path) {
-				manifests[cluster.Name] = filepath.ToSlash(path)
-			}
-		}
-
-		for _, problem := range append(fileProblems, parsed.FindUnmatchedEnvironments(manifests)...) {
-			if problem.File == rules.File {
+		for _, problem := range slices.Concat(invalid, unmatched) {
+			if problem.File == rules.File { // package rules does not know where the file is
 				problem.File = file.Path
 			}
 			problems = append(problems, problem)
 		}
 	}
 	return problems
+}
+
+// manifestsBelow returns, by cluster name, the relative path of each cluster's manifest that is in or below folder.
+func manifestsBelow(folder string, clusters []desired.Cluster) map[string]string {
+	manifests := map[string]string{}
+	for _, cluster := range clusters {
+		path, err := filepath.Rel(folder, cluster.File)
+		if err != nil {
+			continue
+		}
+		if filepath.IsLocal(path) {
+			manifests[cluster.Name] = filepath.ToSlash(path)
+		}
+	}
+	return manifests
 }

@@ -19,7 +19,7 @@ import (
 func runCommand() *cobra.Command {
 	var cfg sync.Config
 	var ui webFlags
-	c := &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "run --repo URL",
 		Short:   "Watch a Git repository and reconcile its clusters",
 		Example: "  quorate run --plan-only --repo https://github.com/acme/clusters.git --listen 127.0.0.1:8081",
@@ -39,52 +39,56 @@ credentials. SSH uses the agent or --ssh-key, and known_hosts.`,
 		Args: cobra.NoArgs,
 	}
 
-	addServiceFlags(c, &cfg)
-	ui.addFlags(c)
-	accessConfig := addAccessFlags(c, true)
-	rateLimit := addRateLimitFlag(c)
+	addServiceFlags(cmd, &cfg)
+	ui.addFlags(cmd)
+	accessConfig := addAccessFlags(cmd, keysByDefault)
+	rateLimit := addRateLimitFlag(cmd)
 
-	addServiceChecks(c, &cfg)
-	cli.AddCheck(c, func() error { return checkPlanRoles(accessConfig().Roles, cfg.PullRequests) })
+	addServiceChecks(cmd, &cfg)
+	cli.AddCheck(cmd, func() error { return checkPlanRoles(accessConfig().Roles, cfg.PullRequests) })
 
-	c.RunE = func(c *cobra.Command, _ []string) (err error) {
-		if cfg.Log, err = cli.NewLogger(c); err != nil {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		log, err := cli.NewLogger(cmd)
+		if err != nil {
+			return err
+		}
+		priceTable, err := prices.Bundled()
+		if err != nil {
 			return err
 		}
 
+		cfg.Log = log
+		cfg.Prices = priceTable
 		cfg.Repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
 		cfg.Access = accessConfig()
 		cfg.Access.RateLimit = *rateLimit
 		cfg.Web = ui.webConfig()
 		cfg.Version = versionText()
-		if cfg.Prices, err = prices.Bundled(); err != nil {
-			return err
-		}
 
 		service, err := sync.New(cfg)
 		if err != nil {
 			return err
 		}
-		return service.Run(c.Context())
+		return service.Run(cmd.Context())
 	}
-	return c
+	return cmd
 }
 
 // addServiceChecks rejects invalid combinations of the flags of quorate run.
-func addServiceChecks(c *cobra.Command, cfg *sync.Config) {
-	cli.AddCheck(c, func() error {
+func addServiceChecks(cmd *cobra.Command, cfg *sync.Config) {
+	cli.AddCheck(cmd, func() error {
 		if cfg.Repository.Git.URL == "" {
 			return errors.New("--repo is required")
 		}
 		return nil
 	})
-	cli.AddCheck(c, func() error {
+	cli.AddCheck(cmd, func() error {
 		if cfg.WebhookAddress != "" && cfg.Repository.WebhookSecretFile == "" {
 			return errors.New("--webhook-listen needs --webhook-secret-file: unsigned webhooks are rejected")
 		}
 		return nil
 	})
-	cli.AddCheck(c, func() error {
+	cli.AddCheck(cmd, func() error {
 		if cfg.Shard != "" && cfg.Repository.Path == "" {
 			return errors.New("--shard needs --path: each shard manages one folder")
 		}
@@ -92,61 +96,86 @@ func addServiceChecks(c *cobra.Command, cfg *sync.Config) {
 	})
 }
 
-func addServiceFlags(c *cobra.Command, cfg *sync.Config) {
-	addRepositoryFlags(c, &cfg.Repository)
-	addPullRequestFlags(c, &cfg.PullRequests)
-	addGroupedFlags(c, groupService, func(f *pflag.FlagSet) {
+func addServiceFlags(cmd *cobra.Command, cfg *sync.Config) {
+	addRepositoryFlags(cmd, &cfg.Repository)
+	addPullRequestFlags(cmd, &cfg.PullRequests)
+	addGroupedFlags(cmd, groupService, func(f *pflag.FlagSet) {
 		f.BoolVar(&cfg.PlanOnly, "plan-only", false, "report planned changes and drift, but change nothing")
 		f.StringVar(&cfg.StateDir, "cache-dir", "",
 			"cache folder for Git mirrors and the UI; safe to delete at any time (default in the user's cache folder)")
 		f.StringVar(&cfg.StateStore, "state-store", "",
 			"state store of the clusters, s3://BUCKET; used to find the service's state if Git is down and --cache-dir is empty")
 	})
-	addGroupedFlags(c, groupRepository, func(f *pflag.FlagSet) {
+	addGroupedFlags(cmd, groupRepository, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.Shard, "shard", "",
 			"name of this service among several that each manage one --path of the repository; see docs/how-to/shard-a-repository.md")
 	})
-	addGroupedFlags(c, groupGitHost, func(f *pflag.FlagSet) {
-		f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address to listen on for the Git host's webhooks, such as :8080 (default none)")
+	addGroupedFlags(cmd, groupGitHost, func(f *pflag.FlagSet) {
+		f.StringVar(&cfg.WebhookAddress, "webhook-listen", "",
+			"address to listen on for the Git host's webhooks, such as :8080 (default none)")
 	})
-	addGroupedFlags(c, groupScheduling, func(f *pflag.FlagSet) {
+	addGroupedFlags(cmd, groupScheduling, func(f *pflag.FlagSet) {
 		f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "interval between polls of the repository")
 		f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule for drift checks")
 		f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
 		f.DurationVar(&cfg.Schedule.WaitInterval, "soon", 5*time.Second, "shortest interval between reconciles of a waiting cluster")
 		cobra.CheckErr(f.MarkHidden("soon")) // for tests, which cannot wait that long
 	})
-	addGroupedFlags(c, groupNotifications, func(f *pflag.FlagSet) {
+	addGroupedFlags(cmd, groupNotifications, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.NotifyFile, "notify-file", "",
-			"file of notification targets, one per line: slack, teams, webhook or email, then a space and the address (default the lines in $QUORATE_NOTIFY)")
+			"file of notification targets, one per line: slack, teams, webhook or email, then a space and the address "+
+				"(default the lines in $QUORATE_NOTIFY)")
 	})
 }
 
+const (
+	rateLimitFlag     = "aws-rate-limit"
+	rateLimitVariable = "QUORATE_AWS_RATE_LIMIT"
+)
+
 // addRateLimitFlag adds --aws-rate-limit. The default is half of the request rates, because load balancer controllers and
 // external-dns share the same quotas.
-func addRateLimitFlag(c *cobra.Command) *float64 {
-	const name, variable = "aws-rate-limit", "QUORATE_AWS_RATE_LIMIT"
+func addRateLimitFlag(cmd *cobra.Command) *float64 {
 	share := new(float64)
-	addGroupedFlags(c, groupAWSAccess, func(f *pflag.FlagSet) {
-		f.Float64Var(share, name, 0.5,
-			"share of AWS's default request rates to use in each account and region, also read from $"+variable+"; 0 for no limit")
+	addGroupedFlags(cmd, groupAWSAccess, func(f *pflag.FlagSet) {
+		f.Float64Var(share, rateLimitFlag, 0.5,
+			"share of AWS's default request rates to use in each account and region, also read from $"+rateLimitVariable+"; 0 for no limit")
 	})
 
-	cli.AddCheck(c, func() (err error) {
-		if text := os.Getenv(variable); text != "" && !c.Flags().Changed(name) {
-			if *share, err = strconv.ParseFloat(text, 64); err != nil || *share < 0 {
-				return fmt.Errorf("$%s is %q: write a share such as 0.5, or 0 for no limit", variable, text)
+	cli.AddCheck(cmd, func() error {
+		if text := os.Getenv(rateLimitVariable); text != "" && !cmd.Flags().Changed(rateLimitFlag) {
+			parsed, err := parseRateLimit(text)
+			if err != nil {
+				return err
 			}
+			*share = parsed
 		}
-
-		isTooHigh := *share > 10                // a value such as 50 was meant as a percentage, and would in effect turn the limit off
-		isTooLow := 0 < *share && *share < 0.01 // one reconcile would take minutes
-		if math.IsNaN(*share) || isTooHigh || isTooLow {
-			return fmt.Errorf("--%s is %v: write a share from 0.01 to 10, such as 0.5 for half, or 0 for no limit", name, *share)
-		}
-		return nil
+		return checkRateLimit(*share)
 	})
 	return share
+}
+
+// parseRateLimit parses the value of the environment variable. The flag is parsed and checked like every other number.
+func parseRateLimit(text string) (float64, error) {
+	errInvalid := fmt.Errorf("$%s is %q: write a share such as 0.5, or 0 for no limit", rateLimitVariable, text)
+
+	share, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return 0, errInvalid
+	}
+	if share < 0 {
+		return 0, errInvalid
+	}
+	return share, nil
+}
+
+func checkRateLimit(share float64) error {
+	isTooHigh := share > 10               // a value such as 50 was meant as a percentage, and would in effect turn the limit off
+	isTooLow := 0 < share && share < 0.01 // one reconcile would take minutes
+	if math.IsNaN(share) || isTooHigh || isTooLow {
+		return fmt.Errorf("--%s is %v: write a share from 0.01 to 10, such as 0.5 for half, or 0 for no limit", rateLimitFlag, share)
+	}
+	return nil
 }
 
 // checkPlanRoles fails if --plan-role-arn is set, but a cluster with its own IAM role in roles has no --plan-cluster-role-arn.

@@ -36,11 +36,11 @@ type selection struct {
 
 // addPathFlags adds --file and --state-store, and takes the command's arguments as paths of manifests. The default path is the
 // current folder.
-func (s *selection) addPathFlags(c *cobra.Command) {
-	s.flags = c.Flags()
-	addStateStoreFlag(c, &s.store)
-	files := addFileFlag(c)
-	c.Args = func(_ *cobra.Command, args []string) error {
+func (s *selection) addPathFlags(cmd *cobra.Command) {
+	s.flags = cmd.Flags()
+	addStateStoreFlag(cmd, &s.store)
+	files := addFileFlag(cmd)
+	cmd.Args = func(_ *cobra.Command, args []string) error {
 		s.paths = append(args, *files...)
 		if len(s.paths) == 0 {
 			s.paths = []string{"."}
@@ -50,38 +50,55 @@ func (s *selection) addPathFlags(c *cobra.Command) {
 }
 
 // addFlags is addPathFlags plus --cluster.
-func (s *selection) addFlags(c *cobra.Command) {
-	s.addPathFlags(c)
-	c.Flags().StringVar(&s.name, "cluster", "", "select this cluster, and ignore problems in the others")
-	cobra.CheckErr(c.RegisterFlagCompletionFunc("cluster", func(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-		if len(args) == 0 {
-			args = []string{"."}
-		}
-		return listClusterNames(c.Context(), args), cobra.ShellCompDirectiveNoFileComp
-	}))
+func (s *selection) addFlags(cmd *cobra.Command) {
+	s.addPathFlags(cmd)
+	cmd.Flags().StringVar(&s.name, "cluster", "", "select this cluster, and ignore problems in the others")
+	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("cluster", completeClusterFlag))
+}
+
+// completeClusterFlag returns the names of the clusters under the paths that the command line has so far.
+func completeClusterFlag(cmd *cobra.Command, paths []string, _ string) ([]string, cobra.ShellCompDirective) {
+	if len(paths) == 0 {
+		paths = []string{"."}
+	}
+	return listClusterNames(cmd.Context(), paths), cobra.ShellCompDirectiveNoFileComp
 }
 
 // addFileFlag adds -f as an alternative to PATH arguments, because scripts for kops and kubectl are written that way.
-func addFileFlag(c *cobra.Command) *[]string {
-	return c.Flags().StringSliceP("file", "f", nil, "manifest file or folder; same as a PATH argument")
+func addFileFlag(cmd *cobra.Command) *[]string {
+	return cmd.Flags().StringSliceP("file", "f", nil, "manifest file or folder; same as a PATH argument")
 }
 
 // listClusterNames returns the names of the valid clusters under paths, for shell completion.
-func listClusterNames(ctx context.Context, paths []string) (all []string) {
-	m, _ := readManifests(ctx, "", nil, paths...)
-	for _, c := range m.clusters {
-		all = append(all, c.Name)
+func listClusterNames(ctx context.Context, paths []string) []string {
+	local, err := readManifests(ctx, "", nil, paths...)
+	if err != nil {
+		return nil // a completion cannot show an error
 	}
-	return all
+
+	var names []string
+	for _, cluster := range local.clusters {
+		names = append(names, cluster.Name)
+	}
+	return names
 }
 
 // loadManifests reads the manifests under the selected paths, and validates them with kops.
-func (s *selection) loadManifests(ctx context.Context) (m localManifests, err error) {
-	err = withKops(ctx, s.renderOffline, func(judge desired.ValidateFunc) (err error) {
-		m, err = readManifests(ctx, resolveStateStore(s.store, s.paths[0]), judge, s.paths...)
-		return err
-	})
-	return m, err
+func (s *selection) loadManifests(ctx context.Context) (localManifests, error) {
+	validator, err := newKopsValidator(ctx, s.renderOffline)
+	if err != nil {
+		return localManifests{}, err
+	}
+
+	store := resolveStateStore(s.store, s.paths[0])
+	local, err := readManifests(ctx, store, validator.validate, s.paths...)
+	if err != nil {
+		return localManifests{}, err
+	}
+	if validator.err != nil {
+		return localManifests{}, validator.err
+	}
+	return local, nil
 }
 
 // loadClusters returns the selected clusters and the warnings, and prints errors in the manifests to w. If some manifests are
@@ -94,18 +111,20 @@ func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desi
 	s.warnOfUnknownClusters(w, local)
 
 	found = local.clusters
-	isSelected := func(c desired.Cluster) bool { return c.Name == s.name }
+	isSelected := func(cluster desired.Cluster) bool { return cluster.Name == s.name }
 	if i := slices.IndexFunc(found, isSelected); i >= 0 {
 		return found[i : i+1], nil, nil
 	}
 
-	for _, p := range local.problems {
-		if p.Severity == desired.Warning {
-			warnings = append(warnings, p)
+	hasErrors := false
+	for _, problem := range local.problems {
+		if problem.Severity == desired.Warning {
+			warnings = append(warnings, problem)
 			continue
 		}
-		err = errProblems
-		fmt.Fprintln(w, p)
+
+		hasErrors = true
+		fmt.Fprintln(w, problem)
 	}
 
 	if s.healthAccess != nil {
@@ -119,18 +138,20 @@ func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desi
 	switch {
 	case s.name != "":
 		return nil, nil, fmt.Errorf("no cluster %s can be read in %s", s.name, s.describePaths())
-	case err == nil && len(found) == 0:
-		err = noClusterError(s.paths, warnings)
+	case hasErrors:
+		return found, warnings, errProblems
+	case len(found) == 0:
+		return nil, nil, noClusterError(s.paths, warnings)
 	}
-	return found, warnings, err
+	return found, warnings, nil
 }
 
 // warnOfUnknownClusters prints a warning for each CLUSTER=VALUE flag that names none of the clusters in local. With a typo in the
 // name, the cluster would silently get the default role or proxy.
 func (s *selection) warnOfUnknownClusters(w io.Writer, local localManifests) {
 	var known []string
-	for _, u := range local.units {
-		known = append(known, u.Names...)
+	for _, unit := range local.units {
+		known = append(known, unit.Names...)
 	}
 
 	for _, flag := range []string{"cluster-role-arn", "cluster-external-id", "proxy"} {
@@ -162,39 +183,21 @@ func clustersNamedBy(flags *pflag.FlagSet, flag string) (names []string) {
 
 // loadAcceptedClusters loads the selected clusters that have no valid manifests from their last accepted settings in the state
 // store. It prints a notice or an error for each to w.
-func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local localManifests) (found []desired.Cluster) {
-	wanted := []string{s.name}
+func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local localManifests) []desired.Cluster {
+	names := []string{s.name}
 	if s.name == "" {
-		wanted = nil
-		for _, u := range local.units {
-			if len(u.Errors()) > 0 {
-				wanted = append(wanted, u.Names...)
-			}
-		}
-		slices.Sort(wanted)
+		names = local.invalidClusterNames()
 	}
 
-	for _, name := range slices.Compact(wanted) {
-		manifest, _ := findManifest(ctx, name, s.paths) // conflicting manifests were already printed as problems
-		base := resolveConfigBase(s.store, manifest.configBase, s.paths[0], name)
-		if !strings.HasPrefix(base, "s3://") || !clusterNamePattern.MatchString(name) {
+	var found []desired.Cluster
+	for _, name := range names {
+		settings, err := s.readAcceptedSettings(ctx, name)
+		if err != nil {
+			fmt.Fprintf(w, "%s has no valid manifests, and its last accepted settings cannot be read: %v\n", name, explainAWSError(err))
 			continue
 		}
 
-		store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{
-			Name:       name,
-			ConfigBase: base,
-			Region:     cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
-		})
-		var settings desired.Settings
-		if err == nil {
-			settings, _, err = reconcile.AcceptedSettings(ctx, store)
-		}
-
-		switch {
-		case err != nil:
-			fmt.Fprintf(w, "%s has no valid manifests, and its last accepted settings cannot be read: %v\n", name, explainAWSError(err))
-		case settings.Name == name:
+		if settings.Name != "" && settings.Name == name {
 			fmt.Fprintf(w, "%s has no valid manifests here; using its last accepted settings.\n", name)
 			found = append(found, settings.Cluster())
 		}
@@ -202,33 +205,55 @@ func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local
 	return found
 }
 
+// readAcceptedSettings returns the last accepted settings of a cluster. They are zero if it has none, or no known state store.
+func (s *selection) readAcceptedSettings(ctx context.Context, name string) (desired.Settings, error) {
+	manifest, _ := findManifest(ctx, name, s.paths) // conflicting manifests were already printed as problems
+	configBase := resolveConfigBase(s.store, manifest.configBase, s.paths[0], name)
+	if !strings.HasPrefix(configBase, "s3://") || !clusterNamePattern.MatchString(name) {
+		return desired.Settings{}, nil
+	}
+
+	store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{
+		Name:       name,
+		ConfigBase: configBase,
+		Region:     cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
+	})
+	if err != nil {
+		return desired.Settings{}, err
+	}
+
+	settings, _, err := reconcile.AcceptedSettings(ctx, store)
+	return settings, err
+}
+
 func (s *selection) describePaths() string { return strings.Join(s.paths, ", ") }
 
 // loadSingleCluster is loadClusters for commands that work on one cluster. It fails if several are selected.
 func (s *selection) loadSingleCluster(ctx context.Context, w io.Writer) (desired.Cluster, []desired.Problem, error) {
 	found, warnings, err := s.loadClusters(ctx, w)
-	if err == nil && len(found) > 1 {
-		err = fmt.Errorf("%s holds %d clusters; choose one with --cluster", s.describePaths(), len(found))
-	}
 	if err != nil {
 		return desired.Cluster{}, nil, err
+	}
+	if len(found) > 1 {
+		return desired.Cluster{}, nil, fmt.Errorf("%s holds %d clusters; choose one with --cluster", s.describePaths(), len(found))
 	}
 	return found[0], warnings, nil
 }
 
 // forEachCluster calls do for each selected cluster in turn, and continues after a failure. With several clusters, it prints the
 // warnings once, and each error with the name of its cluster. In the result, exit code 1 takes precedence over others.
-func (s *selection) forEachCluster(ctx context.Context, c *cobra.Command, do func(desired.Cluster, []desired.Problem) error) error {
-	found, warnings, err := s.loadClusters(ctx, c.ErrOrStderr())
-	if err != nil && len(found) == 0 {
-		return err
+func (s *selection) forEachCluster(ctx context.Context, cmd *cobra.Command, do func(desired.Cluster, []desired.Problem) error) error {
+	// Invalid manifests do not stop the work on the other clusters, but they remain the result unless a cluster has a problem.
+	found, warnings, result := s.loadClusters(ctx, cmd.ErrOrStderr())
+	if len(found) == 0 {
+		return result
 	}
-	if err == nil && len(found) == 1 {
+	if result == nil && len(found) == 1 {
 		return asClusterError(do(found[0], warnings))
 	}
 
 	for _, warning := range warnings {
-		fmt.Fprintln(c.ErrOrStderr(), warning)
+		fmt.Fprintln(cmd.ErrOrStderr(), warning)
 	}
 	for _, cluster := range found {
 		clusterErr := do(cluster, nil)
@@ -238,14 +263,14 @@ func (s *selection) forEachCluster(ctx context.Context, c *cobra.Command, do fun
 
 		_, isReported := errors.AsType[exitError](clusterErr)
 		if clusterErr != nil && !isReported {
-			fmt.Fprintf(c.ErrOrStderr(), "quorate: %s: %v\n", cluster.Name, clusterErr)
+			fmt.Fprintf(cmd.ErrOrStderr(), "quorate: %s: %v\n", cluster.Name, clusterErr)
 			clusterErr = errProblems
 		}
-		if err == nil || errors.Is(clusterErr, errProblems) {
-			err = asClusterError(clusterErr)
+		if result == nil || errors.Is(clusterErr, errProblems) {
+			result = asClusterError(clusterErr)
 		}
 	}
-	return err
+	return result
 }
 
 // clusterOptions holds the flags that select clusters and give access to them.
@@ -255,28 +280,28 @@ type clusterOptions struct {
 	access func() *access.Provider
 }
 
-func (x *clusterOptions) addClusterFlags(c *cobra.Command) {
-	x.addFlags(c)
-	config := addAccessFlags(c, true)
-	x.access = sync.OnceValue(func() *access.Provider { return access.New(config()) })
+func (o *clusterOptions) addClusterFlags(cmd *cobra.Command) {
+	o.addFlags(cmd)
+	config := addAccessFlags(cmd, keysByDefault)
+	o.access = sync.OnceValue(func() *access.Provider { return access.New(config()) })
 }
 
 // addHealthFlags is addClusterFlags for the commands that also work without valid manifests.
-func (x *clusterOptions) addHealthFlags(c *cobra.Command) {
-	x.addClusterFlags(c)
-	x.healthAccess = x.access
+func (o *clusterOptions) addHealthFlags(cmd *cobra.Command) {
+	o.addClusterFlags(cmd)
+	o.healthAccess = o.access
 }
 
 // usageExitAnnotation marks the commands whose exit code 1 means that a cluster has a problem. They exit with [exitUsage] if the
 // command line or a manifest is invalid.
 const usageExitAnnotation = "usage-exit"
 
-// runForEachCluster makes c call run for each selected cluster, and marks c with [usageExitAnnotation].
-func (x *clusterOptions) runForEachCluster(c *cobra.Command, run func(context.Context, *cobra.Command, desired.Cluster) error) {
-	c.Annotations = map[string]string{usageExitAnnotation: "true"}
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		return x.forEachCluster(c.Context(), c, func(cluster desired.Cluster, _ []desired.Problem) error {
-			return run(c.Context(), c, cluster)
+// runForEachCluster makes cmd call run for each selected cluster, and marks cmd with [usageExitAnnotation].
+func (o *clusterOptions) runForEachCluster(cmd *cobra.Command, run func(context.Context, *cobra.Command, desired.Cluster) error) {
+	cmd.Annotations = map[string]string{usageExitAnnotation: "true"}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return o.forEachCluster(cmd.Context(), cmd, func(cluster desired.Cluster, _ []desired.Problem) error {
+			return run(cmd.Context(), cmd, cluster)
 		})
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/sync/access"
 )
 
 // simProgram is the separate binary with the simulator and the demo, which keeps both out of quorate.
@@ -31,41 +33,41 @@ func demoCommand() *cobra.Command {
 	})
 }
 
-// delegateToSim makes c replace this process with the same command of quorate-sim. The process id stays, so signals
+// delegateToSim makes cmd replace this process with the same command of quorate-sim. The process ID stays, so signals
 // and exit codes need no forwarding.
-func delegateToSim(c *cobra.Command) *cobra.Command {
-	c.Long += fmt.Sprintf("\n\nThis runs the program %s, which must be in the folder of quorate or on\nthe PATH. To list the flags: quorate %s --help",
-		simProgram, c.Name())
-	c.DisableFlagParsing = true
+func delegateToSim(cmd *cobra.Command) *cobra.Command {
+	cmd.Long += fmt.Sprintf(`
 
-	c.RunE = func(c *cobra.Command, args []string) error {
+This runs the program %s, which must be in the folder of quorate or on
+the PATH. To list the flags: quorate %s --help`, simProgram, cmd.Name())
+	cmd.DisableFlagParsing = true
+
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		program, err := findSim()
 		if err != nil {
 			return err
 		}
 
 		// Exec returns only if it fails.
-		return fmt.Errorf("run %s: %w", program, syscall.Exec(program, append([]string{program, c.Name()}, args...), os.Environ()))
+		argv := append([]string{program, cmd.Name()}, args...)
+		err = syscall.Exec(program, argv, os.Environ())
+		return fmt.Errorf("run %s: %w", program, err)
 	}
-	return c
+	return cmd
 }
 
 // findSim returns the path of quorate-sim. It prefers the one next to this binary, which is from the same build, to one on the PATH.
 func findSim() (string, error) {
-	self, err := os.Executable()
-	if err == nil {
-		self, err = filepath.EvalSymlinks(self)
-	}
+	folder, err := access.ProgramDir()
 	if err != nil {
 		return "", err
 	}
 
-	folder := filepath.Dir(self)
 	for _, candidate := range []string{filepath.Join(folder, simProgram), simProgram} {
 		if program, err := exec.LookPath(candidate); err == nil {
 			return program, nil
 		}
 	}
-	return "",
-		fmt.Errorf("%s is neither in %s nor on the PATH; build it with make build, or take it from a release for Linux", simProgram, folder)
+	return "", fmt.Errorf("%s is neither in %s nor on the PATH; build it with make build, or take it from a release for Linux",
+		simProgram, folder)
 }

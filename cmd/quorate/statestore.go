@@ -13,8 +13,8 @@ import (
 )
 
 // addStateStoreFlag adds --state-store, which is like kops's --state. It is used for manifests without configBase.
-func addStateStoreFlag(c *cobra.Command, store *string) {
-	c.Flags().StringVar(store, "state-store", "",
+func addStateStoreFlag(cmd *cobra.Command, store *string) {
+	cmd.Flags().StringVar(store, "state-store", "",
 		"state store (s3://BUCKET) for manifests without configBase (default stateStore in quorate.yaml, then $KOPS_STATE_STORE)")
 }
 
@@ -32,6 +32,7 @@ func findNearestRules(manifests string) (rules.Rules, []desired.Problem) {
 	if err != nil {
 		return rules.Rules{}, nil
 	}
+
 	for {
 		if data, err := os.ReadFile(filepath.Join(folder, rules.File)); err == nil {
 			return rules.Read(data)
@@ -53,6 +54,7 @@ func resolveConfigBase(flag, configBase, manifests, cluster string) string {
 	if flag == "" && configBase != "" {
 		return configBase
 	}
+
 	store := resolveStateStore(flag, manifests)
 	if store == "" {
 		return ""

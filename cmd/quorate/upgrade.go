@@ -18,8 +18,8 @@ import (
 )
 
 func upgradeCommand() *cobra.Command {
-	var u upgradeOptions
-	c := &cobra.Command{
+	var opts upgradeOptions
+	cmd := &cobra.Command{
 		Use:   "upgrade [PATH…]",
 		Short: "Update manifests to the Kubernetes patch release and images that kops recommends",
 		Example: `  quorate upgrade clusters/dev
@@ -31,15 +31,15 @@ Nothing is downgraded, and custom images are left alone.
 
 It only edits files, and needs no AWS access: commit the edits to apply them.
 Exits 1 if an edit cannot be made.`,
-		RunE: func(c *cobra.Command, _ []string) error { return u.run(c.Context(), c) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return opts.run(cmd.Context(), cmd) },
 	}
 
-	u.addFlags(c)
-	c.Flags().StringVar(&u.version, "kubernetes-version", "",
+	opts.addFlags(cmd)
+	cmd.Flags().StringVar(&opts.version, "kubernetes-version", "",
 		"upgrade to this version, such as 1.35.4, or 1.35 for the patch that the channel recommends")
-	c.Flags().BoolVar(&u.dryRun, "dry-run", false, "print the changes without editing files")
-	cli.AddOutputFlag(c, &u.output, "text", "json")
-	return c
+	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "print the changes without editing files")
+	cli.AddOutputFlag(cmd, &opts.output, "text", "json")
+	return cmd
 }
 
 // upgradeOptions holds the flags of quorate upgrade.
@@ -57,20 +57,21 @@ type upgradeReport struct {
 	Files   []string         `json:"files"`
 }
 
-func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
-	if err := upgrade.CheckVersion(u.version); err != nil {
+func (o *upgradeOptions) run(ctx context.Context, cmd *cobra.Command) error {
+	if err := upgrade.CheckVersion(o.version); err != nil {
 		return fmt.Errorf("--kubernetes-version: %w", err)
 	}
-	clusters, _, err := u.loadClusters(ctx, c.ErrOrStderr())
+
+	clusters, _, err := o.loadClusters(ctx, cmd.ErrOrStderr())
 	if err != nil {
 		return err
 	}
-	editor, err := u.openEditor(ctx)
+	editor, err := o.openEditor(ctx)
 	if err != nil {
 		return err
 	}
 
-	recommended := upgrade.Recommend(ctx, access.NewChannelFetcher(), clusters, u.version)
+	recommended := upgrade.Recommend(ctx, access.NewChannelFetcher(), clusters, o.version)
 	edits := editor.Edit(recommended.Changes)
 	if err := ctx.Err(); err != nil {
 		return err
@@ -85,16 +86,18 @@ func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
 	for _, path := range slices.Sorted(maps.Keys(edits.Files)) {
 		name := editor.Listing.LocalName(path)
 		report.Files = append(report.Files, name)
-		if u.dryRun {
+		if o.dryRun {
 			continue
 		}
-		if err := os.WriteFile(name, edits.Files[path], 0o600); err != nil { // the file exists, so it keeps its mode
-			return err
+
+		// The file exists, so it keeps its mode.
+		if err := os.WriteFile(name, edits.Files[path], 0o600); err != nil {
+			return fmt.Errorf("save the upgraded manifest: %w", err)
 		}
 	}
 
-	if err := u.printReport(c, report); err != nil {
-		return err
+	if err := o.printReport(cmd, report); err != nil {
+		return fmt.Errorf("print the changes: %w", err)
 	}
 	if len(report.Failed) > 0 {
 		return errProblems
@@ -104,14 +107,17 @@ func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
 
 // openEditor returns an editor of manifest files that covers the whole Git working copy, because the selected clusters may
 // share files with other clusters.
-func (u *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error) {
-	editor := upgrade.Editor{Reader: &manifests.Reader{Expand: access.ExpandTemplates(ctx)}, Store: resolveStateStore(u.store, u.paths[0])}
+func (o *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error) {
+	editor := upgrade.Editor{
+		Reader: &manifests.Reader{Expand: access.ExpandTemplates(ctx)},
+		Store:  resolveStateStore(o.store, o.paths[0]),
+	}
 
-	paths := slices.Clone(u.paths)
-	for _, path := range u.paths {
+	paths := slices.Clone(o.paths)
+	for _, path := range o.paths {
 		absolute, err := filepath.Abs(path)
 		if err != nil {
-			return editor, err
+			return upgrade.Editor{}, fmt.Errorf("find the working copy of %s: %w", path, err)
 		}
 
 		root, found := gitrepo.FindWorkingCopy(absolute)
@@ -119,15 +125,20 @@ func (u *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error)
 			editor.Partial = true
 			continue
 		}
+
 		root = relativeToWorkingDir(root)
 		if !slices.Contains(paths, root) {
 			paths = append(paths, root)
 		}
 	}
 
-	var err error
-	editor.Listing, _, err = gitrepo.ListLocal(paths...)
-	return editor, err
+	listing, _, err := gitrepo.ListLocal(paths...)
+	if err != nil {
+		return upgrade.Editor{}, fmt.Errorf("list the files of the working copy: %w", err)
+	}
+
+	editor.Listing = listing
+	return editor, nil
 }
 
 func relativeToWorkingDir(path string) string {
@@ -138,9 +149,9 @@ func relativeToWorkingDir(path string) string {
 	return path
 }
 
-func (u *upgradeOptions) printReport(c *cobra.Command, report upgradeReport) error {
-	w := c.OutOrStdout()
-	if u.output == "json" {
+func (o *upgradeOptions) printReport(cmd *cobra.Command, report upgradeReport) error {
+	w := cmd.OutOrStdout()
+	if o.output == "json" {
 		return writeJSON(w, report)
 	}
 
@@ -151,11 +162,11 @@ func (u *upgradeOptions) printReport(c *cobra.Command, report upgradeReport) err
 		fmt.Fprintln(w, "skipped", note)
 	}
 	for _, note := range report.Failed {
-		fmt.Fprintln(c.ErrOrStderr(), "quorate:", note)
+		fmt.Fprintln(cmd.ErrOrStderr(), "quorate:", note)
 	}
 
 	verb := "Edited"
-	if u.dryRun {
+	if o.dryRun {
 		verb = "Would edit"
 	}
 	for _, file := range report.Files {

@@ -17,7 +17,7 @@ import (
 func validateCommand() *cobra.Command {
 	var output string
 	selected := selection{renderOffline: true}
-	c := &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "validate [PATH…]",
 		Short:   "Validate manifests without calling AWS",
 		Example: "  quorate validate clusters",
@@ -30,35 +30,44 @@ Clusters are checked in parallel, with at most one kops process for each
 processor. What kops says is cached in the user's cache directory, by the
 content of the manifests and the kops binary, so kops runs again only for
 clusters that have changed.`,
-		RunE: func(c *cobra.Command, _ []string) error {
-			local, err := selected.loadManifests(kopsbin.WithProcesses(c.Context(), runtime.GOMAXPROCS(0)))
-			if err != nil {
-				return err
-			}
-			if len(local.clusters) == 0 && len(local.rules) == 0 && !slices.ContainsFunc(local.problems, isError) {
-				return noClusterError(selected.paths, local.problems)
-			}
-
-			problems := checkRules(local.rules, local.clusters)
-			if len(local.rules) == 0 { // any quorate.yaml is above the paths, so its other clusters are unknown
-				_, problems = findNearestRules(selected.paths[0])
-			}
-			return printProblems(c, output, local.clusters, append(problems, local.problems...))
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return validateManifests(cmd, &selected, output)
 		},
 	}
-	selected.addPathFlags(c)
-	cli.AddOutputFlag(c, &output, "text", "json")
-	return c
+
+	selected.addPathFlags(cmd)
+	cli.AddOutputFlag(cmd, &output, "text", "json")
+	return cmd
+}
+
+// validateManifests prints the problems of the selected manifests and of their quorate.yaml.
+func validateManifests(cmd *cobra.Command, selected *selection, output string) error {
+	ctx := kopsbin.WithProcesses(cmd.Context(), runtime.GOMAXPROCS(0))
+	local, err := selected.loadManifests(ctx)
+	if err != nil {
+		return err
+	}
+
+	isEmpty := len(local.clusters) == 0 && len(local.rules) == 0
+	if isEmpty && !slices.ContainsFunc(local.problems, isError) {
+		return noClusterError(selected.paths, local.problems)
+	}
+
+	problems := checkRules(local.rules, local.clusters)
+	if len(local.rules) == 0 { // any quorate.yaml is above the paths, so its other clusters are unknown
+		_, problems = findNearestRules(selected.paths[0])
+	}
+	return printProblems(cmd, output, local.clusters, append(problems, local.problems...))
 }
 
 // printProblems prints the problems, and a summary of each valid cluster. It returns errProblems if one of them is an error.
-func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, problems []desired.Problem) error {
+func printProblems(cmd *cobra.Command, output string, clusters []desired.Cluster, problems []desired.Problem) error {
 	if output == "json" {
-		if err := writeValidationJSON(c.OutOrStdout(), clusters, problems); err != nil {
-			return err
+		if err := writeValidationJSON(cmd.OutOrStdout(), clusters, problems); err != nil {
+			return fmt.Errorf("print the problems: %w", err)
 		}
 	} else {
-		writeValidationText(c.OutOrStdout(), clusters, problems)
+		writeValidationText(cmd.OutOrStdout(), clusters, problems)
 	}
 
 	if slices.ContainsFunc(problems, isError) {
@@ -85,11 +94,12 @@ func writeValidationJSON(w io.Writer, clusters []desired.Cluster, problems []des
 }
 
 func writeValidationText(w io.Writer, clusters []desired.Cluster, problems []desired.Problem) {
-	for _, p := range problems {
-		fmt.Fprintln(w, p)
+	for _, problem := range problems {
+		fmt.Fprintln(w, problem)
 	}
 	for _, cluster := range clusters {
-		fmt.Fprintf(w, "%s: ok, %d resources in %s besides the files of its state store\n", cluster.Name, cluster.Topology.Len(), cluster.Region)
+		fmt.Fprintf(w, "%s: ok, %d resources in %s besides the files of its state store\n",
+			cluster.Name, cluster.Topology.Len(), cluster.Region)
 		for _, addon := range cluster.Addons() {
 			fmt.Fprintf(w, "%s: installs as an addon: %s\n", cluster.Name, printable.Line(addon))
 		}
