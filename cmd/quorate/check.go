@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -14,64 +15,56 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/sync/view/web"
 )
 
 func checkCommand() *cobra.Command {
-	var x checkOptions
-	c := &cobra.Command{
+	var opts checkOptions
+	cmd := &cobra.Command{
 		Use:     "check [PATH…]",
 		Short:   "Show what is wrong with a cluster, what is running, and who must act",
 		Example: "  quorate check clusters --cluster ha.example.com --wait 10m",
 		Long: `Show a cluster's status: the operation that is running or queued, its health and
 its sync, each problem with who must act and the next step. Nothing is changed.
 
-Below that, check what kops validate cluster checks (instances, nodes, system
-pods, the API's DNS name), and also etcd members, volumes, load balancer
-targets, launch template versions, failed launches, drains, version skew,
-backups and certificates. These checks need AWS, so --server leaves them out.
+Below that, show the details: instances, nodes, system pods, DNS names, etcd
+members, volumes, load balancer targets, launch template versions, failed
+launches, drains, version skew, backups and certificates. Each result is ok,
+warning, failure or unknown, and comes with a remedy. These checks need AWS, so
+--server leaves them out. They do not affect the exit code.
 
 The output has at most 25 lines: the root cause with the next command, and the
 worst problem of each check. --output wide shows every result, and what the loss
 of each zone would cost.
 
-Each result is ok, warning, failure or unknown, and comes with a remedy. Unknown
-does not count as ok: use --without to skip a check for which Quorate has no
-access.
-
-Exits 0 if nothing failed and nothing is unknown, 1 otherwise, and 2 if the
-command line or the manifest is invalid. With --wait it retries until the
-cluster is healthy.
+The exit code follows from the cluster's health, with and without --server. It
+is 0 if the cluster is Healthy and no node is starting or being replaced, or if
+it is stopped on purpose. It is 1 otherwise, and 2 if the command line or a
+manifest is invalid. With --wait, it retries until the exit code would be 0.
 
 If the manifests are missing or invalid, the last accepted settings are used:
 quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	}
 
-	f := c.Flags()
-	f.DurationVar(&x.wait, "wait", 0, "retry until the cluster is healthy, for at most this long, e.g. 10m")
-	f.DurationVar(&x.every, "every", 10*time.Second, "interval between retries with --wait")
-	f.StringSliceVar(&x.without, "without", nil, "checks to skip: "+strings.Join(findings.Checks(), ", "))
-	x.addHealthFlags(c)
-	cli.AddOutputFlag(c, &x.output, "text", "wide", "json")
-	x.service.addFlags(c)
+	flags := cmd.Flags()
+	flags.DurationVar(&opts.wait, "wait", 0, "retry until the cluster is healthy, for at most this long, e.g. 10m")
+	flags.DurationVar(&opts.every, "every", 10*time.Second, "interval between retries with --wait")
+	flags.StringSliceVar(&opts.without, "without", nil, "checks to skip: "+strings.Join(findings.Checks(), ", "))
+	opts.addHealthFlags(cmd)
+	cli.AddOutputFlag(cmd, &opts.output, "text", "wide", "json")
+	opts.service.addFlags(cmd)
+	cli.AddCheck(cmd, opts.validateWithout)
 
-	x.runForEachCluster(c, x.checkCluster)
-	runLocally := c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if x.service.url == "" {
-			return runLocally(c, args)
+	opts.runForEachCluster(cmd, opts.checkCluster)
+	checkLocally := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		opts.deadline = time.Now().Add(opts.wait)
+		if opts.service.url != "" {
+			return opts.checkThroughService(cmd, args)
 		}
-		return x.runRemotely(c, args)
+		return checkLocally(cmd, args)
 	}
-
-	cli.AddCheck(c, func() error {
-		for _, name := range x.without {
-			if !slices.Contains(findings.Checks(), name) {
-				return fmt.Errorf("--without %s: there is no such check; there are %s", name, strings.Join(findings.Checks(), ", "))
-			}
-		}
-		return nil
-	})
-	return c
+	return cmd
 }
 
 // checkOptions holds the flags of quorate check.
@@ -81,107 +74,155 @@ type checkOptions struct {
 	wait, every time.Duration
 	without     []string
 	service     serviceClient
+
+	// deadline is when --wait ends, for all clusters together.
+	deadline time.Time
 }
 
-// runRemotely prints the status of each cluster as the service at --server reports it.
-func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
-	if err := x.service.selectCluster(c, args, x.name); err != nil {
-		return err
-	}
-
-	all, err := x.service.fetchStatuses(c.Context(), c.ErrOrStderr())
-	if len(all) > 0 && x.wait > 0 {
-		all = awaitReady(c.Context(), c.ErrOrStderr(), x.service.fetchStatuses, all, x.wait)
-	}
-
-	for i, s := range all {
-		if i > 0 && x.output != "json" {
-			fmt.Fprintln(c.OutOrStdout())
+func (o *checkOptions) validateWithout() error {
+	for _, name := range o.without {
+		if !slices.Contains(findings.Checks(), name) {
+			return fmt.Errorf("--without %s: there is no such check; there are %s", name, strings.Join(findings.Checks(), ", "))
 		}
-		report := findings.Report{
-			Cluster:  s.Name,
-			Region:   s.Region,
-			At:       time.Now(),
-			Status:   &s,
-			Healthy:  !isUnhealthy(s),
-			Findings: []findings.Finding{},
-		}
-		if err := x.printReport(c, report); err != nil {
-			return fmt.Errorf("print the status of %s: %w", s.Name, err)
-		}
-	}
-
-	switch {
-	case len(all) == 0:
-		return err
-	case err != nil, slices.ContainsFunc(all, isUnhealthy):
-		return errProblems
 	}
 	return nil
 }
 
-func (x *checkOptions) checkCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
-	report, err := x.checkUntilHealthy(ctx, c, cluster)
+// A reportSource returns the current report of each of its clusters. It is all that differs with --server.
+type reportSource func(context.Context) ([]findings.Report, error)
+
+// checkCluster observes one cluster itself.
+func (o *checkOptions) checkCluster(ctx context.Context, cmd *cobra.Command, cluster desired.Cluster) error {
+	inspector := access.Inspector{Provider: o.access()}
+	return o.check(ctx, cmd, func(ctx context.Context) ([]findings.Report, error) {
+		report, err := inspector.Check(ctx, cluster, o.without...)
+		if err != nil {
+			return nil, explainAWSError(err)
+		}
+		return []findings.Report{report}, nil
+	})
+}
+
+// checkThroughService asks the service at --server about the selected clusters.
+func (o *checkOptions) checkThroughService(cmd *cobra.Command, args []string) error {
+	if err := o.service.selectCluster(cmd, args, o.name); err != nil {
+		return err
+	}
+
+	var head web.Head
+	err := o.check(cmd.Context(), cmd, func(ctx context.Context) ([]findings.Report, error) {
+		board, err := o.service.getBoard(ctx)
+		if err != nil {
+			return nil, asClusterError(err) // the health is unknown, as when AWS cannot be read
+		}
+		head = board.Head
+
+		statuses, err := o.service.selectStatuses(board)
+		if err != nil {
+			return nil, err
+		}
+
+		var reports []findings.Report
+		for _, s := range statuses {
+			reports = append(reports, findings.NewReport(s, time.Now()))
+		}
+		return reports, nil
+	})
+
+	// The commit's problems may explain an error.
+	printHeadProblems(cmd.ErrOrStderr(), head)
 	if err != nil {
 		return err
 	}
 
-	if err := x.printReport(c, report); err != nil {
-		return err
-	}
-	if !report.Healthy {
+	// As without --server, invalid manifests count unless --cluster selects a cluster that can be checked.
+	if len(head.Problems) > 0 && o.name == "" {
 		return errProblems
 	}
 	return nil
 }
 
-// checkUntilHealthy repeats the checks until the cluster is healthy or --wait expires, and returns the last result. Between
-// attempts it prints a summary whenever that changes.
-func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, cluster desired.Cluster) (findings.Report, error) {
-	deadline := time.Now().Add(x.wait)
+// check prints the reports of the source, after waiting for them to be healthy if --wait asks for that. Its result is their exit code.
+func (o *checkOptions) check(ctx context.Context, cmd *cobra.Command, source reportSource) error {
+	reports, err := o.awaitHealthy(ctx, cmd.ErrOrStderr(), source)
+	if err != nil {
+		return err
+	}
+
+	for i, report := range reports {
+		if i > 0 && o.output != "json" {
+			fmt.Fprintln(cmd.OutOrStdout())
+		}
+		if err := o.printReport(cmd, report); err != nil {
+			return fmt.Errorf("print the status of %s: %w", report.Cluster, err)
+		}
+	}
+
+	if code := worstExitCode(reports); code != exitOK {
+		return asClusterError(exitError(code))
+	}
+	return nil
+}
+
+func worstExitCode(reports []findings.Report) int {
+	code := exitOK
+	for _, report := range reports {
+		code = max(code, report.ExitCode())
+	}
+	return code
+}
+
+// awaitHealthy asks the source until all its clusters are healthy or the deadline has passed, and returns the last answer. Between
+// attempts it prints to progress what it waits for, whenever that changes.
+func (o *checkOptions) awaitHealthy(ctx context.Context, progress io.Writer, source reportSource) ([]findings.Report, error) {
 	lastPrinted := ""
 	for {
-		report, err := x.checkOnce(ctx, cluster)
-		isHealthy := err == nil && report.Healthy
-		if isHealthy || time.Now().After(deadline) || ctx.Err() != nil {
-			return report, err
+		reports, err := source(ctx)
+		isHealthy := err == nil && worstExitCode(reports) == exitOK
+		if isHealthy || !time.Now().Before(o.deadline) {
+			return reports, err
 		}
 
-		var text string
+		text := describeUnhealthy(reports)
 		if err != nil {
-			text = err.Error()
-		} else {
-			text = report.SummaryLine(findings.NoColor)
+			text = "… " + err.Error() + "\n"
 		}
-		if text != lastPrinted {
-			fmt.Fprintf(c.ErrOrStderr(), "… %s\n", text)
+		if text != lastPrinted && ctx.Err() == nil {
+			fmt.Fprint(progress, text)
 			lastPrinted = text
 		}
 
-		sleep(ctx, min(x.every, time.Until(deadline)))
+		sleep(ctx, min(o.every, time.Until(o.deadline)))
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
 	}
 }
 
-func (x *checkOptions) checkOnce(ctx context.Context, cluster desired.Cluster) (findings.Report, error) {
-	report, err := access.Inspector{Provider: x.access()}.Check(ctx, cluster, x.without...)
-	if err != nil {
-		return report, explainAWSError(err)
+// describeUnhealthy returns a line for each report that is not healthy.
+func describeUnhealthy(reports []findings.Report) string {
+	text := ""
+	for _, report := range reports {
+		if !report.Healthy {
+			text += "… " + report.SummaryLine(findings.NoColor) + "\n"
+		}
 	}
-	return report, nil
+	return text
 }
 
-func (x *checkOptions) printReport(c *cobra.Command, report findings.Report) error {
-	if x.output == "json" {
-		return writeJSON(c.OutOrStdout(), report)
+func (o *checkOptions) printReport(cmd *cobra.Command, report findings.Report) error {
+	paint := func(severity findings.Severity, text string) string {
+		return colorize(cmd, severityColors[severity], text)
 	}
 
-	write := findings.WriteBrief
-	if x.output == "wide" {
-		write = findings.WriteText
+	switch o.output {
+	case "json":
+		return writeJSON(cmd.OutOrStdout(), report)
+	case "wide":
+		return findings.WriteText(cmd.OutOrStdout(), report, paint)
+	default:
+		return findings.WriteBrief(cmd.OutOrStdout(), report, paint)
 	}
-	return write(c.OutOrStdout(), report, func(s findings.Severity, text string) string {
-		return colorize(c, severityColors[s], text)
-	})
 }
 
 var severityColors = map[findings.Severity]color.Attribute{

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -101,6 +102,61 @@ func TestCheckSaysWhoMustActAndHow(t *testing.T) {
 		if err != nil || !regexp.MustCompile(want).MatchString(out) {
 			t.Errorf("%s: error = %v; want none, and %s in\n%s", cluster, err, want, out)
 		}
+	}
+}
+
+func TestCheckWithServerHasTheDocumentedExitCodes(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(serveClusters))
+	defer server.Close()
+
+	for name, c := range map[string]struct {
+		token, args string
+		want        int
+	}{
+		"healthy, whatever the sync":       {"hush", "/", exitOK},
+		"one cluster is down":              {"hush", "/outage", exitFailure},
+		"another cluster is down":          {"hush", "/outage --cluster dev", exitOK},
+		"still down after the wait":        {"hush", "/outage --wait 1ns", exitFailure},
+		"the wait is not for the sync":     {"hush", "/ --cluster shop --wait 1h", exitOK},
+		"the service does not answer":      {"", "/", exitFailure},
+		"an unknown cluster":               {"hush", "/ --cluster prod", exitUsage},
+		"invalid manifests":                {"hush", "/broken", exitUsage},
+		"invalid manifests, and --cluster": {"hush", "/broken --cluster dev", exitOK},
+	} {
+		t.Setenv("QUORATE_TOKEN", c.token)
+		if got := run(t.Context(), strings.Fields("check --server "+server.URL+c.args)); got != c.want {
+			t.Errorf("%s: exit code = %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestCheckWithServerWaitsThroughErrorsAndOutages(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch requests.Add(1) {
+		case 1:
+			http.Error(w, "starting", http.StatusBadGateway)
+			return
+		case 2, 3:
+			r.URL.Path = "/outage/api/clusters"
+		}
+		serveClusters(w, r)
+	}))
+	defer server.Close()
+	t.Setenv("QUORATE_TOKEN", "hush")
+
+	var out strings.Builder
+	root := rootCommand()
+	root.SetOut(&out)
+	root.SetErr(&out)
+	root.SetArgs(strings.Fields("check --cluster lab --wait 1h --every 1ns --server " + server.URL))
+	if err := root.ExecuteContext(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+
+	want := regexp.MustCompile(`^… .*502 Bad Gateway.*\n… lab is down\nCluster: (?s:.*)\nlab is healthy\n$`)
+	if !want.MatchString(out.String()) {
+		t.Errorf("want %s in\n%s", want, out.String())
 	}
 }
 

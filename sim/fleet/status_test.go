@@ -53,9 +53,8 @@ type scenario struct {
 	next string
 	// notifyWithin is the longest time from setUp until the notification, with default settings.
 	notifyWithin time.Duration
-	// needsAWS is set if a command without --server cannot observe the cluster, while the service still reports its last
-	// observation.
-	needsAWS bool
+	// verdict is that of quorate check, if it is not "healthy".
+	verdict health.Verdict
 }
 
 func withFaults(faults Faults) func(*statusHarness) {
@@ -82,34 +81,40 @@ var scenarios = []scenario{
 		name:  "one member down",
 		next:  "run aws ec2 get-console-output",
 		setUp: withFaults(Faults{DeadMembers: []string{"b"}}), tearDown: clearFaults,
-		health: health.Degraded, sync: status.Progressing, notification: "degraded", notifyWithin: 3 * time.Minute,
+		verdict: health.VerdictDegraded,
+		health:  health.Degraded, sync: status.Progressing, notification: "degraded", notifyWithin: 3 * time.Minute,
 	},
 	{
 		name:  "quorum lost",
 		next:  "run aws ec2 get-console-output",
 		setUp: withFaults(Faults{DeadMembers: []string{"a", "b"}}), tearDown: clearFaults,
-		health: health.Down, sync: status.Waiting, notification: "down", notifyWithin: 2 * time.Minute,
+		verdict: health.VerdictDown,
+		health:  health.Down, sync: status.Waiting, notification: "down", notifyWithin: 2 * time.Minute,
 	},
 	{
 		name:  "system pods failing",
 		next:  "kubectl -n kube-system describe pod coredns",
 		setUp: withFaults(Faults{DNSCrashes: true}), tearDown: clearFaults,
-		health: health.Degraded, sync: status.Synced, notification: "degraded", notifyWithin: 3 * time.Minute,
+		verdict: health.VerdictDegraded,
+		health:  health.Degraded, sync: status.Synced, notification: "degraded", notifyWithin: 3 * time.Minute,
 	},
 	{
 		name:  "all workers NotReady",
 		next:  "kubectl describe node",
 		setUp: withFaults(Faults{NotReadyType: "t3.large"}), tearDown: clearFaults,
-		health: health.Down, sync: status.Blocked, notification: "down", notifyWithin: 2 * time.Minute,
+		verdict: health.VerdictDown,
+		health:  health.Down, sync: status.Blocked, notification: "down", notifyWithin: 2 * time.Minute,
 	},
 	{
 		name:  "cluster unreachable",
 		next:  "run kubectl get --raw /readyz",
 		setUp: func(sh *statusHarness) { sh.SetUnreachable(sh.name, true) }, tearDown: func(sh *statusHarness) { sh.SetUnreachable(sh.name, false) },
-		health: health.Unknown, sync: status.Waiting, notification: "unknown", notifyWithin: 3 * time.Minute,
+		verdict: health.VerdictUnknown,
+		health:  health.Unknown, sync: status.Waiting, notification: "unknown", notifyWithin: 3 * time.Minute,
 	},
 	{
 		name: "AWS unreachable",
+		next: "fix the reported error",
 		setUp: func(sh *statusHarness) {
 			sh.Region.SetIntercept(func(c awssim.Call) awssim.Outcome {
 				if c.Service == "s3" {
@@ -119,7 +124,7 @@ var scenarios = []scenario{
 			})
 		},
 		tearDown: func(sh *statusHarness) { sh.Region.SetIntercept(nil) },
-		health:   health.Healthy, sync: status.Failed, notification: "failed", notifyWithin: 20 * time.Minute, needsAWS: true,
+		health:   health.Healthy, sync: status.Failed, notification: "failed", notifyWithin: 20 * time.Minute,
 	},
 	{
 		name:     "Git unreachable",
@@ -179,7 +184,8 @@ var scenarios = []scenario{
 			sh.await("the first node is gone", 15*time.Minute, func() bool { return sh.CountNodes(sh.name)["t3.medium"] == 2 })
 			sh.runFor(2 * time.Minute)
 		},
-		health: health.Healthy, sync: status.Progressing, notification: "started", notifyWithin: 3 * time.Minute,
+		verdict: health.VerdictNotReady,
+		health:  health.Healthy, sync: status.Progressing, notification: "started", notifyWithin: 3 * time.Minute,
 	},
 }
 
@@ -193,7 +199,9 @@ func TestAllStatusOutputsAgreeInEveryScenario(t *testing.T) {
 			fmt.Fprintf(&got, "==== %s\n", s.name)
 			sh.enterScenario(s)
 			got.WriteString(sh.compareOutputs(s))
-			sh.checkFirstScreen(s)
+			local := sh.checkLocally()
+			sh.compareVerdicts(s, local)
+			sh.checkFirstScreen(s, local)
 			if s.tearDown != nil {
 				s.tearDown(sh)
 				sh.awaitState(s.name+" is over", time.Hour, health.Healthy, status.Synced)
@@ -375,9 +383,10 @@ func formatCommands(flags string, s status.Status) string {
 	var table, details strings.Builder
 	s.Commit = ""
 	_ = statustext.WriteTable(&table, []status.Status{s}, time.Now())
-	_ = findings.WriteBrief(&details, findings.Report{Status: &s, At: time.Now()}, findings.NoColor)
+	_ = findings.WriteBrief(&details, findings.NewReport(s, time.Now()), findings.NoColor)
 	_, row, _ := strings.Cut(table.String(), "\n")
 	_, text, _ := strings.Cut(strings.TrimSpace(details.String()), "\n")
+	text = strings.ReplaceAll(text, "\n\n", "\n")
 	return fmt.Sprintf("status%s: %s\ncheck%s:\n    %s\n", flags, strings.Join(strings.Fields(row), " "), flags, strings.ReplaceAll(text, "\n", "\n    "))
 }
 
@@ -405,9 +414,6 @@ func (sh *statusHarness) compareOutputs(s scenario) string {
 		"the UI":          stripTags(row[1]),
 		"the metrics":     gauges,
 	} {
-		if output == "status" && s.needsAWS {
-			got = strings.Replace(got, string(health.Unknown), string(s.health), 1)
-		}
 		if got != want {
 			sh.t.Errorf("%s: %s shows %s, want %s", s.name, output, got, want)
 		}
@@ -423,15 +429,41 @@ func (sh *statusHarness) compareOutputs(s scenario) string {
 	return text + sh.takeEvents(s.name, "")
 }
 
-// checkFirstScreen fails the test unless all of quorate check fits on one screen, and leads with the scenario's remedy.
-func (sh *statusHarness) checkFirstScreen(s scenario) {
+// checkLocally returns the report that quorate check prints without --server.
+func (sh *statusHarness) checkLocally() findings.Report {
 	sh.t.Helper()
 	defer sh.cliAccess.Disconnect(sh.name)
 	report, err := access.Inspector{Provider: sh.cliAccess}.Check(sh.t.Context(), sh.currentManifests())
-	if s.needsAWS {
-		return // the command prints only the error
-	}
 	check(sh.t, err)
+	return report
+}
+
+// compareVerdicts fails the test unless quorate check prints the scenario's verdict and exits with its code, with and without
+// --server. The command gets its reports from the same two calls, and exits with their ExitCode.
+func (sh *statusHarness) compareVerdicts(s scenario, local findings.Report) {
+	sh.t.Helper()
+	verdict, exitCode := health.VerdictHealthy, 0
+	if s.verdict != "" {
+		verdict, exitCode = s.verdict, 1
+	}
+
+	for command, report := range map[string]findings.Report{
+		"check":          local,
+		"check --server": findings.NewReport(sh.getServerStatus(), time.Now()),
+	} {
+		got, _, _ := strings.Cut(report.SummaryLine(findings.NoColor), ";")
+		if want := sh.name + " is " + string(verdict); got != want {
+			sh.t.Errorf("%s: %s says %q, want %q", s.name, command, got, want)
+		}
+		if got := report.ExitCode(); got != exitCode {
+			sh.t.Errorf("%s: %s exits with %d, want %d", s.name, command, got, exitCode)
+		}
+	}
+}
+
+// checkFirstScreen fails the test unless all of quorate check fits on one screen, and leads with the scenario's remedy.
+func (sh *statusHarness) checkFirstScreen(s scenario, report findings.Report) {
+	sh.t.Helper()
 	var text strings.Builder
 	check(sh.t, findings.WriteBrief(&text, report, findings.NoColor))
 	_, next, hasNext := strings.Cut(text.String(), "next: ")

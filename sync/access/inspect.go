@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
@@ -60,9 +61,29 @@ func (x Inspector) inspect(ctx context.Context, cluster desired.Cluster) (reconc
 func (x Inspector) Status(ctx context.Context, cluster desired.Cluster) status.Status {
 	inspection, err := x.inspect(ctx, cluster)
 	if err != nil {
+		if stored, found := x.readStatusInOutage(ctx, cluster, err); found {
+			return stored
+		}
 		return unobservedStatus(cluster, err)
 	}
 	return inspection.Status
+}
+
+// readStatusInOutage returns the status that a running service has stored, if an outage of AWS is why the cluster could not be
+// observed. The service still knows the instances, so it can ask etcd and Kubernetes, and it stores each change of their health.
+func (x Inspector) readStatusInOutage(ctx context.Context, cluster desired.Cluster, observeErr error) (status.Status, bool) {
+	if !awsapi.IsOutage(observeErr) {
+		return status.Status{}, false
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, factTimeout)
+	defer cancel()
+
+	stored, err := x.Provider.findService(ctx, cluster)
+	if err != nil {
+		return status.Status{}, false // S3 is down too
+	}
+	return stored.Status, stored.Status.Service.IsRunning()
 }
 
 func unobservedStatus(cluster desired.Cluster, err error) status.Status {
@@ -76,7 +97,18 @@ func unobservedStatus(cluster desired.Cluster, err error) status.Status {
 func (x Inspector) Check(ctx context.Context, cluster desired.Cluster, without ...string) (findings.Report, error) {
 	inspection, err := x.inspect(ctx, cluster)
 	if err != nil {
-		return findings.Report{}, err
+		stored, found := x.readStatusInOutage(ctx, cluster, err)
+		if !found {
+			return findings.Report{}, err
+		}
+
+		report := findings.NewReport(stored, x.Provider.Now())
+		report.Findings = []findings.Finding{{
+			Severity: findings.Unknown,
+			Check:    "aws",
+			Message:  "no check has run, and the status is the one that the service has stored: " + awsapi.Explain(err),
+		}}
+		return report, nil
 	}
 
 	facts := factsOf(inspection)

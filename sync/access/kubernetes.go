@@ -72,6 +72,10 @@ func (c *connector) openKubernetes(ctx context.Context, cluster desired.Cluster)
 // because the caller that needs the keys reports their absence. Otherwise it prefixes the error with --keys-from-state, unless it
 // is a general AWS failure that any other call would have had too.
 func (c *connector) keyError(err error) error {
+	if awsapi.IsOutage(err) {
+		return err // a condition would hide from the caller that AWS is down
+	}
+
 	_, denied := awsapi.DeniedAction(err)
 	if denied && !c.cfg.RequireKeys {
 		return nil
@@ -340,7 +344,7 @@ func (c *connector) lookupBalancerDNSName(ctx context.Context, cluster desired.C
 
 	found, err := actual.FindAPIBalancer(ctx, opened.reader.ELB, cluster.Name, balancer.AWSName)
 	if err != nil {
-		return "", fmt.Errorf("find the address of the Kubernetes API: %w", err)
+		return "", err
 	}
 	return aws.ToString(found.DNSName), nil
 }

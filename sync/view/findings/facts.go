@@ -1,7 +1,8 @@
 // Package findings formats the table that quorate check and quorate doctor print.
 //
 // Its rows about nodes, members and pods show what actual/health and the operations have found. It adds the warnings that are no
-// part of a cluster's health, such as an old backup or an expiring certificate. Start with the list of checks in report.go.
+// part of a cluster's health, such as an old backup or an expiring certificate. No row affects the verdict of quorate check, which
+// is that of actual/health. Start with the list of checks in report.go.
 package findings
 
 import (

@@ -9,7 +9,6 @@ import (
 	"text/tabwriter"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/view/statustext"
@@ -41,9 +40,7 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 		writeRows(b, rows, paint)
 	}
 
-	if len(r.Findings) > 0 {
-		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
-	}
+	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 
 	omitted += len(r.Findings) - len(rows)
 	if omitted > 0 {
@@ -72,18 +69,18 @@ func (r Report) listMainProblems() (rows []Finding) {
 	return rows
 }
 
-// WriteText writes the report for a terminal: the status, a table of findings with the action below each one, and a summary line.
+// WriteText writes a report of quorate check for a terminal: the status, a table of findings with the action below each one, and a
+// summary line.
 func WriteText(w io.Writer, r Report, paint Painter) error {
 	b := &strings.Builder{}
-	if r.Status != nil {
-		_ = statustext.WriteDetails(b, *r.Status, r.At) // it writes to memory
-		b.WriteString("\n")
-	}
+	_ = statustext.WriteDetails(b, *r.Status, r.At) // it writes to memory
+
 	if len(r.Findings) > 0 {
+		b.WriteString("\n")
 		writeRows(b, r.Findings, paint)
 		writeZoneLoss(b, r.ZoneLoss)
-		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 	}
+	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -127,48 +124,34 @@ func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {
 	_ = table.Flush() // it writes to memory
 }
 
-// SummaryLine summarizes the report in one line.
+// SummaryLine returns the verdict of the cluster's health, followed by what the checks have found.
 func (r Report) SummaryLine(paint Painter) string {
-	var counts []string
-	for _, s := range []Severity{Failure, Unknown, Warning} {
-		if n := r.Count(s); n > 0 {
-			words := map[Severity]string{
-				Failure: printable.Count(n, "failure"),
-				Unknown: fmt.Sprintf("%d unknown", n),
-				Warning: printable.Count(n, "warning"),
-			}
-			counts = append(counts, words[s])
-		}
+	color := Failure
+	if r.Healthy {
+		color = OK
 	}
+	text := printable.Line(r.Cluster) + " is " + paint(color, string(r.Status.Health.Verdict()))
 
-	verdict := "healthy"
-	severity := OK
-	if r.Stopped {
-		verdict = "stopped"
-	}
-	if !r.Healthy {
-		verdict = r.describeFailure()
-		severity = Failure
-	}
-
-	text := fmt.Sprintf("%s is %s", r.Cluster, paint(severity, verdict))
-	if len(counts) > 0 {
-		text += ": " + strings.Join(counts, ", ")
+	if counts := r.countProblems(); len(counts) > 0 {
+		text += "; the checks found " + strings.Join(counts, ", ")
 	}
 	if len(r.SkippedChecks) > 0 {
-		text += " (without " + strings.Join(slices.Sorted(slices.Values(r.SkippedChecks)), ", ") + ")"
+		skipped := slices.Sorted(slices.Values(r.SkippedChecks))
+		text += " (without " + strings.Join(skipped, ", ") + ")"
 	}
 	return text
 }
 
-// describeFailure returns the verdict for a report that is not healthy. That is the cluster's health state, or "not ready" if
-// only other checks have failed.
-func (r Report) describeFailure() string {
-	switch {
-	case r.Status == nil, r.Status.Health.State == health.Healthy:
-		return "not ready"
-	case r.Status.Health.State == health.Unknown:
-		return "not known to be healthy"
+// countProblems returns a text such as "2 warnings" for each severity that the report has, the worst first.
+func (r Report) countProblems() (counts []string) {
+	if n := r.Count(Failure); n > 0 {
+		counts = append(counts, printable.Count(n, "failure"))
 	}
-	return strings.ToLower(string(r.Status.Health.State))
+	if n := r.Count(Unknown); n > 0 {
+		counts = append(counts, printable.Count(n, "unknown result"))
+	}
+	if n := r.Count(Warning); n > 0 {
+		counts = append(counts, printable.Count(n, "warning"))
+	}
+	return counts
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/status"
@@ -20,7 +21,7 @@ const (
 	Warning Severity = "warning"
 	// Failure means that the subject does not work.
 	Failure Severity = "failure"
-	// Unknown means that the subject could not be checked. That never counts as healthy.
+	// Unknown means that the subject could not be checked.
 	Unknown Severity = "unknown"
 )
 
@@ -45,7 +46,7 @@ type Report struct {
 	At      time.Time `json:"at"`
 	// Status is the cluster's health and whether it matches its manifests. It is nil in a report of quorate doctor.
 	Status *status.Status `json:"status,omitempty"`
-	// Healthy is true if nothing failed and nothing is unknown; warnings do not count.
+	// Healthy is true if the exit code is 0. For quorate check, it follows from Status alone.
 	Healthy bool `json:"healthy"`
 	// Stopped is true if the cluster is scaled to zero, as its manifests ask. That is a healthy state.
 	Stopped  bool      `json:"stopped,omitempty"`
@@ -56,19 +57,33 @@ type Report struct {
 	SkippedChecks []string `json:"without,omitempty"`
 }
 
-// AddStatus returns the report with the cluster's status. It drops the zone loss table unless the cluster is healthy and no node
-// is starting or being replaced, because the table assumes that nothing has failed yet.
+// NewReport returns the report of quorate check for a status, without findings. That is all that --server shows.
+func NewReport(s status.Status, at time.Time) Report {
+	return Report{Cluster: s.Name, Region: s.Region, At: at, Findings: []Finding{}}.AddStatus(s)
+}
+
+// AddStatus returns the report with the cluster's status, and the verdict of its health.
 func (r Report) AddStatus(s status.Status) Report {
 	s.Layout = status.Layout{}
 	r.Status = &s
 
+	verdict := s.Health.Verdict()
+	r.Healthy = verdict.IsGood()
+	r.Stopped = verdict == health.VerdictStopped
+
+	// The table assumes that nothing has failed yet.
 	if !s.Health.IsSteady() {
 		r.ZoneLoss = nil
 	}
-	if s.Health.NeedsAttention() && len(r.SkippedChecks) == 0 {
-		r.Healthy = false
-	}
 	return r
+}
+
+// ExitCode returns the exit code of the command that prints the report.
+func (r Report) ExitCode() int {
+	if r.Healthy {
+		return 0
+	}
+	return 1
 }
 
 // Count returns the number of findings with the severity.
@@ -115,13 +130,13 @@ func Checks() []string {
 	return names
 }
 
-// RunChecks runs all checks on the facts, except those named in without. Every check that runs has at least one finding.
+// RunChecks runs all checks on the facts, except those named in without. Every check that runs has at least one finding. The
+// report has no verdict until [Report.AddStatus] is called.
 func RunChecks(f Facts, without ...string) Report {
 	report := Report{
 		Cluster:       f.Cluster.Name,
 		Region:        f.Cluster.Region,
 		At:            f.At,
-		Stopped:       f.Stopped,
 		SkippedChecks: without,
 		ZoneLoss:      f.ZoneLoss,
 	}
@@ -144,8 +159,6 @@ func RunChecks(f Facts, without ...string) Report {
 			report.Findings = append(report.Findings, finding)
 		}
 	}
-
-	report.Healthy = report.Count(Failure)+report.Count(Unknown) == 0
 	return report
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -135,8 +136,8 @@ func problemLines(r Report) []string {
 
 func TestAHealthyClusterIsOKInEveryCheck(t *testing.T) {
 	r := RunChecks(healthyFacts(t))
-	if !r.Healthy || len(problemLines(r)) > 0 {
-		t.Errorf("healthy = %v, problems = %v; want a healthy cluster without problems", r.Healthy, problemLines(r))
+	if problems := problemLines(r); len(problems) > 0 {
+		t.Errorf("problems = %v, want none", problems)
 	}
 	seen := map[string]bool{}
 	for _, f := range r.Findings {
@@ -255,8 +256,12 @@ func TestChecksDetectEachProblem(t *testing.T) {
 			if !slices.Contains(problemLines(r), c.want) {
 				t.Errorf("want the finding %q, got:\n%s", c.want, strings.Join(problemLines(r), "\n"))
 			}
-			if bad := !strings.HasPrefix(c.want, "warning"); r.Healthy == bad && name != "an authority ends" {
-				t.Errorf("healthy = %v, want true only for a warning", r.Healthy)
+			onlyWarns := r.Count(Failure)+r.Count(Unknown) == 0
+			if onlyWarns != strings.HasPrefix(c.want, "warning") && name != "an authority ends" {
+				t.Errorf("the worst finding is not %q:\n%s", c.want, strings.Join(problemLines(r), "\n"))
+			}
+			if code := r.AddStatus(statusWith(health.Healthy)).ExitCode(); code != 0 {
+				t.Errorf("exit code = %d for a Healthy cluster, want 0 whatever the checks find", code)
 			}
 			for _, finding := range r.Findings {
 				if finding.Severity == Failure && finding.Action == "" {
@@ -289,9 +294,20 @@ func servingCertExpiringAt(at time.Time) *x509.Certificate {
 func TestSkippedChecksHaveNoFindingsAndAreListed(t *testing.T) {
 	f := healthyFacts(t)
 	f.Kubernetes = actual.Kubernetes{}
-	r := RunChecks(f, "kubernetes")
-	if !r.Healthy || !slices.Equal(r.SkippedChecks, []string{"kubernetes"}) || !strings.Contains(r.SummaryLine(NoColor), "(without kubernetes)") {
+	r := RunChecks(f, "kubernetes").AddStatus(statusWith(health.Healthy))
+	if len(problemLines(r)) > 0 || !slices.Equal(r.SkippedChecks, []string{"kubernetes"}) || !strings.Contains(r.SummaryLine(NoColor), "(without kubernetes)") {
 		t.Errorf("problems = %v, summary = %s; want a healthy cluster with the kubernetes check skipped", problemLines(r), r.SummaryLine(NoColor))
+	}
+}
+
+func statusWith(state health.State) status.Status {
+	return status.Status{Name: "ha.example.com", Health: health.Report{State: state}, Sync: status.Synced}
+}
+
+func TestSkippingACheckDoesNotChangeTheVerdict(t *testing.T) {
+	r := RunChecks(healthyFacts(t), "kubernetes").AddStatus(statusWith(health.Degraded))
+	if got, want := r.SummaryLine(NoColor), "ha.example.com is degraded (without kubernetes)"; got != want || r.ExitCode() != 1 {
+		t.Errorf("summary = %q with exit code %d, want %q and 1", got, r.ExitCode(), want)
 	}
 }
 
@@ -307,7 +323,7 @@ func TestBackupAgeIsComparedWithTheInterval(t *testing.T) {
 func TestRecentSnapshotCountsAsABackup(t *testing.T) {
 	f := healthyFacts(t)
 	f.Backups[0].Backup.Value, f.Backups[0].Snapshot.Value = testTime.AddDate(0, 0, -3), testTime.Add(-time.Hour)
-	if r := RunChecks(f); !r.Healthy || len(problemLines(r)) > 0 {
+	if r := RunChecks(f); len(problemLines(r)) > 0 {
 		t.Error(problemLines(r))
 	}
 }
@@ -333,10 +349,14 @@ func TestWriteTextFormatsTheReportAsATable(t *testing.T) {
 	f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Roll}}
 	f.Kubernetes = actual.Kubernetes{}
 	var b strings.Builder
-	if err := WriteText(&b, RunChecks(f), func(s Severity, text string) string { return text }); err != nil {
+	if err := WriteText(&b, RunChecks(f).AddStatus(statusWith(health.Degraded)), func(s Severity, text string) string { return text }); err != nil {
 		t.Fatal(err)
 	}
-	const want = `STATE    CHECK          SUBJECT   FINDING
+	const want = `Cluster:    ha.example.com
+Health:     Degraded
+Sync:       Synced
+
+STATE    CHECK          SUBJECT   FINDING
 warning  manifest       -         1 change is not applied yet
                                   → quorate plan shows the changes; the service or quorate apply makes them
 ok       lease          -         no process is changing the cluster
@@ -358,7 +378,7 @@ ok       backups        events    the newest backup in s3://state/backups/events
 ok       backups        main      the newest backup in s3://state/backups/main is 10 min old
 ok       certificates   -         4 certificates checked; the first expires in 365 days
 
-ha.example.com is not ready: 1 failure, 1 unknown, 1 warning
+ha.example.com is degraded; the checks found 1 failure, 1 unknown result, 1 warning
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
