@@ -137,7 +137,7 @@ func (s *Service) onStep(cluster string, outcome apply.Outcome) {
 	s.board.UpdateStep(cluster, auditStepOf(outcome, false))
 
 	level := slog.LevelDebug
-	if outcome.State == apply.Done {
+	if outcome.State == apply.Done && s.repo.Load() != nil { // quorate apply, which has no repository, prints its steps itself
 		level = slog.LevelInfo
 	}
 	s.log.Log(context.Background(), level, "step",

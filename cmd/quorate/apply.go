@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync"
@@ -38,7 +38,8 @@ func applyCommand() *cobra.Command {
   quorate apply clusters --cluster ha.example.com --yes`,
 		Long: `Print the plan, ask for confirmation, and apply it, one cluster at a time, until
 AWS matches the manifests and the cluster is healthy. While it waits (for AWS, a
-zone or etcd), it prints why.
+zone or etcd), it prints why. Like quorate run, it logs each write to AWS and
+each halt to standard error; --log-level warn leaves out the writes.
 
 Answering yes, or --yes, confirms a first plan. A restore, the retry of a halted
 rollout and the correction of reported drift each need the ID that the plan
@@ -89,20 +90,27 @@ type applyOptions struct {
 	cmd      *cobra.Command
 	service  *sync.Service
 	progress *progress
+	log      *logOutput
 	cluster  desired.Cluster // the one that is being applied
 	warnings []desired.Problem
 	// removesWorkers is set once a plan has had a worker to remove.
 	removesWorkers bool
 }
 
-// createService creates a service without a Git repository, which reports its plans and steps to the progress display.
+// createService creates a service without a Git repository, which reports its plans and steps to the progress display, and
+// logs to standard error.
 func (o *applyOptions) createService(accessConfig access.Config) error {
 	priceTable, err := prices.Bundled()
 	if err != nil {
 		return err
 	}
 
-	log := slog.New(slog.DiscardHandler) // the progress display replaces the log
+	o.log = &logOutput{w: o.cmd.ErrOrStderr()}
+	log, err := cli.NewLoggerTo(o.cmd, o.log)
+	if err != nil {
+		return err
+	}
+
 	o.service, err = sync.New(sync.Config{
 		Access:  accessConfig,
 		Prices:  priceTable,
@@ -148,8 +156,15 @@ func (o *applyOptions) applyCluster(ctx context.Context) error {
 
 // converge reconciles with a progress display, and prints the result.
 func (o *applyOptions) converge(ctx context.Context, session *sync.Session) error {
-	o.progress = newProgress(o.cmd.OutOrStdout(), isTerminal(o.cmd))
+	o.progress = newProgress(o.cmd.OutOrStdout(), isTerminal(o.cmd.OutOrStdout()))
+
+	// A log line would tear the progress bar if both were written to the terminal independently.
+	if o.progress.screen != nil && isTerminal(o.cmd.ErrOrStderr()) {
+		o.log.redirect(o.progress.screen)
+	}
+
 	result, err := o.reconcileUntilDone(ctx, session)
+	o.log.redirect(o.cmd.ErrOrStderr())
 	o.progress.stop()
 
 	// The operator must learn that the data is restored, even if a later step has failed.

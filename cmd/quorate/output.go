@@ -28,9 +28,9 @@ func nonNil[T any](items []T) []T {
 	return items
 }
 
-// isTerminal reports whether the command's standard output is a terminal.
-func isTerminal(cmd *cobra.Command) bool {
-	file, ok := cmd.OutOrStdout().(*os.File)
+// isTerminal reports whether w is a terminal.
+func isTerminal(w io.Writer) bool {
+	file, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
@@ -40,7 +40,7 @@ func isColorEnabled(cmd *cobra.Command) bool {
 	case "never":
 		return false
 	case "auto":
-		return isTerminal(cmd) && os.Getenv("NO_COLOR") == ""
+		return isTerminal(cmd.OutOrStdout()) && os.Getenv("NO_COLOR") == ""
 	}
 	return true
 }

@@ -6,6 +6,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -54,13 +55,16 @@ func AddOutputFlag(c *cobra.Command, value *string, choices ...string) {
 }
 
 // NewLogger returns a logger with the level of --log-level. It writes to standard error, to keep the log out of the command's output.
-func NewLogger(c *cobra.Command) (*slog.Logger, error) {
+func NewLogger(c *cobra.Command) (*slog.Logger, error) { return NewLoggerTo(c, c.ErrOrStderr()) }
+
+// NewLoggerTo is like [NewLogger], but writes to w.
+func NewLoggerTo(c *cobra.Command, w io.Writer) (*slog.Logger, error) {
 	text := c.Flag("log-level").Value.String()
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(text)); err != nil {
 		return nil, fmt.Errorf("--log-level %q: use debug, info, warn or error", text)
 	}
-	return slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{Level: level})), nil
+	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level})), nil
 }
 
 // addCommonChecks validates --color, --log-level and all numeric flags, for c and its subcommands.
