@@ -1,7 +1,7 @@
 package apply
 
 import (
-	"log/slog"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -134,10 +134,8 @@ func TestANodeThatFailsValidationStopsTheRolloutAtItsZone(t *testing.T) {
 	s := newScenario(t, "2")
 	s.kubernetes.SetFaults(kubesim.Faults{CrashControllerManager: []string{"i-4a"}}) // the first new node, whose etcd members are healthy
 	var record rollout.Record
-	var log strings.Builder
 	s.adjust = func(r *run) {
 		r.record = &record
-		r.Log = slog.New(slog.NewTextHandler(&log, nil))
 		if s.marks("a").Halt.IsSet() {
 			r.Plan.Changes = nil // in a real plan, the other zones wait behind the halted group's own step
 		}
@@ -148,7 +146,37 @@ func TestANodeThatFailsValidationStopsTheRolloutAtItsZone(t *testing.T) {
 	s.wantVersions("1", "1", "1")
 	s.wantTerminated("i-1a", "i-4a")
 	s.wantInService("b", "c")
-	if want := `msg="halting the rollout" group=master-a rule=validation-failed instance=i-4a version=2`; strings.Count(log.String(), want) != 1 {
-		t.Errorf("the log is %q, want one line with %q", log.String(), want)
+	if got, want := describeHalts(s.halts), "master-a validation-failed i-4a 2\n"; got != want {
+		t.Errorf("halts = %q, want %q", got, want)
+	}
+}
+
+func describeHalts(halts []Halt) (text string) {
+	for _, halt := range halts {
+		text += strings.Join(strings.Fields(fmt.Sprintln(halt.Group.Name, halt.Rule, halt.Instance, halt.Version)), " ") + "\n"
+	}
+	return text
+}
+
+func TestEachHaltWithoutARollbackIsReportedOnce(t *testing.T) {
+	began := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	regressed := condition.Of(condition.HealthRegressed, "why", "web crashes", "id", "web").WithSince(began)
+	removal := condition.Of(condition.RemovalHalted, "why", "web is pending", "confirm", "ID").WithSince(began)
+	stuck := condition.Of(condition.EtcdLeaderStuck).WithSince(began)
+	waitFor := func(letter string, why condition.Condition) Outcome {
+		return Outcome{Ref: groupIn(letter), State: Waiting, Reason: why}
+	}
+
+	for want, report := range map[string]Report{
+		"":                            {Outcomes: []Outcome{waitFor("a", condition.Of(condition.HealthPending, "why", "web starts"))}},
+		"health-regressed\n":          {NotReady: []condition.Condition{regressed}, Paused: condition.Of(condition.Paused)},
+		"master-b health-regressed\n": {Outcomes: []Outcome{waitFor("a", regressed.WithSince(began.Add(time.Minute))), waitFor("b", regressed)}},
+		"removal-halted\n":            {Repairs: []Repair{newWait(removal)}, NotReady: []condition.Condition{removal}},
+		"master-c leader-stuck\n":     {Outcomes: []Outcome{{Ref: groupIn("c"), State: Failed, Reason: stuck}}},
+		"leader-stuck\n":              {Repairs: []Repair{{Err: condition.Fail(stuck)}}},
+	} {
+		if got := describeHalts(report.Halts()); got != want {
+			t.Errorf("halts = %q, want %q", got, want)
+		}
 	}
 }

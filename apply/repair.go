@@ -231,7 +231,7 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 		})
 	case action.VerbWait, action.VerbRestore:
 	}
-	return Repair{Advice: advice, Acted: out.Acted}.withError(err)
+	return Repair{Advice: advice, Version: group.Version, Acted: out.Acted}.withError(err)
 }
 
 // detachVolume asks EC2 again first, because a running instance may still write to the volume.
@@ -249,14 +249,6 @@ func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *
 }
 
 func (e *executor) haltRollout(ctx context.Context, group input.Group, advice action.Advice, out *Outcome) error {
-	e.in.Log.Warn("halting the rollout",
-		"group", group.Ref.Name,
-		"rule", advice.Rule,
-		"instance", advice.Instance,
-		"version", group.Version,
-		"reason", advice.Reason.String(),
-	)
-
 	image, err := e.reader.ImageOf(ctx, e.in.Bindings[group.Want.LaunchTemplate], group.Version)
 	if err != nil {
 		return err

@@ -232,6 +232,8 @@ func ReasonOf(err error) condition.Condition {
 // A Repair is a problem of a group, and what this run did about it.
 type Repair struct {
 	action.Advice
+	// Version is the launch template version that the group had, if the repair follows advice about that group.
+	Version string
 	// Acted reports that something was changed.
 	Acted bool
 	// Err is set if AWS refused.

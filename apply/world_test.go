@@ -34,6 +34,9 @@ type world struct {
 	// The methods that the control plane does not use are missing.
 	actual.Reader
 
+	// halts are those that the repairs of all reconciles have reported.
+	halts []Halt
+
 	// kubernetes is the fake that instances join, and client is the product's client for it.
 	kubernetes *kubesim.Cluster
 	client     kube.Cluster
@@ -407,9 +410,11 @@ func (r *run) Repair(ctx context.Context) ([]Repair, error) {
 func (w *world) reconcile(version string, change ...func(*run)) error {
 	ctx := context.Background()
 	r := w.newRun(version, change...)
-	if _, err := r.Repair(ctx); err != nil {
+	repairs, err := r.Repair(ctx)
+	if err != nil {
 		return err
 	}
+	w.halts = append(w.halts, Report{Repairs: repairs}.Halts()...)
 	for _, step := range order.Steps(r.Plan, order.StatusOf(*r.Health)) {
 		if err := w.roll(r, step.Change); err != nil {
 			return err

@@ -94,6 +94,7 @@ func TestAFrozenCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "audit; halted") || n.isIdle() || !n.last.Report.Halted {
 			t.Errorf("want a halted rollout that waits for the freeze, got idle: %t, halted: %t; %s", n.isIdle(), n.last.Report.Halted, n.last.Status.SyncReason().String())
 		}
+		n.process.service.halts.wantOne(t, `^cluster=ha.example.com group=master-\S+ rule=[a-z-]+ instance=i-\w+ version=2 reason=".*did not recover`)
 
 		// The end of the freeze lifts the halt permanently. It does not return when the plan is blocked again, as when a window closes.
 		n.frozen = false

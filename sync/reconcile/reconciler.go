@@ -69,6 +69,7 @@ type Reconciler struct {
 	// checked has the [planChecks] of each plan in progress, by configBase.
 	checked sync.Map
 	health  *healthCache
+	halts   haltLog
 }
 
 // New returns a Reconciler, or an error if cfg lacks a required field. Only sync.New calls it.
@@ -126,6 +127,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 			facts, _ = run.planner.assessHealth(in, result, facts)
 		}
 		result.Report = run.runOperations(ctx, in)
+		r.halts.record(r.cfg.Log, req.Cluster.Name, result.Report.Halts())
 	}
 	result.Health = facts.report
 	r.watchEtcd(ctx, req, &result)

@@ -85,6 +85,7 @@ func TestScaleDownThatLeavesPodsPendingUncordonsUntilConfirmed(t *testing.T) {
 		if w.wantNoNodeOrGroupBlocked(); w.countRemoved() > 0 || w.readyPods() != 3 || !n.last.Report.Halted {
 			t.Errorf("%d workers were removed and %d pods are ready, want 0 and 3, and a halt: %s", w.countRemoved(), w.readyPods(), n.last.Status.SyncReason().String())
 		}
+		n.process.service.halts.wantOne(t, `^cluster=ha.example.com group=\S+ rule=removal-halted instance="" version="" reason=".*is pending`)
 		n.commitManifest(withConfirmation(oneWorker, id), "confirmed")
 		if n.until("the group has shrunk", time.Hour, n.isConverged); w.countRemoved() != 2 {
 			t.Errorf("%d workers were removed, want 2", w.countRemoved())

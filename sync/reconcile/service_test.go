@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	gosync "sync"
 	"sync/atomic"
 	"testing"
@@ -106,6 +108,8 @@ type steppedService struct {
 	service *sync.Service
 	// stop ends the service, and waits for it.
 	stop func()
+	// halts has what the service has logged about halts.
+	halts haltLines
 
 	results chan reconcile.Result
 	resume  chan struct{}
@@ -134,7 +138,7 @@ func startService(t testing.TB, repo *repository, cfg sync.Config) *steppedServi
 	}
 	cfg.Repository.Git = gitrepo.Config{URL: repo.dir}
 	cfg.StateDir = t.TempDir()
-	cfg.Log = slog.New(slog.DiscardHandler)
+	cfg.Log = slog.New(slog.NewTextHandler(&s.halts, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	cfg.Schedule.Poll = never  // each step polls
 	cfg.HealthInterval = never // a probe would use up a fault that is meant for the next reconcile
 	cfg.Listeners.OnPoll = func(commit string, _ error) {
@@ -196,4 +200,29 @@ func (s *steppedService) awaitResult(t testing.TB) (result reconcile.Result) {
 		t.Fatal("the service did not reconcile the cluster")
 	}
 	return result
+}
+
+// haltLines keeps the lines of a log that tell of a halt.
+type haltLines struct {
+	mu    gosync.Mutex
+	lines []string
+}
+
+func (h *haltLines) Write(line []byte) (int, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if _, keys, isHalt := strings.Cut(string(line), `level=WARN msg="halting the rollout" `); isHalt {
+		h.lines = append(h.lines, keys)
+	}
+	return len(line), nil
+}
+
+// wantOne fails the test unless one halt was logged, with keys that match the pattern.
+func (h *haltLines) wantOne(t *testing.T, pattern string) {
+	t.Helper()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.lines) != 1 || !regexp.MustCompile(pattern).MatchString(h.lines[0]) {
+		t.Errorf("logged halts = %q, want one that matches %s", h.lines, pattern)
+	}
 }
