@@ -32,12 +32,18 @@ const barWidth = 24
 
 func newProgress(w io.Writer, terminal bool, options ...mpb.ContainerOption) *progress {
 	p := &progress{w: w}
-	if terminal {
-		p.screen = mpb.New(append(options, mpb.WithOutput(w))...)
-		p.w = p.screen // it redraws the bar below each line
-		p.bar = p.screen.AddBar(0, mpb.BarRemoveOnComplete(), mpb.BarWidth(barWidth),
-			mpb.PrependDecorators(decor.Any(p.formatCount)), mpb.AppendDecorators(decor.Any(p.formatReason)))
+	if !terminal {
+		return p
 	}
+
+	p.screen = mpb.New(append(options, mpb.WithOutput(w))...)
+	p.w = p.screen // it redraws the bar below each line
+	p.bar = p.screen.AddBar(0,
+		mpb.BarRemoveOnComplete(),
+		mpb.BarWidth(barWidth),
+		mpb.PrependDecorators(decor.Any(p.formatCount)),
+		mpb.AppendDecorators(decor.Any(p.formatReason)),
+	)
 	return p
 }
 
@@ -47,7 +53,7 @@ func (p *progress) formatCount(decor.Statistics) string {
 	defer p.mu.Unlock()
 
 	if p.steps == 0 {
-		return fmt.Sprintf("reconcile %d: all made, coming up", p.reconciles)
+		return fmt.Sprintf("reconcile %d: waiting until the cluster is ready", p.reconciles)
 	}
 	return fmt.Sprintf("reconcile %d: %d of %d done", p.reconciles, p.done, p.steps)
 }
@@ -97,16 +103,16 @@ func (p *progress) startReconcile(steps int) {
 }
 
 // recordOutcome shows the outcome of one step.
-func (p *progress) recordOutcome(o apply.Outcome) {
+func (p *progress) recordOutcome(outcome apply.Outcome) {
 	p.update(func() string {
-		switch o.State {
+		switch outcome.State {
 		case apply.Done:
 			p.done++
 			p.reason = ""
-			return fmt.Sprintf("%s %s", o.Effect, o.Ref)
+			return fmt.Sprintf("%s %s", outcome.Effect, outcome.Ref)
 		case apply.Waiting:
-			p.reason = fmt.Sprintf("%s: %s", o.Ref, o.Reason)
-		case apply.Failed:
+			p.reason = fmt.Sprintf("%s: %s", outcome.Ref, outcome.Reason)
+		case apply.Failed: // the command ends with this error
 		}
 		return ""
 	})
@@ -130,4 +136,22 @@ func (p *progress) stop() {
 		p.bar.Abort(true)
 		p.screen.Wait()
 	}
+}
+
+// A logOutput is where a log is written. It can be changed while other goroutines are logging.
+type logOutput struct {
+	mu sync.Mutex
+	w  io.Writer
+}
+
+func (l *logOutput) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.w.Write(line)
+}
+
+func (l *logOutput) redirect(w io.Writer) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.w = w
 }

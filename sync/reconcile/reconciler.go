@@ -61,6 +61,7 @@ type Reconciler struct {
 	cfg    Config
 	health *healthCache
 	etcd   *restoring.Watcher
+	halts  haltLog
 	// exported has the revision of kops's cached output that was last copied to the state store, by configBase.
 	exported sync.Map
 	// checked has the [planChecks] of each plan in progress, by configBase.
@@ -153,6 +154,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 		}
 
 		result.Report = run.runOperations(ctx, in)
+		r.halts.record(r.cfg.Log, req.Cluster.Name, result.Report.Halts())
 		r.watchEtcd(ctx, run, req.Cluster, &result)
 	}
 	result.Health = facts.report

@@ -9,7 +9,6 @@ import (
 	"text/tabwriter"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/view/statustext"
@@ -30,19 +29,21 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 	folded, omitted := r.Status.Fold()
 	_ = statustext.WriteDetails(b, folded, r.At) // it writes to memory
 
-	const frameLines = 5 // two empty lines, the header, the summary and the hint
+	const frameLines = 5  // two empty lines, the header, the summary and the hint
+	const linesPerRow = 2 // a finding and its action
+	freeLines := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n"))
+
 	rows := r.listMainProblems()
-	room := max(0, ScreenLines-frameLines-strings.Count(b.String(), "\n")) / 2 // a finding and its action take two lines
-	rows = rows[:min(len(rows), room)]
+	rows = rows[:min(len(rows), freeLines/linesPerRow)]
 	if len(rows) > 0 {
 		b.WriteString("\n")
 		writeRows(b, rows, paint)
 	}
 
-	if len(r.Findings) > 0 {
-		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
-	}
-	if omitted += len(r.Findings) - len(rows); omitted > 0 {
+	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
+
+	omitted += len(r.Findings) - len(rows)
+	if omitted > 0 {
 		fmt.Fprintf(b, "--output wide shows %s\n", printable.Count(omitted, "more result"))
 	}
 
@@ -57,50 +58,55 @@ var outageChecks = []string{"launches", "dns", "backups", "certificates"}
 func (r Report) listMainProblems() (rows []Finding) {
 	seen := map[string]bool{}
 	for _, severity := range []Severity{Failure, Unknown, Warning} {
-		for _, f := range r.Findings {
-			isConsequence := r.Status.IsOutage() && (severity != Failure || !slices.Contains(outageChecks, f.Check))
-			if f.Severity == severity && !seen[f.Check] && !isConsequence {
-				seen[f.Check] = true
-				rows = append(rows, f)
+		for _, finding := range r.Findings {
+			isConsequence := r.Status.IsOutage() && (severity != Failure || !slices.Contains(outageChecks, finding.Check))
+			if finding.Severity == severity && !seen[finding.Check] && !isConsequence {
+				seen[finding.Check] = true
+				rows = append(rows, finding)
 			}
 		}
 	}
 	return rows
 }
 
-// WriteText writes the report for a terminal: the status, a table of findings with the action below each one, and a summary line.
+// WriteText writes a report of quorate check for a terminal: the status, a table of findings with the action below each one, and a
+// summary line.
 func WriteText(w io.Writer, r Report, paint Painter) error {
 	b := &strings.Builder{}
-	if r.Status != nil {
-		_ = statustext.WriteDetails(b, *r.Status, r.At) // it writes to memory
-		b.WriteString("\n")
-	}
+	_ = statustext.WriteDetails(b, *r.Status, r.At) // it writes to memory
+
 	if len(r.Findings) > 0 {
+		b.WriteString("\n")
 		writeRows(b, r.Findings, paint)
 		writeZoneLoss(b, r.ZoneLoss)
-		fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 	}
+	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
+// writeRows writes a table of findings. It aligns the columns itself, because a tabwriter would count color codes as text.
 func writeRows(b *strings.Builder, rows []Finding, paint Painter) {
+	const stateWidth = len(Warning)
 	checkWidth := len("CHECK")
 	subjectWidth := len("SUBJECT")
-	for _, f := range rows {
-		checkWidth = max(checkWidth, len(f.Check))
-		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(f.Subject)))
+	for _, row := range rows {
+		checkWidth = max(checkWidth, len(row.Check))
+		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(row.Subject)))
 	}
 
-	fmt.Fprintf(b, "%-7s  %-*s  %-*s  %s\n", "STATE", checkWidth, "CHECK", subjectWidth, "SUBJECT", "FINDING")
-	for _, f := range rows {
-		state := paint(f.Severity, fmt.Sprintf("%-7s", f.Severity))
-		fmt.Fprintf(b, "%s  %-*s  %-*s  %s\n",
-			state, checkWidth, f.Check, subjectWidth, cmp.Or(printable.Line(f.Subject), "-"), printable.Line(f.Message))
-		if f.Action != "" {
-			// The action is indented to the FINDING column.
-			fmt.Fprintf(b, "%*s→ %s\n", 7+2+checkWidth+2+subjectWidth+2, "", printable.Line(f.Action))
+	writeLine := func(state, check, subject, text string) {
+		fmt.Fprintf(b, "%-*s  %-*s  %-*s  %s\n", stateWidth, state, checkWidth, check, subjectWidth, subject, text)
+	}
+
+	writeLine("STATE", "CHECK", "SUBJECT", "FINDING")
+	for _, row := range rows {
+		state := paint(row.Severity, fmt.Sprintf("%-*s", stateWidth, row.Severity))
+		subject := cmp.Or(printable.Line(row.Subject), "-")
+		writeLine(state, row.Check, subject, printable.Line(row.Message))
+		if row.Action != "" {
+			writeLine("", "", "", "→ "+printable.Line(row.Action))
 		}
 	}
 }
@@ -112,54 +118,40 @@ func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {
 
 	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "\nIF A ZONE IS LOST\t%s\n", strings.ToUpper(strings.Join(zoneloss.Columns(), "\t")))
-	for _, i := range impacts {
-		fmt.Fprintf(table, "%s\t%s\n", i.Zone, strings.Join(i.Cells(), "\t"))
+	for _, impact := range impacts {
+		fmt.Fprintf(table, "%s\t%s\n", impact.Zone, strings.Join(impact.Cells(), "\t"))
 	}
 	_ = table.Flush() // it writes to memory
 }
 
-// SummaryLine summarizes the report in one line.
+// SummaryLine returns the verdict of the cluster's health, followed by what the checks have found.
 func (r Report) SummaryLine(paint Painter) string {
-	var counts []string
-	for _, s := range []Severity{Failure, Unknown, Warning} {
-		if n := r.Count(s); n > 0 {
-			words := map[Severity]string{
-				Failure: printable.Count(n, "failure"),
-				Unknown: fmt.Sprintf("%d unknown", n),
-				Warning: printable.Count(n, "warning"),
-			}
-			counts = append(counts, words[s])
-		}
+	color := Failure
+	if r.Healthy {
+		color = OK
 	}
+	text := printable.Line(r.Cluster) + " is " + paint(color, string(r.Status.Health.Verdict()))
 
-	verdict := "healthy"
-	severity := OK
-	if r.Stopped {
-		verdict = "stopped"
-	}
-	if !r.Healthy {
-		verdict = r.describeFailure()
-		severity = Failure
-	}
-
-	text := fmt.Sprintf("%s is %s", r.Cluster, paint(severity, verdict))
-	if len(counts) > 0 {
-		text += ": " + strings.Join(counts, ", ")
+	if counts := r.countProblems(); len(counts) > 0 {
+		text += "; the checks found " + strings.Join(counts, ", ")
 	}
 	if len(r.SkippedChecks) > 0 {
-		text += " (without " + strings.Join(slices.Sorted(slices.Values(r.SkippedChecks)), ", ") + ")"
+		skipped := slices.Sorted(slices.Values(r.SkippedChecks))
+		text += " (without " + strings.Join(skipped, ", ") + ")"
 	}
 	return text
 }
 
-// describeFailure returns the verdict for a report that is not healthy. That is the cluster's health state, or "not ready" if
-// only other checks have failed.
-func (r Report) describeFailure() string {
-	switch {
-	case r.Status == nil, r.Status.Health.State == health.Healthy:
-		return "not ready"
-	case r.Status.Health.State == health.Unknown:
-		return "not known to be healthy"
+// countProblems returns a text such as "2 warnings" for each severity that the report has, the worst first.
+func (r Report) countProblems() (counts []string) {
+	if n := r.Count(Failure); n > 0 {
+		counts = append(counts, printable.Count(n, "failure"))
 	}
-	return strings.ToLower(string(r.Status.Health.State))
+	if n := r.Count(Unknown); n > 0 {
+		counts = append(counts, printable.Count(n, "unknown result"))
+	}
+	if n := r.Count(Warning); n > 0 {
+		counts = append(counts, printable.Count(n, "warning"))
+	}
+	return counts
 }
