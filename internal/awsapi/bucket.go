@@ -50,5 +50,8 @@ func IsPolicyPublic(out *s3.GetBucketPolicyStatusOutput, err error) (bool, error
 	if Code(err) == "NoSuchBucketPolicy" {
 		return false, nil
 	}
-	return err == nil && out.PolicyStatus != nil && aws.ToBool(out.PolicyStatus.IsPublic), err
+	if err != nil {
+		return false, err
+	}
+	return out.PolicyStatus != nil && aws.ToBool(out.PolicyStatus.IsPublic), nil
 }

@@ -3,7 +3,7 @@ package awsapi
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"net/http"
 	"os"
 	"strings"
@@ -61,8 +61,8 @@ type Options struct {
 	// OnResponse, if set, is called after every request, possibly from many goroutines at once.
 	OnResponse func(RequestOutcome)
 
-	// MaxAttempts and MaxBackoff bound the retries of one call. Zero means 6
-	// attempts and 20 s, which rides out the usual throttling of a minute.
+	// MaxAttempts and MaxBackoff bound the retries of one call. Zero means 6 attempts and 20 s, which rides out the usual
+	// throttling of a minute.
 	MaxAttempts int
 	MaxBackoff  time.Duration
 
@@ -105,7 +105,7 @@ type Clients struct {
 // Load creates the clients. It reads the SDK's usual environment variables and config files, and makes no call to AWS.
 func Load(ctx context.Context, o Options) (Clients, error) {
 	if o.Region == "" {
-		return Clients{}, fmt.Errorf("no AWS region")
+		return Clients{}, errors.New("no AWS region is set")
 	}
 
 	o.clients = new(Clients)

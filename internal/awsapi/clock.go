@@ -18,7 +18,12 @@ func Now() time.Time { return time.Now().Add(time.Duration(clockSkew.Load())) }
 // updateClockSkew updates clockSkew from the date of a response. It ignores changes below a minute, which latency can explain.
 func updateClockSkew(metadata middleware.Metadata) {
 	skew, hasDate := awsmiddleware.GetAttemptSkew(metadata)
-	if hasDate && (skew-time.Duration(clockSkew.Load())).Abs() >= time.Minute {
+	if !hasDate {
+		return
+	}
+
+	known := time.Duration(clockSkew.Load())
+	if (skew - known).Abs() >= time.Minute {
 		clockSkew.Store(int64(skew))
 	}
 }

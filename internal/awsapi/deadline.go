@@ -2,6 +2,7 @@ package awsapi
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http/httptrace"
@@ -28,22 +29,29 @@ func enforceDeadline(stack *middleware.Stack) error {
 		ctx context.Context,
 		in middleware.DeserializeInput,
 		next middleware.DeserializeHandler,
-	) (out middleware.DeserializeOutput, metadata middleware.Metadata, err error) {
+	) (middleware.DeserializeOutput, middleware.Metadata, error) {
 		if request, isHTTP := in.Request.(*smithyhttp.Request); isHTTP && request.GetStream() != nil {
-			if in.Request, err = request.SetStream(deadlineBody{request.GetStream(), func() bool { return isPastDeadline(ctx) }}); err != nil {
-				return out, metadata, err
+			guarded, err := request.SetStream(deadlineBody{
+				body:           request.GetStream(),
+				isPastDeadline: func() bool { return isPastDeadline(ctx) },
+			})
+			if err != nil {
+				return middleware.DeserializeOutput{}, middleware.Metadata{}, fmt.Errorf("replace the request body: %w", err)
 			}
+			in.Request = guarded
 		}
 
+		// A request without a body is last checked when its headers are written, which are then still buffered.
 		var conn atomic.Pointer[net.Conn]
-		return next.HandleDeserialize(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		trace := &httptrace.ClientTrace{
 			GotConn: func(got httptrace.GotConnInfo) { conn.Store(&got.Conn) },
-			WroteHeaders: func() { // the headers are still buffered; a request without a body has no later check
+			WroteHeaders: func() {
 				if c := conn.Load(); c != nil && isPastDeadline(ctx) {
 					_ = (*c).Close()
 				}
 			},
-		}), in)
+		}
+		return next.HandleDeserialize(httptrace.WithClientTrace(ctx, trace), in)
 	}
 
 	return stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("quorate/punctual", check), middleware.After)

@@ -65,7 +65,12 @@ func IsNotFound(err error) bool {
 // codes for these reasons, and puts the message in either of two fields.
 func isInvalidChangeBatch(err error, reason string) bool {
 	batchErr, ok := errors.AsType[*types.InvalidChangeBatch](err)
-	return ok && strings.Contains(strings.Join(append(batchErr.Messages, batchErr.ErrorMessage()), " "), reason)
+	if !ok {
+		return false
+	}
+
+	messages := append(slices.Clone(batchErr.Messages), batchErr.ErrorMessage())
+	return strings.Contains(strings.Join(messages, " "), reason)
 }
 
 var existsCodes = codeSet("EntityAlreadyExists", "AlreadyExists", "InvalidGroup.Duplicate", "InvalidKeyPair.Duplicate",
@@ -85,19 +90,21 @@ var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse"
 	"AWS.SimpleQueueService.QueueDeletedRecently", "QueueDeletedRecently", "ConcurrentModificationException",
 	"ConditionalRequestConflict", "OperationAborted")
 
+type operationAndCode struct{ operation, code string }
+
 // busyOverrides has the result of [IsResourceBusy] for the pairs of operation and error code that deviate from busyCodes.
-var busyOverrides = map[[2]string]bool{
+var busyOverrides = map[operationAndCode]bool{
 	// The address still belongs to a NAT gateway, which may be in the middle of its deletion.
-	{"ReleaseAddress", "AuthFailure"}: true,
+	{operation: "ReleaseAddress", code: "AuthFailure"}: true,
 	// The instance has termination protection, which a user must turn off.
-	{"TerminateInstances", "OperationNotPermitted"}: false,
+	{operation: "TerminateInstances", code: "OperationNotPermitted"}: false,
 }
 
 // IsResourceBusy reports whether the call conflicts with the current state of a resource: for example, it still has dependents, or
 // another change is in progress. Waiting, or another step of the plan, resolves such an error.
 func IsResourceBusy(err error) bool {
 	if op, ok := errors.AsType[*smithy.OperationError](err); ok {
-		if busy, overridden := busyOverrides[[2]string{op.Operation(), Code(err)}]; overridden {
+		if busy, overridden := busyOverrides[operationAndCode{operation: op.Operation(), code: Code(err)}]; overridden {
 			return busy
 		}
 	}
@@ -106,7 +113,8 @@ func IsResourceBusy(err error) bool {
 
 // propagationMessage matches how EC2 and Auto Scaling reject an instance profile or a service-linked role that IAM has only
 // just created.
-var propagationMessage = regexp.MustCompile(`(?i)invalid IAM instance profile|has no associated IAM roles|when attempting to assume role \S+/aws-service-role/`)
+var propagationMessage = regexp.MustCompile(
+	`(?i)invalid IAM instance profile|has no associated IAM roles|when attempting to assume role \S+/aws-service-role/`)
 
 // IsIAMPropagating reports whether the call failed because a change in IAM has not reached the called service yet. AWS has no error
 // code for this.
@@ -158,18 +166,23 @@ func DeniedAction(err error) (action string, denied bool) {
 
 // iamAction returns the IAM action for an SDK service ID and operation, such as "s3:GetObject" for S3's HeadObject.
 func iamAction(service, operation string) string {
-	service = strings.TrimSuffix(strings.ToLower(strings.ReplaceAll(service, " ", "")), "v2")
+	service = strings.ToLower(strings.ReplaceAll(service, " ", ""))
+	service = strings.TrimSuffix(service, "v2")
+	if service == "eventbridge" {
+		service = "events"
+	}
+
 	switch service + ":" + operation {
 	case "s3:HeadObject":
 		operation = "GetObject"
 	case "s3:ListObjectsV2", "s3:HeadBucket":
 		operation = "ListBucket"
 	}
-	if service == "eventbridge" {
-		service = "events"
-	}
 	return service + ":" + operation
 }
+
+// applyOnlyReads are the read-only actions that the policy for planning does not grant.
+var applyOnlyReads = []string{"LookupEvents", "GetBucketVersioning", "GetLifecycleConfiguration"}
 
 // AccessDeniedRemedy returns advice on how to fix denied IAM actions. It is short enough for a commit status.
 func AccessDeniedRemedy(actions ...string) string {
@@ -179,7 +192,7 @@ func AccessDeniedRemedy(actions ...string) string {
 		switch {
 		case strings.HasPrefix(operation, "AssumeRole"), operation == "TagSession": // quorate iam-policy never grants these
 			return "check the role's ARN, its trust policy, and that the caller may assume it"
-		case IsMutating(operation), operation == "LookupEvents", operation == "GetBucketVersioning", operation == "GetLifecycleConfiguration":
+		case IsMutating(operation), slices.Contains(applyOnlyReads, operation):
 			flag = "--apply"
 		}
 	}
@@ -191,8 +204,13 @@ func IsCredentialsError(err error) bool {
 	if Code(err) == "AuthFailure" { // EC2 also uses this code for resources of another account
 		return !strings.Contains(err.Error(), "to access the specified resource")
 	}
-	return slices.Contains(badCredentialCodes, Code(err)) || strings.Contains(err.Error(), "get credentials") ||
-		strings.Contains(err.Error(), "failed to refresh cached credentials")
+	if slices.Contains(badCredentialCodes, Code(err)) {
+		return true
+	}
+
+	// The SDK has no error type for a failure of its credential providers.
+	text := err.Error()
+	return strings.Contains(text, "get credentials") || strings.Contains(text, "failed to refresh cached credentials")
 }
 
 // IsLostResponse reports whether err wraps a [LostResponseError]: the call may have taken effect, and was not retried.

@@ -14,13 +14,15 @@ import (
 func Images(ctx context.Context, api *ec2.Client, in *ec2.DescribeImagesInput) ([]ec2types.Image, error) {
 	in.IncludeDeprecated = aws.Bool(true)
 	out, err := api.DescribeImages(ctx, in)
-	switch {
-	case err == nil:
-		return slices.DeleteFunc(slices.Clone(out.Images), func(i ec2types.Image) bool {
-			return i.State != "" && i.State != ec2types.ImageStateAvailable
-		}), nil
-	case IsNotFound(err), Code(err) == "InvalidAMIID.Unavailable":
+	if IsNotFound(err) {
 		return nil, nil
 	}
-	return nil, err
+	if err != nil {
+		return nil, err
+	}
+
+	isUnavailable := func(image ec2types.Image) bool {
+		return image.State != "" && image.State != ec2types.ImageStateAvailable
+	}
+	return slices.DeleteFunc(slices.Clone(out.Images), isUnavailable), nil
 }

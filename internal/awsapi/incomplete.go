@@ -19,7 +19,7 @@ import (
 type IncompleteError struct{ Operation string }
 
 func (e *IncompleteError) Error() string {
-	return "AWS answered " + e.Operation + " with success, and without what was asked for"
+	return "AWS answered " + e.Operation + " with an incomplete response"
 }
 
 // RetryableError tells the SDK to retry the call.
@@ -43,10 +43,15 @@ func rejectIncompleteResponses(stack *middleware.Stack) error {
 		next middleware.DeserializeHandler,
 	) (middleware.DeserializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleDeserialize(ctx, in)
-		if operation := awsmiddleware.GetOperationName(ctx); err == nil && isIncomplete(awsmiddleware.GetServiceID(ctx), operation, isSpecific, out) {
-			err = &IncompleteError{operation}
+		if err != nil {
+			return out, metadata, err
 		}
-		return out, metadata, err
+
+		operation := awsmiddleware.GetOperationName(ctx)
+		if isIncomplete(awsmiddleware.GetServiceID(ctx), operation, isSpecific, out) {
+			return out, metadata, &IncompleteError{Operation: operation}
+		}
+		return out, metadata, nil
 	}
 
 	return errors.Join(
@@ -124,28 +129,31 @@ type fieldCounts struct {
 
 // countFields counts the fields of an SDK output struct. It relies on the SDK parsing an empty XML element as an empty slice,
 // and a missing element as nil.
-func countFields(output any) (c fieldCounts) {
+func countFields(output any) fieldCounts {
 	v := reflect.Indirect(reflect.ValueOf(output))
 	if v.Kind() != reflect.Struct {
-		return c
+		return fieldCounts{}
 	}
 
-	for i := range v.NumField() {
-		if field := v.Type().Field(i); !field.IsExported() || field.Name == "ResultMetadata" {
+	var counts fieldCounts
+	for field, value := range v.Fields() {
+		if !field.IsExported() || field.Name == "ResultMetadata" {
 			continue
 		}
 
-		filled := 0
-		if !v.Field(i).IsZero() {
-			filled = 1
+		counts.fields++
+		if !value.IsZero() {
+			counts.filled++
 		}
-		c.fields++
-		c.filled += filled
-		if v.Field(i).Kind() == reflect.Slice {
-			c.lists++
-			c.filledLists += filled
-			c.entries += v.Field(i).Len()
+
+		if value.Kind() != reflect.Slice {
+			continue
+		}
+		counts.lists++
+		counts.entries += value.Len()
+		if !value.IsZero() {
+			counts.filledLists++
 		}
 	}
-	return c
+	return counts
 }

@@ -2,6 +2,7 @@ package awsapi
 
 import (
 	"context"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -100,8 +101,11 @@ func isHarmlessNow(ctx context.Context, api *autoscaling.Client, operation strin
 	out, err := api.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{
 		AutoScalingGroupNames: []string{aws.ToString(name)},
 	})
-	if err != nil || len(out.AutoScalingGroups) != 1 { // a group that is not listed may still have instances
-		return false, err
+	if err != nil {
+		return false, fmt.Errorf("check whether the call can remove instances: %w", err)
+	}
+	if len(out.AutoScalingGroups) != 1 {
+		return false, nil // a group that is not listed may still have instances
 	}
 
 	group := out.AutoScalingGroups[0]
@@ -138,11 +142,13 @@ func keepsTemplate(in autoscaling.UpdateAutoScalingGroupInput, group asgtypes.Au
 	updated := asgtypes.AutoScalingGroup{LaunchTemplate: in.LaunchTemplate, MixedInstancesPolicy: in.MixedInstancesPolicy}
 	from := LaunchTemplateOf(group)
 	to := LaunchTemplateOf(updated)
-	if from == nil || to == nil || aws.ToString(from.LaunchTemplateId) != aws.ToString(to.LaunchTemplateId) {
+	if from == nil || to == nil {
 		return false
 	}
 
-	return aws.ToString(from.Version) == aws.ToString(to.Version) && reflect.DeepEqual(instanceMix(group), instanceMix(updated))
+	isSameTemplate := aws.ToString(from.LaunchTemplateId) == aws.ToString(to.LaunchTemplateId)
+	isSameVersion := aws.ToString(from.Version) == aws.ToString(to.Version)
+	return isSameTemplate && isSameVersion && reflect.DeepEqual(instanceMix(group), instanceMix(updated))
 }
 
 // instanceMix returns a group's mixed instances policy without its launch template, or nil if the group has no such policy.
@@ -162,7 +168,8 @@ func ignoresBalancerHealth(_ any, group asgtypes.AutoScalingGroup) bool {
 // resumesOnlyLaunches reports whether a ResumeProcesses call resumes only processes that add instances.
 func resumesOnlyLaunches(input any, _ asgtypes.AutoScalingGroup) bool {
 	processes := input.(*autoscaling.ResumeProcessesInput).ScalingProcesses // none means all
-	return len(processes) > 0 && !slices.ContainsFunc(processes, func(p string) bool { return p != "Launch" && p != "AddToLoadBalancer" })
+	mayRemoveInstances := func(process string) bool { return process != "Launch" && process != "AddToLoadBalancer" }
+	return len(processes) > 0 && !slices.ContainsFunc(processes, mayRemoveInstances)
 }
 
 // releasesNoInstance reports whether no instance is waiting at a lifecycle hook. AWS terminates waiting instances when the hook

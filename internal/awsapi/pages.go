@@ -41,7 +41,7 @@ func MapToStrings[Item any](list []Item, field func(Item) *string) []string {
 }
 
 // MapConcurrently calls fetch for all items concurrently, and returns the results in the order of the items. It waits for all calls and
-// joins their errors.
+// joins their errors. The results of the calls that succeeded are valid even then.
 func MapConcurrently[Item, Result any](
 	ctx context.Context,
 	items []Item,
@@ -50,16 +50,23 @@ func MapConcurrently[Item, Result any](
 	results := make([]Result, len(items))
 	calls := make([]func() error, len(items))
 	for i, item := range items {
-		calls[i] = func() (err error) { results[i], err = fetch(ctx, item); return }
+		calls[i] = func() (err error) {
+			results[i], err = fetch(ctx, item)
+			return err
+		}
 	}
-	return results, RunConcurrently(calls...)
+
+	err := RunConcurrently(calls...)
+	return results, err
 }
 
 // IgnoreNotFound wraps fetch so that a [IsNotFound] error becomes a zero result and no error.
 func IgnoreNotFound[Item, Result any](fetch func(context.Context, Item) (Result, error)) func(context.Context, Item) (Result, error) {
-	return func(ctx context.Context, item Item) (result Result, err error) {
-		if result, err = fetch(ctx, item); err != nil && IsNotFound(err) {
-			return *new(Result), nil
+	return func(ctx context.Context, item Item) (Result, error) {
+		result, err := fetch(ctx, item)
+		if IsNotFound(err) {
+			var none Result
+			return none, nil
 		}
 		return result, err
 	}
@@ -82,9 +89,11 @@ func RunConcurrently(calls ...func() error) error {
 
 // Instances returns the instances of all pages and reservations of a DescribeInstances call.
 func Instances(ctx context.Context, api *ec2.Client, in *ec2.DescribeInstancesInput) ([]ec2types.Instance, error) {
-	return CollectPages(ctx, ec2.NewDescribeInstancesPaginator(api, in), func(p *ec2.DescribeInstancesOutput) (all []ec2types.Instance) {
-		for _, r := range p.Reservations {
-			all = append(all, r.Instances...)
+	pages := ec2.NewDescribeInstancesPaginator(api, in)
+	return CollectPages(ctx, pages, func(page *ec2.DescribeInstancesOutput) []ec2types.Instance {
+		var all []ec2types.Instance
+		for _, reservation := range page.Reservations {
+			all = append(all, reservation.Instances...)
 		}
 		return all
 	})

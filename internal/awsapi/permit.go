@@ -55,15 +55,23 @@ func (o Options) authorize(ctx context.Context, operation string, input any) (ex
 	}
 
 	if class == Conditional {
-		if harmless, err := isHarmlessNow(ctx, o.clients.AutoScaling, operation, input); err != nil || harmless {
-			return time.Now().Add(PermitTTL), err
+		isHarmless, err := isHarmlessNow(ctx, o.clients.AutoScaling, operation, input)
+		if err != nil {
+			return time.Time{}, err
+		}
+		if isHarmless {
+			return time.Now().Add(PermitTTL), nil
 		}
 	}
 
-	if expires, err = permit.Redeem(ctx, operation); err == nil && !time.Now().Before(expires) {
-		err = &ExpiredPermitError{Operation: operation}
+	expires, err = permit.Redeem(ctx, operation)
+	if err != nil {
+		return time.Time{}, err
 	}
-	return expires, err
+	if !time.Now().Before(expires) {
+		return time.Time{}, &ExpiredPermitError{Operation: operation}
+	}
+	return expires, nil
 }
 
 // NoPermitError reports a disruptive call that was not sent because it had no permit, or one that was already used. It

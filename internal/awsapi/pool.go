@@ -25,7 +25,8 @@ const (
 	maxSessions = 256
 	// One observation sends about 25 requests at once. By default the SDK keeps only 10 idle connections per host, and would
 	// have to reconnect for the rest every time.
-	maxIdlePerHost, maxIdle = 32, 64
+	maxIdlePerHost = 32
+	maxIdle        = 64
 	// idleTimeout is how long AWS may be silent during a request, which is then handled like a lost connection. It is the
 	// default read timeout of the AWS CLI.
 	idleTimeout = time.Minute
@@ -42,7 +43,11 @@ type Pool struct {
 
 // NewPool returns a pool that limits requests to a share of AWS's rates, such as 0.5 for half. Zero means no limit.
 func NewPool(rateShare float64) *Pool {
-	return &Pool{limiters: limiters{share: rateShare}, sessions: lru.New(maxSessions), configs: map[string]aws.Config{}}
+	return &Pool{
+		limiters: limiters{share: rateShare},
+		sessions: lru.New(maxSessions),
+		configs:  map[string]aws.Config{},
+	}
 }
 
 // loadConfig returns the SDK's configuration for a region. The environment and the config files are read once per region.
@@ -72,10 +77,10 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 		config.WithLogger(logging.Nop{}),
 	)
 	if err != nil {
-		return cfg, fmt.Errorf("load AWS configuration: %w", err)
+		return aws.Config{}, fmt.Errorf("load AWS configuration: %w", err)
 	}
 
-	if buildable, is := cfg.HTTPClient.(*awshttp.BuildableClient); is {
+	if buildable, ok := cfg.HTTPClient.(*awshttp.BuildableClient); ok {
 		// Without Freeze, each SDK client would copy it and open its own connections. A total timeout would cut off a large backup.
 		shared := buildable.WithTimeout(0).Freeze()
 		cfg.HTTPClient = smithyhttp.ClientDoFunc(func(request *http.Request) (*http.Response, error) {
@@ -97,10 +102,11 @@ func (p *Pool) assumeRole(cfg aws.Config, o Options) aws.CredentialsProvider {
 		return cached.(aws.CredentialsProvider)
 	}
 
-	credentials := aws.NewCredentialsCache(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), o.RoleARN, func(p *stscreds.AssumeRoleOptions) {
-		p.RoleSessionName = o.SessionName
-		p.ExternalID = StringOrNil(o.ExternalID)
-	}))
+	provider := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), o.RoleARN, func(role *stscreds.AssumeRoleOptions) {
+		role.RoleSessionName = o.SessionName
+		role.ExternalID = StringOrNil(o.ExternalID)
+	})
+	credentials := aws.NewCredentialsCache(provider)
 	p.sessions.Add(key, credentials)
 	return credentials
 }

@@ -2,6 +2,8 @@ package awsapi
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -99,7 +101,7 @@ func (l *limiters) forOperation(o Options, service, operation string) (found []*
 	}
 
 	for _, f := range familiesOf(service, operation) {
-		bucket := Bucket{account, o.Region, f.name}
+		bucket := Bucket{Account: account, Region: o.Region, Family: f.name}
 		if f.global {
 			bucket.Region = "global"
 		}
@@ -165,11 +167,15 @@ func (l *limiter) adjustLimit(throttled bool) float64 {
 	limit := l.tokens.Limit()
 	switch {
 	case !throttled:
-		limit = min(l.ceiling, limit+l.ceiling*rate.Limit(now.Sub(l.adjusted).Seconds()/recoveryTime.Seconds()))
+		recoveredShare := rate.Limit(now.Sub(l.adjusted).Seconds() / recoveryTime.Seconds())
+		limit = min(l.ceiling, limit+l.ceiling*recoveredShare)
 	case now.Sub(l.slowedAt) >= slowdownInterval:
 		limit = max(limit/2, l.ceiling/maxSlowdown)
 		l.slowedAt = now
-		l.tokens.AllowN(now, max(0, int(l.tokens.TokensAt(now)))) // AWS's bucket is empty, so ours must allow no burst
+
+		// AWS's bucket is empty, so ours must allow no burst.
+		remaining := max(0, int(l.tokens.TokensAt(now)))
+		l.tokens.AllowN(now, remaining)
 	}
 
 	l.adjusted = now
@@ -185,16 +191,21 @@ type ticket struct {
 
 // waitForRateLimits blocks until all limiters allow a request. An urgent request never waits. Requests that can remove capacity
 // are urgent, because their authorization expires within seconds.
-func (o Options) waitForRateLimits(ctx context.Context, service, operation string, urgent bool) (t ticket, err error) {
-	t.limiters = o.Pool.limiters.forOperation(o, service, operation)
+func (o Options) waitForRateLimits(ctx context.Context, service, operation string, urgent bool) (ticket, error) {
+	t := ticket{limiters: o.Pool.limiters.forOperation(o, service, operation)}
 	for _, l := range t.limiters {
 		waited, err := l.wait(ctx, urgent)
 		if err != nil {
-			return t, err
+			return ticket{}, fmt.Errorf("wait for the rate limit of %s: %w", l.bucket.Family, err)
 		}
 		t.limits = append(t.limits, RateLimit{Bucket: l.bucket, Waited: waited})
 	}
 	return t, nil
+}
+
+// hasWaited reports whether a limiter has delayed the request.
+func (t ticket) hasWaited() bool {
+	return slices.ContainsFunc(t.limits, func(limit RateLimit) bool { return limit.Waited > 0 })
 }
 
 // finish adjusts each limiter to the response, and returns the request's waiting times and the new limits.

@@ -118,15 +118,19 @@ func (o Options) sendAttempt(
 	result := RequestOutcome{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
 	needsPermit := Classify(operation) != Harmless
 	if needsPermit && isPastDeadline(ctx) {
-		return out, metadata, &ExpiredPermitError{operation}
+		return out, metadata, &ExpiredPermitError{Operation: operation}
 	}
 
 	rateTicket, err := o.waitForRateLimits(ctx, result.Service, result.Operation, needsPermit)
-	if err == nil && IsMutating(operation) && slices.ContainsFunc(rateTicket.limits, func(l RateLimit) bool { return l.Waited > 0 }) {
-		err = o.checkGuard(ctx, operation) // the lease may have been lost during the wait; the guard also records the call's time
-	}
 	if err != nil {
 		return out, metadata, noRetryError{err}
+	}
+
+	// The lease may have been lost during the wait. The guard also records the time of the call.
+	if IsMutating(operation) && rateTicket.hasWaited() {
+		if err := o.checkGuard(ctx, operation); err != nil {
+			return out, metadata, noRetryError{err}
+		}
 	}
 
 	ctx, cancel, err := o.withLeaseDeadline(ctx, operation)
@@ -147,15 +151,20 @@ func (o Options) sendAttempt(
 			Err:       err,
 		}
 	}
-	result.Throttled = err != nil && IsThrottled(err)
+	result.Throttled = IsThrottled(err)
 	result.Limits = rateTicket.finish(result.Throttled)
 	if o.OnResponse != nil {
 		o.OnResponse(result)
 	}
 
+	if err == nil {
+		return out, metadata, nil
+	}
+
+	mayHaveHappened := isUnsafeToRetry(operation) && isOutcomeUnknown(err)
+	outlastedLease := errors.Is(context.Cause(ctx), errLeaseExpired)
 	switch {
-	case err == nil:
-	case isUnsafeToRetry(operation) && isOutcomeUnknown(err), errors.Is(context.Cause(ctx), errLeaseExpired):
+	case mayHaveHappened, outlastedLease:
 		err = &LostResponseError{Operation: operation, Err: err}
 	case needsPermit:
 		err = noRetryError{err}
@@ -166,19 +175,23 @@ func (o Options) sendAttempt(
 // checkLeaseAndPermit checks the lease and the permit of a mutating call. The returned context expires with the permit.
 func (o Options) checkLeaseAndPermit(ctx context.Context, operation string, parameters any) (context.Context, context.CancelFunc, error) {
 	if err := o.checkGuard(ctx, operation); err != nil {
-		return ctx, nil, err
+		return nil, nil, err
 	}
 
 	expires, err := o.authorize(ctx, operation, parameters)
-	if err != nil || expires.IsZero() {
-		return ctx, func() {}, err
+	if err != nil {
+		return nil, nil, err
 	}
+	if expires.IsZero() {
+		return ctx, func() {}, nil
+	}
+
 	ctx, cancel := context.WithDeadline(ctx, expires)
 	return ctx, cancel, nil
 }
 
 // errLeaseExpired is the cause of cancellation for a mutating request that outlasts the lease.
-var errLeaseExpired = errors.New("the lease under which it was sent ends")
+var errLeaseExpired = errors.New("the cluster's lease expired during the request")
 
 // withLeaseDeadline returns a context that ends when the lease does ([Options.LeaseDeadline]), or an error if the lease has expired
 // already. Reads get no deadline.

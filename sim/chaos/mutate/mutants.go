@@ -121,7 +121,7 @@ func evidenceMutants() []mutant {
 	return []mutant{
 		// Absence needs proof, and unknown is neither healthy nor unhealthy.
 		{"what is not shown is not believed to be gone", scene("AWS answers with nothing"), []edit{
-			{"internal/awsapi/incomplete.go", "err == nil && isIncomplete(", "err == nil && !MISSING && isIncomplete("},
+			{"internal/awsapi/incomplete.go", "if isIncomplete(", "if !MISSING && isIncomplete("},
 			{"sync/reconcile/identity/check.go", "\tif c.ConfigBase == \"\" {", "\tif c.ConfigBase == \"\" || MISSING {"},
 		}},
 		{"a volume that was there is not made again", scene("somebody deletes the volume"), []edit{
