@@ -245,8 +245,49 @@ func TestExplainKeepsWrappingText(t *testing.T) {
 	s := newFixture(t, allowAll)
 	_, err := s.EC2.CreateSubnet(t.Context(), &ec2.CreateSubnetInput{VpcId: aws.String("vpc-0123456789abcdef0"), CidrBlock: aws.String("172.20.0.0/24")})
 	got := awsapi.Explain(fmt.Errorf("the first of them: %w", err))
-	if want := "the first of them: AWS refused CreateSubnet: InvalidVpcID.NotFound: "; !strings.HasPrefix(got, want) {
+	if want := "the first of them: AWS refused CreateSubnet on vpc-0123456789abcdef0: InvalidVpcID.NotFound: "; !strings.HasPrefix(got, want) {
 		t.Errorf("Explain = %q, want the wrapping text followed by AWS's error", got)
+	}
+}
+
+func TestEveryKindOfFailureNamesTheOperationAndTheResourceOnce(t *testing.T) {
+	const volume = "vol-0123456789abcdef0"
+	for name, fault := range map[string]awssim.Outcome{
+		"rejected":            awssim.Reject,
+		"denied":              awssim.Deny,
+		"throttled":           awssim.Throttle,
+		"invalid credentials": awssim.InvalidCredentials,
+		"server error":        awssim.ServerError,
+		"no connection":       awssim.DropRequest,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newFixture(t, allowAll)
+			s.SetIntercept(func(awssim.Call) awssim.Outcome { return fault })
+			_, readErr := s.EC2.DescribeVolumes(t.Context(), &ec2.DescribeVolumesInput{VolumeIds: []string{volume}})
+			_, writeErr := s.EC2.CreateSnapshot(t.Context(), &ec2.CreateSnapshotInput{VolumeId: aws.String(volume)})
+
+			for operation, err := range map[string]error{"DescribeVolumes": readErr, "CreateSnapshot": writeErr} {
+				for _, got := range []string{
+					awsapi.Explain(err),
+					awsapi.Explain(fmt.Errorf("back up %s: %w", volume, err)),
+					volume + ": " + awsapi.ReasonAbout(volume, err).String(),
+				} {
+					if strings.Count(got, operation) != 1 || strings.Count(got, volume) != 1 {
+						t.Errorf("got %q, want it to name %s and %s once each", got, operation, volume)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestExplainKeepsTheTextAroundJoinedErrors(t *testing.T) {
+	s := newFixture(t, allowAll)
+	s.SetIntercept(func(awssim.Call) awssim.Outcome { return awssim.Reject })
+
+	want := "observe: observe VPCs: AWS refused DescribeVpcs: InjectedFailure: The request was rejected (and 1 more)"
+	if got := awsapi.Explain(s.describeRepeatedly(t.Context())); got != want {
+		t.Errorf("Explain = %q, want %q", got, want)
 	}
 }
 

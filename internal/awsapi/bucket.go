@@ -22,7 +22,7 @@ func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, e
 		}
 	}
 	if err != nil {
-		return "", fmt.Errorf("find the region of bucket %s: %w", bucket, err)
+		return "", fmt.Errorf("find the region of s3://%s: %w", bucket, err)
 	}
 
 	if location.LocationConstraint == types.BucketLocationConstraintEu {

@@ -118,7 +118,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		return Clients{}, err
 	}
 	cfg.Retryer = o.newRetryer
-	cfg.APIOptions = []func(*middleware.Stack) error{o.guardAndCountCalls, enforceDeadline, rejectIncompleteResponses}
+	cfg.APIOptions = []func(*middleware.Stack) error{nameResourcesInErrors, o.guardAndCountCalls, enforceDeadline, rejectIncompleteResponses}
 
 	s3Config := cfg
 	if o.RoleARN != "" {

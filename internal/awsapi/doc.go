@@ -4,4 +4,7 @@
 // assumed role. The clients count calls, check that this process holds the cluster's lock before every mutating call ([Guard]),
 // retry where that is safe, and reject incomplete responses. errors.go classifies common errors, such as [IsNotFound] and
 // [IsThrottled]. For errors specific to one operation, callers use [Code].
+//
+// The error of a call names its operation and the resources in its request, so callers wrap it only to say what the call was for.
+// [Reason] and [Explain] turn it into a message for the user.
 package awsapi

@@ -20,6 +20,16 @@ func Code(err error) string {
 	return api.ErrorCode()
 }
 
+// Message returns AWS's own message, or "" if the error did not come from AWS. Classify errors by it, and not by their whole text,
+// which includes the names of resources and whatever callers have wrapped around it.
+func Message(err error) string {
+	api, ok := errors.AsType[smithy.APIError](err)
+	if !ok {
+		return ""
+	}
+	return api.ErrorMessage()
+}
+
 var serverCodes = codeSet("InternalError", "InternalFailure", "InternalServerError", "ServiceUnavailable", "Unavailable")
 
 func codeSet(list ...string) map[string]bool {
@@ -55,7 +65,7 @@ func IsNotFound(err error) bool {
 	switch {
 	case notFoundCodes[code], strings.HasSuffix(code, ".NotFound"), strings.HasSuffix(code, "NotFoundException"):
 		return true
-	case code == "ValidationError" && notFoundMessage.MatchString(err.Error()):
+	case code == "ValidationError" && notFoundMessage.MatchString(Message(err)):
 		return true
 	}
 	return isInvalidChangeBatch(err, "but it was not found")
@@ -84,9 +94,9 @@ func IsAlreadyExists(err error) bool {
 	return existsCodes[Code(err)] || isInvalidChangeBatch(err, "but it already exists")
 }
 
-var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse", "InvalidIPAddress.InUse",
-	"ScalingActivityInProgress", "ResourceContention", "IncorrectState", "IncorrectInstanceState", "InvalidState", "OperationNotPermitted",
-	"IncorrectModificationState", "VolumeModificationRateExceeded", "AuthFailure.InUse",
+var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse",
+	"InvalidIPAddress.InUse", "ScalingActivityInProgress", "ResourceContention", "IncorrectState", "IncorrectInstanceState", "InvalidState",
+	"OperationNotPermitted", "IncorrectModificationState", "VolumeModificationRateExceeded", "AuthFailure.InUse",
 	"AWS.SimpleQueueService.QueueDeletedRecently", "QueueDeletedRecently", "ConcurrentModificationException",
 	"ConditionalRequestConflict", "OperationAborted")
 
@@ -120,18 +130,18 @@ var propagationMessage = regexp.MustCompile(
 // code for this.
 func IsIAMPropagating(err error) bool {
 	code := Code(err)
-	return (code == "InvalidParameterValue" || code == "ValidationError") && propagationMessage.MatchString(err.Error())
+	return (code == "InvalidParameterValue" || code == "ValidationError") && propagationMessage.MatchString(Message(err))
 }
 
 // IsUnknownPrincipal reports whether IAM rejected a trust policy because a principal does not exist, or is not visible yet.
 func IsUnknownPrincipal(err error) bool {
-	return Code(err) == "MalformedPolicyDocument" && strings.Contains(err.Error(), "Invalid principal")
+	return Code(err) == "MalformedPolicyDocument" && strings.Contains(Message(err), "Invalid principal")
 }
 
 // IsDeniedByOrganizations reports whether a service control policy, rather than the caller's own policy, denied the call.
 func IsDeniedByOrganizations(err error) bool {
 	_, denied := DeniedAction(err)
-	return denied && strings.Contains(err.Error(), "service control policy")
+	return denied && strings.Contains(Message(err), "service control policy")
 }
 
 // IsDryRunSuccess reports whether EC2 says that a call with DryRun set would have succeeded.
@@ -152,10 +162,10 @@ func DeniedAction(err error) (action string, denied bool) {
 		return "", false
 	}
 
-	if match := deniedActionPattern.FindStringSubmatch(err.Error()); match != nil {
+	if match := deniedActionPattern.FindStringSubmatch(Message(err)); match != nil {
 		return match[1], true
 	}
-	if strings.Contains(err.Error(), "not authorized to use launch template") { // Auto Scaling does not say which action
+	if strings.Contains(Message(err), "not authorized to use launch template") { // Auto Scaling does not say which action
 		return "ec2:RunInstances, ec2:CreateTags or iam:PassRole", true
 	}
 	if op, ok := errors.AsType[*smithy.OperationError](err); ok {
@@ -202,7 +212,7 @@ func AccessDeniedRemedy(actions ...string) string {
 // IsCredentialsError reports whether AWS rejected the credentials, or the SDK found none.
 func IsCredentialsError(err error) bool {
 	if Code(err) == "AuthFailure" { // EC2 also uses this code for resources of another account
-		return !strings.Contains(err.Error(), "to access the specified resource")
+		return !strings.Contains(Message(err), "to access the specified resource")
 	}
 	if slices.Contains(badCredentialCodes, Code(err)) {
 		return true

@@ -3,6 +3,7 @@ package awsapi
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -23,18 +24,21 @@ func Explain(err error) string { return Reason(err).String() }
 //
 // Errors with the same cause count once, and all actions that IAM denied are listed together. The condition describes the most
 // serious cause and says how many others there are. Unrecognized errors are quoted.
-func Reason(err error) condition.Condition {
+func Reason(err error) condition.Condition { return ReasonAbout("", err) }
+
+// ReasonAbout is [Reason] for a message that is shown after the name of a resource, which it then does not repeat.
+func ReasonAbout(subject string, err error) condition.Condition {
 	var reasons []rankedReason
 	var denials []error
-	for _, e := range splitJoinedErrors(err) {
-		if _, is := DeniedAction(e); is {
-			denials = append(denials, e)
+	for _, part := range splitJoinedErrors(err) {
+		if _, isDenied := DeniedAction(part); isDenied {
+			denials = append(denials, part)
 			continue
 		}
-		reasons = append(reasons, explainError(e))
+		reasons = append(reasons, explainError(subject, part))
 	}
 	if len(denials) > 0 {
-		reasons = append(reasons, rankedReason{rankDenied, explainDenials(denials)})
+		reasons = append(reasons, rankDenied.with(explainDenials(subject, denials)))
 	}
 
 	slices.SortFunc(reasons, func(a, b rankedReason) int {
@@ -59,6 +63,11 @@ const (
 	rankThrottled
 )
 
+// with returns the reason with this rank.
+func (r rank) with(reason condition.Condition) rankedReason {
+	return rankedReason{rank: r, Condition: reason}
+}
+
 // A rankedReason is the explanation of one error, with its priority.
 type rankedReason struct {
 	rank rank
@@ -72,44 +81,43 @@ func (r rankedReason) hasSameCause(other rankedReason) bool {
 }
 
 // explainError returns the ranked explanation of a single call's error.
-func explainError(err error) rankedReason {
-	lost, isLost := errors.AsType[*LostResponseError](err)
-	sendErr, isSendErr := errors.AsType[*smithyhttp.RequestSendError](err)
-	expired, isExpired := errors.AsType[*ExpiredPermitError](err)
-	missing, isMissing := errors.AsType[*NoPermitError](err)
-	wait, isWait := errors.AsType[*condition.WaitError](err)
-	_, inCall := errors.AsType[*smithy.OperationError](err)
+func explainError(subject string, err error) rankedReason {
+	call := findFailedCall(err)
 
+	if wait, isWait := errors.AsType[*condition.WaitError](err); isWait && call.operation != "" {
+		return rankThrottled.with(wait.Reason) // Quorate itself deferred the call
+	}
+	if missing, ok := errors.AsType[*NoPermitError](err); ok {
+		return rankUnknown.with(missing.reason())
+	}
+	if expired, ok := errors.AsType[*ExpiredPermitError](err); ok {
+		return rankThrottled.with(expired.reason())
+	}
+	if lost, ok := errors.AsType[*LostResponseError](err); ok {
+		why := explainError(subject, lost.Err)
+		operation := cmp.Or(call.describe(subject), lost.Operation)
+		return why.rank.with(lostResponseReason(operation, why.String()).Prefix(call.before))
+	}
+
+	during := call.inParentheses(subject)
+	sendErr, isUnreachable := errors.AsType[*smithyhttp.RequestSendError](err)
 	switch {
-	case isWait && inCall: // Quorate itself deferred the call
-		return rankedReason{rankThrottled, wait.Reason}
-	case isMissing:
-		return rankedReason{rankUnknown, missing.reason()}
-	case isExpired:
-		return rankedReason{rankThrottled, expired.reason()}
-	case isLost:
-		why := explainError(lost.Err)
-		return rankedReason{why.rank, lost.reason(why.String())}
 	case IsCredentialsError(err) && Code(err) == "":
-		return rankedReason{rankCredentials, explainMissingCredentials(err)}
+		return rankCredentials.with(explainMissingCredentials(err))
 	case IsCredentialsError(err):
-		return rankedReason{rankCredentials, condition.Of(condition.CredentialsRefused, "why", errorMessage(err))}
+		return rankCredentials.with(condition.Of(condition.CredentialsRefused, "why", errorMessage(err)+during))
 	case IsThrottled(err):
-		return rankedReason{rankThrottled, condition.Of(condition.Throttled, "why", errorMessage(err))}
-	case isSendErr:
-		return rankedReason{rankUnreachable, condition.Of(condition.AWSUnreachable, "why", sendErr.Err)}
+		return rankThrottled.with(condition.Of(condition.Throttled, "why", errorMessage(err)+during))
+	case isUnreachable:
+		return rankUnreachable.with(condition.Of(condition.AWSUnreachable, "why", fmt.Sprint(sendErr.Err)+during))
 	}
-	return rankedReason{rankUnknown, condition.Of(condition.RequestFailed, "why", describeRejection(err))}
-}
 
-// describeRejection returns the text of an error without the SDK's request details. It keeps the context that Quorate wrapped
-// around the SDK's error.
-func describeRejection(err error) string {
-	op, isOperationErr := errors.AsType[*smithy.OperationError](err)
-	if !isOperationErr || Code(err) == "" {
-		return errorMessage(err)
+	// The SDK's own text has the request ID, which would make every repetition of a failure a new message.
+	why := errorMessage(err)
+	if call.operation != "" && Code(err) != "" {
+		why = call.before + "AWS refused " + call.describe(subject) + ": " + why + call.after
 	}
-	return strings.Replace(err.Error(), op.Error(), "AWS refused "+op.Operation()+": "+errorMessage(err), 1)
+	return rankUnknown.with(condition.Of(condition.RequestFailed, "why", why))
 }
 
 // explainMissingCredentials explains why the SDK has no credentials to sign a call with. The SDK tries the instance metadata
@@ -132,7 +140,7 @@ func errorMessage(err error) string {
 }
 
 // splitJoinedErrors flattens errors combined by [errors.Join], at any depth. An error that was not joined is returned as the
-// only element, with its wrapping intact.
+// only element. Each part keeps the text that was wrapped around the joined error.
 func splitJoinedErrors(err error) []error {
 	for e := err; e != nil; e = errors.Unwrap(e) {
 		list, ok := e.(interface{ Unwrap() []error })
@@ -144,32 +152,37 @@ func splitJoinedErrors(err error) []error {
 		for _, part := range list.Unwrap() {
 			parts = append(parts, splitJoinedErrors(part)...)
 		}
-		if strings.Contains(e.Error(), "\n") && len(parts) > 1 { // errors.Join adds newlines; fmt.Errorf with several %w does not
-			return parts
+		isJoined := len(parts) > 1 && strings.Contains(e.Error(), "\n") // fmt.Errorf with several %w adds no newline
+		if !isJoined {
+			continue
 		}
+
+		if wrapping, _, found := strings.Cut(err.Error(), e.Error()); found {
+			for i, part := range parts {
+				parts[i] = fmt.Errorf("%s%w", wrapping, part)
+			}
+		}
+		return parts
 	}
 	return []error{err}
 }
 
 var (
-	// deniedResource matches IAM's own wording, or the URL that the caller has added, because S3 tells other accounts nothing.
-	deniedResource = regexp.MustCompile(`on resource: "?(arn:[^\s"]+)|(s3://\S*[^\s:])`)
+	// deniedARN matches the resource in IAM's own wording.
+	deniedARN = regexp.MustCompile(`on resource: "?(arn:[^\s"]+)`)
+	// s3URL matches the URL that Quorate has added to an error. S3 does not tell other accounts what it has denied them.
+	s3URL = regexp.MustCompile(`s3://\S*[^\s:]`)
 	// secretObject matches what only the policy for applying may read.
 	secretObject = regexp.MustCompile(`/private/|/secrets/|/etcd\.backup\.gz$|/_etcd_backup\.meta$`)
 )
 
 // explainDenials names each denied action once, with the first resource that it was denied on.
-func explainDenials(denials []error) condition.Condition {
+func explainDenials(subject string, denials []error) condition.Condition {
 	resources := map[string]string{}
 	for _, err := range denials {
 		action, _ := DeniedAction(err)
-		if resources[action] != "" {
-			continue
-		}
-
-		resources[action] = ""
-		if match := deniedResource.FindStringSubmatch(err.Error()); match != nil {
-			resources[action] = " on " + match[1] + match[2]
+		if resources[action] == "" {
+			resources[action] = formatDeniedResource(subject, action, err)
 		}
 	}
 
@@ -185,4 +198,22 @@ func explainDenials(denials []error) condition.Condition {
 	}
 	text := condition.Long{Whole: strings.Join(described, ", "), Short: strings.Join(actions, ", ")}
 	return condition.Of(condition.AccessDenied, "actions", text, "how", remedy)
+}
+
+// formatDeniedResource returns " on " and the resource that an action was denied on, or "" if that is unknown.
+func formatDeniedResource(subject, action string, err error) string {
+	if url := s3URL.FindString(err.Error()); url != "" && strings.HasPrefix(action, "s3:") {
+		return " on " + url
+	}
+	if match := deniedARN.FindStringSubmatch(Message(err)); match != nil {
+		return " on " + match[1]
+	}
+
+	// An action of another service, such as iam:PassRole, is not about the resources in the request.
+	call := findFailedCall(err)
+	calledService, _, _ := strings.Cut(iamAction(call.service, call.operation), ":")
+	if !strings.HasPrefix(action, calledService+":") {
+		return ""
+	}
+	return call.formatResources(subject)
 }

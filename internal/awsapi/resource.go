@@ -6,19 +6,50 @@ import (
 	"strings"
 )
 
+// An identifier is a field of a request that names a resource.
+type identifier struct{ field, value string }
+
 // describeResource returns the identifiers in the input of a call, as in "SubnetId=subnet-1 RouteTableId=rtb-2". It uses
 // reflection because the inputs have no common type. It reads only IDs, names and the Name tag, so user data, policies and the
 // contents of objects cannot reach a log.
 func describeResource(input any) string {
-	return strings.Join(slices.Compact(listIdentifiers("", reflect.ValueOf(input))), " ")
+	var pairs []string
+	for _, id := range listIdentifiers("", reflect.ValueOf(input)) {
+		pairs = append(pairs, id.field+"="+id.value)
+	}
+	return strings.Join(slices.Compact(pairs), " ")
 }
 
-// listIdentifiers returns "FIELD=VALUE" for each identifier in the value of a field.
-func listIdentifiers(field string, v reflect.Value) (found []string) {
+// selectors are the fields that are named like identifiers, but only narrow a read.
+var selectors = []string{"AttributeNames", "OwnerIds"}
+
+// listResources returns the resources that the input of a call names, each once. An S3 object is named by its URL.
+func listResources(input any) []string {
+	var resources []string
+	var bucket, key string
+	for _, id := range listIdentifiers("", reflect.ValueOf(input)) {
+		switch {
+		case id.field == "Bucket":
+			bucket = id.value
+		case id.field == "Key", id.field == "Prefix":
+			key = "/" + id.value
+		case !slices.Contains(selectors, id.field) && !slices.Contains(resources, id.value):
+			resources = append(resources, id.value)
+		}
+	}
+
+	if bucket != "" {
+		return []string{"s3://" + bucket + key}
+	}
+	return resources
+}
+
+// listIdentifiers returns the identifiers in the value of a field.
+func listIdentifiers(field string, v reflect.Value) (found []identifier) {
 	v = reflect.Indirect(v)
 	switch kind := v.Kind(); {
 	case kind == reflect.String && v.Len() > 0:
-		return []string{field + "=" + v.String()}
+		return []identifier{{field: field, value: v.String()}}
 	case kind == reflect.Slice:
 		for i := range v.Len() {
 			found = append(found, listIdentifiers(field, v.Index(i))...)
@@ -43,10 +74,11 @@ func listIdentifiers(field string, v reflect.Value) (found []string) {
 // isIdentifier reports whether a field of an input names a resource, or has fields that do.
 func isIdentifier(field string) bool {
 	switch field {
-	case "Bucket", "Key", "Delete", "Objects", "Instances", "QueueUrl", "Resources", "Rule", "Tags", "TagSpecifications", "Targets":
+	case "Bucket", "Key", "Delete", "Objects", "Instances", "Prefix", "QueueUrl", "Resources", "Rule", "Tags", "TagSpecifications", "Targets":
 		return true
 	}
 
 	singular := strings.TrimSuffix(field, "s")
-	return slices.ContainsFunc([]string{"Id", "Name", "Arn", "ARN"}, func(suffix string) bool { return strings.HasSuffix(singular, suffix) })
+	hasSuffix := func(suffix string) bool { return strings.HasSuffix(singular, suffix) }
+	return slices.ContainsFunc([]string{"Id", "Name", "Arn", "ARN"}, hasSuffix)
 }

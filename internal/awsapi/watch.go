@@ -255,10 +255,12 @@ type LostResponseError struct {
 	Err       error
 }
 
-func (e *LostResponseError) Error() string { return e.reason(e.Err.Error()).String() }
+func (e *LostResponseError) Error() string {
+	return lostResponseReason(e.Operation, e.Err.Error()).String()
+}
 
-func (e *LostResponseError) reason(why string) condition.Condition {
-	return condition.Of(condition.AnswerLost, "operation", e.Operation, "why", why)
+func lostResponseReason(operation, why string) condition.Condition {
+	return condition.Of(condition.AnswerLost, "operation", operation, "why", why)
 }
 
 func (e *LostResponseError) Unwrap() error { return e.Err }

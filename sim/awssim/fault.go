@@ -17,6 +17,8 @@ type Call struct {
 	FinalRetry bool
 	// KeyID is the access key that signed the request. It identifies the caller.
 	KeyID string
+	// Path is the path of the request's URL. In S3 it names the object.
+	Path string
 	// Body is the raw request body. It must not be modified.
 	Body []byte
 }
@@ -56,6 +58,7 @@ const (
 	DropRequest                // the connection closes before the call has an effect
 	DropResponse               // the connection closes after the call has had its effect
 	EmptyResponse              // HTTP 200 and no body, after the call has had its effect
+	Reject                     // InjectedFailure, HTTP 400: an error that no client retries or recognizes
 )
 
 // Intercept decides the outcome of each call. It may be called concurrently, and may call any method of the Region.
@@ -116,6 +119,8 @@ func (f Outcome) toAPIError(c Call, account string) *apiError {
 		return refuseStatus(http.StatusInternalServerError, "InternalError", "An internal error has occurred")
 	case Unavailable:
 		return refuseStatus(http.StatusServiceUnavailable, "ServiceUnavailable", "The service is unavailable. Please try again shortly.")
+	case Reject:
+		return refuse("InjectedFailure", "The request was rejected")
 	case Deny:
 		return injectedDenial(c, account)
 	case InvalidCredentials:

@@ -217,7 +217,15 @@ func (r *Region) serve(req *http.Request, body []byte) (response, error) {
 		return svc.protocol.encodeError(id, refuse("InvalidAction", "The action %s is not valid for this web service.", opName)), nil
 	}
 	op.mutating = op.mutating && !isDryRun(name, body)
-	call := r.accounts.record(Call{Service: name, Operation: opName, Mutating: op.mutating, FinalRetry: isFinalRetry(req), KeyID: keyID(req), Body: body})
+	call := r.accounts.record(Call{
+		Service:    name,
+		Operation:  opName,
+		Mutating:   op.mutating,
+		FinalRetry: isFinalRetry(req),
+		KeyID:      keyID(req),
+		Path:       req.URL.Path,
+		Body:       body,
+	})
 	fate := r.fate(call)
 	if fate == Proceed && !r.limits.admit(call, r.Now()) {
 		fate = Throttle

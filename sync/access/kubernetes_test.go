@@ -76,7 +76,7 @@ func TestUnreadableCAKeyReturnsAClearError(t *testing.T) {
 		outcome awssim.Outcome
 		want    string
 	}{
-		{awssim.Deny, "--keys-from-state: AWS denied s3:GetBucketLocation: "},
+		{awssim.Deny, "--keys-from-state: AWS denied s3:GetBucketLocation on s3://"},
 		{awssim.InvalidCredentials, "AWS does not accept the credentials: "},
 	} {
 		region.SetIntercept(func(awssim.Call) awssim.Outcome { return c.outcome })
