@@ -3,6 +3,7 @@ package resource
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -21,15 +22,15 @@ var alarmBusy = BusyWith("the alarm")
 func (e env) alarms() kindHandler {
 	a := alarms{e}
 	return newKindHandler(handler[topology.Alarm]{
-		// PutMetricAlarm would overwrite an alarm that the cluster does not own, so check the name first.
-		create: func(ctx context.Context, t task[topology.Alarm]) (string, error) {
-			if err := a.checkNameAvailable(ctx, t.want); err != nil {
-				return "", err
-			}
-			return t.want.Name, a.putAlarm(ctx, t)
-		},
+		create:     a.create,
 		updateTags: a.updateTags,
-		fields:     []fieldUpdater[topology.Alarm]{{"*", a.putAlarm, onChange}},
+		updaters: []fieldUpdater[topology.Alarm]{
+			{
+				fields: []string{anyField},
+				update: a.putAlarm,
+				when:   onChange,
+			},
+		},
 		remove: sdkCall(a.clients.CloudWatch.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) {
 			in.AlarmNames = []string{t.have.Name}
 		}),
@@ -40,11 +41,26 @@ func (e env) alarms() kindHandler {
 
 type alarms struct{ env }
 
+func (a alarms) create(ctx context.Context, t task[topology.Alarm]) (string, error) {
+	// PutMetricAlarm would overwrite an alarm that the cluster does not own.
+	if err := a.checkNameAvailable(ctx, t.want); err != nil {
+		return "", err
+	}
+
+	if err := a.putAlarm(ctx, t); err != nil {
+		return "", err
+	}
+	return t.want.Name, nil
+}
+
 // checkNameAvailable returns an error if an alarm with the desired name exists without the cluster's ownership tag.
 func (a alarms) checkNameAvailable(ctx context.Context, want topology.Alarm) error {
 	arn, err := a.findARN(ctx, want.Name)
-	if err != nil || arn == nil {
-		return err
+	if err != nil {
+		return fmt.Errorf("check whether the name is taken: %w", err)
+	}
+	if arn == nil {
+		return nil
 	}
 
 	tags, err := a.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: arn})
@@ -60,8 +76,11 @@ func (a alarms) checkNameAvailable(ctx context.Context, want topology.Alarm) err
 // findARN returns the ARN of the named alarm, or nil if the alarm does not exist.
 func (a alarms) findARN(ctx context.Context, name string) (*string, error) {
 	out, err := a.clients.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{AlarmNames: []string{name}})
-	if err != nil || len(out.MetricAlarms) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(out.MetricAlarms) == 0 {
+		return nil, nil
 	}
 	return out.MetricAlarms[0].AlarmArn, nil
 }
@@ -99,23 +118,29 @@ func dimensionsOf(t task[topology.Alarm]) []cwtypes.Dimension {
 		return []cwtypes.Dimension{{Name: aws.String("AutoScalingGroupName"), Value: &watched}}
 	}
 
+	targetGroup := lastARNField(watched)
 	_, balancer, _ := strings.Cut(aws.ToString(t.idOf(t.want.LoadBalancer)), ":loadbalancer/")
 	return []cwtypes.Dimension{
-		{Name: aws.String("TargetGroup"), Value: aws.String(watched[strings.LastIndex(watched, ":")+1:])},
+		{Name: aws.String("TargetGroup"), Value: &targetGroup},
 		{Name: aws.String("LoadBalancer"), Value: &balancer},
 	}
 }
 
 func (a alarms) updateTags(ctx context.Context, name string, tags tagChange) error {
 	arn, err := a.findARN(ctx, name)
-	if err == nil && arn == nil {
-		err = condition.Wait(NotVisibleYet("the alarm"))
+	if err != nil {
+		return fmt.Errorf("find the alarm to tag: %w", err)
 	}
-	if err == nil {
-		_, err = a.clients.CloudWatch.TagResource(ctx, &cloudwatch.TagResourceInput{ResourceARN: arn, Tags: alarmTags(tags.set)})
+	if arn == nil {
+		return condition.Wait(NotVisibleYet("the alarm"))
 	}
+
+	_, err = a.clients.CloudWatch.TagResource(ctx, &cloudwatch.TagResourceInput{ResourceARN: arn, Tags: alarmTags(tags.set)})
 	return err
 }
+
+// lastARNField returns what follows the last colon of an ARN, such as the name of a queue.
+func lastARNField(arn string) string { return arn[strings.LastIndex(arn, ":")+1:] }
 
 func alarmTags(tags topology.Tags) []cwtypes.Tag {
 	return awsapi.TagList(tags, func(key, value *string) cwtypes.Tag { return cwtypes.Tag{Key: key, Value: value} })

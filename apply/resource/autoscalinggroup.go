@@ -3,6 +3,7 @@ package resource
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -29,24 +30,59 @@ func (e env) autoScalingGroups() kindHandler {
 		create: g.create,
 		adopt:  g.adopt,
 		updateTags: func(ctx context.Context, group string, tags tagChange) error {
-			return g.updateTags(ctx, group, tags, true)
+			return g.updateTags(ctx, group, tags, inheritedByInstances)
 		},
 		// Scaling processes are suspended before the new settings are written and resumed afterwards, so that a process that
 		// should be suspended never acts on the new settings.
-		fields: []fieldUpdater[topology.AutoScalingGroup]{
-			{"suspendedProcesses", func(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-				return g.Suspend(ctx, t.id, difference(t.want.SuspendedProcesses, t.have.SuspendedProcesses))
-			}, onCreateAndChange},
-			{"max", g.checkNewMaxSize, onChange},
-			{"warmPool", g.removeWarmPool, onChange},
-			{"min max protectFromScaleIn maxInstanceLifetime capacityRebalance balancerHealth subnets mixed", g.updateSettings, onChange},
-			{"targetGroups", g.setTargetGroups, onChange},
-			{"classicLoadBalancers", g.setClassicELBs, onChange},
-			{"metrics", g.setMetrics, onCreateAndChange},
-			{"suspendedProcesses", func(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-				return g.Resume(ctx, t.id, difference(t.have.SuspendedProcesses, t.want.SuspendedProcesses))
-			}, onChange},
-			{"warmPool", g.putWarmPool, onCreateAndChange},
+		updaters: []fieldUpdater[topology.AutoScalingGroup]{
+			{
+				fields: []string{"suspendedProcesses"},
+				update: g.suspendWanted,
+				when:   onCreateAndChange,
+			},
+			{
+				fields: []string{"max"},
+				update: g.checkNewMaxSize,
+				when:   onChange,
+			},
+			{
+				fields: []string{"warmPool"},
+				update: g.removeWarmPool,
+				when:   onChange,
+			},
+			{
+				fields: []string{
+					"min", "max", "protectFromScaleIn", "maxInstanceLifetime",
+					"capacityRebalance", "balancerHealth", "subnets", "mixed",
+				},
+				update: g.updateSettings,
+				when:   onChange,
+			},
+			{
+				fields: []string{"targetGroups"},
+				update: g.setTargetGroups,
+				when:   onChange,
+			},
+			{
+				fields: []string{"classicLoadBalancers"},
+				update: g.setClassicELBs,
+				when:   onChange,
+			},
+			{
+				fields: []string{"metrics"},
+				update: g.setMetrics,
+				when:   onCreateAndChange,
+			},
+			{
+				fields: []string{"suspendedProcesses"},
+				update: g.resumeUnwanted,
+				when:   onChange,
+			},
+			{
+				fields: []string{"warmPool"},
+				update: g.putWarmPool,
+				when:   onCreateAndChange,
+			},
 		},
 		remove: func(context.Context, task[topology.AutoScalingGroup]) error {
 			return errors.New("only apply/node deletes a group, because its instances go with it")
@@ -63,7 +99,7 @@ type Groups struct {
 }
 
 func newGroups(e env) Groups {
-	return Groups{e.clients.AutoScaling, e.clients.EC2, e.cluster}
+	return Groups{api: e.clients.AutoScaling, ec2: e.clients.EC2, cluster: e.cluster}
 }
 
 // create creates the group, which follows $Latest of its launch template. The desired capacity is set only here.
@@ -89,12 +125,15 @@ func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (
 		NewInstancesProtectedFromScaleIn: &want.ProtectFromScaleIn,
 		CapacityRebalance:                &want.CapacityRebalance,
 		MaxInstanceLifetime:              awsapi.Int32OrNil(want.MaxInstanceLifetime),
-		Tags:                             groupTags(want.Name, want.Tags, true),
+		Tags:                             groupTags(want.Name, want.Tags, inheritedByInstances),
 	})
-	if err != nil && IsPropagating(err) {
-		return "", condition.Wait(NotVisibleYet("the new instance profile or template"))
+	if IsPropagating(err) {
+		return "", condition.Wait(NotVisibleYet("the new instance profile or launch template"))
 	}
-	return want.Name, WaitIfBusy(err, NotVisibleYet("all that the group needs"))
+	if err != nil {
+		return "", WaitIfBusy(err, NotVisibleYet("a resource that the group needs"))
+	}
+	return want.Name, nil
 }
 
 // IsPropagating reports whether Auto Scaling rejected a launch template because a new IAM or EC2 resource has not propagated
@@ -107,13 +146,13 @@ func IsPropagating(err error) bool {
 		return false // Quorate does not create AMIs, so waiting would not help
 	}
 
-	text := strings.ToLower(err.Error())
+	text := strings.ToLower(awsapi.Message(err))
 	return awsapi.IsIAMPropagating(err) || strings.Contains(text, "does not exist")
 }
 
 // isImageMissing reports whether Auto Scaling rejected a launch template version because of its AMI.
 func isImageMissing(err error) bool {
-	text := strings.ToLower(err.Error())
+	text := strings.ToLower(awsapi.Message(err))
 	return awsapi.Code(err) == "ValidationError" && (strings.Contains(text, "image id") || strings.Contains(text, "ami id"))
 }
 
@@ -122,9 +161,9 @@ func isImageMissing(err error) bool {
 func IsTemplateRefused(err error) bool {
 	switch awsapi.Code(err) {
 	case "ValidationError":
-		return isImageMissing(err) || strings.Contains(err.Error(), "valid fully-formed launch template")
+		return isImageMissing(err) || strings.Contains(awsapi.Message(err), "valid fully-formed launch template")
 	case "AccessDenied":
-		return strings.Contains(err.Error(), "not authorized to use launch template")
+		return strings.Contains(awsapi.Message(err), "not authorized to use launch template")
 	}
 	return false
 }
@@ -132,11 +171,15 @@ func IsTemplateRefused(err error) bool {
 // ExplainRefusal returns the cause of an error for which [IsTemplateRefused] is true. It leaves out the sentence that all of them
 // begin with, which would fill a commit status.
 func ExplainRefusal(err error) string {
-	text := awsapi.Explain(err)
-	if _, cause, found := strings.Cut(text, "valid fully-formed launch template. "); found {
+	if awsapi.Code(err) != "ValidationError" {
+		return awsapi.Explain(err) // it has the remedy for a denial
+	}
+
+	message := awsapi.Message(err)
+	if _, cause, found := strings.Cut(message, "valid fully-formed launch template. "); found {
 		return cause
 	}
-	return text
+	return message
 }
 
 // adopt is called when a group with the desired name already exists, and never returns an ID. If the cluster owns the existing
@@ -144,10 +187,11 @@ func ExplainRefusal(err error) string {
 func (g Groups) adopt(ctx context.Context, t task[topology.AutoScalingGroup], conflict error) (string, error) {
 	found, err := g.Describe(ctx, t.want)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("check who owns the existing group: %w", err)
 	}
 
-	if slices.ContainsFunc(found.Tags, func(tag asgtypes.TagDescription) bool { return isOwnershipTag(g.cluster, tag.Key, tag.Value) }) {
+	provesOwnership := func(tag asgtypes.TagDescription) bool { return isOwnershipTag(g.cluster, tag.Key, tag.Value) }
+	if slices.ContainsFunc(found.Tags, provesOwnership) {
 		return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the group already exists, or is still being deleted"))
 	}
 	return "", foreignNameError(t.want.Ref(), conflict)
@@ -201,7 +245,7 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 	if t.change.Has("mixed") {
 		current, err := g.currentTemplateSpec(ctx, want)
 		if err != nil {
-			return err
+			return fmt.Errorf("read the group's launch template version: %w", err)
 		}
 		in.LaunchTemplate, in.MixedInstancesPolicy = templateOrMixedPolicy(want, current)
 	}
@@ -214,56 +258,83 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 //
 // The target groups to detach are compared by ARN, not by Quorate's name for them. If AWS failed to list one of the cluster's
 // target groups, Quorate took it for an external one under another name, and it may in fact be the desired one.
-func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
+func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	if attach := t.idsOf(difference(t.want.TargetGroups, t.have.TargetGroups)); len(attach) > 0 {
-		_, err = g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{
+		_, err := g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{
 			AutoScalingGroupName: &t.id,
 			TargetGroupARNs:      attach,
 		})
+		if err != nil {
+			return err
+		}
 	}
 
-	if detach := difference(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups)); err == nil && len(detach) > 0 {
-		_, err = g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{
-			AutoScalingGroupName: &t.id,
-			TargetGroupARNs:      detach,
-		})
+	detach := difference(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups))
+	if len(detach) == 0 {
+		return nil
 	}
+	_, err := g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{
+		AutoScalingGroupName: &t.id,
+		TargetGroupARNs:      detach,
+	})
 	return err
 }
 
 // setClassicELBs attaches the new Classic load balancers before it detaches the old ones. It detaches only those that the cluster
 // does not own. The cluster's own stays attached until Quorate deletes it.
-func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
+func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	if attach := t.idsOf(difference(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers)); len(attach) > 0 {
-		_, err = g.api.AttachLoadBalancers(ctx, &autoscaling.AttachLoadBalancersInput{AutoScalingGroupName: &t.id, LoadBalancerNames: attach})
+		_, err := g.api.AttachLoadBalancers(ctx, &autoscaling.AttachLoadBalancersInput{
+			AutoScalingGroupName: &t.id,
+			LoadBalancerNames:    attach,
+		})
+		if err != nil {
+			return err
+		}
 	}
 
-	foreign := slices.DeleteFunc(difference(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers), func(ref topology.Ref) bool {
-		return ref.Kind == topology.KindClassicELB
-	})
-	if err == nil && len(foreign) > 0 {
-		_, err = g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
-			AutoScalingGroupName: &t.id,
-			LoadBalancerNames:    t.idsOf(foreign),
-		})
+	unwanted := difference(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers)
+	foreign := slices.DeleteFunc(unwanted, func(ref topology.Ref) bool { return ref.Kind == topology.KindClassicELB })
+	if len(foreign) == 0 {
+		return nil
 	}
+	_, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
+		AutoScalingGroupName: &t.id,
+		LoadBalancerNames:    t.idsOf(foreign),
+	})
 	return err
 }
 
 // setMetrics enables and disables group metrics. It never sends an empty list, which AWS would read as all metrics.
-func (g Groups) setMetrics(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
-	if add := difference(t.want.Metrics, t.have.Metrics); len(add) > 0 {
-		_, err = g.api.EnableMetricsCollection(ctx, &autoscaling.EnableMetricsCollectionInput{
+func (g Groups) setMetrics(ctx context.Context, t task[topology.AutoScalingGroup]) error {
+	if missing := difference(t.want.Metrics, t.have.Metrics); len(missing) > 0 {
+		_, err := g.api.EnableMetricsCollection(ctx, &autoscaling.EnableMetricsCollectionInput{
 			AutoScalingGroupName: &t.id,
 			Granularity:          aws.String("1Minute"),
-			Metrics:              add,
+			Metrics:              missing,
 		})
+		if err != nil {
+			return err
+		}
 	}
 
-	if unwanted := difference(t.have.Metrics, t.want.Metrics); err == nil && len(unwanted) > 0 {
-		_, err = g.api.DisableMetricsCollection(ctx, &autoscaling.DisableMetricsCollectionInput{AutoScalingGroupName: &t.id, Metrics: unwanted})
+	unwanted := difference(t.have.Metrics, t.want.Metrics)
+	if len(unwanted) == 0 {
+		return nil
 	}
+	_, err := g.api.DisableMetricsCollection(ctx, &autoscaling.DisableMetricsCollectionInput{
+		AutoScalingGroupName: &t.id,
+		Metrics:              unwanted,
+	})
 	return err
+}
+
+func (g Groups) suspendWanted(ctx context.Context, t task[topology.AutoScalingGroup]) error {
+	return g.Suspend(ctx, t.id, difference(t.want.SuspendedProcesses, t.have.SuspendedProcesses))
+}
+
+func (g Groups) resumeUnwanted(ctx context.Context, t task[topology.AutoScalingGroup]) error {
+	return g.Resume(ctx, t.id, difference(t.have.SuspendedProcesses, t.want.SuspendedProcesses))
 }
 
 // Suspend suspends scaling processes. It makes no call for an empty list, which would mean all of them.
@@ -294,10 +365,13 @@ func (g Groups) checkNewMaxSize(ctx context.Context, t task[topology.AutoScaling
 	}
 
 	live, err := g.Describe(ctx, t.want)
-	if n := len(ActiveInstances(live)); err == nil && n > t.want.Max {
-		return condition.Wait(condition.Of(condition.InstancesCame, "count", n))
+	if err != nil {
+		return fmt.Errorf("count the instances before lowering the maximum size: %w", err)
 	}
-	return err
+	if count := len(ActiveInstances(live)); count > t.want.Max {
+		return condition.Wait(condition.Of(condition.InstancesCame, "count", count))
+	}
+	return nil
 }
 
 // ActiveInstances returns the instances that count towards the group's capacity: all that are not in the warm pool, terminating
@@ -309,16 +383,23 @@ func ActiveInstances(group asgtypes.AutoScalingGroup) []asgtypes.Instance {
 	})
 }
 
-// updateTags sets and removes tags on a group. If propagate is true, new instances inherit the tags.
+// Whether a tag of a group is propagated at launch.
+const (
+	inheritedByInstances = true
+	onlyOnGroup          = false
+)
+
+// updateTags sets and removes tags on a group. propagate is [inheritedByInstances] or [onlyOnGroup].
 func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, propagate bool) error {
 	var removed []asgtypes.Tag
 	for _, key := range tags.drop { // with a value, even an empty one, AWS deletes only a tag that has this value
 		removed = append(removed, asgtypes.Tag{Key: &key, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")})
 	}
 
-	return WaitIfBusy(applyTagChange(ctx, tags,
+	err := applyTagChange(ctx, tags,
 		g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)},
-		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: removed}), GroupBusy)
+		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: removed})
+	return WaitIfBusy(err, GroupBusy)
 }
 
 func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag {

@@ -31,15 +31,16 @@ func (b Balancers) WithBindings(ids topology.Bindings) Balancers {
 // Register registers an instance with the target group or Classic load balancer that ref refers to.
 func (b Balancers) Register(ctx context.Context, ref topology.Ref, instance string) error {
 	id, err := RequireID(b.ids(), ref)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case ref.Kind == topology.KindClassicELB:
+	}
+
+	if ref.Kind == topology.KindClassicELB {
 		_, err = b.classic.RegisterInstancesWithLoadBalancer(ctx, &classicelb.RegisterInstancesWithLoadBalancerInput{
 			LoadBalancerName: &id,
 			Instances:        []classictypes.Instance{{InstanceId: &instance}},
 		})
-	default:
+	} else {
 		_, err = b.targets.RegisterTargets(ctx, &elb.RegisterTargetsInput{
 			TargetGroupArn: &id,
 			Targets:        []elbtypes.TargetDescription{{Id: &instance}},

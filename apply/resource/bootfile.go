@@ -14,8 +14,8 @@ import (
 )
 
 // Boot files are the state store files that a group's instances read at boot. They belong to the launch template version that the
-// group launches. If the hash of nodeupconfig.yaml differs from the one in its user data, an
-// instance does not boot, and retries every 30 seconds.
+// group launches. If the hash of nodeupconfig.yaml differs from the one in its user data, an instance does not boot, and retries
+// every 30 seconds.
 //
 // Quorate therefore archives (copies to another S3 folder) the boot files of a version before it writes that version. If it is
 // interrupted, the next reconcile takes the right files from the archive. So does a rollback.
@@ -32,35 +32,44 @@ type BootFiles struct {
 // because kops refuses to delete a cluster whose folder contains unknown files.
 func (b BootFiles) archiveFolder(ids topology.Bindings, group, version string) (s3Path, error) {
 	folder, err := clusterFolder(ids)
-	return folder.sibling(".quorate", b.cluster, "boot", group, version), err
+	if err != nil {
+		return s3Path{}, err
+	}
+	return folder.sibling(".quorate", b.cluster, "boot", group, version), nil
 }
 
 // archiveFiles saves a copy of the group's boot files for a launch template version. It does nothing if the version is empty or
 // an alias such as $Latest.
 func (b BootFiles) archiveFiles(ctx context.Context, ids topology.Bindings, group topology.AutoScalingGroup, version string) error {
-	if version == "" || strings.HasPrefix(version, "$") {
+	isNumber := version != "" && !strings.HasPrefix(version, "$")
+	if !isNumber || len(group.BootFiles) == 0 {
 		return nil
 	}
 
 	folder, err := b.archiveFolder(ids, group.Name, version)
-	for _, f := range group.BootFiles {
-		if err == nil {
-			err = b.store.put(ctx, folder.join(f.Path), f.Content, false)
+	if err != nil {
+		return fmt.Errorf("archive the boot files: %w", err)
+	}
+
+	for _, file := range group.BootFiles {
+		if err := b.store.put(ctx, folder.join(file.Path), file.Content); err != nil {
+			return fmt.Errorf("archive the boot files: %w", err)
 		}
 	}
-	return err
+	return nil
 }
 
 // writeFiles writes boot files to the paths that instances read. nodeupconfig.yaml is written last. Instances wait for that
 // file, so they never combine it with older versions of the other files.
 func (b BootFiles) writeFiles(ctx context.Context, ids topology.Bindings, files []topology.BootFile) error {
-	for _, f := range slices.Concat(splitConfigFiles(files)) {
-		location, err := resolveStorePath(ids, f.Path)
-		if err == nil {
-			err = b.store.put(ctx, location, f.Content, false)
-		}
+	others, configuration := splitConfigFiles(files)
+	for _, file := range slices.Concat(others, configuration) {
+		location, err := resolveStorePath(ids, file.Path)
 		if err != nil {
-			return fmt.Errorf("write %s: %w", f.Path, err)
+			return fmt.Errorf("locate %s: %w", file.Path, err)
+		}
+		if err := b.store.put(ctx, location, file.Content); err != nil {
+			return fmt.Errorf("write the boot files: %w", err)
 		}
 	}
 	return nil
@@ -68,12 +77,18 @@ func (b BootFiles) writeFiles(ctx context.Context, ids topology.Bindings, files 
 
 // splitConfigFiles separates nodeupconfig.yaml, whose hash instances verify, from the other boot files.
 func splitConfigFiles(files []topology.BootFile) (others, configuration []topology.BootFile) {
-	isOther := func(f topology.BootFile) bool { return !f.IsNodeupConfig() }
-	return slices.DeleteFunc(slices.Clone(files), topology.BootFile.IsNodeupConfig), slices.DeleteFunc(slices.Clone(files), isOther)
+	for _, file := range files {
+		if file.IsNodeupConfig() {
+			configuration = append(configuration, file)
+		} else {
+			others = append(others, file)
+		}
+	}
+	return others, configuration
 }
 
 // readArchive returns the archived boot files of a launch template version, or none if the state store's location is unknown.
-func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group, version string) (files []topology.BootFile, err error) {
+func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group, version string) ([]topology.BootFile, error) {
 	if _, known := ids[topology.Ref{Kind: topology.KindStateStore}]; !known {
 		return nil, nil
 	}
@@ -89,7 +104,10 @@ func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group
 
 	return awsapi.MapConcurrently(ctx, names, func(ctx context.Context, name string) (topology.BootFile, error) {
 		text, _, err := b.store.getObject(ctx, folder.join(name))
-		return topology.BootFile{Path: name, Content: text}, err
+		if err != nil {
+			return topology.BootFile{}, err
+		}
+		return topology.BootFile{Path: name, Content: text}, nil
 	})
 }
 
@@ -105,8 +123,8 @@ func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.
 	return b.readArchive(ctx, b.ids(), group, version)
 }
 
-// Archive saves a group's boot files as those of a launch template version. It skips
-// files that do not match the hash in the group's user data.
+// Archive saves a group's boot files as those of a launch template version. It skips files that do not match the hash in the
+// group's user data.
 func (b BootFiles) Archive(ctx context.Context, have topology.Resource, version string) error {
 	group, hasBootFiles := groupWithBootFiles(have)
 	if !hasBootFiles || !group.HasMatchingBootConfig() {
@@ -161,26 +179,30 @@ func (b BootFiles) CorrectDrift(ctx context.Context, change diff.Change) error {
 
 	live, err := b.groups.Describe(ctx, want)
 	if err != nil {
-		return err
+		return fmt.Errorf("find the version that the group launches: %w", err)
 	}
-	if err := b.archiveFiles(ctx, b.ids(), want, b.ids().VersionNumber(want.LaunchTemplate, actual.GroupOf(live).Version)); err != nil {
+
+	version := b.ids().VersionNumber(want.LaunchTemplate, actual.GroupOf(live).Version)
+	if err := b.archiveFiles(ctx, b.ids(), want, version); err != nil {
 		return err
 	}
 	return b.writeFiles(ctx, b.ids(), want.BootFiles)
 }
 
-// Restore writes the archived boot files of the version that the group launches. It reports whether the archive had them.
+// Restore writes the archived boot files of the version that the group launches. It reports whether the archive had them, even if
+// writing them fails.
 func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
 	described, err := b.groups.Describe(ctx, group)
 	if err != nil {
-		return false, err
+		return false, fmt.Errorf("find the version that the group launches: %w", err)
 	}
 	live := actual.GroupOf(described)
 	if !live.UsesLaunchTemplate {
 		return false, nil
 	}
 
-	group.BootFiles, err = b.Read(ctx, group.Name, b.ids().VersionNumber(group.LaunchTemplate, live.Version))
+	version := b.ids().VersionNumber(group.LaunchTemplate, live.Version)
+	group.BootFiles, err = b.Read(ctx, group.Name, version)
 	if err != nil {
 		return false, fmt.Errorf("read the archived boot files: %w", err)
 	}

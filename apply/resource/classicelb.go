@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var classicBusy = NotVisibleYet("the Classic load balancer, or what it needs,")
+var classicBusy = NotVisibleYet("the Classic load balancer or a resource that it needs")
 
 // classicELBs returns the handler for Classic load balancers. The ID is the name, which is unique within a region.
 func (e env) classicELBs() kindHandler {
@@ -26,20 +27,32 @@ func (e env) classicELBs() kindHandler {
 		create:     l.create,
 		adopt:      l.adopt,
 		updateTags: l.updateTags,
-		fields: []fieldUpdater[topology.ClassicELB]{
-			{"securityGroups", sdkCall(l.clients.ClassicELB.ApplySecurityGroupsToLoadBalancer,
-				func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
-					in.LoadBalancerName = &t.id
-					in.SecurityGroups = t.idsOf(t.want.SecurityGroups)
-				}), onChange},
-			{"subnets", sdkCall(l.clients.ClassicELB.AttachLoadBalancerToSubnets,
-				func(t task[topology.ClassicELB], in *classicelb.AttachLoadBalancerToSubnetsInput) {
-					in.LoadBalancerName = &t.id
-					in.Subnets = t.idsOf(difference(t.want.Subnets, t.have.Subnets)) // package diff forbids removing a zone
-				}), onChange},
-			{"listeners", l.setListeners, onChange},
-			{"healthCheck", l.setHealthCheck, onCreateAndChange},
-			{"crossZone idleTimeout drainingTimeout accessLog", l.setAttributes, onCreateAndChange},
+		updaters: []fieldUpdater[topology.ClassicELB]{
+			{
+				fields: []string{"securityGroups"},
+				update: l.setSecurityGroups,
+				when:   onChange,
+			},
+			{
+				fields: []string{"subnets"},
+				update: l.addSubnets,
+				when:   onChange,
+			},
+			{
+				fields: []string{"listeners"},
+				update: l.setListeners,
+				when:   onChange,
+			},
+			{
+				fields: []string{"healthCheck"},
+				update: l.setHealthCheck,
+				when:   onCreateAndChange,
+			},
+			{
+				fields: []string{"crossZone", "idleTimeout", "drainingTimeout", "accessLog"},
+				update: l.setAttributes,
+				when:   onCreateAndChange,
+			},
 		},
 		remove:   l.remove,
 		notReady: classicBusy,
@@ -61,8 +74,10 @@ func (l classicELBs) create(ctx context.Context, t task[topology.ClassicELB]) (s
 		in.Scheme = aws.String("internal") // internet-facing is the default
 	}
 
-	_, err := l.clients.ClassicELB.CreateLoadBalancer(ctx, in)
-	return t.want.AWSName, err
+	if _, err := l.clients.ClassicELB.CreateLoadBalancer(ctx, in); err != nil {
+		return "", err
+	}
+	return t.want.AWSName, nil
 }
 
 // adopt is called when the desired name is taken. It returns the name if the existing load balancer has the cluster's ownership
@@ -70,7 +85,7 @@ func (l classicELBs) create(ctx context.Context, t task[topology.ClassicELB]) (s
 func (l classicELBs) adopt(ctx context.Context, t task[topology.ClassicELB], conflict error) (string, error) {
 	out, err := l.clients.ClassicELB.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{t.want.AWSName}})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("check who owns the existing load balancer: %w", err)
 	}
 
 	for _, d := range out.TagDescriptions {
@@ -97,6 +112,23 @@ func classicListeners(list []topology.ClassicListener) []classictypes.Listener {
 
 func classicTags(tags topology.Tags) []classictypes.Tag {
 	return awsapi.TagList(tags, func(key, value *string) classictypes.Tag { return classictypes.Tag{Key: key, Value: value} })
+}
+
+func (l classicELBs) setSecurityGroups(ctx context.Context, t task[topology.ClassicELB]) error {
+	_, err := l.clients.ClassicELB.ApplySecurityGroupsToLoadBalancer(ctx, &classicelb.ApplySecurityGroupsToLoadBalancerInput{
+		LoadBalancerName: &t.id,
+		SecurityGroups:   t.idsOf(t.want.SecurityGroups),
+	})
+	return err
+}
+
+// addSubnets never removes one, because package diff forbids removing a zone.
+func (l classicELBs) addSubnets(ctx context.Context, t task[topology.ClassicELB]) error {
+	_, err := l.clients.ClassicELB.AttachLoadBalancerToSubnets(ctx, &classicelb.AttachLoadBalancerToSubnetsInput{
+		LoadBalancerName: &t.id,
+		Subnets:          t.idsOf(difference(t.want.Subnets, t.have.Subnets)),
+	})
+	return err
 }
 
 func (l classicELBs) setHealthCheck(ctx context.Context, t task[topology.ClassicELB]) error {
@@ -152,48 +184,61 @@ func (l classicELBs) updateTags(ctx context.Context, name string, tags tagChange
 
 // setListeners updates the certificates of existing ports, then opens new ports, and finally closes the unwanted ones.
 func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicELB]) error {
-	withoutPortsOf := func(list []topology.ClassicListener, others []topology.ClassicListener) []topology.ClassicListener {
-		return slices.DeleteFunc(slices.Clone(list), func(listener topology.ClassicListener) bool {
-			return slices.ContainsFunc(others, func(other topology.ClassicListener) bool { return other.Port == listener.Port })
-		})
-	}
-
+	api := l.clients.ClassicELB
 	added := withoutPortsOf(t.want.Listeners, t.have.Listeners)
-	for _, listener := range difference(difference(t.want.Listeners, t.have.Listeners), added) {
-		if _, err := l.clients.ClassicELB.SetLoadBalancerListenerSSLCertificate(ctx, &classicelb.SetLoadBalancerListenerSSLCertificateInput{
+	addedOrChanged := difference(t.want.Listeners, t.have.Listeners)
+
+	for _, listener := range difference(addedOrChanged, added) {
+		_, err := api.SetLoadBalancerListenerSSLCertificate(ctx, &classicelb.SetLoadBalancerListenerSSLCertificateInput{
 			LoadBalancerName: &t.id,
 			LoadBalancerPort: int32(listener.Port),
 			SSLCertificateId: &listener.Certificate,
-		}); err != nil {
-			return err
+		})
+		if err != nil {
+			return fmt.Errorf("change the certificate of port %d: %w", listener.Port, err)
 		}
 	}
 
 	if len(added) > 0 {
-		if _, err := l.clients.ClassicELB.CreateLoadBalancerListeners(ctx, &classicelb.CreateLoadBalancerListenersInput{
+		_, err := api.CreateLoadBalancerListeners(ctx, &classicelb.CreateLoadBalancerListenersInput{
 			LoadBalancerName: &t.id,
 			Listeners:        classicListeners(added),
-		}); err != nil {
-			return err
+		})
+		if err != nil {
+			return fmt.Errorf("open the new ports: %w", err)
 		}
 	}
 
-	in := &classicelb.DeleteLoadBalancerListenersInput{LoadBalancerName: &t.id}
+	var unwantedPorts []int32
 	for _, listener := range withoutPortsOf(t.have.Listeners, t.want.Listeners) {
-		in.LoadBalancerPorts = append(in.LoadBalancerPorts, int32(listener.Port))
+		unwantedPorts = append(unwantedPorts, int32(listener.Port))
 	}
-	if len(in.LoadBalancerPorts) == 0 {
+	if len(unwantedPorts) == 0 {
 		return nil
 	}
-	_, err := l.clients.ClassicELB.DeleteLoadBalancerListeners(ctx, in)
-	return err
+
+	_, err := api.DeleteLoadBalancerListeners(ctx, &classicelb.DeleteLoadBalancerListenersInput{
+		LoadBalancerName:  &t.id,
+		LoadBalancerPorts: unwantedPorts,
+	})
+	if err != nil {
+		return fmt.Errorf("close the ports %v: %w", unwantedPorts, err)
+	}
+	return nil
+}
+
+// withoutPortsOf returns the listeners whose port none of the others has.
+func withoutPortsOf(listeners, others []topology.ClassicListener) []topology.ClassicListener {
+	return slices.DeleteFunc(slices.Clone(listeners), func(listener topology.ClassicListener) bool {
+		return slices.ContainsFunc(others, func(other topology.ClassicListener) bool { return other.Port == listener.Port })
+	})
 }
 
 // remove detaches the load balancer from all groups, waits for connections to drain, and deletes it. A group that is still
 // attached to a deleted load balancer cannot launch instances.
 func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) error {
 	if err := newGroups(l.env).DetachClassic(ctx, t.id); err != nil {
-		return err
+		return fmt.Errorf("detach it from its groups: %w", err)
 	}
 
 	registered, err := actual.ReadClassicHealth(ctx, l.clients.ClassicELB, t.id)
@@ -202,8 +247,8 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 	}
 	if n := len(registered); n > 0 && t.have.DrainingTimeout > 0 {
 		limit := printable.Duration(time.Duration(t.have.DrainingTimeout) * time.Second)
-		return condition.Wait(condition.Of(condition.ConnectionsDraining, "what", printable.Count(n, "instance")).
-			Suffix(", for at most " + limit))
+		draining := condition.Of(condition.ConnectionsDraining, "what", printable.Count(n, "instance"))
+		return condition.Wait(draining.Suffix(", for at most " + limit))
 	}
 
 	_, err = l.clients.ClassicELB.DeleteLoadBalancer(ctx, &classicelb.DeleteLoadBalancerInput{LoadBalancerName: &t.id})
@@ -215,17 +260,19 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 func (g Groups) DetachClassic(ctx context.Context, name string) error {
 	groups, err := listClusterGroups(ctx, g.api, g.cluster)
 	if err != nil {
-		return err
+		return fmt.Errorf("list the cluster's groups: %w", err)
 	}
 
 	for _, group := range groups {
 		if !slices.Contains(group.LoadBalancerNames, name) {
 			continue
 		}
-		if _, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
+
+		_, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
 			AutoScalingGroupName: group.AutoScalingGroupName,
 			LoadBalancerNames:    []string{name},
-		}); err != nil {
+		})
+		if err != nil {
 			return WaitIfBusy(err, GroupBusy)
 		}
 	}

@@ -73,10 +73,10 @@ func New(cfg Config) *Client {
 	c.creations.saving = make(chan struct{}, 1)
 
 	c.Groups = newGroups(e)
-	c.Balancers = Balancers{e.clients.ELB, e.clients.ClassicELB, c.IDs}
-	c.Snapshots = Snapshots{e.clients.EC2, e.cluster, e.now}
-	c.BootFiles = BootFiles{newStateStore(e.clients.S3), e.cluster, c.Groups, c.IDs}
-	c.Takeovers = Takeovers{e.clients.ELB, e.clients.ClassicELB, e.now, c.IDs}
+	c.Balancers = Balancers{targets: e.clients.ELB, classic: e.clients.ClassicELB, ids: c.IDs}
+	c.Snapshots = Snapshots{api: e.clients.EC2, cluster: e.cluster, now: e.now}
+	c.BootFiles = BootFiles{store: newStateStore(e.clients.S3), cluster: e.cluster, groups: c.Groups, ids: c.IDs}
+	c.Takeovers = Takeovers{api: e.clients.ELB, classics: e.clients.ClassicELB, now: e.now, ids: c.IDs}
 	return c
 }
 
@@ -87,18 +87,19 @@ func (c *Client) IDs() topology.Bindings {
 	return c.ids.Clone()
 }
 
-// recordIDs adds the IDs that a create or update returned to the known ones, even if it failed, and returns err unchanged.
-func (c *Client) recordIDs(newIDs topology.Bindings, err error) error {
+// recordIDs adds the IDs that a create or update returned to the known ones. One that failed partway may return some too.
+func (c *Client) recordIDs(newIDs topology.Bindings) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.Copy(c.ids, newIDs)
-	return err
 }
 
 // Update applies the changed fields to an existing resource. For a launch template that a group follows, use
 // [Client.WriteTemplate].
 func (c *Client) Update(ctx context.Context, change diff.Change) error {
-	return c.recordIDs(c.handlers[change.Ref.Kind].update(ctx, change, c.IDs()))
+	newIDs, err := c.handlers[change.Ref.Kind].update(ctx, change, c.IDs())
+	c.recordIDs(newIDs)
+	return err
 }
 
 // Delete deletes a resource, and returns nil if it is already gone. It always fails for Auto Scaling groups, etcd volumes and

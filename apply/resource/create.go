@@ -28,7 +28,9 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	ref := want.Ref()
 	kind := c.handlers[ref.Kind]
 	if !creation.IsLogged(ref.Kind) {
-		return c.recordIDs(kind.create(ctx, want, c.IDs()))
+		newIDs, err := kind.create(ctx, want, c.IDs())
+		c.recordIDs(newIDs)
+		return err
 	}
 
 	previous, logged := c.created[ref]
@@ -36,7 +38,7 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	// Requesting a launch template again is pointless: its client token would only return the same ID.
 	templateCreated := previous.ID != "" && ref.Kind == topology.KindLaunchTemplate
 	if couldDuplicate || templateCreated {
-		return &condition.WaitError{Reason: creation.NotVisibleUntil(ref, previous), Idle: true}
+		return condition.WaitIdle(creation.NotVisibleUntil(ref, previous))
 	}
 
 	entry := previous.Renew("", c.now())
@@ -45,20 +47,24 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	}
 
 	newIDs, err := kind.create(ctx, want, c.IDs())
-	switch id := newIDs[ref]; {
-	case previous.ID != "": // keep the previous entry, so that a retry does not extend the wait
-	case id != "":
-		c.creations.set(ref, entry.Renew(id, c.now()))
-	case awsapi.IsLostResponse(err):
-		c.creations.set(ref, entry)
-	default:
-		c.creations.set(ref, previous)
+	c.recordIDs(newIDs)
+
+	// An entry that already has an ID is kept, so that a retry does not extend the wait.
+	if previous.ID == "" {
+		switch id := newIDs[ref]; {
+		case id != "":
+			c.creations.set(ref, entry.Renew(id, c.now()))
+		case awsapi.IsLostResponse(err):
+			c.creations.set(ref, entry)
+		default:
+			c.creations.set(ref, previous)
+		}
 	}
 
 	if logged && awsapi.IsAlreadyExists(err) {
-		err = &condition.WaitError{Reason: creation.NotVisibleUntil(ref, previous), Idle: true}
+		return condition.WaitIdle(creation.NotVisibleUntil(ref, previous))
 	}
-	return c.recordIDs(newIDs, err)
+	return err
 }
 
 // creationTracker collects the changes that one reconcile makes to the cluster's [creation.Log].
@@ -73,11 +79,11 @@ type creationTracker struct {
 	preLogged map[topology.Ref]bool
 }
 
-func (l *creationTracker) set(ref topology.Ref, e creation.Entry) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.unsaved[ref] = e
-	delete(l.preLogged, ref)
+func (t *creationTracker) set(ref topology.Ref, e creation.Entry) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unsaved[ref] = e
+	delete(t.preLogged, ref)
 }
 
 // logBeforeCreate saves a log entry before the create request is sent, so that the next process knows of the request if this one
@@ -112,7 +118,7 @@ func (c *Client) logBeforeCreate(ctx context.Context, ref topology.Ref, entry cr
 
 	if err := c.saveCreations(ctx); err != nil && creation.CanDuplicate(ref.Kind) {
 		tracker.set(ref, creation.Entry{})
-		return fmt.Errorf("not created, because that could not be recorded in the state store first: %w", err)
+		return fmt.Errorf("record the creation in the state store beforehand: %w", err)
 	}
 	return nil
 }

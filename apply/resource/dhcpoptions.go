@@ -13,28 +13,38 @@ import (
 
 // dhcpOptions returns the handler for DHCP option sets. Only their tags can be updated.
 func (e env) dhcpOptions() kindHandler {
-	api := e.clients.EC2
+	d := dhcpOptions{e}
 	return newKindHandler(handler[topology.DHCPOptions]{
-		find: func(ctx context.Context, t task[topology.DHCPOptions]) ([]string, error) {
-			out, err := api.DescribeDhcpOptions(ctx, &ec2.DescribeDhcpOptionsInput{Filters: e.ownedByNameFilters(t.want)})
-			if err != nil {
-				return nil, err
-			}
-			return awsapi.MapToStrings(out.DhcpOptions, func(d ec2types.DhcpOptions) *string { return d.DhcpOptionsId }), nil
-		},
-		create: func(ctx context.Context, t task[topology.DHCPOptions]) (string, error) {
-			return callForID(ctx, api.CreateDhcpOptions, &ec2.CreateDhcpOptionsInput{
-				DhcpConfigurations: []ec2types.NewDhcpConfiguration{
-					{Key: aws.String("domain-name"), Values: []string{t.want.DomainName}},
-					{Key: aws.String("domain-name-servers"), Values: t.want.DomainNameServers},
-				},
-				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeDhcpOptions, t.want.Tags),
-			}, func(out *ec2.CreateDhcpOptionsOutput) *string { return out.DhcpOptions.DhcpOptionsId })
-		},
+		find:       d.find,
+		create:     d.create,
 		updateTags: e.tagEC2,
-		remove: sdkCall(api.DeleteDhcpOptions, func(t task[topology.DHCPOptions], in *ec2.DeleteDhcpOptionsInput) {
+		remove: sdkCall(e.clients.EC2.DeleteDhcpOptions, func(t task[topology.DHCPOptions], in *ec2.DeleteDhcpOptionsInput) {
 			in.DhcpOptionsId = &t.id
 		}),
 		inUse: usedBy("a VPC"),
 	})
+}
+
+type dhcpOptions struct{ env }
+
+func (d dhcpOptions) find(ctx context.Context, t task[topology.DHCPOptions]) ([]string, error) {
+	out, err := d.clients.EC2.DescribeDhcpOptions(ctx, &ec2.DescribeDhcpOptionsInput{Filters: d.ownedByNameFilters(t.want)})
+	if err != nil {
+		return nil, err
+	}
+	return awsapi.MapToStrings(out.DhcpOptions, func(found ec2types.DhcpOptions) *string { return found.DhcpOptionsId }), nil
+}
+
+func (d dhcpOptions) create(ctx context.Context, t task[topology.DHCPOptions]) (string, error) {
+	out, err := d.clients.EC2.CreateDhcpOptions(ctx, &ec2.CreateDhcpOptionsInput{
+		DhcpConfigurations: []ec2types.NewDhcpConfiguration{
+			{Key: aws.String("domain-name"), Values: []string{t.want.DomainName}},
+			{Key: aws.String("domain-name-servers"), Values: t.want.DomainNameServers},
+		},
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeDhcpOptions, t.want.Tags),
+	})
+	if err != nil {
+		return "", err
+	}
+	return aws.ToString(out.DhcpOptions.DhcpOptionsId), nil
 }

@@ -17,26 +17,48 @@ import (
 
 // dnsRecords returns the handler for Route 53 records. A record's ID is "<zone ID>/<Quorate's name for the record>".
 //
-// Route 53 allows five calls per second per account. There is no rate limiting here, because a cluster has only a few records
-// and the SDK retries with backoff.
+// Route 53 allows five calls per second per account. Package awsapi keeps to that limit.
 func (e env) dnsRecords() kindHandler {
 	d := dnsRecords{e}
 	return newKindHandler(handler[topology.DNSRecord]{
-		create: func(ctx context.Context, t task[topology.DNSRecord]) (string, error) {
-			return d.writeRecord(ctx, t, dnstypes.ChangeActionCreate)
+		create: d.create,
+		adopt:  d.adopt,
+		updaters: []fieldUpdater[topology.DNSRecord]{
+			{
+				fields: []string{anyField},
+				update: d.upsert,
+				when:   onChange,
+			},
 		},
-		adopt: d.adopt,
-		// An upsert is atomic, so the name resolves at all times.
-		fields: []fieldUpdater[topology.DNSRecord]{{"*", func(ctx context.Context, t task[topology.DNSRecord]) error {
-			_, err := d.writeRecord(ctx, t, dnstypes.ChangeActionUpsert)
-			return err
-		}, onChange}},
 		remove: d.remove,
-		inUse:  BusyWith("the record for another client"),
+		inUse:  BusyWith("another client's change to the record"),
 	})
 }
 
 type dnsRecords struct{ env }
+
+func (d dnsRecords) create(ctx context.Context, t task[topology.DNSRecord]) (string, error) {
+	zone, set, err := d.desiredRecordSet(ctx, t)
+	if err != nil {
+		return "", err
+	}
+
+	if err := d.submitChange(ctx, zone, dnstypes.ChangeActionCreate, set); err != nil {
+		return "", err
+	}
+	return recordID(zone, t.want), nil
+}
+
+// upsert changes the record atomically, so that its name resolves at all times.
+func (d dnsRecords) upsert(ctx context.Context, t task[topology.DNSRecord]) error {
+	zone, set, err := d.desiredRecordSet(ctx, t)
+	if err != nil {
+		return err
+	}
+	return d.submitChange(ctx, zone, dnstypes.ChangeActionUpsert, set)
+}
+
+func recordID(zone string, record topology.DNSRecord) string { return zone + "/" + record.Ref().Name }
 
 // adopt is called when the record to create already exists. It returns that record's ID if it has the desired alias target, or if
 // neither it nor the desired record is an alias. In the second case dns-controller manages its values. adopt never overwrites a
@@ -48,13 +70,16 @@ func (d dnsRecords) adopt(ctx context.Context, t task[topology.DNSRecord], confl
 	}
 
 	have, err := d.findRecord(ctx, zone, t.want)
-	switch {
-	case err != nil:
-		return "", err
-	case have == nil:
+	if err != nil {
+		return "", fmt.Errorf("read the existing record: %w", err)
+	}
+	if have == nil {
 		return "", condition.Wait(NotVisibleYet("the record"))
-	case have.AliasTarget == nil && t.want.Alias.IsZero(), isSameAlias(have.AliasTarget, set.AliasTarget):
-		return zone + "/" + t.want.Ref().Name, nil
+	}
+
+	neitherIsAlias := have.AliasTarget == nil && t.want.Alias.IsZero()
+	if neitherIsAlias || isSameAlias(have.AliasTarget, set.AliasTarget) {
+		return recordID(zone, t.want), nil
 	}
 	return "", fmt.Errorf("a record %s of type %s already exists and points elsewhere; remove it or choose another name: %w",
 		t.want.Name, t.want.Type, conflict)
@@ -64,20 +89,27 @@ func isSameAlias(a, b *dnstypes.AliasTarget) bool {
 	if a == nil || b == nil {
 		return false
 	}
-	return aws.ToString(a.HostedZoneId) == aws.ToString(b.HostedZoneId) &&
-		strings.EqualFold(strings.TrimSuffix(aws.ToString(a.DNSName), "."), strings.TrimSuffix(aws.ToString(b.DNSName), "."))
+
+	nameA := strings.TrimSuffix(aws.ToString(a.DNSName), ".")
+	nameB := strings.TrimSuffix(aws.ToString(b.DNSName), ".")
+	return aws.ToString(a.HostedZoneId) == aws.ToString(b.HostedZoneId) && strings.EqualFold(nameA, nameB)
 }
 
 // desiredRecordSet returns the ID of the cluster's hosted zone, and the desired record in Route 53's format.
-func (d dnsRecords) desiredRecordSet(ctx context.Context, t task[topology.DNSRecord]) (zone string, set dnstypes.ResourceRecordSet, err error) {
-	set = dnstypes.ResourceRecordSet{Name: &t.want.Name, Type: dnstypes.RRType(t.want.Type)}
-	if zone, err = RequireID(t.ids, topology.HostedZoneRef(d.cluster)); err != nil {
-		return "", set, err
+func (d dnsRecords) desiredRecordSet(ctx context.Context, t task[topology.DNSRecord]) (string, dnstypes.ResourceRecordSet, error) {
+	zone, err := RequireID(t.ids, topology.HostedZoneRef(d.cluster))
+	if err != nil {
+		return "", dnstypes.ResourceRecordSet{}, err
 	}
 
+	set := dnstypes.ResourceRecordSet{Name: &t.want.Name, Type: dnstypes.RRType(t.want.Type)}
 	if balancer := t.idOf(t.want.Alias); balancer != nil {
 		set.AliasTarget, err = d.aliasTarget(ctx, t.want.Alias.Kind, *balancer)
-		return zone, set, WaitIfBusy(err, NotVisibleYet("the new load balancer"))
+		if err != nil {
+			err = fmt.Errorf("find the DNS name of %s: %w", t.want.Alias, err)
+			return "", dnstypes.ResourceRecordSet{}, WaitIfBusy(err, NotVisibleYet("the new load balancer"))
+		}
+		return zone, set, nil
 	}
 
 	set.TTL = aws.Int64(int64(t.want.TTL))
@@ -106,15 +138,6 @@ func (d dnsRecords) aliasTarget(ctx context.Context, kind topology.Kind, id stri
 	return &dnstypes.AliasTarget{HostedZoneId: balancer.CanonicalHostedZoneId, DNSName: balancer.DNSName}, nil
 }
 
-// writeRecord creates or upserts the desired record, depending on action, and returns its ID.
-func (d dnsRecords) writeRecord(ctx context.Context, t task[topology.DNSRecord], action dnstypes.ChangeAction) (id string, err error) {
-	zone, set, err := d.desiredRecordSet(ctx, t)
-	if err != nil {
-		return "", err
-	}
-	return zone + "/" + t.want.Ref().Name, d.submitChange(ctx, zone, action, set)
-}
-
 func (d dnsRecords) submitChange(ctx context.Context, zone string, action dnstypes.ChangeAction, set dnstypes.ResourceRecordSet) error {
 	_, err := d.clients.Route53.ChangeResourceRecordSets(ctx, &route53.ChangeResourceRecordSetsInput{
 		HostedZoneId: &zone,
@@ -133,10 +156,14 @@ func (d dnsRecords) findRecord(ctx context.Context, zone string, record topology
 		StartRecordType: dnstypes.RRType(record.Type),
 		MaxItems:        aws.Int32(1),
 	})
-	if err != nil || len(out.ResourceRecordSets) == 0 {
+	if err != nil {
 		return nil, err
 	}
+	if len(out.ResourceRecordSets) == 0 {
+		return nil, nil
+	}
 
+	// Route 53 lists from the given name onwards, so the first record may be another one.
 	found := out.ResourceRecordSets[0]
 	if strings.TrimSuffix(aws.ToString(found.Name), ".") != record.Name || string(found.Type) != record.Type {
 		return nil, nil
@@ -153,10 +180,16 @@ func (d dnsRecords) remove(ctx context.Context, t task[topology.DNSRecord]) erro
 	}
 
 	found, err := d.findRecord(ctx, zone, t.have)
-	if err != nil || found == nil {
-		return err
+	if err != nil {
+		return fmt.Errorf("read the record before deleting it: %w", err)
 	}
-	if (found.AliasTarget == nil) != t.have.Alias.IsZero() {
+	if found == nil {
+		return nil
+	}
+
+	isAlias := found.AliasTarget != nil
+	wasAlias := !t.have.Alias.IsZero()
+	if isAlias != wasAlias {
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the record was changed since the plan was made"))
 	}
 

@@ -1,8 +1,8 @@
 package resource
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
@@ -20,8 +20,10 @@ type elbTagger interface {
 }
 
 func setELBTags(ctx context.Context, api elbTagger, arn string, tags tagChange) error {
-	return WaitIfBusy(applyTagChange(ctx, tags, api.AddTags, &elb.AddTagsInput{ResourceArns: []string{arn}, Tags: elbTags(tags.set)},
-		api.RemoveTags, &elb.RemoveTagsInput{ResourceArns: []string{arn}, TagKeys: tags.drop}), resourceNotPropagated)
+	err := applyTagChange(ctx, tags,
+		api.AddTags, &elb.AddTagsInput{ResourceArns: []string{arn}, Tags: elbTags(tags.set)},
+		api.RemoveTags, &elb.RemoveTagsInput{ResourceArns: []string{arn}, TagKeys: tags.drop})
+	return WaitIfBusy(err, resourceNotPropagated)
 }
 
 func (e env) tagELB(ctx context.Context, arn string, tags tagChange) error {
@@ -31,8 +33,11 @@ func (e env) tagELB(ctx context.Context, arn string, tags tagChange) error {
 // adoptELB returns arn if the cluster owns that load balancer or target group. Otherwise it reports the name conflict.
 func (e env) adoptELB(ctx context.Context, ref topology.Ref, arn *string, conflict error) (string, error) {
 	owner, err := getELBTag(ctx, e.clients.ELB, aws.ToString(arn), topology.OwnershipTag(e.cluster))
+	if err != nil {
+		return "", fmt.Errorf("check who owns the existing resource: %w", err)
+	}
 	if owner != string(topology.Owned) {
-		return "", cmp.Or(err, foreignNameError(ref, conflict))
+		return "", foreignNameError(ref, conflict)
 	}
 	return aws.ToString(arn), nil
 }

@@ -18,23 +18,19 @@ import (
 func (e env) eventRules() kindHandler {
 	r := eventRules{e}
 	return newKindHandler(handler[topology.EventRule]{
-		// PutRule would overwrite a rule that the cluster does not own, so check the name first.
-		create: func(ctx context.Context, t task[topology.EventRule]) (string, error) {
-			if err := r.checkNameAvailable(ctx, t.want); err != nil {
-				return "", err
-			}
-			return r.putRule(ctx, t.want, t.want.Tags)
-		},
-		updateTags: func(ctx context.Context, arn string, tags tagChange) error {
-			_, err := r.clients.EventBridge.TagResource(ctx, &eventbridge.TagResourceInput{ResourceARN: &arn, Tags: eventTags(tags.set)})
-			return err
-		},
-		fields: []fieldUpdater[topology.EventRule]{
-			{"pattern enabled", func(ctx context.Context, t task[topology.EventRule]) error {
-				_, err := r.putRule(ctx, t.want, nil)
-				return err
-			}, onChange},
-			{"target", r.putTarget, onCreateAndChange},
+		create:     r.create,
+		updateTags: r.updateTags,
+		updaters: []fieldUpdater[topology.EventRule]{
+			{
+				fields: []string{"pattern", "enabled"},
+				update: r.updateRule,
+				when:   onChange,
+			},
+			{
+				fields: []string{"target"},
+				update: r.putTarget,
+				when:   onCreateAndChange,
+			},
 		},
 		remove:   r.remove,
 		notReady: NotVisibleYet("the new rule"),
@@ -49,6 +45,24 @@ const ruleTargetID = "1"
 
 var ruleBusy = BusyWith("the rule")
 
+func (r eventRules) create(ctx context.Context, t task[topology.EventRule]) (string, error) {
+	// PutRule would overwrite a rule that the cluster does not own.
+	if err := r.checkNameAvailable(ctx, t.want); err != nil {
+		return "", err
+	}
+	return r.putRule(ctx, t.want, t.want.Tags)
+}
+
+func (r eventRules) updateRule(ctx context.Context, t task[topology.EventRule]) error {
+	_, err := r.putRule(ctx, t.want, nil)
+	return err
+}
+
+func (r eventRules) updateTags(ctx context.Context, arn string, tags tagChange) error {
+	_, err := r.clients.EventBridge.TagResource(ctx, &eventbridge.TagResourceInput{ResourceARN: &arn, Tags: eventTags(tags.set)})
+	return err
+}
+
 // checkNameAvailable returns an error if a rule with the desired name exists without the cluster's ownership tag.
 func (r eventRules) checkNameAvailable(ctx context.Context, want topology.EventRule) error {
 	rule, err := r.clients.EventBridge.DescribeRule(ctx, &eventbridge.DescribeRuleInput{Name: &want.Name})
@@ -56,12 +70,12 @@ func (r eventRules) checkNameAvailable(ctx context.Context, want topology.EventR
 		return nil
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("check whether the name is taken: %w", err)
 	}
 
 	tags, err := r.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: rule.Arn})
 	if err != nil {
-		return err
+		return fmt.Errorf("check who owns the existing rule: %w", err)
 	}
 	if !slices.ContainsFunc(tags.Tags, func(t ebtypes.Tag) bool { return isOwnershipTag(r.cluster, t.Key, t.Value) }) {
 		return foreignNameError(want.Ref(), errors.New("EventBridge has a rule of that name"))
@@ -76,9 +90,16 @@ func (r eventRules) putRule(ctx context.Context, want topology.EventRule, tags t
 		state = ebtypes.RuleStateDisabled
 	}
 
-	in := &eventbridge.PutRuleInput{Name: &want.Name, EventPattern: &want.Pattern, State: state, Tags: eventTags(tags)}
-	arn, err = callForID(ctx, r.clients.EventBridge.PutRule, in, func(out *eventbridge.PutRuleOutput) *string { return out.RuleArn })
-	return arn, WaitIfBusy(err, ruleBusy)
+	out, err := r.clients.EventBridge.PutRule(ctx, &eventbridge.PutRuleInput{
+		Name:         &want.Name,
+		EventPattern: &want.Pattern,
+		State:        state,
+		Tags:         eventTags(tags),
+	})
+	if err != nil {
+		return "", WaitIfBusy(err, ruleBusy)
+	}
+	return aws.ToString(out.RuleArn), nil
 }
 
 // putTarget sets the rule's target. PutTargets reports failures in its response rather than as an error.
@@ -87,10 +108,13 @@ func (r eventRules) putTarget(ctx context.Context, t task[topology.EventRule]) e
 		Rule:    &t.want.Name,
 		Targets: []ebtypes.Target{{Id: aws.String(ruleTargetID), Arn: t.idOf(t.want.Target)}},
 	})
-	if err == nil && len(out.FailedEntries) > 0 {
-		err = targetRefusedError(out.FailedEntries[0].ErrorCode, out.FailedEntries[0].ErrorMessage)
+	if err != nil {
+		return err
 	}
-	return err
+	if len(out.FailedEntries) > 0 {
+		return targetRefusedError(out.FailedEntries[0].ErrorCode, out.FailedEntries[0].ErrorMessage)
+	}
+	return nil
 }
 
 func targetRefusedError(code, message *string) error {
@@ -99,23 +123,32 @@ func targetRefusedError(code, message *string) error {
 
 // remove removes the rule's targets and then deletes it. AWS refuses to delete a rule that has targets.
 func (r eventRules) remove(ctx context.Context, t task[topology.EventRule]) error {
-	out, err := r.clients.EventBridge.ListTargetsByRule(ctx, &eventbridge.ListTargetsByRuleInput{Rule: &t.have.Name})
+	if err := r.removeTargets(ctx, t.have.Name); err != nil {
+		return fmt.Errorf("remove the rule's targets: %w", err)
+	}
+
+	_, err := r.clients.EventBridge.DeleteRule(ctx, &eventbridge.DeleteRuleInput{Name: &t.have.Name})
+	return err
+}
+
+func (r eventRules) removeTargets(ctx context.Context, rule string) error {
+	listed, err := r.clients.EventBridge.ListTargetsByRule(ctx, &eventbridge.ListTargetsByRuleInput{Rule: &rule})
 	if err != nil {
 		return err
 	}
-
-	if targets := awsapi.MapToStrings(out.Targets, func(target ebtypes.Target) *string { return target.Id }); len(targets) > 0 {
-		removal, err := r.clients.EventBridge.RemoveTargets(ctx, &eventbridge.RemoveTargetsInput{Rule: &t.have.Name, Ids: targets})
-		if err == nil && len(removal.FailedEntries) > 0 {
-			err = targetRefusedError(removal.FailedEntries[0].ErrorCode, removal.FailedEntries[0].ErrorMessage)
-		}
-		if err != nil {
-			return err
-		}
+	if len(listed.Targets) == 0 {
+		return nil
 	}
 
-	_, err = r.clients.EventBridge.DeleteRule(ctx, &eventbridge.DeleteRuleInput{Name: &t.have.Name})
-	return err
+	ids := awsapi.MapToStrings(listed.Targets, func(target ebtypes.Target) *string { return target.Id })
+	removal, err := r.clients.EventBridge.RemoveTargets(ctx, &eventbridge.RemoveTargetsInput{Rule: &rule, Ids: ids})
+	if err != nil {
+		return err
+	}
+	if len(removal.FailedEntries) > 0 {
+		return targetRefusedError(removal.FailedEntries[0].ErrorCode, removal.FailedEntries[0].ErrorMessage)
+	}
+	return nil
 }
 
 func eventTags(tags topology.Tags) []ebtypes.Tag {

@@ -1,18 +1,16 @@
 package resource
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strconv"
 
-	"github.com/aws/aws-sdk-go-v2/service/ec2"
-	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
-
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
@@ -55,18 +53,25 @@ func (c *Client) writeVersion(ctx context.Context, group topology.AutoScalingGro
 	// The archive comes first. After a crash, the next reconcile takes the files from there, even in a pause.
 	expected := strconv.Itoa(number + 1)
 	if err := c.BootFiles.Archive(ctx, group, expected); err != nil {
-		return fmt.Errorf("archive the boot files: %w", err)
+		return err
 	}
 
 	// The group launches the version once it exists, even if a later call fails.
 	createErr := create()
+
+	var writeErr error
 	switch c.IDs()[latest] {
 	case previous:
 		return createErr
 	case expected:
-		return cmp.Or(c.BootFiles.writeFiles(ctx, c.IDs(), group.BootFiles), createErr)
+		writeErr = c.BootFiles.writeFiles(ctx, c.IDs(), group.BootFiles)
+	default: // another client has added a version, so the files were archived under the wrong number
+		writeErr = c.BootFiles.writeForLatest(ctx, group)
 	}
-	return cmp.Or(c.BootFiles.writeForLatest(ctx, group), createErr)
+	if writeErr != nil {
+		return writeErr
+	}
+	return createErr
 }
 
 // ErrNoWayBack means that a launch template version or its boot files no longer exist.
@@ -100,7 +105,8 @@ func (c *Client) CopyTemplate(ctx context.Context, group topology.AutoScalingGro
 		return err
 	}
 
-	if err := c.writeVersion(ctx, group, func() error { return c.copyVersion(ctx, group.LaunchTemplate, source) }); err != nil {
+	createCopy := func() error { return c.copyVersion(ctx, group.LaunchTemplate, source) }
+	if err := c.writeVersion(ctx, group, createCopy); err != nil {
 		return err
 	}
 
@@ -139,10 +145,10 @@ func (c *Client) copyVersion(ctx context.Context, template topology.Ref, source 
 		// EC2 requires at least one field, and takes all others from the source.
 		LaunchTemplateData: &ec2types.RequestLaunchTemplateData{ImageId: source.LaunchTemplateData.ImageId},
 	})
-	if version == "" {
-		return err
+	if version != "" { // it exists, even if it could not be made the default
+		c.recordIDs(topology.Bindings{latestVersionRef(template): version})
 	}
-	return c.recordIDs(topology.Bindings{latestVersionRef(template): version}, err)
+	return err
 }
 
 // FollowLatest switches a group that names a version number, or another launch template, to $Latest of its desired one. It then
@@ -158,16 +164,17 @@ func (c *Client) FollowLatest(ctx context.Context, group topology.AutoScalingGro
 		return err
 	}
 	if err := c.BootFiles.Archive(ctx, group, ids[latestVersionRef(group.LaunchTemplate)]); err != nil {
-		return fmt.Errorf("archive the boot files: %w", err)
+		return err
 	}
 
 	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &group.Name}
 	latest := &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: &id, Version: aws.String(topology.LatestVersion)}
 	in.LaunchTemplate, in.MixedInstancesPolicy = templateOrMixedPolicy(group, latest)
-	if _, err := c.clients.AutoScaling.UpdateAutoScalingGroup(ctx, in); err != nil {
-		if IsPropagating(err) {
-			return condition.Wait(NotVisibleYet("the new version of the template"))
-		}
+	_, err = c.clients.AutoScaling.UpdateAutoScalingGroup(ctx, in)
+	if IsPropagating(err) {
+		return condition.Wait(NotVisibleYet("the new version of the template"))
+	}
+	if err != nil {
 		return WaitIfBusy(err, GroupBusy)
 	}
 

@@ -24,6 +24,8 @@ import (
 //   - Return promptly, and never poll. If AWS needs time, it returns a [condition.WaitError], and the next reconcile retries.
 //   - Set tags in the create call. If that call accepts a client token, send one derived from the cluster, commit and reference.
 //   - Change only the resource that it was given.
+//   - Wrap an error with the purpose of the call, if the function makes several. The error of an SDK call already names the
+//     operation and the resource; see package awsapi.
 //
 // Only create and remove are required.
 type handler[T topology.Resource] struct {
@@ -40,8 +42,8 @@ type handler[T topology.Resource] struct {
 	defaults T
 	// updateTags sets and removes tags. In an update it runs before the field updaters.
 	updateTags func(ctx context.Context, id string, tags tagChange) error
-	// fields are the updaters for everything else. They run in this order.
-	fields []fieldUpdater[T]
+	// updaters set everything else. They run in this order.
+	updaters []fieldUpdater[T]
 
 	// remove deletes the resource. A "not found" error from it counts as success.
 	remove func(context.Context, task[T]) error
@@ -55,19 +57,23 @@ type handler[T topology.Resource] struct {
 
 // A fieldUpdater sets one or more fields of a resource together.
 type fieldUpdater[T topology.Resource] struct {
-	// paths is a space-separated list of field paths as package diff reports them, without any "[key]" suffix. "*" matches every
-	// field except tags.
-	paths string
-	set   func(context.Context, task[T]) error
-	when  updateTrigger
+	// fields are paths as package diff reports them, without any "[key]" suffix, or [anyField].
+	fields []string
+	update func(context.Context, task[T]) error
+	when   updateTrigger
 }
 
+// anyField matches every field except tags.
+const anyField = "*"
+
 // An updateTrigger says when a [fieldUpdater] runs.
-type updateTrigger bool
+type updateTrigger int
 
 const (
-	onChange          updateTrigger = false // the create call sets the field
-	onCreateAndChange updateTrigger = true  // the create call cannot set the field, so the updater also runs after it
+	// onChange is for fields that the create call sets.
+	onChange updateTrigger = iota
+	// onCreateAndChange is for fields that the create call cannot set, so that the updater also runs after it.
+	onCreateAndChange
 )
 
 // A task holds the inputs of one create, update or delete.
@@ -102,117 +108,134 @@ func sdkCall[T topology.Resource, In, Out, Option any](
 	}
 }
 
-// callForID makes one SDK call, and returns the string that id extracts from the response.
-func callForID[In, Out, Option any](
-	ctx context.Context,
-	call func(context.Context, *In, ...func(*Option)) (*Out, error),
-	in *In,
-	id func(*Out) *string,
-) (string, error) {
-	out, err := call(ctx, in)
-	if err != nil {
-		return "", err
-	}
-	return aws.ToString(id(out)), nil
-}
-
 // newKindHandler hides the type parameter of h, so that the handlers of all kinds fit in one map.
 func newKindHandler[T topology.Resource](h handler[T]) kindHandler {
-	return kindHandler{h.runCreate, h.runUpdate, h.runDelete}
+	return kindHandler{create: h.runCreate, update: h.runUpdate, remove: h.runDelete}
 }
 
 // runCreate creates or adopts the resource, and then sets the fields that the create call cannot set. It returns the new IDs
 // even if it fails partway.
 func (h handler[T]) runCreate(ctx context.Context, want topology.Resource, known topology.Bindings) (topology.Bindings, error) {
-	t := task[T]{have: h.defaults, ids: known.Clone()}
-	var err error
-	if t.want, err = asKind[T](want); err != nil {
+	wanted, err := asKind[T](want)
+	if err != nil {
 		return nil, err
 	}
 	if err := requireIDs(known, topology.Dependencies(want)); err != nil {
 		return nil, err
 	}
 
+	t := task[T]{have: h.defaults, want: wanted, ids: known.Clone()}
 	t.id, err = h.findOrCreate(ctx, t)
 	if t.id != "" {
 		t.ids[want.Ref()] = t.id
 	}
+	if err != nil {
+		return t.changedIDs(known), h.waitIfNotReady(err)
+	}
 
-	for _, updater := range h.fields {
-		if err == nil && updater.when == onCreateAndChange {
-			err = updater.set(ctx, t)
+	err = h.finishCreate(ctx, t)
+	return t.changedIDs(known), h.waitIfNotReady(err)
+}
+
+// finishCreate sets the fields that the create call cannot set.
+func (h handler[T]) finishCreate(ctx context.Context, t task[T]) error {
+	for _, updater := range h.updaters {
+		if updater.when != onCreateAndChange {
+			continue
+		}
+		if err := updater.update(ctx, t); err != nil {
+			return fmt.Errorf("configure the new resource: %w", err)
 		}
 	}
-	return t.changedIDs(known), h.waitIfNotReady(err)
+	return nil
 }
 
 // findOrCreate returns the ID of the resource. It reuses one that already exists, for example because the response to an earlier
 // request was lost, and otherwise creates it.
 func (h handler[T]) findOrCreate(ctx context.Context, t task[T]) (string, error) {
 	if h.find != nil {
-		switch found, err := h.find(ctx, t); {
-		case err != nil:
-			return "", err
-		case len(found) == 1:
+		found, err := h.find(ctx, t)
+		if err != nil {
+			return "", fmt.Errorf("check whether it exists already: %w", err)
+		}
+		if len(found) > 1 { // choosing one would be a guess
+			return "", fmt.Errorf("%s exists %d times with the cluster's tags (%s); remove all but one",
+				t.want.Ref(), len(found), strings.Join(found, ", "))
+		}
+		if len(found) == 1 {
 			return found[0], nil
-		case len(found) > 1: // choosing one would be a guess
-			return "", fmt.Errorf("AWS has %d of %s with the cluster's tags (%s); remove all but one",
-				len(found), t.want.Ref(), strings.Join(found, ", "))
 		}
 	}
 
 	id, err := h.create(ctx, t)
-	if err != nil && h.adopt != nil && awsapi.IsAlreadyExists(err) {
+	if err == nil {
+		return id, nil
+	}
+	if h.adopt != nil && awsapi.IsAlreadyExists(err) {
 		return h.adopt(ctx, t, err)
 	}
 
 	wait, isWait := errors.AsType[*condition.WaitError](err)
-	notCreated := err != nil && (!isWait || wait.Refused)
+	notCreated := !isWait || wait.Refused
 	if notCreated && !creation.CanDuplicate(t.want.Ref().Kind) {
 		return "", err // the ID may be just the desired name, which does not prove that the resource exists
 	}
 	return id, err
 }
 
-// runUpdate updates the tags, and then runs the updaters of the changed fields until one fails. It returns any new IDs.
+// runUpdate applies a change. It returns the new IDs even if it fails partway.
 func (h handler[T]) runUpdate(ctx context.Context, change diff.Change, known topology.Bindings) (topology.Bindings, error) {
-	t := task[T]{change: change, ids: known.Clone()}
-	var err error
-	if t.have, err = asKind[T](change.Have); err != nil {
+	have, err := asKind[T](change.Have)
+	if err != nil {
 		return nil, err
 	}
-	if t.want, err = asKind[T](change.Want); err != nil {
+	want, err := asKind[T](change.Want)
+	if err != nil {
 		return nil, err
 	}
-	if err := requireIDs(known, append(topology.Dependencies(change.Want), change.Want.Ref())); err != nil {
+	if err := requireIDs(known, append(topology.Dependencies(want), want.Ref())); err != nil {
 		return nil, err
 	}
 
-	t.id = aws.ToString(t.idOf(change.Want.Ref()))
-	if tags := tagChangeOf(change); h.updateTags != nil && len(tags.set)+len(tags.drop) > 0 {
-		err = WaitIfBusy(h.updateTags(ctx, t.id, tags), resourceNotPropagated)
-	}
+	t := task[T]{have: have, want: want, change: change, ids: known.Clone()}
+	t.id = aws.ToString(t.idOf(want.Ref()))
 
-	for _, updater := range h.fields {
-		if err == nil && updater.isChangedIn(change) {
-			err = updater.set(ctx, t)
+	err = h.updateChangedFields(ctx, t)
+	return t.changedIDs(known), h.waitIfNotReady(err)
+}
+
+// updateChangedFields updates the tags, and then runs the updaters of the changed fields until one fails.
+func (h handler[T]) updateChangedFields(ctx context.Context, t task[T]) error {
+	if tags := tagChangeOf(t.change); h.updateTags != nil && !tags.isEmpty() {
+		if err := h.updateTags(ctx, t.id, tags); err != nil {
+			return WaitIfBusy(err, resourceNotPropagated)
 		}
 	}
-	return t.changedIDs(known), h.waitIfNotReady(err)
+
+	for _, updater := range h.updaters {
+		if !updater.isChangedIn(t.change) {
+			continue
+		}
+		if err := updater.update(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // runDelete deletes the resource. It returns nil if the resource is already gone, and a wait error if it is still in use.
 func (h handler[T]) runDelete(ctx context.Context, have topology.Resource, known topology.Bindings) error {
-	t := task[T]{ids: known}
-	var err error
-	if t.have, err = asKind[T](have); err != nil {
+	existing, err := asKind[T](have)
+	if err != nil {
 		return err
 	}
-	if t.id, err = RequireID(known, have.Ref()); err != nil {
+	id, err := RequireID(known, have.Ref())
+	if err != nil {
 		return err
 	}
 
-	return IgnoreNotFound(h.remove(ctx, t), h.inUse)
+	err = h.remove(ctx, task[T]{id: id, have: existing, ids: known})
+	return IgnoreNotFound(err, h.inUse)
 }
 
 // waitIfNotReady turns a "busy" or "not found" error into a wait error, if the handler has a notReady reason.
@@ -224,12 +247,11 @@ func (h handler[T]) waitIfNotReady(err error) error {
 }
 
 // isChangedIn reports whether the change affects one of the updater's fields.
-func (f fieldUpdater[T]) isChangedIn(c diff.Change) bool {
-	return slices.ContainsFunc(c.Fields, func(changed diff.FieldChange) bool {
+func (f fieldUpdater[T]) isChangedIn(change diff.Change) bool {
+	matchesAny := slices.Contains(f.fields, anyField)
+	return slices.ContainsFunc(change.Fields, func(changed diff.FieldChange) bool {
 		path, _, _ := strings.Cut(changed.Path, "[")
-		return slices.ContainsFunc(strings.Fields(f.paths), func(pattern string) bool {
-			return pattern == path || (pattern == "*" && path != "tags")
-		})
+		return slices.Contains(f.fields, path) || (matchesAny && path != "tags")
 	})
 }
 

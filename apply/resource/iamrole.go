@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,32 +19,31 @@ import (
 func (e env) iamRoles() kindHandler {
 	r := iamRoles{e}
 	return newKindHandler(handler[topology.IAMRole]{
-		create: func(ctx context.Context, t task[topology.IAMRole]) (string, error) {
-			_, err := r.clients.IAM.CreateRole(ctx, &iam.CreateRoleInput{
-				RoleName:                 &t.want.Name,
-				AssumeRolePolicyDocument: trustPolicy(t),
-				PermissionsBoundary:      awsapi.StringOrNil(t.want.PermissionsBoundary),
-				Tags:                     iamTags(t.want.Tags),
-			})
-			return t.want.Name, awaitPrincipal(t.want, err)
-		},
-		adopt: func(ctx context.Context, t task[topology.IAMRole], conflict error) (string, error) {
-			out, err := r.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &t.want.Name})
-			if err != nil {
-				return "", WaitIfBusy(err, NotVisibleYet("the role"))
-			}
-			if !hasIAMOwnershipTag(r.cluster, out.Role.Tags) {
-				return "", foreignNameError(t.want.Ref(), conflict)
-			}
-			return t.want.Name, nil
-		},
+		create:     r.create,
+		adopt:      r.adopt,
 		updateTags: r.updateTags,
 		// Each updater grants before it revokes, so that instances never lose a permission that they are meant to keep.
-		fields: []fieldUpdater[topology.IAMRole]{
-			{"trustPolicy provider", r.setTrustPolicy, onChange},
-			{"permissionsBoundary", r.setBoundary, onChange},
-			{"inlinePolicies", r.setInlinePolicies, onCreateAndChange},
-			{"managedPolicies", r.setManagedPolicies, onCreateAndChange},
+		updaters: []fieldUpdater[topology.IAMRole]{
+			{
+				fields: []string{"trustPolicy", "provider"},
+				update: r.setTrustPolicy,
+				when:   onChange,
+			},
+			{
+				fields: []string{"permissionsBoundary"},
+				update: r.setBoundary,
+				when:   onChange,
+			},
+			{
+				fields: []string{"inlinePolicies"},
+				update: r.setInlinePolicies,
+				when:   onCreateAndChange,
+			},
+			{
+				fields: []string{"managedPolicies"},
+				update: r.setManagedPolicies,
+				when:   onCreateAndChange,
+			},
 		},
 		remove: r.remove,
 		inUse:  usedBy("an instance profile"),
@@ -51,6 +51,31 @@ func (e env) iamRoles() kindHandler {
 }
 
 type iamRoles struct{ env }
+
+func (r iamRoles) create(ctx context.Context, t task[topology.IAMRole]) (string, error) {
+	_, err := r.clients.IAM.CreateRole(ctx, &iam.CreateRoleInput{
+		RoleName:                 &t.want.Name,
+		AssumeRolePolicyDocument: trustPolicy(t),
+		PermissionsBoundary:      awsapi.StringOrNil(t.want.PermissionsBoundary),
+		Tags:                     iamTags(t.want.Tags),
+	})
+	if err != nil {
+		return "", awaitPrincipal(t.want, err)
+	}
+	return t.want.Name, nil
+}
+
+// adopt is called when the desired name is taken. It returns the name if the cluster owns the existing role.
+func (r iamRoles) adopt(ctx context.Context, t task[topology.IAMRole], conflict error) (string, error) {
+	out, err := r.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &t.want.Name})
+	if err != nil {
+		return "", WaitIfBusy(err, NotVisibleYet("the role"))
+	}
+	if !hasIAMOwnershipTag(r.cluster, out.Role.Tags) {
+		return "", foreignNameError(t.want.Ref(), conflict)
+	}
+	return t.want.Name, nil
+}
 
 // trustPolicy returns the role's trust policy, with the reference to its OIDC provider replaced by the provider's ARN.
 func trustPolicy(t task[topology.IAMRole]) *string {
@@ -107,12 +132,13 @@ func (r iamRoles) setInlinePolicies(ctx context.Context, t task[topology.IAMRole
 			policy.Document = topology.WithZone(policy.Document, zone)
 		}
 
-		if _, err := r.clients.IAM.PutRolePolicy(ctx, &iam.PutRolePolicyInput{
+		_, err := r.clients.IAM.PutRolePolicy(ctx, &iam.PutRolePolicyInput{
 			RoleName:       &t.id,
 			PolicyName:     &policy.Name,
 			PolicyDocument: &policy.Document,
-		}); err != nil {
-			return err
+		})
+		if err != nil {
+			return fmt.Errorf("write the inline policy %s: %w", policy.Name, err)
 		}
 	}
 
@@ -132,7 +158,7 @@ func (r iamRoles) deleteInlinePolicies(ctx context.Context, role string, names [
 	for _, name := range names {
 		_, err := r.clients.IAM.DeleteRolePolicy(ctx, &iam.DeleteRolePolicyInput{RoleName: &role, PolicyName: &name})
 		if err != nil && !awsapi.IsNotFound(err) {
-			return err
+			return fmt.Errorf("delete the inline policy %s: %w", name, err)
 		}
 	}
 	return nil
@@ -141,7 +167,7 @@ func (r iamRoles) deleteInlinePolicies(ctx context.Context, role string, names [
 func (r iamRoles) setManagedPolicies(ctx context.Context, t task[topology.IAMRole]) error {
 	for _, arn := range difference(t.want.ManagedPolicies, t.have.ManagedPolicies) {
 		if _, err := r.clients.IAM.AttachRolePolicy(ctx, &iam.AttachRolePolicyInput{RoleName: &t.id, PolicyArn: &arn}); err != nil {
-			return err
+			return fmt.Errorf("attach %s: %w", arn, err)
 		}
 	}
 
@@ -152,37 +178,36 @@ func (r iamRoles) detachPolicies(ctx context.Context, role string, policies []st
 	for _, arn := range policies {
 		_, err := r.clients.IAM.DetachRolePolicy(ctx, &iam.DetachRolePolicyInput{RoleName: &role, PolicyArn: &arn})
 		if err != nil && !awsapi.IsNotFound(err) {
-			return err
+			return fmt.Errorf("detach %s: %w", arn, err)
 		}
 	}
 	return nil
 }
 
 func (r iamRoles) updateTags(ctx context.Context, role string, tags tagChange) error {
-	return applyTagChange(ctx, tags, r.clients.IAM.TagRole, &iam.TagRoleInput{RoleName: &role, Tags: iamTags(tags.set)},
+	return applyTagChange(ctx, tags,
+		r.clients.IAM.TagRole, &iam.TagRoleInput{RoleName: &role, Tags: iamTags(tags.set)},
 		r.clients.IAM.UntagRole, &iam.UntagRoleInput{RoleName: &role, TagKeys: tags.drop})
 }
 
 // remove strips the role of all its current policies, including any that Quorate did not add, and then deletes it. AWS refuses
 // to delete a role that has policies.
 func (r iamRoles) remove(ctx context.Context, t task[topology.IAMRole]) error {
-	attached, err := awsapi.CollectPages(ctx,
-		iam.NewListAttachedRolePoliciesPaginator(r.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id}),
-		func(p *iam.ListAttachedRolePoliciesOutput) []string {
-			return awsapi.MapToStrings(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
-		})
+	attachedPages := iam.NewListAttachedRolePoliciesPaginator(r.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id})
+	attached, err := awsapi.CollectPages(ctx, attachedPages, func(page *iam.ListAttachedRolePoliciesOutput) []string {
+		return awsapi.MapToStrings(page.AttachedPolicies, func(policy iamtypes.AttachedPolicy) *string { return policy.PolicyArn })
+	})
 	if err != nil {
-		return err
+		return fmt.Errorf("find the managed policies to detach: %w", err)
 	}
 	if err := r.detachPolicies(ctx, t.id, attached); err != nil {
 		return err
 	}
 
-	inline, err := awsapi.CollectPages(ctx,
-		iam.NewListRolePoliciesPaginator(r.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &t.id}),
-		func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
+	inlinePages := iam.NewListRolePoliciesPaginator(r.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &t.id})
+	inline, err := awsapi.CollectPages(ctx, inlinePages, func(page *iam.ListRolePoliciesOutput) []string { return page.PolicyNames })
 	if err != nil {
-		return err
+		return fmt.Errorf("find the inline policies to delete: %w", err)
 	}
 	if err := r.deleteInlinePolicies(ctx, t.id, inline); err != nil {
 		return err

@@ -16,12 +16,12 @@ func (c *Client) DetachVolume(ctx context.Context, volume, instance string, forc
 
 // SetMark sets one tag on a group. The tag is not propagated to instances.
 func (g Groups) SetMark(ctx context.Context, group, key, value string) error {
-	return g.updateTags(ctx, group, tagChange{set: topology.Tags{key: value}}, false)
+	return g.updateTags(ctx, group, tagChange{set: topology.Tags{key: value}}, onlyOnGroup)
 }
 
 // Unmark removes tags from a group.
 func (g Groups) Unmark(ctx context.Context, group string, keys []string) error {
-	return g.updateTags(ctx, group, tagChange{drop: keys}, false)
+	return g.updateTags(ctx, group, tagChange{drop: keys}, onlyOnGroup)
 }
 
 // TagInstance sets one tag on an instance.

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -19,39 +20,17 @@ var profileNotPropagated = NotVisibleYet("the new profile or its role")
 func (e env) instanceProfiles() kindHandler {
 	p := instanceProfiles{e}
 	return newKindHandler(handler[topology.InstanceProfile]{
-		create: func(ctx context.Context, t task[topology.InstanceProfile]) (string, error) {
-			_, err := p.clients.IAM.CreateInstanceProfile(ctx, &iam.CreateInstanceProfileInput{
-				InstanceProfileName: &t.want.Name,
-				Tags:                iamTags(t.want.Tags),
-			})
-			if err != nil {
-				return "", err
-			}
-			return t.want.Name, p.setRole(ctx, t.want, nil, aws.ToString(t.idOf(t.want.Role)))
-		},
-		// An existing profile that the cluster owns may still lack its role.
-		adopt: func(ctx context.Context, t task[topology.InstanceProfile], conflict error) (string, error) {
-			out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
-			if err != nil {
-				return "", err
-			}
-			if !hasIAMOwnershipTag(p.cluster, out.InstanceProfile.Tags) {
-				return "", foreignNameError(t.want.Ref(), conflict)
-			}
-			return t.want.Name, p.changeRole(ctx, t)
-		},
+		create:     p.create,
+		adopt:      p.adopt,
 		updateTags: p.updateTags,
-		fields:     []fieldUpdater[topology.InstanceProfile]{{"role", p.changeRole, onChange}},
-		remove: func(ctx context.Context, t task[topology.InstanceProfile]) error {
-			out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.have.Name})
-			if err == nil {
-				err = p.removeRoles(ctx, t.have, out.InstanceProfile.Roles)
-			}
-			if err == nil {
-				_, err = p.clients.IAM.DeleteInstanceProfile(ctx, &iam.DeleteInstanceProfileInput{InstanceProfileName: &t.have.Name})
-			}
-			return err
+		updaters: []fieldUpdater[topology.InstanceProfile]{
+			{
+				fields: []string{"role"},
+				update: p.changeRole,
+				when:   onChange,
+			},
 		},
+		remove:   p.remove,
 		notReady: profileNotPropagated,
 		inUse:    usedBy("a role"),
 	})
@@ -59,11 +38,54 @@ func (e env) instanceProfiles() kindHandler {
 
 type instanceProfiles struct{ env }
 
+// create creates the profile and adds its role. Once the profile exists, it returns its name even with an error.
+func (p instanceProfiles) create(ctx context.Context, t task[topology.InstanceProfile]) (string, error) {
+	_, err := p.clients.IAM.CreateInstanceProfile(ctx, &iam.CreateInstanceProfileInput{
+		InstanceProfileName: &t.want.Name,
+		Tags:                iamTags(t.want.Tags),
+	})
+	if err != nil {
+		return "", err
+	}
+
+	err = p.setRole(ctx, t.want, nil, aws.ToString(t.idOf(t.want.Role)))
+	return t.want.Name, err
+}
+
+// adopt is called when the desired name is taken. If the cluster owns that profile, it sets the role, which may still be missing,
+// and returns the name even if that fails.
+func (p instanceProfiles) adopt(ctx context.Context, t task[topology.InstanceProfile], conflict error) (string, error) {
+	out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
+	if err != nil {
+		return "", fmt.Errorf("check who owns the existing profile: %w", err)
+	}
+	if !hasIAMOwnershipTag(p.cluster, out.InstanceProfile.Tags) {
+		return "", foreignNameError(t.want.Ref(), conflict)
+	}
+
+	err = p.changeRole(ctx, t)
+	return t.want.Name, err
+}
+
+// remove removes the profile's role first, because AWS refuses to delete a profile that has one.
+func (p instanceProfiles) remove(ctx context.Context, t task[topology.InstanceProfile]) error {
+	out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.have.Name})
+	if err != nil {
+		return fmt.Errorf("find the role to remove: %w", err)
+	}
+	if err := p.removeRoles(ctx, t.have, out.InstanceProfile.Roles); err != nil {
+		return err
+	}
+
+	_, err = p.clients.IAM.DeleteInstanceProfile(ctx, &iam.DeleteInstanceProfileInput{InstanceProfileName: &t.have.Name})
+	return err
+}
+
 // changeRole reads the profile's current role, and replaces it if it is not the desired one.
 func (p instanceProfiles) changeRole(ctx context.Context, t task[topology.InstanceProfile]) error {
 	out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
 	if err != nil {
-		return err
+		return fmt.Errorf("read the current role: %w", err)
 	}
 	return p.setRole(ctx, t.want, out.InstanceProfile.Roles, aws.ToString(t.idOf(t.want.Role)))
 }
@@ -78,7 +100,10 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 		return err
 	}
 
-	_, err := p.clients.IAM.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{InstanceProfileName: &want.Name, RoleName: &role})
+	_, err := p.clients.IAM.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{
+		InstanceProfileName: &want.Name,
+		RoleName:            &role,
+	})
 	if awsapi.Code(err) == "LimitExceeded" {
 		// An earlier request succeeded but its response was lost, or another client added a role first.
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the instance profile already has a role"))

@@ -2,7 +2,9 @@ package resource
 
 import (
 	"context"
+	"fmt"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
@@ -12,37 +14,49 @@ import (
 
 // internetGateways returns the handler for internet gateways.
 func (e env) internetGateways() kindHandler {
-	g := internetGateways{e.clients.EC2}
+	g := internetGateways{e}
 	return newKindHandler(handler[topology.InternetGateway]{
-		find: func(ctx context.Context, t task[topology.InternetGateway]) ([]string, error) {
-			out, err := g.api.DescribeInternetGateways(ctx, &ec2.DescribeInternetGatewaysInput{Filters: e.ownedByNameFilters(t.want)})
-			if err != nil {
-				return nil, err
-			}
-			return awsapi.MapToStrings(out.InternetGateways, func(found ec2types.InternetGateway) *string {
-				return found.InternetGatewayId
-			}), nil
-		},
-		create: func(ctx context.Context, t task[topology.InternetGateway]) (string, error) {
-			return callForID(ctx, g.api.CreateInternetGateway, &ec2.CreateInternetGatewayInput{
-				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeInternetGateway, t.want.Tags),
-			}, func(out *ec2.CreateInternetGatewayOutput) *string { return out.InternetGateway.InternetGatewayId })
-		},
+		find:       g.find,
+		create:     g.create,
 		updateTags: e.tagEC2,
-		fields:     []fieldUpdater[topology.InternetGateway]{{"vpc", g.attach, onCreateAndChange}},
-		remove:     g.remove,
-		notReady:   NotVisibleYet("the new gateway or its VPC"),
-		inUse:      usedBy("a VPC"),
+		updaters: []fieldUpdater[topology.InternetGateway]{
+			{
+				fields: []string{"vpc"},
+				update: g.attach,
+				when:   onCreateAndChange,
+			},
+		},
+		remove:   g.remove,
+		notReady: NotVisibleYet("the new gateway or its VPC"),
+		inUse:    usedBy("a VPC"),
 	})
 }
 
-type internetGateways struct{ api *ec2.Client }
+type internetGateways struct{ env }
+
+func (g internetGateways) find(ctx context.Context, t task[topology.InternetGateway]) ([]string, error) {
+	out, err := g.clients.EC2.DescribeInternetGateways(ctx, &ec2.DescribeInternetGatewaysInput{Filters: g.ownedByNameFilters(t.want)})
+	if err != nil {
+		return nil, err
+	}
+	return awsapi.MapToStrings(out.InternetGateways, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId }), nil
+}
+
+func (g internetGateways) create(ctx context.Context, t task[topology.InternetGateway]) (string, error) {
+	out, err := g.clients.EC2.CreateInternetGateway(ctx, &ec2.CreateInternetGatewayInput{
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeInternetGateway, t.want.Tags),
+	})
+	if err != nil {
+		return "", err
+	}
+	return aws.ToString(out.InternetGateway.InternetGatewayId), nil
+}
 
 // attach attaches the gateway to its VPC, and treats "already attached" as success. If the gateway is attached to a different
 // VPC, the next plan shows that.
 func (g internetGateways) attach(ctx context.Context, t task[topology.InternetGateway]) error {
-	_, err := g.api.AttachInternetGateway(ctx, &ec2.AttachInternetGatewayInput{InternetGatewayId: &t.id, VpcId: t.idOf(t.want.VPC)})
-	if err != nil && awsapi.IsAlreadyExists(err) {
+	_, err := g.clients.EC2.AttachInternetGateway(ctx, &ec2.AttachInternetGatewayInput{InternetGatewayId: &t.id, VpcId: t.idOf(t.want.VPC)})
+	if awsapi.IsAlreadyExists(err) {
 		return nil
 	}
 	return err
@@ -51,20 +65,20 @@ func (g internetGateways) attach(ctx context.Context, t task[topology.InternetGa
 // remove detaches the gateway and deletes it. It reads the attachments again, because they may have changed since the plan was
 // made.
 func (g internetGateways) remove(ctx context.Context, t task[topology.InternetGateway]) error {
-	out, err := g.api.DescribeInternetGateways(ctx, &ec2.DescribeInternetGatewaysInput{InternetGatewayIds: []string{t.id}})
+	out, err := g.clients.EC2.DescribeInternetGateways(ctx, &ec2.DescribeInternetGatewaysInput{InternetGatewayIds: []string{t.id}})
 	if err != nil {
-		return err
+		return fmt.Errorf("read the gateway's attachments: %w", err)
 	}
 
 	for _, gateway := range out.InternetGateways {
 		for _, a := range gateway.Attachments {
-			_, err := g.api.DetachInternetGateway(ctx, &ec2.DetachInternetGatewayInput{InternetGatewayId: &t.id, VpcId: a.VpcId})
+			_, err := g.clients.EC2.DetachInternetGateway(ctx, &ec2.DetachInternetGatewayInput{InternetGatewayId: &t.id, VpcId: a.VpcId})
 			if err := IgnoreNotFound(err, usedBy("a public address")); err != nil {
 				return err
 			}
 		}
 	}
 
-	_, err = g.api.DeleteInternetGateway(ctx, &ec2.DeleteInternetGatewayInput{InternetGatewayId: &t.id})
+	_, err = g.clients.EC2.DeleteInternetGateway(ctx, &ec2.DeleteInternetGatewayInput{InternetGatewayId: &t.id})
 	return err
 }

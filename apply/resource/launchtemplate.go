@@ -23,7 +23,13 @@ func (e env) launchTemplates() kindHandler {
 		// The template's own tags are updated first. Quorate detects differences by comparing the content of the latest version,
 		// so once the new version exists, it would not notice a missed tag update.
 		updateTags: e.tagEC2,
-		fields:     []fieldUpdater[topology.LaunchTemplate]{{"* tags", l.updateContent, onChange}},
+		updaters: []fieldUpdater[topology.LaunchTemplate]{
+			{
+				fields: []string{anyField, "tags"},
+				update: l.updateContent,
+				when:   onChange,
+			},
+		},
 		remove: sdkCall(e.clients.EC2.DeleteLaunchTemplate, func(t task[topology.LaunchTemplate], in *ec2.DeleteLaunchTemplateInput) {
 			in.LaunchTemplateId = &t.id
 		}),
@@ -51,7 +57,7 @@ func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTempl
 		VersionDescription: versionDescription(t.want),
 		TagSpecifications:  awsapi.TagSpecifications(ec2types.ResourceTypeLaunchTemplate, t.want.Tags),
 	}
-	return l.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
+	send := func(token string) (string, error) {
 		in.ClientToken = &token
 		out, err := l.clients.EC2.CreateLaunchTemplate(ctx, in)
 		if err != nil {
@@ -60,13 +66,20 @@ func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTempl
 
 		t.ids[latestVersionRef(t.want.Ref())] = formatVersion(out.LaunchTemplate.LatestVersionNumber)
 		return aws.ToString(out.LaunchTemplate.LaunchTemplateId), nil
-	}, func(ctx context.Context, id string) (liveness, error) {
-		out, err := l.clients.EC2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{LaunchTemplateIds: []string{id}})
-		if err != nil || len(out.LaunchTemplates) == 0 {
-			return resourceNotVisible, err
-		}
-		return resourceLive, nil
-	})
+	}
+	return l.clientTokens().createWithToken(ctx, t.want.Ref(), in, send, l.checkLiveness)
+}
+
+// checkLiveness reports whether AWS lists the template.
+func (l launchTemplates) checkLiveness(ctx context.Context, id string) (liveness, error) {
+	out, err := l.clients.EC2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{LaunchTemplateIds: []string{id}})
+	if err != nil {
+		return resourceNotVisible, err
+	}
+	if len(out.LaunchTemplates) == 0 {
+		return resourceNotVisible, nil
+	}
+	return resourceLive, nil
 }
 
 // versionDescription returns the description for a template version, in which Quorate stores a digest of the etcd manifests and
@@ -86,7 +99,7 @@ func (l launchTemplates) adopt(ctx context.Context, t task[topology.LaunchTempla
 		Filters: append(ownedFilters(l.cluster), awsapi.Filter("launch-template-name", t.want.Name)),
 	})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("check who owns the existing template: %w", err)
 	}
 
 	if len(out.LaunchTemplates) == 0 {
@@ -138,7 +151,11 @@ func (l launchTemplates) addVersion(
 		LaunchTemplateId: in.LaunchTemplateId,
 		DefaultVersion:   &version,
 	})
-	return version, WaitIfBusy(err, NotVisibleYet("the new version"))
+	if err != nil {
+		err = fmt.Errorf("make version %s the default: %w", version, err)
+		return version, WaitIfBusy(err, NotVisibleYet("the new version"))
+	}
+	return version, nil
 }
 
 func formatVersion(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 10) }

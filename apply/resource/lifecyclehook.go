@@ -39,8 +39,19 @@ func (e env) lifecycleHooks() kindHandler {
 // a resource has no AWS ID, so Quorate's name for it serves as the ID. put both creates and updates it.
 func groupSubresourceHandler[T topology.Resource](put, remove func(context.Context, task[T]) error) handler[T] {
 	return handler[T]{
-		create:   func(ctx context.Context, t task[T]) (string, error) { return t.want.Ref().Name, put(ctx, t) },
-		fields:   []fieldUpdater[T]{{"*", put, onChange}},
+		create: func(ctx context.Context, t task[T]) (string, error) {
+			if err := put(ctx, t); err != nil {
+				return "", err
+			}
+			return t.want.Ref().Name, nil
+		},
+		updaters: []fieldUpdater[T]{
+			{
+				fields: []string{anyField},
+				update: put,
+				when:   onChange,
+			},
+		},
 		remove:   remove,
 		notReady: groupNotVisible,
 		inUse:    GroupBusy,

@@ -21,30 +21,41 @@ import (
 func (e env) listeners() kindHandler {
 	l := listeners{e.clients.ELB}
 	return newKindHandler(handler[topology.Listener]{
-		create: func(ctx context.Context, t task[topology.Listener]) (string, error) {
-			if err := l.copyRevision(ctx, t); err != nil {
-				return "", err
-			}
-
-			arn, err := callForID(ctx, l.api.CreateListener, &elb.CreateListenerInput{
-				LoadBalancerArn: t.idOf(t.want.LoadBalancer),
-				Port:            aws.Int32(int32(t.want.Port)),
-				Protocol:        elbtypes.ProtocolEnum(t.want.Protocol),
-				DefaultActions:  forwardActions(t),
-				Certificates:    certificatesOf(t.want),
-				SslPolicy:       awsapi.StringOrNil(t.want.SSLPolicy),
-			}, func(out *elb.CreateListenerOutput) *string { return out.Listeners[0].ListenerArn })
-			return arn, WaitIfBusy(err, NotVisibleYet("the new load balancer or target group"))
+		create: l.create,
+		adopt:  l.adopt,
+		updaters: []fieldUpdater[topology.Listener]{
+			{
+				fields: []string{anyField},
+				update: l.modify,
+				when:   onChange,
+			},
 		},
-		adopt:    l.adopt,
-		fields:   []fieldUpdater[topology.Listener]{{"*", l.modify, onChange}},
 		remove:   sdkCall(l.api.DeleteListener, func(t task[topology.Listener], in *elb.DeleteListenerInput) { in.ListenerArn = &t.id }),
 		notReady: loadBalancerBusy,
-		inUse:    usedBy("something"),
+		inUse:    usedBy("another resource"),
 	})
 }
 
 type listeners struct{ api *elb.Client }
+
+func (l listeners) create(ctx context.Context, t task[topology.Listener]) (string, error) {
+	if err := l.copyRevision(ctx, t); err != nil {
+		return "", err
+	}
+
+	out, err := l.api.CreateListener(ctx, &elb.CreateListenerInput{
+		LoadBalancerArn: t.idOf(t.want.LoadBalancer),
+		Port:            aws.Int32(int32(t.want.Port)),
+		Protocol:        elbtypes.ProtocolEnum(t.want.Protocol),
+		DefaultActions:  forwardActions(t),
+		Certificates:    certificatesOf(t.want),
+		SslPolicy:       awsapi.StringOrNil(t.want.SSLPolicy),
+	})
+	if err != nil {
+		return "", WaitIfBusy(err, NotVisibleYet("the new load balancer or target group"))
+	}
+	return aws.ToString(out.Listeners[0].ListenerArn), nil
+}
 
 // adopt is called when the desired port already has a listener, and returns that listener's ARN. If its settings differ, the next
 // reconcile finds that.
@@ -52,7 +63,7 @@ func (l listeners) adopt(ctx context.Context, t task[topology.Listener], _ error
 	pages := elb.NewDescribeListenersPaginator(l.api, &elb.DescribeListenersInput{LoadBalancerArn: t.idOf(t.want.LoadBalancer)})
 	all, err := awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("find the existing listener on port %d: %w", t.want.Port, err)
 	}
 
 	for _, listener := range all {
@@ -103,10 +114,15 @@ func (l listeners) modify(ctx context.Context, t task[topology.Listener]) error 
 // copyRevision gives the listener's target group the revision of its load balancer. kops would replace one that has another.
 func (l listeners) copyRevision(ctx context.Context, t task[topology.Listener]) error {
 	revision, err := getELBTag(ctx, l.api, aws.ToString(t.idOf(t.want.LoadBalancer)), topology.TagRevision)
-	if err != nil || revision == "" {
-		return err
+	if err != nil {
+		return fmt.Errorf("read the revision of %s: %w", t.want.LoadBalancer, err)
 	}
-	return setELBTags(ctx, l.api, aws.ToString(t.idOf(t.want.TargetGroup)), tagChange{set: topology.Tags{topology.TagRevision: revision}})
+	if revision == "" {
+		return nil
+	}
+
+	targetGroup := aws.ToString(t.idOf(t.want.TargetGroup))
+	return setELBTags(ctx, l.api, targetGroup, tagChange{set: topology.Tags{topology.TagRevision: revision}})
 }
 
 // awaitTargets returns a wait error if moving the listener would take it from healthy targets to none.

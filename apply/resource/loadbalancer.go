@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
@@ -18,37 +19,37 @@ var loadBalancerBusy = BusyWith("the load balancer")
 func (e env) loadBalancers() kindHandler {
 	l := loadBalancers{e}
 	return newKindHandler(handler[topology.LoadBalancer]{
-		create: l.create,
-		// Names are unique within a region.
-		adopt: func(ctx context.Context, t task[topology.LoadBalancer], conflict error) (string, error) {
-			out, err := e.clients.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{Names: []string{t.want.AWSName}})
-			if err != nil {
-				return "", WaitIfBusy(err, NotVisibleYet("the load balancer"))
-			}
-			return e.adoptELB(ctx, t.want.Ref(), out.LoadBalancers[0].LoadBalancerArn, conflict)
-		},
+		create:     l.create,
+		adopt:      l.adopt,
 		updateTags: e.tagELB,
 		// Subnets are set before the address type changes, because all subnets must support the new type.
-		fields: []fieldUpdater[topology.LoadBalancer]{
-			{"subnets", sdkCall(e.clients.ELB.SetSubnets, func(t task[topology.LoadBalancer], in *elb.SetSubnetsInput) {
-				in.LoadBalancerArn = &t.id
-				in.SubnetMappings = subnetMappings(t)
-			}), onChange},
-			{"securityGroups", sdkCall(e.clients.ELB.SetSecurityGroups, func(t task[topology.LoadBalancer], in *elb.SetSecurityGroupsInput) {
-				in.LoadBalancerArn = &t.id
-				in.SecurityGroups = t.idsOf(t.want.SecurityGroups)
-			}), onChange},
-			{"addressType", sdkCall(e.clients.ELB.SetIpAddressType, func(t task[topology.LoadBalancer], in *elb.SetIpAddressTypeInput) {
-				in.LoadBalancerArn = &t.id
-				in.IpAddressType = elbtypes.IpAddressType(t.want.AddressType)
-			}), onChange},
-			{"crossZone accessLog", l.setAttributes, onCreateAndChange},
+		updaters: []fieldUpdater[topology.LoadBalancer]{
+			{
+				fields: []string{"subnets"},
+				update: l.setSubnets,
+				when:   onChange,
+			},
+			{
+				fields: []string{"securityGroups"},
+				update: l.setSecurityGroups,
+				when:   onChange,
+			},
+			{
+				fields: []string{"addressType"},
+				update: l.setAddressType,
+				when:   onChange,
+			},
+			{
+				fields: []string{"crossZone", "accessLog"},
+				update: l.setAttributes,
+				when:   onCreateAndChange,
+			},
 		},
 		remove: sdkCall(e.clients.ELB.DeleteLoadBalancer, func(t task[topology.LoadBalancer], in *elb.DeleteLoadBalancerInput) {
 			in.LoadBalancerArn = &t.id
 		}),
 		notReady: loadBalancerBusy,
-		inUse:    usedBy("something"),
+		inUse:    usedBy("another resource"),
 	})
 }
 
@@ -61,7 +62,7 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 		scheme = elbtypes.LoadBalancerSchemeEnumInternal
 	}
 
-	arn, err := callForID(ctx, l.clients.ELB.CreateLoadBalancer, &elb.CreateLoadBalancerInput{
+	out, err := l.clients.ELB.CreateLoadBalancer(ctx, &elb.CreateLoadBalancerInput{
 		Name:           &want.AWSName,
 		Type:           elbtypes.LoadBalancerTypeEnumNetwork,
 		Scheme:         scheme,
@@ -69,8 +70,42 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 		SecurityGroups: t.idsOf(want.SecurityGroups),
 		IpAddressType:  elbtypes.IpAddressType(want.AddressType),
 		Tags:           elbTags(want.Tags),
-	}, func(out *elb.CreateLoadBalancerOutput) *string { return out.LoadBalancers[0].LoadBalancerArn })
-	return arn, WaitIfBusy(err, NotVisibleYet("the new subnets or security groups"))
+	})
+	if err != nil {
+		return "", WaitIfBusy(err, NotVisibleYet("the new subnets or security groups"))
+	}
+	return aws.ToString(out.LoadBalancers[0].LoadBalancerArn), nil
+}
+
+// adopt is called when the desired name, which is unique within a region, is taken. It returns the ARN of that load balancer if the
+// cluster owns it.
+func (l loadBalancers) adopt(ctx context.Context, t task[topology.LoadBalancer], conflict error) (string, error) {
+	out, err := l.clients.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{Names: []string{t.want.AWSName}})
+	if err != nil {
+		return "", WaitIfBusy(err, NotVisibleYet("the load balancer"))
+	}
+	return l.adoptELB(ctx, t.want.Ref(), out.LoadBalancers[0].LoadBalancerArn, conflict)
+}
+
+func (l loadBalancers) setSubnets(ctx context.Context, t task[topology.LoadBalancer]) error {
+	_, err := l.clients.ELB.SetSubnets(ctx, &elb.SetSubnetsInput{LoadBalancerArn: &t.id, SubnetMappings: subnetMappings(t)})
+	return err
+}
+
+func (l loadBalancers) setSecurityGroups(ctx context.Context, t task[topology.LoadBalancer]) error {
+	_, err := l.clients.ELB.SetSecurityGroups(ctx, &elb.SetSecurityGroupsInput{
+		LoadBalancerArn: &t.id,
+		SecurityGroups:  t.idsOf(t.want.SecurityGroups),
+	})
+	return err
+}
+
+func (l loadBalancers) setAddressType(ctx context.Context, t task[topology.LoadBalancer]) error {
+	_, err := l.clients.ELB.SetIpAddressType(ctx, &elb.SetIpAddressTypeInput{
+		LoadBalancerArn: &t.id,
+		IpAddressType:   elbtypes.IpAddressType(t.want.AddressType),
+	})
+	return err
 }
 
 func subnetMappings(t task[topology.LoadBalancer]) []elbtypes.SubnetMapping {

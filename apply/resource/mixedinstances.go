@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -46,22 +45,33 @@ func templateOverride(o topology.InstanceOverride) asgtypes.LaunchTemplateOverri
 		return asgtypes.LaunchTemplateOverrides{InstanceType: aws.String(o.InstanceType)}
 	}
 
-	r := o.Requirements
-	return asgtypes.LaunchTemplateOverrides{InstanceRequirements: &asgtypes.InstanceRequirements{
-		VCpuCount:             &asgtypes.VCpuCountRequest{Min: aws.Int32(int32(r.VCPUs.Min)), Max: awsapi.Int32OrNil(r.VCPUs.Max)},
-		MemoryMiB:             &asgtypes.MemoryMiBRequest{Min: aws.Int32(int32(r.MemoryMiB.Min)), Max: awsapi.Int32OrNil(r.MemoryMiB.Max)},
-		ExcludedInstanceTypes: r.Excluded,
-		BurstablePerformance:  asgtypes.BurstablePerformance(r.Burstable),
-	}}
+	wanted := o.Requirements
+	requirements := &asgtypes.InstanceRequirements{
+		VCpuCount: &asgtypes.VCpuCountRequest{
+			Min: aws.Int32(int32(wanted.VCPUs.Min)),
+			Max: awsapi.Int32OrNil(wanted.VCPUs.Max),
+		},
+		MemoryMiB: &asgtypes.MemoryMiBRequest{
+			Min: aws.Int32(int32(wanted.MemoryMiB.Min)),
+			Max: awsapi.Int32OrNil(wanted.MemoryMiB.Max),
+		},
+		ExcludedInstanceTypes: wanted.Excluded,
+		BurstablePerformance:  asgtypes.BurstablePerformance(wanted.Burstable),
+	}
+	return asgtypes.LaunchTemplateOverrides{InstanceRequirements: requirements}
 }
 
 // currentTemplateSpec returns the launch template version that the group uses now. A change of the mixed instances policy must
 // keep that version, because Quorate changes versions only in a rolling update, after checking etcd quorum.
 func (g Groups) currentTemplateSpec(ctx context.Context, group topology.AutoScalingGroup) (*asgtypes.LaunchTemplateSpecification, error) {
 	live, err := g.Describe(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+
 	spec := awsapi.LaunchTemplateOf(live)
 	if spec == nil {
-		return nil, cmp.Or(err, fmt.Errorf("group %s launches from no template", group.Name))
+		return nil, fmt.Errorf("group %s has no launch template", group.Name)
 	}
 
 	// AWS returns both the ID and the name, but accepts only one of them.

@@ -15,42 +15,54 @@ import (
 
 // natGateways returns the handler for NAT gateways.
 func (e env) natGateways() kindHandler {
-	api := e.clients.EC2
+	g := natGateways{e}
 	return newKindHandler(handler[topology.NATGateway]{
-		// A new gateway can be pending for a long time. create does not wait for it; creating a route to it does.
-		create: func(ctx context.Context, t task[topology.NATGateway]) (string, error) {
-			if id := t.idOf(t.want.Ref()); id != nil {
-				return *id, nil
-			}
-
-			in := &ec2.CreateNatGatewayInput{
-				SubnetId:          t.idOf(t.want.Subnet),
-				AllocationId:      t.idOf(t.want.ElasticIP),
-				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeNatgateway, t.want.Tags),
-			}
-			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
-				in.ClientToken = &token
-				return callForID(ctx, api.CreateNatGateway, in, func(out *ec2.CreateNatGatewayOutput) *string {
-					return out.NatGateway.NatGatewayId
-				})
-			}, e.natGatewayLiveness)
-		},
+		create: g.create,
 		adopt: func(context.Context, task[topology.NATGateway], error) (string, error) {
 			return "", condition.Wait(BusyWith("an older NAT gateway, which has the elastic IP"))
 		},
 		updateTags: e.tagEC2,
 		// The Elastic IP stays in use for about a minute after the deletion. Releasing the address is retried until then.
-		remove: sdkCall(api.DeleteNatGateway, func(t task[topology.NATGateway], in *ec2.DeleteNatGatewayInput) { in.NatGatewayId = &t.id }),
-		inUse:  BusyWith("the NAT gateway"),
+		remove: sdkCall(e.clients.EC2.DeleteNatGateway, func(t task[topology.NATGateway], in *ec2.DeleteNatGatewayInput) {
+			in.NatGatewayId = &t.id
+		}),
+		inUse: BusyWith("the NAT gateway"),
 	})
 }
 
-// natGatewayLiveness reports whether a NAT gateway is live (pending or available), dead (failed, deleting or deleted), or not
+type natGateways struct{ env }
+
+// create does not wait for the gateway, which can be pending for a long time. Creating a route to it does.
+func (g natGateways) create(ctx context.Context, t task[topology.NATGateway]) (string, error) {
+	if id := t.idOf(t.want.Ref()); id != nil {
+		return *id, nil
+	}
+
+	in := &ec2.CreateNatGatewayInput{
+		SubnetId:          t.idOf(t.want.Subnet),
+		AllocationId:      t.idOf(t.want.ElasticIP),
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeNatgateway, t.want.Tags),
+	}
+	send := func(token string) (string, error) {
+		in.ClientToken = &token
+		out, err := g.clients.EC2.CreateNatGateway(ctx, in)
+		if err != nil {
+			return "", err
+		}
+		return aws.ToString(out.NatGateway.NatGatewayId), nil
+	}
+	return g.clientTokens().createWithToken(ctx, t.want.Ref(), in, send, g.checkLiveness)
+}
+
+// checkLiveness reports whether a NAT gateway is live (pending or available), dead (failed, deleting or deleted), or not
 // listed by AWS. For a failed gateway it also returns AWS's reason as an error.
-func (e env) natGatewayLiveness(ctx context.Context, id string) (liveness, error) {
-	out, err := e.clients.EC2.DescribeNatGateways(ctx, &ec2.DescribeNatGatewaysInput{NatGatewayIds: []string{id}})
-	if err != nil || len(out.NatGateways) == 0 {
+func (g natGateways) checkLiveness(ctx context.Context, id string) (liveness, error) {
+	out, err := g.clients.EC2.DescribeNatGateways(ctx, &ec2.DescribeNatGatewaysInput{NatGatewayIds: []string{id}})
+	if err != nil {
 		return resourceNotVisible, err
+	}
+	if len(out.NatGateways) == 0 {
+		return resourceNotVisible, nil
 	}
 
 	switch gateway := out.NatGateways[0]; gateway.State {
@@ -59,7 +71,7 @@ func (e env) natGatewayLiveness(ctx context.Context, id string) (liveness, error
 			id, aws.ToString(gateway.FailureCode), aws.ToString(gateway.FailureMessage))
 	case ec2types.NatGatewayStateDeleting, ec2types.NatGatewayStateDeleted:
 		return resourceDead, nil
-	case ec2types.NatGatewayStatePending, ec2types.NatGatewayStateAvailable:
+	default:
+		return resourceLive, nil
 	}
-	return resourceLive, nil
 }

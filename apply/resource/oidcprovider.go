@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -16,40 +17,47 @@ import (
 func (e env) oidcProviders() kindHandler {
 	p := oidcProviders{e}
 	return newKindHandler(handler[topology.OIDCProvider]{
-		create: func(ctx context.Context, t task[topology.OIDCProvider]) (string, error) {
-			return callForID(ctx, p.clients.IAM.CreateOpenIDConnectProvider, &iam.CreateOpenIDConnectProviderInput{
-				Url:            &t.want.Issuer,
-				ClientIDList:   t.want.ClientIDs,
-				ThumbprintList: t.want.Thumbprints,
-				Tags:           iamTags(t.want.Tags),
-			}, func(out *iam.CreateOpenIDConnectProviderOutput) *string { return out.OpenIDConnectProviderArn })
-		},
+		create:     p.create,
 		adopt:      p.adopt,
 		updateTags: p.updateTags,
-		fields: []fieldUpdater[topology.OIDCProvider]{
-			{"thumbprints", sdkCall(p.clients.IAM.UpdateOpenIDConnectProviderThumbprint,
-				func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
-					in.OpenIDConnectProviderArn = &t.id
-					in.ThumbprintList = t.want.Thumbprints
-				}), onChange},
-			{"clientIDs", p.setClientIDs, onChange},
+		updaters: []fieldUpdater[topology.OIDCProvider]{
+			{
+				fields: []string{"thumbprints"},
+				update: p.setThumbprints,
+				when:   onChange,
+			},
+			{
+				fields: []string{"clientIDs"},
+				update: p.setClientIDs,
+				when:   onChange,
+			},
 		},
-		remove: sdkCall(p.clients.IAM.DeleteOpenIDConnectProvider,
-			func(t task[topology.OIDCProvider], in *iam.DeleteOpenIDConnectProviderInput) {
-				in.OpenIDConnectProviderArn = &t.id
-			}),
-		inUse: BusyWith("the provider"),
+		remove: p.remove,
+		inUse:  BusyWith("the provider"),
 	})
 }
 
 type oidcProviders struct{ env }
+
+func (p oidcProviders) create(ctx context.Context, t task[topology.OIDCProvider]) (string, error) {
+	out, err := p.clients.IAM.CreateOpenIDConnectProvider(ctx, &iam.CreateOpenIDConnectProviderInput{
+		Url:            &t.want.Issuer,
+		ClientIDList:   t.want.ClientIDs,
+		ThumbprintList: t.want.Thumbprints,
+		Tags:           iamTags(t.want.Tags),
+	})
+	if err != nil {
+		return "", err
+	}
+	return aws.ToString(out.OpenIDConnectProviderArn), nil
+}
 
 // adopt is called when the issuer already has a provider. It returns that provider's ARN if the cluster owns it.
 func (p oidcProviders) adopt(ctx context.Context, t task[topology.OIDCProvider], conflict error) (string, error) {
 	notVisible := NotVisibleYet("the provider")
 	list, err := p.clients.IAM.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("find the existing provider of %s: %w", t.want.Issuer, err)
 	}
 
 	for _, entry := range list.OpenIDConnectProviderList {
@@ -69,6 +77,14 @@ func (p oidcProviders) adopt(ctx context.Context, t task[topology.OIDCProvider],
 	return "", condition.Wait(notVisible)
 }
 
+func (p oidcProviders) setThumbprints(ctx context.Context, t task[topology.OIDCProvider]) error {
+	_, err := p.clients.IAM.UpdateOpenIDConnectProviderThumbprint(ctx, &iam.UpdateOpenIDConnectProviderThumbprintInput{
+		OpenIDConnectProviderArn: &t.id,
+		ThumbprintList:           t.want.Thumbprints,
+	})
+	return err
+}
+
 // setClientIDs adds the new audiences before it removes the old ones.
 func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCProvider]) error {
 	for _, id := range difference(t.want.ClientIDs, t.have.ClientIDs) {
@@ -77,7 +93,7 @@ func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCPro
 			ClientID:                 &id,
 		})
 		if err != nil {
-			return err
+			return fmt.Errorf("add the audience %s: %w", id, err)
 		}
 	}
 
@@ -87,14 +103,20 @@ func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCPro
 			ClientID:                 &id,
 		})
 		if err != nil {
-			return err
+			return fmt.Errorf("remove the audience %s: %w", id, err)
 		}
 	}
 	return nil
 }
 
 func (p oidcProviders) updateTags(ctx context.Context, arn string, tags tagChange) error {
+	api := p.clients.IAM
 	return applyTagChange(ctx, tags,
-		p.clients.IAM.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
-		p.clients.IAM.UntagOpenIDConnectProvider, &iam.UntagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, TagKeys: tags.drop})
+		api.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
+		api.UntagOpenIDConnectProvider, &iam.UntagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, TagKeys: tags.drop})
+}
+
+func (p oidcProviders) remove(ctx context.Context, t task[topology.OIDCProvider]) error {
+	_, err := p.clients.IAM.DeleteOpenIDConnectProvider(ctx, &iam.DeleteOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id})
+	return err
 }

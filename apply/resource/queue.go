@@ -3,8 +3,8 @@ package resource
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -24,38 +24,35 @@ func (e env) queues() kindHandler {
 	return newKindHandler(handler[topology.Queue]{
 		create:     q.ensureQueue,
 		updateTags: q.updateTags,
-		fields: []fieldUpdater[topology.Queue]{{"retention policy", func(ctx context.Context, t task[topology.Queue]) error {
-			url, err := q.getURL(ctx, t.want.Name)
-			if err != nil {
-				return err
-			}
-			return q.setAttributes(ctx, t.want, url, t.id)
-		}, onChange}},
-		remove: func(ctx context.Context, t task[topology.Queue]) error {
-			url, err := q.getURL(ctx, t.have.Name)
-			if err == nil {
-				_, err = q.clients.SQS.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: &url})
-			}
-			return err
+		updaters: []fieldUpdater[topology.Queue]{
+			{
+				fields: []string{"retention", "policy"},
+				update: q.updateAttributes,
+				when:   onChange,
+			},
 		},
+		remove:   q.remove,
 		notReady: queueNotVisible,
-		inUse:    usedBy("something"),
+		inUse:    usedBy("another resource"),
 	})
 }
 
 type queues struct{ env }
 
 // ensureQueue creates the queue if it does not exist, sets its attributes, and returns its ARN. The policy is set in a second
-// call, because it depends on the ARN.
+// call, because it depends on the ARN. If that call fails, the ARN is returned with the error.
 //
 // Ownership is checked first, because CreateQueue also succeeds for an unrelated queue with the same name and attributes.
 func (q queues) ensureQueue(ctx context.Context, t task[topology.Queue]) (string, error) {
 	url, err := q.findOwnedURL(ctx, t.want)
-	if err == nil && url == "" {
-		url, err = q.createQueue(ctx, t.want)
-	}
 	if err != nil {
 		return "", err
+	}
+	if url == "" {
+		url, err = q.createQueue(ctx, t.want)
+		if err != nil {
+			return "", err
+		}
 	}
 
 	out, err := q.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
@@ -63,11 +60,12 @@ func (q queues) ensureQueue(ctx context.Context, t task[topology.Queue]) (string
 		AttributeNames: []sqstypes.QueueAttributeName{sqstypes.QueueAttributeNameQueueArn},
 	})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("read the queue's ARN: %w", err)
 	}
 
 	arn := out.Attributes[string(sqstypes.QueueAttributeNameQueueArn)]
-	return arn, q.setAttributes(ctx, t.want, url, arn)
+	err = q.setAttributes(ctx, t.want, url, arn)
+	return arn, err
 }
 
 // findOwnedURL returns the URL of the queue, or "" if it does not exist. It fails if the cluster does not own the queue.
@@ -77,12 +75,12 @@ func (q queues) findOwnedURL(ctx context.Context, want topology.Queue) (url stri
 		return "", nil
 	}
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("check whether the name is taken: %w", err)
 	}
 
 	tags, err := q.clients.SQS.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: &url})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("check who owns the existing queue: %w", err)
 	}
 	if tags.Tags[topology.OwnershipTag(q.cluster)] != string(topology.Owned) {
 		return "", foreignNameError(want.Ref(), errors.New("SQS has a queue of that name"))
@@ -96,10 +94,10 @@ func (q queues) createQueue(ctx context.Context, want topology.Queue) (url strin
 		Attributes: map[string]string{retentionAttribute: strconv.Itoa(want.Retention)},
 		Tags:       want.Tags,
 	})
-	switch {
-	case err != nil && awsapi.IsAlreadyExists(err):
+	if awsapi.IsAlreadyExists(err) {
 		return "", condition.Wait(NotVisibleYet("the queue"))
-	case err != nil:
+	}
+	if err != nil {
 		return "", WaitIfBusy(err, BusyWith("the deletion of a queue of the same name"))
 	}
 	return aws.ToString(out.QueueUrl), nil
@@ -112,8 +110,19 @@ const (
 )
 
 func (q queues) getURL(ctx context.Context, name string) (string, error) {
-	return callForID(ctx, q.clients.SQS.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: &name},
-		func(out *sqs.GetQueueUrlOutput) *string { return out.QueueUrl })
+	out, err := q.clients.SQS.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &name})
+	if err != nil {
+		return "", err
+	}
+	return aws.ToString(out.QueueUrl), nil
+}
+
+func (q queues) updateAttributes(ctx context.Context, t task[topology.Queue]) error {
+	url, err := q.getURL(ctx, t.want.Name)
+	if err != nil {
+		return fmt.Errorf("find the queue to update: %w", err)
+	}
+	return q.setAttributes(ctx, t.want, url, t.id)
 }
 
 func (q queues) setAttributes(ctx context.Context, want topology.Queue, url, arn string) error {
@@ -128,9 +137,21 @@ func (q queues) setAttributes(ctx context.Context, want topology.Queue, url, arn
 }
 
 func (q queues) updateTags(ctx context.Context, arn string, tags tagChange) error {
-	url, err := q.getURL(ctx, arn[strings.LastIndex(arn, ":")+1:])
-	if err == nil {
-		_, err = q.clients.SQS.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: &url, Tags: tags.set})
+	url, err := q.getURL(ctx, lastARNField(arn))
+	if err != nil {
+		return fmt.Errorf("find the queue to tag: %w", err)
 	}
+
+	_, err = q.clients.SQS.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: &url, Tags: tags.set})
+	return err
+}
+
+func (q queues) remove(ctx context.Context, t task[topology.Queue]) error {
+	url, err := q.getURL(ctx, t.have.Name)
+	if err != nil {
+		return fmt.Errorf("find the queue to delete: %w", err)
+	}
+
+	_, err = q.clients.SQS.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: &url})
 	return err
 }

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -24,18 +25,25 @@ const maxTagValue = 256
 // replacement without asking the user to confirm the loss. The volume is not detached: an instance that has it continues to use
 // it.
 func (c *Client) RetireVolume(ctx context.Context, id string, volume topology.Volume, reason string, extra topology.Tags) error {
+	datedReason := c.now().UTC().Format(time.RFC3339) + " " + reason
 	tags := topology.Tags{
 		topology.TagRetiredFrom:   volume.Name,
-		topology.TagRetiredReason: printable.Shorten(c.now().UTC().Format(time.RFC3339)+" "+reason, maxTagValue),
+		topology.TagRetiredReason: printable.Shorten(datedReason, maxTagValue),
 	}
 	maps.Copy(tags, extra)
 
 	// The volume counts as retired as soon as the etcd tag is removed. The Name tag is removed in the same call, because kops
 	// fails if two volumes have the same name.
-	if err := c.tagEC2(ctx, id, tagChange{set: tags, drop: []string{topology.TagName, topology.TagEtcdPrefix + volume.EtcdCluster}}); err != nil {
-		return err
+	obsolete := []string{topology.TagName, topology.TagEtcdPrefix + volume.EtcdCluster}
+	if err := c.tagEC2(ctx, id, tagChange{set: tags, drop: obsolete}); err != nil {
+		return fmt.Errorf("replace its etcd tags: %w", err)
 	}
-	return c.tagEC2(ctx, id, tagChange{set: topology.Tags{topology.TagName: "retired." + volume.Name}})
+
+	newName := topology.Tags{topology.TagName: "retired." + volume.Name}
+	if err := c.tagEC2(ctx, id, tagChange{set: newName}); err != nil {
+		return fmt.Errorf("rename it: %w", err)
+	}
+	return nil
 }
 
 // IsVolumeUsable reports whether a volume exists and is not retired, so that etcd-manager could attach it.

@@ -16,34 +16,23 @@ import (
 
 // routeTables returns the handler for route tables, including their routes and subnet associations.
 func (e env) routeTables() kindHandler {
-	r := routeTables{e.clients.EC2}
+	r := routeTables{e}
 	return newKindHandler(handler[topology.RouteTable]{
-		// CreateRouteTable accepts a client token. Search first anyway, in case the plan is based on a stale read that missed
-		// the table.
-		find: func(ctx context.Context, t task[topology.RouteTable]) ([]string, error) {
-			out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{Filters: e.ownedByNameFilters(t.want)})
-			if err != nil {
-				return nil, err
-			}
-			return awsapi.MapToStrings(out.RouteTables, func(found ec2types.RouteTable) *string { return found.RouteTableId }), nil
-		},
-		create: func(ctx context.Context, t task[topology.RouteTable]) (string, error) {
-			in := &ec2.CreateRouteTableInput{
-				VpcId:             t.idOf(t.want.VPC),
-				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeRouteTable, t.want.Tags),
-			}
-			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
-				in.ClientToken = &token
-				return callForID(ctx, r.api.CreateRouteTable, in, func(out *ec2.CreateRouteTableOutput) *string {
-					return out.RouteTable.RouteTableId
-				})
-			}, r.checkLiveness)
-		},
+		find:       r.find,
+		create:     r.create,
 		updateTags: e.tagEC2,
 		// Routes are created before subnets are associated, so that a subnet never uses a table without routes.
-		fields: []fieldUpdater[topology.RouteTable]{
-			{"routes", r.setRoutes, onCreateAndChange},
-			{"subnets", r.associateSubnets, onCreateAndChange},
+		updaters: []fieldUpdater[topology.RouteTable]{
+			{
+				fields: []string{"routes"},
+				update: r.setRoutes,
+				when:   onCreateAndChange,
+			},
+			{
+				fields: []string{"subnets"},
+				update: r.associateSubnets,
+				when:   onCreateAndChange,
+			},
 		},
 		remove:   r.remove,
 		notReady: NotVisibleYet("the new route table"),
@@ -51,13 +40,42 @@ func (e env) routeTables() kindHandler {
 	})
 }
 
-type routeTables struct{ api *ec2.Client }
+type routeTables struct{ env }
+
+// find searches for the table although CreateRouteTable accepts a client token, in case the plan is based on a stale read that
+// missed it.
+func (r routeTables) find(ctx context.Context, t task[topology.RouteTable]) ([]string, error) {
+	out, err := r.clients.EC2.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{Filters: r.ownedByNameFilters(t.want)})
+	if err != nil {
+		return nil, err
+	}
+	return awsapi.MapToStrings(out.RouteTables, func(found ec2types.RouteTable) *string { return found.RouteTableId }), nil
+}
+
+func (r routeTables) create(ctx context.Context, t task[topology.RouteTable]) (string, error) {
+	in := &ec2.CreateRouteTableInput{
+		VpcId:             t.idOf(t.want.VPC),
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeRouteTable, t.want.Tags),
+	}
+	send := func(token string) (string, error) {
+		in.ClientToken = &token
+		out, err := r.clients.EC2.CreateRouteTable(ctx, in)
+		if err != nil {
+			return "", err
+		}
+		return aws.ToString(out.RouteTable.RouteTableId), nil
+	}
+	return r.clientTokens().createWithToken(ctx, t.want.Ref(), in, send, r.checkLiveness)
+}
 
 // checkLiveness reports whether AWS lists the route table (resourceLive) or not (resourceNotVisible).
 func (r routeTables) checkLiveness(ctx context.Context, id string) (liveness, error) {
-	out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{RouteTableIds: []string{id}})
-	if err != nil || len(out.RouteTables) == 0 {
+	out, err := r.clients.EC2.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{RouteTableIds: []string{id}})
+	if err != nil {
 		return resourceNotVisible, err
+	}
+	if len(out.RouteTables) == 0 {
+		return resourceNotVisible, nil
 	}
 	return resourceLive, nil
 }
@@ -70,11 +88,12 @@ func (r routeTables) setRoutes(ctx context.Context, t task[topology.RouteTable])
 			return err
 		}
 
-		_, err = r.api.CreateRoute(ctx, in)
-		if err != nil && awsapi.IsAlreadyExists(err) {
-			_, err = r.api.ReplaceRoute(ctx, replaceRouteInput(in))
+		_, err = r.clients.EC2.CreateRoute(ctx, in)
+		if awsapi.IsAlreadyExists(err) {
+			_, err = r.clients.EC2.ReplaceRoute(ctx, replaceRouteInput(in))
 		}
 		if err != nil {
+			err = fmt.Errorf("set the route to %s: %w", route.Destination, err)
 			return WaitIfBusy(err, BusyWith(route.Target.String()))
 		}
 	}
@@ -127,8 +146,8 @@ func replaceRouteInput(in *ec2.CreateRouteInput) *ec2.ReplaceRouteInput {
 // associateSubnets associates the desired subnets with the table, including subnets that currently use another table.
 func (r routeTables) associateSubnets(ctx context.Context, t task[topology.RouteTable]) error {
 	for _, subnet := range t.idsOf(difference(t.want.Subnets, t.have.Subnets)) {
-		_, err := r.api.AssociateRouteTable(ctx, &ec2.AssociateRouteTableInput{RouteTableId: &t.id, SubnetId: &subnet})
-		if err != nil && awsapi.IsAlreadyExists(err) {
+		_, err := r.clients.EC2.AssociateRouteTable(ctx, &ec2.AssociateRouteTableInput{RouteTableId: &t.id, SubnetId: &subnet})
+		if awsapi.IsAlreadyExists(err) {
 			err = r.replaceAssociation(ctx, t.id, subnet)
 		}
 		if err != nil {
@@ -141,11 +160,11 @@ func (r routeTables) associateSubnets(ctx context.Context, t task[topology.Route
 // replaceAssociation moves a subnet from its current route table to the given one. It uses a single call, so that the subnet
 // always has a table.
 func (r routeTables) replaceAssociation(ctx context.Context, table, subnet string) error {
-	out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{
+	out, err := r.clients.EC2.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{
 		Filters: []ec2types.Filter{awsapi.Filter("association.subnet-id", subnet)},
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("find the route table of %s: %w", subnet, err)
 	}
 
 	for _, other := range out.RouteTables {
@@ -157,7 +176,7 @@ func (r routeTables) replaceAssociation(ctx context.Context, table, subnet strin
 				return nil
 			}
 
-			_, err := r.api.ReplaceRouteTableAssociation(ctx, &ec2.ReplaceRouteTableAssociationInput{
+			_, err := r.clients.EC2.ReplaceRouteTableAssociation(ctx, &ec2.ReplaceRouteTableAssociationInput{
 				AssociationId: association.RouteTableAssociationId,
 				RouteTableId:  &table,
 			})
@@ -170,20 +189,22 @@ func (r routeTables) replaceAssociation(ctx context.Context, table, subnet strin
 // remove disassociates the table from its subnets and deletes it. The subnets fall back to the VPC's main route table, which the
 // cluster does not otherwise use.
 func (r routeTables) remove(ctx context.Context, t task[topology.RouteTable]) error {
-	out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{RouteTableIds: []string{t.id}})
+	out, err := r.clients.EC2.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{RouteTableIds: []string{t.id}})
 	if err != nil {
-		return err
+		return fmt.Errorf("read the table's associations: %w", err)
 	}
 
 	for _, table := range out.RouteTables {
 		for _, association := range table.Associations {
-			_, err := r.api.DisassociateRouteTable(ctx, &ec2.DisassociateRouteTableInput{AssociationId: association.RouteTableAssociationId})
+			_, err := r.clients.EC2.DisassociateRouteTable(ctx, &ec2.DisassociateRouteTableInput{
+				AssociationId: association.RouteTableAssociationId,
+			})
 			if err != nil && !awsapi.IsNotFound(err) {
-				return err
+				return fmt.Errorf("disassociate %s: %w", aws.ToString(association.SubnetId), err)
 			}
 		}
 	}
 
-	_, err = r.api.DeleteRouteTable(ctx, &ec2.DeleteRouteTableInput{RouteTableId: &t.id})
+	_, err = r.clients.EC2.DeleteRouteTable(ctx, &ec2.DeleteRouteTableInput{RouteTableId: &t.id})
 	return err
 }

@@ -21,9 +21,11 @@ func (e env) scalingPolicies() kindHandler {
 			PolicyType:           &t.want.Type,
 			Enabled:              &t.want.Enabled,
 			TargetTrackingConfiguration: &asgtypes.TargetTrackingConfiguration{
-				PredefinedMetricSpecification: &asgtypes.PredefinedMetricSpecification{PredefinedMetricType: asgtypes.MetricType(t.want.Metric)},
-				TargetValue:                   &t.want.Target,
-				DisableScaleIn:                aws.Bool(!t.want.ScaleIn),
+				PredefinedMetricSpecification: &asgtypes.PredefinedMetricSpecification{
+					PredefinedMetricType: asgtypes.MetricType(t.want.Metric),
+				},
+				TargetValue:    &t.want.Target,
+				DisableScaleIn: aws.Bool(!t.want.ScaleIn),
 			},
 		})
 		return err

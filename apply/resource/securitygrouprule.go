@@ -58,7 +58,7 @@ func (r securityGroupRules) create(ctx context.Context, t task[topology.Security
 	}
 
 	if len(created) != 1 {
-		return "", fmt.Errorf("AWS made %d rules where one was asked for", len(created))
+		return "", fmt.Errorf("AWS created %d rules instead of one", len(created))
 	}
 	return aws.ToString(created[0].SecurityGroupRuleId), nil
 }
@@ -66,20 +66,27 @@ func (r securityGroupRules) create(ctx context.Context, t task[topology.Security
 // adopt is called when AWS rejects a new rule as a duplicate. It finds the existing rule, tags it, and returns its ID. A group
 // cannot contain the same rule twice, and AWS adds untagged default egress rules to every new group.
 func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityGroupRule], _ error) (string, error) {
-	in := &ec2.DescribeSecurityGroupRulesInput{Filters: []ec2types.Filter{awsapi.Filter("group-id", aws.ToString(t.idOf(t.want.Group)))}}
-	rules, err := awsapi.CollectPages(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, in),
-		func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
-			return p.SecurityGroupRules
-		})
+	group := aws.ToString(t.idOf(t.want.Group))
+	pages := ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, &ec2.DescribeSecurityGroupRulesInput{
+		Filters: []ec2types.Filter{awsapi.Filter("group-id", group)},
+	})
+	rules, err := awsapi.CollectPages(ctx, pages, func(page *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
+		return page.SecurityGroupRules
+	})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("find the existing rule in %s: %w", group, err)
 	}
 
+	wantsEgress := t.want.Direction == topology.Egress
 	for _, rule := range rules {
-		if aws.ToBool(rule.IsEgress) == (t.want.Direction == topology.Egress) && matchesPermission(rule, permissionOf(t)) {
-			id := aws.ToString(rule.SecurityGroupRuleId)
-			return id, r.tagEC2(ctx, id, tagChange{set: t.want.Tags})
+		if aws.ToBool(rule.IsEgress) != wantsEgress || !matchesPermission(rule, permissionOf(t)) {
+			continue
 		}
+
+		// The rule exists, so its ID is returned even if it cannot be tagged.
+		id := aws.ToString(rule.SecurityGroupRuleId)
+		err := r.tagEC2(ctx, id, tagChange{set: t.want.Tags})
+		return id, err
 	}
 	return "", condition.Wait(NotVisibleYet("the rule"))
 }
@@ -127,7 +134,9 @@ func matchesPermission(rule ec2types.SecurityGroupRule, wanted ec2types.IpPermis
 	case len(wanted.PrefixListIds) > 0:
 		return aws.ToString(rule.PrefixListId) == *wanted.PrefixListIds[0].PrefixListId
 	}
-	return rule.ReferencedGroupInfo != nil && aws.ToString(rule.ReferencedGroupInfo.GroupId) == aws.ToString(wanted.UserIdGroupPairs[0].GroupId)
+
+	peer := rule.ReferencedGroupInfo
+	return peer != nil && aws.ToString(peer.GroupId) == aws.ToString(wanted.UserIdGroupPairs[0].GroupId)
 }
 
 func (r securityGroupRules) remove(ctx context.Context, t task[topology.SecurityGroupRule]) error {

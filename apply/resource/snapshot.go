@@ -27,15 +27,15 @@ type Snapshots struct {
 }
 
 // BackUp starts a snapshot of an etcd member's volume. It does not wait for the snapshot to complete.
-func (b Snapshots) BackUp(ctx context.Context, etcd, member string, volume actual.Volume) error {
-	startedAt := b.now().UTC().Truncate(time.Second)
+func (s Snapshots) BackUp(ctx context.Context, etcd, member string, volume actual.Volume) error {
+	startedAt := s.now().UTC().Truncate(time.Second)
 	tags := volume.Tags.With(topology.Tags{topology.TagBackup: startedAt.Format(time.RFC3339)})
 	delete(tags, topology.TagRetired)
+	description := fmt.Sprintf("etcd %s of cluster %s, taken of member %s before an instance was replaced", etcd, s.cluster, member)
 
-	_, err := b.api.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{
-		VolumeId: aws.String(volume.ID),
-		Description: aws.String(fmt.Sprintf("etcd %s of cluster %s, taken of member %s before an instance was replaced",
-			etcd, b.cluster, member)),
+	_, err := s.api.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{
+		VolumeId:          aws.String(volume.ID),
+		Description:       &description,
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, tags),
 	})
 	if awsapi.Code(err) == "SnapshotCreationPerVolumeRateExceeded" {
@@ -49,7 +49,7 @@ func (b Snapshots) BackUp(ctx context.Context, etcd, member string, volume actua
 
 // Prune deletes an etcd cluster's failed snapshots, and all completed ones except the newest [retainedSnapshots]. It skips
 // snapshots that are pending or in use. backups must be sorted newest first.
-func (b Snapshots) Prune(ctx context.Context, backups actual.Snapshots, etcd string) error {
+func (s Snapshots) Prune(ctx context.Context, backups actual.Snapshots, etcd string) error {
 	completed := 0
 	for _, backup := range backups {
 		if backup.Etcd != etcd || backup.State == actual.SnapshotPending {
@@ -62,12 +62,12 @@ func (b Snapshots) Prune(ctx context.Context, backups actual.Snapshots, etcd str
 			}
 		}
 
-		_, err := b.api.DeleteSnapshot(ctx, &ec2.DeleteSnapshotInput{SnapshotId: aws.String(backup.ID)})
+		_, err := s.api.DeleteSnapshot(ctx, &ec2.DeleteSnapshotInput{SnapshotId: aws.String(backup.ID)})
 		if awsapi.Code(err) == "InvalidSnapshot.InUse" {
 			continue
 		}
 		if err := IgnoreNotFound(err, BusyWith("the snapshot")); err != nil {
-			return fmt.Errorf("remove snapshot %s, of which there are newer ones: %w", backup.ID, err)
+			return fmt.Errorf("delete the old snapshot %s: %w", backup.ID, err)
 		}
 	}
 	return nil

@@ -38,7 +38,7 @@ func newStateStore(api *s3.Client) *stateStore {
 func clusterFolder(ids topology.Bindings) (s3Path, error) {
 	base, known := ids[topology.Ref{Kind: topology.KindStateStore}]
 	if !known {
-		return s3Path{}, errors.New("where the cluster's state store is was not found out")
+		return s3Path{}, errors.New("the location of the cluster's state store is unknown")
 	}
 	return parseS3URL(base)
 }
@@ -46,10 +46,10 @@ func clusterFolder(ids topology.Bindings) (s3Path, error) {
 func parseS3URL(url string) (s3Path, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
-		return s3Path{}, fmt.Errorf("%s is not in S3, and nothing is written elsewhere", url)
+		return s3Path{}, fmt.Errorf("%s is not an s3:// URL, and Quorate writes only to S3", url)
 	}
 	bucket, key, _ := strings.Cut(rest, "/")
-	return s3Path{bucket, strings.Trim(key, "/")}, nil
+	return s3Path{bucket: bucket, key: strings.Trim(key, "/")}, nil
 }
 
 // resolveStorePath returns the S3 location of a state store file. name is either a URL or a path relative to the cluster's
@@ -66,33 +66,49 @@ func resolveStorePath(ids topology.Bindings, name string) (s3Path, error) {
 	}
 
 	folder, err := clusterFolder(ids)
-	return folder.join(name), err
+	if err != nil {
+		return s3Path{}, err
+	}
+	return folder.join(name), nil
 }
 
-func (o s3Path) join(names ...string) s3Path {
-	return s3Path{o.bucket, path.Join(append([]string{o.key}, names...)...)}
+func (p s3Path) String() string { return "s3://" + p.bucket + "/" + p.key }
+
+func (p s3Path) join(names ...string) s3Path {
+	return s3Path{bucket: p.bucket, key: path.Join(p.key, path.Join(names...))}
 }
 
-// sibling returns a path relative to the parent folder of o.
-func (o s3Path) sibling(names ...string) s3Path {
-	return s3Path{o.bucket, path.Dir(o.key)}.join(names...)
+// sibling returns a path relative to the parent folder of p.
+func (p s3Path) sibling(names ...string) s3Path {
+	parent := s3Path{bucket: p.bucket, key: path.Dir(p.key)}
+	return parent.join(names...)
 }
 
-// put writes an object. If createOnly is true, S3 rejects the write if the object exists.
-func (s *stateStore) put(ctx context.Context, location s3Path, content string, createOnly bool) error {
-	in := &s3.PutObjectInput{
+// put writes an object.
+func (s *stateStore) put(ctx context.Context, location s3Path, content string) error {
+	return s.sendPut(ctx, newPutInput(location, content))
+}
+
+// create writes an object that must not exist yet. If it does, the error satisfies [awsapi.IsAlreadyExists].
+func (s *stateStore) create(ctx context.Context, location s3Path, content string) error {
+	in := newPutInput(location, content)
+	in.IfNoneMatch = aws.String("*")
+	return s.sendPut(ctx, in)
+}
+
+func newPutInput(location s3Path, content string) *s3.PutObjectInput {
+	return &s3.PutObjectInput{
 		Bucket: aws.String(location.bucket),
 		Key:    aws.String(location.key),
 		Body:   strings.NewReader(content),
 		ACL:    awsapi.StateACL(),
 	}
-	if createOnly {
-		in.IfNoneMatch = aws.String("*")
-	}
+}
 
-	_, err := callInBucketRegion(ctx, s, location.bucket, s.api.PutObject, in)
-	if err != nil && awsapi.IsResourceBusy(err) {
-		return &condition.WaitError{Reason: BusyWith("the same file for another client"), Refused: true}
+func (s *stateStore) sendPut(ctx context.Context, in *s3.PutObjectInput) error {
+	_, err := callInBucketRegion(ctx, s, aws.ToString(in.Bucket), s.api.PutObject, in)
+	if awsapi.IsResourceBusy(err) {
+		return &condition.WaitError{Reason: BusyWith("another client's write to the same file"), Refused: true}
 	}
 	return err
 }
@@ -102,18 +118,14 @@ func (s *stateStore) put(ctx context.Context, location s3Path, content string, c
 func (s *stateStore) putPublic(ctx context.Context, location s3Path, content string, exists bool) error {
 	needed, err := s.needsACL(ctx, location, exists)
 	if err != nil {
-		return err
+		return fmt.Errorf("check whether the file needs a public ACL: %w", err)
 	}
 	if !needed {
-		return s.put(ctx, location, content, false)
+		return s.put(ctx, location, content)
 	}
 
-	in := &s3.PutObjectInput{
-		Bucket: &location.bucket,
-		Key:    &location.key,
-		Body:   strings.NewReader(content),
-		ACL:    s3types.ObjectCannedACLPublicRead,
-	}
+	in := newPutInput(location, content)
+	in.ACL = s3types.ObjectCannedACLPublicRead
 	if _, err = callInBucketRegion(ctx, s, location.bucket, s.api.PutObject, in); err != nil {
 		return fmt.Errorf("write with a public ACL (bucket %s must allow that, or have a public policy): %w", location.bucket, err)
 	}
@@ -128,12 +140,20 @@ func (s *stateStore) needsACL(ctx context.Context, location s3Path, exists bool)
 			Bucket: &location.bucket,
 			Key:    &location.key,
 		})
-		return err == nil && slices.ContainsFunc(acl.Grants, isPublicReadGrant), err
+		if err != nil {
+			return false, err
+		}
+		return slices.ContainsFunc(acl.Grants, isPublicReadGrant), nil
 	}
 
-	public, err := awsapi.IsPolicyPublic(
-		callInBucketRegion(ctx, s, location.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &location.bucket}))
-	return !public, err
+	status, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{
+		Bucket: &location.bucket,
+	})
+	isPublic, err := awsapi.IsPolicyPublic(status, err)
+	if err != nil {
+		return false, err
+	}
+	return !isPublic, nil
 }
 
 func isPublicReadGrant(g s3types.Grant) bool {
@@ -163,7 +183,10 @@ func (s *stateStore) getObject(ctx context.Context, location s3Path) (text, etag
 	defer out.Body.Close()
 
 	data, err := io.ReadAll(out.Body)
-	return string(data), aws.ToString(out.ETag), err
+	if err != nil {
+		return "", "", fmt.Errorf("download %s: %w", location, err)
+	}
+	return string(data), aws.ToString(out.ETag), nil
 }
 
 // listFiles lists a folder recursively, and returns paths relative to it. It reads only the first page of results, which is far
@@ -209,14 +232,20 @@ func callInBucketRegion[In, Out any](
 }
 
 // bucketRegion returns the region of a bucket, and caches it.
-func (s *stateStore) bucketRegion(ctx context.Context, bucket string) (region string, err error) {
+func (s *stateStore) bucketRegion(ctx context.Context, bucket string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if s.regions[bucket] == "" {
-		s.regions[bucket], err = awsapi.BucketRegion(ctx, s.api, bucket)
+	if region := s.regions[bucket]; region != "" {
+		return region, nil
 	}
-	return s.regions[bucket], err
+
+	region, err := awsapi.BucketRegion(ctx, s.api, bucket)
+	if err != nil {
+		return "", err
+	}
+	s.regions[bucket] = region
+	return region, nil
 }
 
 // PutObject writes a file at a path below an s3:// URL.
@@ -225,7 +254,7 @@ func (c *Client) PutObject(ctx context.Context, url, name, content string) error
 	if err != nil {
 		return err
 	}
-	return c.BootFiles.store.put(ctx, folder.join(name), content, false)
+	return c.BootFiles.store.put(ctx, folder.join(name), content)
 }
 
 // ListObjects lists the files in a folder below an s3:// URL.

@@ -11,45 +11,62 @@ import (
 
 // storeFiles returns the handler for files in the state store. A file's ID is its path.
 func (e env) storeFiles(store *stateStore) kindHandler {
-	write := func(ctx context.Context, t task[topology.StoreFile]) error {
-		if t.want.Pending != "" {
-			return waitForContent(t.want.Pending)
-		}
-
-		files, err := filesWithIPsecKeys(ctx, store, t)
-		if err != nil {
-			return err
-		}
-		for _, f := range files {
-			if err := putFile(ctx, store, t, f); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-
+	s := storeFiles{store}
 	return newKindHandler(handler[topology.StoreFile]{
-		create: func(ctx context.Context, t task[topology.StoreFile]) (string, error) {
-			return t.want.Path, write(ctx, t)
+		create: s.create,
+		updaters: []fieldUpdater[topology.StoreFile]{
+			{
+				fields: []string{anyField},
+				update: s.write,
+				when:   onChange,
+			},
 		},
-		fields: []fieldUpdater[topology.StoreFile]{{"*", write, onChange}},
-		remove: func(ctx context.Context, t task[topology.StoreFile]) error {
-			for _, folder := range protectedFolders {
-				if strings.Contains("/"+t.have.Path, "/"+folder) && !strings.HasPrefix(t.have.Path, topology.SSHKeyFolder) {
-					return fmt.Errorf("nothing below %s is ever removed", folder)
-				}
-			}
-
-			location, err := resolveStorePath(t.ids, t.have.Path)
-			if err != nil {
-				return err
-			}
-			return store.remove(ctx, location)
-		},
+		remove: s.remove,
 	})
 }
 
-func putFile(ctx context.Context, store *stateStore, t task[topology.StoreFile], f topology.BootFile) error {
+type storeFiles struct{ store *stateStore }
+
+// create returns the path even with an error. [handler.findOrCreate] discards it unless the file only waits for its content.
+func (s storeFiles) create(ctx context.Context, t task[topology.StoreFile]) (string, error) {
+	err := s.write(ctx, t)
+	return t.want.Path, err
+}
+
+func (s storeFiles) write(ctx context.Context, t task[topology.StoreFile]) error {
+	if t.want.Pending != "" {
+		return waitForContent(t.want.Pending)
+	}
+
+	files, err := s.filesWithIPsecKeys(ctx, t)
+	if err != nil {
+		return err
+	}
+
+	for _, file := range files {
+		if err := s.putFile(ctx, t, file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s storeFiles) remove(ctx context.Context, t task[topology.StoreFile]) error {
+	isSSHKey := strings.HasPrefix(t.have.Path, topology.SSHKeyFolder)
+	for _, folder := range protectedFolders {
+		if strings.Contains("/"+t.have.Path, "/"+folder) && !isSSHKey {
+			return fmt.Errorf("files below %s are never deleted", folder)
+		}
+	}
+
+	location, err := resolveStorePath(t.ids, t.have.Path)
+	if err != nil {
+		return err
+	}
+	return s.store.remove(ctx, location)
+}
+
+func (s storeFiles) putFile(ctx context.Context, t task[topology.StoreFile], f topology.BootFile) error {
 	location, err := resolveStorePath(t.ids, f.Path)
 	if err != nil {
 		return err
@@ -57,24 +74,25 @@ func putFile(ctx context.Context, store *stateStore, t task[topology.StoreFile],
 
 	exists := t.have.Path != ""
 	if t.want.Public || (exists && isOIDCDiscoveryDocument(f.Path)) {
-		return store.putPublic(ctx, location, f.Content, exists)
+		return s.store.putPublic(ctx, location, f.Content, exists)
 	}
-	return store.put(ctx, location, f.Content, false)
+	return s.store.put(ctx, location, f.Content)
 }
 
 // filesWithIPsecKeys returns the files to write, with the placeholder for Cilium's IPsec keys replaced by the real keys.
-func filesWithIPsecKeys(ctx context.Context, store *stateStore, t task[topology.StoreFile]) ([]topology.BootFile, error) {
+func (s storeFiles) filesWithIPsecKeys(ctx context.Context, t task[topology.StoreFile]) ([]topology.BootFile, error) {
 	files := t.want.Files()
 	if t.want.IPsecAddon == "" {
 		return files, nil
 	}
 
-	keys, err := store.readFile(ctx, t.ids, topology.CiliumPassword)
-	if err == nil {
-		keys, err = kopskeys.CiliumIPsecYAML(keys)
-	}
+	secret, err := s.store.readFile(ctx, t.ids, topology.CiliumPassword)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", topology.CiliumPassword, err)
+	}
+	keys, err := kopskeys.CiliumIPsecYAML(secret)
+	if err != nil {
+		return nil, fmt.Errorf("decode %s: %w", topology.CiliumPassword, err)
 	}
 
 	for i, f := range files {

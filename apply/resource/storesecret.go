@@ -20,12 +20,20 @@ type Keys func(ctx context.Context, paths []string) (map[string]string, error)
 // storeSecrets returns the handler for secrets in the state store. A secret's ID is its path. An existing secret is never
 // overwritten or deleted.
 func (e env) storeSecrets(store *stateStore) kindHandler {
-	s := storeSecrets{store, e.secrets, e.cluster}
+	s := storeSecrets{store: store, secrets: e.secrets, cluster: e.cluster}
+	refuseChange := func(context.Context, task[topology.StoreSecret]) error {
+		return errors.New("a secret of the state store is never changed")
+	}
+
 	return newKindHandler(handler[topology.StoreSecret]{
 		create: s.create,
-		fields: []fieldUpdater[topology.StoreSecret]{{"*", func(context.Context, task[topology.StoreSecret]) error {
-			return errors.New("a secret of the state store is never changed")
-		}, onChange}},
+		updaters: []fieldUpdater[topology.StoreSecret]{
+			{
+				fields: []string{anyField},
+				update: refuseChange,
+				when:   onChange,
+			},
+		},
 		remove: func(context.Context, task[topology.StoreSecret]) error {
 			return errors.New("a secret of the state store is never removed")
 		},
@@ -53,7 +61,7 @@ func (s storeSecrets) create(ctx context.Context, t task[topology.StoreSecret]) 
 		if err != nil {
 			return "", err
 		}
-		if err := s.store.put(ctx, location, content, true); err != nil && !awsapi.IsAlreadyExists(err) {
+		if err := s.store.create(ctx, location, content); err != nil && !awsapi.IsAlreadyExists(err) {
 			return "", err
 		}
 	}
@@ -74,9 +82,14 @@ func (s storeSecrets) existingOrNewContent(ctx context.Context, want topology.St
 	}
 
 	for _, place := range want.CandidatePaths() {
-		if content, err := s.store.readFile(ctx, ids, place); err == nil || !awsapi.IsNotFound(err) {
-			return content, err
+		content, err := s.store.readFile(ctx, ids, place)
+		if awsapi.IsNotFound(err) {
+			continue
 		}
+		if err != nil {
+			return "", fmt.Errorf("check whether the keyset exists: %w", err)
+		}
+		return content, nil
 	}
 	return s.secrets.takeSecret(ctx, want.Path)
 }
@@ -90,7 +103,7 @@ func (s storeSecrets) writePublicPart(ctx context.Context, want topology.StoreSe
 	}
 	content, etag, err := s.store.getObject(ctx, location)
 	if err != nil {
-		return err
+		return fmt.Errorf("read it back: %w", err)
 	}
 
 	extract := kopskeys.StripPrivateKeys
@@ -102,7 +115,8 @@ func (s storeSecrets) writePublicPart(ctx context.Context, want topology.StoreSe
 		return err
 	}
 
-	return s.store.put(ctx, folder.sibling(kopskeys.PublicPath(s.cluster, want.PublicPartName(), etag)), publicPart, false)
+	publicPath := kopskeys.PublicPath(s.cluster, want.PublicPartName(), etag)
+	return s.store.put(ctx, folder.sibling(publicPath), publicPart)
 }
 
 // secretGenerator generates all new secrets of one reconcile in one batch, because each batch starts an external process. It
@@ -134,7 +148,7 @@ func (g *secretGenerator) takeSecret(ctx context.Context, path string) (string, 
 	defer g.mu.Unlock()
 
 	if g.generate == nil {
-		return "", errors.New("there is nothing here that makes keys")
+		return "", errors.New("no generator of keys is configured")
 	}
 
 	if g.generated[path] == "" && g.err == nil {
@@ -145,10 +159,14 @@ func (g *secretGenerator) takeSecret(ctx context.Context, path string) (string, 
 		g.pending = nil
 	}
 
+	if g.err != nil {
+		return "", g.err
+	}
+
 	content := g.generated[path]
-	if content == "" && g.err == nil {
-		return "", fmt.Errorf("there is no way to make %s", path)
+	if content == "" {
+		return "", fmt.Errorf("kops did not generate %s", path)
 	}
 	delete(g.generated, path)
-	return content, g.err
+	return content, nil
 }

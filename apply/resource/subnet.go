@@ -26,13 +26,21 @@ func (e env) subnets() kindHandler {
 		updateTags: e.tagEC2,
 		defaults:   topology.Subnet{HostnameType: string(ec2types.HostnameTypeIpName)},
 		// The IPv6 CIDR is added before the attributes that require one.
-		fields: []fieldUpdater[topology.Subnet]{
-			{"ipv6CIDR", s.addIPv6, onChange},
-			{"assignIPv6 dns64 hostnameType resourceNameA resourceNameAAAA", s.setAttributes, onCreateAndChange},
+		updaters: []fieldUpdater[topology.Subnet]{
+			{
+				fields: []string{"ipv6CIDR"},
+				update: s.addIPv6,
+				when:   onChange,
+			},
+			{
+				fields: []string{"assignIPv6", "dns64", "hostnameType", "resourceNameA", "resourceNameAAAA"},
+				update: s.setAttributes,
+				when:   onCreateAndChange,
+			},
 		},
 		remove:   sdkCall(e.clients.EC2.DeleteSubnet, func(t task[topology.Subnet], in *ec2.DeleteSubnetInput) { in.SubnetId = &t.id }),
 		notReady: NotVisibleYet("the new subnet or its VPC"),
-		inUse:    usedBy("something"),
+		inUse:    usedBy("another resource"),
 	})
 }
 
@@ -56,7 +64,11 @@ func (s subnets) create(ctx context.Context, t task[topology.Subnet]) (string, e
 		in.Ipv6Native = aws.Bool(true)
 	}
 
-	return callForID(ctx, s.clients.EC2.CreateSubnet, in, func(out *ec2.CreateSubnetOutput) *string { return out.Subnet.SubnetId })
+	out, err := s.clients.EC2.CreateSubnet(ctx, in)
+	if err != nil {
+		return "", err
+	}
+	return aws.ToString(out.Subnet.SubnetId), nil
 }
 
 // adopt is called when AWS reports a conflict with an existing subnet. It returns that subnet's ID if it is the desired one. Two
@@ -67,7 +79,7 @@ func (s subnets) adopt(ctx context.Context, t task[topology.Subnet], conflict er
 		awsapi.Filter("availability-zone", t.want.Zone))
 	out, err := s.clients.EC2.DescribeSubnets(ctx, &ec2.DescribeSubnetsInput{Filters: filters})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("find the conflicting subnet: %w", err)
 	}
 
 	for _, found := range out.Subnets {
@@ -84,37 +96,26 @@ func (s subnets) setAttributes(ctx context.Context, t task[topology.Subnet]) err
 	want := t.want
 	have := t.have
 
-	for _, attribute := range []struct {
-		differs bool
-		in      ec2.ModifySubnetAttributeInput
-	}{
-		{
-			want.AssignIPv6 != have.AssignIPv6,
-			ec2.ModifySubnetAttributeInput{AssignIpv6AddressOnCreation: flag(want.AssignIPv6)},
-		},
-		{
-			want.DNS64 != have.DNS64,
-			ec2.ModifySubnetAttributeInput{EnableDns64: flag(want.DNS64)},
-		},
-		{
-			want.HostnameType != have.HostnameType,
-			ec2.ModifySubnetAttributeInput{PrivateDnsHostnameTypeOnLaunch: ec2types.HostnameType(want.HostnameType)},
-		},
-		{
-			want.ResourceNameA != have.ResourceNameA,
-			ec2.ModifySubnetAttributeInput{EnableResourceNameDnsARecordOnLaunch: flag(want.ResourceNameA)},
-		},
-		{
-			want.ResourceNameAAAA != have.ResourceNameAAAA,
-			ec2.ModifySubnetAttributeInput{EnableResourceNameDnsAAAARecordOnLaunch: flag(want.ResourceNameAAAA)},
-		},
-	} {
-		if !attribute.differs {
-			continue
-		}
+	var calls []ec2.ModifySubnetAttributeInput
+	if want.AssignIPv6 != have.AssignIPv6 {
+		calls = append(calls, ec2.ModifySubnetAttributeInput{AssignIpv6AddressOnCreation: flag(want.AssignIPv6)})
+	}
+	if want.DNS64 != have.DNS64 {
+		calls = append(calls, ec2.ModifySubnetAttributeInput{EnableDns64: flag(want.DNS64)})
+	}
+	if want.HostnameType != have.HostnameType {
+		calls = append(calls, ec2.ModifySubnetAttributeInput{PrivateDnsHostnameTypeOnLaunch: ec2types.HostnameType(want.HostnameType)})
+	}
+	if want.ResourceNameA != have.ResourceNameA {
+		calls = append(calls, ec2.ModifySubnetAttributeInput{EnableResourceNameDnsARecordOnLaunch: flag(want.ResourceNameA)})
+	}
+	if want.ResourceNameAAAA != have.ResourceNameAAAA {
+		calls = append(calls, ec2.ModifySubnetAttributeInput{EnableResourceNameDnsAAAARecordOnLaunch: flag(want.ResourceNameAAAA)})
+	}
 
-		attribute.in.SubnetId = &t.id
-		if _, err := s.clients.EC2.ModifySubnetAttribute(ctx, &attribute.in); err != nil {
+	for _, in := range calls {
+		in.SubnetId = &t.id
+		if _, err := s.clients.EC2.ModifySubnetAttribute(ctx, &in); err != nil {
 			return err
 		}
 	}
@@ -128,7 +129,7 @@ func (s subnets) addIPv6(ctx context.Context, t task[topology.Subnet]) error {
 	}
 
 	_, err = s.clients.EC2.AssociateSubnetCidrBlock(ctx, &ec2.AssociateSubnetCidrBlockInput{SubnetId: &t.id, Ipv6CidrBlock: ipv6})
-	if err != nil && awsapi.IsAlreadyExists(err) {
+	if awsapi.IsAlreadyExists(err) {
 		return condition.Wait(BusyWith("the subnet's IPv6 range"))
 	}
 	return err
@@ -144,12 +145,13 @@ func (s subnets) resolveIPv6CIDR(ctx context.Context, t task[topology.Subnet]) (
 
 	out, err := s.clients.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: t.idsOf([]topology.Ref{t.want.VPC})})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read the VPC's IPv6 block: %w", err)
 	}
 
-	for _, v := range out.Vpcs {
-		if a, ok := findIPv6Block(v); ok && a.Ipv6CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated {
-			return nthSubnet64(aws.ToString(a.Ipv6CidrBlock), index)
+	for _, vpc := range out.Vpcs {
+		block, found := findIPv6Block(vpc)
+		if found && block.Ipv6CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated {
+			return nthSubnet64(aws.ToString(block.Ipv6CidrBlock), index)
 		}
 	}
 	return nil, condition.Wait(NotVisibleYet("the VPC's IPv6 block"))
@@ -159,14 +161,22 @@ func (s subnets) resolveIPv6CIDR(ctx context.Context, t task[topology.Subnet]) (
 func nthSubnet64(block, hexIndex string) (*string, error) {
 	prefix, err := netip.ParsePrefix(block)
 	if err != nil {
-		return nil, fmt.Errorf("the VPC's IPv6 block: %w", err)
+		return nil, fmt.Errorf("parse the VPC's IPv6 block: %w", err)
 	}
 	index, err := strconv.ParseUint(hexIndex, 16, 64)
-	if err != nil || prefix.Bits() > 64 || index>>(64-prefix.Bits()) != 0 {
+	if err != nil {
+		return nil, fmt.Errorf("parse the number of the /64: %w", err)
+	}
+
+	indexBits := 64 - prefix.Bits()
+	if indexBits < 0 || index>>indexBits != 0 {
 		return nil, fmt.Errorf("%s has no /64 with the number %s", block, hexIndex)
 	}
 
 	address := prefix.Masked().Addr().As16()
-	binary.BigEndian.PutUint64(address[:8], binary.BigEndian.Uint64(address[:8])|index)
-	return aws.String(netip.PrefixFrom(netip.AddrFrom16(address), 64).String()), nil
+	network := binary.BigEndian.Uint64(address[:8])
+	binary.BigEndian.PutUint64(address[:8], network|index)
+
+	subnet := netip.PrefixFrom(netip.AddrFrom16(address), 64)
+	return aws.String(subnet.String()), nil
 }

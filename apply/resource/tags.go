@@ -23,6 +23,8 @@ type tagChange struct {
 	drop []string
 }
 
+func (c tagChange) isEmpty() bool { return len(c.set) == 0 && len(c.drop) == 0 }
+
 // tagChangeOf builds a tagChange from the "tags[KEY]" fields of a change.
 func tagChangeOf(change diff.Change) tagChange {
 	result := tagChange{set: topology.Tags{}}
@@ -64,9 +66,9 @@ func setEC2Tags(ctx context.Context, api ec2Tagger, id string, tags tagChange) e
 		deleteInput.Tags = append(deleteInput.Tags, ec2types.Tag{Key: aws.String(key)})
 	}
 
-	return WaitIfBusy(applyTagChange(ctx, tags,
-		api.CreateTags, &ec2.CreateTagsInput{Resources: []string{id}, Tags: awsapi.EC2Tags(tags.set)},
-		api.DeleteTags, deleteInput), resourceNotPropagated)
+	createInput := &ec2.CreateTagsInput{Resources: []string{id}, Tags: awsapi.EC2Tags(tags.set)}
+	err := applyTagChange(ctx, tags, api.CreateTags, createInput, api.DeleteTags, deleteInput)
+	return WaitIfBusy(err, resourceNotPropagated)
 }
 
 // applyTagChange calls set if there are tags to set, and then drop if there are tags to remove. set and drop are the SDK's tag
@@ -106,7 +108,10 @@ func isOwnershipTag(cluster string, key, value *string) bool {
 // MarkApplied sets the tag quorate.dev/applied on the security groups with the given IDs, in one call. The tag records that
 // Quorate has fully applied the cluster, even if the state store is lost later. It is idempotent.
 func MarkApplied(ctx context.Context, clients awsapi.Clients, ids []string) error {
-	_, err := clients.EC2.CreateTags(ctx, &ec2.CreateTagsInput{Resources: ids, Tags: awsapi.EC2Tags(topology.Tags{topology.TagApplied: "true"})})
+	_, err := clients.EC2.CreateTags(ctx, &ec2.CreateTagsInput{
+		Resources: ids,
+		Tags:      awsapi.EC2Tags(topology.Tags{topology.TagApplied: "true"}),
+	})
 	if err != nil {
 		return fmt.Errorf("tag %d security groups with %s: %w", len(ids), topology.TagApplied, err)
 	}

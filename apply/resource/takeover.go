@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -55,13 +56,17 @@ type Takeover struct {
 // Await returns nil if the step moves no traffic or may start now, and otherwise a wait error. The new load balancer must be
 // ready. A step that deletes the old one must also wait for the DNS grace period.
 func (t Takeovers) Await(ctx context.Context, takeover Takeover) error {
-	lb, ok, err := takeover.findReplacement(t.ids())
-	if err != nil || !ok {
+	if !takeover.movesTraffic() {
+		return nil
+	}
+
+	lb, err := takeover.findReplacement(t.ids())
+	if err != nil {
 		return err
 	}
 
 	if err := t.checkReady(ctx, lb); err != nil {
-		return err
+		return fmt.Errorf("check that the new load balancer is ready: %w", err)
 	}
 
 	if takeover.Step.Change.Effect == diff.Delete {
@@ -72,40 +77,51 @@ func (t Takeovers) Await(ctx context.Context, takeover Takeover) error {
 
 // Finish removes the grace period tag. Call it after a step has deleted the old load balancer.
 func (t Takeovers) Finish(ctx context.Context, takeover Takeover) error {
-	lb, ok, err := takeover.findReplacement(t.ids())
-	if err != nil || !ok {
+	if !takeover.movesTraffic() {
+		return nil
+	}
+
+	lb, err := takeover.findReplacement(t.ids())
+	if err != nil {
 		return err
 	}
 	return t.resetGracePeriod(ctx, lb)
 }
 
-// findReplacement returns the load balancer that the step moves traffic to. ok is false if there is none.
-func (takeover Takeover) findReplacement(ids topology.Bindings) (lb replacementLB, ok bool, err error) {
-	ref := takeover.Step.Takeover
-	if _, ok = topology.Find[topology.LoadBalancer](takeover.Want, ref); !ok {
-		return lb, false, nil
+// movesTraffic reports whether the step moves traffic to a desired load balancer.
+func (t Takeover) movesTraffic() bool {
+	_, found := topology.Find[topology.LoadBalancer](t.Want, t.Step.Takeover)
+	return found
+}
+
+// findReplacement returns the load balancer that the step moves traffic to.
+func (t Takeover) findReplacement(ids topology.Bindings) (replacementLB, error) {
+	ref := t.Step.Takeover
+	arn, err := RequireID(ids, ref)
+	if err != nil {
+		return replacementLB{}, err
 	}
 
-	if lb.arn, err = RequireID(ids, ref); err != nil {
-		return lb, true, err
-	}
-
-	lb.targetGroups = map[topology.Ref]string{}
-	for _, listener := range topology.Of[topology.Listener](takeover.Want) {
+	lb := replacementLB{arn: arn, targetGroups: map[topology.Ref]string{}}
+	for _, listener := range topology.Of[topology.Listener](t.Want) {
 		if listener.LoadBalancer != ref {
 			continue
 		}
-		if lb.targetGroups[listener.TargetGroup], err = RequireID(ids, listener.TargetGroup); err != nil {
-			return lb, true, err
+
+		targetGroup, err := RequireID(ids, listener.TargetGroup)
+		if err != nil {
+			return replacementLB{}, err
 		}
+		lb.targetGroups[listener.TargetGroup] = targetGroup
 	}
 
-	for _, change := range takeover.Plan.Changes {
-		if old, isClassic := change.Have.(topology.ClassicELB); isClassic && change.Effect == diff.Delete && old.Name == ref.Name {
+	for _, change := range t.Plan.Changes {
+		old, isClassic := change.Have.(topology.ClassicELB)
+		if isClassic && change.Effect == diff.Delete && old.Name == ref.Name {
 			lb.classicName = old.AWSName
 		}
 	}
-	return lb, true, nil
+	return lb, nil
 }
 
 // checkReady returns a wait error unless the new load balancer is active and, in each of its target groups, all instances that
@@ -139,8 +155,12 @@ func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]
 	}
 
 	found, err := actual.ReadClassicHealth(ctx, t.classics, name)
+	if err != nil {
+		return nil, IgnoreNotFound(err, classicBusy)
+	}
+
 	maps.DeleteFunc(found, func(_ string, state actual.TargetState) bool { return state != actual.TargetHealthy })
-	return slices.Sorted(maps.Keys(found)), IgnoreNotFound(err, classicBusy)
+	return slices.Sorted(maps.Keys(found)), nil
 }
 
 // checkTargetsHealthy returns a wait error unless the target group has a healthy instance, and every required instance is
@@ -173,20 +193,21 @@ func (t Takeovers) checkTargetsHealthy(ctx context.Context, lb replacementLB, re
 func (t Takeovers) awaitDNSGracePeriod(ctx context.Context, lb replacementLB) error {
 	tag, err := getELBTag(ctx, t.api, lb.arn, topology.TagReplaces)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the start of the DNS grace period: %w", err)
 	}
 
 	replaces, recorded := topology.ParseReplacesTag(tag)
 	if !recorded || replaces.AWSName != lb.classicName {
 		replaces = topology.Replaces{AWSName: lb.classicName, Since: t.now()}
-		if err := setELBTags(ctx, t.api, lb.arn, tagChange{set: topology.Tags{topology.TagReplaces: replaces.Tag()}}); err != nil {
-			return err
+		start := topology.Tags{topology.TagReplaces: replaces.Tag()}
+		if err := setELBTags(ctx, t.api, lb.arn, tagChange{set: start}); err != nil {
+			return fmt.Errorf("record the start of the DNS grace period: %w", err)
 		}
 	}
 
 	if until := replaces.Since.Add(dnsGracePeriod); t.now().Before(until) {
-		return condition.Wait(condition.Of(condition.NameRemembered, "time", until.UTC().Format(time.TimeOnly)).
-			WithPeriod(replaces.Since, until))
+		reason := condition.Of(condition.NameRemembered, "time", until.UTC().Format(time.TimeOnly))
+		return condition.Wait(reason.WithPeriod(replaces.Since, until))
 	}
 	return nil
 }
@@ -199,8 +220,11 @@ func (t Takeovers) resetGracePeriod(ctx context.Context, lb replacementLB) error
 	}
 
 	tag, err := getELBTag(ctx, t.api, lb.arn, topology.TagReplaces)
-	if err != nil || tag == "" {
-		return err
+	if err != nil {
+		return fmt.Errorf("read the start of the DNS grace period: %w", err)
+	}
+	if tag == "" {
+		return nil
 	}
 	return setELBTags(ctx, t.api, lb.arn, tagChange{drop: []string{topology.TagReplaces}})
 }

@@ -16,20 +16,21 @@ import (
 func (e env) targetGroups() kindHandler {
 	g := targetGroups{e}
 	return newKindHandler(handler[topology.TargetGroup]{
-		create: g.create,
-		// Names are unique within a region.
-		adopt: func(ctx context.Context, t task[topology.TargetGroup], conflict error) (string, error) {
-			out, err := e.clients.ELB.DescribeTargetGroups(ctx, &elb.DescribeTargetGroupsInput{Names: []string{t.want.Name}})
-			if err != nil {
-				return "", WaitIfBusy(err, NotVisibleYet("the target group"))
-			}
-			return e.adoptELB(ctx, t.want.Ref(), out.TargetGroups[0].TargetGroupArn, conflict)
-		},
+		create:     g.create,
+		adopt:      g.adopt,
 		defaults:   topology.TargetGroup{DeregistrationDelay: defaultDeregistrationDelay},
 		updateTags: e.tagELB,
-		fields: []fieldUpdater[topology.TargetGroup]{
-			{"healthProtocol healthPath healthInterval healthyThreshold unhealthyThreshold", g.setHealthCheck, onChange},
-			{"deregistrationDelay connectionTermination", g.setAttributes, onCreateAndChange},
+		updaters: []fieldUpdater[topology.TargetGroup]{
+			{
+				fields: []string{"healthProtocol", "healthPath", "healthInterval", "healthyThreshold", "unhealthyThreshold"},
+				update: g.setHealthCheck,
+				when:   onChange,
+			},
+			{
+				fields: []string{"deregistrationDelay", "connectionTermination"},
+				update: g.setAttributes,
+				when:   onCreateAndChange,
+			},
 		},
 		remove: sdkCall(e.clients.ELB.DeleteTargetGroup, func(t task[topology.TargetGroup], in *elb.DeleteTargetGroupInput) {
 			in.TargetGroupArn = &t.id
@@ -46,7 +47,7 @@ type targetGroups struct{ env }
 
 func (g targetGroups) create(ctx context.Context, t task[topology.TargetGroup]) (string, error) {
 	want := t.want
-	return callForID(ctx, g.clients.ELB.CreateTargetGroup, &elb.CreateTargetGroupInput{
+	out, err := g.clients.ELB.CreateTargetGroup(ctx, &elb.CreateTargetGroupInput{
 		Name:                       &want.Name,
 		VpcId:                      t.idOf(want.VPC),
 		Port:                       aws.Int32(int32(want.Port)),
@@ -57,7 +58,21 @@ func (g targetGroups) create(ctx context.Context, t task[topology.TargetGroup]) 
 		HealthyThresholdCount:      aws.Int32(int32(want.HealthyThreshold)),
 		UnhealthyThresholdCount:    aws.Int32(int32(want.UnhealthyThreshold)),
 		Tags:                       elbTags(want.Tags),
-	}, func(out *elb.CreateTargetGroupOutput) *string { return out.TargetGroups[0].TargetGroupArn })
+	})
+	if err != nil {
+		return "", err
+	}
+	return aws.ToString(out.TargetGroups[0].TargetGroupArn), nil
+}
+
+// adopt is called when the desired name, which is unique within a region, is taken. It returns the ARN of that target group if the
+// cluster owns it.
+func (g targetGroups) adopt(ctx context.Context, t task[topology.TargetGroup], conflict error) (string, error) {
+	out, err := g.clients.ELB.DescribeTargetGroups(ctx, &elb.DescribeTargetGroupsInput{Names: []string{t.want.Name}})
+	if err != nil {
+		return "", WaitIfBusy(err, NotVisibleYet("the target group"))
+	}
+	return g.adoptELB(ctx, t.want.Ref(), out.TargetGroups[0].TargetGroupArn, conflict)
 }
 
 // setHealthCheck sends what kops sends, and the interval if that has changed.
@@ -89,15 +104,16 @@ func int32IfChanged(want, have int) *int32 {
 
 func (g targetGroups) setAttributes(ctx context.Context, t task[topology.TargetGroup]) error {
 	in := &elb.ModifyTargetGroupAttributesInput{TargetGroupArn: &t.id}
-	set := func(key, want, have string) {
-		if want != have {
-			in.Attributes = append(in.Attributes, elbtypes.TargetGroupAttribute{Key: &key, Value: &want})
-		}
+	set := func(key, value string) {
+		in.Attributes = append(in.Attributes, elbtypes.TargetGroupAttribute{Key: &key, Value: &value})
 	}
 
-	set("deregistration_delay.timeout_seconds", strconv.Itoa(t.want.DeregistrationDelay), strconv.Itoa(t.have.DeregistrationDelay))
-	set("deregistration_delay.connection_termination.enabled",
-		strconv.FormatBool(t.want.ConnectionTermination), strconv.FormatBool(t.have.ConnectionTermination))
+	if t.want.DeregistrationDelay != t.have.DeregistrationDelay {
+		set("deregistration_delay.timeout_seconds", strconv.Itoa(t.want.DeregistrationDelay))
+	}
+	if t.want.ConnectionTermination != t.have.ConnectionTermination {
+		set("deregistration_delay.connection_termination.enabled", strconv.FormatBool(t.want.ConnectionTermination))
+	}
 
 	if len(in.Attributes) == 0 {
 		return nil

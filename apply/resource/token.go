@@ -28,7 +28,9 @@ type clientTokens struct {
 	now             func() time.Time
 }
 
-func (e env) clientTokens() clientTokens { return clientTokens{e.cluster, e.commit, e.now} }
+func (e env) clientTokens() clientTokens {
+	return clientTokens{cluster: e.cluster, commit: e.commit, now: e.now}
+}
 
 // derive returns the token for a request that creates ref. params are the request without its token, and anything else that
 // distinguishes this creation from others.
@@ -60,7 +62,7 @@ const maxTokenAttempts = 8
 
 // createWithToken calls create with a client token, and returns the ID of the resource. If the token returns a resource that has
 // since been deleted, it retries with a new token. If AWS does not show the resource yet, it returns both the ID and a
-// [condition.WaitError].
+// [condition.WaitError]. It also returns the ID if the resource's state cannot be read.
 func (t clientTokens) createWithToken(
 	ctx context.Context,
 	ref topology.Ref,
@@ -76,17 +78,20 @@ func (t clientTokens) createWithToken(
 		}
 		id, err := create(token)
 		if err != nil {
-			return "", WaitIfBusy(err, NotVisibleYet("all that it needs"))
+			return "", WaitIfBusy(err, NotVisibleYet("a resource that it needs"))
 		}
 
-		switch state, err := checkLiveness(ctx, id); {
+		state, err := checkLiveness(ctx, id)
+		switch {
 		case err != nil && state == resourceDead:
 			return "", err
-		case err != nil && !awsapi.IsNotFound(err):
-			return id, err
+		case awsapi.IsNotFound(err):
+			return id, condition.Wait(NotVisibleYet(id))
+		case err != nil:
+			return id, fmt.Errorf("check the state of the new resource: %w", err)
 		case state == resourceLive:
 			return id, nil
-		case err != nil, state == resourceNotVisible:
+		case state == resourceNotVisible:
 			return id, condition.Wait(NotVisibleYet(id))
 		}
 

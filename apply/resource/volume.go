@@ -24,7 +24,13 @@ func (e env) volumes() kindHandler {
 		create:     v.create,
 		updateTags: e.tagEC2,
 		// Tags are updated before the volume is modified, because AWS delays a second modification for hours.
-		fields: []fieldUpdater[topology.Volume]{{"type sizeGiB iops throughput", v.modifyVolume, onChange}},
+		updaters: []fieldUpdater[topology.Volume]{
+			{
+				fields: []string{"type", "sizeGiB", "iops", "throughput"},
+				update: v.modifyVolume,
+				when:   onChange,
+			},
+		},
 		// Quorate never calls this for a volume. The error is a safeguard against a bug.
 		remove: func(context.Context, task[topology.Volume]) error {
 			return errors.New("an etcd volume is deleted only with its cluster")
@@ -38,7 +44,8 @@ type volumes struct{ env }
 // empty volume next to the real one. The client token prevents that only while the commit stays the same.
 func (v volumes) findExisting(ctx context.Context, t task[topology.Volume]) ([]string, error) {
 	notDeleted := awsapi.Filter("status", "creating", "available", "in-use")
-	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{Filters: append(v.ownedByNameFilters(t.want), notDeleted)})
+	filters := append(v.ownedByNameFilters(t.want), notDeleted)
+	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{Filters: filters})
 	if err != nil {
 		return nil, err
 	}
@@ -58,18 +65,26 @@ func (v volumes) create(ctx context.Context, t task[topology.Volume]) (string, e
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeVolume, want.Tags),
 	}
 
-	return v.clientTokens().createWithToken(ctx, want.Ref(), in, func(token string) (string, error) {
+	send := func(token string) (string, error) {
 		in.ClientToken = &token
-		return callForID(ctx, v.clients.EC2.CreateVolume, in, func(out *ec2.CreateVolumeOutput) *string { return out.VolumeId })
-	}, v.checkLiveness)
+		out, err := v.clients.EC2.CreateVolume(ctx, in)
+		if err != nil {
+			return "", err
+		}
+		return aws.ToString(out.VolumeId), nil
+	}
+	return v.clientTokens().createWithToken(ctx, want.Ref(), in, send, v.checkLiveness)
 }
 
 // checkLiveness reports whether a volume is live, dead, or not listed by AWS. It is dead if it has failed, is deleted or being
 // deleted, or was taken away from its etcd member. For a failed volume it also returns an error.
 func (v volumes) checkLiveness(ctx context.Context, id string) (liveness, error) {
 	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{id}})
-	if err != nil || len(out.Volumes) == 0 {
+	if err != nil {
 		return resourceNotVisible, err
+	}
+	if len(out.Volumes) == 0 {
+		return resourceNotVisible, nil
 	}
 
 	if topology.IsRetiredVolume(userTags(out.Volumes[0].Tags)) {
@@ -81,15 +96,15 @@ func (v volumes) checkLiveness(ctx context.Context, id string) (liveness, error)
 		return resourceDead, fmt.Errorf("AWS could not create volume %s; with encryption this usually means that its key cannot be used", id)
 	case ec2types.VolumeStateDeleting, ec2types.VolumeStateDeleted:
 		return resourceDead, nil
-	case ec2types.VolumeStateCreating, ec2types.VolumeStateAvailable, ec2types.VolumeStateInUse:
+	default:
+		return resourceLive, nil
 	}
-	return resourceLive, nil
 }
 
 // modifyVolume sets the volume's type, size, IOPS and throughput. It returns a wait error during AWS's cooldown period.
 func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) error {
 	if err := v.recordMountedSize(ctx, t); err != nil {
-		return err
+		return fmt.Errorf("record the size of the file system: %w", err)
 	}
 
 	_, err := v.clients.EC2.ModifyVolume(ctx, &ec2.ModifyVolumeInput{
@@ -99,10 +114,11 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 		Iops:       awsapi.Int32OrNil(t.want.IOPS),
 		Throughput: awsapi.Int32OrNil(t.want.Throughput),
 	})
-	if err != nil && awsapi.IsResourceBusy(err) {
+	if awsapi.IsResourceBusy(err) {
 		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationCooldownHours)
 		reason.Until = v.now().Add(modificationCooldownHours * time.Hour) // at the latest
-		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Idle: !t.change.HasPrefix("tags[")}
+		hasWrittenTags := t.change.HasPrefix("tags[")
+		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Idle: !hasWrittenTags}
 	}
 	return WaitIfBusy(err, NotVisibleYet("the volume"))
 }

@@ -45,37 +45,37 @@ type volumeDeleter struct {
 type snapshotProof struct{ volume, snapshot string }
 
 // advanceDeletion performs the next step for one volume. It returns nil once the volume is deleted, and a wait error until then.
-func (r volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume, ids topology.Bindings) error {
+func (d volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume, ids topology.Bindings) error {
 	id, err := RequireID(ids, have.Ref())
 	if err != nil {
 		return err
 	}
 
-	volumes, err := r.describeVolumes(ctx, volumeIDs(ids))
+	volumes, err := d.describeVolumes(ctx, volumeIDs(ids))
 	if err != nil {
-		return err
+		return fmt.Errorf("read the state of the etcd volumes: %w", err)
 	}
 	volume, exists := volumes[id]
 	if !exists {
 		return nil
 	}
 
-	if err := r.unmarkIfAttached(ctx, volume); err != nil {
-		return err
+	if err := d.unmarkIfAttached(ctx, volume); err != nil {
+		return fmt.Errorf("invalidate the snapshots of a volume that is attached again: %w", err)
 	}
 	if err := checkDetached(volume); err != nil {
 		return err
 	}
 	if retiredMark(volume.Tags) == "" {
-		return r.markDetached(ctx, id)
+		return d.markDetached(ctx, id)
 	}
 
-	proofs, err := r.collectProofs(ctx, volumes)
+	proofs, err := d.collectProofs(ctx, volumes)
 	if err != nil {
 		return err
 	}
 	if _, hasProof := proofs[id]; !hasProof {
-		return r.ensureSnapshot(ctx, have, volume)
+		return d.ensureSnapshot(ctx, have, volume)
 	}
 
 	// No volume is deleted until all of the cluster's volumes have a snapshot.
@@ -87,7 +87,7 @@ func (r volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume
 			))
 		}
 	}
-	return r.deleteVolume(ctx, proofs[id])
+	return d.deleteVolume(ctx, proofs[id])
 }
 
 // volumeIDs returns the IDs of all observed volumes of the cluster.
@@ -102,8 +102,8 @@ func volumeIDs(ids topology.Bindings) []string {
 }
 
 // describeVolumes returns the current state of the volumes, by ID. It omits those that are deleted or being deleted.
-func (r volumeDeleter) describeVolumes(ctx context.Context, ids []string) (map[string]ec2types.Volume, error) {
-	out, err := r.api.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{Filters: []ec2types.Filter{{Name: aws.String("volume-id"), Values: ids}}})
+func (d volumeDeleter) describeVolumes(ctx context.Context, ids []string) (map[string]ec2types.Volume, error) {
+	out, err := d.api.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{Filters: []ec2types.Filter{awsapi.Filter("volume-id", ids...)}})
 	if err != nil {
 		return nil, err
 	}
@@ -133,48 +133,57 @@ func retiredMark(tags []ec2types.Tag) string { return awsapi.TagValue(tags, topo
 
 // markDetached tags the volume with the current time. On success it returns a wait error, so the next reconcile takes the
 // snapshot.
-func (r volumeDeleter) markDetached(ctx context.Context, id string) error {
-	err := setEC2Tags(ctx, r.api, id, tagChange{set: topology.Tags{topology.TagRetired: r.now().UTC().Format(time.RFC3339Nano)}})
-	if err != nil {
-		return err
+func (d volumeDeleter) markDetached(ctx context.Context, id string) error {
+	mark := topology.Tags{topology.TagRetired: d.now().UTC().Format(time.RFC3339Nano)}
+	if err := setEC2Tags(ctx, d.api, id, tagChange{set: mark}); err != nil {
+		return fmt.Errorf("record that the volume is detached: %w", err)
 	}
 	return condition.Wait(condition.Of(condition.LeftToNext, "why", "it is now detached, and a snapshot is taken next"))
 }
 
 // unmarkIfAttached removes the mark from a volume that has been attached again. This invalidates its earlier snapshots.
-func (r volumeDeleter) unmarkIfAttached(ctx context.Context, v ec2types.Volume) error {
+func (d volumeDeleter) unmarkIfAttached(ctx context.Context, v ec2types.Volume) error {
 	if len(v.Attachments) == 0 || retiredMark(v.Tags) == "" {
 		return nil
 	}
-	return setEC2Tags(ctx, r.api, aws.ToString(v.VolumeId), tagChange{drop: []string{topology.TagRetired}})
+	return setEC2Tags(ctx, d.api, aws.ToString(v.VolumeId), tagChange{drop: []string{topology.TagRetired}})
 }
 
 // collectProofs returns a proof, by volume ID, for each volume that is detached and has a completed snapshot with the same mark.
 // volumes must have been read just before.
-func (r volumeDeleter) collectProofs(ctx context.Context, volumes map[string]ec2types.Volume) (map[string]snapshotProof, error) {
+func (d volumeDeleter) collectProofs(ctx context.Context, volumes map[string]ec2types.Volume) (map[string]snapshotProof, error) {
+	snapshots, err := d.listMarkedSnapshots(ctx, slices.Sorted(maps.Keys(volumes)))
+	if err != nil {
+		return nil, err
+	}
+
 	proofs := map[string]snapshotProof{}
-	snapshots, err := r.listMarkedSnapshots(ctx, slices.Sorted(maps.Keys(volumes)))
 	for _, snapshot := range snapshots {
-		volume := volumes[aws.ToString(snapshot.VolumeId)]
-		mark := retiredMark(volume.Tags)
+		id := aws.ToString(snapshot.VolumeId)
+		mark := retiredMark(volumes[id].Tags)
 		hasSameMark := mark != "" && retiredMark(snapshot.Tags) == mark
-		if snapshot.State == ec2types.SnapshotStateCompleted && hasSameMark && checkDetached(volume) == nil {
-			proofs[*snapshot.VolumeId] = snapshotProof{*snapshot.VolumeId, aws.ToString(snapshot.SnapshotId)}
+		isDetached := checkDetached(volumes[id]) == nil
+		if snapshot.State == ec2types.SnapshotStateCompleted && hasSameMark && isDetached {
+			proofs[id] = snapshotProof{volume: id, snapshot: aws.ToString(snapshot.SnapshotId)}
 		}
 	}
-	return proofs, err
+	return proofs, nil
 }
 
-func (r volumeDeleter) listMarkedSnapshots(ctx context.Context, volumes []string) ([]ec2types.Snapshot, error) {
-	return awsapi.OwnSnapshots(ctx, r.api, awsapi.Filter("volume-id", volumes...), awsapi.Filter("tag-key", topology.TagRetired))
+func (d volumeDeleter) listMarkedSnapshots(ctx context.Context, volumes []string) ([]ec2types.Snapshot, error) {
+	snapshots, err := awsapi.OwnSnapshots(ctx, d.api, awsapi.Filter("volume-id", volumes...), awsapi.Filter("tag-key", topology.TagRetired))
+	if err != nil {
+		return nil, fmt.Errorf("list the final snapshots of the etcd volumes: %w", err)
+	}
+	return snapshots, nil
 }
 
 // ensureSnapshot starts a snapshot with the volume's mark unless one exists, and returns a wait error with its progress. It
 // fails if the snapshot failed. CreateSnapshot accepts no client token, so after a lost response the snapshot is found by its
 // mark.
-func (r volumeDeleter) ensureSnapshot(ctx context.Context, have topology.Volume, volume ec2types.Volume) error {
+func (d volumeDeleter) ensureSnapshot(ctx context.Context, have topology.Volume, volume ec2types.Volume) error {
 	id := aws.ToString(volume.VolumeId)
-	found, err := r.listMarkedSnapshots(ctx, []string{id})
+	found, err := d.listMarkedSnapshots(ctx, []string{id})
 	if err != nil {
 		return err
 	}
@@ -188,21 +197,21 @@ func (r volumeDeleter) ensureSnapshot(ctx context.Context, have topology.Volume,
 				aws.ToString(snapshot.SnapshotId), id, aws.ToString(snapshot.StateMessage))
 		}
 		return condition.Wait(condition.Of(condition.WaitingForSnapshot,
-			"what", "it",
+			"what", "the volume",
 			"progress", aws.ToString(snapshot.Progress)+" of "+aws.ToString(snapshot.SnapshotId),
 		))
 	}
 
-	out, err := r.api.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{
+	out, err := d.api.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{
 		VolumeId:    aws.String(id),
-		Description: aws.String(fmt.Sprintf("etcd volume %s (%s), kept when cluster %s was deleted", have.Name, id, r.cluster)),
+		Description: aws.String(fmt.Sprintf("etcd volume %s (%s), kept when cluster %s was deleted", have.Name, id, d.cluster)),
 		// The volume's tags include the mark, and identify the etcd member.
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, userTags(volume.Tags)),
 	})
 	if err != nil {
 		return WaitIfBusy(err, BusyWith("the volume"))
 	}
-	return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "it", "progress", aws.ToString(out.SnapshotId)))
+	return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "the volume", "progress", aws.ToString(out.SnapshotId)))
 }
 
 // userTags converts EC2 tags to a map, without the keys that AWS reserves.
@@ -216,17 +225,18 @@ func userTags(tags []ec2types.Tag) topology.Tags {
 	return kept
 }
 
-func (r volumeDeleter) deleteVolume(ctx context.Context, proof snapshotProof) error {
+func (d volumeDeleter) deleteVolume(ctx context.Context, proof snapshotProof) error {
 	if proof.volume == "" || proof.snapshot == "" {
 		return errors.New("an etcd volume is not removed without a completed snapshot of it")
 	}
 
-	_, err := r.api.DeleteVolume(ctx, &ec2.DeleteVolumeInput{VolumeId: aws.String(proof.volume)})
+	_, err := d.api.DeleteVolume(ctx, &ec2.DeleteVolumeInput{VolumeId: aws.String(proof.volume)})
 	return IgnoreNotFound(err, BusyWith("the volume"))
 }
 
 // DeleteVolume performs the next step of deleting an etcd volume during cluster deletion: it tags the detached volume, snapshots
 // it, or deletes it once all volumes have a completed snapshot. It returns a wait error until the volume is deleted.
 func (c *Client) DeleteVolume(ctx context.Context, have topology.Volume) error {
-	return volumeDeleter{c.clients.EC2, c.cluster, c.now}.advanceDeletion(ctx, have, c.IDs())
+	deleter := volumeDeleter{api: c.clients.EC2, cluster: c.cluster, now: c.now}
+	return deleter.advanceDeletion(ctx, have, c.IDs())
 }

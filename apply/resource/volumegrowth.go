@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -24,8 +25,11 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 	}
 
 	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{t.id}})
-	if err != nil || len(out.Volumes) == 0 || len(out.Volumes[0].Attachments) == 0 {
+	if err != nil {
 		return WaitIfBusy(err, NotVisibleYet("the volume"))
+	}
+	if len(out.Volumes) == 0 || len(out.Volumes[0].Attachments) == 0 {
+		return nil
 	}
 
 	instanceID := aws.ToString(out.Volumes[0].Attachments[0].InstanceId)
@@ -34,7 +38,7 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 		Filters: []ec2types.Filter{awsapi.Filter("instance-id", instanceID)},
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("read the tags of %s: %w", instanceID, err)
 	}
 	if len(found) > 0 && awsapi.TagValue(found[0].Tags, key) != "" {
 		return nil
@@ -49,25 +53,36 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 func (c *Client) AwaitVolumeGrowth(ctx context.Context, change diff.Change, observed topology.Topology) error {
 	for _, instance := range change.Old {
 		for _, want := range instance.EnlargedVolumes {
-			id, _ := c.IDs().ID(want.Ref())
-			out, err := c.clients.EC2.DescribeVolumesModifications(ctx, &ec2.DescribeVolumesModificationsInput{
-				Filters: []ec2types.Filter{awsapi.Filter("volume-id", id)},
-			})
-			if err != nil {
-				return err
-			}
-
 			have, _ := topology.Find[topology.Volume](observed, want.Ref())
-			// AWS eventually stops listing a finished modification.
-			resizedLongAgo := len(out.VolumesModifications) == 0 && have.SizeGiB >= want.SizeGiB
-			if !resizedLongAgo && !slices.ContainsFunc(out.VolumesModifications, func(m ec2types.VolumeModification) bool {
-				return isResizeVisible(m, want.SizeGiB)
-			}) {
-				return condition.WaitIdle(condition.Of(condition.StillBusy, "what", "resizing "+want.Ref().String()))
+			hasGrown, err := c.hasGrown(ctx, have, want)
+			if err != nil {
+				return fmt.Errorf("check whether %s has grown: %w", want.Ref(), err)
+			}
+			if !hasGrown {
+				return condition.WaitIdle(BusyWith("resizing " + want.Ref().String()))
 			}
 		}
 	}
 	return nil
+}
+
+// hasGrown reports whether a new instance would see the wanted size of a volume.
+func (c *Client) hasGrown(ctx context.Context, have, want topology.Volume) (bool, error) {
+	id, _ := c.IDs().ID(want.Ref())
+	out, err := c.clients.EC2.DescribeVolumesModifications(ctx, &ec2.DescribeVolumesModificationsInput{
+		Filters: []ec2types.Filter{awsapi.Filter("volume-id", id)},
+	})
+	if err != nil {
+		return false, err
+	}
+
+	// AWS eventually stops listing a finished modification.
+	if len(out.VolumesModifications) == 0 {
+		return have.SizeGiB >= want.SizeGiB, nil
+	}
+
+	showsWantedSize := func(m ec2types.VolumeModification) bool { return isResizeVisible(m, want.SizeGiB) }
+	return slices.ContainsFunc(out.VolumesModifications, showsWantedSize), nil
 }
 
 // isResizeVisible reports whether a modification shows that the volume has at least sizeGiB. A later modification that started

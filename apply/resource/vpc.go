@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -18,36 +19,56 @@ var vpcNotPropagated = NotVisibleYet("the new VPC")
 
 // vpcs returns the handler for VPCs.
 func (e env) vpcs() kindHandler {
-	v := vpcs{e.clients.EC2}
+	v := vpcs{e}
 	return newKindHandler(handler[topology.VPC]{
-		find: func(ctx context.Context, t task[topology.VPC]) ([]string, error) {
-			out, err := v.api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{Filters: e.ownedByNameFilters(t.want)})
-			if err != nil {
-				return nil, err
-			}
-			return awsapi.MapToStrings(out.Vpcs, func(found ec2types.Vpc) *string { return found.VpcId }), nil
-		},
-		create: func(ctx context.Context, t task[topology.VPC]) (string, error) {
-			return callForID(ctx, v.api.CreateVpc, &ec2.CreateVpcInput{
-				CidrBlock:                   aws.String(t.want.CIDR.String()),
-				AmazonProvidedIpv6CidrBlock: &t.want.AmazonIPv6,
-				TagSpecifications:           awsapi.TagSpecifications(ec2types.ResourceTypeVpc, t.want.Tags),
-			}, func(out *ec2.CreateVpcOutput) *string { return out.Vpc.VpcId })
-		},
+		find:       v.find,
+		create:     v.create,
 		defaults:   topology.VPC{DNSSupport: true},
 		updateTags: e.tagEC2,
-		fields: []fieldUpdater[topology.VPC]{
-			{"amazonIPv6", v.addIPv6, onChange},
-			{"dnsSupport dnsHostnames", v.setDNS, onCreateAndChange},
-			{"dhcpOptions", v.setDHCPOptions, onCreateAndChange},
+		updaters: []fieldUpdater[topology.VPC]{
+			{
+				fields: []string{"amazonIPv6"},
+				update: v.addIPv6,
+				when:   onChange,
+			},
+			{
+				fields: []string{"dnsSupport", "dnsHostnames"},
+				update: v.setDNS,
+				when:   onCreateAndChange,
+			},
+			{
+				fields: []string{"dhcpOptions"},
+				update: v.setDHCPOptions,
+				when:   onCreateAndChange,
+			},
 		},
-		remove:   sdkCall(v.api.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),
+		remove:   sdkCall(v.clients.EC2.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),
 		notReady: vpcNotPropagated,
-		inUse:    usedBy("something"),
+		inUse:    usedBy("another resource"),
 	})
 }
 
-type vpcs struct{ api *ec2.Client }
+type vpcs struct{ env }
+
+func (v vpcs) find(ctx context.Context, t task[topology.VPC]) ([]string, error) {
+	out, err := v.clients.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{Filters: v.ownedByNameFilters(t.want)})
+	if err != nil {
+		return nil, err
+	}
+	return awsapi.MapToStrings(out.Vpcs, func(found ec2types.Vpc) *string { return found.VpcId }), nil
+}
+
+func (v vpcs) create(ctx context.Context, t task[topology.VPC]) (string, error) {
+	out, err := v.clients.EC2.CreateVpc(ctx, &ec2.CreateVpcInput{
+		CidrBlock:                   aws.String(t.want.CIDR.String()),
+		AmazonProvidedIpv6CidrBlock: &t.want.AmazonIPv6,
+		TagSpecifications:           awsapi.TagSpecifications(ec2types.ResourceTypeVpc, t.want.Tags),
+	})
+	if err != nil {
+		return "", err
+	}
+	return aws.ToString(out.Vpc.VpcId), nil
+}
 
 // setDNS sets DNS support and DNS hostnames, in separate calls as AWS requires. Hostnames depend on DNS support, so support is
 // enabled first and disabled last.
@@ -70,8 +91,8 @@ func (v vpcs) setDNS(ctx context.Context, t task[topology.VPC]) error {
 		slices.Reverse(calls)
 	}
 	for _, in := range calls {
-		if _, err := v.api.ModifyVpcAttribute(ctx, &in); err != nil {
-			return err
+		if _, err := v.clients.EC2.ModifyVpcAttribute(ctx, &in); err != nil {
+			return fmt.Errorf("change the DNS settings: %w", err)
 		}
 	}
 	return nil
@@ -83,9 +104,9 @@ func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
 		return errors.New("the IPv6 block of a VPC is never removed, because that would disconnect everything that uses it")
 	}
 
-	out, err := v.api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{t.id}})
+	out, err := v.clients.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{t.id}})
 	if err != nil {
-		return err
+		return fmt.Errorf("check whether the VPC has an IPv6 block: %w", err)
 	}
 	for _, vpc := range out.Vpcs {
 		if _, ok := findIPv6Block(vpc); ok {
@@ -93,22 +114,23 @@ func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
 		}
 	}
 
-	_, err = v.api.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{VpcId: &t.id, AmazonProvidedIpv6CidrBlock: aws.Bool(true)})
+	_, err = v.clients.EC2.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{
+		VpcId:                       &t.id,
+		AmazonProvidedIpv6CidrBlock: aws.Bool(true),
+	})
 	return err
 }
 
 // findIPv6Block returns the VPC's IPv6 block that is associated or being associated, and whether there is one.
 func findIPv6Block(vpc ec2types.Vpc) (ec2types.VpcIpv6CidrBlockAssociation, bool) {
-	for _, a := range vpc.Ipv6CidrBlockAssociationSet {
-		if a.Ipv6CidrBlockState == nil {
+	for _, block := range vpc.Ipv6CidrBlockAssociationSet {
+		if block.Ipv6CidrBlockState == nil {
 			continue
 		}
 
-		switch a.Ipv6CidrBlockState.State {
-		case ec2types.VpcCidrBlockStateCodeAssociated, ec2types.VpcCidrBlockStateCodeAssociating:
-			return a, true
-		case ec2types.VpcCidrBlockStateCodeDisassociating,
-			ec2types.VpcCidrBlockStateCodeDisassociated, ec2types.VpcCidrBlockStateCodeFailing, ec2types.VpcCidrBlockStateCodeFailed:
+		state := block.Ipv6CidrBlockState.State
+		if state == ec2types.VpcCidrBlockStateCodeAssociated || state == ec2types.VpcCidrBlockStateCodeAssociating {
+			return block, true
 		}
 	}
 	return ec2types.VpcIpv6CidrBlockAssociation{}, false
@@ -121,6 +143,6 @@ func (v vpcs) setDHCPOptions(ctx context.Context, t task[topology.VPC]) error {
 	}
 
 	options := cmp.Or(t.idOf(t.want.DHCPOptions), aws.String("default"))
-	_, err := v.api.AssociateDhcpOptions(ctx, &ec2.AssociateDhcpOptionsInput{VpcId: &t.id, DhcpOptionsId: options})
+	_, err := v.clients.EC2.AssociateDhcpOptions(ctx, &ec2.AssociateDhcpOptionsInput{VpcId: &t.id, DhcpOptionsId: options})
 	return err
 }

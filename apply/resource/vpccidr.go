@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -25,32 +26,46 @@ func (e env) vpcCIDRs() kindHandler {
 
 type vpcCIDRs struct{ env }
 
-// create associates the CIDR. AWS rejects one that the VPC already has, so create checks for that first.
+// create associates the CIDR. AWS rejects one that the VPC already has, so create checks for that first. While the association is
+// pending, it returns both its ID and a wait error.
 func (c vpcCIDRs) create(ctx context.Context, t task[topology.VPCCIDR]) (string, error) {
 	vpc := aws.ToString(t.idOf(t.want.VPC))
 	found, err := c.findAssociation(ctx, vpc, t.want)
-	if err == nil && found.AssociationId == nil {
-		_, err = c.clients.EC2.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{
+	if err != nil {
+		return "", err
+	}
+
+	if found.AssociationId == nil {
+		_, err := c.clients.EC2.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{
 			VpcId:     &vpc,
 			CidrBlock: aws.String(t.want.CIDR.String()),
 		})
-		if err == nil {
-			found, err = c.findAssociation(ctx, vpc, t.want) // the association is usually complete by now
+		if err != nil {
+			return "", err
+		}
+
+		// The association is usually complete by now.
+		found, err = c.findAssociation(ctx, vpc, t.want)
+		if err != nil {
+			return "", err
 		}
 	}
 
-	if err == nil && (found.CidrBlockState == nil || found.CidrBlockState.State != ec2types.VpcCidrBlockStateCodeAssociated) {
-		err = condition.Wait(BusyWith("the range"))
+	id := aws.ToString(found.AssociationId)
+	isComplete := found.CidrBlockState != nil && found.CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated
+	if !isComplete {
+		return id, condition.Wait(BusyWith("adding the CIDR block"))
 	}
-	return aws.ToString(found.AssociationId), err
+	return id, nil
 }
 
 // findAssociation returns the CIDR's complete or pending association, or the zero value if there is none. It returns a wait
 // error while the CIDR is being disassociated.
-func (c vpcCIDRs) findAssociation(ctx context.Context, vpc string, want topology.VPCCIDR) (none ec2types.VpcCidrBlockAssociation, err error) {
+func (c vpcCIDRs) findAssociation(ctx context.Context, vpc string, want topology.VPCCIDR) (ec2types.VpcCidrBlockAssociation, error) {
+	var none ec2types.VpcCidrBlockAssociation
 	out, err := c.clients.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{vpc}})
 	if err != nil {
-		return none, err
+		return none, fmt.Errorf("read the VPC's CIDR blocks: %w", err)
 	}
 
 	for _, v := range out.Vpcs {
@@ -63,8 +78,9 @@ func (c vpcCIDRs) findAssociation(ctx context.Context, vpc string, want topology
 			case ec2types.VpcCidrBlockStateCodeAssociated, ec2types.VpcCidrBlockStateCodeAssociating:
 				return association, nil
 			case ec2types.VpcCidrBlockStateCodeDisassociating:
-				return none, condition.Wait(BusyWith("taking the range from the VPC, and can add it again only then"))
-			case ec2types.VpcCidrBlockStateCodeDisassociated, ec2types.VpcCidrBlockStateCodeFailing, ec2types.VpcCidrBlockStateCodeFailed:
+				return none, condition.Wait(BusyWith("removing the same CIDR block from the VPC"))
+			default:
+				continue // an earlier association that has failed or ended
 			}
 		}
 	}

@@ -44,7 +44,7 @@ func requireIDs(ids topology.Bindings, refs []topology.Ref) error {
 // means that another operation must finish first, or that a new resource is not visible yet. Other errors are returned
 // unchanged.
 func WaitIfBusy(err error, reason condition.Condition) error {
-	if err != nil && (awsapi.IsResourceBusy(err) || awsapi.IsNotFound(err)) {
+	if awsapi.IsResourceBusy(err) || awsapi.IsNotFound(err) {
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Refused: true}
 	}
 	return err
@@ -53,7 +53,7 @@ func WaitIfBusy(err error, reason condition.Condition) error {
 // IgnoreNotFound interprets the error of a delete call. It returns nil if the resource is already gone, and a wait error with
 // the given reason if the resource is busy or in use.
 func IgnoreNotFound(err error, reason condition.Condition) error {
-	if err != nil && awsapi.IsNotFound(err) {
+	if awsapi.IsNotFound(err) {
 		return nil
 	}
 	return WaitIfBusy(err, reason)
@@ -62,5 +62,5 @@ func IgnoreNotFound(err error, reason condition.Condition) error {
 // foreignNameError returns the error for a name that is taken by a resource without the cluster's ownership tag. Quorate never
 // changes such a resource.
 func foreignNameError(ref topology.Ref, err error) error {
-	return fmt.Errorf("something named %s already exists without the cluster's ownership tag; remove it or tag it: %w", ref.Name, err)
+	return fmt.Errorf("a resource named %s already exists without the cluster's ownership tag; remove it or tag it: %w", ref.Name, err)
 }

@@ -40,7 +40,7 @@ func (g Groups) putWarmPool(ctx context.Context, t task[topology.AutoScalingGrou
 func (g Groups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	switch {
 	case t.have.WarmPool.Removing:
-		return &condition.WaitError{Reason: warmPoolTerminating}
+		return condition.Wait(warmPoolTerminating)
 	case t.have.WarmPool.IsZero() || !t.want.WarmPool.IsZero():
 		return nil
 	}
@@ -52,7 +52,7 @@ func (g Groups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingG
 	if err := IgnoreNotFound(err, GroupBusy); err != nil {
 		return err
 	}
-	return &condition.WaitError{Reason: warmPoolTerminating}
+	return condition.Wait(warmPoolTerminating)
 }
 
 // WarmInstances returns the IDs of the instances that are in the group's warm pool now.
@@ -61,5 +61,8 @@ func (g Groups) WarmInstances(ctx context.Context, group topology.AutoScalingGro
 	ids, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []string {
 		return awsapi.MapToStrings(p.Instances, func(i asgtypes.Instance) *string { return i.InstanceId })
 	})
-	return ids, WaitIfBusy(err, GroupBusy)
+	if err != nil {
+		return nil, WaitIfBusy(err, GroupBusy)
+	}
+	return ids, nil
 }

@@ -18,29 +18,38 @@ import (
 func (e env) zoneAssociations() kindHandler {
 	z := zoneAssociations{e}
 	return newKindHandler(handler[topology.ZoneAssociation]{
-		create: func(ctx context.Context, t task[topology.ZoneAssociation]) (string, error) {
-			zone, vpc, err := z.zoneAndVPC(t, t.want)
-			if err == nil {
-				_, err = e.clients.Route53.AssociateVPCWithHostedZone(ctx, &route53.AssociateVPCWithHostedZoneInput{
-					HostedZoneId: &zone,
-					VPC:          vpc,
-				})
-			}
-			return zone + "/" + aws.ToString(vpc.VPCId), err
-		},
+		create:   z.create,
 		adopt:    z.adopt,
 		remove:   z.remove,
-		notReady: NotVisibleYet("the new network"),
+		notReady: NotVisibleYet("the new VPC"),
 		inUse:    BusyWith("the association"),
 	})
 }
 
 type zoneAssociations struct{ env }
 
+func (z zoneAssociations) create(ctx context.Context, t task[topology.ZoneAssociation]) (string, error) {
+	zone, vpc, err := z.zoneAndVPC(t, t.want)
+	if err != nil {
+		return "", err
+	}
+
+	_, err = z.clients.Route53.AssociateVPCWithHostedZone(ctx, &route53.AssociateVPCWithHostedZoneInput{HostedZoneId: &zone, VPC: vpc})
+	if err != nil {
+		return "", err
+	}
+	return zone + "/" + aws.ToString(vpc.VPCId), nil
+}
+
 // zoneAndVPC returns the hosted zone ID and the VPC of an association.
-func (z zoneAssociations) zoneAndVPC(t task[topology.ZoneAssociation], a topology.ZoneAssociation) (zone string, vpc *dnstypes.VPC, err error) {
-	zone, err = RequireID(t.ids, topology.HostedZoneRef(z.cluster))
-	return zone, &dnstypes.VPC{VPCId: t.idOf(a.VPC), VPCRegion: dnstypes.VPCRegion(z.clients.Route53.Options().Region)}, err
+func (z zoneAssociations) zoneAndVPC(t task[topology.ZoneAssociation], a topology.ZoneAssociation) (string, *dnstypes.VPC, error) {
+	zone, err := RequireID(t.ids, topology.HostedZoneRef(z.cluster))
+	if err != nil {
+		return "", nil, err
+	}
+
+	region := dnstypes.VPCRegion(z.clients.Route53.Options().Region)
+	return zone, &dnstypes.VPC{VPCId: t.idOf(a.VPC), VPCRegion: region}, nil
 }
 
 // adopt is called when Route 53 reports a conflict. It returns the association's ID if the VPC is already associated with this
@@ -53,14 +62,14 @@ func (z zoneAssociations) adopt(ctx context.Context, t task[topology.ZoneAssocia
 
 	out, err := z.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &zone})
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("read the zone's VPCs: %w", err)
 	}
 	if slices.ContainsFunc(out.VPCs, func(v dnstypes.VPC) bool { return aws.ToString(v.VPCId) == *vpc.VPCId }) {
 		return zone + "/" + *vpc.VPCId, nil
 	}
 
-	return "", fmt.Errorf("the network %s is associated with another private zone of the same name; disassociate it, or choose that zone with dnsZone: %w",
-		*vpc.VPCId, conflict)
+	return "", fmt.Errorf("the VPC %s is associated with another private zone of the same name; "+
+		"disassociate it, or choose that zone with dnsZone: %w", *vpc.VPCId, conflict)
 }
 
 // remove disassociates the VPC from the zone, unless it is the zone's last VPC, which AWS refuses to remove. That is harmless:
@@ -71,8 +80,11 @@ func (z zoneAssociations) remove(ctx context.Context, t task[topology.ZoneAssoci
 		return err
 	}
 
-	_, err = z.clients.Route53.DisassociateVPCFromHostedZone(ctx, &route53.DisassociateVPCFromHostedZoneInput{HostedZoneId: &zone, VPC: vpc})
-	if err != nil && awsapi.Code(err) == "LastVPCAssociation" {
+	_, err = z.clients.Route53.DisassociateVPCFromHostedZone(ctx, &route53.DisassociateVPCFromHostedZoneInput{
+		HostedZoneId: &zone,
+		VPC:          vpc,
+	})
+	if awsapi.Code(err) == "LastVPCAssociation" {
 		return nil
 	}
 	return err
