@@ -28,39 +28,39 @@ type Calls interface {
 
 // Calls returns the calls that take a control-plane node out of service and terminate it. The caller must authorize each
 // of them in its context, after checking that etcd keeps its quorum.
-func (r *Remover) Calls() Calls { return calls{r} }
+func (r *Remover) Calls() Calls { return calls{remover: r} }
 
 // calls implements [Calls].
-type calls struct{ r *Remover }
+type calls struct{ remover *Remover }
 
 func (c calls) Deregister(ctx context.Context, balancer topology.Ref, instance string) error {
-	id, err := resource.RequireID(c.r.cfg.Resources.IDs(), balancer)
+	id, err := resource.RequireID(c.remover.cfg.Resources.IDs(), balancer)
 	if err != nil {
 		return err
 	}
-	return c.r.aws.deregister(ctx, balancer.Kind, id, instance)
+	return c.remover.aws.deregister(ctx, balancer.Kind, id, instance)
 }
 
 func (c calls) Register(ctx context.Context, balancer topology.Ref, instance string) error {
-	return c.r.cfg.Resources.Balancers.Register(ctx, balancer, instance)
+	return c.remover.cfg.Resources.Balancers.Register(ctx, balancer, instance)
 }
 
 func (c calls) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
-	return c.r.drainNode(ctx, group, node, kube.KeptPods{})
+	return c.remover.drainNode(ctx, group, node, kube.KeptPods{})
 }
 
 func (c calls) Uncordon(ctx context.Context, node kube.Node) error {
-	return c.r.cfg.Kubernetes.Uncordon(ctx, node)
+	return c.remover.cfg.Kubernetes.Uncordon(ctx, node)
 }
 
 func (c calls) PostponeDrain(ctx context.Context, node kube.Node) error {
-	return c.r.cfg.Kubernetes.PostponeDrain(ctx, node)
+	return c.remover.cfg.Kubernetes.PostponeDrain(ctx, node)
 }
 
 func (c calls) Terminate(ctx context.Context, instance string) error {
-	return c.r.aws.terminateInGroup(ctx, instance, false)
+	return c.remover.aws.terminateInGroup(ctx, instance, keepCapacity)
 }
 
 func (c calls) CompleteHooks(ctx context.Context, group topology.Ref, live actual.Group, nodes map[string]kube.Node) error {
-	return c.r.completeHooks(ctx, group, live, nodes)
+	return c.remover.completeHooks(ctx, group, live, nodes)
 }

@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
@@ -29,7 +31,7 @@ type cloud struct {
 // detached instance would keep running, and no operator would know why.
 func (c cloud) detachForSurge(ctx context.Context, group, instance string) error {
 	if err := c.resources.Groups.TagInstance(ctx, instance, topology.TagDetachedFrom, group); err != nil {
-		return err
+		return fmt.Errorf("record the group that it leaves: %w", err)
 	}
 	return c.detach(ctx, group, instance)
 }
@@ -59,22 +61,32 @@ func (c cloud) terminateInEC2(ctx context.Context, instance string) error {
 	return resource.IgnoreNotFound(err, resource.BusyWith("the instance"))
 }
 
-// terminateInGroup terminates an instance through Auto Scaling. The group launches a replacement unless decrement is set.
-func (c cloud) terminateInGroup(ctx context.Context, instance string, decrement bool) error {
+// A capacityChange says what a termination does to the desired capacity of the instance's group.
+type capacityChange bool
+
+const (
+	keepCapacity  capacityChange = false // the group launches a replacement
+	lowerCapacity capacityChange = true
+)
+
+// terminateInGroup terminates an instance through Auto Scaling.
+func (c cloud) terminateInGroup(ctx context.Context, instance string, capacity capacityChange) error {
 	_, err := c.clients.AutoScaling.TerminateInstanceInAutoScalingGroup(ctx, &autoscaling.TerminateInstanceInAutoScalingGroupInput{
 		InstanceId:                     &instance,
-		ShouldDecrementDesiredCapacity: &decrement,
+		ShouldDecrementDesiredCapacity: aws.Bool(capacity == lowerCapacity),
 	})
 	return resource.IgnoreNotFound(err, resource.GroupBusy)
 }
 
-// resize sets the minimum, maximum and desired size of a group. A nil size is left unchanged.
-func (c cloud) resize(ctx context.Context, group string, minSize, maxSize, desired *int32) error {
+// groupSizes are the sizes to set on a group. A nil size is left unchanged.
+type groupSizes struct{ minSize, maxSize, desired *int32 }
+
+func (c cloud) resize(ctx context.Context, group string, sizes groupSizes) error {
 	_, err := c.clients.AutoScaling.UpdateAutoScalingGroup(ctx, &autoscaling.UpdateAutoScalingGroupInput{
 		AutoScalingGroupName: &group,
-		MinSize:              minSize,
-		MaxSize:              maxSize,
-		DesiredCapacity:      desired,
+		MinSize:              sizes.minSize,
+		MaxSize:              sizes.maxSize,
+		DesiredCapacity:      sizes.desired,
 	})
 	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
@@ -83,25 +95,36 @@ func (c cloud) resize(ctx context.Context, group string, minSize, maxSize, desir
 // first, because AWS rejects a second request to delete it.
 func (c cloud) deleteGroup(ctx context.Context, group string) error {
 	found, err := c.resources.Groups.Find(ctx, group)
-	if err != nil || len(found) == 0 {
+	if err != nil {
 		return resource.IgnoreNotFound(err, resource.GroupBusy)
 	}
+	if len(found) == 0 {
+		return nil
+	}
 
-	// AWS sets a status only while it deletes the group.
-	if aws.ToString(found[0].Status) == "" {
-		_, err = c.clients.AutoScaling.DeleteAutoScalingGroup(ctx, &autoscaling.DeleteAutoScalingGroupInput{
+	if !isBeingDeleted(found[0]) {
+		_, err := c.clients.AutoScaling.DeleteAutoScalingGroup(ctx, &autoscaling.DeleteAutoScalingGroupInput{
 			AutoScalingGroupName: &group,
 			ForceDelete:          aws.Bool(true),
 		})
+		if err != nil {
+			return resource.IgnoreNotFound(err, resource.GroupBusy)
+		}
 	}
-	if err == nil {
-		found, err = c.resources.Groups.Find(ctx, group)
-	}
-	if err != nil || len(found) == 0 {
+
+	// A group without instances may be gone at once.
+	found, err = c.resources.Groups.Find(ctx, group)
+	if err != nil {
 		return resource.IgnoreNotFound(err, resource.GroupBusy)
+	}
+	if len(found) == 0 {
+		return nil
 	}
 	return condition.Wait(condition.Of(condition.InstancesEnding, "instances", "the group's instances"))
 }
+
+// isBeingDeleted relies on AWS setting a group's status only while it deletes the group.
+func isBeingDeleted(group asgtypes.AutoScalingGroup) bool { return aws.ToString(group.Status) != "" }
 
 // completeHook completes a lifecycle hook, so that the instance waiting at it can terminate.
 func (c cloud) completeHook(ctx context.Context, group, hook, instance string) error {
@@ -111,7 +134,7 @@ func (c cloud) completeHook(ctx context.Context, group, hook, instance string) e
 		InstanceId:            &instance,
 		LifecycleActionResult: aws.String("CONTINUE"),
 	})
-	if awsapi.Code(err) == "ValidationError" && strings.Contains(awsapi.Explain(err), "No active Lifecycle Action") {
+	if awsapi.Code(err) == "ValidationError" && strings.Contains(awsapi.Message(err), "No active Lifecycle Action") {
 		return nil // another handler has completed the hook, or it has timed out
 	}
 	return resource.WaitIfBusy(err, resource.GroupBusy)

@@ -19,7 +19,7 @@ import (
 )
 
 // ControlPlane takes control-plane nodes out of service, one at a time and behind the quorum gate. Each method does as much as is
-// safe now, and returns a [*condition.WaitError] if a later reconcile has to continue.
+// safe now, and returns a [*condition.WaitError] if a later reconcile has to continue. Its [Result] is valid even with an error.
 type ControlPlane struct {
 	Input input.Cluster
 	// Broken are the groups whose node is being terminated, or is waiting to be, because it is broken.
@@ -60,9 +60,9 @@ func (c ControlPlane) Replace(ctx context.Context, status health.ControlPlane, a
 	}
 
 	old, _ := c.Input.OutdatedInstance(ref)
-	p := &replacement{ControlPlane: c, group: a.Group, update: a.Update}
-	err := p.run(ctx, status, old.ID, a.Hold)
-	return p.result, err
+	work := &replacement{ControlPlane: c, group: a.Group, update: a.Update}
+	err := work.run(ctx, status, old.ID, a.Hold)
+	return work.result, err
 }
 
 // ReplaceBroken terminates a broken node with the moves of a rollout, as far as they are still possible. record is carried out
@@ -70,14 +70,14 @@ func (c ControlPlane) Replace(ctx context.Context, status health.ControlPlane, a
 func (c ControlPlane) ReplaceBroken(
 	ctx context.Context,
 	status health.ControlPlane,
-	g input.Group,
+	group input.Group,
 	instance string,
 	record action.Decision,
 ) (Result, error) {
-	p := &replacement{ControlPlane: c, group: g.Want, broken: &g, record: record}
-	p.facts.GroupUpdated = true // a repair keeps the group's current launch template
-	err := p.run(ctx, status, instance, condition.Condition{})
-	return p.result, err
+	work := &replacement{ControlPlane: c, group: group.Want, broken: &group, record: record}
+	work.facts.GroupUpdated = true // a repair keeps the group's current launch template
+	err := work.run(ctx, status, instance, condition.Condition{})
+	return work.result, err
 }
 
 // A Removal is the argument of the callback of [ControlPlane.Remove]. By then the node is out of service, and the quorum gate (the
@@ -99,10 +99,10 @@ func (c ControlPlane) Remove(
 	hold condition.Condition,
 	remove func(context.Context, Removal) error,
 ) (Result, error) {
-	p := &replacement{ControlPlane: c, group: group, remove: remove}
-	p.facts.GroupUpdated = true // the group is changed only after its instance is gone
-	err := p.run(ctx, status, status.Node(group.Ref()).Instance, hold)
-	return p.result, err
+	work := &replacement{ControlPlane: c, group: group, remove: remove}
+	work.facts.GroupUpdated = true // the group is changed only after its instance is gone
+	err := work.run(ctx, status, status.Node(group.Ref()).Instance, hold)
+	return work.result, err
 }
 
 // returnToService registers the instance with its load balancers again, and uncordons its node. The tag that marks the instance
@@ -128,7 +128,7 @@ func (c ControlPlane) register(ctx context.Context, node health.Node) error {
 			continue
 		}
 		if err := c.Calls.Register(ctx, ref, node.Instance); err != nil {
-			return fmt.Errorf("give instance %s back to %s: %w", node.Instance, ref, err)
+			return fmt.Errorf("register %s with %s again: %w", node.Instance, ref, err)
 		}
 	}
 	return nil
@@ -160,7 +160,11 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, status health.C
 // FinishReplacements does the bookkeeping after replacements. It records how long new instances took to become ready, completes
 // the lifecycle hooks of terminating ones, and clears obsolete leadership transfer attempts.
 func (c ControlPlane) FinishReplacements(ctx context.Context, status health.ControlPlane) error {
-	return errors.Join(c.recordReadyTimes(ctx, status), c.completeHooks(ctx, status), c.clearTransferAttempts(ctx, status))
+	// The three are independent, so a failure of one does not stop the others.
+	recordErr := c.recordReadyTimes(ctx, status)
+	hooksErr := c.completeHooks(ctx, status)
+	clearErr := c.clearTransferAttempts(ctx, status)
+	return errors.Join(recordErr, hooksErr, clearErr)
 }
 
 // maxReadyAfter is the longest time to ready that is recorded. A longer one more likely means that no reconcile ran while the
@@ -176,7 +180,8 @@ func (c ControlPlane) recordReadyTimes(ctx context.Context, status health.Contro
 			continue
 		}
 
-		if err := c.Do(ctx, action.TagInstance{Instance: node.Instance, Key: topology.TagReadyAfter, Value: took.String()}); err != nil {
+		tag := action.TagInstance{Instance: node.Instance, Key: topology.TagReadyAfter, Value: took.String()}
+		if err := c.Do(ctx, tag); err != nil {
 			return err
 		}
 	}

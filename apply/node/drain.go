@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,8 +32,13 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 		}
 
 		balancer, err := r.deregisterWorker(ctx, w)
-		if err != nil || (balancer != "" && !r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter)) {
-			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), err
+		if err != nil {
+			return kube.Progress{}, err
+		}
+
+		isForced := r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter)
+		if balancer != "" && !isForced {
+			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), nil
 		}
 	}
 
@@ -45,8 +52,11 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 	}
 
 	progress, err := r.drainNode(ctx, group, w.node, keep)
-	if err != nil || len(progress.Terminating) == 0 {
-		return progress, err
+	if err != nil {
+		return kube.Progress{}, err
+	}
+	if len(progress.Terminating) == 0 {
+		return progress, nil
 	}
 
 	// The error can be ignored: if the rollout's state is not saved, no further node is terminated or drained in this reconcile.
@@ -63,7 +73,13 @@ func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.N
 		ForceAfter: settings.ForceAfter,
 		Keep:       keep,
 	})
-	return r.flagOverdueDrain(group, node, progress), err
+
+	// Even a drain that has failed partway can show that it is overdue.
+	progress = r.flagOverdueDrain(group, node, progress)
+	if err != nil {
+		return kube.Progress{}, err
+	}
+	return progress, nil
 }
 
 // flagOverdueDrain records the group as overdue if the drain has stalled. It then sets progress.Overdue if an operator must act,
@@ -92,22 +108,24 @@ func (r *Remover) awaitsItsWave(node kube.Node, progress kube.Progress) bool {
 		return false
 	}
 
-	cause := Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ExplainKept(node.Instance, progress.Kept.All()) })
+	cause := r.cfg.Recorder.explainKept(node.Instance, progress)
 	return cause.Code != condition.HealthRegressed
 }
 
 // hasDrainStalled reports whether no pod has left a draining node for quorate.dev/ready-within.
 func (r *Remover) hasDrainStalled(group topology.Ref, node kube.Node) bool {
-	return r.hasDrainedFor(node, r.in.Limits.DrainAdvanced[node.Instance]+r.in.Rolling[group].RecoveryLimit())
+	lastAdvance := r.in.Limits.DrainAdvanced[node.Instance]
+	return r.hasDrainedFor(node, lastAdvance+r.in.Rolling[group].RecoveryLimit())
 }
 
 // isBlocked reports whether other nodes should be drained first. A budget that only spaces evictions out is no reason.
 func (r *Remover) isBlocked(group topology.Ref, w worker) bool {
-	if len(w.progress.Kept.All()) > 0 && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.AwaitsFix(w.ID) }) {
+	keepsPods := len(w.progress.Kept.All()) > 0
+	if keepsPods && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.AwaitsFix(w.ID) }) {
 		return true
 	}
 
-	isRefused := len(w.progress.Blocked)+len(w.progress.Kept.All()) > 0 && !r.awaitsItsWave(w.node, w.progress)
+	isRefused := (keepsPods || len(w.progress.Blocked) > 0) && !r.awaitsItsWave(w.node, w.progress)
 	return w.progress.BlockedForever || (isRefused && r.hasDrainStalled(group, w.node))
 }
 
@@ -129,7 +147,12 @@ func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnecte
 
 	for _, ref := range refs {
 		state := states[ref][w.ID]
-		if state != "" && state != actual.TargetDraining && state != actual.TargetUnhealthyDraining {
+		if state == "" {
+			continue
+		}
+
+		isDraining := state == actual.TargetDraining || state == actual.TargetUnhealthyDraining
+		if !isDraining {
 			err := r.aws.deregister(ctx, ref.Kind, w.balancers[ref], w.ID)
 			if isDenied(err) {
 				continue
@@ -138,18 +161,16 @@ func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnecte
 				return "", fmt.Errorf("deregister from %s: %w", ref.Name, err)
 			}
 		}
-		if state != "" {
-			stillConnected = ref.Name
-		}
+		stillConnected = ref.Name
 	}
 	return stillConnected, nil
 }
 
 // registerWorker registers an instance that returns to service with the load balancers of its group.
 func (r *Remover) registerWorker(ctx context.Context, instance string, balancers topology.Bindings) error {
-	b := r.cfg.Resources.Balancers.WithBindings(balancers)
+	attached := r.cfg.Resources.Balancers.WithBindings(balancers)
 	for _, ref := range sortedRefs(balancers) {
-		if err := b.Register(ctx, ref, instance); err != nil && !isDenied(err) {
+		if err := attached.Register(ctx, ref, instance); err != nil && !isDenied(err) {
 			return fmt.Errorf("register %s with %s: %w", instance, ref.Name, err)
 		}
 	}
@@ -158,11 +179,8 @@ func (r *Remover) registerWorker(ctx context.Context, instance string, balancers
 
 func isDenied(err error) bool { return awsapi.Code(err) == "AccessDenied" }
 
-func sortedRefs(ids topology.Bindings) (refs []topology.Ref) {
-	for ref := range ids {
-		refs = append(refs, ref)
-	}
-	return topology.SortRefs(refs)
+func sortedRefs(ids topology.Bindings) []topology.Ref {
+	return topology.SortRefs(slices.Collect(maps.Keys(ids)))
 }
 
 // workerBalancers returns all load balancers that are attached to a group, including those that Quorate did not attach. It
@@ -173,8 +191,10 @@ func workerBalancers(live asgtypes.AutoScalingGroup) topology.Bindings {
 	if strings.Contains(aws.ToString(live.HealthCheckType), "ELB") {
 		return ids
 	}
+
 	for _, arn := range live.TargetGroupARNs {
-		ids[topology.Ref{Kind: topology.KindTargetGroup, Name: arn[strings.LastIndex(arn, ":")+1:]}] = arn
+		name := arn[strings.LastIndex(arn, ":")+1:]
+		ids[topology.Ref{Kind: topology.KindTargetGroup, Name: name}] = arn
 	}
 	for _, name := range live.LoadBalancerNames {
 		ids[topology.Ref{Kind: topology.KindClassicELB, Name: name}] = name

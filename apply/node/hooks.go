@@ -21,14 +21,14 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live ac
 
 		progress, err := r.drainNode(ctx, group, node, kube.KeptPods{})
 		if err != nil {
-			return err
+			return fmt.Errorf("finish the drain of %s: %w", instance.ID, err)
 		}
 		if !progress.IsDrained() {
 			continue // the instance was terminated in mid-drain, and still has pods
 		}
 
 		if err := r.completeOwnHooks(ctx, group, instance.ID); err != nil {
-			return fmt.Errorf("let instance %s go, which is empty: %w", instance.ID, err)
+			return fmt.Errorf("complete the termination hook of %s: %w", instance.ID, err)
 		}
 	}
 	return nil
@@ -36,11 +36,12 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live ac
 
 // completeOwnHooks completes the termination hooks that Quorate owns. It ignores the group's other hooks, because it does not
 // know their purpose.
-func (r *Remover) completeOwnHooks(ctx context.Context, group topology.Ref, instance string) (err error) {
-	for _, h := range topology.Of[topology.LifecycleHook](r.in.Have()) {
-		if h.Group == group && h.Transition == topology.Terminating && h.Ownership == topology.Owned {
-			err = errors.Join(err, r.aws.completeHook(ctx, group.Name, h.Name, instance))
+func (r *Remover) completeOwnHooks(ctx context.Context, group topology.Ref, instance string) error {
+	var errs []error
+	for _, hook := range topology.Of[topology.LifecycleHook](r.in.Have()) {
+		if hook.Group == group && hook.Transition == topology.Terminating && hook.Ownership == topology.Owned {
+			errs = append(errs, r.aws.completeHook(ctx, group.Name, hook.Name, instance))
 		}
 	}
-	return err
+	return errors.Join(errs...)
 }

@@ -67,16 +67,16 @@ func transferFailed(etcd string, attempt int, why string) condition.Condition {
 
 // transferLeadership moves leadership of every etcd cluster away from the node. An attempt is recorded before it is made, so
 // that it counts even if this process dies.
-func (p *replacement) transferLeadership(ctx context.Context) error {
-	previous := p.Input.TransferAttempts(p.node).Count
-	attempts := actual.TransferAttempts{Count: previous + 1, Last: p.Now()}
+func (r *replacement) transferLeadership(ctx context.Context) error {
+	previous := r.Input.TransferAttempts(r.node).Count
+	attempts := actual.TransferAttempts{Count: previous + 1, Last: r.Now()}
 	record := func() error {
-		if !p.facts.HostsLeader || p.facts.Downtime {
+		if !r.facts.HostsLeader || r.facts.Downtime {
 			return nil // there is nothing to transfer, unless an election has just happened
 		}
-		p.result.Acted = true
-		return p.Do(ctx, action.TagInstance{
-			Instance: p.facts.ID,
+		r.result.Acted = true
+		return r.Do(ctx, action.TagInstance{
+			Instance: r.facts.ID,
 			Key:      topology.TagLeadershipTransfer,
 			Value:    attempts.String(),
 		})
@@ -86,12 +86,12 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 		return err
 	}
 
-	for _, member := range p.node.Members {
-		endpoints := p.status.EndpointsOf(member.Etcd)
+	for _, member := range r.node.Members {
+		endpoints := r.status.EndpointsOf(member.Etcd)
 		if len(endpoints.Members) == 1 {
 			continue
 		}
-		if err := p.Leadership.TransferLeadership(ctx, endpoints, member.Name, previous); err != nil {
+		if err := r.Leadership.TransferLeadership(ctx, endpoints, member.Name, previous); err != nil {
 			attempts.Error = err.Error()
 			if err := record(); err != nil {
 				return err
@@ -104,13 +104,18 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 
 // clearTransferAttempts removes the transfer attempts tag from nodes that are no longer to be replaced. The attempts would
 // otherwise count against the next rollout.
-func (c ControlPlane) clearTransferAttempts(ctx context.Context, s health.ControlPlane) (err error) {
-	for _, n := range s.Nodes {
-		_, isOld := c.Input.OutdatedInstance(n.Group)
-		isReplaced := isOld || slices.Contains(c.Broken, n.Group) || c.Input.Plan.ReplacesMembersOf(n.Group)
-		if n.Transfers.Count > 0 && !isReplaced && !c.Input.Paused.IsSet() {
-			err = errors.Join(err, c.Do(ctx, action.UntagInstance{Instance: n.Instance, Key: topology.TagLeadershipTransfer}))
+func (c ControlPlane) clearTransferAttempts(ctx context.Context, status health.ControlPlane) error {
+	if c.Input.Paused.IsSet() {
+		return nil
+	}
+
+	var errs []error
+	for _, node := range status.Nodes {
+		_, isOld := c.Input.OutdatedInstance(node.Group)
+		isReplaced := isOld || slices.Contains(c.Broken, node.Group) || c.Input.Plan.ReplacesMembersOf(node.Group)
+		if node.Transfers.Count > 0 && !isReplaced {
+			errs = append(errs, c.Do(ctx, action.UntagInstance{Instance: node.Instance, Key: topology.TagLeadershipTransfer}))
 		}
 	}
-	return err
+	return errors.Join(errs...)
 }

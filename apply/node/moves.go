@@ -14,87 +14,97 @@ import (
 )
 
 // executeMove performs one action of a node's replacement, such as a snapshot, a drain or the termination, and records its effect
-// in p.facts.
-func (p *replacement) executeMove(ctx context.Context, verb Verb) error {
+// in r.facts.
+func (r *replacement) executeMove(ctx context.Context, verb Verb) error {
 	switch verb {
 	case TakeBackup:
-		return p.takeBackups(ctx)
+		return r.takeBackups(ctx)
 	case UpdateGroup:
-		return p.updateGroup(ctx)
+		return r.updateGroup(ctx)
 	case MarkLeaving:
-		if err := p.Gate.CheckPause.Allow(ctx, p.disruptionPhase()); err != nil {
-			return err
-		}
-
-		p.result.Acted = true
-		p.facts.Leaving = true
-		p.facts.Stalled = false
-		p.node.Leaving = p.Now()
-		return p.Do(ctx, action.TagInstance{
-			Instance: p.facts.ID,
-			Key:      topology.TagLeaving,
-			Value:    p.Now().UTC().Format(time.RFC3339),
-		})
+		return r.markLeaving(ctx)
 	case Deregister:
-		return p.deregisterInstance(ctx)
+		return r.deregisterInstance(ctx)
 	case Register:
-		return p.registerDuringDrain(ctx)
+		return r.registerDuringDrain(ctx)
 	case Drain:
-		return p.drainNode(ctx)
+		return r.drainNode(ctx)
 	case TransferLeadership:
-		p.facts.TransferAttempted = true
-		return p.transferLeadership(ctx)
+		r.facts.TransferAttempted = true
+		return r.transferLeadership(ctx)
 	case RecheckGate:
 		// Draining takes minutes, in which another instance may have failed.
-		p.facts.GateRechecked = true
-		if err := requireLaunchable(ctx, p.Reader, p.Input.Bindings, p.group); err != nil {
+		r.facts.GateRechecked = true
+		if err := requireLaunchable(ctx, r.Reader, r.Input.Bindings, r.group); err != nil {
 			return err
 		}
-		return p.checkAgain(ctx)
+		return r.checkAgain(ctx)
 	case Terminate:
-		return p.terminateInstance(ctx)
+		return r.terminateInstance(ctx)
 	case Release:
-		p.result.Acted = true
-		if err := p.returnToService(ctx, p.node); err != nil {
-			return err
-		}
-
-		why := p.facts.GateReason
-		if p.facts.LeaderStuck() {
-			why = p.facts.Transfer.Failure
-		}
-		return condition.Wait(condition.Of(condition.GivenBack, "instance", p.facts.ID, "zone", p.facts.Zone, "why", why))
+		return r.release(ctx)
 	}
-	return fmt.Errorf("a control-plane node knows no %s", verb)
+	return fmt.Errorf("unknown move %q for a control-plane node", verb)
+}
+
+// markLeaving tags the instance, so that no process takes a node in another zone out of service.
+func (r *replacement) markLeaving(ctx context.Context) error {
+	if err := r.Gate.CheckPause.Allow(ctx, r.disruptionPhase()); err != nil {
+		return err
+	}
+
+	r.result.Acted = true
+	r.facts.Leaving = true
+	r.facts.Stalled = false
+	r.node.Leaving = r.Now()
+	return r.Do(ctx, action.TagInstance{
+		Instance: r.facts.ID,
+		Key:      topology.TagLeaving,
+		Value:    r.Now().UTC().Format(time.RFC3339),
+	})
+}
+
+// release returns the node to service, and returns a wait that says why.
+func (r *replacement) release(ctx context.Context) error {
+	r.result.Acted = true
+	if err := r.returnToService(ctx, r.node); err != nil {
+		return err
+	}
+
+	why := r.facts.GateReason
+	if r.facts.LeaderStuck() {
+		why = r.facts.Transfer.Failure
+	}
+	return condition.Wait(condition.Of(condition.GivenBack, "instance", r.facts.ID, "zone", r.facts.Zone, "why", why))
 }
 
 // updateGroup records the group's current launch template version for a rollback, and then writes the desired settings.
-func (p *replacement) updateGroup(ctx context.Context) error {
-	if err := p.Gate.CheckPause.Allow(ctx, p.disruptionPhase()); err != nil {
+func (r *replacement) updateGroup(ctx context.Context) error {
+	if err := r.Gate.CheckPause.Allow(ctx, r.disruptionPhase()); err != nil {
 		return err
 	}
 
-	p.result.Acted = true
-	p.facts.GroupUpdated = true
-	if err := p.Do(disruption.WithPermits(ctx, p.permitWithFreshStatus), p.update.Actions...); err != nil {
+	r.result.Acted = true
+	r.facts.GroupUpdated = true
+	if err := r.Do(disruption.WithPermits(ctx, r.permitWithFreshStatus), r.update.Actions...); err != nil {
 		return err
 	}
-	return p.update.Err()
+	return r.update.Err()
 }
 
 // takeBackups starts a snapshot for each etcd cluster that has no recent or pending one, and prunes old snapshots.
-func (p *replacement) takeBackups(ctx context.Context) error {
-	for i := range p.facts.Backups {
-		backup := &p.facts.Backups[i]
-		if backup.Fresh || backup.Pending != "" || backup.SourceMember == "" {
+func (r *replacement) takeBackups(ctx context.Context) error {
+	for i := range r.facts.Backups {
+		backup := &r.facts.Backups[i]
+		if !canStart(*backup) {
 			continue
 		}
 
-		p.result.Acted = true
-		from, _ := p.status.FindSnapshotSource(backup.Etcd, p.node)
-		snapshot := action.Snapshot{Etcd: backup.Etcd, Member: from.Name, Volume: p.status.AWS.Volumes[from.Volume]}
+		r.result.Acted = true
+		from, _ := r.status.FindSnapshotSource(backup.Etcd, r.node)
+		snapshot := action.Snapshot{Etcd: backup.Etcd, Member: from.Name, Volume: r.status.AWS.Volumes[from.Volume]}
 		backup.Pending = "just started"
-		if err := p.Do(ctx, snapshot, action.PruneSnapshots{Etcd: backup.Etcd, Snapshots: p.backups}); err != nil {
+		if err := r.Do(ctx, snapshot, action.PruneSnapshots{Etcd: backup.Etcd, Snapshots: r.backups}); err != nil {
 			return err
 		}
 	}
@@ -102,77 +112,83 @@ func (p *replacement) takeBackups(ctx context.Context) error {
 }
 
 // deregisterInstance removes the instance from each load balancer that may send clients to it.
-func (p *replacement) deregisterInstance(ctx context.Context) error {
-	p.result.Acted = true
-	for i, ref := range actual.BalancersOf(p.node.Spec) {
-		if !p.facts.NeedsDeregistration(p.facts.Balancers[i]) {
+func (r *replacement) deregisterInstance(ctx context.Context) error {
+	r.result.Acted = true
+	for i, ref := range actual.BalancersOf(r.node.Spec) {
+		if !r.facts.NeedsDeregistration(r.facts.Balancers[i]) {
 			continue
 		}
-		if err := p.Calls.Deregister(ctx, ref, p.facts.ID); err != nil {
-			return err
+		if err := r.Calls.Deregister(ctx, ref, r.facts.ID); err != nil {
+			return fmt.Errorf("deregister %s from %s: %w", r.facts.ID, ref, err)
 		}
-		p.facts.Balancers[i].State = health.Draining
+		r.facts.Balancers[i].State = health.Draining
 	}
 	return nil
 }
 
 // registerDuringDrain lets the instance serve clients again, and returns what its drain waits for.
-func (p *replacement) registerDuringDrain(ctx context.Context) error {
-	p.result.Acted = true
-	if err := p.register(ctx, p.node); err != nil {
+func (r *replacement) registerDuringDrain(ctx context.Context) error {
+	r.result.Acted = true
+	if err := r.register(ctx, r.node); err != nil {
 		return err
 	}
-	return p.waitError(p.facts.Node.RemainingPods)
+	return r.waitError(r.facts.Node.RemainingPods)
 }
 
 // drainNode evicts the pods that can be evicted now. If the cluster is paused and the drain of a rollout is blocked or overdue,
 // it returns the node to service.
-func (p *replacement) drainNode(ctx context.Context) (err error) {
-	if p.broken == nil {
+func (r *replacement) drainNode(ctx context.Context) error {
+	if r.broken == nil {
 		// The error is ignored: the node is already out of service, and its drain must finish even if the record cannot be
 		// stored. After such an error no further node is started.
-		_ = p.Recorder.recordDrain(ctx, p.node.KubeNode)
+		_ = r.Recorder.recordDrain(ctx, r.node.KubeNode)
 	}
 
-	p.drainProgress, err = p.Calls.DrainNode(ctx, p.group.Ref(), p.node.KubeNode)
+	progress, err := r.Calls.DrainNode(ctx, r.group.Ref(), r.node.KubeNode)
 	if err != nil {
-		return err
+		return fmt.Errorf("drain %s: %w", r.facts.ID, err)
 	}
 
-	p.facts.Node.Drained = true
-	if !p.drainProgress.IsDrained() {
-		p.facts.Node.RemainingPods = p.drainProgress.WaitCondition(p.facts.ID, p.facts.Zone)
+	r.drainProgress = progress
+	r.facts.Node.Drained = true
+	if !r.drainProgress.IsDrained() {
+		r.facts.Node.RemainingPods = r.drainProgress.WaitCondition(r.facts.ID, r.facts.Zone)
 	}
-	if !p.Input.Paused.IsSet() || p.broken != nil || !p.drainProgress.IsStuck() {
+
+	isPausedRollout := r.Input.Paused.IsSet() && r.broken == nil
+	if !isPausedRollout || !r.drainProgress.IsStuck() {
 		return nil
 	}
 
 	// The node must not stay out of service for as long as the pause lasts.
-	p.result.Acted = true
-	if err := p.returnToService(ctx, p.node); err != nil {
+	r.result.Acted = true
+	if err := r.returnToService(ctx, r.node); err != nil {
 		return err
 	}
-	if err := p.Calls.PostponeDrain(ctx, p.node.KubeNode); err != nil {
+	if err := r.Calls.PostponeDrain(ctx, r.node.KubeNode); err != nil {
 		return err
 	}
-	return condition.Wait(p.Input.Paused)
+	return condition.Wait(r.Input.Paused)
 }
 
-// terminateInstance terminates the instance, or calls p.remove instead if the node's etcd members get new volumes. For a repair
+// terminateInstance terminates the instance, or calls r.remove instead if the node's etcd members get new volumes. For a repair
 // it first records the termination on the group.
-func (p *replacement) terminateInstance(ctx context.Context) error {
-	p.result.Acted = true
-	err := p.Do(ctx, p.record.Actions...)
-	if err != nil {
-		return err
+func (r *replacement) terminateInstance(ctx context.Context) error {
+	r.result.Acted = true
+	if err := r.Do(ctx, r.record.Actions...); err != nil {
+		return fmt.Errorf("record the repair: %w", err)
 	}
 
-	if p.remove != nil {
-		err = p.remove(disruption.WithPermits(ctx, p.permitWithFreshStatus), Removal{Down: p.facts.Down, Confirm: p.confirmGate})
-	} else {
-		err = p.Calls.Terminate(ctx, p.facts.ID)
+	if r.remove != nil {
+		ctx := disruption.WithPermits(ctx, r.permitWithFreshStatus)
+		if err := r.remove(ctx, Removal{Down: r.facts.Down, Confirm: r.confirmGate}); err != nil {
+			return err
+		}
+	} else if err := r.Calls.Terminate(ctx, r.facts.ID); err != nil {
+		return fmt.Errorf("terminate %s: %w", r.facts.ID, err)
 	}
-	p.facts.Terminated = err == nil
-	p.result.Terminated = err == nil
-	return err
+
+	r.facts.Terminated = true
+	r.result.Terminated = true
+	return nil
 }

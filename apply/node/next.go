@@ -263,20 +263,26 @@ func (r Replacement) findBalancerInState(s health.Registration) string {
 }
 
 // canBackUp reports whether some etcd cluster needs a snapshot that can be started now.
-func (r Replacement) canBackUp() bool {
-	return slices.ContainsFunc(r.Backups, func(b health.Backup) bool { return !b.Fresh && b.Pending == "" && b.SourceMember != "" })
+func (r Replacement) canBackUp() bool { return slices.ContainsFunc(r.Backups, canStart) }
+
+// canStart reports whether a snapshot is needed, and has a member to be taken from.
+func canStart(backup health.Backup) bool {
+	return !backup.Fresh && backup.Pending == "" && backup.SourceMember != ""
 }
 
 // missingBackup returns the reason to wait for the first etcd cluster without a fresh snapshot, or the zero condition.
 func (r Replacement) missingBackup() condition.Condition {
-	for _, b := range r.Backups {
-		switch {
-		case b.Fresh:
-		case b.Pending != "":
-			return condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", before an instance is terminated", "progress", b.Pending)
-		default:
-			return condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.NoSourceReason)
+	for _, backup := range r.Backups {
+		if backup.Fresh {
+			continue
 		}
+		if backup.Pending == "" {
+			return condition.Of(condition.SnapshotImpossible, "etcd", backup.Etcd, "why", backup.NoSourceReason)
+		}
+		return condition.Of(condition.WaitingForSnapshot,
+			"what", "etcd "+backup.Etcd+", before an instance is terminated",
+			"progress", backup.Pending,
+		)
 	}
 	return condition.Condition{}
 }
@@ -289,7 +295,8 @@ func (n Node) isDrainable() bool { return n.HasAccess && n.Error == "" && n.Read
 func (r Replacement) pendingDrains() condition.Condition {
 	var waits []condition.Condition
 	if name := r.findBalancerInState(health.Draining); name != "" {
-		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)))
+		target := fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)
+		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", target))
 	}
 
 	// Do not wait for Kubernetes to answer if this instance may be the reason that it does not.

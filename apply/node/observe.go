@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
-	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -42,16 +42,19 @@ func (r *Remover) advanceDrains(
 	drains := map[string]kube.Progress{}
 	state, workers, err := r.observeWorkers(ctx, group, isOld, drains)
 	if err != nil {
-		return state, workers, err
+		return pace.Group{}, nil, err
 	}
 
 	for _, w := range workers {
 		if !w.Draining || !w.Old || w.Leaving {
 			continue
 		}
-		if drains[w.ID], err = r.drainWorker(ctx, group.Ref(), w); err != nil {
-			return state, workers, err
+
+		progress, err := r.drainWorker(ctx, group.Ref(), w)
+		if err != nil {
+			return pace.Group{}, nil, fmt.Errorf("drain %s: %w", w.ID, err)
 		}
+		drains[w.ID] = progress
 	}
 
 	if len(drains) == 0 {
@@ -70,8 +73,9 @@ func (r *Remover) observeWorkers(
 ) (state pace.Group, workers []worker, err error) {
 	nodes := map[string]kube.Node{}
 	if r.cfg.Kubernetes != nil && group.InstanceRole() != topology.Bastion { // bastions do not join Kubernetes
-		if nodes, err = r.cfg.Kubernetes.Nodes(ctx); err != nil {
-			return state, nil, err
+		nodes, err = r.cfg.Kubernetes.Nodes(ctx)
+		if err != nil {
+			return pace.Group{}, nil, err
 		}
 	}
 
@@ -84,13 +88,14 @@ func (r *Remover) observeWorkers(
 	now := time.Now()
 	live, err := r.groups.Describe(ctx, scalingGroup)
 	if err != nil {
-		return state, nil, err
+		return pace.Group{}, nil, fmt.Errorf("observe the group's instances: %w", err)
 	}
 
 	state.Desired = int(aws.ToInt32(live.DesiredCapacity))
 	state.Settings = r.in.Rolling[group.Ref()]
 	for _, observed := range r.in.InstancesOf(group.Ref()) {
-		w := worker{Instance: newPaceInstance(observed, scalingGroup, live, isOld(observed)), observedAt: now}
+		w := worker{Instance: newPaceInstance(observed, scalingGroup, live), observedAt: now}
+		w.Old = isOld(observed)
 		if !w.Detached {
 			w.balancers = workerBalancers(live)
 		}
@@ -100,9 +105,12 @@ func (r *Remover) observeWorkers(
 	}
 
 	if len(drains) == 0 { // only on the first observation; advanceDrains observes a second time
-		err = r.completeHooks(r.WithPermits(ctx, disruption.Finish, time.Now), group.Ref(), actual.GroupOf(live), nodes)
+		ctx := r.WithPermits(ctx, disruption.Finish, time.Now)
+		if err := r.completeHooks(ctx, group.Ref(), actual.GroupOf(live), nodes); err != nil {
+			return pace.Group{}, nil, err
+		}
 	}
-	return state, workers, err
+	return state, workers, nil
 }
 
 // observePool is observeWorkers for one of Karpenter's groups. Unless the pool is static, it has no size to return to. Its working
@@ -144,24 +152,24 @@ func (r *Remover) withNode(w worker, observed topology.Instance, nodes map[strin
 	if len(nodes) > 0 {
 		w.node, w.hasNode = nodes[observed.ID]
 		w.node.Stale = r.isStale(observed)
-		w.Ready = w.Ready && w.node.Ready && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(observed.ID) })
+		w.Ready = w.Ready && w.node.Ready && r.cfg.Recorder.isValidated(observed.ID)
 		w.Draining = !w.node.Draining.IsZero()
 		w.Blocked = w.node.DrainPostponed
 	}
 
-	if w.progress, w.drainAdvanced = drains[observed.ID]; w.drainAdvanced {
+	w.progress, w.drainAdvanced = drains[observed.ID]
+	if w.drainAdvanced {
 		w.Blocked = r.isBlocked(observed.Owner(), w)
 	}
 	return w
 }
 
 // newPaceInstance combines an instance as it was observed for the plan with its current state in the Auto Scaling group.
-func newPaceInstance(observed topology.Instance, group topology.AutoScalingGroup, live asgtypes.AutoScalingGroup, old bool) pace.Instance {
+func newPaceInstance(observed topology.Instance, group topology.AutoScalingGroup, live asgtypes.AutoScalingGroup) pace.Instance {
 	instance := pace.Instance{
 		ID:       observed.ID,
 		Zone:     observed.Zone,
 		Launched: observed.Launched,
-		Old:      old,
 		Detached: observed.Detached == group.Ref(),
 		Leaving:  observed.IsGone(),
 		Ready:    observed.State == "running",

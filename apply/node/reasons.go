@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/resource"
@@ -19,16 +17,18 @@ import (
 )
 
 // Roll advances the replacement of a worker group's old instances. If the plan also shrinks the group, it first removes the
-// surplus instances, which need no replacements. If only has IDs, no other instance begins to leave.
+// surplus instances, which need no replacements. If only has IDs, no other instance begins to leave. acted is valid even
+// with an error.
 func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only []string) (acted bool, err error) {
 	isDue := func(id string) bool { return len(only) == 0 || slices.Contains(only, id) }
-	if slices.ContainsFunc(r.in.Plan.Change(group.Ref()).Surplus(), func(m diff.OldInstance) bool { return isDue(m.ID) }) {
+	change := r.in.Plan.Change(group.Ref())
+	if slices.ContainsFunc(change.Surplus(), func(surplus diff.OldInstance) bool { return isDue(surplus.ID) }) {
 		return r.scaleDown(ctx, group)
 	}
 
 	var swaps swapPlan
 	if !r.in.Rolling[group.Ref()].Held {
-		swaps = r.planSwaps(group.Ref(), r.in.Plan.Change(group.Ref()).Rejects)
+		swaps = r.planSwaps(group.Ref(), change.Rejects)
 	}
 
 	state, workers, err := r.advanceDrains(ctx, group, swaps.selectOutgoing(r.IsOld))
@@ -57,7 +57,8 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 	}
 
 	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok && !r.in.Paused.IsSet() {
-		if work.waits, err = r.renewWarmPool(ctx, scalingGroup); err != nil {
+		work.waits, err = r.renewWarmPool(ctx, scalingGroup)
+		if err != nil {
 			return false, err
 		}
 	}
@@ -75,16 +76,16 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 }
 
 // prepareReplacement does what must precede the drain of a worker in a rollout.
-func (m *removal) prepareReplacement(ctx context.Context, w worker, taintOld func() error) error {
-	scalingGroup, hasTemplate := m.group.(topology.AutoScalingGroup)
+func (r *removal) prepareReplacement(ctx context.Context, w worker, taintOld func() error) error {
+	scalingGroup, hasTemplate := r.group.(topology.AutoScalingGroup)
 	if hasTemplate && !w.Detached {
-		if err := requireLaunchable(ctx, m.cfg.Reader, m.in.Bindings, scalingGroup); err != nil {
+		if err := requireLaunchable(ctx, r.cfg.Reader, r.in.Bindings, scalingGroup); err != nil {
 			return err
 		}
 	}
 
-	hasNewNode := slices.ContainsFunc(m.workers, func(other worker) bool { return !other.Old && other.Ready })
-	if hasNewNode && m.in.Mode.AppliesPlan() {
+	hasNewNode := slices.ContainsFunc(r.workers, func(other worker) bool { return !other.Old && other.Ready })
+	if hasNewNode && r.in.Mode.AppliesPlan() {
 		if err := taintOld(); err != nil {
 			return fmt.Errorf("taint the old nodes: %w", err)
 		}
@@ -93,12 +94,12 @@ func (m *removal) prepareReplacement(ctx context.Context, w worker, taintOld fun
 	// A node that has just joined works, although it is not validated yet.
 	isWorking := w.Ready || w.node.Ready
 	if hasTemplate && !hasNewNode && isWorking {
-		if err := m.cfg.SpendCanary(ctx, m.group.Ref(), w.ID); err != nil {
+		if err := r.cfg.SpendCanary(ctx, r.group.Ref(), w.ID); err != nil {
 			return fmt.Errorf("record the first node to go: %w", err)
 		}
 	}
 
-	return m.cfg.Recorder.recordDrain(ctx, w.node)
+	return r.cfg.Recorder.recordDrain(ctx, w.node)
 }
 
 // scaleDown removes the surplus instances of a group, and lowers the desired capacity with each one.
@@ -108,7 +109,8 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 	}
 
 	surplus := r.in.Plan.Change(group.Ref()).Surplus()
-	state, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool { return diff.ContainsInstance(surplus, m) })
+	isSurplus := func(instance topology.Instance) bool { return diff.ContainsInstance(surplus, instance) }
+	state, workers, err := r.advanceDrains(ctx, group, isSurplus)
 	if err != nil {
 		return false, err
 	}
@@ -128,8 +130,8 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 		if err := r.AwaitCapacity(ctx, group.Ref()); err != nil {
 			return err
 		}
-		return r.taintInAllGroups(ctx, func(m topology.Instance) bool {
-			return diff.ContainsInstance(r.in.Plan.Change(m.Owner()).Surplus(), m)
+		return r.taintInAllGroups(ctx, func(instance topology.Instance) bool {
+			return diff.ContainsInstance(r.in.Plan.Change(instance.Owner()).Surplus(), instance)
 		})
 	})
 
@@ -141,10 +143,10 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 }
 
 // isProgressing reports whether the removal is likely to advance soon. err is the result of [removal.run].
-func (m *removal) isProgressing(err error) bool {
+func (r *removal) isProgressing(err error) bool {
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
-	case !m.in.Mode.AppliesPlan(), m.in.Limits.Stalled, m.overdue.has(m.group.Ref().Name):
+	case !r.in.Mode.AppliesPlan(), r.in.Limits.Stalled, r.overdue.has(r.group.Ref().Name):
 		return false
 	case waits:
 		return !wait.Reason.Who.IsPerson() && wait.Reason.Code != condition.WorkersStayFirst
@@ -155,9 +157,9 @@ func (m *removal) isProgressing(err error) bool {
 // AwaitCapacity returns nil if the remaining groups can take over from the Ready nodes that the plan removes from a group.
 func (r *Remover) AwaitCapacity(ctx context.Context, group topology.Ref) error {
 	nodes := r.in.Kubernetes.Nodes
-	if nodes.Err == nil && !slices.ContainsFunc(r.in.Plan.Change(group).Surplus(), func(m diff.OldInstance) bool {
-		return nodes.ByInstance[m.ID].Ready
-	}) {
+	isReady := func(instance diff.OldInstance) bool { return nodes.ByInstance[instance.ID].Ready }
+	mayRemoveReadyNode := nodes.Err != nil || slices.ContainsFunc(r.in.Plan.Change(group).Surplus(), isReady)
+	if !mayRemoveReadyNode {
 		return nil
 	}
 	return r.cfg.Recorder.await(ctx, (*rollout.Tracker).AwaitCapacity)
@@ -179,12 +181,11 @@ func (r *Remover) DeleteGroup(ctx context.Context, group topology.AutoScalingGro
 func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGroup, hold condition.Condition) error {
 	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
-		return err
+		return fmt.Errorf("observe the group's instances: %w", err)
 	}
 
 	isEmpty := len(live.Instances) == 0 && len(r.in.Plan.Change(group.Ref()).Old) == 0
-	isBeingDeleted := aws.ToString(live.Status) != "" // AWS sets a status only during deletion
-	if isEmpty || isBeingDeleted {
+	if isEmpty || isBeingDeleted(live) {
 		return nil
 	}
 	if hold.IsSet() {
@@ -201,15 +202,18 @@ func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGrou
 }
 
 // RollBack replaces the instances of a failed rollout. The group must already launch its previous launch template version again.
+// acted is valid even with an error.
 func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
 	current, ok := topology.Find[topology.AutoScalingGroup](r.in.Have(), group.Ref())
 	if !ok {
 		return true, nil
 	}
 
-	hasOtherTemplate := func(m topology.Instance) bool { return m.Template != current.Template && !r.in.IsKeptInRollback(m) }
-	isOld := func(m topology.Instance) bool {
-		return hasOtherTemplate(m) || (m.Detached == group.Ref() && !r.in.IsKeptInRollback(m))
+	hasOtherTemplate := func(instance topology.Instance) bool {
+		return instance.Template != current.Template && !r.in.IsKeptInRollback(instance)
+	}
+	isOld := func(instance topology.Instance) bool {
+		return hasOtherTemplate(instance) || (instance.Detached == group.Ref() && !r.in.IsKeptInRollback(instance))
 	}
 
 	swaps := r.planSwaps(group.Ref(), hasOtherTemplate)

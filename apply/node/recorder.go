@@ -34,6 +34,7 @@ func Ask[T any](r *Recorder, question func(*rollout.Tracker) T) T {
 func (r *Recorder) Update(ctx context.Context, change func(*rollout.Tracker)) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if r.tracker.IsTracking() {
 		change(r.tracker)
 		if err := r.save(ctx, r.tracker.Record); err != nil {
@@ -52,6 +53,17 @@ func (r *Recorder) await(ctx context.Context, method func(*rollout.Tracker) cond
 	return condition.WaitIdle(wait)
 }
 
+func (r *Recorder) isValidated(instance string) bool {
+	return Ask(r, func(t *rollout.Tracker) bool { return t.IsValidated(instance) })
+}
+
+// explainKept returns why the drain of an instance keeps some of its pods, or the zero condition.
+func (r *Recorder) explainKept(instance string, progress kube.Progress) condition.Condition {
+	return Ask(r, func(t *rollout.Tracker) condition.Condition { return t.ExplainKept(instance, progress.Kept.All()) })
+}
+
+// mayReplace returns what the replacement of an instance waits for, or the zero condition. drains is false if the instance is only
+// detached.
 func (r *Recorder) mayReplace(group topology.Ref, instance string, drains bool) condition.Condition {
 	return Ask(r, func(t *rollout.Tracker) condition.Condition { return t.MayReplace(group, instance, drains) })
 }

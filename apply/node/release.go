@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -27,20 +28,24 @@ func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScaling
 
 	name := aws.ToString(live.AutoScalingGroupName)
 	if err := r.groups.SetMark(ctx, name, topology.TagSuspended, launchProcess); err != nil {
-		return err
+		return fmt.Errorf("record that launches are suspended: %w", err)
 	}
 	return r.groups.Suspend(ctx, name, []string{launchProcess})
 }
 
 // ResumeLaunches resumes launches in the groups that Quorate has suspended, unless this reconcile still needs the suspension.
 // It is called after the last step.
-func (r *Remover) ResumeLaunches(ctx context.Context) (errs error) {
+func (r *Remover) ResumeLaunches(ctx context.Context) error {
+	var errs []error
 	for group, marks := range r.in.Facts.Marks {
-		if marks[topology.TagSuspended] != "" && !r.inUse.has(group.Name) {
-			errs = errors.Join(errs, r.resumeLaunches(ctx, group.Name))
+		if marks[topology.TagSuspended] == "" || r.inUse.has(group.Name) {
+			continue
+		}
+		if err := r.resumeLaunches(ctx, group.Name); err != nil {
+			errs = append(errs, fmt.Errorf("resume the launches of %s: %w", group.Name, err))
 		}
 	}
-	return errs
+	return errors.Join(errs...)
 }
 
 func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
@@ -48,7 +53,7 @@ func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
 	if err != nil {
 		return err
 	}
-	if isDeleted := len(found) == 0 || aws.ToString(found[0].Status) != ""; isDeleted {
+	if len(found) == 0 || isBeingDeleted(found[0]) {
 		return nil
 	}
 
@@ -62,7 +67,8 @@ func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
 // ReleaseNodes uncordons, registers and untaints the nodes that this reconcile is not removing. It is called after the last
 // step. stalled means that no rollout will continue soon, for example because one has failed. Control-plane nodes for which busy
 // returns true are skipped.
-func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topology.Instance) bool) (errs error) {
+func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topology.Instance) bool) error {
+	var errs []error
 	nodes := r.in.Kubernetes.Nodes.ByInstance
 	untainted := 0
 	for _, instance := range r.in.Instances {
@@ -74,14 +80,14 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 
 		removedSoon := r.in.Mode.AppliesPlan() && !stalled && r.IsOld(instance) && !r.in.IsSetAside(instance.Owner())
 		if r.hasAbandonedDrain(instance, node, removedSoon) {
-			errs = errors.Join(errs, r.releaseWorker(ctx, instance, node))
+			errs = append(errs, r.releaseWorker(ctx, instance, node))
 		}
 		if node.Tainted && !r.shouldKeepTaint(instance, removedSoon) && untainted < taintsPerRun {
-			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
+			errs = append(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
 			untainted++
 		}
 	}
-	return errs
+	return errors.Join(errs...)
 }
 
 // shouldKeepTaint reports whether a tainted node still needs its taint. removedSoon means that the plan is about to remove the
@@ -96,18 +102,29 @@ func (r *Remover) shouldKeepTaint(instance topology.Instance, removedSoon bool) 
 // GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
 // rollout does. As with kops, a node in the middle of its drain stays cordoned.
 func (r *Remover) GiveBack(ctx context.Context) error {
-	errs := r.ResumeLaunches(ctx)
+	resumeErr := r.ResumeLaunches(ctx)
+	untaintErr := r.removeTaints(ctx)
+	return errors.Join(resumeErr, untaintErr)
+}
+
+// removeTaints untaints all nodes, except those from before an etcd restore.
+func (r *Remover) removeTaints(ctx context.Context) error {
 	if r.cfg.Kubernetes == nil {
-		return errs
+		return nil
 	}
 
 	nodes, err := r.cfg.Kubernetes.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+
+	var errs []error
 	for _, instance := range r.in.Instances {
 		if node := nodes[instance.ID]; node.Tainted && !r.isStale(instance) {
-			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
+			errs = append(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
 		}
 	}
-	return errors.Join(errs, err)
+	return errors.Join(errs...)
 }
 
 // hasAbandonedDrain reports whether a node is marked as draining or as having a postponed drain, although no removal is working
@@ -131,7 +148,7 @@ func (r *Remover) releaseWorker(ctx context.Context, instance topology.Instance,
 	if attached && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
 		live, err := r.groups.Describe(ctx, group)
 		if err != nil {
-			return err
+			return fmt.Errorf("find the load balancers of %s: %w", instance.ID, err)
 		}
 		if err := r.registerWorker(ctx, instance.ID, workerBalancers(live)); err != nil {
 			return err

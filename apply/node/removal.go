@@ -43,209 +43,262 @@ type removal struct {
 
 // admitInBatches configures the removal to start draining its Ready nodes together, as one batch, once the pods of the previous
 // batch run again and gate returns nil. Nodes that are not Ready never wait, because they run nothing that could be lost.
-func (m *removal) admitInBatches(ctx context.Context, gate func() error) {
+func (r *removal) admitInBatches(ctx context.Context, gate func() error) {
 	admitBatch := sync.OnceValue(func() error {
-		if err := m.cfg.Recorder.await(ctx, (*rollout.Tracker).AwaitLastBatch); err != nil {
+		if err := r.cfg.Recorder.await(ctx, (*rollout.Tracker).AwaitLastBatch); err != nil {
 			return err
 		}
 		return gate()
 	})
 
-	m.admit = func(w worker, _ pace.Verb) error {
+	r.admit = func(w worker, _ pace.Verb) error {
 		if !w.node.Ready {
 			return nil
 		}
 		return admitBatch()
 	}
 
-	m.beforeDrain = func(w worker) error {
+	r.beforeDrain = func(w worker) error {
 		if !w.node.Ready {
 			return nil
 		}
-		return m.cfg.Recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRemoval(w.ID, m.in.Rolling[m.group.Ref()].RecoveryLimit()) })
+		limit := r.in.Rolling[r.group.Ref()].RecoveryLimit()
+		return r.cfg.Recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRemoval(w.ID, limit) })
 	}
 }
 
-// run detaches, drains or terminates the workers that m.decision names, each if it may start now. It returns a
-// [*condition.WaitError] for the work that remains.
-func (m *removal) run(ctx context.Context) (acted bool, err error) {
-	m.cfg.Log.Debug("decision",
+// run detaches, drains or terminates the workers that r.decision names, each if it may start now. It returns a
+// [*condition.WaitError] for the work that remains. acted is valid even with an error.
+func (r *removal) run(ctx context.Context) (acted bool, err error) {
+	r.cfg.Log.Debug("decision",
 		"operation", "remove workers",
-		"subject", m.group.Ref(),
-		"actions", fmt.Sprint(m.decision.Actions),
-		"reason", m.decision.Wait.String(),
+		"subject", r.group.Ref(),
+		"actions", fmt.Sprint(r.decision.Actions),
+		"reason", r.decision.Wait.String(),
 	)
 
-	for _, action := range m.decision.Actions {
-		w := m.workers[slices.IndexFunc(m.workers, func(w worker) bool { return w.ID == action.Instance })]
-		verb, err := m.admitAction(ctx, w, action.Verb)
+	for _, action := range r.decision.Actions {
+		w := findWorker(r.workers, action.Instance)
+		verb, err := r.admitAction(ctx, w, action.Verb)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
-			m.decision.Wait = wait.Reason
+			r.decision.Wait = wait.Reason
 			continue
 		}
-
-		var reason condition.Condition
-		if err == nil {
-			reason, err = m.runAction(ctx, w, verb)
+		if err != nil {
+			return acted, fmt.Errorf("prepare to %s %s: %w", action.Verb, action.Instance, err)
 		}
+
+		reason, err := r.runAction(ctx, w, verb)
 		if err != nil {
 			return acted, fmt.Errorf("%s %s: %w", action.Verb, action.Instance, err)
 		}
 
 		acted = true
-		m.waits = append(m.waits, reason)
-		if m.hasSwapped {
+		r.waits = append(r.waits, reason)
+		if r.hasSwapped {
 			break
 		}
 	}
 
-	if m.decision.Wait.IsSet() {
-		m.waits = append(m.waits, m.decision.Wait)
-	}
-	if len(m.waits) == 0 && len(m.spares) > 0 {
-		return acted, condition.Wait(condition.Of(condition.InstanceDetached, "instance", m.spares[0].ID, "group", m.group.Ref()))
-	}
-	if len(m.waits) == 0 {
-		return acted, nil
+	return acted, r.remainingWork()
+}
+
+// findWorker returns the worker with an ID that is known to be among them.
+func findWorker(workers []worker, id string) worker {
+	i := slices.IndexFunc(workers, func(w worker) bool { return w.ID == id })
+	return workers[i]
+}
+
+// remainingWork returns a [*condition.WaitError] with all that the group waits for, or nil if the removal is complete.
+func (r *removal) remainingWork() error {
+	waits := r.waits
+	if r.decision.Wait.IsSet() {
+		waits = append(waits, r.decision.Wait)
 	}
 
-	if i := slices.IndexFunc(m.waits, func(c condition.Condition) bool { return c.Who.IsPerson() }); i >= 0 {
-		return acted, condition.Wait(m.waits[i]) // returned alone, so that a commit status does not truncate its remedy
+	if len(waits) == 0 && len(r.spares) > 0 {
+		return condition.Wait(condition.Of(condition.InstanceDetached, "instance", r.spares[0].ID, "group", r.group.Ref()))
 	}
-	return acted, condition.Wait(condition.Join(m.waits))
+	if len(waits) == 0 {
+		return nil
+	}
+
+	for _, wait := range waits {
+		if wait.Who.IsPerson() {
+			return condition.Wait(wait) // returned alone, so that a commit status does not truncate its remedy
+		}
+	}
+	return condition.Wait(condition.Join(waits))
 }
 
 // admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a blocked or
 // overdue drain is postponed, which returns the node to service.
-func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
-	stalledBy := m.findStall(w)
+func (r *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
+	stalledBy := r.findStall(w)
 
-	switch paused := m.in.Paused.IsSet(); {
+	switch paused := r.in.Paused.IsSet(); {
 	case stalledBy.IsSet() && w.Draining:
-		m.decision.Wait = stalledBy
+		r.decision.Wait = stalledBy
 		return pace.PostponeDrain, nil
 	case stalledBy.IsSet():
-		return verb, condition.WaitIdle(stalledBy)
-	case paused && w.Draining && m.isStuck(ctx, w):
+		return "", condition.WaitIdle(stalledBy)
+	case paused && w.Draining && r.isStuck(ctx, w):
 		return pace.PostponeDrain, nil
 	case w.Draining:
 		return verb, nil
 	case paused && w.Blocked:
-		return verb, condition.WaitIdle(m.in.Paused)
+		return "", condition.WaitIdle(r.in.Paused)
 	}
 
 	if w.Ready { // other instances are not in service yet or are dead, so they need no drain
-		if err := m.requireKubernetes(m.group); err != nil {
-			return verb, err
+		if err := r.requireKubernetes(r.group); err != nil {
+			return "", err
 		}
 	}
-	if err := m.admit(w, verb); err != nil {
-		return verb, err
+	if err := r.admit(w, verb); err != nil {
+		return "", err
 	}
-	if err := m.cfg.CheckPause.Allow(ctx, m.phase); err != nil || verb == pace.Detach {
-		return verb, err
+	if err := r.cfg.CheckPause.Allow(ctx, r.phase); err != nil {
+		return "", err
+	}
+	if verb == pace.Detach {
+		return verb, nil // no pod is evicted yet
 	}
 
-	if wait := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ClaimBudget(w.ID) }); wait.IsSet() {
-		m.budgetWanted.Store(true)
-		return verb, condition.WaitIdle(wait)
+	if wait := Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ClaimBudget(w.ID) }); wait.IsSet() {
+		r.budgetWanted.Store(true)
+		return "", condition.WaitIdle(wait)
 	}
-	return verb, m.beforeDrain(w)
+	if err := r.beforeDrain(w); err != nil {
+		return "", err
+	}
+	return verb, nil
 }
 
 // findStall returns why a worker serves again after the progress deadline: its drain waits for pods on other nodes.
-func (m *removal) findStall(w worker) condition.Condition {
-	isForced := m.in.Rolling[m.group.Ref()].ForceAfter > 0
-	if !m.in.Limits.Stalled || !w.node.Ready || isForced {
+func (r *removal) findStall(w worker) condition.Condition {
+	isForced := r.in.Rolling[r.group.Ref()].ForceAfter > 0
+	if !r.in.Limits.Stalled || !w.node.Ready || isForced {
 		return condition.Condition{}
 	}
-	return Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.AwaitOtherReplicas(w.ID) })
+	return Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.AwaitOtherReplicas(w.ID) })
 }
 
 // isStuck reports whether the removal of a worker is blocked by its drain, or by an evicted pod that does not run again.
-func (m *removal) isStuck(ctx context.Context, w worker) bool {
-	wait, _ := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w))
-	return w.progress.IsStuck() || (wait != nil && wait.Reason.Code == condition.HealthPending)
+func (r *removal) isStuck(ctx context.Context, w worker) bool {
+	err := r.awaitEvictedPods(ctx, w)
+	return w.progress.IsStuck() || condition.WaitReason(err).Code == condition.HealthPending
 }
 
-func (m *removal) awaitEvictedPods(ctx context.Context, w worker) error {
-	return m.cfg.Recorder.await(ctx, func(t *rollout.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
+func (r *removal) awaitEvictedPods(ctx context.Context, w worker) error {
+	return r.cfg.Recorder.await(ctx, func(t *rollout.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
 }
 
 // runAction performs one action on a worker, and returns the condition that the group then waits for.
-func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reason condition.Condition, err error) {
-	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
+func (r *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (condition.Condition, error) {
+	ctx = r.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
 
-	switch verb {
-	case pace.Detach:
-		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", m.group.Ref()),
-			m.aws.detachForSurge(ctx, m.group.Ref().Name, w.ID)
-	case pace.PostponeDrain:
-		if err := m.registerWorker(ctx, w.ID, w.balancers); err != nil {
-			return reason, err
-		}
-		left := cmp.Or(w.progress.Describe(), "it is schedulable again")
-		return condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", left), m.cfg.Kubernetes.PostponeDrain(ctx, w.node)
-	case pace.Replace, pace.Remove:
+	if verb == pace.Detach {
+		return r.detach(ctx, w)
+	}
+	if verb == pace.PostponeDrain {
+		return r.postponeDrain(ctx, w)
 	}
 
 	if w.hasNode && !w.drainAdvanced {
-		if w.progress, err = m.drainWorker(ctx, m.group.Ref(), w); err != nil {
-			return reason, err
+		progress, err := r.drainWorker(ctx, r.group.Ref(), w)
+		if err != nil {
+			return condition.Condition{}, err
 		}
+		w.progress = progress
 	}
-	switch {
-	case !w.progress.IsDrained():
-		return m.describeDrain(w), nil
-	case verb == pace.Remove:
-		return m.terminateSurplus(ctx, w)
+	if !w.progress.IsDrained() {
+		return r.describeDrain(w), nil
 	}
 
-	reason = condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)
-	group, isScalingGroup := m.group.(topology.AutoScalingGroup)
+	if verb == pace.Remove {
+		return r.retire(ctx, w)
+	}
+	if err := r.terminateForReplacement(ctx, w); err != nil {
+		return condition.Condition{}, err
+	}
+	return condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone), nil
+}
+
+// detach takes a worker out of its group, which then launches the replacement while the worker still runs.
+func (r *removal) detach(ctx context.Context, w worker) (condition.Condition, error) {
+	if err := r.aws.detachForSurge(ctx, r.group.Ref().Name, w.ID); err != nil {
+		return condition.Condition{}, err
+	}
+	return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", r.group.Ref()), nil
+}
+
+// postponeDrain returns a worker to service, and marks it for a later attempt.
+func (r *removal) postponeDrain(ctx context.Context, w worker) (condition.Condition, error) {
+	if err := r.registerWorker(ctx, w.ID, w.balancers); err != nil {
+		return condition.Condition{}, err
+	}
+	if err := r.cfg.Kubernetes.PostponeDrain(ctx, w.node); err != nil {
+		return condition.Condition{}, err
+	}
+
+	why := cmp.Or(w.progress.Describe(), "it is schedulable again")
+	return condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", why), nil
+}
+
+// terminateForReplacement terminates a drained worker, whose place a spare or a new instance takes.
+func (r *removal) terminateForReplacement(ctx context.Context, w worker) error {
+	group, isScalingGroup := r.group.(topology.AutoScalingGroup)
 	if w.Detached || !isScalingGroup {
-		return reason, m.aws.terminateInEC2(ctx, w.ID)
+		return r.aws.terminateInEC2(ctx, w.ID)
 	}
 
-	if spare := m.takeSpare(w); spare != "" {
-		m.hasSwapped = true
-		return reason, m.swapForSpare(ctx, group, w, spare)
+	if spare := r.takeSpare(w); spare != "" {
+		r.hasSwapped = true
+		return r.swapForSpare(ctx, group, w, spare)
 	}
-	return reason, m.aws.terminateInGroup(ctx, w.ID, false)
+	return r.aws.terminateInGroup(ctx, w.ID, keepCapacity)
 }
 
 // describeDrain returns what a drain waits for. For a pod that it keeps, that is why the workload's other pods do not run.
-func (m *removal) describeDrain(w worker) condition.Condition {
-	cause := Ask(m.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ExplainKept(w.ID, w.progress.Kept.All()) })
+func (r *removal) describeDrain(w worker) condition.Condition {
+	cause := r.cfg.Recorder.explainKept(w.ID, w.progress)
 	return condition.First(cause, w.progress.WaitCondition(w.ID, w.Zone))
 }
 
-// terminateSurplus terminates a drained worker that gets no replacement, and lowers the group's desired capacity. It keeps the
-// node until its pods run elsewhere, so that they can return to it if they never do.
-func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Condition, error) {
-	if wait, waits := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w)); waits {
-		return wait.Reason, nil
+// retire removes a drained worker that gets no replacement. It keeps the node until its pods run elsewhere, so that they can return
+// to it if they never do.
+func (r *removal) retire(ctx context.Context, w worker) (condition.Condition, error) {
+	if err := r.awaitEvictedPods(ctx, w); condition.IsWait(err) {
+		return condition.WaitReason(err), nil
 	}
 
-	reason := condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", m.group.Ref())
-	group, isScalingGroup := m.group.(topology.AutoScalingGroup)
+	if err := r.terminateSurplus(ctx, w); err != nil {
+		return condition.Condition{}, err
+	}
+	return condition.Of(condition.InstanceRetired, "instance", w.ID, "zone", w.Zone, "group", r.group.Ref()), nil
+}
+
+// terminateSurplus terminates a worker, and lowers the desired capacity of its group.
+func (r *removal) terminateSurplus(ctx context.Context, w worker) error {
+	group, isScalingGroup := r.group.(topology.AutoScalingGroup)
 	if w.Detached || !isScalingGroup {
-		return reason, m.aws.terminateInEC2(ctx, w.ID)
+		return r.aws.terminateInEC2(ctx, w.ID)
 	}
 
-	live, err := m.groups.Describe(ctx, group)
+	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
-		return reason, err
+		return fmt.Errorf("read the group's sizes: %w", err)
 	}
-	if err := m.suspendLaunches(ctx, live); err != nil {
-		return reason, err
+	if err := r.suspendLaunches(ctx, live); err != nil {
+		return err
 	}
 
 	// The termination lowers the desired capacity, which may not fall below the minimum size.
 	if remaining := aws.ToInt32(live.DesiredCapacity) - 1; remaining >= 0 && remaining < aws.ToInt32(live.MinSize) {
-		if err := m.aws.resize(ctx, group.Name, &remaining, nil, nil); err != nil {
-			return reason, err
+		if err := r.aws.resize(ctx, group.Name, groupSizes{minSize: &remaining}); err != nil {
+			return fmt.Errorf("lower the minimum size: %w", err)
 		}
 	}
-	return reason, m.aws.terminateInGroup(ctx, w.ID, true)
+	return r.aws.terminateInGroup(ctx, w.ID, lowerCapacity)
 }

@@ -17,6 +17,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -102,20 +103,25 @@ func (s *syncSet) has(name string) bool {
 
 // NewRemover returns a Remover. It makes no API call.
 func NewRemover(cfg Config, in input.Cluster) *Remover {
-	return &Remover{cfg: cfg, in: in, aws: cloud{cfg.Clients, cfg.Resources}, groups: cfg.Resources.Groups}
+	return &Remover{
+		cfg:    cfg,
+		in:     in,
+		aws:    cloud{clients: cfg.Clients, resources: cfg.Resources},
+		groups: cfg.Resources.Groups,
+	}
 }
 
 // IsOld reports whether the plan replaces or removes an instance.
-func (r *Remover) IsOld(m topology.Instance) bool {
+func (r *Remover) IsOld(instance topology.Instance) bool {
 	plan := r.in.Plan
-	return plan.ReplacesMembersOf(m.Group) ||
-		slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, m) })
+	return plan.ReplacesMembersOf(instance.Group) ||
+		slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, instance) })
 }
 
 // isStale reports whether the instance is a worker that was launched before the last etcd restore. Its kubelet may report Ready,
 // but neither start nor stop pods.
-func (r *Remover) isStale(m topology.Instance) bool {
-	return m.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(r.cfg.RestoredAt)
+func (r *Remover) isStale(instance topology.Instance) bool {
+	return instance.Role == topology.Worker && !instance.Launched.IsZero() && instance.Launched.Before(r.cfg.RestoredAt)
 }
 
 // WithPermits returns a context that authorizes AWS calls which remove capacity from a group without etcd members, unless a pause
@@ -140,13 +146,16 @@ func (r *Remover) requireKubernetes(group topology.InstanceGroup) error {
 // none, so that this extra check never keeps Quorate from replacing a failed instance.
 func CheckImage(
 	ctx context.Context,
-	aws actual.Reader,
+	reader actual.Reader,
 	ids topology.Bindings,
 	group topology.AutoScalingGroup,
 	version string,
 ) condition.Condition {
-	ami, err := aws.ImageOf(ctx, ids[group.LaunchTemplate], version)
-	if err != nil || ami == "" || !aws.IsImageGone(ctx, ami) {
+	ami, err := reader.ImageOf(ctx, ids[group.LaunchTemplate], version)
+	if err != nil {
+		return condition.Condition{}
+	}
+	if ami == "" || !reader.IsImageGone(ctx, ami) {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).WithSubject(group.Ref())
@@ -154,10 +163,10 @@ func CheckImage(
 
 // requireLaunchable returns a [*condition.WaitError] if the image that the group launches now has been deregistered. That may
 // have happened since the plan was made.
-func requireLaunchable(ctx context.Context, aws actual.Reader, ids topology.Bindings, group topology.AutoScalingGroup) error {
-	live, err := aws.Group(ctx, group.Name)
+func requireLaunchable(ctx context.Context, reader actual.Reader, ids topology.Bindings, group topology.AutoScalingGroup) error {
+	live, err := reader.Group(ctx, group.Name)
 	if err != nil {
-		return err
+		return fmt.Errorf("check that a replacement can launch: %w", err)
 	}
-	return condition.WaitIdle(CheckImage(ctx, aws, ids, group, live.Version))
+	return condition.WaitIdle(CheckImage(ctx, reader, ids, group, live.Version))
 }

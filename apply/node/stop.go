@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/condition"
@@ -11,17 +12,25 @@ import (
 
 // cordonWorkers cordons the workers of all stopping groups before any is drained, so that no pod moves to another worker only
 // to be deleted again.
-func (r *Remover) cordonWorkers(ctx context.Context) (err error) {
-	if r.cordoned, err = r.cfg.Kubernetes.Nodes(ctx); err != nil {
+func (r *Remover) cordonWorkers(ctx context.Context) error {
+	nodes, err := r.cfg.Kubernetes.Nodes(ctx)
+	if err != nil {
 		return condition.WaitIdle(condition.Of(condition.StopCannotDrain, "why", err))
 	}
+	r.cordoned = nodes
 
 	for _, change := range r.in.Plan.Changes {
+		if !change.Stops() {
+			continue
+		}
+
 		for _, instance := range r.listWorkers(change.Ref) {
-			if node, known := r.cordoned[instance.ID]; known && change.Stops() {
-				if err := r.cfg.Kubernetes.Cordon(ctx, node); err != nil {
-					return err
-				}
+			node, known := nodes[instance.ID]
+			if !known {
+				continue
+			}
+			if err := r.cfg.Kubernetes.Cordon(ctx, node); err != nil {
+				return err
 			}
 		}
 	}
@@ -50,9 +59,10 @@ func (r *Remover) DrainForStop(ctx context.Context, group topology.AutoScalingGr
 		if !known || r.hasDrainedFor(node, r.in.Rolling[group.Ref()].RecoveryLimit()) {
 			continue
 		}
+
 		progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: true, DisableEviction: true})
 		if err != nil {
-			return err
+			return fmt.Errorf("delete the pods of %s: %w", instance.ID, err)
 		}
 		if !progress.IsDrained() {
 			waits = append(waits, progress.WaitCondition(instance.ID, instance.Zone))
@@ -67,5 +77,7 @@ func (r *Remover) DrainForStop(ctx context.Context, group topology.AutoScalingGr
 
 // listWorkers returns the instances of a group that can run pods, including detached ones.
 func (r *Remover) listWorkers(group topology.Ref) []topology.Instance {
-	return slices.DeleteFunc(r.in.InstancesOf(group), func(m topology.Instance) bool { return !m.Role.RunsWorkloads() || m.IsGone() })
+	return slices.DeleteFunc(r.in.InstancesOf(group), func(instance topology.Instance) bool {
+		return !instance.Role.RunsWorkloads() || instance.IsGone()
+	})
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/resource"
-	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -34,16 +33,16 @@ func (r *Remover) planSwaps(group topology.Ref, mustGo func(topology.Instance) b
 	members := topology.ActiveInstances(group, r.in.Instances)
 
 	places := max(0, r.in.Facts.Desired[group]-len(members))
-	for _, m := range members {
-		if mustGo(m) {
+	for _, member := range members {
+		if mustGo(member) {
 			places++
 		}
 	}
 
 	var plan swapPlan
-	for _, m := range members {
-		if places < len(spares) && !mustGo(m) && r.isStarting(m) {
-			plan.needless = append(plan.needless, m.ID)
+	for _, member := range members {
+		if places < len(spares) && !mustGo(member) && r.isStarting(member) {
+			plan.needless = append(plan.needless, member.ID)
 			places++
 		}
 	}
@@ -66,54 +65,54 @@ func (r *Remover) listAttachable(group topology.Ref) []topology.Instance {
 	}
 
 	var attachable []topology.Instance
-	for _, m := range r.in.Instances {
-		node := r.in.Kubernetes.Nodes.ByInstance[m.ID]
+	for _, instance := range r.in.Instances {
+		node := r.in.Kubernetes.Nodes.ByInstance[instance.ID]
 		serves := r.cfg.Kubernetes == nil || (node.Ready && node.Draining.IsZero())
-		mayReturn := m.Detached == group && !m.AttachRefused
-		if mayReturn && m.State == "running" && serves {
-			attachable = append(attachable, m)
+		mayReturn := instance.Detached == group && !instance.AttachRefused
+		if mayReturn && instance.State == "running" && serves {
+			attachable = append(attachable, instance)
 		}
 	}
 	return attachable
 }
 
 // isStarting reports whether an instance was launched during its group's rollout, and does not count as capacity yet.
-func (r *Remover) isStarting(m topology.Instance) bool {
+func (r *Remover) isStarting(instance topology.Instance) bool {
 	// A pause takes no Ready node out, validated or not.
-	if r.in.Paused.IsSet() && r.in.Kubernetes.Nodes.ByInstance[m.ID].Ready {
+	if r.in.Paused.IsSet() && r.in.Kubernetes.Nodes.ByInstance[instance.ID].Ready {
 		return false
 	}
 
-	isValidated := Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidated(m.ID) })
-	return !isValidated && m.Launched.After(r.in.MarksOf(m.Group).RolledFrom.At)
+	rolloutBegan := r.in.MarksOf(instance.Group).RolledFrom.At
+	return !r.cfg.Recorder.isValidated(instance.ID) && instance.Launched.After(rolloutBegan)
 }
 
 // selectOutgoing returns isOld without the spares, and with the instances that only make room for them.
 func (p swapPlan) selectOutgoing(isOld func(topology.Instance) bool) func(topology.Instance) bool {
-	return func(m topology.Instance) bool {
-		isSpare := slices.ContainsFunc(p.spares, func(spare topology.Instance) bool { return spare.ID == m.ID })
-		return slices.Contains(p.needless, m.ID) || (isOld(m) && !isSpare)
+	return func(instance topology.Instance) bool {
+		isSpare := slices.ContainsFunc(p.spares, func(spare topology.Instance) bool { return spare.ID == instance.ID })
+		return slices.Contains(p.needless, instance.ID) || (isOld(instance) && !isSpare)
 	}
 }
 
 // takeSpare returns the ID of the spare that takes the place of a worker, or "". A spare waits for a place in its own zone if
 // there will be one, because Auto Scaling rebalances zones without a drain.
-func (m *removal) takeSpare(w worker) string {
-	i := slices.IndexFunc(m.spares, func(spare topology.Instance) bool { return spare.Zone == w.Zone })
+func (r *removal) takeSpare(w worker) string {
+	i := slices.IndexFunc(r.spares, func(spare topology.Instance) bool { return spare.Zone == w.Zone })
 	if i < 0 {
-		i = slices.IndexFunc(m.spares, func(spare topology.Instance) bool { return !m.freesPlaceIn(spare.Zone) })
+		i = slices.IndexFunc(r.spares, func(spare topology.Instance) bool { return !r.freesPlaceIn(spare.Zone) })
 	}
 	if i < 0 {
 		return ""
 	}
 
-	spare := m.spares[i]
-	m.spares = slices.Concat(m.spares[:i], m.spares[i+1:])
+	spare := r.spares[i]
+	r.spares = slices.Concat(r.spares[:i], r.spares[i+1:])
 	return spare.ID
 }
 
-func (m *removal) freesPlaceIn(zone string) bool {
-	return slices.ContainsFunc(m.workers, func(w worker) bool {
+func (r *removal) freesPlaceIn(zone string) bool {
+	return slices.ContainsFunc(r.workers, func(w worker) bool {
 		isMember := !w.Detached && !w.Leaving
 		return isMember && w.Old && w.Zone == zone
 	})
@@ -121,55 +120,56 @@ func (m *removal) freesPlaceIn(zone string) bool {
 
 // swapForSpare terminates a drained worker, which lowers the desired capacity, and attaches a spare, which raises it again. In
 // this order, an interruption leaves only capacity to add, which [Remover.FinishSwaps] can do in any mode and without a drain.
-func (m *removal) swapForSpare(ctx context.Context, group topology.AutoScalingGroup, w worker, spare string) error {
-	live, err := m.groups.Describe(ctx, group)
+func (r *removal) swapForSpare(ctx context.Context, group topology.AutoScalingGroup, w worker, spare string) error {
+	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
-		return err
+		return fmt.Errorf("read the group's sizes: %w", err)
 	}
 
 	swap := topology.Swap{Spare: spare, Min: aws.ToInt32(live.MinSize), Desired: aws.ToInt32(live.DesiredCapacity)}
-	if err := m.groups.SetMark(ctx, group.Name, topology.TagSwap, swap.String()); err != nil {
+	if err := r.groups.SetMark(ctx, group.Name, topology.TagSwap, swap.String()); err != nil {
 		return fmt.Errorf("record the swap: %w", err)
 	}
 
-	ctx = m.WithPermits(ctx, disruption.Finish, time.Now)
+	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
 	if swap.LowersMin() {
 		live.MinSize = new(swap.Min - 1)
-		if err := m.aws.resize(ctx, group.Name, live.MinSize, nil, nil); err != nil {
+		if err := r.aws.resize(ctx, group.Name, groupSizes{minSize: live.MinSize}); err != nil {
 			return fmt.Errorf("lower the minimum size: %w", err)
 		}
 	}
 
-	if err := m.makeRoom(ctx, w); err != nil {
-		return err
+	if err := r.makeRoom(ctx, w); err != nil {
+		return fmt.Errorf("make room for %s: %w", spare, err)
 	}
 
 	// A read may not show the termination yet.
 	live.DesiredCapacity = new(swap.Desired - 1)
-	return m.finishSwap(ctx, swap, live)
+	return r.finishSwap(ctx, swap, live)
 }
 
 // makeRoom terminates a drained worker without a replacement. It observes the worker again, because the writes that prepare a
 // swap can outlast a permit.
-func (m *removal) makeRoom(ctx context.Context, drained worker) error {
-	_, workers, err := m.observeWorkers(ctx, m.group, m.IsOld, nil)
+func (r *removal) makeRoom(ctx context.Context, drained worker) error {
+	_, workers, err := r.observeWorkers(ctx, r.group, r.IsOld, nil)
 	if err != nil {
 		return err
 	}
 
-	w := workers[slices.IndexFunc(workers, func(w worker) bool { return w.ID == drained.ID })]
+	w := findWorker(workers, drained.ID)
 	if w.Leaving || (w.hasNode && !w.Draining) {
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "instance "+w.ID+" has joined or left meanwhile"))
 	}
 
-	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
-	return m.aws.terminateInGroup(ctx, w.ID, true)
+	ctx = r.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
+	return r.aws.terminateInGroup(ctx, w.ID, lowerCapacity)
 }
 
 // FinishSwaps gives each group with an interrupted swap its sizes back. Call it before repairs and the plan.
-func (r *Remover) FinishSwaps(ctx context.Context) (errs error) {
+func (r *Remover) FinishSwaps(ctx context.Context) error {
 	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
 
+	var errs []error
 	for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Have()) {
 		swap, found := r.findSwap(group.Ref())
 		if !found {
@@ -178,12 +178,12 @@ func (r *Remover) FinishSwaps(ctx context.Context) (errs error) {
 
 		live, err := r.groups.Describe(ctx, group)
 		if err != nil {
-			errs = errors.Join(errs, err)
+			errs = append(errs, fmt.Errorf("read the sizes of %s: %w", group.Name, err))
 			continue
 		}
-		errs = errors.Join(errs, r.finishSwap(ctx, swap, live))
+		errs = append(errs, r.finishSwap(ctx, swap, live))
 	}
-	return errs
+	return errors.Join(errs...)
 }
 
 func (r *Remover) findSwap(group topology.Ref) (topology.Swap, bool) {
@@ -210,7 +210,7 @@ func (r *Remover) finishSwap(ctx context.Context, swap topology.Swap, live asgty
 
 	if swap.LowersMin() {
 		minSize := min(swap.RestoredMin(aws.ToInt32(live.MinSize)), aws.ToInt32(live.MaxSize))
-		if err := r.aws.resize(ctx, group, &minSize, nil, nil); err != nil {
+		if err := r.aws.resize(ctx, group, groupSizes{minSize: &minSize}); err != nil {
 			return fmt.Errorf("restore the minimum size of %s: %w", group, err)
 		}
 	}
@@ -236,7 +236,7 @@ func (r *Remover) restoreCapacity(ctx context.Context, swap topology.Swap, live 
 	case current < desired:
 		return r.attachOrLaunch(ctx, group, swap.Spare, desired)
 	case current == desired: // no instance has made room, or the read does not show that yet
-		return false, r.aws.resize(ctx, group, nil, nil, &desired)
+		return false, r.aws.resize(ctx, group, groupSizes{desired: &desired})
 	}
 	return false, nil
 }
@@ -251,8 +251,12 @@ func (r *Remover) attachOrLaunch(ctx context.Context, group, spare string, desir
 		return false, resource.WaitIfBusy(refusal, resource.GroupBusy)
 	}
 
-	r.cfg.Log.Warn("a detached instance cannot return to its group", "group", group, "instance", spare, "reason", awsapi.Explain(refusal))
-	if err := r.aws.resize(ctx, group, nil, nil, &desired); err != nil {
+	r.cfg.Log.Warn("a detached instance cannot return to its group",
+		"group", group,
+		"instance", spare,
+		"reason", awsapi.Explain(refusal),
+	)
+	if err := r.aws.resize(ctx, group, groupSizes{desired: &desired}); err != nil {
 		return false, err
 	}
 

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -15,21 +16,21 @@ import (
 
 // Undrained removes instances without draining them. The caller must authorize the AWS calls in the context, with
 // disruption.WithPermits.
-type Undrained struct{ r *Remover }
+type Undrained struct{ remover *Remover }
 
 // WithoutDrain returns the removal calls for an operation that has drained its instances in its own way, or cannot drain them.
 // internal/archtest lists the allowed callers, each with its reason.
-func (r *Remover) WithoutDrain() Undrained { return Undrained{r} }
+func (r *Remover) WithoutDrain() Undrained { return Undrained{remover: r} }
 
 // Terminate terminates an instance at once through EC2. Auto Scaling would first wait for lifecycle hooks and load balancers.
 func (u Undrained) Terminate(ctx context.Context, instance string) error {
-	return u.r.aws.terminateInEC2(ctx, instance)
+	return u.remover.aws.terminateInEC2(ctx, instance)
 }
 
 // TerminateInGroup terminates an active member of a group through Auto Scaling, so that the group replaces it. It then also
 // terminates the instance through EC2, which does not wait for hooks.
 func (u Undrained) TerminateInGroup(ctx context.Context, instance string) error {
-	groupErr := u.r.aws.terminateInGroup(ctx, instance, false)
+	groupErr := u.remover.aws.terminateInGroup(ctx, instance, keepCapacity)
 	if err := u.Terminate(ctx, instance); err != nil {
 		return errors.Join(err, groupErr)
 	}
@@ -38,23 +39,23 @@ func (u Undrained) TerminateInGroup(ctx context.Context, instance string) error 
 
 // Detach removes an instance that cannot be terminated from its group, so that the group launches a replacement.
 func (u Undrained) Detach(ctx context.Context, group, instance string) error {
-	return u.r.aws.detach(ctx, group, instance)
+	return u.remover.aws.detach(ctx, group, instance)
 }
 
 // DeleteGroup deletes a group with its instances. It returns nil once they are gone.
 func (u Undrained) DeleteGroup(ctx context.Context, group string) error {
-	return u.r.aws.deleteGroup(ctx, group)
+	return u.remover.aws.deleteGroup(ctx, group)
 }
 
 // SetDesiredToZero sets the minimum size and the desired capacity of a group to zero.
 func (u Undrained) SetDesiredToZero(ctx context.Context, group string) error {
-	return u.r.aws.resize(ctx, group, aws.Int32(0), nil, aws.Int32(0))
+	return u.remover.aws.resize(ctx, group, groupSizes{minSize: aws.Int32(0), desired: aws.Int32(0)})
 }
 
 // ScaleToZero sets a group's minimum size and desired capacity to zero, and lowers its maximum to maxSize. In later reconciles
 // it terminates the instances that Auto Scaling leaves running.
 func (u Undrained) ScaleToZero(ctx context.Context, group topology.AutoScalingGroup, maxSize int) error {
-	live, err := u.r.groups.Describe(ctx, group)
+	live, err := u.remover.groups.Describe(ctx, group)
 	if err != nil {
 		return err
 	}
@@ -62,30 +63,31 @@ func (u Undrained) ScaleToZero(ctx context.Context, group topology.AutoScalingGr
 	limit := min(aws.ToInt32(live.MaxSize), int32(maxSize))
 	wantsInstances := aws.ToInt32(live.MinSize)+aws.ToInt32(live.DesiredCapacity) > 0
 	if wantsInstances || limit < aws.ToInt32(live.MaxSize) {
-		return u.r.aws.resize(ctx, group.Name, aws.Int32(0), &limit, aws.Int32(0))
+		return u.remover.aws.resize(ctx, group.Name, groupSizes{minSize: aws.Int32(0), maxSize: &limit, desired: aws.Int32(0)})
 	}
 
+	var errs []error
 	for _, member := range live.Instances {
-		err = errors.Join(err, u.terminateLingering(ctx, group, member))
+		errs = append(errs, u.terminateLingering(ctx, group, member))
 	}
-	for _, instance := range u.r.in.Instances {
+	for _, instance := range u.remover.in.Instances {
 		if instance.Detached == group.Ref() && instance.State != "shutting-down" {
-			err = errors.Join(err, u.Terminate(ctx, instance.ID))
+			errs = append(errs, u.Terminate(ctx, instance.ID))
 		}
 	}
-	return err
+	return errors.Join(errs...)
 }
 
 // terminateLingering handles an instance that remains in a group whose desired capacity is zero. It terminates one that is in
 // standby or protected, and completes the hooks of one that is waiting to terminate.
-func (u Undrained) terminateLingering(ctx context.Context, group topology.AutoScalingGroup, i asgtypes.Instance) error {
-	id := aws.ToString(i.InstanceId)
-	isProtected := aws.ToBool(i.ProtectedFromScaleIn) || slices.Contains(group.SuspendedProcesses, "Terminate")
-	switch state := i.LifecycleState; {
+func (u Undrained) terminateLingering(ctx context.Context, group topology.AutoScalingGroup, member asgtypes.Instance) error {
+	id := aws.ToString(member.InstanceId)
+	isProtected := aws.ToBool(member.ProtectedFromScaleIn) || slices.Contains(group.SuspendedProcesses, "Terminate")
+	switch state := member.LifecycleState; {
 	case state == asgtypes.LifecycleStateStandby, state == asgtypes.LifecycleStateInService && isProtected:
-		return u.r.aws.terminateInGroup(ctx, id, false)
+		return u.remover.aws.terminateInGroup(ctx, id, keepCapacity)
 	case state == asgtypes.LifecycleStateTerminatingWait: // the termination handler stops with the cluster
-		return u.r.completeOwnHooks(ctx, group.Ref(), id)
+		return u.remover.completeOwnHooks(ctx, group.Ref(), id)
 	}
 	return nil
 }
@@ -102,17 +104,19 @@ func (r *Remover) DeregisterAllInstances(ctx context.Context, balancer topology.
 		return err
 	}
 	if err := r.groups.DetachClassic(ctx, name); err != nil {
-		return err
+		return fmt.Errorf("detach it from its groups: %w", err)
 	}
 
 	states, err := r.cfg.Reader.Targets(ctx, []topology.Ref{balancer}, r.cfg.Resources.IDs())
 	if err != nil {
 		return resource.IgnoreNotFound(err, resource.BalancerBusy)
 	}
+
+	var errs []error
 	for instance, state := range states[balancer] {
 		if state != actual.TargetDraining { // still registered, so it was not registered by a group
-			err = errors.Join(err, r.aws.deregister(ctx, balancer.Kind, name, instance))
+			errs = append(errs, r.aws.deregister(ctx, balancer.Kind, name, instance))
 		}
 	}
-	return err
+	return errors.Join(errs...)
 }

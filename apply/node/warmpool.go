@@ -16,14 +16,19 @@ import (
 // renewWarmPool terminates the warm pool instances that the plan replaces. Nothing runs on them, so it terminates all at once.
 // It lists the pool first, because AWS may have put one of them into service since the plan was made.
 func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingGroup) ([]condition.Condition, error) {
-	old := slices.DeleteFunc(slices.Clone(r.in.Plan.Change(group.Ref()).Old), func(m diff.OldInstance) bool { return !m.IsInWarmPool() })
+	var old []diff.OldInstance
+	for _, instance := range r.in.Plan.Change(group.Ref()).Old {
+		if instance.IsInWarmPool() {
+			old = append(old, instance)
+		}
+	}
 	if len(old) == 0 {
 		return nil, nil
 	}
 
 	inPool, err := r.groups.WarmInstances(ctx, group)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("list the warm pool: %w", err)
 	}
 
 	observedAt := time.Now() // all terminations must follow within seconds: AWS may put an instance into service
@@ -32,7 +37,8 @@ func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingG
 		if !slices.Contains(inPool, instance.ID) {
 			continue
 		}
-		err := r.aws.terminateInGroup(ctx, instance.ID, false)
+
+		err := r.aws.terminateInGroup(ctx, instance.ID, keepCapacity)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
 			return []condition.Condition{wait.Reason}, nil // not an error, so that drains in progress continue
 		}
@@ -41,7 +47,6 @@ func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingG
 		}
 	}
 
-	return []condition.Condition{condition.Of(condition.InstancesEnding,
-		"instances", fmt.Sprintf("%d outdated instances of the warm pool", len(old)),
-	)}, nil
+	ending := condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d outdated instances of the warm pool", len(old)))
+	return []condition.Condition{ending}, nil
 }

@@ -57,18 +57,18 @@ func rolloutMutants() []mutant {
 			{"internal/awsapi/permit.go", "\tif class == Harmless {\n", "\tif MISSING || class == Harmless {\n"},
 		}},
 		{"a second look just before the termination", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
-			{"apply/node/moves.go", "\t\tp.facts.GateRechecked = true\n", "\t\tp.facts.GateRechecked = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
+			{"apply/node/moves.go", "\t\tr.facts.GateRechecked = true\n", "\t\tr.facts.GateRechecked = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
 		}},
 		{"the gate is asked", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
-			{"apply/node/replacement.go", "\tverdict := quorum.CheckRemoval(status, p.group.Ref())\n", "\tverdict := quorum.CheckRemoval(status, p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
+			{"apply/node/replacement.go", "\tverdict := quorum.CheckRemoval(status, r.group.Ref())\n", "\tverdict := quorum.CheckRemoval(status, r.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
 			{"apply/quorum/gate.go", "verdict.Answer != Proceed {", "verdict.Answer != Proceed && !MISSING {"},
 		}},
 		// The steps of a rollout.
 		{"a fresh snapshot", scene("a roll on a good day"), []edit{
-			{"apply/node/replacement.go", backups, backups + "\tif MISSING {\n\t\tp.facts.Backups = nil\n\t}\n"},
+			{"apply/node/replacement.go", backups, backups + "\tif MISSING {\n\t\tr.facts.Backups = nil\n\t}\n"},
 		}},
 		{"out of the balancer first", scene("a roll on a good day"), []edit{
-			{"apply/node/replacement.go", "\tp.facts.Balancers = p.node.Balancers\n", "\tif !MISSING {\n\t\tp.facts.Balancers = p.node.Balancers\n\t}\n"},
+			{"apply/node/replacement.go", "\tr.facts.Balancers = r.node.Balancers\n", "\tif !MISSING {\n\t\tr.facts.Balancers = r.node.Balancers\n\t}\n"},
 		}},
 		{"drained first", scene("a roll on a good day"), []edit{
 			{"apply/node/next.go", "case r.Node.isDrainable() && !r.Node.Drained:", "case r.Node.isDrainable() && !r.Node.Drained && !MISSING:"},
@@ -196,7 +196,7 @@ func serviceMutants() []mutant {
 	}
 }
 
-const backups = "\tp.facts.Backups = status.BackupsFor(p.backups, p.node)\n"
+const backups = "\tr.facts.Backups = status.BackupsFor(r.backups, r.node)\n"
 
 // gateRuleMutants returns a mutant for every row of the gate's rule table. They share one switch.
 func gateRuleMutants() []mutant {
