@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
@@ -13,12 +14,12 @@ import (
 )
 
 // execute logs a decision about out.Ref, and carries it out. It returns nil, a [*condition.WaitError] or a failure.
-func (e *executor) execute(ctx context.Context, operation string, d action.Decision, out *Outcome) error {
-	e.logDecision(operation, out.Ref, d.String(), condition.First(d.Failure, d.Wait))
-	if err := e.doAll(ctx, d.Actions, out); err != nil {
+func (e *executor) execute(ctx context.Context, operation string, decision action.Decision, out *Outcome) error {
+	e.logDecision(operation, out.Ref, decision.String(), condition.First(decision.Failure, decision.Wait))
+	if err := e.doAll(ctx, decision.Actions, out); err != nil {
 		return err
 	}
-	return d.Err()
+	return decision.Err()
 }
 
 func (e *executor) logDecision(operation string, subject any, actions string, reason condition.Condition) {
@@ -27,6 +28,7 @@ func (e *executor) logDecision(operation string, subject any, actions string, re
 	}
 }
 
+// doAll carries out the actions in order, until one fails.
 func (e *executor) doAll(ctx context.Context, actions []action.Action, out *Outcome) error {
 	for _, a := range actions {
 		if err := e.do(ctx, a, out); err != nil {
@@ -37,13 +39,14 @@ func (e *executor) doAll(ctx context.Context, actions []action.Action, out *Outc
 }
 
 // do carries out one action, and sets out.Acted unless that is only a check.
-func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) (err error) {
+func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) error {
 	switch a := a.(type) {
 	case action.Each:
+		var errs []error
 		for _, each := range a {
-			err = errors.Join(err, e.do(ctx, each, out))
+			errs = append(errs, e.do(ctx, each, out))
 		}
-		return err
+		return errors.Join(errs...)
 	case action.BestEffort:
 		_ = e.do(ctx, action.Each(a), out) // the log of AWS writes has the failures
 		return nil
@@ -55,7 +58,7 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) (err e
 		}
 		return e.in.ConfirmCommit(ctx)
 	case action.CheckGate:
-		_, err = e.gate.PermitChange(ctx, a.Group, a.What)
+		_, err := e.gate.PermitChange(ctx, a.Group, a.What)
 		return err
 	case action.AwaitTakeover:
 		return e.resources.Takeovers.Await(ctx, resource.Takeover{Step: a.Step, Plan: e.in.Plan, Want: e.in.Want})
@@ -71,6 +74,7 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) (err e
 	return e.writeWithinLimit(ctx, a, out)
 }
 
+// changeResource makes the AWS calls of an action. It passes actions on groups and their templates on to [executor.changeGroup].
 func (e *executor) changeResource(ctx context.Context, a action.Action) error {
 	resources := e.resources
 
@@ -116,7 +120,7 @@ func (e *executor) changeGroup(ctx context.Context, a action.Action) error {
 	case action.Mark:
 		return wrap(resources.Groups.SetMark(ctx, a.Group, a.Key, a.Value.String()), "tag %s with %s", a.Group, a.Key)
 	case action.Unmark:
-		return wrap(resources.Groups.Unmark(ctx, a.Group, a.Keys), "remove the tags %v from %s", a.Keys, a.Group)
+		return wrap(resources.Groups.Unmark(ctx, a.Group, a.Keys), "remove the tags %s from %s", strings.Join(a.Keys, ", "), a.Group)
 	case action.StartGroup:
 		return wrap(resources.Groups.SetMinSize(ctx, a.Group, a.Min, a.SubnetIDs), "start %s", a.Group.Name)
 	case action.DeleteWorkers:
@@ -145,9 +149,9 @@ func (e *executor) changeTemplate(ctx context.Context, a action.Action) error {
 
 	switch a := a.(type) {
 	case action.ArchiveBootFiles:
-		return wrap(resources.BootFiles.Archive(ctx, a.Group, a.Version), "archive the boot files of version %s", a.Version)
+		return wrap(resources.BootFiles.Archive(ctx, a.Group, a.Version), "keep version %s for a rollback", a.Version)
 	case action.CorrectBootFiles:
-		return wrap(resources.BootFiles.CorrectDrift(ctx, a.Change), "correct the boot files")
+		return wrap(resources.BootFiles.CorrectDrift(ctx, a.Change), "correct drift")
 	case action.WriteTemplate:
 		return wrap(resources.WriteTemplate(ctx, a.Group, a.Template), "write %s", a.Template.Ref)
 	case action.CopyTemplate:
@@ -161,7 +165,7 @@ func (e *executor) changeTemplate(ctx context.Context, a action.Action) error {
 	case action.Unpin:
 		return wrap(resources.Groups.Unpin(ctx, a.Group), "let %s follow $Latest", a.Group)
 	}
-	return fmt.Errorf("%T cannot be carried out here", a)
+	return fmt.Errorf("unknown action %T", a)
 }
 
 // wrap says what was being done when err happened. A step's own effect and resource are added by [Outcome.setState].

@@ -48,8 +48,7 @@ type RestoreFinisher func(ctx context.Context, main etcdclient.Cluster, sample k
 type Config struct {
 	Clients awsapi.Clients
 	Cluster string
-	// Commit is the commit being applied; it goes into the tokens that make
-	// creating calls idempotent.
+	// Commit is the commit being applied. It goes into the tokens that make create calls idempotent.
 	Commit string
 	// Etcd probes the cluster's etcd members.
 	Etcd Etcd
@@ -103,7 +102,7 @@ func New(cfg Config) *Applier {
 	if cfg.Now == nil {
 		cfg.Now = awsapi.Now
 	}
-	return &Applier{cfg}
+	return &Applier{cfg: cfg}
 }
 
 // Run does as much as the input's mode allows now. When ctx is canceled, no further step starts, but calls in progress finish.
@@ -112,12 +111,15 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	e := newExecutor(a.cfg, reader, in)
 
 	ctx = awsapi.WithoutPermit(ctx)
-	return e.concludeBackstops(ctx, e.runOperations(ctx))
+	report := e.runOperations(ctx)
+	return e.concludeBackstops(ctx, report)
 }
 
-// GiveBack is [node.Remover.GiveBack].
+// GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
+// rollout does.
 func (a *Applier) GiveBack(ctx context.Context, in Input) error {
-	return newExecutor(a.cfg, nil, in).remover.GiveBack(awsapi.WithoutPermit(ctx))
+	e := newExecutor(a.cfg, nil, in)
+	return e.remover.GiveBack(awsapi.WithoutPermit(ctx))
 }
 
 // MarkApplied tags the EC2 resources with the given IDs with [topology.TagApplied], which records that Quorate has fully applied
@@ -160,12 +162,12 @@ func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	}
 
 	e := &executor{
-		cfg:      cfg,
-		in:       in,
-		reader:   reader,
-		recorder: node.NewRecorder(in.Rollout, in.SaveRollout),
+		cfg:       cfg,
+		in:        in,
+		reader:    reader,
+		recorder:  node.NewRecorder(in.Rollout, in.SaveRollout),
+		backstops: newBackstopLedger(in),
 	}
-	e.backstops = newBackstopLedger(in)
 
 	e.resources = resource.New(resource.Config{
 		Clients:     cfg.Clients,
@@ -225,8 +227,8 @@ func (e *executor) controlPlane(ctx context.Context, in input.Cluster, broken []
 	return node.ControlPlane{
 		Input:  in,
 		Broken: broken,
-		MayReplaceReadOnly: func(s health.ControlPlane) condition.Condition {
-			return etcd.MayReplaceReadOnly(e.etcdInput(ctx, s))
+		MayReplaceReadOnly: func(current health.ControlPlane) condition.Condition {
+			return etcd.MayReplaceReadOnly(e.etcdInput(ctx, current))
 		},
 		Gate:       e.gate,
 		Recorder:   e.recorder,

@@ -74,7 +74,9 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 		return err
 	}
 
-	e.backstops.use(func(record *backstop.Record) { record.CountWrite(e.in.Cluster, a, e.resources.IDs(), e.cfg.Now()) })
+	e.backstops.use(func(record *backstop.Record) {
+		record.CountWrite(e.in.Cluster, a, e.resources.IDs(), e.cfg.Now())
+	})
 
 	switch a := a.(type) {
 	case action.Update:
@@ -153,6 +155,7 @@ func (e *executor) isAtLimit(report Report) bool {
 	return !slices.ContainsFunc(report.WaitReasons(), func(wait condition.Condition) bool { return !wait.IsLimit() })
 }
 
+// summarizeForBackstops extracts from the report what counts as progress, and what is left to do.
 func (e *executor) summarizeForBackstops(report Report) backstop.Result {
 	isApplied := e.in.HasUsablePlan() && e.in.Proposed.Plan.Empty() && !e.in.Plan.UpgradeContinues()
 	result := backstop.Result{

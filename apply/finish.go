@@ -14,14 +14,19 @@ import (
 
 // listPendingInstances returns a condition for each control-plane node that is not ready, and each worker group below its
 // minimum size. It returns none while a step of a running plan is unfinished.
-func (p *planRun) listPendingInstances(ctx context.Context, report Report) (reasons []condition.Condition) {
+func (p *planRun) listPendingInstances(ctx context.Context, report Report) []condition.Condition {
 	isDone := report.State() == Done
-	if isPaused := p.in.Paused.IsSet() && p.in.HasControlPlane(); !isDone && !isPaused {
+	isPaused := p.in.Paused.IsSet() && p.in.HasControlPlane()
+	if !isDone && !isPaused {
 		return nil
 	}
 
-	current, err := p.currentControlPlane(ctx)
-	if err = errors.Join(err, p.controlPlaneNodes(ctx).ReturnToServiceExcept(ctx, current, topology.Ref{})); err != nil {
+	// If only the bookkeeping has failed, current is still valid. Otherwise it is empty.
+	current, observeErr := p.currentControlPlane(ctx)
+	returnErr := p.controlPlaneNodes(ctx).ReturnToServiceExcept(ctx, current, topology.Ref{})
+
+	var reasons []condition.Condition
+	if err := errors.Join(observeErr, returnErr); err != nil {
 		reasons = append(reasons, ReasonOf(err))
 	}
 
@@ -38,11 +43,13 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		isReported := func(c condition.Condition) bool {
 			return c.Code == condition.GroupShort && slices.ContainsFunc(report.NotReady, c.HasSameCodeAndSubject)
 		}
-		report.NotReady = append(report.NotReady, slices.DeleteFunc(node.Ask(e.recorder, (*rollout.Tracker).WaitReasons), isReported)...)
+		waits := node.Ask(e.recorder, (*rollout.Tracker).WaitReasons)
+		report.NotReady = append(report.NotReady, slices.DeleteFunc(waits, isReported)...)
 	}
 
 	if applied && report.State() == Done && rollout.MayReleasePermissions(e.in.Cluster) {
-		report.NotReady = append(report.NotReady, condition.Of(condition.LeftToNext, "why", "the permissions of the old nodes can go"))
+		cleanup := condition.Of(condition.LeftToNext, "why", "the IAM permissions that only the old nodes needed can now be removed")
+		report.NotReady = append(report.NotReady, cleanup)
 	}
 
 	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool {
@@ -65,7 +72,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 }
 
 // releaseNodes undoes every cordon, taint and deregistration that Quorate has made, and that this reconcile did not need.
-func (p *planRun) releaseNodes(ctx context.Context, report Report) (err error) {
+func (p *planRun) releaseNodes(ctx context.Context, report Report) error {
 	if report.ControlPlane == nil || report.ControlPlane.ReadOnly() {
 		return nil
 	}
@@ -73,9 +80,11 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) (err error) {
 	ctx, cancel := detach(ctx)
 	defer cancel()
 
+	var controlPlaneErr error
 	blocked := p.isRolloutBlocked(report)
 	if blocked {
-		err = p.controlPlane(ctx, withoutPlan(p.in.Cluster), p.broken).ReturnToServiceExcept(ctx, *report.ControlPlane, topology.Ref{})
+		nodes := p.controlPlane(ctx, withoutPlan(p.in.Cluster), p.broken)
+		controlPlaneErr = nodes.ReturnToServiceExcept(ctx, *report.ControlPlane, topology.Ref{})
 	}
 
 	isBusy := func(instance topology.Instance) bool {
@@ -84,7 +93,9 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) (err error) {
 		}
 		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == instance.Group })
 	}
-	return errors.Join(err, p.remover.ReleaseNodes(ctx, blocked || report.Halted || p.in.Limits.Stalled, isBusy))
+	stalled := blocked || report.Halted || p.in.Limits.Stalled
+	workersErr := p.remover.ReleaseNodes(ctx, stalled, isBusy)
+	return errors.Join(controlPlaneErr, workersErr)
 }
 
 // isRolloutBlocked reports whether the first step that removes nodes cannot run, and that may last for days: a step has failed, or

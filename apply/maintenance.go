@@ -61,6 +61,7 @@ func (e *executor) maintainEtcd(ctx context.Context) *maintenanceRun {
 	return run
 }
 
+// etcdInput returns what apply/etcd decides from. It probes the route to an etcd cluster only if a rollout may depend on it.
 func (e *executor) etcdInput(ctx context.Context, current health.ControlPlane) etcd.Input {
 	in := etcd.Input{Cluster: e.in.Cluster, Current: current, Policy: e.in.Maintenance}
 	client, canMaintain := e.cfg.Etcd.(Maintainer)
@@ -100,6 +101,7 @@ func (m *maintenanceRun) runTasks(ctx context.Context, name string, done etcd.Pr
 	}
 }
 
+// checkAllowed returns why a task in the given phase may not start, or the zero condition.
 func (m *maintenanceRun) checkAllowed(ctx context.Context, phase disruption.Phase) condition.Condition {
 	if ctx.Err() != nil {
 		return condition.Of(condition.ServiceStopping)
@@ -107,17 +109,18 @@ func (m *maintenanceRun) checkAllowed(ctx context.Context, phase disruption.Phas
 	return condition.WaitReason(m.cfg.CheckPause.Allow(ctx, phase))
 }
 
+// refresh observes the control plane again. It returns why that has failed, or the zero condition.
 func (m *maintenanceRun) refresh(ctx context.Context) condition.Condition {
 	current, err := m.gate.Observe(ctx)
 	if err != nil {
-		return condition.Of(condition.ControlPlaneNoAnswer, "why", err)
+		return condition.Of(condition.ControlPlaneNoAnswer, "why", ReasonOf(err))
 	}
 	m.current = current
 	return condition.Condition{}
 }
 
 // runTask makes one call to etcd, and records it. It returns the failure, if any.
-func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Task) (failure condition.Condition) {
+func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Task) condition.Condition {
 	m.gate.MarkChanged()
 
 	done := etcd.MaintenanceAction{
@@ -135,13 +138,15 @@ func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Tas
 	switch task.Operation {
 	case etcd.MoveLeader: // if this fails the leader is defragmented in place, which can cost an election
 		_ = m.cfg.Etcd.TransferLeadership(ctx, cluster, task.Member, 0)
-		return failure
+		return condition.Condition{}
 	case etcd.Compact:
 		isSilent := func(member etcdclient.Member) bool { return report.Sizes[member.Name].File == 0 }
 		cluster.Members = slices.DeleteFunc(slices.Clone(cluster.Members), isSilent)
+
 		var compacted bool
-		if compacted, err = m.client.Compact(ctx, cluster, report.Revision); err == nil && !compacted {
-			return failure
+		compacted, err = m.client.Compact(ctx, cluster, report.Revision)
+		if err == nil && !compacted {
+			return condition.Condition{}
 		}
 	case etcd.Defragment:
 		what = "member " + task.Member + " of " + what
@@ -151,6 +156,8 @@ func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Tas
 	}
 
 	done.Took = time.Since(done.Began)
+
+	var failure condition.Condition
 	if err != nil {
 		failure = condition.Of(condition.EtcdMaintenanceFailed, "operation", task.Operation, "what", what, "why", err)
 		done.Failed = true

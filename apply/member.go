@@ -33,17 +33,20 @@ func (p *planRun) replaceMembers(ctx context.Context, replacement diff.MemberRep
 		return err
 	}
 
+	// A replacement is admitted once, before its node is taken out of service.
 	hold := condition.First(p.blocked, p.in.FindLostImage(replacement.From))
 	if !hold.IsSet() && current.Node(group).Leaving.IsZero() {
 		err := p.execute(ctx, memberReplacement, etcd.AdmitReplacement(p.in.Plan, current, group), out)
-		if hold = condition.WaitReason(err); err != nil && !hold.IsSet() {
+		if err != nil && !condition.IsWait(err) {
 			return err
 		}
+		hold = condition.WaitReason(err)
 	}
 
-	result, err := nodes.Remove(ctx, current, replacement.From, hold, func(ctx context.Context, removal node.Removal) error {
+	removeMembers := func(ctx context.Context, removal node.Removal) error {
 		return p.removeMembers(ctx, replacement, removal, out)
-	})
+	}
+	result, removeErr := nodes.Remove(ctx, current, replacement.From, hold, removeMembers)
 	out.Verdict = result.Verdict
 	out.Acted = result.Acted
 
@@ -51,10 +54,10 @@ func (p *planRun) replaceMembers(ctx context.Context, replacement diff.MemberRep
 	if result.Terminated {
 		return p.execute(ctx, memberReplacement, etcd.AddMembers(p.in.Plan, replacement, p.resources.IDs()), out)
 	}
-	if startErr := p.execute(ctx, memberReplacement, etcd.RestartIfNeeded(replacement, result.Verdict), out); startErr != nil {
-		return startErr
+	if err := p.execute(ctx, memberReplacement, etcd.RestartIfNeeded(replacement, result.Verdict), out); err != nil {
+		return err
 	}
-	return err
+	return removeErr
 }
 
 // checkRunningEtcdManagers returns an error if another control-plane node runs an etcd-manager that is too old for a member
@@ -84,6 +87,7 @@ func (e *executor) checkRunningEtcdManagers(ctx context.Context, current health.
 	return nil
 }
 
+// removeMembers stops the group of a node that is out of service, terminates its instances, and retires its etcd volumes.
 func (e *executor) removeMembers(ctx context.Context, replacement diff.MemberReplacement, removal node.Removal, out *Outcome) error {
 	if err := e.execute(ctx, memberReplacement, etcd.StopGroup(replacement), out); err != nil {
 		return err
@@ -92,7 +96,7 @@ func (e *executor) removeMembers(ctx context.Context, replacement diff.MemberRep
 	// The group is read after it has stopped, so that an instance which it launched meanwhile is terminated too.
 	stopped, err := e.reader.Group(ctx, replacement.From.Name)
 	if err != nil {
-		return err
+		return fmt.Errorf("find the instances to terminate: %w", err)
 	}
 	if err := e.execute(ctx, memberReplacement, etcd.TerminateMembers(stopped, removal.Down), out); err != nil {
 		return err

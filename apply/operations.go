@@ -27,19 +27,24 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 	}
 
 	if ctx.Err() == nil {
-		report.Repairs = append(report.Repairs, reportReleaseError(e.remover.ResumeLaunches(ctx))...)
+		if err := e.remover.ResumeLaunches(ctx); err != nil {
+			report.Repairs = append(report.Repairs, failedRelease(err))
+		}
 		report.Repairs = append(report.Repairs, e.releasePins(ctx)...)
 	}
 	return report.withHold(e.in)
 }
 
+// reconcileRunningCluster runs the repairs, the etcd maintenance and the plan.
 func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) {
 	if restored := e.restoreMarks(ctx); len(restored) > 0 {
 		return Report{Repairs: restored, ControlPlane: e.in.Health}
 	}
 
 	report.Repairs = e.prepareGroups(ctx)
-	report.Repairs = append(report.Repairs, reportReleaseError(e.remover.FinishSwaps(ctx))...)
+	if err := e.remover.FinishSwaps(ctx); err != nil {
+		report.Repairs = append(report.Repairs, failedRelease(err))
+	}
 
 	var repaired repairResult
 	if e.in.Health != nil && ctx.Err() == nil {
@@ -62,7 +67,11 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 
 	report.NotReady = plan.listPendingInstances(ctx, report)
 	report = e.finishRollout(ctx, report)
-	report.Repairs = append(report.Repairs, reportReleaseError(plan.releaseNodes(ctx, report))...)
+
+	// A step that failed may have left its node cordoned.
+	if err := plan.releaseNodes(ctx, report); err != nil {
+		report.Repairs = append(report.Repairs, failedRelease(err))
+	}
 	return report
 }
 

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -29,12 +30,15 @@ func (e *executor) readPause(ctx context.Context) condition.Condition {
 
 // withTurnPermits is like withStepPermits, but a remedy for a group that runs nothing has its own safety check.
 func (e *executor) withTurnPermits(ctx context.Context, change diff.Change, scope rollout.Scope) context.Context {
-	switch group, _ := change.Have.(topology.AutoScalingGroup); {
+	switch {
 	case scope == rollout.ScopeDeadNode:
 		dead, _ := rollout.FindDeadNode(e.in.Cluster, change.Ref)
 		return e.gate.WithDeadNodePermits(ctx, dead.Node, dead.Confirmation.Confirmed)
 	case scope != rollout.ScopeAll && rollout.IsEmpty(e.in.Cluster, change.Ref):
-		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) { return e.permitIfEmpty(ctx, group) })
+		group, _ := change.Have.(topology.AutoScalingGroup)
+		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
+			return e.permitIfEmpty(ctx, group)
+		})
 	}
 	return e.withStepPermits(ctx, change)
 }
@@ -44,10 +48,12 @@ func (e *executor) withTurnPermits(ctx context.Context, change diff.Change, scop
 // the code that chose the instance.
 func (e *executor) withStepPermits(ctx context.Context, change diff.Change) context.Context {
 	group, onGroup := e.groupChangedBy(change)
+	onControlPlane := onGroup && group.Role == topology.ControlPlane
+
 	switch {
-	case onGroup && group.Role == topology.ControlPlane && e.in.Plan.Change(group.Ref()).Effect == diff.Delete:
+	case onControlPlane && e.in.Plan.Change(group.Ref()).Effect == diff.Delete:
 		return disruption.WithPermits(ctx, e.permitControlPlaneGroupDeletion)
-	case onGroup && group.Role == topology.ControlPlane:
+	case onControlPlane:
 		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 			return e.gate.PermitChange(ctx, group.Ref(), rollout.DescribeChange(change))
 		})
@@ -56,7 +62,8 @@ func (e *executor) withStepPermits(ctx context.Context, change diff.Change) cont
 	case onGroup:
 		// A change that would make Auto Scaling terminate workers at once is planned as a roll; see diff/surplus.go and diff/spread.go.
 		return e.remover.WithPermits(ctx, disruption.Start, time.Now)
-	case change.Ref.Kind == topology.KindLoadBalancer, change.Ref.Kind == topology.KindClassicELB: // they can lose a listener or a subnet
+	case change.Ref.Kind == topology.KindLoadBalancer, change.Ref.Kind == topology.KindClassicELB:
+		// A load balancer can lose a listener or a subnet.
 		return e.withPermits(ctx, disruption.Teardown, disruption.Start)
 	}
 	return awsapi.WithoutPermit(ctx)
@@ -67,7 +74,7 @@ func (e *executor) withStepPermits(ctx context.Context, change diff.Change) cont
 func (e *executor) permitControlPlaneGroupDeletion(ctx context.Context) (*disruption.Permit, error) {
 	status, err := e.gate.Observe(ctx)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("check that the remaining nodes are ready: %w", err)
 	}
 	if missing := status.NotReadyConditions(); len(missing) > 0 {
 		return nil, condition.Wait(missing[0])
@@ -76,10 +83,13 @@ func (e *executor) permitControlPlaneGroupDeletion(ctx context.Context) (*disrup
 }
 
 // groupChangedBy returns the Auto Scaling group that the change is about, or that its resource is attached to.
-func (e *executor) groupChangedBy(c diff.Change) (topology.AutoScalingGroup, bool) {
-	resource := cmp.Or(c.Want, c.Have)
-	if group, ok := resource.(topology.AutoScalingGroup); ok || resource == nil {
-		return group, ok
+func (e *executor) groupChangedBy(change diff.Change) (topology.AutoScalingGroup, bool) {
+	resource := cmp.Or(change.Want, change.Have)
+	if resource == nil {
+		return topology.AutoScalingGroup{}, false
+	}
+	if group, ok := resource.(topology.AutoScalingGroup); ok {
+		return group, true
 	}
 
 	for _, ref := range topology.Dependencies(resource) {
@@ -98,7 +108,7 @@ func (e *executor) permitIfEmpty(ctx context.Context, group topology.AutoScaling
 	observedAt := time.Now()
 	empty, err := e.isEmpty(ctx, group)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("check that %s is empty: %w", group.Name, err)
 	}
 	if !empty {
 		return nil, condition.Wait(condition.Of(condition.LeftToNext, "why", "the group has launched an instance"))
@@ -115,8 +125,11 @@ func (e *executor) isEmpty(ctx context.Context, group topology.AutoScalingGroup)
 
 	for _, instance := range live.ActiveInstances() { // a group whose health checks are suspended still lists dead instances
 		state, _, err := e.reader.DescribeState(ctx, instance.ID)
-		if err != nil || !slices.Contains([]string{"shutting-down", "terminated", "stopped"}, state) {
+		if err != nil {
 			return false, err
+		}
+		if !slices.Contains([]string{"shutting-down", "terminated", "stopped"}, state) {
+			return false, nil
 		}
 	}
 	return true, nil

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/quorate/quorate/actual/health"
@@ -61,8 +62,11 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 
 	turn := node.Ask(p.recorder, func(t *rollout.Tracker) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, t, step) })
 	err := p.takeTurn(ctx, step, turn, out)
-	if err == nil || p.wasUpdated(step.Change.Ref) {
-		return err
+	if err == nil {
+		return nil
+	}
+	if p.wasUpdated(step.Change.Ref) {
+		return err // its new sizes are written already
 	}
 
 	// Whatever the group waits for, it may grow.
@@ -90,6 +94,7 @@ func (p *planRun) reportTemplate(step order.Step, out *Outcome) error {
 	return condition.Wait(condition.Of(condition.BehindStep, "step", step.WrittenWith))
 }
 
+// addCapacity applies only the part of a step that lets its group grow.
 func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool, _ error) {
 	decision := rollout.AddCapacity(rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}, step)
 
@@ -99,8 +104,11 @@ func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool,
 	}
 
 	out := Outcome{Ref: step.Change.Ref}
-	err := p.execute(p.withTurnPermits(ctx, step.Change, rollout.ScopeNone), "rollout", decision, &out)
-	return err == nil, err
+	ctx = p.withTurnPermits(ctx, step.Change, rollout.ScopeNone)
+	if err := p.execute(ctx, "rollout", decision, &out); err != nil {
+		return false, err
+	}
+	return true, nil
 }
 
 // takeTurn gives a step to the operation that decides it.
@@ -157,8 +165,8 @@ func (p *planRun) doInStep(ctx context.Context, current health.ControlPlane, a a
 }
 
 // readForStep reads what earlier steps may have changed, for a step that can take nodes out of service.
-func (p *planRun) readForStep(ctx context.Context, change diff.Change, turn rollout.Turn) (in rollout.Input, err error) {
-	in = rollout.Input{Cluster: p.in.Cluster, Turn: turn, Blocked: p.blocked}
+func (p *planRun) readForStep(ctx context.Context, change diff.Change, turn rollout.Turn) (rollout.Input, error) {
+	in := rollout.Input{Cluster: p.in.Cluster, Turn: turn, Blocked: p.blocked}
 
 	switch {
 	case turn.Scope != rollout.ScopeAll:
@@ -169,9 +177,11 @@ func (p *planRun) readForStep(ctx context.Context, change diff.Change, turn roll
 	case !rollout.NeedsControlPlane(change):
 		return in, nil
 	default:
-		if in.Current, err = p.currentControlPlane(ctx); err != nil {
-			return in, err
+		current, err := p.currentControlPlane(ctx)
+		if err != nil {
+			return rollout.Input{}, err
 		}
+		in.Current = current
 		if change.Effect != diff.Roll {
 			return in, nil
 		}
@@ -188,24 +198,33 @@ func (p *planRun) readForStep(ctx context.Context, change diff.Change, turn roll
 		return in, nil
 	}
 
-	in.Live, err = p.reader.Group(ctx, change.Ref.Name)
-	return in, err
+	live, err := p.reader.Group(ctx, change.Ref.Name)
+	if err != nil {
+		return rollout.Input{}, err
+	}
+	in.Live = live
+	return in, nil
 }
 
-// currentControlPlane returns the control plane now, after the bookkeeping for the replacements that have ended.
+// currentControlPlane returns the control plane now, after the bookkeeping for the replacements that have ended. If only the
+// bookkeeping fails, it returns the control plane with the error.
 func (p *planRun) currentControlPlane(ctx context.Context) (health.ControlPlane, error) {
 	current, err := p.gate.Current(ctx)
 	if err != nil {
-		return current, err
+		return health.ControlPlane{}, err
 	}
-	return current, p.controlPlaneNodes(ctx).FinishReplacements(ctx, current)
+
+	err = p.controlPlaneNodes(ctx).FinishReplacements(ctx, current)
+	return current, err
 }
 
+// prepareEtcdChange runs the checks and the snapshots that precede the first step that may affect etcd.
 func (p *planRun) prepareEtcdChange(ctx context.Context, out *Outcome) (err error) {
 	var existing health.ControlPlane
 	if rollout.ChangesEtcd(p.in.Plan) {
-		if existing, err = p.observe(ctx, p.in.Have()); err != nil {
-			return err
+		existing, err = p.observe(ctx, p.in.Have())
+		if err != nil {
+			return fmt.Errorf("check etcd before changing it: %w", err)
 		}
 	}
 	return p.execute(ctx, "rollout", rollout.BeforeEtcdChange(p.in.Cluster, existing), out)

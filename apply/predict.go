@@ -30,14 +30,15 @@ func PredictRepairs(in Input) (all []Repair) {
 		if advice.Verb == action.VerbRecordUnhealthy { // the start of a problem is unknown until it is recorded
 			advice.Reason = advice.Reason.WithPeriod(time.Time{}, time.Time{})
 		}
-		if !advice.IsEmpty() && (advice.Verb != action.VerbClearMarks || advice.Reason.IsSet()) {
+		if !isSilent(advice) {
 			all = append(all, Repair{Advice: advice})
 		}
 	}
 
 	all = reportDeadNodes(in.Cluster)
 	for _, group := range in.ControlPlaneGroups(tracker.Validation) {
-		add(group.Group, repair.ApplyGate(*in.Health, adviseControlPlane(group), false))
+		const isTerminatingAnother = false
+		add(group.Group, repair.ApplyGate(*in.Health, adviseControlPlane(group), isTerminatingAnother))
 	}
 	for _, group := range in.WorkerGroups(tracker.Validation) {
 		add(group.Group, adviseWorkers(group, in.Paused.IsSet()))
@@ -55,6 +56,7 @@ func PredictRepairs(in Input) (all []Repair) {
 	return all
 }
 
+// listRegressions returns a wait for each thing that has got worse during the rollout.
 func listRegressions(tracker *rollout.Tracker) (all []Repair) {
 	for _, wait := range tracker.WaitReasons() {
 		// GroupShort is reported separately, and Validating is not a fault.
@@ -79,14 +81,16 @@ func PredictWaits(in input.Cluster, repairs []Repair, drains []actual.Drain) (al
 		}
 	}
 
-	for _, d := range drains {
-		all = append(all, d.Describe())
+	for _, drain := range drains {
+		all = append(all, drain.Describe())
 	}
 	all = append(all, rollout.ListShortGroups(in)...)
 
+	// A missing group is reported as a pending change, and one under repair as that repair.
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		_, exists := in.Have().Get(group.Ref()) // a missing group is reported as a pending change
-		if !exists || slices.ContainsFunc(repairs, func(r Repair) bool { return r.Group == group.Ref() }) {
+		_, exists := in.Have().Get(group.Ref())
+		isUnderRepair := slices.ContainsFunc(repairs, func(r Repair) bool { return r.Group == group.Ref() })
+		if !exists || isUnderRepair {
 			all = slices.DeleteFunc(all, func(c condition.Condition) bool { return c.About == group.Ref().String() })
 		}
 	}
@@ -95,7 +99,9 @@ func PredictWaits(in input.Cluster, repairs []Repair, drains []actual.Drain) (al
 		all = append(all, in.Limits.Stopped[ref])
 	}
 	all = append(all, rollout.DescribeProgress(in)...)
-	if in.Plan.UpgradeStep != nil && (!in.Plan.Empty() || len(in.Plan.Blocked) == 0) {
+
+	isOnlyBlocked := in.Plan.Empty() && len(in.Plan.Blocked) > 0
+	if in.Plan.UpgradeStep != nil && !isOnlyBlocked {
 		all = append(all, condition.Of(condition.UpgradeSteps, "step", in.Plan.UpgradeStep))
 	}
 	return all

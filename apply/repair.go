@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/actual"
@@ -25,6 +26,7 @@ func adviseWorkers(g input.WorkerGroup, paused bool) action.Advice {
 	return firstAdvice(g.Group, rollout.NextForWorkers(g), repair.NextForWorkers(g, paused))
 }
 
+// firstAdvice chooses between what the rollout and the repair advise for a group.
 func firstAdvice(g input.Group, ofRollout, ofRepair action.Advice) action.Advice {
 	switch {
 	case g.Err != nil:
@@ -82,10 +84,14 @@ func (r *repairResult) add(g input.Group, done Repair) {
 	}
 	r.halted = r.halted || g.Marks.Halt.IsSet()
 
-	isSilent := done.IsEmpty() || (done.Verb == action.VerbClearMarks && !done.Reason.IsSet())
-	if done.Err != nil || !isSilent {
+	if done.Err != nil || !isSilent(done.Advice) {
 		r.repairs = append(r.repairs, done)
 	}
+}
+
+// isSilent reports whether the advice is nothing to tell an operator about.
+func isSilent(advice action.Advice) bool {
+	return advice.IsEmpty() || (advice.Verb == action.VerbClearMarks && !advice.Reason.IsSet())
 }
 
 // prepareGroups must run before any other work on groups. It removes the tags of failed (halted) rollouts that a commit or a
@@ -93,7 +99,8 @@ func (r *repairResult) add(g input.Group, done Repair) {
 // wait for the group's step, which may be far off: no instance of the group could boot until then.
 func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
 	for group := range e.in.EndedHalts {
-		if err := e.do(ctx, action.Unmark{Group: group.Name, Keys: []string{topology.TagHalted}}, &Outcome{}); err != nil {
+		unmark := action.Unmark{Group: group.Name, Keys: []string{topology.TagHalted}}
+		if err := e.do(ctx, unmark, &Outcome{}); err != nil {
 			repairs = append(repairs, Repair{
 				Advice: action.Advice{Verb: action.VerbClearMarks, Group: group, Reason: ReasonOf(err)},
 				Err:    err,
@@ -105,11 +112,15 @@ func (e *executor) prepareGroups(ctx context.Context) (repairs []Repair) {
 		if group.HasMatchingBootConfig() || ctx.Err() != nil {
 			continue
 		}
-		if acted, err := e.resources.BootFiles.Restore(ctx, group); acted || err != nil {
-			reason := condition.Of(condition.BootFilesRestored, "group", group.Ref()).WithSubject(group.Ref())
-			done := Repair{Advice: action.Advice{Verb: action.VerbRestore, Group: group.Ref(), Reason: reason}, Acted: acted}
-			repairs = append(repairs, done.withError(err))
+
+		acted, err := e.resources.BootFiles.Restore(ctx, group)
+		if err == nil && !acted {
+			continue
 		}
+
+		reason := condition.Of(condition.BootFilesRestored, "group", group.Ref()).WithSubject(group.Ref())
+		done := Repair{Advice: action.Advice{Verb: action.VerbRestore, Group: group.Ref(), Reason: reason}, Acted: acted}
+		repairs = append(repairs, done.withError(err))
 	}
 
 	return append(repairs, e.verifyTemplates(ctx)...)
@@ -128,36 +139,45 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 	for _, group := range in.WorkerGroups(e.validationOf) {
 		group.Group = e.withAnswer(group.Group)
 		advice := e.requireImage(ctx, group.Group, adviseWorkers(group, in.Paused.IsSet()))
-		result.add(group.Group, e.followAdvice(ctx, group.Group, advice))
+		done := e.followAdvice(ctx, group.Group, advice)
+		result.add(group.Group, done)
 	}
 
 	if in.Mode.AppliesPlan() && !result.halted {
-		result.repairs = append(result.repairs, reportReleaseError(e.remover.TaintStale(ctx))...)
+		if err := e.remover.TaintStale(ctx); err != nil {
+			result.repairs = append(result.repairs, failedRelease(err))
+		}
 	}
 	return result
 }
 
+// repairControlPlane follows the advice for each control-plane group. It terminates at most one node.
 func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (result repairResult) {
 	for _, group := range in.ControlPlaneGroups(e.validationOf) {
 		group.Group = e.withAnswer(group.Group)
-		advice := repair.ApplyGate(*in.Health, e.requireImage(ctx, group.Group, adviseControlPlane(group)), result.isTerminating)
+		advice := e.requireImage(ctx, group.Group, adviseControlPlane(group))
+		advice = repair.ApplyGate(*in.Health, advice, result.isTerminating)
 		if advice.Broken {
 			result.broken = append(result.broken, group.Ref)
 		}
 		if !advice.Broken || result.isTerminating {
-			result.add(group.Group, e.followAdvice(ctx, group.Group, advice))
+			done := e.followAdvice(ctx, group.Group, advice)
+			result.add(group.Group, done)
 			continue
 		}
 
-		result.add(group.Group, e.replaceBrokenNode(ctx, in, group.Group, advice))
+		done := e.replaceBrokenNode(ctx, in, group.Group, advice)
+		result.add(group.Group, done)
 		if advice.Verb == action.VerbTerminate {
 			result.isTerminating = true
 			result.blocked = condition.First(result.blocked, advice.Reason.Prefix(group.Ref.String()+": "))
 		}
 	}
 
-	err := e.controlPlane(ctx, in, result.broken).ReturnToServiceExcept(ctx, *in.Health, topology.Ref{})
-	result.repairs = append(result.repairs, reportReleaseError(err)...)
+	nodes := e.controlPlane(ctx, in, result.broken)
+	if err := nodes.ReturnToServiceExcept(ctx, *in.Health, topology.Ref{}); err != nil {
+		result.repairs = append(result.repairs, failedRelease(err))
+	}
 	return result
 }
 
@@ -183,13 +203,9 @@ func (e *executor) requireImage(ctx context.Context, group input.Group, advice a
 // replaceBrokenNode also runs while the gate is closed: it then takes snapshots, or returns the node to service.
 func (e *executor) replaceBrokenNode(ctx context.Context, in input.Cluster, group input.Group, advice action.Advice) Repair {
 	e.logDecision("repair", group.Ref, string(advice.Verb), advice.Reason)
-	result, err := e.controlPlane(ctx, in, nil).ReplaceBroken(
-		ctx,
-		*in.Health,
-		group,
-		advice.Instance,
-		repair.RecordTermination(group, advice.Instance),
-	)
+
+	record := repair.RecordTermination(group, advice.Instance)
+	result, err := e.controlPlane(ctx, in, nil).ReplaceBroken(ctx, *in.Health, group, advice.Instance, record)
 	if result.Acted {
 		e.gate.MarkChanged()
 	}
@@ -230,6 +246,7 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 			return e.doAll(ctx, repair.RecordTermination(group, advice.Instance).Actions, &out)
 		})
 	case action.VerbWait, action.VerbRestore:
+		// These are only reported.
 	}
 	return Repair{Advice: advice, Acted: out.Acted}.withError(err)
 }
@@ -238,11 +255,12 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *Outcome) error {
 	state, _, err := e.reader.DescribeState(ctx, advice.Instance)
 	if err != nil {
-		return err
+		return fmt.Errorf("check that the instance has stopped: %w", err)
 	}
 
 	force := advice.Verb == action.VerbForceDetach
-	if volume := (actual.EtcdVolume{InstanceState: state, AttachedAt: advice.AttachedAt}); !volume.CanDetach(force, e.cfg.Now()) {
+	volume := actual.EtcdVolume{InstanceState: state, AttachedAt: advice.AttachedAt}
+	if !volume.CanDetach(force, e.cfg.Now()) {
 		return condition.Wait(condition.Of(condition.VolumeKept, "state", state))
 	}
 	return e.do(ctx, action.DetachVolume{Volume: advice.Volume, Instance: advice.Instance, Force: force}, out)
@@ -259,7 +277,7 @@ func (e *executor) haltRollout(ctx context.Context, group input.Group, advice ac
 
 	image, err := e.reader.ImageOf(ctx, e.in.Bindings[group.Want.LaunchTemplate], group.Version)
 	if err != nil {
-		return err
+		return fmt.Errorf("find the image that has failed: %w", err)
 	}
 
 	if group.Refusal != "" {
@@ -279,8 +297,8 @@ func withoutPlan(in input.Cluster) input.Cluster {
 
 // releasePins reports only failures. The calls change what no group launches, so they need no quorum check.
 func (e *executor) releasePins(ctx context.Context) []Repair {
-	d := rollout.ReleasePins(e.in.Cluster)
-	if err := e.execute(e.withPermits(ctx, disruption.Recovery, disruption.Finish), "rollout", d, &Outcome{}); err != nil {
+	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
+	if err := e.execute(ctx, "rollout", rollout.ReleasePins(e.in.Cluster), &Outcome{}); err != nil {
 		return []Repair{newWait(condition.Of(condition.LeftToNext, "why", "a group is still pinned")).withError(err)}
 	}
 	return nil

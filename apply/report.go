@@ -206,8 +206,11 @@ func (r Report) WaitReasons() []condition.Condition {
 // firstReason returns the reason of the first step in the given state. It skips steps that only wait for an earlier step.
 func (r Report) firstReason(s State) condition.Condition {
 	for _, o := range r.Outcomes {
+		if o.State != s || !o.BlockedBy.IsZero() {
+			continue
+		}
+
 		switch {
-		case o.State != s || !o.BlockedBy.IsZero():
 		case o.Zone != "", o.Reason.IsLimit():
 			return o.Reason.WithSubject(o.Ref) // no prefix: the reason already names the zone or the resource
 		case o.Ref.Kind == topology.KindEtcdData && s == Waiting:
@@ -222,11 +225,14 @@ func (r Report) firstReason(s State) condition.Condition {
 }
 
 // ReasonOf converts the error of a step or of a whole reconcile to a condition.
-func ReasonOf(err error) condition.Condition {
+func ReasonOf(err error) condition.Condition { return reasonAbout("", err) }
+
+// reasonAbout is [ReasonOf] for a message that is shown after the name of a resource.
+func reasonAbout(subject string, err error) condition.Condition {
 	if failure, ok := errors.AsType[*condition.FailureError](err); ok {
 		return failure.Reason
 	}
-	return awsapi.Reason(err)
+	return awsapi.ReasonAbout(subject, err)
 }
 
 // A Repair is a problem of a group, and what this run did about it.
@@ -234,16 +240,19 @@ type Repair struct {
 	action.Advice
 	// Acted reports that something was changed.
 	Acted bool
-	// Err is set if AWS refused.
+	// Err is set if the repair has failed for a reason that waiting does not resolve.
 	Err error
 }
 
 // withError returns the repair with err added to its reason. Only an error that is neither a wait nor a transient AWS error is
 // also stored in Err.
 func (done Repair) withError(err error) Repair {
+	if err == nil {
+		return done
+	}
+
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
-	case err == nil:
 	case waits && !done.Reason.IsSet():
 		done.Reason = wait.Reason
 	case waits && needsOperator(wait.Reason):
@@ -254,7 +263,7 @@ func (done Repair) withError(err error) Repair {
 		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
 	default:
 		done.Err = err
-		done.Reason = done.Reason.Suffix("; AWS refuses: " + awsapi.Explain(err))
+		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
 	}
 	return done
 }
@@ -269,10 +278,7 @@ func newWait(reason condition.Condition) Repair {
 	return Repair{Advice: action.Advice{Verb: action.VerbWait, Reason: reason}}
 }
 
-// reportReleaseError returns the repair that reports a failure to return a node to service, or nil for a nil error.
-func reportReleaseError(err error) []Repair {
-	if err == nil {
-		return nil
-	}
-	return []Repair{newWait(condition.Of(condition.NodeNotGivenBack)).withError(err)}
+// failedRelease returns the repair that reports a failure to return a node to service.
+func failedRelease(err error) Repair {
+	return newWait(condition.Of(condition.NodeNotGivenBack)).withError(err)
 }

@@ -18,10 +18,12 @@ func (e *executor) restoreEtcd(ctx context.Context) Report {
 	report := Report{Recovering: true}
 	steps := e.newPlanRun(repairResult{}).runSteps(ctx, restore.Steps(e.in.Cluster, e.in.Restore))
 
-	out := e.newRunner().RunOne(ctx, restore.Ref(e.cfg.Cluster), diff.Replace, func(ctx context.Context, out *Outcome) (err error) {
-		report.ControlPlane, err = e.advanceRestore(e.withPermits(ctx, disruption.Restore, disruption.Finish), out)
+	advance := func(ctx context.Context, out *Outcome) (err error) {
+		ctx = e.withPermits(ctx, disruption.Restore, disruption.Finish)
+		report.ControlPlane, err = e.advanceRestore(ctx, out)
 		return err
-	})
+	}
+	out := e.newRunner().RunOne(ctx, restore.Ref(e.cfg.Cluster), diff.Replace, advance)
 	if out.State == Done {
 		report.NotReady = []condition.Condition{out.Reason} // only the next plan shows which workers are to be replaced
 	}
@@ -31,7 +33,8 @@ func (e *executor) restoreEtcd(ctx context.Context) Report {
 	return report
 }
 
-// advanceRestore runs until the restore waits or is finished. recovered is set if it was canceled while etcd has quorum.
+// advanceRestore runs until the restore waits or is finished. recovered is set if it was canceled while etcd has quorum,
+// and comes with the error that says so.
 func (e *executor) advanceRestore(ctx context.Context, out *Outcome) (recovered *health.ControlPlane, _ error) {
 	record := e.in.Restore
 	for record.InProgress() {
@@ -56,7 +59,7 @@ func (e *executor) advanceRestore(ctx context.Context, out *Outcome) (recovered 
 
 		record = decision.Record
 		if err := e.in.SaveRestore(ctx, record); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("record the restore's progress: %w", err)
 		}
 		if record.Phase == restore.Canceled && in.Current.ClusterID("main") != "" {
 			recovered = &in.Current
@@ -71,33 +74,62 @@ func (e *executor) advanceRestore(ctx context.Context, out *Outcome) (recovered 
 }
 
 // readForRestore reads what the restore's phase is decided from.
-func (e *executor) readForRestore(ctx context.Context, record restore.Restore) (in restore.Input, err error) {
-	in = restore.Input{Cluster: e.in.Cluster, BackupFiles: map[string]int{}}
+func (e *executor) readForRestore(ctx context.Context, record restore.Restore) (restore.Input, error) {
+	in := restore.Input{Cluster: e.in.Cluster, BackupFiles: map[string]int{}}
 	if record.Fence.At.IsZero() {
 		if err := e.readBackupStores(ctx, record, &in); err != nil {
-			return in, err
+			return restore.Input{}, err
 		}
 	}
 
+	var err error
 	switch {
 	case record.Phase == restore.Queued:
-		in.Bindings = e.resources.IDs() // with the subnets that the steps have created
-		if record.IsForOutage() {
-			in.Current, err = e.observe(ctx, in.Have())
-		}
-		in.PauseCheck = e.readPause(ctx)
+		err = e.readBeforeRestore(ctx, record, &in)
 	case record.Phase == restore.Stopping:
 		err = e.readOldControlPlane(ctx, record, &in)
 	case len(in.PendingCommands) == 0:
-		if in.Current, err = e.observe(ctx, in.Have()); err == nil {
-			in.APIServers, err = e.reader.ListAPIServers(ctx)
-		}
+		err = e.readNewControlPlane(ctx, &in)
+	}
+	if err != nil {
+		return restore.Input{}, err
 	}
 
 	in.At = e.cfg.Now()
-	return in, err
+	return in, nil
 }
 
+// readBeforeRestore reads what decides whether a queued restore may begin.
+func (e *executor) readBeforeRestore(ctx context.Context, record restore.Restore, in *restore.Input) error {
+	in.Bindings = e.resources.IDs() // with the subnets that the steps have created
+
+	if record.IsForOutage() {
+		current, err := e.observe(ctx, in.Have())
+		if err != nil {
+			return fmt.Errorf("check that the outage continues: %w", err)
+		}
+		in.Current = current
+	}
+
+	in.PauseCheck = e.readPause(ctx)
+	return nil
+}
+
+// readNewControlPlane reads the control plane that starts from the backup.
+func (e *executor) readNewControlPlane(ctx context.Context, in *restore.Input) (err error) {
+	in.Current, err = e.observe(ctx, in.Have())
+	if err != nil {
+		return err
+	}
+
+	in.APIServers, err = e.reader.ListAPIServers(ctx)
+	if err != nil {
+		return fmt.Errorf("list the API servers: %w", err)
+	}
+	return nil
+}
+
+// readBackupStores counts the files of each backup, and finds the restore commands that etcd-manager has not carried out.
 func (e *executor) readBackupStores(ctx context.Context, record restore.Restore, in *restore.Input) error {
 	for _, backup := range record.Backups {
 		files, err := e.resources.ListObjects(ctx, backup.Store, backup.Name)
@@ -123,16 +155,18 @@ func (e *executor) readOldControlPlane(ctx context.Context, record restore.Resto
 		if !group.Role.ServesAPI() {
 			continue
 		}
+
 		live, err := e.reader.Group(ctx, group.Name)
 		if err != nil {
-			return err
+			return fmt.Errorf("check that the old API servers have stopped: %w", err)
 		}
 		if live.Desired > 0 || len(live.ActiveInstances()) > 0 {
 			in.ActiveGroups = append(in.ActiveGroups, group.Name)
 		}
 	}
 
-	if in.APIServers, err = e.reader.ListAPIServers(ctx); err != nil {
+	in.APIServers, err = e.reader.ListAPIServers(ctx)
+	if err != nil {
 		return fmt.Errorf("list the API servers: %w", err)
 	}
 

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// maxParallelSteps bounds the steps in progress at once: enough to hide AWS's latency,
-	// and few enough to stay below the usual EC2 request buckets.
+	// maxParallelSteps bounds the steps in progress at once: enough to hide AWS's latency, and few enough to stay below the usual
+	// EC2 request buckets.
 	maxParallelSteps = 8
 	// stepTimeout limits the time that one step may spend in API calls. A step never sleeps: it returns a wait instead.
 	stepTimeout = 2 * time.Minute
@@ -82,8 +82,9 @@ func (r runner) runStep(ctx context.Context, step order.Step, await func([]topol
 	var requests awsapi.Requests
 	var err error
 	if len(step.After) == 0 || step.MayGoAhead {
+		applyStep := func(ctx context.Context) error { return r.Apply(ctx, step, &out) }
 		slots <- struct{}{}
-		err = r.runPart(awsapi.WithRequests(ctx, &requests), &out, func(ctx context.Context) error { return r.Apply(ctx, step, &out) })
+		err = r.runPart(awsapi.WithRequests(ctx, &requests), &out, applyStep)
 		<-slots
 	}
 	out.Requests, out.RequestCount = requests.All()
@@ -110,7 +111,7 @@ func (r runner) runPart(ctx context.Context, out *Outcome, part func(context.Con
 		return condition.Wait(condition.Of(condition.ServiceStopping))
 	}
 
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
+	ctx, cancel := detach(ctx)
 	defer cancel()
 
 	began := r.Now()
@@ -145,12 +146,21 @@ func (o *Outcome) setState(err error) {
 		o.Reason = condition.Of(condition.NotShownYet, "what", "the new instance profile or role")
 	case awsapi.IsTransient(err):
 		o.State = Waiting
-		o.Reason = ReasonOf(err)
+		o.Reason = o.explain(err)
 	default:
 		o.State = Failed
-		o.Reason = ReasonOf(err)
+		o.Reason = o.explain(err)
 		o.Err = fmt.Errorf("%s %s: %w", o.Effect, o.Ref, err)
 	}
+}
+
+// explain converts the step's error to a condition. It does not repeat the step's resource, which [Report.MainCondition] puts in
+// front unless the step has a zone.
+func (o *Outcome) explain(err error) condition.Condition {
+	if o.Zone != "" {
+		return ReasonOf(err)
+	}
+	return reasonAbout(o.Ref.Name, err)
 }
 
 // callWithRecover calls part, and converts a panic to an error.
@@ -164,6 +174,7 @@ func (r runner) RunOne(ctx context.Context, ref topology.Ref, effect diff.Effect
 	out := Outcome{Ref: ref, Effect: effect}
 	var requests awsapi.Requests
 	err := r.runPart(awsapi.WithRequests(ctx, &requests), &out, func(ctx context.Context) error { return work(ctx, &out) })
+
 	out.Requests, out.RequestCount = requests.All()
 	out.Acted = out.RequestCount > 0
 	out.setState(err)

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
@@ -20,34 +21,44 @@ func (e *executor) stopCluster(ctx context.Context) Report {
 		report.Repairs = append(report.Repairs, repaired.repairs...)
 	}
 
+	// The groups stop in parallel. The first to get there runs the check or takes the snapshots for all.
 	var admitted, snapshotted once
 	plan := e.newPlanRun(repaired)
 	plan.stopGroup = func(ctx context.Context, change diff.Change, out *Outcome) error {
-		if err := admitted.Do(func() error { return e.execute(ctx, "stop", stop.Admit(e.in.Cluster), out) }); err != nil {
+		admit := func() error { return e.execute(ctx, "stop", stop.Admit(e.in.Cluster), out) }
+		if err := admitted.Do(admit); err != nil {
 			return err
 		}
+
 		if group, _ := change.Have.(topology.AutoScalingGroup); !group.Role.RunsWorkloads() {
-			if err := snapshotted.Do(func() error { return e.snapshotBeforeStop(ctx, out) }); err != nil {
+			snapshot := func() error { return e.snapshotBeforeStop(ctx, out) }
+			if err := snapshotted.Do(snapshot); err != nil {
 				return err
 			}
 		}
-		return e.execute(e.withPermits(ctx, disruption.Stop, disruption.Finish), "stop", stop.Next(e.in.Cluster, change), out)
+
+		stopCtx := e.withPermits(ctx, disruption.Stop, disruption.Finish)
+		return e.execute(stopCtx, "stop", stop.Next(e.in.Cluster, change), out)
 	}
 
 	report.Outcomes = plan.runSteps(ctx, e.in.Steps)
 	return report
 }
 
+// snapshotBeforeStop takes the snapshots of etcd that precede the stop of the control plane.
 func (e *executor) snapshotBeforeStop(ctx context.Context, out *Outcome) (err error) {
 	var current health.ControlPlane
 	var snapshots actual.Snapshots
 	if stop.HasRunningControlPlane(e.in.Cluster) {
-		if current, err = e.gate.Observe(ctx); err != nil {
-			return err
+		current, err = e.gate.Observe(ctx)
+		if err != nil {
+			return fmt.Errorf("prepare the snapshots before the stop: %w", err)
 		}
-		if snapshots, err = e.reader.Snapshots(ctx); err != nil {
-			return err
+		snapshots, err = e.reader.Snapshots(ctx)
+		if err != nil {
+			return fmt.Errorf("prepare the snapshots before the stop: %w", err)
 		}
 	}
+
 	return e.execute(ctx, "stop", stop.BeforeControlPlane(current, snapshots), out)
 }

@@ -15,6 +15,7 @@ import (
 // no kind for them.
 const kindInstance topology.Kind = "instance"
 
+// tearDown deletes the cluster's resources, and terminates the instances that belong to none of its groups.
 func (e *executor) tearDown(ctx context.Context) (report Report) {
 	plan := e.in.Plan
 	ctx = e.withPermits(ctx, disruption.Teardown, disruption.Start)
@@ -30,8 +31,9 @@ func (e *executor) tearDown(ctx context.Context) (report Report) {
 		terminate := func(ctx context.Context, out *Outcome) error {
 			return e.execute(ctx, "teardown", action.Do(orphan), out)
 		}
-		report.Outcomes = append(report.Outcomes,
-			steps.RunOne(ctx, topology.Ref{Kind: kindInstance, Name: orphan.Instance}, diff.Delete, terminate))
+		ref := topology.Ref{Kind: kindInstance, Name: orphan.Instance}
+		outcome := steps.RunOne(ctx, ref, diff.Delete, terminate)
+		report.Outcomes = append(report.Outcomes, outcome)
 	}
 
 	if report.State() == Done && len(plan.Instances) > 0 {

@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -43,6 +42,7 @@ func (e *executor) verifyTemplates(ctx context.Context) (repairs []Repair) {
 	return repairs
 }
 
+// verifyTemplate asks about one group. A lasting refusal is an answer, and not an error.
 func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, version string) error {
 	accepted := e.in.MarksOf(group).RolledFrom
 	accepted.Accepted = version
@@ -51,14 +51,16 @@ func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, versi
 		action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: accepted},
 	)
 
-	err := e.execute(e.withPermits(ctx, disruption.Recovery, disruption.Finish), "rollout", verify, &Outcome{Ref: group})
+	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
+	err := e.execute(ctx, "rollout", verify, &Outcome{Ref: group})
 	switch {
 	case err == nil:
 		e.refusals[group] = ""
 	case !resource.IsTemplateRefused(err):
 		return err
 	case e.mayRefusalEnd(group, err):
-		return condition.Wait(condition.Of(condition.NotShownYet, "what", "all that it needs ("+awsapi.Explain(err)+")"))
+		wait := resource.NotVisibleYet("a resource that the template needs")
+		return condition.Wait(wait.Suffix(" (" + resource.ExplainRefusal(err) + ")"))
 	default:
 		e.refusals[group] = resource.ExplainRefusal(err)
 	}
@@ -66,32 +68,33 @@ func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, versi
 }
 
 // withAnswer returns the group with what Auto Scaling has said of its launch template in this reconcile.
-func (e *executor) withAnswer(g input.Group) input.Group {
-	if refusal, hasAnswered := e.refusals[g.Ref]; hasAnswered {
-		g.Unaccepted = refusal != ""
-		g.Refusal = refusal
+func (e *executor) withAnswer(group input.Group) input.Group {
+	if refusal, hasAnswered := e.refusals[group.Ref]; hasAnswered {
+		group.Unaccepted = refusal != ""
+		group.Refusal = refusal
 	}
-	return g
+	return group
 }
 
 // mayRefusalEnd reports whether a new template may be refused only because a resource that it names has not propagated, or because
 // the group still has its old instance types.
 func (e *executor) mayRefusalEnd(group topology.Ref, refusal error) bool {
-	if e.in.MarksOf(group).Halt.IsSet() || e.in.At.Sub(e.in.Limits.Groups[group].WrittenAt) >= creation.MaxLag {
+	templateAge := e.in.At.Sub(e.in.Limits.Groups[group].WrittenAt)
+	if e.in.MarksOf(group).Halt.IsSet() || templateAge >= creation.MaxLag {
 		return false
 	}
 	return resource.IsPropagating(refusal) || e.in.Plan.Change(group).Has("mixed")
 }
 
 // rollBackTemplate writes the last launch template version that had a validated node as a new one.
-func (e *executor) rollBackTemplate(ctx context.Context, g input.Group, out *Outcome) error {
+func (e *executor) rollBackTemplate(ctx context.Context, group input.Group, out *Outcome) error {
 	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
-	halt := g.Marks.Halt
-	good := cmp.Or(halt.LastGoodVersion, g.Marks.RolledFrom.Version)
+	halt := group.Marks.Halt
+	good := cmp.Or(halt.LastGoodVersion, group.Marks.RolledFrom.Version)
 
-	err := e.do(ctx, action.CopyTemplate{Group: g.Ref.Name, Version: good}, out)
+	err := e.do(ctx, action.CopyTemplate{Group: group.Ref.Name, Version: good}, out)
 	if errors.Is(err, resource.ErrNoWayBack) {
-		return e.do(ctx, markNoWayBack(g), out)
+		return e.do(ctx, markNoWayBack(group), out)
 	}
 	if err != nil {
 		return err
@@ -101,31 +104,34 @@ func (e *executor) rollBackTemplate(ctx context.Context, g input.Group, out *Out
 		return nil
 	}
 	halt.Count++
-	return e.do(ctx, action.Mark{Group: g.Ref.Name, Key: topology.TagHalted, Value: halt}, out)
+	return e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: halt}, out)
 }
 
 // abandonRollback gives a group its failed template again, because AWS refuses the earlier one. That is what Git has, and it may
 // at least launch.
-func (e *executor) abandonRollback(ctx context.Context, g input.Group, out *Outcome) error {
-	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
+func (e *executor) abandonRollback(ctx context.Context, group input.Group, out *Outcome) error {
+	// Later statuses only say that the earlier version cannot be launched: the halt's tag has no room for AWS's reason.
+	e.in.Log.Warn("abandoning the rollback", "group", group.Ref.Name, "version", group.Version, "reason", group.Refusal)
 
-	err := e.do(ctx, action.CopyTemplate{Group: g.Ref.Name, Version: g.Marks.Halt.Version}, out)
+	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
+	err := e.do(ctx, action.CopyTemplate{Group: group.Ref.Name, Version: group.Marks.Halt.Version}, out)
 	if err != nil && !errors.Is(err, resource.ErrNoWayBack) {
 		return err
 	}
-	return e.do(ctx, markNoWayBack(g), out)
+	return e.do(ctx, markNoWayBack(group), out)
 }
 
-func markNoWayBack(g input.Group) action.Mark {
-	halt := g.Marks.Halt
+// markNoWayBack returns the action which records that the group cannot be rolled back.
+func markNoWayBack(group input.Group) action.Mark {
+	halt := group.Marks.Halt
 	if !halt.IsSet() {
-		from := g.Marks.RolledFrom
+		from := group.Marks.RolledFrom
 		from.Irreversible = true
-		return action.Mark{Group: g.Ref.Name, Key: topology.TagRolledFrom, Value: from}
+		return action.Mark{Group: group.Ref.Name, Key: topology.TagRolledFrom, Value: from}
 	}
 
 	halt.Refused = halt.LastGoodVersion
 	halt.LastGoodVersion = ""
 	halt.Irreversible = true
-	return action.Mark{Group: g.Ref.Name, Key: topology.TagHalted, Value: halt}
+	return action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: halt}
 }
