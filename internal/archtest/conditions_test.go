@@ -104,6 +104,7 @@ var mayInspectMessages = map[string]string{
 	"actual/reader.go":                   "Auto Scaling says only in its description that an activity is a launch",
 	"cmd/quorate/check.go":               "it does not print the same line twice",
 	"internal/awsapi/errors.go":          "it classifies AWS's errors",
+	"internal/awsapi/failedcall.go":      "it finds the text that was wrapped around the SDK's error",
 	"internal/awsapi/explain.go":         "it renders AWS's errors",
 	"apply/preflight/launches.go":        "EC2 names what it refused only in its message",
 	"desired/rendering/proxy.go":         "kops reports a missing checksum as text",
@@ -190,7 +191,7 @@ func (s messageVariables) isMessage(e ast.Expr) bool {
 		if !is {
 			return false
 		}
-		if s.isMessage(f) || slices.Contains([]string{"Error", "Explain", "ExplainLaunchFailure", "WithRemedy"}, f.Sel.Name) {
+		if s.isMessage(f) || slices.Contains([]string{"Error", "Explain", "ExplainLaunchFailure", "Message", "WithRemedy"}, f.Sel.Name) {
 			return true
 		}
 		if f.Sel.Name == "Describe" && len(e.Args) == 0 { // with arguments, it reads from AWS
