@@ -252,6 +252,10 @@ func (done Repair) withError(err error) Repair {
 	}
 
 	wait, waits := errors.AsType[*condition.WaitError](err)
+	if !waits && !awsapi.IsTransient(err) {
+		done.Err = err
+	}
+
 	switch {
 	case waits && !done.Reason.IsSet():
 		done.Reason = wait.Reason
@@ -259,10 +263,9 @@ func (done Repair) withError(err error) Repair {
 		done.Reason = wait.Reason.WithSubject(done.Group).Prefix(done.Reason.String() + "; ")
 	case waits:
 		done.Reason = done.Reason.Suffix("; " + wait.Reason.String())
-	case awsapi.IsTransient(err):
-		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
+	case !done.Reason.IsSet():
+		done.Reason = ReasonOf(err)
 	default:
-		done.Err = err
 		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
 	}
 	return done

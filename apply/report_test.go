@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -32,5 +33,18 @@ func TestReportListsItsWaitReasons(t *testing.T) {
 	}
 	if d := cmp.Diff([]string{"VolumeKept ", "NotShownYet vpc/a", "NodeNotJoined "}, got); d != "" {
 		t.Errorf("waits (-want +got):\n%s", d)
+	}
+}
+
+// Clearing a group's marks has no reason of its own.
+func TestAFailedRepairWithoutAReasonReportsItsError(t *testing.T) {
+	silent := Repair{Advice: action.Advice{Verb: action.VerbClearMarks}}
+	report := Report{Repairs: []Repair{silent.withError(errors.New("remove the tags: no route"))}}
+
+	if got := report.MainCondition(); !got.IsSet() || got.String() != "remove the tags: no route" {
+		t.Errorf("MainCondition() = %q with the code %q, want the error", got, got.Code)
+	}
+	if got := report.State(); got != Failed {
+		t.Errorf("State() = %s, want %s", got, Failed)
 	}
 }
