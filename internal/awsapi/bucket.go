@@ -22,7 +22,7 @@ func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, e
 		}
 	}
 	if err != nil {
-		return "", fmt.Errorf("find the region of bucket %s: %w", bucket, err)
+		return "", fmt.Errorf("find the region of s3://%s: %w", bucket, err)
 	}
 
 	if location.LocationConstraint == types.BucketLocationConstraintEu {
@@ -50,5 +50,8 @@ func IsPolicyPublic(out *s3.GetBucketPolicyStatusOutput, err error) (bool, error
 	if Code(err) == "NoSuchBucketPolicy" {
 		return false, nil
 	}
-	return err == nil && out.PolicyStatus != nil && aws.ToBool(out.PolicyStatus.IsPublic), err
+	if err != nil {
+		return false, err
+	}
+	return out.PolicyStatus != nil && aws.ToBool(out.PolicyStatus.IsPublic), nil
 }

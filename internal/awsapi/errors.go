@@ -20,6 +20,16 @@ func Code(err error) string {
 	return api.ErrorCode()
 }
 
+// Message returns AWS's own message, or "" if the error did not come from AWS. Classify errors by it, and not by their whole text,
+// which includes the names of resources and whatever callers have wrapped around it.
+func Message(err error) string {
+	api, ok := errors.AsType[smithy.APIError](err)
+	if !ok {
+		return ""
+	}
+	return api.ErrorMessage()
+}
+
 var serverCodes = codeSet("InternalError", "InternalFailure", "InternalServerError", "ServiceUnavailable", "Unavailable")
 
 func codeSet(list ...string) map[string]bool {
@@ -55,7 +65,7 @@ func IsNotFound(err error) bool {
 	switch {
 	case notFoundCodes[code], strings.HasSuffix(code, ".NotFound"), strings.HasSuffix(code, "NotFoundException"):
 		return true
-	case code == "ValidationError" && notFoundMessage.MatchString(err.Error()):
+	case code == "ValidationError" && notFoundMessage.MatchString(Message(err)):
 		return true
 	}
 	return isInvalidChangeBatch(err, "but it was not found")
@@ -65,7 +75,12 @@ func IsNotFound(err error) bool {
 // codes for these reasons, and puts the message in either of two fields.
 func isInvalidChangeBatch(err error, reason string) bool {
 	batchErr, ok := errors.AsType[*types.InvalidChangeBatch](err)
-	return ok && strings.Contains(strings.Join(append(batchErr.Messages, batchErr.ErrorMessage()), " "), reason)
+	if !ok {
+		return false
+	}
+
+	messages := append(slices.Clone(batchErr.Messages), batchErr.ErrorMessage())
+	return strings.Contains(strings.Join(messages, " "), reason)
 }
 
 var existsCodes = codeSet("EntityAlreadyExists", "AlreadyExists", "InvalidGroup.Duplicate", "InvalidKeyPair.Duplicate",
@@ -79,25 +94,27 @@ func IsAlreadyExists(err error) bool {
 	return existsCodes[Code(err)] || isInvalidChangeBatch(err, "but it already exists")
 }
 
-var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse", "InvalidIPAddress.InUse",
-	"ScalingActivityInProgress", "ResourceContention", "IncorrectState", "IncorrectInstanceState", "InvalidState", "OperationNotPermitted",
-	"IncorrectModificationState", "VolumeModificationRateExceeded", "AuthFailure.InUse",
+var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse",
+	"InvalidIPAddress.InUse", "ScalingActivityInProgress", "ResourceContention", "IncorrectState", "IncorrectInstanceState", "InvalidState",
+	"OperationNotPermitted", "IncorrectModificationState", "VolumeModificationRateExceeded", "AuthFailure.InUse",
 	"AWS.SimpleQueueService.QueueDeletedRecently", "QueueDeletedRecently", "ConcurrentModificationException",
 	"ConditionalRequestConflict", "OperationAborted")
 
+type operationAndCode struct{ operation, code string }
+
 // busyOverrides has the result of [IsResourceBusy] for the pairs of operation and error code that deviate from busyCodes.
-var busyOverrides = map[[2]string]bool{
+var busyOverrides = map[operationAndCode]bool{
 	// The address still belongs to a NAT gateway, which may be in the middle of its deletion.
-	{"ReleaseAddress", "AuthFailure"}: true,
+	{operation: "ReleaseAddress", code: "AuthFailure"}: true,
 	// The instance has termination protection, which a user must turn off.
-	{"TerminateInstances", "OperationNotPermitted"}: false,
+	{operation: "TerminateInstances", code: "OperationNotPermitted"}: false,
 }
 
 // IsResourceBusy reports whether the call conflicts with the current state of a resource: for example, it still has dependents, or
 // another change is in progress. Waiting, or another step of the plan, resolves such an error.
 func IsResourceBusy(err error) bool {
 	if op, ok := errors.AsType[*smithy.OperationError](err); ok {
-		if busy, overridden := busyOverrides[[2]string{op.Operation(), Code(err)}]; overridden {
+		if busy, overridden := busyOverrides[operationAndCode{operation: op.Operation(), code: Code(err)}]; overridden {
 			return busy
 		}
 	}
@@ -106,24 +123,25 @@ func IsResourceBusy(err error) bool {
 
 // propagationMessage matches how EC2 and Auto Scaling reject an instance profile or a service-linked role that IAM has only
 // just created.
-var propagationMessage = regexp.MustCompile(`(?i)invalid IAM instance profile|has no associated IAM roles|when attempting to assume role \S+/aws-service-role/`)
+var propagationMessage = regexp.MustCompile(
+	`(?i)invalid IAM instance profile|has no associated IAM roles|when attempting to assume role \S+/aws-service-role/`)
 
 // IsIAMPropagating reports whether the call failed because a change in IAM has not reached the called service yet. AWS has no error
 // code for this.
 func IsIAMPropagating(err error) bool {
 	code := Code(err)
-	return (code == "InvalidParameterValue" || code == "ValidationError") && propagationMessage.MatchString(err.Error())
+	return (code == "InvalidParameterValue" || code == "ValidationError") && propagationMessage.MatchString(Message(err))
 }
 
 // IsUnknownPrincipal reports whether IAM rejected a trust policy because a principal does not exist, or is not visible yet.
 func IsUnknownPrincipal(err error) bool {
-	return Code(err) == "MalformedPolicyDocument" && strings.Contains(err.Error(), "Invalid principal")
+	return Code(err) == "MalformedPolicyDocument" && strings.Contains(Message(err), "Invalid principal")
 }
 
 // IsDeniedByOrganizations reports whether a service control policy, rather than the caller's own policy, denied the call.
 func IsDeniedByOrganizations(err error) bool {
 	_, denied := DeniedAction(err)
-	return denied && strings.Contains(err.Error(), "service control policy")
+	return denied && strings.Contains(Message(err), "service control policy")
 }
 
 // IsDryRunSuccess reports whether EC2 says that a call with DryRun set would have succeeded.
@@ -144,10 +162,10 @@ func DeniedAction(err error) (action string, denied bool) {
 		return "", false
 	}
 
-	if match := deniedActionPattern.FindStringSubmatch(err.Error()); match != nil {
+	if match := deniedActionPattern.FindStringSubmatch(Message(err)); match != nil {
 		return match[1], true
 	}
-	if strings.Contains(err.Error(), "not authorized to use launch template") { // Auto Scaling does not say which action
+	if strings.Contains(Message(err), "not authorized to use launch template") { // Auto Scaling does not say which action
 		return "ec2:RunInstances, ec2:CreateTags or iam:PassRole", true
 	}
 	if op, ok := errors.AsType[*smithy.OperationError](err); ok {
@@ -158,18 +176,23 @@ func DeniedAction(err error) (action string, denied bool) {
 
 // iamAction returns the IAM action for an SDK service ID and operation, such as "s3:GetObject" for S3's HeadObject.
 func iamAction(service, operation string) string {
-	service = strings.TrimSuffix(strings.ToLower(strings.ReplaceAll(service, " ", "")), "v2")
+	service = strings.ToLower(strings.ReplaceAll(service, " ", ""))
+	service = strings.TrimSuffix(service, "v2")
+	if service == "eventbridge" {
+		service = "events"
+	}
+
 	switch service + ":" + operation {
 	case "s3:HeadObject":
 		operation = "GetObject"
 	case "s3:ListObjectsV2", "s3:HeadBucket":
 		operation = "ListBucket"
 	}
-	if service == "eventbridge" {
-		service = "events"
-	}
 	return service + ":" + operation
 }
+
+// applyOnlyReads are the read-only actions that the policy for planning does not grant.
+var applyOnlyReads = []string{"LookupEvents", "GetBucketVersioning", "GetLifecycleConfiguration"}
 
 // AccessDeniedRemedy returns advice on how to fix denied IAM actions. It is short enough for a commit status.
 func AccessDeniedRemedy(actions ...string) string {
@@ -179,7 +202,7 @@ func AccessDeniedRemedy(actions ...string) string {
 		switch {
 		case strings.HasPrefix(operation, "AssumeRole"), operation == "TagSession": // quorate iam-policy never grants these
 			return "check the role's ARN, its trust policy, and that the caller may assume it"
-		case IsMutating(operation), operation == "LookupEvents", operation == "GetBucketVersioning", operation == "GetLifecycleConfiguration":
+		case IsMutating(operation), slices.Contains(applyOnlyReads, operation):
 			flag = "--apply"
 		}
 	}
@@ -189,10 +212,15 @@ func AccessDeniedRemedy(actions ...string) string {
 // IsCredentialsError reports whether AWS rejected the credentials, or the SDK found none.
 func IsCredentialsError(err error) bool {
 	if Code(err) == "AuthFailure" { // EC2 also uses this code for resources of another account
-		return !strings.Contains(err.Error(), "to access the specified resource")
+		return !strings.Contains(Message(err), "to access the specified resource")
 	}
-	return slices.Contains(badCredentialCodes, Code(err)) || strings.Contains(err.Error(), "get credentials") ||
-		strings.Contains(err.Error(), "failed to refresh cached credentials")
+	if slices.Contains(badCredentialCodes, Code(err)) {
+		return true
+	}
+
+	// The SDK has no error type for a failure of its credential providers.
+	text := err.Error()
+	return strings.Contains(text, "get credentials") || strings.Contains(text, "failed to refresh cached credentials")
 }
 
 // IsLostResponse reports whether err wraps a [LostResponseError]: the call may have taken effect, and was not retried.
