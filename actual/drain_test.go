@@ -32,7 +32,7 @@ func TestADrainSaysWhatItWaitsFor(t *testing.T) {
 	began := time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
 	for _, c := range []struct {
 		node kube.Node
-		want condition.Code
+		want condition.MessageID
 	}{
 		{kube.Node{Name: "in service"}, ""},
 		{kube.Node{Name: "stuck", Draining: began}, condition.DrainBlocked},
@@ -46,8 +46,8 @@ func TestADrainSaysWhatItWaitsFor(t *testing.T) {
 		for _, d := range ReadDrains(t.Context(), budgetOfOne{}, seen, map[topology.Ref]topology.RollingUpdate{{}: {ForceAfter: time.Hour}}) {
 			got = d.Describe()
 		}
-		if got.Code != c.want {
-			t.Errorf("node %s: got %q, want %q", c.node.Name, got.Code, c.want)
+		if got.MessageID != c.want {
+			t.Errorf("node %s: got %q, want %q", c.node.Name, got.MessageID, c.want)
 		}
 		if c.want == condition.DrainBlocked && (got.Who != "Deployment/web" || !got.Until.Equal(began.Add(time.Hour))) {
 			t.Errorf("a blocked drain waits for %s until %s, want the pod's owner and the time of the forced drain", got.Who, got.Until)

@@ -29,7 +29,7 @@ func TestTwoFailedChecksRejectANewTemplate(t *testing.T) {
 	} {
 		n := input.ControlPlaneGroup{
 			Group: c.group, Instances: []actual.Instance{{ID: "i-1", Version: "2", Launched: now.Add(-time.Hour)}},
-			Problems:     []condition.Condition{{Code: condition.TargetNotHealthy}},
+			Problems:     []condition.Condition{{MessageID: condition.TargetNotHealthy}},
 			HealthChecks: []health.Check{{Result: c.etcd}, {Result: c.balancer}, {Result: c.kubelet}},
 		}
 		if got := apply.Advise(n); got.Verb != c.want {

@@ -33,7 +33,7 @@ func nodeRules(n input.ControlPlaneGroup, a action.Advice, age time.Duration) []
 		{"an unproven template is not tried twice", repairs && trial && current},
 		{"only an instance of an unproven template halts a roll, once", a.Verb == action.VerbHalt && (!trial || !current || halted)},
 		{"the template goes back after a halt, and only then", (a.Verb == action.VerbRollBackGroup) != (halted && n.Version == "7")},
-		{"only a repair terminates an instance of the good version", a.Verb == action.VerbTerminate && halted && current && a.Reason.Code != condition.NodeEnded},
+		{"only a repair terminates an instance of the good version", a.Verb == action.VerbTerminate && halted && current && !a.Reason.Is(condition.NodeEnded)},
 		{"a halt is reported until it ends", halted && !a.Reason.IsSet()},
 		{"a halt outlives the marks of a repair", halted && slices.Contains(repair.ListObsoleteMarks(n.Group), topology.TagHalted)},
 		{"the way back stays until the new instance has recovered", a.Verb == action.VerbClearMarks && !halted && (!recovered || !current)},

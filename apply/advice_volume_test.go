@@ -61,7 +61,7 @@ func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
 					t.Fatalf("%+v for %s, successor launched %s ago: %+v, want %q", h, shutDown, launched, a, want)
 				}
 				n.Volumes[2].InstanceTerminating = true
-				if a := apply.Advise(n); !a.IsEmpty() && a.Reason.Code != condition.PredecessorHasVolumes {
+				if a := apply.Advise(n); !a.IsEmpty() && !a.Reason.Is(condition.PredecessorHasVolumes) {
 					t.Fatalf("%+v: got %q while the group is still terminating the instance, want no action", h, a.Verb)
 				}
 			}

@@ -90,7 +90,7 @@ func TestWorkersNextAction(t *testing.T) {
 		facts    input.WorkerGroup
 		verb     action.Verb
 		instance string
-		code     condition.Code
+		code     condition.MessageID
 	}{
 		{"a healthy group is left alone", workerGroup(of{working, working}), "", "", ""},
 		{"an instance gets time to join", workerGroup(of{working, booting}), "", "", ""},
@@ -138,8 +138,8 @@ func TestWorkersNextAction(t *testing.T) {
 		{"without a good version it stays", workerGroup(of{overdue}, rolloutHalted, func(w *input.WorkerGroup) { w.Marks.Halt.LastGoodVersion = "" }), action.VerbWait, "", condition.RollHalted},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if a := apply.Advise(c.facts); a.Verb != c.verb || a.Instance != c.instance || a.Reason.Code != c.code {
-				t.Errorf("NextAction() = %q %q with %s (%s), want %q %q with %s", a.Verb, a.Instance, a.Reason.Code, a.Reason, c.verb, c.instance, c.code)
+			if a := apply.Advise(c.facts); a.Verb != c.verb || a.Instance != c.instance || a.Reason.MessageID != c.code {
+				t.Errorf("NextAction() = %q %q with %s (%s), want %q %q with %s", a.Verb, a.Instance, a.Reason.MessageID, a.Reason, c.verb, c.instance, c.code)
 			}
 		})
 	}

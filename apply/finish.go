@@ -41,7 +41,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 	applied := e.in.Mode.AppliesPlan() && e.in.Plan.Empty()
 	if applied && !report.Halted {
 		isReported := func(c condition.Condition) bool {
-			return c.Code == condition.GroupShort && slices.ContainsFunc(report.NotReady, c.HasSameCodeAndSubject)
+			return c.Is(condition.GroupShort) && slices.ContainsFunc(report.NotReady, c.IsSame)
 		}
 		waits := node.Ask(e.recorder, (*rollout.Tracker).WaitReasons)
 		report.NotReady = append(report.NotReady, slices.DeleteFunc(waits, isReported)...)
@@ -53,9 +53,9 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 	}
 
 	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool {
-		return c.Code == condition.RemovalHalted
+		return c.Is(condition.RemovalHalted)
 	})
-	report.Halted = report.Halted || removalHalted || report.MainCondition().Code == condition.HealthRegressed
+	report.Halted = report.Halted || removalHalted || report.MainCondition().Is(condition.HealthRegressed)
 
 	if applied && !e.in.Plan.UpgradeContinues() && report.State() == Done {
 		if e.cfg.Kubernetes == nil && e.in.SaveRollout != nil {

@@ -67,7 +67,7 @@ func TestHaltPersistsOverTimeAndAcrossUnrelatedCommits(t *testing.T) {
 	s.runUntil(s.ready)
 	s.goodVersions["2"] = true
 	s.digest = "second"
-	if err := s.runMinutes(120); condition.WaitReason(err).Code != condition.RollHalted {
+	if err := s.runMinutes(120); !condition.WaitReason(err).Is(condition.RollHalted) {
 		t.Errorf("reconcile returned %v, want a wait with RollHalted", err)
 	}
 	s.wantVersions("1", "1", "1")

@@ -23,8 +23,8 @@ type Halt struct {
 	Since time.Time
 }
 
-// haltRules names the halts that roll nothing back, by the code of their condition.
-var haltRules = map[condition.Code]string{
+// haltRules names the halts that roll nothing back, by the message of their condition.
+var haltRules = map[condition.MessageID]string{
 	condition.HealthRegressed: "health-regressed",
 	condition.RemovalHalted:   "removal-halted",
 	condition.EtcdLeaderStuck: "leader-stuck",
@@ -64,7 +64,7 @@ func (r Report) Halts() []Halt {
 func (r Report) listLastingHalts() []Halt {
 	var halts []Halt
 	add := func(group topology.Ref, reason condition.Condition) {
-		if rule, isHalt := haltRules[reason.Code]; isHalt {
+		if rule, isHalt := haltRules[reason.MessageID]; isHalt {
 			halts = append(halts, Halt{Rule: rule, Reason: reason, Group: group, Since: reason.Since})
 		}
 	}

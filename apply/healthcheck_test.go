@@ -170,7 +170,7 @@ func TestAnUnreachableLeaderStaysWhileItsNodeIsReady(t *testing.T) {
 	s := newScenario(t, "2")
 	s.silence("main", "c")
 
-	if reason := condition.WaitReason(s.runMinutes(30)); reason.Code != condition.EtcdLeaderUnreachable {
+	if reason := condition.WaitReason(s.runMinutes(30)); !reason.Is(condition.EtcdLeaderUnreachable) {
 		t.Errorf("wait reason = %s, want EtcdLeaderUnreachable", reason)
 	}
 	s.wantInService(zoneLetters...)

@@ -26,7 +26,7 @@ func unconfirmed(r *run) {
 func TestOnlyAnIrreversibleStepThatHasNotBegunWaitsForConfirmation(t *testing.T) {
 	s := newScenario(t, "2")
 	s.adjust = func(r *run) { upgradesKubernetes(r); unconfirmed(r) }
-	if err := s.runMinutes(10); condition.WaitReason(err).Code != condition.CommitUnconfirmed || len(s.zones["a"].marks) > 0 {
+	if err := s.runMinutes(10); !condition.WaitReason(err).Is(condition.CommitUnconfirmed) || len(s.zones["a"].marks) > 0 {
 		t.Errorf("reconcile returned %v, want a wait with CommitUnconfirmed and no tags\n%s", err, s.world)
 	}
 	s.wantVersions("1", "1", "1")
@@ -86,7 +86,7 @@ func TestAFailedRolloutAfterAnEtcdUpgradeOnlyHalts(t *testing.T) {
 	r.Topology, r.Want = withEtcd("3.5.1"), withEtcd("3.6.1")
 	r.Plan.Changes = append(r.Plan.Changes, diff.Change{Ref: topology.StoreFile{Path: path}.Ref(), Fields: []diff.FieldChange{{Setting: "etcdVersion"}}})
 	unconfirmed(r)
-	if err := r.start().prepareEtcdChange(t.Context(), &Outcome{}); condition.WaitReason(err).Code != condition.CommitUnconfirmed {
+	if err := r.start().prepareEtcdChange(t.Context(), &Outcome{}); !condition.WaitReason(err).Is(condition.CommitUnconfirmed) {
 		t.Fatalf("PrepareIrreversible() = %v without confirmation, want a wait with CommitUnconfirmed", err)
 	}
 	r.plan.in.ConfirmCommit = nil

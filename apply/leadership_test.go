@@ -27,7 +27,7 @@ func newStuckLeaderScenario(t *testing.T) *scenario {
 func wantLeaderStuck(t *testing.T, err error, why string) {
 	t.Helper()
 	failure, failed := errors.AsType[*condition.FailureError](err)
-	if !failed || failure.Reason.Code != condition.EtcdLeaderStuck || !strings.Contains(err.Error(), why) {
+	if !failed || !failure.Reason.Is(condition.EtcdLeaderStuck) || !strings.Contains(err.Error(), why) {
 		t.Fatalf("reconcile returned %v, want an EtcdLeaderStuck failure that contains %q", err, why)
 	}
 }
@@ -59,7 +59,7 @@ func TestTransfersBackOff(t *testing.T) {
 		if len(s.failedTransfers) > before {
 			after = append(after, s.now.Sub(first))
 		}
-		if len(after) < 3 && condition.WaitReason(err).Code != condition.HandOverFailed {
+		if len(after) < 3 && !condition.WaitReason(err).Is(condition.HandOverFailed) {
 			t.Fatalf("between attempts reconcile returned %v, want a wait with HandOverFailed", err)
 		}
 	}
@@ -72,7 +72,7 @@ func TestALeaderThatIsAlwaysElectedAgainReturnsToService(t *testing.T) {
 	s := newScenario(t, "2")
 	s.blockMidDrain()
 	s.faults = faults{etcd: func(r *etcdclient.Report) { r.Leader = "a" }}
-	if reason := condition.WaitReason(s.runMinutes(1)); reason.Code != condition.LeadershipReturned {
+	if reason := condition.WaitReason(s.runMinutes(1)); !reason.Is(condition.LeadershipReturned) {
 		t.Errorf("wait reason = %s, want LeadershipReturned", reason)
 	}
 	wantLeaderStuck(t, s.runMinutes(45), "elected again")

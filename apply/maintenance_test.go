@@ -94,7 +94,7 @@ func (w *quotaWorld) Disarm(context.Context, etcdclient.Cluster, []uint64) error
 func (w *quotaWorld) HasDirectRoute(context.Context, etcdclient.Cluster) bool { return !w.noRoute }
 
 // maintain runs one reconcile. It returns the code of the first alarm, or else the reason why maintenance was postponed.
-func (w *quotaWorld) maintain(t *testing.T, version string, policy etcd.MaintenancePolicy, change ...func(*run)) condition.Code {
+func (w *quotaWorld) maintain(t *testing.T, version string, policy etcd.MaintenancePolicy, change ...func(*run)) condition.MessageID {
 	t.Helper()
 	r := w.newRun(version, append(change, func(r *run) { r.cfg.Etcd, r.Maintenance = w, policy })...)
 	if _, err := r.Repair(t.Context()); err != nil {
@@ -107,9 +107,9 @@ func (w *quotaWorld) maintain(t *testing.T, version string, policy etcd.Maintena
 		}
 	}
 	if len(done.alarms) > 0 {
-		return done.alarms[0].Reason.Code
+		return done.alarms[0].Reason.MessageID
 	}
-	return done.Postponed.Code
+	return done.Postponed.MessageID
 }
 
 func TestMaintenance(t *testing.T) {
@@ -126,7 +126,7 @@ func TestMaintenance(t *testing.T) {
 		policy              etcd.MaintenancePolicy
 		changes             []change
 		calls               string
-		waits               condition.Code
+		waits               condition.MessageID
 	}{
 		"over the threshold, the leader is last and leads no longer": {60, 10, 0, on, nil, "b c a", ""},
 		"below the threshold":    {40, 10, 0, on, nil, "", ""},
@@ -173,7 +173,7 @@ func TestOnlyAQuotaIncreaseRollsOutWhileEtcdIsFull(t *testing.T) {
 		quota    int64
 		noRoute  bool
 		replaced int
-		waits    condition.Code
+		waits    condition.MessageID
 	}{
 		"a larger quota":      {200, false, 3, ""},
 		"another change":      {100, false, 0, condition.EtcdFull},
@@ -183,7 +183,7 @@ func TestOnlyAQuotaIncreaseRollsOutWhileEtcdIsFull(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newQuotaWorld(t, 100, 100, 0)
 			w.alarm, w.noRoute = true, c.noRoute
-			var waits condition.Code
+			var waits condition.MessageID
 			for range 60 {
 				waits = w.maintain(t, "2", etcd.MaintenancePolicy{Quotas: map[string]int64{"main": c.quota * mib}})
 				if !w.alarm && slices.ContainsFunc(zoneLetters, func(l string) bool { return w.zones[l].version == "1" }) {

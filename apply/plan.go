@@ -99,7 +99,7 @@ func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool,
 	decision := rollout.AddCapacity(rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}, step)
 
 	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
-	if len(decision.Actions) == 0 || p.readPause(ctx).Code == condition.Paused {
+	if len(decision.Actions) == 0 || p.readPause(ctx).Is(condition.Paused) {
 		return false, nil
 	}
 

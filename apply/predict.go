@@ -60,7 +60,7 @@ func PredictRepairs(in Input) (all []Repair) {
 func listRegressions(tracker *rollout.Tracker) (all []Repair) {
 	for _, wait := range tracker.WaitReasons() {
 		// GroupShort is reported separately, and Validating is not a fault.
-		if wait.Code != condition.GroupShort && wait.Code != condition.Validating {
+		if !wait.Is(condition.GroupShort, condition.Validating) {
 			all = append(all, newWait(wait))
 		}
 	}

@@ -31,7 +31,7 @@ func TestPredictWaits(t *testing.T) {
 		report.NotReady = PredictWaits(r.Cluster, report.Repairs, nil)
 		var got strings.Builder
 		for _, why := range report.WaitReasons() {
-			fmt.Fprintf(&got, "%s: %s\n", why.Code, why)
+			fmt.Fprintf(&got, "%s: %s\n", why.MessageID, why)
 		}
 		if !regexp.MustCompile(c.want).MatchString(got.String()) {
 			t.Errorf("%s: got %q, want a match for %q", name, got.String(), c.want)

@@ -16,10 +16,10 @@ import (
 )
 
 // wantAdvice runs one more repair step, and expects exactly one repair, with the given code.
-func (s *scenario) wantAdvice(code condition.Code) Repair {
+func (s *scenario) wantAdvice(code condition.MessageID) Repair {
 	s.t.Helper()
 	got := s.repairs(s.nextRun())
-	if len(got) != 1 || got[0].Reason.Code != code {
+	if len(got) != 1 || got[0].Reason.MessageID != code {
 		s.t.Fatalf("repairs = %+v, want one with %s", got, code)
 	}
 	return got[0]
@@ -86,7 +86,7 @@ func TestOneFailedHealthCheckNeverTerminatesANode(t *testing.T) {
 func TestDeadNodeIsKeptWhileTerminationIsUnsafeOrUseless(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults
-		wantCode condition.Code
+		wantCode condition.MessageID
 	}{
 		"its zone is down":                 {faults{zoneDown: true}, condition.ZoneDown},
 		"the state of its zone is unknown": {faults{failingCalls: []string{"ZoneDown"}}, condition.GroupNotJudged},
@@ -102,7 +102,7 @@ func TestDeadNodeIsKeptWhileTerminationIsUnsafeOrUseless(t *testing.T) {
 			s.faults, s.zones["b"].dead = c.faults, true
 			s.runMinutes(25)
 			got := s.repairs(s.nextRun())
-			if len(got) == 0 || got[0].Reason.Code != c.wantCode || errors.Is(got[0].Err, errRefused) != (len(c.failingCalls) > 0) {
+			if len(got) == 0 || got[0].Reason.MessageID != c.wantCode || errors.Is(got[0].Err, errRefused) != (len(c.failingCalls) > 0) {
 				t.Errorf("repairs = %+v, want %s first", got, c.wantCode)
 			}
 			s.wantTerminated()
@@ -156,7 +156,7 @@ func TestRepairDuringAPauseUsesTheOldTemplate(t *testing.T) {
 	s := newScenario(t, "2")
 	s.paused, s.zones["b"].dead = "freeze", true
 	s.runUntil(s.convergedTo("1"))
-	if err := s.runMinutes(30); condition.WaitReason(err).Code != condition.Paused {
+	if err := s.runMinutes(30); !condition.WaitReason(err).Is(condition.Paused) {
 		t.Errorf("reconcile returned %v, want a wait with Paused", err)
 	}
 	s.wantTerminated("i-2b")
@@ -218,7 +218,7 @@ func TestVolumeIsDetachedOnlyFromAnInstanceThatCannotWrite(t *testing.T) {
 }
 
 func TestEmptyGroupReportsTheCause(t *testing.T) {
-	for code, cause := range map[condition.Code]func(*scenario, *actual.Group){
+	for code, cause := range map[condition.MessageID]func(*scenario, *actual.Group){
 		condition.GroupLaunches:     func(*scenario, *actual.Group) {},
 		condition.GroupWantsNone:    func(_ *scenario, g *actual.Group) { g.Desired = 0 },
 		condition.GroupSuspended:    func(_ *scenario, g *actual.Group) { g.Suspended = true },

@@ -86,7 +86,7 @@ func TestNextZoneWaitsUntilThePreviousZoneIsFullyReady(t *testing.T) {
 			if err := s.runMinutes(10); !strings.Contains(condition.WaitReason(err).String(), "1a") {
 				t.Errorf("reconcile returned %v, want a wait for zone 1a", err)
 			}
-			if err := condition.WaitIdle(s.status(s.nextRun()).AwaitReady()); condition.WaitReason(err).Code != condition.WorkersFollow {
+			if err := condition.WaitIdle(s.status(s.nextRun()).AwaitReady()); !condition.WaitReason(err).Is(condition.WorkersFollow) {
 				t.Errorf("CheckWorkersMayRoll() = %v, want a wait with WorkersFollow", err)
 			}
 			s.wantTerminated("i-1a")
@@ -113,7 +113,7 @@ func TestRolloutRequiresAFreshSnapshotOfEachEtcdCluster(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		faults
-		wantWait condition.Code // empty for a failure
+		wantWait condition.MessageID // empty for a failure
 	}{
 		"that of main does not complete":   {snapshotStuckIn("main", actual.SnapshotPending), condition.WaitingForSnapshot},
 		"that of events does not complete": {snapshotStuckIn("events", actual.SnapshotPending), condition.WaitingForSnapshot},
@@ -124,7 +124,7 @@ func TestRolloutRequiresAFreshSnapshotOfEachEtcdCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScenario(t, "2")
 			s.faults = c.faults
-			if err := s.runMinutes(18); condition.WaitReason(err).Code != c.wantWait || errors.Is(err, errRefused) != (c.wantWait == "") {
+			if err := s.runMinutes(18); condition.WaitReason(err).MessageID != c.wantWait || errors.Is(err, errRefused) != (c.wantWait == "") {
 				t.Errorf("reconcile returned %v, want wait code %q (empty for errRefused)", err, c.wantWait)
 			}
 			if !s.convergedTo("1")() || s.zones["a"].pinned != "1" {
@@ -163,7 +163,7 @@ func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		faults
-		wantWait condition.Code
+		wantWait condition.MessageID
 	}{
 		"a budget blocks a pod":       {withPods(blockedByPDB), condition.InstanceDraining},
 		"a pod is shutting down":      {withPods(slowShutdown), condition.InstanceDraining},
@@ -177,8 +177,8 @@ func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
 			began := s.now
 			s.faults = c.faults
 			reason := condition.WaitReason(s.runMinutes(45)) // longer than both SnapshotMaxAge and ReadyWithin
-			if reason.Code != c.wantWait {
-				t.Errorf("wait code = %s (%s), want %s", reason.Code, reason, c.wantWait)
+			if reason.MessageID != c.wantWait {
+				t.Errorf("wait code = %s (%s), want %s", reason.MessageID, reason, c.wantWait)
 			}
 			if c.pods == blockedByPDB && (reason.Who != "StatefulSet/db" || !reason.Since.Equal(began)) {
 				t.Errorf("waiting for %s since %s, want the pod's owner since %s", reason.Who, reason.Since, began)
@@ -199,7 +199,7 @@ func TestStaleQuorumCheckDoesNotDeregisterAnInstance(t *testing.T) {
 			time.Sleep(awsapi.PermitTTL) // AWS throttles a call after the quorum check
 			s.zones["b"].dead = true
 		}
-		if err := s.runMinutes(1); condition.WaitReason(err).Code != condition.GivenBack {
+		if err := s.runMinutes(1); !condition.WaitReason(err).Is(condition.GivenBack) {
 			t.Errorf("reconcile returned %v, want a wait with GivenBack", err)
 		}
 		s.wantTerminated()
@@ -231,7 +231,7 @@ func TestStalePlanDoesNotReplaceTheNewInstance(t *testing.T) {
 	s := newScenario(t, "2")
 	outdated := s.nextRun()
 	s.runUntil(s.convergedTo("2"))
-	if err := s.roll(outdated, outdated.Plan.Change(groupIn("a"))); condition.WaitReason(err).Code != condition.InstanceLeft {
+	if err := s.roll(outdated, outdated.Plan.Change(groupIn("a"))); !condition.WaitReason(err).Is(condition.InstanceLeft) {
 		t.Errorf("the outdated step returned %v, want a wait with InstanceLeft", err)
 	}
 	s.wantTerminated("i-1a", "i-2b", "i-3c")

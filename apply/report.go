@@ -144,7 +144,7 @@ func (r Report) MainCondition() condition.Condition {
 		return r.Paused.Suffix("; " + r.Repairs[0].Reason.String())
 	case r.Paused.IsSet():
 		return r.Paused
-	case len(r.Repairs) > 0 && (wait.Code == condition.UpgradeGated || wait.Code == condition.EtcdGrowthGated):
+	case len(r.Repairs) > 0 && (wait.Is(condition.UpgradeGated, condition.EtcdGrowthGated)):
 		return wait.Suffix("; " + r.Repairs[0].Reason.String()) // the commit may contain the fix that the repair needs
 	case len(r.Repairs) > 0:
 		return r.Repairs[0].Reason
@@ -156,12 +156,12 @@ func (r Report) MainCondition() condition.Condition {
 
 // withWaitingFix adds to a wait for the cluster's health that the fix for it waits too, for the upgrade.
 func (r Report) withWaitingFix(wait condition.Condition) condition.Condition {
-	if wait.Code != condition.HealthPending && wait.Code != condition.HealthRegressed {
+	if !wait.Is(condition.HealthPending, condition.HealthRegressed) {
 		return wait
 	}
 
 	for _, o := range r.Outcomes {
-		if o.Reason.Code == condition.AwaitsAPIServers {
+		if o.Reason.Is(condition.AwaitsAPIServers) {
 			return wait.Suffix("; " + o.Ref.String() + ": " + o.Reason.String())
 		}
 	}
@@ -215,7 +215,7 @@ func (r Report) firstReason(s State) condition.Condition {
 			return o.Reason.WithSubject(o.Ref) // no prefix: the reason already names the zone or the resource
 		case o.Ref.Kind == topology.KindEtcdData && s == Waiting:
 			return o.Reason.WithSubject(o.Ref)
-		case o.Reason.Code == condition.CommitUnconfirmed, o.Reason.Code == condition.CommitSuperseded:
+		case o.Reason.Is(condition.CommitUnconfirmed), o.Reason.Is(condition.CommitSuperseded):
 			return o.Reason // the reason is about the commit, not about this step
 		default:
 			return o.Reason.WithSubject(o.Ref).Prefix(o.Ref.String() + ": ")
@@ -275,7 +275,7 @@ func (done Repair) withError(err error) Repair {
 
 // needsOperator reports whether the condition says that a node removal cannot continue without an operator.
 func needsOperator(c condition.Condition) bool {
-	return c.Code == condition.DrainOverdue || c.Code == condition.RemovalHalted || c.Code == condition.DrainNeedsKubernetes
+	return c.Is(condition.DrainOverdue, condition.RemovalHalted, condition.DrainNeedsKubernetes)
 }
 
 // newWait returns a repair that only reports a condition.

@@ -29,7 +29,7 @@ func TestReportListsItsWaitReasons(t *testing.T) {
 	}
 	var got []string
 	for _, wait := range report.WaitReasons() {
-		got = append(got, string(wait.Code)+" "+wait.About)
+		got = append(got, string(wait.MessageID)+" "+wait.About)
 	}
 	if d := cmp.Diff([]string{"VolumeKept ", "NotShownYet vpc/a", "NodeNotJoined "}, got); d != "" {
 		t.Errorf("waits (-want +got):\n%s", d)
@@ -42,7 +42,7 @@ func TestAFailedRepairWithoutAReasonReportsItsError(t *testing.T) {
 	report := Report{Repairs: []Repair{silent.withError(errors.New("remove the tags: no route"))}}
 
 	if got := report.MainCondition(); !got.IsSet() || got.String() != "remove the tags: no route" {
-		t.Errorf("MainCondition() = %q with the code %q, want the error", got, got.Code)
+		t.Errorf("MainCondition() = %q with the code %q, want the error", got, got.MessageID)
 	}
 	if got := report.State(); got != Failed {
 		t.Errorf("State() = %s, want %s", got, Failed)

@@ -176,7 +176,7 @@ func TestReplacementFailsIfQuorumCannotBeKept(t *testing.T) {
 	s := newScenario(t, "2")
 	s.etcd = func(r *etcdclient.Report) { r.Members = r.Members[:2] }
 	err := s.runMinutes(3)
-	if refused, is := errors.AsType[*condition.FailureError](err); !is || refused.Reason.Code != condition.QuorumWouldBeLost {
+	if refused, is := errors.AsType[*condition.FailureError](err); !is || !refused.Reason.Is(condition.QuorumWouldBeLost) {
 		t.Errorf("got %T: %v, want a FailureError with QuorumWouldBeLost", err, err)
 	}
 }

@@ -117,7 +117,7 @@ func Join(all []Condition) Condition {
 }
 
 // IsSet reports whether there is a condition, as opposed to the zero value.
-func (c Condition) IsSet() bool { return c.Code != "" }
+func (c Condition) IsSet() bool { return c.MessageID != "" }
 
 // Is reports whether the condition has one of the given messages.
 func (c Condition) Is(ids ...MessageID) bool { return slices.Contains(ids, c.MessageID) }

@@ -440,7 +440,7 @@ var (
 
 	NodeNotGivenBack = CodeControlPlaneRecovers.define("NodeNotGivenBack", message{
 		actor:       AWS,
-		text:        "a node whose replacement was cancelled is not in service again yet",
+		text:        "a node or group that was taken out of service has not been returned to it yet",
 		explanation: "The node was taken out of service to be replaced, but is needed again. Quorate is returning it to service.",
 	})
 

@@ -61,9 +61,9 @@ var (
 
 	StateUnreadable = CodeStateUnreadable.define("StateUnreadable", message{
 		actor:       Operator,
-		text:        "no disruptive change starts, because it is unknown whether the cluster is paused: {why}",
+		text:        "no disruptive change starts, because Quorate cannot read or write its state: {why}",
 		remedy:      "let Quorate read .quorate in the state store; it continues by itself",
-		explanation: "Before each disruptive change, Quorate checks the state store for a pause.",
+		explanation: "Before each disruptive change, Quorate checks the state store for a pause, and saves the record of the rollout.",
 	})
 
 	LeaseUnreadable = CodeStateUnreadable.define("LeaseUnreadable", message{
@@ -178,12 +178,6 @@ var (
 		text:        "{changes}; the service has not planned that yet",
 		explanation: "The service is running. These manifests are not on its branch yet, or AWS has changed since its last reconcile.",
 	})
-
-	ServiceStopping = CodeLeftToNext.define("ServiceStopping", message{
-		actor:       Service,
-		text:        "the service is stopping; the work continues when it starts again",
-		explanation: "AWS calls in progress were completed first.",
-	})
 )
 
 // The code ClusterStopped, and its messages.
@@ -201,5 +195,16 @@ var (
 		actor:       Service,
 		text:        "the cluster is being stopped: workers are drained, etcd gets a snapshot, and then the API goes down",
 		explanation: "The manifests scale the control plane to zero, with quorate.dev/allow-downtime. The etcd volumes are kept.",
+	})
+)
+
+// The code ServiceStopping, and its message.
+var (
+	CodeServiceStopping = defineCode("ServiceStopping", "The service is shutting down. The next process continues its work.")
+
+	ServiceStopping = CodeServiceStopping.define("ServiceStopping", message{
+		actor:       Service,
+		text:        "the service is stopping; the work continues when it starts again",
+		explanation: "AWS calls in progress were completed first.",
 	})
 )

@@ -173,7 +173,7 @@ func (p Policy) confirmStaleRecord(record string) (Effect, condition.Condition) 
 }
 
 // apiAccessLosses are the reasons of the field changes that cut nodes or clients off from the Kubernetes API.
-var apiAccessLosses = []condition.Code{
+var apiAccessLosses = []condition.MessageID{
 	condition.APICertificateAdded,
 	condition.APICertificateRemoved,
 	condition.APIRecordGoesStale,
@@ -182,5 +182,5 @@ var apiAccessLosses = []condition.Code{
 
 // CutsAPIAccess reports whether nodes or clients lose access to the Kubernetes API when the field change is applied.
 func (f FieldChange) CutsAPIAccess() bool {
-	return f.Effect != Forbid && slices.Contains(apiAccessLosses, f.Reason.Code)
+	return f.Effect != Forbid && f.Reason.Is(apiAccessLosses...)
 }

@@ -41,7 +41,7 @@ func TestPlanReportsWhoLosesAPIAccess(t *testing.T) {
 	for name, c := range map[string]struct {
 		have, want         apiSetup
 		confirmed, refused bool
-		code               condition.Code
+		code               condition.MessageID
 	}{
 		"Route 53 to None":            {have: dns("Public", ""), want: dns("None", ""), refused: true, code: condition.APIRecordWouldGoStale},
 		"private zone to None":        {have: dns("Private", ""), want: dns("None", ""), refused: true, code: condition.APIRecordWouldGoStale},
@@ -66,10 +66,10 @@ func TestPlanReportsWhoLosesAPIAccess(t *testing.T) {
 			plan := policy.Between(c.want.build(t), c.have.build(t), nil)
 			change := plan.Change(topology.StoreFile{Path: clusterFile}.Ref())
 			reason := change.Fields[0].Reason
-			if reason.Code != c.code || strings.Contains(reason.String(), "{") {
-				t.Errorf("want reason %q without unfilled placeholders, got %q: %s", c.code, reason.Code, reason)
+			if reason.MessageID != c.code || strings.Contains(reason.String(), "{") {
+				t.Errorf("want reason %q without unfilled placeholders, got %q: %s", c.code, reason.MessageID, reason)
 			}
-			if refused := change.Effect == Forbid; refused != c.refused || refused && change.Reason.Code != c.code {
+			if refused := change.Effect == Forbid; refused != c.refused || refused && change.Reason.MessageID != c.code {
 				t.Errorf("unexpected effect %s with reason: %s", change.Effect, change.Reason)
 			}
 			losesAccess := c.code != "" && !c.refused
@@ -82,11 +82,11 @@ func TestPlanReportsWhoLosesAPIAccess(t *testing.T) {
 
 func TestTogglingTLSTerminationCutsAPIAccess(t *testing.T) {
 	passthrough, terminating := topology.Listener{Port: 443, Protocol: "TCP"}, topology.Listener{Port: 443, Protocol: "TLS"}
-	for code, fields := range map[condition.Code][]FieldChange{
+	for code, fields := range map[condition.MessageID][]FieldChange{
 		condition.APICertificateAdded:   kindRules[topology.KindListener].compare(terminating, passthrough),
 		condition.APICertificateRemoved: kindRules[topology.KindListener].compare(passthrough, terminating),
 	} {
-		if fields[0].Reason.Code != code || !fields[0].CutsAccess() {
+		if fields[0].Reason.MessageID != code || !fields[0].CutsAccess() {
 			t.Errorf("want a change with reason %s that cuts access, got %+v", code, fields)
 		}
 	}

@@ -195,7 +195,7 @@ func (p Policy) refuseUnknownSpec(plan *Plan) {
 // replaces their reason with one that says how to confirm.
 func (p Policy) confirmNetworkSwitch(fields []FieldChange) {
 	for i, f := range fields {
-		if f.Reason.Code != condition.NetworkIsCut || p.ConfirmNetwork == nil {
+		if !f.Reason.Is(condition.NetworkIsCut) || p.ConfirmNetwork == nil {
 			continue
 		}
 

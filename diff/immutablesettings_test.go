@@ -12,7 +12,7 @@ func TestGuardsCompareWithTheAppliedSpec(t *testing.T) {
 	for name, c := range map[string]struct {
 		applied, wanted, pending string
 		confirmed, sameNodes     bool
-		want                     condition.Code
+		want                     condition.MessageID
 	}{
 		"a setting of the plugin":         {applied: cilium, wanted: "spec: {networking: {cilium: {debug: true}}}"},
 		"another plugin":                  {applied: cilium, wanted: calico, want: condition.NetworkWouldBeCut},
@@ -30,9 +30,9 @@ func TestGuardsCompareWithTheAppliedSpec(t *testing.T) {
 			have := newTopology(t, old, group(topology.ControlPlane, old), topology.StoreFile{Path: clusterFile, Content: c.applied, Ownership: topology.Owned})
 			want := newTopology(t, next, group(topology.ControlPlane, next), topology.StoreFile{Path: clusterFile, Content: c.wanted, Pending: c.pending, Ownership: topology.Owned})
 			policy := Policy{ConfirmNetwork: func(from, to string) (string, bool) { return "id", c.confirmed && from == "cilium" && to == "calico" }}
-			var got condition.Code
+			var got condition.MessageID
 			for _, refused := range policy.Between(want, have, nil).Forbidden() {
-				got = refused.Reason.Code
+				got = refused.Reason.MessageID
 			}
 			if got != c.want {
 				t.Errorf("refusal = %q, want %q", got, c.want)

@@ -28,7 +28,7 @@ func checkVersionSkew(want, have string) condition.Condition {
 // allowUnlaunchedRevert lifts the ban on a Kubernetes downgrade if unlaunched is set, which means that no API server was ever
 // launched with the newer version.
 func (c *Change) allowUnlaunchedRevert(unlaunched bool) {
-	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Code == condition.KubernetesDowngrade })
+	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Is(condition.KubernetesDowngrade) })
 	if !unlaunched || i < 0 {
 		return
 	}

@@ -306,7 +306,7 @@ func (p Policy) allowVacatedGroup(plan *Plan, change *Change, have topology.Topo
 		return
 	}
 
-	switch change.Reason.Code {
+	switch change.Reason.MessageID {
 	case condition.ControlPlaneMoves:
 		hasOtherForbiddenField := slices.ContainsFunc(change.Fields, func(f FieldChange) bool {
 			return f.Effect == Forbid && f.Path != "subnets"

@@ -59,7 +59,7 @@ func TestEtcdMemberReplacementIsPlannedOrRefused(t *testing.T) {
 	for name, tc := range map[string]struct {
 		edit     func(want, have *controlPlaneFixture, p *Policy)
 		replaced []string
-		refused  condition.Code
+		refused  condition.MessageID
 	}{
 		"another subnet": {edit: func(want, _ *controlPlaneFixture, _ *Policy) { want.moveThirdNode("c") }, replaced: []string{"c.events", "c.main"}},
 		"another group":  {edit: func(want, _ *controlPlaneFixture, _ *Policy) { want.moveThirdNode("d") }, replaced: []string{"c.events", "c.main"}},
@@ -112,9 +112,9 @@ func TestEtcdMemberReplacementIsPlannedOrRefused(t *testing.T) {
 					replaced = append(replaced, c.Ref.Name)
 				}
 			}
-			var refused condition.Code
+			var refused condition.MessageID
 			if forbidden := plan.Forbidden(); len(forbidden) > 0 {
-				refused = forbidden[0].Reason.Code
+				refused = forbidden[0].Reason.MessageID
 			}
 			if !slices.Equal(replaced, tc.replaced) || refused != tc.refused {
 				t.Errorf("it replaces %v, and refuses with %q; want %v and %q", replaced, refused, tc.replaced, tc.refused)

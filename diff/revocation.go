@@ -25,7 +25,7 @@ func (p *Plan) markRevocations(want topology.Topology, instances []topology.Inst
 
 		// Clients need a rule that has moved until they have moved too, unless the user has asked to remove it.
 		moved := hasMoved(rule, wanted)
-		isRemovalRequested := c.Reason.Code == condition.UnmanagedRemovalRequested
+		isRemovalRequested := c.Reason.Is(condition.UnmanagedRemovalRequested)
 		isNeededByClients := moved && !isRemovalRequested
 		p.Changes[i].Revokes = !isNeededByClients && !isUsedByNodes(rule, wanted, instances)
 

@@ -162,7 +162,7 @@ func (p Plan) scaleInRisk(c Change) Risk {
 	case topology.ScalingPolicy:
 		group = want.Group
 	case topology.AutoScalingGroup:
-		changesShare := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Code == condition.SpotShareChanged })
+		changesShare := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Is(condition.SpotShareChanged) })
 		if c.ShortensLifetime() || changesShare {
 			group = c.Ref
 		}
@@ -211,7 +211,7 @@ func (c Change) Destroys() bool {
 
 // CutsAccess reports whether the field detaches a load balancer, removes a permission, or cuts access to the API.
 func (f FieldChange) CutsAccess() bool {
-	return f.Reason.Code == condition.LoadBalancerDetached || f.Reason.Code == condition.PermissionRemoved || f.CutsAPIAccess()
+	return f.Reason.Is(condition.LoadBalancerDetached, condition.PermissionRemoved) || f.CutsAPIAccess()
 }
 
 // baseRisk returns the risk of the change on its own, without the rest of the plan. hasControlPlane says whether the cluster

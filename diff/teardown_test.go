@@ -36,7 +36,7 @@ func TestCanceledTeardownReportsWhatHappensToVolumes(t *testing.T) {
 	plan := Policy{}.Between(newTopology(t, volume(), lost), newTopology(t, retired), nil)
 	got := map[topology.Ref]string{}
 	for _, c := range plan.Changes {
-		got[c.Ref] = c.Effect.String() + ": " + string(c.Reason.Code)
+		got[c.Ref] = c.Effect.String() + ": " + string(c.Reason.MessageID)
 	}
 	want := map[topology.Ref]string{volume().Ref(): "in-place: DeletionTakenBack", lost.Ref(): "create: VolumeRecreated"}
 	if d := cmp.Diff(want, got); d != "" {

@@ -84,7 +84,7 @@ func (w *auditWriter) writeAuditLog(ctx context.Context, cluster string, write f
 	limited, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	if err := write(limited); err != nil && ctx.Err() == nil {
-		w.log.Warn("cannot push the audit log; trying again later", "cluster", cluster, "error", err, "code", condition.AuditLogNotPushed)
+		w.log.Warn("cannot push the audit log; trying again later", "cluster", cluster, "error", err, "code", condition.CodeAuditLogNotPushed)
 	}
 }
 
@@ -168,7 +168,7 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 	}
 
 	why := result.Status.SyncReason()
-	deletionRefused := why.Code == condition.DeletionBlocked && !result.Report.Acted()
+	deletionRefused := why.Is(condition.DeletionBlocked) && !result.Report.Acted()
 	switch {
 	case (refused && !changed) || deletionRefused:
 		record.Result = audit.Refused

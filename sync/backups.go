@@ -154,8 +154,8 @@ func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report
 		worst = max(worst, slices.Index(bestToWorst, outcome))
 
 		// A new cluster has no backup until its first node has booted.
-		isNew := problem.Code == condition.BackupMissing && latest.Outcome == ""
-		if !isNew && (!report.problem.IsSet() || problem.Code == condition.BackupCorrupt) {
+		isNew := problem.Is(condition.BackupMissing) && latest.Outcome == ""
+		if !isNew && (!report.problem.IsSet() || problem.Is(condition.BackupCorrupt)) {
 			report.problem = problem
 		}
 
@@ -177,8 +177,7 @@ func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report
 // reportBackups posts the status quorate/backups/CLUSTER on the head when the result changes. A problem is posted again on each
 // new head. When the problem changes, the cluster is also reconciled.
 func (c *controller) reportBackups(ctx context.Context, cluster string, previous, current backupReport) {
-	code := current.problem.Code
-	problemChanged := previous.problem.Code != code
+	problemChanged := !previous.problem.Is(current.problem.MessageID)
 	if problemChanged {
 		c.enqueueByName(ctx, cluster, schedule.Retry) // a change that the backups block need not wait for the next drift check
 	}
@@ -196,7 +195,7 @@ func (c *controller) reportBackups(ctx context.Context, cluster string, previous
 		Description: "the latest backups that were verified can be restored",
 	}
 	switch {
-	case code == condition.BackupUnverified || code == condition.BackupsUnknown:
+	case current.problem.Code == condition.CodeBackupUnverified:
 		status.State = commitstatus.Error
 		status.Description = commitstatus.Describe(current.problem)
 	case current.problem.IsSet():

@@ -474,7 +474,7 @@ func (c *controller) logResult(
 		"text", reported.description(),
 	}
 	if wasCutShort(ctx, result) {
-		c.cfg.Log.Info("reconciled", append(attrs, "code", condition.ServiceStopping)...)
+		c.cfg.Log.Info("reconciled", append(attrs, "code", condition.CodeServiceStopping)...)
 		return
 	}
 

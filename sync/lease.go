@@ -99,7 +99,7 @@ func explainLeaseError(ctx context.Context, err error) error {
 
 	// The remedy of ServiceConflict is so long that a commit status has no room for the prefix.
 	why := apply.ReasonOf(err)
-	if why.Code == condition.ServiceConflict {
+	if why.Is(condition.ServiceConflict) {
 		return err
 	}
 	return condition.Fail(why.Prefix("nothing is changed without the cluster's lease: "))

@@ -56,7 +56,7 @@ func TestAnOlderCommitNeverUndoesANewerOne(t *testing.T) {
 		before  []lease.Claim // the earlier holders of the lease
 		follows gitrepo.Config
 		commit  string
-		want    condition.Code
+		want    condition.MessageID
 	}{
 		"a newer commit takes over":              {[]lease.Claim{byOther(older)}, main, newer, ""},
 		"a service that has not polled waits":    {[]lease.Claim{byOther(newer)}, main, older, condition.CommitOvertaken},
@@ -84,9 +84,9 @@ func TestAnOlderCommitNeverUndoesANewerOne(t *testing.T) {
 			})
 			defer term.End(t.Context())
 
-			var got condition.Code
+			var got condition.MessageID
 			if held, err := r.leases.acquireLease(t.Context(), cluster, c.commit); err != nil {
-				got = apply.ReasonOf(err).Code
+				got = apply.ReasonOf(err).MessageID
 			} else {
 				defer held.Release(t.Context())
 			}

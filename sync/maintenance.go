@@ -80,7 +80,7 @@ func (c *controller) trackMaintenance(managed *managedCluster, cluster desired.C
 		)
 	}
 
-	if why := maintenance.Postponed; why.IsSet() && !why.HasSameCodeAndSubject(managed.postponed) {
+	if why := maintenance.Postponed; why.IsSet() && !why.IsSame(managed.postponed) {
 		c.cfg.Log.Info("etcd maintenance postponed", "cluster", cluster.Name, "reason", why.String(), "code", why.Code)
 	}
 	managed.postponed = maintenance.Postponed

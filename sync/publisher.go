@@ -229,7 +229,7 @@ func (p *publisher) setPolled(err error) {
 // setVerdict notifies the problems of the repository as a whole. If the head is refused, each cluster's status says so.
 func (p *publisher) setVerdict(ctx context.Context, verdict headVerdict) {
 	p.mu.Lock()
-	hasChanged := p.refusal.Code != verdict.refused.Code
+	hasChanged := !p.refusal.Is(verdict.refused.MessageID)
 	p.refusal = verdict.refused
 	p.mu.Unlock()
 	if hasChanged {
@@ -359,13 +359,13 @@ func (s *Service) storeStatus(ctx context.Context, cluster desired.Cluster, doc 
 // and worker nodes that are starting, so that an unchanged cluster causes no write.
 func statusFingerprint(s status.Status) string {
 	var key strings.Builder
-	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Health.State, s.Health.Starting)
+	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Operation.HaltedBy, s.Health.State, s.Health.Starting)
 
-	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.Code, c.About) }
+	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.MessageID, c.About) }
 	add(s.SyncReason())
 	add(s.Health.WorstFinding())
 	for _, c := range s.Health.Pending {
-		if c.Code == condition.ControlPlaneNodeDown {
+		if c.Is(condition.ControlPlaneNodeDown) {
 			add(c)
 		}
 	}

@@ -33,7 +33,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	cluster := t.cluster
 	began := time.Now()
 	result := r.reconcileWithClaims(ctx, t)
-	hadLease := result.Mode != input.ModePlanOnly || result.Hold.Code == condition.PlanUnconfirmed
+	hadLease := result.Mode != input.ModePlanOnly || result.Hold.Is(condition.PlanUnconfirmed)
 
 	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(cluster)
 	isHeldByOther := errors.Is(result.Err, lease.ErrHeld)
@@ -54,6 +54,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	}
 
 	r.rollouts.updateRollout(ctx, t, result)
+	result.Status.Operation.HaltedBy = r.rollouts.tracker.FindHaltedCommit(result.Status)
 	if t.monitorOnly {
 		r.rollouts.endRemovedRollouts(t.commit, func(name string) bool { return name == cluster.Name })
 	}

@@ -16,10 +16,10 @@ import (
 func TestOnlyTheHeadOfAReachableRepositoryIsConfirmed(t *testing.T) {
 	commits := newTwoCommits(t)
 	r := commits.follow(t, gitrepo.Config{})
-	wantWait := func(commit string, want condition.Code) {
+	wantWait := func(commit string, want condition.MessageID) {
 		t.Helper()
 		err := (gitSource{repo: r}).ConfirmCommit(t.Context(), commit)
-		if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.Code != want {
+		if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.MessageID != want {
 			t.Errorf("ConfirmCommit() = %v, want a wait with %s", err, want)
 		}
 	}

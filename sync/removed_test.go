@@ -53,7 +53,7 @@ func TestRemovingAFolderSucceedsOnlyAfterDeletionFinished(t *testing.T) {
 		text      string
 	}{
 		"after the end":  {nil, commitstatus.Success, "deleted; 1 snapshots of its etcd volumes are kept; left to you: volume vol-9"},
-		"before the end": {[]topology.Resource{topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}}, commitstatus.Failure, "its manifest is gone before its deletion was finished: 1 resources and 0 instances…; restore the folder to finish it [DeletionUnfinished]"},
+		"before the end": {[]topology.Resource{topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}}, commitstatus.Failure, "its manifest is gone before its deletion was finished: 1 resources and 0 instances…; restore the folder to finish it [ManifestGone]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -48,7 +48,7 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 	valid := manifestNamed("other.example.com")
 	for name, c := range map[string]struct {
 		folder, manifest string
-		want             condition.Code
+		want             condition.MessageID
 	}{
 		"earlier and inside":           {"east/dev", valid, condition.EarlierLacksChange},
 		"earlier and outside":          {"west/dev", valid, condition.EarlierUnmanaged},
@@ -68,7 +68,7 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 				Commit:  env.branch.head.Hash,
 				Risk:    diff.RiskQuorum,
 			})
-			if got.Reason.Code != c.want || (got.Answer == rules.Proceed) != (c.want == "") {
+			if got.Reason.MessageID != c.want || (got.Answer == rules.Proceed) != (c.want == "") {
 				t.Errorf("decision = %s: %s, want the code %q", got.Answer, got.Reason, c.want)
 			}
 		})

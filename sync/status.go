@@ -67,7 +67,7 @@ type waitState struct {
 // updated returns the state after another reconcile has ended. The start time is reset if the reason has changed.
 func (w waitState) updated(current status.Status, now time.Time) waitState {
 	why := current.SyncReason()
-	if w.since.IsZero() || !why.HasSameCodeAndSubject(w.reason) {
+	if w.since.IsZero() || !why.IsSame(w.reason) {
 		return waitState{reason: why, since: now}
 	}
 	return w

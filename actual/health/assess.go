@@ -20,6 +20,11 @@ func Assess(seen actual.Observation, settings Settings, previous Report) Report 
 }
 
 func assess(observed evidence, previous Report) Report {
+	// Only a reconcile asks AWS about zones. Without this, the cause of an outage would vanish with every probe.
+	if observed.ZonesUnread {
+		observed.DownZones = previous.downZones
+	}
+
 	a := &assessment{
 		evidence:   observed,
 		previous:   previous,
@@ -117,6 +122,7 @@ func (a *assessment) buildReport() Report {
 		workingCounts:  a.countWorking(),
 		expectsWorker:  a.expectsWorker(),
 		shortSince:     a.shortSince,
+		downZones:      a.DownZones,
 	}
 
 	report.Findings = a.findings[report.State]
@@ -285,11 +291,8 @@ func (a *assessment) checkEtcd() {
 			why := printable.Count(etcd.LostVolumes, "volume is", "volumes are") + " deleted, so only a restore helps"
 			cluster := a.Groups[0].Tags[topology.TagCluster]
 			a.addQuorumLoss(etcd, why, runFirst("quorate backups --cluster "+cluster))
-		case etcd.hasLostMajority():
-			why := fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are"))
-			a.addQuorumLoss(etcd, why, a.findSuspect().suggestCommand())
-		case etcd.Leaderless:
-			a.addQuorumLoss(etcd, "its members have no leader", a.findSuspect().suggestCommand())
+		case etcd.hasLostQuorum():
+			a.addQuorumLoss(etcd, a.explainQuorumLoss(etcd), a.findSuspect().suggestCommand())
 		case etcd.NoSpace:
 			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).WithSubject(subject(etcd.Name)))
 		case etcd.Unreachable != "" && !a.isSilenceExplained(etcd):
@@ -301,6 +304,24 @@ func (a *assessment) checkEtcd() {
 	if a.NoEtcdAccess {
 		a.addFinding(Unknown, noAccessFinding("etcd"))
 	}
+}
+
+// explainQuorumLoss returns the most specific cause that is known. The zones come early, because a commit status is truncated.
+func (a *assessment) explainQuorumLoss(etcd etcdEvidence) string {
+	downZones := slices.DeleteFunc(slices.Clone(etcd.AbsentZones), func(zone string) bool { return !slices.Contains(a.DownZones, zone) })
+
+	switch {
+	case len(downZones) > 0 && len(downZones) == len(etcd.AbsentZones):
+		return "AWS reports an outage in " + printable.JoinWithAnd(downZones)
+	case len(downZones) > 0:
+		return fmt.Sprintf("members are down in %s, and AWS reports an outage in %s",
+			printable.JoinWithAnd(etcd.AbsentZones), printable.JoinWithAnd(downZones))
+	case len(etcd.AbsentZones) > 0:
+		return "members are down in " + printable.JoinWithAnd(etcd.AbsentZones)
+	case etcd.hasLostMajority():
+		return fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are"))
+	}
+	return "its members have no leader"
 }
 
 func (a *assessment) addQuorumLoss(etcd etcdEvidence, why string, firstStep condition.Long) {
@@ -325,7 +346,7 @@ func runFirst(command string) condition.Long {
 
 // suggestCommand returns the command that shows why a node does not work.
 func (n nodeEvidence) suggestCommand() condition.Long {
-	if len(n.Faults) > 0 && n.Faults[0].Code == condition.VolumeMissing {
+	if len(n.Faults) > 0 && n.Faults[0].Is(condition.VolumeMissing) {
 		return runFirst("quorate plan")
 	}
 	if n.Instance == "" {
@@ -371,7 +392,8 @@ func (a *assessment) checkKubernetesAPI() {
 
 	if !a.hasWorkingNode() {
 		node := a.ControlPlane[0]
-		a.addFinding(Down, condition.Of(condition.APIDown, "why", node.Faults[0], "first", node.suggestCommand()))
+		why := fmt.Sprintf("in %s, %s", node.Zone, node.Faults[0])
+		a.addFinding(Down, condition.Of(condition.APIDown, "why", why, "first", node.suggestCommand()))
 		return
 	}
 
@@ -395,6 +417,9 @@ func (a *assessment) checkControlPlaneNodes() {
 		finding := a.explainDownNode(node)
 		if !finding.IsSet() {
 			continue
+		}
+		if slices.Contains(a.DownZones, node.Zone) {
+			finding = nodeDownFinding(node, "AWS reports an outage in that zone")
 		}
 
 		if node.Leaving.IsZero() {

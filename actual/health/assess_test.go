@@ -157,7 +157,7 @@ func describe(r Report) string {
 		parts = append(parts, "expected")
 	}
 	for _, c := range r.Findings {
-		parts = append(parts, string(c.Code))
+		parts = append(parts, string(c.MessageID))
 	}
 	parts = slices.Compact(parts)
 	if len(r.Pending) > 0 {
@@ -289,6 +289,38 @@ func TestAssess(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestTheHeadlineOfAnOutageNamesItsCause(t *testing.T) {
+	absent := func(zones ...string) change { return func(o *evidence) { o.Etcd[0].AbsentZones = zones } }
+	outage := func(zones ...string) change { return func(o *evidence) { o.DownZones = zones } }
+	probe := func(o *evidence) { o.ZonesUnread = true }
+	const lost, down = "etcd main has lost quorum: ", "the control-plane node in a is down: "
+
+	for name, c := range map[string]struct {
+		steps [][]change
+		want  string
+	}{
+		"two nodes are gone":          {[][]change{{terminate(0, 1), absent("a", "b")}}, lost + "members are down in a and b"},
+		"two zones are down":          {[][]change{{terminate(0, 1), absent("a", "b"), outage("a", "b")}}, lost + "AWS reports an outage in a and b"},
+		"a zone and a node are down":  {[][]change{{terminate(0, 1), absent("a", "b"), outage("b")}}, lost + "members are down in a and b, and AWS reports an outage in b"},
+		"all members answer":          {[][]change{{terminate(0, 1)}}, lost + "2 of 3 members are down"},
+		"one zone is down":            {[][]change{{terminate(0), outage("a")}}, down + "AWS reports an outage in that zone"},
+		"a probe follows a reconcile": {[][]change{{terminate(0), outage("a")}, {terminate(0), probe}}, down + "AWS reports an outage in that zone"},
+		"the zone has recovered":      {[][]change{{terminate(0), outage("a")}, {terminate(0)}}, down + "it has no running instance"},
+	} {
+		var report Report
+		for _, changes := range c.steps {
+			o := healthyCluster()
+			for _, change := range changes {
+				change(&o)
+			}
+			report = assess(o, report)
+		}
+		if got := report.WorstFinding().Cause(); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
 	}
 }
 

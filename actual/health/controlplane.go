@@ -169,7 +169,7 @@ func (n Node) HostsUnreachableLeader() bool {
 
 // IsNotReadyInKubernetes reports whether the node is NotReady or has not joined. It is false if Kubernetes does not answer.
 func (n Node) IsNotReadyInKubernetes() bool {
-	return n.KubeProblem.Code == condition.NodeNotReady || n.KubeProblem.Code == condition.NodeNotJoined
+	return n.KubeProblem.Is(condition.NodeNotReady, condition.NodeNotJoined)
 }
 
 // LedEtcdClusters lists the etcd clusters whose leader is on this node.

@@ -31,6 +31,10 @@ type evidence struct {
 	KubernetesError string
 	// NoKubernetesAccess and NoEtcdAccess are set if Quorate has no credentials.
 	NoKubernetesAccess, NoEtcdAccess bool
+	// DownZones are the zones of unhealthy control-plane nodes for which AWS reports an outage. ZonesUnread is set if AWS was not
+	// asked, as in a probe.
+	DownZones   []string
+	ZonesUnread bool
 	Settings
 }
 
@@ -85,6 +89,9 @@ type etcdEvidence struct {
 	LostVolumes int
 	// Down counts the voters that are known to be unhealthy.
 	Down int
+	// AbsentZones are the zones of the voters that do not answer, or have no volume. Without quorum the others are unhealthy too,
+	// but only as a consequence.
+	AbsentZones []string
 	// Unreachable is the reason why a member's health is unknown. It is empty if the health of all members is known.
 	Unreachable string
 	// HasLeader is set if a majority agrees on a leader. This is stronger evidence of quorum than the counts, in which members
@@ -105,6 +112,7 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 		Workloads:          kubernetes.Workloads,
 		NoKubernetesAccess: !kubernetes.Nodes.HasAccess,
 		NoEtcdAccess:       true,
+		ZonesUnread:        seen.Groups == nil,
 	}
 	collected.Intent = withRolloutMarks(collected.Intent, seen.State, collected.Rolling)
 	if seen.ControlPlane == nil {
@@ -121,6 +129,10 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 	}
 
 	for _, node := range plane.Nodes {
+		if seen.Groups[node.Group].ZoneDown {
+			collected.DownZones = append(collected.DownZones, node.Zone)
+		}
+
 		collected.ControlPlane = append(collected.ControlPlane, nodeEvidence{
 			Group:              node.Group,
 			Zone:               node.Zone,
@@ -182,6 +194,11 @@ func (cp ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
 	for _, member := range report.Members {
 		if member.Learner {
 			continue
+		}
+
+		isAbsent := report.Unresponsive[member.Name] || cp.lacksVolume(report.Name, member.Name)
+		if isAbsent && member.Zone != "" && !slices.Contains(etcd.AbsentZones, member.Zone) {
+			etcd.AbsentZones = append(etcd.AbsentZones, member.Zone)
 		}
 
 		etcd.Voters++

@@ -73,18 +73,18 @@ func mustStayAvailable(workload kube.Workload) bool {
 
 // addFailingWorkload adds a finding, unless its workload already has one. It replaces a pending finding of that workload.
 func (a *assessment) addFailingWorkload(finding condition.Condition) {
-	if slices.ContainsFunc(a.findings[Degraded], finding.HasSameCodeAndSubject) {
+	if slices.ContainsFunc(a.findings[Degraded], finding.IsSame) {
 		return
 	}
 
-	a.pending = slices.DeleteFunc(a.pending, finding.HasSameCodeAndSubject)
+	a.pending = slices.DeleteFunc(a.pending, finding.IsSame)
 	a.addFinding(Degraded, finding)
 }
 
 // addPendingWorkload adds a pending finding, unless its workload already has a finding of either kind.
 func (a *assessment) addPendingWorkload(finding condition.Condition) {
-	isFailing := slices.ContainsFunc(a.findings[Degraded], finding.HasSameCodeAndSubject)
-	isPending := slices.ContainsFunc(a.pending, finding.HasSameCodeAndSubject)
+	isFailing := slices.ContainsFunc(a.findings[Degraded], finding.IsSame)
+	isPending := slices.ContainsFunc(a.pending, finding.IsSame)
 	if !isFailing && !isPending {
 		a.addPending(finding)
 	}

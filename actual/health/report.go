@@ -56,6 +56,8 @@ type Report struct {
 	expectsWorker bool
 	// shortSince has, for each group with fewer working nodes than it wants, since when no new one has become Ready.
 	shortSince map[topology.Ref]time.Time
+	// downZones are the zones of control-plane nodes for which AWS last reported an outage.
+	downZones []string
 }
 
 // A Quorum counts the voting members of one etcd cluster.
@@ -82,7 +84,7 @@ func (r Report) IsSteady() bool { return r.State == Healthy && len(r.Pending) ==
 
 // OnlyLacksAccess reports whether there are findings and all of them are about missing credentials.
 func (r Report) OnlyLacksAccess() bool {
-	isOtherProblem := func(c condition.Condition) bool { return c.Code != condition.HealthNoAccess }
+	isOtherProblem := func(c condition.Condition) bool { return !c.Is(condition.HealthNoAccess) }
 	return len(r.Findings) > 0 && !slices.ContainsFunc(r.Findings, isOtherProblem)
 }
 
@@ -92,13 +94,13 @@ func (r Report) IsUnmonitored() bool { return r.Expected && r.OnlyLacksAccess() 
 // IsAboutAccess reports whether a finding is about Quorate's ability to observe the cluster rather than about the cluster
 // itself.
 func IsAboutAccess(c condition.Condition) bool {
-	return slices.Contains([]condition.Code{condition.HealthNoAccess, condition.HealthStale, condition.ClusterUnreachable}, c.Code)
+	return c.Is(condition.HealthNoAccess, condition.HealthStale, condition.ClusterUnreachable)
 }
 
 // AreAboutWorkers reports whether all findings are about single workers, which any cluster loses now and then.
 func AreAboutWorkers(findings []condition.Condition) bool {
 	return !slices.ContainsFunc(findings, func(c condition.Condition) bool {
-		return c.Code != condition.WorkerDown && c.Code != condition.WorkersMissing
+		return !c.Is(condition.WorkerDown, condition.WorkersMissing)
 	})
 }
 
@@ -117,7 +119,7 @@ func (r Report) HasSameState(other Report) bool {
 
 // HasSameFindings reports whether both reports have the same state and findings, ignoring wording and times.
 func (r Report) HasSameFindings(other Report) bool {
-	return r.HasSameState(other) && slices.EqualFunc(r.Findings, other.Findings, condition.Condition.HasSameCodeAndSubject)
+	return r.HasSameState(other) && slices.EqualFunc(r.Findings, other.Findings, condition.Condition.IsSame)
 }
 
 // Expire returns the report, or an unknown one if it is older than maxAge.
@@ -133,7 +135,7 @@ func (r Report) Expire(now time.Time, maxAge time.Duration) Report {
 
 // findSame returns the entry of list that is the same finding as c, or zero if there is none.
 func findSame(list []condition.Condition, c condition.Condition) condition.Condition {
-	if i := slices.IndexFunc(list, c.HasSameCodeAndSubject); i >= 0 {
+	if i := slices.IndexFunc(list, c.IsSame); i >= 0 {
 		return list[i]
 	}
 	return condition.Condition{}

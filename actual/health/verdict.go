@@ -26,7 +26,7 @@ func (r Report) Verdict() Verdict {
 		return VerdictHealthy
 	case r.State == Healthy:
 		return VerdictNotReady
-	case r.WorstFinding().Code == condition.ClusterStopped:
+	case r.WorstFinding().Is(condition.ClusterStopped):
 		return VerdictStopped
 	case r.State == Degraded:
 		return VerdictDegraded

@@ -54,9 +54,9 @@ func (d Decision) String() string {
 	words := listNames(d.Actions)
 	switch {
 	case d.Failure.IsSet():
-		words = append(words, "fail:"+string(d.Failure.Code))
+		words = append(words, "fail:"+string(d.Failure.MessageID))
 	case d.Wait.IsSet():
-		words = append(words, "wait:"+string(d.Wait.Code))
+		words = append(words, "wait:"+string(d.Wait.MessageID))
 	}
 	return strings.Join(words, " ")
 }

@@ -60,7 +60,7 @@ func (in Input) hasNodeOfWantedTemplate(group topology.Ref) bool {
 // RestoreMarks returns the writes of the marks that kops or an operator has deleted. It returns none in a pause, when the operator may
 // be working with kops.
 func (r Record) RestoreMarks(in input.Cluster) (writes []action.Action) {
-	if in.Paused.Code == condition.Paused {
+	if in.Paused.Is(condition.Paused) {
 		return nil
 	}
 

@@ -23,7 +23,7 @@ func TestRestoreMarks(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		events []event
-		hold   condition.Code
+		hold   condition.MessageID
 		want   int
 	}{
 		"the tags are there":          {events: []event{halt}},
@@ -34,7 +34,7 @@ func TestRestoreMarks(t *testing.T) {
 		"kops's node proves the same": {events: []event{halt, wipe, launch("c", "new"), join("c")}},
 	} {
 		c := play(t, test.events...)
-		c.in.Paused.Code = test.hold
+		c.in.Paused.MessageID = test.hold
 
 		if got := c.record.RestoreMarks(c.in); len(got) != test.want {
 			t.Errorf("%s: got %v, want %d writes", name, got, test.want)

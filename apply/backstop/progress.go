@@ -260,9 +260,9 @@ func (p *Progress) observeWaits(waits []condition.Condition, now time.Time) {
 	for _, wait := range waits {
 		p.Awaited = append(p.Awaited, wait.About)
 		if wait.NeedsPerson() {
-			blockers = append(blockers, string(wait.Code)+" "+wait.About)
+			blockers = append(blockers, string(wait.MessageID)+" "+wait.About)
 		}
-		if wait.Code == condition.WaitingForSnapshot {
+		if wait.Is(condition.WaitingForSnapshot) {
 			p.recordMilestone("snapshot "+hashValues(wait.About, wait.Args["progress"]), now)
 		}
 	}

@@ -19,7 +19,7 @@ func TestProgressMovesTheDeadline(t *testing.T) {
 	}
 	movePod := func(c *cluster) { c.pods = c.pods[1:] }
 	returnPod := func(c *cluster) { c.pods = append(c.pods, kube.Pod{Node: "a"}) }
-	waitFor := func(code condition.Code, minutes time.Duration) event {
+	waitFor := func(code condition.MessageID, minutes time.Duration) event {
 		return func(c *cluster) {
 			wait := condition.Of(code).WithPeriod(c.now, c.now.Add(minutes*time.Minute))
 			c.record.Conclude(c.in, Result{Waits: []condition.Condition{wait}})

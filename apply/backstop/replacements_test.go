@@ -35,7 +35,7 @@ func TestOneChangeReplacesANodeOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := play(t, tc.events...)
 
-			if got := c.in.Limits.Stopped[nodes]; (got.Code == condition.ReplacementLimitReached) != tc.wantStop {
+			if got := c.in.Limits.Stopped[nodes]; (got.Is(condition.ReplacementLimitReached)) != tc.wantStop {
 				t.Errorf("got %q, want a stop: %t", got, tc.wantStop)
 			}
 		})

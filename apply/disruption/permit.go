@@ -70,7 +70,7 @@ func (check PauseCheck) Allow(ctx context.Context, phase Phase) error {
 // IsPaused reports whether the error says that the cluster is paused.
 func IsPaused(err error) bool {
 	wait, ok := errors.AsType[*condition.WaitError](err)
-	return ok && wait.Reason.Code == condition.Paused
+	return ok && wait.Reason.Is(condition.Paused)
 }
 
 // asWait converts an error to a [*condition.WaitError] that does not wrap the original. A [*condition.FailureError] is returned

@@ -35,7 +35,7 @@ func TestNext(t *testing.T) {
 	alarm := func(in *Input) { in.Current.Etcd[0].NoSpace = []uint64{1} }
 	down := func(in *Input) { in.Current.Etcd[0].Members[2].Health = topology.MemberUnhealthy }
 	unknown := func(in *Input) { in.Current.Etcd[0].Members[2].Health = topology.MemberUnknown }
-	frozen := func(in *Input) { in.Policy.Hold.Code = condition.EnvironmentFrozen }
+	frozen := func(in *Input) { in.Policy.Hold.MessageID = condition.EnvironmentFrozen }
 	for name, c := range map[string]struct {
 		file, used int64
 		changes    []change
@@ -64,7 +64,7 @@ func TestNext(t *testing.T) {
 			done.Tried = append(done.Tried, task)
 		}
 		if task.Reason.IsSet() {
-			got = append(got, string(task.Reason.Code))
+			got = append(got, string(task.Reason.MessageID))
 		}
 		if strings.Join(got, ", ") != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -23,7 +23,7 @@ func repairNoSpace(in Input, etcd string, done Progress) Task {
 
 	report := in.Policy.withQuotas(in.Current.EtcdReport(etcd))
 	diagnosis := in.Policy.DiagnoseNoSpace(report)
-	raisesQuota := diagnosis.Code == condition.EtcdQuotaPending && in.replacesNodes()
+	raisesQuota := diagnosis.Is(condition.EtcdQuotaPending) && in.replacesNodes()
 
 	task := reclaimSpace(in, report, done, raisesQuota)
 	switch {
@@ -67,7 +67,7 @@ func reclaimSpace(in Input, report etcdclient.Report, done Progress, raisesQuota
 func MayReplaceReadOnly(in Input) condition.Condition {
 	for _, report := range in.Current.Etcd {
 		reason := in.Policy.DiagnoseNoSpace(report)
-		if health.BlocksAPI(report) && reason.Code != condition.EtcdQuotaPending {
+		if health.BlocksAPI(report) && !reason.Is(condition.EtcdQuotaPending) {
 			return reason
 		}
 	}
@@ -145,7 +145,7 @@ func (in Input) mayDefragmentFull(etcd, member string) condition.Condition {
 	}
 
 	verdict := quorum.Decide(cluster, func(other topology.EtcdMember) bool { return other.Name == member })
-	isOnlyTooSmall := verdict.Reason.Code == condition.QuorumWouldBeLost && len(cluster.InProgress) == 0
+	isOnlyTooSmall := verdict.Reason.Is(condition.QuorumWouldBeLost) && len(cluster.InProgress) == 0
 	if verdict.Answer == quorum.Proceed || isOnlyTooSmall {
 		return condition.Condition{}
 	}

@@ -109,7 +109,7 @@ func (r *Remover) awaitsItsWave(node kube.Node, progress kube.Progress) bool {
 	}
 
 	cause := r.cfg.Recorder.explainKept(node.Instance, progress)
-	return cause.Code != condition.HealthRegressed
+	return !cause.Is(condition.HealthRegressed)
 }
 
 // hasDrainStalled reports whether no pod has left a draining node for quorate.dev/ready-within.

@@ -303,7 +303,7 @@ func (r Replacement) pendingDrains() condition.Condition {
 	isOnlyNodeDeregistered := r.Downtime && r.findBalancerInState(health.Deregistered) != ""
 	mayCauseAPIOutage := r.Unhealthy || isOnlyNodeDeregistered
 	switch {
-	case r.Node.RemainingPods.Code == condition.DrainOverdue:
+	case r.Node.RemainingPods.Is(condition.DrainOverdue):
 		return r.Node.RemainingPods
 	case r.Node.RemainingPods.IsSet():
 		waits = append(waits, r.Node.RemainingPods)

@@ -149,7 +149,7 @@ func (r *removal) isProgressing(err error) bool {
 	case !r.in.Mode.AppliesPlan(), r.in.Limits.Stalled, r.overdue.has(r.group.Ref().Name):
 		return false
 	case waits:
-		return !wait.Reason.Who.IsPerson() && wait.Reason.Code != condition.WorkersStayFirst
+		return !wait.Reason.Who.IsPerson() && !wait.Reason.Is(condition.WorkersStayFirst)
 	}
 	return err == nil
 }
@@ -273,7 +273,7 @@ func (r *Remover) ReplaceUnjoined(
 		beforeDrain: func(worker) error { return record(ctx) },
 	}
 	_, err = work.run(ctx)
-	if wait, waits := errors.AsType[*condition.WaitError](err); waits && wait.Reason.Code == condition.InstanceReplaced {
+	if wait, waits := errors.AsType[*condition.WaitError](err); waits && wait.Reason.Is(condition.InstanceReplaced) {
 		return nil // the repair itself reports the replacement
 	}
 	return err

@@ -187,7 +187,7 @@ func (r *removal) findStall(w worker) condition.Condition {
 // isStuck reports whether the removal of a worker is blocked by its drain, or by an evicted pod that does not run again.
 func (r *removal) isStuck(ctx context.Context, w worker) bool {
 	err := r.awaitEvictedPods(ctx, w)
-	return w.progress.IsStuck() || condition.WaitReason(err).Code == condition.HealthPending
+	return w.progress.IsStuck() || condition.WaitReason(err).Is(condition.HealthPending)
 }
 
 func (r *removal) awaitEvictedPods(ctx context.Context, w worker) error {

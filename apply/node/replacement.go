@@ -249,7 +249,7 @@ func (r *replacement) waitError(reason condition.Condition) error {
 // isRefusedByGate reports whether reason is a refusal of the quorum gate, which time alone does not resolve.
 func (r *replacement) isRefusedByGate(reason condition.Condition) bool {
 	verdict := r.result.Verdict
-	return verdict.Answer == quorum.Refuse && !r.facts.GateOpen && reason.HasSameCodeAndSubject(verdict.Reason)
+	return verdict.Answer == quorum.Refuse && !r.facts.GateOpen && reason.IsSame(verdict.Reason)
 }
 
 // progressPrefix returns a prefix such as "control plane 1/3: ", which counts the nodes that are up to date and ready. It is

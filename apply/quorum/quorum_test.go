@@ -286,7 +286,7 @@ func TestEveryVerdictHasAReasonThatNamesItsCluster(t *testing.T) {
 
 func TestAnUndefinedHealthIsUnknown(t *testing.T) {
 	c := threeMembers(topology.MemberHealthy, topology.MemberHealth(42), topology.MemberHealthy)
-	if v := Decide(c, selectByName("a")); v.Answer != Wait || v.Reason.Code != condition.EtcdHealthUnknown {
+	if v := Decide(c, selectByName("a")); v.Answer != Wait || !v.Reason.Is(condition.EtcdHealthUnknown) {
 		t.Errorf("got %v: %s; want wait with EtcdHealthUnknown", v.Answer, v.Reason)
 	}
 }

@@ -116,7 +116,7 @@ func addCause(status health.ControlPlane, verdict Verdict, group topology.Ref) V
 	}
 
 	cause := "in " + other.Zone + ", " + other.NotReady[0].String()
-	if verdict.Reason.Code == condition.ZoneInProgress {
+	if verdict.Reason.Is(condition.ZoneInProgress) {
 		verdict.Reason = verdict.Reason.Prefix(cause + "; ") // first, because a long commit status is truncated
 	} else {
 		verdict.Reason = verdict.Reason.Suffix("; " + cause)

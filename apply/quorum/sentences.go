@@ -2,9 +2,9 @@ package quorum
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -40,7 +40,7 @@ func (q request) learnerReason() condition.Condition {
 func (q request) inProgressReason() condition.Condition {
 	zones := slices.DeleteFunc(slices.Clone(q.InProgress), func(zone string) bool { return !q.isOtherZone(zone) })
 	slices.Sort(zones)
-	return condition.Of(condition.ZoneInProgress, "etcd", q.Name, "zones", joinWithAnd(slices.Compact(zones)))
+	return condition.Of(condition.ZoneInProgress, "etcd", q.Name, "zones", printable.JoinWithAnd(slices.Compact(zones)))
 }
 
 func (q request) spansZonesReason() condition.Condition {
@@ -100,14 +100,5 @@ func formatMembers(members []topology.EtcdMember) string {
 	if len(members) == 1 {
 		return "member " + names[0]
 	}
-	return "members " + joinWithAnd(names)
-}
-
-// joinWithAnd lists words as in "a, b and c".
-func joinWithAnd(words []string) string {
-	last := len(words) - 1
-	if last < 1 {
-		return strings.Join(words, "")
-	}
-	return strings.Join(words[:last], ", ") + " and " + words[last]
+	return "members " + printable.JoinWithAnd(names)
 }

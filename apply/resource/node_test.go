@@ -126,7 +126,7 @@ func TestWarmPoolInstancesAreReplacedAllAtOnce(t *testing.T) {
 	instances = append(instances, claimed) // AWS has since taken it from the warm pool
 	plan := diff.Policy{}.Between(topologyWithOnly(t, want), topologyWithOnly(t, want), instances)
 	_, err := w.remover(plan).Roll(t.Context(), want, nil)
-	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || wait.Reason.Code != condition.InstancesEnding {
+	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || !wait.Reason.Is(condition.InstancesEnding) {
 		t.Errorf("got %v, want to wait for terminating instances", err)
 	}
 	w.Settle(t)

@@ -125,7 +125,7 @@ func findReasonToCancel(in Input, record Restore) string {
 		return "it has waited for too long"
 	case record.IsForOutage() && in.Current.ClusterID("main") != "":
 		return "etcd has quorum again"
-	case in.PauseCheck.Code == condition.Paused, in.Paused.Code == condition.Paused:
+	case in.PauseCheck.Is(condition.Paused), in.Paused.Is(condition.Paused):
 		return "the cluster is paused"
 	}
 	return ""

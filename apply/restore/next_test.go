@@ -78,7 +78,7 @@ func TestNext(t *testing.T) {
 	instance := func(state string) change {
 		return func(s *situation) { s.APIServers = []topology.Instance{{ID: "i-a", State: state}} }
 	}
-	pauseCheck := func(code condition.Code) change { return func(s *situation) { s.PauseCheck.Code = code } }
+	pauseCheck := func(code condition.MessageID) change { return func(s *situation) { s.PauseCheck.MessageID = code } }
 	fenced := func(id string) change {
 		return func(s *situation) { s.record.Fence = Fence{At: s.At, Instances: []string{id}} }
 	}

@@ -164,9 +164,9 @@ func (t *Tracker) describeWatches(include func(id string, watch *Watch) bool) []
 		}
 	}
 
-	urgency := []condition.Code{condition.HealthRegressed, condition.CheckUnknown, condition.HealthPending, condition.Validating}
+	urgency := []condition.MessageID{condition.HealthRegressed, condition.CheckUnknown, condition.HealthPending, condition.Validating}
 	slices.SortStableFunc(waits, func(a, b condition.Condition) int {
-		return cmp.Compare(slices.Index(urgency, a.Code), slices.Index(urgency, b.Code))
+		return cmp.Compare(slices.Index(urgency, a.MessageID), slices.Index(urgency, b.MessageID))
 	})
 	return waits
 }
@@ -275,7 +275,7 @@ func (t *Tracker) Validation(group topology.Ref) input.Validation {
 // ExplainWait adds detail to a wait for the first new instance to become healthy, or for room within the group's maxUnavailable:
 // it says what the group's new instances still lack. Other waits are returned unchanged.
 func (t *Tracker) ExplainWait(group topology.Ref, wait condition.Condition) condition.Condition {
-	if wait.Code != condition.CanaryFirst && wait.Code != condition.PaceWaits {
+	if !wait.Is(condition.CanaryFirst, condition.PaceWaits) {
 		return wait
 	}
 

@@ -114,7 +114,7 @@ func TestARemovalDoesNotHaltWhileItsWavesMove(t *testing.T) {
 	}
 
 	r.reconcile(7)
-	if got := r.RemovalHalt().Code; got != condition.RemovalHalted {
+	if got := r.RemovalHalt().MessageID; got != condition.RemovalHalted {
 		t.Errorf("RemovalHalt() = %q after the pods stood still, want %q", got, condition.RemovalHalted)
 	}
 }

@@ -39,9 +39,9 @@ func newRoll(role topology.Role, variations []variation) (rollout.Input, diff.Ch
 	return in, c
 }
 
-func halted(in *rollout.Input, _ *diff.Change)      { in.Blocked.Code = condition.RollStillHalted }
-func paused(in *rollout.Input, _ *diff.Change)      { in.Paused.Code = condition.Paused }
-func pausedNow(in *rollout.Input, _ *diff.Change)   { in.PauseCheck.Code = condition.Paused }
+func halted(in *rollout.Input, _ *diff.Change)      { in.Blocked.MessageID = condition.RollStillHalted }
+func paused(in *rollout.Input, _ *diff.Change)      { in.Paused.MessageID = condition.Paused }
+func pausedNow(in *rollout.Input, _ *diff.Change)   { in.PauseCheck.MessageID = condition.Paused }
 func sameTemplate(_ *rollout.Input, c *diff.Change) { c.Fields = nil }
 func deleted(_ *rollout.Input, c *diff.Change)      { c.Effect, c.Want = diff.Delete, nil }
 
@@ -75,7 +75,7 @@ func pinned(_ *rollout.Input, c *diff.Change) {
 }
 
 func recovering(in *rollout.Input, _ *diff.Change) {
-	in.Current.Nodes = []health.Node{{Group: topology.Ref{Name: "other"}, NotReady: []condition.Condition{{Code: condition.NodeNotJoined}}}}
+	in.Current.Nodes = []health.Node{{Group: topology.Ref{Name: "other"}, NotReady: []condition.Condition{{MessageID: condition.NodeNotJoined}}}}
 }
 
 func wants(change func(*topology.AutoScalingGroup)) variation {

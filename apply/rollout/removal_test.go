@@ -58,7 +58,7 @@ func (r *rollout) haltRemoval() {
 func TestAwaitLastBatch(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup func(*rollout)
-		want  condition.Code
+		want  condition.MessageID
 	}{
 		"the pod runs elsewhere":              {func(r *rollout) { r.drainTo("i-b1") }, ""},
 		"the pod is pending":                  {func(r *rollout) { r.drainTo("") }, condition.HealthPending},
@@ -112,8 +112,8 @@ func TestAwaitLastBatch(t *testing.T) {
 			r := newScaleDown(t)
 			c.setup(r)
 			r.reconcile(requiredSuccesses + 1)
-			if got := r.AwaitLastBatch(); got.Code != c.want {
-				t.Errorf("AwaitLastBatch() = %q (%s), want %q", got.Code, got, c.want)
+			if got := r.AwaitLastBatch(); got.MessageID != c.want {
+				t.Errorf("AwaitLastBatch() = %q (%s), want %q", got.MessageID, got, c.want)
 			}
 		})
 	}

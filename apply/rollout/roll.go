@@ -60,7 +60,7 @@ func switchTemplate(in Input, tracker *Tracker, group topology.AutoScalingGroup)
 	change := in.Plan.Change(group.Ref())
 
 	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
-	if in.PauseCheck.Code == condition.Paused {
+	if in.PauseCheck.Is(condition.Paused) {
 		return action.Wait(in.PauseCheck)
 	}
 	if change.Effect != diff.Roll {

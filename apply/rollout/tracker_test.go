@@ -100,10 +100,10 @@ func (r *rollout) reconcile(times int) {
 	}
 }
 
-func (r *rollout) wantWait(group topology.Ref, id string, want condition.Code) {
+func (r *rollout) wantWait(group topology.Ref, id string, want condition.MessageID) {
 	r.Helper()
-	if got := r.MayReplace(group, id, true); got.Code != want {
-		r.Errorf("MayReplace(%s) = %q (%s), want %q", id, got.Code, got, want)
+	if got := r.MayReplace(group, id, true); got.MessageID != want {
+		r.Errorf("MayReplace(%s) = %q (%s), want %q", id, got.MessageID, got, want)
 	}
 }
 
@@ -223,7 +223,7 @@ func TestAnUnknownCheckWaitsAndAFailingOneHalts(t *testing.T) {
 }
 
 func TestIgnoreHealthSkipsOnlyWhatItNames(t *testing.T) {
-	for ignore, want := range map[string]condition.Code{
+	for ignore, want := range map[string]condition.MessageID{
 		"":                  condition.HealthPending,
 		"bake":              condition.HealthPending,
 		"check/latency":     condition.HealthPending,
@@ -314,13 +314,13 @@ func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
 		t.Errorf("with only the baseline failure: summary = %+v, want one warning and no problem", r.Summarize())
 	}
 	r.setPodState(crashLoop, "agent-i-b1")
-	if r.reconcile(1); r.Summarize().Problem.Code != condition.Degraded || r.Summarize().Transient {
+	if r.reconcile(1); !r.Summarize().Problem.Is(condition.Degraded) || r.Summarize().Transient {
 		t.Errorf("with a new failure: summary = %+v, want Degraded and not transient", r.Summarize())
 	}
 }
 
 func TestGroupWithABootingNodeCountsTowardsTheParallelLimit(t *testing.T) {
-	for parallel, want := range map[int]condition.Code{0: condition.HealthPending, 1: condition.HealthPending, 2: ""} {
+	for parallel, want := range map[int]condition.MessageID{0: condition.HealthPending, 1: condition.HealthPending, 2: ""} {
 		r := newRollout(t)
 		r.plan.groups[1].Parallel = parallel
 		r.reconcile(1)
@@ -339,7 +339,7 @@ func TestGroupWithABootingNodeCountsTowardsTheParallelLimit(t *testing.T) {
 func TestTheNextZoneWaitsForAHealthyControlPlaneNodeAndItsBake(t *testing.T) {
 	for name, c := range map[string]struct {
 		fail  func(*rollout)
-		wait  condition.Code
+		wait  condition.MessageID
 		cause string
 	}{
 		"it is healthy": {

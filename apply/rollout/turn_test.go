@@ -163,7 +163,7 @@ func isFrozen(l *lineup) {
 
 func isPaused(l *lineup) {
 	l.in.Mode = input.ModeFinishInFlight
-	l.in.Paused.Code = condition.Paused
+	l.in.Paused.MessageID = condition.Paused
 }
 
 func isEmpty(group string, desired int) func(*lineup) {
@@ -203,7 +203,7 @@ func describeTurn(turn rollout.Turn) string {
 	case !turn.Behind.IsZero():
 		return "after " + turn.Behind.Name
 	case turn.Wait.IsSet():
-		return string(turn.Wait.Code)
+		return string(turn.Wait.MessageID)
 	}
 	return strings.Join(append([]string{string(turn.Scope)}, turn.Instances...), " ")
 }

@@ -21,7 +21,7 @@ func (r *rollout) deletePod(name string) {
 func TestEvictedWorkloadHaltsUntilItRecoversAndNeverRollsBack(t *testing.T) {
 	for name, c := range map[string]struct {
 		afterDrain func(*rollout)
-		want       condition.Code
+		want       condition.MessageID
 	}{
 		"the pod runs again": {func(*rollout) {}, ""},
 		"the replica that was always pending is pending again": {func(r *rollout) { r.setPodState("Pending", "web-3") }, ""},
@@ -68,7 +68,7 @@ func TestEvictedWorkloadHaltsUntilItRecoversAndNeverRollsBack(t *testing.T) {
 func TestOnlyTouchedGroupsCanHalt(t *testing.T) {
 	for name, c := range map[string]struct {
 		changes, touchesAll bool
-		want                condition.Code
+		want                condition.MessageID
 	}{
 		"the group does not change": {},
 		"it is resized":             {changes: true, want: condition.HealthRegressed},
@@ -126,7 +126,7 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 		parallel         int
 		earlierReconcile bool
 		next             string
-		want             condition.Code
+		want             condition.MessageID
 	}{
 		"the same group":             {next: "i-a2"},
 		"another group":              {next: "i-b1", want: condition.OtherGroupDrains},
@@ -143,7 +143,7 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 			r.setDraining(r.in.At)
 			r.reconcile(1)
 		}
-		if got := r.ClaimBudget(c.next).Code; got != c.want {
+		if got := r.ClaimBudget(c.next).MessageID; got != c.want {
 			t.Errorf("%s: ClaimBudget = %q, want %q", name, got, c.want)
 		}
 	}

@@ -336,7 +336,7 @@ func (o *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 }
 
 func noProgressError(why condition.Condition, limit time.Duration) error {
-	if why.Code == condition.ProgressDeadlineExceeded {
+	if why.Is(condition.ProgressDeadlineExceeded) {
 		return errors.New(why.WithRemedy())
 	}
 	return fmt.Errorf("no progress for %s: %s", printable.Duration(limit), why)

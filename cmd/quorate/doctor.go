@@ -93,7 +93,7 @@ func (o *doctorOptions) diagnoseCluster(ctx context.Context, cmd *cobra.Command,
 		report.Findings = append(report.Findings, findings.Finding{
 			Check:    "rules",
 			Severity: findings.Failure,
-			Code:     condition.RulesBroken,
+			Code:     condition.CodeRulesBroken,
 			Message:  problem.String(),
 		})
 	}
@@ -159,7 +159,7 @@ func (o *doctorOptions) checkApprovals(ctx context.Context) findings.Finding {
 		return finding
 	}
 
-	if why.Code != condition.EnforcementUnknown {
+	if !why.Is(condition.EnforcementUnknown) {
 		finding.Severity = findings.Failure
 	}
 	finding.Code = why.Code

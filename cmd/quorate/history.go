@@ -280,7 +280,7 @@ func appendCode(reason, code string) string {
 func summarizeSteps(record audit.Record) string {
 	counts := map[string]int{}
 	for _, step := range record.Steps {
-		if step.Code == string(condition.GroupStepsBack) || step.Code == string(condition.RollHalts) {
+		if step.Code == string(condition.CodeRollingBack) {
 			return "rollback: " + appendCode(step.Reason, step.Code)
 		}
 		counts[step.State]++

@@ -122,7 +122,7 @@ func (p *progress) recordOutcome(outcome apply.Outcome) {
 func (p *progress) recordWait(why condition.Condition) {
 	p.update(func() string {
 		p.reason = why.String()
-		if !why.IsSet() || why.HasSameCodeAndSubject(p.lastPrinted) {
+		if !why.IsSet() || why.IsSame(p.lastPrinted) {
 			return ""
 		}
 		p.lastPrinted = why

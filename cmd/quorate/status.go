@@ -112,7 +112,7 @@ func writeStatuses(w io.Writer, output string, all []status.Status, now time.Tim
 
 // isUnhealthy reports whether a cluster is unexpectedly not healthy, or cannot be observed for lack of credentials.
 func isUnhealthy(s status.Status) bool {
-	return s.Health.NeedsAttention() || s.Health.WorstFinding().Code == condition.HealthNoAccess
+	return s.Health.NeedsAttention() || s.Health.WorstFinding().Is(condition.HealthNoAccess)
 }
 
 // isReady is what --wait waits for. It needs a service, because a cluster that kops has just left is at rest without one.
@@ -162,7 +162,7 @@ func awaitReady(ctx context.Context, w io.Writer, observe statusSource, all []st
 	printed := map[string]string{}
 	for ctx.Err() == nil {
 		for _, s := range all {
-			key := fmt.Sprint(s.Health.State, s.Sync, s.MainCondition().Code)
+			key := fmt.Sprint(s.Health.State, s.Sync, s.MainCondition().MessageID)
 			if !isReady(s) && key != printed[s.Name] {
 				printed[s.Name] = key
 				fmt.Fprintln(w, describeUnready(s))

@@ -258,7 +258,7 @@ func TestInspectedMessagesAreDetected(t *testing.T) {
 		`aws.ToString(s.Description) == draining`:    true,
 		`switch o.Reason.Code {}`:                    false,
 		`r.Reason() != ""`:                           false,
-		`o.Reason.Code == condition.Paused`:          false,
+		`o.Reason.Is(condition.Paused)`:              false,
 		`fmt.Sprintf("waits: %s", o.Reason)`:         false,
 	} {
 		e, err := parser.ParseExpr("func() {" + line + "}")

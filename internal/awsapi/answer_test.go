@@ -43,7 +43,7 @@ func TestRunConcurrentlyReportsPanicWithLocation(t *testing.T) {
 	var empty []int
 	err := awsapi.RunConcurrently(func() error { return nil }, func() error { return fmt.Errorf("%d", empty[len(t.Name())]) })
 	failure, is := errors.AsType[*condition.FailureError](err)
-	if !is || failure.Reason.Code != condition.ReconcileCrashed || !strings.Contains(err.Error(), "answer_test.go:") {
+	if !is || !failure.Reason.Is(condition.ReconcileCrashed) || !strings.Contains(err.Error(), "answer_test.go:") {
 		t.Errorf("error = %v, want ReconcileCrashed with the file and line of the panic", err)
 	}
 }

@@ -14,7 +14,7 @@ func TestReasonHasCodeOfMostSevereError(t *testing.T) {
 	apiError := func(code string) error {
 		return &smithy.OperationError{ServiceID: "EC2", OperationName: "CreateVpc", Err: &smithy.GenericAPIError{Code: code}}
 	}
-	for want, err := range map[condition.Code]error{
+	for want, err := range map[condition.MessageID]error{
 		condition.AccessDenied:       errors.Join(apiError("Throttling"), apiError("UnauthorizedOperation")),
 		condition.CredentialsRefused: apiError("ExpiredToken"),
 		condition.CredentialsMissing: errors.New("get credentials: no EC2 IMDS role found"),
@@ -25,8 +25,8 @@ func TestReasonHasCodeOfMostSevereError(t *testing.T) {
 		condition.VerdictExpired:     &ExpiredPermitError{Operation: "TerminateInstances"},
 		condition.RequestFailed:      apiError("VpcLimitExceeded"),
 	} {
-		if got := Reason(err); got.Code != want {
-			t.Errorf("Reason(%v) = %s (%s), want %s", err, got.Code, got, want)
+		if got := Reason(err); got.MessageID != want {
+			t.Errorf("Reason(%v) = %s (%s), want %s", err, got.MessageID, got, want)
 		}
 	}
 }

@@ -132,5 +132,5 @@ func tooNew(what string, version int) condition.Condition {
 // IsTooNew reports whether err says that a newer release wrote the state.
 func IsTooNew(err error) bool {
 	failure, isFailure := errors.AsType[*condition.FailureError](err)
-	return isFailure && failure.Reason.Code == condition.StateTooNew
+	return isFailure && failure.Reason.Is(condition.StateTooNew)
 }

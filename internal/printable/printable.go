@@ -69,6 +69,15 @@ func JoinFirst[T any](items []T, limit int, separator string) string {
 	return text
 }
 
+// JoinWithAnd lists words as in "a, b and c".
+func JoinWithAnd(words []string) string {
+	last := len(words) - 1
+	if last < 1 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:last], ", ") + " and " + words[last]
+}
+
 // AndMore returns "and N more", for the end of a truncated list.
 func AndMore(n int) string { return fmt.Sprintf("and %d more", n) }
 

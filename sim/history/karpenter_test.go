@@ -370,7 +370,7 @@ func (k *karpenter) difference() string {
 func hidesDriftedNode(w *world, i *instance) string {
 	shown := w.service.status
 	isMentioned := slices.ContainsFunc(shown.Notices, func(c condition.Condition) bool {
-		return c.Code == condition.NodesLeftToKarpenter || (c.Code == condition.NodesHeld && i.needsUpdate)
+		return c.Is(condition.NodesLeftToKarpenter) || (c.Is(condition.NodesHeld) && i.needsUpdate)
 	})
 	if !i.isDrifted() || shown.Sync != status.Synced || isMentioned || !w.isAPIUp() {
 		return ""
@@ -383,7 +383,7 @@ func hidesDriftedNode(w *world, i *instance) string {
 func (o *operator) deleteNodesLeftToKarpenter() {
 	w := o.world
 	for _, notice := range w.service.status.Notices {
-		if notice.Code != condition.NodesLeftToKarpenter {
+		if !notice.Is(condition.NodesLeftToKarpenter) {
 			continue
 		}
 

@@ -214,19 +214,19 @@ func (o *operator) followRunbook() {
 	o.deleteNodesLeftToKarpenter()
 
 	w := o.world
-	terminateFor := []condition.Code{condition.WorkerDown, condition.NoWorkerReady, condition.NodeInDoubt, condition.RestoreOverdue}
+	terminateFor := []condition.MessageID{condition.WorkerDown, condition.NoWorkerReady, condition.NodeInDoubt, condition.RestoreOverdue}
 	for _, c := range slices.Concat(w.service.status.Conditions, w.service.status.Health.Findings) {
-		if c.Code == condition.UpgradeAwaitsQuorum {
-			w.logf("the operator follows the remedy of %s", c.Code)
+		if c.Is(condition.UpgradeAwaitsQuorum) {
+			w.logf("the operator follows the remedy of %s", c.MessageID)
 			o.commit(func(s *spec) { s.Cluster.Version = versions[0] })
 		}
 
 		hung := find(w.instances, func(i *instance) bool {
-			isMeant := strings.Contains(c.Cause(), i.ID) || (c.Code == condition.RestoreOverdue && i.isControlPlane())
+			isMeant := strings.Contains(c.Cause(), i.ID) || (c.Is(condition.RestoreOverdue) && i.isControlPlane())
 			return isMeant && i.isOff && i.stays()
 		})
-		if hung != nil && slices.Contains(terminateFor, c.Code) {
-			w.logf("the operator follows the remedy of %s", c.Code)
+		if hung != nil && slices.Contains(terminateFor, c.MessageID) {
+			w.logf("the operator follows the remedy of %s", c.MessageID)
 			w.terminate(hung)
 		}
 	}
@@ -235,13 +235,13 @@ func (o *operator) followRunbook() {
 // releaseUpgrade lets an upgrade ignore the failure that a fix would end, if the status says that the fix waits for the upgrade.
 func (o *operator) releaseUpgrade() {
 	conditions := o.world.service.status.Conditions
-	if !slices.ContainsFunc(conditions, func(c condition.Condition) bool { return c.Code == condition.AwaitsAPIServers }) {
+	if !slices.ContainsFunc(conditions, func(c condition.Condition) bool { return c.Is(condition.AwaitsAPIServers) }) {
 		return
 	}
 
 	for _, c := range conditions {
 		subject := fmt.Sprint(c.Args["id"])
-		if c.Code == condition.HealthRegressed && !strings.Contains(o.head().Annotations["ignore-health"], subject) {
+		if c.Is(condition.HealthRegressed) && !strings.Contains(o.head().Annotations["ignore-health"], subject) {
 			o.world.logf("the operator ignores the health of %s", subject)
 			o.commit(func(s *spec) {
 				s.Annotations["ignore-health"] = strings.TrimPrefix(s.Annotations["ignore-health"]+","+subject, ",")

@@ -437,7 +437,7 @@ func omitsBlockedNotice(w *world) string {
 
 func omitsGitNotice(w *world) string {
 	isNotified := slices.ContainsFunc(w.service.notices, func(n notice) bool {
-		return n.Code == condition.RepositoryUnreachable || n.Code == condition.RepositoryUnavailable
+		return n.Is(condition.RepositoryUnreachable, condition.RepositoryUnavailable)
 	})
 	if w.faults.gitDownAt.IsZero() || isNotified {
 		return ""
@@ -461,7 +461,7 @@ func raisesFalseAlarm(w *world) string {
 
 	for _, n := range w.service.notices {
 		isAlarm := slices.Contains(healthAlarms, n.Kind) || slices.Contains(syncAlarms, n.Kind)
-		isTrueStall := n.Code == condition.ProgressDeadlineExceeded && n.quietFor >= progressDeadline
+		isTrueStall := n.Is(condition.ProgressDeadlineExceeded) && n.quietFor >= progressDeadline
 		if isAlarm && !isTrueStall {
 			return fmt.Sprintf("nothing is at fault, and the operator was notified: %s [%s]", n.Kind, n.Code)
 		}
@@ -525,7 +525,7 @@ func withholdsFix(w *world, g *group) string {
 	isOlderServer := func(i *instance) bool {
 		return i.isControlPlane() && i.stays() && i.version != o.head().Cluster.Version
 	}
-	isExplained := slices.ContainsFunc(w.service.status.Conditions, func(c condition.Condition) bool { return c.Code == condition.AwaitsAPIServers })
+	isExplained := slices.ContainsFunc(w.service.status.Conditions, func(c condition.Condition) bool { return c.Is(condition.AwaitsAPIServers) })
 	if isExplained && slices.ContainsFunc(w.instances, isOlderServer) {
 		return ""
 	}

@@ -165,7 +165,7 @@ func (s *service) readStatus() {
 	if now := s.status; now.Health.State != before.Health.State {
 		s.world.logf("health: %s %s", now.Health.State, now.Health.WorstFinding().Cause())
 	}
-	if now := s.status; now.Sync != before.Sync || !now.SyncReason().HasSameCodeAndSubject(before.SyncReason()) {
+	if now := s.status; now.Sync != before.Sync || !now.SyncReason().IsSame(before.SyncReason()) {
 		s.world.logf("sync: %s [%s] %.300s", now.Sync, now.SyncReason().Code, s.hidePath(now.SyncReason().String()))
 	}
 }
@@ -203,7 +203,7 @@ func (p *process) countConditions(_ schedule.Reason, _ desired.Cluster, result r
 	p.world.act(func() {
 		p.world.checker.reached["reconcile"]++
 		for _, c := range result.Status.Conditions {
-			p.world.checker.reached["condition "+string(c.Code)]++
+			p.world.checker.reached["condition "+string(c.Code)+"/"+string(c.MessageID)]++
 		}
 	})
 }

@@ -33,7 +33,7 @@ type step struct {
 
 // A refusal is an edit that Quorate must refuse before its first write.
 type refusal struct {
-	code condition.Code
+	code condition.MessageID
 	edit edit
 	// protects is why Quorate refuses although kops would go ahead. It is empty if kops refuses too.
 	protects string

@@ -94,7 +94,7 @@ func (c *cluster) testRollback(t *testing.T, bad clusterSpec, role, cause string
 	bad.ReadyWithin = "5m" // the minimum
 	c.commit(t, bad, "Break the nodes of role "+role)
 	statuses := c.awaitStatus(t, `^failure: .*`+cause+`.*\[RollHalted\]`)
-	if pending := regexp.MustCompile(`^pending: .*` + cause + `.*\[HealthPending\]`); !slices.ContainsFunc(statuses, pending.MatchString) {
+	if pending := regexp.MustCompile(`^pending: .*` + cause + `.*\[Validating\]`); !slices.ContainsFunc(statuses, pending.MatchString) {
 		t.Errorf("no pending status named the cause before the rollout halted; want a match for %s", pending)
 	}
 	c.validate(t)

@@ -73,7 +73,7 @@ func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
 		t.Fatalf("us-east-1c has the instances %v; want %s to be still running", got, old)
 	}
 	reconcileUntil(t, s, moved, func(r reconcile.Result) bool {
-		return r.Report.MainCondition().Code == condition.StaleInstance && strings.Contains(r.Report.Reason(), old)
+		return r.Report.MainCondition().Is(condition.StaleInstance) && strings.Contains(r.Report.Reason(), old)
 	})
 
 	s.Region.SetIntercept(nil)
@@ -160,10 +160,10 @@ func reconcileUntil(t *testing.T, s *chaos.Stage, manifest string, done func(rec
 	t.Helper()
 	ticker := time.NewTicker(150 * time.Millisecond)
 	defer ticker.Stop()
-	for deadline, last := s.Region.Now().Add(5*time.Hour), condition.Code(""); ; <-ticker.C {
+	for deadline, last := s.Region.Now().Add(5*time.Hour), condition.MessageID(""); ; <-ticker.C {
 		r, err := s.Reconcile(t.Context(), manifest)
-		if why := r.Report.MainCondition(); why.Code != last {
-			last = why.Code
+		if why := r.Report.MainCondition(); why.MessageID != last {
+			last = why.MessageID
 			t.Log(why)
 		}
 		if done(r) {

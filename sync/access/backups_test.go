@@ -28,10 +28,10 @@ func TestBackupsAreStaleByTheIntervalOfTheirOwnEtcdCluster(t *testing.T) {
 	}
 
 	for i, limit := range []time.Duration{2 * time.Hour, 24 * time.Hour} { // events, main
-		if got := all[i].Problem(taken.Add(limit), false).Code; got != "" {
+		if got := all[i].Problem(taken.Add(limit), false).MessageID; got != "" {
 			t.Errorf("%s at %s: problem = %s, want none", all[i].Etcd, limit, got)
 		}
-		if got := all[i].Problem(taken.Add(limit+time.Minute), false).Code; got != condition.BackupStale {
+		if got := all[i].Problem(taken.Add(limit+time.Minute), false).MessageID; got != condition.BackupStale {
 			t.Errorf("%s after %s: problem = %q, want BackupStale", all[i].Etcd, limit, got)
 		}
 	}

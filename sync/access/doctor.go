@@ -130,7 +130,7 @@ func skippedFinding(why string) []findings.Finding {
 // has no remedy, or only the generic one for a failed request.
 func errorFinding(err error, action string) []findings.Finding {
 	why := apply.ReasonOf(err)
-	if why.Code != condition.RequestFailed || action == "" {
+	if !why.Is(condition.RequestFailed) || action == "" {
 		action = cmp.Or(why.Remedy(), action, "run quorate doctor again")
 	}
 	return []findings.Finding{{Severity: findings.Failure, Message: why.Cause(), Code: why.Code, Action: action}}

@@ -116,6 +116,11 @@ func (c *connector) loadKubeconfig(cluster string) (*rest.Config, error) {
 			return nil, fmt.Errorf("load %s: %w", name, err)
 		}
 
+		// As in kubectl, a relative path starts at the kubeconfig's folder.
+		if err := clientcmd.ResolveLocalPaths(file); err != nil {
+			return nil, fmt.Errorf("resolve the paths in %s: %w", name, err)
+		}
+
 		if file.Contexts[cluster] != nil {
 			return c.buildConfig(file, cluster, cluster)
 		}

@@ -118,7 +118,7 @@ func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
 	problem := s.VerificationProblem()
 	newest := s.Backups[len(s.Backups)-1]
 	isStale := !stopped && now.Sub(newest.Time) > MaxAge(s.Interval)
-	if isStale && problem.Code != condition.BackupCorrupt {
+	if isStale && !problem.Is(condition.BackupCorrupt) {
 		return condition.Of(condition.BackupStale, "etcd", s.Etcd, "time", newest.Time.UTC().Format(time.RFC3339))
 	}
 	return problem

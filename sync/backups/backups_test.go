@@ -22,7 +22,7 @@ func TestBackupProblemsAndVerificationSchedule(t *testing.T) {
 		backups []etcdbackup.Backup
 		history history
 		stopped bool
-		problem condition.Code
+		problem condition.MessageID
 		due     bool
 	}{
 		"no backup":                          {problem: condition.BackupMissing},
@@ -39,7 +39,7 @@ func TestBackupProblemsAndVerificationSchedule(t *testing.T) {
 		"a failure is retried":               {backups: backup(minute), history: history{result("new", "1", Failed, 15*minute)}, problem: condition.BackupUnverified, due: true},
 	} {
 		s := Status{Backups: c.backups, Verifications: c.history}
-		if problem, due := s.Problem(now, c.stopped).Code, s.isDue(now, time.Hour); problem != c.problem || due != c.due {
+		if problem, due := s.Problem(now, c.stopped).MessageID, s.isDue(now, time.Hour); problem != c.problem || due != c.due {
 			t.Errorf("%s: problem %q, due %v; want %q, %v", name, problem, due, c.problem, c.due)
 		}
 	}

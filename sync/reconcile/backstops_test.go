@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-func (n *scenario) wantBlockedBy(code condition.Code) {
+func (n *scenario) wantBlockedBy(code condition.MessageID) {
 	n.Helper()
-	if s := n.last.Status; s.Sync != status.Blocked || s.SyncReason().Code != code {
+	if s := n.last.Status; s.Sync != status.Blocked || s.SyncReason().MessageID != code {
 		n.Fatalf("the cluster is %s, want Blocked by %s: %s", s.Sync, code, s.SyncReason())
 	}
 }

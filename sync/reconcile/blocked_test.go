@@ -295,7 +295,7 @@ func TestAFrozenCommitDoesNotMakeQuorateForgetAVolume(t *testing.T) {
 			}
 			n.commitManifest(small, "reverted")
 			n.frozen = false
-			if n.reconcileForMinutes(1); n.last.Status.SyncReason().Code != condition.EtcdVolumeLost {
+			if n.reconcileForMinutes(1); !n.last.Status.SyncReason().Is(condition.EtcdVolumeLost) {
 				t.Errorf("deletion %t: want EtcdVolumeLost after the revert, got: %s", deletion, n.last.Status.SyncReason().String())
 			}
 		}

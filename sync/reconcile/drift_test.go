@@ -100,7 +100,7 @@ func TestACommitOverwritesTheDriftOfATemplateOnlyWithAConfirmation(t *testing.T)
 		manifest := strings.Replace(withDriftPolicy("report"), "machineType: t3.medium\n  minSize: 3", "machineType: t3.xlarge\n  minSize: 3", 1)
 		n.commitManifest(manifest, "larger workers")
 		n.reconcileForMinutes(5)
-		if n.last.Hold.Code != condition.DriftConflict || dc.read(n) != drifted {
+		if !n.last.Hold.Is(condition.DriftConflict) || dc.read(n) != drifted {
 			t.Fatalf("want a DriftConflict hold and unchanged workers, got instance types %s: %s", dc.read(n), n.last.Status.SyncReason().String())
 		}
 		n.commitManifest(withConfirmation(manifest, n.last.Planned.Drift.Overwrite.ID), "confirm")
@@ -140,7 +140,7 @@ func TestARevertedDeletionIsNoDrift(t *testing.T) {
 		n.mustCall(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: new("rds"), Description: new("rds"), VpcId: new(n.id("vpc/ha.example.com"))}))
 		n.commitManifest(strings.Replace(withDriftPolicy("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
 		n.reconcile()
-		if text := n.observedStatusText(); !strings.Contains(text, "code: DeletionBlocked") {
+		if text := n.observedStatusText(); !strings.Contains(text, "code: ResourceConflict") {
 			t.Errorf("want code DeletionBlocked in the status:\n%s", text)
 		}
 		n.commitManifest(withDriftPolicy("report"), "revert")

@@ -171,7 +171,7 @@ func TestFaultsAreRepairedOrReported(t *testing.T) {
 			wantReason: "has no node in Kubernetes; no other check confirms it…aws ec2 terminate-instances --instance-ids i-",
 			repair: func(n *scenario) {
 				stray := n.unbootedWorkers()
-				if n.reconcileForMinutes(20); len(stray) != 1 || !slices.Equal(stray, n.unbootedWorkers()) || n.last.Status.SyncReason().Code != condition.WorkerNotReady {
+				if n.reconcileForMinutes(20); len(stray) != 1 || !slices.Equal(stray, n.unbootedWorkers()) || !n.last.Status.SyncReason().Is(condition.WorkerNotReady) {
 					n.Fatalf("want one unbooted worker that stays, with code WorkerNotReady; %v became %v: %s", stray, n.unbootedWorkers(), n.last.Status.SyncReason().String())
 				}
 				n.terminate(stray[0])
@@ -325,7 +325,7 @@ func TestPanicInAStepDoesNotCrashTheProcess(t *testing.T) {
 			return body
 		}
 		n.commitManifest(large, "large")
-		n.until("the panic is reported", 10*time.Minute, func() bool { return n.last.Status.SyncReason().Code == condition.ReconcileCrashed })
+		n.until("the panic is reported", 10*time.Minute, func() bool { return n.last.Status.SyncReason().Is(condition.ReconcileCrashed) })
 		n.process.rewriteResponse = nil
 		n.until("the roll ends", time.Hour, n.isConverged)
 	})

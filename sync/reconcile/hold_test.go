@@ -77,8 +77,8 @@ func TestAnUpgradeWaitsForHeldKubeletsUntilTheyAreReleased(t *testing.T) {
 		n.until("the upgrade waits", 6*time.Hour, func() bool { return n.last.Status.Sync == status.Blocked })
 		n.reconcileForMinutes(25)
 
-		if why := n.last.Status.SyncReason(); why.Code != condition.HeldNodesTooOld {
-			t.Errorf("the upgrade waits for %s (%s), want %s", why.Code, why, condition.HeldNodesTooOld)
+		if why := n.last.Status.SyncReason(); !why.Is(condition.HeldNodesTooOld) {
+			t.Errorf("the upgrade waits for %s (%s), want %s", why.MessageID, why, condition.HeldNodesTooOld)
 		}
 		n.wantStatusToSay("the held nodes of nodes are too old for v1.36.1")
 		if got, want := describeVersions(n.last.Planned.State.Instances), "1.35.4 1.35.4 1.35.4 workers 1.32.0"; got != want {

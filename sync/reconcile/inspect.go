@@ -135,7 +135,7 @@ func (i Inspection) predictResult(planner planning.Planner) Result {
 
 	const mayWrite = true // the prediction is for the process that holds the lease
 	result.Mode, result.Hold = decideMode(result, mayWrite)
-	if result.Hold.Code == condition.Paused {
+	if result.Hold.Is(condition.Paused) {
 		result.Report.Paused = result.Hold
 	}
 
@@ -258,7 +258,7 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 	}
 
 	own.Service = i.Service.Status.Service
-	if own.Service.State == status.ServiceStopped && i.unattendedReason().Code != condition.ServiceNotRunning {
+	if own.Service.State == status.ServiceStopped && !i.unattendedReason().Is(condition.ServiceNotRunning) {
 		own.Notices = append(own.Notices, condition.Of(condition.ServiceNotRunning, "what", "its service has stopped"))
 	}
 	return own
@@ -271,7 +271,7 @@ func (i Inspection) isServiceCurrent() bool {
 	switch {
 	case !i.isServiceRunning(), service.Status.Sync == status.Synced, i.Holder.ByCommand:
 		return false
-	case i.PlanFailure.Code == condition.StateTooNew:
+	case i.PlanFailure.Is(condition.StateTooNew):
 		return false // a service of this release no longer stores its status
 	case service.Paused != i.Planned.Pause().IsSet():
 		return false

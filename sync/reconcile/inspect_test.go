@@ -12,7 +12,7 @@ import (
 func TestPendingChangesWithoutAProcessReportServiceNotRunning(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup func(*Inspection)
-		want  condition.Code
+		want  condition.MessageID
 	}{
 		"no process":    {func(*Inspection) {}, condition.ServiceNotRunning},
 		"the service":   {func(f *Inspection) { f.Service.Status.Service.State = status.ServiceRunning }, ""},
@@ -20,8 +20,8 @@ func TestPendingChangesWithoutAProcessReportServiceNotRunning(t *testing.T) {
 		"a pause":       {func(f *Inspection) { f.Planned.Cluster.Policy.Paused = "the sale" }, ""},
 	} {
 		f := Inspection{Planned: planning.Planned{Steps: []order.Step{{}}}}
-		if c.setup(&f); f.unattendedReason().Code != c.want {
-			t.Errorf("%s: got %q, want %q", name, f.unattendedReason().Code, c.want)
+		if c.setup(&f); f.unattendedReason().MessageID != c.want {
+			t.Errorf("%s: got %q, want %q", name, f.unattendedReason().MessageID, c.want)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func decideMode(result Result, mayWrite bool) (input.Mode, condition.Condition) 
 	planned := result.Planned
 	reason := holdReason(result)
 
-	isUnconfirmedTakeover := result.Verdict != nil && result.Verdict.Reason.Code == condition.PlanUnconfirmed
+	isUnconfirmedTakeover := result.Verdict != nil && result.Verdict.Reason.Is(condition.PlanUnconfirmed)
 	isPartlyDeleted := planned.Plan.IsTeardown() && planned.Identity.DeletionBegan()
 
 	switch {
@@ -62,7 +62,7 @@ func describeRefusal(change diff.Change) condition.Condition {
 
 // findNewerState returns a condition if the observation has met a tag or a rollout record of a newer release.
 func findNewerState(in apply.Input) condition.Condition {
-	if failure := in.Rollout.StoreFailure; failure.Code == condition.StateTooNew {
+	if failure := in.Rollout.StoreFailure; failure.Is(condition.StateTooNew) {
 		return failure
 	}
 	return in.Facts.NewerTag

@@ -18,7 +18,7 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		hold func(*scenario)
-		code condition.Code
+		code condition.MessageID
 	}{
 		"paused":   {func(n *scenario) { n.annotate("paused", "incident") }, condition.Paused},
 		"a freeze": {func(n *scenario) { n.frozen = true }, condition.EnvironmentFrozen},
@@ -42,8 +42,8 @@ func TestBlockedRolloutFinishesOnlyWhatIsInFlight(t *testing.T) {
 				n.sim.unblockDrains()
 				c.hold(n)
 				n.reconcileForMinutes(30)
-				if got := n.last; got.Mode != input.ModeFinishInFlight || !got.Hold.IsSet() || c.code != "" && got.Hold.Code != c.code || got.Report.ControlPlane == nil {
-					t.Errorf("got mode %s, health known: %v, hold %s: %s; want FinishInFlight with known health and the expected hold", got.Mode, (got.Report.ControlPlane != nil), got.Hold.Code, got.Hold)
+				if got := n.last; got.Mode != input.ModeFinishInFlight || !got.Hold.IsSet() || c.code != "" && got.Hold.MessageID != c.code || got.Report.ControlPlane == nil {
+					t.Errorf("got mode %s, health known: %v, hold %s: %s; want FinishInFlight with known health and the expected hold", got.Mode, (got.Report.ControlPlane != nil), got.Hold.MessageID, got.Hold)
 				}
 				for _, etcd := range n.last.Health.Etcd {
 					if etcd.Healthy != 3 {

@@ -28,7 +28,7 @@ func TestNewerStateStopsEveryChange(t *testing.T) {
 			t.Helper()
 			n.reconcileForMinutes(2)
 
-			if reason := n.last.Status.SyncReason(); reason.Code != condition.StateTooNew || !strings.Contains(reason.String(), what) {
+			if reason := n.last.Status.SyncReason(); !reason.Is(condition.StateTooNew) || !strings.Contains(reason.String(), what) {
 				t.Errorf("%s: the status says %q", what, reason)
 			}
 			if shown := n.statusText(); !strings.Contains(shown, "Failed") || !strings.Contains(shown, what) {

@@ -27,7 +27,7 @@ func newScenarioAt(t *testing.T, version string) *scenario {
 }
 
 func (n *scenario) onlyWaitsForFreeze() bool {
-	return n.last.Status.SyncReason().Code == condition.EnvironmentFrozen && !n.last.Status.Operation.InFlight
+	return n.last.Status.SyncReason().Is(condition.EnvironmentFrozen) && !n.last.Status.Operation.InFlight
 }
 
 // wantRestored checks that etcd was restored once, has all its members, and that no instance is older than that.

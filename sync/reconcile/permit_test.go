@@ -49,8 +49,8 @@ func (n *scenario) loseCapacity(groups ...string) {
 	}
 }
 
-func (n *scenario) isWaitingFor(code condition.Code) bool {
-	return slices.ContainsFunc(n.last.Report.WaitReasons(), func(c condition.Condition) bool { return c.Code == code })
+func (n *scenario) isWaitingFor(code condition.MessageID) bool {
+	return slices.ContainsFunc(n.last.Report.WaitReasons(), func(c condition.Condition) bool { return c.MessageID == code })
 }
 
 func TestEmptyGroupsGetTheirTemplateWithoutTheGate(t *testing.T) {
@@ -180,7 +180,7 @@ func TestNoEtcdMemberIsAddedToADegradedCluster(t *testing.T) {
 		}
 		n.commitManifest(five, "five members")
 		n.reconcileForMinutes(3)
-		if made := n.process.calls.ByOperation(); n.last.Report.MainCondition().Code != condition.EtcdGrowthGated || made["CreateVolume"]+made["CreateAutoScalingGroup"] > 0 {
+		if made := n.process.calls.ByOperation(); !n.last.Report.MainCondition().Is(condition.EtcdGrowthGated) || made["CreateVolume"]+made["CreateAutoScalingGroup"] > 0 {
 			t.Errorf("want EtcdGrowthGated and nothing created, got %d volumes and %d groups: %s", made["CreateVolume"], made["CreateAutoScalingGroup"], n.last.Status.SyncReason().String())
 		}
 		n.commitManifest(large, "the remedy: revert, and another type")

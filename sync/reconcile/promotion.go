@@ -41,7 +41,7 @@ func describePromotionProblem(result Result) (why string, transient bool) {
 		return "unknown: " + syncReason, true
 	case current.Reconcile.Outcome == status.OutcomeRefused:
 		return "refused: " + result.Planned.Plan.Forbidden()[0].Reason.String(), false
-	case result.Hold.Code == condition.PlanUnconfirmed:
+	case result.Hold.Is(condition.PlanUnconfirmed):
 		return result.Hold.String(), false
 	case current.Reconcile.Gated && current.Sync != status.Failed:
 		return "it has drifted: " + result.Verdict.Reason.String(), false

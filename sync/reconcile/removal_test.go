@@ -32,8 +32,8 @@ func withSize(manifest string, size int) string {
 	return regexp.MustCompile(`(minSize|maxSize): \d+`).ReplaceAllString(manifest, fmt.Sprint("$1: ", size))
 }
 
-func (n *scenario) hasCondition(code condition.Code) func() bool {
-	return func() bool { return n.last.Report.MainCondition().Code == code }
+func (n *scenario) hasCondition(code condition.MessageID) func() bool {
+	return func() bool { return n.last.Report.MainCondition().MessageID == code }
 }
 
 func (n *scenario) needsPerson() bool { return n.last.Report.MainCondition().Who.IsPerson() }

@@ -14,7 +14,7 @@ import (
 func TestOnlyAHealthyClusterLetsAChangeBePromoted(t *testing.T) {
 	for name, c := range map[string]struct {
 		state             health.State
-		finding           condition.Code
+		finding           condition.MessageID
 		expected          bool
 		blocks, transient bool
 	}{

@@ -79,7 +79,7 @@ func listCaveats(planned planning.Planned, report apply.Report) []string {
 	if len(newer) == 0 {
 		return caveats
 	}
-	if newer[0].Code == condition.ImageUpdateWaits {
+	if newer[0].Is(condition.ImageUpdateWaits) {
 		return append(caveats, "a newer image waits: "+planned.ImageWait.String())
 	}
 	return append(caveats, "a newer image exists: set quorate.dev/refresh-image")

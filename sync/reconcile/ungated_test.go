@@ -33,7 +33,7 @@ func TestControlPlaneGroupsThatAUserScaledUpAreLeftToTheOperator(t *testing.T) {
 				for range minutes {
 					n.advanceMinute()
 				}
-				if n.reconcileForMinutes(30); n.last.Status.SyncReason().Code != condition.ControlPlaneScaled {
+				if n.reconcileForMinutes(30); !n.last.Status.SyncReason().Is(condition.ControlPlaneScaled) {
 					t.Errorf("want code ControlPlaneScaled, got: %s", n.last.Status.SyncReason().String())
 				}
 
@@ -83,7 +83,7 @@ func TestProcessesAreNotResumedIfAWSWouldTerminateControlPlaneNodes(t *testing.T
 				}
 				n.reconcileForMinutes(30)
 				if !slices.ContainsFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
-					return o.Reason.Code == condition.ChangeGated && o.Reason.Who == condition.Operator
+					return o.Reason.Is(condition.ChangeGated) && o.Reason.Who == condition.Operator
 				}) {
 					t.Errorf("want a ChangeGated outcome for the operator, got: %s", n.last.Status.SyncReason().String())
 				}

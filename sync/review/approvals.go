@@ -106,7 +106,7 @@ func (s *Service) enforcementWarning(ctx context.Context) string {
 		return ""
 	}
 
-	if why.Code == condition.ApprovalsNotEnforced {
+	if why.Is(condition.ApprovalsNotEnforced) {
 		return fmt.Sprintf("(%s does not require this status) ", s.cfg.Branch)
 	}
 	return fmt.Sprintf("(%s may not require this status) ", s.cfg.Branch)

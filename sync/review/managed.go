@@ -39,7 +39,7 @@ func (cp *clusterPlanner) planManaged(ctx context.Context, c change) (planning.P
 // that is the remedy.
 func planFromError(c change, err error) clusterPlan {
 	why := apply.ReasonOf(err)
-	if why.Code != condition.ClaimConflict && why.Code != condition.ClusterNotManaged {
+	if !why.Is(condition.ClaimConflict, condition.ClusterNotManaged) {
 		return failedPlan(c, why.Prefix("no plan: "))
 	}
 

@@ -55,7 +55,7 @@ func TestForksAreNotPlannedWithoutTheSandbox(t *testing.T) {
 		advance(time.Minute)
 		d.addComment(7, "ada", "/quorate plan")
 		advance(time.Minute)
-		wantContains(t, "status", d.status("b", "quorate/plan"), "pending: ", "sandbox", "[ForkNeedsSandbox]")
+		wantContains(t, "status", d.status("b", "quorate/plan"), "pending: ", "sandbox", "[ForkNotPlanned]")
 		wantContains(t, "comment", d.stickyComment(7, "plan"), "no Landlock", "push it to a branch")
 		if got := d.takePlanned(); got != "one.example.com" {
 			t.Errorf("planned %q, want only one.example.com", got)

@@ -475,5 +475,7 @@ func (in Input) describeHalt(conditions []condition.Condition) condition.Conditi
 	if in.RetryID == "" || len(in.Report.Repairs) == 0 {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.RollHalted, "story", in.Report.Repairs[0].Reason, "state", "", "confirm", in.RetryID)
+
+	rollback := in.Report.Repairs[0].Reason
+	return condition.Of(condition.RollHalted, "story", rollback, "state", "", "confirm", in.RetryID).WithSince(rollback.Since)
 }

@@ -21,7 +21,7 @@ func TestProgressDeadline(t *testing.T) {
 
 	type want struct {
 		Sync    Sync
-		Code    condition.Code
+		Code    condition.MessageID
 		Requeue Requeue
 	}
 	exceeded := want{Blocked, condition.ProgressDeadlineExceeded, RequeueSoon}
@@ -40,7 +40,7 @@ func TestProgressDeadline(t *testing.T) {
 		"only a stopped write is left": {atLimit, want{Blocked, condition.WriteNotEffective, RequeueNever}},
 	} {
 		s := Build(tc.in)
-		if d := cmp.Diff(tc.want, want{s.Sync, s.SyncReason().Code, s.Reconcile.Requeue}); d != "" {
+		if d := cmp.Diff(tc.want, want{s.Sync, s.SyncReason().MessageID, s.Reconcile.Requeue}); d != "" {
 			t.Errorf("%s (-want +got):\n%s", name, d)
 		}
 	}

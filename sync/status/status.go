@@ -90,6 +90,9 @@ type Operation struct {
 	// Halt has the cause and the remedy of the halt. It is zero in the reconcile that halts, until the ID with which a user
 	// confirms a retry is known.
 	Halt condition.Condition `json:"halt,omitzero"`
+	// HaltedBy is the hash of the commit whose change has halted, which is the one to revert. Only the service knows it. It is
+	// empty if no commit has caused the rollout.
+	HaltedBy string `json:"haltedBy,omitempty"`
 }
 
 // An OperationKind names an operation for operators.

@@ -21,9 +21,9 @@ var (
 	rollPlan = diff.Plan{Changes: []diff.Change{{Ref: nodes, Effect: diff.Roll}}}
 )
 
-func conditionOf(code condition.Code) condition.Condition { return condition.Of(code) }
+func conditionOf(code condition.MessageID) condition.Condition { return condition.Of(code) }
 
-func waitingFor(codes ...condition.Code) Input {
+func waitingFor(codes ...condition.MessageID) Input {
 	in := Input{Plan: rollPlan, AppliesPlan: true}
 	for _, code := range codes {
 		in.Report.Outcomes = append(in.Report.Outcomes, apply.Outcome{Ref: nodes, State: apply.Waiting, Reason: conditionOf(code)})
@@ -31,7 +31,7 @@ func waitingFor(codes ...condition.Code) Input {
 	return in
 }
 
-func haltedWith(code condition.Code, retryID string) Input {
+func haltedWith(code condition.MessageID, retryID string) Input {
 	in := waitingFor(condition.RollStillHalted)
 	in.Report.Halted = true
 	in.Report.Repairs = []apply.Repair{{Advice: action.Advice{Reason: condition.Of(code, "confirm", retryID)}}}
@@ -39,7 +39,7 @@ func haltedWith(code condition.Code, retryID string) Input {
 	return in
 }
 
-func blockedBy(code condition.Code, refused bool) Input {
+func blockedBy(code condition.MessageID, refused bool) Input {
 	in := waitingFor(code)
 	in.Report.Paused = conditionOf(code)
 	in.Hold = Hold{Active: true, Reason: conditionOf(code), Refused: refused}
@@ -53,7 +53,7 @@ func TestBuild(t *testing.T) {
 	rollingWithDrift.Drift.Reported = conditionOf(condition.DriftBlocked)
 	type want struct {
 		Sync    Sync
-		Code    condition.Code
+		Code    condition.MessageID
 		Requeue Requeue
 	}
 	for name, c := range map[string]struct {
@@ -83,14 +83,14 @@ func TestBuild(t *testing.T) {
 		},
 	} {
 		s := Build(c.in)
-		if d := cmp.Diff(c.want, want{s.Sync, s.SyncReason().Code, s.Reconcile.Requeue}); d != "" {
+		if d := cmp.Diff(c.want, want{s.Sync, s.SyncReason().MessageID, s.Reconcile.Requeue}); d != "" {
 			t.Errorf("%s (-want +got):\n%s", name, d)
 		}
 	}
 }
 
 func TestEvents(t *testing.T) {
-	withHealth := func(in Input, state health.State, code condition.Code) Status {
+	withHealth := func(in Input, state health.State, code condition.MessageID) Status {
 		in.Health = health.Report{State: state, Findings: []condition.Condition{conditionOf(code)}, ObservedAt: noon}
 		return Build(in)
 	}
@@ -119,7 +119,7 @@ func TestEvents(t *testing.T) {
 	twoProblems := withHealth(Input{}, health.Degraded, condition.WorkerDown)
 	twoProblems.Health.Findings = append(twoProblems.Health.Findings, conditionOf(condition.SystemPodFailing).WithSince(noon.Add(10*time.Minute)))
 	twoWorkloads := withHealth(Input{}, health.Degraded, condition.SystemPodFailing)
-	twoWorkloads.Health.Findings = append(twoWorkloads.Health.Findings, condition.Condition{Code: condition.SystemPodFailing, About: "coredns", Since: noon.Add(90 * time.Second)})
+	twoWorkloads.Health.Findings = append(twoWorkloads.Health.Findings, condition.Condition{Code: condition.CodeSystemPodFailing, MessageID: condition.SystemPodFailing, About: "coredns", Since: noon.Add(90 * time.Second)})
 	otherTypo := healthy(Input{Failure: condition.Of(condition.ManifestInvalid, "why", "another typo")})
 	booting := healthy(Input{})
 	booting.Health.Pending = []condition.Condition{conditionOf(condition.WorkerDown)}
@@ -193,11 +193,11 @@ func TestAFailedStepHidesNoOtherKindOfFailure(t *testing.T) {
 		in.Report.Outcomes[i].State = apply.Failed
 	}
 
-	var got []condition.Code
+	var got []condition.MessageID
 	for _, p := range Build(in).listProblems() {
-		got = append(got, p.why.Code)
+		got = append(got, p.why.MessageID)
 	}
-	if d := cmp.Diff([]condition.Code{condition.AccessDenied, condition.RequestFailed}, got); d != "" {
+	if d := cmp.Diff([]condition.MessageID{condition.AccessDenied, condition.RequestFailed}, got); d != "" {
 		t.Errorf("problems (-want +got):\n%s", d)
 	}
 }

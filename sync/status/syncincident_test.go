@@ -14,7 +14,7 @@ import (
 )
 
 // about returns a condition whose cause is its subject.
-func about(code condition.Code, subject string) condition.Condition {
+func about(code condition.MessageID, subject string) condition.Condition {
 	c := condition.Of(code)
 	c.About = subject
 	c.Decoded = &condition.Sentences{Cause: subject}
@@ -34,7 +34,7 @@ func driftedIn(fields ...string) Status {
 	return Build(Input{Drift: drift})
 }
 
-func failedWith(code condition.Code, subject string) Status {
+func failedWith(code condition.MessageID, subject string) Status {
 	return Build(Input{Failure: about(code, subject)})
 }
 

@@ -131,7 +131,7 @@ func TestRecreatingAControlPlaneGroupAffectsQuorumOnlyIfItsVolumeIsLost(t *testi
 }
 
 func TestTruncatedStatusKeepsTheIDOneFieldAndTheCode(t *testing.T) {
-	for code, f := range map[condition.Code]Finding{
+	for code, f := range map[condition.MessageID]Finding{
 		condition.DriftCorrecting: {Mode: desired.FixDrift},
 		condition.DriftBlocked:    {Mode: desired.ReportDrift},
 		condition.DriftReturns:    {Mode: desired.ReportDrift, Occurrence: Occurrence{Recurring: true}},

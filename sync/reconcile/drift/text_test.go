@@ -25,7 +25,7 @@ func TestDescribeUncorrected(t *testing.T) {
 
 	var got []string
 	for _, c := range report.DescribeUncorrected("ha", plan) {
-		got = append(got, string(c.Code)+" "+c.About)
+		got = append(got, string(c.MessageID)+" "+c.About)
 	}
 
 	want := []string{

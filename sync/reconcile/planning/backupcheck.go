@@ -35,7 +35,7 @@ func (p Planner) checkBackups(ctx context.Context, manifests desired.Cluster, pl
 		reasons = append(reasons, condition.Of(condition.BackupsUnknown, "why", awsapi.Explain(err)))
 	}
 	for _, status := range statuses {
-		if why := status.Problem(p.Now(), settings.Stopped); why.IsSet() && why.Code != condition.BackupUnverified {
+		if why := status.Problem(p.Now(), settings.Stopped); why.IsSet() && !why.Is(condition.BackupUnverified) {
 			reasons = append(reasons, why)
 		}
 	}

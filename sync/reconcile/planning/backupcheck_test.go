@@ -28,7 +28,7 @@ func TestBackupsBlockOnlyAnIrreversibleChangeThatHasNotBegun(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		edit func(*fixture)
-		want condition.Code
+		want condition.MessageID
 	}{
 		"no backup":       {func(*fixture) {}, condition.BackupMissing},
 		"a stale backup":  {func(s *fixture) { s.status.Backups = []etcdbackup.Backup{{Time: now.Add(-3 * time.Hour)}} }, condition.BackupStale},
@@ -54,9 +54,9 @@ func TestBackupsBlockOnlyAnIrreversibleChangeThatHasNotBegun(t *testing.T) {
 		planner := Planner{Now: func() time.Time { return now }, Backups: func(context.Context, desired.Settings) ([]backups.Status, error) {
 			return []backups.Status{s.status}, s.err
 		}}
-		var got condition.Code
+		var got condition.MessageID
 		if problems := planner.checkBackups(t.Context(), s.cluster, s.Planned); len(problems) > 0 {
-			got = problems[0].Reason.Code
+			got = problems[0].Reason.MessageID
 		}
 		if got != c.want {
 			t.Errorf("%s: blocked by %q, want %q", name, got, c.want)

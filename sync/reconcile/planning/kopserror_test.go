@@ -14,7 +14,7 @@ func TestAnUnsupportedKopsInTheStateStoreIsRefusedOnlyIfACommitCanFixIt(t *testi
 	for _, c := range []struct {
 		stored  kopsbin.UnsupportedError
 		refused bool
-		want    condition.Code
+		want    condition.MessageID
 	}{
 		{stored: kopsbin.UnsupportedError{Version: "1.99.0"}, want: condition.KopsUnavailable},
 		{stored: kopsbin.UnsupportedError{Version: kopsbin.NextMinor + ".0"}, refused: true, want: condition.KopsVersionDiffers},
@@ -32,8 +32,8 @@ func TestAnUnsupportedKopsInTheStateStoreIsRefusedOnlyIfACommitCanFixIt(t *testi
 		} else {
 			why = apply.ReasonOf(err)
 		}
-		if why.Code != c.want || !strings.Contains(why.String(), c.stored.Version) {
-			t.Errorf("got %s (%s), want %s with the version %s", why.Code, why, c.want, c.stored.Version)
+		if why.MessageID != c.want || !strings.Contains(why.String(), c.stored.Version) {
+			t.Errorf("got %s (%s), want %s with the version %s", why.MessageID, why, c.want, c.stored.Version)
 		}
 	}
 }

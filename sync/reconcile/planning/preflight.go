@@ -56,7 +56,7 @@ func (d *draft) enforcePreflight(problems []preflight.Finding) {
 	var items []string
 	reasons := map[topology.Ref][]condition.Condition{}
 	for _, problem := range problems {
-		items = append(items, d.SpecDigest+" "+string(problem.Reason.Code))
+		items = append(items, d.SpecDigest+" "+string(problem.Reason.MessageID))
 		reasons[problem.Ref] = append(reasons[problem.Ref], problem.Reason)
 	}
 	slices.Sort(items)

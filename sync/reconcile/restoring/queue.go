@@ -28,7 +28,7 @@ func (r Restorer) Queue(
 	if err != nil {
 		return condition.Condition{}, fmt.Errorf("nothing was changed: cannot verify the backups: %w", err)
 	}
-	if refusal.Code == condition.RestoreBackupCorrupt {
+	if refusal.Is(condition.RestoreBackupCorrupt) {
 		// The refusal must be recorded, or every reconcile would download the backup again.
 		state.NewRefusals = map[string]condition.Condition{next.Confirmation: refusal}
 	}

@@ -33,7 +33,7 @@ func checkManifest(f Facts) []Finding {
 	}
 
 	for _, change := range f.Plan.Forbidden() {
-		if change.Reason.Code == condition.KopsVersionDiffers { // only a warning: the plan was made with a different kops version
+		if change.Reason.Is(condition.KopsVersionDiffers) { // only a warning: the plan was made with a different kops version
 			return append(found, warningFinding("", change.Reason.String(), "").withCondition(change.Reason))
 		}
 		found = append(found, failureFinding(

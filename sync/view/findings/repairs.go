@@ -45,7 +45,7 @@ func repairFinding(reason condition.Condition, now time.Time) Finding {
 	action := who + " repairs it"
 	left := reason.Until.Sub(now)
 	switch {
-	case reason.Code == condition.HealthPending && left > 0:
+	case reason.Is(condition.HealthPending) && left > 0:
 		action = "the rollout halts in " + printable.Age(left) + " unless this recovers"
 	case left > 0:
 		action += ", and no action is needed for " + printable.Age(left)

@@ -3,8 +3,10 @@ package rollouts
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -51,6 +53,26 @@ func (r *Record) attributeHalt(stages []render.Stage) {
 	case len(stages) > 0:
 		r.HaltedBy = r.Inherited[stages[0].Group.Name]
 	}
+}
+
+// FindHaltedCommit returns the commit whose rollout has caused the halt in a status, or "" if no commit has.
+func (t *Tracker) FindHaltedCommit(s status.Status) string {
+	if !s.Operation.Halted {
+		return ""
+	}
+
+	// A commit that arrives during the halt gets a record too, although its rollout cannot begin.
+	began := s.Operation.Halt.Since
+	for _, record := range t.Records(s.Name) {
+		if !began.IsZero() && record.Created.Truncate(time.Second).After(began) { // a tag stores whole seconds
+			continue
+		}
+		if record.Maintenance || record.State == Succeeded {
+			return ""
+		}
+		return record.Attributed().Commit
+	}
+	return ""
 }
 
 // Attributed returns the record under the commit that has caused its halt, which is the one to revert.

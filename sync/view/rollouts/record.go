@@ -109,10 +109,11 @@ type DiffLine struct {
 
 // A Reason is why a rollout waits or has failed, in the wording that it had when it first appeared.
 type Reason struct {
-	Code    condition.Code `json:"code,omitempty"`
-	About   string         `json:"about,omitempty"`
-	Message string         `json:"message"`
-	Remedy  string         `json:"remedy,omitempty"`
+	Code      condition.Code      `json:"code,omitempty"`
+	MessageID condition.MessageID `json:"messageID,omitempty"`
+	About     string              `json:"about,omitempty"`
+	Message   string              `json:"message"`
+	Remedy    string              `json:"remedy,omitempty"`
 }
 
 // A Quorum is how many voting members of an etcd cluster were healthy.

@@ -56,7 +56,7 @@ func modified(r reconcile.Result, change func(*reconcile.Result)) reconcile.Resu
 	return r
 }
 
-func repairingResult(code condition.Code) reconcile.Result {
+func repairingResult(code condition.MessageID) reconcile.Result {
 	return modified(rollingResult(3, "b"), func(r *reconcile.Result) {
 		var rollback apply.Repair
 		rollback.Group, rollback.Reason = group.Ref(), condition.Of(code)

@@ -175,7 +175,7 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 
 	// Messages include elapsed times. Keeping the first wording avoids an upload and a comment edit in every reconcile.
 	why := s.SyncReason()
-	isNewCondition := why.Code != r.Reason.Code || why.About != r.Reason.About
+	isNewCondition := !why.Is(r.Reason.MessageID) || why.About != r.Reason.About
 	hasAdvanced := r.State != before.State || r.Replaced != before.Replaced
 	if isNewCondition || hasAdvanced {
 		r.Reason = r.describeReason(why)
@@ -200,10 +200,11 @@ func (r *Record) describeReason(why condition.Condition) Reason {
 	}
 
 	return Reason{
-		Code:    why.Code,
-		About:   why.About,
-		Message: shortenText(why.Cause()),
-		Remedy:  shortenText(why.Remedy()),
+		Code:      why.Code,
+		MessageID: why.MessageID,
+		About:     why.About,
+		Message:   shortenText(why.Cause()),
+		Remedy:    shortenText(why.Remedy()),
 	}
 }
 

@@ -63,13 +63,13 @@ func TestWaitDurationIsRoundedDown(t *testing.T) {
 func TestCommitStateSaysWhatResolvesTheProblem(t *testing.T) {
 	role := topology.Ref{Kind: topology.KindIAMRole, Name: "masters"}
 	plan := diff.Plan{Changes: []diff.Change{{Ref: role, Effect: diff.Create}}}
-	refusedFor := func(code condition.Code) status.Input {
+	refusedFor := func(code condition.MessageID) status.Input {
 		return status.Input{Plan: plan, Refusals: []condition.Condition{condition.Of(code)}}
 	}
 	stepEnded := func(outcome apply.Outcome) status.Input {
 		return status.Input{Plan: plan, AppliesPlan: true, Report: apply.Report{Outcomes: []apply.Outcome{outcome}}}
 	}
-	for code, c := range map[condition.Code]struct {
+	for code, c := range map[condition.MessageID]struct {
 		in   status.Input
 		want commitstatus.State
 	}{

@@ -133,6 +133,8 @@ func describeOperation(s status.Status) string {
 	switch {
 	case operation.Kind == "":
 		return ""
+	case operation.Halted && operation.HaltedBy != "":
+		state = fmt.Sprintf("halted by the change of commit %.7s", operation.HaltedBy)
 	case operation.Halted:
 		state = "halted"
 	case s.Sync == status.Paused:

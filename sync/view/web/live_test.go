@@ -36,7 +36,7 @@ func boardWithAllStates(t *testing.T) *Board {
 		ID: "A", Cluster: ha, Commit: commit, Change: "upgrade Kubernetes from 1.35.5 to 1.36.3", State: rollouts.InProgress, Created: noon, Started: noon,
 		PullRequest: rollouts.PullRequest{Number: 7, URL: "https://git.example.com/pulls/7"}, Approvers: "ada", Instances: 5, Replaced: 1, LowestQuorum: rollouts.Quorum{Healthy: 2, Members: 3},
 		Diff: []rollouts.DiffLine{{Resource: "cluster", Field: "spec.kubernetesVersion", Old: "1.35.5", New: "1.36.3"}}, Remaining: []string{"i-1"},
-		Reason: rollouts.Reason{Code: condition.DrainEnding, Message: "draining"}, Published: rollouts.Published{Start: true},
+		Reason: rollouts.Reason{Code: condition.CodeInstanceDraining, Message: "draining"}, Published: rollouts.Published{Start: true},
 	}})
 	b.SetAuditFailure(condition.Of(condition.AuditLogNotPushed, "records", "1 record", "why", "permission denied"))
 	synced.Planned.Cluster.Region, synced.Planned.Plan.Changes, synced.Planned.Rollout.Stages, synced.Report.Outcomes = "eu-central-1", nil, nil, nil

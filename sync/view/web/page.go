@@ -116,11 +116,10 @@ func describeMissingVolumes(members []status.Member) string {
 
 // withVerb returns the beginning of a sentence about one or more names, such as "main is" or "events and main are".
 func withVerb(names []string) string {
-	last := len(names) - 1
-	if last == 0 {
+	if len(names) == 1 {
 		return names[0] + " is"
 	}
-	return strings.Join(names[:last], ", ") + " and " + names[last] + " are"
+	return printable.JoinWithAnd(names) + " are"
 }
 
 func shortHash(commit string) string { return commit[:min(len(commit), 10)] }
