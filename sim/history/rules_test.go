@@ -437,7 +437,7 @@ func omitsBlockedNotice(w *world) string {
 
 func omitsGitNotice(w *world) string {
 	isNotified := slices.ContainsFunc(w.service.notices, func(n notice) bool {
-		return n.Is(condition.RepositoryUnreachable, condition.RepositoryUnavailable)
+		return n.Code == condition.CodeRepositoryUnreachable
 	})
 	if w.faults.gitDownAt.IsZero() || isNotified {
 		return ""
@@ -461,7 +461,7 @@ func raisesFalseAlarm(w *world) string {
 
 	for _, n := range w.service.notices {
 		isAlarm := slices.Contains(healthAlarms, n.Kind) || slices.Contains(syncAlarms, n.Kind)
-		isTrueStall := n.Is(condition.ProgressDeadlineExceeded) && n.quietFor >= progressDeadline
+		isTrueStall := n.Code == condition.CodeProgressDeadlineExceeded && n.quietFor >= progressDeadline
 		if isAlarm && !isTrueStall {
 			return fmt.Sprintf("nothing is at fault, and the operator was notified: %s [%s]", n.Kind, n.Code)
 		}
