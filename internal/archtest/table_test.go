@@ -134,7 +134,7 @@ var importRules = map[string]importRule{
 		"it checks topology values against AWS before anything is applied, and must not be able to apply them",
 	},
 	"apply/quorum": {
-		[]string{"actual", "actual/health", "apply/disruption", "condition", "topology"},
+		[]string{"actual", "actual/health", "apply/disruption", "condition", "internal/printable", "topology"},
 		"it protects quorum, and knows only the state of the control plane and how a permit is issued",
 	},
 	"apply/repair": {
