@@ -21,8 +21,9 @@ type Observation struct {
 	Kubernetes      Kubernetes
 	// Groups has the control-plane groups, and each other group that has marks or lacks a ready instance.
 	Groups map[topology.Ref]GroupDetails
-	// WorkerTargets has the load balancers of the worker groups, unless they could not be read.
-	WorkerTargets Targets
+	// WorkerTargets has the load balancers of the worker groups. WorkerTargetErrs says why any of them is missing from it.
+	WorkerTargets    Targets
+	WorkerTargetErrs map[topology.Ref]error
 }
 
 // An Observer reads the running cluster. The reconcile, the probe, quorate check and the quorum gate all use it.
@@ -80,7 +81,7 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 		seen.Groups = o.readGroups(ctx, req, *seen.ControlPlane, nodes)
 	}
 	if req.Rollout {
-		seen.WorkerTargets = o.readWorkerTargets(ctx, req.State)
+		seen.WorkerTargets, seen.WorkerTargetErrs = o.readWorkerTargets(ctx, req.State)
 	}
 
 	reading.Wait()
@@ -89,8 +90,9 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 }
 
 // readWorkerTargets reads the load balancers of the worker groups one by one, so that one which fails hides no other.
-func (o Observer) readWorkerTargets(ctx context.Context, state State) Targets {
+func (o Observer) readWorkerTargets(ctx context.Context, state State) (Targets, map[topology.Ref]error) {
 	targets := Targets{}
+	errs := map[topology.Ref]error{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
 		if group.Role != topology.Worker {
 			continue
@@ -103,12 +105,13 @@ func (o Observer) readWorkerTargets(ctx context.Context, state State) Targets {
 
 			read, err := o.AWS.Targets(ctx, []topology.Ref{ref}, state.Bindings)
 			if err != nil {
-				continue // without an entry, its health is unknown
+				errs[ref] = err
+				continue
 			}
 			targets[ref] = read[ref]
 		}
 	}
-	return targets
+	return targets, errs
 }
 
 // Refresh reads etcd and Kubernetes again, and keeps what AWS said in the last observation. It makes no request to AWS.

@@ -47,9 +47,14 @@ func (t *Tracker) findTargetProblems() {
 			if !wasRead {
 				text = "the target health of " + name + " cannot be read"
 			}
+
+			short := text
+			if err := t.in.WorkerTargetErrs[ref]; err != nil && !wasRead {
+				text += ": " + err.Error()
+			}
 			t.addProblem(id, Problem{
 				Text:     text,
-				Short:    text,
+				Short:    short,
 				IgnoreAs: balancerPrefix + name,
 				Unknown:  !wasRead,
 				Starting: true,
