@@ -66,6 +66,8 @@ func (r AWSReader) Snapshots(ctx context.Context) (Snapshots, error) {
 		// kops names a volume MEMBER.etcd-ETCD.CLUSTER.
 		name := strings.TrimSuffix(awsapi.TagValue(snapshot.Tags, "Name"), "."+r.Cluster)
 		member, etcd, isEtcd := strings.Cut(name, ".etcd-")
+
+		// Only the snapshots that Quorate has taken have a time in this tag. For all others, taggedAt is zero.
 		taggedAt, _ := time.Parse(time.RFC3339, awsapi.TagValue(snapshot.Tags, topology.TagBackup))
 		if !isEtcd && taggedAt.IsZero() {
 			continue

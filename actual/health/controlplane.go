@@ -198,7 +198,8 @@ func (cp ControlPlane) Ready() bool {
 	return !cp.ReadOnly() && !slices.ContainsFunc(cp.Nodes, func(n Node) bool { return !n.Ready() })
 }
 
-// Node returns the node of a group, or the zero Node.
+// Node returns the node of a group, or the zero Node if the group is not part of the expected control plane. The zero Node has no
+// problems, so [Node.Ready] is true for it. Check its Instance where an unknown group must not count as ready.
 func (cp ControlPlane) Node(group topology.Ref) Node {
 	if i := slices.IndexFunc(cp.Nodes, func(n Node) bool { return n.Group == group }); i >= 0 {
 		return cp.Nodes[i]
