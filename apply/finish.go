@@ -59,8 +59,11 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 
 	if applied && !e.in.Plan.UpgradeContinues() && report.State() == Done {
 		if e.cfg.Kubernetes == nil && e.in.SaveRollout != nil {
-			// Otherwise the rollout would resume when access is granted, perhaps weeks later. The next reconcile repeats this.
-			_ = e.in.SaveRollout(ctx, rollout.Record{})
+			// Clear the record, or the rollout would resume when access to Kubernetes is granted, perhaps weeks later. After a
+			// failure, the next reconcile tries again.
+			if err := e.in.SaveRollout(ctx, rollout.Record{}); err != nil {
+				e.in.Log.Warn("cannot clear the record of the finished rollout", "error", err)
+			}
 		}
 		if err := e.recorder.Update(ctx, (*rollout.Tracker).Finish); err != nil {
 			report.NotReady = append(report.NotReady, condition.WaitReason(err))

@@ -136,8 +136,11 @@ func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Tas
 
 	var err error
 	switch task.Operation {
-	case etcd.MoveLeader: // if this fails the leader is defragmented in place, which can cost an election
-		_ = m.cfg.Etcd.TransferLeadership(ctx, cluster, task.Member, 0)
+	case etcd.MoveLeader:
+		// A failure does not stop the maintenance. The leader is then defragmented in place, which can cost an election.
+		if err := m.cfg.Etcd.TransferLeadership(ctx, cluster, task.Member, 0); err != nil {
+			m.in.Log.Warn("cannot move etcd leadership before a defragmentation", "etcd", name, "member", task.Member, "error", err)
+		}
 		return condition.Condition{}
 	case etcd.Compact:
 		isSilent := func(member etcdclient.Member) bool { return report.Sizes[member.Name].File == 0 }

@@ -148,7 +148,10 @@ func (e *executor) cleanUpReplacedMembers(ctx context.Context) (repairs []Repair
 		out := &Outcome{Ref: topology.Ref{Kind: kindInstance, Name: stale.Terminate.Instance}}
 		err := e.execute(ctx, memberReplacement, action.Do(stale.Terminate), out)
 		if err != nil {
-			_ = e.execute(ctx, memberReplacement, stale.IfRefused, out) // the next reconcile tries again
+			// The report shows why the termination failed. The next reconcile tries both again.
+			if err := e.execute(ctx, memberReplacement, stale.IfRefused, out); err != nil {
+				e.in.Log.Warn("cannot detach the instance of a replaced etcd member", "instance", out.Ref.Name, "error", err)
+			}
 		}
 		report(stale.Reason, err)
 	}

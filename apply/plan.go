@@ -168,15 +168,12 @@ func (p *planRun) doInStep(ctx context.Context, current health.ControlPlane, a a
 func (p *planRun) readForStep(ctx context.Context, change diff.Change, turn rollout.Turn) (rollout.Input, error) {
 	in := rollout.Input{Cluster: p.in.Cluster, Turn: turn, Blocked: p.blocked}
 
-	switch {
-	case turn.Scope != rollout.ScopeAll:
-		// A remedy must work while the control plane does not answer.
-		if in.Health != nil {
-			in.Current = *in.Health
-		}
-	case !rollout.NeedsControlPlane(change):
+	isFullTurn := turn.Scope == rollout.ScopeAll
+	if isFullTurn && !rollout.NeedsControlPlane(change) {
 		return in, nil
-	default:
+	}
+
+	if isFullTurn {
 		current, err := p.currentControlPlane(ctx)
 		if err != nil {
 			return rollout.Input{}, err
@@ -185,10 +182,15 @@ func (p *planRun) readForStep(ctx context.Context, change diff.Change, turn roll
 		if change.Effect != diff.Roll {
 			return in, nil
 		}
+	} else if in.Health != nil {
+		// A step that goes ahead of its turn must work while the control plane does not answer, so it is not observed again.
+		in.Current = *in.Health
 	}
 
 	in.At = p.cfg.Now()
-	if live, isControlPlane := in.Current.AWS.Groups[change.Ref.Name]; isControlPlane && turn.Scope == rollout.ScopeAll {
+
+	// A control-plane group has just been read, with the rest of the control plane.
+	if live, isControlPlane := in.Current.AWS.Groups[change.Ref.Name]; isControlPlane && isFullTurn {
 		in.Live = live
 		return in, nil
 	}

@@ -48,17 +48,19 @@ func firstAdvice(g input.Group, ofRollout, ofRepair action.Advice) action.Advice
 	return requireAcceptance(g, ofRepair)
 }
 
-// requireAcceptance keeps a group's nodes, and the way back in its marks, until Auto Scaling has accepted its launch template.
+// requireAcceptance holds back advice that removes a group's nodes, or clears the tags that a rollback needs, until Auto Scaling has
+// accepted the group's launch template. A refused template is reported even if there is no advice.
 func requireAcceptance(g input.Group, advice action.Advice) action.Advice {
 	needsTemplate := []action.Verb{action.VerbTerminate, action.VerbRollBackInstances, action.VerbClearMarks}
-	if !g.Unaccepted || (!advice.IsEmpty() && !slices.Contains(needsTemplate, advice.Verb)) {
+	isUnaffected := !advice.IsEmpty() && !slices.Contains(needsTemplate, advice.Verb)
+	if !g.Unaccepted || isUnaffected {
 		return advice
 	}
 
 	why := condition.Of(condition.LeftToNext, "why", "Auto Scaling has not checked the launch template of "+g.Ref.Name+" yet")
 	switch {
 	case g.HasNewerTemplate && !g.Marks.Halt.IsSet():
-		return action.Advice{}
+		return action.Advice{} // the plan is about to replace this template
 	case g.Refusal != "":
 		why = condition.Of(condition.TemplateRefused, "group", g.Ref, "version", g.Version, "why", g.Refusal)
 	case advice.IsEmpty():
@@ -296,7 +298,8 @@ func (e *executor) releasePins(ctx context.Context) []Repair {
 	return nil
 }
 
-// reportDeadNodes returns a wait for each control-plane node that only a confirmation gives the new template now.
+// reportDeadNodes returns a wait for each dead control-plane node that is not replaced from the new launch template until a user
+// confirms that.
 func reportDeadNodes(in input.Cluster) (waits []Repair) {
 	all := rollout.ListDeadNodes(in)
 	if why := rollout.ExplainUpgradeInOutage(in); why.IsSet() && len(all) == 0 {

@@ -171,7 +171,11 @@ func (e *executor) readOldControlPlane(ctx context.Context, record restore.Resto
 	}
 
 	if len(topology.EtcdVolumes(in.Have())) > 0 {
-		in.Snapshots, _ = e.reader.Snapshots(ctx) // at worst, a volume gets a second snapshot
+		// The restore does not wait for this list. Without it, a volume at worst gets a second snapshot.
+		in.Snapshots, err = e.reader.Snapshots(ctx)
+		if err != nil {
+			e.in.Log.Warn("cannot list the snapshots of the old etcd volumes", "error", err)
+		}
 		return nil
 	}
 

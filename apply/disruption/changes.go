@@ -129,6 +129,7 @@ func raisesMemberCount(field diff.FieldChange) bool {
 		return false
 	}
 
+	// A value that is no number, as when the file is new or the setting is removed, is not the count of an existing cluster.
 	want, err := strconv.Atoi(field.Want)
 	if err != nil {
 		return false

@@ -19,6 +19,7 @@ func IsIrreversible(change diff.Change) bool {
 		return ChangesEtcdVersion(change)
 	}
 
+	// An unknown target gives zero, so no version is older, and the change does not count as an upgrade.
 	targetMinor, _ := topology.MinorVersion(want.KubernetesVersion)
 	isOlder := func(version string) bool {
 		minor, known := topology.MinorVersion(version)

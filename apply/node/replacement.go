@@ -71,8 +71,12 @@ func (r *replacement) holdBack(ctx context.Context, hold condition.Condition) er
 		return wait
 	}
 
-	err := r.returnToService(ctx, r.node)
-	return errors.Join(err, wait)
+	if err := r.returnToService(ctx, r.node); err != nil {
+		// The step reports only the wait, so the failure would otherwise go unseen.
+		r.Log.Warn("cannot return a control-plane node to service", "instance", r.node.Instance, "error", err)
+		return errors.Join(err, wait)
+	}
+	return wait
 }
 
 // runMoves executes moves until the replacement is done or has to wait. The process may die after any move. If the status is more
@@ -105,14 +109,21 @@ func (r *replacement) runMoves(ctx context.Context) error {
 	}
 }
 
-// updateFacts updates r.facts from a status: the gate's verdict, and the health of the instance.
+// updateFacts updates r.facts from a status.
 func (r *replacement) updateFacts(status health.ControlPlane) {
-	if r.remove != nil {
-		r.facts.ID = status.Node(r.group.Ref()).Instance
-		// This is deferred because it overrides facts that are set below.
-		defer r.adjustFactsForRemoval()
+	if r.remove == nil {
+		r.deriveFacts(status)
+		return
 	}
 
+	// A member replacement removes whichever instance the group has now.
+	r.facts.ID = status.Node(r.group.Ref()).Instance
+	r.deriveFacts(status)
+	r.adjustFactsForRemoval()
+}
+
+// deriveFacts sets the facts that every kind of replacement needs: the gate's verdict, and the health of the instance.
+func (r *replacement) deriveFacts(status health.ControlPlane) {
 	r.status = status
 	r.node = status.Node(r.group.Ref())
 
@@ -156,8 +167,8 @@ func (r *replacement) updateFacts(status health.ControlPlane) {
 	}
 }
 
-// isUnhealthy reports whether the node may go without waiting for the health of the rollout. A silent member is enough only if
-// the manifests give it up. Otherwise one lost probe would take a working node past a halt.
+// isUnhealthy reports whether the node may be removed without waiting for the health of the rollout. An etcd member that does not
+// answer counts only if the manifests replace it. Otherwise one lost probe could get a working node terminated despite a halt.
 func (r *replacement) isUnhealthy() bool {
 	if r.remove != nil {
 		return r.node.FirstSymptom().IsSet()
