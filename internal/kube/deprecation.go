@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -140,7 +139,7 @@ func readDeprecations(ctx context.Context, api kubernetes.Interface) ([]Deprecat
 		MaxRetries(0).
 		Stream(ctx)
 	if apierrors.IsForbidden(err) {
-		return nil, errors.New("the credentials lack get on the nonResourceURL /metrics")
+		return nil, fmt.Errorf("the credentials lack get on the nonResourceURL /metrics: %w", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read /metrics: %w", err)

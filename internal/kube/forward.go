@@ -23,10 +23,6 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// errPortForwardForbidden means that Quorate's Kubernetes credentials lack the RBAC permissions for port forwarding.
-var errPortForwardForbidden = errors.New(
-	"the request is forbidden: in kube-system Quorate needs list on pods, and create and get on pods/portforward")
-
 // PortForwarder connects to ports on 127.0.0.1 of control-plane instances. It port-forwards through static pods, such as
 // etcd-manager's, which use the host network.
 type PortForwarder struct {
@@ -84,11 +80,11 @@ func (p PortForwarder) openPortForward(ctx context.Context, pod string, port uin
 	return conn, nil
 }
 
-// explainForbidden replaces a Forbidden error by one that names the missing permissions. It also matches the text, because
+// explainForbidden adds the permissions that port forwarding needs to a Forbidden error. It also matches the text, because
 // client-go keeps only the text of a rejected protocol upgrade.
 func explainForbidden(err error) error {
 	if apierrors.IsForbidden(err) || strings.Contains(err.Error(), "is forbidden") {
-		return errPortForwardForbidden
+		return fmt.Errorf("in kube-system Quorate needs list on pods, and create and get on pods/portforward: %w", err)
 	}
 	return err
 }
@@ -203,6 +199,7 @@ type forwardedConn struct {
 func (f *forwardedConn) Read(b []byte) (int, error) {
 	n, err := f.dataStream.Read(b)
 	if n == 0 && errors.Is(err, io.EOF) {
+		// If the error stream fails too, the EOF is all there is to report.
 		if why, _ := io.ReadAll(io.LimitReader(f.errorStream, 1<<10)); len(why) > 0 {
 			return 0, errors.New(strings.TrimSpace(string(why)))
 		}
