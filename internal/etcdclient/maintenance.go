@@ -183,7 +183,8 @@ func (s *session) scrapeQuotas(ctx context.Context, answers round) map[string]in
 	return quotas
 }
 
-// scrapeQuota reads the quota from the metrics that a member serves at its client port. It returns 0 if that fails.
+// scrapeQuota reads the quota from the metrics that a member serves at its client port. It returns 0, for unknown, if that
+// fails. The cause is dropped, because metrics have no bearing on health, and the probes report a member that cannot be reached.
 func (p Prober) scrapeQuota(ctx context.Context, cluster Cluster, member Member) int64 {
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
@@ -223,7 +224,7 @@ func parseQuota(metrics io.Reader) int64 {
 	lines := bufio.NewScanner(metrics)
 	for lines.Scan() {
 		if value, found := strings.CutPrefix(lines.Text(), "etcd_server_quota_backend_bytes "); found {
-			quota, _ := strconv.ParseFloat(value, 64)
+			quota, _ := strconv.ParseFloat(value, 64) // 0 unless it is a number
 			return int64(quota)
 		}
 	}

@@ -62,6 +62,7 @@ func (a Authority) GoString() string { return a.String() }
 // Open reads a certificate authority and its private key from the cluster's folder in the state store. If no keyset of the
 // purpose can be read, it returns the error of the first.
 func Open(ctx context.Context, s kopsstore.Store, folder string, purpose Purpose) (Authority, error) {
+	// Any error leads to the older name, because S3 reports a missing object as denied to a caller that may not list the bucket.
 	var firstErr error
 	for _, name := range purpose.keysets {
 		authority, err := readAuthority(ctx, s, folder, name, purpose)

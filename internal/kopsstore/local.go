@@ -51,6 +51,7 @@ func (f localStore) Objects(ctx context.Context, prefix, after string) ([]Object
 			continue
 		}
 
+		// One file that cannot be examined must not hide the others. It is listed without a size, and reading it gives the error.
 		object := Object{Key: key}
 		if info, err := fs.Stat(f.root, key); err == nil {
 			object.Size = info.Size()

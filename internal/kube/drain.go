@@ -90,7 +90,7 @@ func (c Cluster) withoutBudget(ctx context.Context, pods []corev1.Pod, names []s
 
 	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return names
+		return names // keeping a pod for longer is safe, and the eviction API enforces its budget in any case
 	}
 	budgets := indexBudgets(list.Items)
 
@@ -166,7 +166,7 @@ func (c Cluster) canNeverEvict(ctx context.Context, pods []corev1.Pod, options D
 
 	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return false
+		return false // the pods are still reported as blocked, and the next step of the drain asks again
 	}
 
 	var neverAllowing []policyv1.PodDisruptionBudget

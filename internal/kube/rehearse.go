@@ -190,6 +190,7 @@ func indexBudgets(budgets []policyv1.PodDisruptionBudget) budgetIndex {
 		if index[budget.Namespace] == nil {
 			index[budget.Namespace] = map[string]labels.Selector{}
 		}
+		// As in the eviction API, a budget with an invalid selector covers no pod.
 		if selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector); err == nil {
 			index[budget.Namespace][budget.Name] = selector
 		}
