@@ -22,7 +22,11 @@ func (p Policy) isKeptTemplate(ref topology.Ref) bool {
 		return false
 	}
 
-	group, _ := topology.Find[topology.AutoScalingGroup](p.want, topology.AutoScalingGroup{Name: ref.Name}.Ref())
+	// kops gives a launch template the name of its group.
+	group, found := topology.Find[topology.AutoScalingGroup](p.want, topology.AutoScalingGroup{Name: ref.Name}.Ref())
+	if !found {
+		return false
+	}
 	return p.Deferred[group.Ref()] != "" || p.isFrozen(group)
 }
 

@@ -2,7 +2,8 @@ package diff
 
 import "github.com/quorate/quorate/condition"
 
-// The CIDR is the resource's name, so a range can be added or removed, but not changed.
+// Only the VPC is compared, and a range cannot move to another one. The CIDR is the resource's name, so a different CIDR is a
+// different resource.
 var vpcCIDRFields = []fieldComparator{
 	forbidChanges(condition.Of(condition.AnotherVPC, "what", "a range"), "vpc"),
 }
