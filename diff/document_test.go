@@ -194,6 +194,8 @@ func TestImmutableClusterSettingsAreForbidden(t *testing.T) {
 		"etcd gets the next minor version":   {"3.5.31", "3.6.12", ""},
 		"etcd goes back":                     {"3.5.31", "3.4.3", "set version: 3.5.31, or the next minor version"},
 		"etcd leaves one out":                {"3.5.31", "3.7.0", "set version: 3.5.31, or the next minor version"},
+		"etcd leaves one out, with a v":      {"3.5.31", "v3.7.0", "set version: 3.5.31, or the next minor version"},
+		"etcd gets the next one, with a v":   {"3.5.31", "v3.6.12", ""},
 		"pods ask for other names":           {"cluster.local", "corp.local", "set clusterDNSDomain: cluster.local"},
 		"another issuer signs tokens":        {"https://now", "https://other", "add https://other to kubeAPIServer.additionalServiceAccountIssuers first"},
 		"issuers are exchanged":              {"[https://next]\n    serviceAccountIssuer: https://now", "[https://now]\n    serviceAccountIssuer: https://next", ""},

@@ -80,13 +80,14 @@ func checkEtcdClusterChange(path string, f FieldChange) condition.Condition {
 }
 
 // isSupportedEtcdUpgrade reports whether etcd-manager can go from version have to want one member at a time. It can only do so
-// to the same or the next minor version. Versions that cannot be parsed are accepted.
+// to the same or the next minor version. Like kops, it allows the prefix "v". A version that cannot be parsed is left to the
+// validation of kops.
 func isSupportedEtcdUpgrade(want, have string) bool {
 	var to, from struct{ major, minor int }
-	if _, err := fmt.Sscanf(want, "%d.%d", &to.major, &to.minor); err != nil {
+	if _, err := fmt.Sscanf(strings.TrimPrefix(want, "v"), "%d.%d", &to.major, &to.minor); err != nil {
 		return true
 	}
-	if _, err := fmt.Sscanf(have, "%d.%d", &from.major, &from.minor); err != nil {
+	if _, err := fmt.Sscanf(strings.TrimPrefix(have, "v"), "%d.%d", &from.major, &from.minor); err != nil {
 		return true
 	}
 
