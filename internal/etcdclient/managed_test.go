@@ -225,4 +225,11 @@ func TestProbeFallsBackFromPortForwardingToADirectConnection(t *testing.T) {
 	if got := report.Reasons["a"]; !strings.Contains(got, "through Kubernetes: "+forbidden.Error()+"; directly: no route to host") {
 		t.Errorf("reason = %s, want the errors of both port forwarding and the direct connection", got)
 	}
+
+	// An API server that is down refuses connections, while etcd may be healthy.
+	p.Dial = nil
+	p.Forward = func(context.Context, string, string, uint16) (net.Conn, error) {
+		return nil, fmt.Errorf("list the pods of etcd-manager-main: dial tcp 10.0.0.1:443: connect: connection refused")
+	}
+	waitForHealth(t, p, main, allMembers(topology.MemberHealthy))
 }

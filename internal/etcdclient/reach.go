@@ -37,6 +37,12 @@ type route struct {
 	dial   func(ctx context.Context, port uint16) (net.Conn, error)
 }
 
+// A forwardError means that a port-forward could not be opened. The API server or the kubelet has failed, which says nothing about
+// the port: a refusal of the port arrives only with the first read.
+type forwardError struct{ error }
+
+func (e forwardError) Unwrap() error { return e.error }
+
 // routesTo returns the routes to a member, in the order in which they are tried.
 func (p Prober) routesTo(cluster Cluster, member Member) []route {
 	direct := p.directRoute(member)
@@ -48,7 +54,11 @@ func (p Prober) routesTo(cluster Cluster, member Member) []route {
 		name:   "through Kubernetes",
 		server: loopback,
 		dial: func(ctx context.Context, port uint16) (net.Conn, error) {
-			return p.Forward(ctx, cluster.Name, member.Instance, port)
+			conn, err := p.Forward(ctx, cluster.Name, member.Instance, port)
+			if err != nil {
+				return nil, forwardError{err}
+			}
+			return conn, nil
 		},
 	}
 	return []route{forwarded, direct}
@@ -81,7 +91,10 @@ func (p Prober) dialMember(ctx context.Context, cluster Cluster, member Member) 
 		if err == nil {
 			return conn, nil
 		}
-		if isConnectionRefused(err) && !isKubeletUnreachable(err) { // the port was reached, so another route would not help
+
+		// If the port itself refuses, another route would not help.
+		_, isAboutKubernetes := errors.AsType[forwardError](err)
+		if isConnectionRefused(err) && !isAboutKubernetes {
 			return nil, p.explainRefusal(ctx, cluster, via, err)
 		}
 		tried = append(tried, via.name+": "+err.Error())
@@ -90,11 +103,6 @@ func (p Prober) dialMember(ctx context.Context, cluster Cluster, member Member) 
 }
 
 func isConnectionRefused(err error) bool { return strings.Contains(err.Error(), "connection refused") }
-
-// isKubeletUnreachable recognizes the API server's error for a port-forward that has not reached the node. etcd may run there.
-func isKubeletUnreachable(err error) bool {
-	return strings.Contains(err.Error(), "error dialing backend")
-}
 
 // explainRefusal is called when the client port refuses connections. It returns errQuarantined if etcd serves at the quarantine
 // port instead, and otherwise the refusal.
