@@ -195,7 +195,7 @@ func copyURL(ctx context.Context, to io.Writer, from string, limit int64) error 
 }
 
 // pruneDownloads keeps the newest maxDownloads binaries, and removes partial files left by a killed process. A removed version
-// is downloaded again when it is needed.
+// is downloaded again when it is needed. Errors are ignored: they only cost disk space, and the next download tries again.
 func pruneDownloads(dir string) {
 	entries, _ := os.ReadDir(dir)
 	var complete []os.FileInfo

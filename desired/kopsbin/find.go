@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net/url"
 	"path/filepath"
@@ -196,7 +195,7 @@ func (f *Finder) Find(ctx context.Context, version string) (Binary, error) {
 		if ctx.Err() != nil {
 			return Binary{}, ctx.Err()
 		}
-		if errors.Is(err, fs.ErrNotExist) {
+		if isAbsent(err) {
 			continue
 		}
 
@@ -246,7 +245,7 @@ func (f *Finder) installedVersions(ctx context.Context) []string {
 		for _, path := range paths {
 			binary, err := f.inspectBinary(ctx, path)
 			if err != nil {
-				continue
+				continue // a binary that cannot be used is no alternative
 			}
 			if CheckVersion(binary.Version) == nil {
 				versions[binary.Version] = true

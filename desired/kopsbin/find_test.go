@@ -80,6 +80,18 @@ func TestFindUsesTheVersionThatTheBinaryReports(t *testing.T) {
 	wantError(t, err, ErrNotFound, "kops 1.35.1 is not installed", "kops-1.35.1 is kops 1.35.0", "found 1.32.1, ", Releases+"/v1.35.1/kops-", first)
 }
 
+func TestFindSaysWhyAPathCannotBeInspected(t *testing.T) {
+	dir := t.TempDir()
+	install(t, filepath.Join(dir, "kops"), "1.35.0") // so kops/kops leads through a file, which is not worth a mention
+	loop := filepath.Join(dir, "kops-1.35.1")
+	if err := os.Symlink(loop, loop); err != nil {
+		t.Fatal(err)
+	}
+
+	_, err := NewFinder(Config{Dirs: []string{dir}}).Find(t.Context(), "1.35.1")
+	wantError(t, err, ErrNotFound, "(resolve "+loop, "too many links; found 1.35.0)")
+}
+
 func TestUnsupportedVersions(t *testing.T) {
 	for version, want := range map[string]string{
 		"1.31.9": "only 1.32 to 1.37; write", "1.39.0": "update Quorate", "1.38.0-beta.1": "update Quorate", "2.33.0": "update Quorate", "1.36": "not a version", "1.36.2/../../x": "not a version", "1.36.2+x": "not a version", "1.36.02": "not a version",

@@ -27,15 +27,28 @@ type inspection struct {
 	err error
 }
 
+var (
+	// errNotAFile means that a path is a directory or a special file.
+	errNotAFile = errors.New("not a regular file")
+	// errNoVersion means that a program ran successfully, but printed something other than a version.
+	errNoVersion = errors.New("does not report a version")
+)
+
+// isAbsent reports whether an error of [Finder.inspectBinary] only means that there is no file at the path. Both DIR/kops and
+// DIR/kops/kops are searched, so it is normal that the first is a directory, or that the second leads through a file.
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, errNotAFile)
+}
+
 // fileFingerprint returns a hash of a file's path and metadata, which changes whenever the file does. It includes the ctime,
-// which cannot be set back like the mtime. The error is [fs.ErrNotExist] if path is not a regular file.
+// which cannot be set back like the mtime. It fails unless path is an executable regular file.
 func fileFingerprint(path string) (string, error) {
 	var info unix.Stat_t
 	if err := unix.Stat(path, &info); err != nil {
-		return "", fs.ErrNotExist
+		return "", fmt.Errorf("stat %s: %w", path, err)
 	}
 	if info.Mode&unix.S_IFMT != unix.S_IFREG {
-		return "", fs.ErrNotExist
+		return "", fmt.Errorf("%s is %w", path, errNotAFile)
 	}
 	if info.Mode&0o111 == 0 {
 		return "", fmt.Errorf("%s is not executable", path)
@@ -43,14 +56,14 @@ func fileFingerprint(path string) (string, error) {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, path, info.Ino, info.Size, info.Mtim, info.Ctim))), nil
 }
 
-// inspectBinary returns the digest and kops version of a file, or [fs.ErrNotExist]. If there is an allow-list, it never runs a
-// file whose digest is not listed.
+// inspectBinary returns the digest and kops version of a file. If there is an allow-list, it never runs a file whose digest is
+// not listed.
 func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error) {
-	path, err := filepath.EvalSymlinks(path)
+	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
-		return Binary{}, fs.ErrNotExist
+		return Binary{}, fmt.Errorf("resolve %s: %w", path, err)
 	}
-	path, err = filepath.Abs(path)
+	path, err = filepath.Abs(target)
 	if err != nil {
 		return Binary{}, fmt.Errorf("resolve the path of kops: %w", err)
 	}
@@ -142,9 +155,7 @@ func (f *Finder) loadVersion(ctx context.Context, binary Binary) (string, error)
 
 	version := strings.TrimSpace(string(out.Stdout))
 	if !versionPattern.MatchString(version) {
-		// As an ExitError, it counts as a permanent fault of the binary.
-		cause := ExitError{Message: fmt.Sprintf("it prints %.40q", version)}
-		return "", fmt.Errorf("%s does not report a version: %w", binary.Path, cause)
+		return "", fmt.Errorf("%s %w: it prints %.40q", binary.Path, errNoVersion, version)
 	}
 
 	f.writeCache("versions", binary.Digest, version)
@@ -156,7 +167,7 @@ func (f *Finder) readCache(kind, key string) string {
 	if f.config.Cache == "" {
 		return ""
 	}
-	data, _ := os.ReadFile(filepath.Join(f.config.Cache, kind, key))
+	data, _ := os.ReadFile(filepath.Join(f.config.Cache, kind, key)) // an unreadable entry is computed again
 	if value, complete := strings.CutSuffix(string(data), "\n"); complete {
 		return value
 	}
@@ -183,5 +194,5 @@ func isFaultOfBinary(err error) bool {
 	}
 
 	_, exited := errors.AsType[ExitError](err)
-	return exited
+	return exited || errors.Is(err, errNoVersion)
 }

@@ -104,7 +104,11 @@ func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, er
 // changed since its digest was checked against the allow-list. If kops fails, it returns what kops printed beside the error.
 func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, args ...string) (sandbox.Output, error) {
 	if w.binary.pinnedFingerprint != "" {
-		if current, _ := fileFingerprint(w.binary.Path); current != w.binary.pinnedFingerprint {
+		current, err := fileFingerprint(w.binary.Path)
+		if err != nil {
+			return sandbox.Output{}, fmt.Errorf("check that kops is unchanged: %w", err)
+		}
+		if current != w.binary.pinnedFingerprint {
 			return sandbox.Output{}, fmt.Errorf("%s has changed since its digest was checked", w.binary.Path)
 		}
 	}
