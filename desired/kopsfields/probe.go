@@ -133,39 +133,50 @@ func parseWithKops(ctx context.Context, binary kopsbin.Binary, documents map[str
 // inferType derives the type of a field from kops's errors for the three [probeValues]. An empty error means that kops accepted
 // the value.
 func inferType(boolError, stringError, mappingError string) string {
-	expectedType := func(message string) string {
-		if match := wantedType.FindStringSubmatch(message); match != nil {
-			return match[1]
-		}
-		return ""
-	}
+	acceptsBool := boolError == ""
+	acceptsString := stringError == ""
+	goType := expectedGoType(boolError)
 
-	typ := expectedType(boolError)
 	switch {
-	case boolError == "" && stringError == "":
+	case acceptsBool && acceptsString: // kops ignores a field that it does not know, whatever its value
 		return kopsspec.TypeNone
-	case boolError == "":
+	case acceptsBool:
 		return "bool"
 	case strings.HasPrefix(boolError, "quantities must match"):
 		return "quantity"
-	case stringError == "" && integerType.MatchString(typ):
+	case acceptsString && integerType.MatchString(goType): // IntOrString decodes whatever is not a string as an integer
 		return "intOrString"
-	case stringError == "":
+	case acceptsString:
 		return "string"
 	case strings.Contains(stringError, "invalid duration"):
 		return "duration"
-	case expectedType(stringError) != typ || typ == "": // the type has a custom decoder, like a timestamp
+	case goType == "" || expectedGoType(stringError) != goType: // the type has a custom decoder, like a timestamp
 		return kopsspec.TypeAny
-	case integerType.MatchString(typ), typ == "float64":
-		return typ
-	case strings.HasPrefix(typ, "[]"):
+	case integerType.MatchString(goType) || goType == "float64":
+		return goType
+	}
+	return inferCompositeType(goType, mappingError)
+}
+
+// inferCompositeType tells lists, objects and maps apart, given the Go type of a field and kops's error for the probe mapping.
+func inferCompositeType(goType, mappingError string) string {
+	switch {
+	case strings.HasPrefix(goType, "[]"):
 		return kopsspec.TypeList
-	case mappingError == "":
+	case mappingError == "": // a struct ignores the probe's unknown key
 		return kopsspec.TypeObject
-	case expectedType(mappingError) != typ:
+	case expectedGoType(mappingError) != goType: // a map accepts the key, so the error is about the type of its values
 		return kopsspec.TypeMap
 	}
 	return kopsspec.TypeAny
+}
+
+// expectedGoType returns the Go type at the end of a decoding error, as in "… of type int32", or "" if it names none.
+func expectedGoType(message string) string {
+	if match := wantedType.FindStringSubmatch(message); match != nil {
+		return match[1]
+	}
+	return ""
 }
 
 var jsonTag = regexp.MustCompile(`^([a-zA-Z][A-Za-z0-9_-]*)[",]`)
