@@ -16,7 +16,7 @@ import (
 )
 
 // queryActions has a handler for each AWS Query API call that kops makes for its Terraform target, by service and action. A
-// handler returns the content of the response element.
+// handler returns the content of the response element. Calls that can fail are not listed: see [proxy.serveAWS].
 var queryActions = map[string]func(*proxy, url.Values) xmlText{
 	"ec2 DescribeAvailabilityZones":              (*proxy).describeAvailabilityZones,
 	"ec2 DescribeEgressOnlyInternetGateways":     (*proxy).describeEgressOnlyGateways,
@@ -30,7 +30,6 @@ var queryActions = map[string]func(*proxy, url.Values) xmlText{
 	"ec2 DescribeVpcs":                           (*proxy).describeVPCs,
 	"elasticloadbalancing DescribeLoadBalancers": (*proxy).describeLoadBalancers,
 	"elasticloadbalancing DescribeTags":          (*proxy).describeLoadBalancerTags,
-	"iam GetInstanceProfile":                     (*proxy).getInstanceProfile,
 	"sts GetCallerIdentity":                      (*proxy).getCallerIdentity,
 }
 
@@ -47,21 +46,21 @@ func (p *proxy) serveAWS(w http.ResponseWriter, r *http.Request) {
 		p.serveRoute53(w, r)
 	case r.Header.Get("X-Amz-Target") == "AmazonSSM.GetParameter":
 		p.getParameter(w, r)
+	case service == "iam" && action == "GetInstanceProfile":
+		p.getInstanceProfile(w, r)
 	case handler == nil:
 		call := cmp.Or(action, r.Header.Get("X-Amz-Target"), r.Method)
 		p.abortKops(w, p.unknownCall(service+" "+call))
 	case service == "ec2":
 		writeXML(w, http.StatusOK, element(action+"Response", handler(p, r.PostForm)))
 	default:
-		if result := handler(p, r.PostForm); result != "" {
-			writeXML(w, http.StatusOK, element(action+"Response", element(action+"Result", result)))
-			return
-		}
-
-		// Only the handler of GetInstanceProfile can return nothing.
-		message := element("Message", "there is no instance profile "+r.PostFormValue("InstanceProfileName"))
-		writeXML(w, http.StatusNotFound, element("ErrorResponse", element("Error", element("Code", "NoSuchEntity"), message)))
+		writeQueryResult(w, action, handler(p, r.PostForm))
 	}
+}
+
+// writeQueryResult writes a successful response of the Query API. All services but EC2 wrap it in a Result element.
+func writeQueryResult(w http.ResponseWriter, action string, result xmlText) {
+	writeXML(w, http.StatusOK, element(action+"Response", element(action+"Result", result)))
 }
 
 func (p *proxy) unknownCall(call string) error {
@@ -74,12 +73,18 @@ func (p *proxy) getCallerIdentity(url.Values) xmlText {
 	return element("Account", account) + element("Arn", fmt.Sprintf("arn:%s:iam::%s:root", cmp.Or(p.Account.Partition, "aws"), account))
 }
 
-func (p *proxy) getInstanceProfile(form url.Values) xmlText {
-	role, found := p.Profiles[form.Get("InstanceProfileName")]
+// getInstanceProfile answers IAM's GetInstanceProfile, which kops calls for the role of an existing profile.
+func (p *proxy) getInstanceProfile(w http.ResponseWriter, r *http.Request) {
+	name := r.PostFormValue("InstanceProfileName")
+	role, found := p.Profiles[name]
 	if !found {
-		return ""
+		message := element("Message", "there is no instance profile "+name)
+		writeXML(w, http.StatusNotFound, element("ErrorResponse", element("Error", element("Code", "NoSuchEntity"), message)))
+		return
 	}
-	return element("InstanceProfile", element("Roles", element("member", element("RoleName", role))))
+
+	roles := element("Roles", element("member", element("RoleName", role)))
+	writeQueryResult(w, "GetInstanceProfile", element("InstanceProfile", roles))
 }
 
 func (p *proxy) describeRegions(url.Values) xmlText {
@@ -265,7 +270,7 @@ func (p *proxy) describeNetworkInterfaces(url.Values) xmlText {
 // when Quorate reads the cluster's resources from AWS.
 func (p *proxy) serveRoute53(w http.ResponseWriter, r *http.Request) {
 	cluster := p.job.documents.cluster
-	spec := parseObject(cluster.String()).mapField("spec")
+	spec := parseObject(cluster.String()).mapField("spec") // a copy, because mapField adds the mappings that are missing
 
 	id := cmp.Or(p.HostedZone.ID, topology.ZoneIDPlaceholder)
 	// kops resolves the zone's NS records, and reaches real DNS if there is no sandbox. The top-level domain has NS records.

@@ -58,7 +58,7 @@ func (j *job) channelImages(ctx context.Context) (string, error) {
 }
 
 // fetchChannel returns the channel at a URL, and fetches it at most once per channelLifetime. If the fetch fails, it falls back
-// to the cached copy.
+// to the cached copy and drops the error: the channel rarely changes, and an outage of its host must not block a cluster.
 func (r *Renderer) fetchChannel(ctx context.Context, url string) (string, error) {
 	r.mu.Lock()
 	known := r.channels[url]

@@ -35,9 +35,9 @@ const PublishedPathPrefix = "/_published/"
 var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 
 // NewChecksumFetcher returns a Fetch for the checksum files of published binaries. It contacts only the hosts of kops and
-// Kubernetes and extraHosts, and fetches nothing but checksums, because manifests are untrusted input. If region is the endpoint
-// of the AWS simulator, its mirror is tried first.
-func NewChecksumFetcher(region string, extraHosts ...string) Fetch {
+// Kubernetes and extraHosts, and fetches nothing but checksums, because manifests are untrusted input. If simulatorURL is not
+// empty, the mirror of that AWS simulator is tried first.
+func NewChecksumFetcher(simulatorURL string, extraHosts ...string) Fetch {
 	allowed := slices.Concat(extraHosts, defaultChecksumHosts)
 	client := http.Client{Transport: netutil.Transport, Timeout: fetchTimeout}
 
@@ -51,8 +51,9 @@ func NewChecksumFetcher(region string, extraHosts ...string) Fetch {
 				address, strings.Join(allowed, ", "))
 		}
 
-		if region != "" && !strings.HasPrefix(u.Path, PublishedPathPrefix) {
-			text, err := httpGet(ctx, client, strings.TrimRight(region, "/")+PublishedPathPrefix+u.Host+u.Path)
+		// The endpoint may have no mirror or lack the file, so a failure here falls through to the real host.
+		if simulatorURL != "" && !strings.HasPrefix(u.Path, PublishedPathPrefix) {
+			text, err := httpGet(ctx, client, strings.TrimRight(simulatorURL, "/")+PublishedPathPrefix+u.Host+u.Path)
 			if err == nil && checksumPattern.MatchString(text) {
 				return text, nil
 			}
