@@ -71,9 +71,9 @@ func (fetch Fetch) Load(ctx context.Context, location string) (Channel, error) {
 }
 
 // NewFetcher returns a [Fetch] that does not cache. Because the URL comes from a manifest, it only contacts [Host] over HTTPS and
-// the hosts that the operator allows (QUORATE_CHECKSUM_HOSTS), also for redirects. If region is not empty, it is the endpoint of
-// the AWS simulator (AWS_ENDPOINT_URL), which is tried first.
-func NewFetcher(region string, hosts ...string) Fetch {
+// the hosts that the operator allows (QUORATE_CHECKSUM_HOSTS), also for redirects. If simulatorURL is not empty, it is the
+// endpoint of the AWS simulator (AWS_ENDPOINT_URL), which is tried first.
+func NewFetcher(simulatorURL string, hosts ...string) Fetch {
 	client := &http.Client{
 		Transport: netutil.Transport,
 		Timeout:   timeout,
@@ -94,9 +94,10 @@ func NewFetcher(region string, hosts ...string) Fetch {
 			return "", fmt.Errorf("fetch the channel %s: %w", u.Redacted(), err)
 		}
 
-		// A path with ".." could reach other endpoints of the simulator.
-		if region != "" && !strings.Contains(u.Path, "..") {
-			mirrored := strings.TrimRight(region, "/") + publishedPathPrefix + u.Host + u.EscapedPath()
+		// The simulator may lack the file, so a failure here falls through to the real host. A path with ".." could reach its
+		// other endpoints.
+		if simulatorURL != "" && !strings.Contains(u.Path, "..") {
+			mirrored := strings.TrimRight(simulatorURL, "/") + publishedPathPrefix + u.Host + u.EscapedPath()
 			if text, err := downloadChannel(ctx, client, mirrored); err == nil {
 				return text, nil
 			}
