@@ -45,7 +45,7 @@ type DriftPolicy string
 // Mode returns the mode for drift whose correction has the given risk class. A class without its own entry gets the policy's
 // default entry (the one without "class="), or [FixDrift] if there is none.
 func (p DriftPolicy) Mode(class string) DriftMode {
-	modes, _ := parseDrift(string(p))
+	modes, _ := parseDrift(string(p)) // annotationRule rejects an invalid policy; an empty one has no modes
 	return cmp.Or(modes[class], modes[""], FixDrift)
 }
 

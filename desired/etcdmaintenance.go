@@ -47,7 +47,7 @@ func (p EtcdPolicy) Threshold() int {
 func (p EtcdPolicy) NextDefrag(after time.Time) time.Time {
 	schedule, err := cron.ParseStandard(p.DefragSchedule)
 	if err != nil {
-		return time.Time{}
+		return time.Time{} // the schedule is empty; annotationRule rejects an invalid one
 	}
 	return schedule.Next(after.UTC()) // a schedule without a time zone takes that of its argument
 }

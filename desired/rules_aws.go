@@ -14,12 +14,12 @@ import (
 
 // awsRules have only what AWS would refuse too late: when an instance is already terminated, or an etcd volume retired.
 var awsRules = []rule{
-	{name: "tags are none of kops's", check: tagRule},
-	{name: "what is given by ARN can be reached", check: arnRule},
-	{name: "encryption keys are keys of the region", check: kmsKeyRule},
-	{name: "disks are disks of EBS", check: diskRule},
-	{name: "extra disks have devices that EC2 knows", check: deviceRule},
-	{name: "a spot price is a price", check: maxPriceRule},
+	{name: "cloudLabels do not override kops's tags", check: tagRule},
+	{name: "ARNs are valid in the cluster's partition and region", check: arnRule},
+	{name: "KMS keys are in the cluster's region", check: kmsKeyRule},
+	{name: "volumes are within the limits of EBS", check: diskRule},
+	{name: "additional volumes have valid, unique device names", check: deviceRule},
+	{name: "maxPrice is a positive number", check: maxPriceRule},
 	{name: "sizes are not negative", check: minSizeRule},
 }
 

@@ -15,13 +15,13 @@ import (
 var clusterRules = []rule{
 	{name: "the cluster's name is a DNS name", check: clusterNameRule},
 	{name: "the cloud is AWS", check: cloudRule},
-	{name: "the Kubernetes version is a version", check: versionRule},
+	{name: "the Kubernetes version is well-formed", check: versionRule},
 	{name: "the version of kops is tested", check: kopsVersionRule},
 	{name: "the state store is a bucket", check: stateStoreRule},
 	{name: "locations are remote", check: locationRule},
 	{name: "there is a network plugin", check: pluginRule},
-	{name: "the API's load balancer is no Classic one", check: loadBalancerRule},
-	{name: "records have names and a zone of their own", check: recordRule},
+	{name: "the API does not use a Classic Load Balancer", check: loadBalancerRule},
+	{name: "the hosted zone is valid and DNS names are unique", check: recordRule},
 	{name: "there is one readable SSH key", check: sshKeyRule},
 }
 

@@ -13,7 +13,7 @@ var etcdRules = []rule{
 	{name: "etcd has at most seven members", check: etcdCountRule},
 	{name: "etcd members run on control-plane nodes", check: etcdMemberRule},
 	{name: "no two members share an instance", check: etcdSpreadRule},
-	{name: "etcd clusters have buckets of their own for backups", check: etcdBackupRule},
+	{name: "etcd clusters do not share a backup store", check: etcdBackupRule},
 	{name: "control-plane nodes are spread over zones", check: etcdZoneRule},
 }
 

@@ -10,14 +10,14 @@ import (
 )
 
 var groupRules = []rule{
-	{name: "groups have names of their own", check: groupNameRule},
+	{name: "group names are valid and unique", check: groupNameRule},
 	{name: "a control-plane group is one instance in one zone", check: controlPlaneRule},
 	{name: "a cluster stops as a whole", check: stopRule},
 	{name: "instance types are known", check: machineTypeRule},
-	{name: "AWS does not end control-plane nodes", check: controlPlaneTerminationRule},
+	{name: "AWS cannot terminate control-plane nodes on its own", check: controlPlaneTerminationRule},
 	{name: "a group has an image", check: imageRule},
-	{name: "groups of Karpenter have one", check: karpenterRule},
-	{name: "labels and taints are those of Kubernetes", check: labelRule},
+	{name: "Karpenter is enabled if a group uses it", check: karpenterRule},
+	{name: "labels and taints are valid in Kubernetes", check: labelRule},
 	{name: "instances can be replaced", check: suspendRule},
 }
 

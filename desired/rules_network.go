@@ -10,12 +10,12 @@ import (
 )
 
 var networkRules = []rule{
-	{name: "zones are zones of one region", check: zoneRule},
-	{name: "ranges are ranges of AWS and apart from each other", check: cidrRule},
-	{name: "services have no more addresses than the API server counts", check: serviceRangeRule},
-	{name: "given subnets are in a given VPC", check: existingSubnetsRule},
-	{name: "an address serves one NAT gateway", check: publicIPRule},
-	{name: "access lists say nothing twice", check: accessRule},
+	{name: "all subnets have valid zones in one region", check: zoneRule},
+	{name: "CIDRs have valid sizes and do not overlap", check: cidrRule},
+	{name: "the service range is not too large for the API server", check: serviceRangeRule},
+	{name: "networkID is set if all subnets already exist", check: existingSubnetsRule},
+	{name: "NAT gateways do not share a public IP", check: publicIPRule},
+	{name: "access lists have no duplicates", check: accessRule},
 }
 
 func subnetPath(i int, field string) string { return itemPath("spec.subnets", i) + "." + field }

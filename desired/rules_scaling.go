@@ -4,7 +4,7 @@ import "github.com/quorate/quorate/desired/kopsspec"
 
 var scalingRules = []rule{
 	{name: "only groups without etcd members scale", check: scalingRoleRule},
-	{name: "a group that follows its CPU has room to", check: scalingRangeRule},
+	{name: "a group with a CPU target has room to scale", check: scalingRangeRule},
 }
 
 // scalingRoleRule rejects a CPU target on control-plane groups and Karpenter groups.

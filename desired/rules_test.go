@@ -75,7 +75,7 @@ var ruleCases = map[string][]ruleCase{
 		replaceCase("cloudProvider: aws", "cloudProvider: gce", `spec.cloudProvider: the cloud is "gce", and only aws is supported`),
 		replaceCase("  cloudProvider: aws\n", "", `spec.cloudProvider: the cloud is "", and only aws is supported`),
 	},
-	"the Kubernetes version is a version": {
+	"the Kubernetes version is well-formed": {
 		replaceCase("kubernetesVersion: v1.34.2", "kubernetesVersion: latest", `spec.kubernetesVersion: "latest" is not a Kubernetes version`),
 	},
 	"the state store is a bucket": {
@@ -92,13 +92,13 @@ var ruleCases = map[string][]ruleCase{
 		replaceCase("  networking:\n    calico: {}\n", "", `warning: spec.networking: no network plugin is chosen`),
 		replaceCase("calico: {}", "kubenet: {}", `spec.subnets[0].type: kubenet does not work in private subnets`),
 	},
-	"the API's load balancer is no Classic one": {
+	"the API does not use a Classic Load Balancer": {
 		replaceCase("      class: Network\n", "", `warning: spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
 		replaceCase("  api:\n    loadBalancer:\n      class: Network\n      type: Public\n", "", `warning: spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
 		replaceCase("      class: Network\n", "      class: Classic\n", `spec.api.loadBalancer.class: kops has deprecated Classic load balancers`),
 		{[]edit{{"*k.example.com", "k.k8s.local"}, {"class: Network", "class: Classic"}}, `warning: spec.api.loadBalancer.class: kops has deprecated Classic load balancers, and Quorate cannot replace`},
 	},
-	"records have names and a zone of their own": {
+	"the hosted zone is valid and DNS names are unique": {
 		inClusterSpec("dnsZone: example", `spec.dnsZone: "example" is neither the name of a hosted zone`),
 		inClusterSpec("masterPublicName: api.internal.k.example.com", `spec.masterPublicName: the cluster has another record api.internal.k.example.com`),
 		inClusterSpec("topology: {bastion: {bastionPublicName: api.k.example.com}}", `spec.topology.bastion.bastionPublicName: the cluster has another record api.k.example.com`),
@@ -112,12 +112,12 @@ var ruleCases = map[string][]ruleCase{
 		replaceCase("", "---\napiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata: {name: two, labels: {kops.k8s.io/cluster: k.example.com}}\nspec: {publicKey: ssh-rsa AAAA}\n",
 			`metadata.name: AWS instances take one SSH key, and the cluster has 2`),
 	},
-	"zones are zones of one region": {
+	"all subnets have valid zones in one region": {
 		replaceCase("zone: eu-west-1b, type: Private", "zone: eu-west-2b, type: Private", `spec.subnets[1].zone: zone eu-west-2b is not in region eu-west-1`),
 		replaceCase("zone: eu-west-1b, type: Private", "zone: eu-west-1, type: Private", `spec.subnets[1].zone: "eu-west-1" is not an availability zone`),
 		{[]edit{{subnetLines, "  subnets: []\n"}}, `spec.subnets: the cluster has no subnet with a zone`},
 	},
-	"ranges are ranges of AWS and apart from each other": {
+	"CIDRs have valid sizes and do not overlap": {
 		replaceCase("networkCIDR: 172.20.0.0/16", "networkCIDR: 172.0.0.0/8", `spec.networkCIDR: 172.0.0.0/8 is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28`),
 		inClusterSpec("additionalNetworkCIDRs: [172.20.128.0/17]", `spec.additionalNetworkCIDRs[0]: 172.20.128.0/17 overlaps 172.20.0.0/16 of spec.networkCIDR`),
 		replaceCase("cidr: 172.20.64.0/19", "cidr: 172.20.64.0/29", `spec.subnets[1].cidr: 172.20.64.0/29 is not a valid CIDR`),
@@ -127,18 +127,18 @@ var ruleCases = map[string][]ruleCase{
 		{[]edit{{"cidr: 172.20.32.0/19", "cidr: 172.20.32.0/19, ipv6CIDR: /64#a"}, {"cidr: 172.20.64.0/19", "cidr: 172.20.64.0/19, ipv6CIDR: /64#a"}},
 			`spec.subnets[1].ipv6CIDR: /64#a overlaps /64#a of spec.subnets[0].ipv6CIDR`},
 	},
-	"services have no more addresses than the API server counts": {
+	"the service range is not too large for the API server": {
 		inClusterSpec("serviceClusterIPRange: 100.64.0.0/10", `spec.serviceClusterIPRange: 100.64.0.0/10 is larger than the API server supports; use /12 or smaller`),
 		inClusterSpec("serviceClusterIPRange: fd00:5e4f:ce::/64", `spec.serviceClusterIPRange: fd00:5e4f:ce::/64 is larger than the API server supports; use /108 or smaller`),
 	},
-	"given subnets are in a given VPC": {
+	"networkID is set if all subnets already exist": {
 		{[]edit{{subnetLines, "  subnets: [{name: a, zone: eu-west-1a, type: Private, id: subnet-1}]\n"}}, `spec.subnets[0].id: subnet a exists already, so its VPC does too`},
 	},
-	"an address serves one NAT gateway": {
+	"NAT gateways do not share a public IP": {
 		{[]edit{{"{name: a,", "{name: a, publicIP: 203.0.113.1,"}, {"{name: b,", "{name: b, publicIP: 203.0.113.1,"}},
 			`spec.subnets[1].publicIP: 203.0.113.1 is already the address of the NAT gateway of zone eu-west-1a`},
 	},
-	"access lists say nothing twice": {
+	"access lists have no duplicates": {
 		replaceCase("  - 10.0.0.0/8\n", "  - 10.0.0.0/8\n  - 10.0.0.0/8\n", `spec.sshAccess[1]: 10.0.0.0/8 is listed twice`),
 	},
 	"there is an etcd cluster main": {
@@ -155,14 +155,14 @@ var ruleCases = map[string][]ruleCase{
 	"no two members share an instance": {
 		replaceCase(etcdMemberA, "    - name: a\n      instanceGroup: master-b\n", `spec.etcdClusters[0].etcdMembers[1].instanceGroup: members a and b of etcd cluster main are on one instance, group master-b`),
 	},
-	"etcd clusters have buckets of their own for backups": {
+	"etcd clusters do not share a backup store": {
 		{[]edit{{"  - name: main\n", "  - name: main\n    backups: {backupStore: s3://b/x}\n"}, {"  - name: events\n", "  - name: events\n    backups: {backupStore: s3://b/x/}\n"}},
 			`spec.etcdClusters[1].backups.backupStore: etcd clusters main and events would overwrite each other's backups`},
 	},
 	"control-plane nodes are spread over zones": {
 		replaceCase("subnets: [b]", "subnets: [a]", `spec.etcdClusters[0].etcdMembers: when zone eu-west-1a fails, 2 of the 3 members of etcd cluster main fail with it, the other 1 are not a majority`),
 	},
-	"groups have names of their own": {
+	"group names are valid and unique": {
 		replaceCase("  name: bastions\n", "  name: nodes\n", `metadata.name: group nodes is already described at k.yaml:`),
 		replaceCase("  name: bastions\n", "  name: for guests\n", `metadata.name: "for guests" cannot name a launch template and its nodes`),
 		replaceCase("  name: bastions\n", "  name: a/b\n", `metadata.name: "a/b" cannot name a launch template and its nodes`),
@@ -184,7 +184,7 @@ var ruleCases = map[string][]ruleCase{
 		replaceCase("subnets: [a]", "subnets: [a, b]", `spec.subnets: control-plane group master-a has subnets in 2 zones and must be in exactly one`),
 		replaceCase("  subnets: [a]\n", "", `spec.subnets: control-plane group master-a has subnets in 0 zones`),
 	},
-	"AWS does not end control-plane nodes": {
+	"AWS cannot terminate control-plane nodes on its own": {
 		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  maxInstanceLifetime: 48h\n", `spec.maxInstanceLifetime: AWS would terminate control-plane nodes by age`),
 		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  maxPrice: \"0.1\"\n", `spec.maxPrice: AWS may reclaim the control-plane node of group master-a`),
 		replaceCase(controlPlaneGroupA, controlPlaneGroupA+"  mixedInstancesPolicy: {onDemandAboveBase: 0}\n", `spec.maxPrice: AWS may reclaim the control-plane node of group master-a`),
@@ -193,10 +193,10 @@ var ruleCases = map[string][]ruleCase{
 		replaceCase("  image: ami-0123456789abcdef0\n  machineType: t3.medium\n  minSize: 3\n", "  manager: Karpenter\n", `spec.image: group nodes names no image, so Karpenter would replace its nodes`),
 		replaceCase(controlPlaneGroupA+"  image: ami-0123456789abcdef0\n", controlPlaneGroupA, `spec.image: group master-a names no image, so it gets kops's current default`),
 	},
-	"groups of Karpenter have one": {
+	"Karpenter is enabled if a group uses it": {
 		inNodesSpec("manager: Karpenter", `warning: spec.manager: Karpenter is off, so group nodes gets no instances`),
 	},
-	"labels and taints are those of Kubernetes": {
+	"labels and taints are valid in Kubernetes": {
 		replaceCase("{pool: general}", "{-pool: general}", `spec.nodeLabels.-pool: "-pool": "general" is not a valid label`),
 		replaceCase("{pool: general}", "{Exa_mple/pool: general}", `spec.nodeLabels["Exa_mple/pool"]: "Exa_mple/pool": "general" is not a valid label`),
 		replaceCase("{pool: general}", "{pool: all of them}", `spec.nodeLabels.pool: "pool": "all of them" is not a valid label`),
@@ -210,14 +210,14 @@ var ruleCases = map[string][]ruleCase{
 		{append(onGroup("nodes", `quorate.dev/scaling-cpu-target: "60"`, "").edits, inNodesSpec("manager: Karpenter", "").edits...), `metadata.annotations["quorate.dev/scaling-cpu-target"]: Karpenter scales this group`},
 		onGroup("master-a", `quorate.dev/scaling-cpu-target: "60"`, `metadata.annotations["quorate.dev/scaling-cpu-target"]: control-plane instances run etcd members`),
 	},
-	"a group that follows its CPU has room to": {{[]edit{
+	"a group with a CPU target has room to scale": {{[]edit{
 		{"  name: nodes\n", "  name: nodes\n  annotations: {quorate.dev/scaling-cpu-target: \"60\"}\n"},
 		{"  minSize: 3\n  maxSize: 6\n", "  minSize: 3\n  maxSize: 3\n"},
 	}, `metadata.annotations["quorate.dev/scaling-cpu-target"]: minSize and maxSize are both 3`}},
-	"tags are none of kops's": {
+	"cloudLabels do not override kops's tags": {
 		replaceCase("    team: platform\n", "    KubernetesCluster: other\n", `spec.cloudLabels.KubernetesCluster: kops writes the tag KubernetesCluster itself`),
 	},
-	"what is given by ARN can be reached": {
+	"ARNs are valid in the cluster's partition and region": {
 		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: mine\n", `spec.api.loadBalancer.sslCertificate: "mine" is not a valid ACM certificate ARN; write one such as arn:aws:acm:eu-west-1:ACCOUNT:certificate/…`),
 		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:eu-west-1:1:certificate/\n", `spec.api.loadBalancer.sslCertificate: "arn:aws:acm:eu-west-1:1:certificate/" is not a valid ACM certificate ARN`),
 		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:us-east-1:1:certificate/1\n", `spec.api.loadBalancer.sslCertificate: the ACM certificate is in us-east-1 of aws, and cannot be reached from eu-west-1 of aws, where the cluster is`),
@@ -228,13 +228,13 @@ var ruleCases = map[string][]ruleCase{
 		inClusterSpec("iam: {serviceAccountExternalPermissions: [{name: a, namespace: b, aws: {policyARNs: [\"arn:aws:s3:::b\"]}}]}", `spec.iam.serviceAccountExternalPermissions[0].aws.policyARNs[0]: "arn:aws:s3:::b" is not a valid IAM policy ARN`),
 		inNodesSpec("iam: {profile: \"arn:aws-cn:iam::1:instance-profile/p\"}", `spec.iam.profile: the instance profile is in aws-cn`),
 	},
-	"encryption keys are keys of the region": {
+	"KMS keys are in the cluster's region": {
 		replaceCase(etcdMemberA, etcdMemberA+"      kmsKeyId: key\n", `spec.etcdClusters[0].etcdMembers[0].kmsKeyId: "key" is not a valid KMS key ARN`),
 		replaceCase(etcdMemberA, etcdMemberA+"      kmsKeyId: alias/key\n", `spec.etcdClusters[0].etcdMembers[0].kmsKeyId: the key is used only on an encrypted volume`),
 		inNodesSpec("rootVolumeEncryptionKey: arn:aws:kms:us-east-1:1:key/1", `spec.rootVolumeEncryptionKey: the KMS key is in us-east-1`),
 		inNodesSpec("volumes: [{device: /dev/xvdd, size: 1, key: \"arn:aws:iam::1:role/r\"}]", `spec.volumes[0].key: "arn:aws:iam::1:role/r" is not a valid KMS key ARN`),
 	},
-	"disks are disks of EBS": {
+	"volumes are within the limits of EBS": {
 		replaceCase(etcdMemberA, etcdMemberA+"      volumeType: st1\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: "st1" is not a volume type`),
 		replaceCase(etcdMemberA, etcdMemberA+"      volumeSize: 70000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: 70000 GiB is not a valid size for a gp3 volume; use 1 to 65536`),
 		replaceCase(etcdMemberA, etcdMemberA+"      volumeIops: 16000\n", `spec.etcdClusters[0].etcdMembers[0].volumeType: a gp3 volume of 20 GiB cannot have 16000 IOPS; the limit is 500 per GiB, and 80000 in total`),
@@ -245,12 +245,12 @@ var ruleCases = map[string][]ruleCase{
 		inNodesSpec("rootVolumeSize: -1", `spec.rootVolumeType: -1 GiB is not a valid size for a gp3 volume`),
 		inNodesSpec("volumes: [{device: /dev/xvdd, size: 1, type: x}]", `spec.volumes[0].type: "x" is not a volume type`),
 	},
-	"extra disks have devices that EC2 knows": {
+	"additional volumes have valid, unique device names": {
 		inNodesSpec("volumes: [{device: d, size: 1}]", `spec.volumes[0].device: "d" is not a valid device name for an EBS volume`),
 		inNodesSpec("volumes: [{device: /dev/xvda, size: 1}]", `spec.volumes[0].device: /dev/xvda is already used by the root volume or another volume`),
 		inNodesSpec("volumes: [{device: /dev/xvdd, size: 1}, {device: /dev/xvdd, size: 1}]", `spec.volumes[1].device: /dev/xvdd is already used by the root volume or another volume`),
 	},
-	"a spot price is a price": {
+	"maxPrice is a positive number": {
 		inNodesSpec("maxPrice: cheap", `spec.maxPrice: "cheap" is not a price`),
 		inNodesSpec("maxPrice: \"-1\"", `spec.maxPrice: "-1" is not a price`),
 	},

@@ -17,6 +17,7 @@ const upgradeStepVersions = "upgrade-steps"
 // upgradeSteps returns the versions in quorate.dev/upgrade-steps, by minor version. It keeps only those below the minor version
 // of spec.kubernetesVersion.
 func (m manifest) upgradeSteps() map[int]string {
+	// annotationRule and versionRule reject invalid values.
 	steps, _ := parseUpgradeSteps(m.annotationValue(upgradeStepVersions))
 	wanted, _ := topology.MinorVersion(m.Spec.KubernetesVersion)
 	maps.DeleteFunc(steps, func(minor int, _ string) bool { return minor >= wanted })

@@ -287,7 +287,8 @@ func byID(kind topology.Kind) sharedResolver {
 	return func(id string) topology.Ref { return topology.Ref{Kind: kind, Name: id} }
 }
 
-// parsePrefix parses a CIDR and clears its host bits. It returns the zero value for an invalid one.
+// parsePrefix parses a CIDR and clears its host bits. It returns the zero value if text is not a CIDR, as for an attribute that
+// is not set. kops has already rejected malformed ones.
 func parsePrefix(text string) netip.Prefix {
 	p, _ := netip.ParsePrefix(text)
 	return p.Masked()
