@@ -113,9 +113,11 @@ func controlPlaneTerminationRule(m manifest, r *report) {
 	}
 }
 
+// usesSpotInstances reports whether the only instance of a control-plane group may be a spot instance. An on-demand base of any
+// size covers it.
 func usesSpotInstances(g kopsspec.InstanceGroup) bool {
 	if policy := g.Spec.MixedInstancesPolicy; policy != nil {
-		return intOrDefault(policy.OnDemandAboveBase, 100) < 100
+		return policy.OnDemandBase == 0 && intOrDefault(policy.OnDemandAboveBase, 100) < 100
 	}
 	return g.Spec.MaxPrice != ""
 }

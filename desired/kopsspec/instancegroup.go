@@ -62,6 +62,7 @@ type InstanceGroupSpec struct {
 type MixedInstancesPolicy struct {
 	Instances                  []string  `json:"instances"`
 	InstanceRequirements       *struct{} `json:"instanceRequirements"`
+	OnDemandBase               int       `json:"onDemandBase"`      // instances
 	OnDemandAboveBase          *int      `json:"onDemandAboveBase"` // percent
 	OnDemandAllocationStrategy string    `json:"onDemandAllocationStrategy"`
 	SpotInstancePools          int       `json:"spotInstancePools"`
