@@ -187,7 +187,7 @@ func (o *backupsOptions) listRows(ctx context.Context, client backups.Client, st
 
 		row := backupRow{Etcd: store.Etcd, Store: store.Store, Name: backup.Name, Time: backup.Time, Size: backup.Size}
 		if o.verify && len(rows) == 0 {
-			verification, _ := client.Verify(ctx, store.Store, backup)
+			verification, _ := client.Verify(ctx, store.Store, backup) // a backup that no longer exists has the outcome Failed
 			row.Verification = &verification
 		} else if verification, found := store.Find(backup); found {
 			row.Verification = &verification

@@ -74,7 +74,7 @@ func readIfMentions(ctx context.Context, cluster, file string) []byte {
 
 	local, err := readManifests(ctx, "", nil, file)
 	if err != nil {
-		return nil
+		return nil // a broken file must not keep a cluster from being paused; quorate validate reports it
 	}
 	for _, unit := range local.units {
 		if len(unit.Files) > 0 {

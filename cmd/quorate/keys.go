@@ -205,6 +205,7 @@ func rotateKeysets(
 		return nil, err
 	}
 
+	// Without this file the version is empty, which selects the default kops.
 	versionFile := topology.StoreFile{Path: topology.KopsVersionFile}
 	version, _ := topology.Find[topology.StoreFile](planned.Cluster.Topology, versionFile.Ref())
 	return kops.Rotate(ctx, version.Content, rotation)

@@ -133,5 +133,11 @@ func printPlan(cmd *cobra.Command, output string, plan render.Plan) error {
 	return render.Text(cmd.OutOrStdout(), plan, effectPainter(cmd))
 }
 
-// explainAWSError replaces an error of the AWS SDK with a message for the user. The result does not wrap err.
-func explainAWSError(err error) error { return errors.New(awsapi.Explain(err)) }
+// An explainedError has a message for the user in place of that of its cause, which is usually an error of the AWS SDK.
+type explainedError struct{ cause error }
+
+func (e explainedError) Error() string { return awsapi.Explain(e.cause) }
+func (e explainedError) Unwrap() error { return e.cause }
+
+// explainAWSError wraps err, which must not be nil, in an [explainedError].
+func explainAWSError(err error) error { return explainedError{cause: err} }

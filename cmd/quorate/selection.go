@@ -172,7 +172,7 @@ func clustersNamedBy(flags *pflag.FlagSet, flag string) (names []string) {
 		return slices.Sorted(maps.Keys(values))
 	}
 
-	values, _ := flags.GetStringArray(flag)
+	values, _ := flags.GetStringArray(flag) // it fails if the command has no such flag
 	for _, value := range values {
 		if name, _, found := strings.Cut(value, "="); found && clusterNamePattern.MatchString(name) {
 			names = append(names, name)
@@ -191,13 +191,13 @@ func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local
 
 	var found []desired.Cluster
 	for _, name := range names {
-		settings, err := s.readAcceptedSettings(ctx, name)
+		settings, exists, err := s.readAcceptedSettings(ctx, name)
 		if err != nil {
 			fmt.Fprintf(w, "%s has no valid manifests, and its last accepted settings cannot be read: %v\n", name, explainAWSError(err))
 			continue
 		}
 
-		if settings.Name != "" && settings.Name == name {
+		if exists && settings.Name == name {
 			fmt.Fprintf(w, "%s has no valid manifests here; using its last accepted settings.\n", name)
 			found = append(found, settings.Cluster())
 		}
@@ -205,12 +205,12 @@ func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, local
 	return found
 }
 
-// readAcceptedSettings returns the last accepted settings of a cluster. They are zero if it has none, or no known state store.
-func (s *selection) readAcceptedSettings(ctx context.Context, name string) (desired.Settings, error) {
+// readAcceptedSettings returns the last accepted settings of a cluster. found is false if it has none, or no known state store.
+func (s *selection) readAcceptedSettings(ctx context.Context, name string) (settings desired.Settings, found bool, err error) {
 	manifest, _ := findManifest(ctx, name, s.paths) // conflicting manifests were already printed as problems
 	configBase := resolveConfigBase(s.store, manifest.configBase, s.paths[0], name)
 	if !strings.HasPrefix(configBase, "s3://") || !clusterNamePattern.MatchString(name) {
-		return desired.Settings{}, nil
+		return desired.Settings{}, false, nil
 	}
 
 	store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{
@@ -219,11 +219,9 @@ func (s *selection) readAcceptedSettings(ctx context.Context, name string) (desi
 		Region:     cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1"),
 	})
 	if err != nil {
-		return desired.Settings{}, err
+		return desired.Settings{}, false, err
 	}
-
-	settings, _, err := records.AcceptedSettings(ctx, store)
-	return settings, err
+	return records.AcceptedSettings(ctx, store)
 }
 
 func (s *selection) describePaths() string { return strings.Join(s.paths, ", ") }
@@ -240,37 +238,53 @@ func (s *selection) loadSingleCluster(ctx context.Context, w io.Writer) (desired
 	return found[0], warnings, nil
 }
 
-// forEachCluster calls do for each selected cluster in turn, and continues after a failure. With several clusters, it prints the
-// warnings once, and each error with the name of its cluster. In the result, exit code 1 takes precedence over others.
+// forEachCluster calls do for each selected cluster in turn. Neither a failure nor invalid manifests stop the work on the other
+// clusters. With several clusters, it prints the warnings once, and each error with the name of its cluster.
+//
+// The result is the first of these: a cluster has failed, manifests are invalid, or do has asked for another exit code.
 func (s *selection) forEachCluster(ctx context.Context, cmd *cobra.Command, do func(desired.Cluster, []desired.Problem) error) error {
-	// Invalid manifests do not stop the work on the other clusters, but they remain the result unless a cluster has a problem.
-	found, warnings, result := s.loadClusters(ctx, cmd.ErrOrStderr())
-	if len(found) == 0 {
-		return result
+	clusters, warnings, loadErr := s.loadClusters(ctx, cmd.ErrOrStderr())
+	if len(clusters) == 0 {
+		return loadErr
 	}
-	if result == nil && len(found) == 1 {
-		return asClusterError(do(found[0], warnings))
+	if loadErr == nil && len(clusters) == 1 {
+		return asClusterError(do(clusters[0], warnings))
 	}
 
 	for _, warning := range warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), warning)
 	}
-	for _, cluster := range found {
-		clusterErr := do(cluster, nil)
+
+	failed := false
+	var otherExit error // such as exitChanges
+	for _, cluster := range clusters {
+		err := do(cluster, nil)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-
-		_, isReported := errors.AsType[exitError](clusterErr)
-		if clusterErr != nil && !isReported {
-			fmt.Fprintf(cmd.ErrOrStderr(), "quorate: %s: %v\n", cluster.Name, clusterErr)
-			clusterErr = errProblems
+		if err == nil {
+			continue
 		}
-		if result == nil || errors.Is(clusterErr, errProblems) {
-			result = asClusterError(clusterErr)
+
+		code, isReported := errors.AsType[exitError](err)
+		switch {
+		case !isReported:
+			fmt.Fprintf(cmd.ErrOrStderr(), "quorate: %s: %v\n", cluster.Name, err)
+			failed = true
+		case code == exitFailure:
+			failed = true
+		case otherExit == nil:
+			otherExit = err
 		}
 	}
-	return result
+
+	if failed {
+		return asClusterError(errProblems)
+	}
+	if loadErr != nil {
+		return loadErr
+	}
+	return asClusterError(otherExit)
 }
 
 // clusterOptions holds the flags that select clusters and give access to them.
