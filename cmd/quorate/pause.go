@@ -261,7 +261,11 @@ func (c locatedCluster) reportRemainingBlockers(ctx context.Context, out io.Writ
 		return fmt.Errorf("cannot tell whether the annotation quorate.dev/paused still pauses %s: %w", c.name, err)
 	}
 
-	stored, _, _ := state.Get[status.Stored](ctx, c.store, status.StoredFileName) // only a hint, so an error is ignored
+	// The pause has ended in any case, so an unreadable status does not fail the command.
+	stored, _, err := state.Get[status.Stored](ctx, c.store, status.StoredFileName)
+	if err != nil {
+		fmt.Fprintf(out, "Warning: cannot tell whether a rollout of %s has halted: %v\n", c.name, explainAWSError(err))
+	}
 	if stored.Status.Operation.Halted {
 		return fmt.Errorf("the rollout of %s has halted, and quorate resume does not end that: %s",
 			c.name, printable.Line(stored.Status.Operation.Halt.WithRemedy()))

@@ -2,9 +2,12 @@ package main
 
 import (
 	"cmp"
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -26,26 +29,39 @@ func resolveStateStore(flag, manifests string) string {
 }
 
 // findNearestRules returns the rules and problems of the nearest quorate.yaml in or above the path of the manifests. The search ends
-// at the root of the Git repository. It returns zero values if there is no such file.
+// at the root of the Git repository. A file that cannot be read is skipped with a warning. Without a file, the rules are empty.
 func findNearestRules(manifests string) (rules.Rules, []desired.Problem) {
 	folder, err := filepath.Abs(manifests)
 	if err != nil {
-		return rules.Rules{}, nil
+		return rules.Rules{}, []desired.Problem{unreadableRules(rules.File, err)}
 	}
 
+	var skipped []desired.Problem
 	for {
-		if data, err := os.ReadFile(filepath.Join(folder, rules.File)); err == nil {
-			return rules.Read(data)
+		file := filepath.Join(folder, rules.File)
+		data, err := os.ReadFile(file)
+		if err == nil {
+			nearest, problems := rules.Read(data)
+			return nearest, append(skipped, problems...)
 		}
 
-		_, err := os.Stat(filepath.Join(folder, ".git"))
+		isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) // the search may start at a file
+		if !isAbsent {
+			skipped = append(skipped, unreadableRules(file, err))
+		}
+
+		_, err = os.Stat(filepath.Join(folder, ".git"))
 		isRepositoryRoot := err == nil
 		parent := filepath.Dir(folder)
 		if isRepositoryRoot || parent == folder {
-			return rules.Rules{}, nil
+			return rules.Rules{}, skipped
 		}
 		folder = parent
 	}
+}
+
+func unreadableRules(file string, err error) desired.Problem {
+	return desired.Problem{File: file, Severity: desired.Warning, Message: "not read: " + err.Error()}
 }
 
 // resolveConfigBase returns the URL of a cluster's folder in its state store. --state-store (flag) overrides the configBase of
