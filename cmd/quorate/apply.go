@@ -92,6 +92,7 @@ type applyOptions struct {
 	service  *sync.Service
 	progress *progress
 	log      *logOutput
+	input    *bufio.Reader   // shared by all prompts, because it may have buffered the next answer
 	cluster  desired.Cluster // the one that is being applied
 	warnings []desired.Problem
 	// removesWorkers is set once a plan has had a worker to remove.
@@ -270,11 +271,15 @@ func (o *applyOptions) askForConfirmation(ctx context.Context, question string) 
 	out := o.cmd.OutOrStdout()
 	fmt.Fprint(out, question+" Only 'yes' is accepted: ")
 
+	if o.input == nil {
+		o.input = bufio.NewReader(o.cmd.InOrStdin())
+	}
+
 	// A read cannot be canceled, so it runs in a goroutine.
 	answers := make(chan string, 1)
 	go func() {
 		defer close(answers)
-		if line, _ := bufio.NewReader(o.cmd.InOrStdin()).ReadString('\n'); line != "" {
+		if line, _ := o.input.ReadString('\n'); line != "" { // a read error counts as the end of input
 			answers <- line
 		}
 	}()
