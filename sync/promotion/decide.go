@@ -32,8 +32,8 @@ func (p *Promotion) Decide(request Request) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	cluster := p.findCluster(request.Cluster)
-	if cluster.Digest != request.Digest || p.head.Hash != request.Commit {
+	cluster, found := p.findCluster(request.Cluster)
+	if !found || cluster.Digest != request.Digest || p.head.Hash != request.Commit {
 		return rules.Verdict{
 			Answer: rules.Wait,
 			Reason: condition.Of(condition.NewerCommit),
@@ -113,7 +113,7 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 
 	// A cluster stays busy even if a later commit makes its manifests unreadable.
 	for _, name := range slices.Sorted(maps.Keys(p.progress)) {
-		if progress := p.progress[name]; progress.Busy != "" && p.findCluster(name).Digest == "" {
+		if progress := p.progress[name]; progress.Busy != "" && !p.isReadable(name) {
 			others = append(others, rules.OtherCluster{Cluster: name, Busy: true, Risk: progress.Risk})
 		}
 	}

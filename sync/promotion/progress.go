@@ -45,8 +45,7 @@ func (p *Promotion) Record(outcome Outcome) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	cluster := p.findCluster(outcome.Cluster)
-	if cluster.Digest != outcome.Digest {
+	if !p.isCurrent(outcome.Cluster, outcome.Digest) {
 		return nil // the manifests have changed since this reconcile began
 	}
 

@@ -91,23 +91,42 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 	// Drop the progress of removed clusters only if all manifests are readable. A missing cluster may be in an unreadable one.
 	isUnreadable := func(c Cluster) bool { return c.Digest == "" && !c.Unmanaged }
 	if !slices.ContainsFunc(p.clusters, isUnreadable) {
-		maps.DeleteFunc(p.progress, func(name string, _ progress) bool { return p.findCluster(name).Digest == "" })
+		maps.DeleteFunc(p.progress, func(name string, _ progress) bool { return !p.isReadable(name) })
 	}
 
 	p.saveState()
-	return p.unblockAllExcept("")
+
+	unblocked := slices.Sorted(maps.Keys(p.blocked))
+	clear(p.blocked)
+	return unblocked
 }
 
-// findCluster returns the named cluster at the head, or the zero value if it has no readable manifests. The caller holds p.mu.
-func (p *Promotion) findCluster(name string) Cluster {
+// findCluster returns the named cluster at the head. found is false if it has no readable manifests. The caller holds p.mu.
+func (p *Promotion) findCluster(name string) (cluster Cluster, found bool) {
 	// Several manifests may have the name, and not all of them need be readable.
 	first, _ := slices.BinarySearchFunc(p.clusters, name, func(c Cluster, name string) int { return strings.Compare(c.Name, name) })
 	for i := first; i < len(p.clusters) && p.clusters[i].Name == name; i++ {
 		if p.clusters[i].Digest != "" {
-			return p.clusters[i]
+			return p.clusters[i], true
 		}
 	}
-	return Cluster{}
+	return Cluster{}, false
+}
+
+// isReadable reports whether the head has readable manifests for the cluster. The caller holds p.mu.
+func (p *Promotion) isReadable(name string) bool {
+	_, found := p.findCluster(name)
+	return found
+}
+
+// isCurrent reports whether digest is that of the cluster's manifests at the head. As in [Cluster.Digest], unreadable manifests
+// have the empty digest. The caller holds p.mu.
+func (p *Promotion) isCurrent(name, digest string) bool {
+	cluster, found := p.findCluster(name)
+	if !found {
+		return digest == ""
+	}
+	return cluster.Digest == digest
 }
 
 // unblockAllExcept clears the blocked mark of every cluster but one, and returns the cleared names. The caller holds p.mu.
@@ -133,14 +152,20 @@ func (p *Promotion) saveState() {
 	}
 }
 
-// LastChange returns the last commit up to head that changed the cluster's files. It returns head if that commit cannot be found.
+// LastChange returns the last commit up to head that changed the cluster's files. The result only says whom to attribute a
+// rollout to, so it falls back to head if the manifests are unreadable or there is no such commit. It does the same if Git fails,
+// and logs that.
 func (p *Promotion) LastChange(cluster, head string) string {
 	p.mu.Lock()
-	c := p.findCluster(cluster)
+	c, found := p.findCluster(cluster)
 	p.mu.Unlock()
+	if !found {
+		return head
+	}
 
 	commit, err := p.cfg.History.LastChange(head, c.hasFile)
 	if err != nil {
+		p.cfg.Log.Warn("cannot find the commit that last changed the cluster; using the head", "cluster", cluster, "error", err)
 		return head
 	}
 	return cmp.Or(commit, head)
