@@ -56,14 +56,14 @@ func readSecretFile(path string) ([]byte, error) {
 	return text, nil
 }
 
-// newCredential returns the configured token file. It returns nil for a GitHub App, whose credential the caller creates.
-func (cfg Config) newCredential(kind Kind) (credential, error) {
+// newCredential returns the token file or the GitHub App that is configured for the repository at addr.
+func (cfg Config) newCredential(addr address) (credential, error) {
 	hasApp := cfg.App != App{}
 	switch {
 	case hasApp && cfg.TokenFile != "":
 		return nil, errors.New("give a token file or a GitHub App, not both")
-	case hasApp && kind == GitHub:
-		return nil, nil // an app's tokens come from the host, so creating them needs its address
+	case hasApp && addr.kind == GitHub:
+		return addr.newInstallation(cfg.App), nil
 	case cfg.TokenFile == "":
 		return nil, errors.New("it needs a file with an access token")
 	}
@@ -137,6 +137,7 @@ func (i *installation) reloadKey() error {
 
 	private, err := jwt.ParseRSAPrivateKeyFromPEM(key)
 	if err != nil {
+		// The parser's error is left out, because it may describe the content of a private key.
 		return &Error{Class: ErrCredential, Detail: i.app.KeyFile + " is not an RSA key in PEM"}
 	}
 	rsaSigner := appSigner{Signer: ghinstallation.NewRSASigner(jwt.SigningMethodRS256, private)}
@@ -225,12 +226,9 @@ func GitLogin(cfg Config) (func(ctx context.Context) (username, password string,
 		return nil, nil
 	}
 
-	cred, err := cfg.newCredential(addr.kind)
+	cred, err := cfg.newCredential(addr)
 	if err != nil {
 		return nil, err
-	}
-	if cred == nil {
-		cred = addr.newInstallation(cfg.App)
 	}
 
 	return func(ctx context.Context) (string, string, error) {

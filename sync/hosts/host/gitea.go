@@ -36,7 +36,7 @@ func (giteaProvider) info() providerInfo {
 
 func (giteaProvider) apiURL(web *url.URL) *url.URL { return web.JoinPath("api/v1/") }
 
-func (giteaProvider) newForge(addr address, _ Config, cred credential) (forge, error) {
+func (giteaProvider) newForge(addr address, cred credential) (forge, error) {
 	h := &giteaHost{url: addr.web.String(), http: addr.newHTTPClient(cred)}
 	h.owner, h.name, _ = strings.Cut(addr.path, "/")
 	return h, nil

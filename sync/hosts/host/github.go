@@ -46,12 +46,11 @@ func (gitHubProvider) apiURL(web *url.URL) *url.URL {
 	return web.JoinPath("api/v3/")
 }
 
-func (gitHubProvider) newForge(addr address, cfg Config, cred credential) (forge, error) {
+func (gitHubProvider) newForge(addr address, cred credential) (forge, error) {
 	h := &gitHub{}
 	h.owner, h.name, _ = strings.Cut(addr.path, "/")
-	if cred == nil {
-		h.app = addr.newInstallation(cfg.App)
-		cred = h.app
+	if app, isApp := cred.(*installation); isApp {
+		h.app = app
 	}
 
 	api := addr.apiURL().String()

@@ -36,7 +36,7 @@ func (gitLabProvider) info() providerInfo {
 
 func (gitLabProvider) apiURL(web *url.URL) *url.URL { return web.JoinPath("api/v4/") }
 
-func (gitLabProvider) newForge(addr address, _ Config, cred credential) (forge, error) {
+func (gitLabProvider) newForge(addr address, cred credential) (forge, error) {
 	client, err := gitlab.NewAuthSourceClient(
 		gitlab.Unauthenticated{}, // apiTransport adds the token
 		gitlab.WithBaseURL(addr.apiURL().String()),

@@ -168,11 +168,11 @@ func Open(cfg Config) (Host, error) {
 	}
 
 	addr.transport = cfg.Transport
-	cred, err := cfg.newCredential(addr.kind)
+	cred, err := cfg.newCredential(addr)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", addr, err)
 	}
-	client, err := addr.provider.newForge(addr, cfg, cred)
+	client, err := addr.provider.newForge(addr, cred)
 	if err != nil {
 		return nil, fmt.Errorf("create a client for %s: %w", addr, err)
 	}

@@ -22,8 +22,8 @@ type provider interface {
 	info() providerInfo
 	// apiURL returns the API root for a host's web URL, with a trailing slash.
 	apiURL(web *url.URL) *url.URL
-	// newForge returns the API client for a repository. cred is nil for a GitHub App.
-	newForge(addr address, cfg Config, cred credential) (forge, error)
+	// newForge returns the API client for a repository.
+	newForge(addr address, cred credential) (forge, error)
 
 	// webhookProof extracts the signature or token from a delivery's headers. It returns false if they cannot authenticate
 	// the delivery. secret is not empty.
