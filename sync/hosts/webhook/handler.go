@@ -64,9 +64,14 @@ func New(cfg Config) *Handler {
 type rejection struct {
 	status int
 	reason string // for the administrators who check the host's list of deliveries
+	cause  error  // only for the log; nil if reason says it all
 }
 
 func reject(status int, reason string) *rejection { return &rejection{status: status, reason: reason} }
+
+func rejectBody(reason string, cause error) *rejection {
+	return &rejection{status: http.StatusBadRequest, reason: reason, cause: cause}
+}
 
 // ServeHTTP responds with 202 to a relevant event, and with 204 to an authentic but irrelevant one.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -86,7 +91,12 @@ func (h *Handler) writeRejection(w http.ResponseWriter, r *http.Request, rejecte
 	if rejected.status == http.StatusMethodNotAllowed {
 		w.Header().Set("Allow", http.MethodPost)
 	}
-	h.cfg.Log.Info("refused a webhook delivery", "reason", rejected.reason, "status", rejected.status, "from", r.RemoteAddr)
+
+	attrs := []any{"reason", rejected.reason, "status", rejected.status, "from", r.RemoteAddr}
+	if rejected.cause != nil {
+		attrs = append(attrs, "error", rejected.cause)
+	}
+	h.cfg.Log.Info("refused a webhook delivery", attrs...)
 	http.Error(w, rejected.reason, rejected.status)
 }
 
@@ -165,7 +175,7 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, proof host.Pr
 		return nil, errTooLarge
 	}
 	if err != nil {
-		return nil, reject(http.StatusBadRequest, "the delivery's body is incomplete")
+		return nil, rejectBody("the delivery's body is incomplete", err)
 	}
 	return body, nil
 }
@@ -174,7 +184,7 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, proof host.Pr
 func (h *Handler) parseEvent(header http.Header, body []byte) (host.WebhookEvent, *rejection) {
 	event, err := h.cfg.Kind.ParseWebhook(header, body)
 	if err != nil {
-		return host.WebhookEvent{}, reject(http.StatusBadRequest, "the delivery's body is not a webhook event in JSON")
+		return host.WebhookEvent{}, rejectBody("the delivery's body is not a webhook event in JSON", err)
 	}
 
 	if isRelevant(event) && !strings.EqualFold(event.Repository, h.cfg.Repository) {
