@@ -49,27 +49,29 @@ func (r *Reconciler) probeHealth(ctx context.Context, cluster desired.Cluster, l
 		return refreshed, nil // a new control plane is only discovered by a reconcile
 	}
 
-	// etcd and Kubernetes are still worth reporting while AWS is down.
-	if reread, ok := rereadAWS(ctx, planner, last); ok {
-		return reread, nil
+	reread, err := rereadAWS(ctx, planner, last)
+	if err != nil {
+		// etcd and Kubernetes are still worth reporting while AWS is down. The next reconcile reports the outage itself.
+		r.cfg.Log.Debug("cannot read AWS for a health probe; using the last observation", "cluster", cluster.Name, "error", err)
+		return refreshed, nil
 	}
-	return refreshed, nil
+	return reread, nil
 }
 
-// rereadAWS returns the facts with a whole new observation, or false if AWS cannot be read.
-func rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) (healthFacts, bool) {
+// rereadAWS returns the facts with a whole new observation.
+func rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) (healthFacts, error) {
 	state, err := planner.Observe.ForHealth(ctx, last.cluster)
 	if err != nil {
-		return healthFacts{}, false
+		return healthFacts{}, err
 	}
 
 	seen := planner.Observer.Observe(ctx, actual.Request{State: state, Want: state.Topology, Namespaces: last.namespaces})
 	if seen.ControlPlaneErr != nil {
-		return healthFacts{}, false
+		return healthFacts{}, seen.ControlPlaneErr
 	}
 
 	last.observed = seen.Compact()
-	return last.withReport(seen, planner.CanProbeEtcd), true
+	return last.withReport(seen, planner.CanProbeEtcd), nil
 }
 
 // needsAWS reports whether a health problem may be due to stale AWS data, such as an instance that an autoscaler has since
