@@ -82,7 +82,7 @@ func (a Applied) withCurrentImageNames(applied topology.Topology, imageName func
 
 	renamed, err := topology.New(resources...)
 	if err != nil {
-		return applied
+		return applied // no ref has changed, so the resources are as valid as they were in applied
 	}
 	return renamed
 }
@@ -113,6 +113,8 @@ func (a Applied) withTopology(applied topology.Topology) (Applied, error) {
 
 // loadTopology returns the recorded topology, or false if it is missing or damaged. If current has the recorded hash, it is
 // returned without decoding anything.
+//
+// A damaged record is not an error, because that would block every plan, and only applying a plan replaces the record.
 func (a Applied) loadTopology(current topology.Topology) (applied topology.Topology, found bool) {
 	if _, hash, err := encodeTopology(current); err == nil && hash == a.Hash {
 		return current, true

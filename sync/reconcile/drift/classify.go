@@ -2,7 +2,6 @@ package drift
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -49,8 +48,9 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 			return plan, report
 		}
 
-		// A confirmed correction counts as requested, so the plan must be split again.
-		c.known = false
+		// A confirmed correction counts as requested, so the plan must be split again. The loop ends, because each round
+		// removes the confirmed findings.
+		c.previouslyApplied = false
 		for _, f := range confirmed {
 			c.requested.add(f.Ref, f.part)
 		}
@@ -61,20 +61,21 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 type classifier struct {
 	Input
 	history History
-	// known is set if these manifests were fully applied before, and no correction is confirmed.
-	known bool
+	// previouslyApplied is set if these manifests were fully applied before, and no correction is confirmed.
+	previouslyApplied bool
 	// changed are the parts that differ between the last applied manifests and these.
 	changed Parts
 	// requested are the parts whose differences are not drift.
 	requested Parts
 }
 
+// newClassifier collects the requested parts: those of commits, of operations such as a restore, of rollbacks and of held groups.
 func newClassifier(in Input, history History) *classifier {
 	applied := history.Applied
 	c := &classifier{Input: in, history: history, changed: Parts{}}
-	c.known = applied.Done && applied.Key == Key(in.Cluster)
+	c.previouslyApplied = applied.Done && applied.Key == Key(in.Cluster)
 	c.requested = applied.Pending.withoutApplied(in.Cluster.Topology, in.Have)
-	if !c.known {
+	if !c.previouslyApplied {
 		c.requestCommitChanges()
 	}
 	for _, ref := range in.Requested {
@@ -99,8 +100,10 @@ func newClassifier(in Input, history History) *classifier {
 	return c
 }
 
-// listNeededParts returns what an operation needs of a resource. A group that follows a drifted launch template can start from it.
+// listNeededParts returns the parts of a resource that an operation needs as desired. That is the whole resource, except for a
+// group that follows a drifted launch template: it can launch instances from that template, so the difference remains drift.
 func (c *classifier) listNeededParts(ref topology.Ref) []string {
+	// For a resource that is not an existing group, have is zero and follows no template.
 	want, _ := topology.Find[topology.AutoScalingGroup](c.Cluster.Topology, ref)
 	have, _ := topology.Find[topology.AutoScalingGroup](c.Have, ref)
 	followsDrift := have.Follows != "" && have.Template != want.Template && !c.requested.has(ref, diff.TemplatePart)
@@ -169,14 +172,20 @@ func isAsApplied(have topology.StoreFile, applied topology.Topology) bool {
 	if have.Karpenter {
 		delete(contents, topology.BootstrapChannel) // it is a resource of its own too
 	}
-	return !slices.ContainsFunc(have.Files(), func(file topology.BootFile) bool {
-		return contents[file.Path] != nil && !slices.Contains(contents[file.Path], file.Content)
-	})
+
+	for _, file := range have.Files() {
+		if versions, wasApplied := contents[file.Path]; wasApplied && !slices.Contains(versions, file.Content) {
+			return false
+		}
+	}
+	return true
 }
 
 // splitPlan returns the plan without the drift that is only reported, and a report of all drift.
 func (c *classifier) splitPlan() (diff.Plan, Report) {
-	report := Report{PreviouslyApplied: c.known, Refused: c.known && len(c.Plan.Forbidden()) > 0}
+	report := Report{PreviouslyApplied: c.previouslyApplied, Refused: c.previouslyApplied && len(c.Plan.Forbidden()) > 0}
+
+	// If one finding of a resource is only reported, all of them are. A forbidden change stays in the plan, which it blocks.
 	reported := Parts{}
 	for _, change := range c.Plan.Changes {
 		found := c.findDrift(change)
@@ -188,6 +197,8 @@ func (c *classifier) splitPlan() (diff.Plan, Report) {
 	c.reportDependents(report.Findings, reported)
 
 	plan, conflicts := c.withoutParts(reported)
+
+	// The report must also show the corrections that were left out only because of another finding.
 	for i := range report.Findings {
 		if f := &report.Findings[i]; reported[f.Ref] != nil {
 			f.Mode = desired.ReportDrift
@@ -205,8 +216,8 @@ func (c *classifier) splitPlan() (diff.Plan, Report) {
 
 // findDrift returns the differences of a change that no commit asked for, each marked as to be corrected or only reported.
 func (c *classifier) findDrift(change diff.Change) []Finding {
-	if change.Effect == diff.Forbid && !c.known {
-		return nil
+	if change.Effect == diff.Forbid && !c.previouslyApplied {
+		return nil // new manifests may be the cause, so it is refused rather than reported as drift
 	}
 	found := slices.DeleteFunc(listDifferences(change), func(finding Finding) bool { return c.requested.has(finding.Ref, finding.part) })
 	if len(found) == 0 {
@@ -241,118 +252,6 @@ func (c *classifier) isRequested(change diff.Change) bool {
 	})
 }
 
-// reportDependents adds to reported every correction that depends, directly or not, on one that is only reported.
-func (c *classifier) reportDependents(findings []Finding, reported Parts) {
-	for more := len(reported) > 0; more; {
-		more = false
-		for _, f := range findings {
-			change := c.Plan.Change(f.Ref)
-			if change.Effect != diff.Forbid && !reported.has(f.Ref, f.part) && len(c.reportedDependencies(change, reported)) > 0 {
-				reported.add(f.Ref, f.part)
-				more = true
-			}
-		}
-	}
-}
-
-// reportedDependencies returns the resources with reported drift whose correction the change depends on.
-func (c *classifier) reportedDependencies(change diff.Change, reported Parts) (refs []topology.Ref) {
-	for ref := range reported {
-		if dependsOn(change, c.Plan.Change(ref)) {
-			refs = append(refs, ref)
-		}
-	}
-	return refs
-}
-
-// dependsOn reports whether a change cannot be made without the other one.
-func dependsOn(change, other diff.Change) bool {
-	group, isGroup := change.Want.(topology.AutoScalingGroup)
-	switch {
-	case other.Effect == diff.Create:
-		return change.Want != nil && slices.Contains(topology.Dependencies(change.Want), other.Ref)
-	case change.Effect == diff.Delete || change.Effect == diff.Replace:
-		return other.Have != nil && slices.Contains(topology.Dependencies(other.Have), change.Ref)
-	case isGroup && group.LaunchTemplate == other.Ref:
-		return change.Effect == diff.Create || change.ChangesTemplateVersion() // the group gets the newest version of the template
-	}
-	return false
-}
-
-// withoutParts returns the plan that leaves the reported parts unchanged. conflicts are the resources whose drift the rest of the
-// plan would overwrite or depends on. Their changes stay in the plan, which must then not be applied.
-func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map[topology.Ref]bool) {
-	conflicts = map[topology.Ref]bool{}
-	if len(reported) == 0 {
-		return c.Plan, conflicts
-	}
-
-	remaining := map[topology.Ref]diff.Change{}
-	replanned := c.Replan(maps.Clone(reported))
-	for ref, parts := range reported {
-		remaining[ref], conflicts[ref] = c.dropReportedParts(c.Plan.Change(ref), parts, replanned.Change(ref))
-	}
-	remainder := func(change diff.Change) diff.Change {
-		if rest, isReported := remaining[change.Ref]; isReported && !conflicts[change.Ref] {
-			return rest
-		}
-		return change
-	}
-
-	// A change with a conflict stays whole, and may then depend on more reported drift. Repeat until no conflict is added.
-	for more := true; more; {
-		more = false
-		for _, change := range c.Plan.Changes {
-			for _, ref := range c.reportedDependencies(remainder(change), reported) {
-				more = more || !conflicts[ref]
-				conflicts[ref] = true
-			}
-		}
-	}
-
-	plan = c.Plan
-	plan.Changes = nil
-	for _, change := range c.Plan.Changes {
-		if rest := remainder(change); rest.Effect != diff.None {
-			plan.Changes = append(plan.Changes, rest)
-		}
-	}
-	return keepReportedNodePools(plan, c.Plan), conflicts
-}
-
-// keepReportedNodePools drops the deletions of node pools from a plan that has lost the write of Karpenter's addon.
-func keepReportedNodePools(plan, whole diff.Plan) diff.Plan {
-	writesAddon := func(p diff.Plan) bool { return slices.ContainsFunc(p.Changes, diff.Change.ReplacesKarpenterNodes) }
-	if writesAddon(whole) && !writesAddon(plan) {
-		plan.Changes = slices.DeleteFunc(plan.Changes, diff.Change.DeletesNodePool)
-	}
-	return plan
-}
-
-// dropReportedParts returns the change without its reported parts, or the zero change if nothing remains. replanned is the same
-// change, planned with those parts as they are in AWS. conflict is set if a requested change cannot be separated from the drift.
-func (c *classifier) dropReportedParts(change diff.Change, reported []string, replanned diff.Change) (rest diff.Change, conflict bool) {
-	isWhole := slices.Contains(reported, wholeResource) || change.Ref.Kind == topology.KindLaunchTemplate
-	if isWhole {
-		return diff.Change{}, c.isRequested(change)
-	}
-
-	remaining := partsOf(listDifferences(replanned))
-	for _, difference := range listDifferences(change) {
-		stays := slices.Contains(remaining, difference.part)
-		isReported := slices.Contains(reported, difference.part)
-		overwritesDrift := isReported && (stays || c.changed.has(difference.Ref, difference.part))
-		losesChange := !isReported && !stays
-		if (overwritesDrift || losesChange) && c.isRequested(change) {
-			return diff.Change{}, true
-		}
-		if overwritesDrift {
-			return diff.Change{}, false
-		}
-	}
-	return replanned, false
-}
-
 // requestConfirmations returns the findings whose correction is confirmed. If there are none, it adds the open requests to the
 // report.
 func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) {
@@ -360,8 +259,9 @@ func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) 
 		return nil
 	}
 
-	// A finding that is not recorded yet has no serial to derive an ID from.
 	all := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return !f.AwaitsConfirmation() })
+
+	// A finding that is not recorded yet has no serial to derive an ID from.
 	isUnrecorded := func(f Finding) bool { return f.Serial == 0 }
 	if len(all) == 0 || slices.ContainsFunc(all, isUnrecorded) {
 		return nil
