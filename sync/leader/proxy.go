@@ -125,7 +125,7 @@ func advertisedAddress(ctx context.Context, listen string) string {
 		// Find the local IP address of the default route. Dialing UDP sends no packet.
 		conn, err := (&net.Dialer{}).DialContext(ctx, "udp", "192.0.2.1:9")
 		if err != nil {
-			return ""
+			return "" // there is no IPv4 default route, so standbys answer requests themselves instead of forwarding them
 		}
 		defer conn.Close()
 		return net.JoinHostPort(conn.LocalAddr().(*net.UDPAddr).IP.String(), port)

@@ -47,8 +47,9 @@ func isKopsUnavailable(err error) bool {
 	return errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported)
 }
 
-// readKopsVersion returns the state store's kops version file. The version is empty if the store cannot be
-// read, which [TopologyBuilder.Complete] reports later.
+// readKopsVersion returns the state store's kops version file. It is empty for a new cluster, and if the store cannot be read.
+// That error is dropped, because no file that instances boot from depends on this result: [TopologyBuilder.Complete] reads the
+// version itself, and fails if it cannot.
 func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster) string {
 	if f.Stores == nil {
 		return ""

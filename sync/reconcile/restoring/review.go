@@ -139,6 +139,8 @@ func (r Restorer) observeQuorum(ctx context.Context, cluster desired.Cluster, ob
 
 	if r.ControlPlane != nil && running > 0 {
 		cluster.Topology = observed.Topology
+
+		// A failed observation proves nothing, so the running instances decide. An unknown quorum is not taken for a lost one.
 		if seen, err := r.ControlPlane(ctx, cluster, observed.Bindings); err == nil {
 			if seen.ClusterID("main") != "" {
 				return restore.QuorumKept
