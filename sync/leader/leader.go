@@ -120,7 +120,9 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 
 		other, alive := errors.AsType[*lease.HeldError](err)
 		if alive {
+			e.mu.Lock()
 			e.sawLeader = true
+			e.mu.Unlock()
 		}
 		if ctx.Err() != nil {
 			break
