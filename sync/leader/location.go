@@ -89,6 +89,7 @@ func (e *Elector) searchLeaseFolder(ctx context.Context) (kopsstore.Notes, error
 	}
 
 	var withoutLease []Location
+	conclusive := isConclusive(failed)
 	for _, store := range slices.Sorted(maps.Keys(stores)) {
 		at, err := e.resolveLocation(ctx, stores[store])
 		switch {
@@ -100,12 +101,14 @@ func (e *Elector) searchLeaseFolder(ctx context.Context) (kopsstore.Notes, error
 		case format.IsTooNew(err):
 			return nil, err
 		default:
+			// Each error is judged by itself, because only the first AWS error of a joined one would count.
+			conclusive = conclusive && isConclusive(err)
 			failed = errors.Join(failed, err)
 		}
 	}
 
 	// A store that could not be read may have the lease. Creating another one would then make two leaders.
-	if len(withoutLease) > 0 && isConclusive(failed) {
+	if len(withoutLease) > 0 && conclusive {
 		e.location = withoutLease[0]
 		return e.cfg.Open(ctx, e.location)
 	}

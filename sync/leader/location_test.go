@@ -2,7 +2,10 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"testing"
+
+	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/statetest"
@@ -82,5 +85,25 @@ func TestNoCommitMovesTheLease(t *testing.T) {
 				t.Errorf("the lease is expected in %s, want %s", other.location.Store(), original.Store())
 			}
 		})
+	}
+}
+
+func TestADeniedStoreDoesNotHideOneThatMayHaveTheLease(t *testing.T) {
+	t.Parallel()
+	errTimeout := errors.New("timeout")
+	locations := []Location{{ConfigBase: "s3://denied/a"}, {ConfigBase: "s3://empty/b"}, {ConfigBase: "s3://slow/c"}}
+	e := stores{}.newCandidate(t, &locations)
+	e.cfg.Open = func(_ context.Context, at Location) (kopsstore.Notes, error) {
+		switch at {
+		case locations[0]:
+			return nil, &smithy.GenericAPIError{Code: "AccessDenied"}
+		case locations[1]:
+			return &statetest.Bucket{}, nil
+		}
+		return nil, errTimeout
+	}
+
+	if _, err := e.openLeaseFolder(t.Context()); !errors.Is(err, errTimeout) {
+		t.Errorf("openLeaseFolder() = %v, want the timeout instead of a second lease", err)
 	}
 }
