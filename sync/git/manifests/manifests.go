@@ -246,7 +246,7 @@ func (m *Reader) buildUnit(
 
 	if source.Template != nil {
 		replaceIgnoreRemedy(problems, templates.OutputName(name(source.Template.Config)))
-		clusterProblems := checkCluster(source.Template, files)
+		clusterProblems := checkCluster(source.Template, files, problems)
 		problems = append(problems, withLocalNames(clusterProblems, name)...)
 
 		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != source.Template.Cluster })

@@ -73,8 +73,8 @@ func replaceIgnoreRemedy(problems []desired.Problem, output string) {
 }
 
 // checkCluster requires that a templated unit describes the cluster that it names, and no other. So a shared file cannot add,
-// rename or remove a cluster.
-func checkCluster(input *templates.Input, files []desired.File) []desired.Problem {
+// rename or remove a cluster. reported are the problems that decoding the files has found.
+func checkCluster(input *templates.Input, files []desired.File, reported []desired.Problem) []desired.Problem {
 	var names []string
 	for _, file := range files {
 		for _, id := range identifyDocuments(file.Data) {
@@ -87,10 +87,21 @@ func checkCluster(input *templates.Input, files []desired.File) []desired.Proble
 		return nil
 	}
 
+	// A misspelt key that hides the Cluster's name has its own error, which already blocks the unit.
+	hasName := slices.ContainsFunc(names, func(name string) bool { return name != "" })
+	if !hasName && slices.ContainsFunc(reported, misspellsIdentity) {
+		return nil
+	}
+
 	const remedy = "give one Cluster document the name {{ .clusterName }}, and check with quorate render"
 	shown := names[:min(len(names), 3)]
 	message := fmt.Sprintf("the templates must describe exactly the cluster %s, and describe %.100q; %s", input.Cluster, shown, remedy)
 	return []desired.Problem{errorAt(input.Config, 1, message)}
+}
+
+// misspellsIdentity reports whether a problem is the error for a misspelling of a key that identifies a document.
+func misspellsIdentity(problem desired.Problem) bool {
+	return problem.Severity == desired.Error && slices.Contains([]string{"apiVersion", "kind", "metadata", "name"}, problem.Meant)
 }
 
 // newUnexpandedUnit returns the Unit for templates that were not expanded, either on purpose or because kops failed.

@@ -77,6 +77,16 @@ func TestOneClustersTemplatesCannotChangeAnother(t *testing.T) {
 	}
 }
 
+func TestAMisspeltKindKeyInATemplateGivesOneError(t *testing.T) {
+	template := strings.ReplaceAll(string(examples.HA), "ha.example.com", "{{ .clusterName }}")
+	template = strings.Replace(template, "kind: Cluster", "kindd: Cluster", 1)
+
+	dev := readTemplated(t, substituteName, files{"clusters/templates/cluster.yaml": template})["clusters/dev"]
+	if got := dev.Errors(); len(got) != 1 || got[0].Meant != "kind" {
+		t.Errorf("errors = %v, want only the one for the misspelt key", got)
+	}
+}
+
 func TestClusterHashChangesWithItsSharedFiles(t *testing.T) {
 	hash := func(more files) string {
 		more[devConfig], more["snippets/a"] = templateConfig("snippets: [../../snippets]"), "a"
