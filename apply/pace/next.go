@@ -326,8 +326,11 @@ func (s groupState) waitReason() condition.Condition {
 
 // terminationWait returns the reason to wait while instances are terminating, or the zero condition if none are.
 func (s groupState) terminationWait() condition.Condition {
-	if s.terminating > 0 {
-		return condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d instances", s.terminating))
+	switch s.terminating {
+	case 0:
+		return condition.Condition{}
+	case 1:
+		return condition.Of(condition.InstancesEnding, "instances", "1 instance")
 	}
-	return condition.Condition{}
+	return condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d instances", s.terminating))
 }

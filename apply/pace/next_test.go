@@ -60,7 +60,7 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 		"what was begun goes on":                              {3, "aoe bo cod cn", surge, "replace 0"},
 		"and its successor is waited for":                     {3, "aol bo cod cn", surge, "wait: 3 of 3 instances are ready, and 0 may be unavailable; waiting before replacing the next"},
 		"the surge goes last":                                 {3, "cod cn an bn", surge, "replace 0"},
-		"AWS is waited for at the end":                        {3, "codl cn an bn", surge, "wait: AWS is terminating 1 instances"},
+		"AWS is waited for at the end":                        {3, "codl cn an bn", surge, "wait: AWS is terminating 1 instance"},
 		"without a surge the first one goes alone":            {4, "ao|ao|bo|co", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}, "replace 0"},
 		"and after that as many as may be missing":            {4, "ao|ao|bo|cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}, "replace 0, replace 1"},
 		"the zone with most of them comes first":              {4, "ao|bo|bo|cn", oneUnavailable, "replace 1"},
@@ -269,7 +269,7 @@ func TestRetireRespectsRollingUpdateSettings(t *testing.T) {
 	}{
 		"one at a time":                    {"ao bo cn", surge, "end 0"},
 		"the one that is being drained":    {"ao boe cn", surge, "end 1"},
-		"the next when the last has ended": {"aol bo cn", surge, "wait: AWS is terminating 1 instances"},
+		"the next when the last has ended": {"aol bo cn", surge, "wait: AWS is terminating 1 instance"},
 		"two where two may be missing":     {"ao bo co cn", two, "end 0, end 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
