@@ -57,12 +57,14 @@ type EtcdVolume struct {
 // StateNotListed is the state of an instance that EC2 does not list.
 const StateNotListed = "not shown by AWS"
 
-// CanDetach reports whether the holder's state allows the volume to be detached. Detaching by force needs the holder to have
-// stopped; otherwise it is enough that it is stopping.
-func (v EtcdVolume) CanDetach(force bool, now time.Time) bool {
+// CanDetach reports whether the volume may be detached without force: its holder has stopped, or is stopping.
+func (v EtcdVolume) CanDetach(now time.Time) bool {
 	isStopping := v.InstanceState == "shutting-down" || v.InstanceState == "stopping"
-	return v.isHolderStopped(now) || (!force && isStopping)
+	return v.isHolderStopped(now) || isStopping
 }
+
+// CanForceDetach reports whether the volume may be detached by force: its holder has stopped.
+func (v EtcdVolume) CanForceDetach(now time.Time) bool { return v.isHolderStopped(now) }
 
 // isHolderStopped reports whether the instance that has the volume attached is certain not to run. If EC2 does not list the
 // instance, the attachment must be more than an hour old: a newer instance may just not be listed yet.

@@ -32,8 +32,8 @@ var detachCases = []struct {
 func TestCanDetachDependsOnTheInstanceState(t *testing.T) {
 	for _, h := range detachCases {
 		v := actual.EtcdVolume{InstanceState: h.state, AttachedAt: h.attached}
-		if detach, force := v.CanDetach(false, now), v.CanDetach(true, now); detach != h.detach || force != h.force {
-			t.Errorf("%+v: CanDetach() = %t without force and %t with force, want the values of the case", h, detach, force)
+		if detach, force := v.CanDetach(now), v.CanForceDetach(now); detach != h.detach || force != h.force {
+			t.Errorf("%+v: CanDetach() = %t and CanForceDetach() = %t, want the values of the case", h, detach, force)
 		}
 	}
 }

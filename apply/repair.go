@@ -260,7 +260,11 @@ func (e *executor) detachVolume(ctx context.Context, advice action.Advice, out *
 
 	force := advice.Verb == action.VerbForceDetach
 	volume := actual.EtcdVolume{InstanceState: state, AttachedAt: advice.AttachedAt}
-	if !volume.CanDetach(force, e.cfg.Now()) {
+	canDetach := volume.CanDetach
+	if force {
+		canDetach = volume.CanForceDetach
+	}
+	if !canDetach(e.cfg.Now()) {
 		return condition.Wait(condition.Of(condition.VolumeKept, "state", state))
 	}
 	return e.do(ctx, action.DetachVolume{Volume: advice.Volume, Instance: advice.Instance, Force: force}, out)

@@ -96,8 +96,8 @@ func (n node) freeAttachedVolumes() action.Advice {
 	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s",
 		volume.Ref, volume.ID, volume.AttachedTo, cmp.Or(volume.InstanceState, "not known to be terminated"))
 
-	mayForce := volume.CanDetach(true, n.Now)
-	mayDetach := volume.CanDetach(false, n.Now)
+	mayForce := volume.CanForceDetach(n.Now)
+	mayDetach := volume.CanDetach(n.Now)
 	forceAt := since.Add(forceDetachAfter)
 
 	switch {
@@ -161,7 +161,7 @@ func (n node) reportCorruptMember() action.Advice {
 // skipIfChanging takes no action on an instance that a rollout or a rollback replaces, that boots, or that only waits for
 // etcd-manager to add its members.
 func (n node) skipIfChanging() action.Advice {
-	// Without a way back, a successor would fail as the instance did that halted the rollout.
+	// The group may still launch the template that halted the rollout, and a replacement would then fail in the same way.
 	instance := n.OnlyInstance()
 	runsFailedTemplate := n.Marks.Halt.IsSet() && instance.Version == n.Marks.Halt.Version
 	if runsFailedTemplate && !instance.HasReadyAfterTag {
