@@ -391,14 +391,22 @@ const (
 
 // updateTags sets and removes tags on a group. propagate is [inheritedByInstances] or [onlyOnGroup].
 func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, propagate bool) error {
+	if len(tags.set) > 0 {
+		_, err := g.api.CreateOrUpdateTags(ctx, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)})
+		if err != nil {
+			return WaitIfBusy(err, GroupBusy)
+		}
+	}
+
+	if len(tags.drop) == 0 {
+		return nil
+	}
+
 	var removed []asgtypes.Tag
 	for _, key := range tags.drop { // with a value, even an empty one, AWS deletes only a tag that has this value
 		removed = append(removed, asgtypes.Tag{Key: &key, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")})
 	}
-
-	err := applyTagChange(ctx, tags,
-		g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)},
-		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: removed})
+	_, err := g.api.DeleteTags(ctx, &autoscaling.DeleteTagsInput{Tags: removed})
 	return WaitIfBusy(err, GroupBusy)
 }
 

@@ -172,14 +172,23 @@ func (l classicELBs) setAttributes(ctx context.Context, t task[topology.ClassicE
 }
 
 func (l classicELBs) updateTags(ctx context.Context, name string, tags tagChange) error {
-	removeInput := &classicelb.RemoveTagsInput{LoadBalancerNames: []string{name}}
-	for _, key := range tags.drop {
-		removeInput.Tags = append(removeInput.Tags, classictypes.TagKeyOnly{Key: &key})
+	if len(tags.set) > 0 {
+		_, err := l.clients.ClassicELB.AddTags(ctx, &classicelb.AddTagsInput{LoadBalancerNames: []string{name}, Tags: classicTags(tags.set)})
+		if err != nil {
+			return err
+		}
 	}
 
-	return applyTagChange(ctx, tags,
-		l.clients.ClassicELB.AddTags, &classicelb.AddTagsInput{LoadBalancerNames: []string{name}, Tags: classicTags(tags.set)},
-		l.clients.ClassicELB.RemoveTags, removeInput)
+	if len(tags.drop) == 0 {
+		return nil
+	}
+
+	var removed []classictypes.TagKeyOnly
+	for _, key := range tags.drop {
+		removed = append(removed, classictypes.TagKeyOnly{Key: &key})
+	}
+	_, err := l.clients.ClassicELB.RemoveTags(ctx, &classicelb.RemoveTagsInput{LoadBalancerNames: []string{name}, Tags: removed})
+	return err
 }
 
 // setListeners updates the certificates of existing ports, then opens new ports, and finally closes the unwanted ones.

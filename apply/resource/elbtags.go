@@ -20,9 +20,17 @@ type elbTagger interface {
 }
 
 func setELBTags(ctx context.Context, api elbTagger, arn string, tags tagChange) error {
-	err := applyTagChange(ctx, tags,
-		api.AddTags, &elb.AddTagsInput{ResourceArns: []string{arn}, Tags: elbTags(tags.set)},
-		api.RemoveTags, &elb.RemoveTagsInput{ResourceArns: []string{arn}, TagKeys: tags.drop})
+	if len(tags.set) > 0 {
+		_, err := api.AddTags(ctx, &elb.AddTagsInput{ResourceArns: []string{arn}, Tags: elbTags(tags.set)})
+		if err != nil {
+			return WaitIfBusy(err, resourceNotPropagated)
+		}
+	}
+
+	if len(tags.drop) == 0 {
+		return nil
+	}
+	_, err := api.RemoveTags(ctx, &elb.RemoveTagsInput{ResourceArns: []string{arn}, TagKeys: tags.drop})
 	return WaitIfBusy(err, resourceNotPropagated)
 }
 

@@ -185,9 +185,18 @@ func (r iamRoles) detachPolicies(ctx context.Context, role string, policies []st
 }
 
 func (r iamRoles) updateTags(ctx context.Context, role string, tags tagChange) error {
-	return applyTagChange(ctx, tags,
-		r.clients.IAM.TagRole, &iam.TagRoleInput{RoleName: &role, Tags: iamTags(tags.set)},
-		r.clients.IAM.UntagRole, &iam.UntagRoleInput{RoleName: &role, TagKeys: tags.drop})
+	if len(tags.set) > 0 {
+		_, err := r.clients.IAM.TagRole(ctx, &iam.TagRoleInput{RoleName: &role, Tags: iamTags(tags.set)})
+		if err != nil {
+			return err
+		}
+	}
+
+	if len(tags.drop) == 0 {
+		return nil
+	}
+	_, err := r.clients.IAM.UntagRole(ctx, &iam.UntagRoleInput{RoleName: &role, TagKeys: tags.drop})
+	return err
 }
 
 // remove strips the role of all its current policies, including any that Quorate did not add, and then deletes it. AWS refuses

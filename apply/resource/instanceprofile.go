@@ -125,7 +125,16 @@ func (p instanceProfiles) removeRoles(ctx context.Context, profile topology.Inst
 }
 
 func (p instanceProfiles) updateTags(ctx context.Context, profile string, tags tagChange) error {
-	return applyTagChange(ctx, tags,
-		p.clients.IAM.TagInstanceProfile, &iam.TagInstanceProfileInput{InstanceProfileName: &profile, Tags: iamTags(tags.set)},
-		p.clients.IAM.UntagInstanceProfile, &iam.UntagInstanceProfileInput{InstanceProfileName: &profile, TagKeys: tags.drop})
+	if len(tags.set) > 0 {
+		_, err := p.clients.IAM.TagInstanceProfile(ctx, &iam.TagInstanceProfileInput{InstanceProfileName: &profile, Tags: iamTags(tags.set)})
+		if err != nil {
+			return err
+		}
+	}
+
+	if len(tags.drop) == 0 {
+		return nil
+	}
+	_, err := p.clients.IAM.UntagInstanceProfile(ctx, &iam.UntagInstanceProfileInput{InstanceProfileName: &profile, TagKeys: tags.drop})
+	return err
 }

@@ -110,10 +110,24 @@ func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCPro
 }
 
 func (p oidcProviders) updateTags(ctx context.Context, arn string, tags tagChange) error {
-	api := p.clients.IAM
-	return applyTagChange(ctx, tags,
-		api.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
-		api.UntagOpenIDConnectProvider, &iam.UntagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, TagKeys: tags.drop})
+	if len(tags.set) > 0 {
+		_, err := p.clients.IAM.TagOpenIDConnectProvider(ctx, &iam.TagOpenIDConnectProviderInput{
+			OpenIDConnectProviderArn: &arn,
+			Tags:                     iamTags(tags.set),
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	if len(tags.drop) == 0 {
+		return nil
+	}
+	_, err := p.clients.IAM.UntagOpenIDConnectProvider(ctx, &iam.UntagOpenIDConnectProviderInput{
+		OpenIDConnectProviderArn: &arn,
+		TagKeys:                  tags.drop,
+	})
+	return err
 }
 
 func (p oidcProviders) remove(ctx context.Context, t task[topology.OIDCProvider]) error {

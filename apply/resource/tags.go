@@ -61,33 +61,23 @@ func (e env) tagEC2(ctx context.Context, id string, tags tagChange) error {
 }
 
 func setEC2Tags(ctx context.Context, api ec2Tagger, id string, tags tagChange) error {
-	deleteInput := &ec2.DeleteTagsInput{Resources: []string{id}}
-	for _, key := range tags.drop {
-		deleteInput.Tags = append(deleteInput.Tags, ec2types.Tag{Key: aws.String(key)})
-	}
-
-	createInput := &ec2.CreateTagsInput{Resources: []string{id}, Tags: awsapi.EC2Tags(tags.set)}
-	err := applyTagChange(ctx, tags, api.CreateTags, createInput, api.DeleteTags, deleteInput)
-	return WaitIfBusy(err, resourceNotPropagated)
-}
-
-// applyTagChange calls set if there are tags to set, and then drop if there are tags to remove. set and drop are the SDK's tag
-// and untag calls of one service.
-func applyTagChange[SetIn, DropIn, SetOut, DropOut, Option any](ctx context.Context, tags tagChange,
-	set func(context.Context, *SetIn, ...func(*Option)) (*SetOut, error), setInput *SetIn,
-	drop func(context.Context, *DropIn, ...func(*Option)) (*DropOut, error), dropInput *DropIn,
-) error {
 	if len(tags.set) > 0 {
-		if _, err := set(ctx, setInput); err != nil {
-			return err
+		_, err := api.CreateTags(ctx, &ec2.CreateTagsInput{Resources: []string{id}, Tags: awsapi.EC2Tags(tags.set)})
+		if err != nil {
+			return WaitIfBusy(err, resourceNotPropagated)
 		}
 	}
 
 	if len(tags.drop) == 0 {
 		return nil
 	}
-	_, err := drop(ctx, dropInput)
-	return err
+
+	var removed []ec2types.Tag
+	for _, key := range tags.drop {
+		removed = append(removed, ec2types.Tag{Key: aws.String(key)})
+	}
+	_, err := api.DeleteTags(ctx, &ec2.DeleteTagsInput{Resources: []string{id}, Tags: removed})
+	return WaitIfBusy(err, resourceNotPropagated)
 }
 
 // ownedByNameFilters returns EC2 filters that match the cluster's ownership tag and the Name tag of want.
