@@ -268,7 +268,12 @@ func (t *Tracker) timeLimit(id string) (since, until time.Time) {
 		limit = longestLimit(t.plan.groups)
 	}
 
-	since = cmp.Or(t.Record.Watches[id].Since, instance.Launched)
+	// Outside a rollout, a failing subject has no watch.
+	since = instance.Launched
+	if watch := t.Record.Watches[id]; watch != nil && !watch.Since.IsZero() {
+		since = watch.Since
+	}
+
 	if t.isUnvalidated(id) && instance.Template == group.Template {
 		// The template's time limit is for joining. It never shortens the time of the pods on a node that has joined.
 		if start := group.Backstop.ReadySince(since); start.After(since) || t.problems[id].Node {

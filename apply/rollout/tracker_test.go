@@ -132,6 +132,18 @@ func TestNewNodeIsValidatedAfterThreeConsecutiveHealthyObservations(t *testing.T
 	}
 }
 
+func TestAnUnreadyNewWorkerBlocksNothingOutsideARollout(t *testing.T) {
+	r := newRollout(t)
+	r.in.Mode = input.ModeFinishInFlight
+	r.reconcile(1)
+
+	r.launch(groupB, "i-new", "old")
+	r.in.Kubernetes.Nodes.ByInstance["i-new"] = kube.Node{Name: "i-new", Instance: "i-new"}
+	r.reconcile(1)
+
+	r.wantWait(groupA, "i-a1", "")
+}
+
 func TestOnlyRegressionsCauseARollback(t *testing.T) {
 	for name, c := range map[string]struct {
 		before []string
