@@ -14,6 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// withoutDrain is the drains argument of [Tracker.MayReplace] for an action that evicts nothing.
+const withoutDrain = false
+
 // MayReplace returns the zero condition if the replacement of an instance may begin, and otherwise what it waits for.
 // drains is false for an action that evicts nothing, such as detaching the instance or writing its group's template.
 func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) condition.Condition {
@@ -27,7 +30,8 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	instance := t.instances[id]
 	tracked := t.findGroup(group)
 
-	// A remedy waits for nothing that it may be the cure for. The pace, the budgets and the last replica still limit it.
+	// Replacing a damaged or failed worker may be what ends the current problems, so it does not wait for them. maxUnavailable, the
+	// disruption budgets and the protection of last replicas still apply.
 	isDamaged := slices.Contains(t.listDamagedWorkers(group), id)
 	switch {
 	case isDamaged && t.node(id).Ready:

@@ -93,7 +93,7 @@ func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
 		return false
 	}
 
-	// A removal may be the fix for what the rollout has cost, so it answers only for its own evictions.
+	// A removal may be what brings back the pods that the rollout has lost, so it counts only the pods missing since its own drains.
 	before := t.Record.Evicted[id]
 	if t.Record.Removal.Drains[instance] != nil {
 		before = t.Record.Removal.Ready[id]
@@ -163,6 +163,7 @@ func (t *Tracker) needsReplacementNode(pod kube.Pod, instance topology.Instance)
 		return false
 	}
 
+	// Another node helps only if a node of the new template accepts the pod, or if there is no such node yet to judge by.
 	hasNewNode := false
 	for _, other := range topology.ActiveInstances(group.Ref, t.in.Instances) {
 		node := t.node(other.ID)

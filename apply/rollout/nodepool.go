@@ -75,7 +75,8 @@ func (t *Tracker) hasFailingPool() bool {
 // mayChangeNodePools is like [Tracker.MayReplace] for the write of Karpenter's addon. Nothing rolls a node pool back, so the write
 // does not wait for what it may be the fix for.
 func (t *Tracker) mayChangeNodePools() condition.Condition {
-	wait := t.MayReplace(topology.Ref{}, "", false)
+	// The addon belongs to no group or instance, so only the control plane and the problems that block every replacement count.
+	wait := t.MayReplace(topology.Ref{}, "", withoutDrain)
 	if len(t.problems) == 0 {
 		return wait
 	}

@@ -113,7 +113,7 @@ func awaitFirstReplacement(in Input, tracker *Tracker, change diff.Change) condi
 
 	var wait condition.Condition
 	for _, instance := range change.Old {
-		wait = tracker.MayReplace(change.Ref, instance.ID, false)
+		wait = tracker.MayReplace(change.Ref, instance.ID, withoutDrain)
 		if !wait.IsSet() {
 			break
 		}
@@ -143,7 +143,8 @@ func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) acti
 		decision = action.Do(action.ConfirmCommit{})
 	}
 
-	// The way back is archived only once. A stale read could pair its version with the new files of etcd.
+	// The boot files are archived only when the version to roll back to changes. Archiving them again after a stale read could store
+	// the new etcd manifests under the old version.
 	from := markWayBack(in, tracker, group, marks.RolledFrom)
 	if from.Version != marks.RolledFrom.Version {
 		archive := action.ArchiveBootFiles{Group: change.Have, Version: in.LaunchedVersion(change.Ref, in.Live)}
@@ -167,7 +168,8 @@ func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, fr
 	good := cmp.Or(findValidatedVersion(in, tracker, group, from), from.Version, current)
 	good = in.OriginalVersion(ref, good, from.Version, current)
 
-	// An earlier attempt that was rolled back has left nothing behind that cannot be undone.
+	// If the group is back on the marked version, an earlier attempt was rolled back. Whether that attempt was irreversible says
+	// nothing about this one, so the mark starts afresh.
 	irreversible := isIrreversible(in, group)
 	startsAfresh := current == from.Version && (irreversible || from.Irreversible)
 	if !from.IsSet() || good != from.Version || startsAfresh {
@@ -308,8 +310,8 @@ func ReleasePins(in input.Cluster) action.Decision {
 	return action.Do(unpins...)
 }
 
-// MayReleasePermissions reports whether the roles retain permissions for a rollback. Once that is no longer possible, the next plan
-// removes them.
+// MayReleasePermissions reports whether a role retains old permissions because a group can still roll back. If this reconcile
+// completes the rollout, the next plan removes them.
 func MayReleasePermissions(in input.Cluster) bool {
 	retains := slices.ContainsFunc(topology.Of[topology.IAMRole](in.Want), func(role topology.IAMRole) bool {
 		return diff.RetainsPermissions(role)

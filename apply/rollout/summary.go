@@ -84,7 +84,7 @@ type trackedGroup struct {
 	Role topology.Role
 	// Template is the digest of the launch template that the group launches, and WantedTemplate that of the manifests.
 	Template, WantedTemplate string
-	// IsReverted is set if that is the one which its unfinished rollout began from.
+	// IsReverted is set if the manifests want the template back that the group had before its unfinished rollout.
 	IsReverted   bool
 	Min, Desired int
 	// GrowsForPods is set for a node pool that can launch a node for a pending pod now.

@@ -64,7 +64,8 @@ func DecideTurn(in input.Cluster, tracker *Tracker, step order.Step) Turn {
 		return turn
 	}
 
-	// A step that went ahead only because that costs nothing has no news for the operator while it waits.
+	// If a step that went ahead of its turn must wait after all, it reports why only if it is urgent. Otherwise it reports the
+	// earlier step, as it would have without going ahead.
 	wait := condition.First(admitStep(in, change), awaitSkew(in, change))
 	isUrgent := turn.Scope == ScopeFix || classifyGroup(in, tracker, change) == input.Failing
 	switch {
@@ -80,13 +81,14 @@ func waitBehind(step topology.Ref) Turn {
 	return Turn{Scope: ScopeNone, Wait: condition.Of(condition.BehindStep, "step", step), Behind: step}
 }
 
-// takeTurnInOrder returns the turn of a step that is no remedy.
+// takeTurnInOrder returns the turn that the order of the plan gives a step.
 func takeTurnInOrder(in input.Cluster, tracker *Tracker, step order.Step) Turn {
 	if len(step.After) > 0 {
 		return waitBehind(step.After[0])
 	}
 
-	// A control-plane node that is out of service already is replaced sooner than it is given back.
+	// A step that replaces nodes yields to the fixes of other groups. A control-plane node that is already out of service does not:
+	// finishing its replacement is quicker than returning it to service.
 	change := step.Change
 	if len(change.Old) == 0 || change.Stops() || isControlPlaneNodeOut(in, change) {
 		return Turn{Scope: ScopeAll}
@@ -100,7 +102,8 @@ func takeTurnInOrder(in input.Cluster, tracker *Tracker, step order.Step) Turn {
 	return Turn{Scope: ScopeAll}
 }
 
-// goAheadIfRemedy returns the turn of a remedy, or inOrder if the step is none.
+// goAheadIfRemedy returns the turn of a step that may go ahead of the plan's order, because it adds workers, may fix a failure, or
+// disrupts nothing. For any other step it returns inOrder.
 func goAheadIfRemedy(in input.Cluster, tracker *Tracker, step order.Step, inOrder Turn) Turn {
 	change := step.Change
 	group, _ := change.Have.(topology.AutoScalingGroup)
