@@ -50,7 +50,7 @@ func (p *planRun) replaceMembers(ctx context.Context, replacement diff.MemberRep
 	out.Verdict = result.Verdict
 	out.Acted = result.Acted
 
-	ctx = p.withStalePermits(ctx, "")
+	ctx = disruption.WithPermits(ctx, p.gate.PermitGroupRestart)
 	if result.Terminated {
 		return p.execute(ctx, memberReplacement, etcd.AddMembers(p.in.Plan, replacement, p.resources.IDs()), out)
 	}
@@ -109,7 +109,7 @@ func (e *executor) removeMembers(ctx context.Context, replacement diff.MemberRep
 }
 
 // withStalePermits returns a context that authorizes AWS calls to terminate an instance whose etcd members were replaced, but
-// only while etcd has a majority without it. instance is empty for a call on its group, which needs no such check.
+// only while etcd has a majority without it.
 func (e *executor) withStalePermits(ctx context.Context, instance string) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return e.gate.PermitStaleTermination(ctx, instance)

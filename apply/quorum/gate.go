@@ -100,24 +100,25 @@ func (g *Gate) CheckOneGroup(group topology.Ref) error {
 }
 
 // PermitStaleTermination issues a permit for a call that can only terminate an instance whose etcd members were already replaced,
-// and so are stale. instance is empty for a call on its group.
+// and so are stale.
 //
 // The full gate does not apply, because the new node is not ready yet. etcd must still have a majority without the instance:
 // until etcd-manager has removed a stale member, quorum may come to depend on it again.
 func (g *Gate) PermitStaleTermination(ctx context.Context, instance string) (*disruption.Permit, error) {
-	observedAt := time.Now()
-	if instance != "" {
-		status, err := g.Current(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if why := checkQuorumWithout(status, instance); why.IsSet() {
-			return nil, condition.Wait(why)
-		}
-		observedAt = status.ProbedAt
+	status, err := g.Current(ctx)
+	if err != nil {
+		return nil, err
 	}
+	if why := checkQuorumWithout(status, instance); why.IsSet() {
+		return nil, condition.Wait(why)
+	}
+	return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, status.ProbedAt)
+}
 
-	return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, observedAt)
+// PermitGroupRestart issues a permit for a call that starts a group again after a member replacement has stopped it. It checks no
+// quorum, because the call takes no working member away.
+func (g *Gate) PermitGroupRestart(ctx context.Context) (*disruption.Permit, error) {
+	return g.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, time.Now())
 }
 
 // WithDeadNodePermits returns a context, for one goroutine, that permits calls on the group of a dead node. Its instance must hold

@@ -126,6 +126,7 @@ func addCause(status health.ControlPlane, verdict Verdict, group topology.Ref) V
 
 // checkQuorumWithout returns a condition unless every etcd cluster has a healthy majority on the other instances.
 func checkQuorumWithout(status health.ControlPlane, instance string) condition.Condition {
+	// An instance that is no longer a node hosts no current member. The zero node then selects none to take out.
 	var node health.Node
 	if i := slices.IndexFunc(status.Nodes, func(n health.Node) bool { return n.Instance == instance }); i >= 0 {
 		node = status.Nodes[i]
