@@ -12,8 +12,8 @@ import (
 // All others stop waiting for them, and keep their order among themselves.
 func SetAside(steps []Step, stopped []topology.Ref) []Step {
 	steps = separateStoppedTemplates(steps, stopped)
-	earlier := map[topology.Ref][]topology.Ref{}
-	aside := map[topology.Ref]diff.Change{}
+	earlier := map[topology.Ref][]topology.Ref{} // all that each step waits for, directly or through other steps
+	aside := map[topology.Ref]diff.Change{}      // the steps set aside so far
 
 	// A step lists only the last of the steps before it, so leaving one out would also drop what that one waits for.
 	expand := func(refs []topology.Ref) []topology.Ref {
@@ -33,6 +33,7 @@ func SetAside(steps []Step, stopped []topology.Ref) []Step {
 		ref := step.Change.Ref
 		earlier[ref] = expand(step.After)
 
+		// Keep waiting for every step that runs, and for one that is set aside only if this step needs it.
 		isIndependent := func(other topology.Ref) bool { return isAside(other) && !needs(step.Change, aside[other]) }
 		step.After = slices.DeleteFunc(slices.Clone(earlier[ref]), isIndependent)
 
@@ -42,9 +43,11 @@ func SetAside(steps []Step, stopped []topology.Ref) []Step {
 			step.After = topology.SortRefs(append(step.After, needed...))
 		}
 
+		// What the step no longer waits for is no prerequisite either.
 		step.Prerequisites = slices.DeleteFunc(expand(step.Prerequisites), func(other topology.Ref) bool {
 			return !slices.Contains(step.After, other)
 		})
+
 		step.SetAside = slices.Contains(stopped, ref) || slices.ContainsFunc(step.After, isAside)
 		if step.SetAside {
 			aside[ref] = step.Change

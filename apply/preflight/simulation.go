@@ -207,6 +207,8 @@ func (s simulations) dropExistingServiceRoles(ctx context.Context, api *iam.Clie
 			continue
 		}
 
+		// Any other error, such as a denial of iam:GetRole, proves nothing. Most accounts have these roles, and a wrong problem would
+		// block the plan.
 		_, err := api.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String(path.Base(sim.arnSuffix))})
 		if !awsapi.IsNotFound(err) {
 			delete(s, kind)

@@ -46,7 +46,7 @@ func (c *Client) writeVersion(ctx context.Context, group topology.AutoScalingGro
 	latest := latestVersionRef(group.LaunchTemplate)
 	previous := c.IDs()[latest]
 	number, err := strconv.Atoi(previous)
-	if err != nil {
+	if err != nil { // previous is empty until AWS lists the template, and a number from then on
 		return condition.Wait(NotVisibleYet("the template"))
 	}
 
@@ -68,6 +68,8 @@ func (c *Client) writeVersion(ctx context.Context, group topology.AutoScalingGro
 	default: // another client has added a version, so the files were archived under the wrong number
 		writeErr = c.BootFiles.writeForLatest(ctx, group)
 	}
+
+	// Missing boot files matter more than createErr, which can now only mean that the version is not the template's default.
 	if writeErr != nil {
 		return writeErr
 	}
@@ -205,7 +207,7 @@ func (g Groups) Unpin(ctx context.Context, group string) error {
 
 	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, topology.LatestVersion))
 	if IsTemplateRefused(err) {
-		return nil
+		return nil // following $Latest is optional, and the group would be unable to launch it
 	}
 	return WaitIfBusy(err, GroupBusy)
 }

@@ -117,6 +117,7 @@ func (r iamRoles) setBoundary(ctx context.Context, t task[topology.IAMRole]) err
 // cluster's hosted zone where a policy refers to it.
 func (r iamRoles) setInlinePolicies(ctx context.Context, t task[topology.IAMRole]) error {
 	changed := slices.DeleteFunc(slices.Clone(t.want.InlinePolicies), func(p topology.InlinePolicy) bool {
+		// A document that cannot be parsed counts as changed, so that IAM reports what is wrong with it.
 		canonical, err := topology.CanonicalPolicy(p.Document)
 		return err == nil && slices.Contains(t.have.InlinePolicies, topology.InlinePolicy{Name: p.Name, Document: canonical})
 	})

@@ -68,7 +68,7 @@ func (c *Client) AwaitVolumeGrowth(ctx context.Context, change diff.Change, obse
 
 // hasGrown reports whether a new instance would see the wanted size of a volume.
 func (c *Client) hasGrown(ctx context.Context, have, want topology.Volume) (bool, error) {
-	id, _ := c.IDs().ID(want.Ref())
+	id, _ := c.IDs().ID(want.Ref()) // only an observed volume is enlarged, so its ID is known
 	out, err := c.clients.EC2.DescribeVolumesModifications(ctx, &ec2.DescribeVolumesModificationsInput{
 		Filters: []ec2types.Filter{awsapi.Filter("volume-id", id)},
 	})

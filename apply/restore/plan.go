@@ -151,7 +151,7 @@ func FindLostMajority(want topology.Topology, problems map[topology.Ref]conditio
 }
 
 // FindEtcdVersion returns the etcd version from the cluster spec that kops writes into a backup store for etcd-manager. It returns ""
-// if the topology has no such file.
+// if the topology has no such file, or the file names no version.
 func FindEtcdVersion(resources topology.Topology, configBase, backupStore string) string {
 	url := backupStore + "/control/etcd-cluster-spec"
 
@@ -159,7 +159,7 @@ func FindEtcdVersion(resources topology.Topology, configBase, backupStore string
 	for _, file := range topology.Of[topology.StoreFile](resources) {
 		// The path of a file is a URL if the file is outside the cluster's folder.
 		if file.Path == url || strings.TrimRight(configBase, "/")+"/"+file.Path == url {
-			_ = json.Unmarshal([]byte(file.Content), &spec) // kops generated the file, so it is valid JSON
+			_ = json.Unmarshal([]byte(file.Content), &spec) // a stored file that is damaged must not block a restore
 		}
 	}
 	return spec.EtcdVersion
