@@ -117,6 +117,7 @@ func (r iamRoles) setBoundary(ctx context.Context, t task[topology.IAMRole]) err
 // cluster's hosted zone where a policy refers to it.
 func (r iamRoles) setInlinePolicies(ctx context.Context, t task[topology.IAMRole]) error {
 	changed := slices.DeleteFunc(slices.Clone(t.want.InlinePolicies), func(p topology.InlinePolicy) bool {
+		// A document that cannot be parsed counts as changed, so that IAM reports what is wrong with it.
 		canonical, err := topology.CanonicalPolicy(p.Document)
 		return err == nil && slices.Contains(t.have.InlinePolicies, topology.InlinePolicy{Name: p.Name, Document: canonical})
 	})
@@ -185,9 +186,18 @@ func (r iamRoles) detachPolicies(ctx context.Context, role string, policies []st
 }
 
 func (r iamRoles) updateTags(ctx context.Context, role string, tags tagChange) error {
-	return applyTagChange(ctx, tags,
-		r.clients.IAM.TagRole, &iam.TagRoleInput{RoleName: &role, Tags: iamTags(tags.set)},
-		r.clients.IAM.UntagRole, &iam.UntagRoleInput{RoleName: &role, TagKeys: tags.drop})
+	if len(tags.set) > 0 {
+		_, err := r.clients.IAM.TagRole(ctx, &iam.TagRoleInput{RoleName: &role, Tags: iamTags(tags.set)})
+		if err != nil {
+			return err
+		}
+	}
+
+	if len(tags.drop) == 0 {
+		return nil
+	}
+	_, err := r.clients.IAM.UntagRole(ctx, &iam.UntagRoleInput{RoleName: &role, TagKeys: tags.drop})
+	return err
 }
 
 // remove strips the role of all its current policies, including any that Quorate did not add, and then deletes it. AWS refuses
