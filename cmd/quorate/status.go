@@ -175,7 +175,10 @@ func awaitReady(ctx context.Context, w io.Writer, observe statusSource, all []st
 
 		sleep(ctx, statusPollInterval)
 		fresh, err := observe(ctx, io.Discard)
-		if len(fresh) > 0 {
+
+		// A cluster that an error has dropped from the list must not count as ready.
+		isComplete := err == nil || len(fresh) >= len(all)
+		if len(fresh) > 0 && isComplete {
 			all = fresh
 			continue
 		}

@@ -199,3 +199,16 @@ func TestStatusSendsNoSecretInTheClear(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusKeepsWaitingForAClusterThatAnErrorHasDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ready := status.Status{Name: "dev", Sync: status.Synced, Health: health.Report{State: health.Healthy}}
+		ready.Service.State = status.ServiceRunning
+		rolling := status.Status{Name: "prod", Sync: status.Progressing}
+		observe := func(context.Context, io.Writer) ([]status.Status, error) { return []status.Status{ready}, errProblems }
+
+		if got := awaitReady(t.Context(), io.Discard, observe, []status.Status{ready, rolling}, time.Minute); areReady(got) {
+			t.Errorf("the wait ends with %d clusters that are all ready, want prod to stay among them", len(got))
+		}
+	})
+}
