@@ -71,10 +71,14 @@ func (l *loader) readRulesFile(commit string) (rulesFile, error) {
 // stateStore returns the default state store from quorate.yaml at a commit.
 func (l *loader) stateStore(commit string) string { return l.readRules(commit).StateStore }
 
-// readRules returns the rules at a commit, or none if quorate.yaml is missing or invalid. See [rules.Read].
+// readRules returns the rules at a commit, or none if quorate.yaml is missing, unreadable or invalid. See [rules.Read].
 func (l *loader) readRules(commit string) rules.Rules {
 	data, err := l.cfg.Repository.File(commit, rules.File)
+	if errors.Is(err, fs.ErrNotExist) {
+		return rules.Rules{}
+	}
 	if err != nil {
+		l.cfg.Log.Warn("cannot read the rules", "commit", commit, "error", err)
 		return rules.Rules{}
 	}
 

@@ -89,8 +89,8 @@ func (s *Service) runUnlocked(work func()) {
 	work()
 }
 
-// unlockDuringKops wraps kops so that other reviews can run while it reads manifests. It keeps the lock for a merge
-// group, which is not in s.running.
+// unlockDuringKops wraps kops so that other reviews can run while it reads manifests. It keeps the lock unless s.running
+// has a review with that number, which a merge group has only while its own pull request is being reviewed too.
 func (s *Service) unlockDuringKops(pr host.PullRequest, kops manifests.Kops) manifests.Kops {
 	if s.running[pr.Number] == nil {
 		return kops

@@ -233,38 +233,26 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 // reviewPull runs the pull request's new commands, plans it, and updates its commit statuses and its comment. notified is true if
 // a webhook triggered the review. retry is true if the results were posted but include a failure that is worth retrying.
 func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified bool) (retry bool, err error) {
-	pull := s.pulls[pr.Number]
-	moved := pull.hasMoved(pr)
+	moved := s.pulls[pr.Number].hasMoved(pr)
 	if moved {
-		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, pull))
+		justMerged, err := s.loadMovedPull(ctx, pr)
 		if err != nil {
 			s.postLoadError(ctx, pr, err)
 			return false, fmt.Errorf("read the pull request: %w", err)
 		}
-
-		if pull != nil {
-			if fresh.impact.alreadyMerged {
-				return false, nil // keep the statuses that allowed the merge
-			}
-			fresh.plans = pull.plans
-			fresh.lastComment = pull.lastComment
-			fresh.permittedHead = pull.permittedHead
+		if justMerged {
+			return false, nil // keep the statuses that allowed the merge
 		}
-		pull = fresh
-		s.pulls[pr.Number] = pull
 	}
+	pull := s.pulls[pr.Number]
 
-	var commandErr error // returned at the end, so that it does not prevent planning
-	if moved || notified || pull.mayHaveUpdates(pr) {
-		commandErr = s.runCommands(ctx, pr, pull)
-	}
-	changed := notified || moved || !pull.lastSeen.Updated.Equal(pr.Updated)
-	pull.needsRecheck = commandErr != nil || changed
-	pull.lastSeen = pr
+	// Commands run first, because "/quorate plan" discards the plans and can permit a fork. A failure does not prevent planning.
+	commandErr := s.catchUpOnCommands(ctx, pr, pull, moved || notified)
 
 	if err := s.reloadIfNeeded(ctx, pr, pull, moved); err != nil {
 		return false, err
 	}
+
 	result := s.planPull(ctx, pr, pull)
 	if ctx.Err() != nil {
 		return false, ctx.Err() // do not report plans that were canceled
@@ -272,6 +260,42 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 
 	reportErr := s.reportPull(ctx, result)
 	return pull.needsRetry(), errors.Join(commandErr, reportErr)
+}
+
+// loadMovedPull loads a pull request that is new or has another head or base, and stores it in s.pulls. If it has been merged
+// since its last review, justMerged is true and the old entry stays.
+func (s *Service) loadMovedPull(ctx context.Context, pr host.PullRequest) (justMerged bool, err error) {
+	previous := s.pulls[pr.Number]
+	fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, previous))
+	if err != nil {
+		return false, err
+	}
+
+	if previous != nil {
+		if fresh.impact.alreadyMerged {
+			return true, nil
+		}
+		fresh.plans = previous.plans
+		fresh.lastComment = previous.lastComment
+		fresh.permittedHead = previous.permittedHead
+	}
+
+	s.pulls[pr.Number] = fresh
+	return false, nil
+}
+
+// catchUpOnCommands runs the pull request's commands if there may be new ones, and records pr as seen. hasNews is true if it is
+// known to have changed, whatever its timestamp says.
+func (s *Service) catchUpOnCommands(ctx context.Context, pr host.PullRequest, pull *pullState, hasNews bool) error {
+	var err error
+	if hasNews || pull.mayHaveUpdates(pr) {
+		err = s.runCommands(ctx, pr, pull)
+	}
+
+	changed := hasNews || !pull.lastSeen.Updated.Equal(pr.Updated)
+	pull.needsRecheck = changed || err != nil
+	pull.lastSeen = pr
+	return err
 }
 
 // reportPull writes the plan comment, and posts the commit statuses.
