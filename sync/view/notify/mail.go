@@ -41,7 +41,7 @@ func newMailReceiver(address *url.URL) (Receiver, error) {
 
 	// A trial message finds an invalid address now, and not with the first notification.
 	if _, err := receiver.buildMessage(Notice{}); err != nil {
-		return nil, errors.New("from and to of an email receiver must be email addresses")
+		return nil, errors.New("from and to of an email receiver must be email addresses") // err would quote the secret URL's query
 	}
 	return receiver, nil
 }
@@ -107,12 +107,12 @@ func (m mailReceiver) buildMessage(notice Notice) (*mail.Msg, error) {
 func (m mailReceiver) Send(ctx context.Context, notice Notice) error {
 	message, err := m.buildMessage(notice)
 	if err != nil {
-		return fmt.Errorf("email: %w: the sender or a recipient is not valid", ErrRefused)
+		return fmt.Errorf("email: %w: the sender or a recipient is not valid", ErrRefused) // err would quote the address
 	}
 
 	client, err := mail.NewClient(m.host, m.options...)
 	if err != nil {
-		return fmt.Errorf("email through %s: %w: the settings of the mail server are not valid", m.host, ErrRefused)
+		return fmt.Errorf("email through %s: %w: the settings of the mail server are not valid: %w", m.host, ErrRefused, err)
 	}
 
 	if err := client.DialAndSendWithContext(ctx, message); err != nil {

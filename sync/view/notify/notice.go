@@ -5,6 +5,7 @@
 package notify
 
 import (
+	"log/slog"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -49,11 +50,12 @@ type savedState struct {
 }
 
 // loadState reads the state that an earlier process saved. It discards a damaged document, so notifications may be repeated.
-func loadState(doc *state.Document) savedState {
+func loadState(doc *state.Document, log *slog.Logger) savedState {
 	empty := savedState{Clusters: map[string]status.Incidents{}, Outbox: map[string][]queuedNotice{}}
 
 	var saved savedState
 	if err := doc.Load(&saved); err != nil {
+		log.Warn("cannot read the saved notifications; some may be repeated or lost", "error", err)
 		return empty
 	}
 	if saved.Clusters == nil || saved.Outbox == nil {

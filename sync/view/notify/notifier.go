@@ -72,7 +72,7 @@ func New(cfg Config) *Notifier {
 		cfg.OnResult = func(string, bool) {}
 	}
 
-	restored := loadState(cfg.State)
+	restored := loadState(cfg.State, cfg.Log)
 	var keys []string
 	for i, receiver := range cfg.Receivers {
 		keys = append(keys, outboxKey(i, receiver))
