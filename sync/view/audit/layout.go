@@ -111,7 +111,7 @@ func readRecord(tree Tree, name string) (hashedRecord, error) {
 	if err := json.Unmarshal([]byte(text), &record); err != nil {
 		record = Record{} // Verify reports the damage; new records are still chained to this file
 	}
-	record.Cluster, record.Sequence, _ = parseRecordPath(name)
+	record.Cluster, record.Sequence, _ = parseRecordPath(name) // Verify reports a file with any other name
 	return hashedRecord{Record: record, SHA256: sha256Hex([]byte(text))}, nil
 }
 

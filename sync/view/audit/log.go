@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"slices"
@@ -163,7 +164,9 @@ func (l *Log) enqueueInterrupted(cluster, reason string) (begun bool, err error)
 		begun = true
 		delete(s.InProgress, cluster)
 		if err := record.validateClusterAndCommit(); err != nil {
-			return // it could never be pushed, and would block the records behind it
+			// It could never be pushed, and would block the records behind it.
+			l.cfg.Log.Error("dropped the audit record of an interrupted reconcile", "cluster", cluster, "error", err)
+			return
 		}
 
 		record.Result = Interrupted
@@ -399,12 +402,11 @@ func appendRecords(tree Tree, records []Record, heads map[string]clusterHead) (s
 	heads = maps.Clone(heads) // Config.Write may try again with the same map
 	for _, record := range records {
 		previous := heads[record.Cluster].Link
-		if previous.Sequence > 0 && !isIntact(tree, previous) {
+		if damage := describeDamage(tree, previous); damage != "" {
 			tampered = append(tampered, Finding{
 				Cluster:  previous.Cluster,
 				Sequence: previous.Sequence,
-				Text: fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited",
-					previous.Sequence, previous.Cluster),
+				Text:     fmt.Sprintf("record %d of %s, which this service wrote, %s", previous.Sequence, previous.Cluster, damage),
 			})
 		}
 
@@ -419,13 +421,21 @@ func appendRecords(tree Tree, records []Record, heads map[string]clusterHead) (s
 	return sent, tampered, nil
 }
 
-// isIntact reports whether the tree has the record that link names, with the same content.
-func isIntact(tree Tree, link Link) bool {
-	stored, err := readRecord(tree, recordPath(link.Cluster, link.Sequence))
-	if err != nil {
-		return false
+// describeDamage says what is wrong with the record that link names. It returns "" if the tree has it with the same content, or
+// if link is zero because no record was pushed yet.
+func describeDamage(tree Tree, link Link) string {
+	if link.Sequence == 0 {
+		return ""
 	}
-	return stored.SHA256 == link.SHA256
+
+	stored, err := readRecord(tree, recordPath(link.Cluster, link.Sequence))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "cannot be checked: " + err.Error()
+	}
+	if err != nil || stored.SHA256 != link.SHA256 {
+		return "is gone from the notes or was edited"
+	}
+	return ""
 }
 
 // markPushed removes the records from the backlog, and remembers the newest one of each cluster.
