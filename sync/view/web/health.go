@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -87,8 +88,8 @@ func (h *Health) Forget(cluster string) {
 // Alive implements the liveness probe. It returns an error that names the loops that are stuck, which only a restart can fix.
 func (h *Health) Alive() error { return h.Watchdog.Check() }
 
-// Ready implements the readiness probe. It returns an error if the service cannot do its work now. The error leaves out the
-// underlying cause, because the probe needs no sign-in. The cause is in the log.
+// Ready implements the readiness probe. It returns an error if the service cannot do its work now. The probe needs no
+// sign-in, so the error leaves out paths, and the errors of Git and AWS, which are in the log.
 func (h *Health) Ready() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,8 +105,13 @@ func (h *Health) Ready() error {
 		return errors.New("the repository could not be read for some time")
 	case h.allObservationsFailed():
 		return errors.New("no cluster could be observed in AWS")
-	case !isWritable(h.stateDir):
-		return errors.New("the state folder cannot be written to")
+	}
+
+	if err := checkWritable(h.stateDir); err != nil {
+		if pathErr, hasPath := errors.AsType[*fs.PathError](err); hasPath {
+			err = pathErr.Err
+		}
+		return fmt.Errorf("the state folder cannot be written to: %w", err)
 	}
 	return nil
 }
@@ -124,20 +130,22 @@ func (h *Health) allObservationsFailed() bool {
 	return len(errs) > 0 && !slices.Contains(errs, nil)
 }
 
-// isWritable reports whether a file can be created in dir, written and removed.
-func isWritable(dir string) bool {
-	_ = os.MkdirAll(dir, 0o700) // it is a cache and may have been deleted; a failure shows below
+// checkWritable returns an error unless a file can be created in dir, written and removed.
+func checkWritable(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil { // it is a cache and may have been deleted
+		return err
+	}
 
 	file, err := os.CreateTemp(dir, "ready-*")
 	if err != nil {
-		return false
+		return err
 	}
 
 	// The file is closed and removed even if the write fails.
 	_, writeErr := file.WriteString("?")
 	closeErr := file.Close()
 	removeErr := os.Remove(file.Name())
-	return errors.Join(writeErr, closeErr, removeErr) == nil
+	return errors.Join(writeErr, closeErr, removeErr)
 }
 
 // probeHandler responds with 200 if check succeeds, and otherwise with 503 and the error.

@@ -108,11 +108,12 @@ func sortByAge(files []string) []string {
 func (s *Plans) readPlan(head, cluster string) (render.Page, bool) {
 	file, err := s.filePath(head, cluster)
 	if err != nil {
-		return render.Page{}, false
+		return render.Page{}, false // no plan is stored under an invalid name
 	}
 
 	var plan render.Page
-	if err := durable.ReadJSON(file, &plan); err != nil {
+	if err := durable.ReadJSON(file, &plan); err != nil { // a missing file is no error, and leaves plan zero
+		s.log.Warn("cannot read the page of a plan", "cluster", cluster, "commit", head, "error", err)
 		return render.Page{}, false
 	}
 	return plan, plan.Head == head && plan.Cluster == cluster

@@ -104,7 +104,8 @@ func (s runStore) finishedRuns(cluster string, limit int) []Run {
 	return runs
 }
 
-// readRun returns the run in a file, or false if the file cannot be read.
+// readRun returns the run in a file, or false if the file cannot be read. The cause is dropped, because the file is only a copy
+// of what the audit log has, and the next start deletes it.
 func readRun(file string) (Run, bool) {
 	var run Run
 	if err := durable.ReadJSON(file, &run); err != nil {
