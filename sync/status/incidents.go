@@ -128,13 +128,13 @@ func (i *healthIncident) observe(report health.Report, now time.Time) []Event {
 		i.suspendRecovery() // a restore or a stop does not end an outage
 		return nil
 	}
+	return i.observeProblem(report, now)
+}
 
+// observeProblem is [healthIncident.observe] for a cluster that is unexpectedly down, degraded or unknown.
+func (i *healthIncident) observeProblem(report health.Report, now time.Time) []Event {
 	kind := healthEvents[report.State]
 	isConfirmed := i.setHealthState(kind, report, now)
-	since := i.KindSince
-	if i.Last.Kind == "" || kind == EventDown {
-		since = i.Began // a cluster that alternates between two bad states is not flapping
-	}
 
 	if kind == EventDegraded { // any other state can hide findings
 		i.forgetEndedFindings(report, now)
@@ -142,13 +142,7 @@ func (i *healthIncident) observe(report health.Report, now time.Time) []Event {
 	if kind == i.Last.Kind {
 		return i.emitNewFinding(kind, report)
 	}
-
-	switch {
-	case kind == EventUnknown && i.Last.Kind == EventDown:
-		return nil
-	case now.Sub(since) < healthDelay(report.State, report.Findings...):
-		return nil
-	case !isConfirmed && kind != EventUnknown && i.KindSince.Equal(i.Began):
+	if !i.isEventDue(report, isConfirmed, now) {
 		return nil
 	}
 
@@ -158,6 +152,25 @@ func (i *healthIncident) observe(report health.Report, now time.Time) []Event {
 	}
 	i.markFindingsSent(report.Findings...)
 	return append(events, i.emitEvent(kind, report.WorstFinding())...)
+}
+
+// isEventDue reports whether the current state, which differs from that of the last event, must be reported now.
+func (i *healthIncident) isEventDue(report health.Report, isConfirmed bool, now time.Time) bool {
+	if i.Kind == EventUnknown && i.Last.Kind == EventDown {
+		return false // as far as is known, the outage continues
+	}
+
+	since := i.KindSince
+	if i.Last.Kind == "" || i.Kind == EventDown {
+		since = i.Began // a cluster that alternates between two bad states is not flapping
+	}
+	if now.Sub(since) < healthDelay(report.State, report.Findings...) {
+		return false
+	}
+
+	// A single health report does not open an incident, unless it says that the cluster cannot be observed.
+	isFirstState := i.KindSince.Equal(i.Began)
+	return isConfirmed || !isFirstState || i.Kind == EventUnknown
 }
 
 // setHealthState sets the current state, and reports whether a second health report has confirmed it.
