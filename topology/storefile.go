@@ -74,7 +74,7 @@ func EtcdVersions(t Topology) string {
 
 		var spec struct{ EtcdVersion string }
 		if err := json.Unmarshal([]byte(file.Content), &spec); err != nil {
-			continue
+			continue // a damaged file names no version, like a missing one
 		}
 		versions = append(versions, spec.EtcdVersion)
 	}

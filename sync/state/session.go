@@ -251,6 +251,8 @@ func (d *Document) Save(value any) error {
 	before := d.data
 	d.data = data
 	d.dirty = true
+
+	// With a store, a failure of the cache is ignored: the upload saves the change, and reports its own errors.
 	if err := d.writeCache(); err != nil && d.session.cfg.Store == nil {
 		d.data = before // the cache is the only copy
 		return fmt.Errorf("save %s: %w", d.name, err)
