@@ -55,7 +55,8 @@ func (r *Record) attributeHalt(stages []render.Stage) {
 	}
 }
 
-// FindHaltedCommit returns the commit whose rollout has caused the halt in a status, or "" if no commit has.
+// FindHaltedCommit returns the commit whose rollout has caused the halt in a status, or "" if no commit has. It also returns ""
+// if so many commits have arrived since the halt that its record was dropped.
 func (t *Tracker) FindHaltedCommit(s status.Status) string {
 	if !s.Operation.Halted {
 		return ""

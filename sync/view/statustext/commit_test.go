@@ -50,6 +50,34 @@ func TestALongRefusalBeginsWithItsCause(t *testing.T) {
 	}
 }
 
+func TestAHaltNamesAnEarlierCommit(t *testing.T) {
+	const earlier, head = "6d1e607aaaaa", "0f3b9c2bbbbb"
+	halt := condition.Of(condition.RollHalted, "story", "halted: a node is not ready", "state", "", "confirm", "retry-4f2a9c1e")
+
+	for _, tt := range []struct {
+		name     string
+		haltedBy string
+		reason   condition.Condition
+		want     string
+	}{
+		{"an earlier commit has halted", earlier, halt, "commit 6d1e607 "},
+		{"this commit has halted", head, halt, ""},
+		{"no commit has caused the halt", "", halt, ""},
+		{"the description is about another problem", earlier, condition.Of(condition.VolumeShrinks), ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := status.Status{
+				Commit:     head,
+				Conditions: []condition.Condition{tt.reason},
+				Operation:  status.Operation{Halted: true, Halt: halt, HaltedBy: tt.haltedBy},
+			}
+			if got := haltedCommitPrefix(s); got != tt.want {
+				t.Errorf("haltedCommitPrefix() = %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
 func TestWaitDurationIsRoundedDown(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		48 * time.Second: "40 s", 119 * time.Second: "1 min", 5*time.Minute + 50*time.Second: "5 min", 2*time.Hour + 19*time.Minute: "2 h 10 min",
