@@ -21,24 +21,30 @@ type Origin struct {
 
 // inheritFrom notes the groups that an unfinished rollout has left, and whose launch template this plan does not change again.
 func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stage) {
-	if last.Started.IsZero() || last.State == Succeeded || last.Maintenance {
+	hasLeftNothing := last.Started.IsZero() && len(last.Inherited) == 0
+	if hasLeftNothing || last.State == Succeeded || last.Maintenance {
 		return
 	}
 
-	own := Origin{
-		Commit:      last.Commit,
-		Author:      last.Author,
-		PullRequest: last.PullRequest,
-		Approvers:   last.Approvers,
-		Change:      last.Change,
+	// A rollout that never started has changed no template itself, and only passes on what it has inherited.
+	var own Origin
+	if !last.Started.IsZero() {
+		own = Origin{
+			Commit:      last.Commit,
+			Author:      last.Author,
+			PullRequest: last.PullRequest,
+			Approvers:   last.Approvers,
+			Change:      last.Change,
+		}
 	}
 
 	r.Inherited = map[string]Origin{}
 	for _, stage := range stages {
 		template := topology.LaunchTemplate{Name: stage.Group.Name}.Ref()
 		changesAgain := slices.ContainsFunc(plan.Lines, func(line render.Line) bool { return line.Change.Ref == template })
-		if !changesAgain {
-			r.Inherited[stage.Group.Name] = cmp.Or(last.Inherited[stage.Group.Name], own)
+		origin := cmp.Or(last.Inherited[stage.Group.Name], own)
+		if !changesAgain && origin != (Origin{}) {
+			r.Inherited[stage.Group.Name] = origin
 		}
 	}
 }

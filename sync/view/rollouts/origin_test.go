@@ -1,11 +1,14 @@
 package rollouts
 
 import (
+	"maps"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/topology"
 )
 
 func TestFindHaltedCommit(t *testing.T) {
@@ -82,5 +85,17 @@ func TestFindHaltedCommit(t *testing.T) {
 				t.Errorf("FindHaltedCommit() = %q, want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestARolloutThatNeverStartedPassesOnWhatItInherited(t *testing.T) {
+	want := map[string]Origin{group.Name: {Commit: "bad"}}
+	waited := Record{Commit: "waited", State: Waiting, Inherited: want}
+	stages := []render.Stage{{Group: group.Ref()}, {Group: topology.AutoScalingGroup{Name: "other"}.Ref()}}
+
+	var next Record
+	next.inheritFrom(waited, render.Plan{}, stages)
+	if !maps.Equal(next.Inherited, want) {
+		t.Errorf("Inherited = %v, want %v", next.Inherited, want)
 	}
 }
