@@ -1,10 +1,10 @@
 package rollouts
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
@@ -21,32 +21,48 @@ type Origin struct {
 
 // inheritFrom notes the groups that an unfinished rollout has left, and whose launch template this plan does not change again.
 func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stage) {
-	hasLeftNothing := last.Started.IsZero() && len(last.Inherited) == 0
-	if hasLeftNothing || last.State == Succeeded || last.Maintenance {
+	if last.State == Succeeded || last.Maintenance {
 		return
 	}
 
-	// A rollout that never started has changed no template itself, and only passes on what it has inherited.
-	var own Origin
-	if !last.Started.IsZero() {
-		own = Origin{
-			Commit:      last.Commit,
-			Author:      last.Author,
-			PullRequest: last.PullRequest,
-			Approvers:   last.Approvers,
-			Change:      last.Change,
+	lastCommit := Origin{
+		Commit:      last.Commit,
+		Author:      last.Author,
+		PullRequest: last.PullRequest,
+		Approvers:   last.Approvers,
+		Change:      last.Change,
+	}
+	isNew := func(d diff.Difference) bool { return !slices.Contains(last.Planned, fingerprintOf(d)) }
+
+	inherited := map[string]Origin{}
+	for _, stage := range stages {
+		// A template is written only when its group's turn comes. Until then, the earlier commit's change is still in the plan.
+		pending := listTemplateDifferences(plan, stage.Group)
+		if slices.ContainsFunc(pending, isNew) {
+			continue
+		}
+
+		if origin, found := last.Inherited[stage.Group.Name]; found {
+			inherited[stage.Group.Name] = origin
+		} else if len(pending) > 0 || !last.Started.IsZero() {
+			inherited[stage.Group.Name] = lastCommit
 		}
 	}
 
-	r.Inherited = map[string]Origin{}
-	for _, stage := range stages {
-		template := topology.LaunchTemplate{Name: stage.Group.Name}.Ref()
-		changesAgain := slices.ContainsFunc(plan.Lines, func(line render.Line) bool { return line.Change.Ref == template })
-		origin := cmp.Or(last.Inherited[stage.Group.Name], own)
-		if !changesAgain && origin != (Origin{}) {
-			r.Inherited[stage.Group.Name] = origin
+	if len(inherited) > 0 {
+		r.Inherited = inherited
+	}
+}
+
+// listTemplateDifferences returns what the plan changes in the launch template of a group.
+func listTemplateDifferences(plan render.Plan, group topology.Ref) []diff.Difference {
+	template := topology.LaunchTemplate{Name: group.Name}.Ref()
+	for _, line := range plan.Lines {
+		if line.Change.Ref == template {
+			return line.Change.Differences()
 		}
 	}
+	return nil
 }
 
 // attributeHalt sets HaltedBy. If no group was rolled back, the halt belongs to the group whose turn it is.
