@@ -237,12 +237,23 @@ const (
 	staleLockAge = 10 * time.Second
 )
 
-// updateRef compares and swaps one ref under git's own lock file, which excludes both git and other Quorate processes. The
-// lock file is renamed to the ref, so the update is atomic for readers and across crashes.
+// updateRef compares and swaps one ref under git's own lock file, which excludes git. The lock file is renamed to the ref, so the
+// update is atomic for readers and across crashes.
 func (s localReceive) updateRef(cmd *packp.Command) error {
-	if s.isCheckedOut(cmd.Name) {
-		return errors.New("refusing to update the checked-out branch")
+	if cmd.New.IsZero() {
+		return errors.New("deleting a ref is not supported")
 	}
+	if err := s.checkNotCheckedOut(cmd.Name); err != nil {
+		return err
+	}
+
+	// Lock files are removed and renamed by path. Two writers that both found a stale one could otherwise remove or rename each
+	// other's new one.
+	unlock, err := s.lockRefs()
+	if err != nil {
+		return fmt.Errorf("lock %s: %w", cmd.Name, err)
+	}
+	defer unlock()
 
 	files := s.store.Filesystem()
 	name := cmd.Name.String()
@@ -266,6 +277,25 @@ func (s localReceive) updateRef(cmd *packp.Command) error {
 		return errors.Join(err, removeErr)
 	}
 	return nil
+}
+
+// lockRefs excludes all other Quorate writers of the repository, with a flock that the kernel releases if its holder dies. Like
+// git's lock, it fails instead of waiting, and the client retries the push.
+func (s localReceive) lockRefs() (unlock func(), err error) {
+	refs, err := s.store.Filesystem().Chroot("refs") // linked worktrees share this folder
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.Open(refs.Root())
+	if err != nil {
+		return nil, err
+	}
+
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		_ = dir.Close() // nothing was written
+		return nil, fmt.Errorf("flock %s: %w", dir.Name(), err)
+	}
+	return func() { _ = dir.Close() }, nil // closing releases the lock
 }
 
 // commitLock writes the new hash to the lock file with the name lock, and closes it. If the ref is still at its old hash, the file
@@ -298,20 +328,22 @@ func (s localReceive) checkRefUnchanged(name plumbing.ReferenceName, expected pl
 	return nil
 }
 
-// isCheckedOut reports whether name is the current branch of a working copy, whose files would not follow a push. It is also
-// true if that cannot be determined.
-func (s localReceive) isCheckedOut(name plumbing.ReferenceName) bool {
+// checkNotCheckedOut returns an error if name is the current branch of a working copy, whose files would not follow a push.
+func (s localReceive) checkNotCheckedOut(name plumbing.ReferenceName) error {
 	cfg, err := s.store.Config()
 	if err != nil {
-		return true
+		return fmt.Errorf("read the repository's config: %w", err)
 	}
 	if cfg.Core.IsBare {
-		return false
+		return nil
 	}
 
 	head, err := s.store.Reference(plumbing.HEAD)
 	if err != nil {
-		return true
+		return fmt.Errorf("read HEAD: %w", err)
 	}
-	return head.Target() == name
+	if head.Target() == name {
+		return errors.New("refusing to update the checked-out branch")
+	}
+	return nil
 }
