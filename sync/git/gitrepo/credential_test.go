@@ -90,3 +90,12 @@ func TestAnSSHKeyMayHaveAPassphraseInAFile(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInvalidURLIsReportedWithoutItsPassword(t *testing.T) {
+	for _, password := range []string{"hush%zz", "hush/hush", "hush hush@hush"} {
+		_, err := Open(Config{URL: "https://ada:" + password + "@git.example.com/a/b", Dir: t.TempDir()})
+		if err == nil || strings.Contains(err.Error(), "hush") {
+			t.Errorf("Open() with the password %q = %v, want an error without it", password, err)
+		}
+	}
+}

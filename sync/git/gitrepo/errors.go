@@ -135,7 +135,12 @@ func missingRefError(want plumbing.ReferenceName, refs []*plumbing.Reference) er
 func redactURL(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {
-		return raw
+		// The cause may be a password that is not percent-encoded, so drop everything up to the last @.
+		scheme, rest, hasScheme := strings.Cut(raw, "://")
+		if !hasScheme {
+			return raw
+		}
+		return scheme + "://" + rest[strings.LastIndex(rest, "@")+1:]
 	}
 	if u.Host == "" {
 		return raw
