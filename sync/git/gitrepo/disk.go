@@ -237,7 +237,10 @@ func (d disk) lookup(entryPath string) (entry, error) {
 			continue
 		}
 
-		children, _ := d.list(e) // what cannot be listed is missing
+		children, err := d.list(e)
+		if err != nil {
+			return entry{}, fmt.Errorf("look up %s: %w", entryPath, err)
+		}
 		i := slices.IndexFunc(children, func(child entry) bool { return child.name == name })
 		if i < 0 {
 			return entry{}, ErrPathMissing

@@ -56,7 +56,7 @@ func loadIgnoreRules(files source, dir string) (ignoreRules, error) {
 		return ignoreRules{}, err
 	}
 	if err != nil {
-		return inherited, nil //nolint:nilerr // most folders have no ignore file
+		return inherited, nil //nolint:nilerr // most folders have no ignore file, and a parent on disk may be another user's
 	}
 	return inherited.extend(files, dir, []entry{file})
 }

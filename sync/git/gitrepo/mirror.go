@@ -70,7 +70,8 @@ func (r *Repo) repairMirror() error {
 	return r.recreateMirror()
 }
 
-// isMirrorDeleted reports whether the mirror is gone from the disk. go-git's caches would hide that for a while.
+// isMirrorDeleted reports whether the mirror is gone from the disk. go-git's caches would hide that for a while. Any
+// error counts: the mirror is only a cache, and recreating it either repairs it or reports the cause.
 func (r *Repo) isMirrorDeleted() bool {
 	_, err := os.Stat(filepath.Join(r.dir, "HEAD"))
 	return err != nil

@@ -92,8 +92,12 @@ func (r *Repo) fetchPinnedCommit(ctx context.Context) (plumbing.Hash, error) {
 		return plumbing.ZeroHash, err
 	}
 
-	if _, err := object.GetCommit(r.store, want); err != nil {
+	_, err = object.GetCommit(r.store, want)
+	if errors.Is(err, plumbing.ErrObjectNotFound) {
 		return plumbing.ZeroHash, ErrCommitMissing
+	}
+	if err != nil {
+		return plumbing.ZeroHash, fmt.Errorf("read the fetched commit: %w", err)
 	}
 	if err := r.store.SetReference(plumbing.NewHashReference(r.trackingRef(), want)); err != nil {
 		return plumbing.ZeroHash, fmt.Errorf("record the commit in the mirror: %w", err)

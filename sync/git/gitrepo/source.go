@@ -13,7 +13,7 @@ import (
 type source interface {
 	// find returns the entry for a trusted path, such as the configured folder or one of its parents.
 	find(path string) (entry, error)
-	// lookup returns the entry for an untrusted path, without following links. It fails with ErrPathMissing.
+	// lookup returns the entry for an untrusted path, without following links. It fails with ErrPathMissing if there is none.
 	lookup(path string) (entry, error)
 	list(dir entry) ([]entry, error)
 	// read fails with ErrTooLarge for a file of more than limit bytes.
