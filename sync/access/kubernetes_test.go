@@ -154,6 +154,26 @@ func TestKubeconfigIsLoadedFromAFileOrAFolder(t *testing.T) {
 	}
 }
 
+func TestRelativePathsInAKubeconfigStartAtItsFolder(t *testing.T) {
+	dir := t.TempDir()
+	file, ca := filepath.Join(dir, "config"), filepath.Join(dir, "ca.crt")
+	kubeconfig := clientcmdapi.Config{
+		Clusters: map[string]*clientcmdapi.Cluster{"a": {Server: "https://a", CertificateAuthority: "ca.crt"}},
+		Contexts: map[string]*clientcmdapi.Context{"a": {Cluster: "a"}},
+	}
+	if err := errors.Join(clientcmd.WriteToFile(kubeconfig, file), os.WriteFile(ca, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+
+	config, err := New(Config{Kubeconfig: file}).connector.loadKubeconfig("a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if config.CAFile != ca {
+		t.Errorf("CAFile = %q, want %q", config.CAFile, ca)
+	}
+}
+
 // singleHostTransport fails every request except those to one host and port.
 type singleHostTransport string
 
