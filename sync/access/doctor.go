@@ -256,7 +256,7 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 	url := topology.DocumentURL(d.cluster.ConfigBase, d.cluster.Name+"/lease.json")
 	notes, err := d.Notes(ctx, d.cluster)
 	if err != nil {
-		return skippedFinding("the bucket cannot be opened")
+		return skippedFinding("the bucket cannot be opened: " + awsapi.Explain(err))
 	}
 
 	record, err := lease.Observe(ctx, leaseObject(notes, d.cluster.Name))
@@ -282,7 +282,7 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 
 // checkKops checks that the kops version that the cluster needs is available.
 func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
-	stored, isReadable := d.storedKopsVersion(ctx)
+	stored, storedErr := d.storedKopsVersion(ctx)
 	chosen, err := d.cluster.ChooseKopsVersion(stored)
 	if unsupported, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
 		return newFinding(findings.Failure, unsupported.Cause(), unsupported.Remedy())
@@ -303,8 +303,9 @@ func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 	}
 
 	switch {
-	case !isReadable:
-		return skippedFinding("kops " + binary.Version + " is installed, but the cluster's version cannot be read from the bucket")
+	case storedErr != nil:
+		return skippedFinding("kops " + binary.Version + " is installed, but the cluster's version cannot be read from the bucket: " +
+			awsapi.Explain(storedErr))
 	case kopsbin.IsUntested(version):
 		return newFinding(findings.Warning, need+", which is installed, but untested with this Quorate", "update Quorate when you can")
 	case stored == "":
@@ -323,30 +324,30 @@ func checkSandbox(context.Context) []findings.Finding {
 }
 
 // storedKopsVersion returns the kops version that the state store records for the cluster. The version is empty for a new
-// cluster. readable is false if the state store cannot be read.
-func (d *doctor) storedKopsVersion(ctx context.Context) (version string, readable bool) {
+// cluster.
+func (d *doctor) storedKopsVersion(ctx context.Context) (string, error) {
 	if d.aws == nil {
-		return "", false
+		return "", errors.New("it needs credentials")
 	}
 
 	store, err := d.aws.stores.Open(ctx, d.cluster.ConfigBase)
 	if err != nil {
-		return "", false
+		return "", err
 	}
 
 	objects, err := store.Objects(ctx, topology.KopsVersionFile, "")
 	if err != nil {
-		return "", false
+		return "", err
 	}
 	if len(objects) == 0 {
-		return "", true
+		return "", nil
 	}
 
 	text, err := store.Read(ctx, topology.KopsVersionFile)
 	if err != nil {
-		return "", false
+		return "", err
 	}
-	return strings.TrimSpace(string(text)), true
+	return strings.TrimSpace(string(text)), nil
 }
 
 // observeControlPlane reads the cluster's instances. It returns findings, and the caller skips its check, if that fails or there
@@ -355,7 +356,7 @@ func (d *doctor) observeControlPlane(ctx context.Context) (state actual.State, s
 	scope := actual.Scope{Cluster: d.cluster.Name, Region: d.cluster.Region, HealthOnly: true}
 	state, err := actual.Observe(ctx, d.aws.reader, scope)
 	if err != nil {
-		return actual.State{}, skippedFinding("the cluster's instances cannot be listed")
+		return actual.State{}, skippedFinding("the cluster's instances cannot be listed: " + awsapi.Explain(err))
 	}
 
 	hasControlPlane := slices.ContainsFunc(state.Instances, func(instance topology.Instance) bool {

@@ -34,7 +34,8 @@ func (q quickRetryTransport) RoundTrip(request *http.Request) (*http.Response, e
 			return nil, err
 		}
 		if attempt == maxAttempts {
-			return nil, errAPIUnavailable // client-go would retry the original error
+			// err is neither wrapped nor quoted: client-go recognizes it by its type or its text, and would retry it.
+			return nil, errAPIUnavailable
 		}
 
 		request, err = rewindBody(request)
