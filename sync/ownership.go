@@ -148,9 +148,9 @@ func (r *repository) ownerUnit(cluster string) string {
 }
 
 // checkManaged returns an error if a pull request names an existing cluster that the repository does not manage. A plan would
-// reveal that cluster's settings. described is true if the base branch has the cluster, or lists it under adopt in quorate.yaml.
-func (r *repository) checkManaged(ctx context.Context, provider *access.Provider, cluster desired.Cluster, described bool) error {
-	if described || r.isAcceptedAt(cluster) {
+// reveal that cluster's settings.
+func (r *repository) checkManaged(ctx context.Context, provider *access.Provider, cluster desired.Cluster) error {
+	if r.isAcceptedAt(cluster) {
 		return nil
 	}
 

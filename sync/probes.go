@@ -42,7 +42,7 @@ func (r *repository) watchHealth(ctx context.Context, ctrl *controller) {
 				return
 			}
 			if _, isLate := probing.LoadOrStore(name, true); isLate {
-				r.publisher.republish(ctx, name, staleAfterIntervals*interval)
+				r.publisher.expireHealth(ctx, name, staleAfterIntervals*interval)
 				continue
 			}
 
@@ -70,7 +70,7 @@ func (r *repository) probeHealth(ctx context.Context, ctrl *controller, cluster 
 	if ctx.Err() != nil || !ctrl.set.isManaged(cluster.Name) {
 		return false
 	}
-	observedAt := r.publisher.republish(ctx, cluster.Name, 0)
+	observedAt := r.publisher.republish(ctx, cluster.Name)
 	if s.access.Now().Sub(observedAt) < interval/3 {
 		return false // a reconcile has just observed it
 	}

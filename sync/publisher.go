@@ -204,15 +204,19 @@ func (p *publisher) setHealth(ctx context.Context, cluster string, report health
 }
 
 // republish publishes the status of a cluster again, because some notifications are sent only once a problem has lasted for a
-// while. If maxAge is not zero, health older than maxAge becomes Unknown. It returns when the health was last observed.
-func (p *publisher) republish(ctx context.Context, cluster string, maxAge time.Duration) (observedAt time.Time) {
+// while. It returns when the health was last observed.
+func (p *publisher) republish(ctx context.Context, cluster string) (observedAt time.Time) {
+	p.updateAndPublish(ctx, cluster, func(entry *publication) { observedAt = entry.status.Health.ObservedAt })
+	return observedAt
+}
+
+// expireHealth publishes the status of a cluster again, with its health as Unknown if that is older than maxAge.
+func (p *publisher) expireHealth(ctx context.Context, cluster string, maxAge time.Duration) {
 	p.updateAndPublish(ctx, cluster, func(entry *publication) {
-		observedAt = entry.status.Health.ObservedAt
-		if maxAge > 0 && !observedAt.IsZero() {
+		if !entry.status.Health.ObservedAt.IsZero() {
 			entry.status.Health = entry.status.Health.Expire(p.repo.service.access.Now(), maxAge)
 		}
 	})
-	return observedAt
 }
 
 // setPolled records the result of a poll of Git. Each status reflects it the next time that it is published.
@@ -234,7 +238,7 @@ func (p *publisher) setVerdict(ctx context.Context, verdict headVerdict) {
 	p.mu.Unlock()
 	if hasChanged {
 		for cluster := range p.repo.managedClusters() {
-			p.republish(ctx, cluster, 0)
+			p.republish(ctx, cluster)
 		}
 	}
 

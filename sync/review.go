@@ -75,18 +75,13 @@ func (r *repository) openReviews() (*review.Service, error) {
 			return manifests.Kops{Expand: access.ExpandTemplates(ctx), Schema: provider.KopsSchema(ctx)}
 		},
 		Plan: func(ctx context.Context, c desired.Cluster, base *desired.Cluster, trustedStore bool) (planning.Proposal, error) {
-			if base != nil {
-				base = new(r.upgradeSteps.addTo(*base))
-			}
-			proposed := r.upgradeSteps.addTo(c)
-			planned, err := s.planPullRequest(ctx, provider, proposed, base, trustedStore, r.liveFacts(c), r.claims.list)
-			if err != nil {
-				return planned, err
-			}
-			return planned, r.upgradeSteps.save(c.Digest, planned.Whole.UpgradeSteps)
+			return r.planPullRequest(ctx, provider, c, base, trustedStore)
 		},
 		CheckManaged: func(ctx context.Context, c desired.Cluster, described bool) error {
-			return r.checkManaged(ctx, provider, c, described)
+			if described { // the base branch has the cluster, or lists it under adopt in quorate.yaml
+				return nil
+			}
+			return r.checkManaged(ctx, provider, c)
 		},
 		Owner:           r.ownerUnit,
 		Shown:           shown,
@@ -142,36 +137,44 @@ func (r *repository) liveFacts(proposed desired.Cluster) planning.LiveFacts {
 // maxPullRequestClients bounds the clusters whose clients are cached for pull requests.
 const maxPullRequestClients = 100
 
-// planPullRequest computes the plan for a cluster of a pull request. It fails unless trustedStore is set, which means that the
-// base branch names the same state store.
-func (s *Service) planPullRequest(
-	ctx context.Context,
-	provider *access.Provider,
-	c desired.Cluster,
-	base *desired.Cluster,
-	trustedStore bool,
-	live planning.LiveFacts,
-	managed func() []desired.Claims,
+// planPullRequest computes the plan for a cluster of a pull request, and saves the upgrade steps that it shows. base is the cluster
+// on the base branch, or nil. It fails unless trustedStore is set, which means that the base branch names the same state store.
+func (r *repository) planPullRequest(
+	ctx context.Context, provider *access.Provider, c desired.Cluster, base *desired.Cluster, trustedStore bool,
 ) (planning.Proposal, error) {
+	if !trustedStore {
+		return planning.Proposal{}, untrustedStoreError(c)
+	}
+
+	proposed := r.upgradeSteps.addTo(c)
+	if base != nil {
+		base = new(r.upgradeSteps.addTo(*base))
+	}
+
 	provider.TrimClients(maxPullRequestClients)
-	planner, err := provider.Planner(ctx, c)
+	planner, err := provider.Planner(ctx, proposed)
 	if err != nil {
 		return planning.Proposal{}, err
 	}
+	planner.Prices = r.service.cfg.Prices
+	planner.Identity.ManagedClaims = r.claims.list
+	planner.UseLiveFacts(ctx, r.liveFacts(c))
 
-	planner.Prices = s.cfg.Prices
-	planner.Identity.ManagedClaims = managed
-	if trustedStore {
-		planner.UseLiveFacts(ctx, live)
-		return planner.PlanProposal(ctx, c, base)
+	planned, err := planner.PlanProposal(ctx, proposed, base)
+	if err != nil {
+		return planned, err
 	}
+	return planned, r.upgradeSteps.save(c.Digest, planned.Whole.UpgradeSteps)
+}
 
+// untrustedStoreError tells the author of a pull request why the cluster's state store is not read, and what to do.
+func untrustedStoreError(c desired.Cluster) error {
 	if len(c.CustomStores()) > 0 {
-		return planning.Proposal{}, fmt.Errorf(
+		return fmt.Errorf(
 			"no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan",
 			c.Name)
 	}
-	return planning.Proposal{}, fmt.Errorf(
+	return fmt.Errorf(
 		"no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
 		c.Name, rules.File, strings.TrimSuffix(c.ConfigBase, "/"+c.Name))
 }
