@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"log/slog"
 	"maps"
 	"slices"
 
@@ -21,6 +23,7 @@ import (
 type checkout struct {
 	RepositoryConfig
 	git *gitrepo.Repo
+	log *slog.Logger
 }
 
 // verifyCommit returns the fingerprint of the trusted key that signed a commit, or "" if signatures are not required. An error
@@ -53,7 +56,7 @@ func (c *checkout) verifyCommit(commit string) (fingerprint string, err error) {
 // shortHash returns the first digits of a commit's hash, as messages show it.
 func shortHash(commit string) string { return fmt.Sprintf("%.10s", commit) }
 
-// isTrusted reports whether a commit has a trusted signature, or needs none.
+// isTrusted reports whether a commit has a trusted signature, or needs none. The leader's poll reports why one is refused.
 func (c *checkout) isTrusted(commit string) bool {
 	_, err := c.verifyCommit(commit)
 	return err == nil
@@ -82,35 +85,38 @@ func (c *checkout) trustedClusters(ctx context.Context) ([]desired.Cluster, erro
 const maxInvalidCommits = 20
 
 // lastReadableClusters returns the clusters of the newest commit that is trusted and has valid manifests.
-func (c *checkout) lastReadableClusters(ctx context.Context) []desired.Cluster {
+func (c *checkout) lastReadableClusters(ctx context.Context) ([]desired.Cluster, error) {
 	commit, err := c.git.Peek(ctx)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 
 	for tried := 0; commit != "" && tried < maxInvalidCommits; tried++ {
 		if c.isTrusted(commit) {
 			clusters, invalid, err := c.clustersAt(ctx, commit)
 			if err != nil {
-				return nil
+				return nil, err
 			}
 			if len(clusters) > 0 || !invalid {
-				return clusters
+				return clusters, nil
 			}
 		}
 
 		commit, err = c.git.Parent(commit)
 		if err != nil {
-			return nil
+			return nil, err
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // clustersAt returns the clusters that a commit describes, and whether any of its manifests are invalid.
 func (c *checkout) clustersAt(ctx context.Context, commit string) (all []desired.Cluster, invalid bool, err error) {
-	data, _ := c.git.File(commit, rules.File) // without a rules file, each manifest names its state store
-	book, _ := rules.Read(data)               // problems are reported in the commit's status
+	data, err := c.git.File(commit, rules.File)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without the rules, each manifest must name its state store
+		c.log.Warn("cannot read the rules", "commit", commit, "error", err)
+	}
+	book, _ := rules.Read(data) // problems are reported in the commit's status
 
 	reader := manifests.Reader{Repository: c.git, Path: c.Path, Expand: access.ExpandTemplates(ctx)}
 	units, err := reader.At(commit, book.StateStore)

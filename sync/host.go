@@ -104,12 +104,12 @@ func (s *Service) startWebhookServer(ctx context.Context, handler http.Handler) 
 
 	s.log.Info("listening for webhooks", "address", listener.Addr().String())
 	s.cfg.Listeners.OnListenWebhooks("http://" + listener.Addr().String())
-	return serveHTTP(ctx, listener, handler), nil
+	return s.serveHTTP(ctx, listener, handler), nil
 }
 
 // serveHTTP serves in the background until ctx ends or stop is called. stop waits for requests in progress. The timeouts are
 // short and drop slow clients, because the handlers take only milliseconds.
-func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler) (stop func()) {
+func (s *Service) serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler) (stop func()) {
 	ctx, cancelServer := context.WithCancel(ctx)
 	server := &http.Server{
 		Handler:           handler,
@@ -122,7 +122,11 @@ func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler)
 	}
 
 	var tasks sync.WaitGroup
-	tasks.Go(func() { server.Serve(listener) })
+	tasks.Go(func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			s.log.Error("an HTTP server has failed", "address", listener.Addr().String(), "error", err)
+		}
+	})
 	tasks.Go(func() {
 		<-ctx.Done()
 		shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)

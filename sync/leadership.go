@@ -116,7 +116,12 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 	if gitErr != nil {
 		return found, gitErr
 	}
-	for _, cluster := range r.checkout.lastReadableClusters(ctx) {
+
+	earlier, err := r.checkout.lastReadableClusters(ctx)
+	if err != nil { // the head was read, so Git does not count as down
+		r.log.Warn("cannot search earlier commits for state stores", "error", err)
+	}
+	for _, cluster := range earlier {
 		add(locationOf(cluster))
 	}
 	return found, nil

@@ -146,7 +146,7 @@ func (r *repository) openInputs() (err error) {
 	if r.git, err = gitrepo.Open(r.Git); err != nil {
 		return err
 	}
-	r.checkout = &checkout{RepositoryConfig: r.RepositoryConfig, git: r.git}
+	r.checkout = &checkout{RepositoryConfig: r.RepositoryConfig, git: r.git, log: r.log}
 	r.leases = &leaseKeeper{service: r.service, checkout: r.checkout}
 
 	source := sha256.Sum256([]byte(r.checkout.sourceID()))

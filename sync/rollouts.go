@@ -222,6 +222,7 @@ func (p *rolloutPublisher) findPullRequest(ctx context.Context, record rollouts.
 	pr, err := p.host.Merged(ctx, p.checkout.branch(), record.Commit)
 	isDirectPush := errors.Is(err, host.ErrNotFound) && time.Since(record.Created) > mergeIndexTime
 	if err != nil && !isDirectPush {
+		p.service.log.Debug("cannot find the pull request of a rollout", "cluster", record.Cluster, "error", err)
 		return // a later call asks again
 	}
 

@@ -148,7 +148,12 @@ func (cr *commitReporter) digestAt(commit, cluster string) string {
 		return digest
 	}
 
-	units, _ := cr.manifests.At(commit, store) // a commit that cannot be read has no clusters
+	units, err := cr.manifests.At(commit, store)
+	if err != nil {
+		cr.cfg.Log.Warn("cannot read an earlier commit; it counts as superseded", "commit", commit, "error", err)
+		return ""
+	}
+
 	digests := map[string]string{}
 	for name, c := range manifests.Clusters(units) {
 		digests[name] = c.Digest

@@ -49,7 +49,7 @@ func (s *Service) startWebServer() (stop func(), err error) {
 	s.log.Info("serving the web UI, health probes and metrics", "address", listener.Addr().String())
 	s.cfg.Listeners.OnListen("http://" + listener.Addr().String())
 	s.elector.Web.SetHandler(s.WebHandler(serviceNameSuffixes(listener.Addr())...))
-	return serveHTTP(context.Background(), listener, &s.elector.Web), nil // it must serve until the last reconcile has finished
+	return s.serveHTTP(context.Background(), listener, &s.elector.Web), nil // it must serve until the last reconcile has finished
 }
 
 // WebHandler serves the UI, its API, the health probes and the metrics. hostNames are added to those of [WebConfig].
