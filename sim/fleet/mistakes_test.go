@@ -46,11 +46,11 @@ func TestMistakesInTheRepositoryAreNotified(t *testing.T) {
 
 		repo.folder = "kops"
 		repo.commit(nil)
-		sh.expectNotifications("repository blocked FolderMissing")
+		sh.expectNotifications("repository blocked CommitUnreadable")
 		sh.awaitState("the folder is renamed", 0, health.Healthy, status.Blocked)
 		repo.folder = "clusters"
 		repo.commit(nil)
-		sh.expectNotifications("repository recovered FolderMissing")
+		sh.expectNotifications("repository recovered CommitUnreadable")
 		sh.awaitState("the folder is back", 0, health.Healthy, status.Synced)
 	})
 }
