@@ -140,7 +140,7 @@ var (
 
 	WaitingForSnapshot = CodeWaitingForSnapshot.define("WaitingForSnapshot", message{
 		actor:       AWS,
-		text:        "waiting for a snapshot of {what}: {progress}",
+		text:        "AWS is taking a snapshot of {what}: {progress}",
 		explanation: "Quorate takes a snapshot before it deletes an etcd volume or terminates a control-plane instance.",
 	})
 )

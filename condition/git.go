@@ -44,9 +44,8 @@ var (
 	})
 
 	DeletionUnfinished = CodeManifestGone.define("DeletionUnfinished", message{
-		actor: Author,
-		text: "its manifest is gone before its deletion was finished: {resources} resources and {instances} instances are still " +
-			"there; {do}",
+		actor:  Author,
+		text:   "its manifest is gone, but its deletion has not finished: AWS still has {resources} and {instances}; {do}",
 		remedy: "restore the folder to finish it",
 		explanation: "The cluster's folder was removed while the cluster was still being deleted. Quorate deletes resources only while " +
 			"the manifest is in Git.",
@@ -54,7 +53,7 @@ var (
 
 	OrphansCluster = CodeManifestGone.define("OrphansCluster", message{
 		actor:  Author,
-		text:   "removing the folder destroys nothing, and leaves {resources} resources and {instances} instances unmanaged",
+		text:   "removing the folder destroys nothing, and leaves {resources} and {instances} unmanaged",
 		remedy: "delete the cluster first",
 		explanation: "Removing a manifest does not delete the cluster, which keeps running. To delete it, set quorate.dev/deletion " +
 			"first. To only stop managing it, merge despite this check.",

@@ -97,7 +97,7 @@ var (
 
 	WorkersMissing = CodeWorkersMissing.define("WorkersMissing", message{
 		actor:       Operator,
-		text:        "{group} has {count} of at least {least} instances",
+		text:        "{group} has only {count} of {least} instances",
 		remedy:      "run aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name {group}",
 		explanation: "Auto Scaling has not launched the missing instances, for example for lack of capacity.",
 	})

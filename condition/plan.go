@@ -234,7 +234,7 @@ var (
 
 	KubernetesSkips = CodeChangeNeedsSteps.define("KubernetesSkips", message{
 		actor:       Author,
-		text:        "Kubernetes upgrades one minor version at a time, and {from} to {to} is {count}; {do}",
+		text:        "Kubernetes upgrades one minor version at a time, and {from} to {to} spans {count}; {do}",
 		remedy:      "upgrade to 1.{next} first, and continue when all instances run it",
 		explanation: "See the Kubernetes version skew policy.",
 	})
@@ -393,7 +393,7 @@ var (
 
 	DeletionBlocked = CodeResourceConflict.define("DeletionBlocked", message{
 		actor:       Operator,
-		text:        "the deletion is blocked by {leftovers}; {then}",
+		text:        "the deletion is blocked by {leftovers}",
 		remedy:      "remove it; quorate plan lists what is left over",
 		explanation: "A resource that Quorate did not create depends on one that must be deleted.",
 	})

@@ -247,7 +247,7 @@ var (
 
 	PaceWaits = CodePaceWaits.define("PaceWaits", message{
 		actor:       Service,
-		text:        "{working} of {desired} instances are ready, and {missing} may be unavailable; waiting before replacing the next",
+		text:        "{working} of {desired} instances are ready, and {missing} may be unavailable, so the next is not replaced yet",
 		explanation: "maxUnavailable and maxSurge in the group's rollingUpdate settings limit how many instances are replaced at once.",
 	})
 
@@ -259,7 +259,7 @@ var (
 
 	WorkersStayFirst = CodePaceWaits.define("WorkersStayFirst", message{
 		actor:       AWS,
-		text:        "waiting for the remaining worker groups: {why}",
+		text:        "the remaining worker groups must be ready first: {why}",
 		explanation: "Nodes are removed only when the remaining groups have their minimum of Ready nodes.",
 	})
 )
@@ -390,7 +390,7 @@ var (
 
 	GroupShort = CodeGroupShort.define("GroupShort", message{
 		actor:       AWS,
-		text:        "{group} has {count} of at least {least} instances in service",
+		text:        "{group} has only {count} of {least} instances in service",
 		remedy:      "see the group's recent activity: quorate check",
 		explanation: "Auto Scaling launches the missing instances, unless capacity or a quota prevents it.",
 	})
@@ -408,7 +408,7 @@ var (
 
 	ControlPlaneRecovers = CodeControlPlaneRecovers.define("ControlPlaneRecovers", message{
 		actor: Service,
-		text:  "control plane in {zone}{since}: {missing}",
+		text:  "the control plane in {zone} is not ready{since}: {missing}",
 		explanation: "A control-plane instance is booting, or its etcd members are catching up. If that takes too long, Quorate " +
 			"replaces the instance.",
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -215,7 +216,7 @@ func (p Policy) findDestinationGroup(
 
 	mustMoveTogether := condition.Of(condition.MembersMoveTogether,
 		"group", from.Tags[topology.TagGroup],
-		"members", formatValue(members),
+		"members", printable.JoinWithAnd(members),
 	)
 	if len(slices.Compact(zones)) != 1 {
 		return topology.AutoScalingGroup{}, mustMoveTogether

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -67,8 +68,8 @@ func (cr *commitReporter) checkDeletion(ctx context.Context, cluster desired.Clu
 	}
 
 	return newApplyStatus(commitstatus.Failure, condition.Of(condition.DeletionUnfinished,
-		"resources", len(planned.Plan.Changes),
-		"instances", len(planned.Plan.Instances),
+		"resources", printable.Count(len(planned.Plan.Changes), "resource"),
+		"instances", printable.Count(len(planned.Plan.Instances), "instance"),
 	))
 }
 

@@ -52,8 +52,8 @@ func TestRemovingAFolderSucceedsOnlyAfterDeletionFinished(t *testing.T) {
 		state     commitstatus.State
 		text      string
 	}{
-		"after the end":  {nil, commitstatus.Success, "deleted; 1 snapshots of its etcd volumes are kept; left to you: volume vol-9"},
-		"before the end": {[]topology.Resource{topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}}, commitstatus.Failure, "its manifest is gone before its deletion was finished: 1 resources and 0 instances…; restore the folder to finish it [ManifestGone]"},
+		"after the end":  {nil, commitstatus.Success, "deleted; 1 snapshot of its etcd volumes is kept; left to you: volume vol-9"},
+		"before the end": {[]topology.Resource{topology.VPC{Name: "ha.example.com", Ownership: topology.Owned}}, commitstatus.Failure, "its manifest is gone, but its deletion has not finished: AWS still has 1 resource and 0…; restore the folder to finish it [ManifestGone]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -74,7 +74,7 @@ func TestRemovingAFolderSucceedsOnlyAfterDeletionFinished(t *testing.T) {
 
 func TestDeletedClusterStatusListsRetainedResources(t *testing.T) {
 	state, text := statustext.CommitStatus(status.Build(reconcile.Result{Planned: teardownPlan(t)}.StatusInput()), 0)
-	if want := "deleted; 1 snapshots of its etcd volumes are kept; left to you: volume vol-9; remove the folder"; state != commitstatus.Success || text != want {
+	if want := "deleted; 1 snapshot of its etcd volumes is kept; left to you: volume vol-9; remove the folder"; state != commitstatus.Success || text != want {
 		t.Errorf("status = %s: %s; want success with the retained resources", state, text)
 	}
 }

@@ -262,7 +262,7 @@ func (cp ControlPlane) NotReadyConditions() []condition.Condition {
 
 		since := "" // stays empty if the launch time is unknown, or in the future because of clock skew
 		if !node.Launched.IsZero() && !cp.At.Before(node.Launched) {
-			since = " for " + printable.Duration(cp.At.Sub(node.Launched))
+			since = " after " + printable.Duration(cp.At.Sub(node.Launched))
 		}
 
 		reason := condition.Of(condition.ControlPlaneRecovers,
@@ -285,14 +285,14 @@ func (cp ControlPlane) AddTiming(reason condition.Condition, node Node) conditio
 		return reason
 	}
 	if !node.Leaving.IsZero() { // no limit is shown: the group's settings bound the drain
-		return reason.WithSince(node.Leaving).Suffix(", for " + printable.Duration(cp.At.Sub(node.Leaving)))
+		return reason.WithSince(node.Leaving).Suffix(" (" + printable.Duration(cp.At.Sub(node.Leaving)) + " so far)")
 	}
 
 	elapsed := cp.At.Sub(node.Launched).Round(time.Second)
 	limit := cp.Rolling[node.Group].RecoveryLimit()
-	reason = reason.WithPeriod(node.Launched, node.Launched.Add(limit)).Suffix(", for " + printable.Duration(elapsed))
+	reason = reason.WithPeriod(node.Launched, node.Launched.Add(limit))
 	if elapsed <= limit {
-		return reason.Suffix(" of at most " + printable.Duration(limit))
+		return reason.Suffix(" (" + printable.Duration(elapsed) + " of at most " + printable.Duration(limit) + ")")
 	}
-	return reason
+	return reason.Suffix(" (" + printable.Duration(elapsed) + " so far)")
 }

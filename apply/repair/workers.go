@@ -128,13 +128,13 @@ func (w workers) terminateUnjoined() action.Advice {
 
 	worker := slices.MinFunc(late, func(a, b health.Worker) int { return a.Launched.Compare(b.Launched) })
 	if w.exceedsTerminationLimit(worker) {
-		failures := fmt.Sprintf("instance %s of %s never joined (%s), nor did %d before it",
+		failures := fmt.Sprintf("instance %s of %s never joined (it %s), nor did %d before it",
 			worker.ID, w.Ref, worker.NotReadyReason, w.Marks.Terminated.Count)
 		reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
 		return action.Advice{Verb: action.VerbWait, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}
 	}
 
-	failure := fmt.Sprintf("instance %s of %s did not join within %s (%s)",
+	failure := fmt.Sprintf("instance %s of %s did not join within %s (it %s)",
 		worker.ID, w.Ref, printable.Duration(w.ReadyWithin), worker.NotReadyReason)
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
 	return action.Advice{Verb: action.VerbTerminate, Instance: worker.ID, Reason: reason.WithSince(worker.Launched)}

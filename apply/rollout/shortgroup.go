@@ -22,7 +22,7 @@ func (t *Tracker) findShortGroup() condition.Condition {
 	for _, group := range t.plan.groups {
 		runsPods := group.Role != topology.ControlPlane && group.Role != topology.Bastion
 		if runsPods && ready[group.Ref] < group.Min && t.mustTakeOver(group.Ref) {
-			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", group.Ref, ready[group.Ref], group.Min)
+			why := fmt.Sprintf("%s has only %d of %d Ready nodes", group.Ref, ready[group.Ref], group.Min)
 			since := t.Record.Removal.ShortSince
 			return condition.Of(condition.WorkersStayFirst, "why", why).WithPeriod(since, since.Add(group.Limit))
 		}

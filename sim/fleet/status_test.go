@@ -543,11 +543,11 @@ var volatilePatterns = []struct {
 	{regexp.MustCompile(`((\d{4}-)?\d\d-\d\d[ T])?\b\d\d:\d\d(:\d\dZ?)?( UTC)?`), "TIME"},
 	{regexp.MustCompile(`since \d\d-\d\d…`), "since DATE…"}, // a commit status that is truncated between date and time
 	{regexp.MustCompile(`\b\d+ ?(h|min|m|s)( ?\d+ ?(min|m|s))*\b`), "DURATION"},
-	{regexp.MustCompile(`commit [0-9a-f]{10}`), "commit HASH"},
+	{regexp.MustCompile(`commit [0-9a-f]{7,10}`), "commit HASH"},
 	// Where a commit status is truncated depends on the length of its duration.
 	{regexp.MustCompile(`waiting( DURATION)?: (.{40}).*…`), "waiting DURATION: ${2}…"},
 	// What a booting instance is waiting for depends on the exact time.
-	{regexp.MustCompile(`(\(us-east-1b: |is down: )(volume/|instance i-ID is Pending)[^)\n]*`), "${1}BOOTING"},
+	{regexp.MustCompile(`(in us-east-1b, |is down: )(volume/|instance i-ID is Pending)[^\n]*`), "${1}BOOTING"},
 	// Which call fails first depends on the order of concurrent calls.
 	{regexp.MustCompile(`AWS refused \w+: (ServiceUnavailable: [^(\n]*\.)( \(and \d+ more\))?`), "AWS refused CALL: ${1}"},
 	// Which timeout expires first depends on whether a connection was open when the cluster became unreachable.

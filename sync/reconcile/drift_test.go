@@ -141,7 +141,7 @@ func TestARevertedDeletionIsNoDrift(t *testing.T) {
 		n.commitManifest(strings.Replace(withDriftPolicy("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
 		n.reconcile()
 		if text := n.observedStatusText(); !strings.Contains(text, "code: ResourceConflict") {
-			t.Errorf("want code DeletionBlocked in the status:\n%s", text)
+			t.Errorf("want code ResourceConflict in the status:\n%s", text)
 		}
 		n.commitManifest(withDriftPolicy("report"), "revert")
 		n.until("the cluster is built again", 2*time.Hour, n.isConverged)

@@ -154,7 +154,7 @@ func TestFaultsAreRepairedOrReported(t *testing.T) {
 				n.terminate(n.instanceOf(workers))
 			},
 			within:     60 * time.Minute,
-			wantReason: "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (has no node in Kubernetes); it is terminated, and",
+			wantReason: "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (it has no node in Kubernetes); it is terminated, and",
 			repair:     func(*scenario) {},
 		},
 		{
@@ -185,7 +185,7 @@ func TestFaultsAreRepairedOrReported(t *testing.T) {
 				n.terminate(n.instanceOf(workers))
 			},
 			within:     120 * time.Minute,
-			wantReason: "never joined (has no node in Kubernetes), nor did 3 before it; Quorate has stopped replacing them",
+			wantReason: "never joined (it has no node in Kubernetes), nor did 3 before it; Quorate has stopped replacing them",
 			repair: func(n *scenario) {
 				n.sim.region.SetBootHook(nil)
 				for _, id := range n.unbootedWorkers() {

@@ -182,7 +182,6 @@ func (i Inspection) deletionWaits() (all []condition.Condition) {
 		if leftover.BlocksDeletion && !i.Planned.Plan.Empty() {
 			all = append(all, condition.Of(condition.DeletionBlocked,
 				"leftovers", string(leftover.Kind)+" "+leftover.ID+": "+leftover.Reason,
-				"then", "the deletion can finish",
 			))
 		}
 	}

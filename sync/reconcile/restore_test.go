@@ -88,7 +88,7 @@ func TestARestoreThatWaitsIsShownAndIsVoidOnceEtcdHasRecovered(t *testing.T) {
 		n.commitManifest(withConfirmation(paused, id), "confirm")
 		n.reconcileForMinutes(2)
 		if text := n.statusText(); !strings.Contains(text, "code: RestoreProgress") {
-			t.Errorf("want code RestoreWaits in the status:\n%s", text)
+			t.Errorf("want code RestoreProgress in the status:\n%s", text)
 		}
 
 		n.regainQuorum()

@@ -76,7 +76,7 @@ type phases struct {
 // phaseOf returns the phase that the reason of a reconcile belongs to.
 func phaseOf(reason string) string {
 	for _, known := range []struct{ words, phase string }{
-		{"waiting for a snapshot", "first snapshot of etcd"},
+		{"taking a snapshot", "first snapshot of etcd"},
 		{"are being drained", "control-plane nodes: connections end"},
 		{"control plane", "control-plane nodes: one ends, another boots"},
 		{"the first new instance", "workers: the first boots"},

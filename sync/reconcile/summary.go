@@ -112,7 +112,7 @@ func DescribeLeftovers(leftovers []actual.Leftover) string {
 		}
 	}
 
-	text := fmt.Sprintf("deleted; %d snapshots of its etcd volumes are kept", snapshots)
+	text := "deleted; " + printable.Count(snapshots, "snapshot of its etcd volumes is kept", "snapshots of its etcd volumes are kept")
 	if len(others) > 0 {
 		text += "; left to you: " + printable.JoinFirst(others, 3, "; ")
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -200,8 +201,8 @@ func removalPlan(c change, remaining planning.Planned) clusterPlan {
 
 	plan.state = commitstatus.Failure
 	plan.why = condition.Of(condition.OrphansCluster,
-		"resources", len(remaining.Plan.Changes),
-		"instances", len(remaining.Plan.Instances),
+		"resources", printable.Count(len(remaining.Plan.Changes), "resource"),
+		"instances", printable.Count(len(remaining.Plan.Instances), "instance"),
 	)
 
 	advice := "To delete the cluster, first commit the annotation quorate.dev/deletion with its name, " +

@@ -298,7 +298,7 @@ func (in Input) mainReason() condition.Condition {
 
 	// AWS's error only says that a resource is still in use, so name what uses it.
 	if blockers := in.deletionBlockers(); len(blockers) > 0 && in.Report.State() == apply.Waiting {
-		return condition.Of(condition.DeletionBlocked, "leftovers", printable.JoinFirst(blockers, 3, "; "), "then", why)
+		return condition.Of(condition.DeletionBlocked, "leftovers", printable.JoinFirst(blockers, 3, "; "))
 	}
 	return why
 }

@@ -163,7 +163,7 @@ func TestEvents(t *testing.T) {
 		"a fix during an outage":   {[]period{{invalid, 30}, {down, 600}}, []string{"0 blocked ManifestInvalid", "60 down QuorumLost"}},
 		"one failed reconcile":     {[]period{{failing, 30}, {ok, 30}, {failing, 30}}, nil},
 		"AWS stays unreachable":    {[]period{{failing, 600}, {locked, 600}}, []string{"60 failed AWSUnreachable"}},
-		"a drain cannot end":       {[]period{{overdue, 90}, {rolling, 60}, {overdue, 90}}, []string{"60 blocked DrainOverdue"}},
+		"a drain cannot end":       {[]period{{overdue, 90}, {rolling, 60}, {overdue, 90}}, []string{"60 blocked DrainBlocked"}},
 		"a halt has its remedy":    {[]period{{halts, 30}, {rollingBack, 60}, {halted, 600}}, []string{"30 halted RollHalted"}},
 		"a retry is no recovery":   {[]period{{halted, 30}, {rolling, 900}, {halted, 30}, {rolling, 30}, {ok, 30}}, []string{"0 halted RollHalted", "930 halted RollHalted", "990 recovered RollHalted"}},
 	} {
