@@ -144,7 +144,7 @@ var (
 
 	StopKarpenterNodes = CodeNodesLeftToKarpenter.define("StopKarpenterNodes", message{
 		actor:       Operator,
-		text:        "Karpenter still has {count} instances, which would outlive the control plane; {do}",
+		text:        "Karpenter still has instances ({count}), which would outlive the control plane; {do}",
 		remedy:      "set spec.limits.cpu of each NodePool to 0, then run kubectl delete nodeclaims --all",
 		explanation: "Karpenter would replace each node that a stop drains.",
 	})

@@ -34,7 +34,7 @@ var (
 
 	OnlyPlanned = CodeServiceNotRunning.define("OnlyPlanned", message{
 		actor:       Operator,
-		text:        "{plan} to be applied, but this service only plans",
+		text:        "this service only plans, so the changes are not applied ({plan})",
 		remedy:      "run quorate apply, or use kops",
 		explanation: "The service runs with --plan-only.",
 	})

@@ -274,8 +274,8 @@ func TestEveryVerdictHasAReasonThatNamesItsCluster(t *testing.T) {
 	for n := range 4 {
 		for c, out := range allInputs(n) {
 			v := Decide(c, selectByIndex(out))
-			if reason := v.Reason.String(); !strings.HasPrefix(reason, "main: ") || !strings.HasSuffix(reason, ".") || strings.ContainsAny(reason, "{}") {
-				t.Fatalf("%s: reason = %q, want a full sentence that starts with the cluster's name", describe(c, out), reason)
+			if reason := v.Reason.String(); !strings.Contains(reason, "etcd main") || strings.ContainsAny(reason, "{}") {
+				t.Fatalf("%s: reason = %q, want a sentence that names the cluster", describe(c, out), reason)
 			}
 			if v.Answer != decideAnswer(rules, c, out) {
 				t.Fatalf("%s: Decide() = %v, which differs from the first matching rule", describe(c, out), v.Answer)

@@ -99,13 +99,13 @@ func TestCheckRemoval(t *testing.T) {
 		{"unknown is never healthy", healthyStatus("1a", "1b", "1c").withHealth(1, "b", topology.MemberUnknown), "a", quorum.Wait, "unknown"},
 		{"the member that leaves may be unknown", healthyStatus("1a", "1b", "1c").withHealth(1, "b", topology.MemberUnknown), "b", quorum.Proceed, ""},
 		{"also beside a node that is not ready", healthyStatus("1a", "1b", "1c").withProblem("a", nodeNotReady).withHealth(0, "b", topology.MemberUnknown), "b", quorum.Proceed, ""},
-		{"but not while etcd-manager may be restarting it", healthyStatus("1a", "1b", "1c").withEtcdUpgrade(time.Minute).withHealth(1, "b", topology.MemberUnknown), "b", quorum.Wait, "etcd 3.5.31 and 3.6.12"},
-		{"a single control-plane node is never taken out", healthyStatus("1a"), "a", quorum.Refuse, "majority"},
+		{"but not while etcd-manager may be restarting it", healthyStatus("1a", "1b", "1c").withEtcdUpgrade(time.Minute).withHealth(1, "b", topology.MemberUnknown), "b", quorum.Wait, "versions 3.5.31 and 3.6.12"},
+		{"a single control-plane node is never taken out", healthyStatus("1a"), "a", quorum.Refuse, "quorum takes"},
 		{"an instance that is being taken out stops the next zone", healthyStatus("1a", "1b", "1c").withProblem("b", leavingService), "a", quorum.Wait, "i-b is being taken out of service"},
 		{"even the repair of another one", healthyStatus("1a", "1b", "1c").withProblem("b", leavingService).withHealth(1, "a", topology.MemberUnhealthy), "a", quorum.Wait, "i-b is being taken out of service"},
 		{"a node that is not ready keeps a healthy control-plane node where it is", healthyStatus("1a", "1b", "1c").withProblem("b", nodeNotReady), "a", quorum.Wait, "node b is not ready"},
 		{"but not the repair of an unhealthy one, which may be why", healthyStatus("1a", "1b", "1c").withProblem("b", nodeNotReady).withHealth(1, "a", topology.MemberUnhealthy), "a", quorum.Proceed, ""},
-		{"etcd-manager may restart any member while versions differ", healthyStatus("1a", "1b", "1c").withEtcdUpgrade(14 * time.Minute), "b", quorum.Wait, "etcd 3.5.31 and 3.6.12"},
+		{"etcd-manager may restart any member while versions differ", healthyStatus("1a", "1b", "1c").withEtcdUpgrade(14 * time.Minute), "b", quorum.Wait, "versions 3.5.31 and 3.6.12"},
 		{"it does not while one is down, which may be repaired", healthyStatus("1a", "1b", "1c").withEtcdUpgrade(time.Minute).withHealth(1, "b", topology.MemberUnhealthy), "b", quorum.Proceed, ""},
 		{"an upgrade that is stuck needs the next node", healthyStatus("1a", "1b", "1c").withEtcdUpgrade(16 * time.Minute), "b", quorum.Proceed, ""},
 		{"the other control-plane node of the same zone counts as in progress too", healthyStatus("1a", "1a", "1b", "1c", "1c").withProblem("b", volumeDetached), "a", quorum.Wait, "not attached to instance i-b"},
@@ -179,7 +179,7 @@ func TestSingleControlPlaneNodeIsRemovedOnlyIfDowntimeIsAllowed(t *testing.T) {
 		"it goes if that is allowed":                  {healthyStatus("1a"), true, quorum.Proceed, "the manifest allows downtime"},
 		"even if nobody knows how it is":              {healthyStatus("1a").withHealth(0, "a", topology.MemberUnknown), true, quorum.Proceed, "the manifest allows downtime"},
 		"three control-plane nodes are not overruled": {healthyStatus("1a", "1b", "1c").withHealth(1, "b", topology.MemberUnhealthy), true, quorum.Wait, "main"},
-		"nor are two": {healthyStatus("1a", "1b"), true, quorum.Refuse, "majority"},
+		"nor are two": {healthyStatus("1a", "1b"), true, quorum.Refuse, "quorum takes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := c.status.assess()
