@@ -8,7 +8,7 @@ var (
 
 	DriftBlocked = CodeDriftBlocked.define("DriftBlocked", message{
 		actor:  Author,
-		text:   "uncorrected drift{by}: {fields}, since {since}; {do}",
+		text:   "changed in AWS{by}: {fields}, since {since}; {do}",
 		remedy: "commit it, or set quorate.dev/confirm: {confirm}",
 		explanation: "AWS was changed outside Quorate, and quorate.dev/drift is set to report. To keep the change, add it to the " +
 			"manifest. To undo it, confirm the ID in the message.",
@@ -25,7 +25,7 @@ var (
 
 	DriftForbidden = CodeDriftBlocked.define("DriftForbidden", message{
 		actor:       Author,
-		text:        "drift cannot be corrected: {fields}, since {since}; {do}",
+		text:        "cannot correct drift{by}: {fields}, since {since}; {do}",
 		remedy:      "run quorate plan",
 		explanation: "AWS was changed outside Quorate. Reverting it would be a forbidden change, which blocks the whole plan.",
 	})
@@ -37,7 +37,7 @@ var (
 
 	DriftReturns = CodeDriftReturns.define("DriftReturns", message{
 		actor:       Author,
-		text:        "drift has returned after {corrections} corrections: {fields}, since {since}; {do}",
+		text:        "drift has returned {corrections} times: {fields}, changed{by} since {since}; {do}",
 		remedy:      "commit it, or set quorate.dev/confirm: {confirm}",
 		explanation: "Another program or user keeps making the same change in AWS. Stop that before you confirm another correction.",
 	})
@@ -56,7 +56,7 @@ var (
 
 	DriftCorrecting = CodeDriftCorrecting.define("DriftCorrecting", message{
 		actor:       Service,
-		text:        "correcting drift: {fields}, since {since}",
+		text:        "correcting drift{by}: {fields}, since {since}",
 		explanation: "AWS was changed outside Quorate, and Quorate is reverting the change.",
 	})
 )

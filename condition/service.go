@@ -15,7 +15,7 @@ var (
 
 	DriftPaused = CodePaused.define("DriftPaused", message{
 		actor:       Operator,
-		text:        "drift waits for the end of the pause: {fields}, since {since}; {do}",
+		text:        "paused, so drift{by} is not corrected: {fields}, since {since}; {do}",
 		remedy:      "run quorate resume, or remove quorate.dev/paused",
 		explanation: "AWS was changed outside Quorate. The change is reverted when the cluster is resumed.",
 	})

@@ -46,7 +46,7 @@ func TestNoDriftStatusIsPostedOncePerCommit(t *testing.T) {
 		env.mu.Unlock()
 		time.Sleep(15 * time.Minute)
 		synctest.Wait()
-		if got := env.poster.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || got.Description != "uncorrected drift: subnet/a dns64, since 01-01 13:00; commit it, or set quorate.dev/confirm: drift-0a [DriftBlocked]" {
+		if got := env.poster.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || got.Description != "changed in AWS: subnet/a dns64, since 01-01 13:00; commit it, or set quorate.dev/confirm: drift-0a [DriftBlocked]" {
 			t.Errorf("drift status = %+v, want a DriftBlocked failure for the subnet", got)
 		}
 	})

@@ -108,7 +108,7 @@ func TestMutatingCallEndsAtLeaseDeadline(t *testing.T) {
 		wantSent  int
 	}{
 		"over":                   {-time.Second, "CreateVpc was not sent: the lease could not be renewed in time", 0},
-		"over before the answer": {50 * time.Millisecond, "CreateVpc may or may not have happened, the next reconcile checks", 1},
+		"over before the answer": {50 * time.Millisecond, "AWS did not answer CreateVpc, so the next reconcile checks whether it took effect", 1},
 		"long enough":            {time.Minute, "", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -230,8 +230,8 @@ func TestExplainMergesErrorsMostSevereFirst(t *testing.T) {
 
 func TestExplainReportsUnknownOutcomeOfLostResponse(t *testing.T) {
 	for fault, want := range map[awssim.Outcome]string{
-		awssim.DropResponse: "CreateVpc may or may not have happened, the next reconcile checks: AWS cannot be reached: ",
-		awssim.ServerError:  "CreateVpc may or may not have happened, the next reconcile checks: InternalError: An internal error has occurred",
+		awssim.DropResponse: "AWS did not answer CreateVpc, so the next reconcile checks whether it took effect: AWS cannot be reached: ",
+		awssim.ServerError:  "AWS did not answer CreateVpc, so the next reconcile checks whether it took effect: InternalError: An internal error has occurred",
 	} {
 		s := newFixture(t, allowAll)
 		s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fault))

@@ -66,7 +66,7 @@ var sinks = map[string]func(t *testing.T) string{
 	},
 	"a check": func(t *testing.T) string {
 		var b bytes.Buffer
-		r := findings.Report{Cluster: "ha", Findings: []findings.Finding{{Check: "x", Subject: hostile, Message: hostile, Action: hostile}}}
+		r := findings.Report{Cluster: "ha", Status: &status.Status{Name: hostile}, Findings: []findings.Finding{{Check: "x", Subject: hostile, Message: hostile, Action: hostile}}}
 		if err := findings.WriteText(&b, r, findings.NoColor); err != nil {
 			t.Fatal(err)
 		}

@@ -143,7 +143,7 @@ func TestTruncatedStatusKeepsTheIDOneFieldAndTheCode(t *testing.T) {
 			report.Correct.Value = "drift-0123456789ab"
 		}
 		_, text := report.Status("ha.example.com")
-		for _, want := range []string{report.Correct.Value, "autoscaling-group/nodes max", " [" + string(code) + "]"} {
+		for _, want := range []string{report.Correct.Value, "autoscaling-group/nodes max", " [" + string(condition.Of(code).Code) + "]"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%q lacks %q", text, want)
 			}
@@ -218,7 +218,7 @@ func TestRecurringDriftStaysBlockedUntilItIsResolved(t *testing.T) {
 	now := noon
 	for range 5 {
 		plan, report := classify(planOf(maxRaised), "", history, now)
-		if state, text := report.Status("ha.example.com"); !plan.Empty() || state != commitstatus.Failure || !strings.Contains(text, "returned after 2 corrections") {
+		if state, text := report.Status("ha.example.com"); !plan.Empty() || state != commitstatus.Failure || !strings.Contains(text, "has returned 2 times") {
 			t.Fatalf("at %s: status = %s: %s; want a failure for recurring drift, and no correction", now, state, text)
 		}
 		history, now = history.withFindings(report.Findings, now), now.Add(24*time.Hour)
@@ -261,7 +261,7 @@ func TestDriftKeepsItsFirstSeenTime(t *testing.T) {
 	if got := later.Oldest(); !got.Equal(noon) {
 		t.Errorf("oldest finding is from %s, want noon", got)
 	}
-	if _, text := later.Status("ha.example.com"); text != "uncorrected drift: autoscaling-group/nodes max, since 11-21 12:00; commit it, or set quorate.dev/confirm: "+first.Correct.ID+" [DriftBlocked]" {
+	if _, text := later.Status("ha.example.com"); text != "changed in AWS: autoscaling-group/nodes max, since 11-21 12:00; commit it, or set quorate.dev/confirm: "+first.Correct.ID+" [DriftBlocked]" {
 		t.Error(text)
 	}
 	if got := later.Findings[0].Describe(); got != "autoscaling-group/nodes.ha.example.com max: is 40, applied was 3, since 2026-11-21T12:00:00Z" {

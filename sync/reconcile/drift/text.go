@@ -53,11 +53,12 @@ func (r Report) Condition(cluster string) condition.Condition {
 
 	switch {
 	case r.Refused:
-		return condition.Of(condition.DriftForbidden, "since", since+by, "fields", fields)
+		return condition.Of(condition.DriftForbidden, "by", by, "since", since, "fields", fields)
 	case slices.ContainsFunc(r.Findings, Finding.isBlockedAsRecurring):
 		return condition.Of(condition.DriftReturns,
 			"corrections", maxCorrections,
-			"since", since+by,
+			"by", by,
+			"since", since,
 			"fields", fields,
 			"confirm", confirmationText(r.Correct),
 		)
@@ -76,9 +77,9 @@ func (r Report) Condition(cluster string) condition.Condition {
 	case slices.ContainsFunc(r.Findings, func(finding Finding) bool { return finding.Unmanaged }):
 		return condition.Of(condition.UnmanagedGroup, "fields", fields+addedBy)
 	case r.Paused:
-		return condition.Of(condition.DriftPaused, "since", since+by, "fields", fields)
+		return condition.Of(condition.DriftPaused, "by", by, "since", since, "fields", fields)
 	}
-	return condition.Of(condition.DriftCorrecting, "since", since+by, "fields", fields)
+	return condition.Of(condition.DriftCorrecting, "by", by, "since", since, "fields", fields)
 }
 
 // DescribeUncorrected returns one condition for each finding that is left to a person, the most urgent first. Its subject is

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
@@ -98,25 +97,5 @@ func TestARolloutThatNeverStartedPassesOnWhatItInherited(t *testing.T) {
 	next.inheritFrom(waited, render.Plan{}, stages)
 	if !maps.Equal(next.Inherited, want) {
 		t.Errorf("Inherited = %v, want %v", next.Inherited, want)
-	}
-}
-
-func TestATemplateThatStillWaitsForItsTurnKeepsItsCommit(t *testing.T) {
-	planFor := func(instanceType string) render.Plan {
-		change := diff.Change{
-			Ref:    topology.LaunchTemplate{Name: group.Name}.Ref(),
-			Effect: diff.InPlace,
-			Fields: []diff.FieldChange{{Path: "instanceType", Have: "t3.large", Want: instanceType, Effect: diff.InPlace}},
-		}
-		return render.Plan{Lines: []render.Line{{Change: change}}}
-	}
-	first := Record{Commit: "first", State: Waiting, Planned: listFingerprints(planFor("m5.large"))}
-
-	for instanceType, want := range map[string]string{"m5.large": "first", "c5.large": ""} {
-		var next Record
-		next.inheritFrom(first, planFor(instanceType), []render.Stage{{Group: group.Ref()}})
-		if got := next.Inherited[group.Name].Commit; got != want {
-			t.Errorf("the next commit wants %s, and the template is attributed to %q; want %q", instanceType, got, want)
-		}
 	}
 }

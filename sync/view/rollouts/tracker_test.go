@@ -162,16 +162,32 @@ func etcdWith(name string, voters, healthy int) (r etcdclient.Report) {
 
 func TestAHaltBelongsToTheCommitThatChangedTheTemplate(t *testing.T) {
 	resize := rollingResult(3, "a")
-	newTemplate := modified(resize, func(r *reconcile.Result) {
-		change := diff.Change{Ref: topology.LaunchTemplate{Name: group.Name}.Ref(), Effect: diff.InPlace}
-		r.Planned.Plan.Changes = append(r.Planned.Plan.Changes, change)
-		r.Planned.Steps = []order.Step{{Change: change}}
-	})
-	for want, commits := range map[string][]reconcile.Result{
-		"0": {newTemplate, resize, resize},
-		"1": {newTemplate, newTemplate, resize},
-		"2": {newTemplate, resize, newTemplate},
+	wanting := func(instanceType string) reconcile.Result {
+		return modified(resize, func(r *reconcile.Result) {
+			template := topology.LaunchTemplate{Name: group.Name}
+			change := diff.Change{
+				Ref:    template.Ref(),
+				Effect: diff.InPlace,
+				Have:   template,
+				Want:   template,
+				Fields: []diff.FieldChange{{Path: "instanceType", Have: "t3.large", Want: instanceType, Effect: diff.InPlace}},
+			}
+			r.Planned.Plan.Changes = append(slices.Clip(r.Planned.Plan.Changes), change)
+			r.Planned.Steps = []order.Step{{Change: change}}
+		})
+	}
+	m5, c5 := wanting("m5.large"), wanting("c5.large")
+
+	for _, c := range []struct {
+		want    string
+		commits []reconcile.Result
+	}{
+		{"0", []reconcile.Result{m5, resize, resize}},
+		{"0", []reconcile.Result{m5, m5, resize}}, // the template was still waiting for its turn
+		{"1", []reconcile.Result{m5, c5, resize}},
+		{"2", []reconcile.Result{m5, resize, c5}},
 	} {
+		want, commits := c.want, c.commits
 		tracker := Open(statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler), func(string, []Record) {})
 		var target Target
 		for i, result := range commits {

@@ -108,7 +108,7 @@ func TestCommitStateSaysWhatResolvesTheProblem(t *testing.T) {
 		condition.InstancesMiscounted: {stepEnded(apply.Outcome{Ref: role, State: apply.Waiting, Reason: condition.Of(condition.InstancesMiscounted)}), commitstatus.Pending},
 	} {
 		state, text := CommitStatus(status.Build(c.in), 0)
-		if state != c.want || !strings.HasSuffix(text, "["+string(code)+"]") {
+		if state != c.want || !strings.HasSuffix(text, "["+string(condition.Of(code).Code)+"]") {
 			t.Errorf("%s: status = %s: %s; want %s, with that code", code, state, text, c.want)
 		}
 	}

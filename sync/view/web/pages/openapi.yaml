@@ -172,6 +172,7 @@ components:
             restore: {$ref: "#/components/schemas/Condition"}
             halted: {type: boolean}
             halt: {$ref: "#/components/schemas/Condition"}
+            haltedBy: {type: string, description: The commit whose change has halted}
         pause:
           type: object
           description: Set while an operator has paused the cluster by the command, the button or a comment
@@ -265,7 +266,7 @@ components:
           description: Only for the newest rollout
           items: {type: object, required: [resource], properties: {resource: {type: string}, field: {type: string}, old: {type: string}, new: {type: string}}}
         state: {type: string, enum: [waiting, in progress, paused, blocked, halted, succeeded, superseded]}
-        reason: {type: object, required: [message], properties: {code: {type: string}, about: {type: string}, message: {type: string}, remedy: {type: string}}}
+        reason: {type: object, required: [message], properties: {code: {type: string}, messageID: {type: string}, about: {type: string}, message: {type: string}, remedy: {type: string}}}
         created: {type: string, format: date-time}
         started: {type: string, format: date-time}
         ended: {type: string, format: date-time}
@@ -312,6 +313,7 @@ components:
         what: {type: string}
         cause: {type: string, description: "`what` without the remedy, which is in `action`"}
         code: {type: string, description: "docs/reference/conditions.md has them"}
+        messageID: {type: string, description: Which of the code's messages this is. It can change between releases}
         about: {type: string}
         who: {type: string, description: "Who can unblock it: AWS, quorate, author, reviewer, operator, or an owner in the cluster"}
         since: {type: string, format: date-time}
