@@ -101,7 +101,7 @@ func Next(in Input, tracker *Tracker, step order.Step) action.Decision {
 	case change.Effect == diff.Roll:
 		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, tracker, change, group))
 	case change.ReplacesKarpenterNodes():
-		wait := condition.First(in.workerHold(), tracker.mayChangeNodePools())
+		wait := condition.First(in.workerHold(), tracker.awaitNodePoolChange())
 		return action.Wait(wait).
 			Then(action.Do(action.CheckPause{})).
 			Then(changeResource(in, step))

@@ -42,7 +42,8 @@ func writesKarpenterAddon(plan diff.Plan) bool {
 	return slices.ContainsFunc(plan.Changes, diff.Change.ReplacesKarpenterNodes)
 }
 
-// goAheadIfPoolsFail returns the turn of Karpenter's addon. It may be the fix for a failure that the earlier steps wait for.
+// goAheadIfPoolsFail decides whether Karpenter's addon is written in its usual order, inOrder, or at once. It is written at once if
+// a node pool is failing, because the earlier steps wait for that failure to end, and the addon may be its fix.
 func goAheadIfPoolsFail(in input.Cluster, tracker *Tracker, change diff.Change, inOrder Turn) Turn {
 	if !tracker.hasFailingPool() || !in.RestoreStep.IsZero() {
 		return inOrder
@@ -62,7 +63,7 @@ func goAheadIfPoolsFail(in input.Cluster, tracker *Tracker, change diff.Change, 
 // hasFailingPool reports whether Karpenter's nodes or their pods have a problem that time alone will not solve.
 func (t *Tracker) hasFailingPool() bool {
 	for id, problem := range t.problems {
-		if t.Record.Watches[id] == nil || !t.isOfNodePools(id) {
+		if t.Record.Watches[id] == nil || !t.belongsToNodePools(id) {
 			continue
 		}
 		if !problem.Starting || t.isOverdue(id) {
@@ -72,26 +73,34 @@ func (t *Tracker) hasFailingPool() bool {
 	return false
 }
 
-// mayChangeNodePools is like [Tracker.MayReplace] for the write of Karpenter's addon. Nothing rolls a node pool back, so the write
-// does not wait for what it may be the fix for.
-func (t *Tracker) mayChangeNodePools() condition.Condition {
-	// The addon belongs to no group or instance, so only the control plane and the problems that block every replacement count.
-	wait := t.MayReplace(topology.Ref{}, "", withoutDrain)
-	if len(t.problems) == 0 {
-		return wait
+// awaitNodePoolChange returns what the write of Karpenter's addon must wait for, or zero if it may go ahead. It waits like a
+// replacement, unless only Karpenter's own nodes are failing. Nothing rolls a node pool back, so the write is then the only fix.
+func (t *Tracker) awaitNodePoolChange() condition.Condition {
+	if t.healthErr == nil && t.IsTracking() && t.areOnlyPoolsFailing() {
+		return condition.Condition{}
 	}
 
-	for id := range t.problems {
-		if !t.isOfNodePools(id) && !t.isBootingWorker(id) {
-			return wait
-		}
-	}
-	return condition.Condition{}
+	// The addon belongs to no group or instance, so only the problems that block every replacement count.
+	return t.MayReplace(topology.Ref{}, "", withoutDrain)
 }
 
-// isOfNodePools reports whether a failing subject is Karpenter's addon, one of its instances, or a workload whose failing pods
+// areOnlyPoolsFailing reports whether a node pool has a problem, and nothing else has. Workers that are booting do not count.
+func (t *Tracker) areOnlyPoolsFailing() bool {
+	hasPoolProblem := false
+	for id := range t.problems {
+		switch {
+		case t.belongsToNodePools(id):
+			hasPoolProblem = true
+		case !t.isBootingWorker(id):
+			return false
+		}
+	}
+	return hasPoolProblem
+}
+
+// belongsToNodePools reports whether a failing subject is Karpenter's addon, one of its instances, or a workload whose failing pods
 // run on those or wait for a node.
-func (t *Tracker) isOfNodePools(id string) bool {
+func (t *Tracker) belongsToNodePools(id string) bool {
 	if id == karpenterSubject || !t.instances[id].Pool.IsZero() {
 		return true
 	}
