@@ -388,7 +388,7 @@ func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
 
 // RequestCheck polls the repository and reconciles the cluster immediately. by names the requesting user, for the log.
 func (s *Service) RequestCheck(cluster, by string) {
-	s.log.Info("a user requested a check", "cluster", cluster, "by", by)
+	s.log.Info("a check was asked for", "cluster", cluster, "by", by)
 	repo := s.repo.Load()
 	if repo == nil {
 		return

@@ -46,7 +46,7 @@ func (s *Service) startWebServer() (stop func(), err error) {
 		return nil, fmt.Errorf("open the address of --listen: %w", err)
 	}
 
-	s.log.Info("serving the web UI, health probes and metrics", "address", listener.Addr().String())
+	s.log.Info("showing health, metrics and the web UI", "address", listener.Addr().String())
 	s.cfg.Listeners.OnListen("http://" + listener.Addr().String())
 	s.elector.Web.SetHandler(s.WebHandler(serviceNameSuffixes(listener.Addr())...))
 	return s.serveHTTP(context.Background(), listener, &s.elector.Web), nil // it must serve until the last reconcile has finished

@@ -65,9 +65,11 @@ var tasks = []Task{
 	{Name: "InternetGateway", Kind: KindInternetGateway},
 	{Name: "LaunchTemplate", Kind: KindLaunchTemplate},
 	// kops groups use the latest template version, so the LaunchTemplate task decides what a group launches.
-	{Name: "LaunchTemplate", Kind: KindAutoScalingGroup, Fields: []string{
-		"launchTemplate", "template", "follows", "kubernetesVersion", "bootFiles", "bootFilesPending", "bootHash",
-	}},
+	{
+		Name:   "LaunchTemplate",
+		Kind:   KindAutoScalingGroup,
+		Fields: []string{"launchTemplate", "template", "follows", "kubernetesVersion", "bootFiles", "bootFilesPending", "bootHash"},
+	},
 	{Name: "NatGateway", Kind: KindNATGateway},
 	{Name: "NetworkLoadBalancer", Kind: KindLoadBalancer},
 	{Name: "NetworkLoadBalancerListener", Kind: KindListener},

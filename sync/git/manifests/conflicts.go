@@ -110,7 +110,9 @@ func (m *Reader) identifySkipped(data []byte) []kopsspec.Identity {
 
 // identifyDocuments returns the kind, name and cluster of each kops document in data. It returns nil if the parser panics.
 func identifyDocuments(data []byte) []kopsspec.Identity {
-	var bug error // dropped: building the unit uses the same parser and reports the panic
+	// The panic is dropped. For a file in a unit, building the unit reports it. A skipped file is no manifest, so it must not be able
+	// to block a cluster merely by being unreadable.
+	var bug error
 	defer condition.Recover(&bug)
 	return kopsspec.Identify(data)
 }
@@ -194,7 +196,7 @@ func (x documentIndex) isStray(doc, cluster document) bool {
 	}
 
 	// For other documents the evidence is weaker, so they count only if the cluster's own unit lacks them.
-	return mayBelongTo(doc, cluster) && !x.isCopy(doc, cluster) && !x.hasOwnVersion(cluster, doc)
+	return mayBelongTo(doc, cluster) && !x.isCopy(doc, cluster) && !x.hasOwnVersion(doc, cluster)
 }
 
 // mayBelongTo reports whether doc names the cluster, perhaps with a typo, or names no cluster and is below the cluster's folder.
@@ -209,7 +211,7 @@ func mayBelongTo(doc, cluster document) bool {
 }
 
 // hasOwnVersion reports whether the cluster's unit has a document for it with the kind and name of doc.
-func (x documentIndex) hasOwnVersion(cluster, doc document) bool {
+func (x documentIndex) hasOwnVersion(doc, cluster document) bool {
 	return slices.ContainsFunc(x.byUnit[cluster.unit], func(own document) bool {
 		return own.Cluster == cluster.Name && own.Kind == doc.Kind && own.Name == doc.Name
 	})
