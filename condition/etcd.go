@@ -6,14 +6,6 @@ package condition
 var (
 	CodeEtcdFull = defineCode("EtcdFull", "etcd is out of space, or nearly so. Raise its quota, or delete objects.")
 
-	EtcdRejectsWrites = CodeEtcdFull.define("EtcdRejectsWrites", message{
-		actor:  Operator,
-		text:   "etcd {etcd} is out of space, and rejects writes",
-		remedy: "follow docs/how-to/on-call.md#etcd-is-full",
-		explanation: "etcd has raised the NOSPACE alarm. Quorate compacts and defragments it, and disarms the alarm if that frees " +
-			"enough space.",
-	})
-
 	EtcdFull = CodeEtcdFull.define("EtcdFull", message{
 		actor:  Author,
 		text:   "etcd {etcd} is full (NOSPACE), with {used} of {quota} in use: {do}",
@@ -36,21 +28,35 @@ var (
 		remedy:      "run quorate check",
 		explanation: "At its quota etcd raises the NOSPACE alarm and rejects writes.",
 	})
+)
 
-	EtcdNoSpace = CodeEtcdFull.define("EtcdNoSpace", message{
+// The code EtcdRejectsWrites, and its messages.
+var (
+	CodeEtcdRejectsWrites = defineCode("EtcdRejectsWrites",
+		"etcd is out of space, and Quorate is freeing some. If that is not enough, the code becomes EtcdFull.")
+
+	EtcdRejectsWrites = CodeEtcdRejectsWrites.define("EtcdRejectsWrites", message{
+		actor:  Operator,
+		text:   "etcd {etcd} is out of space, and rejects writes",
+		remedy: "follow docs/how-to/on-call.md#etcd-is-full",
+		explanation: "etcd has raised the NOSPACE alarm. Quorate compacts and defragments it, and disarms the alarm if that frees " +
+			"enough space.",
+	})
+
+	EtcdNoSpace = CodeEtcdRejectsWrites.define("EtcdNoSpace", message{
 		actor: Service,
 		text:  "etcd {etcd} rejects writes (NOSPACE) until Quorate has compacted and defragmented it, and disarmed the alarm",
 		explanation: "The data fits the quota, so quorate run or quorate apply repairs this without a commit. A service with " +
 			"--plan-only does not.",
 	})
 
-	EtcdQuotaPending = CodeEtcdFull.define("EtcdQuotaPending", message{
+	EtcdQuotaPending = CodeEtcdRejectsWrites.define("EtcdQuotaPending", message{
 		actor:       Service,
 		text:        "etcd {etcd} rejects writes (NOSPACE) until its quota of {quota} is rolled out; Quorate then disarms the alarm",
 		explanation: "A member with the old quota would raise the alarm again with the next write.",
 	})
 
-	EtcdReadOnly = CodeEtcdFull.define("EtcdReadOnly", message{
+	EtcdReadOnly = CodeEtcdRejectsWrites.define("EtcdReadOnly", message{
 		actor:       Service,
 		text:        "the Kubernetes API rejects writes, because etcd is out of space",
 		remedy:      "run quorate check",

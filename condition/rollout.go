@@ -184,18 +184,24 @@ var (
 	})
 )
 
-// The code CanaryFirst, and its messages.
+// The code CanaryFirst, and its message.
 var (
 	CodeCanaryFirst = defineCode("CanaryFirst",
-		"The first new instance must be ready, and stay healthy for the bake time, before the others are replaced.")
+		"The first new instance must be ready before the others are replaced.")
 
 	CanaryFirst = CodeCanaryFirst.define("CanaryFirst", message{
 		actor:       Service,
 		text:        "the first new instance must be ready before the others are replaced",
 		explanation: "The first instance tests the new launch template.",
 	})
+)
 
-	CanaryBaking = CodeCanaryFirst.define("CanaryBaking", message{
+// The code CanaryBaking, and its message.
+var (
+	CodeCanaryBaking = defineCode("CanaryBaking",
+		"The first new node must stay healthy for the bake time before the others are replaced.")
+
+	CanaryBaking = CodeCanaryBaking.define("CanaryBaking", message{
 		actor: Service,
 		text:  "the first new node of {group} must stay healthy for {time}",
 		explanation: "quorate.yaml sets a bake time for this environment. The timer restarts whenever a health check fails. To skip it, " +
