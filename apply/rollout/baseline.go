@@ -28,6 +28,8 @@ type Baseline struct {
 	Ready map[string]int `json:"ready,omitempty"`
 	// Balancers has, by worker group, the load balancers in which all of its Ready nodes were healthy.
 	Balancers map[topology.Ref][]topology.Ref `json:"balancers,omitempty"`
+	// UnreadBalancers has the load balancers whose target health AWS has not returned yet.
+	UnreadBalancers []topology.Ref `json:"unreadBalancers,omitempty"`
 }
 
 func newBaseline(instances []topology.Instance, groups []trackedGroup) Baseline {

@@ -129,6 +129,7 @@ func (c Cause) Exists() bool { return c.Text != "" }
 
 // initMaps allocates the maps that are nil after decoding, because JSON omits empty ones.
 func (r *Record) initMaps() {
+	initMap(&r.Baseline.Balancers)
 	initMap(&r.Validated)
 	initMap(&r.Watches)
 	initMap(&r.Evicted)

@@ -8,25 +8,56 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// listHealthyBalancers returns [Baseline.Balancers]. A load balancer in which only some nodes are healthy says nothing about a
-// new node: its service may run on only some of them.
-func (t *Tracker) listHealthyBalancers() map[topology.Ref][]topology.Ref {
-	healthy := map[topology.Ref][]topology.Ref{}
+// listBalancers returns the load balancers of all groups.
+func (t *Tracker) listBalancers() []topology.Ref {
+	var balancers []topology.Ref
 	for _, group := range t.plan.groups {
-		ready := slices.DeleteFunc(topology.ActiveInstances(group.Ref, t.in.Instances), func(instance topology.Instance) bool {
-			return !t.node(instance.ID).Ready
-		})
-
 		for _, ref := range group.Balancers {
-			states := t.in.WorkerTargets[ref]
-			isHealthy := func(instance topology.Instance) bool { return states[instance.ID] == actual.TargetHealthy }
-			isUnhealthy := func(instance topology.Instance) bool { return states[instance.ID] == actual.TargetUnhealthy }
-			if slices.ContainsFunc(ready, isHealthy) && !slices.ContainsFunc(ready, isUnhealthy) {
-				healthy[group.Ref] = append(healthy[group.Ref], ref)
+			if !slices.Contains(balancers, ref) {
+				balancers = append(balancers, ref)
 			}
 		}
 	}
-	return healthy
+	return balancers
+}
+
+// recordBalancers adds each load balancer to the baseline when it is first read. Until then it is only a warning, like anything
+// else that failed before the rollout.
+func (t *Tracker) recordBalancers() {
+	baseline := &t.Record.Baseline
+
+	var unread []topology.Ref
+	for _, ref := range baseline.UnreadBalancers {
+		if t.in.WorkerTargetErrs[ref] != nil {
+			unread = append(unread, ref)
+			t.warnings = append(t.warnings, describeUnreadBalancer(ref))
+			continue
+		}
+
+		for _, group := range t.plan.groups {
+			if slices.Contains(group.Balancers, ref) && t.areOldNodesHealthyTargets(group.Ref, ref) {
+				baseline.Balancers[group.Ref] = append(baseline.Balancers[group.Ref], ref)
+			}
+		}
+	}
+	baseline.UnreadBalancers = unread
+}
+
+// areOldNodesHealthyTargets reports whether the group's Ready nodes from before the rollout are healthy in a load balancer. One in
+// which only some nodes are healthy says nothing about a new node: its service may run on only some of them.
+func (t *Tracker) areOldNodesHealthyTargets(group, balancer topology.Ref) bool {
+	var states []actual.TargetState
+	for _, instance := range topology.ActiveInstances(group, t.in.Instances) {
+		isServing := t.node(instance.ID).Ready && !t.isDraining(instance.ID)
+		if isServing && t.Record.Baseline.Instances[instance.ID] {
+			states = append(states, t.in.WorkerTargets[balancer][instance.ID])
+		}
+	}
+	return slices.Contains(states, actual.TargetHealthy) && !slices.Contains(states, actual.TargetUnhealthy)
+}
+
+func describeUnreadBalancer(ref topology.Ref) string {
+	return "the target health of " + balancerName(ref) + " cannot be read"
 }
 
 // findTargetProblems records a problem for each new worker that is not healthy in a load balancer in which the old ones were.
@@ -45,7 +76,7 @@ func (t *Tracker) findTargetProblems() {
 			name := balancerName(ref)
 			text := "instance " + id + " is not a healthy target of " + name
 			if !wasRead {
-				text = "the target health of " + name + " cannot be read"
+				text = describeUnreadBalancer(ref)
 			}
 
 			short := text

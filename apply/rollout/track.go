@@ -14,12 +14,7 @@ import (
 // Track compares the observed nodes, pods and checks with the record of the latest rollout. Each call counts one success for
 // every healthy subject, so call it once per reconcile. The caller must not use the record again.
 func Track(in input.Cluster, checks Checks, record Record) *Tracker {
-	t := newTracker(in, summarizePlan(in), checks, record)
-	if in.Health != nil && in.Health.ReadOnly() {
-		readOnly := condition.Of(condition.EtcdReadOnly)
-		t.suspend(errors.New(readOnly.String()))
-	}
-	return t
+	return newTracker(in, summarizePlan(in), checks, record)
 }
 
 // Unrecorded returns the tracker for a record that cannot be read or saved. It lets no replacement begin, so that no decision
@@ -63,6 +58,12 @@ func (t *Tracker) updateRecord() {
 		}
 	}
 
+	if t.in.Health != nil && t.in.Health.ReadOnly() {
+		// The API answers, but its data is stale and no node can register. That counts neither for nor against any instance.
+		t.healthErr = errors.New(condition.Of(condition.EtcdReadOnly).String())
+		t.restartTimers(func(string) bool { return true })
+		return
+	}
 	if t.healthErr != nil {
 		// No worker can join while the API is down.
 		t.restartTimers(func(id string) bool { return t.instances[id].Role != topology.ControlPlane })
@@ -72,8 +73,9 @@ func (t *Tracker) updateRecord() {
 	if !t.Record.Baseline.Observed {
 		t.Record.Baseline.recordFailures(t.cluster(), t.checks.Results)
 		t.Record.Baseline.Ready = t.listShortWorkloads()
-		t.Record.Baseline.Balancers = t.listHealthyBalancers()
+		t.Record.Baseline.UnreadBalancers = t.listBalancers()
 	}
+	t.recordBalancers()
 
 	// The problems come first: the watches follow from them, and the canaries and causes from the watches.
 	t.findProblems()
@@ -169,13 +171,4 @@ func (t *Tracker) recordAddons() {
 			addons[name] = Addon{Before: cmp.Or(installed[name], stored), Want: want}
 		}
 	}
-}
-
-// suspend treats health as unknown, and restarts all time limits. It is for a Kubernetes API that answers but rejects writes:
-// its data is stale and no node can register, so the time must not count against any instance.
-func (t *Tracker) suspend(why error) {
-	t.healthErr = why
-	clear(t.problems)
-	clear(t.overdue)
-	t.restartTimers(func(string) bool { return true })
 }

@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -130,6 +132,21 @@ func TestNewNodeIsValidatedAfterThreeConsecutiveHealthyObservations(t *testing.T
 	if r.reconcile(1); !r.IsValidated("i-new") {
 		t.Error("i-new is not validated after three healthy observations")
 	}
+}
+
+func TestNoNodeIsValidatedWhileEtcdRejectsWrites(t *testing.T) {
+	r := newRollout(t)
+	r.reconcile(1)
+	r.startRollout()
+	r.reconcile(requiredSuccesses - 1)
+
+	r.in.Health = &health.ControlPlane{Etcd: []etcdclient.Report{{NoSpace: []uint64{1}}}}
+	r.reconcile(1)
+
+	if r.Record.Validated["i-new"] {
+		t.Error("i-new is validated, although its kubelet cannot report")
+	}
+	r.wantWait(groupA, "i-a1", condition.HealthUnknown)
 }
 
 func TestAnUnreadyNewWorkerBlocksNothingOutsideARollout(t *testing.T) {

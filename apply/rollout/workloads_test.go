@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"errors"
 	"slices"
 	"testing"
 
@@ -119,6 +120,25 @@ func TestNewWorkerMustPassTheTargetGroupsThatOldOnesPassed(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestATargetGroupThatIsUnreadableAtFirstIsCheckedLater(t *testing.T) {
+	shop := topology.Ref{Kind: topology.KindGiven, Name: "shop"}
+	r := newRollout(t)
+	r.plan.groups[0].Balancers = []topology.Ref{shop}
+
+	r.in.WorkerTargetErrs = map[topology.Ref]error{shop: errors.New("rate exceeded")}
+	r.reconcile(1)
+	r.wantWait(groupA, "i-a1", "")
+	if want := "the target health of shop cannot be read"; !slices.Contains(r.warnings, want) {
+		t.Errorf("warnings = %q, want %q", r.warnings, want)
+	}
+
+	r.startRollout()
+	r.in.WorkerTargetErrs = nil
+	r.in.WorkerTargets = actual.Targets{shop: {"i-a1": actual.TargetHealthy, "i-new": actual.TargetUnhealthy}}
+	r.reconcile(20)
+	r.wantCause("instance i-new is not a healthy target of shop")
 }
 
 func TestGroupsShareOneDisruptionBudget(t *testing.T) {
