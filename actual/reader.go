@@ -140,7 +140,7 @@ func GroupOf(found asgtypes.AutoScalingGroup) Group {
 func (r AWSReader) readInstances(ctx context.Context) (map[string]Instance, error) {
 	instances, err := awsapi.Instances(ctx, r.Clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
 		awsapi.Filter("tag:"+topology.TagCluster, r.Cluster),
-		awsapi.Filter("tag:"+topology.TagRoleControl, "1"),
+		awsapi.Filter("tag-key", topology.TagRoleControl, topology.TagRoleMaster),
 		awsapi.Filter("instance-state-name", "pending", "running"),
 	}})
 	if err != nil {

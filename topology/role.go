@@ -25,11 +25,14 @@ var roleTags = map[Role]Tags{
 // RoleTags returns the tags that identify an instance's role.
 func RoleTags(r Role) Tags { return Tags{}.With(roleTags[r]) }
 
-// RoleOf returns the role that the tags identify, or "" if there is none.
+// RoleOf returns the role that the tags identify, or "" if there is none. Either tag of the control plane is enough, so that
+// an instance which has lost the other is not taken for a worker.
 func RoleOf(tags Tags) Role {
 	for _, role := range []Role{ControlPlane, APIServer, Bastion, Worker} {
-		if tags.Has(RoleTags(role)) {
-			return role
+		for key, value := range roleTags[role] {
+			if tags[key] == value {
+				return role
+			}
 		}
 	}
 	return ""
