@@ -84,7 +84,7 @@ func TestAFailedRolloutAfterAnEtcdUpgradeOnlyHalts(t *testing.T) {
 	}
 	r := s.nextRun()
 	r.Topology, r.Want = withEtcd("3.5.1"), withEtcd("3.6.1")
-	r.Plan.Changes = append(r.Plan.Changes, diff.Change{Ref: topology.StoreFile{Path: path}.Ref(), Fields: []diff.FieldChange{{Setting: "etcdVersion"}}})
+	r.Plan.Changes = append(r.Plan.Changes, diff.Change{Ref: topology.StoreFile{Path: path}.Ref(), Fields: []diff.FieldChange{{Setting: "etcdVersion", Have: "3.5.31", Want: "3.6.12"}}})
 	unconfirmed(r)
 	if err := r.start().prepareEtcdChange(t.Context(), &Outcome{}); !condition.WaitReason(err).Is(condition.CommitUnconfirmed) {
 		t.Fatalf("PrepareIrreversible() = %v without confirmation, want a wait with CommitUnconfirmed", err)

@@ -35,8 +35,9 @@ func storeFileChanges(want, have topology.StoreFile) []FieldChange {
 }
 
 // etcdVersionField returns the field that tells etcd-manager to run another version of etcd, or nil if the change has none.
+// Writing the version into a damaged file that names none is no such change.
 func (c Change) etcdVersionField() *FieldChange {
-	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Setting == "etcdVersion" })
+	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Setting == "etcdVersion" && f.Have != "" })
 	if c.Ref.Kind != topology.KindStoreFile || i < 0 {
 		return nil
 	}

@@ -107,9 +107,8 @@ func ChangesKubernetesVersion(change diff.Change) bool {
 
 // ChangesEtcdVersion reports whether the change tells etcd-manager to run another version of etcd.
 func ChangesEtcdVersion(change diff.Change) bool {
-	return change.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(change.Fields, func(field diff.FieldChange) bool {
-		return field.Setting == "etcdVersion"
-	})
+	from, to := change.EtcdVersions()
+	return from != to
 }
 
 // AddsEtcdMembers reports whether the change grows an existing etcd cluster: it extends the member list on a volume, or

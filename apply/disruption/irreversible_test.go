@@ -16,7 +16,7 @@ func TestIsIrreversible(t *testing.T) {
 		}
 	}
 	file := func(effect diff.Effect, setting string) diff.Change {
-		return diff.Change{Ref: topology.StoreFile{Path: "spec"}.Ref(), Effect: effect, Fields: []diff.FieldChange{{Setting: setting}}}
+		return diff.Change{Ref: topology.StoreFile{Path: "spec"}.Ref(), Effect: effect, Fields: []diff.FieldChange{{Setting: setting, Have: "1", Want: "3"}}}
 	}
 	for name, c := range map[string]struct {
 		diff.Change

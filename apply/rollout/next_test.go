@@ -177,7 +177,8 @@ func TestBeforeEtcdChange(t *testing.T) {
 		"an ordinary change":             {[]variation{twoEmpty}, ""},
 		"a Kubernetes upgrade":           {[]variation{upgrades}, "ConfirmCommit"},
 		"with two empty groups":          {[]variation{upgrades, twoEmpty}, "wait:UpgradeGated"},
-		"an etcd upgrade":                {[]variation{storeChange(diff.FieldChange{Setting: "etcdVersion"})}, "ConfirmCommit TagInstance"},
+		"an etcd upgrade":                {[]variation{storeChange(diff.FieldChange{Setting: "etcdVersion", Have: "3.5.31", Want: "3.6.12"})}, "ConfirmCommit TagInstance"},
+		"a damaged file is rewritten":    {[]variation{storeChange(diff.FieldChange{Setting: "etcdVersion", Want: "3.6.12"})}, ""},
 		"more members":                   {[]variation{grows}, "CheckPause"},
 		"more members while one is down": {[]variation{grows, degraded}, "wait:EtcdGrowthGated"},
 	} {

@@ -28,8 +28,13 @@ func etcdSetup(resources topology.Topology, group topology.AutoScalingGroup) map
 	}
 
 	for _, file := range topology.Of[topology.StoreFile](resources) {
-		if strings.HasSuffix(file.Path, kopsstore.EtcdClusterSpecSuffix) {
-			setup[file.Path] = etcdVersion.FindString(file.Content)
+		if !strings.HasSuffix(file.Path, kopsstore.EtcdClusterSpecSuffix) {
+			continue
+		}
+
+		// A damaged file names no version. Like a missing one, it is written again, and replaces no instance.
+		if version := etcdVersion.FindString(file.Content); version != "" {
+			setup[file.Path] = version
 		}
 	}
 	return setup
