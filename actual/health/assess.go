@@ -2,14 +2,12 @@ package health
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -187,20 +185,6 @@ func (a *assessment) isStarting() bool {
 	return true
 }
 
-// isReplacingOnlyNode reports whether Quorate is replacing the only control-plane node and is within the time limit. This is
-// the downtime that quorate.dev/allow-downtime accepts.
-func (a *assessment) isReplacingOnlyNode() bool {
-	if len(a.ControlPlane) != 1 {
-		return false
-	}
-
-	node := a.ControlPlane[0]
-	if !node.Leaving.IsZero() {
-		return a.At.Sub(node.Leaving) < a.recoveryLimit(node.Group)
-	}
-	return a.isPlannedReplacement(node, a.withSince(nodeDownFinding(node, "")))
-}
-
 // neverHadAccess reports whether the only problem is that Quorate was never given credentials. It returns false if credentials
 // used to work and were revoked.
 func (a *assessment) neverHadAccess(r Report) bool { return r.OnlyLacksAccess() && !r.hadAccess }
@@ -268,217 +252,6 @@ func (s subject) String() string { return string(s) }
 // noAccessFinding returns the finding that Quorate has no credentials for etcd or for Kubernetes.
 func noAccessFinding(system string) condition.Condition {
 	return condition.Of(condition.HealthNoAccess, "what", system).WithSubject(subject(system))
-}
-
-// hasLostQuorum reports whether any etcd cluster is known to have lost quorum.
-func hasLostQuorum(clusters []etcdEvidence) bool {
-	return slices.ContainsFunc(clusters, etcdEvidence.hasLostQuorum)
-}
-
-func (e etcdEvidence) hasLostQuorum() bool { return e.Leaderless || e.hasLostMajority() }
-
-// hasQuorum is not the opposite of hasLostQuorum: both are false for a cluster that cannot be reached.
-func (e etcdEvidence) hasQuorum() bool { return e.HasLeader || e.Margin() >= 0 }
-
-// hasLostMajority reports whether there is no leader and too many voters are known to be down to form a majority.
-func (e etcdEvidence) hasLostMajority() bool { return !e.HasLeader && e.Voters-e.Down < e.Majority }
-
-// checkEtcd adds a finding for each etcd cluster that has lost quorum, is out of space or cannot be checked.
-func (a *assessment) checkEtcd() {
-	for _, etcd := range a.Etcd {
-		switch {
-		case etcd.LostVolumes > 0 && !etcd.HasLeader:
-			why := printable.Count(etcd.LostVolumes, "volume is", "volumes are") + " deleted, so only a restore helps"
-			cluster := a.Groups[0].Tags[topology.TagCluster]
-			a.addQuorumLoss(etcd, why, runFirst("quorate backups --cluster "+cluster))
-		case etcd.hasLostQuorum():
-			a.addQuorumLoss(etcd, a.explainQuorumLoss(etcd), a.findSuspect().suggestCommand())
-		case etcd.NoSpace:
-			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).WithSubject(subject(etcd.Name)))
-		case etcd.Unreachable != "" && !a.isSilenceExplained(etcd):
-			finding := condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable)
-			a.addFinding(Unknown, finding.WithSubject(subject(etcd.Name)))
-		}
-	}
-
-	if a.NoEtcdAccess {
-		a.addFinding(Unknown, noAccessFinding("etcd"))
-	}
-}
-
-// explainQuorumLoss returns the most specific cause that is known. The zones come early, because a commit status is truncated.
-func (a *assessment) explainQuorumLoss(etcd etcdEvidence) string {
-	downZones := slices.DeleteFunc(slices.Clone(etcd.AbsentZones), func(zone string) bool { return !slices.Contains(a.DownZones, zone) })
-
-	switch {
-	case len(downZones) > 0 && len(downZones) == len(etcd.AbsentZones):
-		return "AWS reports an outage in " + printable.JoinWithAnd(downZones)
-	case len(downZones) > 0:
-		return fmt.Sprintf("members are down in %s, and AWS reports an outage in %s",
-			printable.JoinWithAnd(etcd.AbsentZones), printable.JoinWithAnd(downZones))
-	case len(etcd.AbsentZones) > 0:
-		return "members are down in " + printable.JoinWithAnd(etcd.AbsentZones)
-	case etcd.hasLostMajority():
-		return fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are"))
-	}
-	return "its members have no leader"
-}
-
-func (a *assessment) addQuorumLoss(etcd etcdEvidence, why string, firstStep condition.Long) {
-	finding := condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why, "first", firstStep)
-	a.addFinding(Down, finding.WithSubject(subject(etcd.Name)))
-}
-
-// isSilenceExplained reports whether another finding already says why members of an etcd cluster do not answer.
-func (a *assessment) isSilenceExplained(etcd etcdEvidence) bool {
-	// checkControlPlaneNodes reports the node of a silent member, if the others have quorum.
-	isNodeDown := etcd.Margin() >= 0 && slices.ContainsFunc(a.ControlPlane, hasUnresponsiveMember)
-	// etcd is reached through the Kubernetes API, whose failure checkKubernetesAPI reports.
-	isAPIUnreachable := a.KubernetesError != "" && a.hasWorkingNode()
-
-	return a.NoEtcdAccess || isNodeDown || isAPIUnreachable
-}
-
-// runFirst returns the start of a remedy. A commit status has no room for it.
-func runFirst(command string) condition.Long {
-	return condition.Long{Whole: "run " + command + "; then "}
-}
-
-// suggestCommand returns the command that shows why a node does not work.
-func (n nodeEvidence) suggestCommand() condition.Long {
-	if len(n.Faults) > 0 && n.Faults[0].Is(condition.VolumeMissing) {
-		return runFirst("quorate plan")
-	}
-	if n.Instance == "" {
-		return runFirst("aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + n.Group.Name)
-	}
-	return runFirst("aws ec2 get-console-output --latest --output text --instance-id " + n.Instance)
-}
-
-// findSuspect returns the node that is most likely a cause of the lost quorum. All others fail too, as a consequence.
-func (a *assessment) findSuspect() nodeEvidence {
-	strongestSignsFirst := []func(nodeEvidence) bool{
-		func(n nodeEvidence) bool { return n.Instance == "" },
-		func(n nodeEvidence) bool { return !n.HasVolumes },
-		hasUnresponsiveMember,
-	}
-
-	for _, isSuspect := range strongestSignsFirst {
-		if i := slices.IndexFunc(a.ControlPlane, isSuspect); i >= 0 {
-			return a.ControlPlane[i]
-		}
-	}
-	return a.ControlPlane[0]
-}
-
-func hasUnresponsiveMember(n nodeEvidence) bool { return n.UnresponsiveInEtcd != "" }
-
-func (a *assessment) hasWorkingNode() bool {
-	return slices.ContainsFunc(a.ControlPlane, func(n nodeEvidence) bool { return len(n.Faults) == 0 })
-}
-
-// checkKubernetesAPI adds a finding if the API cannot be read: Down if every control-plane node has a fault, else Unknown.
-func (a *assessment) checkKubernetesAPI() {
-	if a.NoKubernetesAccess {
-		a.addFinding(Unknown, noAccessFinding("Kubernetes"))
-		return
-	}
-
-	// If etcd is down, a failure of the API is only a symptom.
-	isEtcdDown := len(a.findings[Down]) > 0
-	if a.KubernetesError == "" || isEtcdDown {
-		return
-	}
-
-	if !a.hasWorkingNode() {
-		node := a.ControlPlane[0]
-		why := fmt.Sprintf("in %s, %s", node.Zone, node.Faults[0])
-		a.addFinding(Down, condition.Of(condition.APIDown, "why", why, "first", node.suggestCommand()))
-		return
-	}
-
-	// This finding comes first, because etcd is reached through the API.
-	unreachable := condition.Of(condition.ClusterUnreachable,
-		"what", "the Kubernetes API",
-		"why", printable.WithoutDialErrors(a.KubernetesError),
-	)
-	a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
-}
-
-// nodeDownFinding returns the finding for an unavailable control-plane node.
-func nodeDownFinding(n nodeEvidence, why any) condition.Condition {
-	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why, "first", n.suggestCommand()).WithSubject(n.Group)
-}
-
-// checkControlPlaneNodes adds a finding for each unavailable control-plane node. The finding does not affect the cluster's state
-// while Quorate is replacing the node on schedule.
-func (a *assessment) checkControlPlaneNodes() {
-	for _, node := range a.ControlPlane {
-		finding := a.explainDownNode(node)
-		if !finding.IsSet() {
-			continue
-		}
-		if slices.Contains(a.DownZones, node.Zone) {
-			finding = nodeDownFinding(node, "AWS reports an outage in that zone")
-		}
-
-		if node.Leaving.IsZero() {
-			a.shortSince[node.Group] = a.findShortSince(node.Group)
-		}
-
-		finding = a.withSince(finding)
-		if a.isPlannedReplacement(node, finding) {
-			a.addPending(finding)
-		} else {
-			a.addFinding(Degraded, finding)
-		}
-	}
-}
-
-// explainDownNode returns the finding for a control-plane node that is unavailable, or zero if there is nothing to report.
-func (a *assessment) explainDownNode(node nodeEvidence) condition.Condition {
-	if node.IsNew && !a.isChanged(node.Group, nodeDownFinding(node, "")) {
-		return condition.Condition{} // the commit that adds it is not applied yet
-	}
-	if node.HasVolumes && hasLostQuorum(a.Etcd) {
-		return condition.Condition{} // without quorum, the last working node fails its checks too
-	}
-
-	failureIndex := slices.IndexFunc(a.failures, func(f Failure) bool { return f.isOfNode() && f.Instance.ID == node.Instance })
-	switch {
-	case node.Instance == "":
-		return nodeDownFinding(node, "it has no running instance")
-	case len(node.Faults) > 0:
-		return nodeDownFinding(node, node.Faults[0])
-	case failureIndex >= 0:
-		return nodeDownFinding(node, a.failures[failureIndex].Summary)
-	case !node.Leaving.IsZero():
-		return nodeDownFinding(node, "it is being taken out of service")
-	case hasUnresponsiveMember(node):
-		return nodeDownFinding(node, "its member of etcd "+node.UnresponsiveInEtcd+" does not answer")
-	}
-	return condition.Condition{}
-}
-
-// isPlannedReplacement reports whether a control-plane node is unavailable because Quorate is replacing it, and the replacement
-// is within its time limit.
-func (a *assessment) isPlannedReplacement(node nodeEvidence, finding condition.Condition) bool {
-	limit := a.Rolling[node.Group].ProgressLimit()
-
-	switch {
-	case !node.Leaving.IsZero():
-		return a.At.Sub(node.Leaving) < limit || a.At.Before(a.Intent.Deadline)
-	case a.wasReported(finding):
-		return false // the node failed before the change began, or has already exceeded its limit
-	case !a.isChanged(node.Group, finding):
-		return false
-	case node.Instance != "" && a.At.Sub(node.Launched) >= a.recoveryLimit(node.Group):
-		return false
-	}
-
-	// The deadline survives a restart, but progress elsewhere in the cluster moves it.
-	isPastDeadline := !a.Intent.Deadline.IsZero() && a.At.After(a.Intent.Deadline)
-	return !isPastDeadline && a.At.Sub(a.findShortSince(node.Group)) < limit
 }
 
 // findShortSince returns since when a group lacks a node, given that it does now.

@@ -69,7 +69,7 @@ func DescribeDoubt(checks []Check) string {
 
 // runChecks sets the health checks of each instance that has a problem. Unless they confirm that the instance is broken, its
 // members that do not answer become unknown: Quorate's own connection to them may be down.
-func (cp ControlPlane) runChecks() {
+func (cp *ControlPlane) runChecks() {
 	for i, node := range cp.Nodes {
 		if node.Instance == "" || len(cp.nodeProblems(node)) == 0 {
 			continue
@@ -89,7 +89,7 @@ func (cp ControlPlane) runChecks() {
 }
 
 // markSilentMembersUnknown changes the health of the node's members that did not answer from unhealthy to unknown.
-func (cp ControlPlane) markSilentMembersUnknown(node Node) {
+func (cp *ControlPlane) markSilentMembersUnknown(node Node) {
 	for _, report := range cp.Etcd {
 		for i, member := range report.Members {
 			isSilent := report.Unresponsive[member.Name] && member.Health == topology.MemberUnhealthy

@@ -33,6 +33,9 @@ func (cp ControlPlane) checkInstance(node *Node) {
 	node.Leaving = instance.Leaving
 	node.HasReadyAfterTag = instance.HasReadyAfterTag
 	node.Transfers = instance.Transfers
+	for i, member := range node.Members {
+		node.Members[i].Attached = cp.AWS.Volumes[member.Volume].IsAttachedTo(id)
+	}
 
 	if inGroup := live[0]; inGroup.Lifecycle != "InService" || inGroup.Health != "Healthy" {
 		state := fmt.Sprintf("%s and %s, not yet in service", inGroup.Lifecycle, inGroup.Health)
@@ -74,19 +77,15 @@ func (cp ControlPlane) checkKubeNode(instance string) condition.Condition {
 	return condition.Condition{}
 }
 
-// checkVolumes returns a condition for each etcd volume that is missing or not attached to the node's instance. It also sets
-// Attached on the node's members.
+// checkVolumes returns a condition for each etcd volume that is missing or not attached to the node's instance.
 func (cp ControlPlane) checkVolumes(node Node) []condition.Condition {
 	var problems []condition.Condition
-	for i, member := range node.Members {
+	for _, member := range node.Members {
 		volume, found := cp.AWS.Volumes[member.Volume]
-		attached := volume.IsAttachedTo(node.Instance)
-		node.Members[i].Attached = attached
-
 		switch {
 		case !found:
 			problems = append(problems, condition.Of(condition.VolumeMissing, "volume", member.Volume))
-		case !attached:
+		case !volume.IsAttachedTo(node.Instance):
 			problems = append(problems, condition.Of(condition.VolumeNotAttached, "volume", member.Volume, "instance", node.Instance))
 		}
 	}
@@ -107,7 +106,7 @@ func (cp ControlPlane) checkTargets(node Node) []condition.Condition {
 
 // setBalancerStates fills in Node.Balancers: the state of each node at its load balancers, and how many other targets are
 // healthy.
-func (cp ControlPlane) setBalancerStates() {
+func (cp *ControlPlane) setBalancerStates() {
 	for i := range cp.Nodes {
 		node := &cp.Nodes[i]
 		for _, ref := range actual.BalancersOf(node.Spec) {
@@ -149,7 +148,7 @@ func (cp ControlPlane) countOtherHealthyTargets(ref topology.Ref, node Node) int
 }
 
 // deriveReadiness fills in the exported readiness and health fields of all nodes and members. Call it after all checks.
-func (cp ControlPlane) deriveReadiness() {
+func (cp *ControlPlane) deriveReadiness() {
 	for i := range cp.Nodes {
 		node := &cp.Nodes[i]
 		node.FailedChecks = slices.Concat(node.awsProblems, node.removalEffects)
