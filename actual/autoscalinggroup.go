@@ -42,15 +42,6 @@ func observeAutoScalingGroups(ctx context.Context, o *discovery) error {
 	return nil
 }
 
-// launchedVersion returns the launch template version that a group launches new instances from.
-func (o *discovery) launchedVersion(group asgtypes.AutoScalingGroup) templateVersion {
-	spec := awsapi.LaunchTemplateOf(group)
-	if spec == nil {
-		return templateVersion{}
-	}
-	return o.resolveVersion(aws.ToString(spec.LaunchTemplateId), aws.ToString(spec.Version))
-}
-
 // versionAlias returns "$Latest" or "$Default" if the group uses that alias, or "" if it is pinned to a version number.
 func versionAlias(group asgtypes.AutoScalingGroup) string {
 	spec := awsapi.LaunchTemplateOf(group)

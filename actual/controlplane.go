@@ -188,8 +188,10 @@ func (c ControlPlane) mayBeBroken(host Host) bool {
 		return false
 	case c.KubeNodes.AreKnown() && !isReady, c.hasTargetState(host, TargetUnhealthy):
 		return true
+	case isReady, c.hasTargetState(host, TargetHealthy):
+		return false
 	}
-	return !isReady && !c.hasTargetState(host, TargetHealthy) && !c.runsAllMembers(host)
+	return !c.runsAllMembers(host)
 }
 
 func (c ControlPlane) hasTargetState(host Host, state TargetState) bool {

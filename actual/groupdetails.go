@@ -3,7 +3,6 @@ package actual
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -23,70 +22,8 @@ type GroupDetails struct {
 	Err error
 }
 
-// A Launch is a group's most recent attempt to launch an instance.
-type Launch struct {
-	// Failure is the error message from AWS; empty if the launch succeeded or is in progress.
-	Failure string
-	// Since is the time of the first of the consecutive failures, as far back as the scaling activities were read.
-	Since time.Time
-	// Succeeded is the latest moment at which a launch may have begun that did not fail; zero if there was none.
-	Succeeded time.Time
-	// MayBeOlder is set if all activities that were read are failures, so that they may have begun before Since.
-	MayBeOlder bool
-}
-
-// An EtcdVolume is an etcd volume, with its attachment.
-type EtcdVolume struct {
-	Ref topology.Ref
-	ID  string
-	// AttachedTo is the instance that it is attached to, or empty.
-	AttachedTo string
-	// InstanceState is EC2's state of that instance; empty if it is unknown.
-	InstanceState string
-	// ShutdownBegan is when the shutdown of that instance began; zero if AWS does not report it.
-	ShutdownBegan time.Time
-	// InstanceTerminating is set if the group is terminating that instance, the volume's holder. That takes as long as its
-	// connection draining and lifecycle hooks need.
-	InstanceTerminating bool
-	// Attachment is EC2's state of the attachment: attaching, attached, detaching, busy.
-	Attachment string
-	// AttachedAt is when the volume was attached.
-	AttachedAt time.Time
-}
-
-// StateNotListed is the state of an instance that EC2 does not list.
-const StateNotListed = "not shown by AWS"
-
-// CanDetach reports whether the volume may be detached without force: its holder has stopped, or is stopping.
-func (v EtcdVolume) CanDetach(now time.Time) bool {
-	isStopping := v.InstanceState == "shutting-down" || v.InstanceState == "stopping"
-	return v.isHolderStopped(now) || isStopping
-}
-
-// CanForceDetach reports whether the volume may be detached by force: its holder has stopped.
-func (v EtcdVolume) CanForceDetach(now time.Time) bool { return v.isHolderStopped(now) }
-
-// isHolderStopped reports whether the instance that has the volume attached is certain not to run. If EC2 does not list the
-// instance, the attachment must be more than an hour old: a newer instance may just not be listed yet.
-func (v EtcdVolume) isHolderStopped(now time.Time) bool {
-	switch v.InstanceState {
-	case "terminated", "stopped":
-		return true
-	case StateNotListed:
-		return !v.AttachedAt.IsZero() && now.Sub(v.AttachedAt) > terminatedVisibleFor
-	}
-	return false
-}
-
-const (
-	// VolumeMoveLimit is how long an etcd volume may take to move from a dead instance to its replacement. AWS normally
-	// detaches it within seconds, and at worst in a minute or two.
-	VolumeMoveLimit = 5 * time.Minute
-	// terminatedVisibleFor is how long EC2 keeps listing a terminated instance, according to the EC2 user guide.
-	terminatedVisibleFor = time.Hour
-	// maxStatusChecks bounds the requests for one group in an outage. A repair terminates only one worker at a time.
-	maxStatusChecks = 10
-)
+// maxStatusChecks bounds the requests for one group in an outage. A repair terminates only one worker at a time.
+const maxStatusChecks = 10
 
 // readGroups reads the details of the groups. It makes no request for a group that works and has no marks.
 func (o Observer) readGroups(ctx context.Context, req Request, plane ControlPlane, nodes Nodes) map[topology.Ref]GroupDetails {
@@ -160,20 +97,6 @@ func (c ControlPlane) needsExplanation(host Host) bool {
 		return false
 	}
 	return !c.runsAllMembers(host) || c.mayBeBroken(host)
-}
-
-// describeVolume describes an etcd volume of the group, and the instance that it is attached to.
-func (r Resources) describeVolume(ref topology.Ref, group Group) EtcdVolume {
-	volume := EtcdVolume{Ref: ref, ID: r.Volumes[ref].ID}
-	for _, attachment := range r.Volumes[ref].Attachments {
-		volume.AttachedTo = attachment.Instance
-		volume.Attachment = attachment.State
-		volume.AttachedAt = attachment.Since
-	}
-	volume.InstanceTerminating = slices.ContainsFunc(group.Instances, func(instance GroupInstance) bool {
-		return instance.ID == volume.AttachedTo && !topology.IsActiveLifecycle(instance.Lifecycle)
-	})
-	return volume
 }
 
 // readWorkers fills in the details of a worker group. unready are its instances that are not in service, or have no Ready node.

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/topology"
@@ -65,93 +63,6 @@ type Scope struct {
 	HealthOnly bool
 	// Cache stores the content of launch template versions, which is immutable. It may be zero.
 	Cache durable.EncryptedCache
-}
-
-// State is the observed state of a cluster in AWS. Its Topology is the graph of the resources that the cluster owns or uses.
-type State struct {
-	Topology topology.Topology
-	// Bindings has the AWS IDs of the topology's resources, and also the AMI IDs, root device names, latest launch template
-	// versions and hosted zone ID.
-	Bindings topology.Bindings
-	// Instances is sorted by instance id. Terminated instances are left out.
-	Instances []topology.Instance
-	// Leftovers are associated with the cluster, but are not part of the topology.
-	Leftovers []Leftover
-	// UnmetPrerequisites lists the problems that an operator must fix before the manifest can be applied.
-	UnmetPrerequisites []UnmetPrerequisite
-	// Facts has the remaining data from AWS's responses.
-	Facts Facts
-}
-
-// Facts is the observed data that is not part of the topology. It is mainly used to check whether AWS can provide the desired
-// resources.
-type Facts struct {
-	// Architectures has the CPU architecture of each image, by its name in the manifest. Images that do not exist have no
-	// entry.
-	Architectures map[string]string
-	// RootSizes has the minimum root volume size of each image in GiB, with the same keys as Architectures.
-	RootSizes map[string]int
-	// AMIs has an entry for every AMI ID that [Scope.Images] or a launch template refers to.
-	AMIs map[string]AMI
-	// TemplateAMIs lists, for each launch template, the AMIs of its newest version and of those that groups and instances use.
-	TemplateAMIs map[topology.Ref][]string
-	// TemplateVersions describes the same versions, and those that the marks of a rollout name, by launch template and number.
-	TemplateVersions map[topology.Ref]map[string]TemplateContent
-	// InstanceTypes describes the entries of [Scope.InstanceTypes] that the region offers.
-	InstanceTypes map[string]instancetype.Type
-
-	// FreeAddresses counts the unused IPv4 addresses of each subnet found.
-	FreeAddresses map[topology.Ref]int
-	// NetworkLoadBalancers counts the network load balancers in the region.
-	NetworkLoadBalancers int
-	// API is the address of the API load balancer.
-	API APIEndpoint
-
-	// Marks has the tags in which Quorate records the progress of applies, rollouts and repairs, by Auto Scaling group or
-	// security group.
-	Marks map[topology.Ref]topology.Tags
-	// NewerTag is set if a newer release wrote one of the cluster's tags, so that nothing may be changed. Without
-	// [Scope.HealthOnly], that is an error instead.
-	NewerTag condition.Condition
-
-	// Desired is the desired capacity of each Auto Scaling group.
-	Desired map[topology.Ref]int
-	// ScheduledActions has the scheduled actions of each Auto Scaling group.
-	ScheduledActions map[topology.Ref][]topology.ScheduledAction
-
-	// AttachedTo maps each attached etcd volume to the ID of its instance.
-	AttachedTo map[topology.Ref]string
-	// RetiredVolumes are the former volumes of etcd members, which Quorate has taken out of use but keeps. They are also in
-	// [State.Leftovers].
-	RetiredVolumes []topology.RetiredVolume
-
-	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and the cluster's lifecycle
-	// overrides allow that.
-	Unreadable []topology.Kind
-}
-
-// UnmetPrerequisite is a prerequisite of the manifest that is not met and that Quorate cannot provide, such as a missing hosted
-// zone or a DNS name that is already in use.
-type UnmetPrerequisite struct {
-	Ref    topology.Ref
-	Reason condition.Condition
-}
-
-// Leftover is an AWS resource that is associated with the cluster, usually by its tags, but is not part of the topology.
-// Quorate only reports leftovers, and never changes them.
-type Leftover struct {
-	Kind topology.Kind
-	ID   string
-	// Name is the Name tag; it may be empty.
-	Name string
-	Tags topology.Tags
-	// Created is zero if AWS does not report a creation time.
-	Created time.Time
-	// Reason explains why the resource is not part of the topology.
-	Reason string
-	// BlocksDeletion is true if the leftover blocks the deletion of the cluster's resources. It is only set with
-	// [Scope.DeletesCluster].
-	BlocksDeletion bool
 }
 
 // Observe reads the cluster's state from AWS. It sends its calls in up to three concurrent rounds. The errors of all calls in a

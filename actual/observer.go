@@ -156,34 +156,3 @@ func (o Observation) Compact() Observation {
 	}
 	return compact
 }
-
-// HasControlPlane reports whether AWS has a control-plane group. It is false for a cluster that is yet to be created.
-func (s State) HasControlPlane() bool { return len(topology.ControlPlaneGroups(s.Topology)) > 0 }
-
-// IsScaledToZero reports whether there is a control plane, and its groups neither have nor allow an instance.
-func (s State) IsScaledToZero() bool {
-	for _, group := range topology.ControlPlaneGroups(s.Topology) {
-		if group.Max > 0 || len(topology.ActiveInstances(group.Ref(), s.Instances)) > 0 {
-			return false
-		}
-	}
-	return s.HasControlPlane()
-}
-
-// CountInService counts the instances of a group that AWS has in service.
-func (s State) CountInService(group topology.Ref) int {
-	count := 0
-	for _, instance := range s.Instances {
-		if instance.Group == group && instance.InService() {
-			count++
-		}
-	}
-	return count
-}
-
-// InstancesOf returns the instances of a group outside its warm pool, and those that it has detached.
-func (s State) InstancesOf(group topology.Ref) []topology.Instance {
-	return slices.DeleteFunc(slices.Clone(s.Instances), func(instance topology.Instance) bool {
-		return instance.IsInWarmPool() || instance.Owner() != group
-	})
-}

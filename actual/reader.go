@@ -1,7 +1,6 @@
 package actual
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -286,47 +285,6 @@ func (r AWSReader) ZoneDown(ctx context.Context, zone string) (bool, error) {
 	return slices.ContainsFunc(out.AvailabilityZones, func(z ec2types.AvailabilityZone) bool {
 		return z.State == ec2types.AvailabilityZoneStateImpaired || z.State == ec2types.AvailabilityZoneStateUnavailable
 	}), nil
-}
-
-// maxActivities is how many scaling activities of a group are read. It covers more than an hour of failed launches.
-const maxActivities = 50
-
-// LastLaunch summarizes a group's recent launch attempts: when the last one that did not fail started, and, if later ones
-// failed, since when and with which message.
-func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error) {
-	out, err := r.Clients.AutoScaling.DescribeScalingActivities(ctx, &autoscaling.DescribeScalingActivitiesInput{
-		AutoScalingGroupName: aws.String(group),
-		MaxRecords:           aws.Int32(maxActivities),
-	})
-	if err != nil {
-		return Launch{}, fmt.Errorf("list the scaling activities of Auto Scaling group %s: %w", group, err)
-	}
-
-	var last Launch
-	for i, activity := range out.Activities { // newest first
-		isCutOffHere := i == maxActivities-1
-		if isCutOffHere {
-			last.Succeeded = aws.ToTime(activity.StartTime) // assume that an older launch succeeded
-		}
-		if !strings.HasPrefix(aws.ToString(activity.Description), "Launching") {
-			continue
-		}
-		if !hasFailed(activity.StatusCode) {
-			last.Succeeded = aws.ToTime(activity.StartTime)
-			break
-		}
-
-		last.Failure = cmp.Or(last.Failure, aws.ToString(activity.StatusMessage), string(activity.StatusCode))
-		last.Since = aws.ToTime(activity.StartTime)
-		last.MayBeOlder = isCutOffHere
-	}
-	return last, nil
-}
-
-// hasFailed reports whether a launch has ended without an instance in service. One is Cancelled if its instance died while
-// pending, as with a KMS key that Auto Scaling may not use.
-func hasFailed(status asgtypes.ScalingActivityStatusCode) bool {
-	return status == asgtypes.ScalingActivityStatusCodeFailed || status == asgtypes.ScalingActivityStatusCodeCancelled
 }
 
 // ImageOf returns the AMI ID of a launch template version, or "" if the template or its AMI is unknown.

@@ -14,23 +14,6 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// IsEtcdCreated reports whether etcd-manager has created the etcd cluster whose backup store is at the URL backups.
-func IsEtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string) (bool, error) {
-	store, err := stores.Open(ctx, backups)
-	if err != nil {
-		return false, err
-	}
-
-	_, err = store.Stat(ctx, "control/etcd-cluster-created")
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("check whether the etcd cluster was created: %w", err)
-	}
-	return true, nil
-}
-
 // ObserveStore returns state with the cluster's files and secrets from the kops state store added. base is the URL of the cluster's
 // folder. It makes two list calls, one stat for each desired file that the lists do not cover, and one read for each file that
 // differs from the desired content. It never reads secrets, and removes the IPsec keys from the Cilium addon after reading it.
@@ -224,7 +207,8 @@ func (s *storeObserver) hideIPsecKeys() {
 		keys := topology.NoIPsecKeys
 		channel := s.contents[topology.BootstrapChannel]
 		isSecretNewer := s.found[topology.CiliumPassword].LastModified.After(s.found[path].LastModified)
-		if isSecretNewer || topology.WithIPsecKeys(channel, addon, keys) == channel {
+		channelLacksHash := topology.WithIPsecKeys(channel, addon, keys) == channel // there was no hash to replace
+		if isSecretNewer || channelLacksHash {
 			keys = "stringData:\n  keys: older-than-the-secret\n"
 		}
 
@@ -320,28 +304,4 @@ func (s *storeObserver) withKubernetesVersions(state State) []topology.Instance 
 		}
 	}
 	return instances
-}
-
-// ReadImageFiles returns the state store files in which kops refers to container images, oldest first. others are the already
-// listed objects that sort after the addons folder. It makes one list call, and one read for each file that is not cached.
-func ReadImageFiles(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) ([]topology.BootFile, error) {
-	files, err := store.Objects(ctx, kopsstore.AddonsFolder, "")
-	if err != nil {
-		return nil, err
-	}
-
-	for _, object := range others {
-		if strings.HasPrefix(object.Key, "igconfig/") || strings.HasPrefix(object.Key, "manifests/") || object.Key == completedSpec {
-			files = append(files, object)
-		}
-	}
-	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.LastModified.Compare(b.LastModified) })
-
-	return awsapi.MapConcurrently(ctx, files, func(ctx context.Context, object kopsstore.Object) (topology.BootFile, error) {
-		text, err := store.Read(ctx, object.Key)
-		if err != nil {
-			return topology.BootFile{}, err
-		}
-		return topology.BootFile{Path: object.Key, Content: string(text)}, nil
-	})
 }

@@ -117,7 +117,7 @@ var mayInspectMessages = map[string]string{
 	"internal/kube/readyz.go":            "the API server lists its checks as text",
 	"apply/backstop/replacements.go":     "it asks only whether two instances are replaced for the same reason, whichever that is",
 	"apply/node/cloud.go":                "Auto Scaling uses one error code for all refusals",
-	"actual/reader.go":                   "Auto Scaling says only in its description that an activity is a launch",
+	"actual/launch.go":                   "Auto Scaling says only in its description that an activity is a launch",
 	"cmd/quorate/check.go":               "it does not print the same line twice",
 	"internal/awsapi/errors.go":          "it classifies AWS's errors",
 	"internal/awsapi/failedcall.go":      "it finds the text that was wrapped around the SDK's error",
