@@ -11,6 +11,7 @@ package backstop
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,7 +19,6 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/topology"
 )
@@ -33,16 +33,6 @@ type Record struct {
 	Progress     Progress                     `json:"progress,omitzero"`
 	// Marks has copies of the groups' tags; see [Record.CopyMark].
 	Marks map[topology.Ref]topology.Tags `json:"marks,omitempty"`
-}
-
-// Input is what one reconcile has observed and planned.
-type Input struct {
-	input.Cluster
-
-	// IsValidated reports whether the instance with this ID has passed the rollout's validation, or needs none.
-	IsValidated func(id string) bool
-	// RestorePhase is the phase of the etcd restore in progress, or empty.
-	RestorePhase string
 }
 
 // Observe updates the record with the observation and the plan of a reconcile.
@@ -146,55 +136,11 @@ func (r *Record) Conclude(in input.Cluster, result Result) {
 	r.concludeProgress(in, result)
 }
 
-// isWorking reports whether an instance is a Ready node that the rollout has validated.
-func (in Input) isWorking(instance topology.Instance) bool {
-	return in.IsValidated(instance.ID) && in.hasReadyNode(instance)
-}
-
-// isReady is like isWorking, but one good observation is enough. An autoscaler may remove a good node before it is validated.
-func (in Input) isReady(instance topology.Instance) bool {
-	if !in.hasReadyNode(instance) {
-		return false
-	}
-
-	node := in.Kubernetes.Nodes.ByInstance[instance.ID].Name
-	for _, pod := range in.Kubernetes.Pods {
-		isNodeCritical := pod.Node == node && pod.PerNode && pod.Critical
-		if isNodeCritical && pod.Problem != "" {
-			return in.IsValidated(instance.ID) // the pod may have failed before the rollout
-		}
-	}
-	return true
-}
-
-// hasReadyNode reports whether an instance is a Ready node. Without access to Kubernetes, it is enough that it is in service.
-func (in Input) hasReadyNode(instance topology.Instance) bool {
-	if instance.IsGone() {
-		return false
-	}
-
-	nodes := in.Kubernetes.Nodes
-	switch {
-	case instance.Role == topology.ControlPlane && in.Health != nil:
-		node := in.Health.Node(instance.Group)
-		return node.Instance == instance.ID && node.Ready()
-	case nodes.HasAccess && instance.Role != topology.Bastion:
-		return nodes.ByInstance[instance.ID].Ready
-	}
-	return instance.InService()
-}
-
-// listUpToDate returns the active instances of a group that the plan keeps.
-func listUpToDate(in input.Cluster, group topology.Ref) []topology.Instance {
-	old := in.Proposed.Plan.Change(group).Old
-	return slices.DeleteFunc(topology.ActiveInstances(group, in.Instances), func(instance topology.Instance) bool {
-		return diff.ContainsInstance(old, instance)
-	})
-}
-
 // hashValues returns a short digest of strings, numbers, and lists or maps of them. It is stored, so it must not be given a struct.
 func hashValues(values ...any) string {
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendln(nil, values...)))
+	const digestBytes = 8
+	sum := sha256.Sum256(fmt.Appendln(nil, values...))
+	return hex.EncodeToString(sum[:digestBytes])
 }
 
 // hashResource returns a digest of a resource that stays the same in later releases.

@@ -31,22 +31,17 @@ type Progress struct {
 	// ResumedBy is a hash of the manifests and the confirmations that last ended a halt.
 	ResumedBy string `json:"resumedBy,omitempty"`
 
-	// Best has the highest value that each measure has had.
+	// Best has the highest value that each measure has had. A key is a word, followed by what it is about, such as
+	// "old GROUP TEMPLATE" or "repaired INSTANCE". Keys are never parsed, but they are stored, so their spelling must not change.
 	Best map[string]int `json:"best,omitempty"`
-	// Unfinished are the steps that have waited or failed. Blockers are the conditions that have waited for a person.
+	// Unfinished are the steps that have waited or failed. Blockers are the conditions that have waited for a person, each as
+	// "MESSAGE-ID SUBJECT".
 	Unfinished []topology.Ref `json:"unfinished,omitempty"`
 	Blockers   []string       `json:"blockers,omitempty"`
 	// Awaited are the subjects of the last reconcile's waits.
 	Awaited []string `json:"awaited,omitempty"`
 	// Drains is keyed by instance ID.
 	Drains map[string]Drain `json:"drains,omitempty"`
-}
-
-// A Drain records how far the drain of one node has come.
-type Drain struct {
-	// Pods is the fewest pods that the node has had. After is how long the drain took to get there, in nanoseconds.
-	Pods  int           `json:"pods"`
-	After time.Duration `json:"after,omitempty"`
 }
 
 // Deadline returns when the work counts as blocked unless it makes progress. It is zero if there is no work.
@@ -107,13 +102,6 @@ func (r *Record) observeProgress(in Input) {
 	}
 }
 
-// expectsProgress reports whether the reconcile may do the work that its status shows.
-func (in Input) expectsProgress() bool {
-	// Restores and repairs continue in a pause. With an empty plan, they are all that the status can show.
-	onlyRepairs := in.Mode == input.ModeFinishInFlight && in.HasUsablePlan() && in.Proposed.Plan.Empty()
-	return in.Mode.AppliesPlan() || in.RestorePhase != "" || onlyRepairs
-}
-
 // startOverIfWorkIsNew forgets all progress if work begins, a halt ends, or a commit changes a launch template. Other commits
 // leave the clock alone.
 func (p *Progress) startOverIfWorkIsNew(in Input) {
@@ -156,16 +144,6 @@ func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial
 	}
 }
 
-// countWorking counts the validated, Ready nodes of the launch template that the group launches.
-func (in Input) countWorking(group topology.AutoScalingGroup) (count int) {
-	for _, instance := range listCandidates(in, group) {
-		if in.isWorking(instance) {
-			count++
-		}
-	}
-	return count
-}
-
 // observeRemovals measures how far the old instances of a group have come. name identifies the group's rollout.
 func (p *Progress) observeRemovals(in Input, group topology.Ref, name string) {
 	p.recordMeasure("old "+name, -len(in.Plan.Change(group).Old), in.At)
@@ -182,48 +160,6 @@ func isTakenOut(in Input, instance topology.Instance) bool {
 	isDraining := !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
 	isLeavingControlPlane := in.Health != nil && !in.Health.Node(instance.Group).Leaving.IsZero()
 	return isDetached || isDraining || isLeavingControlPlane
-}
-
-// observeDrains updates [Progress.Drains], and reports whether a pod has left a node that is being drained.
-func (p *Progress) observeDrains(in Input) (moved bool) {
-	if in.Kubernetes.Err != nil {
-		return false
-	}
-
-	pods := map[string]int{}
-	for _, pod := range in.Kubernetes.Pods {
-		if !pod.PerNode {
-			pods[pod.Node]++
-		}
-	}
-
-	previous := p.Drains
-	p.Drains = nil
-	for id, node := range in.Kubernetes.Nodes.ByInstance {
-		if node.Draining.IsZero() {
-			continue
-		}
-
-		drain, found := previous[id]
-		if !found {
-			drain.Pods = pods[node.Name]
-		}
-		if pods[node.Name] < drain.Pods {
-			drain = Drain{Pods: pods[node.Name], After: in.At.Sub(node.Draining)}
-			moved = true
-		}
-		setEntry(&p.Drains, id, drain)
-	}
-	return moved
-}
-
-// listDrainAdvances returns [input.Limits.DrainAdvanced].
-func (p Progress) listDrainAdvances() map[string]time.Duration {
-	advances := map[string]time.Duration{}
-	for id, drain := range p.Drains {
-		advances[id] = drain.After
-	}
-	return advances
 }
 
 // concludeProgress restarts the clock if something that the work had waited for is over. The steps of an unrelated commit do not

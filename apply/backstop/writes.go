@@ -27,6 +27,8 @@ const (
 	wholeResource = "*"
 	// maxValueLength limits a value in a message, in characters. The plan has all of it.
 	maxValueLength = 120
+	// maxDifferences limits the fields that a message lists.
+	maxDifferences = 3
 )
 
 // A Write records what AWS has accepted for one resource, and has not shown yet.
@@ -161,7 +163,7 @@ func (r Record) findIneffectiveWrite(in input.Cluster, change diff.Change) (Stop
 	)
 	reason := condition.Of(condition.WriteNotEffective,
 		"resource", change.Ref,
-		"difference", printable.JoinFirst(differences, 3, "; "),
+		"difference", printable.JoinFirst(differences, maxDifferences, "; "),
 		"confirm", retry.ID,
 	)
 	reason = reason.WithSubject(change.Ref).WithSince(write.Since)
