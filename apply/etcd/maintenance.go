@@ -6,7 +6,6 @@ package etcd
 
 import (
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/disruption"
@@ -17,21 +16,6 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
-
-// A MaintenancePolicy says which routine maintenance a run may do. The zero value allows none. NOSPACE is repaired regardless.
-type MaintenancePolicy struct {
-	// Threshold is the size of a fragmented database, in percent of its quota, at which it is defragmented. Zero turns off both
-	// this and routine compaction.
-	Threshold int
-	// Scheduled is set while a scheduled defragmentation is due.
-	Scheduled bool
-	// Hold is why no routine defragmentation may start, such as a closed maintenance window.
-	Hold condition.Condition
-	// Quotas are the quotas from the manifests in bytes, by etcd cluster. A missing entry means [etcdclient.DefaultQuota].
-	Quotas map[string]int64
-	// Compacted is how many bytes were in use after the last compaction, by etcd cluster, where that is known.
-	Compacted map[string]int64
-}
 
 // Input is what maintenance is decided from. Current is observed again after each task.
 type Input struct {
@@ -92,14 +76,6 @@ func Next(in Input, etcd string, done Progress) Task {
 	return defragmentNext(report, done, in.Policy.isDue, in.mayDefragment)
 }
 
-// needsCompaction reports whether an etcd cluster needs a routine compaction. kube-apiserver compacts every five minutes, so this
-// is only for churn that would fill the quota before it does.
-func (p MaintenancePolicy) needsCompaction(etcd string, size etcdclient.Size) bool {
-	isNearlyFull := size.Percent(size.InUse) >= etcdclient.WarnPercent
-	hasGrown := size.Percent(size.InUse-p.Compacted[etcd]) >= compactAgainPercent
-	return p.Threshold > 0 && isNearlyFull && hasGrown
-}
-
 func compactHistory(report etcdclient.Report) Task {
 	if report.Leader == "" {
 		return Task{Reason: condition.Of(condition.EtcdHealthUnknown, "etcd", report.Name, "members", "its members")}
@@ -153,21 +129,6 @@ func nextToDefragment(report etcdclient.Report, isDue func(member string) bool) 
 	return dueLeader
 }
 
-// minDefragGain is the least free space, in bytes, that is worth a defragmentation. It is more than a defragmentation leaves
-// behind, so a member is not due again right after one.
-const minDefragGain = 256 << 10
-
-// compactAgainPercent of the quota must have been written since the last compaction. Otherwise every reconcile would compact a
-// database that is nearly full of live data, and break its clients' paginated lists.
-const compactAgainPercent = 3
-
-// isDue reports whether a member needs a routine defragmentation. etcd reuses free pages, so a few are not worth an outage.
-func (p MaintenancePolicy) isDue(size etcdclient.Size) bool {
-	overThreshold := p.Threshold > 0 && size.Percent(size.File) >= float64(p.Threshold) && size.Free() >= size.File/4
-	scheduled := p.Scheduled && size.Free() >= size.File/10
-	return size.Free() >= minDefragGain && (overThreshold || scheduled)
-}
-
 // mayDefragment returns why a routine defragmentation of the member must wait, or the zero condition. The policy must allow it,
 // no rollout may be in progress, all nodes must be ready, and every etcd cluster must keep its quorum without the member's node.
 func (in Input) mayDefragment(etcd, member string) condition.Condition {
@@ -189,39 +150,4 @@ func (in Input) mayDefragment(etcd, member string) condition.Condition {
 		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
 	}
 	return condition.Condition{}
-}
-
-// Maintenance is what one run did to free space in etcd.
-type Maintenance struct {
-	Actions []MaintenanceAction
-	// Postponed is why a routine defragmentation that is due was not done.
-	Postponed condition.Condition
-}
-
-// A MaintenanceAction is one compaction, defragmentation or disarming of an alarm.
-type MaintenanceAction struct {
-	// Operation is one of [MaintenanceOperations]. Member is only set for a defragmentation.
-	Operation, Etcd, Member string
-	// Reason says what was done, or why it failed.
-	Reason condition.Condition
-	Failed bool
-	Began  time.Time
-	Took   time.Duration
-}
-
-// MaintenanceOperations are the values of [MaintenanceAction.Operation].
-var MaintenanceOperations = []string{Compact, Defragment, Disarm}
-
-// Compacted reports whether this run compacted the etcd cluster.
-func (m Maintenance) Compacted(etcd string) bool {
-	return slices.ContainsFunc(m.Actions, func(done MaintenanceAction) bool {
-		return done.Operation == Compact && done.Etcd == etcd && !done.Failed
-	})
-}
-
-// Unfinished reports whether a round of defragmentation has begun, and stopped before its last member.
-func (m Maintenance) Unfinished() bool {
-	return m.Postponed.IsSet() && slices.ContainsFunc(m.Actions, func(done MaintenanceAction) bool {
-		return done.Operation == Defragment && !done.Failed
-	})
 }

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
@@ -112,22 +111,6 @@ func (p MaintenancePolicy) DiagnoseNoSpace(report etcdclient.Report) condition.C
 		"quota", printable.Bytes(size.Quota),
 		"bytes", health.AdvisedQuota(size),
 	)
-}
-
-// withQuotas returns a copy of the report in which members that did not report a quota have the one from the manifests.
-func (p MaintenancePolicy) withQuotas(report etcdclient.Report) etcdclient.Report {
-	sizes := map[string]etcdclient.Size{}
-	for name, size := range report.Sizes {
-		size.Quota = cmp.Or(size.Quota, p.wantedQuota(report.Name))
-		sizes[name] = size
-	}
-	report.Sizes = sizes
-	return report
-}
-
-// wantedQuota returns the quota in bytes that the manifests set for an etcd cluster, or the default.
-func (p MaintenancePolicy) wantedQuota(etcd string) int64 {
-	return cmp.Or(p.Quotas[etcd], etcdclient.DefaultQuota)
 }
 
 // isWorthDefragmenting reports whether a defragmentation would free at least 2% of the file, and at least minDefragGain.
