@@ -1,6 +1,6 @@
 // Package input defines what every operation decides from.
 //
-// A [Cluster] holds plain values: it has no client, and makes no call. groups.go derives the view of one Auto Scaling group that
+// A [Cluster] holds plain values: it has no client, and makes no call. A [Group] is the view of one Auto Scaling group that
 // halts, rollbacks and repairs share.
 package input
 
@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/creation"
-	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
@@ -55,18 +54,6 @@ type Cluster struct {
 	Limits  Limits
 }
 
-// A Target is the desired state of a cluster, with the plan and the settings for reaching it.
-type Target struct {
-	Want topology.Topology
-	Plan diff.Plan
-	// Steps are the changes of the plan, in the order that reviewers saw. If nil, [Cluster.WithMode] orders them by zone.
-	Steps []order.Step
-	// Rolling has the rolling update settings of each group.
-	Rolling map[topology.Ref]topology.RollingUpdate
-	// EndedHalts has, by group, the halt that the manifests fix, or whose retry a user has confirmed.
-	EndedHalts map[topology.Ref]topology.Mark
-}
-
 // WithObservation returns the input with an observation, and the health of its control plane.
 func (in Cluster) WithObservation(seen actual.Observation) Cluster {
 	in.Observation = seen
@@ -79,35 +66,6 @@ func (in Cluster) WithObservation(seen actual.Observation) Cluster {
 
 // Have returns the resources that AWS has.
 func (in Cluster) Have() topology.Topology { return in.Topology }
-
-// Expected returns the groups and etcd members that should work now: the desired ones, except for pending member replacements.
-func (t Target) Expected() topology.Topology { return t.Plan.BeforeReplacements(t.Want) }
-
-// StaleRead returns a condition that names a resource which Quorate has created but the plan does not know, or zero if there
-// is none. Such a plan may mistake references to that resource for foreign ones, so it must not remove or replace anything.
-func (t Target) StaleRead(created creation.Log) condition.Condition {
-	for _, ref := range slices.SortedFunc(maps.Keys(created), topology.CompareRefs) {
-		entry := created[ref]
-		_, wanted := t.Want.Get(ref)
-		if entry.ID == "" || !wanted {
-			continue
-		}
-		if !t.Plan.IsTeardown() || creation.CanDuplicate(ref.Kind) {
-			return creation.NotVisibleUntil(ref, entry)
-		}
-	}
-	return condition.Condition{}
-}
-
-// OutdatedInstance returns the instance of a group that the plan replaces, if there is one.
-func (t Target) OutdatedInstance(group topology.Ref) (topology.Instance, bool) {
-	for _, old := range t.Plan.Change(group).Old {
-		if old.Group == group {
-			return old.Instance, true
-		}
-	}
-	return topology.Instance{}, false
-}
 
 // MinSize returns the minimum number of instances that a desired group must have once the plan is applied. That differs from the
 // manifest's value if a scheduled action sets it.
@@ -197,39 +155,6 @@ func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.
 	}
 
 	return in.Plan.Change(ref).Effect == diff.Roll || in.Plan.ReplacesMembersOf(ref)
-}
-
-// StepOf returns the step that changes a resource, or the zero Step.
-func (t Target) StepOf(ref topology.Ref) order.Step {
-	if i := slices.IndexFunc(t.Steps, func(step order.Step) bool { return step.Change.Ref == ref }); i >= 0 {
-		return t.Steps[i]
-	}
-	return order.Step{}
-}
-
-// MaxTransferAttempts lets each of the other two members of a usual etcd cluster be tried twice as the new leader.
-const MaxTransferAttempts = 4
-
-// RetryTransfer returns what a user must confirm to reset the leadership transfer attempts. stuck reports that all attempts are
-// used up.
-func RetryTransfer(scope confirm.Scope, node health.Node) (request confirm.Request, stuck bool) {
-	request = scope.Request(
-		confirm.Retry,
-		"try again to move etcd's leadership off "+node.Instance,
-		node.Instance,
-		confirm.TimeFact(node.Transfers.Last),
-	)
-	return request, node.Transfers.Count >= MaxTransferAttempts
-}
-
-// TransferAttempts returns the attempts to move etcd leadership off the node. Used-up attempts are reset if a user has confirmed
-// a retry and the cluster is not paused.
-func (in Cluster) TransferAttempts(node health.Node) actual.TransferAttempts {
-	retry, stuck := RetryTransfer(in.Confirmations, node)
-	if stuck && retry.Confirmed && !in.Paused.IsSet() {
-		return actual.TransferAttempts{}
-	}
-	return node.Transfers
 }
 
 // HasEtcdVolume reports whether an instance had an etcd volume attached when the plan was made.

@@ -1,0 +1,67 @@
+package input
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/topology"
+)
+
+// WorkerGroup holds the facts about one group without etcd members.
+type WorkerGroup struct {
+	Group
+	Instances []health.Worker
+	// Needed is how many instances have to be in service.
+	Needed int
+	// ControlPlaneHealthy is set if the whole control plane works. Otherwise no worker can join, so a failure says nothing about
+	// the group.
+	ControlPlaneHealthy bool
+	// KeepsOldInstances reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
+	KeepsOldInstances bool
+	// KeptInRollback has the IDs of the instances that a rollback leaves alone; see [Cluster.IsKeptInRollback].
+	KeptInRollback []string
+}
+
+// HasReadyNewInstance reports whether an instance of the group's current launch template version is ready.
+func (g WorkerGroup) HasReadyNewInstance() bool {
+	return slices.ContainsFunc(g.ActiveInstances(), func(worker health.Worker) bool { return worker.New && worker.Ready })
+}
+
+// ActiveInstances returns the instances that are neither detached nor terminating.
+func (g WorkerGroup) ActiveInstances() []health.Worker {
+	return slices.DeleteFunc(slices.Clone(g.Instances), func(worker health.Worker) bool { return worker.Detached || worker.Leaving })
+}
+
+// CannotLaunch reports whether the group is below its desired capacity, and its last launch has failed.
+func (g WorkerGroup) CannotLaunch() bool {
+	return g.Launch.Failure != "" && len(g.ActiveInstances()) < max(g.Desired, 1)
+}
+
+// WorkerGroups returns the groups without etcd members that have marks, or lack an instance. in.Health must be set.
+func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
+	for _, want := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		ref := want.Ref()
+		details, wasRead := in.Groups[ref]
+		if want.Role == topology.ControlPlane || !wasRead {
+			continue
+		}
+
+		workers := health.AssessWorkers(in.Observation, want, in.Rolling[ref].RecoveryLimit())
+		allJoined := !slices.ContainsFunc(workers, func(worker health.Worker) bool { return !worker.Joined })
+		isFullSize := in.CountInService(ref) >= in.MinSize(want)
+		hasMarks := len(in.Facts.Marks[ref]) > 0
+		if allJoined && isFullSize && !hasMarks {
+			continue
+		}
+
+		groups = append(groups, WorkerGroup{
+			Group:               in.describeGroup(want, validations(ref)),
+			Instances:           workers,
+			Needed:              max(in.MinSize(want), details.Desired),
+			ControlPlaneHealthy: in.Health.Ready() && in.Kubernetes.Nodes.Err == nil,
+			KeepsOldInstances:   in.Rolling[ref].Held,
+			KeptInRollback:      in.listKeptInRollback(ref),
+		})
+	}
+	return groups
+}
