@@ -60,7 +60,7 @@ func (c ControlPlane) Replace(ctx context.Context, status health.ControlPlane, a
 	}
 
 	old, _ := c.Input.OutdatedInstance(ref)
-	work := &replacement{ControlPlane: c, group: a.Group, update: a.Update}
+	work := &replacer{ControlPlane: c, group: a.Group, update: a.Update}
 	err := work.run(ctx, status, old.ID, a.Hold)
 	return work.result, err
 }
@@ -74,8 +74,13 @@ func (c ControlPlane) ReplaceBroken(
 	instance string,
 	record action.Decision,
 ) (Result, error) {
-	work := &replacement{ControlPlane: c, group: group.Want, broken: &group, record: record}
-	work.facts.GroupUpdated = true // a repair keeps the group's current launch template
+	work := &replacer{
+		ControlPlane: c,
+		group:        group.Want,
+		broken:       &group,
+		record:       record,
+		facts:        Replacement{GroupUpdated: true}, // a repair keeps the group's current launch template
+	}
 	err := work.run(ctx, status, instance, condition.Condition{})
 	return work.result, err
 }
@@ -99,8 +104,12 @@ func (c ControlPlane) Remove(
 	hold condition.Condition,
 	remove func(context.Context, Removal) error,
 ) (Result, error) {
-	work := &replacement{ControlPlane: c, group: group, remove: remove}
-	work.facts.GroupUpdated = true // the group is changed only after its instance is gone
+	work := &replacer{
+		ControlPlane: c,
+		group:        group,
+		remove:       remove,
+		facts:        Replacement{GroupUpdated: true}, // the group is changed only after its instance is gone
+	}
 	err := work.run(ctx, status, status.Node(group.Ref()).Instance, hold)
 	return work.result, err
 }
@@ -143,10 +152,8 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, status health.C
 			continue
 		}
 
-		old, found := c.Input.OutdatedInstance(node.Group)
-		isOutdated := found && old.ID == node.Instance && !c.Input.IsSetAside(node.Group)
-		isReplaced := isOutdated || slices.Contains(c.Broken, node.Group) || c.Input.Plan.ReplacesMembersOf(node.Group)
-		if isReplaced && (working.IsZero() || working == node.Group) {
+		mayStayOut := working.IsZero() || working == node.Group
+		if c.awaitsReplacement(node) && mayStayOut {
 			continue
 		}
 
@@ -155,6 +162,15 @@ func (c ControlPlane) ReturnToServiceExcept(ctx context.Context, status health.C
 		}
 	}
 	return nil
+}
+
+// awaitsReplacement reports whether a rollout, a repair or a member replacement is still to remove the node's instance.
+func (c ControlPlane) awaitsReplacement(node health.Node) bool {
+	old, found := c.Input.OutdatedInstance(node.Group)
+	if found && old.ID == node.Instance && !c.Input.IsSetAside(node.Group) {
+		return true
+	}
+	return slices.Contains(c.Broken, node.Group) || c.Input.Plan.ReplacesMembersOf(node.Group)
 }
 
 // FinishReplacements does the bookkeeping after replacements. It records how long new instances took to become ready, completes

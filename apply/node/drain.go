@@ -2,20 +2,10 @@ package node
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
-
-	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -23,7 +13,7 @@ import (
 // drainWorker advances the drain of a worker, and returns what is left. As in kops, no pod is evicted before the instance has
 // left the load balancers of its group.
 func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker) (kube.Progress, error) {
-	r.inUse.add(w.ID)
+	r.keepCordoned.add(w.ID)
 
 	if len(w.balancers) > 0 {
 		// Cordon first: after a restart, that is how Quorate finds the node to register it again.
@@ -66,7 +56,7 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 
 // drainNode advances the drain of a node of any role, and returns what is left.
 func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep kube.KeptPods) (kube.Progress, error) {
-	r.inUse.add(node.Instance)
+	r.keepCordoned.add(node.Instance)
 	settings := r.in.Rolling[group]
 	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{
 		Unmanaged:  settings.Unmanaged,
@@ -132,72 +122,4 @@ func (r *Remover) isBlocked(group topology.Ref, w worker) bool {
 // hasDrainedFor reports whether the node has been draining for at least d. It returns false if d is zero.
 func (r *Remover) hasDrainedFor(node kube.Node, d time.Duration) bool {
 	return d > 0 && !node.Draining.IsZero() && r.cfg.Now().Sub(node.Draining) >= d
-}
-
-// deregisterWorker deregisters a worker from the load balancers of its group. It returns the name of one that still has
-// connections to the instance, or "" if none has. If Quorate may not change a load balancer, it is skipped: Auto Scaling
-// deregisters the instance at termination.
-func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnected string, err error) {
-	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
-	refs := sortedRefs(w.balancers)
-	states, err := r.cfg.Reader.Targets(ctx, refs, w.balancers)
-	if err != nil {
-		return "", err
-	}
-
-	for _, ref := range refs {
-		state := states[ref][w.ID]
-		if state == "" {
-			continue
-		}
-
-		isDraining := state == actual.TargetDraining || state == actual.TargetUnhealthyDraining
-		if !isDraining {
-			err := r.aws.deregister(ctx, ref.Kind, w.balancers[ref], w.ID)
-			if isDenied(err) {
-				continue
-			}
-			if err != nil {
-				return "", fmt.Errorf("deregister from %s: %w", ref.Name, err)
-			}
-		}
-		stillConnected = ref.Name
-	}
-	return stillConnected, nil
-}
-
-// registerWorker registers an instance that returns to service with the load balancers of its group.
-func (r *Remover) registerWorker(ctx context.Context, instance string, balancers topology.Bindings) error {
-	attached := r.cfg.Resources.Balancers.WithBindings(balancers)
-	for _, ref := range sortedRefs(balancers) {
-		if err := attached.Register(ctx, ref, instance); err != nil && !isDenied(err) {
-			return fmt.Errorf("register %s with %s: %w", instance, ref.Name, err)
-		}
-	}
-	return nil
-}
-
-func isDenied(err error) bool { return awsapi.Code(err) == "AccessDenied" }
-
-func sortedRefs(ids topology.Bindings) []topology.Ref {
-	return topology.SortRefs(slices.Collect(maps.Keys(ids)))
-}
-
-// workerBalancers returns all load balancers that are attached to a group, including those that Quorate did not attach. It
-// returns none if the group uses ELB health checks, because Auto Scaling would then terminate a deregistered instance in the
-// middle of its drain.
-func workerBalancers(live asgtypes.AutoScalingGroup) topology.Bindings {
-	ids := topology.Bindings{}
-	if strings.Contains(aws.ToString(live.HealthCheckType), "ELB") {
-		return ids
-	}
-
-	for _, arn := range live.TargetGroupARNs {
-		name := arn[strings.LastIndex(arn, ":")+1:]
-		ids[topology.Ref{Kind: topology.KindTargetGroup, Name: name}] = arn
-	}
-	for _, name := range live.LoadBalancerNames {
-		ids[topology.Ref{Kind: topology.KindClassicELB, Name: name}] = name
-	}
-	return ids
 }

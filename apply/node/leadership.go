@@ -67,7 +67,7 @@ func transferFailed(etcd string, attempt int, why string) condition.Condition {
 
 // transferLeadership moves leadership of every etcd cluster away from the node. An attempt is recorded before it is made, so
 // that it counts even if this process dies.
-func (r *replacement) transferLeadership(ctx context.Context) error {
+func (r *replacer) transferLeadership(ctx context.Context) error {
 	previous := r.Input.TransferAttempts(r.node).Count
 	attempts := actual.TransferAttempts{Count: previous + 1, Last: r.Now()}
 	record := func() error {

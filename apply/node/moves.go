@@ -15,7 +15,7 @@ import (
 
 // executeMove performs one action of a node's replacement, such as a snapshot, a drain or the termination, and records its effect
 // in r.facts.
-func (r *replacement) executeMove(ctx context.Context, verb Verb) error {
+func (r *replacer) executeMove(ctx context.Context, verb Verb) error {
 	switch verb {
 	case TakeBackup:
 		return r.takeBackups(ctx)
@@ -48,7 +48,7 @@ func (r *replacement) executeMove(ctx context.Context, verb Verb) error {
 }
 
 // markLeaving tags the instance, so that no process takes a node in another zone out of service.
-func (r *replacement) markLeaving(ctx context.Context) error {
+func (r *replacer) markLeaving(ctx context.Context) error {
 	if err := r.Gate.CheckPause.Allow(ctx, r.disruptionPhase()); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (r *replacement) markLeaving(ctx context.Context) error {
 }
 
 // release returns the node to service, and returns a wait that says why.
-func (r *replacement) release(ctx context.Context) error {
+func (r *replacer) release(ctx context.Context) error {
 	r.result.Acted = true
 	if err := r.returnToService(ctx, r.node); err != nil {
 		return err
@@ -79,7 +79,7 @@ func (r *replacement) release(ctx context.Context) error {
 }
 
 // updateGroup records the group's current launch template version for a rollback, and then writes the desired settings.
-func (r *replacement) updateGroup(ctx context.Context) error {
+func (r *replacer) updateGroup(ctx context.Context) error {
 	if err := r.Gate.CheckPause.Allow(ctx, r.disruptionPhase()); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (r *replacement) updateGroup(ctx context.Context) error {
 }
 
 // takeBackups starts a snapshot for each etcd cluster that has no recent or pending one, and prunes old snapshots.
-func (r *replacement) takeBackups(ctx context.Context) error {
+func (r *replacer) takeBackups(ctx context.Context) error {
 	for i := range r.facts.Backups {
 		backup := &r.facts.Backups[i]
 		if !canStart(*backup) {
@@ -112,7 +112,7 @@ func (r *replacement) takeBackups(ctx context.Context) error {
 }
 
 // deregisterInstance removes the instance from each load balancer that may send clients to it.
-func (r *replacement) deregisterInstance(ctx context.Context) error {
+func (r *replacer) deregisterInstance(ctx context.Context) error {
 	r.result.Acted = true
 	for i, ref := range actual.BalancersOf(r.node.Spec) {
 		if !r.facts.NeedsDeregistration(r.facts.Balancers[i]) {
@@ -127,7 +127,7 @@ func (r *replacement) deregisterInstance(ctx context.Context) error {
 }
 
 // registerDuringDrain lets the instance serve clients again, and returns what its drain waits for.
-func (r *replacement) registerDuringDrain(ctx context.Context) error {
+func (r *replacer) registerDuringDrain(ctx context.Context) error {
 	r.result.Acted = true
 	if err := r.register(ctx, r.node); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (r *replacement) registerDuringDrain(ctx context.Context) error {
 
 // drainNode evicts the pods that can be evicted now. If the cluster is paused and the drain of a rollout is blocked or overdue,
 // it returns the node to service.
-func (r *replacement) drainNode(ctx context.Context) error {
+func (r *replacer) drainNode(ctx context.Context) error {
 	if r.broken == nil {
 		// The error is ignored: the node is already out of service, and its drain must finish even if the record cannot be
 		// stored. After such an error no further node is started.
@@ -173,7 +173,7 @@ func (r *replacement) drainNode(ctx context.Context) error {
 
 // terminateInstance terminates the instance, or calls r.remove instead if the node's etcd members get new volumes. For a repair
 // it first records the termination on the group.
-func (r *replacement) terminateInstance(ctx context.Context) error {
+func (r *replacer) terminateInstance(ctx context.Context) error {
 	r.result.Acted = true
 	if err := r.Do(ctx, r.record.Actions...); err != nil {
 		return fmt.Errorf("record the repair: %w", err)

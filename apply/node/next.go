@@ -188,8 +188,10 @@ func (r Replacement) nextForStuckDrain() Move {
 // broken instance is terminated even if the transfer fails, because an election costs less than a node that is never repaired.
 func (r Replacement) nextToTerminate() Move {
 	if r.Transfer.Failure.IsSet() && r.mayCauseElection() {
-		r.TransferAttempted = true
-		r.HostsLeader = false
+		if !r.GateRechecked {
+			return Move{Verb: RecheckGate}
+		}
+		return Move{Verb: Terminate}
 	}
 
 	switch {

@@ -9,7 +9,7 @@
 //   - After each batch, every evicted workload has as many ready pods as before; see apply/rollout.
 //   - A drain that exceeds its time limit continues, and is reported to an operator.
 //   - Without access to Kubernetes, no running worker is removed unless the manifests allow that.
-//   - Every suspension, cordon, taint and deregistration is undone once it is no longer needed (release.go).
+//   - Every suspension, cordon, taint and deregistration is undone once it is no longer needed (release.go, suspension.go).
 //
 // A [ControlPlane] takes one control-plane node out, in the moves that [Replacement.Next] chooses, behind the quorum gate.
 // An operation that must skip the drain uses [Remover.WithoutDrain].
@@ -17,7 +17,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -76,8 +75,10 @@ type Remover struct {
 	aws    cloud
 	groups resource.Groups
 
-	// inUse has the IDs of the instances that must stay cordoned, and the names of the groups that must stay suspended.
-	inUse syncSet
+	// keepCordoned has the IDs of the instances that must stay cordoned.
+	keepCordoned syncSet
+	// keepSuspended has the names of the groups whose launches must stay suspended.
+	keepSuspended syncSet
 	// overdue has the names of the groups with an overdue drain.
 	overdue syncSet
 	// tainted has the IDs of the instances that this reconcile has tainted.
@@ -140,33 +141,4 @@ func (r *Remover) requireKubernetes(group topology.InstanceGroup) error {
 		return nil
 	}
 	return condition.WaitIdle(condition.Of(condition.DrainNeedsKubernetes, "group", group.Ref()))
-}
-
-// CheckImage returns a condition if the AMI in a version of the group's launch template no longer exists. A failed call returns
-// none, so that this extra check never keeps Quorate from replacing a failed instance.
-func CheckImage(
-	ctx context.Context,
-	reader actual.Reader,
-	ids topology.Bindings,
-	group topology.AutoScalingGroup,
-	version string,
-) condition.Condition {
-	ami, err := reader.ImageOf(ctx, ids[group.LaunchTemplate], version)
-	if err != nil {
-		return condition.Condition{}
-	}
-	if ami == "" || !reader.IsImageGone(ctx, ami) {
-		return condition.Condition{}
-	}
-	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).WithSubject(group.Ref())
-}
-
-// requireLaunchable returns a [*condition.WaitError] if the image that the group launches now has been deregistered. That may
-// have happened since the plan was made.
-func requireLaunchable(ctx context.Context, reader actual.Reader, ids topology.Bindings, group topology.AutoScalingGroup) error {
-	live, err := reader.Group(ctx, group.Name)
-	if err != nil {
-		return fmt.Errorf("check that a replacement can launch: %w", err)
-	}
-	return condition.WaitIdle(CheckImage(ctx, reader, ids, group, live.Version))
 }

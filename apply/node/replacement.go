@@ -18,9 +18,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A replacement replaces the node of one group. It gathers the facts from which [Replacement.Next] chooses the next move
+// A replacer replaces the node of one group. It gathers the facts from which [Replacement.Next] chooses the next move
 // (an action such as a snapshot, a drain or the termination), and executes that move.
-type replacement struct {
+type replacer struct {
 	ControlPlane
 	group topology.AutoScalingGroup
 	// broken is set if the instance is terminated because it is broken. It is nil in a rollout.
@@ -40,7 +40,7 @@ type replacement struct {
 }
 
 // run replaces the given instance. In a rollout it may be empty, and only the group's settings are updated.
-func (r *replacement) run(ctx context.Context, status health.ControlPlane, instance string, hold condition.Condition) error {
+func (r *replacer) run(ctx context.Context, status health.ControlPlane, instance string, hold condition.Condition) error {
 	r.facts.ID = instance
 	r.facts.Stalled = r.Input.Limits.Stalled
 	r.facts.Zone = status.Node(r.group.Ref()).Zone
@@ -65,7 +65,7 @@ func (r *replacement) run(ctx context.Context, status health.ControlPlane, insta
 
 // holdBack returns the node to service, unless it stays out for its repair. The result is always a wait for hold, which is joined
 // with the error if the node cannot return.
-func (r *replacement) holdBack(ctx context.Context, hold condition.Condition) error {
+func (r *replacer) holdBack(ctx context.Context, hold condition.Condition) error {
 	wait := condition.WaitIdle(hold)
 	if !r.facts.Leaving || slices.Contains(r.Broken, r.group.Ref()) {
 		return wait
@@ -81,7 +81,7 @@ func (r *replacement) holdBack(ctx context.Context, hold condition.Condition) er
 
 // runMoves executes moves until the replacement is done or has to wait. The process may die after any move. If the status is more
 // than a few seconds old, it is refreshed before a deregistration or a termination.
-func (r *replacement) runMoves(ctx context.Context) error {
+func (r *replacer) runMoves(ctx context.Context) error {
 	for {
 		move := r.facts.Next()
 		r.Log.Debug("decision",
@@ -110,7 +110,7 @@ func (r *replacement) runMoves(ctx context.Context) error {
 }
 
 // updateFacts updates r.facts from a status.
-func (r *replacement) updateFacts(status health.ControlPlane) {
+func (r *replacer) updateFacts(status health.ControlPlane) {
 	if r.remove == nil {
 		r.deriveFacts(status)
 		return
@@ -123,7 +123,7 @@ func (r *replacement) updateFacts(status health.ControlPlane) {
 }
 
 // deriveFacts sets the facts that every kind of replacement needs: the gate's verdict, and the health of the instance.
-func (r *replacement) deriveFacts(status health.ControlPlane) {
+func (r *replacer) deriveFacts(status health.ControlPlane) {
 	r.status = status
 	r.node = status.Node(r.group.Ref())
 
@@ -131,7 +131,7 @@ func (r *replacement) deriveFacts(status health.ControlPlane) {
 	r.result.Verdict = &verdict
 	r.facts.GateOpen = verdict.Answer == quorum.Proceed
 	r.facts.GateReason = verdict.Reason
-	if r.broken != nil && isNoLongerBroken(r.node, r.broken.Marks.Halt.IsSet()) && !r.broken.FailedValidation() {
+	if r.broken != nil && !isStillBroken(r.node, *r.broken) {
 		r.facts.GateOpen = false
 		r.facts.GateReason = condition.Of(condition.NoLongerBroken)
 	}
@@ -169,7 +169,7 @@ func (r *replacement) deriveFacts(status health.ControlPlane) {
 
 // isUnhealthy reports whether the node may be removed without waiting for the health of the rollout. An etcd member that does not
 // answer counts only if the manifests replace it. Otherwise one lost probe could get a working node terminated despite a halt.
-func (r *replacement) isUnhealthy() bool {
+func (r *replacer) isUnhealthy() bool {
 	if r.remove != nil {
 		return r.node.FirstSymptom().IsSet()
 	}
@@ -177,7 +177,7 @@ func (r *replacement) isUnhealthy() bool {
 }
 
 // admitWorkingNode returns what a node without a fault waits for although the gate is open, or zero.
-func (r *replacement) admitWorkingNode() condition.Condition {
+func (r *replacer) admitWorkingNode() condition.Condition {
 	switch {
 	case r.node.HostsUnreachableLeader() && !r.facts.LeaderCutOff:
 		// The other members follow it, so only Quorate's route fails. Each attempt to transfer leadership would be wasted.
@@ -193,7 +193,7 @@ func (r *replacement) admitWorkingNode() condition.Condition {
 
 // adjustFactsForRemoval adapts r.facts to a node whose etcd members get new volumes. An unhealthy node is removed as in a repair,
 // and one on which no member works needs no drain or leadership transfer.
-func (r *replacement) adjustFactsForRemoval() {
+func (r *replacer) adjustFactsForRemoval() {
 	works := func(member health.Member) bool { return member.Health == topology.MemberHealthy || member.IsLeader }
 	r.facts.Down = !slices.ContainsFunc(r.node.Members, works)
 	r.facts.Repair = r.facts.Unhealthy
@@ -207,18 +207,21 @@ func (r *replacement) adjustFactsForRemoval() {
 	}
 }
 
-// isNoLongerBroken reports whether the health checks no longer justify terminating the instance. After a halted rollout two
-// failing checks justify it. Otherwise there must also be no check that succeeds.
-func isNoLongerBroken(node health.Node, halted bool) bool {
-	if halted {
-		return !health.HasTwoFailedChecks(node.Checks)
+// isStillBroken reports whether terminating the instance is still justified. After a halted rollout, a failed validation or two
+// failing checks justify it. Otherwise two checks must fail, and none may succeed.
+func isStillBroken(node health.Node, group input.Group) bool {
+	switch {
+	case group.FailedValidation():
+		return true
+	case group.Marks.Halt.IsSet():
+		return health.HasTwoFailedChecks(node.Checks)
 	}
-	return !health.IsConfirmedBroken(node.Checks)
+	return health.IsConfirmedBroken(node.Checks)
 }
 
 // checkAgain observes the control plane again and updates the facts. It returns a [*condition.WaitError] if the group's instance
 // is no longer the one being replaced.
-func (r *replacement) checkAgain(ctx context.Context) error {
+func (r *replacer) checkAgain(ctx context.Context) error {
 	fresh, err := r.Gate.Observe(ctx)
 	if err != nil {
 		return fmt.Errorf("check quorum again: %w", err)
@@ -234,7 +237,7 @@ func (r *replacement) checkAgain(ctx context.Context) error {
 
 // waitError turns the reason for waiting into the error of the step, and adds timing and progress. It returns nil for the zero
 // reason, and a [*condition.FailureError] if waiting cannot help.
-func (r *replacement) waitError(reason condition.Condition) error {
+func (r *replacer) waitError(reason condition.Condition) error {
 	if !reason.IsSet() {
 		return nil
 	}
@@ -258,14 +261,14 @@ func (r *replacement) waitError(reason condition.Condition) error {
 }
 
 // isRefusedByGate reports whether reason is a refusal of the quorum gate, which time alone does not resolve.
-func (r *replacement) isRefusedByGate(reason condition.Condition) bool {
+func (r *replacer) isRefusedByGate(reason condition.Condition) bool {
 	verdict := r.result.Verdict
 	return verdict.Answer == quorum.Refuse && !r.facts.GateOpen && reason.IsSame(verdict.Reason)
 }
 
 // progressPrefix returns a prefix such as "control plane 1/3: ", which counts the nodes that are up to date and ready. It is
 // empty outside a rollout.
-func (r *replacement) progressPrefix() string {
+func (r *replacer) progressPrefix() string {
 	if r.broken != nil || r.remove != nil {
 		return ""
 	}
@@ -278,49 +281,4 @@ func (r *replacement) progressPrefix() string {
 		}
 	}
 	return fmt.Sprintf("control plane %d/%d: ", done, len(r.status.Nodes))
-}
-
-// disruptionPhase classifies the replacement's next action as starting, repairing or finishing a disruption. That determines
-// whether a pause blocks it.
-func (r *replacement) disruptionPhase() disruption.Phase {
-	switch {
-	case r.facts.Leaving:
-		return disruption.Finish
-	case r.broken != nil, r.Input.Paused.IsSet() && r.facts.Unhealthy: // the rollout takes the place of a repair here
-		return disruption.Repair
-	}
-	return disruption.Start
-}
-
-// permitMove issues the permit for one AWS call of the replacement's current action, from the status that the action was chosen
-// on.
-func (r *replacement) permitMove(ctx context.Context) (*disruption.Permit, error) {
-	return r.Gate.PermitRemoval(ctx, r.status, r.group.Ref(), r.disruptionPhase())
-}
-
-// permitWithFreshStatus issues a permit like permitMove, but observes again if the status is more than a few seconds old. It is
-// for actions that make many calls, such as updating the group's settings.
-func (r *replacement) permitWithFreshStatus(ctx context.Context) (*disruption.Permit, error) {
-	status := r.status
-	if status.IsStale() {
-		fresh, err := r.Gate.Observe(ctx)
-		if err != nil {
-			return nil, fmt.Errorf("check quorum again: %w", err)
-		}
-		status = fresh
-	}
-	if r.remove != nil {
-		r.status = status // observing a dead zone is slow, and more calls follow
-	}
-
-	if err := quorum.CheckScaledUp(status); err != nil {
-		return nil, err
-	}
-	return r.Gate.PermitRemoval(ctx, status, r.group.Ref(), r.disruptionPhase())
-}
-
-// confirmGate returns an error unless the quorum gate allows the node's removal. It is for a step that needs no permit.
-func (r *replacement) confirmGate(ctx context.Context) error {
-	_, err := r.permitWithFreshStatus(ctx)
-	return err
 }

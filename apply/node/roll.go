@@ -1,0 +1,131 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/pace"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// Roll advances the replacement of a worker group's old instances. If the plan also shrinks the group, it first removes the
+// surplus instances, which need no replacements. If only has IDs, no other instance begins to leave. acted is valid even
+// with an error.
+func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only []string) (acted bool, err error) {
+	isDue := func(id string) bool { return len(only) == 0 || slices.Contains(only, id) }
+	change := r.in.Plan.Change(group.Ref())
+	if slices.ContainsFunc(change.Surplus(), func(surplus diff.OldInstance) bool { return isDue(surplus.ID) }) {
+		return r.scaleDown(ctx, group)
+	}
+
+	var swaps swapPlan
+	if !r.in.Rolling[group.Ref()].Held {
+		swaps = r.planSwaps(group.Ref(), change.Rejects)
+	}
+
+	state, workers, err := r.advanceDrains(ctx, group, swaps.selectOutgoing(r.IsOld))
+	if err != nil {
+		return false, err
+	}
+
+	for i, instance := range state.Instances {
+		state.Instances[i].Waits = instance.Old && !isDue(instance.ID)
+	}
+
+	state.NeedsRoom = slices.ContainsFunc(workers, func(w worker) bool { return w.node.Stale })
+	state.RunsQuorate = r.runsQuorate(workers)
+
+	limits := r.in.Limits.Groups[group.Ref()]
+	state.CanarySpent = limits.CanarySpent
+	state.Untried = r.in.MarksOf(group.Ref()).RolledFrom.IsSet() && limits.TrialStart.IsZero()
+
+	work := removal{
+		Remover:  r,
+		group:    group,
+		workers:  workers,
+		decision: r.restrictIfPaused(pace.Next(state), workers),
+		phase:    disruption.Start,
+		spares:   swaps.spares,
+	}
+
+	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok && !r.in.Paused.IsSet() {
+		work.waits, err = r.renewWarmPool(ctx, scalingGroup)
+		if err != nil {
+			return false, err
+		}
+	}
+
+	work.decision.Wait = Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition {
+		return t.ExplainWait(group.Ref(), work.decision.Wait)
+	})
+	work.admit = func(w worker, verb pace.Verb) error {
+		return condition.WaitIdle(r.cfg.Recorder.mayReplace(group.Ref(), w.ID, verb == pace.Replace))
+	}
+	taint := sync.OnceValue(func() error { return r.taintOld(ctx, workers) })
+	work.beforeDrain = func(w worker) error { return work.prepareReplacement(ctx, w, taint) }
+
+	return work.run(ctx)
+}
+
+// prepareReplacement does what must precede the drain of a worker in a rollout.
+func (r *removal) prepareReplacement(ctx context.Context, w worker, taintOld func() error) error {
+	scalingGroup, hasTemplate := r.group.(topology.AutoScalingGroup)
+	if hasTemplate && !w.Detached {
+		if err := requireLaunchable(ctx, r.cfg.Reader, r.in.Bindings, scalingGroup); err != nil {
+			return err
+		}
+	}
+
+	hasNewNode := slices.ContainsFunc(r.workers, func(other worker) bool { return !other.Old && other.Ready })
+	if hasNewNode && r.in.Mode.AppliesPlan() {
+		if err := taintOld(); err != nil {
+			return fmt.Errorf("taint the old nodes: %w", err)
+		}
+	}
+
+	// A node that has just joined works, although it is not validated yet.
+	isWorking := w.Ready || w.node.Ready
+	if hasTemplate && !hasNewNode && isWorking {
+		if err := r.cfg.SpendCanary(ctx, r.group.Ref(), w.ID); err != nil {
+			return fmt.Errorf("record the first node to go: %w", err)
+		}
+	}
+
+	return r.cfg.Recorder.recordDrain(ctx, w.node)
+}
+
+// restrictIfPaused returns the decision unchanged unless the cluster is paused. During a pause, it keeps only the actions on
+// workers that are already draining or detached.
+func (r *Remover) restrictIfPaused(decision pace.Batch, workers []worker) pace.Batch {
+	if !r.in.Paused.IsSet() {
+		return decision
+	}
+
+	restricted := pace.Batch{Wait: decision.Wait}
+	for _, a := range decision.Actions {
+		if slices.ContainsFunc(workers, func(w worker) bool { return w.ID == a.Instance && (w.Draining || w.Detached) }) {
+			restricted.Actions = append(restricted.Actions, a)
+		}
+	}
+
+	if len(restricted.Actions) == 0 && len(decision.Actions) > 0 {
+		restricted.Wait = r.in.Paused
+	}
+	return restricted
+}
+
+// runsQuorate reports whether a pod of the service runs on one of the workers.
+func (r *Remover) runsQuorate(workers []worker) bool {
+	for _, pod := range r.in.Kubernetes.Pods {
+		if pod.RunsQuorate && slices.ContainsFunc(workers, func(w worker) bool { return w.hasNode && w.node.Name == pod.Node }) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,80 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/apply/pace"
+	"github.com/quorate/quorate/topology"
+)
+
+// taintsPerRun limits how many taints are set or removed at once, which keeps the step of a large group well within its
+// timeout.
+const taintsPerRun = 100
+
+// taintOld taints the nodes that are about to be replaced. The scheduler then prefers other nodes, so that a pod moves only
+// once.
+func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
+	todo := slices.DeleteFunc(slices.Clone(workers), func(w worker) bool {
+		isOldNode := w.Old && w.hasNode && !w.Leaving
+		return !isOldNode || w.node.Tainted
+	})
+
+	for _, w := range todo[:min(len(todo), taintsPerRun)] {
+		r.tainted.add(w.ID)
+		if err := r.cfg.Kubernetes.SetTaint(ctx, w.node, true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// TaintStale taints the workers that were launched before an etcd restore, because pods might never start on them.
+func (r *Remover) TaintStale(ctx context.Context) error {
+	return r.taintInAllGroups(ctx, r.isStale)
+}
+
+// taintInAllGroups taints the matching old nodes of every group, not only of the group that is being rolled. An evicted pod
+// should not land on any of them.
+func (r *Remover) taintInAllGroups(ctx context.Context, matches func(topology.Instance) bool) error {
+	nodes := r.in.Kubernetes.Nodes.ByInstance
+	var workers []worker
+	for _, instance := range r.in.Instances {
+		node, known := nodes[instance.ID]
+		node.Stale = r.isStale(instance)
+		if matches(instance) && (r.IsOld(instance) || r.in.Plan.IsHeld(instance)) {
+			workers = append(workers, worker{Instance: pace.Instance{ID: instance.ID, Old: true}, node: node, hasNode: known})
+		}
+	}
+	return r.taintOld(ctx, workers)
+}
+
+// shouldKeepTaint reports whether a tainted node still needs its taint. removedSoon means that the plan is about to remove the
+// node.
+func (r *Remover) shouldKeepTaint(instance topology.Instance, removedSoon bool) bool {
+	if r.tainted.has(instance.ID) || r.isStale(instance) { // a pod might never start on a node from before an etcd restore
+		return true
+	}
+	return removedSoon && !r.overdue.has(instance.Owner().Name)
+}
+
+// removeTaints untaints all nodes, except those from before an etcd restore.
+func (r *Remover) removeTaints(ctx context.Context) error {
+	if r.cfg.Kubernetes == nil {
+		return nil
+	}
+
+	nodes, err := r.cfg.Kubernetes.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+
+	var errs []error
+	for _, instance := range r.in.Instances {
+		if node := nodes[instance.ID]; node.Tainted && !r.isStale(instance) {
+			errs = append(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
+		}
+	}
+	return errors.Join(errs...)
+}
