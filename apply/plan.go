@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
@@ -21,20 +20,6 @@ type planRun struct {
 	// stopGroup runs a step that scales a group to zero. It is nil unless the cluster stops.
 	stopGroup  func(context.Context, diff.Change, *Outcome) error
 	etcdChange once
-}
-
-// once gives all steps the result of the first call.
-type once struct {
-	first sync.Once
-	err   error
-}
-
-func (o *once) Do(f func() error) error {
-	o.first.Do(func() {
-		defer condition.Recover(&o.err)
-		o.err = f()
-	})
-	return o.err
 }
 
 func (e *executor) newPlanRun(repaired repairResult) *planRun {

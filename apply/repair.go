@@ -17,85 +17,6 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// adviseControlPlane returns the next action for a group. A halt or a rollback takes precedence over a repair.
-func adviseControlPlane(g input.ControlPlaneGroup) action.Advice {
-	return firstAdvice(g.Group, rollout.NextForControlPlane(g), repair.NextForControlPlane(g))
-}
-
-func adviseWorkers(g input.WorkerGroup, paused bool) action.Advice {
-	return firstAdvice(g.Group, rollout.NextForWorkers(g), repair.NextForWorkers(g, paused))
-}
-
-// firstAdvice chooses between what the rollout and the repair advise for a group.
-func firstAdvice(g input.Group, ofRollout, ofRepair action.Advice) action.Advice {
-	switch {
-	case g.Err != nil:
-		return action.Advice{Verb: action.VerbWait, Reason: condition.Of(condition.GroupNotJudged, "group", g.Ref)}.For(g.Ref)
-	case g.Deleting:
-		return action.Advice{}
-	}
-
-	// A halt that only waits for its author does not keep a failed node from being repaired.
-	repairActs := !ofRepair.IsEmpty() && ofRepair.Verb != action.VerbWait
-	switch {
-	case ofRollout.IsEmpty():
-		return requireAcceptance(g, ofRepair)
-	case ofRollout.Verb != action.VerbWait || !repairActs:
-		return requireAcceptance(g, ofRollout)
-	case ofRepair.Verb == action.VerbClearMarks, ofRepair.Verb == action.VerbRecordUnhealthy:
-		ofRepair.Reason = ofRollout.Reason
-	}
-	return requireAcceptance(g, ofRepair)
-}
-
-// requireAcceptance holds back advice that removes a group's nodes, or clears the tags that a rollback needs, until Auto Scaling has
-// accepted the group's launch template. A refused template is reported even if there is no advice.
-func requireAcceptance(g input.Group, advice action.Advice) action.Advice {
-	needsTemplate := []action.Verb{action.VerbTerminate, action.VerbRollBackInstances, action.VerbClearMarks}
-	isUnaffected := !advice.IsEmpty() && !slices.Contains(needsTemplate, advice.Verb)
-	if !g.Unaccepted || isUnaffected {
-		return advice
-	}
-
-	why := condition.Of(condition.LeftToNext, "why", "Auto Scaling has not checked the launch template of "+g.Ref.Name+" yet")
-	switch {
-	case g.HasNewerTemplate && !g.Marks.Halt.IsSet():
-		return action.Advice{} // the plan is about to replace this template
-	case g.Refusal != "":
-		why = condition.Of(condition.TemplateRefused, "group", g.Ref, "version", g.Version, "why", g.Refusal)
-	case advice.IsEmpty():
-		return advice
-	}
-	return action.Advice{Verb: action.VerbWait, Reason: why}.For(g.Ref)
-}
-
-// A repairResult is what halts, rollbacks and repairs have done, and what that means for the plan.
-type repairResult struct {
-	repairs []Repair
-	// blocked is why no group may roll in this reconcile. halted means that only an author can end that.
-	blocked condition.Condition
-	halted  bool
-	// broken are the control-plane groups whose node is due to be terminated. isTerminating is set once the gate allows one.
-	broken        []topology.Ref
-	isTerminating bool
-}
-
-func (r *repairResult) add(g input.Group, done Repair) {
-	if done.Verb == action.VerbHalt || g.Marks.Halt.IsSet() {
-		r.blocked = condition.First(r.blocked, done.Reason)
-	}
-	r.halted = r.halted || g.Marks.Halt.IsSet()
-
-	if done.Err != nil || !isSilent(done.Advice) {
-		r.repairs = append(r.repairs, done)
-	}
-}
-
-// isSilent reports whether the advice is nothing to tell an operator about.
-func isSilent(advice action.Advice) bool {
-	return advice.IsEmpty() || (advice.Verb == action.VerbClearMarks && !advice.Reason.IsSet())
-}
-
 // prepareGroups must run before any other work on groups. It removes the tags of failed (halted) rollouts that a commit or a
 // confirmed retry has ended, and restores the boot files that match each group's launch template version. The boot files cannot
 // wait for the group's step, which may be far off: no instance of the group could boot until then.
@@ -185,21 +106,6 @@ func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (re
 
 func (e *executor) validationOf(group topology.Ref) input.Validation {
 	return node.Ask(e.recorder, func(t *rollout.Tracker) input.Validation { return t.Validation(group) })
-}
-
-// requireImage turns a repair or a rollback into a wait if the group could not launch the replacement.
-func (e *executor) requireImage(ctx context.Context, group input.Group, advice action.Advice) action.Advice {
-	versionToLaunch := map[action.Verb]string{
-		action.VerbTerminate:         group.Version,
-		action.VerbRollBackInstances: group.Version,
-		action.VerbRollBackGroup:     group.Marks.Halt.LastGoodVersion,
-	}
-	if version := versionToLaunch[advice.Verb]; version != "" {
-		if why := node.CheckImage(ctx, e.reader, e.in.Bindings, group.Want, version); why.IsSet() {
-			return advice.WaitFor(why)
-		}
-	}
-	return advice
 }
 
 // replaceBrokenNode also runs while the gate is closed: it then takes snapshots, or returns the node to service.

@@ -1,66 +1,15 @@
 package apply
 
 import (
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/etcd"
-	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
-
-// State is how a step ended in this reconcile.
-type State string
-
-const (
-	// Done means that the step is finished: AWS has the desired state.
-	Done State = "done"
-	// Waiting means that the step is not finished, and that a later reconcile continues it. It waits for a safety check, for AWS,
-	// or for an earlier step.
-	Waiting State = "waiting"
-	// Failed means that AWS rejected a call or did not answer. An operator may have to act.
-	Failed State = "failed"
-)
-
-// An Outcome is the result of one step in one reconcile.
-type Outcome struct {
-	Ref    topology.Ref
-	Effect diff.Effect
-	State  State
-	// Reason says why the step is not done.
-	Reason condition.Condition
-	// BlockedBy is the unfinished earlier step that kept this one from running, if any. The part of this step that removes no
-	// capacity may have run anyway.
-	BlockedBy topology.Ref
-
-	// Verdict is the answer of the quorum gate, the check before a control-plane node is taken out of service. It is nil if the
-	// step did not ask.
-	Verdict *quorum.Verdict
-	// Zone is set if the step takes control-plane instances in that zone out of service.
-	Zone string
-
-	// Acted reports that the step changed something in this reconcile.
-	Acted bool
-	Err   error
-	Began time.Time // zero if the step never began
-	Took  time.Duration
-	// Requests are the first few mutating AWS requests of the step. RequestCount counts all of them.
-	Requests     []Request
-	RequestCount int
-}
-
-// Refused reports whether the quorum gate refused the step outright, rather than telling it to wait.
-func (o Outcome) Refused() bool { return o.Verdict != nil && o.Verdict.Answer == quorum.Refuse }
-
-// A Request is one mutating request to AWS.
-type Request = awsapi.Request
 
 // A Report describes everything that one reconcile did.
 type Report struct {
@@ -222,68 +171,4 @@ func (r Report) firstReason(s State) condition.Condition {
 		}
 	}
 	return condition.Condition{}
-}
-
-// ReasonOf converts the error of a step or of a whole reconcile to a condition.
-func ReasonOf(err error) condition.Condition { return reasonAbout("", err) }
-
-// reasonAbout is [ReasonOf] for a message that is shown after the name of a resource.
-func reasonAbout(subject string, err error) condition.Condition {
-	if failure, ok := errors.AsType[*condition.FailureError](err); ok {
-		return failure.Reason
-	}
-	return awsapi.ReasonAbout(subject, err)
-}
-
-// A Repair is a problem of a group, and what this run did about it.
-type Repair struct {
-	action.Advice
-	// Version is the launch template version that the group had, if the repair follows advice about that group.
-	Version string
-	// Acted reports that something was changed.
-	Acted bool
-	// Err is set if the repair has failed for a reason that waiting does not resolve.
-	Err error
-}
-
-// withError returns the repair with err added to its reason. Only an error that is neither a wait nor a transient AWS error is
-// also stored in Err.
-func (done Repair) withError(err error) Repair {
-	if err == nil {
-		return done
-	}
-
-	wait, waits := errors.AsType[*condition.WaitError](err)
-	if !waits && !awsapi.IsTransient(err) {
-		done.Err = err
-	}
-
-	switch {
-	case waits && !done.Reason.IsSet():
-		done.Reason = wait.Reason
-	case waits && needsOperator(wait.Reason):
-		done.Reason = wait.Reason.WithSubject(done.Group).Prefix(done.Reason.String() + "; ")
-	case waits:
-		done.Reason = done.Reason.Suffix("; " + wait.Reason.String())
-	case !done.Reason.IsSet():
-		done.Reason = ReasonOf(err)
-	default:
-		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
-	}
-	return done
-}
-
-// needsOperator reports whether the condition says that a node removal cannot continue without an operator.
-func needsOperator(c condition.Condition) bool {
-	return c.Is(condition.DrainOverdue, condition.RemovalHalted, condition.DrainNeedsKubernetes)
-}
-
-// newWait returns a repair that only reports a condition.
-func newWait(reason condition.Condition) Repair {
-	return Repair{Advice: action.Advice{Verb: action.VerbWait, Reason: reason}}
-}
-
-// failedRelease returns the repair that reports a failure to return a node to service.
-func failedRelease(err error) Repair {
-	return newWait(condition.Of(condition.NodeNotGivenBack)).withError(err)
 }

@@ -2,8 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -125,42 +123,6 @@ func (r runner) runPart(ctx context.Context, out *Outcome, part func(context.Con
 		r.Changed()
 	}
 	return err
-}
-
-// setState sets the outcome's state and reason from the error of its step.
-func (o *Outcome) setState(err error) {
-	o.Err = err
-	wait, isWait := errors.AsType[*condition.WaitError](err)
-	switch {
-	case err == nil:
-		o.State = Done
-	case isWait:
-		o.State = Waiting
-		o.Reason = wait.Reason
-		deletionRefused := wait.Refused && o.Effect == diff.Delete
-		if wait.Idle || deletionRefused {
-			o.Acted = false
-		}
-	case awsapi.IsIAMPropagating(err):
-		o.State = Waiting
-		o.Reason = condition.Of(condition.NotShownYet, "what", "the new instance profile or role")
-	case awsapi.IsTransient(err):
-		o.State = Waiting
-		o.Reason = o.explain(err)
-	default:
-		o.State = Failed
-		o.Reason = o.explain(err)
-		o.Err = fmt.Errorf("%s %s: %w", o.Effect, o.Ref, err)
-	}
-}
-
-// explain converts the step's error to a condition. It does not repeat the step's resource, which [Report.MainCondition] puts in
-// front unless the step has a zone.
-func (o *Outcome) explain(err error) condition.Condition {
-	if o.Zone != "" {
-		return ReasonOf(err)
-	}
-	return reasonAbout(o.Ref.Name, err)
 }
 
 // callWithRecover calls part, and converts a panic to an error.

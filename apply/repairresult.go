@@ -1,0 +1,91 @@
+package apply
+
+import (
+	"errors"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// A Repair is a problem of a group, and what this run did about it.
+type Repair struct {
+	action.Advice
+	// Version is the launch template version that the group had, if the repair follows advice about that group.
+	Version string
+	// Acted reports that something was changed.
+	Acted bool
+	// Err is set if the repair has failed for a reason that waiting does not resolve.
+	Err error
+}
+
+// withError returns the repair with err added to its reason. Only an error that is neither a wait nor a transient AWS error is
+// also stored in Err.
+func (done Repair) withError(err error) Repair {
+	if err == nil {
+		return done
+	}
+
+	wait, waits := errors.AsType[*condition.WaitError](err)
+	if !waits && !awsapi.IsTransient(err) {
+		done.Err = err
+	}
+
+	switch {
+	case waits && !done.Reason.IsSet():
+		done.Reason = wait.Reason
+	case waits && needsOperator(wait.Reason):
+		done.Reason = wait.Reason.WithSubject(done.Group).Prefix(done.Reason.String() + "; ")
+	case waits:
+		done.Reason = done.Reason.Suffix("; " + wait.Reason.String())
+	case !done.Reason.IsSet():
+		done.Reason = ReasonOf(err)
+	default:
+		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
+	}
+	return done
+}
+
+// needsOperator reports whether the condition says that a node removal cannot continue without an operator.
+func needsOperator(c condition.Condition) bool {
+	return c.Is(condition.DrainOverdue, condition.RemovalHalted, condition.DrainNeedsKubernetes)
+}
+
+// newWait returns a repair that only reports a condition.
+func newWait(reason condition.Condition) Repair {
+	return Repair{Advice: action.Advice{Verb: action.VerbWait, Reason: reason}}
+}
+
+// failedRelease returns the repair that reports a failure to return a node to service.
+func failedRelease(err error) Repair {
+	return newWait(condition.Of(condition.NodeNotGivenBack)).withError(err)
+}
+
+// A repairResult is what halts, rollbacks and repairs have done, and what that means for the plan.
+type repairResult struct {
+	repairs []Repair
+	// blocked is why no group may roll in this reconcile. halted means that only an author can end that.
+	blocked condition.Condition
+	halted  bool
+	// broken are the control-plane groups whose node is due to be terminated. isTerminating is set once the gate allows one.
+	broken        []topology.Ref
+	isTerminating bool
+}
+
+func (r *repairResult) add(g input.Group, done Repair) {
+	if done.Verb == action.VerbHalt || g.Marks.Halt.IsSet() {
+		r.blocked = condition.First(r.blocked, done.Reason)
+	}
+	r.halted = r.halted || g.Marks.Halt.IsSet()
+
+	if done.Err != nil || !isSilent(done.Advice) {
+		r.repairs = append(r.repairs, done)
+	}
+}
+
+// isSilent reports whether the advice is nothing to tell an operator about.
+func isSilent(advice action.Advice) bool {
+	return advice.IsEmpty() || (advice.Verb == action.VerbClearMarks && !advice.Reason.IsSet())
+}
