@@ -6,55 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
-
-// A Status holds the state that decides the rollout order, by Auto Scaling group. A missing group has the zero state.
-type Status map[topology.Ref]Node
-
-// A Node is the state of a control-plane group's instance. For other groups, only Leaving and RolloutInProgress are used.
-type Node struct {
-	// Unhealthy describes what is wrong with the node. It is empty if the node is healthy.
-	Unhealthy string
-	// Leaving is true if the instance has already been taken out of service to be replaced.
-	Leaving bool
-	// RolloutInProgress is true from the start of a group's rollout until its new instances have proven healthy.
-	RolloutInProgress bool
-	// LedEtcdClusters lists the etcd clusters whose leader runs on the node, sorted.
-	LedEtcdClusters []string
-}
-
-// rolloutRank returns the node's position in a rollout, lowest first. An unhealthy node goes first, because replacing it costs
-// the least and may repair it. Replacements in progress are finished next. An etcd leader goes last, so that leadership moves
-// only once.
-func (n Node) rolloutRank() int {
-	switch {
-	case n.Unhealthy != "":
-		return 0
-	case n.Leaving:
-		return 1
-	case n.RolloutInProgress:
-		return 2
-	case len(n.LedEtcdClusters) == 0:
-		return 3
-	}
-	return 4
-}
-
-// rankReason explains the node's position in a rollout. It returns "" if only its zone decided.
-func (n Node) rankReason() string {
-	switch {
-	case n.Unhealthy != "":
-		return "it is unhealthy: " + n.Unhealthy
-	case n.Leaving, n.RolloutInProgress:
-		return "its replacement has begun"
-	case len(n.LedEtcdClusters) > 0:
-		return "it leads etcd " + strings.Join(n.LedEtcdClusters, " and ")
-	}
-	return ""
-}
 
 // rolesAfterControlPlane is the order in which the other roles are rolled. kops replaces bastions first. Quorate replaces them
 // last, because operators need them to reach instances that do not become ready.
@@ -114,8 +68,12 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 // from them.
 func rankAmong(rolls []diff.Change, change diff.Change, status Status) int {
 	rank := status[change.Ref].rolloutRank()
+	if !change.ReplacesKarpenterNodes() {
+		return rank
+	}
+
 	for _, other := range rolls {
-		if change.ReplacesKarpenterNodes() && other.IsNodePool() {
+		if other.IsNodePool() {
 			rank = min(rank, status[other.Ref].rolloutRank())
 		}
 	}
@@ -180,24 +138,4 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 		}
 	}
 	return chain
-}
-
-// StatusOf returns the facts that determine which control-plane node is replaced first.
-func StatusOf(controlPlane health.ControlPlane) Status {
-	hasSymptoms := slices.ContainsFunc(controlPlane.Nodes, func(node health.Node) bool { return node.FirstSymptom().IsSet() })
-
-	status := Status{}
-	for _, node := range controlPlane.Nodes {
-		state := Node{Leaving: !node.Leaving.IsZero(), LedEtcdClusters: node.LedEtcdClusters()}
-
-		// The first node must be one for which the gate can open. A symptom closes it for all others, and a node that is only not
-		// Ready closes it for the healthy ones.
-		if symptom := node.FirstSymptom(); symptom.IsSet() {
-			state.Unhealthy = symptom.String()
-		} else if node.IsNotReadyInKubernetes() && !hasSymptoms {
-			state.Unhealthy = node.KubeProblem.String()
-		}
-		status[node.Group] = state
-	}
-	return status
 }
