@@ -4,58 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
-
-// An Instance is one instance of a group, or one that was detached from it.
-type Instance struct {
-	ID, Zone string
-	Launched time.Time
-	// Old is true if the instance has to be replaced.
-	Old bool
-	// Waits is true for an old instance that stays in service for now, because others are replaced ahead of their turn.
-	Waits bool
-	// Ready is true if the instance is InService in AWS and, if Kubernetes is checked, its node is Ready.
-	Ready bool
-	// Detached is true if the instance has left the group as surge capacity. It runs pods until it is replaced.
-	Detached bool
-	// Draining is true while the node's pods are being evicted.
-	Draining bool
-	// Blocked is true if some of the node's pods cannot be evicted. It stays true while its drain is postponed.
-	Blocked bool
-	// HasFailingPod is true if a pod fails on a surplus node. It goes first, because that pod may use up a disruption budget.
-	HasFailingPod bool
-	// Leaving is true once the instance has been told to terminate.
-	Leaving bool
-}
-
-// isAvailable reports whether the instance can run pods: it is ready, and neither draining nor terminating.
-func (inst Instance) isAvailable() bool { return inst.Ready && !inst.Draining && !inst.Leaving }
-
-// A Group is the current state of a worker group.
-type Group struct {
-	// Desired is the group's current desired capacity, which AWS and autoscalers control. It is only read here.
-	Desired   int
-	Instances []Instance
-	Settings  topology.RollingUpdate
-
-	// CanarySpent is true if the group has given up a working instance, and no new one has been ready since.
-	CanarySpent bool
-	// Untried is true if the group has a new launch template, and has not launched an instance from it yet.
-	Untried bool
-	// NeedsRoom is true if the old instances take no pods, as after a restore of etcd. The first drain might then never end, so
-	// the canary is launched before it, even if that exceeds maxSurge by one.
-	NeedsRoom bool
-	// RunsQuorate is true if the service has a pod in the group. The group then surges by one even if maxSurge is zero: an evicted
-	// service cannot terminate the instance whose replacement it needs to run again.
-	RunsQuorate bool
-	// CannotSurge is true if no instance can be detached, as in a node pool of Karpenter. It overrides maxSurge, NeedsRoom and
-	// RunsQuorate.
-	CannotSurge bool
-}
 
 // A Verb is an operation on an instance.
 type Verb string
@@ -110,52 +62,6 @@ func Next(group Group) Batch {
 		batch.Wait = state.waitReason()
 	}
 	return batch
-}
-
-// startCanary starts with a single instance, whose replacement shows whether the new launch template works. It prefers to
-// replace an instance that is not ready anyway. Failing that, it detaches one if maxSurge allows, and otherwise replaces a ready
-// one.
-func (s groupState) startCanary() []Action {
-	if notReady := s.startReplacements(0, 1); len(notReady) > 0 {
-		return notReady
-	}
-
-	// If the canary vanishes, the zones must still be balanced. Otherwise Auto Scaling rebalances them: it launches the unproven
-	// template again, and terminates a working instance for it.
-	s.old = s.listCanaryCandidates()
-
-	// An autoscaler that scales in can remove a good canary. Detaching gets another one at no loss, and only brings the group back
-	// to the number of instances that it had. An attempt that was canceled before its launch does not count.
-	mayTryAgain := s.CanarySpent && (s.detached == 0 || s.Untried)
-	makesRoom := s.NeedsRoom && s.detached == s.maxSurge
-	if s.maxSurge > s.detached || mayTryAgain || makesRoom {
-		return s.detachForSurge(1, nil)
-	}
-	if s.CanarySpent {
-		return nil
-	}
-	return s.startReplacements(s.freeSlots(), 1)
-}
-
-// listCanaryCandidates returns the unblocked old instances in the zones with the most attached instances. If there are none, it
-// returns all old instances.
-func (s groupState) listCanaryCandidates() []Instance {
-	perZone := map[string]int{}
-	most := 0
-	for _, inst := range s.old {
-		if !inst.Detached {
-			perZone[inst.Zone]++
-			most = max(most, perZone[inst.Zone])
-		}
-	}
-
-	candidates := slices.DeleteFunc(slices.Clone(s.old), func(inst Instance) bool {
-		return inst.Detached || inst.Blocked || perZone[inst.Zone] < most
-	})
-	if len(candidates) == 0 {
-		return s.old
-	}
-	return candidates
 }
 
 // groupState is a group together with the limits and counts that decisions are based on.
@@ -245,6 +151,63 @@ func boolToInt(b bool) int {
 		return 1
 	}
 	return 0
+}
+
+// startCanary starts with a single instance, whose replacement shows whether the new launch template works. It prefers to
+// replace an instance that is not ready anyway. Failing that, it detaches one if maxSurge allows, and otherwise replaces a ready
+// one.
+func (s groupState) startCanary() []Action {
+	if notReady := s.startReplacements(0, 1); len(notReady) > 0 {
+		return notReady
+	}
+
+	// If the canary vanishes, the zones must still be balanced. Otherwise Auto Scaling rebalances them: it launches the unproven
+	// template again, and terminates a working instance for it.
+	balanced := s
+	balanced.old = s.listCanaryCandidates()
+
+	if s.mayDetachForCanary() {
+		return balanced.detachForSurge(1, nil)
+	}
+	if s.CanarySpent {
+		return nil
+	}
+	return balanced.startReplacements(s.freeSlots(), 1)
+}
+
+// mayDetachForCanary reports whether the group may get its canary by detaching an instance, which takes none out of service.
+func (s groupState) mayDetachForCanary() bool {
+	if s.detached < s.maxSurge {
+		return true
+	}
+	if s.NeedsRoom && s.detached == s.maxSurge {
+		return true
+	}
+
+	// An autoscaler that scales in can remove a good canary. Detaching gets another one at no loss, and only brings the group back
+	// to the number of instances that it had. An attempt that was canceled before its launch does not count.
+	return s.CanarySpent && (s.detached == 0 || s.Untried)
+}
+
+// listCanaryCandidates returns the unblocked old instances in the zones with the most attached instances. If there are none, it
+// returns all old instances.
+func (s groupState) listCanaryCandidates() []Instance {
+	perZone := map[string]int{}
+	most := 0
+	for _, inst := range s.old {
+		if !inst.Detached {
+			perZone[inst.Zone]++
+			most = max(most, perZone[inst.Zone])
+		}
+	}
+
+	candidates := slices.DeleteFunc(slices.Clone(s.old), func(inst Instance) bool {
+		return inst.Detached || inst.Blocked || perZone[inst.Zone] < most
+	})
+	if len(candidates) == 0 {
+		return s.old
+	}
+	return candidates
 }
 
 // isCanaryInFlight reports whether a replacement has already started: an instance is terminating, draining or new, or the group
