@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/topology"
@@ -14,10 +15,14 @@ type permit struct {
 	// targetKind is set if the actions are authorized on a referenced resource of that kind, such as the security group of a
 	// rule.
 	targetKind topology.Kind
-	// The actions are space-separated lists. update is keyed by the prefix of the changed field's path; "" matches any field.
-	create, remove string
-	update         map[string]string
+	// create and remove are the actions that create and delete a resource.
+	create, remove []string
+	// update has the actions that change a field, by the prefix of the field's path.
+	update map[string][]string
 }
+
+// anyField is the key of permit.update that matches every field.
+const anyField = ""
 
 // arnSuffixFunc adapts a function for one resource type to the type of permit.arnSuffix.
 func arnSuffixFunc[T topology.Resource](name func(T) string) func(topology.Resource) string {
@@ -37,9 +42,9 @@ func groupChildPermit(put, remove string) permit {
 	return permit{
 		arnSuffix:  groupARNSuffix,
 		targetKind: topology.KindAutoScalingGroup,
-		create:     put,
-		remove:     remove,
-		update:     map[string]string{"": put},
+		create:     []string{put},
+		remove:     []string{remove},
+		update:     map[string][]string{anyField: {put}},
 	}
 }
 
@@ -65,203 +70,221 @@ var serviceRoles = map[topology.Kind]string{
 var permits = map[topology.Kind]permit{
 	topology.KindDHCPOptions: {
 		arnSuffix: ec2ARNSuffix("dhcp-options"),
-		create:    "ec2:CreateDhcpOptions",
-		remove:    "ec2:DeleteDhcpOptions",
+		create:    []string{"ec2:CreateDhcpOptions"},
+		remove:    []string{"ec2:DeleteDhcpOptions"},
 	},
 	topology.KindVPC: {
 		arnSuffix: ec2ARNSuffix("vpc"),
-		create:    "ec2:CreateVpc ec2:AssociateDhcpOptions ec2:ModifyVpcAttribute",
-		remove:    "ec2:DeleteVpc",
-		update:    map[string]string{"dhcpOptions": "ec2:AssociateDhcpOptions", "dns": "ec2:ModifyVpcAttribute"},
+		create:    []string{"ec2:CreateVpc", "ec2:AssociateDhcpOptions", "ec2:ModifyVpcAttribute"},
+		remove:    []string{"ec2:DeleteVpc"},
+		update: map[string][]string{
+			"dhcpOptions": {"ec2:AssociateDhcpOptions"},
+			"dns":         {"ec2:ModifyVpcAttribute"},
+		},
 	},
 	topology.KindInternetGateway: {
 		arnSuffix: ec2ARNSuffix("internet-gateway"),
-		create:    "ec2:CreateInternetGateway ec2:AttachInternetGateway",
-		remove:    "ec2:DetachInternetGateway ec2:DeleteInternetGateway",
-		update:    map[string]string{"vpc": "ec2:AttachInternetGateway"},
+		create:    []string{"ec2:CreateInternetGateway", "ec2:AttachInternetGateway"},
+		remove:    []string{"ec2:DetachInternetGateway", "ec2:DeleteInternetGateway"},
+		update:    map[string][]string{"vpc": {"ec2:AttachInternetGateway"}},
 	},
 	topology.KindEgressOnlyGateway: {
 		arnSuffix: ec2ARNSuffix("egress-only-internet-gateway"),
-		create:    "ec2:CreateEgressOnlyInternetGateway",
-		remove:    "ec2:DeleteEgressOnlyInternetGateway",
+		create:    []string{"ec2:CreateEgressOnlyInternetGateway"},
+		remove:    []string{"ec2:DeleteEgressOnlyInternetGateway"},
 	},
 	topology.KindVPCCIDR: {
 		arnSuffix:  ec2ARNSuffix("vpc"),
 		targetKind: topology.KindVPC,
-		create:     "ec2:AssociateVpcCidrBlock",
-		remove:     "ec2:DisassociateVpcCidrBlock",
+		create:     []string{"ec2:AssociateVpcCidrBlock"},
+		remove:     []string{"ec2:DisassociateVpcCidrBlock"},
 	},
 	topology.KindSubnet: {
 		arnSuffix: ec2ARNSuffix("subnet"),
-		create:    "ec2:CreateSubnet ec2:ModifySubnetAttribute",
-		remove:    "ec2:DeleteSubnet",
+		create:    []string{"ec2:CreateSubnet", "ec2:ModifySubnetAttribute"},
+		remove:    []string{"ec2:DeleteSubnet"},
 	},
 	topology.KindElasticIP: {
 		arnSuffix: ec2ARNSuffix("elastic-ip"),
-		create:    "ec2:AllocateAddress",
-		remove:    "ec2:ReleaseAddress",
+		create:    []string{"ec2:AllocateAddress"},
+		remove:    []string{"ec2:ReleaseAddress"},
 	},
 	topology.KindNATGateway: {
 		arnSuffix: ec2ARNSuffix("natgateway"),
-		create:    "ec2:CreateNatGateway",
-		remove:    "ec2:DeleteNatGateway",
+		create:    []string{"ec2:CreateNatGateway"},
+		remove:    []string{"ec2:DeleteNatGateway"},
 	},
 	topology.KindRouteTable: {
 		arnSuffix: ec2ARNSuffix("route-table"),
-		create:    "ec2:CreateRouteTable ec2:CreateRoute ec2:AssociateRouteTable",
-		remove:    "ec2:DeleteRouteTable",
-		update:    map[string]string{"routes": "ec2:CreateRoute ec2:ReplaceRoute", "subnets": "ec2:AssociateRouteTable"},
+		create:    []string{"ec2:CreateRouteTable", "ec2:CreateRoute", "ec2:AssociateRouteTable"},
+		remove:    []string{"ec2:DeleteRouteTable"},
+		update: map[string][]string{
+			"routes":  {"ec2:CreateRoute", "ec2:ReplaceRoute"},
+			"subnets": {"ec2:AssociateRouteTable"},
+		},
 	},
 	topology.KindSecurityGroup: {
 		arnSuffix: ec2ARNSuffix("security-group"),
-		create:    "ec2:CreateSecurityGroup",
-		remove:    "ec2:DeleteSecurityGroup",
+		create:    []string{"ec2:CreateSecurityGroup"},
+		remove:    []string{"ec2:DeleteSecurityGroup"},
 	},
 	topology.KindSecurityGroupRule: {
 		arnSuffix:  ec2ARNSuffix("security-group"),
 		targetKind: topology.KindSecurityGroup,
-		create:     "ec2:AuthorizeSecurityGroupIngress",
-		remove:     "ec2:RevokeSecurityGroupIngress",
+		create:     []string{"ec2:AuthorizeSecurityGroupIngress"},
+		remove:     []string{"ec2:RevokeSecurityGroupIngress"},
 	},
 	topology.KindKeyPair: {
 		arnSuffix: ec2ARNSuffix("key-pair"),
-		create:    "ec2:ImportKeyPair",
-		remove:    "ec2:DeleteKeyPair",
+		create:    []string{"ec2:ImportKeyPair"},
+		remove:    []string{"ec2:DeleteKeyPair"},
 	},
 	topology.KindVolume: {
 		arnSuffix: ec2ARNSuffix("volume"),
-		create:    "ec2:CreateVolume",
-		update: map[string]string{
-			"type":       "ec2:ModifyVolume",
-			"sizeGiB":    "ec2:ModifyVolume",
-			"iops":       "ec2:ModifyVolume",
-			"throughput": "ec2:ModifyVolume",
+		create:    []string{"ec2:CreateVolume"},
+		update: map[string][]string{
+			"type":       {"ec2:ModifyVolume"},
+			"sizeGiB":    {"ec2:ModifyVolume"},
+			"iops":       {"ec2:ModifyVolume"},
+			"throughput": {"ec2:ModifyVolume"},
 		},
 	},
 	topology.KindLaunchTemplate: {
 		arnSuffix: ec2ARNSuffix("launch-template"),
-		create:    "ec2:CreateLaunchTemplate",
-		remove:    "ec2:DeleteLaunchTemplate",
-		update:    map[string]string{"": "ec2:CreateLaunchTemplateVersion ec2:ModifyLaunchTemplate"},
+		create:    []string{"ec2:CreateLaunchTemplate"},
+		remove:    []string{"ec2:DeleteLaunchTemplate"},
+		update:    map[string][]string{anyField: {"ec2:CreateLaunchTemplateVersion", "ec2:ModifyLaunchTemplate"}},
 	},
 	topology.KindIAMRole: {
 		arnSuffix: arnSuffixFunc(func(r topology.IAMRole) string { return "iam:role/" + r.Name }),
-		create:    "iam:CreateRole iam:TagRole iam:PutRolePolicy",
-		remove:    "iam:DeleteRolePolicy iam:DeleteRole",
-		update: map[string]string{
-			"inlinePolicies":  "iam:PutRolePolicy",
-			"managedPolicies": "iam:AttachRolePolicy",
-			"trustPolicy":     "iam:UpdateAssumeRolePolicy",
+		create:    []string{"iam:CreateRole", "iam:TagRole", "iam:PutRolePolicy"},
+		remove:    []string{"iam:DeleteRolePolicy", "iam:DeleteRole"},
+		update: map[string][]string{
+			"inlinePolicies":  {"iam:PutRolePolicy"},
+			"managedPolicies": {"iam:AttachRolePolicy"},
+			"trustPolicy":     {"iam:UpdateAssumeRolePolicy"},
 		},
 	},
 	topology.KindInstanceProfile: {
 		arnSuffix: arnSuffixFunc(func(r topology.InstanceProfile) string { return "iam:instance-profile/" + r.Name }),
-		create:    "iam:CreateInstanceProfile iam:TagInstanceProfile iam:AddRoleToInstanceProfile",
-		remove:    "iam:RemoveRoleFromInstanceProfile iam:DeleteInstanceProfile",
+		create:    []string{"iam:CreateInstanceProfile", "iam:TagInstanceProfile", "iam:AddRoleToInstanceProfile"},
+		remove:    []string{"iam:RemoveRoleFromInstanceProfile", "iam:DeleteInstanceProfile"},
 	},
 	topology.KindOIDCProvider: {
 		arnSuffix: arnSuffixFunc(func(r topology.OIDCProvider) string {
 			return "iam:oidc-provider/" + strings.TrimPrefix(r.Issuer, "https://")
 		}),
-		create: "iam:CreateOpenIDConnectProvider iam:TagOpenIDConnectProvider",
-		remove: "iam:DeleteOpenIDConnectProvider",
+		create: []string{"iam:CreateOpenIDConnectProvider", "iam:TagOpenIDConnectProvider"},
+		remove: []string{"iam:DeleteOpenIDConnectProvider"},
 	},
 	topology.KindQueue: {
 		arnSuffix: arnSuffixFunc(func(r topology.Queue) string { return "sqs:" + r.Name }),
-		create:    "sqs:CreateQueue sqs:TagQueue",
-		remove:    "sqs:DeleteQueue",
+		create:    []string{"sqs:CreateQueue", "sqs:TagQueue"},
+		remove:    []string{"sqs:DeleteQueue"},
 	},
 	topology.KindEventRule: {
 		arnSuffix: arnSuffixFunc(func(r topology.EventRule) string { return "events:rule/" + r.Name }),
-		create:    "events:PutRule events:TagResource events:PutTargets",
-		remove:    "events:RemoveTargets events:DeleteRule",
+		create:    []string{"events:PutRule", "events:TagResource", "events:PutTargets"},
+		remove:    []string{"events:RemoveTargets", "events:DeleteRule"},
 	},
 	topology.KindTargetGroup: {
 		arnSuffix: arnSuffixFunc(func(r topology.TargetGroup) string {
 			return "elasticloadbalancing:targetgroup/" + r.Name + "/" + placeholderID
 		}),
-		create: "elasticloadbalancing:CreateTargetGroup elasticloadbalancing:AddTags elasticloadbalancing:ModifyTargetGroupAttributes",
-		remove: "elasticloadbalancing:DeleteTargetGroup",
+		create: []string{
+			"elasticloadbalancing:CreateTargetGroup",
+			"elasticloadbalancing:AddTags",
+			"elasticloadbalancing:ModifyTargetGroupAttributes",
+		},
+		remove: []string{"elasticloadbalancing:DeleteTargetGroup"},
 	},
 	topology.KindLoadBalancer: {
 		arnSuffix: arnSuffixFunc(func(r topology.LoadBalancer) string {
 			return "elasticloadbalancing:loadbalancer/net/" + r.AWSName + "/" + placeholderID
 		}),
-		create: "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:ModifyLoadBalancerAttributes",
-		remove: "elasticloadbalancing:DeleteLoadBalancer",
+		create: []string{"elasticloadbalancing:CreateLoadBalancer", "elasticloadbalancing:ModifyLoadBalancerAttributes"},
+		remove: []string{"elasticloadbalancing:DeleteLoadBalancer"},
 	},
 	topology.KindListener: { // CreateListener is authorized on the load balancer; see addIndirectActions
 		arnSuffix: arnSuffixFunc(func(r topology.LoadBalancer) string {
 			return "elasticloadbalancing:listener/net/" + r.AWSName + "/" + placeholderID + "/" + placeholderID
 		}),
 		targetKind: topology.KindLoadBalancer,
-		remove:     "elasticloadbalancing:DeleteListener",
-		update:     map[string]string{"": "elasticloadbalancing:ModifyListener"},
+		remove:     []string{"elasticloadbalancing:DeleteListener"},
+		update:     map[string][]string{anyField: {"elasticloadbalancing:ModifyListener"}},
 	},
 	topology.KindClassicELB: {
 		arnSuffix: arnSuffixFunc(func(r topology.ClassicELB) string { return "elasticloadbalancing:loadbalancer/" + r.AWSName }),
-		remove:    "elasticloadbalancing:DeleteLoadBalancer",
-		create: "elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:ConfigureHealthCheck " +
+		remove:    []string{"elasticloadbalancing:DeleteLoadBalancer"},
+		create: []string{
+			"elasticloadbalancing:CreateLoadBalancer",
+			"elasticloadbalancing:ConfigureHealthCheck",
 			"elasticloadbalancing:ModifyLoadBalancerAttributes",
+		},
 	},
 	topology.KindDNSRecord: {
 		arnSuffix: hostedZoneARNSuffix,
-		create:    changeRecords,
-		remove:    changeRecords,
-		update:    map[string]string{"": changeRecords},
+		create:    []string{changeRecords},
+		remove:    []string{changeRecords},
+		update:    map[string][]string{anyField: {changeRecords}},
 	},
 	topology.KindZoneAssociation: {
 		arnSuffix: hostedZoneARNSuffix,
-		create:    "route53:AssociateVPCWithHostedZone",
-		remove:    "route53:DisassociateVPCFromHostedZone",
+		create:    []string{"route53:AssociateVPCWithHostedZone"},
+		remove:    []string{"route53:DisassociateVPCFromHostedZone"},
 	},
 	topology.KindLifecycleHook: groupChildPermit("autoscaling:PutLifecycleHook", "autoscaling:DeleteLifecycleHook"),
 	topology.KindScalingPolicy: groupChildPermit("autoscaling:PutScalingPolicy", "autoscaling:DeletePolicy"),
 	topology.KindAlarm: {
 		arnSuffix: arnSuffixFunc(func(r topology.Alarm) string { return "cloudwatch:alarm:" + r.Name }),
-		create:    "cloudwatch:PutMetricAlarm cloudwatch:TagResource",
-		remove:    "cloudwatch:DeleteAlarms",
+		create:    []string{"cloudwatch:PutMetricAlarm", "cloudwatch:TagResource"},
+		remove:    []string{"cloudwatch:DeleteAlarms"},
 	},
 	topology.KindAutoScalingGroup: {
 		arnSuffix: groupARNSuffix,
-		create:    "autoscaling:CreateAutoScalingGroup autoscaling:EnableMetricsCollection",
-		remove:    "autoscaling:DeleteAutoScalingGroup",
-		update: map[string]string{
-			"":                   "autoscaling:UpdateAutoScalingGroup",
-			"instances":          "autoscaling:TerminateInstanceInAutoScalingGroup",
-			"surplus":            "autoscaling:TerminateInstanceInAutoScalingGroup",
-			"template":           "autoscaling:CreateOrUpdateTags autoscaling:DeleteTags",
-			"suspendedProcesses": "autoscaling:SuspendProcesses autoscaling:ResumeProcesses",
+		create:    []string{"autoscaling:CreateAutoScalingGroup", "autoscaling:EnableMetricsCollection"},
+		remove:    []string{"autoscaling:DeleteAutoScalingGroup"},
+		update: map[string][]string{
+			anyField:             {"autoscaling:UpdateAutoScalingGroup"},
+			"instances":          {"autoscaling:TerminateInstanceInAutoScalingGroup"},
+			"surplus":            {"autoscaling:TerminateInstanceInAutoScalingGroup"},
+			"template":           {"autoscaling:CreateOrUpdateTags", "autoscaling:DeleteTags"},
+			"suspendedProcesses": {"autoscaling:SuspendProcesses", "autoscaling:ResumeProcesses"},
 		},
 	},
 }
 
 // requiredActions returns the IAM actions that a change to a resource of the permit's kind requires.
 func (p permit) requiredActions(change Change) []string {
+	create, remove := p.create, p.remove
 	if rule, ok := change.wantOrHave().(topology.SecurityGroupRule); ok && rule.Direction == topology.Egress {
-		p.create = "ec2:AuthorizeSecurityGroupEgress"
-		p.remove = "ec2:RevokeSecurityGroupEgress"
+		create = []string{"ec2:AuthorizeSecurityGroupEgress"}
+		remove = []string{"ec2:RevokeSecurityGroupEgress"}
 	}
 
 	var list []string
-	hasEC2Tags := strings.HasPrefix(p.create, "ec2:") && p.targetKind == ""
-	if hasEC2Tags && change.touches("tags[") {
+	if p.isForEC2Resource() && change.touches("tags[") {
 		list = append(list, "ec2:CreateTags")
 	}
 
 	switch {
 	case change.isCreate() && topology.OwnershipOf(change.Want) == topology.Owned:
-		return append(list, strings.Fields(p.create)...)
+		return append(list, create...)
 	case change.isDelete():
-		return strings.Fields(p.remove)
+		return slices.Clone(remove)
 	case change.isCreate():
 		return nil
 	}
 
 	for field, actions := range p.update {
 		if change.touches(field) {
-			list = append(list, strings.Fields(actions)...)
+			list = append(list, actions...)
 		}
 	}
 	return list
+}
+
+// isForEC2Resource reports whether the actions are those of EC2, and are authorized on the changed resource itself.
+func (p permit) isForEC2Resource() bool {
+	return p.targetKind == "" && len(p.create) > 0 && strings.HasPrefix(p.create[0], "ec2:")
 }

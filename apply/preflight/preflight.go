@@ -144,3 +144,22 @@ type typedChange[T topology.Resource] struct {
 	Change
 	want, have T
 }
+
+// findReferenced returns the first resource of the given kind among start and the resources that it refers to, directly or
+// indirectly. It returns nil if there is none.
+func (in Input) findReferenced(start topology.Resource, kind topology.Kind) topology.Resource {
+	if start == nil || start.Ref().Kind == kind {
+		return start
+	}
+
+	for _, ref := range topology.Dependencies(start) {
+		next, wanted := in.Want.Get(ref)
+		if !wanted {
+			next, _ = in.Have.Topology.Get(ref)
+		}
+		if found := in.findReferenced(next, kind); found != nil {
+			return found
+		}
+	}
+	return nil
+}

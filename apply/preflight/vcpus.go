@@ -17,17 +17,20 @@ import (
 )
 
 // An instanceClass is a set of instance families that share a vCPU quota (Amazon EC2 User Guide, "Amazon EC2 instance type
-// quotas"). onDemand and spot are the codes of its two quotas.
-type instanceClass struct{ families, onDemand, spot string }
+// quotas"). It has one quota for on-demand instances, and one for spot instances.
+type instanceClass struct {
+	families               string // separated by spaces, as messages show them
+	onDemandCode, spotCode string
+}
 
 // instanceClasses identifies each family by the letters before the generation number, such as "m" for m5.large.
 var instanceClasses = []instanceClass{
-	{families: "a c d h i im is m r t z", onDemand: "L-1216C47A", spot: "L-34B43A08"},
-	{families: "f", onDemand: "L-74FC7D96", spot: "L-88CF9481"},
-	{families: "g gr vt", onDemand: "L-DB2E81BA", spot: "L-3819A6DF"},
-	{families: "inf", onDemand: "L-1945791B", spot: "L-B5D1601B"},
-	{families: "p", onDemand: "L-417A185B", spot: "L-7212CCBC"},
-	{families: "x", onDemand: "L-7295265B", spot: "L-E3A00192"},
+	{families: "a c d h i im is m r t z", onDemandCode: "L-1216C47A", spotCode: "L-34B43A08"},
+	{families: "f", onDemandCode: "L-74FC7D96", spotCode: "L-88CF9481"},
+	{families: "g gr vt", onDemandCode: "L-DB2E81BA", spotCode: "L-3819A6DF"},
+	{families: "inf", onDemandCode: "L-1945791B", spotCode: "L-B5D1601B"},
+	{families: "p", onDemandCode: "L-417A185B", spotCode: "L-7212CCBC"},
+	{families: "x", onDemandCode: "L-7295265B", spotCode: "L-E3A00192"},
 }
 
 // A vcpuPool is the instances that count against one vCPU quota: either the on-demand or the spot instances of a class.
@@ -38,9 +41,9 @@ type vcpuPool struct {
 
 func (pool vcpuPool) quota() quota {
 	if pool.isSpot {
-		return quota{service: "ec2", code: pool.spot, what: "vCPUs of spot instances of the families " + pool.families}
+		return quota{service: "ec2", code: pool.spotCode, what: "vCPUs of spot instances of the families " + pool.families}
 	}
-	return quota{service: "ec2", code: pool.onDemand, what: "vCPUs of on-demand instances of the families " + pool.families}
+	return quota{service: "ec2", code: pool.onDemandCode, what: "vCPUs of on-demand instances of the families " + pool.families}
 }
 
 // A vcpuUsage is what one instance counts against the quota of its pool.

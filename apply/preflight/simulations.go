@@ -1,0 +1,183 @@
+package preflight
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/iam"
+
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// simulations holds one simulation for each resource kind, and for each of the pseudo-kinds below. A service-linked role has its
+// path in [serviceRoles] as its key.
+type simulations map[topology.Kind]*simulation
+
+// The pseudo-kinds, for actions that are authorized on something other than the changed resource.
+const (
+	kindInstance    topology.Kind = "instance"     // simulated with the tags of its group
+	kindPassedRole  topology.Kind = "passed role"  // the role that instances get
+	kindNewListener topology.Kind = "new listener" // simulated on its load balancer
+)
+
+// addActions adds actions to the simulation for kind. If there is none yet, it creates one for the given resource.
+func (s simulations) addActions(kind topology.Kind, change Change, resource topology.Resource, arnSuffix string, actions ...string) {
+	for _, action := range actions {
+		if s[kind] == nil {
+			s[kind] = &simulation{ref: change.Ref, resource: resource, arnSuffix: arnSuffix, actions: map[string]int{}}
+		}
+		s[kind].actions[action]++
+	}
+}
+
+// addForChange adds actions to the simulation for the change's kind, on the resource that the kind's permit names.
+func (s simulations) addForChange(in Input, change Change, actions ...string) {
+	if len(actions) == 0 {
+		return
+	}
+
+	resource := change.wantOrHave()
+	if rule, ok := resource.(topology.SecurityGroupRule); ok {
+		// Drop the peer, which may be a security group that the cluster does not own.
+		resource = topology.SecurityGroupRule{Group: rule.Group}
+	}
+
+	permit := permits[change.Ref.Kind]
+	if target := in.findReferenced(resource, cmp.Or(permit.targetKind, change.Ref.Kind)); target != nil {
+		s.addActions(change.Ref.Kind, change, target, permit.arnSuffix(target), actions...)
+	}
+}
+
+// buildSimulations collects the actions that the plan needs.
+func buildSimulations(in Input) simulations {
+	byKind := simulations{}
+	for _, change := range in.Changes {
+		byKind.addForChange(in, change, permits[change.Ref.Kind].requiredActions(change)...)
+		byKind.addIndirectActions(in, change)
+		if group, ok := change.Want.(topology.AutoScalingGroup); ok && change.touches("instances") {
+			byKind.addRolloutActions(in, change, group)
+		}
+	}
+	return byKind
+}
+
+// addIndirectActions adds the actions that a change requires on other resources: iam:PassRole on the instance role,
+// iam:CreateServiceLinkedRole, and CreateListener on the load balancer.
+func (s simulations) addIndirectActions(in Input, change Change) {
+	kind := change.Ref.Kind
+	setsProfileRole := kind == topology.KindInstanceProfile && change.touches("role")
+	setsGroupTemplate := kind == topology.KindAutoScalingGroup && change.touches("template")
+	if setsProfileRole || setsGroupTemplate {
+		// A role that the cluster does not own is skipped: its ARN may have a path, which is not known here.
+		if role := in.findReferenced(change.Want, topology.KindIAMRole); isOwned(role) {
+			s.addActions(kindPassedRole, change, role, permits[topology.KindIAMRole].arnSuffix(role), "iam:PassRole")
+		}
+	}
+
+	if role := serviceRoles[kind]; role != "" && change.isCreate() {
+		s.addActions(topology.Kind(role), change, change.Want, "iam:role/aws-service-role/"+role, "iam:CreateServiceLinkedRole")
+	}
+
+	balancer := in.findReferenced(change.Want, topology.KindLoadBalancer)
+	if kind == topology.KindListener && change.isCreate() && balancer != nil {
+		s.addActions(kindNewListener, change, balancer, permits[topology.KindLoadBalancer].arnSuffix(balancer),
+			"elasticloadbalancing:CreateListener")
+	}
+}
+
+// addRolloutActions adds the actions that replacing the instances of a group requires.
+func (s simulations) addRolloutActions(in Input, change Change, group topology.AutoScalingGroup) {
+	if group.Role != topology.ControlPlane {
+		s.addForChange(in, change, "autoscaling:DetachInstances", "autoscaling:AttachInstances") // a rollback attaches them again
+		s.addActions(kindInstance, change, group, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:TerminateInstances")
+		return
+	}
+
+	s.addActions(kindInstance, change, group, "ec2:instance/i-"+placeholderID, "ec2:CreateTags", "ec2:DeleteTags")
+	if volumes := topology.EtcdVolumes(in.Want); len(volumes) > 0 {
+		s.addForChange(in, Change{Ref: volumes[0].Ref(), Want: volumes[0]}, "ec2:CreateSnapshot")
+	}
+
+	if classic := in.findReferenced(group, topology.KindClassicELB); isOwned(classic) {
+		s.addForChange(in, Change{Ref: classic.Ref(), Want: classic},
+			"elasticloadbalancing:DeregisterInstancesFromLoadBalancer", "elasticloadbalancing:RegisterInstancesWithLoadBalancer")
+	}
+	for _, ref := range group.TargetGroups {
+		if target, found := in.Want.Get(ref); found && isOwned(target) {
+			s.addForChange(in, Change{Ref: ref, Want: target},
+				"elasticloadbalancing:DeregisterTargets", "elasticloadbalancing:RegisterTargets")
+			return
+		}
+	}
+}
+
+// isOwned reports whether there is a resource, and the cluster owns it.
+func isOwned(resource topology.Resource) bool {
+	return resource != nil && topology.OwnershipOf(resource) == topology.Owned
+}
+
+// dropExistingServiceRoles removes the simulations for creating a service-linked role, unless the role is known to be missing.
+func (s simulations) dropExistingServiceRoles(ctx context.Context, api *iam.Client) {
+	for kind, sim := range s {
+		if sim.actions["iam:CreateServiceLinkedRole"] == 0 {
+			continue
+		}
+
+		// Any other error, such as a denial of iam:GetRole, proves nothing. Most accounts have these roles, and a wrong problem would
+		// block the plan.
+		_, err := api.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String(path.Base(sim.arnSuffix))})
+		if !awsapi.IsNotFound(err) {
+			delete(s, kind)
+		}
+	}
+}
+
+// sorted returns the simulations in the order of their kinds.
+func (s simulations) sorted() (list []*simulation) {
+	for _, kind := range slices.Sorted(maps.Keys(s)) {
+		list = append(list, s[kind])
+	}
+	return list
+}
+
+// indicateReadOnlyRole reports whether the results are those of a role that only plans: it may change no kind of resource, and at
+// least one denial is certain.
+func (s simulations) indicateReadOnlyRole() bool {
+	hasCertainDenial := false
+	for _, sim := range s {
+		if !sim.hasDenial {
+			return false
+		}
+		hasCertainDenial = hasCertainDenial || len(sim.denied) > 0
+	}
+	return hasCertainDenial
+}
+
+// warnOfUncertain warns about the actions for which IAM's simulator has no reliable answer. The simulator denies everything
+// that a conditional service control policy covers, and it does not know the context of a real request.
+func (s simulations) warnOfUncertain(findings *Findings) {
+	var deniedBySCP, missingContext []string
+	for _, sim := range s {
+		deniedBySCP = append(deniedBySCP, sim.deniedBySCP...)
+		missingContext = append(missingContext, sim.missingContext...)
+	}
+
+	formatActions := func(actions []string) string {
+		slices.Sort(actions)
+		return printable.JoinFirst(slices.Compact(actions), 3, ", ")
+	}
+	if len(deniedBySCP) > 0 {
+		findings.addWarning("IAM's simulator says that a service control policy denies %s; "+
+			"it cannot evaluate the conditions of such policies, so the calls may succeed", formatActions(deniedBySCP))
+	}
+	if len(missingContext) > 0 {
+		findings.addWarning("whether IAM allows %s depends on condition keys that are only known when the calls are made",
+			formatActions(missingContext))
+	}
+}
