@@ -80,11 +80,16 @@ func (g *Gate) PermitChange(ctx context.Context, group topology.Ref, what string
 		return nil, err
 	}
 
-	g.reconfigured.CompareAndSwap(nil, &group)
-	if err := g.CheckOneGroup(group); err != nil {
+	if err := g.claimGroup(group); err != nil {
 		return nil, err
 	}
 	return permit, nil
+}
+
+// claimGroup makes the group the only one that this reconcile may change. It returns a [*condition.WaitError] if another was first.
+func (g *Gate) claimGroup(group topology.Ref) error {
+	g.reconfigured.CompareAndSwap(nil, &group)
+	return g.CheckOneGroup(group)
 }
 
 // CheckOneGroup returns a [*condition.WaitError] if this reconcile has changed the settings of another group. Auto Scaling applies new
@@ -148,8 +153,7 @@ func (g *Gate) deadNodePermits(dead health.Node, confirmed bool) disruption.Sour
 
 		// Dead nodes are replaced concurrently, but an etcd cluster that still works can spare only one.
 		if hasHealthyMember(node) {
-			g.reconfigured.CompareAndSwap(nil, &dead.Group)
-			if err := g.CheckOneGroup(dead.Group); err != nil {
+			if err := g.claimGroup(dead.Group); err != nil {
 				return nil, err
 			}
 		}
