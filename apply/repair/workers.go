@@ -88,9 +88,13 @@ const establishedAgeFactor = 4
 // is broken. A much older instance is exempt, unless its termination has already begun.
 func (w workers) isOverdue(worker health.Worker) bool {
 	age := w.Now.Sub(worker.Launched)
-	isOverdue := !worker.Joined && age > w.ReadyLimit()
-	isExempt := age > establishedAgeFactor*w.ReadyLimit() && w.Marks.Terminated.Instance != worker.ID
-	return w.ControlPlaneHealthy && isOverdue && !isExempt
+	if !w.ControlPlaneHealthy || worker.Joined || age <= w.ReadyLimit() {
+		return false
+	}
+
+	isEstablished := age > establishedAgeFactor*w.ReadyLimit()
+	isBeingTerminated := w.Marks.Terminated.Instance == worker.ID
+	return !isEstablished || isBeingTerminated
 }
 
 // maxConsecutiveTerminations is how many workers of a group are terminated in a row before an operator must act.
@@ -126,7 +130,12 @@ func (w workers) terminateUnjoined() action.Advice {
 		return fallback
 	}
 
-	worker := slices.MinFunc(late, func(a, b health.Worker) int { return a.Launched.Compare(b.Launched) })
+	oldest := slices.MinFunc(late, func(a, b health.Worker) int { return a.Launched.Compare(b.Launched) })
+	return w.terminateWithinLimit(oldest)
+}
+
+// terminateWithinLimit advises terminating an instance that has not joined, or waiting for an operator if that is one too many.
+func (w workers) terminateWithinLimit(worker health.Worker) action.Advice {
 	if w.exceedsTerminationLimit(worker) {
 		failures := fmt.Sprintf("instance %s of %s never joined (it %s), nor did %d before it",
 			worker.ID, w.Ref, worker.NotReadyReason, w.Marks.Terminated.Count)
