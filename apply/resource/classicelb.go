@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
 
@@ -262,28 +261,4 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 
 	_, err = l.clients.ClassicELB.DeleteLoadBalancer(ctx, &classicelb.DeleteLoadBalancerInput{LoadBalancerName: &t.id})
 	return err
-}
-
-// DetachClassic detaches a Classic load balancer from all groups of the cluster. It lists the groups in AWS, because a group may
-// be newer than the plan.
-func (g Groups) DetachClassic(ctx context.Context, name string) error {
-	groups, err := listClusterGroups(ctx, g.api, g.cluster)
-	if err != nil {
-		return fmt.Errorf("list the cluster's groups: %w", err)
-	}
-
-	for _, group := range groups {
-		if !slices.Contains(group.LoadBalancerNames, name) {
-			continue
-		}
-
-		_, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
-			AutoScalingGroupName: group.AutoScalingGroupName,
-			LoadBalancerNames:    []string{name},
-		})
-		if err != nil {
-			return WaitIfBusy(err, GroupBusy)
-		}
-	}
-	return nil
 }

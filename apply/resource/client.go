@@ -43,10 +43,10 @@ type Client struct {
 	Takeovers Takeovers
 
 	env
-	handlers    map[topology.Kind]kindHandler
-	created     creation.Log
-	saveCreated func(ctx context.Context, changes creation.Log) error
-	creations   creationTracker
+	handlers  map[topology.Kind]kindHandler
+	created   creation.Log
+	creations *creationTracker
+	store     *stateStore
 
 	mu  sync.Mutex
 	ids topology.Bindings
@@ -64,18 +64,18 @@ func New(cfg Config) *Client {
 	}
 
 	c := &Client{
-		env:         e,
-		handlers:    kindHandlers(e),
-		created:     cfg.Created,
-		saveCreated: cfg.SaveCreated,
-		ids:         cfg.Bindings.Clone(),
+		env:       e,
+		handlers:  kindHandlers(e),
+		created:   cfg.Created,
+		creations: newCreationTracker(cfg),
+		store:     newStateStore(e.clients.S3),
+		ids:       cfg.Bindings.Clone(),
 	}
-	c.creations.saving = make(chan struct{}, 1)
 
 	c.Groups = newGroups(e)
 	c.Balancers = Balancers{targets: e.clients.ELB, classic: e.clients.ClassicELB, ids: c.IDs}
 	c.Snapshots = Snapshots{api: e.clients.EC2, cluster: e.cluster, now: e.now}
-	c.BootFiles = BootFiles{store: newStateStore(e.clients.S3), cluster: e.cluster, groups: c.Groups, ids: c.IDs}
+	c.BootFiles = BootFiles{store: c.store, cluster: e.cluster, groups: c.Groups, ids: c.IDs}
 	c.Takeovers = Takeovers{api: e.clients.ELB, classics: e.clients.ClassicELB, now: e.now, ids: c.IDs}
 	return c
 }
@@ -106,4 +106,22 @@ func (c *Client) Update(ctx context.Context, change diff.Change) error {
 // secrets.
 func (c *Client) Delete(ctx context.Context, have topology.Resource) error {
 	return c.handlers[have.Ref().Kind].remove(ctx, have, c.IDs())
+}
+
+// PutObject writes a file at a path below an s3:// URL.
+func (c *Client) PutObject(ctx context.Context, url, name, content string) error {
+	folder, err := parseS3URL(url)
+	if err != nil {
+		return err
+	}
+	return c.store.put(ctx, folder.join(name), content)
+}
+
+// ListObjects lists the files in a folder below an s3:// URL.
+func (c *Client) ListObjects(ctx context.Context, url, name string) ([]string, error) {
+	folder, err := parseS3URL(url)
+	if err != nil {
+		return nil, err
+	}
+	return c.store.listFiles(ctx, folder.join(name))
 }

@@ -2,14 +2,10 @@ package resource
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
@@ -42,7 +38,7 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	}
 
 	entry := previous.Renew("", c.now())
-	if err := c.logBeforeCreate(ctx, ref, entry); err != nil {
+	if err := c.creations.logBeforeCreate(ctx, ref, entry); err != nil {
 		return err
 	}
 
@@ -67,99 +63,14 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	return err
 }
 
-// creationTracker collects the changes that one reconcile makes to the cluster's [creation.Log].
-type creationTracker struct {
-	// saving is a semaphore of capacity one. It serializes the writes, so that concurrent creations do not conflict.
-	saving chan struct{}
-
-	mu sync.Mutex
-	// unsaved holds the entries that are not in the state store yet. It is nil until the reconcile starts its first creation.
-	unsaved creation.Log
-	// preLogged holds the resources that were logged in advance and have not been requested yet.
-	preLogged map[topology.Ref]bool
-}
-
-func (t *creationTracker) set(ref topology.Ref, e creation.Entry) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.unsaved[ref] = e
-	delete(t.preLogged, ref)
-}
-
-// logBeforeCreate saves a log entry before the create request is sent, so that the next process knows of the request if this one
-// dies. A failed write is an error only if a second request could create a duplicate.
-//
-// The first call also logs all planned resources with unique names, in the same write. That is safe, because an entry does not
-// prevent them from being requested.
-func (c *Client) logBeforeCreate(ctx context.Context, ref topology.Ref, entry creation.Entry) error {
-	tracker := &c.creations
-	tracker.mu.Lock()
-	isFirstCreation := tracker.unsaved == nil
-	if isFirstCreation {
-		tracker.unsaved = creation.Log{}
-		tracker.preLogged = map[topology.Ref]bool{}
-		for _, change := range c.plan.Changes {
-			previous := c.created[change.Ref]
-			hasUniqueName := creation.IsLogged(change.Ref.Kind) && !creation.CanDuplicate(change.Ref.Kind)
-			if change.Effect == diff.Create && previous.ID == "" && hasUniqueName {
-				tracker.unsaved[change.Ref] = previous.Renew("", c.now())
-				tracker.preLogged[change.Ref] = true
-			}
-		}
-	}
-	tracker.mu.Unlock()
-
-	// A resource with a unique name needs no write of its own: the first call has logged it.
-	if creation.CanDuplicate(ref.Kind) {
-		tracker.set(ref, entry)
-	} else if !isFirstCreation {
-		return nil
-	}
-
-	if err := c.saveCreations(ctx); err != nil && creation.CanDuplicate(ref.Kind) {
-		tracker.set(ref, creation.Entry{})
-		return fmt.Errorf("record the creation in the state store beforehand: %w", err)
-	}
-	return nil
-}
-
-// saveCreations writes the unsaved entries to the state store. If it returns nil, every change made before the call is stored.
-func (c *Client) saveCreations(ctx context.Context) error {
-	tracker := &c.creations
-	tracker.saving <- struct{}{}
-	defer func() { <-tracker.saving }()
-
-	tracker.mu.Lock()
-	changes := maps.Clone(tracker.unsaved)
-	tracker.mu.Unlock()
-	if len(changes) == 0 || c.saveCreated == nil {
-		return nil
-	}
-
-	// Record these S3 requests apart, so that they are not reported as part of the resource change that happens to send them.
-	if err := c.saveCreated(awsapi.WithRequests(ctx, new(awsapi.Requests)), changes); err != nil {
-		return err
-	}
-
-	tracker.mu.Lock()
-	defer tracker.mu.Unlock()
-	maps.DeleteFunc(tracker.unsaved, func(ref topology.Ref, e creation.Entry) bool {
-		saved, ok := changes[ref]
-		return ok && saved == e // keep entries that changed during the write
-	})
-	return nil
-}
-
 // FinishCreations saves the IDs of the new resources, and withdraws entries that were logged in advance but never requested. Call
 // it after the last change of the plan.
 func (c *Client) FinishCreations(ctx context.Context) {
-	for ref := range c.creations.preLogged {
-		c.creations.set(ref, c.created[ref])
-	}
+	c.creations.withdrawUnrequested()
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
 	defer cancel()
-	_ = c.saveCreations(ctx) // if this fails, the stored entries without IDs still prevent duplicates
+	_ = c.creations.save(ctx) // if this fails, the stored entries without IDs still prevent duplicates
 }
 
 // saveTimeout limits the final write of the creation log, which runs even while the service shuts down.

@@ -12,24 +12,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
-
-// Describe describes the group as AWS has it now. It returns a wait error if AWS does not show the group.
-func (g Groups) Describe(ctx context.Context, group topology.AutoScalingGroup) (asgtypes.AutoScalingGroup, error) {
-	found, err := g.Find(ctx, group.Name)
-	if err != nil {
-		return asgtypes.AutoScalingGroup{}, err
-	}
-	if len(found) == 0 {
-		return asgtypes.AutoScalingGroup{}, condition.Wait(NotVisibleYet("the group"))
-	}
-	return found[0], nil
-}
 
 // WriteTemplate writes a new version of the launch template that a group follows, and the boot files of that version. An
 // instance that is launched in between waits for the files.
@@ -181,56 +168,4 @@ func (c *Client) FollowLatest(ctx context.Context, group topology.AutoScalingGro
 	}
 
 	return c.BootFiles.writeFiles(ctx, ids, group.BootFiles)
-}
-
-// VerifyTemplate sets a group to the launch template that it has already. That changes nothing, but makes Auto Scaling try a
-// launch in a dry run. EC2 itself accepts any content for a version. [IsTemplateRefused] recognizes the refusal.
-func (g Groups) VerifyTemplate(ctx context.Context, group string) error {
-	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
-	if err != nil {
-		return err
-	}
-
-	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, actual.GroupOf(live).Version))
-	if IsTemplateRefused(err) {
-		return err
-	}
-	return WaitIfBusy(err, GroupBusy)
-}
-
-// Unpin lets a group that names a version number follow $Latest. If AWS refuses that version, the group stays as it is.
-func (g Groups) Unpin(ctx context.Context, group string) error {
-	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
-	if err != nil {
-		return err
-	}
-
-	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, topology.LatestVersion))
-	if IsTemplateRefused(err) {
-		return nil // following $Latest is optional, and the group would be unable to launch it
-	}
-	return WaitIfBusy(err, GroupBusy)
-}
-
-// setVersionInput returns the request that sets a group to the given version of its current launch template. It preserves the
-// group's mixed instances policy.
-func setVersionInput(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {
-	spec := awsapi.LaunchTemplateOf(group)
-	policy := group.MixedInstancesPolicy
-	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: group.AutoScalingGroupName}
-	next := &asgtypes.LaunchTemplateSpecification{Version: awsapi.StringOrNil(version)}
-	if spec != nil {
-		next.LaunchTemplateId = spec.LaunchTemplateId
-	}
-
-	if policy == nil || policy.LaunchTemplate == nil {
-		in.LaunchTemplate = next
-		return in
-	}
-
-	in.MixedInstancesPolicy = &asgtypes.MixedInstancesPolicy{
-		LaunchTemplate:        &asgtypes.LaunchTemplate{LaunchTemplateSpecification: next, Overrides: policy.LaunchTemplate.Overrides},
-		InstancesDistribution: policy.InstancesDistribution,
-	}
-	return in
 }

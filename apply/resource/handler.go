@@ -255,10 +255,11 @@ func (f fieldUpdater[T]) isChangedIn(change diff.Change) bool {
 	})
 }
 
-// changedIDs returns the task's IDs that are missing from known or differ from it. It removes the others from t.ids.
+// changedIDs returns the task's IDs that are missing from known or differ from it.
 func (t task[T]) changedIDs(known topology.Bindings) topology.Bindings {
-	maps.DeleteFunc(t.ids, func(ref topology.Ref, id string) bool { return known[ref] == id })
-	return t.ids
+	changed := maps.Clone(t.ids)
+	maps.DeleteFunc(changed, func(ref topology.Ref, id string) bool { return known[ref] == id })
+	return changed
 }
 
 // asKind converts a resource to the concrete type of its handler.
@@ -268,4 +269,9 @@ func asKind[T topology.Resource](r topology.Resource) (T, error) {
 		return typed, fmt.Errorf("the handler of %T was given %T", typed, r)
 	}
 	return typed, nil
+}
+
+// difference returns the elements of list that are not in exclude.
+func difference[T comparable](list, exclude []T) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(v T) bool { return slices.Contains(exclude, v) })
 }

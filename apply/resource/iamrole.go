@@ -150,11 +150,6 @@ func policyNames(r topology.IAMRole) []string {
 	return awsapi.MapToStrings(r.InlinePolicies, func(p topology.InlinePolicy) *string { return &p.Name })
 }
 
-// difference returns the elements of list that are not in exclude.
-func difference[T comparable](list, exclude []T) []T {
-	return slices.DeleteFunc(slices.Clone(list), func(v T) bool { return slices.Contains(exclude, v) })
-}
-
 func (r iamRoles) deleteInlinePolicies(ctx context.Context, role string, names []string) error {
 	for _, name := range names {
 		_, err := r.clients.IAM.DeleteRolePolicy(ctx, &iam.DeleteRolePolicyInput{RoleName: &role, PolicyName: &name})

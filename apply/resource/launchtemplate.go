@@ -159,14 +159,3 @@ func (l launchTemplates) addVersion(
 }
 
 func formatVersion(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 10) }
-
-// resolveImage returns the AMI ID and root device name of the template's image, or an error if either is unknown. It never
-// guesses: with the wrong root device name, instances would boot from a disk that is only as large as the image.
-func resolveImage(want topology.LaunchTemplate, ids topology.Bindings, region string) (ami, root string, err error) {
-	ami, found := ids.ID(topology.Ref{Kind: topology.KindImage, Name: want.Image})
-	root = ids[topology.Ref{Kind: topology.KindRootDevice, Name: want.Image}]
-	if !found || root == "" {
-		return "", "", fmt.Errorf("image %q was not found in %s; correct the image of the instance group", want.Image, region)
-	}
-	return ami, root, nil
-}

@@ -110,21 +110,24 @@ func routeInput(table string, route topology.Route, target string) (*ec2.CreateR
 	}
 
 	prefix, _, _ := strings.Cut(target, "-")
-	targetFields := map[string]**string{
-		"igw":  &in.GatewayId,
-		"vgw":  &in.GatewayId,
-		"nat":  &in.NatGatewayId,
-		"tgw":  &in.TransitGatewayId,
-		"pcx":  &in.VpcPeeringConnectionId,
-		"eigw": &in.EgressOnlyInternetGatewayId,
-		"i":    &in.InstanceId,
-		"eni":  &in.NetworkInterfaceId,
-	}
-	if targetFields[prefix] == nil {
+	switch prefix {
+	case "igw", "vgw":
+		in.GatewayId = &target
+	case "nat":
+		in.NatGatewayId = &target
+	case "tgw":
+		in.TransitGatewayId = &target
+	case "pcx":
+		in.VpcPeeringConnectionId = &target
+	case "eigw":
+		in.EgressOnlyInternetGatewayId = &target
+	case "i":
+		in.InstanceId = &target
+	case "eni":
+		in.NetworkInterfaceId = &target
+	default:
 		return nil, fmt.Errorf("a route cannot lead to %s", target)
 	}
-
-	*targetFields[prefix] = &target
 	return in, nil
 }
 

@@ -1,6 +1,8 @@
 package resource
 
 import (
+	"fmt"
+
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/internal/launchtemplate"
@@ -20,4 +22,15 @@ func (l launchTemplates) templateData(t task[topology.LaunchTemplate]) (*ec2type
 		return nil, err
 	}
 	return launchtemplate.Data(want, ami, root, t.ids), nil
+}
+
+// resolveImage returns the AMI ID and root device name of the template's image, or an error if either is unknown. It never
+// guesses: with the wrong root device name, instances would boot from a disk that is only as large as the image.
+func resolveImage(want topology.LaunchTemplate, ids topology.Bindings, region string) (ami, root string, err error) {
+	ami, found := ids.ID(topology.Ref{Kind: topology.KindImage, Name: want.Image})
+	root = ids[topology.Ref{Kind: topology.KindRootDevice, Name: want.Image}]
+	if !found || root == "" {
+		return "", "", fmt.Errorf("image %q was not found in %s; correct the image of the instance group", want.Image, region)
+	}
+	return ami, root, nil
 }

@@ -1,0 +1,219 @@
+package resource
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/topology"
+)
+
+// Groups reads and changes Auto Scaling groups. It never removes an instance from a group; apply/node does that.
+type Groups struct {
+	api     *autoscaling.Client
+	ec2     *ec2.Client
+	cluster string
+}
+
+func newGroups(e env) Groups {
+	return Groups{api: e.clients.AutoScaling, ec2: e.clients.EC2, cluster: e.cluster}
+}
+
+// Find describes the named groups. Groups that do not exist are omitted.
+func (g Groups) Find(ctx context.Context, names ...string) ([]asgtypes.AutoScalingGroup, error) {
+	out, err := g.api.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: names})
+	if err != nil {
+		return nil, err
+	}
+	return out.AutoScalingGroups, nil
+}
+
+// Describe describes the group as AWS has it now. It returns a wait error if AWS does not show the group.
+func (g Groups) Describe(ctx context.Context, group topology.AutoScalingGroup) (asgtypes.AutoScalingGroup, error) {
+	found, err := g.Find(ctx, group.Name)
+	if err != nil {
+		return asgtypes.AutoScalingGroup{}, err
+	}
+	if len(found) == 0 {
+		return asgtypes.AutoScalingGroup{}, condition.Wait(NotVisibleYet("the group"))
+	}
+	return found[0], nil
+}
+
+// listClusterGroups lists all groups that the cluster owns. It asks AWS, because a group may be newer than the plan.
+func listClusterGroups(ctx context.Context, api *autoscaling.Client, cluster string) ([]asgtypes.AutoScalingGroup, error) {
+	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(api, &autoscaling.DescribeAutoScalingGroupsInput{
+		Filters: []asgtypes.Filter{{Name: aws.String("tag:" + topology.OwnershipTag(cluster)), Values: []string{string(topology.Owned)}}},
+	})
+	return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
+		return p.AutoScalingGroups
+	})
+}
+
+// Suspend suspends scaling processes. It makes no call for an empty list, which would mean all of them.
+func (g Groups) Suspend(ctx context.Context, group string, processes []string) error {
+	if len(processes) == 0 {
+		return nil
+	}
+
+	_, err := g.api.SuspendProcesses(ctx, &autoscaling.SuspendProcessesInput{AutoScalingGroupName: &group, ScalingProcesses: processes})
+	return WaitIfBusy(err, GroupBusy)
+}
+
+// Resume resumes scaling processes. It makes no call for an empty list, which would mean all of them.
+func (g Groups) Resume(ctx context.Context, group string, processes []string) error {
+	if len(processes) == 0 {
+		return nil
+	}
+
+	_, err := g.api.ResumeProcesses(ctx, &autoscaling.ResumeProcessesInput{AutoScalingGroupName: &group, ScalingProcesses: processes})
+	return WaitIfBusy(err, GroupBusy)
+}
+
+// ActiveInstances returns the instances that count towards the group's capacity: all that are not in the warm pool, terminating
+// or detaching.
+func ActiveInstances(group asgtypes.AutoScalingGroup) []asgtypes.Instance {
+	return slices.DeleteFunc(slices.Clone(group.Instances), func(i asgtypes.Instance) bool {
+		state := string(i.LifecycleState)
+		return strings.HasPrefix(state, "Warmed") || !topology.IsActiveLifecycle(state)
+	})
+}
+
+// Whether a tag of a group is propagated at launch.
+const (
+	inheritedByInstances = true
+	onlyOnGroup          = false
+)
+
+// updateTags sets and removes tags on a group. propagate is [inheritedByInstances] or [onlyOnGroup].
+func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, propagate bool) error {
+	if len(tags.set) > 0 {
+		_, err := g.api.CreateOrUpdateTags(ctx, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)})
+		if err != nil {
+			return WaitIfBusy(err, GroupBusy)
+		}
+	}
+
+	if len(tags.drop) == 0 {
+		return nil
+	}
+
+	var removed []asgtypes.Tag
+	for _, key := range tags.drop { // with a value, even an empty one, AWS deletes only a tag that has this value
+		removed = append(removed, asgtypes.Tag{Key: &key, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")})
+	}
+	_, err := g.api.DeleteTags(ctx, &autoscaling.DeleteTagsInput{Tags: removed})
+	return WaitIfBusy(err, GroupBusy)
+}
+
+func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag {
+	return awsapi.TagList(tags, func(key, value *string) asgtypes.Tag {
+		return asgtypes.Tag{
+			Key:               key,
+			Value:             value,
+			PropagateAtLaunch: &propagate,
+			ResourceId:        &group,
+			ResourceType:      aws.String("auto-scaling-group"),
+		}
+	})
+}
+
+// SetMinSize sets the minimum size of an empty group, so that it launches instances again, and raises the maximum size if needed. If
+// subnetIDs is nil, the group keeps its subnets.
+func (g Groups) SetMinSize(ctx context.Context, group topology.AutoScalingGroup, minSize int, subnetIDs []string) error {
+	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &group.Name, MinSize: aws.Int32(int32(minSize))}
+	if group.Max < minSize {
+		in.MaxSize = in.MinSize
+	}
+	if subnetIDs != nil {
+		in.VPCZoneIdentifier = aws.String(strings.Join(subnetIDs, ","))
+	}
+
+	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
+	return WaitIfBusy(err, GroupBusy)
+}
+
+// DetachClassic detaches a Classic load balancer from all groups of the cluster. It lists the groups in AWS, because a group may
+// be newer than the plan.
+func (g Groups) DetachClassic(ctx context.Context, name string) error {
+	groups, err := listClusterGroups(ctx, g.api, g.cluster)
+	if err != nil {
+		return fmt.Errorf("list the cluster's groups: %w", err)
+	}
+
+	for _, group := range groups {
+		if !slices.Contains(group.LoadBalancerNames, name) {
+			continue
+		}
+
+		_, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
+			AutoScalingGroupName: group.AutoScalingGroupName,
+			LoadBalancerNames:    []string{name},
+		})
+		if err != nil {
+			return WaitIfBusy(err, GroupBusy)
+		}
+	}
+	return nil
+}
+
+// VerifyTemplate sets a group to the launch template that it has already. That changes nothing, but makes Auto Scaling try a
+// launch in a dry run. EC2 itself accepts any content for a version. [IsTemplateRefused] recognizes the refusal.
+func (g Groups) VerifyTemplate(ctx context.Context, group string) error {
+	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
+	if err != nil {
+		return err
+	}
+
+	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, actual.GroupOf(live).Version))
+	if IsTemplateRefused(err) {
+		return err
+	}
+	return WaitIfBusy(err, GroupBusy)
+}
+
+// Unpin lets a group that names a version number follow $Latest. If AWS refuses that version, the group stays as it is.
+func (g Groups) Unpin(ctx context.Context, group string) error {
+	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
+	if err != nil {
+		return err
+	}
+
+	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, topology.LatestVersion))
+	if IsTemplateRefused(err) {
+		return nil // following $Latest is optional, and the group would be unable to launch it
+	}
+	return WaitIfBusy(err, GroupBusy)
+}
+
+// setVersionInput returns the request that sets a group to the given version of its current launch template. It preserves the
+// group's mixed instances policy.
+func setVersionInput(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {
+	spec := awsapi.LaunchTemplateOf(group)
+	policy := group.MixedInstancesPolicy
+	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: group.AutoScalingGroupName}
+	next := &asgtypes.LaunchTemplateSpecification{Version: awsapi.StringOrNil(version)}
+	if spec != nil {
+		next.LaunchTemplateId = spec.LaunchTemplateId
+	}
+
+	if policy == nil || policy.LaunchTemplate == nil {
+		in.LaunchTemplate = next
+		return in
+	}
+
+	in.MixedInstancesPolicy = &asgtypes.MixedInstancesPolicy{
+		LaunchTemplate:        &asgtypes.LaunchTemplate{LaunchTemplateSpecification: next, Overrides: policy.LaunchTemplate.Overrides},
+		InstancesDistribution: policy.InstancesDistribution,
+	}
+	return in
+}
