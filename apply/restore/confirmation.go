@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -122,6 +121,12 @@ func (s ConfirmationState) Review(printAt time.Time) ConfirmationResult {
 		}
 	}
 
+	result.Requests = s.unconfirmedRequests(printAt)
+	return result
+}
+
+// unconfirmedRequests returns one new request for each state that etcd may be in, with that for lost quorum first.
+func (s ConfirmationState) unconfirmedRequests(printAt time.Time) []confirm.Request {
 	// An ID from before any of these times could be invalid at once; see invalidReason.
 	for _, evidence := range []time.Time{s.QuorumSeen, s.LastBackup, s.Log.Last().Started.Add(time.Second)} {
 		if evidence.After(printAt) {
@@ -129,16 +134,19 @@ func (s ConfirmationState) Review(printAt time.Time) ConfirmationResult {
 		}
 	}
 
+	var requests []confirm.Request
 	if s.Quorum != QuorumKept {
-		result.Requests = append(result.Requests, s.newRequest(confirm.Restore, printAt))
+		requests = append(requests, s.newRequest(confirm.Restore, printAt))
 	}
 	if s.Quorum != QuorumLost {
-		result.Requests = append(result.Requests, s.newRequest(confirm.Overwrite, printAt))
+		requests = append(requests, s.newRequest(confirm.Overwrite, printAt))
 	}
-	for i := range result.Requests {
-		result.Requests[i].Confirmed = false
+
+	// A new ID may equal one that is set for the cluster, but has been found invalid.
+	for i := range requests {
+		requests[i].Confirmed = false
 	}
-	return result
+	return requests
 }
 
 // newRequest returns the confirmation request for an action, bound to the backup and the volumes.
@@ -187,13 +195,4 @@ func ParseID(id string) (action confirm.Action, at time.Time, isRestore bool) {
 
 	at, hasTime := confirm.TimeOf(id)
 	return action, at, restores && hasTime
-}
-
-// MayRepeat reports whether one of the IDs is an unexpired restore ID from after the start of the last restore. Only such an ID
-// can confirm the same request again.
-func (l Log) MayRepeat(given []string, now time.Time) bool {
-	return slices.ContainsFunc(given, func(id string) bool {
-		_, at, isRestore := ParseID(id)
-		return isRestore && at.After(l.Last().Started) && now.Sub(at) <= ConfirmationTTL
-	})
 }

@@ -61,21 +61,27 @@ func (e Etcd) Observe(probe ProbeResult) Etcd {
 	}
 
 	if probe.ClusterID == "" {
-		if e.ClusterID != "" && !e.Outage {
-			e.Outage = true
-			if probe.QuorumSeen.After(e.QuorumSeen) {
-				e.QuorumSeen = probe.QuorumSeen
-			}
-		}
+		return e.observeNoQuorum(probe)
+	}
+	return e.observeQuorum(probe)
+}
+
+// observeNoQuorum records the start of an outage. An etcd cluster that was never seen with quorum has none.
+func (e Etcd) observeNoQuorum(probe ProbeResult) Etcd {
+	if e.ClusterID == "" || e.Outage {
 		return e
 	}
 
-	// An ID that was printed for an outage must not stay valid once etcd has quorum.
-	voidsID := slices.ContainsFunc(probe.ConfirmationIDs, func(id string) bool {
-		_, at, isRestore := ParseID(id)
-		return isRestore && !e.QuorumSeen.Truncate(time.Second).After(at) && probe.At.After(at)
-	})
-	if e.Outage || e.ClusterID == "" || voidsID {
+	e.Outage = true
+	if probe.QuorumSeen.After(e.QuorumSeen) {
+		e.QuorumSeen = probe.QuorumSeen
+	}
+	return e
+}
+
+// observeQuorum ends an outage, and raises an alert if the cluster ID has changed.
+func (e Etcd) observeQuorum(probe ProbeResult) Etcd {
+	if e.Outage || e.ClusterID == "" || e.hasIDToInvalidate(probe) {
 		e.Outage = false
 		e.QuorumSeen = probe.At
 	}
@@ -85,6 +91,16 @@ func (e Etcd) Observe(probe ProbeResult) Etcd {
 	}
 	e.ClusterID = probe.ClusterID
 	return e
+}
+
+// hasIDToInvalidate reports whether a restore's confirmation ID was printed between QuorumSeen and the probe. An ID that was
+// printed for an outage must not stay valid once etcd has quorum.
+func (e Etcd) hasIDToInvalidate(probe ProbeResult) bool {
+	quorumSeen := e.QuorumSeen.Truncate(time.Second) // the precision of the time in an ID
+	return slices.ContainsFunc(probe.ConfirmationIDs, func(id string) bool {
+		_, printedAt, isRestore := ParseID(id)
+		return isRestore && !printedAt.Before(quorumSeen) && printedAt.Before(probe.At)
+	})
 }
 
 // ReviewAlert returns the condition for an unexpected change of etcd's data, and adds a request to accept that data to a plan's
@@ -125,39 +141,4 @@ func CountRunningMembers(observed actual.State) (running, members int) {
 		}
 	}
 	return running, members
-}
-
-// A Membership is the member list of one etcd cluster after etcd-manager has restored it.
-type Membership struct {
-	// Members are sorted by name, as [Restore.Members] returns them.
-	Members []topology.Volume
-	// Listed are the names on etcd's member list, and Healthy those that work.
-	Listed, Healthy []string
-}
-
-// Fence returns the members whose nodes must be replaced after a restore, and the volumes that must be retired: retagged, so that
-// etcd-manager ignores them.
-//
-// The etcd-manager whose name sorts first is the leader. It caches the restore command when it becomes leader, and only the one
-// that executes the command drops it. Any other that has led a majority would restore again the next time it leads, so its node
-// is replaced. The first listed member is kept if it is healthy: it has executed the command, or leads now and would have done
-// so by now. The members that sort last can never lead a majority, and are kept too.
-//
-// A member that is not listed may have the data of an abandoned attempt, and etcd-manager never adds such a member. Its volume
-// is retired, and its node is replaced.
-func (m Membership) Fence() (replace []string, retire []topology.Volume) {
-	mayLead := len(m.Members) - len(m.Members)/2
-	first := slices.IndexFunc(m.Members, func(v topology.Volume) bool { return slices.Contains(m.Listed, v.Member) })
-
-	for i, volume := range m.Members {
-		isHealthyLeader := i == first && slices.Contains(m.Healthy, volume.Member)
-		switch {
-		case !slices.Contains(m.Listed, volume.Member):
-			replace = append(replace, volume.Member)
-			retire = append(retire, volume)
-		case i < mayLead && !isHealthyLeader:
-			replace = append(replace, volume.Member)
-		}
-	}
-	return replace, retire
 }

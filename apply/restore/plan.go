@@ -3,7 +3,6 @@ package restore
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -27,17 +26,6 @@ func New(want topology.Topology) Restore {
 		}
 	}
 	return next
-}
-
-// EtcdClusters returns the names of the etcd clusters that are restored, with main first.
-func (r Restore) EtcdClusters() []string {
-	names := []string{"main"}
-	for _, volume := range r.Volumes {
-		if !slices.Contains(names, volume.EtcdCluster) {
-			names = append(names, volume.EtcdCluster)
-		}
-	}
-	return names
 }
 
 // Change returns the change that stands for the restore in a cluster's plan.
@@ -125,8 +113,10 @@ func WarnOfLostQuorum(plan diff.Plan, isLost func(topology.Volume) bool) []strin
 			continue
 		}
 
+		// Warn once for each etcd cluster, at the volume whose loss ends the majority.
 		lost[volume.EtcdCluster]++
-		if lost[volume.EtcdCluster] == (len(volume.Members)+1)/2 {
+		halfRoundedUp := (len(volume.Members) + 1) / 2
+		if lost[volume.EtcdCluster] == halfRoundedUp {
 			warnings = append(warnings, condition.Of(condition.RestoreNeeded, "etcd", volume.EtcdCluster).String())
 		}
 	}
