@@ -65,7 +65,7 @@ func (t *Tracker) listReadyPods(id string) []kube.Pod {
 
 // countStaying returns how many ready pods the pod's workload has without it, and without those that this reconcile evicts.
 func (t *Tracker) countStaying(pod kube.Pod) (count int) {
-	for _, other := range t.workload(pod.Workload).ready {
+	for _, other := range t.podsOf(pod.Workload).ready {
 		if other.Name != pod.Name && !t.evicting[other.Name] {
 			count++
 		}
@@ -83,7 +83,7 @@ func (t *Tracker) isLastReplica(pod kube.Pod) bool {
 
 // hasUnscheduledPod reports whether a pod of the workload waits for a node.
 func (t *Tracker) hasUnscheduledPod(workload string) bool {
-	return slices.ContainsFunc(t.workload(workload).failing, func(pod kube.Pod) bool { return pod.Node == "" })
+	return slices.ContainsFunc(t.podsOf(workload).failing, func(pod kube.Pod) bool { return pod.Node == "" })
 }
 
 // exceedsWave reports whether evicting a pod from an instance would leave its workload short of more than one wave of pods.
@@ -109,7 +109,7 @@ func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
 // countAwaitingFix counts the pods of a workload that fail on nodes of an earlier commit whose drains have yet to begin. A fix that
 // waited for them would wait for itself.
 func (t *Tracker) countAwaitingFix(workload string) (count int) {
-	for _, pod := range t.workload(workload).failing {
+	for _, pod := range t.podsOf(workload).failing {
 		for id, node := range t.nodes() {
 			if node.Name == pod.Node && node.Draining.IsZero() && t.isFromEarlierCommit(t.instances[id]) {
 				count++

@@ -1,11 +1,7 @@
 package rollout
 
 import (
-	"crypto/sha256"
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -13,8 +9,6 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
 )
 
 // NextForControlPlane returns whether a control-plane group halts or rolls back now. Empty advice leaves the group to repairs.
@@ -164,95 +158,4 @@ func formatImageID(id string) string {
 		return ""
 	}
 	return " (image " + id + ")"
-}
-
-// maxHaltAddons is how many addon hashes fit into the halt tag beside its other fields.
-const maxHaltAddons = 16
-
-// HaltMark returns the tag that records a halt. The rollback, and the block on other rollouts, both follow from it. A rollout
-// that cannot be undone gets no version to roll back to, unless it has never launched an instance.
-func (r Record) HaltMark(have topology.Topology, group input.Group, instance, image string) topology.Mark {
-	current, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref)
-	addons := slices.Sorted(maps.Keys(r.Addons))
-	halt := topology.Mark{
-		At:       group.Now,
-		Instance: instance,
-		Version:  group.Version,
-		Image:    image,
-		Digest:   current.Template,
-		Addons:   hashAddons(have, addons[:min(len(addons), maxHaltAddons)]),
-	}
-	if group.Refusal != "" {
-		halt.Refused = group.Version
-	}
-
-	launchesFail := group.Launch.Failure != "" && group.Launch.Succeeded.Before(group.Marks.RolledFrom.At)
-	refusedBeforeLaunch := group.Refusal != "" && group.Limits.TrialStart.IsZero()
-	neverLaunched := instance == "" && (launchesFail || refusedBeforeLaunch)
-	halt.Irreversible = group.Marks.RolledFrom.Irreversible && !neverLaunched
-	if !halt.Irreversible {
-		halt.LastGoodVersion = group.Marks.RolledFrom.Version
-	}
-	return halt
-}
-
-// HasFix reports whether the manifests have changed what failed: the group's template, or an addon of that rollout.
-func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt topology.Mark) bool {
-	wanted, stays := topology.Find[topology.AutoScalingGroup](want, group)
-
-	// This release may read more of the failed version than the one that halted, so another digest alone proves no fix.
-	failed, wasRead := facts.TemplateVersions[wanted.LaunchTemplate][halt.Version]
-	wantsFailed := wanted.Template == halt.Digest || (wasRead && wanted.Template == failed.Digest)
-
-	switch {
-	case !stays:
-		return true
-	case wanted.BootFilesPending != "":
-		return false // its template is not known yet
-	case !wantsFailed:
-		return true
-	}
-	return changesAddonOf(halt, want)
-}
-
-// changesAddonOf reports whether the manifests change or remove one of the addons that the halted rollout installed.
-func changesAddonOf(halt topology.Mark, want topology.Topology) bool {
-	if halt.Addons == "" {
-		return false
-	}
-
-	names := slices.Collect(maps.Keys(diff.AddonHashes(want)))
-	wanted := strings.Split(hashAddons(want, names), ",")
-	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wanted, hash) })
-}
-
-// hashAddons returns a comma-separated list with a short hash of the name and content of each named addon.
-func hashAddons(cluster topology.Topology, names []string) string {
-	contents := diff.AddonHashes(cluster)
-	var hashes []string
-	for _, name := range names {
-		if contents[name] != "" {
-			sum := sha256.Sum256([]byte(name + " " + contents[name]))
-			hashes = append(hashes, fmt.Sprintf("%.2x", sum))
-		}
-	}
-	return strings.Join(hashes, ",")
-}
-
-// RecordRefusal keeps AWS's reason for refusing a group's launch template, which is too long for the tag of its halt.
-func (t *Tracker) RecordRefusal(group topology.Ref, why string) {
-	t.Record.Causes[group] = Cause{Problem: Problem{Text: why, Short: why}}
-}
-
-// RecordRollbackRefusal adds AWS's reason for refusing the earlier launch template to the cause of a group's halt.
-func (t *Tracker) RecordRollbackRefusal(group topology.Ref, why string) {
-	refusal := "AWS refuses the rollback: " + why
-
-	cause := t.Record.Causes[group]
-	if cause.Exists() {
-		cause.Text += "; " + refusal
-	} else {
-		cause.Problem = Problem{Text: refusal, Short: refusal}
-	}
-	t.Record.Causes[group] = cause
 }

@@ -8,7 +8,6 @@
 package rollout
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/actual"
@@ -45,43 +44,6 @@ func NeedsControlPlane(change diff.Change) bool {
 	return affectsKarpenter || affectsGroup
 }
 
-// admitStep returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
-// resource, only creations and updates may. During a pause only rolls continue, to finish the replacements that have begun.
-func admitStep(in input.Cluster, change diff.Change) condition.Condition {
-	onlyAdds := change.Effect == diff.Create || change.Effect == diff.InPlace
-	if stale := in.StaleRead(in.Created); stale.IsSet() && !onlyAdds {
-		return stale
-	}
-	if in.Paused.IsSet() && in.Plan.Change(change.Ref).Effect != diff.Roll {
-		return in.Paused
-	}
-	return awaitBackstops(in, change)
-}
-
-// awaitBackstops returns a wait for a step that has reached a limit, or that would take a node out for a launch template which
-// an earlier step has only just written. A template has read back as written once the plan no longer changes it.
-func awaitBackstops(in input.Cluster, change diff.Change) condition.Condition {
-	if stopped := in.Limits.Stopped[change.Ref]; stopped.IsSet() {
-		return stopped
-	}
-
-	group, _ := change.Want.(topology.AutoScalingGroup)
-	if change.Member != nil {
-		group = change.Member.To
-	}
-
-	takesNodeOut := change.Member != nil || (len(change.Old) > 0 && !change.Stops())
-	isWrittenEarlier := in.Plan.Change(group.LaunchTemplate).Effect != in.Plan.TemplateChange(group.Ref()).Effect
-	if takesNodeOut && isWrittenEarlier {
-		return awaitReadBack()
-	}
-	return condition.Condition{}
-}
-
-func awaitReadBack() condition.Condition {
-	return condition.Of(condition.LeftToNext, "why", "the new launch template is read back before a node is replaced")
-}
-
 // Next returns the actions of a step that are due, or what it waits for.
 func Next(in Input, tracker *Tracker, step order.Step) action.Decision {
 	change := step.Change
@@ -116,33 +78,9 @@ func Next(in Input, tracker *Tracker, step order.Step) action.Decision {
 		Then(changeResource(in, step))
 }
 
-// templateKinds are the resources that a launch template names.
-var templateKinds = []topology.Kind{topology.KindKeyPair, topology.KindInstanceProfile, topology.KindSecurityGroup}
-
-// keepForRollback delays the deletion of what an old template may name, until no group can roll back.
-func keepForRollback(in input.Cluster, change diff.Change) action.Decision {
-	if change.Effect != diff.Delete || !slices.Contains(templateKinds, change.Ref.Kind) {
-		return action.Decision{}
-	}
-
-	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if in.IsRolling(group.Ref()) && in.Facts.Desired[group.Ref()] > 0 {
-			why := "it is kept until the rollout of " + group.Name + " is validated"
-			return action.Wait(condition.Of(condition.HealthPending, "why", why))
-		}
-	}
-	return action.Decision{}
-}
-
 // isGated reports whether a change updates a control-plane group in a way that must pass the quorum gate.
 func isGated(change diff.Change) bool {
 	return change.Effect == diff.InPlace && disruption.NeedsGate(change)
-}
-
-func deletesWorkers(change diff.Change) bool {
-	group, isGroup := change.Have.(topology.AutoScalingGroup)
-	deletes := change.Effect == diff.Delete || change.Effect == diff.Replace
-	return isGroup && deletes && group.Role != topology.ControlPlane
 }
 
 // workerHold returns why no worker may be removed. The order of the steps is not enough: the plan has no step for the last
@@ -178,76 +116,6 @@ func changeResource(in Input, step order.Step) action.Decision {
 
 func failStep(why string) action.Decision {
 	return action.Decision{Failure: condition.Of(condition.RequestFailed, "why", why)}
-}
-
-// deleteResource returns the actions that delete a resource. They check the pause even if the deletion removes no capacity.
-func deleteResource(in Input, change diff.Change) action.Decision {
-	group, isGroup := change.Have.(topology.AutoScalingGroup)
-	switch {
-	case deletesWorkers(change):
-		return action.Do(action.DeleteWorkers{Group: group, Hold: in.workerHold()})
-	case isGroup:
-		return action.Do(action.CheckPause{}, action.DeleteGroup{Group: group.Name})
-	}
-	return action.Do(action.CheckPause{}, action.Delete{Resource: change.Have})
-}
-
-// awaitRemainingCapacity blocks the deletion of a worker group, and of resources attached to it, until the remaining groups
-// are up. A renamed group is one deletion and one creation, and its pods need the new group.
-func awaitRemainingCapacity(in input.Cluster, change diff.Change) action.Decision {
-	group, deleted := deletedWorkerGroup(in, change)
-	if !deleted {
-		return action.Decision{}
-	}
-
-	// Without access to Kubernetes, only AWS can tell.
-	if !in.Kubernetes.Nodes.HasAccess {
-		if short := ListShortGroups(in); len(short) > 0 {
-			return action.Wait(condition.Of(condition.WorkersStayFirst, "why", short[0]))
-		}
-		return action.Decision{}
-	}
-
-	// For the group itself, apply/node checks the capacity before each batch.
-	if group == change.Ref {
-		return action.Decision{}
-	}
-	return action.Do(action.AwaitCapacity{Group: group})
-}
-
-// deletedWorkerGroup returns the worker group that the change deletes. If the change deletes a resource that is attached to a
-// deleted worker group, it returns that group.
-func deletedWorkerGroup(in input.Cluster, change diff.Change) (topology.Ref, bool) {
-	if change.Effect != diff.Delete {
-		return topology.Ref{}, false
-	}
-
-	for _, ref := range append(topology.Dependencies(change.Have), change.Ref) {
-		planned := in.Plan.Change(ref)
-		group, isGroup := planned.Have.(topology.InstanceGroup)
-		if isGroup && planned.Effect == diff.Delete && group.InstanceRole() != topology.ControlPlane {
-			return ref, true
-		}
-	}
-	return topology.Ref{}, false
-}
-
-// ListShortGroups returns a condition for each worker group with fewer instances in service than its desired minimum. It uses
-// the plan's observation, so a group whose minimum was just raised counts as short until the next reconcile.
-func ListShortGroups(in input.Cluster) []condition.Condition {
-	var short []condition.Condition
-	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		if group.Role == topology.ControlPlane {
-			continue
-		}
-
-		minimum := in.MinSize(group)
-		if count := in.CountInService(group.Ref()); count < minimum {
-			wait := condition.Of(condition.GroupShort, "group", group.Ref(), "count", count, "least", minimum)
-			short = append(short, wait.WithSubject(group.Ref()))
-		}
-	}
-	return short
 }
 
 // DescribeChange returns the changed fields of a group, separated by commas. For any other change it returns the resource's

@@ -1,9 +1,12 @@
 package rollout
 
 import (
+	"maps"
 	"time"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -146,4 +149,11 @@ func initMap[K comparable, V any](m *map[K]V) {
 	if *m == nil {
 		*m = map[K]V{}
 	}
+}
+
+// NeedsAddons reports whether the observation for [Track] must include the installed addons.
+func (r Record) NeedsAddons(in input.Cluster) bool {
+	tracksAddons := r.Active && len(r.Addons) > 0
+	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(diff.AddonHashes(in.Want), diff.AddonHashes(in.Have()))
+	return tracksAddons || changesAddons || needsKarpenterAddon(in.Plan)
 }

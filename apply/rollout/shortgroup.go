@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -68,4 +69,22 @@ func (t *Tracker) listPlacements(id string) []kube.Placement {
 		placements = append(placements, pod.Placement)
 	}
 	return placements
+}
+
+// ListShortGroups returns a condition for each worker group with fewer instances in service than its desired minimum. It uses
+// the plan's observation, so a group whose minimum was just raised counts as short until the next reconcile.
+func ListShortGroups(in input.Cluster) []condition.Condition {
+	var short []condition.Condition
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
+		if group.Role == topology.ControlPlane {
+			continue
+		}
+
+		minimum := in.MinSize(group)
+		if count := in.CountInService(group.Ref()); count < minimum {
+			wait := condition.Of(condition.GroupShort, "group", group.Ref(), "count", count, "least", minimum)
+			short = append(short, wait.WithSubject(group.Ref()))
+		}
+	}
+	return short
 }

@@ -1,175 +1,59 @@
 package rollout
 
 import (
-	"cmp"
-	"crypto/sha256"
-	"fmt"
+	"maps"
 	"slices"
-	"time"
+	"strings"
 
-	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/topology"
+	"github.com/quorate/quorate/condition"
 )
 
-// A planSummary is what a [Tracker] derives from the plan and the manifests, once for each reconcile.
-type planSummary struct {
-	// groups are the desired groups. Those that roll are in the order of their steps.
-	groups []trackedGroup
-	// old has the IDs of the instances that the plan replaces or removes.
-	old map[string]bool
-	// surplus has the IDs of the old instances that get no replacement in their group.
-	surplus map[string]bool
-
-	// hasChanges is set if the plan is not empty.
-	hasChanges bool
-	// touchesAll is set if the plan changes something other than worker groups and their own resources.
-	touchesAll bool
-	// createsCluster is set while the cluster has no control plane.
-	createsCluster bool
-
-	// digest is a hash of the desired launch templates and addons. capacity also covers the sizes and zones of the groups.
-	digest, capacity string
-	// wantedAddons and storedAddons map addon names to manifest hashes, in the desired state and in the state store.
-	wantedAddons, storedAddons map[string]string
-	// ignored has the subjects that quorate.dev/ignore-health lists.
-	ignored []string
+// A Summary is how a cluster compares with its baseline.
+type Summary struct {
+	// Observed is false if Kubernetes was not asked, or did not answer.
+	Observed bool
+	// Problem is the worst regression, or the reason why health is unknown. It is zero if there is neither.
+	Problem condition.Condition
+	// Transient is set if the problem may end by itself: nothing has crashed, and no check is failing.
+	Transient bool
+	// FailingCheck is a check of quorate.yaml that passed before the latest rollout, and fails after it.
+	FailingCheck condition.Condition
+	// RolloutActive is set from the first step of a rollout until it is verified.
+	RolloutActive bool
+	// Warnings name what was failing before the rollout, and still is.
+	Warnings []string
 }
 
-func summarizePlan(in input.Cluster) planSummary {
-	plan := planSummary{
-		groups:         listTrackedGroups(in),
-		old:            map[string]bool{},
-		surplus:        map[string]bool{},
-		hasChanges:     !in.Plan.Empty(),
-		touchesAll:     slices.ContainsFunc(in.Plan.Changes, touchesAllNodes),
-		createsCluster: !in.HasControlPlane() || in.Stopped,
-		digest:         rolloutDigest(in.Want),
-		capacity:       capacityDigest(in.Want),
-		wantedAddons:   diff.AddonHashes(in.Want),
+// Summarize returns how the cluster compares with its baseline. It ignores new instances that are still booting.
+func (t *Tracker) Summarize() Summary {
+	if t.healthErr != nil {
+		return Summary{Problem: t.healthUnknown(), Transient: true, RolloutActive: t.Record.Active}
 	}
 
-	// A new cluster has installed none of the addons in its state store.
-	if !plan.createsCluster {
-		plan.storedAddons = diff.AddonHashes(in.Have())
-	}
+	summary := Summary{Observed: t.IsTracking(), Warnings: t.warnings, RolloutActive: t.Record.Active}
+	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
+		problem := t.problems[id]
+		degraded := condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)
 
-	for _, change := range in.Plan.Changes {
-		for _, old := range change.Old {
-			plan.old[old.ID] = true
-			plan.surplus[old.ID] = old.Surplus
+		booting := problem.Starting && t.isRecentlyLaunched(id)
+		transient := problem.Starting || problem.Unknown
+		isWorst := !summary.Problem.IsSet() || (summary.Transient && !transient)
+		if !booting && isWorst {
+			summary.Problem = degraded
+			summary.Transient = transient
+		}
+
+		isFailingCheck := strings.HasPrefix(id, checkPrefix) && !problem.Unknown
+		if isFailingCheck && !t.Record.Active { // a rollout reports it by halting
+			summary.FailingCheck = degraded
 		}
 	}
-
-	for _, group := range topology.Of[topology.AutoScalingGroup](in.Expected()) {
-		plan.ignored = append(plan.ignored, in.Rolling[group.Ref()].IgnoreHealth...)
-	}
-	return plan
+	return summary
 }
 
-// touchesAllNodes reports whether a change can affect the nodes of groups that do not change. Addons are tracked separately.
-func touchesAllNodes(change diff.Change) bool {
-	switch resource := cmp.Or(change.Want, change.Have).(type) {
-	case topology.AutoScalingGroup:
-		return resource.Role.ServesAPI()
-	case topology.LaunchTemplate, topology.LifecycleHook, topology.StoreFile, topology.NodePool:
-		return false
-	}
-	return true
-}
-
-// A trackedGroup is an Auto Scaling group or a node pool.
-type trackedGroup struct {
-	Ref  topology.Ref
-	Role topology.Role
-	// Template is the digest of the launch template that the group launches, and WantedTemplate that of the manifests.
-	Template, WantedTemplate string
-	// IsReverted is set if the manifests want the template back that the group had before its unfinished rollout.
-	IsReverted   bool
-	Min, Desired int
-	// GrowsForPods is set for a node pool that can launch a node for a pending pod now.
-	GrowsForPods bool
-
-	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
-	Limit time.Duration
-	// Backstop says from when Limit counts for a new node.
-	Backstop input.GroupLimits
-	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
-	Parallel int
-	// Balancers are its target groups and Classic load balancers.
-	Balancers []topology.Ref
-
-	// Changes is set if the plan changes the group.
-	Changes bool
-	// ReplacesInstances is set if the plan drains and replaces instances of the group.
-	ReplacesInstances bool
-	// RolloutStarted is set from the start of the group's rollout until it has proven healthy. Halted is set if that rollout has
-	// failed and stopped.
-	RolloutStarted, Halted bool
-}
-
-// listTrackedGroups returns the desired Auto Scaling groups and node pools, in the order of their steps.
-func listTrackedGroups(in input.Cluster) []trackedGroup {
-	var groups []trackedGroup
-	for _, want := range topology.Of[topology.AutoScalingGroup](in.Expected()) {
-		groups = append(groups, newTrackedGroup(in, want))
-	}
-	groups = append(groups, listTrackedPools(in)...)
-
-	stepIndex := map[topology.Ref]int{}
-	for i, step := range in.Steps {
-		stepIndex[step.Change.Ref] = i
-	}
-	slices.SortStableFunc(groups, func(a, b trackedGroup) int { return cmp.Compare(stepIndex[a.Ref], stepIndex[b.Ref]) })
-	return groups
-}
-
-// newTrackedGroup describes a desired group for judging the health of a rollout, using its observed state and its planned change.
-func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGroup {
-	ref := want.Ref()
-	current, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
-	change := in.Plan.Change(ref)
-	marks := in.MarksOf(ref)
-	settings := in.Rolling[ref]
-	isReplaced := func(old diff.OldInstance) bool { return !old.Surplus && !old.IsInWarmPool() }
-	drainsNodes := want.Role != topology.Bastion && !in.IsSetAside(ref)
-
-	return trackedGroup{
-		Ref:               ref,
-		Role:              want.Role,
-		Template:          current.Template,
-		WantedTemplate:    want.Template,
-		IsReverted:        isRevert(in, ref),
-		Min:               in.MinSize(want),
-		Desired:           in.Facts.Desired[ref],
-		Limit:             settings.RecoveryLimit(),
-		Backstop:          in.Limits.Groups[ref],
-		Parallel:          settings.ParallelGroups,
-		Balancers:         slices.Concat(current.TargetGroups, current.ClassicLoadBalancers),
-		Changes:           change.Effect != diff.None,
-		ReplacesInstances: drainsNodes && slices.ContainsFunc(change.Old, isReplaced),
-		RolloutStarted:    marks.RolledFrom.IsSet(),
-		Halted:            marks.Halt.IsSet(),
-	}
-}
-
-// rolloutDigest returns a hash of what a rollout installs on the cluster: the launch templates and the addons.
-func rolloutDigest(want topology.Topology) string {
-	sum := sha256.New()
-	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		fmt.Fprintln(sum, group.Name, group.Template)
-	}
-	fmt.Fprintln(sum, diff.AddonHashes(want))
-	return fmt.Sprintf("%.8x", sum.Sum(nil))
-}
-
-// capacityDigest returns a hash of everything that affects where pods can run: the rollout digest, and the sizes and zones of
-// the groups.
-func capacityDigest(want topology.Topology) string {
-	sum := sha256.New()
-	fmt.Fprintln(sum, rolloutDigest(want))
-	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		fmt.Fprintln(sum, group.Min, group.Max, group.Zones)
-	}
-	return fmt.Sprintf("%.8x", sum.Sum(nil))
+// isRecentlyLaunched reports whether id is an instance that is newer than the baseline, and younger than its group's time limit.
+func (t *Tracker) isRecentlyLaunched(id string) bool {
+	instance := t.instances[id]
+	isNew := instance.ID != "" && !t.Record.Baseline.Instances[id]
+	return isNew && t.in.At.Sub(instance.Launched) < t.groupOf(instance).Limit
 }

@@ -1,11 +1,8 @@
 package rollout
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
@@ -184,134 +181,40 @@ func isFirstFailedControlPlaneNode(in input.Cluster, change diff.Change) bool {
 	return len(change.Old) > 0 && order.StatusOf(*in.Health)[change.Ref].Unhealthy != ""
 }
 
-// IsEmpty reports whether a group had no running or starting instance when the plan was made.
-func IsEmpty(in input.Cluster, group topology.Ref) bool {
-	return len(topology.ActiveInstances(group, in.Instances)) == 0
+// admitStep returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
+// resource, only creations and updates may. During a pause only rolls continue, to finish the replacements that have begun.
+func admitStep(in input.Cluster, change diff.Change) condition.Condition {
+	onlyAdds := change.Effect == diff.Create || change.Effect == diff.InPlace
+	if stale := in.StaleRead(in.Created); stale.IsSet() && !onlyAdds {
+		return stale
+	}
+	if in.Paused.IsSet() && in.Plan.Change(change.Ref).Effect != diff.Roll {
+		return in.Paused
+	}
+	return awaitBackstops(in, change)
 }
 
-// classifyGroup says whether a group's current launch template is of any use to it.
-func classifyGroup(in input.Cluster, tracker *Tracker, change diff.Change) input.GroupState {
-	group, _ := change.Have.(topology.AutoScalingGroup)
-	isControlPlane := group.Role == topology.ControlPlane
-	isEmpty := IsEmpty(in, change.Ref)
-	launchesNothing := in.Facts.Desired[change.Ref] == 0 || slices.Contains(group.SuspendedProcesses, "Launch")
-
-	switch {
-	case !change.ChangesTemplateVersion():
-		return input.Serving
-	case isControlPlane && isEmpty && launchesNothing:
-		return input.Idle
-	case isControlPlane && failsToStart(in, change.Ref):
-		return input.Failing
-	case isControlPlane:
-		return input.Serving
-	case in.Groups[change.Ref].Launch.Failure != "", isRevert(in, change.Ref), tracker.hasFailingTemplate(change.Ref):
-		return input.Failing
-	case change.OldTemplateCannotJoin() && !rollsAPIServers(in):
-		return input.Failing
-	case len(change.Old) == 0 && (!isEmpty || launchesNothing):
-		return input.Idle
+// awaitBackstops returns a wait for a step that has reached a limit, or that would take a node out for a launch template which
+// an earlier step has only just written. A template has read back as written once the plan no longer changes it.
+func awaitBackstops(in input.Cluster, change diff.Change) condition.Condition {
+	if stopped := in.Limits.Stopped[change.Ref]; stopped.IsSet() {
+		return stopped
 	}
-	return input.Serving
+
+	group, _ := change.Want.(topology.AutoScalingGroup)
+	if change.Member != nil {
+		group = change.Member.To
+	}
+
+	takesNodeOut := change.Member != nil || (len(change.Old) > 0 && !change.Stops())
+	// TemplateChange has only the change that the group's own step writes.
+	isWrittenEarlier := in.Plan.Change(group.LaunchTemplate).Effect != in.Plan.TemplateChange(group.Ref()).Effect
+	if takesNodeOut && isWrittenEarlier {
+		return awaitReadBack()
+	}
+	return condition.Condition{}
 }
 
-// failsToStart reports whether a control-plane group cannot launch an instance, or has one that attaches no etcd volume.
-func failsToStart(in input.Cluster, group topology.Ref) bool {
-	instances := topology.ActiveInstances(group, in.Instances)
-	if len(instances) == 0 {
-		return in.Groups[group].Launch.Failure != "" || in.Restarts
-	}
-
-	// With quorum, the gate lets such a node go in its turn.
-	if in.Health != nil && in.Health.HasHealthyMember() {
-		return false
-	}
-	return !slices.ContainsFunc(instances, func(instance topology.Instance) bool {
-		return in.HasEtcdVolume(instance) || in.At.Sub(instance.Launched) < actual.VolumeMoveLimit
-	})
-}
-
-// isRevert reports whether the manifests want the launch template back that a group's unfinished rollout began from.
-func isRevert(in input.Cluster, group topology.Ref) bool {
-	want, _ := in.Plan.Change(group).Want.(topology.AutoScalingGroup)
-	return want.Template != "" && want.Template == in.ContentOf(group, in.MarksOf(group).RolledFrom.Version)
-}
-
-// listDamagedWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts
-// or fixes it. For a group that is only changed twice, and works, it returns none.
-func (t *Tracker) listDamagedWorkers(group topology.Ref) (ids []string) {
-	tracked := t.findGroup(group)
-	if tracked.Role != topology.Worker || tracked.Halted || t.healthErr != nil {
-		return nil
-	}
-
-	isDraining := false
-	for _, instance := range t.listOldWorkers(group) {
-		isFromThisRollout := !t.Record.Baseline.Instances[instance.ID] && !t.Record.Baseline.Templates[instance.Template]
-		if isFromThisRollout && instance.Template != tracked.WantedTemplate {
-			ids = append(ids, instance.ID)
-			isDraining = isDraining || t.isDraining(instance.ID)
-		}
-	}
-
-	isReverted := tracked.IsReverted || t.Record.Baseline.Templates[tracked.WantedTemplate]
-	if isReverted || isDraining || t.hasRegression(ids) {
-		return ids
-	}
-	return nil
-}
-
-// hasRegression reports whether one of the instances, a workload or a check has a problem that time alone will not solve.
-func (t *Tracker) hasRegression(instances []string) bool {
-	for id, problem := range t.problems {
-		isOfOtherNode := isInstance(id) && !slices.Contains(instances, id)
-		if isOfOtherNode || problem.Unknown || t.Record.Watches[id] == nil {
-			continue
-		}
-
-		// An addon is a problem from its commit until the control plane applies it.
-		needsTime := problem.Starting || strings.HasPrefix(id, addonPrefix)
-		if !needsTime || t.isOverdue(id) {
-			return true
-		}
-	}
-	return false
-}
-
-// listFailedWorkers returns the IDs of the old workers that have not been Ready for quorate.dev/ready-within.
-func (t *Tracker) listFailedWorkers(group topology.Ref) (ids []string) {
-	tracked := t.findGroup(group)
-	if tracked.Role != topology.Worker || tracked.Halted || t.healthErr != nil {
-		return nil
-	}
-
-	for _, instance := range t.listOldWorkers(group) {
-		node := t.node(instance.ID)
-		notReadySince := cmp.Or(node.Since, instance.Launched)
-		if !node.Ready && t.in.At.Sub(notReadySince) >= tracked.Limit {
-			ids = append(ids, instance.ID)
-		}
-	}
-	return ids
-}
-
-// hasFailingTemplate reports whether a failed worker has never joined, or all have failed. One among many is only bad hardware.
-func (t *Tracker) hasFailingTemplate(group topology.Ref) bool {
-	failed := t.listFailedWorkers(group)
-	if len(failed) == 0 {
-		return false
-	}
-
-	hasNoNode := func(id string) bool { return t.node(id).Name == "" }
-	return slices.ContainsFunc(failed, hasNoNode) || len(failed) == len(t.listOldWorkers(group))
-}
-
-// listOldWorkers returns the instances of a group that the plan replaces or removes, except those in its warm pool.
-func (t *Tracker) listOldWorkers(group topology.Ref) (old []topology.Instance) {
-	for _, instance := range t.in.Instances {
-		if t.plan.old[instance.ID] && instance.Owner() == group && !instance.IsInWarmPool() {
-			old = append(old, instance)
-		}
-	}
-	return old
+func awaitReadBack() condition.Condition {
+	return condition.Of(condition.LeftToNext, "why", "the new launch template is read back before a node is replaced")
 }

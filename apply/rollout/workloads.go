@@ -3,14 +3,11 @@ package rollout
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -46,8 +43,8 @@ func (t *Tracker) indexWorkloads() map[string]*workload {
 	return all
 }
 
-// workload returns the pods of a workload. It has none if it is unknown.
-func (t *Tracker) workload(id string) *workload { return cmp.Or(t.workloads[id], &workload{}) }
+// podsOf returns the pods of a workload. It has none if it is unknown.
+func (t *Tracker) podsOf(id string) *workload { return cmp.Or(t.workloads[id], &workload{}) }
 
 // countWanted returns how many pods a workload's controller wants. For a kind that Quorate does not read, such as an operator's
 // own, that is the number of pods that exist.
@@ -55,7 +52,7 @@ func (t *Tracker) countWanted(id string) int {
 	if replicas, known := t.in.Kubernetes.Replicas[id]; known {
 		return replicas
 	}
-	pods := t.workload(id)
+	pods := t.podsOf(id)
 	return len(pods.ready) + len(pods.failing) + pods.terminating
 }
 
@@ -73,7 +70,7 @@ func (t *Tracker) listShortWorkloads() map[string]int {
 // countToRecover returns how many ready pods a workload must get back if it is evicted now. Pods that only found room on the
 // extra nodes of the rollout do not count.
 func (t *Tracker) countToRecover(id string) int {
-	ready := len(t.workload(id).ready)
+	ready := len(t.podsOf(id).ready)
 	if before, wasShort := t.Record.Baseline.Ready[id]; wasShort {
 		return min(before, ready)
 	}
@@ -82,7 +79,7 @@ func (t *Tracker) countToRecover(id string) int {
 
 // findShortfall returns a problem if an evicted workload has fewer ready pods than before, and than its controller wants now.
 func (t *Tracker) findShortfall(id string, before int) (problem Problem, isShort bool) {
-	pods := t.workload(id)
+	pods := t.podsOf(id)
 	needed := min(before, t.countWanted(id))
 	if len(pods.ready) >= needed || t.isIgnored(id) {
 		return Problem{}, false
@@ -120,7 +117,7 @@ func (t *Tracker) creditMovedPods() {
 		draining[node.Name] = !node.Draining.IsZero()
 	}
 	countMoved := func(id string) int {
-		return len(slices.DeleteFunc(slices.Clone(t.workload(id).ready), func(pod kube.Pod) bool { return draining[pod.Node] }))
+		return len(slices.DeleteFunc(slices.Clone(t.podsOf(id).ready), func(pod kube.Pod) bool { return draining[pod.Node] }))
 	}
 
 	for id := range t.Record.Moving {
@@ -180,41 +177,4 @@ func (t *Tracker) RecordDrain(id string) {
 	if group := t.groupOf(t.instances[id]); record.Canaries[group.Role] == nil && group.ReplacesInstances {
 		record.Canaries[group.Role] = &Canary{Group: group.Ref, Instance: id}
 	}
-}
-
-// ClaimBudget takes the cluster's disruption budget for the drain of a worker, or returns what that waits for. Whatever the
-// reason for a removal, Ready nodes of only quorate.dev/parallel-groups groups are drained at once.
-func (t *Tracker) ClaimBudget(id string) condition.Condition {
-	if !t.node(id).Ready {
-		return condition.Condition{}
-	}
-
-	limit := 1
-	for _, group := range t.plan.groups {
-		limit = max(limit, group.Parallel)
-	}
-
-	busy := map[string]bool{}
-	for other, instance := range t.instances {
-		drainsReadyWorker := instance.Role == topology.Worker && t.node(other).Ready && t.isDraining(other)
-		if t.claimed[other] || drainsReadyWorker {
-			busy[instance.Owner().Name] = true
-		}
-	}
-
-	if len(busy) >= limit && !busy[t.instances[id].Owner().Name] {
-		names := slices.Sorted(maps.Keys(busy))
-		return condition.Of(condition.OtherGroupDrains, "groups", printable.JoinFirst(names, 2, ", "))
-	}
-
-	t.claimed[id] = true
-	return condition.Condition{}
-}
-
-// AwaitEvidence returns a wait while the pods or the record are unknown. Any pod might then be a last replica.
-func (t *Tracker) AwaitEvidence() condition.Condition {
-	if t.healthErr != nil {
-		return t.healthUnknown()
-	}
-	return t.StoreFailure
 }
