@@ -111,7 +111,7 @@ var mayInspectMessages = map[string]string{
 	"actual/apiendpoint.go":              "only its description says which load balancer a network interface belongs to",
 	"actual/leftovers.go":                "only its description says which load balancer a network interface belongs to",
 	"actual/targethealth.go":             "a Classic load balancer reports a draining instance only as text",
-	"apply/resource/autoscalinggroup.go": "Auto Scaling uses one error code for all refusals",
+	"apply/resource/templaterefusal.go": "Auto Scaling uses one error code for all refusals",
 	"internal/etcdclient/reach.go":       "proxies report a refused connection as text",
 	"internal/kube/forward.go":           "client-go reports a refused upgrade as text",
 	"internal/kube/readyz.go":            "the API server lists its checks as text",
