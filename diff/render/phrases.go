@@ -263,7 +263,8 @@ func settingPhrases(settings []diff.Setting) []string {
 // trimSharedWords shortens two image names that differ only in their last word, which is usually the date of the build.
 func trimSharedWords(have, want string) (shortHave, shortWant string) {
 	i := strings.LastIndex(have, "-")
-	if i <= len("ami") || !strings.HasPrefix(want, have[:i+1]) {
+	hasLongPrefix := i > len("ami") // an ID such as ami-0123 stays whole
+	if !hasLongPrefix || !strings.HasPrefix(want, have[:i+1]) {
 		return have, want
 	}
 	return "…" + have[i:], "…" + want[i:]

@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/prices"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -76,50 +75,6 @@ func (p Plan) allWarnings() []string {
 // isRefused reports whether any change is forbidden. No part of such a plan is applied.
 func (p Plan) isRefused() bool {
 	return p.anyChange(func(c diff.Change) bool { return c.Effect == diff.Forbid })
-}
-
-// A Leftover is an AWS resource that has the cluster's tags but that no plan changes. It is only reported.
-type Leftover struct {
-	Kind topology.Kind `json:"kind"`
-	ID   string        `json:"id"`
-	Name string        `json:"name,omitempty"`
-	// Created is zero if AWS does not report a creation time.
-	Created time.Time `json:"created,omitzero"`
-	// Age is filled in when the plan is rendered.
-	Age    string `json:"age,omitempty"`
-	Reason string `json:"reason"`
-	// InTheWay is set if the leftover blocks the deletion of the cluster.
-	InTheWay bool `json:"inTheWay,omitempty"`
-}
-
-// leftoversWithAge returns a copy of p.Leftovers with Age filled in where it is known.
-func (p Plan) leftoversWithAge() []Leftover {
-	aged := slices.Clone(p.Leftovers)
-	for i, l := range aged {
-		if !l.Created.IsZero() && !p.At.IsZero() {
-			aged[i].Age = printable.Age(p.At.Sub(l.Created))
-		}
-	}
-	return aged
-}
-
-// String describes the leftover in one line.
-func (l Leftover) String() string {
-	text := string(l.Kind) + " " + l.ID
-	if l.Name != "" {
-		text += " (" + l.Name + ")"
-	}
-	switch {
-	case l.Age != "":
-		text += ", " + l.Age + " old,"
-	case !l.Created.IsZero():
-		text += ", created on " + l.Created.UTC().Format(time.DateOnly) + ","
-	}
-
-	if l.InTheWay {
-		return text + " blocks the deletion: " + l.Reason
-	}
-	return text + " is left over: " + l.Reason
 }
 
 // A Line is one change with its position in the apply order. After lists the changes that it waits for, and OrderReason

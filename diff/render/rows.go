@@ -6,12 +6,11 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// This file has the texts of the rows that [Summarize] puts together.
+// This file has the texts of the rows that [Summarize] puts together. The Availability row is in availability.go.
 
 // listRefusals returns one line for each distinct reason among the forbidden changes, with the resources that it applies to.
 func (p Plan) listRefusals() []string {
@@ -59,70 +58,6 @@ func (p Plan) riskLine() string {
 		return fmt.Sprintf("%s, %s: etcd members get empty volumes", p.Risk, diff.RiskQuorum)
 	}
 	return fmt.Sprintf("%s: %s", p.Risk, riskMeanings[p.Risk])
-}
-
-// countNodes counts, by role, the nodes that the plan replaces and those that it removes without a replacement.
-func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
-	replaced = map[topology.Role]int{}
-	removed = map[topology.Role]int{}
-	for _, line := range p.Lines {
-		group, drains := line.Change.DrainedGroup()
-		if !drains {
-			continue
-		}
-
-		drained, surplus := countDrained(line.Change)
-		replaced[group.InstanceRole()] += drained - surplus
-		removed[group.InstanceRole()] += surplus
-	}
-
-	if n := p.countMemberNodes(); n > 0 {
-		replaced[topology.ControlPlane] += n
-	}
-	return replaced, removed
-}
-
-// countDrained counts the nodes that a change drains, and those among them that get no replacement.
-func countDrained(change diff.Change) (drained, surplus int) {
-	for _, old := range change.Old {
-		if !old.IsInWarmPool() {
-			drained++
-		}
-	}
-	if change.Effect == diff.Delete {
-		return drained, drained
-	}
-
-	for _, field := range change.Fields {
-		if field.Path == diff.SurplusField {
-			return drained, len(strings.Split(field.Have, ", "))
-		}
-	}
-	return drained, 0
-}
-
-// formatNodeCounts returns phrases such as "3 workers", in the order in which the roles are rolled.
-func formatNodeCounts(counts map[topology.Role]int) []string {
-	roles := []struct {
-		role topology.Role
-		name string
-	}{
-		{topology.Bastion, "bastion"},
-		{topology.ControlPlane, "control-plane node"},
-		{topology.APIServer, "API server node"},
-		{topology.Worker, "worker"},
-	}
-
-	var parts []string
-	for _, role := range roles {
-		n := counts[role.role]
-		if n > 1 && role.role == topology.ControlPlane {
-			parts = append(parts, printable.Count(n, role.name)+" (one zone at a time)")
-		} else if n > 0 {
-			parts = append(parts, printable.Count(n, role.name))
-		}
-	}
-	return parts
 }
 
 // isOutage reports whether the plan takes the whole cluster down, by deleting it or scaling it to zero.
@@ -201,97 +136,6 @@ func (p Plan) deletesLines() []string {
 		}
 	}
 	return append(lines, printable.JoinFirst(refs, maxRowLines, ", "))
-}
-
-// listAPIAccessLosses returns a warning for each change that cuts nodes or clients off from the Kubernetes API, although the
-// API stays up.
-func (p Plan) listAPIAccessLosses() []string {
-	var lines []string
-	for _, l := range p.Lines {
-		for _, f := range l.Change.Fields {
-			if f.CutsAPIAccess() {
-				lines = append(lines, "⚠ "+f.Reason.String()+".")
-			}
-		}
-	}
-	return lines
-}
-
-// apiDowntimeNote returns a sentence, with a leading space, that says that no API downtime is expected. It returns "" if the
-// plan cuts access to the API.
-func (p Plan) apiDowntimeNote() string {
-	if len(p.listAPIAccessLosses()) > 0 {
-		return ""
-	}
-	return " No API downtime is expected."
-}
-
-// availabilityLine returns the text of the Availability row: what the plan means for the API and for running pods.
-func (p Plan) availabilityLine() string {
-	switch {
-	case p.isOutage():
-		return "The API and all workloads go down."
-	case p.Rollout.VolumesLost:
-		return "⚠ The API is down, and this plan does not restore the cluster's data."
-	case p.createsCluster() || p.anyChange(startsControlPlane):
-		return ""
-	}
-
-	if text := strings.TrimSpace(p.apiAvailability() + " " + p.podAvailability()); text != "" {
-		return text
-	}
-
-	deletesRule := func(c diff.Change) bool {
-		return c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.Delete
-	}
-	switch {
-	case p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys):
-		return "Whatever still uses the removed resources stops working."
-	case len(p.Security) == 0 && p.anyChange(deletesRule):
-		return "No downtime is expected. Clients that rely on a deleted security group rule lose access."
-	}
-	return "No downtime is expected."
-}
-
-// apiAvailability says what the plan means for etcd and the API. It returns "" if they are up, and the plan does not touch them.
-func (p Plan) apiAvailability() string {
-	margin, touchesEtcd := p.Rollout.LowestMargin()
-	switch {
-	case p.anyChange(replacesMember):
-		return p.memberAvailability()
-	case p.Rollout.QuorumLost:
-		return "etcd has lost quorum, and the API is down now."
-	case p.hasRequestFor(confirm.ReplaceNode):
-		return "Quorate cannot confirm that etcd has quorum, so the API may be down now."
-	case !touchesEtcd:
-		return ""
-	case margin.spare() < 0:
-		return "The API is down while the control-plane node is replaced: etcd has no member to spare."
-	}
-	return fmt.Sprintf("etcd stays at %d of %d members or better.", margin.During, margin.Voters) + p.apiDowntimeNote()
-}
-
-// podAvailability says what the plan means for running pods. It returns "" if none is evicted.
-func (p Plan) podAvailability() string {
-	unavailable := 0
-	for _, stage := range p.Rollout.Stages {
-		if stage.Pace != nil && stage.Role == topology.Worker && len(stage.Instances) > 0 {
-			unavailable = max(unavailable, stage.Pace.Unavailable)
-		}
-	}
-
-	replaced, removed := p.countNodes()
-	switch {
-	case replaced[topology.Worker] > 0 && unavailable > 0:
-		return "Pods are evicted, with up to " + printable.Count(unavailable, "worker") + " of a group out of service."
-	case replaced[topology.Worker] > 0:
-		return "Pods are evicted; each new worker starts before an old one is drained."
-	case removed[topology.Worker] > 0:
-		return "Pods are evicted. Check that they fit on the remaining workers."
-	case p.karpenterLine() != "":
-		return "Karpenter evicts pods."
-	}
-	return ""
 }
 
 // rollbackLine returns the text of the Rollback row: whether and how the plan can be undone.

@@ -1,0 +1,102 @@
+package render
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
+)
+
+// availabilityLine returns the text of the Availability row: what the plan means for the API and for running pods.
+func (p Plan) availabilityLine() string {
+	switch {
+	case p.isOutage():
+		return "The API and all workloads go down."
+	case p.Rollout.VolumesLost:
+		return "⚠ The API is down, and this plan does not restore the cluster's data."
+	case p.createsCluster() || p.anyChange(startsControlPlane):
+		return ""
+	}
+
+	if text := strings.TrimSpace(p.apiAvailability() + " " + p.podAvailability()); text != "" {
+		return text
+	}
+
+	deletesRule := func(c diff.Change) bool {
+		return c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.Delete
+	}
+	switch {
+	case p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys):
+		return "Whatever still uses the removed resources stops working."
+	case len(p.Security) == 0 && p.anyChange(deletesRule):
+		return "No downtime is expected. Clients that rely on a deleted security group rule lose access."
+	}
+	return "No downtime is expected."
+}
+
+// apiAvailability says what the plan means for etcd and the API. It returns "" if they are up, and the plan does not touch them.
+func (p Plan) apiAvailability() string {
+	margin, touchesEtcd := p.Rollout.LowestMargin()
+	switch {
+	case p.anyChange(replacesMember):
+		return p.memberAvailability()
+	case p.Rollout.QuorumLost:
+		return "etcd has lost quorum, and the API is down now."
+	case p.hasRequestFor(confirm.ReplaceNode):
+		return "Quorate cannot confirm that etcd has quorum, so the API may be down now."
+	case !touchesEtcd:
+		return ""
+	case margin.spare() < 0:
+		return "The API is down while the control-plane node is replaced: etcd has no member to spare."
+	}
+	return fmt.Sprintf("etcd stays at %d of %d members or better.", margin.During, margin.Voters) + p.apiDowntimeNote()
+}
+
+// podAvailability says what the plan means for running pods. It returns "" if none is evicted.
+func (p Plan) podAvailability() string {
+	unavailable := 0
+	for _, stage := range p.Rollout.Stages {
+		if stage.Pace != nil && stage.Role == topology.Worker && len(stage.Instances) > 0 {
+			unavailable = max(unavailable, stage.Pace.Unavailable)
+		}
+	}
+
+	replaced, removed := p.countNodes()
+	switch {
+	case replaced[topology.Worker] > 0 && unavailable > 0:
+		return "Pods are evicted, with up to " + printable.Count(unavailable, "worker") + " of a group out of service."
+	case replaced[topology.Worker] > 0:
+		return "Pods are evicted; each new worker starts before an old one is drained."
+	case removed[topology.Worker] > 0:
+		return "Pods are evicted. Check that they fit on the remaining workers."
+	case p.karpenterLine() != "":
+		return "Karpenter evicts pods."
+	}
+	return ""
+}
+
+// listAPIAccessLosses returns a warning for each change that cuts nodes or clients off from the Kubernetes API, although the
+// API stays up.
+func (p Plan) listAPIAccessLosses() []string {
+	var lines []string
+	for _, l := range p.Lines {
+		for _, f := range l.Change.Fields {
+			if f.CutsAPIAccess() {
+				lines = append(lines, "⚠ "+f.Reason.String()+".")
+			}
+		}
+	}
+	return lines
+}
+
+// apiDowntimeNote returns a sentence, with a leading space, that says that no API downtime is expected. It returns "" if the
+// plan cuts access to the API.
+func (p Plan) apiDowntimeNote() string {
+	if len(p.listAPIAccessLosses()) > 0 {
+		return ""
+	}
+	return " No API downtime is expected."
+}
