@@ -36,8 +36,8 @@ func (c Change) Differences() []Difference {
 
 	switch want := c.Want.(type) {
 	case topology.StoreFile: // its fields are abridged, so they may not show that two files differ
-		hash := fmt.Sprintf("%.8x", sha256.Sum256([]byte(want.Content)))
-		all = append(all, Difference{Ref: c.Ref, Path: "(content)", Want: hash})
+		sum := sha256.Sum256([]byte(want.Content))
+		all = append(all, Difference{Ref: c.Ref, Path: "(content)", Want: fmt.Sprintf("%x", sum[:8])})
 	case topology.AutoScalingGroup:
 		all = append(all, c.nodeDifferences(want)...)
 	}

@@ -15,6 +15,7 @@ import (
 const redacted = "(redacted)"
 
 const (
+	// secretWordPattern matches the words that mark a field or a flag as secret.
 	secretWordPattern = `(?:password|passwd|passphrase|token|secret|credentials?|licen[cs]e|` +
 		`(?:api|access|secret|private|licen[cs]e|auth)[-_]?key)`
 	// secretValuePattern stops at shell metacharacters, so that a pull request cannot hide a command by labelling it a
@@ -23,6 +24,7 @@ const (
 )
 
 var (
+	// secretKeyPattern matches the names of fields whose whole value is secret, such as apiToken, tls-key, DB_PASS and auth.
 	secretKeyPattern = regexp.MustCompile(`(?i)` + secretWordPattern + `$|[-_]key$|(^|[-_])(pass|pwd)$|^auth$`)
 	// inlineSecretPatterns match secrets within a string. Redaction keeps the two capture groups and replaces what is between
 	// them.
@@ -150,7 +152,10 @@ func decodeFileAsset(fields map[string]any) (string, bool) {
 	if err != nil {
 		return "", false
 	}
-	return string(content), utf8.Valid(content)
+	if !utf8.Valid(content) {
+		return "", false
+	}
+	return string(content), true
 }
 
 func redactText(text string) string {

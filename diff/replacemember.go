@@ -156,36 +156,42 @@ func (p Policy) planNodeReplacement(plan *Plan, have topology.Topology, from top
 		refusal = p.checkReplacement(*plan, have, from, to)
 	}
 
+	if refusal.IsSet() {
+		p.explainRefusedReplacement(plan, from.Ref(), volumes, refusal)
+		return
+	}
+
 	member := &MemberReplacement{From: from, To: to}
 	for i := range plan.Changes {
 		change := &plan.Changes[i]
-		isNodeVolume := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return v.Ref() == change.Ref })
-		needsReplacement := isNodeVolume && p.needsNewVolume(*change)
-		isForbiddenGroupChange := change.Ref == from.Ref() && change.Effect == Forbid
-
-		switch {
-		case needsReplacement && !refusal.IsSet():
+		if p.mustReplaceOneOf(volumes, *change) {
 			change.allowAs(Replace)
 			change.Reason = describeReplacement(*change, *member)
 			change.Member = member
-		case refusal.IsSet() && (needsReplacement || isForbiddenGroupChange):
-			change.Reason = refusal
-			for j := range change.Fields {
-				change.Fields[j].Reason = condition.Condition{}
-			}
 		}
 	}
 }
 
-// allowAs gives every forbidden field of the change the given effect instead, and recomputes the effect of the change.
-func (c *Change) allowAs(effect Effect) {
-	for i, f := range c.Fields {
-		if f.Effect == Forbid {
-			c.Fields[i].Effect = effect
-			c.Fields[i].Reason = condition.Condition{}
+// explainRefusedReplacement makes refusal the only reason of the forbidden changes that a node's replacement would have allowed.
+func (p Policy) explainRefusedReplacement(plan *Plan, group topology.Ref, volumes []topology.Volume, refusal condition.Condition) {
+	for i := range plan.Changes {
+		change := &plan.Changes[i]
+		isForbiddenGroupChange := change.Ref == group && change.Effect == Forbid
+		if !isForbiddenGroupChange && !p.mustReplaceOneOf(volumes, *change) {
+			continue
+		}
+
+		change.Reason = refusal
+		for j := range change.Fields {
+			change.Fields[j].Reason = condition.Condition{}
 		}
 	}
-	c.recomputeEffect()
+}
+
+// mustReplaceOneOf reports whether c changes one of the volumes in a way that needs a new volume.
+func (p Policy) mustReplaceOneOf(volumes []topology.Volume, c Change) bool {
+	isListed := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return v.Ref() == c.Ref })
+	return isListed && p.needsNewVolume(c)
 }
 
 func describeReplacement(change Change, replacement MemberReplacement) condition.Condition {
@@ -224,7 +230,7 @@ func (p Policy) findDestinationGroup(
 
 	if same, stays := topology.Find[topology.AutoScalingGroup](p.want, from.Ref()); stays {
 		if !slices.Contains(same.Zones, zones[0]) {
-			return same, mustMoveTogether
+			return topology.AutoScalingGroup{}, mustMoveTogether
 		}
 		return same, condition.Condition{}
 	}
@@ -249,7 +255,9 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 	for _, g := range groups {
 		minor, _ := topology.MinorVersion(g.KubernetesVersion)
 		newestMinor = max(newestMinor, minor)
-		runningGroups += min(g.Max, 1)
+		if g.Max > 0 {
+			runningGroups++
+		}
 	}
 
 	minor, _ := topology.MinorVersion(to.KubernetesVersion)
@@ -289,49 +297,4 @@ func CheckEtcdManager(instanceGroup string, files []topology.BootFile) condition
 		"version", cmp.Or(version, "of an unknown version"),
 		"least", topology.EtcdManagerReplacesMembers,
 	)
-}
-
-// allowVacatedGroup lifts the ban on moving a control-plane group to another zone, or on deleting it, if its etcd members are
-// leaving it or have already left.
-func (p Policy) allowVacatedGroup(plan *Plan, change *Change, have topology.Topology, instances []topology.Instance) {
-	group, _ := change.Have.(topology.AutoScalingGroup)
-	if change.Effect != Forbid || group.Role != topology.ControlPlane || p.Stopped {
-		return
-	}
-
-	volumes := topology.EtcdVolumes(have)
-	hasVolume := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return slices.Contains(group.Zones, v.Zone) })
-	isScaledDown := group.Min == 0 && group.Max > 0
-	vacated := p.Restoring || !hasVolume || isScaledDown
-	if !plan.ReplacesMembersOf(change.Ref) && !vacated {
-		return
-	}
-
-	switch change.Reason.MessageID {
-	case condition.ControlPlaneMoves:
-		hasOtherForbiddenField := slices.ContainsFunc(change.Fields, func(f FieldChange) bool {
-			return f.Effect == Forbid && f.Path != "subnets"
-		})
-		if !hasOtherForbiddenField && !hasInstanceInWantedZone(change.Want, instances) {
-			change.allowAs(InPlace)
-		}
-	case condition.EtcdScaleDown:
-		renames := slices.ContainsFunc(plan.Changes, func(other Change) bool { return other.Effect == Forbid && other.Has("members") })
-		tooFewGroups := len(volumes) > 0 && len(topology.ControlPlaneGroups(p.want)) < len(volumes[0].Members)
-		if renames || tooFewGroups {
-			return
-		}
-
-		change.Effect = Delete
-		change.Reason = condition.Of(condition.NoLongerWanted)
-	}
-}
-
-// hasInstanceInWantedZone reports whether an instance of the group already runs in one of its desired zones. If so, the node
-// has not moved, and only the group was edited in AWS.
-func hasInstanceInWantedZone(want topology.Resource, instances []topology.Instance) bool {
-	group, _ := want.(topology.AutoScalingGroup)
-	return slices.ContainsFunc(topology.ActiveInstances(group.Ref(), instances), func(instance topology.Instance) bool {
-		return slices.Contains(group.Zones, instance.Zone)
-	})
 }

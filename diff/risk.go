@@ -1,13 +1,11 @@
 package diff
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/karpenter"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -80,34 +78,6 @@ func (p Plan) RiskLabel() string {
 	}
 	return p.Risk().String()
 }
-
-// RecordRelaxedSettings records the groups whose rolling update settings are more permissive than those in approved, which are
-// from the last commit that Quorate accepted. Such a change does nothing in AWS, but it has the same risk as rolling the group,
-// because Quorate uses the new settings the next time that it replaces instances. Groups without approved settings are skipped:
-// they are new, or were never recorded.
-func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
-	record := func(group topology.InstanceGroup, maxSize int) {
-		earlier, recorded := approved[group.Ref()]
-		if recorded && rolling[group.Ref()].Relaxes(earlier, maxSize) {
-			p.relaxedGroups = append(p.relaxedGroups, group)
-			p.addNote(group.Ref(), "its rolling update settings become less strict, which needs the same approvals as replacing its nodes")
-		}
-	}
-
-	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		record(group, group.Max)
-	}
-
-	const unlimited = 100 // so that any higher percentage counts
-	addon := karpenter.ReadAddon(want)
-	for _, ref := range topology.NodePoolsIn(rolling) {
-		pool := addon.Pool(ref.Name)
-		record(pool, cmp.Or(pool.Max, unlimited))
-	}
-}
-
-// HasRelaxedSettings reports whether the plan makes any group's rolling update settings more permissive than the approved ones.
-func (p Plan) HasRelaxedSettings() bool { return len(p.relaxedGroups) > 0 }
 
 // Risks counts the plan's changes by risk. It includes the rollouts that addon updates will cause, and the groups whose
 // rolling update settings become more permissive, unless they roll anyway.

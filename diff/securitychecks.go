@@ -23,13 +23,6 @@ func unlessOneOf(safe ...any) func(fieldEdit) string {
 	}
 }
 
-// addedItems returns the list items that are in e.after but not in e.before.
-func (e fieldEdit) addedItems() []any {
-	return slices.DeleteFunc(slices.Clone(asList(e.after)), func(item any) bool {
-		return item == nil || containsValue(asList(e.before), item)
-	})
-}
-
 // addsItems returns a summary if the list gains an item, and "" otherwise.
 func addsItems(e fieldEdit) string {
 	added := e.addedItems()
