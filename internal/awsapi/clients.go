@@ -1,7 +1,6 @@
 package awsapi
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -9,9 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
-	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/acm"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/cloudtrail"
@@ -108,6 +104,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		return Clients{}, errors.New("no AWS region is set")
 	}
 
+	// The middleware needs the clients that it is a part of, so it gets a pointer that is filled in below.
 	o.clients = new(Clients)
 	if o.Pool == nil {
 		o.Pool = NewPool(0)
@@ -157,14 +154,3 @@ func StateACL() s3types.ObjectCannedACL {
 // usePathStyle puts the bucket name in the URL's path if the user has set a custom endpoint. A bucket name with dots would
 // otherwise give a host name that DNS does not resolve.
 func usePathStyle(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil }
-
-func (o Options) newRetryer() aws.Retryer {
-	return retry.NewStandard(func(s *retry.StandardOptions) {
-		s.MaxAttempts = cmp.Or(o.MaxAttempts, 6)
-		s.MaxBackoff = cmp.Or(o.MaxBackoff, 20*time.Second)
-		if o.MaxBackoff == NoBackoff {
-			s.Backoff = retry.BackoffDelayerFunc(func(int, error) (time.Duration, error) { return 0, nil })
-		}
-		s.RateLimiter = ratelimit.None // clients are shared, and one cluster's errors must not use up the retries of the others
-	})
-}

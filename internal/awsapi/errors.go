@@ -222,9 +222,3 @@ func IsCredentialsError(err error) bool {
 	text := err.Error()
 	return strings.Contains(text, "get credentials") || strings.Contains(text, "failed to refresh cached credentials")
 }
-
-// IsLostResponse reports whether err wraps a [LostResponseError]: the call may have taken effect, and was not retried.
-func IsLostResponse(err error) bool {
-	_, ok := errors.AsType[*LostResponseError](err)
-	return ok
-}

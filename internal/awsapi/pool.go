@@ -34,7 +34,7 @@ const (
 
 // A Pool holds what all clients of a process share: connections, credentials and rate limiters. It is safe for concurrent use.
 type Pool struct {
-	limiters limiters
+	limiters limiterSet
 	sessions *lru.Cache
 
 	mu      sync.Mutex
@@ -44,7 +44,7 @@ type Pool struct {
 // NewPool returns a pool that limits requests to a share of AWS's rates, such as 0.5 for half. Zero means no limit.
 func NewPool(rateShare float64) *Pool {
 	return &Pool{
-		limiters: limiters{share: rateShare},
+		limiters: limiterSet{share: rateShare},
 		sessions: lru.New(maxSessions),
 		configs:  map[string]aws.Config{},
 	}

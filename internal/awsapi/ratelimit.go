@@ -83,14 +83,14 @@ type RateLimit struct {
 	PerSecond float64
 }
 
-// limiters holds the rate limiters of a process. share is the fraction of AWS's rates that it may use; zero disables them.
-type limiters struct {
+// A limiterSet holds the rate limiters of a process. share is the fraction of AWS's rates that it may use; zero disables them.
+type limiterSet struct {
 	share   float64
 	buckets sync.Map // of *limiter, by Bucket
 }
 
 // forOperation returns the limiters that apply to an operation, and creates them on first use.
-func (l *limiters) forOperation(o Options, service, operation string) (found []*limiter) {
+func (l *limiterSet) forOperation(o Options, service, operation string) (found []*limiter) {
 	if l.share <= 0 {
 		return nil
 	}
@@ -186,7 +186,8 @@ func (l *limiter) adjustLimit(throttled bool) float64 {
 // A ticket is one request's use of the limiters.
 type ticket struct {
 	limiters []*limiter
-	limits   []RateLimit
+	// limits[i] records the wait for limiters[i].
+	limits []RateLimit
 }
 
 // waitForRateLimits blocks until all limiters allow a request. An urgent request never waits. Requests that can remove capacity
