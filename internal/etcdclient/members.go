@@ -48,25 +48,6 @@ func (e memberEntry) displayName() string {
 	return e.name
 }
 
-func (c consensus) memberNames() []string {
-	names := make([]string, 0, len(c.members))
-	for _, entry := range c.members {
-		names = append(names, entry.displayName())
-	}
-	return names
-}
-
-// corruptMembers returns the names of the members that have raised the CORRUPT alarm.
-func (c consensus) corruptMembers(raised alarms) []string {
-	var names []string
-	for _, entry := range c.members {
-		if raised.byMember[entry.id] == "CORRUPT" {
-			names = append(names, entry.displayName())
-		}
-	}
-	return names
-}
-
 // findMember returns the member with the given name, which must exist.
 func (c Cluster) findMember(name string) Member {
 	i := slices.IndexFunc(c.Members, func(m Member) bool { return m.Name == name })

@@ -1,0 +1,149 @@
+package etcdclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/quorate/quorate/condition"
+)
+
+// memberStatus is what one member reported about itself and its cluster in one probe.
+type memberStatus struct {
+	err      error // set if it did not answer
+	id       uint64
+	cluster  uint64
+	leader   uint64
+	learner  bool
+	index    uint64 // last log entry known to be committed
+	applied  uint64 // last log entry applied
+	size     Size
+	revision int64
+	version  string
+	members  []memberEntry
+}
+
+// memberEntry is one entry of the member list.
+type memberEntry struct {
+	id      uint64
+	name    string // empty until it has started
+	peer    string // URL
+	learner bool
+}
+
+// round is the result of probing every member that has an address once, by member name.
+type round map[string]memberStatus
+
+// isLeaderless reports whether some member has answered, and none of those has a leader.
+func (r round) isLeaderless() bool {
+	answered := false
+	for _, answer := range r {
+		if answer.err != nil {
+			continue
+		}
+		if answer.leader != 0 {
+			return false
+		}
+		answered = true
+	}
+	return answered
+}
+
+func findStatusByID(answers round, id uint64) (memberStatus, bool) {
+	for _, answer := range answers {
+		if answer.err == nil && answer.id == id {
+			return answer, true
+		}
+	}
+	return memberStatus{}, false
+}
+
+// probeAll probes all members concurrently. A member that could not be reached gets its connection error.
+func (s *session) probeAll(ctx context.Context) round {
+	var mu sync.Mutex
+	answers := round{}
+	for name, err := range s.connectErrors {
+		answers[name] = memberStatus{err: err}
+	}
+
+	var wg sync.WaitGroup
+	for name, client := range s.clients {
+		wg.Go(func() {
+			answer := s.probeMember(ctx, name, client)
+			mu.Lock()
+			defer mu.Unlock()
+			answers[name] = answer
+		})
+	}
+	wg.Wait()
+
+	answers.normalizeNames(s.cluster)
+	return answers
+}
+
+// probeMember reads the status of a member. If that fails because the member requires TLS and the prober has no certificate, the
+// error is errNoKey.
+func (s *session) probeMember(ctx context.Context, name string, client *clientv3.Client) (answer memberStatus) {
+	defer condition.Recover(&answer.err)
+
+	answer = s.readMemberStatus(ctx, client)
+	failedInPlainText := answer.err != nil && s.prober.TLS == nil
+	if failedInPlainText && s.prober.requiresTLS(ctx, s.cluster.findMember(name)) {
+		answer.err = errNoKey
+	}
+	return answer
+}
+
+// readMemberStatus requests the linearizable member list and then the member's status. The order matters: a removed member fails
+// the first request, whereas etcd panics if it is asked for the status of a removed member that has not stopped yet. A learner
+// cannot serve the member list, and is only asked for its status.
+func (s *session) readMemberStatus(ctx context.Context, client *clientv3.Client) memberStatus {
+	ctx, cancel := context.WithTimeout(ctx, s.prober.requestTimeout())
+	defer cancel()
+
+	list, err := client.MemberList(ctx)
+	refusedAsLearner := errors.Is(err, rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner))
+	if err != nil && !refusedAsLearner {
+		return memberStatus{err: err}
+	}
+
+	// The client's own Status would open another connection.
+	maintenance := etcdserverpb.NewMaintenanceClient(client.ActiveConnection())
+	status, err := maintenance.Status(ctx, &etcdserverpb.StatusRequest{})
+	if err != nil {
+		return memberStatus{err: err}
+	}
+
+	answer := memberStatus{
+		id:       status.Header.GetMemberId(),
+		cluster:  status.Header.GetClusterId(),
+		leader:   status.Leader,
+		learner:  status.IsLearner,
+		index:    status.RaftIndex,
+		applied:  status.RaftAppliedIndex,
+		version:  status.Version,
+		size:     Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota},
+		revision: status.Header.GetRevision(),
+	}
+	if answer.learner || refusedAsLearner {
+		answer.learner = true // it may have been promoted between the two requests; the next round shows that
+		return answer
+	}
+
+	for _, m := range list.Members {
+		answer.members = append(answer.members, memberEntry{
+			id:      m.GetID(),
+			name:    m.GetName(),
+			peer:    cmp.Or(m.GetPeerURLs()...),
+			learner: m.GetIsLearner(),
+		})
+	}
+	slices.SortFunc(answer.members, func(x, y memberEntry) int { return cmp.Compare(x.id, y.id) })
+	return answer
+}
