@@ -99,12 +99,13 @@ func (a Addon) Pool(name string) topology.NodePool {
 	// fmt prints maps sorted by key, so equal specs have the same hash.
 	nodeClass := a.find(kindNodeClass, name)
 	template := fmt.Append(nil, spec["template"], nodeClass.Spec)
+	sum := sha256.Sum256(template)
 
 	return topology.NodePool{
 		Name:      name,
 		Replicas:  replicas,
 		Max:       maxNodes,
-		Template:  fmt.Sprintf("%.8x", sha256.Sum256(template)),
+		Template:  fmt.Sprintf("%x", sum[:8]),
 		Ownership: topology.Owned,
 	}
 }
