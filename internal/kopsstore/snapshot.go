@@ -2,9 +2,6 @@ package kopsstore
 
 import (
 	"context"
-	"fmt"
-	"io/fs"
-	"slices"
 	"strings"
 	"sync"
 
@@ -65,7 +62,7 @@ func snapshotOf(ctx context.Context) *snapshot {
 }
 
 // requestOnce calls send at most once per snapshot and request key, and reuses the result. Without a snapshot it always calls
-// send.
+// send. The key is a verb and its object, such as "stat URL", and each verb must always be used with the same T.
 func requestOnce[T any](ctx context.Context, request string, send func() (T, error)) (T, error) {
 	s := snapshotOf(ctx)
 	if s == nil {
@@ -112,71 +109,4 @@ func (s *snapshot) findListingLocked(url, prefix, after string) *listing {
 func (l *listing) load(ctx context.Context, store Store) ([]Object, error) {
 	l.once.Do(func() { l.objects, l.err = store.Objects(ctx, l.prefix, l.after) })
 	return l.objects, l.err
-}
-
-func (g guardedStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
-	snap := snapshotOf(ctx)
-	if snap == nil {
-		return g.Store.Objects(ctx, prefix, after)
-	}
-
-	covering := snap.findOrAddListing(g.url, prefix, after)
-	objects, err := covering.load(ctx, g.Store)
-	if err != nil {
-		return nil, err
-	}
-
-	// The listing is shared, and may cover more keys than were asked for.
-	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return !isInRange(o.Key, prefix, after) }), nil
-}
-
-func (g guardedStore) Stat(ctx context.Context, key string) (Object, error) {
-	return requestOnce(ctx, "stat "+g.url+key, func() (Object, error) { return g.Store.Stat(ctx, key) })
-}
-
-// readListed reads an object that the caller has checked is not a secret. It uses the cache only for the ETag that the
-// context's snapshot has listed, so it never returns an outdated version.
-func (g guardedStore) readListed(ctx context.Context, key string) ([]byte, error) {
-	snap := snapshotOf(ctx)
-	if snap == nil {
-		return g.Store.Read(ctx, key)
-	}
-	covering := snap.findListing(g.url, key, "")
-	if covering == nil {
-		return g.Store.Read(ctx, key)
-	}
-
-	// The listing only saves a download, so the object is read even if the listing has failed.
-	cacheKey := func(etag string) string { return g.url + key + "\x00" + etag }
-	if objects, err := covering.load(ctx, g.Store); err == nil {
-		i := slices.IndexFunc(objects, func(o Object) bool { return o.Key == key })
-		if i < 0 {
-			return nil, fmt.Errorf("read %s: %w", g.objectURL(key), fs.ErrNotExist)
-		}
-		if data, found := snap.cache.Load(cacheKey(objects[i].Digest)); found {
-			return data, nil
-		}
-	}
-
-	// The object may have changed since it was listed, so it is cached under the ETag of the download.
-	data, etag, err := readWithETag(ctx, g.Store, key)
-	if err != nil {
-		return nil, err
-	}
-	if etag != "" {
-		snap.cache.Store(cacheKey(etag), data)
-	}
-	return data, nil
-}
-
-// readWithETag returns the content of an object and its ETag without quotes. The ETag is empty for a local store.
-func readWithETag(ctx context.Context, s Store, key string) (data []byte, etag string, err error) {
-	store, innerKey := resolveMount(s, key)
-	if b, isBucket := store.(bucket); isBucket {
-		data, etag, err = b.Get(ctx, innerKey)
-		return data, unquoteETag(etag), err
-	}
-
-	data, err = store.Read(ctx, innerKey)
-	return data, "", err
 }
