@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -124,4 +125,23 @@ func (c Cluster) sendNodePatch(ctx context.Context, name string, patch map[strin
 		_, err := c.api.CoreV1().Nodes().Patch(ctx, name, types.MergePatchType, body, metav1.PatchOptions{})
 		return err
 	})
+}
+
+// unschedulable is the name of spec.unschedulable in [cordonParts]. The label and the annotation are named by their keys.
+const unschedulable = "unschedulable"
+
+// cordonParts returns which of the three parts of a cordon the node has, separated by commas: spec.unschedulable, the label
+// that excludes it from load balancers, and the annotation that disables scale-down.
+func cordonParts(n corev1.Node) string {
+	var parts []string
+	if n.Spec.Unschedulable {
+		parts = append(parts, unschedulable)
+	}
+	if _, set := n.Labels[corev1.LabelNodeExcludeBalancers]; set {
+		parts = append(parts, corev1.LabelNodeExcludeBalancers)
+	}
+	if n.Annotations[scaleDownDisabledAnnotation] == "true" {
+		parts = append(parts, scaleDownDisabledAnnotation)
+	}
+	return strings.Join(parts, ",")
 }

@@ -189,6 +189,9 @@ func forwardPort(conn httpstream.Connection, port uint16) (net.Conn, error) {
 	return &forwardedConn{dataStream: dataStream, errorStream: errorStream, conn: conn}, nil
 }
 
+// maxForwardErrorBytes bounds how much of the kubelet's message on the error stream is read.
+const maxForwardErrorBytes = 1 << 10
+
 // forwardedConn is a [net.Conn] to a forwarded port.
 type forwardedConn struct {
 	dataStream, errorStream httpstream.Stream
@@ -200,7 +203,7 @@ func (f *forwardedConn) Read(b []byte) (int, error) {
 	n, err := f.dataStream.Read(b)
 	if n == 0 && errors.Is(err, io.EOF) {
 		// If the error stream fails too, the EOF is all there is to report.
-		if why, _ := io.ReadAll(io.LimitReader(f.errorStream, 1<<10)); len(why) > 0 {
+		if why, _ := io.ReadAll(io.LimitReader(f.errorStream, maxForwardErrorBytes)); len(why) > 0 {
 			return 0, errors.New(strings.TrimSpace(string(why)))
 		}
 	}

@@ -3,83 +3,17 @@ package kube
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/http/httptrace"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/printable"
 )
-
-// Cluster is the Kubernetes API of one cluster.
-type Cluster struct {
-	api kubernetes.Interface
-	now func() time.Time
-
-	// guard and until are set by [Cluster.WithGuard]. A nil guard allows everything.
-	guard func(ctx context.Context, operation string) error
-	until func() time.Time
-
-	// pageTimeout bounds each request that lists nodes. timedOut is when such a request last timed out.
-	pageTimeout time.Duration
-	timedOut    *atomic.Pointer[time.Time]
-}
-
-// New returns a Cluster without calling the API server. If now is nil, it uses [time.Now].
-func New(api kubernetes.Interface, now func() time.Time) Cluster {
-	if now == nil {
-		now = time.Now
-	}
-	return Cluster{api: api, now: now, pageTimeout: nodePageTimeout, timedOut: new(atomic.Pointer[time.Time])}
-}
-
-// WithGuard returns a copy of c that calls guard before each request that changes a node or removes a pod. If guard returns an
-// error, the request is not sent. The request is canceled at the time that until returns. guard must not call the API server,
-// because it also runs while a request is being written.
-func (c Cluster) WithGuard(guard func(ctx context.Context, operation string) error, until func() time.Time) Cluster {
-	c.guard = guard
-	c.until = until
-	return c
-}
-
-// sendGuarded sends one mutating request if the guard allows it. It checks the guard again just before the body is written to
-// the socket, because client-go retries by itself, and a suspended process resumes before its timers fire.
-func (c Cluster) sendGuarded(ctx context.Context, operation string, send func(context.Context) error) error {
-	if c.guard == nil {
-		return send(ctx)
-	}
-	if err := c.guard(ctx, operation); err != nil {
-		return err
-	}
-
-	ctx, cancel := context.WithDeadline(ctx, c.until())
-	defer cancel()
-
-	var conn atomic.Pointer[net.Conn]
-	trace := &httptrace.ClientTrace{
-		GotConn: func(got httptrace.GotConnInfo) { conn.Store(&got.Conn) },
-		WroteHeaders: func() {
-			open := conn.Load()
-			if open == nil {
-				return
-			}
-
-			// A trace cannot fail a request. Closing the connection keeps the body from being sent.
-			if err := c.guard(ctx, operation); err != nil {
-				_ = (*open).Close()
-			}
-		},
-	}
-	return send(httptrace.WithClientTrace(ctx, trace))
-}
 
 // Node is the status of the Kubernetes node that runs on an EC2 instance.
 type Node struct {
@@ -136,9 +70,6 @@ const (
 	scaleDownDisabledAnnotation = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
 	needsUpdateAnnotation       = "kops.k8s.io/needs-update"
 )
-
-// listPageSize is the number of objects per page of a list request. It is kubectl's default.
-const listPageSize = 500
 
 // Nodes returns the nodes by EC2 instance ID. It skips nodes without an instance, such as virtual nodes. Two nodes with the
 // same instance ID are an error.
@@ -266,25 +197,6 @@ func isRemovalTaint(t corev1.Taint) bool {
 
 func isNetworkUnavailable(c corev1.NodeCondition) bool {
 	return c.Type == corev1.NodeNetworkUnavailable && c.Status == corev1.ConditionTrue
-}
-
-// unschedulable is the name of spec.unschedulable in [cordonParts]. The label and the annotation are named by their keys.
-const unschedulable = "unschedulable"
-
-// cordonParts returns which of the three parts of a cordon the node has, separated by commas: spec.unschedulable, the label
-// that excludes it from load balancers, and the annotation that disables scale-down.
-func cordonParts(n corev1.Node) string {
-	var parts []string
-	if n.Spec.Unschedulable {
-		parts = append(parts, unschedulable)
-	}
-	if _, set := n.Labels[corev1.LabelNodeExcludeBalancers]; set {
-		parts = append(parts, corev1.LabelNodeExcludeBalancers)
-	}
-	if n.Annotations[scaleDownDisabledAnnotation] == "true" {
-		parts = append(parts, scaleDownDisabledAnnotation)
-	}
-	return strings.Join(parts, ",")
 }
 
 // IsScaleDownDisabled reports whether a user has told the cluster autoscaler to keep the node.

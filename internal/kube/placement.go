@@ -94,8 +94,8 @@ const (
 	taintTagPrefix = "k8s.io/cluster-autoscaler/node-template/taint/"
 )
 
-// Successor predicts the node that the group to launches in a zone. n is a node of the group from, and supplies the labels that
-// no manifest sets.
+// Successor predicts the node that replaces n in a zone. from is the group of n, and to is the group that launches the successor.
+// The labels that no manifest sets are copied from n.
 func (n Node) Successor(from, to topology.AutoScalingGroup, zone string) Node {
 	next := Node{Labels: map[string]string{}}
 	for key, value := range n.Labels {
