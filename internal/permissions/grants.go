@@ -73,7 +73,7 @@ var planGrants = []grant{
 		actions: "s3:GetBucketLocation s3:ListBucket",
 		resources: serviceARNs("s3", func(c Cluster) []string {
 			folder, _ := c.stateFolders()
-			return bucketsOf(slices.Concat(c.externalObjects("cluster-*"), c.secretStores(), []string{folder}))
+			return bucketsOf(slices.Concat(c.externalObjects("etcd-cluster-*"), c.secretStores(), []string{folder}))
 		}),
 	},
 	{
@@ -100,7 +100,7 @@ var planGrants = []grant{
 	{
 		sid:       "ReadElsewhere",
 		actions:   "s3:GetObject",
-		resources: serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("cluster-*") }),
+		resources: serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("etcd-cluster-*") }),
 	},
 }
 

@@ -2,7 +2,6 @@ package permissions
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -253,16 +252,4 @@ func (c Cluster) managesAny(task string) bool {
 	return slices.ContainsFunc(c.Lifecycles, func(override topology.LifecycleOverride) bool {
 		return override.Task == task && override.Name != "" && override.Lifecycle.Manages()
 	})
-}
-
-// externalTargetGroups returns the target group ARNs in the instance groups' externalLoadBalancers.
-func (c Cluster) externalTargetGroups() (arns []string) {
-	for _, g := range topology.Of[topology.AutoScalingGroup](c.Topology) {
-		for _, ref := range g.TargetGroups {
-			if strings.HasPrefix(ref.Name, "arn:") {
-				arns = append(arns, ref.Name)
-			}
-		}
-	}
-	return arns
 }

@@ -157,5 +157,9 @@ func (g grant) toStatement(s Scope) (Statement, bool) {
 	if g.conditions != nil {
 		statement.Condition = g.conditions(s)
 	}
-	return statement, len(statement.Resource) > 0 && len(statement.Action) > 0
+
+	if len(statement.Resource) == 0 || len(statement.Action) == 0 {
+		return Statement{}, false
+	}
+	return statement, true
 }
