@@ -3,9 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -14,17 +12,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/lease"
-	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/topology"
 )
@@ -152,81 +144,6 @@ func (d *doctor) checkCredentials(ctx context.Context) []findings.Finding {
 	return okFinding("%s is used in %s", aws.ToString(out.Arn), d.cluster.Region)
 }
 
-// checkPermissions makes the read calls that a plan needs, and has IAM simulate the write calls.
-func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
-	cluster, sketchErr := d.sketchCluster(ctx)
-	scope := planning.ScopeOf(cluster)
-	scope.HealthOnly = sketchErr != nil
-
-	// The writes are simulated even if some reads are denied, so that one run lists all missing permissions.
-	found := okFinding("the cluster's resources can be read")
-	state, err := actual.Observe(ctx, d.aws.reader, scope)
-	if err != nil {
-		found = errorFinding(err, "")
-	}
-
-	if sketchErr != nil {
-		why := "the other permissions depend on the manifests, which kops cannot process: " + sketchErr.Error()
-		return append(found, skippedFinding(why)...)
-	}
-	if d.planOnly {
-		return found
-	}
-
-	writes, err := preflight.CheckRole(ctx, d.aws.reader, preflight.Input{
-		Cluster: cluster.Name,
-		Region:  cluster.Region,
-		Want:    cluster.Topology,
-		Have:    state,
-	}, cluster.Policy.Lifecycles)
-	if err != nil {
-		return append(found, newFinding(findings.Warning,
-			"IAM's policy simulator cannot tell what this role may change: "+awsapi.Explain(err),
-			"allow iam:SimulatePrincipalPolicy, or a missing permission shows only when a change needs it")...)
-	}
-	return append(found, reportWrites(writes)...)
-}
-
-// sketchCluster returns the cluster with the resources that kops would create for it. On error it returns the cluster unchanged.
-func (d *doctor) sketchCluster(ctx context.Context) (desired.Cluster, error) {
-	kops, err := d.newKops(ctx, d.cluster)
-	if err != nil {
-		return d.cluster, err
-	}
-	sketched, err := kops.Sketch(ctx, d.cluster)
-	if err != nil {
-		return d.cluster, err
-	}
-	return sketched, nil
-}
-
-// reportWrites converts the result of an IAM policy simulation to findings: one failure for all denied actions, and a warning for
-// each uncertain result.
-func reportWrites(predicted preflight.Findings) []findings.Finding {
-	denied := map[string]bool{}
-	for _, problem := range predicted.Problems {
-		args := problem.Reason.Args
-		denied[fmt.Sprint(cmp.Or(args["action"], args["actions"]))] = true
-	}
-
-	var found []findings.Finding
-	if len(denied) > 0 {
-		actions := slices.Sorted(maps.Keys(denied))
-		found = newFinding(findings.Failure, "IAM does not allow "+printable.JoinFirst(actions, 20, ", "),
-			"grant what quorate iam-policy --apply prints; for a role that only plans, run quorate doctor --plan-only")
-	}
-
-	for _, warning := range predicted.Warnings {
-		found = append(found, newFinding(findings.Warning, warning,
-			"the real call may succeed; if AWS denies it, the cluster's status names the action")...)
-	}
-
-	if len(found) == 0 {
-		return okFinding("IAM denies none of the calls that create, roll and delete the cluster")
-	}
-	return found
-}
-
 func (d *doctor) checkBucket(ctx context.Context) []findings.Finding {
 	const action = "create the bucket, or correct spec.configBase; a bucket of another account must allow this role in its policy"
 	if d.cluster.ConfigBase == "" {
@@ -278,186 +195,6 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 			"if you move to a repository without that commit, stop that service, and run: aws s3 rm "+url)...)
 	}
 	return found
-}
-
-// checkKops checks that the kops version that the cluster needs is available.
-func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
-	stored, storedErr := d.storedKopsVersion(ctx)
-	chosen, err := d.cluster.ChooseKopsVersion(stored)
-	if unsupported, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
-		return newFinding(findings.Failure, unsupported.Cause(), unsupported.Remedy())
-	}
-
-	version := cmp.Or(chosen, kopsbin.DefaultVersion)
-	need := "the cluster needs kops " + version
-
-	binary, err := FindKops(ctx, version)
-	if missing, ok := errors.AsType[*kopsbin.NotFoundError](err); ok {
-		return newFinding(findings.Failure, need+", but "+missing.Cause(), missing.Remedy)
-	}
-	if unsupported, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
-		return newFinding(findings.Failure, need+", but "+unsupported.Cause(), unsupported.Remedy())
-	}
-	if err != nil {
-		return errorFinding(err, "")
-	}
-
-	switch {
-	case storedErr != nil:
-		return skippedFinding("kops " + binary.Version + " is installed, but the cluster's version cannot be read from the bucket: " +
-			awsapi.Explain(storedErr))
-	case kopsbin.IsUntested(version):
-		return newFinding(findings.Warning, need+", which is installed, but untested with this Quorate", "update Quorate when you can")
-	case stored == "":
-		return okFinding("the cluster will be created with kops %s", version)
-	default:
-		return okFinding("%s, which is installed", need)
-	}
-}
-
-func checkSandbox(context.Context) []findings.Finding {
-	if err := kopsbin.CheckSandbox(); err != nil {
-		return newFinding(findings.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(),
-			"run the service on Linux 5.13 or later with Landlock")
-	}
-	return okFinding("the kernel confines kops")
-}
-
-// storedKopsVersion returns the kops version that the state store records for the cluster. The version is empty for a new
-// cluster.
-func (d *doctor) storedKopsVersion(ctx context.Context) (string, error) {
-	if d.aws == nil {
-		return "", errors.New("it needs credentials")
-	}
-
-	store, err := d.aws.stores.Open(ctx, d.cluster.ConfigBase)
-	if err != nil {
-		return "", err
-	}
-
-	objects, err := store.Objects(ctx, topology.KopsVersionFile, "")
-	if err != nil {
-		return "", err
-	}
-	if len(objects) == 0 {
-		return "", nil
-	}
-
-	text, err := store.Read(ctx, topology.KopsVersionFile)
-	if err != nil {
-		return "", err
-	}
-	return strings.TrimSpace(string(text)), nil
-}
-
-// observeControlPlane reads the cluster's instances. It returns findings, and the caller skips its check, if that fails or there
-// is no control-plane instance.
-func (d *doctor) observeControlPlane(ctx context.Context) (state actual.State, skipped []findings.Finding) {
-	scope := actual.Scope{Cluster: d.cluster.Name, Region: d.cluster.Region, HealthOnly: true}
-	state, err := actual.Observe(ctx, d.aws.reader, scope)
-	if err != nil {
-		return actual.State{}, skippedFinding("the cluster's instances cannot be listed: " + awsapi.Explain(err))
-	}
-
-	hasControlPlane := slices.ContainsFunc(state.Instances, func(instance topology.Instance) bool {
-		return instance.Role == topology.ControlPlane && !instance.IsGone()
-	})
-	if !hasControlPlane {
-		return actual.State{}, newFinding(findings.Warning,
-			"not checked: the cluster has no control-plane instance in this account and region",
-			"run quorate doctor again when the cluster is running")
-	}
-	return state, nil
-}
-
-// downgradeIfPlanOnly turns failures into warnings with --plan-only, because plans work without access to Kubernetes and etcd.
-func (d *doctor) downgradeIfPlanOnly(found []findings.Finding) []findings.Finding {
-	if !d.planOnly {
-		return found
-	}
-
-	for i := range found {
-		if found[i].Severity == findings.Failure {
-			found[i].Severity = findings.Warning
-			found[i].Message += " (plans work without it)"
-		}
-	}
-	return found
-}
-
-// These are the remedies for missing access to Kubernetes and etcd.
-const (
-	grantKeysAction = "let this role read pki/private in the state store, as quorate iam-policy --apply does, " +
-		"and leave --keys-from-state on"
-	allowAPIAccessAction = "if you use a proxy, check that it answers; otherwise allow this host in spec.kubernetesApiAccess, " +
-		"or use --proxy or --kubeconfig (docs/how-to/access-kubernetes.md)"
-)
-
-func (d *doctor) checkKubernetes(ctx context.Context) []findings.Finding {
-	if _, skipped := d.observeControlPlane(ctx); skipped != nil {
-		return skipped
-	}
-
-	api, err := d.connector.openKubernetes(ctx, d.cluster)
-	if err != nil {
-		return d.downgradeIfPlanOnly(errorFinding(err, "correct --kubeconfig or --proxy, or "+grantKeysAction))
-	}
-	if api == nil {
-		return d.downgradeIfPlanOnly(
-			newFinding(findings.Failure, "there are no credentials for the Kubernetes API", "use --kubeconfig, or "+grantKeysAction))
-	}
-
-	nodes, err := api.Nodes(ctx)
-	if err != nil {
-		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "the Kubernetes API cannot be read: "+err.Error(), allowAPIAccessAction))
-	}
-	return okFinding("the API answers, and lists %s", printable.Count(len(nodes), "node"))
-}
-
-func (d *doctor) checkEtcd(ctx context.Context) (found []findings.Finding) {
-	state, skipped := d.observeControlPlane(ctx)
-	if skipped != nil {
-		return skipped
-	}
-
-	conn, err := d.connector.connect(ctx, d.cluster)
-	if err != nil {
-		return d.downgradeIfPlanOnly(errorFinding(err, "correct --kubeconfig or --proxy, or "+grantKeysAction))
-	}
-	if conn.prober.TLS == nil {
-		return d.downgradeIfPlanOnly(newFinding(findings.Failure, "there is no client certificate for etcd", grantKeysAction))
-	}
-
-	controlPlane, err := d.newObserver(conn, d.cluster).ReadControlPlane(ctx, state.Topology, state.Bindings)
-	if err != nil {
-		return d.downgradeIfPlanOnly(errorFinding(err, allowAPIAccessAction))
-	}
-	if len(controlPlane.Reports) == 0 {
-		return newFinding(findings.Failure, "the cluster has no etcd volumes", "run quorate check")
-	}
-
-	for _, report := range controlPlane.Reports {
-		found = append(found, reportMembers(report)...)
-	}
-	return d.downgradeIfPlanOnly(found)
-}
-
-// reportMembers says whether the members of one etcd cluster can be reached.
-func reportMembers(etcd etcdclient.Report) []findings.Finding {
-	unhealthy := slices.DeleteFunc(slices.Clone(etcd.Members), func(m topology.EtcdMember) bool {
-		return m.Health == topology.MemberHealthy
-	})
-	if len(unhealthy) == 0 {
-		return okFinding("%s: every member answers", etcd.Name)
-	}
-
-	member := unhealthy[0].Name
-	if len(unhealthy) == len(etcd.Members) {
-		return newFinding(findings.Failure, fmt.Sprintf("%s: no member answers: %s", etcd.Name, etcd.Reasons[member]), allowAPIAccessAction)
-	}
-	return newFinding(findings.Warning,
-		fmt.Sprintf("%s can be reached, but member %s is not healthy: %s", etcd.Name, member, etcd.Reasons[member]),
-		"run quorate check")
 }
 
 // checkPlan makes a full plan, which finds the problems that no other check does: quotas, images, zones, and the hosts that kops

@@ -181,41 +181,6 @@ func (a *Accounts) readPause(ctx context.Context, cluster desired.Cluster) (*sta
 	return store.Pause(ctx)
 }
 
-// A connection holds the clients for a cluster's AWS account, Kubernetes API and etcd.
-type connection struct {
-	*clients
-	nodes  apply.Kubernetes // nil without access to Kubernetes
-	prober etcdclient.Prober
-}
-
-// connect opens the clients for a cluster's AWS account, Kubernetes API and etcd.
-func (c *connector) connect(ctx context.Context, cluster desired.Cluster) (connection, error) {
-	opened, err := c.accounts.clusterClients(ctx, cluster)
-	if err != nil {
-		return connection{}, err
-	}
-	conn := connection{clients: opened}
-
-	var api *kube.Cluster
-	if replaced := c.cfg.Environment.Kubernetes; replaced != nil {
-		conn.nodes = replaced()
-	} else {
-		api, err = c.openKubernetes(ctx, cluster)
-		if err != nil {
-			return connection{}, err
-		}
-		if api != nil { // a nil pointer would make the interface non-nil
-			conn.nodes = api
-		}
-	}
-
-	conn.prober, err = c.newEtcdProber(ctx, cluster, api)
-	if err != nil {
-		return connection{}, err
-	}
-	return conn, nil
-}
-
 func (p *Provider) etcdClient(conn connection) apply.Etcd {
 	if replaced := p.cfg.Environment.Etcd; replaced != nil {
 		return replaced

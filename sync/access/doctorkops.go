@@ -1,0 +1,83 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/quorate/quorate/desired/kopsbin"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sync/view/findings"
+	"github.com/quorate/quorate/topology"
+)
+
+// checkKops checks that the kops version that the cluster needs is available.
+func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
+	stored, storedErr := d.storedKopsVersion(ctx)
+	chosen, err := d.cluster.ChooseKopsVersion(stored)
+	if unsupported, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
+		return newFinding(findings.Failure, unsupported.Cause(), unsupported.Remedy())
+	}
+
+	version := cmp.Or(chosen, kopsbin.DefaultVersion)
+	need := "the cluster needs kops " + version
+
+	binary, err := FindKops(ctx, version)
+	if missing, ok := errors.AsType[*kopsbin.NotFoundError](err); ok {
+		return newFinding(findings.Failure, need+", but "+missing.Cause(), missing.Remedy)
+	}
+	if unsupported, ok := errors.AsType[*kopsbin.UnsupportedError](err); ok {
+		return newFinding(findings.Failure, need+", but "+unsupported.Cause(), unsupported.Remedy())
+	}
+	if err != nil {
+		return errorFinding(err, "")
+	}
+
+	switch {
+	case storedErr != nil:
+		return skippedFinding("kops " + binary.Version + " is installed, but the cluster's version cannot be read from the bucket: " +
+			awsapi.Explain(storedErr))
+	case kopsbin.IsUntested(version):
+		return newFinding(findings.Warning, need+", which is installed, but untested with this Quorate", "update Quorate when you can")
+	case stored == "":
+		return okFinding("the cluster will be created with kops %s", version)
+	default:
+		return okFinding("%s, which is installed", need)
+	}
+}
+
+func checkSandbox(context.Context) []findings.Finding {
+	if err := kopsbin.CheckSandbox(); err != nil {
+		return newFinding(findings.Warning, "kops runs unconfined, so pull requests from forks are not planned: "+err.Error(),
+			"run the service on Linux 5.13 or later with Landlock")
+	}
+	return okFinding("the kernel confines kops")
+}
+
+// storedKopsVersion returns the kops version that the state store records for the cluster. The version is empty for a new
+// cluster.
+func (d *doctor) storedKopsVersion(ctx context.Context) (string, error) {
+	if d.aws == nil {
+		return "", errors.New("it needs credentials")
+	}
+
+	store, err := d.aws.stores.Open(ctx, d.cluster.ConfigBase)
+	if err != nil {
+		return "", err
+	}
+
+	objects, err := store.Objects(ctx, topology.KopsVersionFile, "")
+	if err != nil {
+		return "", err
+	}
+	if len(objects) == 0 {
+		return "", nil
+	}
+
+	text, err := store.Read(ctx, topology.KopsVersionFile)
+	if err != nil {
+		return "", err
+	}
+	return strings.TrimSpace(string(text)), nil
+}
