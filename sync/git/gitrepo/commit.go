@@ -9,6 +9,8 @@ import (
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
+
+	"github.com/quorate/quorate/internal/printable"
 )
 
 // IsDescendant reports whether older is commit itself or one of its ancestors. It is false if older is not in the mirror.
@@ -119,3 +121,9 @@ func (r *Repo) File(commit, path string) ([]byte, error) {
 	}
 	return readBlob(r.store, file.Hash, r.cfg.Limits.FileBytes)
 }
+
+// maxCommitText bounds author names and subjects, in characters.
+const maxCommitText = 200
+
+// sanitizeCommitText makes an author name or subject safe for terminals, logs and statuses.
+func sanitizeCommitText(s string) string { return printable.Shorten(s, maxCommitText) }

@@ -152,9 +152,3 @@ func redactURL(raw string) string {
 	}
 	return u.String()
 }
-
-// maxCommitText bounds author names and subjects, in characters.
-const maxCommitText = 200
-
-// sanitizeCommitText makes an author name or subject safe for terminals, logs and statuses.
-func sanitizeCommitText(s string) string { return printable.Shorten(s, maxCommitText) }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
@@ -157,16 +156,4 @@ func (t trialMerge) findAmbiguousFiles(ancestor *object.Commit, root plumbing.Ha
 		}
 	}
 	return ambiguous, nil
-}
-
-// quotePath escapes the unsafe elements of a path, and shortens the long ones.
-func quotePath(file string) string {
-	const maxNameBytes = 255
-	names := strings.Split(file, "/")
-	for i, name := range names {
-		if !isSafeName(name) || len(name) > maxNameBytes {
-			names[i] = quoteName(name)
-		}
-	}
-	return strings.Join(names, "/")
 }

@@ -38,17 +38,19 @@ type merger struct {
 }
 
 func newMerger(scope *mergeScope) *merger {
-	outside := merger{
-		treeDiffer: treeDiffer{store: scope.store, budget: maxCompared},
-		scope:      scope,
-		limits:     scope.limits,
-		deadline:   time.Now().Add(mergeTimeout / 2),
+	build := func(timeout time.Duration, outside *merger) *merger {
+		return &merger{
+			treeDiffer: treeDiffer{store: scope.store, budget: maxCompared},
+			scope:      scope,
+			limits:     scope.limits,
+			deadline:   time.Now().Add(timeout),
+			outside:    outside,
+		}
 	}
 
-	m := outside
-	m.deadline = time.Now().Add(mergeTimeout)
-	m.outside = &outside
-	return &m
+	// The folders that are not read may take only half of the time, which leaves the rest for those that are.
+	outside := build(mergeTimeout/2, nil)
+	return build(mergeTimeout, outside)
 }
 
 // mergeRoots merges the root trees of three commits, and returns the new root tree.
@@ -84,7 +86,12 @@ func pickChanged[T comparable](ancestor, base, head T) (T, bool) {
 	if head == ancestor {
 		return base, true
 	}
-	return head, base == ancestor || base == head
+	if base == ancestor || base == head {
+		return head, true
+	}
+
+	var none T
+	return none, false
 }
 
 // mergeEntry merges one file or folder. It returns the zero version if the result has nothing at that path. A conflict is

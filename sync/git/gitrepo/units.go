@@ -1,15 +1,12 @@
 package gitrepo
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
@@ -62,6 +59,14 @@ type SkippedFile struct {
 	Reason string // why it is not read, as a clause: "it is hidden"
 }
 
+// UnreadablePath is a file or folder that could not be read, with the reason.
+type UnreadablePath struct {
+	Path   string // from the root of the repository, safe to print
+	Reason string
+}
+
+func (r UnreadablePath) String() string { return r.Path + ": " + r.Reason }
+
 // Listing is the result of scanning a commit or a working copy for manifests.
 type Listing struct {
 	Units   []Unit           // sorted by path
@@ -103,28 +108,20 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 	}
 
 	scan := newWalk(tree, limits, cache)
-	scan.isRulesFile = func(e entry) bool { return e.path == rulesFile }
-	err = scan.visitOnce(top, visitKey{}, func() error {
-		// The parents of top are not visited, so the key does not cover their ignore files.
-		scan.visits.markVolatile()
-		return scan.readFrom(top)
-	})
+	found, err := scan.scanCommit(top)
 	if err != nil {
-		return Listing{}, err
-	}
-	if err := scan.searchParents(top.path, ".", limits.Depth); err != nil {
 		return Listing{}, err
 	}
 
 	inputs := templateReader{source: tree, limits: limits, previous: cache.templated}
-	templated, err := inputs.readAll(scan.found.manifests)
+	templated, err := inputs.readAll(found.manifests)
 	if err != nil {
 		return Listing{}, err
 	}
 
-	cache.root = scan.visits.current
+	cache.root = scan.rootVisit()
 	cache.templated = templated
-	return buildListing(scan.found, templated), nil
+	return buildListing(found, templated), nil
 }
 
 // buildListing groups the manifests that a walk has found by cluster. templated has the files of each template config, by its
@@ -154,13 +151,12 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 		}
 	}
 
-	units := map[string][]manifest{}
+	filesByDir := map[string][]manifest{}
 	for _, file := range all {
-		dir, ok := findUnitDir(file, clusterDirs)
-		isForOtherTool := dir == "." && file.isExternal // true of most links and submodules at the root
+		dir := chooseUnitDir(file.path, clusterDirs)
 		switch {
-		case ok && !isForOtherTool:
-			units[dir] = append(units[dir], file)
+		case belongsToUnit(file, dir, clusterDirs):
+			filesByDir[dir] = append(filesByDir[dir], file)
 		case file.refused != "":
 			listing.Refused = append(listing.Refused, UnreadablePath{Path: file.path, Reason: file.refused})
 		case mentionsKops(file.data):
@@ -171,32 +167,38 @@ func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedF
 	slices.SortFunc(listing.Skipped, func(a, b SkippedFile) int { return cmp.Compare(a.Path, b.Path) })
 	listing.Skipped = slices.CompactFunc(listing.Skipped, func(a, b SkippedFile) bool { return a.Path == b.Path })
 
-	for dir, files := range units {
+	for dir, files := range filesByDir {
 		listing.Units = append(listing.Units, splitIntoUnits(dir, files)...)
 	}
 	slices.SortFunc(listing.Units, func(a, b Unit) int { return cmp.Compare(a.Path, b.Path) })
 	return listing
 }
 
-// findUnitDir returns the folder of the unit that a file belongs to. It returns false if the file belongs to none.
-func findUnitDir(file manifest, clusterDirs map[string]bool) (string, bool) {
-	dir := path.Dir(file.path)
-	if clusterDirs[dir] {
-		return dir, true
-	}
-
-	// A file that could not be read may well hold instance groups.
-	if !file.kinds.kops && file.refused == "" && !file.isExplicit {
-		return "", false
-	}
-
-	for up := dir; up != "."; {
-		up = path.Dir(up)
-		if clusterDirs[up] {
-			return up, true
+// chooseUnitDir returns the folder of the only unit that a file can belong to: the nearest cluster folder that contains it, or else
+// its own folder.
+func chooseUnitDir(file string, clusterDirs map[string]bool) string {
+	for _, dir := range foldersAbove(file) {
+		if clusterDirs[dir] {
+			return dir
 		}
 	}
-	return dir, file.refused == "" || file.isExplicit
+	return path.Dir(file)
+}
+
+// belongsToUnit reports whether a file is part of the unit in dir, the folder that [chooseUnitDir] has chosen.
+func belongsToUnit(file manifest, dir string, clusterDirs map[string]bool) bool {
+	switch {
+	case file.isExternal && dir == ".":
+		return false // most links and submodules at the root are for other tools
+	case file.isExplicit:
+		return true
+	case clusterDirs[path.Dir(file.path)]:
+		return true // all YAML beside a Cluster is part of it
+	case file.refused != "":
+		return clusterDirs[dir] // below a Cluster, an unreadable file may well hold instance groups
+	default:
+		return file.kinds.kops
+	}
 }
 
 // splitIntoUnits returns one unit for all files, or one unit per file if there are several and each contains a Cluster.
@@ -236,43 +238,26 @@ func newUnit(unitPath string, files []manifest) Unit {
 		unit.Files = append(unit.Files, File{Path: file.path, Data: file.data})
 	}
 
-	for dir := path.Join(unitPath, IgnoreFile); dir != "."; {
-		dir = path.Dir(dir)
-		unit.Inputs = append(unit.Inputs, path.Join(dir, IgnoreFile))
-	}
-
+	unit.Inputs = append(unit.Inputs, ignoreFilesAbove(unitPath)...)
 	unit.TreeHash = hex.EncodeToString(sum.Sum(nil))
 	return unit
 }
 
-// documentKinds records whether a file contains any kops document, and whether it contains a Cluster.
-type documentKinds struct{ kops, cluster bool }
-
-var (
-	documentSeparator = regexp.MustCompile(`(?m)^---`)
-	commentLine       = regexp.MustCompile(`(?m)^\s*#.*$`)
-	kopsVersion       = regexp.MustCompile(`(^|[\s{,"'])apiVersion["']?\s*:\s*["']?kops[./]`)
-	clusterKind       = regexp.MustCompile(`(^|[\s{,"'])kind["']?\s*:\s*["']?Cluster["']?\s*([,}#\n\r]|$)`)
-)
-
-// detectKinds scans the text without decoding it, so that a file with a syntax error still reaches the decoder, which reports
-// the position of the error.
-func detectKinds(data []byte) documentKinds {
-	var kinds documentKinds
-	if !bytes.Contains(data, []byte("kops")) {
-		return kinds
+// ignoreFilesAbove returns the paths at which an ignore file would apply to a unit: in its folder, and in each one above.
+func ignoreFilesAbove(unitPath string) []string {
+	var files []string
+	for _, dir := range foldersAbove(path.Join(unitPath, IgnoreFile)) {
+		files = append(files, path.Join(dir, IgnoreFile))
 	}
+	return files
+}
 
-	const separator = "\x00"
-	text := strings.TrimPrefix(string(data), "\ufeff") // the byte order mark
-	text = documentSeparator.ReplaceAllString(text, separator)
-	for doc := range strings.SplitSeq(text, separator) {
-		doc = commentLine.ReplaceAllString(doc, "")
-		if !kopsVersion.MatchString(doc) {
-			continue
-		}
-		kinds.kops = true
-		kinds.cluster = kinds.cluster || clusterKind.MatchString(doc)
+// foldersAbove returns the folders that contain a file, from its own to the root.
+func foldersAbove(file string) []string {
+	var dirs []string
+	for dir := file; dir != "."; {
+		dir = path.Dir(dir)
+		dirs = append(dirs, dir)
 	}
-	return kinds
+	return dirs
 }

@@ -1,8 +1,6 @@
 package gitrepo
 
-import (
-	"github.com/go-git/go-git/v5/plumbing"
-)
+import "github.com/go-git/go-git/v5/plumbing"
 
 // A visit is what a [walk] found in one file or folder. The next walk reuses it if that entry is unchanged, and so reads only what
 // differs from the previous commit. A visit is not modified after its walk has ended.
@@ -65,6 +63,9 @@ func (l *visitLog) markUnrelated(hash plumbing.Hash) {
 	l.unrelated[hash] = true
 	l.current.children = nil
 }
+
+// rootVisit returns the record of a walk that has ended, for the next walk to reuse.
+func (w *walk) rootVisit() *visit { return w.visits.current }
 
 // addFindings adds to the results of the walk, and of the visit in progress.
 func (w *walk) addFindings(found findings) {
@@ -173,14 +174,4 @@ func (v *visit) addTo(all *findings) {
 		child.addTo(all)
 	}
 	all.add(v.own)
-}
-
-func (f *findings) add(more findings) {
-	f.manifests = append(f.manifests, more.manifests...)
-	f.refused = append(f.refused, more.refused...)
-	f.skipped = append(f.skipped, more.skipped...)
-}
-
-func (f *findings) isEmpty() bool {
-	return len(f.manifests) == 0 && len(f.refused) == 0 && len(f.skipped) == 0
 }

@@ -20,8 +20,9 @@ const rulesFile = "quorate.yaml"
 //
 // This file has the reading, search.go the search, and visit.go skips what has not changed since the previous commit.
 type walk struct {
-	source      source
-	limits      Limits
+	source source
+	limits Limits
+	// isRulesFile recognizes the file with the rules, which the walk skips. By default that is the one at the root.
 	isRulesFile func(entry) bool
 	classifier  classifier
 	visits      visitLog
@@ -42,6 +43,16 @@ type findings struct {
 	refused []UnreadablePath
 	// skipped are the files that mention kops, but do not count as manifests.
 	skipped []SkippedFile
+}
+
+func (f *findings) add(more findings) {
+	f.manifests = append(f.manifests, more.manifests...)
+	f.refused = append(f.refused, more.refused...)
+	f.skipped = append(f.skipped, more.skipped...)
+}
+
+func (f *findings) isEmpty() bool {
+	return len(f.manifests) == 0 && len(f.refused) == 0 && len(f.skipped) == 0
 }
 
 // A manifest is a YAML file of the source. If it cannot be read, data is nil and refused says why.
@@ -72,12 +83,30 @@ type position struct {
 
 func newWalk(files source, limits Limits, cache *listingCache) *walk {
 	return &walk{
-		source:     files,
-		limits:     limits,
-		classifier: classifier{source: files, fileBytes: limits.FileBytes, known: cache.classes},
-		visits:     newVisitLog(cache),
-		visited:    map[string]bool{},
+		source:      files,
+		limits:      limits,
+		isRulesFile: func(e entry) bool { return e.path == rulesFile },
+		classifier:  classifier{source: files, fileBytes: limits.FileBytes, known: cache.classes},
+		visits:      newVisitLog(cache),
+		visited:     map[string]bool{},
 	}
+}
+
+// scanCommit reads the manifests at or below top, and searches the rest of the commit.
+func (w *walk) scanCommit(top entry) (findings, error) {
+	err := w.visitOnce(top, visitKey{}, func() error {
+		// The parents of top are not visited, so the key does not cover their ignore files.
+		w.visits.markVolatile()
+		return w.readFrom(top)
+	})
+	if err != nil {
+		return findings{}, err
+	}
+
+	if err := w.searchParents(top.path, ".", w.limits.Depth); err != nil {
+		return findings{}, err
+	}
+	return w.found, nil
 }
 
 // readFrom reads the manifests at or below start. The ignore files of the folders above it apply too.
