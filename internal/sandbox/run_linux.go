@@ -111,11 +111,12 @@ func runConfined(ctx context.Context, r *run) error {
 // encodeLaunch returns, as JSON, what the launcher needs to know: the program, its arguments, environment and mapping limits. It
 // fails if the program is not an ELF binary.
 func encodeLaunch(r *run) (string, error) {
+	const mappingCeiling = 1 << 31 // a seccomp filter compares only 32 bits
 	launch := launchSpec{
 		Path:       r.Path,
 		Args:       r.Args,
 		Env:        r.environment(proxyAddress),
-		MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31)),
+		MaxMapping: uint32(min(r.Limits.Memory/4, mappingCeiling)),
 		MapsFiles:  r.Limits.MappedFiles > 0,
 	}
 
