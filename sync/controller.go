@@ -1,7 +1,6 @@
 package sync
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -9,7 +8,6 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -18,13 +16,11 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/schedule"
-	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -67,8 +63,8 @@ type controllerConfig struct {
 	// Run performs one reconcile.
 	Run func(context.Context, task) reconcile.Result
 
-	// Judge, if set, runs kops to find further problems in manifests that already have an error.
-	Judge desired.ValidateFunc
+	// Validate, if set, runs kops to find further problems in manifests that already have an error.
+	Validate desired.ValidateFunc
 	// Expand expands the templates of clusters.
 	Expand templates.ExpandFunc
 	// Schema, if set, finds the fields of manifests that kops does not know.
@@ -109,70 +105,6 @@ type controller struct {
 	tasks    sync.WaitGroup
 }
 
-// A task is the input of one reconcile of one cluster.
-type task struct {
-	cluster desired.Cluster
-	commit  string
-	// skipErr, if set, is why there are no manifests to plan.
-	skipErr error
-	// monitorOnly is set if the cluster must not be locked or repaired.
-	monitorOnly bool
-	// accepted is the region and state store in the cluster's saved entry, which a commit that is not allowed to be applied does
-	// not change. It is zero for a new cluster.
-	accepted leader.Location
-	// filesHash and generation are copied from the managedCluster when the reconcile begins.
-	filesHash  string
-	generation int
-	// etcdCompacted has the bytes that each etcd database had in use after its last compaction, by etcd cluster.
-	etcdCompacted map[string]int64
-}
-
-// A managedCluster is the controller's state for one cluster.
-type managedCluster struct {
-	want desired.Cluster
-	// unit is the path of the cluster's manifests, and filesHash is their hash.
-	unit      string
-	filesHash string
-	status    clusterStatus
-	// skipErr, if set, is why the cluster has no valid manifests. want then has only its location and drift schedule.
-	skipErr error
-
-	// running is set while a reconcile is queued or running.
-	running bool
-	// queuedReason and queuedPriority describe the queued reconcile. queuedReason is empty if there is none.
-	queuedReason   schedule.Reason
-	queuedPriority queue.Priority
-	// startedReason and startedPriority describe a reconcile that got a worker immediately, until its goroutine runs.
-	startedReason   schedule.Reason
-	startedPriority queue.Priority
-	// retryPriority is the priority of the next retry.
-	retryPriority queue.Priority
-	// unreachableCount counts the consecutive reconciles that could not reach the cluster.
-	unreachableCount int
-
-	// The remaining fields are not guarded by clusterSet.mu. Only the running reconcile uses them.
-
-	// wait is what the last reconcile waited for.
-	wait waitState
-	// supersededBy is the last commit for which the pending statuses of earlier commits were ended.
-	supersededBy string
-	// noDriftCommit is the commit whose last drift status is "no drift".
-	noDriftCommit string
-	// changeSummary caches a text such as "applied 3 changes; " for the status of changeSummaryCommit.
-	changeSummaryCommit, changeSummary string
-	// succeededCommit is the commit whose last status is a success.
-	succeededCommit string
-	// hasReconciled is set once the cluster has been reconciled since the service started.
-	hasReconciled bool
-	// lastStatusFinal is set if the last reconcile ended with a status other than pending.
-	lastStatusFinal bool
-	// forecast has the growth of each etcd database, and etcdCompacted its size after the last compaction. postponed is why the
-	// last reconcile put off etcd maintenance.
-	forecast      etcdForecast
-	etcdCompacted map[string]int64
-	postponed     condition.Condition
-}
-
 func newController(cfg controllerConfig) *controller {
 	c := &controller{
 		cfg:    cfg,
@@ -184,7 +116,7 @@ func newController(cfg controllerConfig) *controller {
 	reader := &manifests.Reader{
 		Repository: cfg.Repository,
 		Path:       cfg.Path,
-		Validate:   cfg.Judge,
+		Validate:   cfg.Validate,
 		Expand:     cfg.Expand,
 		Schema:     cfg.Schema,
 		Owner:      c.set.ownerUnit,
@@ -306,14 +238,6 @@ func (c *controller) pollPriority(name string, managed *managedCluster, isFirstP
 	return queue.Push
 }
 
-// priorityFor returns the priority of a retry or a drift check of the cluster. The caller must hold clusterSet.mu.
-func (m *managedCluster) priorityFor(reason schedule.Reason) queue.Priority {
-	if reason == schedule.Drift {
-		return max(m.retryPriority, queue.Check)
-	}
-	return m.retryPriority
-}
-
 // checkAll queues a drift check of all clusters that have no drift schedule of their own. The order is always the same, so that
 // each cluster's checks are one interval apart. The number of workers and the rate limiter set the pace.
 func (c *controller) checkAll(ctx context.Context) {
@@ -343,16 +267,7 @@ func (c *controller) enqueue(ctx context.Context, managed *managedCluster, reaso
 		c.tasks.Add(1)
 	}
 
-	if managed.queuedReason == "" || priority < managed.queuedPriority {
-		managed.queuedPriority = priority
-	}
-
-	// Neither a retry nor a drift check reports a new commit as pending, so they do not replace a stronger reason.
-	queuedIsWeakest := managed.queuedReason == "" || managed.queuedReason == schedule.Retry
-	if queuedIsWeakest || isFromGit(reason) {
-		managed.queuedReason = reason
-	}
-
+	managed.queueReconcile(reason, priority)
 	started := c.cfg.Queue.Add(ctx, managed, priority, func(ctx context.Context) { c.runQueued(ctx, managed) })
 	if started {
 		managed.startedReason = managed.queuedReason
@@ -367,14 +282,7 @@ func (c *controller) runQueued(ctx context.Context, managed *managedCluster) {
 	defer job.End()
 
 	c.set.mu.Lock()
-	reason := managed.startedReason
-	priority := managed.startedPriority
-	managed.startedReason = ""
-	if reason == "" {
-		reason = managed.queuedReason
-		priority = managed.queuedPriority
-		managed.queuedReason = ""
-	}
+	reason, priority := managed.takeNextReconcile()
 	c.set.mu.Unlock()
 	if reason == "" {
 		return // the previous job has already run this reconcile
@@ -390,146 +298,5 @@ func (c *controller) runQueued(ctx context.Context, managed *managedCluster) {
 	managed.running = managed.queuedReason != ""
 	if !managed.running {
 		c.tasks.Done()
-	}
-}
-
-// reconcileAndReport runs one reconcile of a cluster. It then posts the commit statuses, writes the audit log and schedules the
-// next reconcile.
-func (c *controller) reconcileAndReport(ctx context.Context, managed *managedCluster, reason schedule.Reason) {
-	c.set.mu.Lock()
-	entry := c.set.inventory[managed.want.Name]
-	head := c.set.head
-	began := time.Now()
-	t := task{
-		cluster:    managed.want,
-		commit:     head.Hash,
-		skipErr:    managed.skipErr,
-		accepted:   entry.Location,
-		filesHash:  managed.filesHash,
-		generation: managed.status.generation,
-	}
-	gone := c.set.clusters[managed.want.Name] != managed
-	c.set.mu.Unlock()
-	if gone {
-		return // the manifests were removed while the reconcile was queued; the poll reports that
-	}
-
-	isRemoved := errors.Is(t.skipErr, errManifestGone)
-	t.monitorOnly = isRemoved && !entry.InFlight
-	wasDeleted := entry.Deletion && !entry.InFlight
-	if isRemoved && (wasDeleted || c.cfg.IsHandedBack(ctx, t.cluster)) {
-		c.set.releaseRemoved(managed)
-		c.reporter.postRollUp(ctx)
-		return
-	}
-
-	if t.skipErr == nil && isFromGit(reason) {
-		c.reporter.reportStart(ctx, managed, t)
-	}
-
-	want := t.cluster
-	t.etcdCompacted = managed.etcdCompacted
-	result := c.runRecovering(ctx, t)
-	c.set.recordAccepted(managed, t, result)
-
-	reported := c.reporter.reportResult(ctx, managed, t, result)
-	if !wasCutShort(ctx, result) {
-		c.reporter.updateRollUp(ctx)
-	}
-	managed.hasReconciled = true
-	managed.lastStatusFinal = reported.state != commitstatus.Pending
-
-	head.Hash = cmp.Or(head.Hash, entry.Commit) // so that a repair is audited even while Git is down
-	c.audit.auditReconcile(ctx, head, reason, want, result, began)
-
-	// Maintenance comes second, because it can only move the next reconcile forward.
-	c.scheduleNext(managed, want.Name, result)
-	c.trackMaintenance(managed, want, result)
-	if t.skipErr == nil {
-		c.recordProgress(ctx, head, want, result)
-	}
-
-	c.logResult(ctx, want.Name, head.Hash, reason, result, reported)
-	c.cfg.OnResult(reason, want, result)
-}
-
-// wasCutShort reports whether the service began to shut down before a reconcile had succeeded. Such a reconcile reports nothing
-// about its cluster, because a canceled request can look like any failure or wait. Only the steps that it ran are audited.
-func wasCutShort(ctx context.Context, result reconcile.Result) bool {
-	return ctx.Err() != nil && !result.Status.Applied
-}
-
-// logResult logs the end of a reconcile. An error, and the hint on how to override a failed pre-apply check, get lines of their
-// own, because a commit status may be too short for them.
-func (c *controller) logResult(
-	ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, reported applyStatus,
-) {
-	attrs := []any{
-		"cluster", cluster,
-		"commit", commit,
-		"trigger", reason,
-		"mode", result.Mode,
-		"state", reported.state,
-		"changes", len(result.Planned.Plan.Changes),
-		"text", reported.description(),
-	}
-	if wasCutShort(ctx, result) {
-		c.cfg.Log.Info("reconciled", append(attrs, "code", condition.CodeServiceStopping)...)
-		return
-	}
-
-	why := result.Status.SyncReason()
-	if result.Status.Sync == status.Failed {
-		c.cfg.Log.Warn("a reconcile failed", "cluster", cluster, "error", why.String())
-	}
-	if hint := result.Planned.OverrideHint(); hint != "" {
-		c.cfg.Log.Warn("the plan failed its preflight checks", "cluster", cluster, "reason", why.String(), "remedy", hint)
-	}
-
-	attrs = append(attrs, "code", why.Code, "health", result.Status.Health.State, "sync", result.Status.Sync)
-	c.cfg.Log.Info("reconciled", attrs...)
-}
-
-// runRecovering runs a reconcile and turns a panic into an error, so that a bug that affects one cluster does not crash the
-// service.
-func (c *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
-	// Deferred calls run in reverse order, so this one sees the error that Recover makes of a panic.
-	defer func() {
-		if result.Status.Sync == "" && result.Err != nil {
-			result = reconcile.NotRun(result.Err)
-		}
-	}()
-	defer condition.Recover(&result.Err)
-	return c.cfg.Run(ctx, t)
-}
-
-// scheduleNext schedules the cluster's next reconcile according to the result of this one. A problem that an operator must fix
-// first is not retried before the next commit or drift check.
-func (c *controller) scheduleNext(managed *managedCluster, cluster string, result reconcile.Result) {
-	c.set.mu.Lock()
-	defer c.set.mu.Unlock()
-
-	unreachable := managed.unreachableCount
-	managed.retryPriority = queue.Push
-	managed.unreachableCount = 0
-
-	next := result.Status.Reconcile
-	switch {
-	case next.Requeue == status.RequeueUnreachable:
-		managed.retryPriority = queue.Unreachable
-		managed.unreachableCount = unreachable + 1
-		c.cfg.Schedule.RequeueUnreachable(cluster, unreachable)
-	case next.Requeue == status.RequeueSoon:
-		managed.retryPriority = queue.Rollout
-		c.cfg.Schedule.RequeueAfter(cluster, result.Status.RequeueDelay(c.cfg.Schedule.WaitInterval()))
-	case next.Requeue == status.RequeueFailed:
-		if !c.set.inventory[cluster].InFlight {
-			managed.retryPriority = queue.Check
-		}
-		c.cfg.Schedule.RequeueAfterFailure(cluster)
-	case next.RequeueAt.IsZero(): // a cluster that waits for another cluster is scheduled by recordProgress
-		c.cfg.Schedule.CancelRetry(cluster)
-	default:
-		c.cfg.Schedule.RequeueAt(cluster, next.RequeueAt)
 	}
 }

@@ -11,10 +11,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
-	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/leader"
-	"github.com/quorate/quorate/sync/view/notify"
 )
 
 // awaitLeadership blocks until this service leads or the leader cannot be determined. It returns nil if ctx ends first.
@@ -77,10 +74,6 @@ func (s *Service) holdsLeaderLease() bool {
 	return err == nil
 }
 
-func locationOf(c desired.Cluster) leader.Location {
-	return leader.Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
-}
-
 // findStateStores returns the state stores of all clusters, by URL. If Git is down or no manifests are valid, it tries in turn
 // the locally cached list of clusters, the configured [Config.StateStore] and earlier commits. It returns what it has found even
 // with an error from Git.
@@ -108,7 +101,7 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 	if store := strings.TrimSuffix(r.service.cfg.StateStore, "/"); store != "" {
 		add(leader.Location{
 			Region:     cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1"),
-			ConfigBase: store + "/any",
+			ConfigBase: store + "/any", // the state store is the parent folder, so any cluster name will do
 		})
 		return found, gitErr
 	}
@@ -125,37 +118,4 @@ func (r *repository) findStateStores(ctx context.Context) (map[string]leader.Loc
 		add(locationOf(cluster))
 	}
 	return found, nil
-}
-
-// leaderHost wraps a Git host, and drops statuses and comments once this service has lost the leadership.
-type leaderHost struct {
-	host.Host
-	elector *leader.Elector
-}
-
-func (h leaderHost) Post(ctx context.Context, s commitstatus.Status) error {
-	if !h.elector.MayPost(ctx) {
-		return nil
-	}
-	return h.Host.Post(ctx, s)
-}
-
-func (h leaderHost) UpsertComment(ctx context.Context, number int, c host.StickyComment) error {
-	if !h.elector.MayPost(ctx) {
-		return nil
-	}
-	return h.Host.UpsertComment(ctx, number, c)
-}
-
-// leaderReceiver wraps a receiver, and drops notifications once this service has lost the leadership.
-type leaderReceiver struct {
-	notify.Receiver
-	elector *leader.Elector
-}
-
-func (r leaderReceiver) Send(ctx context.Context, n notify.Notice) error {
-	if r.elector.IsDeposed(ctx) {
-		return nil
-	}
-	return r.Receiver.Send(ctx, n)
 }

@@ -95,10 +95,17 @@ type pauseVersion struct {
 	handledETag string
 }
 
+const (
+	// noPauseETag stands for the ETag of a pause document that a listing has shown not to exist.
+	noPauseETag = "none"
+	// sinceUnknown is the start of a pause that could not be read. It differs from whatever is read next.
+	sinceUnknown = "unknown"
+)
+
 // minClustersToList is the number of clusters in a state store from which one listing replaces reading each pause document.
 const minClustersToList = 5
 
-// listPauses returns the ETag of each cluster's pause document, or "none" if it has no such document. It lists the objects of
+// listPauses returns the ETag of each cluster's pause document, or noPauseETag if it has no such document. It lists the objects of
 // each state store that at least minClustersToList clusters share. Clusters in smaller stores, or in a store that cannot be listed,
 // are left out.
 func (s *Service) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
@@ -123,7 +130,7 @@ func (s *Service) listPauses(ctx context.Context, clusters map[string]desired.Cl
 			continue // pollPause reads each of these pauses, and logs the error
 		}
 		for _, cluster := range sharing {
-			etags[cluster.Name] = cmp.Or(listed[cluster.Name], "none")
+			etags[cluster.Name] = cmp.Or(listed[cluster.Name], noPauseETag)
 		}
 	}
 	return etags
@@ -152,7 +159,7 @@ func (r *repository) pollPause(ctx context.Context, ctrl *controller, cluster de
 	if err != nil {
 		// The cluster's reconciles report the error. One more is forced once the pause is readable.
 		r.log.Debug("cannot read the pause", "cluster", cluster.Name, "error", err)
-		seen.since = "unknown"
+		seen.since = sinceUnknown
 		return false
 	}
 
@@ -222,76 +229,4 @@ func (r *repository) auditPauses(ctx context.Context, store *state.Store, cluste
 		r.log.Info("command", "cluster", cluster, "verb", event.Action, "by", event.By, "reason", event.Reason, "source", event.Source)
 	}
 	return store.MarkAudited(ctx, events)
-}
-
-// managedClusters returns the clusters that the controller reconciles, by name. It returns nil before the controller runs.
-func (r *repository) managedClusters() map[string]desired.Cluster {
-	ctrl := r.controller.Load()
-	if ctrl == nil {
-		return nil
-	}
-	clusters, _ := ctrl.set.snapshotClusters()
-	return clusters
-}
-
-// findCluster returns the running repository and the named cluster. The repository is nil if this service does not manage the
-// cluster.
-func (s *Service) findCluster(name string) (*repository, desired.Cluster) {
-	repo := s.repo.Load()
-	if repo == nil {
-		return nil, desired.Cluster{}
-	}
-	cluster, found := repo.managedClusters()[name]
-	if !found {
-		return nil, desired.Cluster{}
-	}
-	return repo, cluster
-}
-
-// onCommand is called after this process has carried out a user's command for a cluster. It schedules a reconcile, and polls the
-// pauses immediately.
-func (s *Service) onCommand(cluster string) {
-	repo, _ := s.findCluster(cluster)
-	if repo == nil {
-		return
-	}
-
-	repo.schedule.RequeueSoon(cluster)
-	select {
-	case repo.pauseChanged <- struct{}{}:
-	default: // a poll is already due
-	}
-}
-
-// newPauseHandler returns the handler of the UI's pause or resume button. change is [state.Store.SetPause] or
-// [state.Store.Resume]. It returns nil for a plan-only service.
-func (s *Service) newPauseHandler(
-	change func(*state.Store, context.Context, state.Request) (*state.Pause, error),
-) func(context.Context, string, state.Request) error {
-	if s.cfg.PlanOnly {
-		return nil
-	}
-
-	return func(ctx context.Context, name string, request state.Request) error {
-		repo, cluster := s.findCluster(name)
-		if repo == nil {
-			return fmt.Errorf("this service has no valid manifest of %s; use quorate pause or quorate resume", name)
-		}
-
-		ctx, cancel := context.WithTimeout(ctx, pauseTimeout)
-		defer cancel()
-		store, err := s.access.ClusterStore(ctx, cluster)
-		if err != nil {
-			return fmt.Errorf("open the state store of %s: %w", name, err)
-		}
-		if _, err := change(store, ctx, request); err != nil {
-			return err
-		}
-
-		if pause, err := store.Pause(ctx); err == nil { // after an error, the next poll updates the UI
-			s.board.SetPause(name, pause)
-		}
-		s.onCommand(name)
-		return nil
-	}
 }

@@ -2,7 +2,6 @@ package sync
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -11,9 +10,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/access"
-	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/web"
@@ -48,7 +45,7 @@ type publication struct {
 	// cluster's lock.
 	storeTarget desired.Cluster
 	// storedKey identifies the status that was last written to the state store.
-	storedKey string
+	storedKey storedStatusKey
 }
 
 func newPublisher(r *repository) *publisher {
@@ -65,11 +62,14 @@ func (p *publisher) getOrCreate(cluster string) *publication {
 	return p.clusters[cluster]
 }
 
-// repositoryFailure returns why Git cannot be read, once two consecutive polls have failed. Until then it returns zero.
+// minFailedPolls keeps a single failed poll from changing the status of every cluster.
+const minFailedPolls = 2
+
+// repositoryFailure returns why Git cannot be read, once minFailedPolls consecutive polls have failed. Until then it returns zero.
 func (p *publisher) repositoryFailure() condition.Condition {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.failedPolls < 2 {
+	if p.failedPolls < minFailedPolls {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.RepositoryUnreachable, "why", p.pollError)
@@ -118,43 +118,6 @@ func (p *publisher) describeService(entry *publication) status.Service {
 		service.State = status.ServicePlanOnly
 	}
 	return service
-}
-
-// setUnmanaged withdraws this service from the stored status of a cluster whose manifests have left the repository. The service
-// keeps renewing its lease, so commands would otherwise name it for ever. The status of another service is left alone.
-func (p *publisher) setUnmanaged(ctx context.Context, cluster desired.Cluster) {
-	s := p.repo.service
-	if s.cfg.PlanOnly {
-		return
-	}
-
-	// Keep a probe from undoing this, and store the status again if the manifests return.
-	entry := p.getOrCreate(cluster.Name)
-	entry.mu.Lock()
-	defer entry.mu.Unlock()
-	entry.storeTarget = desired.Cluster{}
-	entry.storedKey = ""
-
-	if err := s.withdrawFromStoredStatus(ctx, cluster); err != nil {
-		p.repo.log.Debug("cannot store the status", "cluster", cluster.Name, "error", err)
-	}
-}
-
-// withdrawFromStoredStatus records that no service manages a cluster, if its stored status is from this service.
-func (s *Service) withdrawFromStoredStatus(ctx context.Context, cluster desired.Cluster) error {
-	ctx, cancel := context.WithTimeout(ctx, postTimeout)
-	defer cancel()
-
-	store, err := s.access.ClusterStore(ctx, cluster)
-	if err != nil {
-		return fmt.Errorf("open the state store: %w", err)
-	}
-	return state.Update(ctx, store, status.StoredFileName, func(stored *status.Stored) error {
-		if stored.Service == s.elector.Folder() {
-			stored.Status.Service = status.Service{State: status.ServiceNone}
-		}
-		return nil
-	})
 }
 
 // setReconciled publishes the status of a reconcile.
@@ -313,70 +276,4 @@ func (p *publisher) auditEvent(current status.Status, event status.Event) {
 	if err := repo.auditLog.Append(record); err != nil {
 		repo.log.Warn("cannot save the audit record of a change of status", "cluster", current.Name, "error", err)
 	}
-}
-
-// writeToStateStore saves a changed status in the cluster's state store, where commands without --server read it. A failed write
-// is retried with the next update.
-func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, current status.Status) {
-	isRefused := p.currentRefusal().IsSet()
-	key := fmt.Sprint(entry.digest, entry.paused, isRefused, statusFingerprint(current))
-	if entry.storeTarget.Name == "" || key == entry.storedKey || ctx.Err() != nil {
-		return
-	}
-
-	s := p.repo.service
-	current.Layout = status.Layout{}
-	doc := status.Stored{
-		Status:      current,
-		Digest:      entry.digest,
-		Paused:      entry.paused,
-		HeadRefused: isRefused,
-		Service:     s.elector.Folder(),
-	}
-
-	err := s.storeStatus(ctx, entry.storeTarget, doc)
-	if format.IsTooNew(err) {
-		p.repo.log.Warn("cannot store the status", "cluster", current.Name, "error", err)
-		return
-	}
-	if err != nil {
-		p.repo.log.Debug("cannot store the status", "cluster", current.Name, "error", err)
-		return
-	}
-
-	entry.storedKey = key
-}
-
-// storeStatus replaces the status in a cluster's state store.
-func (s *Service) storeStatus(ctx context.Context, cluster desired.Cluster, doc status.Stored) error {
-	ctx, cancel := context.WithTimeout(ctx, postTimeout)
-	defer cancel()
-
-	store, err := s.access.ClusterStore(ctx, cluster)
-	if err != nil {
-		return fmt.Errorf("open the state store: %w", err)
-	}
-	return state.Put(ctx, store, status.StoredFileName, doc)
-}
-
-// statusFingerprint returns a string that changes only when a status is worth storing again. It leaves out wording, timestamps
-// and worker nodes that are starting, so that an unchanged cluster causes no write.
-func statusFingerprint(s status.Status) string {
-	var key strings.Builder
-	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Operation.HaltedBy, s.Health.State, s.Health.Starting)
-
-	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.MessageID, c.About) }
-	add(s.SyncReason())
-	add(s.Health.WorstFinding())
-	for _, c := range s.Health.Pending {
-		if c.Is(condition.ControlPlaneNodeDown) {
-			add(c)
-		}
-	}
-
-	if s.Sync == status.Blocked || s.Sync == status.Paused {
-		key.WriteString(s.Commit)
-		key.WriteString(s.SyncReason().Remedy()) // the remedy may contain a new ID to confirm
-	}
-	return key.String()
 }

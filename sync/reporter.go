@@ -2,10 +2,7 @@ package sync
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,7 +10,6 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -159,156 +155,85 @@ func (cr *commitReporter) reportShutdown(ctx context.Context, managed *managedCl
 	return stopping
 }
 
-// reportUnreadable logs and posts why the manifests of a commit cannot be read, and returns that as a condition.
-func (cr *commitReporter) reportUnreadable(ctx context.Context, commit string, err error) condition.Condition {
-	cr.cfg.Log.Error("cannot read the manifests", "commit", commit, "error", err)
-
-	name := "quorate/manifests"
-	why := condition.Of(condition.CommitUnreadable, "why", err)
-	if errors.Is(err, gitrepo.ErrPathMissing) {
-		name = cr.rollUpContext() // this summary status is replaced once --path is corrected
-		why = condition.Of(condition.FolderMissing, "path", cr.cfg.Path)
+// reportApply posts the status that says whether a commit was applied to a cluster, and saves its state for the roll-up. Nothing
+// is posted if the commit did not affect the cluster and its status is unchanged.
+func (cr *commitReporter) reportApply(ctx context.Context, managed *managedCluster, t task, reported applyStatus) {
+	if cr.shouldPostApplyStatus(managed, t, reported) {
+		cr.poster.postApplyStatus(ctx, t.commit, t.cluster.Name, reported)
 	}
-	cr.poster.postFailure(ctx, commit, name, commitstatus.Error, why)
-	return why
-}
 
-const manifestsPrefix = "quorate/manifests/"
-
-// manifestsContext returns the context of the commit status for the manifests at a path.
-func manifestsContext(path string) string { return manifestsPrefix + statusContext(path) }
-
-// reportManifests posts a status for each unit that is invalid or has become valid again.
-func (cr *commitReporter) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit) {
-	for _, path := range slices.Sorted(maps.Keys(units)) {
-		problems := units[path].Errors()
-		for _, problem := range problems {
-			cr.cfg.Log.Error("a manifest is invalid", "at", problem.String())
-		}
-
-		switch {
-		case len(problems) > 0:
-			why := condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(problems))
-			cr.poster.postFailure(ctx, commit, manifestsContext(path), commitstatus.Failure, why)
-		case len(old[path].Errors()) > 0:
-			cr.poster.postStatus(ctx, commitstatus.Status{
-				Commit:      commit,
-				Context:     manifestsContext(path),
-				State:       commitstatus.Success,
-				Description: "the manifests are valid",
-			})
-		}
-	}
-}
-
-// reportRemovals reports the clusters whose manifests a commit has removed. members are the clusters to manage from now on.
-func (cr *commitReporter) reportRemovals(
-	ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]managedCluster,
-) {
-	before := manifests.Clusters(old)
 	cr.set.mu.Lock()
-	for name, managed := range cr.set.clusters {
-		if _, described := before[name]; !described {
-			before[name] = managed.want // its manifests were invalid, or could not be read
-		}
-	}
-	cr.set.mu.Unlock()
+	defer cr.set.mu.Unlock()
 
-	current := manifests.Clusters(units)
-	oldPaths := manifests.Paths(old)
-	isInvalid := func(path string) bool { return len(units[path].Errors()) > 0 }
-	for name, cluster := range before {
-		if _, described := current[name]; described {
-			continue
-		}
-		if next, isMember := members[name]; isMember && !errors.Is(next.skipErr, errManifestGone) {
-			continue
-		}
-		if slices.ContainsFunc(oldPaths[name], isInvalid) {
-			continue // invalid manifests may still describe the cluster
-		}
-		cr.startRemovalReport(ctx, commit, cluster)
-	}
-}
-
-// statusContext turns a path into a part of a status context, which must not contain spaces or unprintable characters.
-func statusContext(path string) string {
-	if path == "" || path == "." {
-		return "root"
-	}
-	return strings.Map(func(r rune) rune {
-		if r == ' ' || !printable.IsPrintable(r) {
-			return '_'
-		}
-		return r
-	}, path)
-}
-
-// reportDrift posts the commit status that says whether AWS still matches a cluster's applied manifests. "no drift" is posted
-// only once per commit, because repeating it would make the Git notes grow without bound.
-func (cr *commitReporter) reportDrift(
-	ctx context.Context, managed *managedCluster, commit string, want desired.Cluster, result reconcile.Result,
-) {
-	if why := result.Planned.KopsDrift; why.IsSet() && result.Err == nil {
-		managed.noDriftCommit = ""
-		cr.recordDrift(managed, want.Name, commit, commitstatus.Failure) // a failure is always posted
-		cr.poster.postStatus(ctx, commitstatus.Status{
-			Commit:      commit,
-			Context:     reconcile.DriftContext(want.Name),
-			State:       commitstatus.Failure,
-			Description: commitstatus.Describe(why),
-		})
-		return
-	}
-
-	report := result.Planned.Drift
-	if result.Err != nil {
-		return
-	}
-	if report == nil || result.Planned.Plan.IsTeardown() {
-		return
-	}
-	isApplied := report.PreviouslyApplied || result.Status.Applied
-	if !isApplied && !result.Planned.ReportedDrift().IsSet() {
-		return
-	}
-
-	state, text := report.Status(want.Name)
-	if shouldPost := cr.recordDrift(managed, want.Name, commit, state); !shouldPost {
-		return
-	}
-	switch {
-	case state != commitstatus.Success:
-		managed.noDriftCommit = ""
-	case managed.noDriftCommit == commit:
-		return
-	default:
-		managed.noDriftCommit = commit
-	}
-
-	cr.poster.postStatus(ctx, commitstatus.Status{
-		Commit:      commit,
-		Context:     reconcile.DriftContext(want.Name),
-		State:       state,
-		Description: text,
-	})
-}
-
-// recordDrift saves a cluster's drift state for the commit status that summarizes all clusters, and reports whether the drift
-// status should be posted on the commit.
-func (cr *commitReporter) recordDrift(managed *managedCluster, name, commit string, state commitstatus.State) bool {
-	cr.set.mu.Lock()
-	previous := managed.status.drift
-	if state != previous {
+	// A commit that arrived during the reconcile keeps the cluster pending.
+	isCurrent := managed.status.generation == t.generation
+	if !isCurrent || managed.status.apply != reported.state {
 		cr.rollUpStale.Store(true)
 	}
-	managed.status.drift = state
+	if isCurrent {
+		managed.status.apply = reported.state
+		managed.status.text = reported.text
+		managed.status.needsPost = reported.state != commitstatus.Success
+	}
+}
+
+// shouldPostApplyStatus reports whether the result of a reconcile gets a commit status. It does if it is not a success, its text
+// has changed or the cluster is paused, and also if the commit affects the cluster or already has a status of it.
+func (cr *commitReporter) shouldPostApplyStatus(managed *managedCluster, t task, reported applyStatus) bool {
+	cr.set.mu.Lock()
+	textChanged := managed.status.text != "" && managed.status.text != reported.text
 	cr.set.mu.Unlock()
 
-	// Drift is posted on any commit, and so is its end.
-	if worseState(previous, state) != commitstatus.Success {
-		cr.markPosted(managed, commit)
+	if reported.state != commitstatus.Success || textChanged || reported.paused {
+		cr.markPosted(managed, t.commit)
 		return true
 	}
-	return cr.shouldPostStatus(managed, name, commit)
+	return cr.shouldPostStatus(managed, t.cluster.Name, t.commit)
+}
+
+// shouldPostStatus reports whether a cluster gets its own status on a commit, and remembers the commit if so. It does if
+// needsPost is set, or if the commit already has a status of the cluster, which must be kept up to date.
+func (cr *commitReporter) shouldPostStatus(managed *managedCluster, name, commit string) bool {
+	cr.set.mu.Lock()
+	isDue := managed.status.needsPost || managed.status.postedOn == commit
+	cr.set.mu.Unlock()
+
+	isOfCluster := func(posted commitstatus.Status) bool {
+		return posted.Context == applyContext(name) || posted.Context == reconcile.DriftContext(name)
+	}
+	if !isDue && !slices.ContainsFunc(cr.cfg.Statuses(commit), isOfCluster) {
+		return false
+	}
+
+	cr.markPosted(managed, commit)
+	return true
+}
+
+// markPosted remembers that a commit has a status of the cluster.
+func (cr *commitReporter) markPosted(managed *managedCluster, commit string) {
+	cr.set.mu.Lock()
+	defer cr.set.mu.Unlock()
+	managed.status.postedOn = commit
+}
+
+// summarizeChanges returns the prefix of a success status, such as "applied 3 changes; ", for the given commits. It returns ""
+// for other states, for a deletion, or if the number is unknown. The number comes from the audit log, because the last reconcile
+// of a change has an empty plan and may have run in another process.
+func (cr *commitReporter) summarizeChanges(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
+	if state != commitstatus.Success || cr.cfg.Auditor == nil || want.Policy.Deletion {
+		return ""
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
+	defer cancel()
+
+	changes, err := cr.cfg.Auditor.Changes(ctx, want.Name, commits...)
+	if err != nil {
+		cr.cfg.Log.Warn("cannot count the commit's changes in the audit log", "cluster", want.Name, "error", err)
+		return ""
+	}
+	if changes == 0 {
+		return "no changes; "
+	}
+	return "applied " + printable.Count(changes, "change") + "; "
 }

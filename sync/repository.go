@@ -1,53 +1,27 @@
 package sync
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
-	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/promotion"
-	"github.com/quorate/quorate/sync/queue"
-	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/audit"
 )
-
-// RepositoryConfig names the repository, ref and folder that the service watches, and the credentials for them.
-type RepositoryConfig struct {
-	// Git has the URL and the branch, tag or commit. Its Dir is ignored: the mirrors are in [Config.StateDir].
-	Git gitrepo.Config
-	// TokenFile contains the token for fetches and pushes. If it is empty, the credential of Host is used.
-	TokenFile string
-	// Path is the folder that holds the clusters; empty for the whole repository.
-	Path string
-	Host host.Config
-	// WebhookSecretFile contains the secret that webhooks are signed with. [Config.WebhookAddress] requires it.
-	WebhookSecretFile string
-	// TrustedKeysFile lists the public keys of which one must have signed the head. If it is empty, signatures are not required.
-	TrustedKeysFile string
-}
-
-// branch returns the branch into which pull requests are merged.
-func (c RepositoryConfig) branch() string { return cmp.Or(c.Git.Branch, "main") }
 
 // A repository is the watched Git repository, together with the mirrors, outputs and state that the service keeps for it. It is
 // opened anew each time that the service becomes the leader.
@@ -119,28 +93,6 @@ func (s *Service) openRepository(session *state.Session) (*repository, error) {
 	return r, nil
 }
 
-// configureGitAuth chooses the credential for Git over HTTPS: the operator's token, or else the credential for the Git host's
-// API.
-func configureGitAuth(r *RepositoryConfig) error {
-	auth := &r.Git.Auth
-	switch {
-	case r.TokenFile != "":
-		auth.GetCredentials = func(context.Context) (string, string, error) {
-			token, err := host.ReadSecret(r.TokenFile)
-			return "", token, err
-		}
-	case auth.Token == "" && strings.HasPrefix(strings.ToLower(r.Git.URL), "https://"):
-		cfg := r.Host
-		cfg.Repository = r.Git.URL
-		login, err := host.GitLogin(cfg)
-		if err != nil {
-			return err
-		}
-		auth.GetCredentials = login
-	}
-	return nil
-}
-
 // openInputs opens the mirror, the last accepted head, the saved clusters with their claims, and the schedule.
 func (r *repository) openInputs() (err error) {
 	if r.git, err = gitrepo.Open(r.Git); err != nil {
@@ -149,6 +101,7 @@ func (r *repository) openInputs() (err error) {
 	r.checkout = &checkout{RepositoryConfig: r.RepositoryConfig, git: r.git, log: r.log}
 	r.leases = &leaseKeeper{service: r.service, checkout: r.checkout}
 
+	// The documents are named after the first six bytes of this hash, so that each repository, ref and folder has its own.
 	source := sha256.Sum256([]byte(r.checkout.sourceID()))
 	if r.lastHead, err = r.session.Open(fmt.Sprintf("head-%.6x.json", source)); err != nil {
 		return err
@@ -229,136 +182,12 @@ func (r *repository) openPromotion() error {
 	return nil
 }
 
-// run reconciles the repository's clusters and plans its pull requests until ctx ends.
-func (r *repository) run(ctx context.Context) {
-	if !r.service.cfg.PlanOnly {
-		r.rollouts.resumeRollouts()
+// managedClusters returns the clusters that the controller reconciles, by name. It returns nil before the controller runs.
+func (r *repository) managedClusters() map[string]desired.Cluster {
+	ctrl := r.controller.Load()
+	if ctrl == nil {
+		return nil
 	}
-
-	out := &outbox{service: r.service, batches: r.batches, spool: r.spool, auditLog: r.auditLog}
-	var tasks sync.WaitGroup
-	tasks.Go(func() { out.flushOutputs(ctx) })
-	tasks.Go(func() { r.reviews.Run(ctx) })
-	r.runController(ctx)
-
-	tasks.Wait()
-	out.flushLastBatch(ctx)
-}
-
-// runController builds the controller, and runs it together with the health, pause and backup watchers until ctx ends.
-func (r *repository) runController(ctx context.Context) {
-	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.DescribeRef(), "path", r.Path)
-
-	s := r.service
-	ctrl := newController(controllerConfig{
-		Repository: r.git,
-		Path:       r.Path,
-		Shard:      s.cfg.Shard,
-
-		Poster:   notifyingPoster{Poster: s.withLinks(r.spool), listener: s.cfg.Listeners.OnStatus},
-		Pending:  r.spool.Pending,
-		Statuses: r.spool.Statuses,
-		Auditor:  r.newAuditRecorder(),
-
-		Verify:    r.checkout.verifyCommit,
-		LastHead:  r.lastHead,
-		Promotion: r.promotion,
-		CheckEnforcement: func(ctx context.Context) condition.Condition {
-			return review.CheckEnforcement(ctx, r.host, r.branch(), s.cfg.Shard)
-		},
-
-		Judge:  s.newKopsValidator(ctx),
-		Expand: access.ExpandTemplates(ctx),
-		Schema: s.access.KopsSchema(ctx),
-
-		Schedule:  r.schedule,
-		Inventory: r.inventory,
-		Run:       r.reconcileAndPublish,
-		Plan:      r.planCluster,
-		IsHandedBack: func(ctx context.Context, removed desired.Cluster) bool {
-			r.publisher.setUnmanaged(ctx, removed) // first, because a cluster that is handed back is forgotten at once
-			return s.isHandedBack(ctx, removed)
-		},
-		Queue: queue.New(s.cfg.Parallel),
-		Log:   r.log,
-
-		OnResult:  r.resultHandler(), //nolint:contextcheck // it has its own timeout
-		OnPoll:    r.onPoll,
-		OnVerdict: r.publisher.setVerdict,
-		OnHead:    r.onHead,
-		OnRemoved: r.onRemoved,
-		Leads:     s.isActive,
-	})
-	r.controller.Store(ctrl)
-
-	ctrl.tasks.Go(func() { r.watchHealth(ctx, ctrl) })
-	ctrl.tasks.Go(func() { r.watchPauses(ctx, ctrl) })
-	if !s.elector.OnlyMonitors() {
-		ctrl.tasks.Go(func() { s.watchBackups(ctx, ctrl) })
-	}
-	ctrl.Run(ctx)
-}
-
-// onPoll hands the result of a poll of Git to the readiness probe, the statuses of the clusters and the listener.
-func (r *repository) onPoll(commit string, err error) {
-	r.service.health.RecordPoll(err)
-	r.publisher.setPolled(err)
-	r.service.cfg.Listeners.OnPoll(commit, err)
-}
-
-// onHead shows a new head in the UI, and ends the claims and rollouts of the clusters that are no longer managed.
-func (r *repository) onHead(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
-	r.service.board.SetHead(r.checkout.describeCommit(commit.Hash), units, clusters...)
-	if commit.Hash != "" {
-		err := r.claims.releaseUnmanaged(clusters)
-		r.logUnsavedClaims(err)
-	}
-
-	isRemoved := func(cluster string) bool { return !slices.Contains(clusters, cluster) }
-	r.rollouts.endRemovedRollouts(commit.Hash, isRemoved)
-}
-
-// onRemoved drops what the service remembers about a cluster that it no longer manages.
-func (r *repository) onRemoved(cluster string) {
-	s := r.service
-	s.metrics.Forget(cluster)
-	s.health.Forget(cluster)
-	s.reconciler.Forget(cluster)
-	s.notifier.Forget(cluster)
-	r.publisher.forgetCluster(cluster)
-	r.reviews.Clusters.Forget(cluster)
-}
-
-// handleWebhook forwards a webhook event to the pull request planner, and polls immediately if the followed ref was pushed.
-func (r *repository) handleWebhook(event host.WebhookEvent) {
-	if r.reviews != nil {
-		r.reviews.HandleWebhook(event)
-	}
-	if event.Ref != "" && event.Ref == r.Git.Ref() {
-		r.log.Info("a webhook announced a push", "follows", r.Git.DescribeRef(), "commit", printable.Shorten(event.After, 40))
-		r.schedule.Wake("")
-	}
-}
-
-// newKopsValidator returns a function that runs kops on manifests which already have an error, to find further problems. It finds
-// none if kops is not available.
-func (s *Service) newKopsValidator(ctx context.Context) desired.ValidateFunc {
-	return func(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
-		kops, err := s.access.Renderer()
-		if err != nil {
-			return c, nil
-		}
-		return bootfiles.NewValidator(ctx, kops, false, nil)(c, refused)
-	}
-}
-
-// notifyingPoster calls a listener before it posts each status.
-type notifyingPoster struct {
-	commitstatus.Poster
-	listener func(commitstatus.Status)
-}
-
-func (p notifyingPoster) Post(ctx context.Context, s commitstatus.Status) error {
-	p.listener(s)
-	return p.Poster.Post(ctx, s)
+	clusters, _ := ctrl.set.snapshotClusters()
+	return clusters
 }

@@ -16,11 +16,9 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
-	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/rules"
-	"github.com/quorate/quorate/sync/schedule"
 )
 
 // PullRequestConfig configures the plans of pull requests.
@@ -190,26 +188,4 @@ func validateRules(repo *gitrepo.PullMirror, commit string) []desired.Problem {
 	}
 	_, problems := rules.Read(data)
 	return problems
-}
-
-// resultHandler returns the controller's OnResult callback. The callback saves the cluster's control-plane status, has open pull
-// requests planned again if the cluster has changed, and updates the metrics of backup age and certificate expiry after a drift
-// check.
-func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reconcile.Result) {
-	return func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
-		var live planning.LiveFacts
-		if seen := result.Report.ControlPlane; seen != nil {
-			live.ControlPlane = new(*seen)
-			live.ControlPlane.ControlPlane = seen.Compact()
-		}
-		r.lastLiveFacts.Store(c.Name, live)
-		r.reviews.Clusters.Observe(c.Name, result)
-
-		driftCheckSucceeded := reason == schedule.Drift && result.Err == nil
-		servesMetrics := r.service.cfg.Web.Address != ""
-		if driftCheckSucceeded && servesMetrics {
-			r.service.collectExpiryMetrics(c, result.Planned)
-		}
-		r.service.cfg.Listeners.OnResult(reason, c, result)
-	}
 }

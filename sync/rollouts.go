@@ -3,7 +3,6 @@ package sync
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -172,36 +171,6 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 	return appended
 }
 
-// rolloutAuditRecord returns the audit record of a finished rollout. Its ID is deterministic, so that the next leader can append
-// it again after a crash without creating a duplicate.
-func rolloutAuditRecord(rollout rollouts.Record) audit.Record {
-	return audit.Record{
-		ID:          fmt.Sprintf("%s-%d", rollout.ID, rollout.Ended.UnixMilli()),
-		Rollout:     rollout.ID,
-		Cluster:     rollout.Cluster,
-		Commit:      rollout.Commit,
-		Author:      rollout.Author,
-		PullRequest: rollout.PullRequest.URL,
-		Approver:    rollout.Approvers,
-		Override:    rollout.Override,
-		Maintenance: rollout.Maintenance,
-		Result:      audit.Result(rollout.State),
-		Reason:      rollout.Reason.Message,
-		Code:        string(rollout.Reason.Code),
-		Began:       rollout.Started,
-		Ended:       rollout.Ended,
-		Summary: &audit.Summary{
-			Change:        rollout.Change,
-			Instances:     rollout.Instances,
-			Replaced:      rollout.Replaced,
-			Removed:       rollout.Removes,
-			Rollbacks:     rollout.Rollbacks,
-			LowestHealthy: rollout.LowestQuorum.Healthy,
-			Members:       rollout.LowestQuorum.Members,
-		},
-	}
-}
-
 // latestRollout returns the newest rollout record of a cluster, or a zero record if it has none.
 func (s *Service) latestRollout(cluster string) rollouts.Record {
 	repo, _ := s.findCluster(cluster)
@@ -248,31 +217,4 @@ func (p *rolloutPublisher) findPullRequest(ctx context.Context, record rollouts.
 // mergedPullRequests returns what the pull request planner needs to follow the rollouts of merged pull requests.
 func (p *rolloutPublisher) mergedPullRequests() review.Rollouts {
 	return review.Rollouts{Tracker: p.tracker, FindPullRequest: p.findPullRequest}
-}
-
-// rolloutRecorder adds to the audit record of each reconcile the ID of the rollout that it belongs to.
-type rolloutRecorder struct {
-	audit.Recorder
-	rollouts *rollouts.Tracker
-}
-
-func (r rolloutRecorder) Begin(record audit.Record) error {
-	return r.Recorder.Begin(r.withRolloutID(record))
-}
-
-func (r rolloutRecorder) Record(ctx context.Context, record audit.Record) error {
-	return r.Recorder.Record(ctx, r.withRolloutID(record))
-}
-
-// withRolloutID sets the record's rollout ID, pull request and approvers if the cluster's latest rollout is in progress, or ended
-// during this reconcile.
-func (r rolloutRecorder) withRolloutID(record audit.Record) audit.Record {
-	rollout, _ := r.rollouts.Latest(record.Cluster)
-	overlaps := rollout.IsOpen() || record.Began.Before(rollout.Ended)
-	if !rollout.Started.IsZero() && overlaps {
-		record.Rollout = rollout.ID
-		record.PullRequest = rollout.PullRequest.URL
-		record.Approver = rollout.Approvers
-	}
-	return record
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
-	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // clusterStatus decides whether a cluster gets its own statuses on a commit, and what it contributes to the roll-up, the one
@@ -61,67 +60,6 @@ func rulesChangedFor(path string, before, now promotion.Rulebook) bool {
 	return !before.Rules.EqualForPath(path, now.Rules, path)
 }
 
-// shouldPostStatus reports whether a cluster gets its own status on a commit, and remembers the commit if so. It does if
-// needsPost is set, or if the commit already has a status of the cluster, which must be kept up to date.
-func (cr *commitReporter) shouldPostStatus(managed *managedCluster, name, commit string) bool {
-	cr.set.mu.Lock()
-	isDue := managed.status.needsPost || managed.status.postedOn == commit
-	cr.set.mu.Unlock()
-
-	isOfCluster := func(posted commitstatus.Status) bool {
-		return posted.Context == applyContext(name) || posted.Context == reconcile.DriftContext(name)
-	}
-	if !isDue && !slices.ContainsFunc(cr.cfg.Statuses(commit), isOfCluster) {
-		return false
-	}
-
-	cr.markPosted(managed, commit)
-	return true
-}
-
-// markPosted remembers that a commit has a status of the cluster.
-func (cr *commitReporter) markPosted(managed *managedCluster, commit string) {
-	cr.set.mu.Lock()
-	defer cr.set.mu.Unlock()
-	managed.status.postedOn = commit
-}
-
-// reportApply posts the status that says whether a commit was applied to a cluster, and saves its state for the roll-up. Nothing
-// is posted if the commit did not affect the cluster and its status is unchanged.
-func (cr *commitReporter) reportApply(ctx context.Context, managed *managedCluster, t task, reported applyStatus) {
-	if cr.shouldPostApplyStatus(managed, t, reported) {
-		cr.poster.postApplyStatus(ctx, t.commit, t.cluster.Name, reported)
-	}
-
-	cr.set.mu.Lock()
-	defer cr.set.mu.Unlock()
-
-	// A commit that arrived during the reconcile keeps the cluster pending.
-	isCurrent := managed.status.generation == t.generation
-	if !isCurrent || managed.status.apply != reported.state {
-		cr.rollUpStale.Store(true)
-	}
-	if isCurrent {
-		managed.status.apply = reported.state
-		managed.status.text = reported.text
-		managed.status.needsPost = reported.state != commitstatus.Success
-	}
-}
-
-// shouldPostApplyStatus reports whether the result of a reconcile gets a commit status. It does if it is not a success, its text
-// has changed or the cluster is paused, and also if the commit affects the cluster or already has a status of it.
-func (cr *commitReporter) shouldPostApplyStatus(managed *managedCluster, t task, reported applyStatus) bool {
-	cr.set.mu.Lock()
-	textChanged := managed.status.text != "" && managed.status.text != reported.text
-	cr.set.mu.Unlock()
-
-	if reported.state != commitstatus.Success || textChanged || reported.paused {
-		cr.markPosted(managed, t.commit)
-		return true
-	}
-	return cr.shouldPostStatus(managed, t.cluster.Name, t.commit)
-}
-
 // rollUpContext returns the context of the status that summarizes all clusters. Each shard has its own.
 func (cr *commitReporter) rollUpContext() string {
 	if cr.cfg.Shard == "" {
@@ -130,7 +68,7 @@ func (cr *commitReporter) rollUpContext() string {
 	return "quorate/apply@" + cr.cfg.Shard
 }
 
-// worseState returns whichever state needs more attention.
+// worseState returns whichever state needs more attention. An empty state counts as a success.
 func worseState(a, b commitstatus.State) commitstatus.State {
 	order := []commitstatus.State{commitstatus.Success, commitstatus.Pending, commitstatus.Error, commitstatus.Failure}
 	return order[max(0, slices.Index(order, a), slices.Index(order, b))]
@@ -152,8 +90,9 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 
 	cr.set.mu.Lock()
 	status := commitstatus.Status{Commit: cr.set.head.Hash, Context: cr.rollUpContext()}
-	states := map[string]commitstatus.State{}
-	invalid := map[string]bool{}
+	states := map[string]commitstatus.State{} // by cluster name, or by status context for rules and manifests
+	// countedAsCluster has the status contexts of the invalid manifests whose cluster is in states.
+	countedAsCluster := map[string]bool{}
 	for name, managed := range cr.set.clusters {
 		if errors.Is(managed.skipErr, errManifestGone) {
 			continue // the removal has its own status
@@ -165,7 +104,7 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 			status.First = true // a restart must not replace an earlier result
 		}
 		states[name] = worseState(applyState, managed.status.drift)
-		invalid[manifestsContext(managed.unit)] = managed.skipErr != nil // the cluster is counted instead of its manifests
+		countedAsCluster[manifestsContext(managed.unit)] = managed.skipErr != nil
 	}
 	for name := range cr.removing {
 		states[name] = commitstatus.Pending
@@ -176,7 +115,7 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 	}
 
 	for _, posted := range cr.cfg.Statuses(status.Commit) {
-		if posted.State == commitstatus.Success || invalid[posted.Context] {
+		if posted.State == commitstatus.Success || countedAsCluster[posted.Context] {
 			continue
 		}
 
@@ -197,6 +136,9 @@ func (cr *commitReporter) postRollUp(ctx context.Context) {
 	cr.endRollUps(ctx, status.Commit)
 }
 
+// maxNamesInRollUp is how many failed, and how many pending, entries the short description of a roll-up names.
+const maxNamesInRollUp = 2
+
 // summarizeStates returns the worst of the states, and a description that names the failed and pending entries. Causes and
 // remedies are left to the individual statuses.
 func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, string) {
@@ -213,10 +155,10 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 
 	var parts []string
 	if len(failed) > 0 {
-		parts = append(parts, "needs attention: "+printable.JoinFirst(failed, 2, ", "))
+		parts = append(parts, "needs attention: "+printable.JoinFirst(failed, maxNamesInRollUp, ", "))
 	}
 	if len(pending) > 0 {
-		parts = append(parts, "not applied yet: "+printable.JoinFirst(pending, 2, ", "))
+		parts = append(parts, "not applied yet: "+printable.JoinFirst(pending, maxNamesInRollUp, ", "))
 	}
 	if n := len(states) - len(failed) - len(pending); n > 0 {
 		parts = append(parts, printable.Count(n, "cluster")+" up to date")

@@ -6,111 +6,26 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/signature"
-	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/leader"
 	"github.com/quorate/quorate/sync/queue"
 	"github.com/quorate/quorate/sync/reconcile"
-	"github.com/quorate/quorate/sync/reconcile/planning"
-	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/view/metrics"
 	"github.com/quorate/quorate/sync/view/notify"
 	"github.com/quorate/quorate/sync/view/web"
 )
-
-// Config holds everything that an operator can set. Safeguards cannot be configured: [New] always enables all of them.
-type Config struct {
-	Repository RepositoryConfig
-	Schedule   schedule.Config
-	// Shard names this service among several that manage different folders of a repository; empty if there are no others.
-	Shard string
-	// StateDir is the local directory for Git mirrors and caches. Empty means the folder quorate in the user's cache directory.
-	StateDir string
-	// StateStore, if set, is the URL of a state store of the clusters. A service that starts with an empty StateDir while
-	// Git is down finds its state there.
-	StateStore string
-
-	// Parallel is how many clusters are reconciled at once; zero means 4.
-	Parallel int
-	// HealthInterval is the time between two probes of a cluster's health; zero means 30 s.
-	HealthInterval time.Duration
-	// PlanOnly makes the service only post what it would do. All its AWS clients are read-only.
-	PlanOnly bool
-
-	// Access configures the connections to AWS and to the clusters.
-	Access       access.Config
-	PullRequests PullRequestConfig
-	Web          WebConfig
-	// WebhookAddress is where webhooks are received, such as ":8080"; empty for none.
-	WebhookAddress string
-
-	// NotifyFile is the file that lists the receivers of notifications. If it is empty, they are read from $QUORATE_NOTIFY.
-	NotifyFile string
-	// Receivers get notifications in addition to those from NotifyFile or the environment.
-	Receivers []notify.Receiver
-
-	// Prices are used to estimate costs in plans.
-	Prices prices.Table
-	// Version is shown in metrics and written into the audit log.
-	Version string
-	// Log is required.
-	Log       *slog.Logger
-	Listeners Listeners
-}
-
-// Listeners are callbacks that observe the service. They are called from many goroutines. Each is optional, and none can affect
-// the service.
-type Listeners struct {
-	OnPlan   func(planning.Planned)
-	OnStep   func(cluster string, o apply.Outcome)
-	OnResult func(schedule.Reason, desired.Cluster, reconcile.Result)
-	OnStatus func(commitstatus.Status)
-	// OnPoll is called after each poll, with the commit that the service is applying and the error from Git, if any.
-	OnPoll func(commit string, err error)
-	// OnListen is called with the URL of the web UI, and OnListenWebhooks with the URL for webhooks.
-	OnListen, OnListenWebhooks func(url string)
-}
-
-func (l Listeners) withDefaults() Listeners {
-	if l.OnPlan == nil {
-		l.OnPlan = func(planning.Planned) {}
-	}
-	if l.OnStep == nil {
-		l.OnStep = func(string, apply.Outcome) {}
-	}
-	if l.OnResult == nil {
-		l.OnResult = func(schedule.Reason, desired.Cluster, reconcile.Result) {}
-	}
-	if l.OnStatus == nil {
-		l.OnStatus = func(commitstatus.Status) {}
-	}
-	if l.OnPoll == nil {
-		l.OnPoll = func(string, error) {}
-	}
-	if l.OnListenWebhooks == nil {
-		l.OnListenWebhooks = func(string) {}
-	}
-	if l.OnListen == nil {
-		l.OnListen = func(string) {}
-	}
-	return l
-}
 
 // A Service reconciles clusters: all those of its repository in [Service.Run], or a single one in a [Session].
 type Service struct {
@@ -146,7 +61,7 @@ func New(cfg Config) (*Service, error) {
 	if cfg.StateDir == "" {
 		cfg.StateDir = defaultStateDir()
 	}
-	cfg.Parallel = cmp.Or(cfg.Parallel, 4)
+	cfg.Parallel = cmp.Or(cfg.Parallel, defaultParallel)
 	cfg.Listeners = cfg.Listeners.withDefaults()
 
 	s := &Service{
@@ -160,17 +75,7 @@ func New(cfg Config) (*Service, error) {
 	}
 
 	cfg.Access.ReadOnly = cfg.PlanOnly
-	onAnswer := cfg.Access.OnResponse
-	cfg.Access.OnResponse = func(outcome awsapi.RequestOutcome) {
-		s.logWrite(outcome)
-		s.metrics.RecordAWSCall(outcome.Service, outcome.Operation, outcome.Throttled)
-		for _, limit := range outcome.Limits {
-			s.metrics.RecordRateLimit(limit.Account, limit.Region, limit.Family, limit.PerSecond, limit.Waited)
-		}
-		if onAnswer != nil {
-			onAnswer(outcome)
-		}
-	}
+	cfg.Access.OnResponse = s.newAWSResponseHandler(cfg.Access.OnResponse)
 	s.cfg = cfg
 	s.access = access.New(cfg.Access)
 
@@ -194,14 +99,18 @@ func New(cfg Config) (*Service, error) {
 	return s, nil
 }
 
-// defaultStateDir returns the folder quorate in the user's cache directory, or "" if the user has none. Only [Service.Run] needs
-// one, so that is no error here.
-func defaultStateDir() string {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return ""
+// newAWSResponseHandler returns a callback that logs and counts an AWS request, and then calls next unless that is nil.
+func (s *Service) newAWSResponseHandler(next func(awsapi.RequestOutcome)) func(awsapi.RequestOutcome) {
+	return func(outcome awsapi.RequestOutcome) {
+		s.logWrite(outcome)
+		s.metrics.RecordAWSCall(outcome.Service, outcome.Operation, outcome.Throttled)
+		for _, limit := range outcome.Limits {
+			s.metrics.RecordRateLimit(limit.Account, limit.Region, limit.Family, limit.PerSecond, limit.Waited)
+		}
+		if next != nil {
+			next(outcome)
+		}
 	}
-	return filepath.Join(cache, "quorate")
 }
 
 // logWrite logs a request if it is mutating. Quorate's own state is logged at debug level, because leases are renewed every few
@@ -384,15 +293,4 @@ func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
 		case <-time.After(time.Second):
 		}
 	}
-}
-
-// RequestCheck polls the repository and reconciles the cluster immediately. by names the requesting user, for the log.
-func (s *Service) RequestCheck(cluster, by string) {
-	s.log.Info("a check was asked for", "cluster", cluster, "by", by)
-	repo := s.repo.Load()
-	if repo == nil {
-		return
-	}
-	repo.schedule.Wake("")
-	repo.schedule.RequeueAt(cluster, time.Now())
 }

@@ -2,22 +2,22 @@ package sync
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
+	"time"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/backups"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/state"
-	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/web"
 )
 
@@ -50,6 +50,41 @@ func (s *Service) startWebServer() (stop func(), err error) {
 	s.cfg.Listeners.OnListen("http://" + listener.Addr().String())
 	s.elector.Web.SetHandler(s.WebHandler(serviceNameSuffixes(listener.Addr())...))
 	return s.serveHTTP(context.Background(), listener, &s.elector.Web), nil // it must serve until the last reconcile has finished
+}
+
+// serveHTTP serves in the background until ctx ends or stop is called. stop waits for requests in progress. The timeouts are
+// short and drop slow clients, because the handlers take only milliseconds.
+func (s *Service) serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler) (stop func()) {
+	ctx, cancelServer := context.WithCancel(ctx)
+	server := &http.Server{
+		Handler:           handler,
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       15 * time.Second,
+		WriteTimeout:      15 * time.Second,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    64 << 10,
+		BaseContext:       func(net.Listener) context.Context { return ctx }, // so that event streams end with the server
+	}
+
+	var tasks sync.WaitGroup
+	tasks.Go(func() {
+		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			s.log.Error("an HTTP server has failed", "address", listener.Addr().String(), "error", err)
+		}
+	})
+	tasks.Go(func() {
+		<-ctx.Done()
+		shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		defer cancel()
+		if err := server.Shutdown(shutdownCtx); err != nil {
+			_ = server.Close() // the grace period is over
+		}
+	})
+
+	return func() {
+		cancelServer()
+		tasks.Wait()
+	}
 }
 
 // WebHandler serves the UI, its API, the health probes and the metrics. hostNames are added to those of [WebConfig].
@@ -113,32 +148,6 @@ func (s *Service) showLeading(r *repository) {
 	if err := s.board.Open(); err != nil {
 		s.log.Warn("cannot load earlier reconciles into the web UI", "error", err)
 	}
-}
-
-// writesAuditLog reports whether this service writes the audit log. One that only plans or monitors has nothing to record.
-func (s *Service) writesAuditLog() bool { return !s.cfg.PlanOnly && !s.elector.OnlyMonitors() }
-
-// newAuditRecorder returns a recorder that writes to the audit log and to the UI, or nil if the service writes no audit log.
-func (r *repository) newAuditRecorder() audit.Recorder {
-	if !r.service.writesAuditLog() {
-		return nil
-	}
-
-	subjectOf := func(commit string) string { return r.checkout.describeCommit(commit).Subject }
-	return rolloutRecorder{
-		Recorder: r.service.board.WrapRecorder(r.auditLog, subjectOf),
-		rollouts: r.rollouts.tracker,
-	}
-}
-
-// reportAuditPush shows in the UI, the API and the metrics how the last push of the audit log ended.
-func (r *repository) reportAuditPush(pending int, err error) {
-	var failure condition.Condition
-	if err != nil {
-		failure = condition.Of(condition.AuditLogNotPushed, "records", printable.Count(pending, "record"), "why", err)
-	}
-	r.service.metrics.SetUnpushedAuditRecords(pending)
-	r.service.board.SetAuditFailure(failure)
 }
 
 // withLinks wraps a poster so that each status links to the UI, if the UI has a public URL.

@@ -1,0 +1,159 @@
+package sync
+
+import (
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/schedule"
+	"github.com/quorate/quorate/sync/view/audit"
+)
+
+// newStartRecord returns the audit record of a reconcile that is about to apply its plan.
+func newStartRecord(result reconcile.Result, commit, author string) audit.Record {
+	record := audit.Record{Began: result.Planned.At}
+	fillRecord(result, &record, result.Planned.Cluster, commit, "")
+	if !record.Maintenance {
+		record.Author = author
+	}
+
+	for _, step := range result.Planned.Steps {
+		record.Steps = append(record.Steps, audit.Step{
+			Ref:    step.Change.Ref.String(),
+			Effect: step.Change.Effect.String(),
+			State:  "unknown",
+			Zone:   step.Zone,
+		})
+	}
+	return record
+}
+
+// maxAuditedOverrides is how many overridden preflight checks a record names.
+const maxAuditedOverrides = 3
+
+// fillRecord sets the fields of an audit record that do not depend on the outcome of the reconcile.
+func fillRecord(result reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
+	change := result.Status.Reconcile.Change
+	record.Maintenance = change.Maintenance
+	if change.CorrectsDrift {
+		reason = schedule.Drift // regardless of what triggered the reconcile
+		record.CorrectsDrift = true
+	}
+
+	record.Cluster = c.Name
+	record.Commit = commit
+	record.Trigger = string(reason)
+	record.Manifest = c.Digest
+	record.Plan = result.Planned.Plan.Digest()
+	record.Identity = auditedIdentity(result)
+	record.PreflightOverridden = printable.JoinFirst(result.Planned.Overridden, maxAuditedOverrides, "; ")
+	record.Override = result.Override
+}
+
+// auditedIdentity returns the account, region and VPC in which the cluster was observed, or an empty identity while it is being
+// deleted. It returns nil if the cluster was not observed, or if an operator must first confirm its identity.
+func auditedIdentity(result reconcile.Result) *audit.Identity {
+	planned := result.Planned
+	observed := planned.Identity.Identity
+	switch {
+	case observed.Deleting && result.Mode == input.ModeTeardown:
+		return &audit.Identity{}
+	case observed.Account == "" || len(planned.Identity.Refused) > 0:
+		return nil
+	}
+	return &audit.Identity{Account: observed.Account, Region: observed.Region, VPC: observed.VPC}
+}
+
+// buildAuditRecord returns the steps and the result of a reconcile as an audit record. It returns false if there is nothing to
+// record, because nothing was changed, was refused or failed.
+func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
+	var record audit.Record
+	changed := false
+	refused := result.Status.Reconcile.Refused
+	isForbidden := len(result.Planned.Plan.Forbidden()) > 0
+	for _, outcome := range result.Report.Outcomes {
+		if !outcome.BlockedBy.IsZero() {
+			record.StepsBehind++
+			continue
+		}
+		changed = changed || outcome.Acted || outcome.RequestCount > 0
+		refused = refused || outcome.Refused()
+
+		step := auditStepOf(outcome)
+		if isForbidden {
+			step.State = stepRefused // one forbidden change refuses the whole plan
+		}
+		record.Steps = append(record.Steps, step)
+	}
+
+	for _, repair := range result.Report.Repairs {
+		if repair.Acted && repair.Err == nil && repair.Reason.IsSet() {
+			step := auditStepOf(apply.Outcome{Ref: repair.Group, State: apply.Done, Reason: repair.Reason, Acted: true})
+			step.Effect = "repair"
+			changed = true
+			record.Steps = append(record.Steps, step)
+		}
+	}
+
+	if steps := maintenanceSteps(result); len(steps) > 0 {
+		changed = true
+		record.Steps = append(record.Steps, steps...)
+	}
+
+	why := result.Status.SyncReason()
+	deletionRefused := why.Is(condition.DeletionBlocked) && !result.Report.Acted()
+	switch {
+	case (refused && !changed) || deletionRefused:
+		record.Result = audit.Refused
+	case result.Report.State() == apply.Failed:
+		record.Result = audit.Failed
+	case changed:
+		record.Result = audit.Changed
+		return record, true // a change needs no reason
+	default:
+		return audit.Record{}, false
+	}
+
+	record.Reason = why.String()
+	record.Code = string(why.Code)
+	return record, true
+}
+
+// stepRefused is the state of a step that Quorate has refused to make.
+const stepRefused = "refused"
+
+// auditStepOf converts the outcome of a step for the audit log.
+func auditStepOf(outcome apply.Outcome) audit.Step {
+	step := audit.Step{
+		Ref:          outcome.Ref.String(),
+		Effect:       outcome.Effect.String(),
+		State:        string(outcome.State),
+		Reason:       outcome.Reason.String(),
+		Code:         string(outcome.Reason.Code),
+		Zone:         outcome.Zone,
+		Began:        outcome.Began,
+		Milliseconds: outcome.Took.Milliseconds(),
+		MoreRequests: outcome.RequestCount - len(outcome.Requests),
+	}
+	if outcome.Refused() {
+		step.State = stepRefused
+	}
+
+	if verdict := outcome.Verdict; verdict != nil {
+		step.Quorum = &audit.Quorum{
+			Cluster:      verdict.Cluster,
+			Answer:       verdict.Answer.String(),
+			Voters:       verdict.Margin.Voters,
+			HealthyNow:   verdict.Margin.HealthyNow,
+			HealthyAfter: verdict.Margin.HealthyAfter,
+			Majority:     verdict.Margin.Majority,
+		}
+	}
+
+	for _, request := range outcome.Requests {
+		step.Requests = append(step.Requests, audit.Request(request))
+	}
+	return step
+}

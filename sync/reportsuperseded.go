@@ -1,0 +1,85 @@
+package sync
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+)
+
+// endPending ends a cluster's pending statuses on earlier commits. A commit with the same manifests gets the final result of this
+// commit. A commit with other manifests is immediately marked as superseded. That is posted as a success, because its author did
+// nothing wrong and no Git host has a state for it.
+func (cr *commitReporter) endPending(ctx context.Context, commit string, want desired.Cluster, reported applyStatus) {
+	superseded := applyStatus{
+		state: commitstatus.Success,
+		text:  fmt.Sprintf("superseded by commit %s before its rollout ended", shortHash(commit)),
+	}
+
+	commits := []string{commit}
+	for _, old := range slices.Backward(cr.cfg.Pending()) {
+		if old.Context != applyContext(want.Name) || old.Commit == commit {
+			continue
+		}
+
+		switch {
+		case cr.digestAt(old.Commit, want.Name) != want.Digest:
+			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, superseded)
+		case reported.state != commitstatus.Pending:
+			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
+			reported.summary = cr.summarizeChanges(ctx, want, reported.state, commits...)
+			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, reported)
+		}
+		cr.rollUpStale.Store(true) // the earlier commit's summary of all clusters may be able to end now
+	}
+}
+
+// digestCache caches the manifest digests of all clusters by commit. One commit can supersede another for all clusters, and the
+// earlier commit should then be parsed only once.
+type digestCache struct {
+	mu       sync.Mutex
+	byCommit map[digestKey]map[string]string
+}
+
+// A digestKey is a commit and the default state store, on which the digests also depend.
+type digestKey struct{ commit, store string }
+
+// maxDigestCommits is the number of commits at which the digestCache is cleared.
+const maxDigestCommits = 8
+
+// digestAt returns the digest of a cluster's manifests at a commit, or "" if they can no longer be read.
+func (cr *commitReporter) digestAt(commit, cluster string) string {
+	store := cr.cfg.Promotion.CurrentRulebook().Rules.StateStore
+	cache := &cr.digests
+	key := digestKey{commit: commit, store: store}
+
+	cache.mu.Lock()
+	digest := cache.byCommit[key][cluster]
+	cache.mu.Unlock()
+	if digest != "" {
+		return digest
+	}
+
+	units, err := cr.manifests.At(commit, store)
+	if err != nil {
+		cr.cfg.Log.Warn("cannot read an earlier commit; it counts as superseded", "commit", commit, "error", err)
+		return ""
+	}
+
+	digests := map[string]string{}
+	for name, c := range manifests.Clusters(units) {
+		digests[name] = c.Digest
+	}
+
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if cache.byCommit == nil || len(cache.byCommit) == maxDigestCommits {
+		cache.byCommit = map[digestKey]map[string]string{}
+	}
+	cache.byCommit[key] = digests
+	return digests[cluster]
+}

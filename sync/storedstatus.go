@@ -1,0 +1,128 @@
+package sync
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/format"
+	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// A storedStatusKey has the parts of a stored status whose change is worth a write.
+type storedStatusKey struct {
+	digest              string
+	paused, headRefused bool
+	fingerprint         string // see statusFingerprint
+}
+
+// writeToStateStore saves a changed status in the cluster's state store, where commands without --server read it. A failed write
+// is retried with the next update.
+func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, current status.Status) {
+	isRefused := p.currentRefusal().IsSet()
+	key := storedStatusKey{
+		digest:      entry.digest,
+		paused:      entry.paused,
+		headRefused: isRefused,
+		fingerprint: statusFingerprint(current),
+	}
+	if entry.storeTarget.Name == "" || key == entry.storedKey || ctx.Err() != nil {
+		return
+	}
+
+	s := p.repo.service
+	current.Layout = status.Layout{}
+	doc := status.Stored{
+		Status:      current,
+		Digest:      entry.digest,
+		Paused:      entry.paused,
+		HeadRefused: isRefused,
+		Service:     s.elector.Folder(),
+	}
+
+	err := s.storeStatus(ctx, entry.storeTarget, doc)
+	if format.IsTooNew(err) {
+		p.repo.log.Warn("cannot store the status", "cluster", current.Name, "error", err)
+		return
+	}
+	if err != nil {
+		p.repo.log.Debug("cannot store the status", "cluster", current.Name, "error", err)
+		return
+	}
+
+	entry.storedKey = key
+}
+
+// storeStatus replaces the status in a cluster's state store.
+func (s *Service) storeStatus(ctx context.Context, cluster desired.Cluster, doc status.Stored) error {
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+
+	store, err := s.access.ClusterStore(ctx, cluster)
+	if err != nil {
+		return fmt.Errorf("open the state store: %w", err)
+	}
+	return state.Put(ctx, store, status.StoredFileName, doc)
+}
+
+// statusFingerprint returns a string that changes only when a status is worth storing again. It leaves out wording, timestamps
+// and worker nodes that are starting, so that an unchanged cluster causes no write.
+func statusFingerprint(s status.Status) string {
+	var key strings.Builder
+	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Operation.HaltedBy, s.Health.State, s.Health.Starting)
+
+	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.MessageID, c.About) }
+	add(s.SyncReason())
+	add(s.Health.WorstFinding())
+	for _, c := range s.Health.Pending {
+		if c.Is(condition.ControlPlaneNodeDown) {
+			add(c)
+		}
+	}
+
+	if s.Sync == status.Blocked || s.Sync == status.Paused {
+		key.WriteString(s.Commit)
+		key.WriteString(s.SyncReason().Remedy()) // the remedy may contain a new ID to confirm
+	}
+	return key.String()
+}
+
+// setUnmanaged withdraws this service from the stored status of a cluster whose manifests have left the repository. The service
+// keeps renewing its lease, so commands would otherwise name it for ever. The status of another service is left alone.
+func (p *publisher) setUnmanaged(ctx context.Context, cluster desired.Cluster) {
+	s := p.repo.service
+	if s.cfg.PlanOnly {
+		return
+	}
+
+	// Keep a probe from undoing this, and store the status again if the manifests return.
+	entry := p.getOrCreate(cluster.Name)
+	entry.mu.Lock()
+	defer entry.mu.Unlock()
+	entry.storeTarget = desired.Cluster{}
+	entry.storedKey = storedStatusKey{}
+
+	if err := s.withdrawFromStoredStatus(ctx, cluster); err != nil {
+		p.repo.log.Debug("cannot store the status", "cluster", cluster.Name, "error", err)
+	}
+}
+
+// withdrawFromStoredStatus records that no service manages a cluster, if its stored status is from this service.
+func (s *Service) withdrawFromStoredStatus(ctx context.Context, cluster desired.Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+
+	store, err := s.access.ClusterStore(ctx, cluster)
+	if err != nil {
+		return fmt.Errorf("open the state store: %w", err)
+	}
+	return state.Update(ctx, store, status.StoredFileName, func(stored *status.Stored) error {
+		if stored.Service == s.elector.Folder() {
+			stored.Status.Service = status.Service{State: status.ServiceNone}
+		}
+		return nil
+	})
+}
