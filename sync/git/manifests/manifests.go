@@ -5,13 +5,8 @@
 package manifests
 
 import (
-	"cmp"
-	"crypto/sha256"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -21,46 +16,6 @@ import (
 	"github.com/quorate/quorate/desired/templates"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
-
-// A Unit is a set of manifests that are read together, usually one cluster's folder, as decoded at one commit.
-type Unit struct {
-	Hash string // covers the unit's files and any conflicts with files elsewhere
-	// Clusters must not be planned or applied while the unit has errors: they may lack the groups of a broken file.
-	Clusters []desired.Cluster
-	Problems []desired.Problem
-
-	// Names are the clusters that the files describe or name in a label, sorted. They are set, as far as they can be parsed,
-	// even for a unit with errors. In that case every other unit that describes one of them has an error too, unless the
-	// service already manages the cluster from that unit.
-	Names []string
-	// Duplicates maps each cluster that another unit also describes to that error. The errors are also in Problems.
-	Duplicates map[string]desired.Problem
-
-	// Files are the manifests. The output of the templates, if any, comes first.
-	Files []desired.File
-	// Template has the files for kops toolbox template, and is nil if there are none. Inputs are the paths of the template and
-	// ignore files that the unit depends on.
-	Template *templates.Input
-	Inputs   []string
-
-	// Retry is true if kops could not be run on the templates, so reading the same commit again may succeed.
-	Retry bool
-	// NotExpanded is true if the templates were not given to kops. Clusters then has one element, with only its name and file
-	// set.
-	NotExpanded bool
-}
-
-// Errors returns the problems of severity Error. Any one of them blocks the whole unit.
-func (u Unit) Errors() []desired.Problem {
-	return slices.DeleteFunc(slices.Clone(u.Problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
-}
-
-// WithConflicts returns a copy of the unit with the errors that files elsewhere cause, and a new hash that covers them.
-func (u Unit) WithConflicts(conflicts ...desired.Problem) Unit {
-	u.Problems = slices.Concat(conflicts, u.Problems)
-	u.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, u.Hash, conflicts)))
-	return u
-}
 
 // A Reader reads the units of commits, and caches the results for unchanged files.
 type Reader struct {
@@ -119,9 +74,9 @@ func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
 // readListing expands the templates of each unit and decodes it. It then adds the errors for clusters that several units
 // describe, and for documents that are outside their cluster's unit.
 func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) map[string]Unit {
-	name := listing.LocalName
-	if name == nil {
-		name = func(path string) string { return path }
+	localName := listing.LocalName
+	if localName == nil {
+		localName = func(path string) string { return path }
 	}
 
 	defer m.expansions.endRead()
@@ -133,13 +88,13 @@ func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) m
 	m.forEach(listing.Units, func(i int, source gitrepo.Unit) {
 		expanded[i] = m.expandTemplates(source, kops.Expand)
 		if expanded[i].err != nil {
-			built[i] = newUnexpandedUnit(source, expanded[i].err, name)
+			built[i] = newUnexpandedUnit(source, expanded[i].err, localName)
 		} else {
-			built[i] = m.buildCached(source, expanded[i], store, kops.Schema, name)
+			built[i] = m.buildCached(source, expanded[i], store, kops.Schema, localName)
 		}
 	})
 
-	index := m.newIndex(listing, expanded, name)
+	index := m.newIndex(listing, expanded, localName)
 	units := make(map[string]Unit, len(built))
 	for i, source := range listing.Units {
 		unit := built[i]
@@ -184,50 +139,52 @@ func (m *Reader) buildCached(
 	expanded expansion,
 	store string,
 	schemaOf desired.SchemaFunc,
-	name func(string) string,
+	localName func(string) string,
 ) Unit {
+	// The key has all that a unit is built from, after a prefix that says whether its fields were checked against a schema.
+	// A checked unit also serves a caller without a schema, but not the other way round.
 	key := source.Path + " " + source.TreeHash + " " + store
 	if unit, ok := m.units.lookup("checked " + key); ok {
 		return unit
 	}
 	if schemaOf == nil {
-		return m.units.getOrCompute("unchecked "+key, func() Unit { return m.buildUnit(source, expanded, store, nil, name) })
+		return m.units.getOrCompute("unchecked "+key, func() Unit { return m.buildUnit(source, expanded, store, nil, localName) })
 	}
 
-	failed := false
+	schemaFailed := false
 	watchedSchemaOf := func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
 		schema, err := schemaOf(version, documents)
 		if err != nil && !errors.Is(err, kopsspec.ErrTooManyFields) {
-			failed = true
+			schemaFailed = true
 		}
 		return schema, err
 	}
 
-	unit := m.buildUnit(source, expanded, store, watchedSchemaOf, name)
-	if failed {
+	unit := m.buildUnit(source, expanded, store, watchedSchemaOf, localName)
+	if schemaFailed {
 		return unit
 	}
 	return m.units.getOrCompute("checked "+key, func() Unit { return unit })
 }
 
-// buildUnit decodes and validates the files and expanded templates of one unit. name translates paths for messages.
+// buildUnit decodes and validates the files and expanded templates of one unit. localName translates paths for messages.
 func (m *Reader) buildUnit(
 	source gitrepo.Unit,
 	expanded expansion,
 	store string,
 	schemaOf desired.SchemaFunc,
-	name func(string) string,
+	localName func(string) string,
 ) Unit {
 	if problems := slices.Concat(source.Problems, expanded.problems); len(problems) > 0 {
-		return Unit{Hash: source.TreeHash, Problems: withLocalNames(problems, name)}
+		return Unit{Hash: source.TreeHash, Problems: withLocalNames(problems, localName)}
 	}
 
 	var files []desired.File
 	if source.Template != nil {
-		files = append(files, desired.File{Name: templates.OutputName(name(source.Template.Config)), Data: expanded.text})
+		files = append(files, desired.File{Name: templates.OutputName(localName(source.Template.Config)), Data: expanded.text})
 	}
 	for _, file := range source.Files {
-		files = append(files, desired.File{Name: name(file.Path), Data: file.Data})
+		files = append(files, desired.File{Name: localName(file.Path), Data: file.Data})
 	}
 
 	var clusters []desired.Cluster
@@ -241,108 +198,19 @@ func (m *Reader) buildUnit(
 		source.Refused = append(source.Refused, gitrepo.UnreadablePath{Path: source.Path, Reason: bug.Error()})
 	}
 	for _, refused := range source.Refused {
-		problems = append(problems, desired.Problem{File: name(refused.Path), Severity: desired.Error, Message: refused.Reason})
+		problems = append(problems, desired.Problem{File: localName(refused.Path), Severity: desired.Error, Message: refused.Reason})
 	}
 
 	if source.Template != nil {
-		replaceIgnoreRemedy(problems, templates.OutputName(name(source.Template.Config)))
+		replaceIgnoreRemedy(problems, templates.OutputName(localName(source.Template.Config)))
 		clusterProblems := checkCluster(source.Template, files, problems)
-		problems = append(problems, withLocalNames(clusterProblems, name)...)
+		problems = append(problems, withLocalNames(clusterProblems, localName)...)
 
 		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != source.Template.Cluster })
 		for i := range clusters {
-			clusters[i].File = name(source.Template.Config) // environments are matched against this path
+			clusters[i].File = localName(source.Template.Config) // environments are matched against this path
 		}
 	}
 
 	return Unit{Hash: source.TreeHash, Clusters: clusters, Problems: problems, Files: files}
-}
-
-// cache keeps the results that recent reads used, so its size is proportional to that of the repository.
-type cache[V any] struct {
-	mu     sync.Mutex
-	values map[string]*cached[V]
-	reads  int
-}
-
-type cached[V any] struct {
-	value V
-	// usedAt is the value of [cache.reads] when the entry was last used.
-	usedAt int
-}
-
-// maxUnusedReads is how many reads an unused entry survives. Planning a pull request takes three.
-const maxUnusedReads = 6
-
-func (c *cache[V]) lookup(key string) (value V, found bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	entry, found := c.values[key]
-	if found {
-		value = entry.value
-		entry.usedAt = c.reads
-	}
-	return value, found
-}
-
-// getOrCompute returns the cached value, or computes and stores it. It holds no lock during compute, which may run kops.
-func (c *cache[V]) getOrCompute(key string, compute func() V) V {
-	value, ok := c.lookup(key)
-	if ok {
-		return value
-	}
-
-	value = compute()
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.values == nil {
-		c.values = map[string]*cached[V]{}
-	}
-	c.values[key] = &cached[V]{value: value, usedAt: c.reads}
-	return value
-}
-
-// endRead counts a finished read and evicts the entries that recent reads have not used.
-func (c *cache[V]) endRead() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.reads++
-	maps.DeleteFunc(c.values, func(_ string, entry *cached[V]) bool { return c.reads-entry.usedAt > maxUnusedReads })
-}
-
-// ValidClusters returns the clusters of the units that have no error, sorted by name, and the problems of all units.
-func ValidClusters(units map[string]Unit) (clusters []desired.Cluster, problems []desired.Problem) {
-	for _, unit := range units {
-		if len(unit.Errors()) == 0 {
-			clusters = append(clusters, unit.Clusters...)
-		}
-		problems = append(problems, unit.Problems...)
-	}
-	slices.SortFunc(clusters, func(a, b desired.Cluster) int { return cmp.Compare(a.Name, b.Name) })
-	kopsspec.SortProblems(problems)
-	return clusters, problems
-}
-
-// Clusters returns the clusters of all units, by name.
-func Clusters(units map[string]Unit) map[string]desired.Cluster {
-	clusters := map[string]desired.Cluster{}
-	for _, unit := range units {
-		for _, cluster := range unit.Clusters {
-			clusters[cluster.Name] = cluster
-		}
-	}
-	return clusters
-}
-
-// Paths maps each cluster name to the sorted paths of the units that describe it.
-func Paths(units map[string]Unit) map[string][]string {
-	paths := map[string][]string{}
-	for _, path := range slices.Sorted(maps.Keys(units)) {
-		for _, cluster := range units[path].Clusters {
-			paths[cluster.Name] = append(paths[cluster.Name], path)
-		}
-	}
-	return paths
 }
