@@ -38,20 +38,6 @@ type Spool struct {
 	queued, pending map[key]bool
 }
 
-// entry is the posting history and the queued status of one commit and context.
-type entry struct {
-	Last        Status    `json:"last,omitzero"` // the last status that was posted
-	FirstPosted time.Time `json:"firstPosted,omitzero"`
-	LastPosted  time.Time `json:"lastPosted,omitzero"`
-	Posts       int       `json:"posts,omitempty"`
-
-	// Queued is the status that waits to be posted, or nil.
-	Queued   *Status   `json:"queued,omitempty"`
-	QueuedAt time.Time `json:"queuedAt,omitzero"`
-	// PendingAfter is the earliest time at which a pending status is tried again.
-	PendingAfter time.Time `json:"-"`
-}
-
 const (
 	// retention is how long an entry is kept after its last post. Dropping it only means that a duplicate may be posted.
 	retention = 30 * 24 * time.Hour
@@ -61,8 +47,10 @@ const (
 	// maxFailures is the number of failed requests after which a flush stops. The remaining statuses stay queued.
 	maxFailures = 3
 	// maxFinished bounds the final statuses that are remembered: enough for the apply and drift statuses of 1,000 clusters,
-	// and their pull requests. maxEntries includes those that are pending or queued, and keeps the document below 4 MB.
-	maxFinished, maxEntries = 2500, 4000
+	// and their pull requests.
+	maxFinished = 2500
+	// maxEntries also counts the statuses that are pending or queued, and keeps the document below 4 MB.
+	maxEntries = 4000
 )
 
 // NewSpool returns a Spool that posts to next and stores its entries in doc, starting with those already there. The number of
@@ -87,11 +75,6 @@ func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
 	}
 	return s, nil
 }
-
-// latest returns the queued status if there is one, and otherwise the last posted one.
-func (e entry) latest() Status { return *cmp.Or(e.Queued, &e.Last) }
-
-func (e entry) key() key { return e.latest().key() }
 
 // Pending returns the latest statuses that are in state Pending, posted or not, oldest first. The service replaces them with a
 // final state when it no longer works on their commits.
@@ -174,10 +157,13 @@ func (s *Spool) enqueue(status Status) (queued bool, err error) {
 	return e.Queued != nil, s.save()
 }
 
-// Flush posts the queued statuses that are due. Call it at startup, when idle, and at the end of a batch.
-func (s *Spool) Flush(ctx context.Context) error { return s.flush(ctx, key{}) }
+// noKey is the key of no status.
+var noKey key
 
-// flush posts the queued statuses that are due. It starts with the one whose key is first, and stops if that one fails.
+// Flush posts the queued statuses that are due. Call it at startup, when idle, and at the end of a batch.
+func (s *Spool) Flush(ctx context.Context) error { return s.flush(ctx, noKey) }
+
+// flush posts the queued statuses that are due. Unless first is noKey, it starts with that status, and stops if it fails.
 func (s *Spool) flush(ctx context.Context, first key) error {
 	select {
 	case s.sending <- struct{}{}:
@@ -284,35 +270,6 @@ func (s *Spool) postGroup(ctx context.Context, group []entry) error {
 	return next.PostAll(ctx, statuses)
 }
 
-// afterPosting returns e updated for a successful post of sent.Queued. e may have changed while the request was in flight.
-func (e entry) afterPosting(sent entry, now time.Time) entry {
-	latest := e.latest()
-
-	if e.Posts == 0 {
-		e.FirstPosted = now
-	}
-	e.Last = *sent.Queued
-	e.LastPosted = now
-	e.Posts++
-
-	switch {
-	case latest.isEquivalent(e.Last) || latest == Status{}:
-		return e.withoutQueued()
-	case e.Queued == nil: // the previous status was requested again meanwhile, and this post has overwritten it
-		e.Queued = &latest
-		e.QueuedAt = now
-	}
-	return e
-}
-
-// withoutQueued returns the entry with no queued status.
-func (e entry) withoutQueued() entry {
-	e.Queued = nil
-	e.QueuedAt = time.Time{}
-	e.PendingAfter = time.Time{}
-	return e
-}
-
 func (s *Spool) getEntry(k key) entry { return s.entries[k.commit][k.context] }
 
 // setEntry stores an entry in memory and updates the queued and pending sets. The zero entry is removed.
@@ -341,6 +298,7 @@ func (s *Spool) setEntry(k key, e entry) {
 	}
 }
 
+// save prunes the entries and stores the rest, perhaps later as part of a batch. The caller holds s.mu.
 func (s *Spool) save() error {
 	if err := s.doc.SaveBatched(&s.mu, func() any { return s.prune() }); err != nil {
 		return fmt.Errorf("save the queue of commit statuses: %w", err)
@@ -372,11 +330,4 @@ func (s *Spool) prune() (kept []entry) {
 		}
 	}
 	return kept
-}
-
-func (e entry) updatedAt() time.Time {
-	if e.Queued != nil {
-		return e.QueuedAt
-	}
-	return e.LastPosted
 }

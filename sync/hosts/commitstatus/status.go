@@ -6,7 +6,6 @@
 package commitstatus
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -90,7 +88,7 @@ func (s Status) Normalize() (Status, error) {
 	if s.Context == "" || !isPrintableWord(s.Context) {
 		return s, fmt.Errorf("%w: context %q must be one printable word", ErrRejected, s.Context)
 	}
-	if len(s.Commit) != 40 || strings.Trim(s.Commit, "0123456789abcdef") != "" {
+	if !isCommitHash(s.Commit) {
 		return s, fmt.Errorf("%w: %q is not a commit hash", ErrRejected, s.Commit)
 	}
 	if !slices.Contains([]State{Pending, Success, Failure, Error}, s.State) {
@@ -108,83 +106,13 @@ func (s Status) Normalize() (Status, error) {
 	return s, nil
 }
 
+func isCommitHash(text string) bool {
+	const hashLength = 40
+	return len(text) == hashLength && strings.Trim(text, "0123456789abcdef") == ""
+}
+
 func isPrintableWord(text string) bool {
 	return !strings.ContainsFunc(text, unicode.IsSpace) && text == printable.Line(text)
-}
-
-// The minimum number of characters kept for the cause when there is a remedy. A remedy with an ID that the user must copy into
-// the annotation quorate.dev/confirm is more important than others, so it may take more space.
-const minCause, minCauseBesideID = 50, 20
-
-// Describe formats why a cluster waits or has failed as a status description: the cause, what the user can do about it (the
-// remedy), and the code. If that is too long, the texts in omit are removed first. A remedy is never truncated. If it does not
-// fit, it is replaced by the command that prints it.
-func Describe(why condition.Condition, omit ...string) string {
-	if !why.IsSet() {
-		return why.String()
-	}
-
-	code := fmt.Sprintf(" [%s]", why.Code)
-	available := MaxDescription - len(code)
-	fits := func(text string) bool { return utf8.RuneCountInString(text) <= available }
-	if fits(why.WithRemedy()) {
-		return why.WithRemedy() + code
-	}
-
-	why = why.Shorten()
-	cause := why.Cause()
-	remedy := cmp.Or(why.OverrideHint(), why.Remedy())                // there is no room for both
-	isTruncatedProblem := why.Who == condition.Author && !fits(cause) // its remedy says where to read the rest
-	if !strings.Contains(why.WithRemedy(), remedy) && !isTruncatedProblem {
-		remedy = ""
-	}
-
-	for _, optional := range omit {
-		if len(optional) > 1 && !fits(joinRemedy(cause, remedy)) {
-			cause = strings.ReplaceAll(cause, optional, "")
-		}
-	}
-	if fits(joinRemedy(cause, remedy)) || remedy == "" {
-		return printable.Shorten(joinRemedy(cause, remedy), available) + code
-	}
-
-	minCauseLength := minCause + prefixLength(why, omit)
-	if strings.Contains(remedy, "quorate.dev/confirm") {
-		minCauseLength = minCauseBesideID
-	}
-	if roomBeside(remedy, available) < minCauseLength {
-		remedy = "run quorate check"
-	}
-
-	cause = printable.Shorten(cause, roomBeside(remedy, available))
-	return joinRemedy(cause, remedy) + code
-}
-
-// roomBeside returns how many of the available characters a remedy leaves for the cause.
-func roomBeside(remedy string, available int) int {
-	return available - utf8.RuneCountInString(joinRemedy("", remedy))
-}
-
-// prefixLength counts the characters before the cause itself, such as the name of a resource. It returns 0 for a prefix that
-// is too long to reserve space for.
-func prefixLength(why condition.Condition, omit []string) int {
-	prefix := why.Before
-	for _, optional := range omit {
-		if len(optional) > 1 {
-			prefix = strings.ReplaceAll(prefix, optional, "")
-		}
-	}
-	if length := utf8.RuneCountInString(prefix); length < minCause {
-		return length
-	}
-	return 0
-}
-
-func joinRemedy(cause, remedy string) string {
-	if remedy == "" {
-		return cause
-	}
-	return strings.TrimSuffix(cause, ".") + "; " + remedy
 }
 
 // replaceEmoji replaces the characters that take four bytes, because GitHub rejects a status that has one.
