@@ -37,9 +37,8 @@ func (giteaProvider) info() providerInfo {
 func (giteaProvider) apiURL(web *url.URL) *url.URL { return web.JoinPath("api/v1/") }
 
 func (giteaProvider) newForge(addr address, cred credential) (forge, error) {
-	h := &giteaHost{url: addr.web.String(), http: addr.newHTTPClient(cred)}
-	h.owner, h.name, _ = strings.Cut(addr.path, "/")
-	return h, nil
+	owner, name, _ := strings.Cut(addr.path, "/")
+	return &giteaHost{url: addr.web.String(), owner: owner, name: name, http: addr.newHTTPClient(cred)}, nil
 }
 
 // webhookProof reads the signature header; see https://docs.gitea.com/usage/webhooks.
@@ -163,11 +162,15 @@ func (h *giteaHost) requiresStatus(ctx context.Context, branch, status string) (
 		return false, nil
 	}
 
+	return slices.ContainsFunc(found.StatusCheckContexts, func(pattern string) bool { return matchesGiteaPattern(pattern, status) }), nil
+}
+
+// matchesGiteaPattern reports whether a status matches a glob in which * also matches a slash. An invalid pattern matches nothing.
+func matchesGiteaPattern(pattern, status string) bool {
+	// In path.Match, * stops at a slash, so slashes are replaced by a character that no status has.
 	withoutSlashes := strings.NewReplacer("/", "\x00")
-	return slices.ContainsFunc(found.StatusCheckContexts, func(pattern string) bool {
-		matches, _ := path.Match(withoutSlashes.Replace(pattern), withoutSlashes.Replace(status)) // an invalid pattern matches nothing
-		return matches
-	}), nil
+	matches, _ := path.Match(withoutSlashes.Replace(pattern), withoutSlashes.Replace(status))
+	return matches
 }
 
 // findMergedPullRequest returns the pull request that merged commit into branch, or the zero value if none did. It recognizes

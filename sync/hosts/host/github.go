@@ -47,12 +47,6 @@ func (gitHubProvider) apiURL(web *url.URL) *url.URL {
 }
 
 func (gitHubProvider) newForge(addr address, cred credential) (forge, error) {
-	h := &gitHub{}
-	h.owner, h.name, _ = strings.Cut(addr.path, "/")
-	if app, isApp := cred.(*installation); isApp {
-		h.app = app
-	}
-
 	api := addr.apiURL().String()
 	client, err := github.NewClient(
 		github.WithURLs(&api, nil),
@@ -62,8 +56,10 @@ func (gitHubProvider) newForge(addr address, cred credential) (forge, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.client = client
-	return h, nil
+
+	owner, name, _ := strings.Cut(addr.path, "/")
+	app, _ := cred.(*installation) // nil for a token file
+	return &gitHub{owner: owner, name: name, client: client, app: app}, nil
 }
 
 // webhookProof reads the signature header; see
@@ -128,6 +124,9 @@ func (h *gitHub) listPullRequests(ctx context.Context, page int) ([]PullRequest,
 	return convertAll(items, convertGitHubPullRequest), nextGitHubPage(resp, page, len(items)), nil
 }
 
+// noRefsBackoff is how long a server that cannot list refs is not asked again.
+const noRefsBackoff = time.Hour
+
 // listMergeGroups lists the merge queue's branches, because the REST API has no list of merge groups. The response is not
 // paginated: https://docs.github.com/en/rest/git/refs#list-matching-references
 func (h *gitHub) listMergeGroups(ctx context.Context, branch string) ([]PullRequest, error) {
@@ -137,7 +136,7 @@ func (h *gitHub) listMergeGroups(ctx context.Context, branch string) ([]PullRequ
 
 	refs, _, err := h.client.Git.ListMatchingRefs(ctx, h.owner, h.name, mergeQueuePrefix+branch)
 	if errors.Is(err, ErrNotFound) {
-		h.noRefsUntil.Store(time.Now().Add(time.Hour).Unix())
+		h.noRefsUntil.Store(time.Now().Add(noRefsBackoff).Unix())
 	}
 	if err != nil {
 		return nil, err

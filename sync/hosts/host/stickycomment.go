@@ -20,6 +20,15 @@ type StickyComment struct {
 	FullTextURL string
 }
 
+// commentNamePattern allows up to 64 letters, digits and dashes, but no dash at the start.
+const commentNamePattern = `[A-Za-z0-9][A-Za-z0-9-]{0,63}`
+
+var (
+	commentName = regexp.MustCompile(`^` + commentNamePattern + `$`)
+	// anyMarker matches the marker at the start of a sticky comment, and captures its name.
+	anyMarker = regexp.MustCompile(`^<!-- quorate:(` + commentNamePattern + `) -->`)
+)
+
 // upsertComment creates or updates a sticky comment. It searches for the comment each time, because a user may have deleted
 // it. Only our own comments count, because any user can copy the marker. If concurrent writers have created several, the
 // oldest is kept and the others are deleted.
@@ -52,8 +61,6 @@ func (h hostedRepo) upsertComment(ctx context.Context, number int, sticky Sticky
 	}
 	return nil
 }
-
-var anyMarker = regexp.MustCompile(`^<!-- quorate:([A-Za-z0-9][A-Za-z0-9-]{0,63}) -->`)
 
 // StickyComments returns our oldest comment for each name. Other users' comments are ignored even if they have the marker.
 func (h hostedRepo) StickyComments(ctx context.Context, number int) (map[string]Comment, error) {
@@ -99,8 +106,6 @@ func isSameText(a, b string) bool {
 	return normalize(a) == normalize(b)
 }
 
-var commentName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9-]{0,63}$`)
-
 // marker returns the HTML comment that identifies the sticky comment. Hosts do not display it.
 func (s StickyComment) marker() string { return "<!-- quorate:" + s.Name + " -->" }
 
@@ -125,69 +130,4 @@ func truncateComment(body string, limit int, fullURL string) string {
 		}
 		return note
 	})
-}
-
-// TruncateMarkdown truncates Markdown to limit bytes at a line boundary. A very long first line is shortened. It closes any open code
-// fence or <details> element, and appends note(kept, lines), where kept of all lines remain.
-func TruncateMarkdown(body string, limit int, note func(kept, lines int) string) string {
-	if len(body) <= limit {
-		return body
-	}
-
-	lines := strings.SplitAfter(body, "\n")
-	if longest := limit / 2; len(lines[0]) > longest {
-		lines[0] = strings.ToValidUTF8(lines[0][:longest], "") + "…\n" // better than dropping everything
-	}
-
-	reserved := len("\n\n\n") + len(note(len(lines), len(lines)))
-	var kept, size int
-	var open, openAtCut openBlocks
-	for i, line := range lines {
-		size += len(line)
-		open.scanLine(line)
-		if size+len(open.closingText())+reserved > limit {
-			break
-		}
-		kept = i + 1
-		openAtCut = open
-	}
-
-	return strings.Join(lines[:kept], "") + openAtCut.closingText() + "\n\n" + note(kept, len(lines)) + "\n"
-}
-
-// openBlocks tracks the code fence and the <details> elements that are open at the end of a line of Markdown.
-type openBlocks struct {
-	fence   string // the delimiter that opened the current code block, or empty
-	details int
-}
-
-var fence = regexp.MustCompile("^ {0,3}(```+|~~~+)")
-
-// scanLine updates the open blocks for the next line.
-func (b *openBlocks) scanLine(line string) {
-	if match := fence.FindStringSubmatch(line); match != nil {
-		delimiter := match[1]
-		switch {
-		case b.fence == "":
-			b.fence = delimiter
-		case strings.HasPrefix(delimiter, b.fence) && strings.TrimSpace(line) == delimiter:
-			b.fence = ""
-		}
-		return
-	}
-
-	if b.fence == "" {
-		opened := strings.Count(line, "<details")
-		closed := strings.Count(line, "</details>")
-		b.details = max(0, b.details+opened-closed)
-	}
-}
-
-// closingText returns the Markdown that closes all open blocks.
-func (b openBlocks) closingText() string {
-	text := ""
-	if b.fence != "" {
-		text = "\n" + b.fence
-	}
-	return text + strings.Repeat("\n\n</details>", b.details)
 }

@@ -1,15 +1,11 @@
 package host
 
 import (
-	"bytes"
-	"cmp"
-	"context"
 	"encoding/json"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -30,20 +26,10 @@ const (
 	maxDetail = 200
 	// maxRedirects allows for a repository that was renamed.
 	maxRedirects = 3
-	// maxBackoff bounds the wait after a rate limit. GitHub has the longest rate limit window, which is one hour.
-	maxBackoff = time.Hour
-	// defaultBackoff is the wait if the host gives no time. GitHub says to "wait for at least one minute before retrying":
-	// https://docs.github.com/en/rest/using-the-rest-api/best-practices-for-using-the-rest-api
-	defaultBackoff = time.Minute
 )
 
 // userAgent is required by GitHub, and tells the host's administrators whom to ask.
 const userAgent = "quorate"
-
-// credential supplies the token for each request.
-type credential interface {
-	token(ctx context.Context) (string, error)
-}
 
 // apiTransport authenticates all requests to a host and obeys its rate limits. Contrary to the http.RoundTripper contract, it
 // returns a response with status 400 or above as an [Error]. The three client libraries each parse errors differently, and
@@ -115,7 +101,7 @@ func (t *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		resp.StatusCode = http.StatusPermanentRedirect
 	}
 	if resp.StatusCode < http.StatusBadRequest {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes-1) // it reads one byte more to find out
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes-1) // it reads one byte beyond its limit
 		return resp, nil
 	}
 	return nil, t.handleErrorResponse(req, resp)
@@ -175,65 +161,6 @@ func classifyStatus(status int) error {
 		return ErrUnavailable
 	}
 	return ErrRejected
-}
-
-// parseRateLimit reports whether a response is a rate limit and, if so, returns when requests may resume.
-//
-// GitHub answers 403 or 429, with Retry-After for its secondary limits or with X-RateLimit-Remaining: 0 and
-// X-RateLimit-Reset in seconds of Unix time for the primary one, and sometimes only with a message:
-// https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api. GitLab answers 429 with
-// Retry-After and RateLimit-Reset: https://docs.gitlab.com/administration/settings/user_and_ip_rate_limits/.
-// Gitea has no limits of its own, but proxies in front of it answer 429 or 503 with Retry-After (RFC 9110, 10.2.3).
-func parseRateLimit(resp *http.Response, body []byte, now time.Time) (time.Time, bool) {
-	header := resp.Header
-	delay, hasDelay := parseRetryAfter(header, now)
-	mentionsLimit := bytes.Contains(bytes.ToLower(body), []byte("rate limit"))
-	quotaSpent := header.Get("X-RateLimit-Remaining") == "0" || header.Get("RateLimit-Remaining") == "0"
-
-	isLimited := false
-	switch resp.StatusCode {
-	case http.StatusTooManyRequests:
-		isLimited = true
-	case http.StatusForbidden:
-		isLimited = hasDelay || quotaSpent || mentionsLimit
-	case http.StatusServiceUnavailable:
-		isLimited = hasDelay
-	}
-	if !isLimited {
-		return time.Time{}, false
-	}
-
-	// The reset time is that of GitHub's primary limit. It does not apply to a secondary limit, which only has a message.
-	if !hasDelay && (quotaSpent || !mentionsLimit) {
-		delay, hasDelay = parseRateLimitReset(header, now)
-	}
-	if !hasDelay {
-		delay = defaultBackoff
-	}
-	delay = min(max(delay, time.Second), maxBackoff)
-	return now.Add(delay), true
-}
-
-// parseRetryAfter returns the delay in the Retry-After header, which is either seconds or a date.
-func parseRetryAfter(header http.Header, now time.Time) (time.Duration, bool) {
-	value := header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(value, 10, 31); err == nil {
-		return time.Duration(seconds) * time.Second, true
-	}
-	if at, err := http.ParseTime(value); err == nil {
-		return at.Sub(now), true
-	}
-	return 0, false
-}
-
-// parseRateLimitReset returns the time until the rate limit window resets, from a header with a Unix time.
-func parseRateLimitReset(header http.Header, now time.Time) (time.Duration, bool) {
-	value := cmp.Or(header.Get("X-RateLimit-Reset"), header.Get("RateLimit-Reset"))
-	seconds, err := strconv.ParseUint(value, 10, 33)
-	if err != nil {
-		return 0, false
-	}
-	return time.Unix(int64(seconds), 0).Sub(now), true
 }
 
 // parseErrorDetail extracts a one-line message from an error response. All three hosts use "message", though GitLab may put
