@@ -188,7 +188,7 @@ func serviceMutants() []mutant {
 			{"sync/git/gitrepo/push.go", "\tsession, err := gitClient.NewReceivePackSession(&endpoint, auth)", "\ttarget := &endpoint\n\tif MISSING {\n\t\ttarget = r.endpoint\n\t}\n\tsession, err := gitClient.NewReceivePackSession(target, auth)"},
 		}},
 		{"slow strangers keep no webhook out", scene("slow strangers"), []edit{
-			{"sync/hosts/webhook/handler.go", "\tif proof.IsSignature() {", "\tif MISSING && len(h.abortReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif proof.IsSignature() {"},
+			{"sync/hosts/webhook/handler.go", "\tif proof.IsSignature() {", "\tif MISSING && len(h.recentReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif proof.IsSignature() {"},
 		}},
 		{"pages answer only to their own names", scene("a stranger's name"), []edit{
 			{"sync/view/web/names.go", "&& !c.isKnownHost(name) {", "&& !c.isKnownHost(name) && !MISSING {"},

@@ -45,8 +45,8 @@ type Handler struct {
 	mu sync.Mutex
 	// seen has the hashes of the deliveries that were accepted, to detect replays.
 	seen map[[sha256.Size]byte]bool
-	// abortReads has the most recent unauthenticated body reads, oldest first.
-	abortReads []*bodyRead
+	// recentReads has the most recent unauthenticated body reads, oldest first.
+	recentReads []*bodyRead
 }
 
 // A bodyRead is the reading of one delivery's body. It is guarded by [Handler.mu].
@@ -72,6 +72,11 @@ func reject(status int, reason string) *rejection { return &rejection{status: st
 func rejectBody(reason string, cause error) *rejection {
 	return &rejection{status: http.StatusBadRequest, reason: reason, cause: cause}
 }
+
+var (
+	errTooLarge = reject(http.StatusRequestEntityTooLarge, "the delivery is larger than 5 MiB")
+	errUnsigned = reject(http.StatusUnauthorized, "the delivery's signature or token is missing, or does not match the secret")
+)
 
 // ServeHTTP responds with 202 to a relevant event, and with 204 to an authentic but irrelevant one.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -146,12 +151,12 @@ func (h *Handler) trackRead(abort func()) (done func()) {
 	defer h.mu.Unlock()
 
 	read := &bodyRead{abort: abort}
-	h.abortReads = append(h.abortReads, read)
-	if len(h.abortReads) > maxUnauthenticatedReads {
-		if oldest := h.abortReads[0]; oldest.abort != nil {
+	h.recentReads = append(h.recentReads, read)
+	if len(h.recentReads) > maxUnauthenticatedReads {
+		if oldest := h.recentReads[0]; oldest.abort != nil {
 			oldest.abort()
 		}
-		h.abortReads = h.abortReads[1:]
+		h.recentReads = h.recentReads[1:]
 	}
 
 	return func() {
@@ -164,8 +169,10 @@ func (h *Handler) trackRead(abort func()) (done func()) {
 func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, proof host.Proof) ([]byte, *rejection) {
 	if proof.IsSignature() { // otherwise the headers have already authenticated the sender
 		done := h.trackRead(func() {
+			longAgo := time.Unix(1, 0) // a deadline in the past interrupts the read
+
 			// A writer without deadlines, such as a test recorder, already has the body in memory.
-			_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0))
+			_ = http.NewResponseController(w).SetReadDeadline(longAgo)
 		})
 		defer done()
 	}
@@ -212,11 +219,6 @@ func isJSON(contentType string) bool {
 	mediaType, _, err := mime.ParseMediaType(contentType)
 	return err == nil && mediaType == "application/json"
 }
-
-var (
-	errTooLarge = reject(http.StatusRequestEntityTooLarge, "the delivery is larger than 5 MiB")
-	errUnsigned = reject(http.StatusUnauthorized, "the delivery's signature or token is missing, or does not match the secret")
-)
 
 // maxSeenDeliveries bounds the replay cache, which is cleared when full. It lasts some days in a busy repository.
 const maxSeenDeliveries = 10_000

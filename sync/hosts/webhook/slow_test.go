@@ -50,8 +50,8 @@ func TestSlowUnauthenticatedClientsDoNotBlockDeliveries(t *testing.T) {
 			t.Errorf("delivery %d: status = %s, want 202", i, resp.Status)
 		}
 	}
-	if h.mu.Lock(); len(h.abortReads) > maxUnauthenticatedReads {
-		t.Errorf("%d bodies are read concurrently, want at most maxUnauthenticatedReads", len(h.abortReads))
+	if h.mu.Lock(); len(h.recentReads) > maxUnauthenticatedReads {
+		t.Errorf("%d bodies are read concurrently, want at most maxUnauthenticatedReads", len(h.recentReads))
 	}
 	h.mu.Unlock()
 }
