@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/watchdog"
-	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/state"
 )
 
@@ -23,6 +21,8 @@ const (
 	// roundsWithoutStore is how long the leader may be unable to use its state store: three lease times. Until then it keeps
 	// posting the error, which no other service could do if S3 is down for all of them.
 	roundsWithoutStore = 6
+	// roundsToForgetStandby is how long a standby still counts after its last report.
+	roundsToForgetStandby = roundsWithoutStore
 	// roundsPerQuietCheck is how often a leader with no standby and no errors checks for a standby: every 30 s by default.
 	roundsPerQuietCheck = 3
 	// standbysFile is in the S3 folder of the leader's documents, so that writing it proves that a standby may also write the
@@ -34,87 +34,7 @@ const (
 // "repository", to an error, or to nil if the dependency works. Names must mean the same in all services.
 type Check func(context.Context) map[string]error
 
-// standbyReport lists the dependencies that work on a standby. The leader deletes the reports that it has read, so every report
-// is fresh without comparing clocks.
-type standbyReport struct {
-	Holder lease.Holder `json:"holder"`
-	Passed []string     `json:"passed"`
-}
-
-// findAdvantage returns a reason to hand over if the standby is strictly healthier than the leader, and nil otherwise. That is
-// the case if every dependency that works for the leader works for the standby, and at least one more does. Because this is a
-// strict order, leadership cannot move in a circle, and an outage that affects all services causes no failover.
-func (r standbyReport) findAdvantage(leader map[string]error) (reason error) {
-	for _, name := range slices.Sorted(maps.Keys(leader)) {
-		worksHere := leader[name] == nil
-		worksThere := slices.Contains(r.Passed, name)
-		if worksHere && !worksThere {
-			return nil
-		}
-		if !worksHere && worksThere && reason == nil {
-			reason = fmt.Errorf("%s works for %s, but not here: %w", name, r.Holder, leader[name])
-		}
-	}
-	return reason
-}
-
 func (e *Elector) roundDuration() time.Duration { return e.cfg.LeaseTime / roundsPerLease }
-
-// reportAsStandby runs the check once per round and writes the result for the leader, until ctx ends.
-func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check Check) {
-	ctx, task := watchdog.Begin(ctx, "standby check")
-	defer task.End()
-
-	for {
-		watchdog.Heartbeat(ctx)
-		results := check(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-
-		if err := e.writeStandbyReport(ctx, store, results); err != nil && ctx.Err() == nil {
-			e.cfg.Log.Debug("cannot tell the leader that this standby is ready", "error", err)
-		}
-		if !sleep(ctx, e.roundDuration()) {
-			return
-		}
-	}
-}
-
-// writeStandbyReport saves the results of a check for the leader. While a check fails, this service also waits a round before it
-// takes a free lease.
-func (e *Elector) writeStandbyReport(ctx context.Context, store *state.Store, results map[string]error) error {
-	report := standbyReport{Holder: e.cfg.Identity}
-	var delay time.Duration
-	for _, name := range slices.Sorted(maps.Keys(results)) {
-		if results[name] != nil {
-			delay = e.roundDuration()
-			continue
-		}
-		report.Passed = append(report.Passed, name)
-	}
-
-	e.mu.Lock()
-	e.acquireDelay = delay
-	e.mu.Unlock()
-
-	return state.Update(ctx, store, standbysFile, func(all *map[string]standbyReport) error {
-		if *all == nil {
-			*all = map[string]standbyReport{}
-		}
-		(*all)[e.id] = report
-		return nil
-	})
-}
-
-// delayAcquire waits if this service has failed a check or has resigned, so that healthier services can take a free lease first.
-func (e *Elector) delayAcquire(ctx context.Context, _ lease.Record) error {
-	e.mu.Lock()
-	delay := e.acquireDelay
-	e.mu.Unlock()
-	sleep(ctx, delay)
-	return ctx.Err()
-}
 
 // Monitor checks in the background whether this service should remain the leader. It resigns if the state store stays unusable,
 // or if a standby is healthier than this service. check runs only while there is a standby.
@@ -122,7 +42,7 @@ func (t *Term) Monitor(check Check) {
 	if t.lease == nil {
 		return
 	}
-	m := &monitor{term: t, check: check, roundsSinceStandby: roundsWithoutStore}
+	m := &monitor{term: t, check: check, roundsSinceStandby: roundsToForgetStandby}
 	t.watchers.Go(func() { m.run(t.Context) })
 }
 
@@ -152,15 +72,13 @@ func (m *monitor) run(ctx context.Context) {
 		}
 
 		// If there is a standby, it will lead, and this service must post nothing while the new leader is unknown.
-		elector.mu.Lock()
-		elector.sawLeader = m.hasStandby()
-		elector.mu.Unlock()
+		elector.setSawLeader(m.hasStandby())
 		m.term.Resign(reason)
 	}
 }
 
 // hasStandby reports whether a standby has reported recently.
-func (m *monitor) hasStandby() bool { return m.roundsSinceStandby < roundsWithoutStore }
+func (m *monitor) hasStandby() bool { return m.roundsSinceStandby < roundsToForgetStandby }
 
 // isQuiet reports whether there is no standby and no sign of trouble with the state store.
 func (m *monitor) isQuiet() bool {
@@ -175,6 +93,7 @@ func (m *monitor) runRound(ctx context.Context) error {
 	ctx, task := watchdog.Begin(ctx, "leader check")
 	defer task.End()
 
+	// Reports that could be read but not deleted still prove that there is a standby.
 	reports, err := m.takeReports(ctx)
 	if len(reports) > 0 {
 		m.roundsSinceStandby = 0
@@ -194,6 +113,11 @@ func (m *monitor) runRound(ctx context.Context) error {
 	}
 	m.storeFailures = 0
 
+	return m.compareWithStandbys(ctx, reports)
+}
+
+// compareWithStandbys returns the reason to resign once a standby has been healthier for roundsToResign rounds, and otherwise nil.
+func (m *monitor) compareWithStandbys(ctx context.Context, reports map[string]standbyReport) error {
 	if !m.hasStandby() {
 		m.roundsOutperformed = 0
 	}

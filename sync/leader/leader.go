@@ -2,7 +2,7 @@
 //
 // The services compete for one lease in S3, next to a state store of their clusters. The holder reconciles and posts statuses.
 // The others are standbys, and forward HTTP requests to it. This is unrelated to etcd's leader. Start with [Elector.Await];
-// failover.go decides when a leader resigns.
+// standby.go reports the health of a standby, and failover.go decides when a leader resigns.
 package leader
 
 import (
@@ -90,6 +90,9 @@ func New(cfg Config) *Elector {
 	return &Elector{cfg: cfg, id: rand.Text(), Web: Proxy{secret: rand.Text()}}
 }
 
+// retriesPerLease is how often per lease time a standby tries again to read the lease after an error.
+const retriesPerLease = 10
+
 var errNoStore = errors.New("the repository describes no cluster yet")
 
 // Await blocks until this service leads, or the leader cannot be determined. It returns nil if ctx ends first.
@@ -120,9 +123,7 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 
 		other, alive := errors.AsType[*lease.HeldError](err)
 		if alive {
-			e.mu.Lock()
-			e.sawLeader = true
-			e.mu.Unlock()
+			e.setSawLeader(true)
 		}
 		if ctx.Err() != nil {
 			break
@@ -140,7 +141,7 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 		default:
 			e.logStandby("error "+awsapi.Code(err), err.Error())
 			e.cfg.OnStandby("it is unknown which service leads")
-			sleep(ctx, e.cfg.LeaseTime/10)
+			sleep(ctx, e.cfg.LeaseTime/retriesPerLease)
 		}
 	}
 
@@ -158,6 +159,13 @@ func (e *Elector) beginElection(candidacy Candidacy) {
 	e.deposed = false
 	e.leaderErr = nil
 	e.lastLoggedKey = ""
+}
+
+// setSawLeader records whether another service may still lead.
+func (e *Elector) setSawLeader(saw bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.sawLeader = saw
 }
 
 // followLeader makes this service a ready standby, which forwards requests to the holder of the lease.
