@@ -44,7 +44,8 @@ const (
 type Queue struct {
 	workers int
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// keys holds a key back while its job runs, and stores the keys that may start in lists.
 	keys    workqueue.TypedInterface[any]
 	lists   *priorityLists
 	running [numPriorities]int
@@ -93,11 +94,7 @@ func (q *Queue) Add(ctx context.Context, key any, priority Priority, run func(co
 func (q *Queue) dispatch() {
 	for priority := range numPriorities {
 		for len(q.lists.waiting[priority]) > 0 && q.canStart(priority) {
-			q.lists.popFrom = priority
-			key, _ := q.keys.Get() // it does not block, because a key is waiting
-			next := q.lists.jobs[key]
-			delete(q.lists.jobs, key)
-
+			key, next := q.takeNext(priority)
 			q.running[priority]++
 			slot := &worker{queue: q, priority: priority}
 			go func() {
@@ -106,6 +103,17 @@ func (q *Queue) dispatch() {
 			}()
 		}
 	}
+}
+
+// takeNext removes the oldest waiting job of a priority, which must have one. The caller must hold q.mu.
+func (q *Queue) takeNext(priority Priority) (key any, next job) {
+	// Get takes no argument. It calls the lists' Pop, so they are told the priority beforehand.
+	q.lists.popFrom = priority
+	key, _ = q.keys.Get() // it does not block, because a key is waiting
+
+	next = q.lists.jobs[key]
+	delete(q.lists.jobs, key)
+	return key, next
 }
 
 // canStart reports whether another job of priority p may start. Running jobs of a lower priority do not count against the limit.
