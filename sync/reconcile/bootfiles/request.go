@@ -22,7 +22,8 @@ type request struct {
 	objects     []kopsstore.Object  // the objects in the cluster's folder that sort after backups/
 }
 
-// secretsDigest hashes the stored versions of the secrets that kops uses, and of those that an operator writes.
+// secretsDigest hashes the stored versions of the secrets that kops uses, and of those that an operator writes. It returns
+// the first 8 bytes in hexadecimal.
 func (r request) secretsDigest(used []string) string {
 	sum := sha256.New()
 	for _, o := range r.objects {
@@ -40,8 +41,7 @@ func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, st
 		return request{}, fmt.Errorf("look up the AWS account: %w", err)
 	}
 
-	var req request
-	req.Request = rendering.Request{
+	req := request{Request: rendering.Request{
 		Manifests:   c.Documents(),
 		StateStore:  c.StateStore(),
 		Environment: f.Environment,
@@ -58,7 +58,7 @@ func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, st
 		HostedZone:    hostedZoneOf(c, state),
 		Profiles:      rolesOf(state.Topology),
 		Store:         map[string]string{},
-	}
+	}}
 
 	if url := c.DiscoveryStore(); url != "" {
 		store, err := f.Stores.Open(ctx, url)
@@ -86,20 +86,14 @@ func zonesOf(t topology.Topology) []string {
 // that AMI, whatever the name currently resolves to.
 func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image {
 	images := map[string]rendering.Image{}
-	describe := func(name string) (rendering.Image, bool) {
-		id, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindImage, Name: name})
-		root, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindRootDevice, Name: name})
-		return rendering.Image{ID: id, Architecture: state.Facts.Architectures[name], RootDevice: root}, id != ""
-	}
-
 	for _, name := range c.Images() {
-		if image, exists := describe(name); exists {
+		if image, exists := findImage(state, name); exists {
 			images[name] = image
 		}
 	}
 
 	for _, pinned := range c.PinnedImages() {
-		if image, exists := describe(pinned.Image); exists {
+		if image, exists := findImage(state, pinned.Image); exists {
 			images[pinned.Name] = image
 		} else if pinned.AMI != "" && images[pinned.Name].ID == "" {
 			// The AMI is deregistered. Use a placeholder, so that the other groups can still be rendered.
@@ -111,6 +105,17 @@ func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image 
 		}
 	}
 	return images
+}
+
+// findImage returns the AMI that an image name resolves to, or false if there is none.
+func findImage(state actual.State, name string) (rendering.Image, bool) {
+	id, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindImage, Name: name})
+	if id == "" {
+		return rendering.Image{}, false
+	}
+
+	root, _ := state.Bindings.ID(topology.Ref{Kind: topology.KindRootDevice, Name: name})
+	return rendering.Image{ID: id, Architecture: state.Facts.Architectures[name], RootDevice: root}, true
 }
 
 // rolesOf returns the IAM role of each shared instance profile, by profile name.

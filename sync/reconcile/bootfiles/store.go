@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/topology"
 )
@@ -52,6 +50,8 @@ func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, req *
 	if req.imageFiles, err = actual.ReadImageFiles(ctx, store, objects); err != nil {
 		return err
 	}
+
+	// This comes last, because it needs the nodeup configuration in req.Store.
 	req.unpublished, err = f.addPublic(ctx, c, objects, config, req.Store)
 	return err
 }
@@ -72,74 +72,6 @@ func nodeupConfig(objects []kopsstore.Object) kopsstore.Object {
 		}
 	}
 	return config
-}
-
-// encryptionConfigHash matches the hash of the API servers' encryption config in a nodeup configuration.
-var encryptionConfigHash = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
-
-// addPublic adds the public parts of the keysets and of the encryption config to files. It reads them from the copies that
-// Quorate publishes next to the cluster's folder, so that planning needs no private key. It returns the paths of those that have
-// changed and must be published. Published parts take precedence over the nodeup configuration, which lags during a rollout and
-// is reverted when a rollout fails.
-func (f TopologyBuilder) addPublic(
-	ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string,
-) (unpublished []string, err error) {
-	parent, published, err := f.listPublished(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-
-	for _, object := range objects {
-		if object.Key == topology.CiliumPassword {
-			files[object.Key] = ""
-		}
-		if object.Key == topology.EncryptionConfig {
-			files[object.Key] = ""
-			if known := encryptionConfigHash.FindStringSubmatch(files[config.Key]); known != nil {
-				files[object.Key] = known[1]
-			}
-		}
-
-		name := topology.StoreSecret{Path: object.Key}.PublicPartName()
-		if name == "" {
-			continue
-		}
-
-		current := kopskeys.PublicPath(c.Name, name, object.Digest)
-		if slices.ContainsFunc(published, func(part kopsstore.Object) bool { return part.Key == current }) {
-			public, err := parent.Read(ctx, current)
-			if err != nil {
-				return nil, fmt.Errorf("read the public part of %s: %w", name, err)
-			}
-			files[object.Key] = string(public)
-			continue
-		}
-
-		anyVersion := strings.TrimSuffix(kopskeys.PublicPath(c.Name, name, ""), ".yaml")
-		hasOlderPart := slices.ContainsFunc(published, func(part kopsstore.Object) bool { return strings.HasPrefix(part.Key, anyVersion) })
-		if hasOlderPart || object.LastModified.After(config.LastModified) {
-			unpublished = append(unpublished, object.Key)
-		}
-	}
-	return unpublished, nil
-}
-
-// listPublished lists the published public parts of the cluster's keysets. It also returns their store, which is the parent of
-// the cluster's folder.
-func (f TopologyBuilder) listPublished(
-	ctx context.Context, c desired.Cluster,
-) (parent kopsstore.Store, published []kopsstore.Object, err error) {
-	parent, err = f.Stores.Open(ctx, topology.ParentFolder(c.ConfigBase))
-	if err != nil {
-		return nil, nil, err
-	}
-
-	folder := path.Dir(kopskeys.PublicPath(c.Name, "", "")) + "/"
-	published, err = parent.Objects(ctx, folder, "")
-	if err != nil {
-		return nil, nil, fmt.Errorf("list the public parts of the keysets: %w", err)
-	}
-	return parent, published, nil
 }
 
 // StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.
