@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/diff"
@@ -20,12 +19,19 @@ type Event struct {
 	At   time.Time `json:"at"`
 }
 
+// String returns the actor, the call and the time.
+func (e Event) String() string {
+	return fmt.Sprintf("by %s with %s at %s", e.By, e.Call, e.At.UTC().Format(time.RFC3339))
+}
+
 // Events returns the calls by other actors that changed the resource with the given ID since a time, newest first.
 type Events func(ctx context.Context, id string, since time.Time) ([]Event, error)
 
 const (
 	// maxLookups limits the CloudTrail requests per drift check. CloudTrail allows two per second for the whole account.
 	maxLookups = 8
+	// maxIDsPerTrace keeps a resource with many parents from using up those requests.
+	maxIDsPerTrace = 2
 	// maxAttempts is how often the cause of a finding (one drifted field or resource) is searched for, lookupInterval apart.
 	// Calls appear in CloudTrail several minutes late
 	// (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/how-cloudtrail-works.html).
@@ -50,50 +56,6 @@ type Trace struct {
 	Lookups int       `json:"lookups,omitempty"`
 	Last    time.Time `json:"last,omitzero"`
 	Event   *Event    `json:"event,omitempty"`
-}
-
-// A category classifies findings by the kind of API call that can cause them.
-type category string
-
-const (
-	tagChanged       category = "tag"
-	fieldChanged     category = "field"
-	resourceMissing  category = "loss"  // the resource is missing
-	resourceUnwanted category = "guest" // the resource exists, but is not desired
-)
-
-func categoryOf(f Finding) category {
-	switch {
-	case strings.HasPrefix(f.Path, "tags["):
-		return tagChanged
-	case f.Path != "":
-		return fieldChanged
-	case f.Have == missing:
-		return resourceMissing
-	}
-	return resourceUnwanted
-}
-
-// deletePrefixes and createPrefixes are the name prefixes of the AWS calls that delete and create resources.
-var (
-	deletePrefixes = []string{"Delete", "Revoke", "Remove", "Release", "Terminate"}
-	createPrefixes = []string{"Create", "Authorize", "Put", "Import", "Allocate", "Run"}
-)
-
-// canBeCausedBy reports whether the named API call can cause a finding of this category.
-func (c category) canBeCausedBy(call string) bool {
-	hasPrefix := func(prefix string) bool { return strings.HasPrefix(call, prefix) }
-	isTagCall := strings.Contains(call, "Tag")
-	switch c {
-	case tagChanged:
-		return isTagCall
-	case resourceMissing:
-		return !isTagCall && slices.ContainsFunc(deletePrefixes, hasPrefix)
-	case resourceUnwanted:
-		return !isTagCall && slices.ContainsFunc(createPrefixes, hasPrefix)
-	default:
-		return !isTagCall && !slices.Contains(routineCalls, call)
-	}
 }
 
 // isOpen reports whether the cause is still unknown, and more lookups may be made.
@@ -204,8 +166,15 @@ var kindsIdentifiedByName = map[topology.Kind]bool{
 	topology.KindEventRule:        true,
 }
 
+// kindsChangedViaParent are the kinds that API calls change by naming the parent resource.
+var kindsChangedViaParent = map[topology.Kind]bool{
+	topology.KindSecurityGroupRule: true,
+	topology.KindLifecycleHook:     true,
+	topology.KindScalingPolicy:     true,
+}
+
 // lookupIDs returns the identifiers under which CloudTrail lists changes to a resource: its own if that is known, and its
-// parents' if it is gone or is changed through a parent. It returns at most two.
+// parents' if it is gone or is changed through a parent. It returns at most maxIDsPerTrace.
 func lookupIDs(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string {
 	var all []string
 	id, bound := ids.ID(ref)
@@ -222,25 +191,11 @@ func lookupIDs(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string
 
 	change := plan.Change(ref)
 	for _, parent := range topology.Dependencies(cmp.Or(change.Have, change.Want)) {
-		if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < 2 {
+		if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < maxIDsPerTrace {
 			all = append(all, id)
 		}
 	}
 	return all
-}
-
-// kindsChangedViaParent are the kinds that API calls change by naming the parent resource.
-var kindsChangedViaParent = map[topology.Kind]bool{
-	topology.KindSecurityGroupRule: true,
-	topology.KindLifecycleHook:     true,
-	topology.KindScalingPolicy:     true,
-}
-
-// routineCalls are calls that autoscalers, controllers and AWS make constantly, and that change nothing that a plan compares.
-var routineCalls = []string{
-	"SetDesiredCapacity", "TerminateInstanceInAutoScalingGroup", "SetInstanceProtection", "SetInstanceHealth", "CompleteLifecycleAction",
-	"RecordLifecycleActionHeartbeat", "RegisterTargets", "DeregisterTargets", "AttachVolume", "DetachVolume", "CreateSnapshot",
-	"RunInstances", "TerminateInstances", "SharedSnapshotVolumeCreated",
 }
 
 // findCause returns the last event before the finding was first seen that can have caused it, or nil.
@@ -257,20 +212,4 @@ func (t Trace) findCause(events map[string][]Event) *Event {
 		}
 	}
 	return best
-}
-
-// String returns the actor, the call and the time.
-func (e Event) String() string {
-	return fmt.Sprintf("by %s with %s at %s", e.By, e.Call, e.At.UTC().Format(time.RFC3339))
-}
-
-// actors returns the distinct actors that caused the findings, starting with the most urgent finding.
-func (r Report) actors() []string {
-	var all []string
-	for _, f := range r.byUrgency() {
-		if f.Event != nil && !slices.Contains(all, f.Event.By) {
-			all = append(all, f.Event.By)
-		}
-	}
-	return all
 }

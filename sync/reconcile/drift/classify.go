@@ -1,7 +1,6 @@
 package drift
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -69,116 +68,18 @@ type classifier struct {
 	requested Parts
 }
 
-// newClassifier collects the requested parts: those of commits, of operations such as a restore, of rollbacks and of held groups.
+// newClassifier returns a classifier that knows which parts are requested.
 func newClassifier(in Input, history History) *classifier {
 	applied := history.Applied
-	c := &classifier{Input: in, history: history, changed: Parts{}}
-	c.previouslyApplied = applied.Done && applied.Key == Key(in.Cluster)
-	c.requested = applied.Pending.withoutApplied(in.Cluster.Topology, in.Have)
-	if !c.previouslyApplied {
-		c.requestCommitChanges()
+	c := &classifier{
+		Input:             in,
+		history:           history,
+		previouslyApplied: applied.Done && applied.Key == Key(in.Cluster),
+		changed:           Parts{},
+		requested:         applied.Pending.withoutApplied(in.Cluster.Topology, in.Have),
 	}
-	for _, ref := range in.Requested {
-		c.requested.add(ref, c.listNeededParts(ref)...)
-	}
-
-	for _, group := range in.RolledBack {
-		c.requested.add(group.Ref(), diff.TemplatePart)
-		c.requested.add(group.LaunchTemplate, wholeResource)
-	}
-
-	// A commit asked for what a hold has postponed, so doing it later corrects no drift.
-	for _, group := range applied.Held {
-		change := in.Plan.Change(group)
-		if len(change.Old) > 0 && !change.Has("template") {
-			c.requested.add(group, diff.TemplatePart)
-		}
-		if change.ShortensLifetime() {
-			c.requested.add(group, "maxInstanceLifetime")
-		}
-	}
+	c.collectRequested()
 	return c
-}
-
-// listNeededParts returns the parts of a resource that an operation needs as desired. That is the whole resource, except for a
-// group that follows a drifted launch template: it can launch instances from that template, so the difference remains drift.
-func (c *classifier) listNeededParts(ref topology.Ref) []string {
-	// For a resource that is not an existing group, have is zero and follows no template.
-	want, _ := topology.Find[topology.AutoScalingGroup](c.Cluster.Topology, ref)
-	have, _ := topology.Find[topology.AutoScalingGroup](c.Have, ref)
-	followsDrift := have.Follows != "" && have.Template != want.Template && !c.requested.has(ref, diff.TemplatePart)
-	if !followsDrift {
-		return []string{wholeResource}
-	}
-	return slices.DeleteFunc(diff.DifferingParts(want, have), func(part string) bool { return part == diff.TemplatePart })
-}
-
-// requestCommitChanges marks as requested the parts that changed since the last applied manifests. It skips parts that can only
-// be written as a whole and have also drifted, because writing them would overwrite the drift.
-func (c *classifier) requestCommitChanges() {
-	applied := c.history.Applied
-	before, recorded := applied.loadTopology(c.Cluster.Topology)
-	before = applied.withCurrentImageNames(before, c.ImageName)
-	isFirst := c.NeverApplied && !recorded
-	if recorded || isFirst {
-		c.changed = changedParts(before, c.Cluster.Topology)
-	}
-
-	for ref, parts := range c.changed {
-		drifted := c.driftedDocuments(ref, before)
-		intact := slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return slices.Contains(drifted, part) })
-		c.requested.add(ref, intact...)
-	}
-
-	// A commit can also ask for changes that are no difference between the two topologies.
-	prunesMore := isFirst || (recorded && applied.Pruning != pruningOf(c.Cluster))
-	for _, change := range c.Plan.Changes {
-		if change.Effect == diff.Delete && prunesMore {
-			c.requested.add(change.Ref, wholeResource)
-		}
-		if change.OnlySuspendsRebalance() && c.changed.has(change.Ref, "subnets") {
-			c.requested.add(change.Ref, "suspendedProcesses")
-		}
-		if change.Stops() && (recorded || isFirst) {
-			c.requested.add(change.Ref, "max")
-		}
-	}
-}
-
-// driftedDocuments returns the parts of a resource that can only be written as a whole, and that differ in AWS from what was
-// applied.
-func (c *classifier) driftedDocuments(ref topology.Ref, applied topology.Topology) []string {
-	old, existed := applied.Get(ref)
-	have, exists := c.Have.Get(ref)
-	if !existed || !exists {
-		return nil
-	}
-	if file, isFile := have.(topology.StoreFile); isFile && isAsApplied(file, applied) {
-		return nil
-	}
-	return slices.DeleteFunc(diff.DifferingParts(old, have), func(part string) bool { return !diff.IsDocument(ref, part) })
-}
-
-// isAsApplied reports whether a file, and those that are written with it, have a content that was applied. It compares them one by
-// one, because the set of files that go with Karpenter's addon differs from plan to plan.
-func isAsApplied(have topology.StoreFile, applied topology.Topology) bool {
-	contents := map[string][]string{}
-	for _, bundle := range topology.Of[topology.StoreFile](applied) {
-		for _, file := range bundle.Files() {
-			contents[file.Path] = append(contents[file.Path], file.Content)
-		}
-	}
-
-	if have.Karpenter {
-		delete(contents, topology.BootstrapChannel) // it is a resource of its own too
-	}
-
-	for _, file := range have.Files() {
-		if versions, wasApplied := contents[file.Path]; wasApplied && !slices.Contains(versions, file.Content) {
-			return false
-		}
-	}
-	return true
 }
 
 // splitPlan returns the plan without the drift that is only reported, and a report of all drift.
@@ -242,59 +143,6 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 	return found
 }
 
-// isRequested reports whether a commit or a confirmation asks for any part of the change.
-func (c *classifier) isRequested(change diff.Change) bool {
-	if change.Effect == diff.Create && len(c.changed[change.Ref]) > 0 {
-		return true // the commit changes a resource that is missing
-	}
-	return slices.ContainsFunc(listDifferences(change), func(f Finding) bool {
-		return c.requested.has(f.Ref, f.part) || c.changed.has(f.Ref, f.part)
-	})
-}
-
-// requestConfirmations returns the findings whose correction is confirmed. If there are none, it adds the open requests to the
-// report.
-func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) {
-	if c.Confirmations == nil || report.Refused {
-		return nil
-	}
-
-	all := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool { return !f.AwaitsConfirmation() })
-
-	// A finding that is not recorded yet has no serial to derive an ID from.
-	isUnrecorded := func(f Finding) bool { return f.Serial == 0 }
-	if len(all) == 0 || slices.ContainsFunc(all, isUnrecorded) {
-		return nil
-	}
-
-	conflicts := slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.Conflicts })
-	overwrite := c.newRequest("apply these manifests, and overwrite the drift that is in their way", conflicts)
-	correct := c.newRequest("correct all of this drift", all)
-	switch {
-	case correct.Confirmed:
-		c.Confirmations.Add(correct)
-		return all
-	case len(conflicts) > 0 && overwrite.Confirmed:
-		c.Confirmations.Add(overwrite)
-		return conflicts
-	case len(conflicts) > 0:
-		report.Overwrite = c.Confirmations.Add(overwrite)
-	}
-	report.Correct = c.Confirmations.Add(correct)
-	return nil
-}
-
-// newRequest returns a confirmation request whose ID covers each finding's actual value, desired value and serial, a number that
-// is new each time the drift appears. A field that drifts again later therefore needs a new ID.
-func (c *classifier) newRequest(effect string, findings []Finding) confirm.Request {
-	var facts []string
-	for _, f := range findings {
-		facts = append(facts, fmt.Sprintf("%s %q %q %d", f.key(), f.Value, f.Want, f.Serial))
-	}
-	slices.Sort(facts)
-	return c.Confirmations.Request(confirm.CorrectDrift, effect, confirm.ListFact(facts))
-}
-
 // riskOf returns the risk of a correction, including that of the changes it leads to. Correcting a launch template rolls its
 // groups, and deleting a resource inherits the risk of deleting its parent.
 //
@@ -330,9 +178,9 @@ func listDifferences(change diff.Change) []Finding {
 	case change.IsNodePool():
 		return nil // a pool that no commit asked for is drift of Karpenter's addon
 	case change.Effect == diff.Create, change.Effect == diff.Forbid && change.Have == nil:
-		return []Finding{{Ref: change.Ref, part: wholeResource, Have: missing, Want: "there"}}
+		return []Finding{{Ref: change.Ref, part: wholeResource, Have: missing, Want: present}}
 	case change.Effect == diff.Delete, change.Effect == diff.Forbid && len(change.Fields) == 0:
-		return []Finding{{Ref: change.Ref, part: wholeResource, Have: "there", Want: "gone"}}
+		return []Finding{{Ref: change.Ref, part: wholeResource, Have: present, Want: unwanted}}
 	}
 
 	hasOutdated := slices.ContainsFunc(change.Old, func(instance diff.OldInstance) bool { return instance.Outdated })

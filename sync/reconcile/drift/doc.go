@@ -3,5 +3,5 @@
 // Like kubectl apply, it makes a three-way comparison of the manifests, AWS, and the last applied manifests ([Applied]). A
 // difference that no commit asked for is drift. [Classify] is a pure function that decides from the cluster's policy, earlier
 // corrections ([History]) and confirmations. A [Tracker] loads and saves the history. Start with classify.go;
-// reported.go takes the drift that is only reported out of the plan.
+// requested.go finds the differences that are not drift, and reported.go takes the drift that is only reported out of the plan.
 package drift

@@ -33,10 +33,11 @@ type Finding struct {
 	// Event is the call that caused the drift, or nil if that is not known.
 	Event *Event
 
+	// part is the element of [Parts] that the field belongs to, or wholeResource.
 	part string
 }
 
-// key identifies the finding in the [History].
+// key identifies the finding in the [History]: its resource, a space, and its field, which may be empty.
 func (f Finding) key() string { return f.Ref.String() + " " + f.Path }
 
 // hashValue hashes the finding's value in AWS. It ignores which instances a group has, because an autoscaler changes those faster
@@ -45,7 +46,7 @@ func (f Finding) hashValue() string {
 	if f.Path == diff.InstancesField || f.Path == diff.SurplusField {
 		f.Have = ""
 	}
-	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.Have)))
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.Have))) // the first 6 bytes
 }
 
 // Blocked reports whether the finding is left uncorrected.
@@ -54,8 +55,12 @@ func (f Finding) Blocked() bool { return f.Mode != desired.FixDrift }
 // AwaitsConfirmation reports whether the finding would be corrected once a user confirms that with quorate.dev/confirm.
 func (f Finding) AwaitsConfirmation() bool { return f.Blocked() && !f.Unmanaged }
 
-// missing is the Have value of a finding for a resource that does not exist.
-const missing = "missing"
+// The Have and Want values of a finding about a whole resource.
+const (
+	missing  = "missing"
+	present  = "there"
+	unwanted = "gone"
+)
 
 // A Report is the drift in a plan: the differences between AWS and the manifests that no commit asked for.
 type Report struct {
@@ -124,8 +129,8 @@ func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now t
 
 		finding := Finding{
 			Ref:       resource.Ref,
-			Have:      "there",
-			Want:      "gone",
+			Have:      present,
+			Want:      unwanted,
 			Risk:      diff.RiskInPlace,
 			Mode:      desired.ReportDrift,
 			Unmanaged: true,

@@ -146,6 +146,17 @@ func (r Report) byUrgency() []Finding {
 	return slices.SortedStableFunc(slices.Values(r.Findings), func(a, b Finding) int { return rank(a) - rank(b) })
 }
 
+// actors returns the distinct actors that caused the findings, starting with the most urgent finding.
+func (r Report) actors() []string {
+	var all []string
+	for _, f := range r.byUrgency() {
+		if f.Event != nil && !slices.Contains(all, f.Event.By) {
+			all = append(all, f.Event.By)
+		}
+	}
+	return all
+}
+
 // shortName describes the finding briefly enough for a commit status. It omits the cluster's name.
 func (f Finding) shortName(cluster string) string {
 	ref := string(f.Ref.Kind) + "/" + strings.TrimSuffix(f.Ref.Name, "."+cluster)

@@ -12,16 +12,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
 )
-
-// A Store loads and saves the [History] of one cluster.
-type Store interface {
-	Load(ctx context.Context) (History, error)
-	Save(ctx context.Context, h History) error
-}
 
 // A Role determines how a process uses the history.
 type Role int
@@ -37,7 +29,7 @@ const (
 )
 
 // A Tracker finds one cluster's drift, the changes to AWS that no commit asked for, and updates its history, during one
-// reconcile.
+// reconcile. Call [Tracker.Evaluate] first: all Record methods but RecordDeletion build on the history that it has loaded.
 type Tracker struct {
 	Role  Role
 	Store Store
@@ -130,7 +122,8 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 
 	applied := &next.Applied
 	applied.Pending = progress.Pending
-	if t.Role == Service || applied.ByOperator || applied.Key == "" {
+	writtenByService := applied.Key != "" && !applied.ByOperator
+	if t.Role == Service || !writtenByService {
 		applied.Key = Key(t.cluster)
 		applied.Done = progress.Done
 		applied.Pruning = pruningOf(t.cluster)
@@ -183,38 +176,3 @@ func (t *Tracker) save(ctx context.Context, next History) error {
 	t.saved = next
 	return nil
 }
-
-// NewStateStore returns a Store that keeps the history in the cluster's folder of the state store.
-func NewStateStore(s *state.Store) Store { return stateStore{store: s} }
-
-type stateStore struct{ store *state.Store }
-
-const document = "drift.json"
-
-func (s stateStore) Load(ctx context.Context) (History, error) {
-	h, _, err := state.Get[History](ctx, s.store, document)
-	return h, err
-}
-
-func (s stateStore) Save(ctx context.Context, h History) error {
-	return state.Update(ctx, s.store, document, func(old *History) error {
-		*old = h
-		return nil
-	})
-}
-
-// A File keeps the history on the local disk, for a service that may not write to the state store. It is a cache: if it
-// is missing or damaged, the history starts again.
-type File string
-
-// Load never fails.
-func (f File) Load(context.Context) (History, error) {
-	var h History
-	if durable.ReadJSON(string(f), &h) != nil {
-		return History{}, nil //nolint:nilerr // it is a cache
-	}
-	return h, nil
-}
-
-// Save replaces the file, and creates its directory.
-func (f File) Save(_ context.Context, h History) error { return durable.WriteJSON(string(f), h) }
