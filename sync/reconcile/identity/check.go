@@ -2,15 +2,13 @@ package identity
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
@@ -46,22 +44,13 @@ type Result struct {
 	known *record // nil if nothing was checked
 }
 
-// A Loss is a VPC or a set of etcd volumes that the cluster had, and that AWS no longer lists.
-type Loss struct {
-	// IDs are the lost resources. A volume whose ID was never recorded is listed by name.
-	IDs []string
-	// Deleted is set if AWS has confirmed that they are gone. Otherwise the account, the region or the VPC has changed.
-	Deleted bool
-	// Effect describes to the user what accepting the loss does.
-	Effect string
-}
-
-// ConfirmLoss returns the request that a user confirms, with quorate.dev/confirm, to accept a loss. Its Confirmed field says
-// whether the user has done so.
-type ConfirmLoss func(Loss) confirm.Request
-
 // DeletionBegan reports whether an earlier reconcile was allowed to delete the cluster.
 func (r Result) DeletionBegan() bool { return r.known != nil && r.known.Deleting }
+
+func (r *Result) addOutcome(outcome lossOutcome) {
+	maps.Copy(r.Refused, outcome.refused)
+	r.GivenUp = append(r.GivenUp, outcome.givenUp...)
+}
 
 // Check compares the observed state with the recorded identity. After an error, the caller must change nothing: the cluster is in
 // another account or region, AWS has a resource that it did not list, or a request failed.
@@ -77,13 +66,18 @@ func (k *Checker) Check(
 		return Result{}, err
 	}
 
-	result := Result{Refused: map[topology.Ref]condition.Condition{}, known: &known}
-	if err := k.checkLocation(ctx, cluster, observed, confirmLoss, &result); err != nil {
+	location, err := k.checkLocation(ctx, cluster, known.Identity, observed, confirmLoss)
+	if err != nil {
 		return Result{}, err
 	}
+	if len(location.givenUp) > 0 { // nothing that was recorded outlives the VPC
+		known.Identity = Identity{Recreated: true}
+	}
+
+	result := Result{Identity: known.merge(observed), Refused: map[topology.Ref]condition.Condition{}, known: &known}
+	result.addOutcome(location)
 
 	var unlisted []string
-	result.Identity = known.merge(observed)
 	switch {
 	case cluster.Policy.Deletion && hasVolumesOrVPC(state):
 		result.Identity.Deleting = true
@@ -94,9 +88,11 @@ func (k *Checker) Check(
 		result.Identity = Identity{Recreated: true}.merge(observed)
 		unlisted = withoutRetired(known.unlistedIDs(observed), state)
 	case len(result.Refused) == 0:
-		if err := k.checkVolumes(ctx, cluster, state, confirmLoss, &result); err != nil {
+		volumes, err := k.checkVolumes(ctx, cluster, state, known, confirmLoss)
+		if err != nil {
 			return Result{}, err
 		}
+		result.addOutcome(volumes)
 		if len(result.Refused) == 0 {
 			unlisted = known.missingNetworkIDs(cluster.Topology, state.Bindings)
 		}
@@ -169,118 +165,6 @@ func hasVolumesOrVPC(state actual.State) bool {
 	return hasVolumes || slices.ContainsFunc(topology.Of[topology.VPC](state.Topology), isOwned)
 }
 
-// checkLocation refuses any account, region or VPC other than the recorded ones. If the loss of the recorded VPC is confirmed, it
-// resets the record instead.
-func (k *Checker) checkLocation(
-	ctx context.Context, cluster desired.Cluster, observed Identity, confirmLoss ConfirmLoss, result *Result,
-) error {
-	known := result.known
-	locationErr := checkAccountAndRegion(cluster.Name, known.Identity, observed)
-	isDeleted := locationErr == nil && (cluster.Policy.Deletion || known.Deleting)
-	if known.VPC == "" || known.VPC == observed.VPC || isDeleted {
-		return locationErr
-	}
-
-	loss := Loss{
-		IDs:     []string{known.VPC},
-		Deleted: locationErr == nil && observed.VPC == "",
-		Effect:  "give up " + known.VPC + ", and create the cluster again without its data",
-	}
-	if loss.Deleted {
-		if err := k.proveGone(ctx, known.VPC); err != nil {
-			return err
-		}
-	}
-
-	var ref topology.Ref
-	for _, vpc := range topology.Of[topology.VPC](cluster.Topology) {
-		ref = vpc.Ref()
-	}
-
-	request := confirmLoss(loss)
-	failure, isElsewhere := errors.AsType[*condition.FailureError](locationErr)
-	switch {
-	case request.Confirmed:
-		result.GivenUp = loss.IDs
-		known.Identity = Identity{Recreated: true}
-	case isElsewhere:
-		return condition.Fail(failure.Reason.Suffix(" (only if " + known.VPC + " is lost for good: " + request.Line() + ")"))
-	case loss.Deleted:
-		result.Refused[ref] = condition.Of(condition.VPCLost, "vpc", known.VPC, "confirm", request.Value)
-	default:
-		result.Refused[ref] = condition.Of(condition.VPCMismatch, "known", known.VPC, "observed", observed.VPC, "confirm", request.Value)
-	}
-	return nil
-}
-
-// checkVolumes refuses to recreate a lost etcd volume without a confirmation, because it may have had the only copy of the data.
-func (k *Checker) checkVolumes(
-	ctx context.Context, cluster desired.Cluster, state actual.State, confirmLoss ConfirmLoss, result *Result,
-) error {
-	lostIDs := map[topology.Ref]string{}
-	var volumes []topology.Volume
-	loss := Loss{Deleted: true}
-	for _, volume := range topology.EtcdVolumes(cluster.Topology) {
-		id, err := k.findLostVolume(ctx, cluster, state, *result.known, volume)
-		if err != nil {
-			return err
-		}
-		if id != "" {
-			lostIDs[volume.Ref()] = id
-			volumes = append(volumes, volume)
-			loss.IDs = append(loss.IDs, id)
-		}
-	}
-	if len(volumes) == 0 {
-		return nil
-	}
-
-	loss.Effect = "create empty etcd volumes in place of " + strings.Join(loss.IDs, ", ")
-	request := confirmLoss(loss)
-	if request.Confirmed {
-		result.GivenUp = append(result.GivenUp, loss.IDs...)
-		return nil
-	}
-
-	for _, volume := range volumes {
-		result.Refused[volume.Ref()] = condition.Of(condition.EtcdVolumeLost,
-			"volume", lostIDs[volume.Ref()],
-			"restore", adviseRestore(volume, state),
-			"confirm", request.Value,
-		)
-	}
-	return nil
-}
-
-// findLostVolume returns the ID of a desired volume that existed and is gone, or its name if no ID was recorded. It returns "" if
-// the volume is not lost.
-func (k *Checker) findLostVolume(
-	ctx context.Context, cluster desired.Cluster, state actual.State, known record, volume topology.Volume,
-) (string, error) {
-	_, listed := state.Topology.Get(volume.Ref())
-	id, recorded := known.Volumes[volume.Name]
-	switch {
-	case listed, isRetired(id, state): // Quorate detached a retired volume, and its data still exists
-		return "", nil
-	case recorded:
-		if err := k.proveGone(ctx, id); err != nil {
-			return "", err
-		}
-		return id, nil
-	case len(known.Volumes) > 0 || known.Recreated: // the record is complete, so the volume is new
-		return "", nil
-	}
-
-	existed, err := k.wasMember(ctx, cluster, state, volume)
-	if err != nil {
-		return "", fmt.Errorf("find out whether volume %s has existed: %w", volume.Name, err)
-	}
-	if !existed {
-		return "", nil
-	}
-	return volume.Name, nil
-}
-
 // proveGone requests each resource by its ID, and returns an error if one still exists. Then AWS's list was wrong, or the
 // resource's tags were removed.
 func (k *Checker) proveGone(ctx context.Context, ids ...string) error {
@@ -294,35 +178,4 @@ func (k *Checker) proveGone(ctx context.Context, ids ...string) error {
 		}
 	}
 	return nil
-}
-
-// wasMember reports whether a volume existed, for a cluster without a record. It did if the tags of the other volumes name its
-// member, and etcd-manager has created the etcd cluster.
-func (k *Checker) wasMember(ctx context.Context, cluster desired.Cluster, state actual.State, volume topology.Volume) (bool, error) {
-	for _, other := range topology.Of[topology.Volume](state.Topology) {
-		if other.EtcdCluster == volume.EtcdCluster && !slices.Contains(other.Members, volume.Member) {
-			return false, nil
-		}
-	}
-	return actual.IsEtcdCreated(ctx, k.Stores, cluster.BackupStore(volume.EtcdCluster))
-}
-
-func isRetired(id string, state actual.State) bool {
-	return slices.ContainsFunc(state.Facts.RetiredVolumes, func(v topology.RetiredVolume) bool { return v.ID == id })
-}
-
-func withoutRetired(ids []string, state actual.State) []string {
-	return slices.DeleteFunc(ids, func(id string) bool { return isRetired(id, state) })
-}
-
-// adviseRestore returns the advice to restore etcd, as part of a message. It returns "" if a majority of the members still have
-// their volumes, because they can replicate the data to an empty one.
-func adviseRestore(lost topology.Volume, state actual.State) condition.Long {
-	left := slices.DeleteFunc(topology.EtcdVolumes(state.Topology), func(volume topology.Volume) bool {
-		return volume.EtcdCluster != lost.EtcdCluster
-	})
-	if 2*len(left) > len(lost.Members) {
-		return condition.Long{}
-	}
-	return condition.Long{Whole: "run quorate backups and restore etcd, or ", Short: "restore etcd, or "}
 }

@@ -108,7 +108,10 @@ func (k *Checker) SurveyClaims(ctx context.Context, cluster desired.Cluster) (Su
 		if err != nil {
 			return desired.Claims{}, err
 		}
-		return k.completeHolder(ctx, cluster, folder, other, survey.New), nil
+		if !holdsAny(other, survey.New) {
+			return desired.Claims{}, nil
+		}
+		return k.completeHolder(ctx, cluster, folder, other), nil
 	})
 	if err != nil {
 		return Survey{}, fmt.Errorf("read the manifests of the other clusters in the state store: %w", err)
@@ -240,16 +243,14 @@ func (k *Checker) findConfig(ctx context.Context, folder string) (kopsstore.Stor
 	return store, slices.DeleteFunc(objects, func(object kopsstore.Object) bool { return object.Key != "config" }), nil
 }
 
-// completeHolder returns the zero value if holder, the claims of the other cluster in folder, overlaps none of claims. Otherwise
-// it adds what Quorate has recorded about the holder: what it shares, and whether it was deleted, which frees all its claims
-// except stores. If those records cannot be read, nothing is shared or freed.
-func (k *Checker) completeHolder(
-	ctx context.Context, cluster desired.Cluster, folder string, holder desired.Claims, claims []desired.Claim,
-) desired.Claims {
-	isHeld := func(claim desired.Claim) bool { return slices.ContainsFunc(holder.Items, claim.Overlaps) }
-	if !slices.ContainsFunc(claims, isHeld) {
-		return desired.Claims{}
-	}
+// holdsAny reports whether one of the holder's claims overlaps one of claims.
+func holdsAny(holder desired.Claims, claims []desired.Claim) bool {
+	return slices.ContainsFunc(claims, func(claim desired.Claim) bool { return slices.ContainsFunc(holder.Items, claim.Overlaps) })
+}
+
+// completeHolder adds what Quorate has recorded about holder, the other cluster in folder: what it shares, and whether it was
+// deleted, which frees all its claims except stores. If those records cannot be read, nothing is shared or freed.
+func (k *Checker) completeHolder(ctx context.Context, cluster desired.Cluster, folder string, holder desired.Claims) desired.Claims {
 	if holder.Cluster == "" {
 		return holder
 	}
@@ -259,7 +260,7 @@ func (k *Checker) completeHolder(
 		return holder
 	}
 	if settings, _, err := state.Get[desired.Settings](ctx, store, SettingsDocument); err == nil {
-		holder.Shares = desired.Shares(settings.Annotations[""])
+		holder.Shares = desired.Shares(settings.Annotations[""]) // those of the Cluster, not of an instance group
 	}
 
 	// A deletion leaves an empty record.
