@@ -32,8 +32,13 @@ func (p imagePinner) decidePins(requests []desired.ImageRequest) Images {
 	images := make(Images, len(requests))
 	var undecided []int
 	for i, request := range requests {
-		images[i] = Image{ImageRequest: request, Latest: p.resolveImage(request.Name)}
-		if !p.updatePin(&images[i]) {
+		image := Image{ImageRequest: request, Latest: p.resolveImage(request.Name)}
+		action := p.chooseAction(image)
+		image.Pin = p.newPin(image, action)
+		image.Follows = action == followImage
+		images[i] = image
+
+		if action == shareAMI {
 			undecided = append(undecided, i)
 		}
 	}
@@ -52,11 +57,20 @@ func (p imagePinner) decidePins(requests []desired.ImageRequest) Images {
 	return images
 }
 
-// updatePin sets the pin of a group. It returns false and leaves the AMI empty if the group is new or has changed its image name.
-// Such a group takes the AMI of the other groups with that name.
-func (p imagePinner) updatePin(image *Image) bool {
+// A pinAction says where a group's AMI comes from.
+type pinAction int
+
+const (
+	keepPin     pinAction = iota
+	revertPin             // the previous AMI, because a commit reverts the change
+	refreshPin            // the latest AMI, because a commit asks for it
+	followImage           // the latest AMI, without a commit
+	shareAMI              // the AMI of the other groups with that image name, because the group or its image name is new
+)
+
+// chooseAction decides what happens to the pin of a group.
+func (p imagePinner) chooseAction(image Image) pinAction {
 	old, pinned := p.oldPins[image.Group]
-	image.Pin = desired.ImagePin{Name: image.Name, ClusterRefresh: image.ClusterRefresh, GroupRefresh: image.GroupRefresh}
 
 	isNew := func(text, recorded string) bool { return text != "" && text != recorded }
 	groupRefreshes := isNew(image.GroupRefresh, old.GroupRefresh)
@@ -66,22 +80,39 @@ func (p imagePinner) updatePin(image *Image) bool {
 
 	switch {
 	case pinned && p.isReverted(image.ImageRequest, old):
-		image.Pin.AMI = old.Previous.AMI
-		image.Pin.Name = old.Previous.Name
+		return revertPin
 	case groupRefreshes, clusterRefreshes:
-		image.Pin.AMI = image.Latest
+		return refreshPin
 	case !pinned, isRenamed:
-		return false
+		return shareAMI
 	case image.Follow && p.mayFollow && hasNewerImage:
-		image.Pin.AMI = image.Latest
-		image.Pin.Followed = true
-		image.Follows = true
-	default:
-		image.Pin.AMI = old.AMI
-		image.Pin.Name = old.Name
-		image.Pin.Followed = old.Followed
+		return followImage
 	}
-	return true
+	return keepPin
+}
+
+// newPin returns the pin that an action gives a group.
+func (p imagePinner) newPin(image Image, action pinAction) desired.ImagePin {
+	old := p.oldPins[image.Group]
+	pin := desired.ImagePin{Name: image.Name, ClusterRefresh: image.ClusterRefresh, GroupRefresh: image.GroupRefresh}
+
+	switch action {
+	case keepPin:
+		pin.AMI = old.AMI
+		pin.Name = old.Name
+		pin.Followed = old.Followed
+	case revertPin:
+		pin.AMI = old.Previous.AMI
+		pin.Name = old.Previous.Name
+	case refreshPin:
+		pin.AMI = image.Latest
+	case followImage:
+		pin.AMI = image.Latest
+		pin.Followed = true
+	case shareAMI:
+		// decidePins sets the AMI once the other groups have theirs.
+	}
+	return pin
 }
 
 // isReverted reports whether a commit reverts the change that moved the pin, while the group still uses the previous AMI.
