@@ -24,7 +24,7 @@ var toleratedFailures = map[string]string{
 	`\.StatusCheck`:                    "it is one of several health checks of a node, and counts as unknown",
 	`\.pollPause`:                      "the poll only wakes the cluster, whose reconcile reads the pause itself",
 	`\.readPause`:                      "the result matters only to a step that is about to start a disruption",
-	`\.listStoppedWork`:                "it only adds warnings to the plan, and applying reads the same record again",
+	`\.reviewStoppedWork`:              "it only adds warnings to the plan, and applying reads the same record again",
 	`\.save < .*(Evaluate|RecordDone)`: "the next reconcile saves the drift history",
 	`\.recordDrain < \S+\.drainNode`:   "a control-plane node that is out of service must finish its drain",
 	`Update < \S+\.runOperations`:      "it shows as soon as a node would be replaced without the saved baseline",

@@ -114,9 +114,9 @@ func (d *draft) reviewHalts() {
 	}
 }
 
-// listLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. Applying the plan retries a
+// offerLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. Applying the plan retries a
 // transfer only if its request is confirmed.
-func (d *draft) listLeadershipRetries() {
+func (d *draft) offerLeadershipRetries() {
 	if d.ControlPlane == nil {
 		return
 	}
@@ -127,8 +127,8 @@ func (d *draft) listLeadershipRetries() {
 	}
 }
 
-// listDeadNodes adds a request to the ledger for each control-plane node that a user can have replaced without quorum.
-func (d *draft) listDeadNodes() {
+// offerDeadNodeReplacements adds a request to the ledger for each control-plane node that a user can have replaced without quorum.
+func (d *draft) offerDeadNodeReplacements() {
 	in := d.Input(d.manifests)
 	in.Health = d.probed
 
@@ -139,9 +139,9 @@ func (d *draft) listDeadNodes() {
 	}
 }
 
-// listStoppedWork adds a request to the ledger for each step that has reached a limit, and for a scale-down of workers that has
+// reviewStoppedWork adds a request to the ledger for each step that has reached a limit, and for a scale-down of workers that has
 // halted because their pods may have nowhere to run.
-func (d *draft) listStoppedWork(ctx context.Context, store records.Store) {
+func (d *draft) reviewStoppedWork(ctx context.Context, store records.Store) {
 	if d.Plan.Empty() && !d.Halted() {
 		return
 	}
