@@ -19,10 +19,6 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// maxKubeletSkew is how many minor versions a kubelet may be older than the API servers. It must never be newer. See "Version
-// Skew Policy" in the Kubernetes documentation; the limit was two before 1.28.
-const maxKubeletSkew = 3
-
 // upgradePath computes the next Kubernetes upgrade step from one observation of a cluster. Its ints are minor versions.
 type upgradePath struct {
 	want      desired.Cluster
@@ -55,7 +51,10 @@ func newUpgradePath(want desired.Cluster, observed actual.State) (path upgradePa
 		maxNext:   math.MaxInt,
 	}
 	path.scanAPIServers()
-	return path, path.oldest < wanted
+	if path.oldest >= wanted {
+		return upgradePath{}, false
+	}
+	return path, true
 }
 
 // A Stage is the part of an upgrade that can be planned now.
@@ -134,43 +133,6 @@ func (path upgradePath) activeInstances(group topology.Ref) []topology.Instance 
 	return slices.DeleteFunc(slices.Clone(path.instances), func(instance topology.Instance) bool {
 		isMember := instance.Group == group || instance.Detached == group
 		return !isMember || instance.IsGone() || instance.IsInWarmPool()
-	})
-}
-
-// anyKubeletLags reports whether any kubelet would be too old for API servers of the given minor version.
-func (path upgradePath) anyKubeletLags(minor int) bool {
-	if path.karpenterLags(minor) {
-		return true
-	}
-	return slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](path.have), func(group topology.AutoScalingGroup) bool {
-		return group.Role == topology.Worker && path.groupLags(group.Ref(), minor)
-	})
-}
-
-// karpenterLags reports whether Karpenter's nodes, or those that it would launch now, would be too old for API servers of the
-// given minor version. Without access to Kubernetes, the nodes are assumed to run the version in the state store.
-func (path upgradePath) karpenterLags(minor int) bool {
-	isTooOld := func(version string) bool {
-		kubeletMinor, known := topology.MinorVersion(version)
-		return known && minor-kubeletMinor > maxKubeletSkew
-	}
-
-	for _, file := range topology.Of[topology.StoreFile](path.have) {
-		if isTooOld(topology.BootVersion(file.Files())) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(path.instances, func(instance topology.Instance) bool {
-		return instance.NodePool != "" && !instance.IsGone() && isTooOld(instance.KubernetesVersion)
-	})
-}
-
-// groupLags reports whether an instance of the group is too old for API servers of the given minor version. An instance of
-// unknown version counts as too old.
-func (path upgradePath) groupLags(group topology.Ref, minor int) bool {
-	return slices.ContainsFunc(path.activeInstances(group), func(instance topology.Instance) bool {
-		kubeletMinor, _ := topology.MinorVersion(instance.KubernetesVersion)
-		return minor-kubeletMinor > maxKubeletSkew
 	})
 }
 
