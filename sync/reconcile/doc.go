@@ -6,7 +6,7 @@
 //  2. Decide the [input.Mode] (mode.go), and store what must be on record before anything changes (records.go).
 //  3. Observe etcd and Kubernetes (observe.go), and judge the cluster's health (health.go).
 //  4. Run the operations that the mode allows (operations.go).
-//  5. Build the status from the [Result] (result.go).
+//  5. Build the status from the [Result] (statusinput.go).
 //
 // Without a plan, the cluster is still observed and repaired. [Reconciler.Probe] repeats step 3 between reconciles, and [Inspect]
 // leaves out all that writes.

@@ -150,7 +150,9 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 
 		// An observation that was interrupted says nothing about the cluster.
 		if ctx.Err() == nil {
-			facts, _ = facts.assess(in, result, run.planner.CanProbeEtcd)
+			if assessed, ok := facts.assess(in, result, run.planner.CanProbeEtcd); ok {
+				facts = assessed
+			}
 		}
 
 		result.Report = run.runOperations(ctx, in)

@@ -1,0 +1,170 @@
+package reconcile
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/lease"
+	"github.com/quorate/quorate/sync/reconcile/pinning"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/topology"
+)
+
+// StatusInput returns the facts from which [status.Build] computes the status.
+func (r Result) StatusInput() status.Input {
+	planned := r.Planned
+	in := status.Input{
+		Cluster:          planned.Cluster,
+		State:            planned.State,
+		Health:           r.Health,
+		Plan:             planned.Plan,
+		Rollout:          planned.Rollout,
+		Render:           func() render.Plan { return planned.Render() },
+		Drift:            describeDrift(planned),
+		AppliesPlan:      r.Mode.AppliesPlan(),
+		Pause:            planned.Pause(),
+		Override:         r.Override,
+		RetryID:          findRetryID(planned.Confirmations),
+		Report:           r.Report,
+		Restore:          condition.First(planned.Restore.Running(), planned.Restore.Waiting()),
+		RestoreRuns:      r.Report.Recovering && planned.Restore.Log.Last().InProgress(),
+		RestoreRequested: planned.Restore.Requested,
+		Warnings:         planned.Images.DescribeDeregistered(),
+		Notices:          append(listNotices(planned), listRegressions(r.Report, r.Health)...),
+		Images:           countImages(planned.Images),
+		Stopped:          planned.Stopped(),
+		Deleted:          r.Err == nil && planned.IsDeleted(),
+		ExternalWait:     findKarpenterWait(planned),
+		Summary:          buildSummary(planned, r.Report),
+	}
+
+	for _, change := range planned.Plan.Forbidden() {
+		in.Refusals = append(in.Refusals, describeRefusal(change))
+	}
+	if len(in.Refusals) > 0 {
+		in.StaleRead = planned.StaleRead()
+	}
+
+	if verdict := r.Verdict; verdict != nil {
+		in.Hold = status.Hold{
+			Active:  isGated(verdict),
+			Reason:  verdict.Reason,
+			Refused: verdict.Answer == rules.Refuse,
+			Until:   verdict.Until,
+		}
+	}
+	if r.postponed.IsSet() {
+		in.Notices = append(in.Notices, r.postponed)
+	} else if in.RestoreRuns && r.Hold.Override != "" {
+		in.Notices = append(in.Notices, r.Hold) // the restore takes its place among the conditions
+	}
+
+	if r.Err != nil {
+		in.Failure = describeFailure(r.Err)
+		in.Locked = errors.Is(r.Err, lease.ErrHeld)
+	}
+	if in.Health.State == "" {
+		in.Health = health.Report{State: health.Unknown}
+	}
+	return in
+}
+
+// findRetryID returns the ID of the first retry that a user can confirm, or "". The requests of halts come first.
+func findRetryID(ledger *confirm.Ledger) string {
+	for _, request := range ledger.Requests() {
+		if request.Action == confirm.Retry && !request.Confirmed {
+			return request.ID
+		}
+	}
+	return ""
+}
+
+func describeFailure(err error) condition.Condition {
+	if held, isHeld := errors.AsType[*lease.HeldError](err); isHeld {
+		return condition.Of(condition.LeaseHeld, "holder", held.Record)
+	}
+	return apply.ReasonOf(err)
+}
+
+// listNotices returns the conditions of a plan that block nothing, such as resources added outside Quorate, a stopped cluster, held
+// groups, unused IDs in quorate.dev/confirm and newer images.
+func listNotices(planned planning.Planned) []condition.Condition {
+	var notices []condition.Condition
+	if report := drift.ReportUnmanaged(planned.Plan, planned.At); len(report.Findings) > 0 && !planned.Restore.IsActive() {
+		notices = append(notices, report.Condition(planned.Cluster.Name))
+	}
+	if planned.Stopped() {
+		notices = append(notices, condition.Of(condition.ClusterStopped))
+	}
+	if left := planned.Plan.KarpenterNotice(); left.IsSet() {
+		notices = append(notices, left)
+	}
+	if held := planned.Plan.HeldNotice(); held.IsSet() {
+		notices = append(notices, held)
+	}
+	if unused := planned.UnusedConfirmations(); unused.IsSet() {
+		notices = append(notices, unused)
+	}
+	return append(notices, planned.Images.DescribeNewer(planned.ImageWait)...)
+}
+
+// listRegressions returns a condition if workloads got worse during the latest rollout. That keeps the commit from being applied
+// to later environments.
+func listRegressions(report apply.Report, current health.Report) []condition.Condition {
+	if current.NeedsAttention() {
+		return nil // the health findings already report it
+	}
+
+	summary := report.Rollout
+	if !summary.Observed || summary.RolloutActive || !summary.Problem.IsSet() {
+		return nil
+	}
+	return []condition.Condition{summary.Problem}
+}
+
+// findKarpenterWait returns a condition if an upgrade to an intermediate Kubernetes version is done except for the nodes that
+// Karpenter replaces, and otherwise zero.
+func findKarpenterWait(planned planning.Planned) condition.Condition {
+	hasKarpenter := slices.ContainsFunc(planned.State.Instances, func(instance topology.Instance) bool { return instance.NodePool != "" })
+	if hasKarpenter && planned.Plan.Empty() && !planned.Plan.UpgradeStep.IsLast() {
+		return condition.Of(condition.KarpenterLags)
+	}
+	return condition.Condition{}
+}
+
+func describeDrift(planned planning.Planned) status.Drift {
+	report := planned.Drift
+	if report == nil {
+		return status.Drift{}
+	}
+
+	return status.Drift{
+		Known:       report.PreviouslyApplied,
+		Correcting:  report.PreviouslyApplied && report.CountCorrections() > 0,
+		Reported:    planned.ReportedDrift(),
+		Uncorrected: report.Blocked,
+		Paths:       report.ListPaths(planned.Plan),
+		Findings:    report.DescribeUncorrected(planned.Cluster.Name, planned.Plan),
+	}
+}
+
+func countImages(images pinning.Images) status.Images {
+	var count status.Images
+	for _, image := range images {
+		if image.Outdated() {
+			count.Outdated++
+		}
+		if image.Deregistered {
+			count.Deregistered++
+		}
+	}
+	return count
+}
