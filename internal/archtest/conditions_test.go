@@ -128,7 +128,7 @@ var mayInspectMessages = map[string]string{
 	"sync/state/pause.go":                "it asks only whether the operator has given the same reason as before",
 	"sync/publisher.go":                  "it does not write \"halted\" twice",
 	"sync/git/gitrepo/errors.go":         "Git servers and SSH report errors as text",
-	"sync/hosts/commitstatus/status.go":  "it shortens a message without cutting its remedy",
+	"sync/hosts/commitstatus/describe.go": "it shortens a message without cutting its remedy",
 }
 
 func TestNoDecisionDependsOnMessageText(t *testing.T) {
