@@ -29,7 +29,8 @@ type change struct {
 	// a pull request may add.
 	described bool
 
-	// filesHash is the hash of the cluster's files in the merge result.
+	// filesHash is the hash of the cluster's files in the merge result. For a removed cluster it is the old hash with a
+	// prefix, so that no plan of the old files is reused for the removal.
 	filesHash string
 	// base is the cluster on the base branch, or nil if it is new or invalid there. baseHash is the hash of its files, if any.
 	base     *desired.Cluster

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -12,6 +13,9 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
+
+// maxListedConflicts is how many files the refusal of a merge conflict names.
+const maxListedConflicts = 5
 
 // errMoved means that a ref is no longer at the commit that the Git host listed.
 var errMoved = errors.New("it moved while it was planned")
@@ -50,7 +54,7 @@ func (l *loader) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool
 
 	if len(impact.conflicts) > 0 {
 		files := condition.Long{
-			Whole: printable.JoinFirst(impact.conflicts, 5, ", "),
+			Whole: printable.JoinFirst(impact.conflicts, maxListedConflicts, ", "),
 			Short: printable.Count(len(impact.conflicts), "file"),
 		}
 		refused = condition.Of(condition.MergeConflict, "base", pr.Base, "files", files)
@@ -196,4 +200,48 @@ func (l *loader) kopsFor(ctx context.Context, pr host.PullRequest) manifests.Kop
 		return manifests.Kops{}
 	}
 	return l.unlockDuringKops(pr, l.cfg.Kops(ctx))
+}
+
+// isMergeOf reports whether a merge group has the manifests and rules that result from merging the pull requests into its base.
+func (l *loader) isMergeOf(ctx context.Context, group host.PullRequest, pulls []host.PullRequest) (bool, error) {
+	for _, pr := range append([]host.PullRequest{group}, pulls...) {
+		if err := l.fetchRef(ctx, pr.HeadRef, pr.Head); err != nil {
+			return false, err
+		}
+	}
+
+	expected := group.BaseCommit
+	for _, pr := range pulls {
+		merged, err := l.cfg.Repository.Merge(expected, pr.Head)
+		if err != nil {
+			return false, err
+		}
+		expected = merged.Commit
+	}
+
+	queued, err := l.cfg.Repository.Merge(group.BaseCommit, group.Head)
+	if err != nil {
+		return false, err
+	}
+	return l.haveSameFiles(expected, queued.Commit)
+}
+
+// haveSameFiles reports whether two commits have the same manifests and rules.
+func (l *loader) haveSameFiles(one, other string) (bool, error) {
+	rulesDiffer, err := l.haveRulesChanged(one, other)
+	if err != nil {
+		return false, err
+	}
+
+	units, err := l.readUnitsAt(one, manifests.Kops{})
+	if err != nil {
+		return false, err
+	}
+	otherUnits, err := l.readUnitsAt(other, manifests.Kops{})
+	if err != nil {
+		return false, err
+	}
+
+	sameUnits := maps.EqualFunc(units, otherUnits, func(a, b manifests.Unit) bool { return a.Hash == b.Hash })
+	return sameUnits && !rulesDiffer, nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/kopsbin"
-	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
@@ -192,48 +191,4 @@ func (s *Service) findQueuedPulls(group host.PullRequest) []host.PullRequest {
 
 	slices.Reverse(pulls)
 	return pulls
-}
-
-// isMergeOf reports whether a merge group has the manifests and rules that result from merging the pull requests into its base.
-func (l *loader) isMergeOf(ctx context.Context, group host.PullRequest, pulls []host.PullRequest) (bool, error) {
-	for _, pr := range append([]host.PullRequest{group}, pulls...) {
-		if err := l.fetchRef(ctx, pr.HeadRef, pr.Head); err != nil {
-			return false, err
-		}
-	}
-
-	expected := group.BaseCommit
-	for _, pr := range pulls {
-		merged, err := l.cfg.Repository.Merge(expected, pr.Head)
-		if err != nil {
-			return false, err
-		}
-		expected = merged.Commit
-	}
-
-	queued, err := l.cfg.Repository.Merge(group.BaseCommit, group.Head)
-	if err != nil {
-		return false, err
-	}
-	return l.haveSameFiles(expected, queued.Commit)
-}
-
-// haveSameFiles reports whether two commits have the same manifests and rules.
-func (l *loader) haveSameFiles(one, other string) (bool, error) {
-	rulesDiffer, err := l.haveRulesChanged(one, other)
-	if err != nil {
-		return false, err
-	}
-
-	units, err := l.readUnitsAt(one, manifests.Kops{})
-	if err != nil {
-		return false, err
-	}
-	otherUnits, err := l.readUnitsAt(other, manifests.Kops{})
-	if err != nil {
-		return false, err
-	}
-
-	sameUnits := maps.EqualFunc(units, otherUnits, func(a, b manifests.Unit) bool { return a.Hash == b.Hash })
-	return sameUnits && !rulesDiffer, nil
 }

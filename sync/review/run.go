@@ -81,10 +81,12 @@ func (s *Service) lockFor(task *watchdog.Task) {
 	s.holder = task
 }
 
+func (s *Service) unlock() { <-s.workLock }
+
 // runUnlocked releases s.workLock while it runs slow work. The work may touch only the caller's own pull request.
 func (s *Service) runUnlocked(work func()) {
 	task := s.holder
-	<-s.workLock
+	s.unlock()
 	defer s.lockFor(task)
 	work()
 }
@@ -118,7 +120,7 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 	defer task.End()
 
 	s.lockFor(task)
-	defer func() { <-s.workLock }()
+	defer s.unlock()
 
 	if ctx.Err() != nil {
 		return false

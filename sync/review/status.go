@@ -2,7 +2,6 @@ package review
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/rules"
@@ -121,15 +119,6 @@ func (res reviewResult) successText() string {
 	return fmt.Sprintf("%d clusters are planned; the riskiest is %s: %s", len(res.plans), riskiest.name, riskiest.why)
 }
 
-// highestRisk returns the highest of all of a plan's risks. Unlike plan.risk, it can be the risk of a security change.
-func (plan clusterPlan) highestRisk() diff.Risk {
-	highest := plan.risk
-	for _, risk := range plan.risks {
-		highest = max(highest, risk)
-	}
-	return highest
-}
-
 // summarizeRuleChanges returns a clause for the roll-up status that says how many clusters get different rules.
 func (impact pullImpact) summarizeRuleChanges() string {
 	clusters := 0
@@ -146,21 +135,4 @@ func (impact pullImpact) summarizeRuleChanges() string {
 		return ", and changes the rules of one cluster"
 	}
 	return fmt.Sprintf(", and changes the rules of %d clusters", clusters)
-}
-
-// postTimeout limits the time to post one commit status.
-const postTimeout = 10 * time.Second
-
-// postStatuses posts commit statuses, even during shutdown. It only logs failures, because the poster retries them.
-func (s *Service) postStatuses(ctx context.Context, statuses ...commitstatus.Status) {
-	for _, status := range statuses {
-		status.Context = scopeContext(status.Context, s.cfg.Branch, s.cfg.Shard)
-		status.MergeCheck = true
-
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
-		if err := s.cfg.Poster.Post(limited, status); err != nil {
-			s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)
-		}
-		cancel()
-	}
 }

@@ -1,0 +1,172 @@
+package review
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/hosts/host"
+)
+
+// reviewAndLog reviews one pull request, logs the outcome, and reports whether the review must be retried.
+func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry bool) {
+	_, notified := s.notified.LoadAndDelete(workItem{number: pr.Number})
+	began := time.Now()
+	retry, err := s.reviewPull(ctx, pr, notified)
+
+	log := s.cfg.Log.With("number", pr.Number, "head", pr.Head)
+	switch {
+	case ctx.Err() != nil:
+		log.Debug("the review of a pull request was interrupted")
+	case err != nil:
+		log.Warn("pull request", "error", err)
+	case retry:
+		log.Warn("pull request: not all could be planned")
+	default:
+		log.Info("pull request", "base", pr.BaseCommit, "took", time.Since(began).Round(time.Millisecond))
+	}
+	return retry || err != nil
+}
+
+// reviewPull runs the pull request's new commands, plans it, and updates its commit statuses and its comment. notified is true if
+// a webhook triggered the review. retry is true if the results were posted but include a failure that is worth retrying.
+func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified bool) (retry bool, err error) {
+	moved := s.pulls[pr.Number].hasMoved(pr)
+	if moved {
+		justMerged, err := s.loadMovedPull(ctx, pr)
+		if err != nil {
+			s.postLoadError(ctx, pr, err)
+			return false, fmt.Errorf("read the pull request: %w", err)
+		}
+		if justMerged {
+			return false, nil // keep the statuses that allowed the merge
+		}
+	}
+	pull := s.pulls[pr.Number]
+
+	// Commands run first, because "/quorate plan" discards the plans and can permit a fork. A failure does not prevent planning.
+	commandErr := s.catchUpOnCommands(ctx, pr, pull, moved || notified)
+
+	if err := s.reloadIfNeeded(ctx, pr, pull, moved); err != nil {
+		return false, err
+	}
+
+	result := s.planPull(ctx, pr, pull)
+	if ctx.Err() != nil {
+		return false, ctx.Err() // do not report plans that were canceled
+	}
+
+	reportErr := s.reportPull(ctx, result)
+	return pull.needsRetry(), errors.Join(commandErr, reportErr)
+}
+
+// loadMovedPull loads a pull request that is new or has another head or base, and stores it in s.pulls. If it has been merged
+// since its last review, justMerged is true and the old entry stays.
+func (s *Service) loadMovedPull(ctx context.Context, pr host.PullRequest) (justMerged bool, err error) {
+	previous := s.pulls[pr.Number]
+	fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, previous))
+	if err != nil {
+		return false, err
+	}
+
+	if previous != nil {
+		if fresh.impact.alreadyMerged {
+			return true, nil
+		}
+		fresh.plans = previous.plans
+		fresh.lastComment = previous.lastComment
+		fresh.permittedHead = previous.permittedHead
+	}
+
+	s.pulls[pr.Number] = fresh
+	return false, nil
+}
+
+// catchUpOnCommands runs the pull request's commands if there may be new ones, and records pr as seen. hasNews is true if it is
+// known to have changed, whatever its timestamp says.
+func (s *Service) catchUpOnCommands(ctx context.Context, pr host.PullRequest, pull *pullState, hasNews bool) error {
+	var err error
+	if hasNews || pull.mayHaveUpdates(pr) {
+		err = s.runCommands(ctx, pr, pull)
+	}
+
+	changed := hasNews || !pull.lastSeen.Updated.Equal(pr.Updated)
+	pull.needsRecheck = changed || err != nil
+	pull.lastSeen = pr
+	return err
+}
+
+// mayPlan reports whether kops may be run on the head of a pull request. A fork needs a working sandbox for kops, and either
+// [Config.PlanForks] or a reviewer's request. pull is nil for a new pull request.
+func (s *Service) mayPlan(pr host.PullRequest, pull *pullState) bool {
+	if !pr.Fork {
+		return true
+	}
+	if s.cfg.NoSandbox != nil {
+		return false
+	}
+	return s.cfg.PlanForks || (pull != nil && pull.permittedHead == pr.Head)
+}
+
+// reloadIfNeeded loads a pull request again if its templates may now be expanded, or if kops could not be run last time.
+func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull *pullState, moved bool) error {
+	awaitsExpansion := pull.impact.notExpanded > 0 && !pull.refused.IsSet()
+	kopsFailedEarlier := pull.impact.retry && !moved
+	needsReload := awaitsExpansion || kopsFailedEarlier
+	if !needsReload || !s.mayPlan(pr, pull) {
+		return nil
+	}
+
+	fresh, err := s.loader.loadPull(ctx, pr, true)
+	if err != nil {
+		return fmt.Errorf("read the pull request again with kops: %w", err)
+	}
+
+	pull.impact = fresh.impact
+	pull.refused = fresh.refused
+	return nil
+}
+
+// planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
+func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullState) reviewResult {
+	result := reviewResult{pullState: pull, pr: pr, at: time.Now()}
+	if len(pull.impact.changes) == 0 || pull.refused.IsSet() {
+		pull.plans = nil
+		return result
+	}
+	if !s.mayPlan(pr, pull) {
+		pull.plans = nil
+		result.blocked = s.forkBlockedReason()
+		return result
+	}
+
+	if !pull.isFullyPlanned() {
+		s.postStatuses(ctx, commitstatus.Status{
+			Commit:      pr.Head,
+			Context:     rollUpContext,
+			State:       commitstatus.Pending,
+			Description: "planning",
+		})
+		if pull.impact.baseRules.HasApprovals() { // the base may have moved since the status succeeded
+			pull.verdict = verdict{}
+			s.postVerdict(ctx, result)
+		}
+	}
+
+	s.runUnlocked(func() { pull.plans = s.planner.planClusters(ctx, pull.impact.changes, pull.plans) })
+	result.indexURL = s.planner.publishPlans(pr, pull)
+	return result
+}
+
+// forkBlockedReason returns why a pull request from a fork is not planned.
+func (s *Service) forkBlockedReason() condition.Condition {
+	if s.cfg.NoSandbox == nil {
+		return condition.Of(condition.ForkNotPlanned)
+	}
+
+	why := condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"}
+	return condition.Of(condition.ForkNeedsSandbox, "why", why)
+}

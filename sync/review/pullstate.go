@@ -1,0 +1,64 @@
+package review
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sync/hosts/host"
+)
+
+// pullState is the cached state of a pull request as of its last review.
+type pullState struct {
+	lastSeen host.PullRequest
+	impact   pullImpact
+	// refused is the reason why the pull request cannot be planned at all, such as a merge conflict.
+	refused condition.Condition
+	plans   map[string]clusterPlan // by cluster name
+
+	// lastComment is the body of the plan comment as this process last wrote it.
+	lastComment string
+	// commentExpires is when the comment must be rewritten because a freeze, a period in which quorate.yaml forbids changes,
+	// begins or ends. Zero means never.
+	commentExpires time.Time
+
+	// verdict is this pull request's own. sharedWith are the others that had the same head when it was posted.
+	verdict    verdict
+	sharedWith []int
+	// permittedHead is the head commit of a fork that a reviewer has asked to plan.
+	permittedHead string
+	// needsRecheck is true if the last review found the pull request changed. It is then checked once more, because the Git
+	// host's timestamps have a resolution of one second and could hide a second update.
+	needsRecheck bool
+}
+
+// hasMoved reports whether the head or the base of the pull request has changed. It is true for a new pull request, whose p is
+// nil.
+func (p *pullState) hasMoved(pr host.PullRequest) bool {
+	return p == nil || p.lastSeen.Head != pr.Head || p.lastSeen.BaseCommit != pr.BaseCommit
+}
+
+// mayHaveUpdates reports whether there may be comments to read or to write, even if the plans are still current.
+func (p *pullState) mayHaveUpdates(pr host.PullRequest) bool {
+	outdated := !p.commentExpires.IsZero() && !time.Now().Before(p.commentExpires)
+	return outdated || p.needsRecheck || !p.lastSeen.Updated.Equal(pr.Updated)
+}
+
+// needsRetry reports whether the last review had a failure that a retry might fix without any change to the pull request.
+func (p *pullState) needsRetry() bool {
+	for _, plan := range p.plans {
+		if plan.retry {
+			return true
+		}
+	}
+	return p.impact.retry
+}
+
+// isFullyPlanned reports whether every changed cluster has a plan for its current files.
+func (p *pullState) isFullyPlanned() bool {
+	for _, c := range p.impact.changes {
+		if p.plans[c.name].inputs.filesHash != c.filesHash {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,119 @@
+package review
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/rules"
+)
+
+// reportPull writes the plan comment, and posts the commit statuses.
+func (s *Service) reportPull(ctx context.Context, result reviewResult) error {
+	reviewed, showErr := s.showPlan(ctx, result)
+	if showErr == nil {
+		result.commentExpires = findNextFreezeChange(result.impact.baseRules, result.at)
+	}
+
+	// A failure to show the plan matters only for a verdict that depends on reviews.
+	result.verdict = s.judge(ctx, result, []reviewedPull{reviewed})
+	if showErr != nil && len(result.verdict.reviewed) > 0 {
+		result.verdict = unknownVerdict(showErr)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+
+	s.postVerdict(ctx, result)
+	s.postStatuses(ctx, result.commitStatuses()...)
+
+	if showErr != nil {
+		return fmt.Errorf("show the plan: %w", showErr)
+	}
+	if err := result.verdict.err; err != nil {
+		return fmt.Errorf("check the approvals: %w", err)
+	}
+	return nil
+}
+
+// findNextFreezeChange returns the first time after now at which a freeze begins or ends; zero if none does.
+func findNextFreezeChange(r rules.Rules, now time.Time) time.Time {
+	var changes []time.Time
+	for _, environment := range r.Environments {
+		for _, freeze := range environment.Freezes {
+			changes = append(changes, freeze.From, freeze.To)
+		}
+	}
+
+	changes = slices.DeleteFunc(changes, func(at time.Time) bool { return !at.After(now) })
+	if len(changes) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(changes, time.Time.Compare)
+}
+
+// updateComment creates or updates the plan comment. A pull request that has never changed a cluster gets no comment.
+func (s *Service) updateComment(ctx context.Context, result reviewResult) error {
+	body := result.renderComment()
+	if body == result.lastComment || result.impact.alreadyMerged {
+		return nil
+	}
+
+	hasNothingToShow := result.impact.isEmpty() && !result.refused.IsSet()
+	if hasNothingToShow && result.lastComment == "" {
+		// An earlier process may have written a comment, which must not keep showing an old plan.
+		ownComments, err := s.cfg.Host.StickyComments(ctx, result.pr.Number)
+		if err != nil {
+			return err
+		}
+		if _, hasComment := ownComments[commentName]; !hasComment {
+			return nil
+		}
+	}
+
+	comment := host.StickyComment{Name: commentName, Body: body, FullTextURL: result.indexURL}
+	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, comment); err != nil {
+		return err
+	}
+	result.lastComment = body
+	return nil
+}
+
+// postLoadError reports that a pull request could not be read. Otherwise its author would wait without a reason, and a success
+// from before the base moved would stand.
+func (s *Service) postLoadError(ctx context.Context, pr host.PullRequest, err error) {
+	// The base may have moved because this very pull request was merged.
+	if ctx.Err() != nil || errors.Is(err, errMoved) {
+		return
+	}
+
+	for _, name := range []string{approvalsContext, rollUpContext} {
+		s.postStatuses(ctx, commitstatus.Status{
+			Commit:      pr.Head,
+			Context:     name,
+			State:       commitstatus.Error,
+			Description: commitstatus.Describe(noCondition("cannot read the pull request, and will retry: " + err.Error())),
+		})
+	}
+}
+
+// postTimeout limits the time to post one commit status.
+const postTimeout = 10 * time.Second
+
+// postStatuses posts commit statuses, even during shutdown. It only logs failures, because the poster retries them.
+func (s *Service) postStatuses(ctx context.Context, statuses ...commitstatus.Status) {
+	for _, status := range statuses {
+		status.Context = scopeContext(status.Context, s.cfg.Branch, s.cfg.Shard)
+		status.MergeCheck = true
+
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
+		if err := s.cfg.Poster.Post(limited, status); err != nil {
+			s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)
+		}
+		cancel()
+	}
+}
