@@ -9,16 +9,12 @@ package schedule
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"iter"
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
-
-	"github.com/robfig/cron/v3"
 )
 
 // Reason says what caused a trigger.
@@ -38,6 +34,9 @@ type Trigger struct {
 	Reason  Reason
 	Cluster string
 }
+
+// allClusters takes the place of a cluster's name in a trigger or a drift schedule that is for all of them.
+const allClusters = ""
 
 func retryOf(cluster string) Trigger { return Trigger{Reason: Retry, Cluster: cluster} }
 
@@ -75,21 +74,18 @@ func (c Config) withDefaults() Config {
 // maxDue bounds the triggers that webhooks can pile up. Beyond it, one trigger for all clusters replaces the webhook triggers.
 const maxDue = 1000
 
+// jitterDivisor limits the jitter of a delay to a tenth of it.
+const jitterDivisor = 10
+
 // Schedule is one stream of triggers. All methods may be called from any goroutine.
 type Schedule struct {
 	cfg Config
 
 	mu       sync.Mutex
 	due      map[Trigger]time.Time
-	drift    map[string]driftSchedule // by cluster; the key "" has the schedule of all clusters without their own
+	drift    map[string]driftSchedule // by cluster; the key allClusters has the schedule of all clusters without their own
 	failures map[string]int           // consecutive failures, by cluster
 	changed  chan struct{}            // holds one value if the earliest trigger may have changed
-}
-
-// driftSchedule is a cron expression for drift checks, as written and parsed.
-type driftSchedule struct {
-	text  string
-	times cron.Schedule
 }
 
 // New returns a Schedule. It returns an error if [Config.Drift] is not a valid cron expression.
@@ -103,23 +99,10 @@ func New(cfg Config) (*Schedule, error) {
 	return &Schedule{
 		cfg:      cfg,
 		due:      map[Trigger]time.Time{},
-		drift:    map[string]driftSchedule{"": drift},
+		drift:    map[string]driftSchedule{allClusters: drift},
 		failures: map[string]int{},
 		changed:  make(chan struct{}, 1),
 	}, nil
-}
-
-// parseDriftSchedule parses the cron expression zoned, which is text with an optional time zone in front. Errors quote text.
-func parseDriftSchedule(text, zoned string) (driftSchedule, error) {
-	times, err := cron.ParseStandard(zoned)
-	if err != nil {
-		return driftSchedule{}, fmt.Errorf(
-			"drift schedule %q: %w; write a cron expression such as \"*/10 * * * *\", or \"@every 10m\"", text, err)
-	}
-	if times.Next(time.Now()).IsZero() { // a zero time would always be due
-		return driftSchedule{}, fmt.Errorf("drift schedule %q names a day that never comes", text)
-	}
-	return driftSchedule{text: text, times: times}, nil
 }
 
 // Triggers yields each trigger when it is due, until ctx ends. The first trigger is an immediate poll. Only one goroutine may
@@ -128,7 +111,7 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 	return func(yield func(Trigger) bool) {
 		s.mu.Lock()
 		s.due[Trigger{Reason: Poll}] = time.Now()
-		s.scheduleDriftCheck("")
+		s.scheduleDriftCheck(allClusters)
 		s.mu.Unlock()
 
 		for ctx.Err() == nil {
@@ -149,140 +132,15 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 	}
 }
 
-// WaitInterval returns [Config.WaitInterval], or its default.
-func (s *Schedule) WaitInterval() time.Duration { return s.cfg.WaitInterval }
-
-// RequeueSoon is [Schedule.RequeueAfter] with a delay of [Config.WaitInterval].
-func (s *Schedule) RequeueSoon(cluster string) time.Duration {
-	return s.RequeueAfter(cluster, s.cfg.WaitInterval)
-}
-
-// maxUnreachableDoublings stretches the default of [Config.WaitInterval] to a little over five minutes.
-const maxUnreachableDoublings = 6
-
-// RequeueUnreachable is like [Schedule.RequeueSoon] for a cluster that did not answer. before is the number of earlier consecutive
-// attempts that got no answer either; the delay doubles with each.
-func (s *Schedule) RequeueUnreachable(cluster string, before int) time.Duration {
-	delay := s.cfg.WaitInterval << min(before, maxUnreachableDoublings)
-	delay = min(delay, s.cfg.MaxRetry)
-	delay = max(delay, s.cfg.WaitInterval) // MaxRetry may be the shorter of the two
-	return s.RequeueAfter(cluster, delay)
-}
-
-// RequeueAfter schedules a retry for a cluster that is waiting for something, and returns the delay including jitter. Waiting
-// counts as progress, so it resets the count of failures.
-func (s *Schedule) RequeueAfter(cluster string, delay time.Duration) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.failures, cluster)
-	return s.retryIn(cluster, delay)
-}
-
-// RequeueAfterFailure schedules a retry for a cluster whose reconcile failed, and returns the delay. The delay doubles with each
-// consecutive failure.
-func (s *Schedule) RequeueAfterFailure(cluster string) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	delay := s.cfg.FirstRetry
-	for range s.failures[cluster] {
-		delay = min(2*delay, s.cfg.MaxRetry)
-	}
-
-	s.failures[cluster]++
-	return s.retryIn(cluster, min(delay, s.cfg.MaxRetry))
-}
-
-// SetDriftSchedule gives a cluster its own cron schedule for drift checks, in UTC unless text names a time zone. If text is empty or
-// invalid, the cluster is checked together with all others again. Setting the same text again changes nothing.
-func (s *Schedule) SetDriftSchedule(cluster, text string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if s.drift[cluster].text == text {
-		return nil
-	}
-
-	delete(s.drift, cluster)
-	delete(s.due, driftCheckOf(cluster))
-	if text == "" {
-		return nil
-	}
-
-	zoned := text
-	if !strings.Contains(text, "TZ=") {
-		zoned = "CRON_TZ=UTC " + text
-	}
-	own, err := parseDriftSchedule(text, zoned)
-	if err != nil {
-		return err
-	}
-
-	s.drift[cluster] = own
-	s.scheduleDriftCheck(cluster)
-	return nil
-}
-
-// RequeueAt schedules a retry of the cluster at the given time, or immediately if that has already come. It replaces a retry that
-// is not yet due, and resets the count of failures. Use it when an earlier reconcile could achieve nothing.
-func (s *Schedule) RequeueAt(cluster string, moment time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.failures, cluster)
-	s.setDue(retryOf(cluster), moment)
-}
-
-// RequeueNoLaterThan moves the cluster's next retry forward to the given time, but no closer than [Config.WaitInterval] from now.
-func (s *Schedule) RequeueNoLaterThan(cluster string, moment time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if soonest := time.Now().Add(s.cfg.WaitInterval); moment.Before(soonest) {
-		moment = soonest
-	}
-	if due, set := s.due[retryOf(cluster)]; !set || moment.Before(due) {
-		s.setDue(retryOf(cluster), moment)
-	}
-}
-
-// NextDriftCheck returns the time of the cluster's next drift check.
-func (s *Schedule) NextDriftCheck(cluster string) time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, own := s.drift[cluster]; !own {
-		cluster = ""
-	}
-	return s.due[driftCheckOf(cluster)]
-}
-
-// CancelRetry cancels the cluster's retry and resets its count of failures. Call it when a reconcile left nothing to do, or when the
-// cluster is gone. A retry that is already due still fires.
-func (s *Schedule) CancelRetry(cluster string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.failures, cluster)
-	if retry := retryOf(cluster); !s.isDue(retry) {
-		delete(s.due, retry)
-	}
-}
-
 // Wake makes a [Webhook] trigger due immediately, for one cluster or for all if cluster is empty.
 func (s *Schedule) Wake(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.due) >= maxDue {
 		maps.DeleteFunc(s.due, func(t Trigger, _ time.Time) bool { return t.Reason == Webhook })
-		cluster = ""
+		cluster = allClusters
 	}
 	s.setDue(Trigger{Reason: Webhook, Cluster: cluster}, time.Time{})
-}
-
-// retryIn schedules a retry and returns its delay. It adds up to 10% of jitter, so that clusters that failed together are not
-// retried together. The caller must hold s.mu.
-func (s *Schedule) retryIn(cluster string, delay time.Duration) time.Duration {
-	delay += s.randomJitter(delay / 10)
-	s.setDue(retryOf(cluster), time.Now().Add(delay))
-	return delay
 }
 
 // isDue reports whether a trigger is about to fire. It must then be neither canceled nor postponed, because it may stand for an
@@ -305,39 +163,22 @@ func (s *Schedule) setDue(t Trigger, moment time.Time) {
 	}
 }
 
-// scheduleDriftCheck sets the time of the next drift check. Jitter only adds time, so the same cron time cannot fire twice. The
-// caller must hold s.mu.
-func (s *Schedule) scheduleDriftCheck(cluster string) {
-	times := s.drift[cluster].times
-	next := times.Next(time.Now())
-	interval := times.Next(next).Sub(next)
-	jitter := s.randomJitter(min(s.cfg.DriftJitter, interval/10))
-	s.setDue(driftCheckOf(cluster), next.Add(jitter))
-}
-
 // popDue removes and returns the most urgent trigger that is due, and schedules the next poll or drift check if it is one. If no
 // trigger is due, wait is positive and is the time until the next one.
 func (s *Schedule) popDue(now time.Time) (next Trigger, wait time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	next = slices.MinFunc(slices.Collect(maps.Keys(s.due)), func(a, b Trigger) int {
-		byTime := s.due[a].Compare(s.due[b])
-		if s.due[a].After(now) || s.due[b].After(now) {
-			return byTime
-		}
-		byUrgency := cmp.Compare(a.urgencyRank(), b.urgencyRank())
-		return cmp.Or(byUrgency, byTime, cmp.Compare(a.Cluster, b.Cluster))
-	})
+	next = s.findNext(now)
 	wait = s.due[next].Sub(now)
 	if wait > 0 {
-		return next, wait
+		return Trigger{}, wait
 	}
 
 	delete(s.due, next)
 	switch next.Reason {
 	case Poll:
-		s.due[next] = now.Add(s.cfg.Poll + s.randomJitter(s.cfg.Poll/10))
+		s.due[next] = now.Add(s.cfg.Poll + s.randomJitter(s.cfg.Poll/jitterDivisor))
 	case Drift:
 		s.scheduleDriftCheck(next.Cluster)
 	case Retry, Webhook: // these do not repeat
@@ -345,10 +186,22 @@ func (s *Schedule) popDue(now time.Time) (next Trigger, wait time.Duration) {
 	return next, 0
 }
 
+// findNext returns the most urgent of the triggers that are due, or else the one that is due first. The caller must hold s.mu.
+func (s *Schedule) findNext(now time.Time) Trigger {
+	return slices.MinFunc(slices.Collect(maps.Keys(s.due)), func(a, b Trigger) int {
+		byTime := s.due[a].Compare(s.due[b])
+		if s.due[a].After(now) || s.due[b].After(now) {
+			return byTime
+		}
+		byUrgency := cmp.Compare(a.urgencyRank(), b.urgencyRank())
+		return cmp.Or(byUrgency, byTime, cmp.Compare(a.Cluster, b.Cluster))
+	})
+}
+
 // urgencyRank orders triggers that are both due; the lowest rank goes first. Webhooks come first, because a user is waiting.
 func (t Trigger) urgencyRank() int {
 	order := []Reason{Webhook, Retry, Drift, Poll}
-	if t == driftCheckOf("") {
+	if t == driftCheckOf(allClusters) {
 		return len(order) // a check of all clusters comes after everything else
 	}
 	return slices.Index(order, t.Reason)
