@@ -48,6 +48,14 @@ type Node struct {
 	Missing  []condition.Condition `json:"missing,omitempty"`
 }
 
+// The values of [Node.Balancer].
+const (
+	balancerHealthy   = "healthy"
+	balancerUnhealthy = "unhealthy"
+	balancerDraining  = "draining"
+	balancerOut       = "out"
+)
+
 // A Member is an etcd member.
 type Member struct {
 	Etcd string `json:"etcd,omitempty"`
@@ -105,7 +113,7 @@ func (in Input) describeLayout() Layout {
 
 	if seen := in.Report.ControlPlane; seen != nil {
 		for _, node := range seen.Nodes {
-			layout.ControlPlane = append(layout.ControlPlane, in.describeNode(node, layout.stageNumber(node.Group)))
+			layout.ControlPlane = append(layout.ControlPlane, in.describeNode(node, layout.rolloutPosition(node.Group)))
 		}
 	}
 
@@ -121,28 +129,28 @@ func (in Input) describeLayout() Layout {
 			Min:   scalingGroup.Min,
 			Max:   scalingGroup.Max,
 		}
-		layout.Workers = append(layout.Workers, in.withInstances(group, ref, layout.stageNumber(ref)))
+		layout.Workers = append(layout.Workers, in.withInstances(group, ref, layout.rolloutPosition(ref)))
 	}
 
 	addon := karpenter.ReadAddon(in.Cluster.Topology)
 	for _, ref := range topology.NodePoolsIn(in.Cluster.Rolling) {
 		pool := addon.Pool(ref.Name)
-		group := in.withInstances(Group{Name: pool.Name, Min: pool.Replicas}, ref, layout.stageNumber(ref))
+		group := in.withInstances(Group{Name: pool.Name, Min: pool.Replicas}, ref, layout.rolloutPosition(ref))
 		group.Max = cmp.Or(pool.Max, max(pool.Replicas, group.InService)) // a pool need not have a limit
 		layout.Workers = append(layout.Workers, group)
 	}
 	return layout
 }
 
-// stageNumber returns the position of a group in the order of the rollout, starting at 1. It returns 0 if none of its instances
+// rolloutPosition returns the position of a group in the order of the rollout, starting at 1. It returns 0 if none of its instances
 // is replaced.
-func (l Layout) stageNumber(group topology.Ref) int {
+func (l Layout) rolloutPosition(group topology.Ref) int {
 	return 1 + slices.IndexFunc(l.Stages, func(s render.Stage) bool { return s.Group == group })
 }
 
 // withInstances adds the instances of a group, and its position in the rollout, to its description.
-func (in Input) withInstances(out Group, group topology.Ref, turn int) Group {
-	out.RolloutPosition = turn
+func (in Input) withInstances(out Group, group topology.Ref, position int) Group {
+	out.RolloutPosition = position
 	for _, instance := range in.State.Instances {
 		if instance.Owner() == group && instance.InService() {
 			out.InService++
@@ -150,8 +158,8 @@ func (in Input) withInstances(out Group, group topology.Ref, turn int) Group {
 	}
 
 	var outdated []render.OutgoingInstance
-	if turn > 0 {
-		outdated = in.Rollout.Stages[turn-1].Instances
+	if position > 0 {
+		outdated = in.Rollout.Stages[position-1].Instances
 	}
 	out.Old = len(outdated)
 	out.Held = len(in.Plan.Held[group])
@@ -159,22 +167,22 @@ func (in Input) withInstances(out Group, group topology.Ref, turn int) Group {
 	return out
 }
 
-func (in Input) describeNode(observed health.Node, turn int) Node {
+func (in Input) describeNode(observed health.Node, position int) Node {
 	node := Node{
 		Group:           observed.Group.Name,
 		Zone:            observed.Zone,
 		Instance:        observed.Instance,
 		Launched:        observed.Launched,
 		State:           "ready",
-		RolloutPosition: turn,
+		RolloutPosition: position,
 		Balancer:        worstBalancerState(observed.Balancers),
 		Missing:         observed.NotReady,
+		Held:            len(in.Plan.Held[observed.Group]) > 0,
 	}
-	node.Held = len(in.Plan.Held[observed.Group]) > 0
 
-	isDeregistered := node.Balancer == "draining" || node.Balancer == "out"
+	isDeregistered := node.Balancer == balancerDraining || node.Balancer == balancerOut
 	switch {
-	case !observed.Leaving.IsZero(), turn == 1 && isDeregistered: // a replacement starts with the deregistration
+	case !observed.Leaving.IsZero(), position == 1 && isDeregistered: // a replacement starts with the deregistration
 		node.State = "leaving"
 	case !observed.Ready():
 		node.State = "recovering"
@@ -209,7 +217,7 @@ func describeRole(member health.Member) string {
 
 // worstBalancerState returns the worst state that an instance has in any of the load balancers, or "" if there are none.
 func worstBalancerState(all []health.Balancer) string {
-	bestToWorst := []string{"", "healthy", "unhealthy", "draining", "out"}
+	bestToWorst := []string{"", balancerHealthy, balancerUnhealthy, balancerDraining, balancerOut}
 	worst := 0
 	for _, balancer := range all {
 		worst = max(worst, slices.Index(bestToWorst, describeBalancerState(balancer)))
@@ -220,13 +228,13 @@ func worstBalancerState(all []health.Balancer) string {
 func describeBalancerState(balancer health.Balancer) string {
 	switch {
 	case balancer.State == health.Deregistered:
-		return "out"
+		return balancerOut
 	case balancer.State == health.Draining:
-		return "draining"
+		return balancerDraining
 	case !balancer.Healthy:
-		return "unhealthy"
+		return balancerUnhealthy
 	}
-	return "healthy"
+	return balancerHealthy
 }
 
 // listWorkers lists the instances of a group, without those in its warm pool.

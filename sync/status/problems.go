@@ -41,6 +41,7 @@ var (
 )
 
 // key identifies a problem from one status to the next. It leaves out the message, which has durations and counts.
+// It is "git", "halt RETRY-ID" or "KIND MESSAGE-ID SUBJECT". Keys are stored, so a new format reports open problems again.
 func (p problem) key() string {
 	subject := p.why.About
 	switch {
@@ -94,14 +95,18 @@ func (s Status) classifyCondition(c condition.Condition, isFirst bool) (_ proble
 		return problem{}, false
 	case isFirst && s.Sync == Failed:
 		return problem{kind: EventFailed, source: sourceReconcile, why: c, isMain: true}, true
+	case isHalt(c) && !s.isOpenHalt(c):
+		return problem{}, false
 	case isHalt(c):
-		return problem{kind: EventHalted, source: sourceHalt, why: c}, s.isOpenHalt(c)
+		return problem{kind: EventHalted, source: sourceHalt, why: c}, true
 	case c.Is(driftSummaries...):
 		return problem{}, false // listProblems adds each drifted field
 	case isFirst && s.Sync == Blocked:
 		return problem{kind: EventBlocked, source: from, why: c, isMain: true}, true
+	case s.needsOwnEvent(c):
+		return problem{kind: EventBlocked, source: from, why: c}, true
 	}
-	return problem{kind: EventBlocked, source: from, why: c}, s.needsOwnEvent(c)
+	return problem{}, false
 }
 
 // isOpenHalt reports whether a condition about a halt gives the cause of one that is still in force.

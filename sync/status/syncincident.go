@@ -161,25 +161,13 @@ func (i *syncIncident) backdateMainProblem(problems []problem, now time.Time) {
 func (i *syncIncident) report(due problem, all []problem) Event {
 	event := i.markReported(due)
 
-	var subjects []string
-	for _, p := range all {
-		isAlike := p.kind == due.kind && p.why.Is(due.why.MessageID) && p.why.About != ""
-		if isAlike && !i.Open[p.key()].isReported() {
-			i.markReported(p)
-			subjects = append(subjects, p.why.About)
-		}
-	}
+	subjects := i.markAlikeReported(due, all)
 	if len(subjects) > 0 {
 		event.Cause += "; the same goes for " + printable.JoinFirst(subjects, maxSubjects, ", ")
 	}
 
 	// One commit can be refused for several reasons, and its author fixes them together.
-	var causes []string
-	for _, p := range all {
-		if due.isRefusal() && p.isRefusal() && !i.Open[p.key()].isReported() {
-			causes = append(causes, i.markReported(p).Cause)
-		}
-	}
+	causes := i.markRefusalsReported(due, all)
 	if len(causes) > 0 {
 		event.Cause += "; also " + printable.JoinFirst(causes, maxSubjects, "; ")
 	}
@@ -189,6 +177,30 @@ func (i *syncIncident) report(due problem, all []problem) Event {
 		i.Recovery = Event{}
 	}
 	return event
+}
+
+// markAlikeReported marks the unreported problems that differ from due only in their resource, and returns those resources.
+func (i *syncIncident) markAlikeReported(due problem, all []problem) []string {
+	var subjects []string
+	for _, p := range all {
+		isAlike := p.kind == due.kind && p.why.Is(due.why.MessageID) && p.why.About != ""
+		if isAlike && !i.Open[p.key()].isReported() {
+			i.markReported(p)
+			subjects = append(subjects, p.why.About)
+		}
+	}
+	return subjects
+}
+
+// markRefusalsReported marks the unreported refusals if due is one too, and returns their causes.
+func (i *syncIncident) markRefusalsReported(due problem, all []problem) []string {
+	var causes []string
+	for _, p := range all {
+		if due.isRefusal() && p.isRefusal() && !i.Open[p.key()].isReported() {
+			causes = append(causes, i.markReported(p).Cause)
+		}
+	}
+	return causes
 }
 
 func (i *syncIncident) markReported(p problem) Event {
