@@ -1,11 +1,8 @@
 package upgrade
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -42,30 +39,11 @@ type Edits struct {
 // Edit makes as many of the changes of versions and images as it can, in memory. If a cluster's version cannot be changed, its
 // images are not changed either.
 func (e Editor) Edit(changes []Change) Edits {
-	session := editSession{
-		Editor: e,
-		files:  map[string][]byte{},
-		wanted: map[Field]string{},
-		units:  map[string]gitrepo.Unit{},
-	}
-
-	byFile := map[string]gitrepo.Unit{}
-	for _, unit := range e.Listing.Units {
-		for _, f := range unit.Files {
-			byFile[e.localName(f.Path)] = unit
-		}
-		if unit.Template != nil {
-			byFile[e.localName(unit.Template.Config)] = unit
-		}
-	}
-	for _, change := range changes {
-		session.wanted[change.Field] = change.To
-		session.units[change.Cluster] = byFile[change.file]
-	}
+	session := e.newSession(changes)
 
 	edits := Edits{Files: session.files}
-	versions := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.InstanceGroup != "" })
-	images := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.InstanceGroup == "" })
+	versions := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return !c.isVersion() })
+	images := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.isVersion() })
 	for _, change := range slices.Concat(versions, images) {
 		if session.wanted[change.Field] == "" {
 			continue
@@ -74,7 +52,7 @@ func (e Editor) Edit(changes []Change) Edits {
 		if err := session.applyChange(change); err != nil {
 			reason := fmt.Sprintf("cannot change it to %s: %v", change.To, err)
 			edits.Failed = append(edits.Failed, Note{Field: change.Field, Reason: reason})
-			if change.InstanceGroup == "" { // the version failed, so skip the cluster's images
+			if change.isVersion() { // the version failed, so skip the cluster's images
 				maps.DeleteFunc(session.wanted, func(f Field, _ string) bool { return f.Cluster == change.Cluster })
 			}
 			continue
@@ -95,9 +73,29 @@ func (e Editor) localName(path string) string {
 // An editSession is the state of one call of [Editor.Edit].
 type editSession struct {
 	Editor
-	files  map[string][]byte // as edited so far
-	wanted map[Field]string
+	files  map[string][]byte       // as edited so far
+	wanted map[Field]string        // the new values; a cluster is dropped if its version cannot be changed
 	units  map[string]gitrepo.Unit // by cluster
+}
+
+func (e Editor) newSession(changes []Change) editSession {
+	byFile := map[string]gitrepo.Unit{}
+	for _, unit := range e.Listing.Units {
+		for _, f := range unit.Files {
+			byFile[e.localName(f.Path)] = unit
+		}
+		if unit.Template != nil {
+			byFile[e.localName(unit.Template.Config)] = unit
+		}
+	}
+
+	wanted := map[Field]string{}
+	units := map[string]gitrepo.Unit{}
+	for _, change := range changes {
+		wanted[change.Field] = change.To
+		units[change.Cluster] = byFile[change.file]
+	}
+	return editSession{Editor: e, files: map[string][]byte{}, wanted: wanted, units: units}
 }
 
 // applyChange tries each occurrence of the old value in the cluster's files. It keeps the first replacement that makes the change
@@ -188,7 +186,7 @@ func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 			switch {
 			case s.wanted[field] == newValues[field] && newValues[field] != "":
 				upgraded = true
-			case field.InstanceGroup == "":
+			case field.isVersion():
 				return cluster.Name
 			default:
 				return "instance group " + field.InstanceGroup + " of " + cluster.Name
@@ -222,79 +220,4 @@ func fieldValues(unit manifests.Unit) map[Field]string {
 		}
 	}
 	return fields
-}
-
-// sourceFiles lists the files that a unit is made from. The files that are most likely to set a value come first.
-func sourceFiles(unit gitrepo.Unit) (files []templates.File) {
-	for _, file := range unit.Files {
-		files = append(files, templates.File{Path: file.Path, Data: file.Data})
-	}
-	if input := unit.Template; input != nil {
-		values := slices.Clone(input.Values)
-		slices.Reverse(values) // the last values file takes precedence
-		return slices.Concat(values, files, input.Templates, input.Snippets)
-	}
-	return files
-}
-
-// withFiles returns a copy of the unit with some files replaced. Each replacement changes the unit's hash, because the reader
-// caches units by their hash.
-func withFiles(unit gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
-	replace := func(path string, data *[]byte) {
-		if edited, found := files[path]; found {
-			*data = edited
-			hashed := fmt.Appendf(nil, "%s %s\n%s", unit.TreeHash, path, edited)
-			unit.TreeHash = fmt.Sprintf("%x", sha256.Sum256(hashed))
-		}
-	}
-	replaceAll := func(list []templates.File) []templates.File {
-		list = slices.Clone(list)
-		for i := range list {
-			replace(list[i].Path, &list[i].Data)
-		}
-		return list
-	}
-
-	unit.Files = slices.Clone(unit.Files)
-	for i := range unit.Files {
-		replace(unit.Files[i].Path, &unit.Files[i].Data)
-	}
-
-	if unit.Template != nil {
-		input := *unit.Template
-		input.Templates = replaceAll(input.Templates)
-		input.Values = replaceAll(input.Values)
-		input.Snippets = replaceAll(input.Snippets)
-		unit.Template = &input
-	}
-	return unit
-}
-
-// candidateEdits yields one copy of text for each occurrence of the old value, with that occurrence replaced. It searches for a
-// version without its "v", and for only the build date of an image if the rest of its name stays the same, because a template may
-// add those parts.
-func candidateEdits(text []byte, change Change) iter.Seq[[]byte] {
-	from := strings.TrimPrefix(change.From, "v")
-	to := strings.TrimPrefix(change.To, "v")
-	if change.InstanceGroup != "" {
-		from = change.From
-		to = change.To
-		if date := strings.LastIndex(from, "-") + 1; strings.HasPrefix(to, from[:date]) {
-			from = from[date:]
-			to = to[date:]
-		}
-	}
-
-	return func(yield func([]byte) bool) {
-		for at := 0; from != ""; at += len(from) {
-			offset := bytes.Index(text[at:], []byte(from))
-			if offset < 0 {
-				return
-			}
-			at += offset
-			if !yield(slices.Concat(text[:at], []byte(to), text[at+len(from):])) {
-				return
-			}
-		}
-	}
 }

@@ -24,8 +24,10 @@ type Field struct {
 	InstanceGroup string `json:"instanceGroup,omitempty"`
 }
 
+func (f Field) isVersion() bool { return f.InstanceGroup == "" }
+
 func (f Field) String() string {
-	if f.InstanceGroup == "" {
+	if f.isVersion() {
 		return f.Cluster + ": Kubernetes"
 	}
 	return f.Cluster + ": image of " + f.InstanceGroup
@@ -60,6 +62,7 @@ type Recommendation struct {
 }
 
 var (
+	// targetVersion matches versions such as 1.35, v1.35.4 and 1.36.0-rc.1.
 	targetVersion = regexp.MustCompile(`^v?1\.\d+(\.\d+(-[0-9a-z.]+)?)?$`)
 	// imageName matches valid image names. It keeps a channel from injecting other text into a manifest.
 	imageName = regexp.MustCompile(`^[\w./:*+-]{1,300}$`)
@@ -134,7 +137,7 @@ func (r *Recommendation) addVersion(cluster desired.Cluster, ch channel.Channel,
 	switch {
 	case version == "":
 		target = ch.RecommendedPatch(current)
-	case strings.Count(version, ".") == 1:
+	case strings.Count(version, ".") == 1: // a minor version
 		target = ch.RecommendedPatch(version)
 		if target == "" {
 			return "", fmt.Errorf("its channel recommends no patch of %s; name one", version)
@@ -160,12 +163,8 @@ func (r *Recommendation) addVersion(cluster desired.Cluster, ch channel.Channel,
 		return current, nil
 	}
 
-	newestKops := kopsbin.NewestMinor
-	if kopsbin.IsUntested(cluster.Policy.KopsVersion) {
-		newestKops = kopsbin.NextMinor
-	}
-	if semver.Compare(semver.MajorMinor(withV(target)), withV(newestKops)) > 0 {
-		return "", fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, newestKops)
+	if err := checkKopsSupport(cluster, target); err != nil {
+		return "", err
 	}
 
 	target = strings.TrimPrefix(target, "v")
@@ -174,6 +173,18 @@ func (r *Recommendation) addVersion(cluster desired.Cluster, ch channel.Channel,
 	}
 	r.Changes = append(r.Changes, Change{Field: field, From: current, To: target, file: cluster.File})
 	return target, nil
+}
+
+// checkKopsSupport returns an error if the target version of Kubernetes is newer than any kops that the cluster may use.
+func checkKopsSupport(cluster desired.Cluster, target string) error {
+	newestKops := kopsbin.NewestMinor
+	if kopsbin.IsUntested(cluster.Policy.KopsVersion) {
+		newestKops = kopsbin.NextMinor
+	}
+	if semver.Compare(semver.MajorMinor(withV(target)), withV(newestKops)) > 0 {
+		return fmt.Errorf("no supported kops runs Kubernetes %s; the newest is %s", target, newestKops)
+	}
+	return nil
 }
 
 // addImage adds the change of an instance group's image to the recommended one. It leaves custom images, unset images and newer
