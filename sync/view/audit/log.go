@@ -4,25 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"maps"
-	"slices"
-	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/internal/batch"
 	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/sync/state"
 )
-
-// ErrDeferred means that a record is saved in the state store but not pushed. A later call pushes it.
-var ErrDeferred = errors.New("the record is kept to be pushed later")
-
-// maxRecordsPerPush limits the size of one commit of the notes ref.
-const maxRecordsPerPush = 32
 
 // A Recorder records what reconciles do. [Log] implements it, and the web UI wraps one to show running reconciles.
 type Recorder interface {
@@ -140,15 +129,6 @@ func (l *Log) isInProgress(cluster string) bool {
 	return begun
 }
 
-// Push pushes all queued records to Git, unless so many clusters are writing that the push waits for the next batch. Call it
-// after a record of the cluster was queued.
-func (l *Log) Push(ctx context.Context, cluster string) error {
-	if l.cfg.Window.Collect(cluster) {
-		return nil
-	}
-	return l.Flush(ctx)
-}
-
 // enqueueInterrupted queues the cluster's reconcile in progress as an Interrupted record. begun is false if there is none.
 func (l *Log) enqueueInterrupted(cluster, reason string) (begun bool, err error) {
 	if !l.isInProgress(cluster) {
@@ -227,87 +207,6 @@ func (l *Log) Append(record Record) error {
 	return l.updateSpoolDurably(func(s *spool) { s.enqueue(record) })
 }
 
-// Identity returns the account, region and VPC in the cluster's newest pushed record. It is zero if no record has them.
-func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
-	var identity Identity
-	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
-		newest, err := readLatestRecord(tree, cluster)
-		if err != nil {
-			return err
-		}
-
-		if newest.Identity != nil {
-			identity = *newest.Identity
-		}
-		return nil
-	})
-	if err != nil {
-		return Identity{}, fmt.Errorf("read the trail of %s: %w", cluster, err)
-	}
-	return identity, nil
-}
-
-// Changes counts the distinct resources that any replica changed to apply the given commits, which must be the cluster's
-// latest. It includes records that are not pushed yet. It excludes refused changes, repairs, and other work that no commit
-// requested.
-func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
-	l.mu.Lock()
-	all := slices.Clone(l.spool.Backlog) // read first, because a concurrent push moves records from the backlog to the notes
-	l.mu.Unlock()
-
-	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
-		latest, err := readLatestRecord(tree, cluster)
-		if err != nil {
-			return err
-		}
-
-		// Walk back from the newest record to the first reconcile of another commit.
-		for n := latest.Sequence; n > 0; n-- {
-			stored, err := readRecord(tree, recordPath(cluster, n))
-			if err != nil {
-				return err
-			}
-			if stored.Manifest != "" && !slices.Contains(commits, stored.Commit) {
-				break
-			}
-			all = append(all, stored.Record)
-		}
-		return nil
-	})
-	if err != nil {
-		return 0, fmt.Errorf("read the trail of %s: %w", cluster, err)
-	}
-	return countChangedResources(all, cluster, commits), nil
-}
-
-// countChangedResources counts the distinct resources in the steps that applied the commits to the cluster.
-func countChangedResources(records []Record, cluster string, commits []string) int {
-	changed := map[string]bool{}
-	for _, record := range records {
-		appliesCommit := record.Cluster == cluster && slices.Contains(commits, record.Commit)
-		if !appliesCommit || record.Maintenance || record.Result == Refused {
-			continue
-		}
-		for _, step := range record.Steps {
-			if step.Effect != "repair" {
-				changed[step.Ref] = true
-			}
-		}
-	}
-	return len(changed)
-}
-
-// validateClusterAndCommit checks the two fields that determine where the record is stored: its path and its commit's note.
-func (r Record) validateClusterAndCommit() error {
-	if !clusterNamePattern.MatchString(r.Cluster) || len(r.Cluster) > 253 {
-		return fmt.Errorf("cannot write an audit record: %q is not the name of a cluster", r.Cluster)
-	}
-	if len(r.Commit) != 40 || strings.Trim(r.Commit, "0123456789abcdef") != "" {
-		return fmt.Errorf("cannot write an audit record of %s: %q is not a commit hash", r.Cluster, r.Commit)
-	}
-	return nil
-}
-
 // isRepeatedRefusal reports whether a reconcile never called Begin, changed nothing, and has the same content, apart from IDs
 // and times, as the cluster's previous reconcile.
 func (l *Log) isRepeatedRefusal(record Record) bool {
@@ -348,106 +247,4 @@ func (l *Log) withDefaults(record Record) Record {
 	record.Version = l.cfg.Version
 	record.Holder = l.cfg.Holder
 	return record.normalize()
-}
-
-// Flush pushes all queued records. If a push fails, the error wraps [ErrDeferred] and the cause.
-func (l *Log) Flush(ctx context.Context) error {
-	if err := l.pushMu.LockContext(ctx); err != nil {
-		return fmt.Errorf("wait for another push of the audit log: %w", err)
-	}
-	defer l.pushMu.Unlock()
-
-	for {
-		l.mu.Lock()
-		pending := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), maxRecordsPerPush)])
-		l.mu.Unlock()
-		if len(pending) == 0 {
-			l.cfg.OnPush(0, nil)
-			return nil
-		}
-
-		if err := l.pushBatch(ctx, pending); err != nil {
-			return err
-		}
-	}
-}
-
-// pushBatch pushes the records in one commit of the notes ref, and then removes them from the backlog.
-func (l *Log) pushBatch(ctx context.Context, records []Record) error {
-	l.mu.Lock()
-	heads := maps.Clone(l.spool.Heads)
-	pending := len(l.spool.Backlog)
-	l.mu.Unlock()
-
-	var sent []hashedRecord
-	var tampered []Finding
-	err := l.cfg.Write(ctx, func(tree Tree) (err error) {
-		sent, tampered, err = appendRecords(tree, records, heads)
-		return err
-	})
-	if err != nil {
-		l.cfg.OnPush(pending, err)
-		return fmt.Errorf("%w: %w", ErrDeferred, err)
-	}
-
-	for _, f := range tampered {
-		l.cfg.OnTampered(f)
-	}
-	return l.markPushed(sent)
-}
-
-// appendRecords appends each record to its cluster's hash chain in the tree. tampered has a finding for each cluster whose
-// last pushed record, according to heads, is missing or was edited.
-func appendRecords(tree Tree, records []Record, heads map[string]clusterHead) (sent []hashedRecord, tampered []Finding, err error) {
-	heads = maps.Clone(heads) // Config.Write may try again with the same map
-	for _, record := range records {
-		previous := heads[record.Cluster].Link
-		if damage := describeDamage(tree, previous); damage != "" {
-			tampered = append(tampered, Finding{
-				Cluster:  previous.Cluster,
-				Sequence: previous.Sequence,
-				Text:     fmt.Sprintf("record %d of %s, which this service wrote, %s", previous.Sequence, previous.Cluster, damage),
-			})
-		}
-
-		stored, err := appendRecord(tree, record, previous)
-		if err != nil {
-			return nil, nil, fmt.Errorf("append to the trail of %s: %w", record.Cluster, err)
-		}
-
-		sent = append(sent, stored)
-		heads[record.Cluster] = clusterHead{Link: *stored.link()}
-	}
-	return sent, tampered, nil
-}
-
-// describeDamage says what is wrong with the record that link names. It returns "" if the tree has it with the same content, or
-// if link is zero because no record was pushed yet.
-func describeDamage(tree Tree, link Link) string {
-	if link.Sequence == 0 {
-		return ""
-	}
-
-	stored, err := readRecord(tree, recordPath(link.Cluster, link.Sequence))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "cannot be checked: " + err.Error()
-	}
-	if err != nil || stored.SHA256 != link.SHA256 {
-		return "is gone from the notes or was edited"
-	}
-	return ""
-}
-
-// markPushed removes the records from the backlog, and remembers the newest one of each cluster.
-func (l *Log) markPushed(sent []hashedRecord) error {
-	return l.updateSpool(func(s *spool) {
-		for _, stored := range sent {
-			// A lower number is a duplicate of an earlier push.
-			if head := s.Heads[stored.Cluster]; stored.Sequence >= head.Link.Sequence {
-				s.Heads[stored.Cluster] = clusterHead{Link: *stored.link(), Fingerprint: head.Fingerprint}
-			}
-
-			s.Backlog = slices.DeleteFunc(s.Backlog, func(r Record) bool { return r.ID == stored.ID })
-		}
-	})
 }

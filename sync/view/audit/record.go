@@ -7,14 +7,10 @@
 package audit
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
@@ -26,6 +22,9 @@ const Format = 1
 const (
 	maxText  = 300 // maximum characters in a text field
 	maxSteps = 500 // maximum steps in a record; Record.Omitted counts the rest
+
+	maxClusterName   = 253 // the limit of a DNS name
+	commitHashLength = 40  // hex digits of a SHA-1
 )
 
 // Result is the outcome of a reconcile, or the kind of a record that is not about a reconcile.
@@ -228,58 +227,16 @@ func (r Record) fingerprint() string {
 	return sha256Hex(data)
 }
 
-// encode returns the record as canonical JSON (RFC 8785). [marshalCanonical] is enough for that, because a record has no
-// fractional numbers and no characters that Go escapes differently from the RFC.
-func (r Record) encode() ([]byte, error) { return marshalCanonical(r) }
+// clusterNamePattern matches a DNS name in lower case, which is safe as the name of a folder.
+var clusterNamePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`)
 
-// marshalCanonical returns JSON with sorted keys, no whitespace and no HTML escaping.
-func marshalCanonical(v any) ([]byte, error) {
-	plain, err := json.Marshal(v)
-	if err != nil {
-		return nil, fmt.Errorf("encode as JSON: %w", err)
+// validateClusterAndCommit checks the two fields that determine where the record is stored: its path and its commit's note.
+func (r Record) validateClusterAndCommit() error {
+	if !clusterNamePattern.MatchString(r.Cluster) || len(r.Cluster) > maxClusterName {
+		return fmt.Errorf("cannot write an audit record: %q is not the name of a cluster", r.Cluster)
 	}
-
-	// Structs are encoded in the order of their fields, so they are turned into maps first.
-	decoder := json.NewDecoder(bytes.NewReader(plain))
-	decoder.UseNumber()
-	var tree any
-	if err := decoder.Decode(&tree); err != nil {
-		return nil, fmt.Errorf("convert JSON to maps: %w", err)
+	if len(r.Commit) != commitHashLength || strings.Trim(r.Commit, "0123456789abcdef") != "" {
+		return fmt.Errorf("cannot write an audit record of %s: %q is not a commit hash", r.Cluster, r.Commit)
 	}
-
-	var out bytes.Buffer
-	encoder := json.NewEncoder(&out) // sorts the keys of maps
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(tree); err != nil {
-		return nil, fmt.Errorf("encode as canonical JSON: %w", err)
-	}
-	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
-}
-
-// decodeRecord parses a record. It fails unless data is byte for byte what [Record.encode] returns for that record.
-func decodeRecord(data []byte) (Record, error) {
-	var record Record
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&record); err != nil {
-		return Record{}, err
-	}
-	if _, err := decoder.Token(); err != io.EOF {
-		return Record{}, errors.New("other data follows the record")
-	}
-
-	reencoded, err := record.encode()
-	if err != nil {
-		return Record{}, err
-	}
-	if !bytes.Equal(reencoded, data) {
-		return Record{}, errors.New("it is not in the canonical form that Quorate writes")
-	}
-	return record, nil
-}
-
-// sha256Hex returns the hash by which records are chained.
-func sha256Hex(data []byte) string {
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:])
+	return nil
 }

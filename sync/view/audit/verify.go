@@ -88,12 +88,12 @@ func (v *verifier) decodeRecords() {
 		}
 
 		data := v.trail.Files[name]
-		text := strings.TrimSuffix(string(data), "\n")
+		text, hasLineBreak := strings.CutSuffix(string(data), "\n")
 		record, err := decodeRecord([]byte(text))
 		switch {
 		case err != nil:
 			v.addFinding(cluster, sequence, "record %d of %s was edited: %v", sequence, cluster, err)
-		case len(text)+1 != len(data):
+		case !hasLineBreak:
 			v.addFinding(cluster, sequence, "record %d of %s was edited: it does not end in one line break", sequence, cluster)
 		case record.Cluster != cluster || record.Sequence != sequence:
 			v.addFinding(cluster, sequence,
@@ -259,7 +259,10 @@ func decodeLastFile(data []byte) (Link, bool) {
 	if err != nil {
 		return Link{}, false
 	}
-	return last, string(reencoded)+"\n" == string(data)
+	if string(reencoded)+"\n" != string(data) {
+		return Link{}, false
+	}
+	return last, true
 }
 
 // checkCommitNotes checks that the note of each commit names exactly the newest record of each cluster about that commit.

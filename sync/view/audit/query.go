@@ -1,0 +1,77 @@
+package audit
+
+import (
+	"context"
+	"fmt"
+	"slices"
+)
+
+// Identity returns the account, region and VPC in the cluster's newest pushed record. It is zero if no record has them.
+func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
+	var identity Identity
+	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
+		newest, err := readLatestRecord(tree, cluster)
+		if err != nil {
+			return err
+		}
+
+		if newest.Identity != nil {
+			identity = *newest.Identity
+		}
+		return nil
+	})
+	if err != nil {
+		return Identity{}, fmt.Errorf("read the trail of %s: %w", cluster, err)
+	}
+	return identity, nil
+}
+
+// Changes counts the distinct resources that any replica changed to apply the given commits, which must be the cluster's
+// latest. It includes records that are not pushed yet. It excludes refused changes, repairs, and other work that no commit
+// requested.
+func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
+	l.mu.Lock()
+	all := slices.Clone(l.spool.Backlog) // read first, because a concurrent push moves records from the backlog to the notes
+	l.mu.Unlock()
+
+	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
+		latest, err := readLatestRecord(tree, cluster)
+		if err != nil {
+			return err
+		}
+
+		// Walk back from the newest record to the first reconcile of another commit.
+		for n := latest.Sequence; n > 0; n-- {
+			stored, err := readRecord(tree, recordPath(cluster, n))
+			if err != nil {
+				return err
+			}
+			if stored.Manifest != "" && !slices.Contains(commits, stored.Commit) {
+				break
+			}
+			all = append(all, stored.Record)
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, fmt.Errorf("read the trail of %s: %w", cluster, err)
+	}
+	return countChangedResources(all, cluster, commits), nil
+}
+
+// countChangedResources counts the distinct resources in the steps that applied the commits to the cluster.
+func countChangedResources(records []Record, cluster string, commits []string) int {
+	changed := map[string]bool{}
+	for _, record := range records {
+		appliesCommit := record.Cluster == cluster && slices.Contains(commits, record.Commit)
+		if !appliesCommit || record.Maintenance || record.Result == Refused {
+			continue
+		}
+		for _, step := range record.Steps {
+			if step.Effect != "repair" {
+				changed[step.Ref] = true
+			}
+		}
+	}
+	return len(changed)
+}
