@@ -54,13 +54,17 @@ func WriteBrief(w io.Writer, r Report, paint Painter) error {
 // outageChecks can find the cause of an outage, or what keeps a restore from ending it. The others find its consequences.
 var outageChecks = []string{"launches", "dns", "backups", "certificates"}
 
+func (r Report) isConsequenceOfOutage(finding Finding) bool {
+	mayBeCause := finding.Severity == Failure && slices.Contains(outageChecks, finding.Check)
+	return r.Status.IsOutage() && !mayBeCause
+}
+
 // listMainProblems returns the worst problem of each check, failures first.
 func (r Report) listMainProblems() (rows []Finding) {
 	seen := map[string]bool{}
 	for _, severity := range []Severity{Failure, Unknown, Warning} {
 		for _, finding := range r.Findings {
-			isConsequence := r.Status.IsOutage() && (severity != Failure || !slices.Contains(outageChecks, finding.Check))
-			if finding.Severity == severity && !seen[finding.Check] && !isConsequence {
+			if finding.Severity == severity && !seen[finding.Check] && !r.isConsequenceOfOutage(finding) {
 				seen[finding.Check] = true
 				rows = append(rows, finding)
 			}
