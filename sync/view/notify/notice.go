@@ -5,10 +5,12 @@
 package notify
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -62,4 +64,27 @@ func loadState(doc *state.Document, log *slog.Logger) savedState {
 		return empty
 	}
 	return saved
+}
+
+// formatText returns the title and the plain-text body of the notice.
+func (n Notice) formatText() (title, body string) {
+	title = n.Cluster + ": " + string(n.Kind)
+	body = cmp.Or(printable.Line(n.Sentence), "no reason is known")
+
+	if n.Kind == status.EventRecovered {
+		body = "Over after " + printable.Duration(n.Over.Sub(n.Since)) + ": " + body
+	}
+	if n.Kind == status.EventHalted && n.Rollout.Change != "" {
+		body = printable.Line(n.Rollout.Change) + ": " + body
+	}
+	if n.Remedy != "" {
+		body += "; " + printable.Line(n.Remedy)
+	}
+	if n.Code != "" {
+		body += " [" + string(n.Code) + "]"
+	}
+	if n.Rollout.PullRequest != "" {
+		body += " " + printable.Line(n.Rollout.PullRequest)
+	}
+	return title, body + "\nOn call: " + runbookURL
 }
