@@ -1,7 +1,6 @@
 package rollouts
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
@@ -33,41 +32,13 @@ type OwnChange struct {
 	Ended     time.Time `json:"ended,omitzero"`
 }
 
-// A Fingerprint has short hashes of a field's name and of its desired value. Want is empty if the value is.
-type Fingerprint struct {
-	Field string `json:"f"`
-	Want  string `json:"w,omitempty"`
-}
-
-func newFingerprint(owner, path, want string) Fingerprint {
-	hash := func(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
-	f := Fingerprint{Field: hash(owner + " " + path)}
-	if want != "" {
-		f.Want = hash(want)
-	}
-	return f
-}
-
-func fingerprintOf(d diff.Difference) Fingerprint {
-	return newFingerprint(d.Ref.String(), d.Path, d.Want)
-}
-
-func listFingerprints(plan render.Plan) (all []Fingerprint) {
-	for _, line := range plan.Lines {
-		for _, d := range line.Change.Differences() {
-			all = append(all, fingerprintOf(d))
-		}
-	}
-	return all
-}
-
 func isRefused(plan render.Plan) bool {
 	return slices.ContainsFunc(plan.Lines, func(l render.Line) bool { return l.Change.Effect == diff.Forbid })
 }
 
-// findOwnChange sets Planned and Own from the first plan. A difference is also pending if it is drift, or if the last rollout
+// setOwnChange sets Planned and Own from the first plan. A difference is also pending if it is drift, or if the last rollout
 // has planned it and not succeeded.
-func (r *Record) findOwnChange(last Record, plan render.Plan, drifted map[topology.Ref][]string) {
+func (r *Record) setOwnChange(last Record, plan render.Plan, drifted map[topology.Ref][]string) {
 	if last.State == Succeeded {
 		last.Planned = nil
 	}
@@ -81,18 +52,9 @@ func (r *Record) findOwnChange(last Record, plan render.Plan, drifted map[topolo
 		return
 	}
 
-	var own, pending []diff.Change
-	for _, line := range plan.Lines {
-		pendingPart, ownPart := line.Change.Split(func(d diff.Difference) bool {
-			return slices.Contains(drifted[d.Ref], d.Path) || slices.Contains(last.Planned, fingerprintOf(d))
-		})
-		if ownPart.Effect != diff.None {
-			own = append(own, ownPart)
-		}
-		if pendingPart.Effect != diff.None {
-			pending = append(pending, pendingPart)
-		}
-	}
+	own, pending := splitChanges(plan, func(d diff.Difference) bool {
+		return slices.Contains(drifted[d.Ref], d.Path) || slices.Contains(last.Planned, fingerprintOf(d))
+	})
 
 	r.Own = OwnChange{Digest: r.Digest, State: Waiting}
 	switch {
@@ -109,6 +71,20 @@ func (r *Record) findOwnChange(last Record, plan render.Plan, drifted map[topolo
 	for _, change := range own {
 		r.Own.add(change)
 	}
+}
+
+// splitChanges divides the changes of a plan into the commit's own parts and those that were already pending.
+func splitChanges(plan render.Plan, isPending func(diff.Difference) bool) (own, pending []diff.Change) {
+	for _, line := range plan.Lines {
+		pendingPart, ownPart := line.Change.Split(isPending)
+		if ownPart.Effect != diff.None {
+			own = append(own, ownPart)
+		}
+		if pendingPart.Effect != diff.None {
+			pending = append(pending, pendingPart)
+		}
+	}
+	return own, pending
 }
 
 // add notes the settings, the differences and the old instances of one change.
@@ -161,7 +137,7 @@ func (o *OwnChange) follow(target Target, s status.Status, current Record, now t
 	}
 
 	planned := listFingerprints(plan)
-	if target.Digest != o.Digest && (plan.DeletesCluster || !o.isStillWanted(change.Wanted, planned)) {
+	if o.isSuperseded(target, plan, change.Wanted, planned) {
 		o.end(Superseded, fmt.Sprintf("commit %.10s changed the manifests again", target.Head), now)
 		return
 	}
@@ -172,13 +148,32 @@ func (o *OwnChange) follow(target Target, s status.Status, current Record, now t
 		return !slices.ContainsFunc(planned, func(other Fingerprint) bool { return other.Field == f.Field })
 	})
 
-	// New nodes can be rolled back until the rollout ends, and a step of an upgrade leaves changes for later plans.
-	mayEndEarly := o.AlsoPending != "" && o.Instances == 0 && plan.Rollout.UpgradeStep == nil
-	if s.Applied || (mayEndEarly && len(o.Outstanding) == 0) {
+	if s.Applied || o.isDoneBeforeRollout(plan) {
 		o.Instances -= len(o.Remaining)
 		o.Remaining = nil
 		o.end(Succeeded, "", now)
 	}
+}
+
+// isDoneBeforeRollout reports whether the change has succeeded although the rest of its rollout is still pending.
+func (o *OwnChange) isDoneBeforeRollout(plan render.Plan) bool {
+	switch {
+	case o.AlsoPending == "":
+		return false // the change is the whole rollout
+	case o.Instances != 0:
+		return false // new nodes can be rolled back until the rollout ends
+	case plan.Rollout.UpgradeStep != nil:
+		return false // a step of an upgrade leaves changes for later plans
+	}
+	return len(o.Outstanding) == 0
+}
+
+// isSuperseded reports whether the target has later manifests, which no longer ask for the change.
+func (o *OwnChange) isSuperseded(target Target, plan render.Plan, wanted topology.Topology, planned []Fingerprint) bool {
+	if target.Digest == o.Digest {
+		return false
+	}
+	return plan.DeletesCluster || !o.isStillWanted(wanted, planned)
 }
 
 // isStillWanted reports whether later manifests ask for the change too. If it has edited no setting, their plan must show that.

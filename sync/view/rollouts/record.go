@@ -178,3 +178,17 @@ func (r Record) Statistics() string {
 	}
 	return strings.Join(parts, ", ")
 }
+
+// withoutDetails returns the record without the fields that only a cluster's newest record needs.
+func (r Record) withoutDetails() Record {
+	r.Summary = nil
+	r.Diff = nil
+	r.Remaining = nil
+	r.Planned = nil
+
+	if !r.followsOwnChange() {
+		r.Own.Settings = nil
+		r.Own.Outstanding = nil
+	}
+	return r
+}

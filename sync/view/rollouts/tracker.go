@@ -1,7 +1,6 @@
 package rollouts
 
 import (
-	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -143,71 +142,6 @@ func (t *Tracker) add(record Record) {
 		}
 	}
 	t.saveLocked(record.Cluster, records)
-}
-
-// withoutDetails returns the record without the fields that only a cluster's newest record needs.
-func (r Record) withoutDetails() Record {
-	r.Summary = nil
-	r.Diff = nil
-	r.Remaining = nil
-	r.Planned = nil
-
-	if !r.followsOwnChange() {
-		r.Own.Settings = nil
-		r.Own.Outstanding = nil
-	}
-	return r
-}
-
-// newRecord returns the record for a new rollout. It returns false if the plan starts none: the plan is empty, it only corrects
-// drift in place, or the rollout of these manifests has halted.
-func newRecord(target Target, s status.Status, last Record, now time.Time) (Record, bool) {
-	change := s.Reconcile.Change
-	unchanged := last.Digest == target.Digest
-	if change.Render == nil || target.Digest == "" {
-		return Record{}, false
-	}
-	if unchanged && last.State == Halted {
-		return Record{}, false
-	}
-
-	maintenance := (unchanged && last.State == Succeeded) || change.Maintenance
-	replacesInstances := len(s.Stages) > 0 && change.AppliesPlan
-	if maintenance && !replacesInstances {
-		return Record{}, false
-	}
-
-	record := Record{
-		ID:          rand.Text(),
-		Cluster:     target.Cluster,
-		Digest:      target.Digest,
-		Commit:      target.Head,
-		Maintenance: maintenance,
-		State:       Waiting,
-		Created:     now,
-	}
-
-	plan := change.Render()
-	record.describePlan(plan)
-	record.inheritFrom(last, plan, s.Stages)
-	record.findOwnChange(last, plan, change.Drifted)
-	record.Removes = change.OnlyRemoves
-	if maintenance && change.CorrectsDrift {
-		record.Change = shortenText("correct drift: " + record.Change)
-	}
-
-	// Only a commit that has caused the rollout has a pull request to look up.
-	record.Published.Origin = true
-	if !maintenance {
-		// If the manifests were last changed by the previous rollout's commit, this rollout has another cause. Do not
-		// attribute it to that commit, so that its pull request keeps its result.
-		if commit, author := target.LastChange(); commit != last.Commit {
-			record.Commit = commit
-			record.Author = shortenText(author)
-			record.Published.Origin = false
-		}
-	}
-	return record, true
 }
 
 // EndRemoved ends the open records of the clusters that no longer have manifests.

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -21,78 +19,6 @@ const (
 )
 
 func shortenText(text string) string { return printable.Shorten(text, maxText) }
-
-// describePlan sets the record's Change, Diff and Summary. The diff shows the edited manifest fields or, if there are none, the
-// changed AWS resources.
-func (r *Record) describePlan(plan render.Plan) {
-	summary := render.Summarize(plan)
-	r.Change = shortenText(summary.Headline)
-
-	r.Diff = listSettings(plan)
-	if len(r.Diff) == 0 {
-		r.Diff = listFields(plan)
-	}
-	if more := len(r.Diff) - maxDiffLines; more > 0 {
-		r.Diff = append(r.Diff[:maxDiffLines], DiffLine{Resource: printable.AndMore(more)})
-	}
-
-	// Blockers and warnings go out of date. The record's Reason has the current one.
-	r.Summary = slices.DeleteFunc(summary.Rows, func(row render.Row) bool {
-		return slices.Contains([]string{"Blockers", "Warnings", "Refused"}, row.Label)
-	})
-}
-
-// listSettings lists the edits of the Cluster and the InstanceGroups.
-func listSettings(plan render.Plan) (lines []DiffLine) {
-	for _, line := range plan.Lines {
-		for _, setting := range line.Change.Settings() {
-			object := "Cluster"
-			if setting.Group != "" {
-				object = "InstanceGroup " + setting.Group
-			}
-
-			lines = append(lines, DiffLine{
-				Resource: shortenText(object),
-				Field:    shortenText(setting.Path),
-				Old:      shortenText(setting.Have),
-				New:      shortenText(setting.Want),
-			})
-		}
-	}
-	return lines
-}
-
-// listFields lists the changes of AWS resources. The same field change in several resources is listed once.
-func listFields(plan render.Plan) (lines []DiffLine) {
-	add := func(line DiffLine) {
-		isSameChange := func(other DiffLine) bool {
-			return other.Field == line.Field && other.Old == line.Old && other.New == line.New
-		}
-		if line.Field == "" || !slices.ContainsFunc(lines, isSameChange) {
-			lines = append(lines, line)
-		}
-	}
-
-	for _, line := range plan.Lines {
-		resource := shortenText(line.Change.Ref.String())
-		switch line.Change.Effect {
-		case diff.Create:
-			add(DiffLine{Resource: resource, New: resource})
-		case diff.Delete:
-			add(DiffLine{Resource: resource, Old: resource})
-		default:
-			for _, field := range line.Change.Fields {
-				add(DiffLine{
-					Resource: resource,
-					Field:    shortenText(field.Path),
-					Old:      shortenText(field.Have),
-					New:      shortenText(field.Want),
-				})
-			}
-		}
-	}
-	return lines
-}
 
 // addPlan updates the override and the instance counts from a reconcile's plan.
 func (r *Record) addPlan(s status.Status) {

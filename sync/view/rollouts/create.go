@@ -1,0 +1,135 @@
+package rollouts
+
+import (
+	"crypto/rand"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// newRecord returns the record for a new rollout. It returns false if the plan starts none: the plan is empty, it only corrects
+// drift in place, or the rollout of these manifests has halted.
+func newRecord(target Target, s status.Status, last Record, now time.Time) (Record, bool) {
+	change := s.Reconcile.Change
+	unchanged := last.Digest == target.Digest
+	if change.Render == nil || target.Digest == "" {
+		return Record{}, false
+	}
+	if unchanged && last.State == Halted {
+		return Record{}, false
+	}
+
+	maintenance := (unchanged && last.State == Succeeded) || change.Maintenance
+	replacesInstances := len(s.Stages) > 0 && change.AppliesPlan
+	if maintenance && !replacesInstances {
+		return Record{}, false
+	}
+
+	record := Record{
+		ID:          rand.Text(),
+		Cluster:     target.Cluster,
+		Digest:      target.Digest,
+		Commit:      target.Head,
+		Maintenance: maintenance,
+		State:       Waiting,
+		Created:     now,
+	}
+
+	plan := change.Render()
+	record.describePlan(plan)
+	record.inheritFrom(last, plan, s.Stages)
+	record.setOwnChange(last, plan, change.Drifted)
+	record.Removes = change.OnlyRemoves
+	if maintenance && change.CorrectsDrift {
+		record.Change = shortenText("correct drift: " + record.Change)
+	}
+
+	// Only a commit that has caused the rollout has a pull request to look up.
+	record.Published.Origin = true
+	if !maintenance {
+		// If the manifests were last changed by the previous rollout's commit, this rollout has another cause. Do not
+		// attribute it to that commit, so that its pull request keeps its result.
+		if commit, author := target.LastChange(); commit != last.Commit {
+			record.Commit = commit
+			record.Author = shortenText(author)
+			record.Published.Origin = false
+		}
+	}
+	return record, true
+}
+
+// describePlan sets the record's Change, Diff and Summary. The diff shows the edited manifest fields or, if there are none, the
+// changed AWS resources.
+func (r *Record) describePlan(plan render.Plan) {
+	summary := render.Summarize(plan)
+	r.Change = shortenText(summary.Headline)
+
+	r.Diff = listSettings(plan)
+	if len(r.Diff) == 0 {
+		r.Diff = listFields(plan)
+	}
+	if more := len(r.Diff) - maxDiffLines; more > 0 {
+		r.Diff = append(r.Diff[:maxDiffLines], DiffLine{Resource: printable.AndMore(more)})
+	}
+
+	// Blockers and warnings go out of date. The record's Reason has the current one.
+	r.Summary = slices.DeleteFunc(summary.Rows, func(row render.Row) bool {
+		return slices.Contains([]string{"Blockers", "Warnings", "Refused"}, row.Label)
+	})
+}
+
+// listSettings lists the edits of the Cluster and the InstanceGroups.
+func listSettings(plan render.Plan) (lines []DiffLine) {
+	for _, line := range plan.Lines {
+		for _, setting := range line.Change.Settings() {
+			object := "Cluster"
+			if setting.Group != "" {
+				object = "InstanceGroup " + setting.Group
+			}
+
+			lines = append(lines, DiffLine{
+				Resource: shortenText(object),
+				Field:    shortenText(setting.Path),
+				Old:      shortenText(setting.Have),
+				New:      shortenText(setting.Want),
+			})
+		}
+	}
+	return lines
+}
+
+// listFields lists the changes of AWS resources. The same field change in several resources is listed once.
+func listFields(plan render.Plan) (lines []DiffLine) {
+	add := func(line DiffLine) {
+		isSameChange := func(other DiffLine) bool {
+			return other.Field == line.Field && other.Old == line.Old && other.New == line.New
+		}
+		if line.Field == "" || !slices.ContainsFunc(lines, isSameChange) {
+			lines = append(lines, line)
+		}
+	}
+
+	for _, line := range plan.Lines {
+		resource := shortenText(line.Change.Ref.String())
+		switch line.Change.Effect {
+		case diff.Create:
+			add(DiffLine{Resource: resource, New: resource})
+		case diff.Delete:
+			add(DiffLine{Resource: resource, Old: resource})
+		default:
+			for _, field := range line.Change.Fields {
+				add(DiffLine{
+					Resource: resource,
+					Field:    shortenText(field.Path),
+					Old:      shortenText(field.Have),
+					New:      shortenText(field.Want),
+				})
+			}
+		}
+	}
+	return lines
+}
