@@ -1,9 +1,6 @@
 package web
 
 import (
-	"cmp"
-	"context"
-	"crypto/rand"
 	"log/slog"
 	"maps"
 	"reflect"
@@ -159,114 +156,6 @@ func (b *Board) SetHead(commit Commit, units map[string]manifests.Unit, extraClu
 	head.Warning = b.head.Warning
 	b.head = head
 	b.notifyChangeLocked()
-}
-
-// WrapRecorder returns a Recorder that shows each reconcile on the board and forwards every call to next. subject returns the first
-// line of a commit's message.
-func (b *Board) WrapRecorder(next audit.Recorder, subject func(commit string) string) audit.Recorder {
-	return boardRecorder{Recorder: next, board: b, subject: subject}
-}
-
-// boardRecorder wraps an [audit.Recorder], and mirrors the start and end of each reconcile on a [Board].
-type boardRecorder struct {
-	audit.Recorder
-	board   *Board
-	subject func(commit string) string
-}
-
-// Begin saves the start of a reconcile in the audit log, and then shows the reconcile as running.
-func (rec boardRecorder) Begin(record audit.Record) error {
-	record.ID = cmp.Or(record.ID, rand.Text())
-	if err := rec.Recorder.Begin(record); err != nil {
-		return err
-	}
-
-	subject := rec.subject(record.Commit)
-	rec.updateBoard(record.Cluster, func(b *Board) error {
-		run := b.planned[record.Cluster]
-		run.Record = record
-		run.Subject = subject
-		b.running[record.Cluster] = run
-		return b.store.write(run)
-	})
-	return nil
-}
-
-// Record stores a finished reconcile for the UI, and then forwards it to the audit log.
-func (rec boardRecorder) Record(ctx context.Context, record audit.Record) error {
-	subject := rec.subject(record.Commit)
-	rec.updateBoard(record.Cluster, func(b *Board) error {
-		record.ID = cmp.Or(record.ID, b.running[record.Cluster].Record.ID, rand.Text())
-		return b.finishRunLocked(record, subject)
-	})
-	return rec.Recorder.Record(ctx, record)
-}
-
-// Forget removes a reconcile that neither changed nor refused anything.
-func (rec boardRecorder) Forget(cluster string) error {
-	rec.updateBoard(cluster, func(b *Board) error {
-		if run, begun := b.takeRunLocked(cluster); begun {
-			return b.store.remove(run)
-		}
-		return nil
-	})
-	return rec.Recorder.Forget(cluster)
-}
-
-// Interrupt stores the cluster's running reconcile, if any, as interrupted, and then forwards the call to the audit log.
-func (rec boardRecorder) Interrupt(ctx context.Context, cluster, reason string) error {
-	rec.updateBoard(cluster, func(b *Board) error {
-		run, begun := b.takeRunLocked(cluster)
-		if !begun {
-			return nil
-		}
-
-		run.Record.Result = audit.Interrupted
-		run.Record.Reason = reason
-		run.Record.Ended = b.now()
-		return b.store.writeAndPrune(run)
-	})
-	return rec.Recorder.Interrupt(ctx, cluster, reason)
-}
-
-// updateBoard calls change with the board locked, and notifies browsers. An error is only logged, because the audit log has the
-// same data.
-func (rec boardRecorder) updateBoard(cluster string, change func(*Board) error) {
-	rec.board.mu.Lock()
-	defer rec.board.mu.Unlock()
-
-	err := change(rec.board)
-	rec.board.notifyChangeLocked()
-	if err != nil {
-		rec.board.log.Warn("the page of a reconcile was not kept", "cluster", cluster, "error", err)
-	}
-}
-
-// takeRunLocked removes the cluster's current reconcile from the board and returns it. If begun is false, the run has only its
-// plan. b.mu must be locked.
-func (b *Board) takeRunLocked(cluster string) (run Run, begun bool) {
-	run, begun = b.running[cluster]
-	if !begun {
-		run = b.planned[cluster]
-	}
-	delete(b.running, cluster)
-	delete(b.planned, cluster)
-	return run, begun
-}
-
-// finishRunLocked stores a finished reconcile, unless it only repeats the previous one. b.mu must be locked.
-func (b *Board) finishRunLocked(record audit.Record, subject string) error {
-	run, begun := b.takeRunLocked(record.Cluster)
-	if begun {
-		record.Began = run.Record.Began // the file name contains this time
-	}
-	run.Record = record
-	run.Subject = subject
-
-	if before := b.store.finishedRuns(record.Cluster, 1); len(before) > 0 && run.isRepeatOf(before[0]) {
-		return b.store.remove(run)
-	}
-	return b.store.writeAndPrune(run)
 }
 
 // clusterLocked returns a cluster's status with its pause, rollouts, backups and running reconcile. b.mu must be locked.

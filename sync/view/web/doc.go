@@ -2,5 +2,6 @@
 //
 // Start with [Handler], which has the routes. A [Board] stores the results of reconciles, [Plans] stores the plans of pull
 // requests, and [Health] answers liveness and readiness probes. The pages are also served as JSON: see pages/openapi.yaml.
-// live.go updates open pages, and signin.go decides who may see them. No request calls AWS or changes a cluster.
+// live.go updates open pages, and access.go and signin.go decide who may see them.
+// No request calls AWS or changes a cluster.
 package web

@@ -1,128 +1,12 @@
 package web
 
 import (
-	"embed"
 	"fmt"
-	"html/template"
-	"net/url"
-	"regexp"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/internal/zoneloss"
 	"github.com/quorate/quorate/sync/status"
-	"github.com/quorate/quorate/sync/view/audit"
 )
-
-//go:embed pages
-var embeddedFiles embed.FS
-
-// contentSecurityPolicy allows only this service's own styles, scripts, images, requests and forms, and forbids framing.
-const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; " +
-	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
-
-var templates = template.Must(template.New("").Funcs(templateFuncs).ParseFS(embeddedFiles, "pages/*.html"))
-
-var templateFuncs = template.FuncMap{
-	"stamp":           func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
-	"moment":          func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
-	"about":           render.FormatEstimate,
-	"took":            func(s audit.Step) string { return formatStepDuration(time.Duration(s.Milliseconds) * time.Millisecond) },
-	"outcome":         formatStepOutcome,
-	"margins":         formatMargins,
-	"missingVolumes":  describeMissingVolumes,
-	"short":           shortHash,
-	"zoneLossColumns": zoneloss.Columns,
-	"splitAtGuide":    splitAtGuide,
-	"join":            strings.Join,
-	"trim":            func(name, cluster string) string { return strings.TrimSuffix(name, "."+cluster) },
-	"class":           func(state any) string { return strings.ToLower(fmt.Sprint(state)) },
-}
-
-var guidePath = regexp.MustCompile(`docs/[a-z-]+/[a-z-]+\.md(#[a-z-]+)?`)
-
-// splitAtGuide finds the page of the documentation that a remedy names, so that it can be linked.
-func splitAtGuide(remedy string) (parts struct{ Before, Guide, After string }) {
-	parts.Guide = guidePath.FindString(remedy)
-	parts.Before, parts.After, _ = strings.Cut(remedy, parts.Guide)
-	return parts
-}
-
-func formatStepDuration(d time.Duration) string {
-	switch {
-	case d == 0:
-		return "–"
-	case d < time.Second:
-		return "under 1 s"
-	}
-	return printable.Duration(d)
-}
-
-// formatStepOutcome returns the state of a step. In a running reconcile, "unknown" means that the step has not finished yet.
-func formatStepOutcome(s audit.Step, running bool) string {
-	if running && s.State == "unknown" {
-		return "not finished"
-	}
-	return s.State
-}
-
-// formatMargins describes the etcd members before, during and after the rolling update of one control-plane group. It merges
-// the etcd clusters into one text if they all have the same numbers.
-func formatMargins(margins []render.Margin) string {
-	var perEtcd, unnamed []string
-	for _, margin := range margins {
-		perEtcd = append(perEtcd, "etcd "+margin.String())
-		margin.Etcd = "etcd"
-		unnamed = append(unnamed, margin.String())
-	}
-
-	if distinct := slices.Compact(unnamed); len(distinct) == 1 {
-		return distinct[0]
-	}
-	return strings.Join(perEtcd, " · ")
-}
-
-// describeMissingVolumes says which etcd volumes a control-plane node lacks, as in "events and main are not attached". It returns ""
-// if all are attached.
-func describeMissingVolumes(members []status.Member) string {
-	if len(members) == 0 {
-		return "none"
-	}
-
-	var detached, deleted []string
-	for _, member := range members {
-		if member.Attached {
-			continue
-		}
-		if member.Deleted {
-			deleted = append(deleted, member.Etcd)
-		} else {
-			detached = append(detached, member.Etcd)
-		}
-	}
-
-	var parts []string
-	if len(deleted) > 0 {
-		parts = append(parts, withVerb(deleted)+" deleted")
-	}
-	if len(detached) > 0 {
-		parts = append(parts, withVerb(detached)+" not attached")
-	}
-	return strings.Join(parts, "; ")
-}
-
-// withVerb returns the beginning of a sentence about one or more names, such as "main is" or "events and main are".
-func withVerb(names []string) string {
-	if len(names) == 1 {
-		return names[0] + " is"
-	}
-	return printable.JoinWithAnd(names) + " are"
-}
-
-func shortHash(commit string) string { return commit[:min(len(commit), 10)] }
 
 // breadcrumb is one item of a page's navigation path. At is its link, relative to the UI's root, and is empty for the current
 // page.
@@ -148,20 +32,6 @@ type page struct {
 func (p page) Live() bool {
 	_, isMessage := p.Data.(string)
 	return !isMessage
-}
-
-// links builds URLs below the UI's public URL.
-type links struct{ base *url.URL }
-
-func (l links) absoluteURL(parts ...string) string { return l.base.JoinPath(parts...).String() }
-
-// Link returns a URL without scheme and host, so that links in pages work under any host name.
-func (l links) Link(parts ...string) string {
-	u := *l.base.JoinPath(parts...)
-	u.Scheme = ""
-	u.Host = ""
-	u.User = nil
-	return u.String()
 }
 
 // indexData is the content of the page that lists all clusters.
@@ -262,6 +132,10 @@ func (b *Board) historyPage(cluster, commit string) (page, bool) {
 		data.Now = &current
 	}
 
+	if data.Now == nil && len(data.Runs) == 0 {
+		return page{}, false
+	}
+
 	history := page{
 		Title: "History of " + cluster,
 		Path:  []breadcrumb{clusterCrumb(cluster), {Name: "History"}},
@@ -271,7 +145,7 @@ func (b *Board) historyPage(cluster, commit string) (page, bool) {
 		history.Title = cluster + " at " + shortHash(commit)
 		history.Path = []breadcrumb{clusterCrumb(cluster), historyCrumb(cluster), {Name: shortHash(commit)}}
 	}
-	return history, data.Now != nil || len(data.Runs) > 0
+	return history, true
 }
 
 func clusterCrumb(cluster string) breadcrumb {

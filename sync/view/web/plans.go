@@ -116,7 +116,10 @@ func (s *Plans) readPlan(head, cluster string) (render.Page, bool) {
 		s.log.Warn("cannot read the page of a plan", "cluster", cluster, "commit", head, "error", err)
 		return render.Page{}, false
 	}
-	return plan, plan.Head == head && plan.Cluster == cluster
+	if plan.Head != head || plan.Cluster != cluster {
+		return render.Page{}, false
+	}
+	return plan, true
 }
 
 // listByCommit returns the plans of a commit, sorted by cluster.
@@ -148,8 +151,12 @@ func (s *Plans) listByCluster(cluster string) []render.Page {
 	for _, file := range slices.Backward(sortByAge(files)) {
 		head := filepath.Base(filepath.Dir(file))
 		plan, found := s.readPlan(head, cluster)
+		if !found {
+			continue
+		}
+
 		isSamePullRequest := func(newer render.Page) bool { return newer.PullRequest == plan.PullRequest }
-		if found && !slices.ContainsFunc(all, isSamePullRequest) {
+		if !slices.ContainsFunc(all, isSamePullRequest) {
 			plan.Plan = "" // the text is long, and the list does not show it
 			all = append(all, plan)
 		}
@@ -179,7 +186,11 @@ func (s *Plans) planPage(head, cluster string) (page, bool) {
 
 // commitPage returns the page that lists the plans of a commit, or false if there are none.
 func (s *Plans) commitPage(head string) (page, bool) {
-	title := "Plans of " + shortHash(head)
 	plans := s.listByCommit(head)
-	return page{Title: title, Path: []breadcrumb{{Name: title}}, Data: plans}, len(plans) > 0
+	if len(plans) == 0 {
+		return page{}, false
+	}
+
+	title := "Plans of " + shortHash(head)
+	return page{Title: title, Path: []breadcrumb{{Name: title}}, Data: plans}, true
 }

@@ -34,6 +34,7 @@ func (s runStore) filePath(run Run) (string, error) {
 		return "", fmt.Errorf("%q and %q are not the name of a cluster and the ID of a reconcile", run.Record.Cluster, run.Record.ID)
 	}
 
+	// The time is padded with zeros, so that the names sort by it.
 	name := fmt.Sprintf("%015d-%s.json", run.Record.Began.UnixMilli(), run.Record.ID)
 	return filepath.Join(s.dir, run.Record.Cluster, name), nil
 }

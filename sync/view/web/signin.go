@@ -2,13 +2,11 @@ package web
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -32,12 +30,6 @@ type SignIn struct {
 	Viewers, Operators []string
 }
 
-// A user is the authenticated sender of a request. Name is empty if sign-in is not configured.
-type user struct {
-	Name     string
-	Operator bool
-}
-
 type session struct {
 	user
 	expires time.Time
@@ -50,47 +42,11 @@ const (
 
 	sessionCookie = "quorate"
 	// attemptCookiePrefix is followed by the OAuth state. Each sign-in attempt needs its own cookie, because all open tabs start
-	// one at the same time after a restart.
+	// one at the same time after a restart. The value is VERIFIER.PATH, with the path escaped.
 	attemptCookiePrefix = "quorate-signin-"
 )
 
-// publicPaths need no sign-in. They reveal nothing about a cluster, except for /metrics, which the network must protect.
-var publicPaths = []string{"/healthz", "/readyz", "/metrics", "/assets/style.css", "/assets/live.js", "/assets/icon.svg"}
-
 var errUnknownAttempt = errors.New("the sign-in was started in another browser, or has expired")
-
-// userKey is the context key for the user of a request.
-type userKey struct{}
-
-func requestUser(r *http.Request) user {
-	u, _ := r.Context().Value(userKey{}).(user)
-	return u
-}
-
-func withUser(r *http.Request, u user) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), userKey{}, u))
-}
-
-// requireLoopback is the access control without sign-in. Clients on this host are operators. Other clients get only publicPaths.
-func requireLoopback(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !slices.Contains(publicPaths, r.URL.Path) && !isFromLoopback(r) {
-			const message = "Without sign-in, the UI is only served to localhost. " +
-				"Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md."
-			http.Error(w, message, http.StatusForbidden)
-			return
-		}
-		next.ServeHTTP(w, withUser(r, user{Operator: true}))
-	})
-}
-
-func isFromLoopback(r *http.Request) bool {
-	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return false
-	}
-	return from.Addr().Unmap().IsLoopback()
-}
 
 // An authenticator signs users in with OpenID Connect, and keeps their sessions in memory.
 type authenticator struct {
@@ -187,7 +143,7 @@ func (a *authenticator) handleCallback(w http.ResponseWriter, r *http.Request) {
 	a.mu.Unlock()
 
 	a.setCookie(w, sessionCookie, id, sessionLifetime)
-	a.setCookie(w, attemptCookiePrefix+r.FormValue("state"), "", -time.Second)
+	a.deleteCookie(w, attemptCookiePrefix+r.FormValue("state"))
 	http.Redirect(w, r, a.Link(returnPath), http.StatusFound)
 }
 
@@ -230,118 +186,6 @@ func (a *authenticator) finishSignIn(r *http.Request) (signedIn user, returnPath
 	return signedIn, returnPath, nil
 }
 
-// verifyIDToken returns the user of a valid ID token, or an error if that user is neither a viewer nor an operator. An empty
-// nonce is not checked.
-func (a *authenticator) verifyIDToken(ctx context.Context, raw, nonce string) (user, error) {
-	provider, err := a.discoverProvider(ctx)
-	if err != nil {
-		return user{}, err
-	}
-
-	token, err := provider.Verifier(&oidc.Config{ClientID: a.ClientID}).Verify(ctx, raw)
-	if err != nil {
-		return user{}, fmt.Errorf("verify the ID token: %w", err)
-	}
-	if nonce != "" && token.Nonce != nonce {
-		return user{}, errors.New("the ID token belongs to another sign-in")
-	}
-
-	claims := map[string]any{}
-	if err := token.Claims(&claims); err != nil {
-		return user{}, fmt.Errorf("read the claims of the ID token: %w", err)
-	}
-
-	// The last of these claims that is set wins.
-	name := token.Subject
-	for _, claim := range []string{"name", "preferred_username", "email"} {
-		if text, _ := claims[claim].(string); text != "" {
-			name = text
-		}
-	}
-
-	groups, _ := claims[cmp.Or(a.GroupsClaim, "groups")].([]any)
-	isMemberOfAny := func(allowed []string) bool {
-		return slices.ContainsFunc(allowed, func(group string) bool { return group == "*" || slices.Contains(groups, any(group)) })
-	}
-
-	isOperator := isMemberOfAny(a.Operators)
-	if !isOperator && !isMemberOfAny(a.Viewers) {
-		return user{}, fmt.Errorf("%s is in none of the groups that may see these pages", name)
-	}
-	return user{Name: name, Operator: isOperator}, nil
-}
-
-// discoverProvider runs OIDC discovery on first use and caches the result, so that the service can start while the provider is
-// down.
-func (a *authenticator) discoverProvider(ctx context.Context) (*oidc.Provider, error) {
-	if err := a.providerMu.LockContext(ctx); err != nil {
-		return nil, fmt.Errorf("the identity provider does not answer: %w", err)
-	}
-	defer a.providerMu.Unlock()
-
-	if a.provider == nil {
-		provider, err := oidc.NewProvider(withProviderClient(context.WithoutCancel(ctx)), a.Issuer)
-		if err != nil {
-			return nil, fmt.Errorf("the identity provider does not answer: %w", err)
-		}
-		a.provider = provider
-	}
-	return a.provider, nil
-}
-
-// withProviderClient returns a context with the HTTP client for requests to the identity provider. The client has a timeout. It
-// does not follow the redirect of a POST, which carries the client secret.
-func withProviderClient(ctx context.Context) context.Context {
-	return oidc.ClientContext(ctx, &http.Client{
-		Transport: netutil.Transport,
-		Timeout:   10 * time.Second,
-		CheckRedirect: func(_ *http.Request, via []*http.Request) error {
-			if via[0].Method == http.MethodPost {
-				return http.ErrUseLastResponse
-			}
-			return nil
-		},
-	})
-}
-
-// oauthConfig returns the OAuth 2.0 client configuration, with the current client secret.
-func (a *authenticator) oauthConfig(ctx context.Context) (oauth2.Config, error) {
-	provider, err := a.discoverProvider(ctx)
-	if err != nil {
-		return oauth2.Config{}, err
-	}
-
-	secret, err := a.Secret()
-	if err != nil {
-		return oauth2.Config{}, fmt.Errorf("read the client secret: %w", err)
-	}
-
-	// Providers that do not list the groups scope reject it, and send the groups without it.
-	scopes := []string{oidc.ScopeOpenID, "profile", "email"}
-	if supportsScope(provider, "groups") {
-		scopes = append(scopes, "groups")
-	}
-
-	return oauth2.Config{
-		ClientID:     a.ClientID,
-		ClientSecret: secret,
-		Endpoint:     provider.Endpoint(),
-		RedirectURL:  a.absoluteURL("signin"),
-		Scopes:       scopes,
-	}, nil
-}
-
-// supportsScope reports whether the provider's discovery document lists the scope.
-func supportsScope(provider *oidc.Provider, scope string) bool {
-	var metadata struct {
-		Scopes []string `json:"scopes_supported"`
-	}
-	if err := provider.Claims(&metadata); err != nil {
-		return false
-	}
-	return slices.Contains(metadata.Scopes, scope)
-}
-
 func (a *authenticator) signOut(w http.ResponseWriter, r *http.Request) {
 	if cookie, err := r.Cookie(sessionCookie); err == nil {
 		a.mu.Lock()
@@ -349,7 +193,7 @@ func (a *authenticator) signOut(w http.ResponseWriter, r *http.Request) {
 		a.mu.Unlock()
 	}
 
-	a.setCookie(w, sessionCookie, "", -time.Second)
+	a.deleteCookie(w, sessionCookie)
 	a.writeMessagePage(w, http.StatusOK, "You are signed out", "You are still signed in at your identity provider.")
 }
 
@@ -364,4 +208,8 @@ func (a *authenticator) setCookie(w http.ResponseWriter, name, value string, max
 		Secure:   a.base.Scheme == "https",
 		SameSite: http.SameSiteLaxMode,
 	})
+}
+
+func (a *authenticator) deleteCookie(w http.ResponseWriter, name string) {
+	a.setCookie(w, name, "", -time.Second)
 }
