@@ -91,12 +91,17 @@ type stableField struct {
 	defaultValue reflect.Value
 }
 
+// omits reports whether the encoding leaves out the value: that of a later field if it is the default, and that of an optional
+// original field if it is empty.
 func (f stableField) omits(value reflect.Value) bool {
-	hasDefault := f.defaultValue.IsValid()
-	if hasDefault && !f.defaultValue.IsZero() {
-		return reflect.DeepEqual(value.Interface(), f.defaultValue.Interface())
+	isOriginal := !f.defaultValue.IsValid()
+	if isOriginal {
+		return f.isOptional && isEmpty(value)
 	}
-	return (hasDefault || f.isOptional) && isEmpty(value)
+	if f.defaultValue.IsZero() {
+		return isEmpty(value) // an empty slice or map counts as nil
+	}
+	return reflect.DeepEqual(value.Interface(), f.defaultValue.Interface())
 }
 
 func isEmpty(v reflect.Value) bool {
@@ -106,6 +111,7 @@ func isEmpty(v reflect.Value) bool {
 	return v.IsZero()
 }
 
+// stableFields returns the fields of each struct in [originalFields], in the order in which they are encoded.
 var stableFields = sync.OnceValue(func() map[reflect.Type][]stableField {
 	all := map[reflect.Type][]stableField{}
 	for structType, names := range originalFields {
