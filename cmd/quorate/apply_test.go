@@ -67,5 +67,5 @@ func confirmWithInput(ctx context.Context, out io.Writer, in io.Reader) (bool, e
 	c := &cobra.Command{}
 	c.SetIn(in)
 	c.SetOut(out)
-	return (&applyOptions{cmd: c}).askForConfirmation(ctx, "Apply?")
+	return newPrompter(c).askForConfirmation(ctx, "Apply?")
 }

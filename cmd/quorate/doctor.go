@@ -174,11 +174,16 @@ func (o *doctorOptions) printReport(cmd *cobra.Command, report findings.Report) 
 		return writeJSON(w, report)
 	}
 
+	const (
+		severityWidth = 7
+		checkWidth    = 11
+		messageColumn = severityWidth + len("  ") + checkWidth + len("  ")
+	)
 	for _, finding := range report.Findings {
-		severity := colorize(cmd, severityColors[finding.Severity], fmt.Sprintf("%-7s", finding.Severity))
-		fmt.Fprintf(w, "%s  %-11s  %s\n", severity, finding.Check, printable.Line(finding.Message))
+		severity := colorize(cmd, severityColors[finding.Severity], fmt.Sprintf("%-*s", severityWidth, finding.Severity))
+		fmt.Fprintf(w, "%s  %-*s  %s\n", severity, checkWidth, finding.Check, printable.Line(finding.Message))
 		if finding.Action != "" {
-			fmt.Fprintf(w, "%22s→ %s\n", "", printable.Line(finding.Action))
+			fmt.Fprintf(w, "%*s→ %s\n", messageColumn, "", printable.Line(finding.Action))
 		}
 	}
 

@@ -119,8 +119,10 @@ func listYAMLFiles(root string) ([]string, error) {
 
 var (
 	documentSeparator = regexp.MustCompile(`(?m)^---.*$`)
-	regionOfZone      = regexp.MustCompile(`\bzone"?: *["']?([a-z]{2}(?:-[a-z]+)+-\d+)`)
-	// These are the fallback for a document that is not valid YAML.
+	// regionOfZone captures us-east-1 in "zone: us-east-1a", in YAML or JSON.
+	regionOfZone = regexp.MustCompile(`\bzone"?: *["']?([a-z]{2}(?:-[a-z]+)+-\d+)`)
+
+	// These capture kind, metadata.name and spec.configBase in a document that is not valid YAML.
 	kindLine       = regexp.MustCompile(`(?m)^kind: *["']?(\w+)`)
 	nameLine       = regexp.MustCompile(`(?m)^metadata:.*\n(?:[ \t#].*\n|\n)*?[ \t]+name: *["']?([^\s"']+)`)
 	configBaseLine = regexp.MustCompile(`(?m)^[ \t]+configBase: *["']?([^\s"']+)`)

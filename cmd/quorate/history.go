@@ -11,36 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/view/audit"
-	"github.com/quorate/quorate/sync/view/rollouts"
 )
-
-// readAuditLog reads the audit log from the Git notes of the clone in dir.
-func readAuditLog(dir string) (audit.Trail, *gitrepo.Archive, error) {
-	if strings.Contains(dir, "://") { // the error omits the URL, which may contain a password
-		return audit.Trail{}, nil, errors.New("--repo takes the folder of a clone, not a URL; clone the repository, and fetch its notes")
-	}
-
-	archive, err := gitrepo.OpenArchive(dir)
-	if err != nil {
-		return audit.Trail{}, nil, err
-	}
-
-	notes, err := archive.Notes(audit.Ref)
-	if err != nil {
-		return audit.Trail{}, nil, err
-	}
-
-	trail, err := audit.Load(notes)
-	if err != nil {
-		return audit.Trail{}, nil, fmt.Errorf("read the audit log in %s: %w", dir, err)
-	}
-	return trail, archive, nil
-}
 
 // historyOptions holds the flags of quorate history.
 type historyOptions struct {
@@ -163,6 +138,29 @@ func (o *historyOptions) readTrail() (audit.Trail, error) {
 	return audit.Trail{}, fmt.Errorf("the audit log has no cluster %s, only: %s", o.cluster, printable.Line(strings.Join(recorded, ", ")))
 }
 
+// readAuditLog reads the audit log from the Git notes of the clone in dir.
+func readAuditLog(dir string) (audit.Trail, *gitrepo.Archive, error) {
+	if strings.Contains(dir, "://") { // the error omits the URL, which may contain a password
+		return audit.Trail{}, nil, errors.New("--repo takes the folder of a clone, not a URL; clone the repository, and fetch its notes")
+	}
+
+	archive, err := gitrepo.OpenArchive(dir)
+	if err != nil {
+		return audit.Trail{}, nil, err
+	}
+
+	notes, err := archive.Notes(audit.Ref)
+	if err != nil {
+		return audit.Trail{}, nil, err
+	}
+
+	trail, err := audit.Load(notes)
+	if err != nil {
+		return audit.Trail{}, nil, fmt.Errorf("read the audit log in %s: %w", dir, err)
+	}
+	return trail, archive, nil
+}
+
 // recordedClusters returns the sorted names of the clusters that have a record in the audit log.
 func recordedClusters(trail audit.Trail) (names []string) {
 	for _, r := range trail.Records() {
@@ -198,110 +196,6 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 		return t, nil
 	}
 	return time.Time{}, fmt.Errorf("--since %q: write a duration such as 36h, a date such as 2006-01-02, or an RFC 3339 time", text)
-}
-
-// printEntry prints one line for the entry. It removes control characters, because any user who can push notes could have written
-// the text.
-func printEntry(w io.Writer, entry audit.Entry) {
-	author := ""
-	if entry.Author != "" {
-		author = "  (" + entry.Author + ")"
-	}
-
-	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s",
-		entry.Ended.Format(time.RFC3339), entry.Cluster, entry.Sequence, entry.Commit, entry.Result, author, describeEntry(entry))
-	fmt.Fprintln(w, printable.StripUnprintable(line))
-}
-
-// printSteps prints one line for each step of the entry's reconciles.
-func printSteps(w io.Writer, entry audit.Entry) {
-	for _, record := range slices.Concat(entry.Reconciles, []audit.Record{entry.Record}) {
-		for _, step := range record.Steps {
-			fmt.Fprintln(w, printable.StripUnprintable(formatStep(step)))
-		}
-	}
-}
-
-// describeEntry summarizes a rollout: its change, result, duration and approver. For other entries, and for a rollout that
-// has no summary yet, it counts the steps of the latest reconcile.
-func describeEntry(entry audit.Entry) string {
-	summary := entry.Summary
-	switch {
-	case summary == nil && len(entry.Reconciles) > 0:
-		return summarizeSteps(entry.Reconciles[len(entry.Reconciles)-1])
-	case summary == nil:
-		return summarizeSteps(entry.Record)
-	}
-
-	rollout := rollouts.Record{
-		Started:      entry.Began,
-		Ended:        entry.Ended,
-		Instances:    summary.Instances,
-		Replaced:     summary.Replaced,
-		Removes:      summary.Removed,
-		Rollbacks:    summary.Rollbacks,
-		LowestQuorum: rollouts.Quorum{Healthy: summary.LowestHealthy, Members: summary.Members},
-	}
-
-	parts := []string{summary.Change, appendCode(entry.Reason, entry.Code), "took " + rollout.Duration(), rollout.Statistics()}
-	if entry.Approver != "" {
-		parts = append(parts, "approved by "+entry.Approver)
-	}
-	parts = append(parts, entry.PullRequest)
-
-	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
-	return strings.Join(parts, "; ")
-}
-
-// formatStep returns one indented line with a step's result, its check of etcd quorum and its AWS request IDs.
-func formatStep(step audit.Step) string {
-	parts := []string{fmt.Sprintf("    %s %s: %s", step.Effect, step.Ref, step.State)}
-	if step.Reason != "" {
-		parts[0] += ", " + appendCode(step.Reason, step.Code)
-	}
-	if step.Quorum != nil {
-		parts = append(parts, step.Quorum.String())
-	}
-	for _, request := range step.Requests {
-		parts = append(parts, request.Operation+" "+request.ID)
-	}
-	return strings.Join(parts, "; ")
-}
-
-// appendCode returns "reason [code]", as in a commit status, or only the reason if there is no code.
-func appendCode(reason, code string) string {
-	if code == "" {
-		return reason
-	}
-	return reason + " [" + code + "]"
-}
-
-// summarizeSteps counts a record's steps by state, and adds its reason, as in "3 done, 1 waiting".
-func summarizeSteps(record audit.Record) string {
-	counts := map[string]int{}
-	for _, step := range record.Steps {
-		if step.Code == string(condition.CodeRollingBack) {
-			return "rollback: " + appendCode(step.Reason, step.Code)
-		}
-		counts[step.State]++
-	}
-
-	var parts []string
-	if record.CorrectsDrift {
-		parts = append(parts, "drift correction")
-	}
-	for _, state := range []string{"done", "waiting", "failed", "refused", "unknown"} {
-		if counts[state] > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
-		}
-	}
-	if record.StepsBehind > 0 {
-		parts = append(parts, fmt.Sprintf("%d not started", record.StepsBehind))
-	}
-	if record.Reason != "" {
-		parts = append(parts, appendCode(record.Reason, record.Code))
-	}
-	return strings.Join(parts, ", ")
 }
 
 // verifyAuditLog checks the audit log for tampering, and prints the result. It exits 1 if there is a finding.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -99,8 +100,12 @@ func (o iamPolicyOptions) run(cmd *cobra.Command) error {
 	if o.dir == "" {
 		return permissions.Write(cmd.OutOrStdout(), policies...)
 	}
+	return writePolicyFiles(cmd.OutOrStdout(), o.dir, name, policies)
+}
 
-	if err := os.MkdirAll(o.dir, 0o750); err != nil {
+// writePolicyFiles writes each policy to quorate-NAME-NUMBER.json in dir, and says so to w.
+func writePolicyFiles(w io.Writer, dir, name string, policies []permissions.Document) error {
+	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return fmt.Errorf("create the folder for the policies: %w", err)
 	}
 	for i, policy := range policies {
@@ -109,11 +114,11 @@ func (o iamPolicyOptions) run(cmd *cobra.Command) error {
 			return fmt.Errorf("encode policy %d: %w", i+1, err)
 		}
 
-		file := filepath.Join(o.dir, fmt.Sprintf("quorate-%s-%d.json", name, i+1))
+		file := filepath.Join(dir, fmt.Sprintf("quorate-%s-%d.json", name, i+1))
 		if err := os.WriteFile(file, document.Bytes(), 0o666); err != nil {
 			return fmt.Errorf("write policy %d: %w", i+1, err)
 		}
-		fmt.Fprintln(cmd.OutOrStdout(), "wrote", file)
+		fmt.Fprintln(w, "wrote", file)
 	}
 	return nil
 }

@@ -27,8 +27,12 @@ type progress struct {
 	lastPrinted             condition.Condition // the last reason that got a line of its own
 }
 
-// barWidth is the width of the bar in columns, without the text on either side.
-const barWidth = 24
+// Widths in columns.
+const (
+	barWidth       = 24 // without the text on either side
+	barMargin      = 4  // kept free, so that the line does not wrap
+	minReasonWidth = 10 // with less room, the reason is left out
+)
 
 func newProgress(w io.Writer, terminal bool, options ...mpb.ContainerOption) *progress {
 	p := &progress{w: w}
@@ -63,8 +67,8 @@ func (p *progress) formatReason(s decor.Statistics) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	available := s.AvailableWidth - barWidth - 4
-	if p.reason == "" || available < 10 {
+	available := s.AvailableWidth - barWidth - barMargin
+	if p.reason == "" || available < minReasonWidth {
 		return ""
 	}
 	return printable.Shorten(p.reason, available)
@@ -136,22 +140,4 @@ func (p *progress) stop() {
 		p.bar.Abort(true)
 		p.screen.Wait()
 	}
-}
-
-// A logOutput is where a log is written. It can be changed while other goroutines are logging.
-type logOutput struct {
-	mu sync.Mutex
-	w  io.Writer
-}
-
-func (l *logOutput) Write(line []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.w.Write(line)
-}
-
-func (l *logOutput) redirect(w io.Writer) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.w = w
 }

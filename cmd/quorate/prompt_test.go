@@ -9,12 +9,13 @@ import (
 )
 
 func TestEachPromptGetsItsOwnLineOfPipedInput(t *testing.T) {
-	opts := applyOptions{cmd: &cobra.Command{}}
-	opts.cmd.SetIn(strings.NewReader("no\nyes\n"))
-	opts.cmd.SetOut(io.Discard)
+	cmd := &cobra.Command{}
+	cmd.SetIn(strings.NewReader("no\nyes\n"))
+	cmd.SetOut(io.Discard)
+	prompt := newPrompter(cmd)
 
 	for _, want := range []bool{false, true} {
-		if got, err := opts.askForConfirmation(t.Context(), "Apply?"); err != nil || got != want {
+		if got, err := prompt.askForConfirmation(t.Context(), "Apply?"); err != nil || got != want {
 			t.Errorf("askForConfirmation() = %t, %v; want %t", got, err, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/apply/restore"
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -64,124 +65,105 @@ again, or leave the rest to the service.`,
 			return fmt.Errorf("--from: %w", err)
 		}
 
-		opts.cmd = cmd
-		opts.cluster = cluster
-		opts.warnings = warnings
-		if err := opts.createService(accessConfig()); err != nil {
+		runner, err := newApplier(cmd, opts, accessConfig())
+		if err != nil {
 			return err
 		}
-		return opts.restoreCluster(cmd.Context())
+		planner, err := runner.service.Planner(cmd.Context(), cluster)
+		if err != nil {
+			return explainAWSError(err)
+		}
+
+		run := restoreRun{applier: runner, planner: planner, cluster: withConfirmations(cluster, opts.confirmed), warnings: warnings}
+		return run.restoreCluster(cmd.Context())
 	}
 	return cmd
 }
 
-// restoreCluster starts the restore and follows it to its end. After a failure, it tries to cancel the restore.
-func (o *applyOptions) restoreCluster(ctx context.Context) error {
-	planner, err := o.service.Planner(ctx, o.cluster)
+// A restoreRun is one run of quorate restore.
+type restoreRun struct {
+	*applier
+	planner planning.Planner
+	// cluster asks for the restore in its policy. It gains the ID that the operator confirms.
+	cluster  desired.Cluster
+	warnings []desired.Problem
+}
+
+// errDeclined means that the operator has declined the restore at the prompt. The command then succeeds.
+var errDeclined = errors.New("the restore was declined")
+
+// restoreCluster starts the restore, or finds the same one already in progress, and follows it to its end.
+func (r *restoreRun) restoreCluster(ctx context.Context) error {
+	last, err := r.planner.Restorer().Last(ctx, r.cluster)
 	if err != nil {
 		return explainAWSError(err)
 	}
 
-	o.cluster = withConfirmations(o.cluster, o.confirmed)
-	id, err := o.startRestore(ctx, planner)
-	if err != nil {
-		if id != "" {
-			o.cancelRestore(ctx, planner, id)
-		}
-		return err
-	}
-	if id == "" {
-		return nil // the operator has declined
-	}
-
-	if err := o.followRestore(ctx, planner, id); err != nil {
-		o.cancelRestore(ctx, planner, id)
-		return err
-	}
-	return nil
-}
-
-// startRestore plans, confirms and queues a restore, or finds the same one already in progress. It returns the ID by which the
-// operator confirmed the restore, even with an error, if the restore may be recorded in the state store. Otherwise the ID is
-// empty.
-func (o *applyOptions) startRestore(ctx context.Context, planner planning.Planner) (string, error) {
-	last, err := planner.Restorer().Last(ctx, o.cluster)
-	if err != nil {
-		return "", explainAWSError(err)
-	}
-
-	isSameBackup := last.Request == o.cluster.Policy.Restore.Text
-	isSameConfirmation := len(o.confirmed) == 0 || slices.Contains(o.confirmed, last.Confirmation)
+	isSameBackup := last.Request == r.cluster.Policy.Restore.Text
+	isSameConfirmation := len(r.confirmed) == 0 || slices.Contains(r.confirmed, last.Confirmation)
 	if isSameBackup && isSameConfirmation && last.InProgress() {
-		fmt.Fprintf(o.cmd.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
-		return last.Confirmation, nil
+		fmt.Fprintf(r.cmd.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
+		if last.Confirmation == "" {
+			return nil // a restore can only be followed by its ID
+		}
+		return r.followOrCancel(ctx, last.Confirmation)
 	}
 
-	planned, id, err := o.planConfirmedRestore(ctx, planner)
+	planned, err := r.planConfirmedRestore(ctx)
+	if errors.Is(err, errDeclined) {
+		return nil
+	}
 	if err != nil {
-		return "", err
-	}
-	if id == "" {
-		return "", nil
+		return err
 	}
 
-	fmt.Fprintln(o.cmd.OutOrStdout(), "Verifying the backups.")
-	refusal, err := planner.Restorer().Queue(ctx, planned.Cluster, &planned.Restore, func(context.Context) error { return nil })
-	if err != nil {
-		return id, explainAWSError(err)
+	id := listRestoreRequests(planned)[0].ID
+	if err := r.queueRestore(ctx, planned, id); err != nil {
+		return err
 	}
-	if refusal.IsSet() {
-		return "", fmt.Errorf("nothing was changed: %s", refusal)
-	}
-
-	fmt.Fprintln(o.cmd.OutOrStdout(), "The backups are good. Starting the restore.")
-	return id, nil
+	return r.followOrCancel(ctx, id)
 }
 
-// planConfirmedRestore shows the plan, and asks unless the restore is confirmed already. It returns the plan and the ID that confirms
-// it. The ID is empty if the operator declines.
-func (o *applyOptions) planConfirmedRestore(ctx context.Context, planner planning.Planner) (planning.Planned, string, error) {
-	var none planning.Planned
-
-	request := o.cluster
+// planConfirmedRestore shows the plan, and asks unless the restore is confirmed already. It returns the confirmed plan, or
+// errDeclined.
+func (r *restoreRun) planConfirmedRestore(ctx context.Context) (planning.Planned, error) {
+	request := r.cluster
 	request.Policy.Restore.Repeat = true
-	planned, err := planner.Plan(ctx, request)
+	planned, err := r.planner.Plan(ctx, request)
 	if err != nil {
-		return none, "", explainAWSError(err)
+		return planning.Planned{}, explainAWSError(err)
 	}
 
-	if err := o.printAllowedPlan(planned); err != nil {
-		return none, "", err
+	if err := r.printAllowedPlan(planned, r.warnings); err != nil {
+		return planning.Planned{}, err
 	}
 	if why := planned.Cluster.Policy.Paused; why != "" {
-		return none, "", fmt.Errorf("nothing was changed: the cluster is paused (%s); run quorate resume, or remove quorate.dev/paused", why)
+		return planning.Planned{}, fmt.Errorf(
+			"nothing was changed: the cluster is paused (%s); run quorate resume, or remove quorate.dev/paused", why)
 	}
 
 	if !listRestoreRequests(planned)[0].Confirmed {
-		id, err := o.askToRestore(ctx, planned)
+		id, err := r.askToRestore(ctx, planned)
 		if err != nil {
-			return none, "", err
-		}
-		if id == "" {
-			return none, "", nil
+			return planning.Planned{}, err
 		}
 
 		// Plan again, because the prompt may have taken minutes.
-		o.cluster = withConfirmations(o.cluster, []string{id})
+		r.cluster = withConfirmations(r.cluster, []string{id})
 		request = withConfirmations(request, []string{id})
-		planned, err = planner.Plan(ctx, request)
+		planned, err = r.planner.Plan(ctx, request)
 		if err != nil {
-			return none, "", explainAWSError(err)
+			return planning.Planned{}, explainAWSError(err)
 		}
 		if len(planned.Plan.Forbidden()) > 0 {
-			return none, "", o.printAllowedPlan(planned)
+			return planning.Planned{}, r.printAllowedPlan(planned, r.warnings)
 		}
 	}
 
 	if why := planned.UnconfirmedAction(); why.IsSet() {
-		return none, "", unconfirmedError(why)
+		return planning.Planned{}, unconfirmedError(why)
 	}
-	return planned, listRestoreRequests(planned)[0].ID, nil
+	return planned, nil
 }
 
 // listRestoreRequests returns the plan's requests for the operator to confirm an etcd restore, each with its ID. There is at
@@ -192,71 +174,75 @@ func listRestoreRequests(p planning.Planned) []confirm.Request {
 	})
 }
 
-// askToRestore returns the confirmation ID that the operator accepts, by --yes or at the prompt. It is empty if they decline.
-func (o *applyOptions) askToRestore(ctx context.Context, planned planning.Planned) (string, error) {
+// askToRestore returns the confirmation ID that the operator accepts, by --yes or at the prompt, or errDeclined.
+func (r *restoreRun) askToRestore(ctx context.Context, planned planning.Planned) (string, error) {
 	requests := listRestoreRequests(planned)
 	first := requests[0]
 	switch {
 	case len(requests) > 1:
 		return "", fmt.Errorf("nothing was changed: whether etcd has quorum cannot be seen from here; "+
 			"if it has lost quorum, add --confirm %s; if not, add --confirm %s", first.ID, requests[1].ID)
-	case len(o.confirmed) > 0:
+	case len(r.confirmed) > 0:
 		return "", fmt.Errorf("nothing was changed: %s; use --confirm %s", planned.UnconfirmedAction().Cause(), first.ID)
-	case o.yes && planned.Restore.Log.Has(o.cluster.Policy.Restore.Text):
+	case r.yes && planned.Restore.Log.Has(r.cluster.Policy.Restore.Text):
 		return "", fmt.Errorf("nothing was changed: %s was already restored. To finish replacing the workers, run quorate apply; "+
-			"to restore it again, add --confirm %s", o.cluster.Policy.Restore.Text, first.ID)
-	case o.yes && first.Action == confirm.Overwrite:
+			"to restore it again, add --confirm %s", r.cluster.Policy.Restore.Text, first.ID)
+	case r.yes && first.Action == confirm.Overwrite:
 		return "", fmt.Errorf("nothing was changed: etcd has quorum; to overwrite its data, add --confirm %s", first.ID)
-	case o.yes:
+	case r.yes:
 		return first.ID, nil
 	}
 
-	agreed, err := o.askForConfirmation(ctx, "Do you want to "+first.Effect+"?")
+	agreed, err := r.prompt.askForConfirmation(ctx, "Do you want to "+first.Effect+"?")
 	if err != nil {
 		return "", err
 	}
 	if !agreed {
-		return "", nil
+		return "", errDeclined
 	}
 	return first.ID, nil
 }
 
-// cancelTimeout bounds the requests that cancel a restore after Ctrl-C.
-const cancelTimeout = 20 * time.Second
-
-// cancelRestore tries to cancel the restore after the command failed or was interrupted, and tells the user whether it may
-// still run.
-func (o *applyOptions) cancelRestore(ctx context.Context, planner planning.Planner, id string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
-	defer cancel()
-
-	err := planner.Restorer().Cancel(ctx, o.cluster, id)
-	switch {
-	case err == nil:
-		fmt.Fprintln(o.cmd.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
-	case errors.Is(err, restore.ErrAlreadyStarted):
-		fmt.Fprintln(o.cmd.ErrOrStderr(),
-			"The restore has begun, and cannot be canceled. Run this command again, or the service continues at its next drift check.")
-	default:
-		fmt.Fprintf(o.cmd.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)
+// queueRestore verifies the backups, and records the restore with the confirmation id in the state store.
+func (r *restoreRun) queueRestore(ctx context.Context, planned planning.Planned, id string) error {
+	fmt.Fprintln(r.cmd.OutOrStdout(), "Verifying the backups.")
+	refusal, err := r.planner.Restorer().Queue(ctx, planned.Cluster, &planned.Restore, func(context.Context) error { return nil })
+	if err != nil {
+		r.cancelRestore(ctx, id) // it may have been recorded in spite of the error
+		return explainAWSError(err)
 	}
+	if refusal.IsSet() {
+		return fmt.Errorf("nothing was changed: %s", refusal)
+	}
+
+	fmt.Fprintln(r.cmd.OutOrStdout(), "The backups are good. Starting the restore.")
+	return nil
+}
+
+// followOrCancel follows the restore to its end. After a failure, it tries to cancel the restore.
+func (r *restoreRun) followOrCancel(ctx context.Context, id string) error {
+	if err := r.followRestore(ctx, id); err != nil {
+		r.cancelRestore(ctx, id)
+		return err
+	}
+	return nil
 }
 
 // followRestore runs the restore if it can take the cluster's lease (its lock in the state store). While another process holds
 // the lease, it prints that process's progress.
-func (o *applyOptions) followRestore(ctx context.Context, planner planning.Planner, id string) error {
+func (r *restoreRun) followRestore(ctx context.Context, id string) error {
 	var printedPhase restore.Phase
 	for ctx.Err() == nil {
-		session, leaseErr := o.service.OpenSession(ctx, o.cluster)
+		session, leaseErr := r.service.OpenSession(ctx, r.cluster)
 		if leaseErr == nil {
 			defer session.Close(ctx)
-			return o.converge(ctx, session)
+			return r.converge(ctx, session, r.cluster)
 		}
 		if !errors.Is(leaseErr, lease.ErrHeld) {
 			return explainAWSError(leaseErr)
 		}
 
-		last, err := planner.Restorer().Last(ctx, o.cluster)
+		last, err := r.planner.Restorer().Last(ctx, r.cluster)
 		if err != nil {
 			return explainAWSError(err)
 		}
@@ -267,14 +253,35 @@ func (o *applyOptions) followRestore(ctx context.Context, planner planning.Plann
 		case last.Mismatches > 0:
 			return errors.New("the restored data differs from the backup; see quorate status")
 		case last.Phase == restore.Finished:
-			fmt.Fprintf(o.cmd.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", last.Describe())
+			fmt.Fprintf(r.cmd.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", last.Describe())
 			return nil
 		case last.Phase != printedPhase:
 			printedPhase = last.Phase
-			fmt.Fprintf(o.cmd.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, leaseErr)
+			fmt.Fprintf(r.cmd.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, leaseErr)
 		}
 
-		sleep(ctx, o.interval)
+		sleep(ctx, r.interval)
 	}
 	return errStopped
+}
+
+// cancelTimeout bounds the requests that cancel a restore after Ctrl-C.
+const cancelTimeout = 20 * time.Second
+
+// cancelRestore tries to cancel the restore after the command failed or was interrupted, and tells the user whether it may
+// still run.
+func (r *restoreRun) cancelRestore(ctx context.Context, id string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
+	defer cancel()
+
+	err := r.planner.Restorer().Cancel(ctx, r.cluster, id)
+	switch {
+	case err == nil:
+		fmt.Fprintln(r.cmd.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
+	case errors.Is(err, restore.ErrAlreadyStarted):
+		fmt.Fprintln(r.cmd.ErrOrStderr(),
+			"The restore has begun, and cannot be canceled. Run this command again, or the service continues at its next drift check.")
+	default:
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)
+	}
 }

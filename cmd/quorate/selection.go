@@ -10,7 +10,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -285,37 +284,4 @@ func (s *selection) forEachCluster(ctx context.Context, cmd *cobra.Command, do f
 		return loadErr
 	}
 	return asClusterError(otherExit)
-}
-
-// clusterOptions holds the flags that select clusters and give access to them.
-type clusterOptions struct {
-	selection
-	// access returns the provider that the access flags describe. Call it only after the flags are parsed.
-	access func() *access.Provider
-}
-
-func (o *clusterOptions) addClusterFlags(cmd *cobra.Command) {
-	o.addFlags(cmd)
-	config := addAccessFlags(cmd, keysByDefault)
-	o.access = sync.OnceValue(func() *access.Provider { return access.New(config()) })
-}
-
-// addHealthFlags is addClusterFlags for the commands that also work without valid manifests.
-func (o *clusterOptions) addHealthFlags(cmd *cobra.Command) {
-	o.addClusterFlags(cmd)
-	o.healthAccess = o.access
-}
-
-// usageExitAnnotation marks the commands whose exit code 1 means that a cluster has a problem. They exit with [exitUsage] if the
-// command line or a manifest is invalid.
-const usageExitAnnotation = "usage-exit"
-
-// runForEachCluster makes cmd call run for each selected cluster, and marks cmd with [usageExitAnnotation].
-func (o *clusterOptions) runForEachCluster(cmd *cobra.Command, run func(context.Context, *cobra.Command, desired.Cluster) error) {
-	cmd.Annotations = map[string]string{usageExitAnnotation: "true"}
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return o.forEachCluster(cmd.Context(), cmd, func(cluster desired.Cluster, _ []desired.Problem) error {
-			return run(cmd.Context(), cmd, cluster)
-		})
-	}
 }

@@ -157,8 +157,14 @@ func (s *serviceClient) newRequest(ctx context.Context, path string) (*http.Requ
 
 // explainResponse returns the error for a response that is not a success.
 func explainResponse(response *http.Response) error {
-	body, _ := io.ReadAll(io.LimitReader(response.Body, 1000)) // on an error, the HTTP status alone is reported
-	text := printable.Shorten(strings.TrimSpace(string(body)), 200)
+	// A proxy may answer with a whole web page.
+	const (
+		maxBodyBytes  = 1000
+		maxTextLength = 200
+	)
+
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxBodyBytes)) // on an error, the HTTP status alone is reported
+	text := printable.Shorten(strings.TrimSpace(string(body)), maxTextLength)
 
 	if response.StatusCode == http.StatusUnauthorized {
 		return fmt.Errorf("%s: %s; give an ID token in --token-file or $QUORATE_TOKEN", response.Status, text)

@@ -159,12 +159,12 @@ const statusPollInterval = 5 * time.Second
 // whenever the state or the reason of a cluster that is not ready changes.
 func awaitReady(ctx context.Context, w io.Writer, observe statusSource, all []status.Status, timeout time.Duration) []status.Status {
 	deadline := time.Now().Add(timeout)
-	printed := map[string]string{}
+	printed := map[string]string{} // by cluster, the state that its last line showed
 	for ctx.Err() == nil {
 		for _, s := range all {
-			key := fmt.Sprint(s.Health.State, s.Sync, s.MainCondition().MessageID)
-			if !isReady(s) && key != printed[s.Name] {
-				printed[s.Name] = key
+			state := fmt.Sprint(s.Health.State, s.Sync, s.MainCondition().MessageID)
+			if !isReady(s) && state != printed[s.Name] {
+				printed[s.Name] = state
 				fmt.Fprintln(w, describeUnready(s))
 			}
 		}

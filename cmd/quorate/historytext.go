@@ -1,0 +1,118 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/sync/view/rollouts"
+)
+
+// printEntry prints one line for the entry. It removes control characters, because any user who can push notes could have written
+// the text.
+func printEntry(w io.Writer, entry audit.Entry) {
+	author := ""
+	if entry.Author != "" {
+		author = "  (" + entry.Author + ")"
+	}
+
+	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s",
+		entry.Ended.Format(time.RFC3339), entry.Cluster, entry.Sequence, entry.Commit, entry.Result, author, describeEntry(entry))
+	fmt.Fprintln(w, printable.StripUnprintable(line))
+}
+
+// printSteps prints one line for each step of the entry's reconciles.
+func printSteps(w io.Writer, entry audit.Entry) {
+	for _, record := range slices.Concat(entry.Reconciles, []audit.Record{entry.Record}) {
+		for _, step := range record.Steps {
+			fmt.Fprintln(w, printable.StripUnprintable(formatStep(step)))
+		}
+	}
+}
+
+// describeEntry summarizes a rollout: its change, result, duration and approver. For other entries, and for a rollout that
+// has no summary yet, it counts the steps of the latest reconcile.
+func describeEntry(entry audit.Entry) string {
+	summary := entry.Summary
+	switch {
+	case summary == nil && len(entry.Reconciles) > 0:
+		return summarizeSteps(entry.Reconciles[len(entry.Reconciles)-1])
+	case summary == nil:
+		return summarizeSteps(entry.Record)
+	}
+
+	rollout := rollouts.Record{
+		Started:      entry.Began,
+		Ended:        entry.Ended,
+		Instances:    summary.Instances,
+		Replaced:     summary.Replaced,
+		Removes:      summary.Removed,
+		Rollbacks:    summary.Rollbacks,
+		LowestQuorum: rollouts.Quorum{Healthy: summary.LowestHealthy, Members: summary.Members},
+	}
+
+	parts := []string{summary.Change, appendCode(entry.Reason, entry.Code), "took " + rollout.Duration(), rollout.Statistics()}
+	if entry.Approver != "" {
+		parts = append(parts, "approved by "+entry.Approver)
+	}
+	parts = append(parts, entry.PullRequest)
+
+	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
+	return strings.Join(parts, "; ")
+}
+
+// formatStep returns one indented line with a step's result, its check of etcd quorum and its AWS request IDs.
+func formatStep(step audit.Step) string {
+	parts := []string{fmt.Sprintf("    %s %s: %s", step.Effect, step.Ref, step.State)}
+	if step.Reason != "" {
+		parts[0] += ", " + appendCode(step.Reason, step.Code)
+	}
+	if step.Quorum != nil {
+		parts = append(parts, step.Quorum.String())
+	}
+	for _, request := range step.Requests {
+		parts = append(parts, request.Operation+" "+request.ID)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// appendCode returns "reason [code]", as in a commit status, or only the reason if there is no code.
+func appendCode(reason, code string) string {
+	if code == "" {
+		return reason
+	}
+	return reason + " [" + code + "]"
+}
+
+// summarizeSteps counts a record's steps by state, and adds its reason, as in "3 done, 1 waiting".
+func summarizeSteps(record audit.Record) string {
+	counts := map[string]int{}
+	for _, step := range record.Steps {
+		if step.Code == string(condition.CodeRollingBack) {
+			return "rollback: " + appendCode(step.Reason, step.Code)
+		}
+		counts[step.State]++
+	}
+
+	var parts []string
+	if record.CorrectsDrift {
+		parts = append(parts, "drift correction")
+	}
+	for _, state := range []string{"done", "waiting", "failed", "refused", "unknown"} {
+		if counts[state] > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
+		}
+	}
+	if record.StepsBehind > 0 {
+		parts = append(parts, fmt.Sprintf("%d not started", record.StepsBehind))
+	}
+	if record.Reason != "" {
+		parts = append(parts, appendCode(record.Reason, record.Code))
+	}
+	return strings.Join(parts, ", ")
+}
