@@ -17,7 +17,7 @@ func TestAClientThatDistrustsTheProxyIsAborted(t *testing.T) {
 	listener := httptest.NewUnstartedServer(nil).Listener
 	defer listener.Close()
 	aborted := make(chan error, 1)
-	go ca.newProxy(http.NotFoundHandler(), func(err error) { aborted <- err })(listener)
+	go newProxy(ca, http.NotFoundHandler(), func(err error) { aborted <- err })(listener)
 
 	transport := &http.Transport{Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: listener.Addr().String()})}
 	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://dl.example.com/", nil)

@@ -23,6 +23,8 @@ import (
 const (
 	// maxDownloadBytes is about twice the size of a release.
 	maxDownloadBytes = 512 << 20
+	// maxChecksumBytes limits a .sha256 file, which has one line.
+	maxChecksumBytes = 1024
 	// maxDownloads is the number of binaries that the cache keeps.
 	maxDownloads    = 8
 	downloadTimeout = 15 * time.Minute
@@ -111,7 +113,7 @@ func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 	watchdog.Heartbeat(ctx)
 
 	var published bytes.Buffer
-	if err := copyURL(ctx, &published, from+".sha256", 1024); err != nil {
+	if err := copyURL(ctx, &published, from+".sha256", maxChecksumBytes); err != nil {
 		return err
 	}
 	want, _, _ := strings.Cut(strings.TrimSpace(published.String()), " ")

@@ -3,14 +3,11 @@ package kopsbin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 
 	"golang.org/x/mod/semver"
@@ -29,13 +26,6 @@ const (
 	Releases = "https://github.com/kubernetes/kops/releases/download"
 )
 
-var (
-	// ErrNotFound means that no allowed source has the requested version of kops.
-	ErrNotFound = errors.New("kops is not installed")
-	// ErrUnsupported means that a version of kops is outside the supported range.
-	ErrUnsupported = errors.New("unsupported version of kops")
-)
-
 // A Binary is a kops executable.
 type Binary struct {
 	Path string
@@ -49,78 +39,10 @@ type Binary struct {
 	pinnedFingerprint string
 }
 
-// Config says where kops may come from. Only the operator sets it.
-type Config struct {
-	// Dirs are searched in order for kops-VERSION, kops/kops and kops.
-	Dirs []string
-	// Cache is a directory for downloads and digests. It may be empty.
-	Cache string
-	// Mirror is a base URL that serves vVERSION/kops-OS-ARCH and that file's .sha256, like [Releases]. If it is empty, nothing
-	// is downloaded.
-	Mirror string
-	// Digests is an allow-list of SHA-256 digests, in hex. If it is empty, any binary may run.
-	Digests []string
-}
-
 var (
 	digestPattern  = regexp.MustCompile(`^[0-9a-f]{64}$`)
 	versionPattern = regexp.MustCompile(`^[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}(-(alpha|beta|rc)\.[0-9]{1,3})?$`)
 )
-
-var errInvalidMirror = errors.New("the kops mirror must be a URL such as https://mirror.example.com/kops")
-
-// Validate returns an error for a malformed digest or mirror URL, and for an HTTP mirror without an allow-list of digests.
-func (c Config) Validate() error {
-	for _, digest := range c.Digests {
-		if !digestPattern.MatchString(digest) {
-			return fmt.Errorf("%q is not a SHA-256 digest: write the 64 hex digits that sha256sum prints", digest)
-		}
-	}
-
-	if c.Mirror == "" {
-		return nil
-	}
-
-	mirror, err := url.Parse(c.Mirror)
-	if err != nil {
-		return errInvalidMirror // err quotes the URL, which may contain credentials
-	}
-	isHTTP := mirror.Scheme == "https" || mirror.Scheme == "http"
-	if !isHTTP || mirror.Host == "" {
-		return errInvalidMirror
-	}
-	if mirror.Scheme == "http" && len(c.Digests) == 0 {
-		return errors.New("a kops mirror without https needs the digests of the binaries: set --kops-sha256")
-	}
-	return nil
-}
-
-// An UnsupportedError reports a kops version outside the supported range. It wraps [ErrUnsupported].
-type UnsupportedError struct {
-	Version string
-	// TooOld is true if the version is below the range, so the cluster can be upgraded to a supported one.
-	TooOld bool
-}
-
-func (e *UnsupportedError) Unwrap() error { return ErrUnsupported }
-
-func (e *UnsupportedError) Error() string { return e.Cause() + "; " + e.Remedy() }
-
-// Cause returns the error message without the remedy.
-func (e *UnsupportedError) Cause() string {
-	return fmt.Sprintf("kops %s is not supported, only %s to %s", e.Version, OldestMinor, NewestMinor)
-}
-
-// Remedy returns advice for the user.
-func (e *UnsupportedError) Remedy() string {
-	if e.TooOld {
-		return fmt.Sprintf("write quorate.dev/kops-version: %q, or another supported version", DefaultVersion)
-	}
-	if IsUntested(e.Version) {
-		return fmt.Sprintf("update Quorate, or write quorate.dev/kops-version: %q to run it untested", e.Version)
-	}
-	return "check the version for a typo, or update Quorate"
-}
 
 // CheckVersion returns an error that wraps [ErrUnsupported] unless the text is a version in the supported range, or a release
 // of [NextMinor].
@@ -140,33 +62,6 @@ func CheckVersion(version string) error {
 // IsUntested reports whether the version is a release of [NextMinor]. A pre-release is not.
 func IsUntested(version string) bool {
 	return semver.MajorMinor("v"+version) == "v"+NextMinor && semver.Prerelease("v"+version) == ""
-}
-
-// A NotFoundError says why a version of kops is not available, and how to get it. It wraps [ErrNotFound].
-type NotFoundError struct {
-	Version string
-	// Installed are the other versions that were found, the oldest first.
-	Installed []string
-	// Rejected has the reason for each binary or download that could not be used.
-	Rejected []string
-	// Remedy tells the operator how to install the version.
-	Remedy string
-}
-
-func (e *NotFoundError) Unwrap() error { return ErrNotFound }
-
-func (e *NotFoundError) Error() string { return e.Cause() + "; " + e.Remedy }
-
-// Cause returns the error message without the remedy.
-func (e *NotFoundError) Cause() string {
-	details := slices.Clone(e.Rejected)
-	if len(e.Installed) > 0 {
-		details = append(details, "found "+strings.Join(e.Installed, ", "))
-	}
-	if len(details) == 0 {
-		return "kops " + e.Version + " is not installed"
-	}
-	return fmt.Sprintf("kops %s is not installed (%s)", e.Version, strings.Join(details, "; "))
 }
 
 // A Finder finds kops binaries. It is safe for concurrent use.

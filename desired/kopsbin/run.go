@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -81,14 +80,6 @@ func (w *Workspace) Write(name string, data []byte) error {
 	return nil
 }
 
-// An ExitError means that kops ran and exited with an error, usually because it rejects the input.
-type ExitError struct {
-	// Message is kops's own error, without its log. It may have several lines.
-	Message string
-}
-
-func (e ExitError) Error() string { return e.Message }
-
 // Run runs kops in the workspace. If kops exits with an error, Run returns the output and an [ExitError]. It first waits if too
 // many kops processes are running; see [MaxProcesses] and [ForPullRequest].
 func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, error) {
@@ -148,6 +139,9 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 	return out, nil
 }
 
+// maxCPUs limits kops's GOMAXPROCS, because it cannot read its cgroup's quota.
+const maxCPUs = 4
+
 // baseEnvironment returns the variables that every run of kops has.
 func (w *Workspace) baseEnvironment() []string {
 	return []string{
@@ -159,9 +153,11 @@ func (w *Workspace) baseEnvironment() []string {
 		// The second setting makes Go 1.27 read SSL_CERT_FILE on macOS, also in a module for an older Go.
 		"GODEBUG=asyncpreemptoff=1,x509sslcertoverrideplatform=1",
 		fmt.Sprint("GOMEMLIMIT=", sandbox.DefaultLimits.Memory/2),
-		fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), 4)), // kops cannot read its cgroup's quota
+		fmt.Sprint("GOMAXPROCS=", min(runtime.GOMAXPROCS(0), maxCPUs)),
 	}
 }
+
+const caFile = "proxy-ca.pem"
 
 // connectNetwork makes the command send its requests to w.Network, and trust only the certificates of that proxy. The proxy calls
 // abort if kops rejects them.
@@ -180,7 +176,7 @@ func (w *Workspace) connectNetwork(command *sandbox.Command, abort func(error)) 
 		"SSL_CERT_FILE="+caPath,
 		"SSL_CERT_DIR="+filepath.Join(w.Name(), "none"),
 	)
-	command.Proxy = authority.newProxy(w.Network, abort)
+	command.Proxy = newProxy(authority, w.Network, abort)
 	command.Resolver = answerDNS
 	return nil
 }
@@ -203,26 +199,4 @@ func RunCounts() map[string]int64 {
 		counts[command] = count.Load()
 	}
 	return counts
-}
-
-const caFile = "proxy-ca.pem"
-
-var (
-	// crashLine matches the line with which a Go panic or a fatal klog message starts, before the goroutine dump.
-	crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |F[0-9]{4} ).*`)
-	errorLine = regexp.MustCompile(`(?m)^Error: `)
-)
-
-// errorMessage extracts the reason for a failure from kops's standard error: a crash, the text after "Error: ", or else the
-// last line.
-func errorMessage(stderr string) string {
-	if line := crashLine.FindString(stderr); line != "" {
-		return line
-	}
-	if at := errorLine.FindStringIndex(stderr); at != nil {
-		message, _, _ := strings.Cut(stderr[at[1]:], "\nUsage:")
-		return strings.TrimSpace(message)
-	}
-	lines := strings.Split(strings.TrimSpace(stderr), "\n")
-	return lines[len(lines)-1]
 }
