@@ -56,8 +56,8 @@ func (p *Prober) Schema(ctx context.Context, version string, documents []kopsspe
 	known := p.loadFields(binary)
 	session := probeSession{prober: p, binary: binary, fields: maps.Clone(known)}
 	for runs := 0; ; runs++ {
-		toProbe, searched := session.nextBatch(documents)
-		if len(toProbe) == 0 && len(searched) == 0 {
+		toProbe, unknown := session.nextBatch(documents)
+		if len(toProbe) == 0 && len(unknown) == 0 {
 			break
 		}
 		if runs == maxRuns {
@@ -67,7 +67,7 @@ func (p *Prober) Schema(ctx context.Context, version string, documents []kopsspe
 		if err := probeFields(ctx, binary, toProbe, session.fields); err != nil {
 			return kopsspec.Schema{}, fmt.Errorf("ask kops %s about the fields of the manifests: %w", binary.Version, err)
 		}
-		for _, field := range searched {
+		for _, field := range unknown {
 			session.fields.Add(field, kopsspec.TypeUnknown)
 		}
 	}
@@ -83,26 +83,26 @@ type probeSession struct {
 	prober         *Prober
 	binary         kopsbin.Binary
 	fields         kopsspec.Fields
-	searches       int
+	suggestions    int      // the unknown fields for which similar names were probed
 	candidateNames []string // nil until they are needed
 }
 
-// nextBatch returns the fields to probe in the next run of kops. searched are fields that kops does not have. toProbe includes
+// nextBatch returns the fields to probe in the next run of kops. unknown are fields that kops does not have. toProbe includes
 // the fields with names similar to theirs, so that a correction can be suggested.
-func (s *probeSession) nextBatch(documents []kopsspec.Source) (toProbe, searched []kopsspec.Field) {
+func (s *probeSession) nextBatch(documents []kopsspec.Source) (toProbe, unknown []kopsspec.Field) {
 	for field := range s.fields.Missing(documents) {
 		switch {
 		case len(toProbe) >= maxFieldsPerRun:
-			return toProbe, searched
+			return toProbe, unknown
 		case s.fields[field.String()] == "":
 			toProbe = append(toProbe, field)
-		case s.searches < maxSuggestions:
-			s.searches++
+		case s.suggestions < maxSuggestions:
+			s.suggestions++
 			toProbe = append(toProbe, s.similarFields(field)...)
-			searched = append(searched, field)
+			unknown = append(unknown, field)
 		}
 	}
-	return toProbe, searched
+	return toProbe, unknown
 }
 
 // similarFields returns the siblings that an unknown field may be a typo of, unless they were probed already.

@@ -1,12 +1,9 @@
 package kopsfields
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
-	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,8 +13,19 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
+// The indices of [probeValues].
+const (
+	boolProbe = iota
+	stringProbe
+	mappingProbe
+)
+
 // probeValues are tried in each field: a boolean, a string, and a mapping that is invalid for every map type of kops.
-var probeValues = [...]string{`true`, `"?"`, `{"?":[[[[true]]]]}`}
+var probeValues = [...]string{
+	boolProbe:    `true`,
+	stringProbe:  `"?"`,
+	mappingProbe: `{"?":[[[[true]]]]}`,
+}
 
 var (
 	// fieldName matches every field name of kops. Other keys count as unknown without a probe, so no hostile text reaches kops.
@@ -49,9 +57,9 @@ func probeFields(ctx context.Context, binary kopsbin.Binary, fields []kopsspec.F
 	}
 
 	for i, field := range fields {
-		boolError := parseErrors[probeName(i, 0)]
-		stringError := parseErrors[probeName(i, 1)]
-		mappingError := parseErrors[probeName(i, 2)]
+		boolError := parseErrors[probeName(i, boolProbe)]
+		stringError := parseErrors[probeName(i, stringProbe)]
+		mappingError := parseErrors[probeName(i, mappingProbe)]
 		typ := inferType(boolError, stringError, mappingError)
 
 		// An item of a list or map exists in any case, so one that accepts every probe has no particular type.
@@ -70,6 +78,7 @@ func probeFields(ctx context.Context, binary kopsbin.Binary, fields []kopsspec.F
 	return nil
 }
 
+// probeName names a probe's folder after the indices of its field and its value. [parseErrorLine] finds it in kops's output.
 func probeName(field, value int) string { return fmt.Sprintf("probe-%d-%d", field, value) }
 
 // probeDocument returns a kops List of two items. The first sets the field to value. The second is always invalid, so that kops
@@ -177,37 +186,4 @@ func expectedGoType(message string) string {
 		return match[1]
 	}
 	return ""
-}
-
-var jsonTag = regexp.MustCompile(`^([a-zA-Z][A-Za-z0-9_-]*)[",]`)
-
-// extractJSONTagNames returns the names in the json struct tags of a Go binary, sorted. For kops, they are its field names
-// among thousands of others. They are only used for suggestions, so read errors are ignored.
-func extractJSONTagNames(program string) []string {
-	// The blocks overlap, so that a tag on the border between two is still read whole.
-	const (
-		blockBytes   = 1 << 20
-		overlapBytes = 128
-	)
-
-	file, err := os.Open(program)
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-
-	names := map[string]bool{}
-	block := make([]byte, blockBytes+overlapBytes)
-	for offset := int64(0); ; offset += blockBytes {
-		// The last block is short, and comes with an error.
-		n, err := file.ReadAt(block, offset)
-		for _, tag := range bytes.Split(block[:n], []byte(`json:"`))[1:] {
-			if match := jsonTag.FindSubmatch(tag[:min(len(tag), overlapBytes)]); match != nil {
-				names[string(match[1])] = true
-			}
-		}
-		if err != nil {
-			return slices.Sorted(maps.Keys(names))
-		}
-	}
 }
