@@ -117,6 +117,22 @@ func (c *checker) checkObject(v *value, s *schema, path string) any {
 	return object
 }
 
+// typeUntyped is the type of fields that Quorate's structs lack. Unlike for [TypeAny], positions inside them are recorded.
+const typeUntyped = "untyped"
+
+var untypedSchema = &schema{listItem: &schema{scalar: typeUntyped}, mapValue: &schema{scalar: typeUntyped}}
+
+// checkUntyped converts a value whose type only kops knows, and records the positions inside it.
+func (c *checker) checkUntyped(v *value, path string) any {
+	switch v.kind {
+	case yaml.MappingNode:
+		return c.checkMap(v, untypedSchema, path)
+	case yaml.SequenceNode:
+		return c.checkList(v, untypedSchema, path)
+	}
+	return v.scalar
+}
+
 // maxSuggestions is the number of problems after which no more field names are suggested. It bounds the work on a document that
 // is not a kops manifest at all.
 const maxSuggestions = 1000
@@ -154,24 +170,6 @@ func (c *checker) reportUnknownField(entry field, s *schema, path string) {
 		UnknownField: true,
 		Meant:        meant,
 	})
-}
-
-// describe returns a phrase for error messages, such as "a list" or "the number 3".
-func (v *value) describe() string {
-	switch v.kind {
-	case yaml.MappingNode:
-		return "a mapping"
-	case yaml.SequenceNode:
-		return "a list"
-	}
-
-	switch v.scalar.(type) {
-	case bool:
-		return "the boolean " + truncate(v.text)
-	case int64, uint64, float64:
-		return "the number " + truncate(v.text)
-	}
-	return fmt.Sprintf("the text %q", truncate(v.text))
 }
 
 // truncate shortens a string to 60 characters, so that a hostile value cannot fill the report.

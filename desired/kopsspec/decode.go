@@ -154,13 +154,16 @@ func (d *decoder) readKind(v *value) (string, bool) {
 		return "", false
 	}
 
-	if !isKopsAPIVersion(version.text) {
-		isAddon := d.checkForeignDocument(v, version, kind) && d.checkAddon(v)
-		return kind.text, isAddon
+	var isValid bool
+	if isKopsAPIVersion(version.text) {
+		isValid = d.checkVersion(version) && d.checkKind(kind)
+	} else {
+		isValid = d.checkForeignDocument(v, version, kind) && d.checkAddon(v)
 	}
-
-	isSupported := d.checkVersion(version) && d.checkKind(kind)
-	return kind.text, isSupported
+	if !isValid {
+		return "", false
+	}
+	return kind.text, true
 }
 
 // isKopsAPIVersion reports whether an apiVersion is in kops's API group.
@@ -212,13 +215,13 @@ func (d *decoder) checkVersion(v *value) bool {
 
 // checkKind reports whether v is a supported kops kind, and adds an error if not.
 func (d *decoder) checkKind(v *value) bool {
-	names := kindSchemas()
-	if _, ok := names[v.text]; ok {
+	schemas := kindSchemas()
+	if _, ok := schemas[v.text]; ok {
 		return true
 	}
 
-	known := strings.Join(slices.Sorted(maps.Keys(names)), ", ")
-	if name, ok := SuggestName(v.text, maps.Keys(names)); ok {
+	known := strings.Join(slices.Sorted(maps.Keys(schemas)), ", ")
+	if name, ok := SuggestName(v.text, maps.Keys(schemas)); ok {
 		d.errorf(v, "kind", "unknown kind %q; did you mean %q?", truncate(v.text), name)
 	} else {
 		d.errorf(v, "kind", "unknown kind %q; cluster files hold the kinds %s", truncate(v.text), known)

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"go.yaml.in/yaml/v4"
 )
 
 // A Field is the path of a field in kops's schema: a kind, then the keys that lead to the field, as in Cluster spec subnets []
@@ -162,6 +160,7 @@ func (f Fields) Schema() Schema {
 		child := newSchemaOfType(f[key])
 		byKey[key] = child
 
+		// The key is a [Field.String], so its last step follows the last space.
 		lastSpace := strings.LastIndexByte(key, ' ')
 		parentKey := key[:max(lastSpace, 0)]
 		if parent := byKey[parentKey]; parent != nil {
@@ -169,31 +168,6 @@ func (f Fields) Schema() Schema {
 		}
 	}
 	return Schema{kinds: root}
-}
-
-// newSchemaOfType returns the schema of a type in [Fields], without any children.
-func newSchemaOfType(typ string) *schema {
-	switch typ {
-	case TypeObject:
-		return &schema{fields: map[string]*schema{}}
-	case TypeList:
-		return &schema{listItem: &schema{scalar: TypeAny}}
-	case TypeMap:
-		return &schema{mapValue: &schema{scalar: TypeAny}}
-	}
-	return &schema{scalar: typ}
-}
-
-// setChild sets the schema of a list's items, of a map's values, or of the named field of an object.
-func (s *schema) setChild(name string, child *schema) {
-	switch {
-	case s.listItem != nil:
-		s.listItem = child
-	case s.mapValue != nil:
-		s.mapValue = child
-	case s.fields != nil:
-		s.fields[name] = child
-	}
 }
 
 // Check returns the document's spec without its unknown fields and values of the wrong type, and a problem for each of those.
@@ -207,19 +181,3 @@ func (s Schema) Check(document Source) (spec map[string]any, problems []Problem)
 	spec, _ = tree["spec"].(map[string]any)
 	return spec, c.problems
 }
-
-// checkUntyped converts a value whose type only kops knows, and records the positions inside it.
-func (c *checker) checkUntyped(v *value, path string) any {
-	switch v.kind {
-	case yaml.MappingNode:
-		return c.checkMap(v, untypedSchema, path)
-	case yaml.SequenceNode:
-		return c.checkList(v, untypedSchema, path)
-	}
-	return v.scalar
-}
-
-// typeUntyped is the type of fields that Quorate's structs lack. Unlike for [TypeAny], positions inside them are recorded.
-const typeUntyped = "untyped"
-
-var untypedSchema = &schema{listItem: &schema{scalar: typeUntyped}, mapValue: &schema{scalar: typeUntyped}}

@@ -49,3 +49,28 @@ func openSchemaOf(t reflect.Type) *schema {
 	}
 	return &schema{scalar: t.Kind().String()}
 }
+
+// newSchemaOfType returns the schema of a type in [Fields], without any children.
+func newSchemaOfType(typ string) *schema {
+	switch typ {
+	case TypeObject:
+		return &schema{fields: map[string]*schema{}}
+	case TypeList:
+		return &schema{listItem: &schema{scalar: TypeAny}}
+	case TypeMap:
+		return &schema{mapValue: &schema{scalar: TypeAny}}
+	}
+	return &schema{scalar: typ}
+}
+
+// setChild sets the schema of a list's items, of a map's values, or of the named field of an object.
+func (s *schema) setChild(name string, child *schema) {
+	switch {
+	case s.listItem != nil:
+		s.listItem = child
+	case s.mapValue != nil:
+		s.mapValue = child
+	case s.fields != nil:
+		s.fields[name] = child
+	}
+}

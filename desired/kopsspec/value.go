@@ -2,7 +2,6 @@ package kopsspec
 
 import (
 	"fmt"
-	"slices"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -39,179 +38,6 @@ func (v *value) get(key string) *value {
 	return nil
 }
 
-// expander turns the nodes of one document into values.
-type expander struct {
-	file          string
-	lineOffset    int // lines of the file before the document
-	valueCount    int // the values and keys expanded so far
-	byteCount     int // the length of their text
-	maxValues     int
-	limitExceeded bool // if set, the result is incomplete and must be discarded
-	problems      []Problem
-
-	// ownFile is set for Quorate's own files, whose keys and merges follow YAML 1.2 instead of kops.
-	ownFile bool
-	// entries caches the results of [expander.parseEntry].
-	entries map[string]map[string]any
-}
-
-func (e *expander) errorf(n *yaml.Node, format string, args ...any) {
-	at := Position{File: e.file, Line: e.lineOffset + n.Line, Column: n.Column}
-	e.problems = append(e.problems, newSyntaxError(at, "", fmt.Sprintf(format, args...)))
-
-	// Aliases can repeat one mistake without end.
-	if len(e.problems) >= maxExpansionProblems {
-		e.limitExceeded = true
-	}
-}
-
-// reportLimit records that a limit was exceeded. It adds an error only the first time, because an alias bomb would otherwise be
-// reported a million times.
-func (e *expander) reportLimit(n *yaml.Node, format string, args ...any) {
-	if !e.limitExceeded {
-		e.errorf(n, format, args...)
-	}
-	e.limitExceeded = true
-}
-
-// countValue counts one more key or value, and reports whether the document is still within the limits.
-func (e *expander) countValue(n *yaml.Node) bool {
-	e.valueCount++
-	if e.valueCount > e.maxValues {
-		e.reportLimit(n, "the document has more than %d values after its aliases are expanded; write it without aliases", e.maxValues)
-	}
-
-	e.byteCount += len(n.Value)
-	if e.byteCount > maxExpandedBytes {
-		e.reportLimit(n, "the document has more than %d bytes after its aliases are expanded; write it without aliases", maxExpandedBytes)
-	}
-	return !e.limitExceeded
-}
-
-// expand converts a node to a value, recursively. The depth limit stops an alias to its own ancestor, and the limit on values
-// stops an alias bomb.
-func (e *expander) expand(n *yaml.Node, depth int) *value {
-	v := &value{line: e.lineOffset + n.Line, column: n.Column, kind: yaml.ScalarNode}
-	if withinLimits := e.countValue(n); !withinLimits {
-		return v
-	}
-	if depth > MaxDepth {
-		e.reportLimit(n, "values are nested more than %d deep", MaxDepth)
-		return v
-	}
-
-	switch n.Kind {
-	case yaml.DocumentNode:
-		return e.expand(n.Content[0], depth)
-	case yaml.AliasNode:
-		return e.expandAlias(n, depth)
-	case yaml.MappingNode:
-		v.kind = n.Kind
-		e.expandFields(v, n, depth)
-	case yaml.SequenceNode:
-		v.kind = n.Kind
-		for _, item := range n.Content {
-			v.items = append(v.items, e.expand(item, depth+1))
-		}
-	default:
-		e.expandScalar(v, n)
-	}
-	return v
-}
-
-// expandScalar sets v to the scalar n. It leaves v null if kops cannot read n.
-func (e *expander) expandScalar(v *value, n *yaml.Node) {
-	scalar, err := e.resolveScalar(n)
-	if err != nil {
-		e.errorf(n, "%v", err)
-		return
-	}
-
-	v.scalar = scalar
-	v.text = n.Value
-	if text, isString := scalar.(string); isString {
-		v.text = text // !!binary has been decoded
-	}
-	v.block = n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0
-	v.plain = !v.block && n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) == 0
-}
-
-// expandAlias expands the node that an alias refers to, and gives the result the position of the alias.
-func (e *expander) expandAlias(n *yaml.Node, depth int) *value {
-	v := e.expand(n.Alias, depth+1)
-	v.line = e.lineOffset + n.Line
-	v.column = n.Column
-	return v
-}
-
-// expandFields adds the entries of the mapping n to v. As in kops, a later entry replaces an earlier one, so a merge overrides
-// the keys that are written above it.
-func (e *expander) expandFields(v *value, n *yaml.Node, depth int) {
-	var fields []field
-	lineByKey := map[string]int{}
-	for entry := range slices.Chunk(n.Content, 2) { // keys and values alternate
-		key := entry[0]
-		val := entry[1]
-		if withinLimits := e.countValue(key); !withinLimits {
-			break
-		}
-
-		if key.Value == mergeKey && key.ShortTag() == "!!merge" {
-			merged := e.expandMerge(val, depth+1)
-			if e.ownFile {
-				merged = slices.DeleteFunc(merged, func(f field) bool { return lineByKey[f.key] > 0 })
-			}
-			fields = append(fields, merged...)
-			continue
-		}
-
-		name, err := e.resolveKey(key)
-		if err != nil {
-			e.errorf(key, "%v", err)
-			continue
-		}
-		if line, isDuplicate := lineByKey[name]; isDuplicate {
-			e.errorf(key, "%q is written twice, first on line %d; keep one of them", truncate(name), line)
-			continue
-		}
-
-		lineByKey[name] = e.lineOffset + key.Line
-		fields = append(fields, field{
-			key:    name,
-			line:   e.lineOffset + key.Line,
-			column: key.Column,
-			value:  e.expand(val, depth+1),
-		})
-	}
-	v.fields = keepLastOfEachKey(fields)
-}
-
-// expandMerge returns the entries of a merge key's value, which is a mapping or a list of mappings. The first mapping of a list
-// takes precedence, so its entries come last.
-func (e *expander) expandMerge(n *yaml.Node, depth int) (fields []field) {
-	merged := e.expand(n, depth)
-	mappings := []*value{merged}
-	if merged.kind == yaml.SequenceNode {
-		mappings = merged.items
-	}
-
-	for _, mapping := range slices.Backward(mappings) {
-		if mapping.kind != yaml.MappingNode && !e.limitExceeded {
-			e.errorf(n, "only mappings can be merged, found %s", mapping.describe())
-		}
-		fields = append(fields, mapping.fields...)
-	}
-	return fields
-}
-
-func keepLastOfEachKey(fields []field) []field {
-	last := map[string]*value{}
-	for _, f := range fields {
-		last[f.key] = f.value
-	}
-	return slices.DeleteFunc(fields, func(f field) bool { return last[f.key] != f.value })
-}
-
 // lookup returns the value at a path of nested keys. If a key is missing it returns an empty value, never nil.
 func (v *value) lookup(keys ...string) *value {
 	for _, key := range keys {
@@ -220,4 +46,22 @@ func (v *value) lookup(keys ...string) *value {
 		}
 	}
 	return v
+}
+
+// describe returns a phrase for error messages, such as "a list" or "the number 3".
+func (v *value) describe() string {
+	switch v.kind {
+	case yaml.MappingNode:
+		return "a mapping"
+	case yaml.SequenceNode:
+		return "a list"
+	}
+
+	switch v.scalar.(type) {
+	case bool:
+		return "the boolean " + truncate(v.text)
+	case int64, uint64, float64:
+		return "the number " + truncate(v.text)
+	}
+	return fmt.Sprintf("the text %q", truncate(v.text))
 }
