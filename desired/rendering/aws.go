@@ -2,42 +2,42 @@ package rendering
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/topology"
 )
 
+// A queryAction identifies a call of AWS's Query API.
+type queryAction struct{ service, action string }
+
 // queryActions has a handler for each AWS Query API call that kops makes for its Terraform target, by service and action. A
 // handler returns the content of the response element. Calls that can fail are not listed: see [proxy.serveAWS].
-var queryActions = map[string]func(*proxy, url.Values) xmlText{
-	"ec2 DescribeAvailabilityZones":              (*proxy).describeAvailabilityZones,
-	"ec2 DescribeEgressOnlyInternetGateways":     (*proxy).describeEgressOnlyGateways,
-	"ec2 DescribeImages":                         (*proxy).describeImages,
-	"ec2 DescribeInstanceTypes":                  (*proxy).describeInstanceTypes,
-	"ec2 DescribeInternetGateways":               (*proxy).describeInternetGateways,
-	"ec2 DescribeNetworkInterfaces":              (*proxy).describeNetworkInterfaces,
-	"ec2 DescribeRegions":                        (*proxy).describeRegions,
-	"ec2 DescribeReservedInstancesOfferings":     (*proxy).describeOfferings,
-	"ec2 DescribeSubnets":                        (*proxy).describeSubnets,
-	"ec2 DescribeVpcs":                           (*proxy).describeVPCs,
-	"elasticloadbalancing DescribeLoadBalancers": (*proxy).describeLoadBalancers,
-	"elasticloadbalancing DescribeTags":          (*proxy).describeLoadBalancerTags,
-	"sts GetCallerIdentity":                      (*proxy).getCallerIdentity,
+var queryActions = map[queryAction]func(*proxy, url.Values) xmlText{
+	{"ec2", "DescribeAvailabilityZones"}:              (*proxy).describeAvailabilityZones,
+	{"ec2", "DescribeEgressOnlyInternetGateways"}:     (*proxy).describeEgressOnlyGateways,
+	{"ec2", "DescribeImages"}:                         (*proxy).describeImages,
+	{"ec2", "DescribeInstanceTypes"}:                  (*proxy).describeInstanceTypes,
+	{"ec2", "DescribeInternetGateways"}:               (*proxy).describeInternetGateways,
+	{"ec2", "DescribeNetworkInterfaces"}:              (*proxy).describeNetworkInterfaces,
+	{"ec2", "DescribeRegions"}:                        (*proxy).describeRegions,
+	{"ec2", "DescribeReservedInstancesOfferings"}:     (*proxy).describeOfferings,
+	{"ec2", "DescribeSubnets"}:                        (*proxy).describeSubnets,
+	{"ec2", "DescribeVpcs"}:                           (*proxy).describeVPCs,
+	{"elasticloadbalancing", "DescribeLoadBalancers"}: (*proxy).describeLoadBalancers,
+	{"elasticloadbalancing", "DescribeTags"}:          (*proxy).describeLoadBalancerTags,
+	{"sts", "GetCallerIdentity"}:                      (*proxy).getCallerIdentity,
 }
 
 // serveAWS answers a request to any AWS service except S3. It aborts kops on a call that it does not know.
 func (p *proxy) serveAWS(w http.ResponseWriter, r *http.Request) {
 	service, _, _ := strings.Cut(r.Host, ".")
 	action := r.PostFormValue("Action")
-	handler := queryActions[service+" "+action]
+	handler := queryActions[queryAction{service: service, action: action}]
 
 	switch {
 	case p.validatesOnly && service == "sts": // kops's first call after the validation
@@ -135,72 +135,6 @@ func (p *proxy) describeInstanceTypes(form url.Values) xmlText {
 			element("disks", element("item", element("count", instanceType.Disks), element("sizeInGB", 1))))
 	}
 	return element("instanceTypeSet", element("item", info))
-}
-
-// findImage looks up an image by its name in the manifest or by its AMI ID, and records the match in the output. If the request is
-// only for the AWS resources (p.Sketch), an unknown image gets a placeholder.
-func (p *proxy) findImage(name string) (Image, bool) {
-	var image Image
-	if known, found := p.matchImageName(name); found {
-		name = known
-		image = p.Images[known]
-	} else if p.Sketch { // the channel's default image
-		image = placeholderImage(name, "x86_64")
-		if strings.Contains(name, "arm64") {
-			image.Architecture = "arm64"
-		}
-	} else {
-		return Image{}, false
-	}
-
-	p.updateRecorded(func(output *updateOutput) {
-		if output.Images[image.ID] == "" {
-			output.Images[image.ID] = name
-		}
-	})
-	return image, true
-}
-
-// matchImageName returns the key in p.Images for a name or an AMI ID. kops resolves owner aliases, so an unknown OWNER/NAME also
-// matches by NAME alone.
-func (p *proxy) matchImageName(name string) (string, bool) {
-	_, withoutOwner, hasOwner := strings.Cut(name, "/")
-	mayIgnoreOwner := hasOwner && p.Images[name].ID == ""
-
-	for _, known := range slices.Sorted(maps.Keys(p.Images)) {
-		_, knownWithoutOwner, _ := strings.Cut(known, "/")
-		matchesWithoutOwner := mayIgnoreOwner && knownWithoutOwner == withoutOwner
-		if known == name || p.Images[known].ID == name || matchesWithoutOwner {
-			return known, true
-		}
-	}
-	return "", false
-}
-
-func (p *proxy) describeImages(form url.Values) xmlText {
-	name := strings.TrimPrefix(form.Get("Owner.1")+"/"+form.Get("Filter.1.Value.1"), "self/")
-	image, found := p.findImage(cmp.Or(form.Get("ImageId.1"), name))
-	if !found {
-		return element("imagesSet")
-	}
-	return element("imagesSet", element("item",
-		element("imageId", image.ID),
-		element("architecture", image.Architecture),
-		element("rootDeviceName", image.RootDevice)))
-}
-
-// getParameter answers SSM's GetParameter, which kops calls for an image named "ssm:PARAMETER".
-func (p *proxy) getParameter(w http.ResponseWriter, r *http.Request) {
-	var request struct{ Name string }
-	_ = json.NewDecoder(r.Body).Decode(&request) // a malformed request gets ParameterNotFound
-
-	var response any = map[string]string{"__type": "ParameterNotFound", "message": "there is no parameter " + request.Name}
-	if image, found := p.findImage("ssm:" + request.Name); found {
-		response = map[string]any{"Parameter": map[string]string{"Value": image.ID}}
-	} else {
-		w.WriteHeader(http.StatusBadRequest)
-	}
-	_ = json.NewEncoder(w).Encode(response) // fails only if kops has exited
 }
 
 func (p *proxy) describeVPCs(form url.Values) xmlText {

@@ -24,6 +24,8 @@ const (
 	cacheLifetime = 30 * 24 * time.Hour
 	// maxInMemory bounds the entries of a cache without a directory.
 	maxInMemory = 256
+	// clusterHashDigits is the length of the prefix that names the cluster in an entry's file name.
+	clusterHashDigits = 32
 )
 
 // A cache keeps JSON documents by cluster and name. An entry may disappear at any time, so errors are ignored.
@@ -48,7 +50,7 @@ func hashOf(values ...any) string {
 }
 
 func (c *cache) entryPath(cluster, name string) string {
-	return filepath.Join(c.dir, hashOf(cluster)[:32]+"-"+name+".json")
+	return filepath.Join(c.dir, hashOf(cluster)[:clusterHashDigits]+"-"+name+".json")
 }
 
 // read returns an entry's content, or nil if it is missing.
@@ -177,7 +179,7 @@ func (c *cache) prune() {
 }
 
 // loadOrRun returns the cached output of kops for a key, or runs kops and caches the output. If isCurrent is not nil, it decides
-// whether a cached output is still valid.
+// whether a cached output is still valid. It adds the entry's name to j.entries.
 func loadOrRun[T interface{ problems() []Problem }](
 	j *job,
 	command string,
@@ -189,11 +191,15 @@ func loadOrRun[T interface{ problems() []Problem }](
 	name := command + "-" + hashOf(j.kops.Digest, key)
 	j.entries = append(j.entries, name)
 
-	load := func() (output T, found bool) {
+	load := func() (T, bool) {
+		var output, zero T
 		if !j.cache.load(cluster, name, &output) {
-			return output, false
+			return zero, false
 		}
-		return output, isCurrent == nil || isCurrent(output)
+		if isCurrent != nil && !isCurrent(output) {
+			return zero, false
+		}
+		return output, true
 	}
 	if output, found := load(); found {
 		return output, nil

@@ -2,14 +2,12 @@ package rendering
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
+	"github.com/quorate/quorate/desired/kopsspec"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -27,52 +25,6 @@ const (
 const placeholderStateStore = "s3://" + placeholder
 
 const clusterLabel = "kops.k8s.io/cluster"
-
-// An object is a YAML document.
-type object map[string]any
-
-// parseObject parses YAML, and returns nil if the text is not a mapping. Numbers stay json.Number, so that their digits are
-// kept.
-func parseObject(text string) object {
-	useNumber := func(decoder *json.Decoder) *json.Decoder {
-		decoder.UseNumber()
-		return decoder
-	}
-
-	var parsed object
-	if err := yaml.Unmarshal([]byte(text), &parsed, useNumber); err != nil {
-		return nil
-	}
-	return parsed
-}
-
-// mapField returns a nested mapping. If the mapping is missing, it is added to o.
-func (o object) mapField(name string) object {
-	child, exists := o[name].(map[string]any)
-	if !exists {
-		child = map[string]any{}
-		if o != nil {
-			o[name] = child
-		}
-	}
-	return child
-}
-
-func (o object) stringField(name string) string {
-	text, _ := o[name].(string)
-	return text
-}
-
-func (o object) name() string { return o.mapField("metadata").stringField("name") }
-
-// isKops reports whether the document is in kops's API group. Any other is an addon.
-func (o object) isKops() bool { return strings.HasPrefix(o.stringField("apiVersion"), "kops") }
-
-// String formats the document as kops does.
-func (o object) String() string {
-	text, _ := yaml.Marshal(o) // it was parsed from YAML
-	return string(text)
-}
 
 // documents are the manifests of one cluster, ready for `kops create -f`.
 type documents struct {
@@ -142,6 +94,27 @@ func parseDocuments(request Request) (documents, error) {
 
 func (d documents) hasRole(role string) bool {
 	return slices.ContainsFunc(d.groups, func(g object) bool { return g.mapField("spec").stringField("role") == role })
+}
+
+// firstSubnet returns a list with the name of the cluster's first subnet, for use as a group's spec.subnets.
+func (d documents) firstSubnet() []any {
+	subnets, _ := d.cluster.mapField("spec")["subnets"].([]any)
+	for _, subnet := range subnets {
+		if fields, ok := subnet.(map[string]any); ok {
+			return []any{fields["name"]}
+		}
+	}
+	return nil
+}
+
+// firstControlPlane returns the first control-plane group, or the first group if there is none. d.groups must not be empty.
+func (d documents) firstControlPlane() object {
+	for _, group := range d.groups {
+		if role := group.mapField("spec").stringField("role"); kopsspec.ParseRole(role) == kopsspec.ControlPlane {
+			return group
+		}
+	}
+	return d.groups[0]
 }
 
 // urlOf returns the S3 URL from which kops reads a path below the cluster's folder.

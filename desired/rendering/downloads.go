@@ -45,6 +45,9 @@ func (j *job) areDownloadsCurrent(ctx context.Context, recorded downloads) bool 
 // maxDownloads limits the images, and separately the checksums, of one run. A cluster has about thirty images and ten checksums.
 const maxDownloads = 200
 
+// placeholderChecksum is the SHA-256, in hex, of every file in a sketch.
+var placeholderChecksum = strings.Repeat("0", 64)
+
 // serveDownload answers an unsigned request, which is for an image digest, a checksum or the channel.
 func (p *proxy) serveDownload(w http.ResponseWriter, r *http.Request) {
 	url := "https://" + r.Host + r.URL.Path
@@ -64,7 +67,7 @@ func (p *proxy) serveDownload(w http.ResponseWriter, r *http.Request) {
 	case !strings.Contains(r.URL.Path, ".sha256"):
 		fmt.Fprint(w, cmp.Or(p.Channel, emptyChannel)) // kops downloads nothing else
 	case p.Sketch:
-		fmt.Fprint(w, strings.Repeat("0", 64))
+		fmt.Fprint(w, placeholderChecksum)
 	default:
 		p.serveChecksum(w, r, url)
 	}
@@ -180,12 +183,15 @@ func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
 	return text, nil
 }
 
+// anyCluster takes the place of the cluster for cache entries that all clusters share.
+const anyCluster = ""
+
 // loadOrDownloadChecksum returns the checksum at a URL from the cache, or downloads and caches it. Its errors leave it to the caller
 // to name the URL.
 func (r *Renderer) loadOrDownloadChecksum(ctx context.Context, url string) (string, error) {
 	name := "checksum-" + hashOf(r.config.Region, url)
 	var cached string
-	if r.cache.load("", name, &cached) && checksumPattern.MatchString(cached) {
+	if r.cache.load(anyCluster, name, &cached) && checksumPattern.MatchString(cached) {
 		return cached, nil
 	}
 
@@ -201,6 +207,6 @@ func (r *Renderer) loadOrDownloadChecksum(ctx context.Context, url string) (stri
 	if !checksumPattern.MatchString(text) {
 		return "", errors.New("the response is not a checksum; check whether a proxy intercepts requests to that host")
 	}
-	r.cache.save("", name, text)
+	r.cache.save(anyCluster, name, text)
 	return text, nil
 }

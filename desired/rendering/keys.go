@@ -7,8 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
@@ -99,15 +97,6 @@ func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation
 	return changed, nil
 }
 
-// parseKeyset reports whether a document is a keyset with at least one key pair. It drops the parser's error, which may quote a key.
-func parseKeyset(document string) (keyset, bool) {
-	var parsed keyset
-	if err := yaml.Unmarshal([]byte(document), &parsed); err != nil {
-		return keyset{}, false
-	}
-	return parsed, len(parsed.Spec.Keys) > 0
-}
-
 // runKeypairCommand runs `kops VERB keypair NAME` on a state store that has only this keyset. It returns the document that kops
 // wrote, or "" if kops changed nothing.
 func (j *job) runKeypairCommand(ctx context.Context, verb, name, document string) (string, error) {
@@ -130,23 +119,4 @@ func (j *job) runKeypairCommand(ctx context.Context, verb, name, document string
 		return "", fmt.Errorf("%s a key pair of %s: %w", verb, name, err)
 	}
 	return proxy.writtenFiles()[keysetPath(name)], nil
-}
-
-// hasStagedKey reports whether a key pair has been added and not promoted. kops would add another one each time.
-func (k keyset) hasStagedKey() bool {
-	if k.Spec.PrimaryID == "" {
-		return false
-	}
-	return slices.ContainsFunc(k.Spec.Keys, func(key keypair) bool {
-		canSign := key.Distrusted == "" && len(key.Private) > 0
-		return canSign && isLaterID(key.ID, k.Spec.PrimaryID)
-	})
-}
-
-// isLaterID compares two IDs of key pairs, which are decimal numbers of any length.
-func isLaterID(id, than string) bool {
-	if len(id) != len(than) {
-		return len(id) > len(than)
-	}
-	return id > than
 }

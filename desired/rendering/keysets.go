@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,37 @@ type keypair struct {
 	Distrusted string `json:"distrustTimestamp,omitempty"`
 	Public     []byte `json:"publicMaterial"`
 	Private    []byte `json:"privateMaterial,omitempty"`
+}
+
+// parseKeyset reports whether a document is a keyset with at least one key pair. It drops the parser's error, which may quote a key.
+func parseKeyset(document string) (keyset, bool) {
+	var parsed keyset
+	if err := yaml.Unmarshal([]byte(document), &parsed); err != nil {
+		return keyset{}, false
+	}
+	if len(parsed.Spec.Keys) == 0 {
+		return keyset{}, false
+	}
+	return parsed, true
+}
+
+// hasStagedKey reports whether a key pair has been added and not promoted. kops would add another one each time.
+func (k keyset) hasStagedKey() bool {
+	if k.Spec.PrimaryID == "" {
+		return false
+	}
+	return slices.ContainsFunc(k.Spec.Keys, func(key keypair) bool {
+		canSign := key.Distrusted == "" && len(key.Private) > 0
+		return canSign && isLaterID(key.ID, k.Spec.PrimaryID)
+	})
+}
+
+// isLaterID compares two IDs of key pairs, which are decimal numbers of any length.
+func isLaterID(id, than string) bool {
+	if len(id) != len(than) {
+		return len(id) > len(than)
+	}
+	return id > than
 }
 
 const serviceAccountKeyset = "service-account"

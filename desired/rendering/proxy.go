@@ -2,9 +2,7 @@ package rendering
 
 import (
 	"context"
-	"encoding/xml"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"regexp"
@@ -128,51 +126,22 @@ func (p *proxy) updateRecorded(change func(*updateOutput)) {
 	change(&p.output)
 }
 
+// s3Host matches an endpoint of S3. It captures the bucket, unless that is in the path.
 var s3Host = regexp.MustCompile(`^(?:(.+)\.)?s3[.-]`)
 
 // ServeHTTP routes a request of kops to the handler for downloads, S3 or the other AWS services.
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The SDK signs its requests. A download from a bucket, such as a mirror of kops's files, is not signed.
 	isSigned := strings.HasPrefix(r.Header.Get("Authorization"), "AWS4-")
-	bucket := s3Host.FindStringSubmatch(r.Host)
+	s3Match := s3Host.FindStringSubmatch(r.Host)
 
 	switch {
 	case !isSigned:
 		p.serveDownload(w, r)
-	case bucket != nil:
-		p.serveS3(w, r, strings.Trim(bucket[1]+r.URL.Path, "/"))
+	case s3Match != nil:
+		bucket := s3Match[1]
+		p.serveS3(w, r, strings.Trim(bucket+r.URL.Path, "/"))
 	default:
 		p.serveAWS(w, r)
 	}
-}
-
-// xmlText is XML that is already escaped.
-type xmlText string
-
-// element returns an XML element with the children. Children that are not xmlText are formatted and escaped.
-func element(name string, children ...any) xmlText {
-	var b strings.Builder
-	b.WriteString("<" + name + ">")
-	for _, child := range children {
-		if text, isXML := child.(xmlText); isXML {
-			b.WriteString(string(text))
-		} else {
-			_ = xml.EscapeText(&b, fmt.Append(nil, child)) // writing to a Builder cannot fail
-		}
-	}
-	return xmlText(b.String() + "</" + name + ">")
-}
-
-// elements returns one XML element for each item of a list.
-func elements[T any](name string, list []T, content func(T) xmlText) (all xmlText) {
-	for _, item := range list {
-		all += element(name, content(item))
-	}
-	return all
-}
-
-func writeXML(w http.ResponseWriter, status int, body xmlText) {
-	w.Header().Set("Content-Type", "text/xml")
-	w.WriteHeader(status)
-	fmt.Fprint(w, body)
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -115,38 +113,6 @@ func (j *job) buildStore(created createOutput) (map[string]string, error) {
 	return files, nil
 }
 
-// usedImages returns the images that the groups use, with placeholder AMI IDs except in Karpenter's groups. kops writes the IDs
-// only into launch templates and Karpenter's node classes. The topology's launch templates have the image's name instead, so a
-// new AMI needs no new run of kops.
-func (j *job) usedImages() map[string]Image {
-	images := map[string]Image{}
-	for _, group := range j.documents.groups {
-		spec := group.mapField("spec")
-		wanted := spec.stringField("image")
-		usesKarpenter := spec.stringField("manager") == "Karpenter"
-
-		for name, image := range j.request.Images {
-			mayUse := name == wanted || wanted == "" // a group without an image gets the channel's
-			switch {
-			case usesKarpenter && name == wanted:
-				images[name] = image
-			case mayUse && images[name].ID == "":
-				images[name] = placeholderImage(name, image.Architecture)
-			}
-		}
-	}
-	return images
-}
-
-// placeholderImage returns an image whose AMI ID is derived from its name. A name that is an AMI ID is kept.
-func placeholderImage(name, architecture string) Image {
-	image := Image{ID: "ami-" + hashOf(name)[:17], Architecture: architecture, RootDevice: DefaultRootDevice}
-	if strings.HasPrefix(name, "ami-") {
-		image.ID = name
-	}
-	return image
-}
-
 // updateCluster returns the output of `kops update cluster`, from the cache if possible. It converts kops's errors to Problems.
 func (j *job) updateCluster(ctx context.Context, input updateInput) (updateOutput, error) {
 	isCurrent := func(output updateOutput) bool { return j.areDownloadsCurrent(ctx, output.Downloads) }
@@ -194,8 +160,6 @@ func (j *job) newRenderingProxy(input updateInput) *proxy {
 	return proxy
 }
 
-const outDir = "out"
-
 // collectOutput combines the files of a run with what its proxy has recorded. It fails if kops wrote anything but secrets to the
 // state store.
 func (j *job) collectOutput(p *proxy, files map[string]string) (updateOutput, error) {
@@ -240,56 +204,4 @@ func (j *job) runUpdate(ctx context.Context, p *proxy, flags ...string) (map[str
 		return nil, fmt.Errorf("read the output of kops %s: %w", j.kops.Version, err)
 	}
 	return files, nil
-}
-
-// maxOutputBytes is several hundred times the output for a cluster with ten groups.
-const maxOutputBytes = 64 << 20
-
-// readOutput returns the files below outDir, by relative path. It reads only regular files and at most maxOutputBytes, because
-// kops could have left a pipe or a huge sparse file.
-func readOutput(workspace fs.FS) (map[string]string, error) {
-	info, err := fs.Lstat(workspace, outDir)
-	if err != nil {
-		return nil, err
-	}
-	if !info.IsDir() {
-		return nil, fmt.Errorf("%s is not a directory", outDir)
-	}
-
-	files := map[string]string{}
-	remaining := int64(maxOutputBytes)
-	err = fs.WalkDir(workspace, outDir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if !entry.Type().IsRegular() {
-			return nil
-		}
-
-		data, err := readAtMost(workspace, path, remaining)
-		if err != nil {
-			return err
-		}
-		remaining -= int64(len(data))
-		if remaining == 0 {
-			return fmt.Errorf("it is larger than %d MiB", maxOutputBytes>>20)
-		}
-
-		files[strings.TrimPrefix(path, outDir+"/")] = string(data)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return files, nil
-}
-
-// readAtMost returns up to limit bytes of a file. Its errors name the file.
-func readAtMost(workspace fs.FS, path string, limit int64) ([]byte, error) {
-	file, err := workspace.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, limit))
 }
