@@ -133,7 +133,7 @@ func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, erro
 	}
 
 	out, err := workspace.Run(ctx, append(args, fileFlags...)...)
-	if exitErr, exited := errors.AsType[kopsbin.ExitError](err); exited && strings.HasPrefix(exitErr.Message, "unable ") {
+	if exitErr, exited := errors.AsType[kopsbin.ExitError](err); exited && isInputError(exitErr) {
 		return result{Problems: []kopsspec.Problem{in.problemFromKopsError(exitErr.Message)}}, nil
 	}
 	if err != nil {
@@ -146,6 +146,9 @@ func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, erro
 	}
 	return result{Text: out.Stdout}, nil
 }
+
+// isInputError reports whether kops has failed because of the input's files. Those messages begin with "unable".
+func isInputError(exit kopsbin.ExitError) bool { return strings.HasPrefix(exit.Message, "unable ") }
 
 // writeFiles copies the input's files to the workspace, in one folder for each flag, and returns the flags that name them.
 func writeFiles(workspace *kopsbin.Workspace, in Input) ([]string, error) {
