@@ -36,8 +36,8 @@ func (m manifest) buildAlarms(rendered topology.Topology) []topology.Resource {
 
 	for _, listener := range topology.Of[topology.Listener](rendered) {
 		// With a certificate there are two API listeners: one terminates TLS, and the other forwards it unchanged.
-		target, _ := topology.Find[topology.TargetGroup](rendered, listener.TargetGroup)
-		servesAPI := listener.LoadBalancer.Name == m.qualifiedName("api") && target.Port == apiServerPort
+		target, found := topology.Find[topology.TargetGroup](rendered, listener.TargetGroup)
+		servesAPI := found && listener.LoadBalancer.Name == m.qualifiedName("api") && target.Port == apiServerPort
 		if servesAPI {
 			alarms = append(alarms, m.apiUnhealthyAlarm(listener), m.apiDownAlarm(listener))
 		}
@@ -123,7 +123,7 @@ func (m manifest) newAlarm(name, description string, minutes int) topology.Alarm
 	return topology.Alarm{
 		Name:         name,
 		Description:  description,
-		Period:       60,
+		Period:       60, // seconds
 		Periods:      minutes,
 		Datapoints:   minutes,
 		AlarmActions: topic,

@@ -1,7 +1,6 @@
 package desired
 
 import (
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -68,32 +67,6 @@ func checkLocations(source kopsspec.Source, spec map[string]any, locations []loc
 	}
 }
 
-// stringsAt returns the strings below value that match a pattern, keyed by YAML path. path is the YAML path of value itself.
-// The pattern is a dotted path in which [] stands for every item of a list, as in etcdClusters[].name.
-func stringsAt(value any, path, pattern string) map[string]string {
-	found := map[string]string{}
-	if text, ok := value.(string); ok && pattern == "" {
-		found[path] = text
-	}
-
-	fields, ok := value.(map[string]any)
-	if !ok {
-		return found
-	}
-
-	key, rest, _ := strings.Cut(pattern, ".")
-	key, isList := strings.CutSuffix(key, "[]")
-	if !isList {
-		return stringsAt(fields[key], path+"."+key, rest)
-	}
-
-	items, _ := fields[key].([]any)
-	for i, v := range items {
-		maps.Copy(found, stringsAt(v, itemPath(path+"."+key, i), rest))
-	}
-	return found
-}
-
 // isSafeForKops reports whether kops may be run on the manifest, even if it has other errors. Every location must be remote, and
 // no name that becomes part of a path may escape its folder. It reports no problems itself: the manifest's validation rules cover
 // the same cases.
@@ -129,18 +102,18 @@ func isStoreURL(text string) bool {
 	normalized := NormalizeStore(text)
 	hasSpecialCharacter := strings.ContainsAny(text+normalized, "?#*$")
 	isQuorateFolder := strings.Contains(normalized+"/", "/.quorate/")
-	return hasScheme(text, "s3", "memfs") && !hasSpecialCharacter && !isQuorateFolder
+	return isSafeURL(text, "s3", "memfs") && !hasSpecialCharacter && !isQuorateFolder
 }
 
-func isRemoteURL(text string) bool { return hasScheme(text, "https", "http", "s3") }
+func isRemoteURL(text string) bool { return isSafeURL(text, "https", "http", "s3") }
 
 var channelName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]*$`)
 
 // isChannel reports whether text is a remote URL or a plain name, which kops resolves against its own repository.
 func isChannel(text string) bool { return channelName.MatchString(text) || isRemoteURL(text) }
 
-// hasScheme reports whether text is a URL with one of the schemes, a host, and no ".." in its path.
-func hasScheme(text string, schemes ...string) bool {
+// isSafeURL reports whether text is a URL with one of the schemes, a host, and no ".." in its path.
+func isSafeURL(text string, schemes ...string) bool {
 	u, err := url.Parse(text)
 	if err != nil {
 		return false

@@ -60,9 +60,10 @@ func firstListedType(g kopsspec.InstanceGroup) (instancetype.Type, bool) {
 // architectureOf returns the architecture of a group's instance types: arm64 or x86_64. If the built-in table has none of the
 // types, it guesses from their names.
 func architectureOf(g kopsspec.InstanceGroup) string {
-	instanceType, listed := firstListedType(g)
-	isARM := instanceType.SupportsArchitecture("arm64")
-	if !listed {
+	var isARM bool
+	if instanceType, listed := firstListedType(g); listed {
+		isARM = instanceType.SupportsArchitecture("arm64")
+	} else {
 		isARM = slices.ContainsFunc(machineTypes(g), gravitonName.MatchString)
 	}
 
@@ -78,6 +79,7 @@ func (m manifest) placeholderTypes() map[string]instancetype.Type {
 	types := map[string]instancetype.Type{}
 	for _, group := range m.groups {
 		for _, name := range unlistedTypesOf(group) {
+			// Without a listed type the description is blank, and must not replace another group's.
 			placeholder, listed := firstListedType(group)
 			if _, described := types[name]; described && !listed {
 				continue

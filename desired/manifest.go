@@ -2,10 +2,6 @@ package desired
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -27,29 +23,6 @@ type manifest struct {
 	hasDecodeErrors bool
 }
 
-// assembleManifests decodes the files and groups their documents by cluster. It adds to r the decoding problems, and an error for
-// each document that belongs to no cluster. store is the default state store for clusters without configBase.
-func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
-	docs, problems := decodeFiles(files, schemaOf)
-	r.add(problems...)
-	checkOwners(docs, r)
-
-	fileHasErrors := map[string]bool{}
-	for _, problem := range problems {
-		if isError(problem) {
-			fileHasErrors[problem.File] = true
-		}
-	}
-
-	var manifests []manifest
-	for _, cluster := range docs.Clusters {
-		m := newManifest(withDefaultConfigBase(store, cluster), docs)
-		m.hasDecodeErrors = slices.ContainsFunc(m.sources(), func(s kopsspec.Source) bool { return fileHasErrors[s.At("").File] })
-		manifests = append(manifests, m)
-	}
-	return manifests
-}
-
 // sources returns the sources of the manifest's kops documents: the Cluster, its instance groups and its SSH keys.
 func (m manifest) sources() []kopsspec.Source {
 	sources := []kopsspec.Source{m.Source}
@@ -60,51 +33,6 @@ func (m manifest) sources() []kopsspec.Source {
 		sources = append(sources, key.Source)
 	}
 	return sources
-}
-
-// withDefaultConfigBase sets spec.configBase to STORE/NAME if the manifest has none and store is not empty.
-func withDefaultConfigBase(store string, cluster kopsspec.Cluster) kopsspec.Cluster {
-	if store == "" || cluster.Spec.ConfigBase != "" {
-		return cluster
-	}
-
-	cluster.Spec.ConfigBase = strings.TrimSuffix(store, "/") + "/" + cluster.Name()
-
-	spec := map[string]any{} // the document may have none
-	maps.Copy(spec, cluster.Raw)
-	spec["configBase"] = cluster.Spec.ConfigBase
-	cluster.Raw = spec
-	return cluster
-}
-
-// newManifest collects the instance groups, SSH keys and addons of a cluster, and derives its region from the first zone.
-func newManifest(cluster kopsspec.Cluster, docs kopsspec.Documents) manifest {
-	m := manifest{
-		Cluster: cluster,
-		groups:  filterByCluster(cluster, docs.InstanceGroups),
-		sshKeys: filterByCluster(cluster, docs.SSHCredentials),
-	}
-
-	for _, addon := range docs.Objects {
-		if owner, ok := ownerOf(addon, docs.Clusters); ok && owner == cluster.Name() {
-			m.addons = append(m.addons, addon)
-		}
-	}
-
-	if i := slices.IndexFunc(cluster.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" }); i >= 0 {
-		m.region = regionOf(cluster.Spec.Subnets[i].Zone)
-	}
-	return m
-}
-
-// filterByCluster returns the documents whose cluster label names c.
-func filterByCluster[T interface{ Cluster() string }](c kopsspec.Cluster, all []T) []T {
-	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return t.Cluster() != c.Name() })
-}
-
-// regionOf returns the region of an availability zone, such as us-east-1 for us-east-1a.
-func regionOf(zone string) string {
-	return strings.TrimRight(zone, "abcdefghijklmnopqrstuvwxyz")
 }
 
 // partition returns the cluster's AWS partition, such as aws or aws-cn.
@@ -196,42 +124,3 @@ var groupInfixes = map[kopsspec.Role]string{kopsspec.ControlPlane: ".masters", k
 func (m manifest) groupRef(g kopsspec.InstanceGroup) topology.Ref {
 	return m.resourceRef(topology.KindAutoScalingGroup, g.Name()+groupInfixes[g.Role()])
 }
-
-// digest returns a hash, in hex, of the content of the documents. Layout and comments do not affect it.
-func (m manifest) digest() string {
-	sum := sha256.New()
-	fmt.Fprintf(sum, "%s %#v\n", encodeMetadata(m.Metadata), m.Raw) // maps are written in the order of their keys
-	for _, g := range m.groups {
-		fmt.Fprintf(sum, "%s %#v\n", encodeMetadata(g.Metadata), g.Raw)
-	}
-	for _, k := range m.sshKeys {
-		fmt.Fprintf(sum, "%s "+sshKeyEncoding+"\n", encodeMetadata(k.Metadata), k.Spec.PublicKey)
-	}
-	for _, o := range m.addons {
-		fmt.Fprintf(sum, "%#v\n", o.Raw)
-	}
-
-	sources := []kopsspec.Source{m.Source}
-	for _, g := range m.groups {
-		sources = append(sources, g.Source)
-	}
-	for i, source := range sources {
-		if other := source.OtherMetadata(); len(other) > 0 {
-			fmt.Fprintf(sum, "%d %#v\n", i, other)
-		}
-	}
-	return hex.EncodeToString(sum.Sum(nil)[:digestLength])
-}
-
-// Records and confirmation IDs contain the digest, so these texts never change, whatever becomes of the types that they resemble.
-const (
-	metadataEncoding = `kopsspec.Metadata{Name:%q, Labels:%#v, Annotations:%#v}`
-	sshKeyEncoding   = `struct { PublicKey string "json:\"publicKey\"" }{PublicKey:%q}`
-)
-
-func encodeMetadata(m kopsspec.Metadata) string {
-	return fmt.Sprintf(metadataEncoding, m.Name, m.Labels, m.Annotations)
-}
-
-// digestLength is in bytes. It is long enough to tell the revisions of one cluster apart, and short enough for a tag.
-const digestLength = 10

@@ -1,7 +1,6 @@
 package desired
 
 import (
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -191,6 +190,3 @@ func sshKeyRule(m manifest, r *report) {
 		}
 	}
 }
-
-// itemPath returns the YAML path of item i of the list at path.
-func itemPath(path string, i int) string { return fmt.Sprintf("%s[%d]", path, i) }

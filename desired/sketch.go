@@ -2,7 +2,6 @@ package desired
 
 import (
 	"cmp"
-	"encoding/binary"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -73,15 +72,6 @@ func (c Cluster) SketchRequest(account string) rendering.Request {
 	return request
 }
 
-// StateStore returns the URL of the state store that contains the cluster's folder, as for kops's --state.
-func (c Cluster) StateStore() string {
-	base := strings.TrimRight(c.ConfigBase, "/")
-	if strings.HasSuffix(base, "://"+c.Name) { // a bucket named after the cluster; kops would read "s3:/" as a local path
-		return base
-	}
-	return strings.TrimSuffix(base, "/"+c.Name)
-}
-
 // sketchExistingNetwork describes the existing VPC and subnets that the manifest refers to by ID. It makes up the CIDRs that
 // the manifest omits, avoiding those of the other subnets.
 func (m manifest) sketchExistingNetwork() rendering.Network {
@@ -109,9 +99,6 @@ func (m manifest) overlapsSubnet(prefix netip.Prefix) bool {
 	return slices.ContainsFunc(m.Spec.Subnets, func(s kopsspec.Subnet) bool { return parseCIDR(s.CIDR).Overlaps(prefix) })
 }
 
-// minVPCPrefixLength is the prefix length of the largest IPv4 CIDR that AWS allows for a VPC.
-const minVPCPrefixLength = 16
-
 // placeholderNetwork makes up a CIDR for an existing VPC. If every subnet has a CIDR, it returns the smallest range that
 // contains them. The real CIDR contains that range, so any overlap that kops reports is also true of the real one. If a subnet
 // has no CIDR, it returns a /16 to leave room for it.
@@ -136,18 +123,7 @@ func (m manifest) placeholderNetwork() string {
 	return network.Masked().String()
 }
 
-// widenToContain widens network until it contains subnet, or has the largest size that AWS allows for a VPC.
-func widenToContain(network, subnet netip.Prefix) netip.Prefix {
-	for network.Bits() > minVPCPrefixLength && !containsPrefix(network, subnet) {
-		network = netip.PrefixFrom(network.Addr(), network.Bits()-1).Masked()
-	}
-	return network
-}
-
-func containsPrefix(outer, inner netip.Prefix) bool {
-	return outer.Bits() <= inner.Bits() && outer.Contains(inner.Addr())
-}
-
+// ipv4Range matches an IPv4 CIDR, such as 10.0.0.0/16, anywhere in a text.
 var ipv4Range = regexp.MustCompile(`\b\d{1,3}(\.\d{1,3}){3}/\d{1,2}\b`)
 
 // HidePlaceholders replaces the address ranges that [Cluster.SketchRequest] makes up, and those that kops derives from them, with
@@ -170,32 +146,4 @@ func (c Cluster) HidePlaceholders(text string) string {
 		}
 		return found
 	})
-}
-
-// splitCIDR splits an IPv4 CIDR into 64 equal parts. It returns nil if the CIDR is invalid, IPv6 or too small.
-func splitCIDR(cidr string) []netip.Prefix {
-	const extraBits = 6
-
-	whole := parseCIDR(cidr)
-	partBits := whole.Bits() + extraBits
-	if !whole.IsValid() || !whole.Addr().Is4() || partBits > 32 {
-		return nil
-	}
-
-	start := binary.BigEndian.Uint32(whole.Masked().Addr().AsSlice())
-	partSize := uint32(1) << (32 - partBits)
-
-	var parts []netip.Prefix
-	for i := range uint32(1 << extraBits) {
-		var address [4]byte
-		binary.BigEndian.PutUint32(address[:], start+i*partSize)
-		parts = append(parts, netip.PrefixFrom(netip.AddrFrom4(address), partBits))
-	}
-	return parts
-}
-
-// parseCIDR returns an invalid prefix if text is not a CIDR. kops reports such values.
-func parseCIDR(text string) netip.Prefix {
-	p, _ := netip.ParsePrefix(text)
-	return p
 }

@@ -1,0 +1,48 @@
+package desired
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+
+	"github.com/quorate/quorate/desired/kopsspec"
+)
+
+// digestLength is in bytes. It is long enough to tell the revisions of one cluster apart, and short enough for a tag.
+const digestLength = 10
+
+// Records and confirmation IDs contain the digest, so these texts never change, whatever becomes of the types that they resemble.
+const (
+	metadataEncoding = `kopsspec.Metadata{Name:%q, Labels:%#v, Annotations:%#v}`
+	sshKeyEncoding   = `struct { PublicKey string "json:\"publicKey\"" }{PublicKey:%q}`
+)
+
+// digest returns a hash, in hex, of the content of the documents. Layout and comments do not affect it.
+func (m manifest) digest() string {
+	sum := sha256.New()
+	fmt.Fprintf(sum, "%s %#v\n", encodeMetadata(m.Metadata), m.Raw) // maps are written in the order of their keys
+	for _, g := range m.groups {
+		fmt.Fprintf(sum, "%s %#v\n", encodeMetadata(g.Metadata), g.Raw)
+	}
+	for _, k := range m.sshKeys {
+		fmt.Fprintf(sum, "%s "+sshKeyEncoding+"\n", encodeMetadata(k.Metadata), k.Spec.PublicKey)
+	}
+	for _, o := range m.addons {
+		fmt.Fprintf(sum, "%#v\n", o.Raw)
+	}
+
+	sources := []kopsspec.Source{m.Source}
+	for _, g := range m.groups {
+		sources = append(sources, g.Source)
+	}
+	for i, source := range sources {
+		if other := source.OtherMetadata(); len(other) > 0 {
+			fmt.Fprintf(sum, "%d %#v\n", i, other)
+		}
+	}
+	return hex.EncodeToString(sum.Sum(nil)[:digestLength])
+}
+
+func encodeMetadata(m kopsspec.Metadata) string {
+	return fmt.Sprintf(metadataEncoding, m.Name, m.Labels, m.Annotations)
+}
