@@ -21,21 +21,49 @@ func (r hashedRecord) link() *Link {
 	return &Link{Cluster: r.Cluster, Sequence: r.Sequence, SHA256: r.SHA256}
 }
 
-// readLatestRecord returns the cluster's record with the highest sequence number, or a zero record if there is none.
+// readLatestRecord returns the cluster's record with the highest sequence number, or a zero record if there is none. It skips
+// files that are not named like a record, which Verify reports.
 func readLatestRecord(tree Tree, cluster string) (hashedRecord, error) {
-	dir := path.Join(recordsDir, cluster)
-	for range 2 { // first the highest folder, then the highest file in it
-		names, err := tree.Names(dir)
-		if err != nil {
-			return hashedRecord{}, fmt.Errorf("list %s: %w", dir, err)
-		}
-		if len(names) == 0 {
-			return hashedRecord{}, nil
+	folders, err := listHighestFirst(tree, path.Join(recordsDir, cluster))
+	if err != nil {
+		return hashedRecord{}, err
+	}
+
+	for _, folder := range folders {
+		if !isRecordPath(path.Join(folder, "001.json")) {
+			continue // no record can be in a folder of this name
 		}
 
-		dir = path.Join(dir, slices.MaxFunc(names, compareAsNumbers))
+		files, err := listHighestFirst(tree, folder)
+		if err != nil {
+			return hashedRecord{}, err
+		}
+		if i := slices.IndexFunc(files, isRecordPath); i >= 0 {
+			return readRecord(tree, files[i])
+		}
 	}
-	return readRecord(tree, dir)
+	return hashedRecord{}, nil
+}
+
+// listHighestFirst returns the paths of the entries of a folder, in descending order of their numbers.
+func listHighestFirst(tree Tree, dir string) ([]string, error) {
+	names, err := tree.Names(dir)
+	if err != nil {
+		return nil, fmt.Errorf("list %s: %w", dir, err)
+	}
+
+	var paths []string
+	for _, name := range names {
+		paths = append(paths, path.Join(dir, name))
+	}
+	slices.SortFunc(paths, compareAsNumbers)
+	slices.Reverse(paths)
+	return paths, nil
+}
+
+func isRecordPath(name string) bool {
+	_, _, ok := parseRecordPath(name)
+	return ok
 }
 
 // compareAsNumbers orders names that are numbers, which may have more digits than they are padded to.

@@ -331,6 +331,25 @@ func TestRecordsAreShardedIntoFoldersOfAThousand(t *testing.T) {
 }
 
 // FuzzVerify checks that arbitrary bytes neither make Verify panic nor are accepted as a record.
+func TestAStrayFileDoesNotRestartTheSequence(t *testing.T) {
+	for _, stray := range []string{"README.md", "00000/002.json.orig", "00001/notes.txt"} {
+		notes := newFakeNotes()
+		if err := notes.Put(recordsDir+"/a/"+stray, []byte("stray")); err != nil {
+			t.Fatal(err)
+		}
+
+		for want := 1; want <= 3; want++ {
+			stored, err := appendRecord(notes, nthRecord("a", want), Link{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if stored.Sequence != want {
+				t.Errorf("beside %s, record %d has the sequence number %d", stray, want, stored.Sequence)
+			}
+		}
+	}
+}
+
 func FuzzVerify(f *testing.F) {
 	f.Add([]byte(`{"format":1}`), "audit/records/a.b/00000/001.json")
 	f.Add([]byte(`{}`), lastFile)
