@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
 	"slices"
 	"strings"
 
@@ -66,9 +65,16 @@ func (s Survey) Check(cluster desired.Cluster, managed []desired.Claims) error {
 	at := cluster.Problem(claim.Group, claim.Field, "")
 	what := condition.Long{
 		Whole: fmt.Sprintf("%s:%d: %s: %s", at.File, at.Line, claim.Field, claim.Value),
-		Short: path.Ext("." + claim.Field)[1:], // the last element of the field's path
+		Short: lastFieldName(claim.Field),
 	}
 	return condition.Fail(condition.Of(condition.ClaimConflict, "what", what, "owner", owner, "sharing", sharing))
+}
+
+// lastFieldName returns the last field of a YAML path. It leaves out a quoted key, which can contain dots:
+// spec.cloudLabels["kubernetes.io/cluster/prod"] gives cloudLabels.
+func lastFieldName(path string) string {
+	fields, _, _ := strings.Cut(path, `["`)
+	return fields[strings.LastIndex(fields, ".")+1:]
 }
 
 // SurveyClaims finds the cluster's new claims, and the clusters that already have them. It is read-only. Without a new claim, it
