@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"maps"
 	"math/big"
 	"slices"
 	"strings"
@@ -164,15 +165,15 @@ func publicKeysets(store map[string]string) (map[string]string, error) {
 }
 
 // keysetsInNodeupConfig builds Keyset documents, by path, from the certificates in a control-plane group's nodeup configuration.
-// All control-plane groups have the same certificates.
+// The groups have the same certificates except during a rotation, when the last one by name decides.
 func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 	var config struct {
 		CAs, KeypairIDs map[string]string
 		APIServerConfig struct{ ServiceAccountPublicKeys string }
 	}
-	for path, text := range store {
+	for _, path := range slices.Sorted(maps.Keys(store)) {
 		if strings.HasPrefix(path, "igconfig/control-plane/") {
-			if err := yaml.Unmarshal([]byte(text), &config); err != nil {
+			if err := yaml.Unmarshal([]byte(store[path]), &config); err != nil {
 				return nil, fmt.Errorf("read %s: %w", path, err)
 			}
 		}
