@@ -16,8 +16,11 @@ import (
 // cannot collide with a cluster name, which always contains a dot.
 const repositoryName = "repository"
 
-// signaturesContext is the context of the commit status about the signature of the head.
-const signaturesContext = "quorate/signatures"
+// The contexts of the commit statuses about the signature of the head, and about a force push.
+const (
+	signaturesContext = "quorate/signatures"
+	historyContext    = "quorate/history"
+)
 
 // savedHead is the last head that the service accepted. It outlives a restart.
 type savedHead struct {
@@ -57,14 +60,12 @@ func loadHeadGate(cfg controllerConfig, poster *statusPoster, writer *auditWrite
 	return g
 }
 
-// admitHead verifies a head that differs from current, the commit that the controller applies, and returns the commit to move to.
-// That is normally the head. If the head is refused, it also returns why. The commit is then the last accepted head for a service
-// that has just started, and otherwise zero.
-func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, current string) (next gitrepo.Commit, refused condition.Condition) {
-	g.mu.Lock()
-	last := g.lastHead.Commit
-	g.mu.Unlock()
-	if !g.isRefused(head.Hash) { // a refused head is verified at every poll, because its key may be added
+// admitHead verifies a new head, and returns it as the commit to move to, or else why it is refused.
+func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit) (next gitrepo.Commit, refused condition.Condition) {
+	last := g.lastAccepted()
+
+	// A refused head returns with every poll, because its key may be added. Its force push is reported only the first time.
+	if !g.isRefused(head.Hash) {
 		g.reportForcePush(ctx, head, last)
 	}
 
@@ -72,15 +73,10 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, current s
 	if err != nil {
 		why := apply.ReasonOf(err)
 		g.refuseHead(ctx, head, why)
-		if current != "" || last == "" {
-			return gitrepo.Commit{}, why
-		}
-		if _, err := g.verify(last); err != nil { // the keys may have changed since
-			return gitrepo.Commit{}, why
-		}
-		return gitrepo.Commit{Hash: last}, why
+		return gitrepo.Commit{}, why
 	}
 
+	// There is no fingerprint if signatures are not required.
 	if fingerprint != "" {
 		g.poster.postStatus(ctx, commitstatus.Status{
 			Commit:      head.Hash,
@@ -95,6 +91,25 @@ func (g *headGate) admitHead(ctx context.Context, head gitrepo.Commit, current s
 	}
 	g.saveHead(head.Hash)
 	return head, condition.Condition{}
+}
+
+// lastAccepted returns the hash of the last accepted head, or "".
+func (g *headGate) lastAccepted() string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.lastHead.Commit
+}
+
+// lastTrusted returns the last accepted head, or zero if there is none or its key is no longer trusted.
+func (g *headGate) lastTrusted() gitrepo.Commit {
+	last := g.lastAccepted()
+	if last == "" {
+		return gitrepo.Commit{}
+	}
+	if _, err := g.verify(last); err != nil {
+		return gitrepo.Commit{}
+	}
+	return gitrepo.Commit{Hash: last}
 }
 
 // saveHead records that a head was accepted.
@@ -164,6 +179,6 @@ func (g *headGate) reportForcePush(ctx context.Context, head gitrepo.Commit, las
 
 	g.log.Warn("the branch was force-pushed", "was", dropped, "is", head.Hash)
 	why := condition.Of(condition.BranchRewritten, "commit", shortHash(dropped))
-	g.poster.postFailure(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
+	g.poster.postFailure(ctx, head.Hash, historyContext, commitstatus.Failure, why)
 	g.audit.auditPush(ctx, head, audit.Noticed, why)
 }

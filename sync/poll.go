@@ -87,7 +87,11 @@ func (p *poller) advanceHead(ctx context.Context, commit gitrepo.Commit) (change
 		return p.rereadIfNeeded(ctx), condition.Condition{}
 	}
 
-	commit, refused = p.gate.admitHead(ctx, commit, current)
+	commit, refused = p.gate.admitHead(ctx, commit)
+	if refused.IsSet() && current == "" {
+		// A service that starts on a refused head still needs manifests to repair its clusters.
+		commit = p.gate.lastTrusted()
+	}
 	if commit.Hash == "" {
 		return p.rereadIfNeeded(ctx), refused
 	}

@@ -124,7 +124,7 @@ func TestAWorkerThatStaysRejoinsItsTargetGroup(t *testing.T) {
 	}
 	fake := &fakeWorker{workerState: workerState{cordoned: true}}
 	instance := topology.Instance{ID: "i-1", Group: group.Ref()}
-	if err := fake.newRemover(have).releaseWorker(t.Context(), instance, kube.Node{Draining: time.Unix(1, 0)}); err != nil {
+	if err := fake.newRemover(have).undoDrain(t.Context(), instance, kube.Node{Draining: time.Unix(1, 0)}); err != nil {
 		t.Fatal(err)
 	}
 	if want := (workerState{target: "initial"}); fake.workerState != want {

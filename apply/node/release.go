@@ -18,14 +18,17 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 	untainted := 0
 	for _, instance := range r.in.Instances {
 		node := nodes[instance.ID]
-		isServing := instance.InService() || (!instance.Detached.IsZero() && !instance.IsGone())
-		if !isServing || (instance.Role == topology.ControlPlane && busy(instance)) {
+		runsDetached := !instance.Detached.IsZero() && !instance.IsGone()
+		if !instance.InService() && !runsDetached {
+			continue
+		}
+		if instance.Role == topology.ControlPlane && busy(instance) {
 			continue
 		}
 
 		removedSoon := !stalled && r.isDueForRemoval(instance)
-		if r.hasAbandonedDrain(instance, node, removedSoon) {
-			errs = append(errs, r.releaseWorker(ctx, instance, node))
+		if r.shouldUndoDrain(instance, node, removedSoon) {
+			errs = append(errs, r.undoDrain(ctx, instance, node))
 		}
 		if node.Tainted && !r.shouldKeepTaint(instance, removedSoon) && untainted < taintsPerRun {
 			errs = append(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
@@ -40,33 +43,26 @@ func (r *Remover) isDueForRemoval(instance topology.Instance) bool {
 	return r.in.Mode.AppliesPlan() && r.IsOld(instance) && !r.in.IsSetAside(instance.Owner())
 }
 
-// GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
-// rollout does. As with kops, a node in the middle of its drain stays cordoned.
-func (r *Remover) GiveBack(ctx context.Context) error {
-	resumeErr := r.ResumeLaunches(ctx)
-	untaintErr := r.removeTaints(ctx)
-	return errors.Join(resumeErr, untaintErr)
-}
-
-// hasAbandonedDrain reports whether a node is marked as draining or as having a postponed drain, although no removal is working
-// on it any more.
-func (r *Remover) hasAbandonedDrain(instance topology.Instance, node kube.Node, removedSoon bool) bool {
+// shouldUndoDrain reports whether a node whose drain has begun, or was postponed, returns to service.
+func (r *Remover) shouldUndoDrain(instance topology.Instance, node kube.Node, removedSoon bool) bool {
 	switch {
 	case r.keepCordoned.has(instance.ID):
-		return false
+		return false // this reconcile is working on it
 	case node.Draining.IsZero():
 		return node.DrainPostponed && !r.IsOld(instance)
+	case r.budgetWanted.Load():
+		return true // a drain that stands still must not keep another group's drain waiting
 	}
 
 	// A short wait for something else does not undo a drain.
-	return !removedSoon || r.budgetWanted.Load()
+	return !removedSoon
 }
 
-// releaseWorker returns a node that was being drained to service: it registers a worker with its load balancers again, and
+// undoDrain returns a node that was being drained to service: it registers a worker with its load balancers again, and
 // uncordons the node.
-func (r *Remover) releaseWorker(ctx context.Context, instance topology.Instance, node kube.Node) error {
-	group, attached := topology.Find[topology.AutoScalingGroup](r.in.Have(), instance.Group)
-	if attached && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
+func (r *Remover) undoDrain(ctx context.Context, instance topology.Instance, node kube.Node) error {
+	group, isInGroup := topology.Find[topology.AutoScalingGroup](r.in.Have(), instance.Group)
+	if isInGroup && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
 		live, err := r.groups.Describe(ctx, group)
 		if err != nil {
 			return fmt.Errorf("find the load balancers of %s: %w", instance.ID, err)
@@ -76,4 +72,12 @@ func (r *Remover) releaseWorker(ctx context.Context, instance topology.Instance,
 		}
 	}
 	return r.cfg.Kubernetes.Uncordon(ctx, node)
+}
+
+// GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
+// rollout does. As with kops, a node in the middle of its drain stays cordoned.
+func (r *Remover) GiveBack(ctx context.Context) error {
+	resumeErr := r.ResumeLaunches(ctx)
+	untaintErr := r.removeTaints(ctx)
+	return errors.Join(resumeErr, untaintErr)
 }

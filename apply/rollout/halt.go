@@ -29,45 +29,93 @@ func NextForWorkers(group input.WorkerGroup) action.Advice {
 
 // decideHalt is the only function that halts the rollout of a group. The name of the rule is logged with the halt.
 func decideHalt(group input.Group, seen evidence) action.Advice {
-	halt := func(rule string, instance actual.Instance, since time.Time, why string) action.Advice {
-		if group.HasNewerTemplate {
-			return abandonTemplate(group, why)
-		}
-
-		reason := condition.Of(condition.RollHalts,
-			"where", seen.where,
-			"limit", group.ReadyLimit(),
-			"version", group.Version,
-			"image", formatImageID(instance.Image),
-			"why", why,
-		)
-		return action.Advice{Verb: action.VerbHalt, Rule: rule, Instance: instance.ID, Reason: reason.WithSince(since)}
+	if !group.IsTemplateUnproven() {
+		return action.Advice{} // there is no new template to blame
 	}
 
-	switch {
-	case !group.IsTemplateUnproven():
-		return action.Advice{} // there is no new template to blame
-	case group.Refusal != "" && !group.HasNewerTemplate:
+	if group.Refusal != "" && !group.HasNewerTemplate {
 		reason := condition.Of(condition.TemplateRefused, "group", group.Ref, "version", group.Version, "why", group.Refusal)
 		return action.Advice{Verb: action.VerbHalt, Rule: "template-refused", Reason: reason.WithActor(condition.Service)}
+	}
+
+	failure, hasFailed := findTemplateFailure(group, seen)
+	if !hasFailed {
+		return action.Advice{}
+	}
+	if group.HasNewerTemplate {
+		return abandonTemplate(group, failure.why)
+	}
+
+	reason := condition.Of(condition.RollHalts,
+		"where", seen.where,
+		"limit", group.ReadyLimit(),
+		"version", group.Version,
+		"image", formatImageID(failure.image),
+		"why", failure.why,
+	)
+	return action.Advice{
+		Verb:     action.VerbHalt,
+		Rule:     failure.rule,
+		Instance: failure.instance,
+		Reason:   reason.WithSince(failure.since),
+	}
+}
+
+// A templateFailure says by which rule a new launch template has failed.
+type templateFailure struct {
+	rule  string
+	why   string
+	since time.Time
+	// instance and image are the IDs of the failed instance and of its AMI, as far as they are known.
+	instance, image string
+}
+
+// findTemplateFailure applies the first rule that matches. A launch failure comes first, because it needs no instance, and so no
+// doubt about an instance can excuse it. The later rules go from the most specific evidence to the least.
+func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, hasFailed bool) {
+	switch {
 	case seen.cannotLaunch && group.Now.After(group.LaunchDeadline()):
 		why, _ := health.ExplainLaunchFailure(group.Launch.Failure, group.Spec)
-		return halt("launch-failed", actual.Instance{}, group.Launch.Since, why)
+		return templateFailure{rule: "launch-failed", why: why, since: group.Launch.Since}, true
+
 	case seen.cannotLaunch, seen.isInconclusive:
-		return action.Advice{} // the failure may still end by itself
+		return templateFailure{}, false // the failure may still end by itself
+
 	case seen.failedChecks != "":
-		return halt("two-checks-failed", seen.instance, group.Limits.ReadySince(seen.instance.Launched), seen.failedChecks)
+		return templateFailure{
+			rule:     "two-checks-failed",
+			why:      seen.failedChecks,
+			since:    group.Limits.ReadySince(seen.instance.Launched),
+			instance: seen.instance.ID,
+			image:    seen.instance.Image,
+		}, true
+
 	case group.Health.Overdue != "": // most new nodes are not Ready, or fail their critical pods or load balancers
-		return halt("validation-failed", seen.instance, group.Health.Since, group.Health.Overdue)
+		return templateFailure{
+			rule:     "validation-failed",
+			why:      group.Health.Overdue,
+			since:    group.Health.Since,
+			instance: seen.instance.ID,
+			image:    seen.instance.Image,
+		}, true
+
 	case seen.lateCanary.ID != "":
 		late := seen.lateCanary
-		why := "instance " + late.ID + " " + late.NotReadyReason
-		return halt("canary-not-ready", actual.Instance{ID: late.ID}, group.Limits.ReadySince(late.Launched), why)
-	case seen.canariesRemoved:
-		why := "each new instance was removed before it became ready"
-		return halt("canary-removed", actual.Instance{}, group.Limits.TrialStart, why)
+		return templateFailure{
+			rule:     "canary-not-ready",
+			why:      "instance " + late.ID + " " + late.NotReadyReason,
+			since:    group.Limits.ReadySince(late.Launched),
+			instance: late.ID,
+		}, true
+
+	case seen.isTrialOver: // any new worker would be late by now, so none is left
+		return templateFailure{
+			rule:  "canary-removed",
+			why:   "each new instance was removed before it became ready",
+			since: group.Limits.TrialStart,
+		}, true
 	}
-	return action.Advice{}
+	return templateFailure{}, false
 }
 
 // abandonTemplate takes a group off a failed template that the manifests have replaced already. A halt would end at once, and
@@ -96,8 +144,8 @@ type evidence struct {
 	failedChecks string
 	// lateCanary is a new worker that is not ready in time, while no other new one is ready.
 	lateCanary health.Worker
-	// canariesRemoved is set if the time limit is over, and none of the new workers is left.
-	canariesRemoved bool
+	// isTrialOver is set if the template's time limit is over, and no new worker is ready.
+	isTrialOver bool
 }
 
 func controlPlaneEvidence(group input.ControlPlaneGroup) evidence {
@@ -148,7 +196,7 @@ func workerEvidence(group input.WorkerGroup) evidence {
 	}
 
 	// Even an instance that was launched now would be late.
-	seen.canariesRemoved = group.IsLate(group.Now)
+	seen.isTrialOver = group.IsLate(group.Now)
 	return seen
 }
 

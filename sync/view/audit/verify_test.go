@@ -330,7 +330,6 @@ func TestRecordsAreShardedIntoFoldersOfAThousand(t *testing.T) {
 	}
 }
 
-// FuzzVerify checks that arbitrary bytes neither make Verify panic nor are accepted as a record.
 func TestAStrayFileDoesNotRestartTheSequence(t *testing.T) {
 	for _, stray := range []string{"README.md", "00000/002.json.orig", "00001/notes.txt"} {
 		notes := newFakeNotes()
@@ -350,6 +349,7 @@ func TestAStrayFileDoesNotRestartTheSequence(t *testing.T) {
 	}
 }
 
+// FuzzVerify checks that arbitrary bytes neither make Verify panic nor are accepted as a record.
 func FuzzVerify(f *testing.F) {
 	f.Add([]byte(`{"format":1}`), "audit/records/a.b/00000/001.json")
 	f.Add([]byte(`{}`), lastFile)
