@@ -15,6 +15,8 @@ type Repair struct {
 	action.Advice
 	// Version is the launch template version that the group had, if the repair follows advice about that group.
 	Version string
+	// GroupHalted is set if the rollout of that group has halted.
+	GroupHalted bool
 	// Acted reports that something was changed.
 	Acted bool
 	// Err is set if the repair has failed for a reason that waiting does not resolve.
@@ -75,10 +77,11 @@ type repairResult struct {
 }
 
 func (r *repairResult) add(g input.Group, done Repair) {
-	if done.Verb == action.VerbHalt || g.Marks.Halt.IsSet() {
+	done.GroupHalted = g.Marks.Halt.IsSet()
+	if done.Verb == action.VerbHalt || done.GroupHalted {
 		r.blocked = condition.First(r.blocked, done.Reason)
 	}
-	r.halted = r.halted || g.Marks.Halt.IsSet()
+	r.halted = r.halted || done.GroupHalted
 
 	if done.Err != nil || !isSilent(done.Advice) {
 		r.repairs = append(r.repairs, done)

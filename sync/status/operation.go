@@ -27,6 +27,7 @@ func (in Input) describeOperation(s Status) Operation {
 	return operation
 }
 
+// operationKind returns the first kind that applies, in order of precedence.
 func (in Input) operationKind() OperationKind {
 	switch {
 	case in.Plan.IsTeardown() && !in.Deleted:
@@ -64,10 +65,18 @@ func (in Input) describeHalt(conditions []condition.Condition) condition.Conditi
 			return c
 		}
 	}
-	if in.RetryID == "" || len(in.Report.Repairs) == 0 {
+
+	// Other groups may be under repair at the same time.
+	i := slices.IndexFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.GroupHalted })
+	if i < 0 || in.RetryID == "" {
 		return condition.Condition{}
 	}
 
-	rollback := in.Report.Repairs[0].Reason
-	return condition.Of(condition.RollHalted, "story", rollback, "state", "", "confirm", in.RetryID).WithSince(rollback.Since)
+	rollback := in.Report.Repairs[i].Reason
+	halt := condition.Of(condition.RollHalted,
+		"story", rollback,
+		"state", "", // the rollback's reason already says what happens to the group
+		"confirm", in.RetryID,
+	)
+	return halt.WithSince(rollback.Since)
 }
