@@ -56,7 +56,7 @@ func TestMisspeltKeyGivesOneError(t *testing.T) {
 		{"apiVersion", "apiversion"},
 		{"kind", "knid"},
 		{"metadata", "metadaat"},
-		{"name", "nmae"},
+		{"name", "naem"},
 		{"labels", "labelz"},
 		{"kops.k8s.io/cluster", "kops.k8s.io/clutser"},
 		{"annotations", "annotationz"},
@@ -157,7 +157,7 @@ func TestMisspeltKeyInAnyFileRefusesTheCluster(t *testing.T) {
 		var files []File
 		for i, document := range documents {
 			if i == broken {
-				document = strings.Replace(document, "  name:", "  nmae:", 1)
+				document = strings.Replace(document, "  name:", "  naem:", 1)
 			}
 			files = append(files, File{fmt.Sprintf("%d.yaml", i), []byte(document)})
 		}

@@ -22,38 +22,8 @@ func (p Policy) Between(want, have topology.Topology, instances []topology.Insta
 // deletions, new volumes for etcd members, and scaling the whole cluster to zero.
 func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance) Plan {
 	var plan Plan
-	var overridden []topology.Ref
 	want := p.want
-	for ref, desired := range want.All() {
-		actual, found := have.Get(ref)
-		if p.isPostponed(desired, found, have) {
-			continue
-		}
-
-		// What must stay as it is takes its actual value before the comparison, so that the plan leaves it alone.
-		desired = p.keepWhatOthersSet(desired, actual)
-		desired, managed := p.applyLifecycles(&plan, desired, actual)
-		if !managed {
-			overridden = append(overridden, ref)
-			continue
-		}
-		desired = p.keepCurrentTemplate(desired, actual)
-		desired = suspendRebalanceIfNeeded(desired, actual, instances)
-
-		change, differs := p.diffResource(desired, actual, found, instances)
-		change.allowUnlaunchedRevert(p.UnlaunchedUpgrade)
-		change.refuseVersionSkips(instances)
-		plan.checkSpotShare(&change, instances)
-		change.refuseRename(want, have)
-		if !differs {
-			continue
-		}
-
-		change.dropExpectedDifferences(have)
-		if change.Effect != None {
-			p.addChange(&plan, change, instances)
-		}
-	}
+	overridden := p.compareResources(&plan, have, instances)
 
 	p.refuseMissingDependencies(&plan, have)
 	p.refuseUnknownSpec(&plan)
@@ -76,6 +46,43 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	plan.ParallelGroups = p.maxParallelGroups()
 	p.addNotes(&plan, have, instances)
 	return plan
+}
+
+// compareResources adds a change to the plan for each desired resource that differs. It returns the resources that a lifecycle
+// override leaves to their owners.
+func (p Policy) compareResources(plan *Plan, have topology.Topology, instances []topology.Instance) (overridden []topology.Ref) {
+	want := p.want
+	for ref, desired := range want.All() {
+		actual, found := have.Get(ref)
+		if p.isPostponed(desired, found, have) {
+			continue
+		}
+
+		// What must stay as it is takes its actual value before the comparison, so that the plan leaves it alone.
+		desired = p.keepWhatOthersSet(desired, actual)
+		desired, managed := p.applyLifecycles(plan, desired, actual)
+		if !managed {
+			overridden = append(overridden, ref)
+			continue
+		}
+		desired = p.keepCurrentTemplate(desired, actual)
+		desired = suspendRebalanceIfNeeded(desired, actual, instances)
+
+		change, differs := p.diffResource(desired, actual, found, instances)
+		change.allowUnlaunchedRevert(p.UnlaunchedUpgrade)
+		change.refuseVersionSkips(instances)
+		plan.checkSpotShare(&change, instances)
+		change.refuseRename(want, have)
+		if !differs {
+			continue
+		}
+
+		change.dropExpectedDifferences(have)
+		if change.Effect != None {
+			p.addChange(plan, change, instances)
+		}
+	}
+	return overridden
 }
 
 // addChange adds a change to the plan, unless a hold leaves nothing of it.

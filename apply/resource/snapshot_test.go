@@ -31,8 +31,8 @@ func setUpSnapshots(t *testing.T) (w *world, snapshots Snapshots, volume actual.
 }
 
 // "main", "a" is the etcd member that owns the volume.
-func (b Snapshots) Backups(ctx context.Context, etcdByVolume map[string]string) (actual.Snapshots, error) {
-	all, err := actual.AWSReader{Clients: awsapi.Clients{EC2: b.api}, Cluster: b.cluster}.Snapshots(ctx)
+func (s Snapshots) Backups(ctx context.Context, etcdByVolume map[string]string) (actual.Snapshots, error) {
+	all, err := actual.AWSReader{Clients: awsapi.Clients{EC2: s.api}, Cluster: s.cluster}.Snapshots(ctx)
 	return all.Routine(etcdByVolume), err
 }
 

@@ -37,10 +37,9 @@ func (q *urgentFirst) Push(item workItem) { q.items = append(q.items, item) }
 func (q *urgentFirst) Len() int { return len(q.items) }
 
 func (q *urgentFirst) Pop() workItem {
-	i := slices.IndexFunc(q.items, q.isUrgent)
-	if i < 0 {
-		i = 0 // nothing is urgent, so the oldest item goes first
-	}
+	// If nothing is urgent, the oldest item goes first.
+	firstUrgent := slices.IndexFunc(q.items, q.isUrgent)
+	i := max(firstUrgent, 0)
 
 	item := q.items[i]
 	q.items = slices.Delete(q.items, i, i+1)

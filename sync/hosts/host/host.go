@@ -2,8 +2,8 @@
 //
 // Start with the [Host] interface, and with register.go, which defines what a kind of host must implement. github.go,
 // gitlab.go and gitea.go are the implementations, hosted.go has their shared logic, and plain.go covers Git without a host.
-// All requests go through transport.go, which bounds time and size, obeys rate limits, and maps error responses to the
-// classes in errors.go. cache.go makes repeated reads conditional.
+// All requests go through transport.go, which bounds time and size, and maps error responses to the classes in errors.go.
+// ratelimit.go obeys rate limits, and cache.go makes repeated reads conditional.
 //
 // Responses contain untrusted user content. Their size is bounded, and authorship is taken only from the host's own metadata.
 package host

@@ -21,7 +21,7 @@ type prefetched struct {
 // startPrefetch starts the reads from S3 and STS in the background. The caller must call wait before it returns.
 func (p Planner) startPrefetch(ctx context.Context, cluster desired.Cluster) (wait func() prefetched) {
 	read := prefetched{identity: p.Identity}
-	readIdentity := func() error {
+	readIdentity := func() error { //nolint:unparam // the signature is that of RunConcurrently
 		read.identity = p.Identity.Prefetch(ctx, cluster)
 		return nil
 	}
