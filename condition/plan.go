@@ -105,7 +105,7 @@ var (
 	KubernetesDowngrade = CodeChangeForbidden.define("KubernetesDowngrade", message{
 		actor:       Author,
 		text:        "Kubernetes cannot be downgraded from {from} to {to}; {do}",
-		remedy:      "restore version 1.{minor}",
+		remedy:      "set kubernetesVersion back to 1.{minor}",
 		explanation: "An older API server may be unable to read what a newer one stored. See the Kubernetes version skew policy.",
 	})
 

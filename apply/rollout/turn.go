@@ -216,5 +216,5 @@ func awaitBackstops(in input.Cluster, change diff.Change) condition.Condition {
 }
 
 func awaitReadBack() condition.Condition {
-	return condition.Of(condition.LeftToNext, "why", "the new launch template is read back before a node is replaced")
+	return condition.Of(condition.LeftToNext, "why", "the group has been given its new launch template")
 }

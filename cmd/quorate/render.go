@@ -85,7 +85,7 @@ func renderManifests(cmd *cobra.Command, selected *selection) error {
 	case len(files) > 0:
 		return nil
 	case selected.name != "":
-		return fmt.Errorf("no cluster %s can be read in %s", selected.name, selected.describePaths())
+		return selected.unknownClusterError(local.clusters)
 	}
 	return noClusterError(selected.paths, local.problems)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/records"
 )
@@ -136,13 +137,30 @@ func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desi
 
 	switch {
 	case s.name != "":
-		return nil, nil, fmt.Errorf("no cluster %s can be read in %s", s.name, s.describePaths())
+		return nil, nil, s.unknownClusterError(found)
 	case hasErrors:
 		return found, warnings, errProblems
 	case len(found) == 0:
 		return nil, nil, noClusterError(s.paths, warnings)
 	}
 	return found, warnings, nil
+}
+
+// maxListedClusters is how many clusters an error names, so that it fits on a line or two.
+const maxListedClusters = 5
+
+// unknownClusterError is the error for a --cluster that names none of the valid clusters.
+func (s *selection) unknownClusterError(valid []desired.Cluster) error {
+	err := fmt.Errorf("no cluster %s has valid manifests in %s", s.name, s.describePaths())
+	if len(valid) == 0 {
+		return err
+	}
+
+	var names []string
+	for _, cluster := range valid {
+		names = append(names, cluster.Name)
+	}
+	return fmt.Errorf("%w; found %s", err, printable.JoinFirst(names, maxListedClusters, ", "))
 }
 
 // warnOfUnknownClusters prints a warning for each CLUSTER=VALUE flag that names none of the clusters in local. With a typo in the

@@ -44,7 +44,7 @@ func (d *draft) rehearseDrains(ctx context.Context, api Kubernetes) {
 	}
 
 	if len(unchecked) > 0 {
-		consequence := "they are not terminated without it, unless the Cluster has quorate.dev/cloud-only"
+		consequence := "the process that applies this plan needs access, unless the Cluster has quorate.dev/cloud-only"
 		if isCloudOnly(d.Cluster) {
 			consequence = "without it they are terminated undrained"
 		}
