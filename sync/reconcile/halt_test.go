@@ -269,7 +269,7 @@ func TestATemplateThatAWSRefusesCostsNoNode(t *testing.T) {
 		n := newScenario(t, small)
 		lost := n.sim.describeLosses()
 		n.commitManifest(large, "large")
-		n.until("the first template is written", time.Hour, func() bool { return n.hasReported("is read back") })
+		n.until("the first template is written", time.Hour, func() bool { return n.hasReported("has been given its new launch template") })
 
 		n.sim.region.SetUnoffered(awssim.Offer{Type: "m5.large", Zone: "us-east-1a"})
 		n.reconcileForMinutes(5)
