@@ -60,11 +60,14 @@ packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname 
 # run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last, because CPU-bound tests would
 # delay their heartbeats. Results are not cached: for that, go test would log and then hash each of the millions of files and
 # variables that the scenarios read.
+# The scenarios keep every core busy by themselves. Beside other packages, half of their time limit would go to waiting.
 run_tests() {
-	local clusters others
+	local clusters scenarios others
+	scenarios=$(go list ./sync/reconcile)
 	mapfile -t clusters < <(go list "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\('))
-	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "${clusters[@]}"))
-	stage "tables and scenarios" go_test "$@" -count=1 -timeout=20m "${others[@]}"
+	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "$scenarios" "${clusters[@]}"))
+	stage tables go_test "$@" -count=1 -timeout=20m "${others[@]}"
+	stage scenarios go_test "$@" -count=1 -timeout=20m "$scenarios"
 	stage "scripts and etcd" go_test "$@" -count=1 -timeout=50m "${clusters[@]}"
 }
 
