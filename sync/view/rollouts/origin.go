@@ -54,6 +54,12 @@ func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stag
 	}
 }
 
+// dropPendingChanges keeps the next rollout from inheriting what this one had planned.
+func (r *Record) dropPendingChanges() {
+	r.Planned = nil
+	r.Inherited = nil
+}
+
 // listTemplateDifferences returns what the plan changes in the launch template of a group.
 func listTemplateDifferences(plan render.Plan, group topology.Ref) []diff.Difference {
 	template := topology.LaunchTemplate{Name: group.Name}.Ref()

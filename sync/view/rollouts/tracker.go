@@ -123,6 +123,10 @@ func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time
 
 	record, needed := newRecord(target, current, last, now)
 	if !needed {
+		// A revert that leaves nothing to do gets no record, so the next rollout would inherit from the reverted commit.
+		if found && current.Converged && last.State != Succeeded {
+			t.Modify(last, (*Record).dropPendingChanges)
+		}
 		return
 	}
 

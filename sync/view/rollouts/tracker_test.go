@@ -161,7 +161,7 @@ func etcdWith(name string, voters, healthy int) (r etcdclient.Report) {
 }
 
 func TestAHaltBelongsToTheCommitThatChangedTheTemplate(t *testing.T) {
-	resize := rollingResult(3, "a")
+	resize, converged := rollingResult(3, "a"), rollingResult(3)
 	wanting := func(instanceType string) reconcile.Result {
 		return modified(resize, func(r *reconcile.Result) {
 			template := topology.LaunchTemplate{Name: group.Name}
@@ -186,13 +186,18 @@ func TestAHaltBelongsToTheCommitThatChangedTheTemplate(t *testing.T) {
 		{"0", []reconcile.Result{m5, m5, resize}}, // the template was still waiting for its turn
 		{"1", []reconcile.Result{m5, c5, resize}},
 		{"2", []reconcile.Result{m5, resize, c5}},
+		{"2", []reconcile.Result{m5, converged, m5}}, // the first commit was reverted before it changed anything
 	} {
 		want, commits := c.want, c.commits
 		tracker := Open(statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler), func(string, []Record) {})
 		var target Target
 		for i, result := range commits {
 			target = Target{Cluster: cluster, Digest: fmt.Sprint(i), LastChange: func() (string, string) { return fmt.Sprint(i), "Ada" }}
-			tracker.Start(target, status.Build(result.StatusInput()))
+			if result.Planned.Plan.Empty() {
+				tracker.Update(target, status.Build(result.StatusInput()))
+			} else {
+				tracker.Start(target, status.Build(result.StatusInput()))
+			}
 		}
 		tracker.Update(target, status.Build(repairingResult(condition.GroupStepsBack).StatusInput()))
 		if record, _ := tracker.Latest(cluster); record.Attributed().Commit != want {
