@@ -44,14 +44,14 @@ func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, st
 	return commitstatus.Pending, describeWait(s, waited)
 }
 
-// haltedCommitPrefix returns a text such as "commit 6d1e607 " if the rollout of an earlier commit has halted, and otherwise "".
+// haltedCommitPrefix returns a text such as "commit 6d1e607: " if the rollout of an earlier commit has halted, and otherwise "".
 // Without it, the author of a later commit would revert the wrong one.
 func haltedCommitPrefix(s status.Status) string {
 	commit := s.Operation.HaltedBy
 	if commit == "" || commit == s.Commit || !s.SyncReason().IsSame(s.Operation.Halt) {
 		return ""
 	}
-	return fmt.Sprintf("commit %.7s ", commit)
+	return fmt.Sprintf("commit %.7s: ", commit)
 }
 
 // omittableTexts returns the substrings to drop first from a description that is too long: the cluster's name, and the group of

@@ -60,7 +60,7 @@ func TestAHaltNamesAnEarlierCommit(t *testing.T) {
 		reason   condition.Condition
 		want     string
 	}{
-		{"an earlier commit has halted", earlier, halt, "commit 6d1e607 "},
+		{"an earlier commit has halted", earlier, halt, "commit 6d1e607: "},
 		{"this commit has halted", head, halt, ""},
 		{"no commit has caused the halt", "", halt, ""},
 		{"the description is about another problem", earlier, condition.Of(condition.VolumeShrinks), ""},
