@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	autoscalingtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
@@ -100,16 +101,20 @@ func listGroups(ctx context.Context, cfg aws.Config) (lines []string) {
 	out, err := autoscaling.NewFromConfig(cfg).DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
 	exitOnError(err)
 	for _, g := range out.AutoScalingGroups {
-		launched, err := ec2.NewFromConfig(cfg).DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
-			LaunchTemplateId: g.LaunchTemplate.LaunchTemplateId,
-			Versions:         []string{*g.LaunchTemplate.Version},
-		})
-		exitOnError(err)
-
-		version := *launched.LaunchTemplateVersions[0].VersionNumber
+		version := launchedVersion(ctx, ec2.NewFromConfig(cfg), g)
 		lines = append(lines, fmt.Sprintf("%s %d-%d version=%d", *g.AutoScalingGroupName, *g.MinSize, *g.MaxSize, version))
 	}
 	return lines
+}
+
+// launchedVersion returns the number of the template version that a group launches. The group itself may only say $Latest.
+func launchedVersion(ctx context.Context, client ec2.DescribeLaunchTemplateVersionsAPIClient, g autoscalingtypes.AutoScalingGroup) int64 {
+	launched, err := client.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
+		LaunchTemplateId: g.LaunchTemplate.LaunchTemplateId,
+		Versions:         []string{*g.LaunchTemplate.Version},
+	})
+	exitOnError(err)
+	return *launched.LaunchTemplateVersions[0].VersionNumber
 }
 
 // listInstances returns a line for each instance that is not terminated: NAME TYPE STATE ID.

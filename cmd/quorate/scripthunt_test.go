@@ -123,24 +123,6 @@ func (h leaderKiller) awaitLogLines(name string, lines int) {
 	}
 }
 
-// printGroups prints the size limits, launch template version and instances of each of the cluster's groups.
-func printGroups(ctx context.Context, clients awsapi.Clients, cluster string) error {
-	all, err := clients.AutoScaling.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{})
-	if err != nil {
-		return err
-	}
-	for _, g := range all.AutoScalingGroups {
-		if name := *g.AutoScalingGroupName; strings.HasSuffix(name, "."+cluster) {
-			fmt.Printf("%s: %d to %d of version %s:", name, *g.MinSize, *g.MaxSize, *g.LaunchTemplate.Version)
-			for _, i := range g.Instances {
-				fmt.Print(" ", *i.InstanceId)
-			}
-			fmt.Println()
-		}
-	}
-	return nil
-}
-
 // printWriterSequence prints the access keys that changed the Auto Scaling groups, in order, once for each run of consecutive
 // changes. It fails if there are no changes, or more runs than limit, which means that two services made changes concurrently.
 func printWriterSequence(ctx context.Context, clients awsapi.Clients, limit string) error {

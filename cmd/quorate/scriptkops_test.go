@@ -128,7 +128,6 @@ func installPrograms(t testing.TB, others map[string]string) string {
 //	region bucket NAME    creates a bucket
 //	region remove URL     deletes an object from a bucket
 //	region turns LIMIT    prints who changed the groups, in order; see printWriterSequence
-//	region groups CLUSTER prints the cluster's groups
 //	region role NAME      creates a role that anyone in the account may assume, with the policy from standard input
 //	region watch-roles CLUSTER  checks until SIGTERM that each role allows what its groups need; see watchRoles
 //	region grow GROUP     raises the maximum size of an Auto Scaling group
@@ -145,8 +144,6 @@ func regionMain() {
 		_, err = clients.S3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &bucket, Key: &key})
 	case "turns":
 		err = printWriterSequence(ctx, clients, name)
-	case "groups":
-		err = printGroups(ctx, clients, name)
 	case "role":
 		err = createRole(ctx, clients, name)
 	case "watch-roles":
@@ -179,19 +176,28 @@ func terminateUnrolledControlPlaneNode(ctx context.Context, clients awsapi.Clien
 	if err != nil {
 		return err
 	}
+
 	for _, g := range groups.AutoScalingGroups {
 		name := aws.ToString(g.AutoScalingGroupName)
-		if isControlPlane, _ := filepath.Match("control-plane-*.masters."+cluster, name); isControlPlane && aws.ToString(g.LaunchTemplate.Version) == "1" {
+		isControlPlane, _ := filepath.Match("control-plane-*.masters."+cluster, name)
+		if isControlPlane && launchedVersion(ctx, clients.EC2, g) == 1 {
 			fmt.Println("lost the instance of", name)
-			lost := []string{*g.Instances[0].InstanceId}
-			if _, err := clients.EC2.TerminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: lost}); err != nil {
-				return err
-			}
-			gone := ec2.NewInstanceTerminatedWaiter(clients.EC2, func(o *ec2.InstanceTerminatedWaiterOptions) { o.MinDelay, o.MaxDelay = writeInterval, writeInterval })
-			return gone.Wait(ctx, &ec2.DescribeInstancesInput{InstanceIds: lost}, waitTimeout)
+			return terminateAndWait(ctx, clients, *g.Instances[0].InstanceId)
 		}
 	}
 	return errors.New("every control-plane node has had its turn")
+}
+
+func terminateAndWait(ctx context.Context, clients awsapi.Clients, instance string) error {
+	ids := []string{instance}
+	if _, err := clients.EC2.TerminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: ids}); err != nil {
+		return err
+	}
+
+	gone := ec2.NewInstanceTerminatedWaiter(clients.EC2, func(o *ec2.InstanceTerminatedWaiterOptions) {
+		o.MinDelay, o.MaxDelay = writeInterval, writeInterval
+	})
+	return gone.Wait(ctx, &ec2.DescribeInstancesInput{InstanceIds: ids}, waitTimeout)
 }
 
 // writeMain is the program: write MANIFEST
