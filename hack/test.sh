@@ -123,7 +123,7 @@ soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./sync/reconci
 soak_removals() { long_test -run='^TestEveryRemoval' ./sync/reconcile -args -every-removal-fault; }
 
 # the long scripts, such as a key rotation and a Kubernetes upgrade; SCRIPTS=regexp selects some
-soak_scripts() { long_test -run="^Test(Gitea)?SoakScript$/${SCRIPTS:-}" ./cmd/quorate; }
+soak_scripts() { long_test -run="^Test(Gitea)?SoakScript$/(${SCRIPTS:-})" ./cmd/quorate; }
 
 # restore etcd RESTORES (20) times, and kill the service at random points of each
 soak_restores() { long_test -run='^TestSoakScript$/restores-survive-crashes' ./cmd/quorate -args -restores "${RESTORES:-20}" -seed "${SEED:-1}"; }
@@ -167,7 +167,7 @@ soak_kops-writes() {
 	for version in $versions; do
 		[ "$version" = 1.36.2 ] || make --no-print-directory "bin/kops-$version" || return
 	done
-	long_test -run="^TestWritesMatchKops$/${EDITS:-}" ./sim/kopstest -args -all-edits -upgrade-path "$versions"
+	long_test -run="^TestWritesMatchKops$/(${EDITS:-})" ./sim/kopstest -args -all-edits -upgrade-path "$versions"
 }
 
 # adopt and roll a cluster of each of KOPS_VERSIONS, and upgrade kops by KOPS_UPGRADES; each kops takes minutes to build
