@@ -40,10 +40,11 @@ func removalReasons() []removalReason {
 		{"scale-down", small, byCommit(oneWorker), all[1:]},
 		{"removed group", small + others, byCommit(controlPlaneOnly + others), all[1:]},
 		{"renamed group", small, byCommit(renamedWorkers), all},
-		{"Karpenter", small, func(n *scenario, inject func()) { // its pool is not an Auto Scaling group, so no group is left with a node
+		// The pool is not in the manifests, so no group is left with a node. A pod that returns is never pending, and gets none.
+		{"Karpenter", small, func(n *scenario, inject func()) {
 			n.workloads.karpenter = true
 			byCommit(controlPlaneOnly+withSize(others, 0))(n, inject)
-		}, all},
+		}, slices.Concat(all, []string{"pod returns"})},
 		{"repair", small, func(n *scenario, inject func()) {
 			inject()
 			n.workloads.notReady, n.process.rewriteResponse = n.instanceOf(workers), failStatusChecks
@@ -129,6 +130,16 @@ func runRemoval(n *scenario, reason removalReason, fault removalFault) {
 		n.reconcileForMinutes(4)
 		n.wantNoSuspendedProcesses()
 		cordoned := w.countNodes(func(node corev1.Node) bool { return isCordoned(node) && kubesim.IsNodeReady(node) })
+
+		// Karpenter launches a node only for a pending pod, so the fault does not show while the old nodes have room.
+		if w.karpenter && fault.neverJoin {
+			w.wantNoPodLost()
+			if !n.needsPerson() || cordoned > 0 || w.readyPods() != w.replicas {
+				n.Errorf("want a stop for a person with all pods ready; %d workers are cordoned, and %d of %d pods are ready", cordoned, w.readyPods(), w.replicas)
+			}
+			return
+		}
+
 		if lost := max(cordoned, w.countRemoved(), w.replicas-w.readyPods()); !n.needsPerson() || lost > reason.batchSize() {
 			n.Errorf("want a stop for a person after one batch; %d workers were removed, %d are cordoned, and %d of %d pods are ready: %s", w.countRemoved(), cordoned, w.readyPods(), w.replicas, n.last.Status.SyncReason().String())
 		}
