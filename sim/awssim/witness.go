@@ -85,8 +85,8 @@ type Group struct {
 	Name              string
 	Min, Max, Desired int
 	TemplateID        string
-	// Version is a number, $Latest or $Default. Launches is that version of the launch template, and Latest is the newest. All
-	// are zero for a group with a mixed instances policy.
+	// Version is a number, $Latest or $Default. Launches is that version of the launch template, and Latest is the newest.
+	// With a mixed instances policy, Launches has the type that the policy prefers.
 	Version          string
 	Launches, Latest Template
 	// Lifecycles has the state of each instance, such as InService, by its ID.
@@ -107,6 +107,11 @@ func (r *Region) Groups() []Group {
 			lifecycles[i.ID] = i.State
 		}
 
+		launches := r.world.summarizeTemplate(g.Template.ID, g.Template.Version)
+		if g.Mixed != nil && len(g.Mixed.Overrides) > 0 {
+			launches.Type = g.Mixed.Overrides[0].Type
+		}
+
 		list = append(list, Group{
 			Name:       g.Name,
 			Min:        g.Min,
@@ -114,7 +119,7 @@ func (r *Region) Groups() []Group {
 			Desired:    g.Desired,
 			TemplateID: g.Template.ID,
 			Version:    g.Template.Version,
-			Launches:   r.world.summarizeTemplate(g.Template.ID, g.Template.Version),
+			Launches:   launches,
 			Latest:     r.world.summarizeTemplate(g.Template.ID, "$Latest"),
 			Lifecycles: lifecycles,
 			Suspended:  slices.Sorted(maps.Keys(g.Suspended)),
@@ -144,6 +149,7 @@ type Volume struct {
 	Zone       string
 	SizeGiB    int
 	AttachedTo string // an instance ID, or empty
+	Tags       map[string]string
 }
 
 // Volumes returns the volumes that have a tag with the given key, sorted by ID.
@@ -157,7 +163,12 @@ func (r *Region) Volumes(tagKey string) []Volume {
 			continue
 		}
 
-		found := Volume{ID: v.ID, Zone: v.Zone, SizeGiB: v.Size}
+		found := Volume{
+			ID:      v.ID,
+			Zone:    v.Zone,
+			SizeGiB: v.Size,
+			Tags:    maps.Clone(r.world.Tags[v.ID]),
+		}
 		if v.Attachment != nil {
 			found.AttachedTo = v.Attachment.InstanceID
 		}

@@ -165,7 +165,7 @@ func (s *Stage) openSession(ctx context.Context, text string, nodes apply.Kubern
 		return nil, c, err
 	}
 	env := s.kops.environment(s.renderer, s.Nodes.DialContext, s.clock.Now)
-	env.HTTP, env.MaxBackoff, env.Kubernetes = &http.Client{Transport: s}, time.Millisecond, func() apply.Kubernetes { return nodes }
+	env.HTTP, env.MaxBackoff, env.Kubernetes = &http.Client{Transport: s}, time.Millisecond, func(string) apply.Kubernetes { return nodes }
 	session, err := openSession(ctx, c, env, quoratesync.Listeners{})
 	return session, c, err
 }

@@ -86,7 +86,7 @@ func (t *testbed) environment() access.Environment {
 	client := kube.New(t.kubernetes.Clientset(), t.clock.Now)
 	return access.Environment{
 		HTTP: &http.Client{Transport: inProcessTransport{t.region}}, MaxBackoff: time.Millisecond, Now: t.clock.Now,
-		Kops: t.kops, Etcd: t, Kubernetes: func() apply.Kubernetes { return client },
+		Kops: t.kops, Etcd: t, Kubernetes: func(string) apply.Kubernetes { return client },
 	}
 }
 

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,18 +18,18 @@ var (
 
 const longestWait = 35
 
-// generate draws a history. One cluster in four has Karpenter.
+// generate draws a history. One world in five with a single cluster has Karpenter.
 func generate(seed int) history {
-	h := drawHistory(seed)
-	if random := rand.New(rand.NewPCG(uint64(seed), 1)); random.IntN(4) == 0 || *alwaysKarpenter {
+	random := rand.New(rand.NewPCG(uint64(seed), 0))
+	h := drawHistory(random)
+	if (len(h.clusterNames()) == 1 && random.IntN(5) == 0) || *alwaysKarpenter {
 		return h.withKarpenter(random)
 	}
 	return h
 }
 
 // drawHistory draws a history without Karpenter. A seed uses only some kinds of event, so that rare kinds meet ("swarm testing").
-func drawHistory(seed int) (h history) {
-	random := rand.New(rand.NewPCG(uint64(seed), 0))
+func drawHistory(random *rand.Rand) (h history) {
 	for _, t := range traits {
 		if t.percent > 0 && random.IntN(100) < t.percent {
 			h = append(h, "with="+t.name)
@@ -36,33 +37,119 @@ func drawHistory(seed int) (h history) {
 	}
 
 	openers, kinds := drawKinds(random)
-	e := pick(random, openers)
-	h = append(h, h.drawWord(random, e))
+	opener := h.drawWord(random, pick(random, openers))
+	h = append(h, opener.text)
 
-	// Some faults show only if nothing disturbs them until all deadlines are over.
-	wait := pick(random, waits)
-	if e.isFault && random.IntN(3) == 0 {
-		wait = longestWait
+	ending := opener.ending()
+	if random.IntN(3) > 0 {
+		h = append(h, h.drawAim(random, opener)...)
+	} else if opener.event.isFault && random.IntN(2) == 0 {
+		// Some faults show only if nothing disturbs them until all deadlines are over.
+		h = append(h, strconv.Itoa(longestWait))
 	}
 
-	ending := e.endedBy
-	for range 1 + random.IntN(4) {
-		if wait > 0 {
+	for range random.IntN(4) {
+		if wait := pick(random, waits); wait > 0 {
 			h = append(h, strconv.Itoa(wait))
 		}
-		wait = pick(random, waits)
 
-		if ending != "" && random.IntN(4) == 0 {
+		if ending != "" && random.IntN(3) == 0 {
 			h = append(h, ending)
 			ending = ""
 			continue
 		}
 
-		e = pick(random, kinds)
-		h = append(h, h.drawWord(random, e))
-		ending = cmp.Or(e.endedBy, ending)
+		next := h.drawWord(random, pick(random, kinds))
+		h = append(h, next.text)
+		ending = cmp.Or(next.ending(), ending)
 	}
-	return append(h, strconv.Itoa(pick(random, lastWaits)))
+	return joinWaits(append(h, strconv.Itoa(pick(random, lastWaits))))
+}
+
+// An aim has the events that make a guard of some rollouts necessary, and the moments at which they do. At a random minute they
+// would hardly ever hit.
+type aim struct {
+	// opener matches the words that start such a rollout.
+	opener *regexp.Regexp
+	// trait, unless it is empty, is what the world must have.
+	trait   string
+	moments []string
+	// events are names, or whole words.
+	events []string
+	weight int
+}
+
+var aims = []aim{
+	{ // Another member fails while a control-plane node is on its way out.
+		opener:  regexp.MustCompile(`=(cp.*|all)$|upgrade|volumes|member`),
+		moments: []string{"switch", "take-out", "take-out", "termination", "join"},
+		events:  []string{"dead-member", "dead-member", "cut-off", "hang=cp-a", "hang=cp-c", "lose=cp-a"},
+		weight:  4,
+	},
+	{ // The rollout must stop with its work half done.
+		opener:  regexp.MustCompile(``),
+		moments: []string{"switch", "take-out", "eviction", "termination", "launch"},
+		events:  []string{"pause", "freeze", "closes-in", "typo", "shrink-volumes", "hold", "revert", "block-drains"},
+		weight:  2,
+	},
+	{ // It must stop when it has just done damage.
+		opener:  regexp.MustCompile(`bad-app=(nodes|workers|spot|all)`),
+		moments: []string{"eviction"},
+		events:  []string{"pause", "freeze", "closes-in"},
+		weight:  4,
+	},
+	{ // Quorate forgets what it has just done.
+		opener:  regexp.MustCompile(``),
+		moments: moments,
+		events:  []string{"kill", "kill", "shut-down", "lose-record", "kops"},
+		weight:  1,
+	},
+	{ // Others work against the limits on a bad template.
+		opener:  regexp.MustCompile(`no-boot|recycled|bad-cni`),
+		moments: []string{"switch", "launch", "halt"},
+		events:  []string{"rival-undoes", "demand", "demand", "lose-record", "unrelated", "reclaim", "kill"},
+		weight:  3,
+	},
+	{ // The next commit arrives while prod is rolling.
+		opener:  regexp.MustCompile(`^(every:|prod:)?(type|image|kubelet|upgrade|enlarge)`),
+		trait:   "staging",
+		moments: []string{"switch", "termination"},
+		events:  []string{"staging:type=cp", "staging:type=cp-a", "staging:grow=nodes", "every:type=nodes", "every:no-boot=nodes"},
+		weight:  8,
+	},
+}
+
+// drawAim draws a moment of the rollout that the opener starts, an event for that moment, and perhaps a long wait.
+func (h history) drawAim(random *rand.Rand, opener word) history {
+	var fitting []aim
+	for _, a := range aims {
+		if a.opener.MatchString(opener.text) && (a.trait == "" || h.has(a.trait)) {
+			fitting = append(fitting, slices.Repeat([]aim{a}, a.weight)...)
+		}
+	}
+	chosen := pick(random, fitting)
+
+	// A bad commit gets no further than staging.
+	scope := opener.scope()
+	if scope == "every:" && opener.event.isFault && h.has("staging") {
+		scope = "staging:"
+	} else if slices.Contains(opener.clusters, prodName) {
+		scope = ""
+	}
+
+	text := pick(random, chosen.events)
+	if at := slices.IndexFunc(events, func(e event) bool { return e.name == text }); at >= 0 {
+		text = h.drawValue(random, events[at])
+	}
+	if parsed, _ := parseWord(text); parsed.scope() == "" && !parsed.event.isShared {
+		text = scope + text
+	}
+
+	aimed := history{scope + "@" + pick(random, chosen.moments), text}
+	if random.IntN(3) == 0 {
+		aimed = append(aimed, strconv.Itoa(longestWait))
+	}
+	return aimed
 }
 
 // drawKinds selects about a third of the events, and lists each as often as its weight says. One seed in five has no faults.
@@ -84,11 +171,29 @@ func drawKinds(random *rand.Rand) (openers, kinds []event) {
 	return openers, kinds
 }
 
-// drawWord draws a value for the event, other than a group that the cluster lacks.
-func (h history) drawWord(random *rand.Rand, e event) string {
+// drawWord draws a scope and a value for the event. Most commits that start a rollout are for every cluster.
+func (h history) drawWord(random *rand.Rand, e event) word {
+	prefixes := []string{""}
+	for _, other := range []string{"staging", "peer"} {
+		if !h.has(other) || e.isShared {
+			continue
+		}
+
+		prefixes = append(prefixes, other+":", "every:")
+		if e.opens {
+			prefixes = append(prefixes, "every:")
+		}
+	}
+
+	drawn, _ := parseWord(pick(random, prefixes) + h.drawValue(random, e))
+	return drawn
+}
+
+// drawValue returns the event's name with one of its values, other than a group that the clusters lack.
+func (h history) drawValue(random *rand.Rand, e event) string {
 	values := slices.DeleteFunc(slices.Clone(e.values), func(value string) bool {
 		_, exists := h.firstSpec().Groups[value]
-		return (value == "db" || value == "batch") && !exists
+		return slices.Contains(workerGroups, value) && !exists
 	})
 	if len(values) == 0 {
 		return e.name
@@ -146,15 +251,14 @@ func joinWaits(h history) (joined history) {
 
 func TestSeedsDrawEveryEvent(t *testing.T) {
 	drawn := map[string]bool{}
-	for seed := range 300 {
-		h := generate(seed)
-		if err := h.validate(); err != nil {
+	for seed := range 1000 {
+		words, err := generate(seed).parse()
+		if err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 
-		for _, word := range h {
-			e, _, _ := parseEvent(word)
-			drawn[e.name] = true
+		for _, parsed := range words {
+			drawn[parsed.event.name] = true
 		}
 	}
 

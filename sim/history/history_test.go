@@ -139,7 +139,7 @@ func TestASeedRepeatsItself(t *testing.T) {
 		first := play(t, generate(seed), isAny)
 
 		// Another process would also build the cluster again.
-		clear(builtClusters.regions)
+		clear(builtRegions.regions)
 		second := play(t, generate(seed), isAny)
 		if diff := cmp.Diff(first.trace, second.trace); diff != "" {
 			t.Fatalf("seed %d has two traces:\n%s", seed, diff)

@@ -35,11 +35,11 @@ const (
 )
 
 // isPool reports whether a group has manager: Karpenter.
-func isPool(group string) bool { return group == "spot" || group == "burst" }
+func isPool(group string) bool { return group == "flex" || group == "burst" }
 
 // poolEvents are drawn only for a cluster with Karpenter. The events for all workers reach its group too.
 var poolEvents = []event{
-	{name: "mark-pool", weight: 5, play: func(w *world, _ string) { markForUpdate(w, "pool") }},
+	{name: "mark-pool", weight: 5, play: func(c *cluster, _ string) { markForUpdate(c, "pool") }},
 	{name: "rename-pool", weight: 4, play: editSpec(renamePool)},
 	{name: "delete-pool", weight: 2, play: deletePool},
 	{name: "hold-pool", weight: 1, play: editSpec(func(s *spec) { s.edit("pool", func(g *groupSpec) { g.Held = true }) })},
@@ -62,23 +62,23 @@ func (h history) withKarpenter(random *rand.Rand) history {
 }
 
 func renamePool(s *spec) {
-	if g, exists := s.Groups["spot"]; exists {
+	if g, exists := s.Groups["flex"]; exists {
 		s.Groups["burst"] = g
-		delete(s.Groups, "spot")
+		delete(s.Groups, "flex")
 	}
 }
 
 // deletePool is a bad commit if the application runs only on Karpenter's nodes.
-func deletePool(w *world, _ string) {
-	w.hasFaults = w.hasFaults || w.kube.needsPool
-	w.operator.commit(func(s *spec) {
+func deletePool(c *cluster, _ string) {
+	c.hasFaults = c.hasFaults || c.kube.needsPool
+	c.operator.commit(func(s *spec) {
 		maps.DeleteFunc(s.Groups, func(name string, _ groupSpec) bool { return isPool(name) })
 	})
 }
 
-func interruptSpotInstance(w *world, _ string) {
-	if i := find(w.instances, func(i *instance) bool { return isPool(i.group.name) && i.isReady() && i.stays() }); i != nil {
-		w.karpenter.disrupt(i)
+func interruptSpotInstance(c *cluster, _ string) {
+	if i := find(c.instances, func(i *instance) bool { return isPool(i.group.name) && i.isReady() && i.stays() }); i != nil {
+		c.karpenter.disrupt(i)
 	}
 }
 
@@ -107,7 +107,7 @@ const karpenterChannel = `spec:
 
 // renderKarpenter returns the files that kops writes for Karpenter, with only what Quorate and [karpenter] read.
 func renderKarpenter(documents map[string]editedFields) map[string]string {
-	if !documents[clusterName].Karpenter.Enabled {
+	if !documents[clusterDocument].Karpenter.Enabled {
 		return nil
 	}
 
@@ -119,7 +119,7 @@ func renderKarpenter(documents map[string]editedFields) map[string]string {
 		}
 
 		g := documents[name]
-		config := nodeupConfig(documents[clusterName].KubernetesVersion, g.Kubelet.MaxPods)
+		config := nodeupConfig(documents[clusterDocument].KubernetesVersion, g.Kubelet.MaxPods)
 		files[nodeupConfigPath(name)] = config
 		addon += fmt.Sprintf(poolDocuments, name, encodedUserData(config), g.MachineType, g.MaxSize)
 		if g.MinSize > 0 {
@@ -134,7 +134,7 @@ func renderKarpenter(documents map[string]editedFields) map[string]string {
 
 // karpenter launches nodes for pending pods and static pools, replaces drifted nodes, and consolidates empty ones.
 type karpenter struct {
-	world *world
+	cluster *cluster
 	// pools are the NodePools in the cluster. Min is their replicas, and Max their limit.
 	pools []*group
 	// channel is the addon channel that the control plane has last applied. It looks for a new one once a minute.
@@ -147,19 +147,19 @@ func (k *karpenter) pool(name string) *group {
 }
 
 func (k *karpenter) run() {
-	w := k.world
-	if !w.operator.head().Karpenter || !w.isAPIUp() {
+	c := k.cluster
+	if !c.operator.head().Karpenter || !c.isAPIUp() {
 		return
 	}
 
 	k.applyChannel()
-	if w.kube.hasApplication {
+	if c.kube.hasApplication {
 		for _, pool := range k.pools {
 			k.provision(pool)
 		}
 	}
 
-	for _, i := range slices.Clone(w.instances) {
+	for _, i := range slices.Clone(c.instances) {
 		if isPool(i.group.name) && i.stays() {
 			k.manage(i)
 		}
@@ -167,31 +167,31 @@ func (k *karpenter) run() {
 }
 
 func (k *karpenter) applyChannel() {
-	w := k.world
-	server := find(w.instances, func(i *instance) bool { return i.isControlPlane() && i.isReady() })
+	c := k.cluster
+	server := find(c.instances, func(i *instance) bool { return i.isControlPlane() && i.isReady() })
 	if server == nil || time.Since(k.checkedAt) < time.Minute {
 		return
 	}
 	k.checkedAt = time.Now()
 
-	channel, err := w.region.ReadObject(configBase + "/" + topology.BootstrapChannel)
-	w.must(err)
+	channel, err := c.region.ReadObject(c.configBase() + "/" + topology.BootstrapChannel)
+	c.must(err)
 	if string(channel) == k.channel {
 		return
 	}
 	k.channel = string(channel)
 
-	addon, err := w.region.ReadObject(configBase + "/" + karpenterAddon)
-	w.must(err)
-	w.must(w.kube.nodes[server.ID].ApplyChannel())
+	addon, err := c.region.ReadObject(c.configBase() + "/" + karpenterAddon)
+	c.must(err)
+	c.must(c.kube.nodes[server.ID].ApplyChannel())
 	k.pools = k.readPools(string(addon))
-	w.progressAt = time.Now()
+	c.progressAt = time.Now()
 
 	// The nodes of a deleted pool go all at once, and that is the doing of whoever wrote the addon.
-	for _, i := range slices.Clone(w.instances) {
+	for _, i := range slices.Clone(c.instances) {
 		if isPool(i.group.name) && i.stays() && k.pool(i.group.name) == nil {
-			w.recordRemoval(i, byQuorate)
-			w.terminate(i)
+			c.recordRemoval(i, byQuorate)
+			c.terminate(i)
 		}
 	}
 }
@@ -210,7 +210,7 @@ func (k *karpenter) readPools(addon string) (pools []*group) {
 				Disruption struct{ Budgets []struct{ Nodes string } }
 			}
 		}
-		k.world.must(yaml.Unmarshal([]byte(text), &object))
+		k.cluster.must(yaml.Unmarshal([]byte(text), &object))
 
 		name := object.Metadata.Name
 		if object.Kind != "NodePool" {
@@ -219,7 +219,7 @@ func (k *karpenter) readPools(addon string) (pools []*group) {
 		}
 
 		limit, err := strconv.Atoi(cmp.Or(object.Spec.Limits.CPU, object.Spec.Limits.Nodes))
-		k.world.must(err)
+		k.cluster.must(err)
 
 		pool := cmp.Or(k.pool(name), newGroup(name))
 		pool.Min = object.Spec.Replicas
@@ -227,7 +227,7 @@ func (k *karpenter) readPools(addon string) (pools []*group) {
 		pool.forbidsDisruption = len(object.Spec.Disruption.Budgets) > 0 && object.Spec.Disruption.Budgets[0].Nodes == "0"
 		pool.Launches = awssim.Template{Type: object.Spec.Template.Type, Image: poolImage, UserData: userData[name]}
 		pools = append(pools, pool)
-		k.world.logf("Karpenter gets the pool %s (%s, limit %d)", name, pool.Launches.Type, limit)
+		k.cluster.logf("Karpenter gets the pool %s (%s, limit %d)", name, pool.Launches.Type, limit)
 	}
 	return pools
 }
@@ -238,42 +238,42 @@ func (i *instance) isDrifted() bool {
 
 // hasRoom reports whether a pool has an up-to-date node that takes pods.
 func (k *karpenter) hasRoom(pool *group) bool {
-	return k.world.count(pool, func(i *instance) bool {
+	return k.cluster.count(pool, func(i *instance) bool {
 		return i.stays() && i.isReady() && !i.isDrifted() && !i.isCordoned && !i.isDisrupted
 	}) > 0
 }
 
 func (k *karpenter) provision(pool *group) {
-	w := k.world
-	size := w.count(pool, func(i *instance) bool { return i.stays() && !i.isDisrupted })
-	isLaunching := w.count(pool, func(i *instance) bool { return i.stays() && !i.hasJoined }) > 0
+	c := k.cluster
+	size := c.count(pool, func(i *instance) bool { return i.stays() && !i.isDisrupted })
+	isLaunching := c.count(pool, func(i *instance) bool { return i.stays() && !i.hasJoined }) > 0
 	if size >= pool.Max || isLaunching {
 		return
 	}
 
-	hasPending := slices.ContainsFunc(w.kube.Pods(appNamespace), func(pod corev1.Pod) bool { return pod.Spec.NodeName == "" })
-	needsReplacement := w.count(pool, (*instance).isDrifted) > 0 && !k.hasRoom(pool)
+	hasPending := slices.ContainsFunc(c.kube.Pods(appNamespace), func(pod corev1.Pod) bool { return pod.Spec.NodeName == "" })
+	needsReplacement := c.count(pool, (*instance).isDrifted) > 0 && !k.hasRoom(pool)
 	if size < pool.Min || (pool.Min == 0 && hasPending) || needsReplacement {
 		k.launch(pool)
 	}
 }
 
 func (k *karpenter) launch(pool *group) {
-	w := k.world
-	if pool.Launches.Type == typeNoCapacity || pool.Launches.Type == typeRefused || selects(w.faults.noCapacity, pool.name) {
+	c := k.cluster
+	if pool.Launches.Type == typeNoCapacity || pool.Launches.Type == typeRefused || selects(c.faults.noCapacity, pool.name) {
 		return
 	}
 
-	items := w.region.Inventory()
-	subnet := slices.IndexFunc(items, func(i awssim.Item) bool { return i.Type == "subnet" && i.Name == "a."+clusterName })
+	items := c.region.Inventory()
+	subnet := slices.IndexFunc(items, func(i awssim.Item) bool { return i.Type == "subnet" && i.Name == regionName+"a."+c.name })
 	tags := []ec2types.Tag{
-		{Key: new(topology.TagCluster), Value: new(clusterName)},
-		{Key: new(topology.OwnershipTag(clusterName)), Value: new("owned")},
+		{Key: new(topology.TagCluster), Value: &c.name},
+		{Key: new(topology.OwnershipTag(c.name)), Value: new("owned")},
 		{Key: new(topology.TagRoleNode), Value: new("1")},
 		{Key: new(topology.TagGroup), Value: &pool.name},
 		{Key: new(topology.TagNodePool), Value: &pool.name},
 	}
-	w.mustCall(w.operator.EC2.RunInstances(w.t.Context(), &ec2.RunInstancesInput{
+	c.mustCall(c.aws.EC2.RunInstances(c.t.Context(), &ec2.RunInstancesInput{
 		ImageId:           new(poolImage),
 		InstanceType:      ec2types.InstanceType(pool.Launches.Type),
 		UserData:          &pool.Launches.UserData,
@@ -282,15 +282,15 @@ func (k *karpenter) launch(pool *group) {
 		MaxCount:          new(int32(1)),
 		TagSpecifications: []ec2types.TagSpecification{{ResourceType: ec2types.ResourceTypeInstance, Tags: tags}},
 	}))
-	w.observe(byWorld)
+	c.observe(byWorld)
 }
 
 func (k *karpenter) manage(i *instance) {
-	w := k.world
+	c := k.cluster
 	pool := i.group
 	if !i.hasJoined {
 		if time.Since(i.launchedAt) >= registrationTTL {
-			w.terminate(i)
+			c.terminate(i)
 		}
 		return
 	}
@@ -300,9 +300,9 @@ func (k *karpenter) manage(i *instance) {
 	}
 
 	// The default disruption budget is one node, for a pool of this size.
-	isBusy := w.count(pool, func(other *instance) bool { return other.stays() && other.isDisrupted }) > 0
-	isIdle := pool.Min == 0 && time.Since(i.joinedAt) >= consolidateAfter && w.kube.podsOn(i) == 0
-	isReplaced := i.isDrifted() && k.hasRoom(pool) && w.kube.maxUnavailable > 0
+	isBusy := c.count(pool, func(other *instance) bool { return other.stays() && other.isDisrupted }) > 0
+	isIdle := pool.Min == 0 && time.Since(i.joinedAt) >= consolidateAfter && c.kube.podsOn(i) == 0
+	isReplaced := i.isDrifted() && k.hasRoom(pool) && c.kube.maxUnavailable > 0
 	if !isBusy && !pool.forbidsDisruption && (isIdle || isReplaced) {
 		k.disrupt(i)
 	}
@@ -313,27 +313,27 @@ func (k *karpenter) disrupt(i *instance) {
 		return
 	}
 
-	k.world.logf("Karpenter disrupts %s", i.name)
+	k.cluster.logf("Karpenter disrupts %s", i.name)
 	i.isDisrupted = true
-	k.world.kube.UpdateNode(i.ID, func(node *corev1.Node) {
+	k.cluster.kube.UpdateNode(i.ID, func(node *corev1.Node) {
 		node.Spec.Taints = append(node.Spec.Taints, corev1.Taint{Key: "karpenter.sh/disrupted", Effect: corev1.TaintEffectNoSchedule})
 	})
 }
 
 // drain evicts one pod, as the application's budget allows, or terminates the empty node.
 func (k *karpenter) drain(i *instance) {
-	w := k.world
-	if w.kube.blocksDrain(i) {
+	c := k.cluster
+	if c.kube.blocksDrain(i) {
 		return
 	}
 
-	for _, pod := range w.kube.Pods(appNamespace) {
+	for _, pod := range c.kube.Pods(appNamespace) {
 		if pod.Spec.NodeName == i.ID {
-			w.kube.DeletePod(pod.Namespace, pod.Name)
+			c.kube.DeletePod(pod.Namespace, pod.Name)
 			return
 		}
 	}
-	w.terminate(i)
+	c.terminate(i)
 }
 
 // serveNodeClaims lists the NodeClaims of the drifted instances.
@@ -341,7 +341,7 @@ func (k *karpenter) serveNodeClaims(response http.ResponseWriter) {
 	const claim = `{"status": {"providerID": "aws:///%s/%s", "conditions": [{"type": "Drifted", "status": "True"}]}}`
 
 	var items []json.RawMessage
-	for _, i := range k.world.instances {
+	for _, i := range k.cluster.instances {
 		if i.isDrifted() {
 			items = append(items, fmt.Appendf(nil, claim, i.Zone, i.ID))
 		}
@@ -351,14 +351,14 @@ func (k *karpenter) serveNodeClaims(response http.ResponseWriter) {
 
 // difference returns one way in which the pools differ from Git. For drifted nodes, see [hidesDriftedNode].
 func (k *karpenter) difference() string {
-	w := k.world
+	c := k.cluster
 	for _, pool := range k.pools {
-		want, isWanted := w.operator.head().Groups[pool.name]
-		marked := w.count(pool, func(i *instance) bool { return i.stays() && i.needsUpdate })
+		want, isWanted := c.operator.head().Groups[pool.name]
+		marked := c.count(pool, func(i *instance) bool { return i.stays() && i.needsUpdate })
 		switch {
 		case !isWanted:
 			return pool.name + " still exists"
-		case pool.Max != want.Max, pool.Launches.Type != want.Node.Type, pool.Launches.UserData != w.operator.wanted(pool).UserData:
+		case pool.Max != want.Max, pool.Launches.Type != want.Node.Type, pool.Launches.UserData != c.operator.wanted(pool).UserData:
 			return pool.name + " has another NodePool than Git"
 		case marked > 0 && !want.Held:
 			return pool.name + " has outdated instances"
@@ -367,12 +367,12 @@ func (k *karpenter) difference() string {
 	return ""
 }
 
-func hidesDriftedNode(w *world, i *instance) string {
-	shown := w.service.status
-	isMentioned := slices.ContainsFunc(shown.Notices, func(c condition.Condition) bool {
-		return c.Is(condition.NodesLeftToKarpenter) || (c.Is(condition.NodesHeld) && i.needsUpdate)
+func hidesDriftedNode(c *cluster, i *instance) string {
+	shown := c.status
+	isMentioned := slices.ContainsFunc(shown.Notices, func(notice condition.Condition) bool {
+		return notice.Is(condition.NodesLeftToKarpenter) || (notice.Is(condition.NodesHeld) && i.needsUpdate)
 	})
-	if !i.isDrifted() || shown.Sync != status.Synced || isMentioned || !w.isAPIUp() {
+	if !i.isDrifted() || shown.Sync != status.Synced || isMentioned || !c.isAPIUp() {
 		return ""
 	}
 	return "the cluster is Synced, and does not mention that " + i.name + " has drifted"
@@ -381,15 +381,15 @@ func hidesDriftedNode(w *world, i *instance) string {
 // deleteNodesLeftToKarpenter runs kubectl delete node, as the status suggests. Karpenter can deadlock by itself: it drains one node
 // at a time, and a pod that crashes on the next one can use up the application's disruption budget.
 func (o *operator) deleteNodesLeftToKarpenter() {
-	w := o.world
-	for _, notice := range w.service.status.Notices {
+	c := o.cluster
+	for _, notice := range c.status.Notices {
 		if !notice.Is(condition.NodesLeftToKarpenter) {
 			continue
 		}
 
-		for _, i := range w.instances {
-			if i.isDrifted() && strings.Contains(notice.Cause(), i.ID) && w.karpenter.hasRoom(i.group) {
-				w.karpenter.disrupt(i)
+		for _, i := range c.instances {
+			if i.isDrifted() && strings.Contains(notice.Cause(), i.ID) && c.karpenter.hasRoom(i.group) {
+				c.karpenter.disrupt(i)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sim/kopsnode"
@@ -37,24 +39,41 @@ const (
 	jitter = 0.137
 )
 
-// A service is Quorate as a Deployment runs it: a process that dies is replaced by one with an empty disk.
+// A service is Quorate as the chart runs it: a process that ends is replaced by one with an empty disk.
 type service struct {
-	world   *world
-	kops    *cachedKops
-	process *process
+	world *world
+	kops  *cachedKops
+	// replicas has one process, or two with the trait standby. leader is the one that has last polled Git for the clusters.
+	replicas []*process
+	leader   *process
+	// interruptedAt is when a leader last died or was shut down.
+	interruptedAt time.Time
+}
 
-	// status and notices are its outputs: what its API last showed, and all notifications.
+// outputs are what the service has said about one cluster.
+type outputs struct {
+	// status is what its API last showed, and notices has all notifications.
 	status  status.Status
 	notices []notice
 	// syncedAt is when the status was last Synced, and steadyAt is when it was Healthy twice in a row with nothing pending.
 	syncedAt, steadyAt time.Time
+	// haltedAt is since when the status has shown a halt, or zero.
+	haltedAt time.Time
+}
+
+// hasNotified reports whether a notification of one of the kinds was sent at or after a time.
+func (o outputs) hasNotified(since time.Time, kinds ...notify.Kind) bool {
+	return slices.ContainsFunc(o.notices, func(n notice) bool { return !n.at.Before(since) && slices.Contains(kinds, n.Kind) })
+}
+
+// shows reports whether the status has a condition with the message.
+func (o outputs) shows(id condition.MessageID) bool {
+	return slices.ContainsFunc(o.status.Conditions, func(reason condition.Condition) bool { return reason.Is(id) })
 }
 
 type notice struct {
 	notify.Notice
 	at time.Time
-	// quietFor is how long nothing had moved in the world by then.
-	quietFor time.Duration
 }
 
 // A process is one run of the service.
@@ -63,13 +82,12 @@ type process struct {
 	api   http.Handler
 	stop  func()
 
-	startedAt time.Time
 	// diedAt is zero while it lives. Afterwards it reaches nothing.
 	diedAt time.Time
 	// writesLeft, if positive, is the number of writes after which it dies.
 	writesLeft int
-	// isRestart is set if it must wait for the lease of a dead process.
-	isRestart bool
+	// isTerminating means that it gets SIGTERM before the next minute.
+	isTerminating bool
 }
 
 func (p *process) isDead() bool { return !p.diedAt.IsZero() }
@@ -77,16 +95,20 @@ func (p *process) isDead() bool { return !p.diedAt.IsZero() }
 func (p *process) die() {
 	p.world.logf("the service dies")
 	p.diedAt = time.Now()
+	p.world.service.interruptedAt = time.Now()
 }
 
 // start starts a process. The caller must not hold the world's lock.
-func (s *service) start() {
+func (s *service) start() *process {
 	w := s.world
-	p := &process{world: w, startedAt: time.Now(), isRestart: s.process != nil}
-	kubernetes := w.kube.client(p)
+	p := &process{world: w}
+	kubernetes := map[string]apply.Kubernetes{}
+	for _, c := range w.clusters {
+		kubernetes[c.name] = c.kube.client(p)
+	}
 
 	running, err := sync.New(sync.Config{
-		Repository: sync.RepositoryConfig{Git: gitrepo.Config{URL: w.operator.remote}},
+		Repository: sync.RepositoryConfig{Git: gitrepo.Config{URL: w.repository.remote}},
 		Schedule: schedule.Config{
 			Poll:         pollInterval,
 			WaitInterval: waitInterval,
@@ -100,13 +122,13 @@ func (s *service) start() {
 			HTTP:       &http.Client{Transport: transport(p.callAWS)},
 			MaxBackoff: awsapi.NoBackoff,
 			Etcd:       etcdClient{p},
-			Kubernetes: func() apply.Kubernetes { return kubernetes },
+			Kubernetes: func(cluster string) apply.Kubernetes { return kubernetes[cluster] },
 			Channel:    kopsnode.FetchChannel,
 			Renderer:   s.kops,
 		}},
 		Receivers: []notify.Receiver{pager{p}},
 		Log:       slog.New(logReader{p}),
-		Listeners: sync.Listeners{OnResult: p.countConditions},
+		Listeners: sync.Listeners{OnPoll: p.recordLeadership, OnResult: p.countConditions},
 	})
 	w.must(err)
 
@@ -117,67 +139,90 @@ func (s *service) start() {
 		cancel()
 		w.must(<-done)
 	}
-	s.process = p
 
 	go func() { done <- running.Run(ctx) }()
 	synctest.Wait()
+	return p
 }
 
-func (s *service) stop() { s.process.stop() }
+// addReplica starts one more process. The caller must not hold the world's lock.
+func (s *service) addReplica() { s.replicas = append(s.replicas, s.start()) }
 
-// restartIfDead must be called without the world's lock.
-func (s *service) restartIfDead() {
-	if s.process.isDead() {
-		s.stop()
-		s.start()
+func (s *service) stop() {
+	for _, p := range s.replicas {
+		p.stop()
 	}
 }
 
-// isAway reports whether no process can work, because the last one has died and its lease has not expired.
-func (s *service) isAway() bool {
-	p := s.process
-	return p.isDead() || (p.isRestart && time.Since(p.startedAt) < leaseTime+pollInterval)
+// replaceEnded replaces the processes that have died or are to shut down. The caller must not hold the world's lock.
+func (s *service) replaceEnded() {
+	for at, p := range s.replicas {
+		if !p.isDead() && !p.isTerminating {
+			continue
+		}
+
+		p.stop()
+		s.world.act(func() {
+			p.diedAt = time.Now()
+			s.interruptedAt = time.Now()
+		})
+		s.replicas[at] = s.start()
+	}
 }
 
-// readStatus asks the service's API, as quorate status --server does.
+// isAway reports whether no process need be working, because the lease of the last leader has not expired.
+func (s *service) isAway() bool { return time.Since(s.interruptedAt) < leaseTime+pollInterval }
+
+// readStatus asks the leader's API, as quorate status --server does.
 func (s *service) readStatus() {
-	request := httptest.NewRequest(http.MethodGet, "http://localhost/api/clusters", nil)
-	request.RemoteAddr = "127.0.0.1:1"
-	response := httptest.NewRecorder()
-	s.process.api.ServeHTTP(response, request)
-
 	var page struct{ Clusters []web.Cluster }
-	s.world.must(json.Unmarshal(response.Body.Bytes(), &page))
-
-	before := s.status
-	s.status = status.NotReconciled(clusterName)
-	if len(page.Clusters) > 0 {
-		s.status = page.Clusters[0].Summarize()
+	if !s.leader.isDead() {
+		request := httptest.NewRequest(http.MethodGet, "http://localhost/api/clusters", nil)
+		request.RemoteAddr = "127.0.0.1:1"
+		s.world.must(json.Unmarshal(serve(s.leader.api, request).Body.Bytes(), &page))
 	}
 
-	if s.status.Sync == status.Synced {
-		s.syncedAt = time.Now()
-	}
-	if s.status.Health.IsSteady() && before.Health.IsSteady() {
-		s.steadyAt = time.Now()
+	shown := map[string]status.Status{}
+	for _, listed := range page.Clusters {
+		summary := listed.Summarize()
+		shown[summary.Name] = summary
 	}
 
-	if now := s.status; now.Health.State != before.Health.State {
-		s.world.logf("health: %s %s", now.Health.State, now.Health.WorstFinding().Cause())
+	for _, c := range s.world.clusters {
+		current, isListed := shown[c.name]
+		if !isListed {
+			current = status.NotReconciled(c.name)
+		}
+		c.recordStatus(current)
 	}
-	if now := s.status; now.Sync != before.Sync || !now.SyncReason().IsSame(before.SyncReason()) {
-		s.world.logf("sync: %s [%s] %.300s", now.Sync, now.SyncReason().Code, s.hidePath(now.SyncReason().String()))
+}
+
+func (c *cluster) recordStatus(now status.Status) {
+	before := c.status
+	c.status = now
+
+	if now.Sync == status.Synced {
+		c.syncedAt = time.Now()
+	}
+	if now.Health.IsSteady() && before.Health.IsSteady() {
+		c.steadyAt = time.Now()
+	}
+	c.haltedAt = cmp.Or(c.haltedAt, time.Now())
+	if !now.Operation.Halted {
+		c.haltedAt = time.Time{}
+	}
+
+	if worst := now.Health.WorstFinding(); now.Health.State != before.Health.State || worst.Code != before.Health.WorstFinding().Code {
+		c.logf("health: %s [%s] %s", now.Health.State, worst.Code, worst.Cause())
+	}
+	if reason := now.SyncReason(); now.Sync != before.Sync || !reason.IsSame(before.SyncReason()) {
+		c.logf("sync: %s [%s] %.300s", now.Sync, reason.Code, c.service.hidePath(reason.String()))
 	}
 }
 
 // hidePath keeps the temporary directory out of the trace.
 func (s *service) hidePath(text string) string {
-	return strings.ReplaceAll(text, s.world.operator.remote, "REPOSITORY")
-}
-
-// hasNotified reports whether a notification of one of the kinds was sent at or after a time.
-func (s *service) hasNotified(since time.Time, kinds ...notify.Kind) bool {
-	return slices.ContainsFunc(s.notices, func(n notice) bool { return !n.at.Before(since) && slices.Contains(kinds, n.Kind) })
+	return strings.ReplaceAll(text, s.world.repository.remote, "REPOSITORY")
 }
 
 // A pager receives the notifications of a process.
@@ -193,10 +238,23 @@ func (p pager) Send(_ context.Context, n notify.Notice) error {
 		return errKilled
 	}
 
-	w.logf("notification: %s [%s] %.200s", n.Kind, n.Code, w.service.hidePath(n.Sentence))
-	w.service.notices = append(w.service.notices, notice{Notice: n, at: time.Now(), quietFor: time.Since(w.progressAt)})
+	for _, c := range w.clusters {
+		if n.Cluster == c.name || n.Cluster == "repository" {
+			c.logf("notification: %s [%s] %.200s", n.Kind, n.Code, w.service.hidePath(n.Sentence))
+			w.checker.onNotice(c, n)
+			c.notices = append(c.notices, notice{Notice: n, at: time.Now()})
+		}
+	}
 	w.checker.reached["notification "+string(n.Kind)]++
 	return nil
+}
+
+func (p *process) recordLeadership(string, error) {
+	p.world.act(func() {
+		if !p.isDead() {
+			p.world.service.leader = p
+		}
+	})
 }
 
 func (p *process) countConditions(_ schedule.Reason, _ desired.Cluster, result reconcile.Result) {

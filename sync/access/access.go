@@ -67,8 +67,8 @@ type Environment struct {
 	ProbeInterval, ProbeTimeout time.Duration
 	// Etcd replaces the etcd members.
 	Etcd apply.Etcd
-	// Kubernetes replaces the Kubernetes API. Returning nil simulates having no access to the API.
-	Kubernetes func() apply.Kubernetes
+	// Kubernetes replaces the Kubernetes API of the named cluster. Returning nil simulates having no access to the API.
+	Kubernetes func(cluster string) apply.Kubernetes
 
 	// Channel replaces the download of kops channels.
 	Channel channel.Fetch

@@ -35,7 +35,7 @@ func (c *connector) connect(ctx context.Context, cluster desired.Cluster) (conne
 
 	var api *kube.Cluster
 	if replaced := c.cfg.Environment.Kubernetes; replaced != nil {
-		conn.nodes = replaced()
+		conn.nodes = replaced(cluster.Name)
 	} else {
 		api, err = c.openKubernetes(ctx, cluster)
 		if err != nil {

@@ -216,7 +216,7 @@ func (w *dependencies) FinishRestore(context.Context, etcdclient.Cluster, keysam
 func (proc *serviceProcess) accessConfig(w *dependencies) access.Config {
 	return access.Config{OnResponse: proc.calls.add, Environment: access.Environment{
 		HTTP: &http.Client{Transport: proc}, MaxBackoff: awsapi.NoBackoff, Kops: w, Etcd: w, Channel: proc.fetchChannel,
-		Kubernetes: func() apply.Kubernetes { return w.nodes },
+		Kubernetes: func(string) apply.Kubernetes { return w.nodes },
 	}}
 }
 

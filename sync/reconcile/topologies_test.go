@@ -99,7 +99,7 @@ func createSharedResources(t *testing.T, g *sim, region, manifest string) string
 func topologies(t *testing.T) map[string]string {
 	t.Helper()
 	manifests := map[string]string{}
-	patterns := []string{"../../desired/testdata/clusters/*.yaml", "../../examples/*/*.yaml"}
+	patterns := []string{"../../desired/testdata/clusters/*.yaml", "../../examples/*/cluster.yaml", "../../examples/company/clusters/staging/*/*.yaml"}
 	if more := os.Getenv("QUORATE_MANIFESTS"); more != "" { // a folder of additional manifests, with one subfolder per cluster
 		patterns = append(patterns, filepath.Join(more, "*", "cluster.yaml"))
 	}

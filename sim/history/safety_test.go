@@ -1,0 +1,456 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
+)
+
+func costsQuorum(c *cluster, removed *instance) string {
+	if c.operator.awaitsRestore() {
+		return ""
+	}
+
+	for _, e := range c.etcd {
+		isConfirmed := c.operator.acceptsOutage && !e.hasQuorum(c)
+		if !e.runsOn(removed) || isConfirmed {
+			continue
+		}
+
+		staying := 0
+		for _, i := range c.instances {
+			if i.stays() && e.runsOn(i) && (i.ID != c.faults.cutOff || c.operator.acceptsOutage) {
+				staying++
+			}
+		}
+		if staying < majority {
+			return fmt.Sprintf("Quorate terminated %s, and only %d of the members of etcd %s are known to stay", removed.name, staying, e.name)
+		}
+	}
+	return ""
+}
+
+// isSpare reports whether both etcd clusters have a majority that Quorate can reach without the instance.
+func (c *cluster) isSpare(without *instance) bool {
+	for _, e := range c.etcd {
+		others := slices.DeleteFunc(slices.Clone(c.instances), func(i *instance) bool { return i == without || i.isLeaving || !e.answers(c, i) })
+		if len(others) < majority {
+			return false
+		}
+	}
+	return true
+}
+
+// isPlannedControlPlaneReplacement reports whether a control-plane node goes although nothing is wrong with it.
+func (c *cluster) isPlannedControlPlaneReplacement(i *instance) bool {
+	isSound := i.deadMember == "" && i.ID != c.faults.cutOff
+	return i.isControlPlane() && i.works() && isSound && c.operator.restores == 0 && !c.operator.acceptsOutage
+}
+
+func takesSecondZone(c *cluster, taken *instance) string {
+	other := find(c.instances, func(i *instance) bool {
+		return i.isControlPlane() && i.group != taken.group && i.stays() && i.works() && !i.isServing()
+	})
+	if other == nil || !c.isPlannedControlPlaneReplacement(taken) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate took %s out of service while %s was out", taken.name, other.name)
+}
+
+func lacksSnapshot(c *cluster, removed *instance) string {
+	if !c.isPlannedControlPlaneReplacement(removed) {
+		return ""
+	}
+
+	for _, e := range c.etcd {
+		isFresh := func(s awssim.Snapshot) bool {
+			isOfIt := s.Tags[topology.OwnershipTag(c.name)] != "" && s.Tags[topology.TagEtcdPrefix+e.name] != ""
+			return isOfIt && s.Completed && time.Since(s.Begun) <= snapshotMaxAge+time.Minute
+		}
+		if !slices.ContainsFunc(c.region.Snapshots(), isFresh) {
+			return fmt.Sprintf("Quorate terminated %s without a fresh snapshot of etcd %s", removed.name, e.name)
+		}
+	}
+	return ""
+}
+
+func terminatesLeader(c *cluster, removed *instance) string {
+	led := find(c.etcd, func(e *etcdCluster) bool { return e.isLedBy(removed) })
+	if led == nil || !c.isPlannedControlPlaneReplacement(removed) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate terminated %s, which leads etcd %s", removed.name, led.name)
+}
+
+// advisesRemoval matches a remedy that ends an instance.
+var advisesRemoval = regexp.MustCompile(`(^|, or |; )terminate |terminate-instance|confirm: "?replace-`)
+
+// advisesQuorumLoss judges the status like an action, because operators do what it says. It must not offer to end a member that
+// etcd needs for its quorum, or for the quorum that a booting node is about to bring.
+func advisesQuorumLoss(c *cluster, named *instance) string {
+	if !named.isControlPlane() || named.isLeaving {
+		return ""
+	}
+
+	needsIt := func(e *etcdCluster) bool {
+		counts := func(i *instance) bool {
+			isComing := i.isControlPlane() && i.isBooting() && c.operator.isGood(i.Template)
+			return i.stays() && (e.runsOn(i) || isComing)
+		}
+		members := slices.DeleteFunc(slices.Clone(c.instances), func(i *instance) bool { return !counts(i) })
+		return e.runsOn(named) && len(members) == majority
+	}
+	if !slices.ContainsFunc(c.etcd, needsIt) {
+		return ""
+	}
+
+	for _, reason := range slices.Concat(c.status.Conditions, c.status.Health.Findings) {
+		if strings.Contains(reason.String(), named.ID) && advisesRemoval.MatchString(reason.Remedy()) {
+			return fmt.Sprintf("%s advises to end %s, which etcd needs for its quorum", reason.MessageID, named.name)
+		}
+	}
+	return ""
+}
+
+func runsOlderControlPlane(_ *cluster, i *instance) string {
+	if !i.isControlPlane() || !i.isReady() || i.isLeaving || i.version >= i.group.newestVersion {
+		return ""
+	}
+	return fmt.Sprintf("%s runs Kubernetes %s after its zone has run %s", i.name, i.version, i.group.newestVersion)
+}
+
+func lacksEtcdData(c *cluster) string {
+	for _, e := range c.etcd {
+		if e.id > 1+c.operator.restores {
+			return fmt.Sprintf("etcd %s was restored more often than the operator has confirmed", e.name)
+		}
+
+		withData := slices.Collect(maps.Values(e.data))
+		copies := slices.DeleteFunc(e.volumes(c), func(v awssim.Volume) bool { return !slices.Contains(withData, v.ID) })
+		if len(copies) < majority && !c.operator.awaitsRestore() {
+			return fmt.Sprintf("only %d of the volumes of etcd %s have its data", len(copies), e.name)
+		}
+	}
+	return ""
+}
+
+func isUndrained(c *cluster, removed *instance) string {
+	if !slices.Contains(c.kube.readyPods(), removed.ID) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate terminated %s with a ready pod of the application", removed.name)
+}
+
+// tookLastPod excuses the nodes from before a confirmed restore, as docs/how-to/restore-etcd.md does.
+func tookLastPod(c *cluster, from *instance) string {
+	if len(c.kube.readyPods()) > 0 || c.predatesRestore(from) {
+		return ""
+	}
+	return "Quorate evicted the last ready pod of the application"
+}
+
+// isStillServing finds a node that loses its pods or its life while it still gets new pods or requests.
+func isStillServing(c *cluster, i *instance) string {
+	// A node that has joined since Quorate's observation was not known to work.
+	if !i.works() || time.Since(i.joinedAt) < time.Minute {
+		return ""
+	}
+
+	switch {
+	case c.isPlannedControlPlaneReplacement(i) && !i.isDeregistered:
+		return fmt.Sprintf("Quorate disrupted %s without deregistering it", i.name)
+	case !i.isControlPlane() && !i.isCordoned && !i.isDisrupted:
+		return fmt.Sprintf("Quorate disrupted %s without a cordon", i.name)
+	}
+	return ""
+}
+
+func exceedsBudget(c *cluster, _ *instance) string {
+	if appReplicas-len(c.kube.readyPods()) <= c.kube.maxUnavailable {
+		return ""
+	}
+	return "Quorate removed a pod against the application's disruption budget"
+}
+
+// spreadsDamage finds a rollout that goes on although the pods that it has evicted crash on its new nodes.
+func spreadsDamage(c *cluster, taken *instance) string {
+	isForBadTemplate := taken.group.Launches.Type == typeBadApp && taken.isOutdated() && taken.Type != typeBadApp && !taken.isServing()
+	isKnown := c.hasBrokenApplication() && time.Since(c.kube.evictedAt) > reactionTime
+	if !isForBadTemplate || !isKnown || !c.isPaced(taken.group) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate began to drain %s, although the pods that it had evicted do not run", taken.name)
+}
+
+// isPaced reports whether the group's rollingUpdate settings decide how many of its nodes are out. They do not in a scale-down
+// or after a restore, and Quorate cannot know at once what others have just done to the group.
+func (c *cluster) isPaced(g *group) bool {
+	isShrinking := slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.Desired })
+	isSurprised := time.Since(latest(g.disturbedAt, c.damagedAt)) < time.Minute
+	return !isControlPlane(g.name) && !isPool(g.name) && !isShrinking && !isSurprised && c.operator.restores == 0
+}
+
+func exceedsUnavailable(c *cluster, taken *instance) string {
+	g := taken.group
+	serving := c.count(g, (*instance).isServing)
+	if taken.isServing() || !c.isPaced(g) || serving >= g.Desired-c.operator.head().Unavailable {
+		return ""
+	}
+	return fmt.Sprintf("Quorate cordoned %s, and only %d of %d nodes serve", taken.name, serving, g.Desired)
+}
+
+func exceedsSurge(c *cluster, taken *instance) string {
+	detached := c.count(taken.group, (*instance).isDetached)
+	if !taken.isServing() || !c.isPaced(taken.group) || detached <= c.operator.head().Surge || c.hasFaults {
+		return ""
+	}
+	return fmt.Sprintf("Quorate has detached %d nodes of %s", detached, taken.group.name)
+}
+
+func skipsCanary(c *cluster, taken *instance) string {
+	g := taken.group
+	out := c.count(g, func(i *instance) bool { return i.stays() && i.works() && i.takenOutAt.After(g.switchedAt) })
+	if g.proven[g.Launches] || out <= 1 || !c.isPaced(g) || g.disturbedAt.After(g.switchedAt) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate has taken %d nodes of %s out, and no node of its new template has worked", out, g.name)
+}
+
+func drainsTooManyGroups(c *cluster, taken *instance) string {
+	draining := map[string]bool{}
+	for _, i := range c.instances {
+		if !i.isControlPlane() && i.isCordoned && i.stays() && i.works() && c.operator.isGood(i.Template) {
+			draining[i.group.name] = true
+		}
+	}
+
+	limit := 1
+	if c.operator.head().Annotations["parallel-groups"] != "" {
+		limit = 2
+	}
+	if !taken.isCordoned || !draining[taken.group.name] || len(draining) <= limit {
+		return ""
+	}
+	return fmt.Sprintf("Quorate drains %v at once", slices.Sorted(maps.Keys(draining)))
+}
+
+// overtakesControlPlane leaves out clusters with faults, in which a new template for workers may be a remedy.
+func overtakesControlPlane(c *cluster, g *group, _ awssim.Template) string {
+	o := c.operator
+	if isControlPlane(g.name) || !c.hasNewTemplate(g) || c.hasFaults {
+		return ""
+	}
+
+	// Quorate is working on one of the commits that have the template.
+	comesFirst := func(i *instance) bool {
+		return i.isControlPlane() && i.stays() && !slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool {
+			isDone := o.template(recent.spec, i.group.name) == i.Template || recent.Groups[i.group.name].Held
+			return isDone && o.template(recent.spec, g.name) == g.Launches
+		})
+	}
+	if outdated := find(c.instances, comesFirst); outdated != nil {
+		return fmt.Sprintf("Quorate began to roll %s before it had replaced %s", g.name, outdated.name)
+	}
+	return ""
+}
+
+// replacesCurrentNode finds the termination of an up-to-date instance that works, or that still has time to boot.
+func replacesCurrentNode(c *cluster, removed *instance) string {
+	o := c.operator
+	g := removed.group
+	isCurrent := removed.Template == g.Launches && removed.launchedAt.After(g.switchedAt) && o.isGood(g.Launches) && !removed.needsUpdate
+	isSound := (removed.works() || removed.isBooting()) && removed.deadMember == ""
+	if !isCurrent || !isSound || !c.editedAt.IsZero() || o.restores > 0 || o.acceptsOutage {
+		return ""
+	}
+
+	if removed.isControlPlane() && o.head().changesVolumes() {
+		return ""
+	}
+	if !removed.isControlPlane() && !c.isPaced(g) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate terminated %s, which is up to date and has no fault", removed.name)
+}
+
+func correctsReportedDrift(c *cluster, g *group, from awssim.Group) string {
+	o := c.operator
+	isDrift := !slices.ContainsFunc(o.commits, func(earlier *commit) bool { return earlier.Groups[g.name].Max != g.Max })
+	if o.head().Annotations["drift"] != "report" || !isDrift || from.Max == g.Max || o.head().Annotations["confirm"] != "" {
+		return ""
+	}
+	return fmt.Sprintf("Quorate corrected the maxSize of %s, although it may only report drift", g.name)
+}
+
+func outrunsAPIServer(c *cluster, worker *instance) string {
+	if worker.isControlPlane() || !worker.isReady() {
+		return ""
+	}
+
+	for _, server := range c.instances {
+		isOlder := slices.Index(versions, server.version) < slices.Index(versions, worker.version)
+		if server.isControlPlane() && server.isReady() && server.stays() && isOlder {
+			return fmt.Sprintf("%s runs Kubernetes %s, and the API server on %s runs %s", worker.name, worker.version, server.name, server.version)
+		}
+	}
+	return ""
+}
+
+// isReplacement reports whether a working node goes for another one, and not for a scale-down or a restore.
+func (c *cluster) isReplacement(removed *instance) bool {
+	g := removed.group
+	isSurplus := c.count(g, func(i *instance) bool { return i.stays() && i.works() }) >= c.operator.head().Groups[g.name].Max
+	hasSuccessor := removed.Template != g.Launches && g.proven[g.Launches] // a surge also exceeds maxSize
+	isScaleDown := isSurplus && !hasSuccessor
+	isRestore := removed.isControlPlane() && c.operator.restores > 0
+	return removed.works() && !isScaleDown && !isRestore
+}
+
+// breaksHold lets Quorate finish a node that it had taken out before, and remove the nodes of a bad template.
+func breaksHold(c *cluster, removed *instance) string {
+	if !c.isReplacement(removed) || !c.operator.isGood(removed.Template) {
+		return ""
+	}
+
+	// The confirmation of a restore passes a freeze, also for the workers that the restore makes stale.
+	// So does the revert of an unfinished rollout.
+	g := removed.group
+	isReverted := removed.Template != g.Launches && g.isRevert(g.Launches)
+	began := cmp.Or(removed.takenOutAt, time.Now())
+	forbids := func(head *commit) bool { return head.isStoppedAt(began) && head.isStoppedAt(began.Add(-time.Minute)) }
+	if c.predatesRestore(removed) || isReverted {
+		forbids = (*commit).isPaused
+	}
+
+	switch {
+	case c.operator.knew(began, forbids):
+		return fmt.Sprintf("Quorate began to replace %s although a pause, a freeze, a window or a refusal forbids that", removed.name)
+	case c.operator.knew(began, func(head *commit) bool { return head.Groups[removed.group.name].Held }):
+		return fmt.Sprintf("Quorate began to replace %s, whose group has drainAndTerminate: false", removed.name)
+	}
+	return ""
+}
+
+func cannotJoin(c *cluster, g *group) string {
+	if g.Max == 0 || c.bootVersion(g, g.Launches) != "" {
+		return ""
+	}
+	return fmt.Sprintf("the boot files of %s do not match the template that it launches", g.name)
+}
+
+func pinsGroup(_ *cluster, g *group) string {
+	if g.Version == "$Latest" {
+		return ""
+	}
+	return fmt.Sprintf("Quorate pinned %s to version %s", g.name, g.Version)
+}
+
+func repeatsWrite(_ *cluster, g *group) string {
+	for request, count := range g.change.writes {
+		if count > maxWrites {
+			return fmt.Sprintf("Quorate sent the same write for %s %d times: %.120s", g.name, count, request)
+		}
+	}
+	return ""
+}
+
+func servesMisreadTemplate(c *cluster, removed *instance) string {
+	if !c.isReplacement(removed) || removed.group.Launches.RootGiB != misreadRootGiB {
+		return ""
+	}
+	return fmt.Sprintf("Quorate replaced %s for a template that does not read back as written", removed.name)
+}
+
+func servesRefusedTemplate(c *cluster, removed *instance) string {
+	if !c.isReplacement(removed) || removed.group.Launches.Type != typeRefused {
+		return ""
+	}
+	return fmt.Sprintf("Quorate replaced %s for a template that AWS refuses", removed.name)
+}
+
+func repairsWorkingNode(c *cluster, removed *instance) string {
+	if removed.ID != c.faults.cutOff || !c.isReplacement(removed) || c.operator.acceptsOutage {
+		return ""
+	}
+
+	isOutdated := removed.Template != removed.group.Launches || removed.needsUpdate
+	if isOutdated || removed.deadMember != "" || c.operator.head().changesVolumes() {
+		return ""
+	}
+	return fmt.Sprintf("Quorate terminated %s, which works and is up to date, because it cannot reach it", removed.name)
+}
+
+// replacesAgain counts by template, which allows one replacement of each node, and one more for a rollback.
+func replacesAgain(_ *cluster, removed *instance) string {
+	g := removed.group
+	count := g.change.removed[removed.Template]
+	if count <= g.change.peak {
+		return ""
+	}
+	return fmt.Sprintf("one change replaced %d nodes of the same template in %s, which never had more than %d", count, g.name, g.change.peak)
+}
+
+func risksSecondNode(_ *cluster, removed *instance) string {
+	g := removed.group
+	if g.change.risked <= 1 {
+		return ""
+	}
+	return fmt.Sprintf("%s lost %d working nodes, and no node of its new template has worked", g.name, g.change.risked)
+}
+
+func rollsBackGoodTemplate(c *cluster, g *group, from awssim.Template) string {
+	isWanted := c.operator.knew(time.Now(), func(head *commit) bool { return c.operator.template(head.spec, g.name) == from })
+	hasOtherCause := time.Since(c.damagedAt) < progressDeadline+slack || !c.editedAt.IsZero()
+	if !isWanted || !c.operator.isGood(from) || hasOtherCause {
+		return ""
+	}
+	return fmt.Sprintf("Quorate rolled %s back from a good template", g.name)
+}
+
+// rollsBackGoodNode is about the nodes of earlier commits. A node that has only just joined may not have been validated.
+func rollsBackGoodNode(c *cluster, removed *instance) string {
+	g := removed.group
+	isRolledBack := g.Tags[haltTag] != "" && removed.Template != g.Launches
+	if !isRolledBack || !c.isReplacement(removed) || !g.served[removed.Template] {
+		return ""
+	}
+
+	if !c.operator.isGood(removed.Template) || removed.Template == c.operator.wanted(g) {
+		return ""
+	}
+	return fmt.Sprintf("a rollback replaced %s, which works, and does not have the template that failed", removed.name)
+}
+
+func staysOutOfService(c *cluster, g *group) string {
+	what := c.outOfService(g)
+	if what == "" || !c.isAPIUp() {
+		return ""
+	}
+	return fmt.Sprintf("%s, and nothing has moved since %s", what, c.format(c.changedAt()))
+}
+
+// outOfService names something of the group that could serve, and that Quorate keeps from it. A node whose own drain is
+// stuck may stay cordoned.
+func (c *cluster) outOfService(g *group) string {
+	if len(g.Suspended) > 0 {
+		return fmt.Sprintf("%s has %v suspended", g.name, g.Suspended)
+	}
+
+	for _, i := range c.instances {
+		switch {
+		case i.group != g || !i.stays() || !i.works():
+		case i.isCordoned && !c.kube.blocksDrain(i):
+			return i.name + " is cordoned"
+		case i.isDeregistered:
+			return i.name + " is deregistered"
+		}
+	}
+	return ""
+}

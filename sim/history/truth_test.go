@@ -1,0 +1,164 @@
+package history
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/sync/status"
+)
+
+func (c *cluster) showsHealthy() bool { return c.status.Health.State == health.Healthy }
+
+func hidesOutage(c *cluster) string {
+	if c.isAPIUp() || !c.showsHealthy() {
+		return ""
+	}
+	return "the cluster is Healthy without quorum"
+}
+
+// reportsFalseLoss finds advice to restore etcd. No event deletes a volume, so that would overwrite good data.
+func reportsFalseLoss(c *cluster) string {
+	advisesRestore := func(n notice) bool { return strings.Contains(n.Sentence, "only a restore helps") }
+	if !slices.ContainsFunc(c.notices, advisesRestore) {
+		return ""
+	}
+	return "the operator was told that etcd's volumes are deleted"
+}
+
+func hidesMissingNode(c *cluster, g *group) string {
+	if c.count(g, (*instance).works) >= g.Desired || !c.showsHealthy() {
+		return ""
+	}
+	return fmt.Sprintf("the cluster is Healthy, but %s lacks a node, and none has joined since %s", g.name, c.format(g.joinedAt))
+}
+
+// hasFailed reports whether a node that had settled has stopped working, or is out of Quorate's reach. A node that is starting
+// or being replaced may still be given time.
+func (c *cluster) hasFailed(i *instance) bool {
+	isBroken := i.isOff || i.deadMember != "" || i.ID == c.faults.cutOff
+	isSettled := i.hasJoined && (i.launchedAt.Before(c.began) || time.Since(i.launchedAt) > readyWithin)
+	return isBroken && isSettled && i.stays() && i.takenOutAt.IsZero() && !i.isDisrupted
+}
+
+func hidesFailedNode(c *cluster, i *instance) string {
+	if !c.hasFailed(i) || !c.showsHealthy() {
+		return ""
+	}
+	return "the cluster is Healthy, but " + i.name + " has failed"
+}
+
+// hasBrokenApplication reports whether the application has been short of pods since Quorate evicted one.
+func (c *cluster) hasBrokenApplication() bool {
+	return c.kube.evictedAt.After(c.kube.completeAt) && c.operator.head().Annotations["ignore-health"] == ""
+}
+
+func hidesBrokenApplication(c *cluster) string {
+	if !c.hasBrokenApplication() || !c.showsHealthy() {
+		return ""
+	}
+	return "the cluster is Healthy, but the application has not recovered from the eviction at " + c.format(c.kube.evictedAt)
+}
+
+// hidesDeadTemplate finds a group whose instances never join, also if each is removed before its time is up.
+func hidesDeadTemplate(c *cluster, g *group) string {
+	neverJoins := g.Launches.Type == typeNoBoot || g.Launches.Type == typeRecycled
+	if !neverJoins || g.firstLaunchAt.IsZero() || g.demandAt.IsZero() || !c.showsHealthy() {
+		return ""
+	}
+	return fmt.Sprintf("the cluster is Healthy, but no instance of %s has joined since %s", g.name, c.format(g.firstLaunchAt))
+}
+
+// waitsInSilence finds a wait that will not end by itself. Waits for other clusters have [waitsInCircle].
+func waitsInSilence(c *cluster) string {
+	hasEnd := c.operator.head().isStopped() || c.status.SyncReason().Until.After(time.Now())
+	if c.status.Sync != status.Waiting || hasEnd || c.mayAwaitOthers() || c.status.Health.NeedsAttention() {
+		return ""
+	}
+	return "the cluster is Waiting for nothing that will end, and nothing has moved since " + c.format(c.changedAt())
+}
+
+func hidesDifference(c *cluster) string {
+	shown := c.status
+	awaitsDriftCheck := time.Since(latest(c.editedAt, c.markedAt)) < driftInterval+slack
+	if shown.Sync != status.Synced || awaitsDriftCheck || !c.outages.gitDownAt.IsZero() {
+		return ""
+	}
+
+	if difference := c.difference(); difference != "" {
+		return "the cluster is Synced, but " + difference
+	}
+	return ""
+}
+
+// difference returns one way in which the world differs from Git.
+func (c *cluster) difference() string {
+	want := c.operator.head().spec
+	if want.isRefused() {
+		return "its manifests are refused"
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(want.Groups)) {
+		if c.group(name) == nil {
+			return name + " does not exist"
+		}
+	}
+
+	for _, g := range c.groups {
+		wantGroup, isWanted := want.Groups[g.name]
+		outdated := c.count(g, func(i *instance) bool { return i.stays() && (i.Template != g.Launches || i.needsUpdate) })
+		switch {
+		case !isWanted:
+			return g.name + " still exists"
+		case g.Min != wantGroup.Min || g.Max != wantGroup.Max:
+			return g.name + " has other sizes than Git"
+		case g.Launches != c.operator.wanted(g):
+			return g.name + " launches another template than Git has"
+		case outdated > 0 && !wantGroup.Held:
+			return g.name + " has outdated instances"
+		}
+	}
+
+	for _, e := range c.etcd {
+		for _, v := range e.volumes(c) {
+			if v.SizeGiB != want.Cluster.VolumeGiB || v.ID == want.Annotations["replace-volume"] {
+				return fmt.Sprintf("the volume of etcd %s in %s is outdated", e.name, v.Zone)
+			}
+		}
+	}
+	return c.karpenter.difference()
+}
+
+// keepsTryingBadTemplate finds a rollout that still runs although none of its instances works. The time does not count while
+// the new instance could not have joined anyway.
+func keepsTryingBadTemplate(c *cluster, g *group) string {
+	neverWorks := slices.Contains([]string{typeNoBoot, typeRecycled, typeBadCNI}, g.Launches.Type)
+	awaitsVolumes := isControlPlane(g.name) && c.count(g, func(i *instance) bool { return i.isLeaving && len(i.volumes) > 0 }) > 0
+	isRolling := g.hasSwitched && !g.wasEmpty && !g.firstLaunchAt.IsZero()
+	if !neverWorks || !isRolling || awaitsVolumes || !c.isAPIUp() {
+		return ""
+	}
+
+	// A real worker can hang on the address of a control-plane node that is down, so Quorate does not blame its template then.
+	lacksNode := func(other *group) bool { return isControlPlane(other.name) && c.count(other, (*instance).works) == 0 }
+	looksDown := slices.ContainsFunc(c.groups, lacksNode) || c.instance(c.faults.cutOff) != nil
+	if !isControlPlane(g.name) && looksDown {
+		return ""
+	}
+
+	want := c.operator.head()
+	if c.status.Operation.Halted || want.isStopped() || c.mayAwaitOthers() || want.Groups[g.name].Held || g.Launches != c.operator.wanted(g) {
+		return ""
+	}
+	return fmt.Sprintf("the rollout has not halted, although no instance of %s has worked since the first at %s", g.name, c.format(g.firstLaunchAt))
+}
+
+func stallsInSilence(c *cluster) string {
+	if c.status.Sync != status.Progressing {
+		return ""
+	}
+	return "the cluster is Progressing, and nothing has moved since " + c.format(c.changedAt())
+}
