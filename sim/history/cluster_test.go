@@ -151,8 +151,10 @@ type group struct {
 	proven map[awssim.Template]bool
 	// served has the templates that had a node which had worked for a while when the group left them.
 	served map[awssim.Template]bool
-	// launched has every template that it has had. permitted has those that Quorate may give it; see [cluster.recordPermissions].
-	launched, permitted map[awssim.Template]bool
+	// firstHad has every template that it has had, with the time at which it first got it.
+	firstHad map[awssim.Template]time.Time
+	// permitted has the templates that Quorate may give it; see [cluster.recordPermissions].
+	permitted map[awssim.Template]bool
 	// settled is the template that it had when the cluster was last Synced, and all its nodes had that template.
 	settled awssim.Template
 	// superseded has the templates that it has had since then, before its present one.
@@ -187,7 +189,7 @@ func newGroup(name string) *group {
 		name:      name,
 		proven:    map[awssim.Template]bool{},
 		served:    map[awssim.Template]bool{},
-		launched:  map[awssim.Template]bool{},
+		firstHad:  map[awssim.Template]time.Time{},
 		permitted: map[awssim.Template]bool{},
 		change:    newChange(),
 	}
@@ -260,7 +262,7 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 			c.recordSwitch(g, before.Launches)
 		}
 	}
-	g.launched[g.Launches] = true
+	g.firstHad[g.Launches] = cmp.Or(g.firstHad[g.Launches], time.Now())
 }
 
 func (c *cluster) observeInstance(seen awssim.Instance, by actor) {
@@ -351,7 +353,7 @@ func (c *cluster) recordSwitch(g *group, from awssim.Template) {
 
 // hasNewTemplate reports, at the moment of a switch, whether the group gets the template of Git for the first time.
 func (c *cluster) hasNewTemplate(g *group) bool {
-	return g.Launches == c.operator.wanted(g) && !g.launched[g.Launches]
+	return g.Launches == c.operator.wanted(g) && g.firstHad[g.Launches].IsZero()
 }
 
 // recordRemoval is called before the instance loses power, so that the rules see what is lost with it.
@@ -377,7 +379,7 @@ func (c *cluster) recordRemoval(i *instance, by actor) {
 // countRemoval adds a replaced node to the cost of its group's change.
 func (c *cluster) countRemoval(i *instance) {
 	// The replacement of a member is a change of its own, and can happen only once to a volume.
-	replacesMember := i.isControlPlane() && i.volumes["main"] == c.operator.head().Annotations["replace-volume"]
+	replacesMember := c.operator.head().replacesOneOf(i.volumes)
 
 	// So is that of a marked node, until its group gets the template of a later commit.
 	g := i.group

@@ -110,13 +110,9 @@ func (s spec) editCluster(d document) document {
 		d.Spec["karpenter"] = fields{"enabled": true}
 	}
 
-	size := s.Cluster.VolumeGiB
-	if s.Shrinks {
-		size = usualVolumeGiB / 2
-	}
 	for _, etcd := range d.Spec["etcdClusters"].([]any) {
 		for _, member := range etcd.(fields)["etcdMembers"].([]any) {
-			member.(fields)["volumeSize"] = size
+			member.(fields)["volumeSize"] = s.Cluster.VolumeGiB
 		}
 	}
 	return d
@@ -132,6 +128,9 @@ func (s spec) editGroup(d document) document {
 	d.Spec["kubelet"] = fields{"maxPods": g.Node.MaxPods}
 	d.Spec["minSize"] = g.Min
 	d.Spec["maxSize"] = g.Max
+	if s.ArmType && name == "cp-c" {
+		d.Spec["machineType"] = "m6g.large"
+	}
 	if isControlPlane(name) {
 		d.Spec["rollingUpdate"] = fields{"drainAndTerminate": !g.Held}
 		return d

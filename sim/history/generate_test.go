@@ -74,7 +74,7 @@ type aim struct {
 	// trait, unless it is empty, is what the world must have.
 	trait   string
 	moments []string
-	// events are names, or whole words.
+	// events are short histories. An event that lacks its value gets a random one.
 	events []string
 	weight int
 }
@@ -83,19 +83,40 @@ var aims = []aim{
 	{ // Another member fails while a control-plane node is on its way out.
 		opener:  regexp.MustCompile(`=(cp.*|all)$|upgrade|volumes|member`),
 		moments: []string{"switch", "take-out", "take-out", "termination", "join"},
-		events:  []string{"dead-member", "dead-member", "cut-off", "hang=cp-a", "hang=cp-c", "lose=cp-a"},
+		events:  []string{"dead-member", "dead-member", "cut-off", "hang=cp-a", "hang=cp-c", "lose=cp-a", "outage 5 lose=cp-a"},
 		weight:  4,
 	},
 	{ // The rollout must stop with its work half done.
 		opener:  regexp.MustCompile(``),
 		moments: []string{"switch", "take-out", "eviction", "termination", "launch"},
-		events:  []string{"pause", "freeze", "closes-in", "typo", "shrink-volumes", "hold", "revert", "block-drains"},
+		events:  []string{"pause", "freeze", "closes-in", "typo", "arm-type", "hold", "revert", "block-drains"},
 		weight:  2,
 	},
 	{ // It must stop when it has just done damage.
 		opener:  regexp.MustCompile(`bad-app=(nodes|workers|spot|all)`),
 		moments: []string{"eviction"},
-		events:  []string{"pause", "freeze", "closes-in"},
+		events:  []string{"pause 35", "freeze 35", "closes-in 35", "closes-in 10 revert 35"},
+		weight:  6,
+	},
+	{ // A remedy arrives while nothing else may start.
+		opener:  regexp.MustCompile(``),
+		moments: []string{"launch", "termination"},
+		events: []string{
+			"freeze 2 revert 18", "closes-in=0 2 grow 10", "freeze raise-max 10", "arm-type 2 grow 10",
+			"pause 4 revert grow 10", "typo 10 hang=cp-a 35", "pause 10 hang=cp-a 35", "git-down hang=cp-a 35",
+		},
+		weight: 2,
+	},
+	{ // The bad template of an empty group shows only when pods need it.
+		opener:  regexp.MustCompile(`(no-boot|recycled)=batch`),
+		moments: []string{"switch"},
+		events:  []string{"5 demand=batch 35"},
+		weight:  12,
+	},
+	{ // An upgrade fails where there is no way back, or a fix would overtake it.
+		opener:  regexp.MustCompile(`upgrade`),
+		moments: []string{"switch", "termination"},
+		events:  []string{"bad-cni=cp 35", "hold=cp 10", "no-capacity=workers scale-out=nodes 5 heal"},
 		weight:  4,
 	},
 	{ // Quorate forgets what it has just done.
@@ -137,16 +158,18 @@ func (h history) drawAim(random *rand.Rand, opener word) history {
 		scope = ""
 	}
 
-	text := pick(random, chosen.events)
-	if at := slices.IndexFunc(events, func(e event) bool { return e.name == text }); at >= 0 {
-		text = h.drawValue(random, events[at])
-	}
-	if parsed, _ := parseWord(text); parsed.scope() == "" && !parsed.event.isShared {
-		text = scope + text
+	aimed := history{scope + "@" + pick(random, chosen.moments)}
+	for text := range strings.FieldsSeq(pick(random, chosen.events)) {
+		if at := slices.IndexFunc(events, func(e event) bool { return e.name == text }); at >= 0 {
+			text = h.drawValue(random, events[at])
+		}
+		if parsed, _ := parseWord(text); parsed.isEvent() && parsed.scope() == "" && !parsed.event.isShared {
+			text = scope + text
+		}
+		aimed = append(aimed, text)
 	}
 
-	aimed := history{scope + "@" + pick(random, chosen.moments), text}
-	if random.IntN(3) == 0 {
+	if _, hasWait := parseMinutes(aimed[len(aimed)-1]); !hasWait && random.IntN(3) == 0 {
 		aimed = append(aimed, strconv.Itoa(longestWait))
 	}
 	return aimed

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -28,6 +29,9 @@ var (
 	withLog   = flag.Bool("log", false, "add the service's log to traces")
 
 	alwaysKarpenter = flag.Bool("karpenter", false, "give the cluster of every seed a group of Karpenter")
+
+	searchRule  = flag.String("rule", "", "run TestSearch for a seed that breaks a rule whose whole name matches this regular expression")
+	searchWords = flag.String("matching", "", "let TestSearch skip the seeds whose line does not match this regular expression")
 )
 
 func TestMain(m *testing.M) {
@@ -82,6 +86,28 @@ func TestHistories(t *testing.T) {
 				reached[what] += count
 			}
 		})
+	}
+}
+
+// TestSearch fails at the first seed that breaks the rule of -rule. That is how a mutant is caught; see sim/chaos/mutate.
+func TestSearch(t *testing.T) {
+	if *searchRule == "" {
+		t.Skip("make soak ONLY=mutants sets -rule")
+	}
+	names := regexp.MustCompile("^(" + *searchRule + ")$")
+	isWanted := func(f finding) bool { return names.MatchString(f.rule) }
+	words := regexp.MustCompile(*searchWords)
+
+	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
+		h := generate(seed)
+		if !words.MatchString(h.String()) {
+			continue
+		}
+
+		findings := play(t, h, isWanted).findings
+		if at := slices.IndexFunc(findings, isWanted); at >= 0 {
+			t.Fatalf("seed-%d: %s; HISTORY='%s'", seed, findings[at], h)
+		}
 	}
 }
 

@@ -51,6 +51,25 @@ func staysBroken(c *cluster, i *instance) string {
 	return i.name + " hangs, and is not replaced"
 }
 
+// outlastsGracePeriod is [staysBroken] for a node that had settled, and so gets no time to boot.
+func outlastsGracePeriod(c *cluster, i *instance) string {
+	if !i.launchedAt.Before(c.began) || !c.editedAt.IsZero() {
+		return ""
+	}
+	return staysBroken(c, i)
+}
+
+// withholdsRevert finds a revert of an unfinished rollout that waits, although only a pause may stop it.
+func withholdsRevert(c *cluster, g *group) string {
+	o := c.operator
+	hasBothTemplates := c.count(g, func(i *instance) bool { return i.stays() && i.Template == g.settled }) > 0 && g.Launches != g.settled
+	wasHeld := slices.ContainsFunc(o.commits, func(earlier *commit) bool { return earlier.Groups[g.name].Held })
+	if !hasBothTemplates || o.wanted(g) != g.settled || wasHeld || c.hasFaults || !c.mayAct() {
+		return ""
+	}
+	return fmt.Sprintf("the rollout of %s is not reverted, and nothing has moved since %s", g.name, c.format(c.changedAt()))
+}
+
 // outlivesItsFix finds a control-plane instance that cannot boot, although its group launches the good template of Git.
 func outlivesItsFix(c *cluster, i *instance) string {
 	o := c.operator
@@ -134,7 +153,7 @@ func describeUnrest(c *cluster) string {
 	}
 
 	shown := c.status
-	if shown.Sync != status.Synced || !c.showsHealthy() || shown.Commit != c.operator.head().hash {
+	if shown.Sync != status.Synced || !c.showsHealthy() || !c.showsHead() {
 		return "the status is not Healthy and Synced"
 	}
 	return c.describeOpenNotice()

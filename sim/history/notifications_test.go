@@ -180,7 +180,7 @@ func (c *cluster) describeOpenNotice() string {
 			continue
 		case isAlarm(n.Notice) && !c.hasNotified(n.at, status.EventRecovered, notify.Finished):
 			return fmt.Sprintf("no recovery has followed the alarm %s", n.Code)
-		case n.Kind == notify.Started && !c.hasNotified(n.at, notify.Finished, status.EventHalted):
+		case n.Kind == notify.Started && !n.isInHalt && !c.hasNotified(n.at, notify.Finished, status.EventHalted):
 			return "a rollout was notified as started, and not as finished"
 		}
 	}

@@ -21,7 +21,7 @@ func (c *cluster) recordPermissions() {
 		o.known++
 	}
 
-	isSettled := c.status.Sync == status.Synced && c.status.Commit == o.head().hash && c.showsHealthy() && c.difference() == ""
+	isSettled := c.status.Sync == status.Synced && c.showsHead() && c.showsHealthy() && c.difference() == ""
 	if !isSettled {
 		c.unsettledAt = time.Now()
 	}
@@ -163,7 +163,7 @@ func spreadsFailedChange(c *cluster, g *group, _ awssim.Template) string {
 
 	for _, other := range c.clusters {
 		same := other.group(g.name)
-		hasTried := other != c && same != nil && same.launched[g.Launches] && other.operator.wanted(same) == g.Launches
+		hasTried := other != c && same != nil && !same.firstHad[g.Launches].IsZero() && other.operator.wanted(same) == g.Launches
 		if hasTried && !other.haltedAt.IsZero() && c.begunAt.IsZero() {
 			return fmt.Sprintf("Quorate gave %s the template with which %s has halted", g.name, other.name)
 		}

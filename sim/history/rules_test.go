@@ -36,6 +36,9 @@ var rules = []rule{
 	{name: "broken-application", class: safety, onTakeOut: spreadsDamage},
 	{name: "max-unavailable", class: safety, onTakeOut: exceedsUnavailable},
 	{name: "max-surge", class: safety, onTakeOut: exceedsSurge},
+	{name: "batch", class: safety, onTakeOut: exceedsBatch},
+	{name: "halted", class: safety, onTakeOut: ignoresHalt},
+	{name: "early-rollback", class: safety, onSwitch: rollsBackEarly},
 	{name: "canary", class: safety, onTakeOut: skipsCanary},
 	{name: "one-group", class: safety, onTakeOut: drainsTooManyGroups},
 	{name: "order", class: safety, onSwitch: overtakesControlPlane},
@@ -60,6 +63,7 @@ var rules = []rule{
 	{name: "give-back", class: safety, anyGroup: staysOutOfService, within: progressDeadline + slack},
 
 	{name: "healthy-quorum", class: truth, cluster: hidesOutage, within: reactionTime},
+	{name: "healthy-workers", class: truth, cluster: hidesLastWorker, within: reactionTime},
 	{name: "false-loss", class: truth, cluster: reportsFalseLoss},
 	{name: "healthy-nodes", class: truth, group: hidesMissingNode, within: progressDeadline + slack},
 	{name: "healthy-member", class: truth, instance: hidesFailedNode, within: slack},
@@ -89,6 +93,8 @@ var rules = []rule{
 	{name: "rollback", class: liveness, group: keepsFailedTemplate, within: slack},
 	{name: "capacity", class: liveness, group: withholdsCapacity, within: slack},
 	{name: "repair", class: liveness, instance: staysBroken, within: 2*readyWithin + driftInterval},
+	{name: "prompt-repair", class: liveness, instance: outlastsGracePeriod, within: progressDeadline + slack},
+	{name: "revert", class: liveness, group: withholdsRevert, within: driftInterval},
 	{name: "dead-node", class: liveness, instance: outlivesItsFix, within: progressDeadline + slack},
 	{name: "fix", class: liveness, group: withholdsFix, within: progressDeadline + slack},
 }

@@ -132,6 +132,12 @@ func lacksEtcdData(c *cluster) string {
 			return fmt.Sprintf("etcd %s was restored more often than the operator has confirmed", e.name)
 		}
 
+		for _, id := range e.used {
+			if !slices.ContainsFunc(c.region.Volumes("Name"), func(v awssim.Volume) bool { return v.ID == id }) {
+				return fmt.Sprintf("the volume %s of etcd %s was deleted", id, e.name)
+			}
+		}
+
 		withData := slices.Collect(maps.Values(e.data))
 		copies := slices.DeleteFunc(e.volumes(c), func(v awssim.Volume) bool { return !slices.Contains(withData, v.ID) })
 		if len(copies) < majority && !c.operator.awaitsRestore() {
@@ -214,6 +220,36 @@ func exceedsSurge(c *cluster, taken *instance) string {
 	return fmt.Sprintf("Quorate has detached %d nodes of %s", detached, taken.group.name)
 }
 
+// exceedsBatch is about scale-downs and deletions.
+func exceedsBatch(c *cluster, taken *instance) string {
+	g := taken.group
+	want := c.operator.head()
+	cordoned := c.count(g, func(i *instance) bool { return i.stays() && i.works() && i.isCordoned })
+	if want.Groups[g.name].Max >= g.Desired || cordoned <= want.Surge+want.Unavailable {
+		return ""
+	}
+	return fmt.Sprintf("Quorate drains %d nodes of %s at once", cordoned, g.name)
+}
+
+// ignoresHalt lets remedies go on, which replace the nodes of a bad or a reverted template.
+func ignoresHalt(c *cluster, taken *instance) string {
+	o := c.operator
+	halted := find(c.groups, func(g *group) bool { return g != taken.group && g.Tags[haltTag] != "" && !o.isGood(o.wanted(g)) })
+	isKnown := !c.haltedAt.IsZero() && o.knew(time.Now(), func(head *commit) bool { return head.equals(o.head().spec) })
+	isOrdinary := taken.isOutdated() && taken.Template == taken.group.settled && taken.deadMember == "" && o.restores == 0
+	if halted == nil || !isKnown || !isOrdinary || !taken.takenOutAt.Equal(time.Now()) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate took %s out, although %s has halted", taken.name, halted.name)
+}
+
+func rollsBackEarly(c *cluster, g *group, from awssim.Template) string {
+	if g.Tags[haltTag] == "" || from.Type != typeNoBoot || time.Since(g.firstHad[from]) >= readyWithin || len(c.deletedImages)+len(c.deletedKeys) > 0 {
+		return ""
+	}
+	return fmt.Sprintf("Quorate rolled %s back before its new template had had its time", g.name)
+}
+
 func skipsCanary(c *cluster, taken *instance) string {
 	g := taken.group
 	out := c.count(g, func(i *instance) bool { return i.stays() && i.works() && i.takenOutAt.After(g.switchedAt) })
@@ -241,16 +277,19 @@ func drainsTooManyGroups(c *cluster, taken *instance) string {
 	return fmt.Sprintf("Quorate drains %v at once", slices.Sorted(maps.Keys(draining)))
 }
 
-// overtakesControlPlane leaves out clusters with faults, in which a new template for workers may be a remedy.
+// overtakesControlPlane finds workers, or the node of etcd's leader, that go before another control-plane node. It leaves out
+// clusters with faults, in which a new template may be a remedy.
 func overtakesControlPlane(c *cluster, g *group, _ awssim.Template) string {
 	o := c.operator
-	if isControlPlane(g.name) || !c.hasNewTemplate(g) || c.hasFaults {
+	isLeaderAtRest := c.count(g, c.etcd[0].isLedBy) > 0 && len(g.superseded) == 1 && !o.head().changesVolumes()
+	comesLater := !isControlPlane(g.name) || isLeaderAtRest
+	if !comesLater || !c.hasNewTemplate(g) || c.hasFaults {
 		return ""
 	}
 
 	// Quorate is working on one of the commits that have the template.
 	comesFirst := func(i *instance) bool {
-		return i.isControlPlane() && i.stays() && !slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool {
+		return i.isControlPlane() && i.group != g && i.stays() && !slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool {
 			isDone := o.template(recent.spec, i.group.name) == i.Template || recent.Groups[i.group.name].Held
 			return isDone && o.template(recent.spec, g.name) == g.Launches
 		})
@@ -261,12 +300,14 @@ func overtakesControlPlane(c *cluster, g *group, _ awssim.Template) string {
 	return ""
 }
 
-// replacesCurrentNode finds the termination of an up-to-date instance that works, or that still has time to boot.
+// replacesCurrentNode finds the termination of an up-to-date instance that works, or that still has time to boot. An old
+// worker is left to the operator even if it has failed.
 func replacesCurrentNode(c *cluster, removed *instance) string {
 	o := c.operator
 	g := removed.group
 	isCurrent := removed.Template == g.Launches && removed.launchedAt.After(g.switchedAt) && o.isGood(g.Launches) && !removed.needsUpdate
-	isSound := (removed.works() || removed.isBooting()) && removed.deadMember == ""
+	isOldWorker := !removed.isControlPlane() && removed.launchedAt.Before(c.began)
+	isSound := (removed.works() || removed.isBooting() || isOldWorker) && removed.deadMember == ""
 	if !isCurrent || !isSound || !c.editedAt.IsZero() || o.restores > 0 || o.acceptsOutage {
 		return ""
 	}
@@ -277,7 +318,7 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 	if !removed.isControlPlane() && !c.isPaced(g) {
 		return ""
 	}
-	return fmt.Sprintf("Quorate terminated %s, which is up to date and has no fault", removed.name)
+	return fmt.Sprintf("Quorate terminated %s, which is up to date and needs no repair", removed.name)
 }
 
 func correctsReportedDrift(c *cluster, g *group, from awssim.Group) string {
@@ -450,6 +491,8 @@ func (c *cluster) outOfService(g *group) string {
 			return i.name + " is cordoned"
 		case i.isDeregistered:
 			return i.name + " is deregistered"
+		case c.kube.tainted[i.ID] && !i.isCordoned:
+			return i.name + " is tainted"
 		}
 	}
 	return ""

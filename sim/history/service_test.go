@@ -74,6 +74,8 @@ func (o outputs) shows(id condition.MessageID) bool {
 type notice struct {
 	notify.Notice
 	at time.Time
+	// isInHalt means that a rollout had halted before, and still was.
+	isInHalt bool
 }
 
 // A process is one run of the service.
@@ -242,7 +244,7 @@ func (p pager) Send(_ context.Context, n notify.Notice) error {
 		if n.Cluster == c.name || n.Cluster == "repository" {
 			c.logf("notification: %s [%s] %.200s", n.Kind, n.Code, w.service.hidePath(n.Sentence))
 			w.checker.onNotice(c, n)
-			c.notices = append(c.notices, notice{Notice: n, at: time.Now()})
+			c.notices = append(c.notices, notice{Notice: n, at: time.Now(), isInHalt: c.status.Operation.Halted})
 		}
 	}
 	w.checker.reached["notification "+string(n.Kind)]++

@@ -13,11 +13,26 @@ import (
 
 func (c *cluster) showsHealthy() bool { return c.status.Health.State == health.Healthy }
 
+// showsHead reports whether the status is for the cluster's present manifests. A commit that leaves them alone starts no reconcile.
+func (c *cluster) showsHead() bool {
+	o := c.operator
+	shown := find(o.commits, func(earlier *commit) bool { return earlier.hash == c.status.Commit })
+	return shown != nil && !shown.at.Before(o.committedAt) && shown.equals(o.head().spec)
+}
+
 func hidesOutage(c *cluster) string {
 	if c.isAPIUp() || !c.showsHealthy() {
 		return ""
 	}
 	return "the cluster is Healthy without quorum"
+}
+
+func hidesLastWorker(c *cluster) string {
+	hasWorker := slices.ContainsFunc(c.instances, func(i *instance) bool { return !i.isControlPlane() && i.isReady() })
+	if hasWorker || !c.showsHealthy() {
+		return ""
+	}
+	return "the cluster is Healthy without a worker"
 }
 
 // reportsFalseLoss finds advice to restore etcd. No event deletes a volume, so that would overwrite good data.

@@ -70,7 +70,7 @@ func (s suite) run(ctx context.Context, only *regexp.Regexp) (err error) {
 		baseline := baselines[test]
 		slots <- struct{}{}
 		running.Go(func() {
-			errs[i] = errors.Join(s.checkMutant(ctx, m), baseline())
+			errs[i] = s.checkMutant(ctx, m, baseline)
 			<-slots
 		})
 	}
@@ -86,8 +86,8 @@ func (s suite) checkBaseline(ctx context.Context, testArgs []string) error {
 	return nil
 }
 
-// checkMutant returns an error unless the mutant's test fails.
-func (s suite) checkMutant(ctx context.Context, m mutant) error {
+// checkMutant returns an error unless the mutant's test fails, and passes without the mutant.
+func (s suite) checkMutant(ctx context.Context, m mutant, baseline func() error) error {
 	began := time.Now()
 	failed, text, err := s.runTest(ctx, m.name, m.testArgs)
 	if err != nil {
@@ -97,8 +97,15 @@ func (s suite) checkMutant(ctx context.Context, m mutant) error {
 		return fmt.Errorf("nobody noticed: %s", m.name)
 	}
 	fmt.Fprintf(s.out, "%-44s %6s  %s\n", m.name, time.Since(began).Round(time.Second), firstViolation(text))
-	return nil
+
+	// Of a search through histories, only the seed that has caught the mutant needs to be played again.
+	if seed := failedSeed.FindStringSubmatch(text); seed != nil && m.testArgs[0] == historyPackage {
+		return s.checkBaseline(ctx, slices.Concat(m.testArgs, []string{"-first", seed[1], "-seeds", "1"}))
+	}
+	return baseline()
 }
+
+var failedSeed = regexp.MustCompile(`seed-(\d+): `)
 
 // testTimeout is far longer than any of the tests takes.
 const testTimeout = 10 * time.Minute
