@@ -10,11 +10,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
 
 func costsQuorum(c *cluster, removed *instance) string {
-	if c.operator.awaitsRestore() {
+	// The last stage of a confirmed restore may still terminate nodes.
+	isRestoring := c.operator.restores > 0 && c.status.Operation.Kind == status.Restore
+	if c.operator.awaitsRestore() || isRestoring {
 		return ""
 	}
 

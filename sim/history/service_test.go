@@ -109,6 +109,12 @@ func (s *service) start() *process {
 		kubernetes[c.name] = c.kube.client(p)
 	}
 
+	// Every reconcile begins by connecting. The delay decides which of two clusters asks first for a slot.
+	connect := func(cluster string) apply.Kubernetes {
+		awaitTurn(cluster)
+		return kubernetes[cluster]
+	}
+
 	running, err := sync.New(sync.Config{
 		Repository: sync.RepositoryConfig{Git: gitrepo.Config{URL: w.repository.remote}},
 		Schedule: schedule.Config{
@@ -124,7 +130,7 @@ func (s *service) start() *process {
 			HTTP:       &http.Client{Transport: transport(p.callAWS)},
 			MaxBackoff: awsapi.NoBackoff,
 			Etcd:       etcdClient{p},
-			Kubernetes: func(cluster string) apply.Kubernetes { return kubernetes[cluster] },
+			Kubernetes: connect,
 			Channel:    kopsnode.FetchChannel,
 			Renderer:   s.kops,
 		}},
