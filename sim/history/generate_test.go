@@ -83,7 +83,7 @@ var aims = []aim{
 	{ // Another member fails while a control-plane node is on its way out.
 		opener:  regexp.MustCompile(`=(cp.*|all)$|upgrade|volumes|member`),
 		moments: []string{"switch", "take-out", "take-out", "termination", "join"},
-		events:  []string{"dead-member", "dead-member", "cut-off", "hang=cp-a", "hang=cp-c", "lose=cp-a", "outage 5 lose=cp-a"},
+		events:  []string{"dead-member", "dead-member", "cut-off", "hang=cp-a", "hang=cp-c", "lose=cp-a", "outage 10", "hang=cp-c lose=cp-a"},
 		weight:  4,
 	},
 	{ // The rollout must stop with its work half done.

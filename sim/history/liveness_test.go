@@ -118,7 +118,7 @@ func withholdsFix(c *cluster, g *group) string {
 const haltTag = "quorate.dev/halted"
 
 // marks are the tags of a group that is in a rollout or a repair.
-var marks = []string{haltTag, "quorate.dev/rolled-from", "quorate.dev/suspended", "quorate.dev/unhealthy"}
+var marks = []string{haltTag, "quorate.dev/rolled-from", "quorate.dev/limits", "quorate.dev/suspended", "quorate.dev/unhealthy"}
 
 // describeUnrest returns why the cluster is not at rest.
 func describeUnrest(c *cluster) string {

@@ -108,7 +108,7 @@ func advisesQuorumLoss(c *cluster, named *instance) string {
 			return i.stays() && (e.runsOn(i) || isComing)
 		}
 		members := slices.DeleteFunc(slices.Clone(c.instances), func(i *instance) bool { return !counts(i) })
-		return e.runsOn(named) && len(members) == majority
+		return e.runsOn(named) && len(members) <= majority
 	}
 	if !slices.ContainsFunc(c.etcd, needsIt) {
 		return ""
@@ -494,7 +494,7 @@ func (c *cluster) outOfService(g *group) string {
 			return i.name + " is cordoned"
 		case i.isDeregistered:
 			return i.name + " is deregistered"
-		case c.kube.tainted[i.ID] && !i.isCordoned:
+		case c.kube.tainted[i.ID] && !i.isCordoned && !c.predatesRestore(i):
 			return i.name + " is tainted"
 		}
 	}
