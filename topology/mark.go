@@ -8,7 +8,7 @@ import (
 )
 
 // Marks are tags in which Quorate records its own progress. They are ignored when AWS is compared with the manifests. The first
-// four are set on Auto Scaling groups while Quorate replaces outdated instances (a rollout) or broken ones (a repair), and are
+// five are set on Auto Scaling groups while Quorate replaces outdated instances (a rollout) or broken ones (a repair), and are
 // not propagated to instances. Their values are key=value pairs, starting with a time.
 const (
 	// TagHalted is set on the group whose rolling update failed, which stops the rollout for the whole cluster.
@@ -19,6 +19,9 @@ const (
 	TagTerminated = "quorate.dev/ended"
 	// TagUnhealthy is set on a group whose instance was ready earlier and has become unhealthy.
 	TagUnhealthy = "quorate.dev/unhealthy"
+	// TagLimits is set by apply/backstop on a group while its nodes are replaced, and while a limit forbids that. It is read only
+	// if the record in the state store is lost.
+	TagLimits = "quorate.dev/limits"
 	// TagSuspended is set by apply/node on a group whose Launch process Quorate has suspended for a scale-down.
 	TagSuspended = "quorate.dev/suspended"
 	// TagSwap is set by apply/node on a group while a detached instance returns to it. Its value is a [Swap].
@@ -34,9 +37,12 @@ const (
 // MarkTags lists the marks that record rollouts and repairs, sorted.
 var MarkTags = []string{TagTerminated, TagHalted, TagRolledFrom, TagUnhealthy}
 
+// GroupMarkTags lists all marks that a group can have. They count towards AWS's limit on its tags.
+var GroupMarkTags = append([]string{TagLimits, TagSuspended, TagSwap}, MarkTags...)
+
 // IsMarkTag reports whether key is one of the tags in which Quorate records its own progress.
 func IsMarkTag(key string) bool {
-	return key == TagApplied || key == TagSuspended || key == TagSwap || slices.Contains(MarkTags, key)
+	return key == TagApplied || slices.Contains(GroupMarkTags, key)
 }
 
 // Marks are the records of rollouts and repairs that are stored in a group's tags.
@@ -50,13 +56,16 @@ type Marks struct {
 	Terminated Mark
 	// Unhealthy records an instance that had been ready, and when it was first seen unhealthy.
 	Unhealthy Mark
-	// TagKeys lists the keys of the mark tags that the group has.
+	// Limits is a copy of what the backstops have counted for the group.
+	Limits Mark
+	// TagKeys lists those of [MarkTags] that the group has.
 	TagKeys []string
 }
 
 // A Mark is the value of one tag on a group. Each kind of mark uses only some of the fields.
 type Mark struct {
-	// Digest is the hash of the manifests in [Marks.Terminated], and the hash of the failed launch template in [Marks.Halt].
+	// Digest is a hash: of the manifests in [Marks.Terminated], of the failed launch template in [Marks.Halt], of the one that the
+	// rollout writes in [Marks.RolledFrom], and of the change in [Marks.Limits].
 	Digest string
 	// Addons has a hash of each addon that the halted rollout has changed, separated by commas.
 	Addons string
@@ -71,6 +80,19 @@ type Mark struct {
 	Accepted, Refused string
 	// Image is the AMI id of Version.
 	Image string
+	// Copy is the version that Quorate's own rollback has written, or is about to write.
+	Copy string
+
+	// Launch is a [LaunchSettings.Digest]: of the settings that have failed in [Marks.Halt], and of the saved ones in
+	// [Marks.RolledFrom]. Restores has those of [LaunchFields] that the rollout has changed, separated by commas.
+	Launch, Restores string
+
+	// Reasons has a hash of each reason for which nodes are replaced, separated by commas.
+	Reasons string
+	// Trial is when the time limit of an unproven launch template began, and Suspended since when that time does not count.
+	Trial, Suspended time.Time
+	// Ended is when the last replacement was seen to work.
+	Ended time.Time
 
 	// Count is how many instances were terminated in a row, or how often a halted group's template was rolled back.
 	Count int
@@ -89,6 +111,11 @@ type Mark struct {
 // IsSet reports whether there is such a mark.
 func (m Mark) IsSet() bool { return !m.At.IsZero() }
 
+// RestoredFields returns [Mark.Restores] as a list.
+func (m Mark) RestoredFields() []string {
+	return strings.FieldsFunc(m.Restores, func(r rune) bool { return r == ',' })
+}
+
 // String returns the tag value: key=value pairs separated by spaces. AWS allows at most 256 characters.
 func (m Mark) String() string {
 	pairs := []struct{ key, value string }{
@@ -102,6 +129,13 @@ func (m Mark) String() string {
 		{key: "limit", value: m.Limit.String()},
 		{key: "accepted", value: m.Accepted},
 		{key: "refused", value: m.Refused},
+		{key: "copy", value: m.Copy},
+		{key: "launch", value: m.Launch},
+		{key: "restores", value: m.Restores},
+		{key: "reasons", value: m.Reasons},
+		{key: "trial", value: formatOptionalTime(m.Trial)},
+		{key: "suspended", value: formatOptionalTime(m.Suspended)},
+		{key: "ended", value: formatOptionalTime(m.Ended)},
 	}
 
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
@@ -124,6 +158,13 @@ func (m Mark) String() string {
 	return strings.Join(words, " ")
 }
 
+func formatOptionalTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
 // parseMark parses what [Mark.String] wrote. It ignores unknown keys, and leaves a field zero if its value is malformed. Without a
 // valid time the mark is not set.
 func parseMark(value string) Mark {
@@ -134,6 +175,9 @@ func parseMark(value string) Mark {
 	}
 
 	at, _ := time.Parse(time.RFC3339, values["at"])
+	trial, _ := time.Parse(time.RFC3339, values["trial"])
+	suspended, _ := time.Parse(time.RFC3339, values["suspended"])
+	ended, _ := time.Parse(time.RFC3339, values["ended"])
 	count, _ := strconv.Atoi(values["count"])
 	limit, _ := time.ParseDuration(values["limit"])
 
@@ -147,6 +191,13 @@ func parseMark(value string) Mark {
 		Accepted:        values["accepted"],
 		Refused:         values["refused"],
 		Image:           values["image"],
+		Copy:            values["copy"],
+		Launch:          values["launch"],
+		Restores:        values["restores"],
+		Reasons:         values["reasons"],
+		Trial:           trial,
+		Suspended:       suspended,
+		Ended:           ended,
 		Count:           count,
 		Limit:           limit,
 		Inconclusive:    values["doubt"] == "true",
@@ -162,6 +213,7 @@ func ParseMarks(tags Tags) Marks {
 		RolledFrom: parseMark(tags[TagRolledFrom]),
 		Terminated: parseMark(tags[TagTerminated]),
 		Unhealthy:  parseMark(tags[TagUnhealthy]),
+		Limits:     parseMark(tags[TagLimits]),
 	}
 
 	for _, key := range MarkTags {
