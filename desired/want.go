@@ -15,12 +15,12 @@ import (
 func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	m := c.manifest
 	var resources []topology.Resource
-	for ref, resource := range rendered.All() {
-		if count := len(topology.TagsOf(resource)); count > maxTags {
-			return c, fmt.Errorf("%s would have %d tags, and AWS allows %d; remove some of cloudLabels or nodeLabels",
-				ref, count, maxTags)
+	for _, resource := range rendered.All() {
+		resource = m.customizeResource(resource)
+		if err := checkTagCount(resource); err != nil {
+			return c, err
 		}
-		resources = append(resources, m.customizeResource(resource))
+		resources = append(resources, resource)
 	}
 	resources = slices.Concat(resources, m.dnsRecords(rendered), m.zoneAssociations(), m.scalingPolicies(), m.buildAlarms(rendered))
 
@@ -30,6 +30,23 @@ func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	}
 	c.Topology = complete
 	return c, nil
+}
+
+// checkTagCount returns an error if a resource has too many tags. A group needs room for Quorate's marks, or it could not halt. Its
+// instances inherit that room, and other resources have fewer tags than a group.
+func checkTagCount(resource topology.Resource) error {
+	ref := resource.Ref()
+	count := len(topology.TagsOf(resource))
+	reserved := len(topology.GroupMarkTags)
+
+	switch {
+	case ref.Kind == topology.KindAutoScalingGroup && count+reserved > maxTags:
+		return fmt.Errorf("%s would have %d tags; AWS allows %d, and Quorate needs %d of them to record rollouts and repairs; "+
+			"remove %d of cloudLabels or nodeLabels", ref, count, maxTags, reserved, count+reserved-maxTags)
+	case count > maxTags:
+		return fmt.Errorf("%s would have %d tags, and AWS allows %d; remove some of cloudLabels or nodeLabels", ref, count, maxTags)
+	}
+	return nil
 }
 
 // customizeResource adds Quorate's own settings to a resource that kops rendered: the chosen AMI to a launch template,
