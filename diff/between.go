@@ -133,6 +133,7 @@ func (p Policy) maxParallelGroups() int {
 // and about instances that are not replaced now, or that will be at a scheduled time.
 func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	plan.noteLostPermissions()
+	plan.noteMissingRollbacks()
 	p.noteScheduledActions(plan)
 	p.noteBlocked(plan, have, instances)
 	p.noteDeferred(plan, p.want, have)

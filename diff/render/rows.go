@@ -144,6 +144,7 @@ func (p Plan) rollbackLine() string {
 	changesVolume := func(matches func(diff.Change) bool) bool {
 		return p.anyChange(func(c diff.Change) bool { return c.Ref.Kind == topology.KindVolume && matches(c) })
 	}
+	withoutRollback := slices.IndexFunc(p.Lines, func(line Line) bool { return line.Change.ExplainNoRollback() != "" })
 
 	switch {
 	case p.DeletesCluster:
@@ -166,6 +167,9 @@ func (p Plan) rollbackLine() string {
 		return "Not possible: a volume cannot shrink again."
 	case p.anyChange(diff.Change.Destroys):
 		return "A revert creates the deleted resources again, but not their data or addresses."
+	case withoutRollback >= 0:
+		change := p.Lines[withoutRollback].Change
+		return "No automatic rollback for " + change.Ref.Name + ": " + change.ExplainNoRollback() + "."
 	case len(formatNodeCounts(replaced)) > 0 && p.anyChange(rollsScalingGroup):
 		return "A group rolls back automatically if its new nodes are unhealthy. To undo a finished rollout, revert the commit."
 	}

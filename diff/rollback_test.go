@@ -1,0 +1,48 @@
+package diff
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/topology"
+)
+
+func TestThePlanSaysIfThereIsNoRollback(t *testing.T) {
+	tests := []struct {
+		name     string
+		fields   []FieldChange
+		wantNote bool
+	}{
+		{
+			name:   "types that come with a template are rolled back",
+			fields: []FieldChange{{Path: "template"}, {Path: "mixed"}},
+		},
+		{
+			name:     "types alone are not",
+			fields:   []FieldChange{{Path: "mixed"}},
+			wantNote: true,
+		},
+		{
+			name:     "subnets alone are not",
+			fields:   []FieldChange{{Path: "subnets"}},
+			wantNote: true,
+		},
+		{
+			name:     "another launch template is not",
+			fields:   []FieldChange{{Path: "launchTemplate"}},
+			wantNote: true,
+		},
+		{
+			name:   "a size needs no rollback",
+			fields: []FieldChange{{Path: "max"}},
+		},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			change := Change{Want: topology.AutoScalingGroup{}, Have: topology.AutoScalingGroup{}, Fields: test.fields}
+
+			if got := change.ExplainNoRollback(); (got != "") != test.wantNote {
+				t.Errorf("got %q, want a reason: %t", got, test.wantNote)
+			}
+		})
+	}
+}
