@@ -1,6 +1,7 @@
 package resource
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/quorate/quorate/internal/awsapi"
@@ -26,25 +27,28 @@ func isImageMissing(err error) bool {
 	return awsapi.Code(err) == "ValidationError" && (strings.Contains(text, "image id") || strings.Contains(text, "ami id"))
 }
 
-// IsTemplateRefused reports whether Auto Scaling has tried a launch template version, and found that it cannot launch. Its image or
-// key pair may be gone, the zone may not offer its instance type, or a policy may forbid it.
+// invalidRequestCode matches the error codes with which AWS rejects the content of a request.
+var invalidRequestCode = regexp.MustCompile(`^(Validation|Invalid|Unsupported|MissingParameter)`)
+
+// otherCause matches the messages that have such a code, but are about the state of the group or about the caller. Auto Scaling
+// also quotes the errors of its own call to EC2.
+var otherCause = regexp.MustCompile(`(?i)scaling ?group name not found|^group \S+ not found|pending delete|instance refresh|` +
+	`request limit exceeded|rate exceeded|not authorized to (perform|use launch template)`)
+
+// IsTemplateRefused reports whether Auto Scaling has found that a group cannot launch. err must come from a request that sets only
+// what the group launches, so that nothing else in it can be invalid. AWS has many sentences for that, so the code decides.
+//
+// Throttling, a server's error and a denial are no refusal. They concern Quorate's call, and a group launches with a role of its own.
 func IsTemplateRefused(err error) bool {
-	switch awsapi.Code(err) {
-	case "ValidationError":
-		return isImageMissing(err) || strings.Contains(awsapi.Message(err), "valid fully-formed launch template")
-	case "AccessDenied":
-		return strings.Contains(awsapi.Message(err), "not authorized to use launch template")
+	if !invalidRequestCode.MatchString(awsapi.Code(err)) {
+		return false
 	}
-	return false
+	return !awsapi.IsCredentialsError(err) && !awsapi.IsResourceBusy(err) && !otherCause.MatchString(awsapi.Message(err))
 }
 
-// ExplainRefusal returns the cause of an error for which [IsTemplateRefused] is true. It leaves out the sentence that all of them
+// ExplainRefusal returns the cause of an error for which [IsTemplateRefused] is true. It leaves out the sentence that many of them
 // begin with, which would fill a commit status.
 func ExplainRefusal(err error) string {
-	if awsapi.Code(err) != "ValidationError" {
-		return awsapi.Explain(err) // it has the remedy for a denial
-	}
-
 	message := awsapi.Message(err)
 	if _, cause, found := strings.Cut(message, "valid fully-formed launch template. "); found {
 		return cause
