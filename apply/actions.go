@@ -150,6 +150,8 @@ func (e *executor) changeTemplate(ctx context.Context, a action.Action) error {
 	switch a := a.(type) {
 	case action.ArchiveBootFiles:
 		return wrap(resources.BootFiles.Archive(ctx, a.Group, a.Version), "keep version %s for a rollback", a.Version)
+	case action.ArchiveLaunchSettings:
+		return wrap(resources.ArchiveLaunchSettings(ctx, a.Group, a.Settings), "keep the settings of %s for a rollback", a.Group)
 	case action.CorrectBootFiles:
 		return wrap(resources.BootFiles.CorrectDrift(ctx, a.Change), "correct drift")
 	case action.WriteTemplate:
@@ -159,7 +161,7 @@ func (e *executor) changeTemplate(ctx context.Context, a action.Action) error {
 		bootHash := e.in.Facts.TemplateVersions[group.LaunchTemplate][a.Version].BootHash
 		return wrap(resources.CopyTemplate(ctx, group, a.Version, bootHash), "roll %s back to version %s", a.Group, a.Version)
 	case action.VerifyTemplate:
-		return resources.Groups.VerifyTemplate(ctx, a.Group)
+		return resources.VerifyTemplate(ctx, a.Group, a.Settings, a.Fields)
 	case action.FollowLatest:
 		return wrap(resources.FollowLatest(ctx, a.Group), "let %s follow $Latest", a.Group.Name)
 	case action.Unpin:

@@ -134,7 +134,22 @@ func (e *executor) concludeBackstops(ctx context.Context, report Report) Report 
 	if err != nil && !result.AtRest {
 		report.NotReady = append(report.NotReady, condition.WaitReason(err))
 	}
+	if err == nil && !isInterrupted {
+		report.Repairs = append(report.Repairs, e.syncLimitTags(ctx)...)
+	}
 	return report
+}
+
+// syncLimitTags copies the limits into the groups' tags. It reports only failures.
+func (e *executor) syncLimitTags(ctx context.Context) []Repair {
+	var writes action.Each
+	e.backstops.use(func(record *backstop.Record) { writes = record.SyncLimitTags(e.in.Cluster) })
+
+	if err := e.do(ctx, writes, &Outcome{}); err != nil {
+		reason := condition.Of(condition.LeftToNext, "why", "the tag "+topology.TagLimits+" of a group is out of date")
+		return []Repair{newWait(reason).withError(err)}
+	}
+	return nil
 }
 
 // isAtLimit computes [Report.AtLimit].

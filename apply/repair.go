@@ -190,6 +190,7 @@ func (e *executor) haltRollout(ctx context.Context, group input.Group, advice ac
 	}
 
 	mark := e.in.Rollout.Record.HaltMark(e.in.Have(), group, advice.Instance, image)
+	mark.Launch = rollout.HashFailedSettings(e.in.Cluster, group.Ref)
 	return e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
 }
 

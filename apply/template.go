@@ -45,18 +45,12 @@ func (e *executor) verifyTemplates(ctx context.Context) (repairs []Repair) {
 
 // verifyTemplate asks about one group. A lasting refusal is an answer, and not an error.
 func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, version string) error {
-	accepted := e.in.MarksOf(group).RolledFrom
-	accepted.Accepted = version
-	verify := action.Do(
-		action.VerifyTemplate{Group: group.Name},
-		action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: accepted},
-	)
-
-	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
-	err := e.execute(ctx, "rollout", verify, &Outcome{Ref: group})
+	err := e.requestAcceptance(ctx, group, version)
 	switch {
 	case err == nil:
 		e.refusals[group] = ""
+	case errors.Is(err, resource.ErrNoWayBack):
+		e.refusals[group] = err.Error()
 	case !resource.IsTemplateRefused(err):
 		return err
 	case e.mayRefusalEnd(group, err):
@@ -66,6 +60,37 @@ func (e *executor) verifyTemplate(ctx context.Context, group topology.Ref, versi
 		e.refusals[group] = resource.ExplainRefusal(err)
 	}
 	return nil
+}
+
+// requestAcceptance has Auto Scaling check a version with the launch settings that belong to it, and marks it as accepted.
+func (e *executor) requestAcceptance(ctx context.Context, group topology.Ref, version string) (err error) {
+	from := e.in.MarksOf(group).RolledFrom
+
+	verify := rollout.VerifyNewTemplate(e.in.Cluster, group)
+	if e.in.IsRolledBack(group) {
+		if verify, err = e.readWayBack(ctx, group, from); err != nil {
+			return err
+		}
+	}
+
+	from.Accepted = version
+	markAccepted := action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from}
+
+	ctx = e.withPermits(ctx, disruption.Recovery, disruption.Finish)
+	return e.execute(ctx, "rollout", action.Do(verify, markAccepted), &Outcome{Ref: group})
+}
+
+// readWayBack returns the action that restores the launch settings which a rollout has changed, or [resource.ErrNoWayBack].
+func (e *executor) readWayBack(ctx context.Context, group topology.Ref, from topology.Mark) (action.VerifyTemplate, error) {
+	if from.Launch == "" {
+		return action.VerifyTemplate{Group: group.Name}, nil
+	}
+
+	saved, err := e.resources.ReadLaunchSettings(ctx, group.Name, from.Launch)
+	if err != nil {
+		return action.VerifyTemplate{}, wrap(err, "read the earlier settings of %s", group.Name)
+	}
+	return action.VerifyTemplate{Group: group.Name, Settings: saved, Fields: from.RestoredFields()}, nil
 }
 
 // withAnswer returns the group with what Auto Scaling has said of its launch template in this reconcile.
@@ -93,7 +118,7 @@ func (e *executor) rollBackTemplate(ctx context.Context, group input.Group, out 
 	halt := group.Marks.Halt
 	good := cmp.Or(halt.LastGoodVersion, group.Marks.RolledFrom.Version)
 
-	err := e.do(ctx, action.CopyTemplate{Group: group.Ref.Name, Version: good}, out)
+	err := e.restoreLaunch(ctx, group, good, out)
 	if errors.Is(err, resource.ErrNoWayBack) {
 		return e.do(ctx, markNoWayBack(group), out)
 	}
@@ -106,6 +131,30 @@ func (e *executor) rollBackTemplate(ctx context.Context, group input.Group, out 
 	}
 	halt.Count++
 	return e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: halt}, out)
+}
+
+// restoreLaunch makes a group launch what it did with an earlier version.
+func (e *executor) restoreLaunch(ctx context.Context, group input.Group, version string, out *Outcome) error {
+	// The settings are read first. Without them, the old template may launch nothing at all.
+	from := group.Marks.RolledFrom
+	restoreSettings, err := e.readWayBack(ctx, group.Ref, from)
+	if err != nil {
+		return err
+	}
+
+	// The mark comes before the copy. Otherwise a crash would leave a version that counts as drift.
+	var actions []action.Action
+	if from.IsSet() {
+		from.Copy = e.in.NextVersion(group.Ref)
+		actions = append(actions, action.Mark{Group: group.Ref.Name, Key: topology.TagRolledFrom, Value: from})
+	}
+	actions = append(actions, action.CopyTemplate{Group: group.Ref.Name, Version: version})
+
+	// Auto Scaling may not know the copy yet. The next reconcile repeats this request before it replaces any node.
+	if len(restoreSettings.Fields) > 0 {
+		actions = append(actions, action.BestEffort{restoreSettings})
+	}
+	return e.doAll(ctx, actions, out)
 }
 
 // abandonRollback gives a group its failed template again, because AWS refuses the earlier one. That is what Git has, and it may

@@ -27,7 +27,8 @@ var (
 		text:   "{group} is not rolled a second time: its new instance {instance} is also {why}; {do}",
 		remedy: "remove that cause, or revert the change; to replace the nodes once more, set quorate.dev/confirm: {confirm}",
 		explanation: "One change replaces each node once. A replacement needs replacing for the same reason, so another one would " +
-			"probably not help. Broken nodes are still repaired.",
+			"probably not help. If the replacement had worked without that reason, one more round a day is allowed. " +
+			"Broken nodes are still repaired.",
 	})
 
 	RollbackNotEffective = CodeReplacementLimitReached.define("RollbackNotEffective", message{

@@ -73,6 +73,11 @@ type (
 		Group   topology.Resource
 		Version string
 	}
+	// ArchiveLaunchSettings does the same for the group's own settings.
+	ArchiveLaunchSettings struct {
+		Group    string
+		Settings topology.LaunchSettings
+	}
 	// CorrectBootFiles rewrites the boot files of a group, if they have drifted.
 	CorrectBootFiles struct{ Change diff.Change }
 	// WriteTemplate writes a new version of the launch template that a group follows, together with the group's boot files.
@@ -82,8 +87,13 @@ type (
 	}
 	// CopyTemplate does the same with the content and the boot files of an earlier version.
 	CopyTemplate struct{ Group, Version string }
-	// VerifyTemplate fails unless Auto Scaling accepts the version that a group launches.
-	VerifyTemplate struct{ Group string }
+	// VerifyTemplate fails unless Auto Scaling accepts the version that a group launches. It also writes the named Fields
+	// of Settings, which are accepted or refused together with it.
+	VerifyTemplate struct {
+		Group    string
+		Settings topology.LaunchSettings
+		Fields   []string
+	}
 	// FollowLatest switches a group that Terraform or a user has pinned to $Latest, and writes the boot files of that version.
 	FollowLatest struct{ Group topology.AutoScalingGroup }
 	// Unpin is FollowLatest for a group whose version has the same content as $Latest.

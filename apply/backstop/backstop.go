@@ -2,8 +2,11 @@
 //
 //   - A write must take effect (writes.go).
 //   - Disruption is bounded: one change replaces a node once (replacements.go), and a new launch template has a limited time to
-//     produce a working node (trials.go). A halt outlasts the loss of its tag (marks.go).
+//     produce a working node (trials.go).
 //   - Progress has a deadline (progress.go).
+//
+// Only a commit to the group, a confirmation or a day at rest resets a limit. The record and the group's tags each have a copy of
+// what the other forbids (marks.go, limitstag.go).
 //
 // A reconcile calls [Record.Observe] and [Record.Enforce] before its operations, and [Record.Conclude] after them. The operations
 // see only the resulting [input.Limits]. The package does no I/O. See docs/adr/backstops.md.
@@ -15,6 +18,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
@@ -23,20 +27,29 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// ResetAfter is how long a count is kept after the last thing that it has counted.
+const ResetAfter = 24 * time.Hour
+
 // A Record has the clocks and the counts of the backstops. They belong to a resource or a group, so they survive a restart, an
-// unrelated commit and a replaced instance. It is stored as JSON, and is zero for a cluster at rest. Losing it starts each limit
-// again.
+// unrelated commit and a replaced instance. It is stored as JSON, and is zero for a cluster that has been at rest for a day.
 type Record struct {
 	Writes       map[topology.Ref]Write       `json:"writes,omitempty"`
 	Replacements map[topology.Ref]Replacement `json:"replacements,omitempty"`
 	Trials       map[topology.Ref]Trial       `json:"trials,omitempty"`
 	Progress     Progress                     `json:"progress,omitzero"`
+	// Interrupted has the trials of the unproven templates that the manifests still ask for, but that are no longer being tried.
+	Interrupted map[topology.Ref]Trial `json:"interrupted,omitempty"`
 	// Marks has copies of the groups' tags; see [Record.CopyMark].
 	Marks map[topology.Ref]topology.Tags `json:"marks,omitempty"`
 }
 
 // Observe updates the record with the observation and the plan of a reconcile.
 func (r *Record) Observe(in Input) {
+	if r.isEmpty() {
+		r.recoverMarks(in.Cluster)
+		r.recoverLimits(in.Cluster)
+	}
+
 	if in.HasUsablePlan() {
 		r.forgetEffectiveWrites(in.Cluster)
 		r.observeReplacements(in)
@@ -55,6 +68,11 @@ func (r *Record) Observe(in Input) {
 	// The start of a trial counts as progress, so the trials come first.
 	r.observeTrials(in)
 	r.observeProgress(in)
+}
+
+// isEmpty reports whether the record knows of no work. If the groups' tags do, it was lost.
+func (r Record) isEmpty() bool {
+	return r.Progress.Since.IsZero() && len(r.Replacements)+len(r.Trials)+len(r.Marks) == 0
 }
 
 // Enforce returns the input with its limits. Its steps no longer wait for a stopped one, unless they depend on it.
@@ -126,7 +144,11 @@ type Result struct {
 // Conclude updates the record with the result of a reconcile.
 func (r *Record) Conclude(in input.Cluster, result Result) {
 	if result.AtRest {
-		*r = Record{}
+		// A loop can come to rest between its rounds, so the replacements are kept.
+		*r = Record{Replacements: r.Replacements}
+		for group, replacement := range r.Replacements {
+			r.Replacements[group] = replacement.endRound(in)
+		}
 		return
 	}
 

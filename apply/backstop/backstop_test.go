@@ -104,6 +104,7 @@ func (c *cluster) observe() (in input.Cluster) {
 	in.Confirmations.ConfirmationIDs = c.confirmed
 	in.Topology = c.topologyOf(c.group)
 	in.Want = c.topologyOf(want)
+	in.Committed = in.Want
 	in.Plan.Changes = append(c.planGroup(want), c.others...)
 	in.Bindings = withVersion(c.latest)
 	in.Instances = slices.Clone(c.instances)

@@ -10,10 +10,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// CopyMark remembers a halt or a way back that has been written to a group's tags, because kops update cluster deletes them. It
-// ignores other marks.
+// copiedTags are the marks that forbid something, or that a rollback needs.
+var copiedTags = []string{topology.TagHalted, topology.TagRolledFrom, topology.TagTerminated}
+
+// CopyMark remembers a halt, a way back or a count of repairs that has been written to a group's tags, because kops update cluster
+// deletes them. It ignores other marks.
 func (r *Record) CopyMark(mark action.Mark) {
-	if mark.Key != topology.TagHalted && mark.Key != topology.TagRolledFrom {
+	if !slices.Contains(copiedTags, mark.Key) {
 		return
 	}
 
@@ -32,29 +35,48 @@ func (r *Record) ForgetMarks(unmark action.Unmark) {
 	}
 }
 
+// recoverMarks copies the groups' marks into a record that has lost them.
+func (r *Record) recoverMarks(in input.Cluster) {
+	for group, tags := range in.Facts.Marks {
+		copies := maps.Clone(tags)
+		maps.DeleteFunc(copies, func(key, _ string) bool { return !slices.Contains(copiedTags, key) })
+		if len(copies) > 0 {
+			setEntry(&r.Marks, group, copies)
+		}
+	}
+}
+
 // observeMarks forgets the marks of a group that is gone, or that an operator has rolled with kops.
 func (r *Record) observeMarks(in Input) {
 	for ref, copies := range r.Marks {
 		_, exists := in.Have().Get(ref)
-		isWiped := !topology.ParseMarks(in.Facts.Marks[ref]).RolledFrom.IsSet()
-		wasRolledWithKops := isWiped && in.hasNodeOfWantedTemplate(ref)
-
-		if !exists || len(copies) == 0 || wasRolledWithKops {
+		if !exists || len(copies) == 0 || in.wasRolledWithKops(ref, topology.ParseMarks(copies)) {
 			delete(r.Marks, ref)
 		}
 	}
 }
 
-// hasNodeOfWantedTemplate reports whether the group has a ready node of the launch template that the manifests ask for.
-func (in Input) hasNodeOfWantedTemplate(group topology.Ref) bool {
-	if !in.HasUsablePlan() {
+// wasRolledWithKops reports whether a group has lost the tag of its rollout, and its nodes show that it no longer needs the saved
+// marks.
+func (in Input) wasRolledWithKops(group topology.Ref, saved topology.Marks) bool {
+	isWiped := saved.RolledFrom.IsSet() && !topology.ParseMarks(in.Facts.Marks[group]).RolledFrom.IsSet()
+	if !isWiped || !in.HasUsablePlan() {
 		return false
 	}
 
-	want, _ := topology.Find[topology.AutoScalingGroup](in.Proposed.Want, group)
-	return slices.ContainsFunc(topology.ActiveInstances(group, in.Instances), func(instance topology.Instance) bool {
-		return instance.Template == want.Template && in.isReady(instance)
-	})
+	// A node that the rollout has halted for may be Ready all the same, so only a later one proves the template.
+	instances := topology.ActiveInstances(group, in.Instances)
+	proofs := 0
+	for _, instance := range instances {
+		if instance.Template == in.CommittedGroup(group).Template && in.isReady(instance) && !instance.Launched.Before(saved.Halt.At) {
+			proofs++
+		}
+	}
+
+	if saved.Halt.IsSet() {
+		return proofs > 0
+	}
+	return proofs > 0 && proofs == len(instances)
 }
 
 // RestoreMarks returns the writes of the marks that kops or an operator has deleted. It returns none in a pause, when the operator may
@@ -73,6 +95,9 @@ func (r Record) RestoreMarks(in input.Cluster) (writes []action.Action) {
 		}
 		if saved.RolledFrom.IsSet() && !found.RolledFrom.IsSet() {
 			writes = append(writes, action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: saved.RolledFrom})
+		}
+		if saved.Terminated.IsSet() && !found.Terminated.IsSet() {
+			writes = append(writes, action.Mark{Group: group.Name, Key: topology.TagTerminated, Value: saved.Terminated})
 		}
 	}
 	return writes

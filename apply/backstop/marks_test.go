@@ -31,6 +31,8 @@ func TestRestoreMarks(t *testing.T) {
 		"in a pause":                  {events: []event{halt, wipe}, hold: condition.Paused},
 		"Quorate has deleted them":    {events: []event{halt, unmark, wipe}},
 		"kops's node does not join":   {events: []event{halt, wipe, launch("c", "new")}, want: 2},
+		"the failed node is Ready":    {events: []event{launch("c", "new"), join("c"), after(15), halt, wipe}, want: 2},
+		"the record was lost before":  {events: []event{halt, loseRecord, wipe}, want: 2},
 		"kops's node proves the same": {events: []event{halt, wipe, launch("c", "new"), join("c")}},
 	} {
 		c := play(t, test.events...)

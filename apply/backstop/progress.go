@@ -1,7 +1,6 @@
 package backstop
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -49,7 +48,7 @@ func (p Progress) Deadline(in input.Cluster) time.Time {
 	if p.Since.IsZero() {
 		return time.Time{}
 	}
-	return p.QuietSince().Add(progressLimit(in))
+	return p.QuietSince().Add(in.ProgressLimit())
 }
 
 // QuietSince returns the time from which progress is expected. It is in the future during a wait with a known end.
@@ -63,15 +62,7 @@ func (p Progress) QuietSince() time.Time {
 // isStalled reports whether the work has made no progress in time. It disregards waits with a known end, because no node should
 // stay out of service during one.
 func (p Progress) isStalled(in input.Cluster) bool {
-	return !p.Since.IsZero() && in.At.Sub(p.Since) > progressLimit(in)
-}
-
-// progressLimit returns the longest limit among the groups, because any step may be waiting for a node of any group.
-func progressLimit(in input.Cluster) (limit time.Duration) {
-	for _, settings := range in.Rolling {
-		limit = max(limit, settings.ProgressLimit())
-	}
-	return cmp.Or(limit, topology.RollingUpdate{}.ProgressLimit())
+	return !p.Since.IsZero() && in.At.Sub(p.Since) > in.ProgressLimit()
 }
 
 // observeProgress restarts the clock if the observation shows progress.

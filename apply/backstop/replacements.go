@@ -12,17 +12,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Replacement records what one change has taken from a group.
+// maxRounds is how often a group's nodes are replaced for the same reason without a day at rest. A user may well mark a new node with
+// kops.k8s.io/needs-update, so only a third round shows a loop.
+const maxRounds = 2
+
+// A Replacement records what one change has taken from a group. A round lasts until the group's nodes work, and none is left to
+// replace.
 type Replacement struct {
 	// Change is a hash of what the new nodes are to have; see [identifyChange].
 	Change string `json:"change"`
-	// Began is when the rollout first acted on the group.
+	// Began is when the latest round first acted on the group. Ended is zero while that round lasts.
 	Began time.Time `json:"began,omitzero"`
-	// Originals has the IDs of the instances that the group had then, and Reasons says why they were to be replaced.
+	Ended time.Time `json:"ended,omitzero"`
+	// Originals has the IDs of the instances that the group had when it began, and Reasons says why they were to be replaced.
+	// A reason that was recovered from the group's tag is only a [hashReason].
 	Originals []string `json:"originals,omitempty"`
 	Reasons   []string `json:"reasons,omitempty"`
-	// Switched is set once the group was seen to launch the change's template.
-	Switched bool `json:"switched,omitempty"`
+	// Replaced counts the instances that have gone in the rounds that have ended.
+	Replaced int `json:"replaced,omitempty"`
 	// Canary is the ID of the working node that was taken out while the group had no working new node.
 	Canary string `json:"canary,omitempty"`
 }
@@ -30,8 +37,8 @@ type Replacement struct {
 // identifyChange returns a hash of everything in the manifests that can ask for a new node to be replaced again, for a reason with
 // the same wording. Other reasons, such as quorate.dev/roll-at, have their time in their text.
 func identifyChange(in input.Cluster, ref topology.Ref) string {
-	want := in.Proposed.Want
-	group, _ := topology.Find[topology.AutoScalingGroup](want, ref)
+	want := in.Committed
+	group := in.CommittedGroup(ref)
 
 	var volumeSizes []int
 	if group.Role == topology.ControlPlane {
@@ -39,7 +46,7 @@ func identifyChange(in input.Cluster, ref topology.Ref) string {
 			volumeSizes = append(volumeSizes, volume.SizeGiB)
 		}
 	}
-	return hashValues(group.Template, group.Zones, volumeSizes, diff.AddonHashes(want))
+	return hashValues(group.Template, group.LaunchSettings().Digest(), volumeSizes, diff.AddonHashes(want))
 }
 
 // observeReplacements forgets the changes that are over, and the canaries that have a working successor.
@@ -50,19 +57,62 @@ func (r *Record) observeReplacements(in Input) {
 			continue
 		}
 
-		replacement.Switched = !in.Proposed.Plan.Change(group).Has("template")
-		if slices.ContainsFunc(listUpToDate(in.Cluster, group), in.isReady) {
+		upToDate := listUpToDate(in.Cluster, group)
+		provesTemplate := func(instance topology.Instance) bool {
+			return instance.Template == in.CommittedGroup(group).Template && in.isReady(instance)
+		}
+		if slices.ContainsFunc(upToDate, provesTemplate) {
 			replacement.Canary = ""
+		}
+
+		isRolled := in.Proposed.Plan.Change(group).Effect != diff.Roll && len(upToDate) >= in.Facts.Desired[group]
+		allWork := !slices.ContainsFunc(upToDate, func(instance topology.Instance) bool { return !in.isReady(instance) })
+		if isRolled && allWork {
+			replacement = replacement.endRound(in.Cluster)
 		}
 		r.Replacements[group] = replacement
 	}
 }
 
-// isCurrent reports whether the record still describes the group's change. That ends with another commit for the group, and once
-// the group has left the template again, as in a rollback.
+// isCurrent reports whether the record still counts. What the group launches does not matter, because any client can change that.
 func (r Replacement) isCurrent(in input.Cluster, group topology.Ref) bool {
-	hasLeftTemplate := r.Switched && in.Proposed.Plan.Change(group).Has("template")
-	return !hasLeftTemplate && r.Change == identifyChange(in, group)
+	hasRested := !r.Ended.IsZero() && in.At.Sub(r.Ended) >= ResetAfter
+	return !hasRested && r.Change == identifyChange(in, group)
+}
+
+// endRound returns the record with the round in progress, if any, counted.
+func (r Replacement) endRound(in input.Cluster) Replacement {
+	if !r.Ended.IsZero() {
+		return r
+	}
+
+	r.Ended = in.At
+	r.Replaced += len(r.Originals)
+	for _, instance := range in.Instances {
+		if slices.Contains(r.Originals, instance.ID) && !instance.IsGone() {
+			r.Replaced--
+		}
+	}
+	return r
+}
+
+// hasReasonOf reports whether nodes have already been replaced for the reason that this one has.
+func (r Replacement) hasReasonOf(old diff.OldInstance) bool {
+	return slices.Contains(r.Reasons, old.Reason) || slices.Contains(r.Reasons, hashReason(old.Reason))
+}
+
+// forbids reports whether replacing an instance would exceed the limit.
+func (r Replacement) forbids(in input.Cluster, old diff.OldInstance) bool {
+	switch {
+	case !r.hasReasonOf(old):
+		return false
+	case r.Ended.IsZero():
+		return !slices.Contains(r.Originals, old.ID)
+	}
+
+	size := len(listMembers(in, cmp.Or(old.Group, old.Pool)))
+	isRecent := in.At.Sub(old.Launched) < ResetAfter
+	return isRecent && r.Replaced >= maxRounds*size
 }
 
 // beginReplacement records the instances that a group has when its rollout first acts. Any later instance should be up to date.
@@ -75,26 +125,38 @@ func (r *Record) beginReplacement(in input.Cluster, group topology.Ref) {
 		return
 	}
 
-	hasNewReason := false
-	for _, old := range listReplaced(change) {
-		if !slices.Contains(replacement.Reasons, old.Reason) {
+	// A round for other reasons repeats nothing. Each node that reaches quorate.dev/max-instance-age has a reason of its own.
+	replaced := listReplaced(change)
+	beginsRound := !replacement.Ended.IsZero() && len(replaced) > 0
+	if beginsRound && !slices.ContainsFunc(replaced, replacement.hasReasonOf) {
+		replacement = Replacement{Canary: replacement.Canary}
+	}
+
+	for _, old := range replaced {
+		if !replacement.hasReasonOf(old) {
 			replacement.Reasons = append(replacement.Reasons, old.Reason)
-			hasNewReason = true
+			beginsRound = true
 		}
 	}
-	if !hasNewReason {
+	if !beginsRound {
 		return
 	}
 
 	replacement.Change = identifyChange(in, group)
 	replacement.Began = in.At
+	replacement.Ended = time.Time{}
 	replacement.Originals = nil
-	for _, instance := range in.Instances {
-		if cmp.Or(instance.Group, instance.Pool) == group {
-			replacement.Originals = append(replacement.Originals, instance.ID)
-		}
+	for _, instance := range listMembers(in, group) {
+		replacement.Originals = append(replacement.Originals, instance.ID)
 	}
 	setEntry(&r.Replacements, group, replacement)
+}
+
+// listMembers returns the instances of an Auto Scaling group or a node pool that have not been terminated.
+func listMembers(in input.Cluster, group topology.Ref) []topology.Instance {
+	return slices.DeleteFunc(slices.Clone(in.Instances), func(instance topology.Instance) bool {
+		return cmp.Or(instance.Group, instance.Pool) != group || instance.IsGone()
+	})
 }
 
 // listReplaced returns the old instances for which the group would launch another.
@@ -112,14 +174,18 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 		return Stop{}, false
 	}
 
+	// A rollback launches the old template on purpose. Its halt forbids more than this limit, and they end together.
+	if topology.ParseMarks(in.Facts.Marks[group]).Halt.IsSet() {
+		return Stop{}, false
+	}
+
 	// Auto Scaling may have been launching from the old template while it was changed. If another instance has the new one,
 	// replacing does help.
 	launchesNewTemplate := len(listUpToDate(in, group)) > 0
 
 	for _, old := range listReplaced(change) {
-		isRepeat := slices.Contains(replacement.Reasons, old.Reason) && !slices.Contains(replacement.Originals, old.ID)
 		replacingHelps := old.Outdated && launchesNewTemplate
-		if !isRepeat || replacingHelps {
+		if !replacement.forbids(in, old) || replacingHelps {
 			continue
 		}
 

@@ -25,7 +25,7 @@ func TestOneChangeReplacesANodeOnce(t *testing.T) {
 		"a launch raced with the new template":   {[]event{roll, launch("c", "old"), launch("d", "new")}, false},
 		"the group grew before its turn":         {[]event{actWithoutPin, launch("c", "old"), roll}, false},
 		"another commit replaces it":             {[]event{roll, launch("c", "new"), commit("newer")}, false},
-		"a rollback has launched it":             {[]event{roll, rollBack, launch("c", "old"), roll}, false},
+		"a rollback has launched it":             {[]event{roll, haltRollout, rollBack, launch("c", "old")}, false},
 		"a retry is confirmed":                   {[]event{roll, launch("c", "old"), confirmRetry}, false},
 		"the confirmation acts once":             {[]event{roll, launch("c", "old"), confirmRetry, after(1), roll, launch("d", "old")}, true},
 		"each new node asks to be replaced":      {[]event{sameTemplate, mark("a", "marked"), roll, launch("c", "old"), mark("c", "marked")}, true},

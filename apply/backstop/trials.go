@@ -12,7 +12,9 @@ import (
 // A Trial is the time that a rolling group has had to produce a working node from one launch template. It outlives the instances,
 // which Auto Scaling or an autoscaler may replace before any of them is late.
 type Trial struct {
-	// Version is that of the launch template. WrittenAt is when the group was first seen with it.
+	// Template is the digest of the launch template, and Version its newest version with that content. WrittenAt is when the group
+	// was first seen with it.
+	Template  string    `json:"template,omitempty"`
 	Version   string    `json:"version"`
 	WrittenAt time.Time `json:"writtenAt"`
 	// RetriedAt is when a halt last ended with this version. Older instances say nothing about the new attempt.
@@ -36,25 +38,34 @@ func (t Trial) timeLimitStart(now time.Time) time.Time {
 	return start
 }
 
-// observeTrials keeps a trial for each group whose rollout has begun.
+// observeTrials keeps a trial for each group whose rollout has begun. A trial belongs to the content of a template, so writing that
+// again gains no time.
 func (r *Record) observeTrials(in Input) {
 	previous := r.Trials
 	r.Trials = nil
 
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		ref := group.Ref()
-		if !in.MarksOf(ref).RolledFrom.IsSet() {
+		hasBegun := in.MarksOf(ref).RolledFrom.IsSet()
+		version := in.LaunchedVersion(ref, in.Groups[ref].Group)
+
+		// An upgrade of Quorate can change the digest of a version, so the same number is the same template too.
+		trial, found := previous[ref]
+		continues := found && hasBegun && (trial.Template == group.Template || trial.Version == version)
+		if found && !continues {
+			r.interruptTrial(in, ref, trial)
+		}
+		r.forgetInterruptedTrial(in, ref)
+		if !hasBegun {
 			continue
 		}
 
-		trial, found := previous[ref]
-		version := in.LaunchedVersion(ref, in.Groups[ref].Group)
-		version = cmp.Or(version, trial.Version) // the group could not be read
-
 		endedHalt := in.EndedHalts[ref]
-		if !found || trial.Version != version || endedHalt.IsSet() {
-			trial = Trial{Version: version, WrittenAt: in.At}
+		if !continues || endedHalt.IsSet() {
+			trial = r.startTrial(in, group)
 		}
+		trial.Template = group.Template
+		trial.Version = cmp.Or(version, trial.Version) // the group could not be read
 		if endedHalt.IsSet() && endedHalt.Digest == group.Template {
 			trial.RetriedAt = in.At
 		}
@@ -62,6 +73,37 @@ func (r *Record) observeTrials(in Input) {
 		trial = r.advanceTrial(in, group, trial)
 		setEntry(&r.Trials, ref, trial)
 	}
+}
+
+// interruptTrial stops the clock of an unproven template that another client has replaced, or whose rollout has lost its tag.
+func (r *Record) interruptTrial(in Input, group topology.Ref, trial Trial) {
+	_, hasEarlier := r.Interrupted[group]
+	if hasEarlier || trial.Proven || trial.Since.IsZero() {
+		return
+	}
+
+	trial.SuspendedAt = cmp.Or(trial.SuspendedAt, in.At)
+	setEntry(&r.Interrupted, group, trial)
+}
+
+// forgetInterruptedTrial drops the trial of a template that a commit has replaced, or whose retry is confirmed.
+func (r *Record) forgetInterruptedTrial(in Input, group topology.Ref) {
+	isReplaced := in.HasUsablePlan() && r.Interrupted[group].Template != in.CommittedGroup(group).Template
+	if isReplaced || in.EndedHalts[group].IsSet() {
+		delete(r.Interrupted, group)
+	}
+}
+
+// startTrial returns the trial of the template that a group has just got. An interrupted one continues.
+func (r *Record) startTrial(in Input, group topology.AutoScalingGroup) Trial {
+	trial, found := r.Interrupted[group.Ref()]
+	if !found || trial.Template != group.Template {
+		return Trial{WrittenAt: in.At}
+	}
+
+	delete(r.Interrupted, group.Ref())
+	trial.WrittenAt = in.At
+	return trial
 }
 
 // advanceTrial starts the trial's clock with its first instance, and stops it while no instance could prove the template.

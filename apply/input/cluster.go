@@ -30,6 +30,8 @@ type Cluster struct {
 	// Target is what the operations work towards. Proposed is the target of the manifests, in every mode.
 	Target
 	Proposed Target
+	// Committed is what the manifests ask for. Unlike a target, it has not adopted the drift that is only reported.
+	Committed topology.Topology
 	// Unplanned is set if the manifests could not be compared with AWS.
 	Unplanned bool
 	// Paused is the reason why no further step of the plan may start. It is zero if steps may start.

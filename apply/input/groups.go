@@ -46,8 +46,10 @@ type Group struct {
 	RolloutPending bool
 	// HasNewerTemplate is set if the plan that is being applied replaces the current template.
 	HasNewerTemplate bool
-	Health           Validation
-	Limits           GroupLimits
+	// HasForeignTemplate is set if another client has replaced the template that the rollout wrote.
+	HasForeignTemplate bool
+	Health             Validation
+	Limits             GroupLimits
 }
 
 // Validation is the result of validating a group's rollout against nodes, pods and checks. It is zero without access to Kubernetes.
@@ -123,19 +125,20 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 			Image:         template.Image,
 			InstanceGroup: want.Tags[topology.TagGroup],
 		},
-		Digest:           in.Digest,
-		Marks:            marks,
-		RetryID:          RetryHalt(in.Confirmations, ref, marks.Halt).ID,
-		Desired:          live.Desired,
-		Suspended:        live.Suspended,
-		Deleting:         live.Deleting,
-		Version:          in.OriginalVersion(ref, in.LaunchedVersion(ref, live.Group), listVersions(marks)...),
-		Unaccepted:       marks.RolledFrom.IsSet() && in.NeedsAcceptance(ref, live.Group),
-		Launch:           live.Launch,
-		RolloutPending:   in.isAboutToRoll(want, marks),
-		HasNewerTemplate: in.Mode.AppliesPlan() && want.Template != have.Template && want.BootFilesPending == "",
-		Health:           validation,
-		Limits:           in.Limits.Groups[ref],
+		Digest:             in.Digest,
+		Marks:              marks,
+		RetryID:            RetryHalt(in.Confirmations, ref, marks.Halt).ID,
+		Desired:            live.Desired,
+		Suspended:          live.Suspended,
+		Deleting:           live.Deleting,
+		Version:            in.OriginalVersion(ref, in.LaunchedVersion(ref, live.Group), listVersions(marks)...),
+		Unaccepted:         marks.RolledFrom.IsSet() && in.NeedsAcceptance(ref, live.Group),
+		Launch:             live.Launch,
+		RolloutPending:     in.isAboutToRoll(want, marks),
+		HasNewerTemplate:   in.Mode.AppliesPlan() && want.Template != have.Template && want.BootFilesPending == "",
+		HasForeignTemplate: in.hasForeignTemplate(have, marks.RolledFrom),
+		Health:             validation,
+		Limits:             in.Limits.Groups[ref],
 	}
 }
 

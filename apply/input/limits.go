@@ -1,6 +1,7 @@
 package input
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -48,4 +49,13 @@ func (l GroupLimits) ReadySince(launched time.Time) time.Time {
 // nothing else should wait for it.
 func (t Target) IsSetAside(ref topology.Ref) bool {
 	return t.StepOf(ref).SetAside
+}
+
+// ProgressLimit returns how long the work may go without progress. It is the longest limit among the groups, because any step may be
+// waiting for a node of any group.
+func (t Target) ProgressLimit() (limit time.Duration) {
+	for _, settings := range t.Rolling {
+		limit = max(limit, settings.ProgressLimit())
+	}
+	return cmp.Or(limit, topology.RollingUpdate{}.ProgressLimit())
 }

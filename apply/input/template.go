@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/actual"
@@ -98,16 +99,50 @@ func (in Cluster) OriginalVersion(group topology.Ref, version string, known ...s
 	return version
 }
 
-// ListRolledBack returns the groups that launch a copy of the version that their rollout began from.
-func (in Cluster) ListRolledBack() (rolledBack []topology.AutoScalingGroup) {
+// NextVersion returns the number that the next version of a group's launch template will get, or "" if the template is unknown.
+func (in Cluster) NextVersion(ref topology.Ref) string {
+	group, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+	latest, err := strconv.Atoi(in.Bindings.VersionNumber(group.LaunchTemplate, topology.LatestVersion))
+	if err != nil {
+		return ""
+	}
+	return strconv.Itoa(latest + 1)
+}
+
+// IsRolledBack reports whether a group launches the version that Quorate's rollback has written. The same content from another
+// writer is drift.
+func (in Cluster) IsRolledBack(ref topology.Ref) bool {
+	group, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+	from := in.MarksOf(ref).RolledFrom
+	launched := in.Bindings.VersionNumber(group.LaunchTemplate, group.Follows)
+	return from.Copy != "" && launched == from.Copy && in.ContentOf(ref, from.Version) == group.Template
+}
+
+// ListRolledBack returns the groups for which [Cluster.IsRolledBack] is true, each with the fields that were restored beside its
+// template.
+func (in Cluster) ListRolledBack() map[topology.Ref][]string {
+	rolledBack := map[topology.Ref][]string{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
-		from := in.MarksOf(group.Ref()).RolledFrom.Version
-		launched := in.Bindings.VersionNumber(group.LaunchTemplate, group.Follows)
-		if topology.IsNewerTemplateVersion(launched, from) && in.ContentOf(group.Ref(), from) == group.Template {
-			rolledBack = append(rolledBack, group)
+		if ref := group.Ref(); in.IsRolledBack(ref) {
+			rolledBack[ref] = in.MarksOf(ref).RolledFrom.RestoredFields()
 		}
 	}
 	return rolledBack
+}
+
+// CommittedGroup returns a group as the manifests describe it, whatever the mode and the drift.
+func (in Cluster) CommittedGroup(ref topology.Ref) topology.AutoScalingGroup {
+	group, _ := topology.Find[topology.AutoScalingGroup](in.Committed, ref)
+	return group
+}
+
+// hasForeignTemplate reports whether a rolling group launches what neither its rollout has written nor the manifests ask for.
+func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from topology.Mark) bool {
+	committed := in.CommittedGroup(have.Ref()).Template
+	if committed == "" || from.Digest == "" {
+		return false // without a plan, less of AWS is observed, and the digests cannot be compared
+	}
+	return have.Template != from.Digest && have.Template != committed
 }
 
 // NeedsAcceptance reports whether a rolling group launches a template version that Auto Scaling has not checked. No node is
@@ -117,6 +152,12 @@ func (in Cluster) NeedsAcceptance(ref topology.Ref, live actual.Group) bool {
 	from := topology.ParseMarks(live.Marks).RolledFrom
 	version := in.LaunchedVersion(ref, live)
 	if group.Follows == "" || from.Accepted == version {
+		return false
+	}
+
+	// Neither a rollout nor a rollback replaces a node for another client's version.
+	isRollback := in.IsRolledBack(ref) || in.MarksOf(ref).Halt.IsSet()
+	if in.hasForeignTemplate(group, from) && !isRollback {
 		return false
 	}
 

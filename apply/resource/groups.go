@@ -11,7 +11,6 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
-	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -166,21 +165,6 @@ func (g Groups) DetachClassic(ctx context.Context, name string) error {
 	return nil
 }
 
-// VerifyTemplate sets a group to the launch template that it has already. That changes nothing, but makes Auto Scaling try a
-// launch in a dry run. EC2 itself accepts any content for a version. [IsTemplateRefused] recognizes the refusal.
-func (g Groups) VerifyTemplate(ctx context.Context, group string) error {
-	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
-	if err != nil {
-		return err
-	}
-
-	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, actual.GroupOf(live).Version))
-	if IsTemplateRefused(err) {
-		return err
-	}
-	return WaitIfBusy(err, GroupBusy)
-}
-
 // Unpin lets a group that names a version number follow $Latest. If AWS refuses that version, the group stays as it is.
 func (g Groups) Unpin(ctx context.Context, group string) error {
 	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: group})
@@ -189,8 +173,8 @@ func (g Groups) Unpin(ctx context.Context, group string) error {
 	}
 
 	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, topology.LatestVersion))
-	if IsTemplateRefused(err) {
-		return nil // following $Latest is optional, and the group would be unable to launch it
+	if _, isDenied := awsapi.DeniedAction(err); isDenied || IsTemplateRefused(err) {
+		return nil // following $Latest is optional, and the group may be unable to launch it
 	}
 	return WaitIfBusy(err, GroupBusy)
 }

@@ -63,8 +63,8 @@ func (c *Client) writeVersion(ctx context.Context, group topology.AutoScalingGro
 	return createErr
 }
 
-// ErrNoWayBack means that a launch template version or its boot files no longer exist.
-var ErrNoWayBack = errors.New("the launch template version or its boot files no longer exist")
+// ErrNoWayBack means that a launch template version, or what was saved with it, no longer exists.
+var ErrNoWayBack = errors.New("the launch template version, or what was saved with it, no longer exists")
 
 // CopyTemplate writes an earlier version of a group's launch template as a new one, together with its boot files. bootHash is
 // the hash of the nodeup configuration that the earlier version expects.
@@ -131,7 +131,7 @@ func (c *Client) copyVersion(ctx context.Context, template topology.Ref, source 
 		LaunchTemplateId:   source.LaunchTemplateId,
 		SourceVersion:      new(formatVersion(source.VersionNumber)),
 		VersionDescription: source.VersionDescription,
-		// EC2 requires at least one field, and takes all others from the source.
+		// EC2 takes every field that is not given from the source.
 		LaunchTemplateData: &ec2types.RequestLaunchTemplateData{ImageId: source.LaunchTemplateData.ImageId},
 	})
 	if version != "" { // it exists, even if it could not be made the default

@@ -17,9 +17,6 @@ const (
 	// deadZoneWait is how long a restore waits for a node that may be in a zone that is down. It is
 	// twice the time that a node normally takes to boot or to shut down.
 	deadZoneWait = 4 * time.Minute
-	// restoreOverdue is how long a phase may take before an operator is asked to step in. The documented manual restore took
-	// 13 minutes.
-	restoreOverdue = 30 * time.Minute
 	// maxQueueTime is how long a restore may stay queued. That is long enough for another process's lock on the cluster to
 	// expire, and for the next periodic reconcile to begin. After that, the operator probably no longer expects the restore.
 	maxQueueTime = 15 * time.Minute
@@ -98,10 +95,10 @@ func awaitBackups(in Input, record Restore) condition.Condition {
 	return condition.Condition{}
 }
 
-// escalate returns the condition of a wait. After restoreOverdue, that asks an operator to act.
+// escalate returns the condition of a wait. After the progress deadline, that asks an operator to act.
 func (in Input) escalate(why condition.Condition, since time.Time) condition.Condition {
-	if in.At.Sub(since) > restoreOverdue {
-		why = condition.Of(condition.RestoreOverdue, "for", restoreOverdue, "why", why)
+	if limit := in.ProgressLimit(); in.At.Sub(since) > limit {
+		why = condition.Of(condition.RestoreOverdue, "for", limit, "why", why)
 	}
 	return why.WithSince(since)
 }

@@ -15,6 +15,8 @@ type Baseline struct {
 	Templates map[string]bool `json:"templates,omitempty"`
 	// Observed is false until Kubernetes has answered, and Failing is empty until then.
 	Observed bool `json:"observed,omitempty"`
+	// Rebuilt is set if the baseline was taken in the middle of the rollout, because the record was lost.
+	Rebuilt bool `json:"rebuilt,omitempty"`
 	// Failing counts failures by these keys:
 	//
 	//	INSTANCE            the node was not ready

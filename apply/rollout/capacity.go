@@ -38,6 +38,9 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 
 	want, _ := change.Want.(topology.AutoScalingGroup)
 	next := disruption.AddCapacity(have, want, isEmpty)
+	if !mayChangeTypesEarly(in, change) {
+		next.Mixed = have.Mixed
+	}
 	if len(step.Prerequisites) == 0 {
 		next = disruption.AttachBalancers(next, want)
 	}
@@ -45,6 +48,15 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 		next = withNonDisruptiveSettings(next, want, change)
 	}
 	return updateSettings(change.Partial(next))
+}
+
+// mayChangeTypesEarly reports whether an empty group may get its mixed instances policy ahead of its turn. A policy that comes with
+// a new template waits until the way back is saved, unless the old one launches nothing anyway.
+func mayChangeTypesEarly(in Input, change diff.Change) bool {
+	if in.MarksOf(change.Ref).Halt.IsSet() {
+		return false // that would undo the rollback
+	}
+	return !change.ChangesTemplateVersion() || in.Groups[change.Ref].Launch.Failure != ""
 }
 
 // withNonDisruptiveSettings returns next with the desired settings that replace no instance. They are applied early because

@@ -28,12 +28,12 @@ func deletesWorkers(change diff.Change) bool {
 	return isGroup && deletes && group.Role != topology.ControlPlane
 }
 
-// templateKinds are the resources that a launch template names.
-var templateKinds = []topology.Kind{topology.KindKeyPair, topology.KindInstanceProfile, topology.KindSecurityGroup}
+// launchKinds are the resources that a launch template or the launch settings of a group name.
+var launchKinds = []topology.Kind{topology.KindKeyPair, topology.KindInstanceProfile, topology.KindSecurityGroup, topology.KindSubnet}
 
 // keepForRollback delays the deletion of what an old template may name, until no group can roll back.
 func keepForRollback(in input.Cluster, change diff.Change) action.Decision {
-	if change.Effect != diff.Delete || !slices.Contains(templateKinds, change.Ref.Kind) {
+	if change.Effect != diff.Delete || !slices.Contains(launchKinds, change.Ref.Kind) {
 		return action.Decision{}
 	}
 

@@ -32,6 +32,9 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 	if !group.IsTemplateUnproven() {
 		return action.Advice{} // there is no new template to blame
 	}
+	if group.HasForeignTemplate && !group.HasNewerTemplate {
+		return action.Advice{} // a rollback would overwrite drift that the plan may not correct
+	}
 
 	if group.Refusal != "" && !group.HasNewerTemplate {
 		reason := condition.Of(condition.TemplateRefused, "group", group.Ref, "version", group.Version, "why", group.Refusal)

@@ -14,7 +14,7 @@ import (
 )
 
 // maxHaltAddons is how many addon hashes fit into the halt tag beside its other fields.
-const maxHaltAddons = 16
+const maxHaltAddons = 14
 
 // addonHashBytes is how much of the SHA-256 hash of an addon the halt tag keeps.
 const addonHashBytes = 2
@@ -51,7 +51,25 @@ func failedBeforeFirstLaunch(group input.Group) bool {
 	return launchesFail || refusedBeforeLaunch
 }
 
-// HasFix reports whether the manifests have changed what failed: the group's template, or an addon of that rollout.
+// HashFailedSettings returns the digest of the launch settings that a halt blames. Those are the manifests', which AWS may have
+// refused or drift may have replaced, unless the manifests have others that Quorate may not try yet. It returns "" without a plan.
+func HashFailedSettings(in input.Cluster, group topology.Ref) string {
+	committed, isPlanned := topology.Find[topology.AutoScalingGroup](in.Committed, group)
+	if !isPlanned {
+		return ""
+	}
+
+	wantsOthers := slices.ContainsFunc(topology.LaunchFields, in.Proposed.Plan.Change(group).Has)
+	if in.Mode.AppliesPlan() || !wantsOthers {
+		return committed.LaunchSettings().Digest()
+	}
+
+	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), group)
+	return have.LaunchSettings().Digest()
+}
+
+// HasFix reports whether the manifests have changed what failed: the group's template, its launch settings, or an addon of that
+// rollout.
 func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt topology.Mark) bool {
 	wanted, stays := topology.Find[topology.AutoScalingGroup](want, group)
 	if !stays {
@@ -64,7 +82,8 @@ func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt
 	// This release may read more of the failed version than the one that halted, so another digest alone proves no fix.
 	failed, wasRead := facts.TemplateVersions[wanted.LaunchTemplate][halt.Version]
 	wantsFailed := wanted.Template == halt.Digest || (wasRead && wanted.Template == failed.Digest)
-	return !wantsFailed || changesAddonOf(halt, want)
+	hasOtherSettings := halt.Launch != "" && halt.Launch != wanted.LaunchSettings().Digest()
+	return !wantsFailed || hasOtherSettings || changesAddonOf(halt, want)
 }
 
 // changesAddonOf reports whether the manifests change or remove one of the addons that the halted rollout installed.

@@ -74,6 +74,9 @@ func (t *Tracker) updateRecord() {
 		t.Record.Baseline.recordFailures(t.cluster(), t.checks.Results)
 		t.Record.Baseline.Ready = t.listShortWorkloads()
 		t.Record.Baseline.UnreadBalancers = t.listBalancers()
+		if t.Record.Baseline.Rebuilt {
+			t.blameRolloutForFailures()
+		}
 	}
 	t.recordBalancers()
 
@@ -104,6 +107,9 @@ func (t *Tracker) syncRollout() {
 	}
 
 	record.initMaps()
+	if firstSeen {
+		t.rebuildLostRecord()
+	}
 	if !record.Active || !appliesPlan {
 		return
 	}

@@ -17,10 +17,7 @@ func (t *Tracker) updateWatches() {
 	record := &t.Record
 	for id, problem := range t.problems {
 		watch := record.Watches[id]
-		switch {
-		case watch == nil:
-			watch = &Watch{Since: t.watchStart(id)}
-		case watch.Problem.Unknown != problem.Unknown: // the time in which it was unknown does not count against it
+		if watch == nil || watch.Problem.Unknown != problem.Unknown { // the time in which it was unknown does not count against it
 			watch = &Watch{Since: t.in.At}
 		}
 		watch.Successes = 0
@@ -50,19 +47,6 @@ func (t *Tracker) updateWatches() {
 	maps.DeleteFunc(record.Moving, func(workload string, _ bool) bool {
 		return record.Watches[evictedPrefix+workload] == nil && !draining[workload]
 	})
-}
-
-// justLaunchedAge is the age below which the watch of a new instance begins at its launch.
-const justLaunchedAge = time.Minute
-
-// watchStart returns when the time limit of a newly failing subject begins. For an instance that has just launched, that is
-// its launch time. Repairs also count from the launch, and would otherwise halt the rollout before the cause is recorded.
-func (t *Tracker) watchStart(id string) time.Time {
-	launched := t.instances[id].Launched
-	if t.isUnvalidated(id) && t.in.At.Sub(launched) < justLaunchedAge {
-		return launched
-	}
-	return t.in.At
 }
 
 // restartTimers restarts the time limits of all drains and of the matching watches. A watch tracks a subject that is new or has

@@ -2,10 +2,14 @@ package rollout
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -22,8 +26,10 @@ func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) acti
 		return action.Wait(in.Paused)
 	case group.BootFilesPending != "":
 		return action.Wait(condition.Of(condition.ContentUnknown, "why", group.BootFilesPending))
-	case !in.Live.UsesLaunchTemplate, keepsTemplate && marks.RolledFrom.IsSet():
+	case !in.Live.UsesLaunchTemplate:
 		return action.Decision{}
+	case keepsTemplate && marks.RolledFrom.IsSet():
+		return saveWayBack(change, marks.RolledFrom, marks.RolledFrom)
 	}
 
 	var decision action.Decision
@@ -38,10 +44,60 @@ func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) acti
 		archive := action.ArchiveBootFiles{Group: change.Have, Version: in.LaunchedVersion(change.Ref, in.Live)}
 		decision = decision.Then(action.Do(archive))
 	}
-	if from != marks.RolledFrom {
-		decision = decision.Then(writeWayBack(group, from))
+	return decision.Then(saveWayBack(change, marks.RolledFrom, from))
+}
+
+// saveWayBack adds the launch settings that a change overwrites to the mark from, and writes that unless the group has it already.
+func saveWayBack(change diff.Change, existing, from topology.Mark) action.Decision {
+	have, _ := change.Have.(topology.AutoScalingGroup)
+
+	fields := slices.Concat(from.RestoredFields(), listRestorableFields(change))
+	slices.Sort(fields)
+	from.Restores = strings.Join(slices.Compact(fields), ",")
+
+	// The settings are archived once. Later the group has those of the rollout.
+	var decision action.Decision
+	if from.Restores != "" && from.Launch == "" {
+		from.Launch = have.LaunchSettings().Digest()
+		decision = action.Do(action.ArchiveLaunchSettings{Group: have.Name, Settings: have.LaunchSettings()})
+	}
+
+	if from != existing {
+		decision = decision.Then(writeWayBack(have, from))
 	}
 	return decision
+}
+
+// listRestorableFields returns the launch settings that a change writes, and that its rollback must restore.
+func listRestorableFields(change diff.Change) []string {
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	have, _ := change.Have.(topology.AutoScalingGroup)
+
+	// A control-plane group changes its zone together with its etcd volumes, which no rollback moves.
+	followsVolumes := want.Role == topology.ControlPlane && !slices.Equal(want.Zones, have.Zones)
+
+	return slices.DeleteFunc(slices.Clone(topology.LaunchFields), func(field string) bool {
+		return !change.Has(field) || (field == "subnets" && followsVolumes)
+	})
+}
+
+// VerifyNewTemplate returns the check of the template that a rollout has written. If the group still lacks the mixed instances policy
+// that goes with it, the check includes that. A refused policy then halts the rollout, as a refused template does.
+func VerifyNewTemplate(in input.Cluster, group topology.Ref) action.VerifyTemplate {
+	verify := action.VerifyTemplate{Group: group.Name}
+	change := in.Plan.Change(group)
+	marks := in.MarksOf(group)
+
+	isUnwritten := change.Has("mixed") && slices.Contains(marks.RolledFrom.RestoredFields(), "mixed")
+	needsOtherWrite := change.ChangesTemplateVersion() || change.Has("warmPool")
+	if !isUnwritten || needsOtherWrite || !in.Mode.AppliesPlan() || marks.Halt.IsSet() {
+		return verify
+	}
+
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	verify.Settings = want.LaunchSettings()
+	verify.Fields = []string{"mixed"}
+	return verify
 }
 
 // writeWayBack stores [topology.Marks.RolledFrom] in the group's tags.
@@ -60,10 +116,17 @@ func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, fr
 	// nothing about this one, so the mark starts afresh.
 	irreversible := isIrreversible(in, group)
 	startsAfresh := current == from.Version && (irreversible || from.Irreversible)
-	if !from.IsSet() || good != from.Version || startsAfresh {
-		from = topology.Mark{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
+	fresh := topology.Mark{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
+	switch {
+	case !from.IsSet(), good != from.Version:
+		from = fresh
+	case startsAfresh:
+		fresh.Launch = from.Launch
+		fresh.Restores = from.Restores
+		from = fresh
 	}
 
+	from.Digest = group.Template
 	from.Irreversible = from.Irreversible || irreversible
 	from.Held = in.Rolling[ref].Held
 	return from
@@ -112,7 +175,7 @@ func isWorking(in Input, tracker *Tracker, instance topology.Instance) bool {
 func isIrreversible(in Input, group topology.AutoScalingGroup) bool {
 	change := in.Plan.Change(group.Ref())
 	switch {
-	case disruption.IsIrreversible(change), change.OldTemplateCannotJoin():
+	case disruption.IsIrreversible(change), change.OldTemplateCannotJoin(), change.Has("launchTemplate"):
 		return true
 	case group.Role != topology.ControlPlane:
 		return false

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
-// restoreDeadline is longer than the 30 minutes after which a restore reports that it is stuck.
+// restoreDeadline is longer than the 20 minutes after which, by default, a restore reports that it is stuck.
 const restoreDeadline = time.Hour
 
 func restoreCommand() *cobra.Command {

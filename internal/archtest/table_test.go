@@ -146,7 +146,7 @@ var importRules = map[string]importRule{
 	},
 	"apply/resource": {
 		[]string{
-			"actual", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/kopskeys",
+			"actual", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/format", "internal/kopskeys",
 			"internal/launchtemplate", "internal/printable", "topology",
 		},
 		"it makes AWS calls, and no decisions; it needs internal/kopskeys to publish the public part of keysets",
@@ -226,7 +226,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/drift": {
 		[]string{
-			"condition", "desired", "diff", "internal/confirm", "internal/durable", "sync/hosts/commitstatus", "sync/state",
+			"apply/backstop", "condition", "desired", "diff", "internal/confirm", "internal/durable", "sync/hosts/commitstatus", "sync/state",
 			"topology",
 		},
 		"it evaluates a plan against the manifest's drift policy, and does not call AWS",

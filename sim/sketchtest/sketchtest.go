@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
+	"github.com/quorate/quorate/topology"
 )
 
 // Kops renders only what follows from the manifests. It omits the boot configuration of instances and the state store.
@@ -42,6 +43,10 @@ func (k Kops) Complete(ctx context.Context, c desired.Cluster, state actual.Stat
 	}
 
 	c.Topology = c.Topology.ResolveIDs(state.Topology, state.Bindings)
+
+	// A rollout archives launch settings there, even without boot files.
+	state.Bindings = state.Bindings.Clone()
+	state.Bindings[topology.Ref{Kind: topology.KindStateStore}] = c.ConfigBase
 	return c, state, nil
 }
 

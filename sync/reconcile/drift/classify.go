@@ -24,8 +24,8 @@ type Input struct {
 	ImageName func(template topology.Ref, ami string) string
 	// Requested are resources whose changes are not drift, because an operation needs them, such as the volumes of a restore.
 	Requested []topology.Ref
-	// RolledBack are the groups that a rollback has given an earlier launch template.
-	RolledBack []topology.AutoScalingGroup
+	// RolledBack are the groups that Quorate has given an earlier launch template, with the other parts that it has restored.
+	RolledBack Parts
 	// NeverApplied is set for a cluster that is new, or that Quorate is taking over from kops. It has no drift.
 	NeverApplied bool
 	// Confirmations collects the requests that a user can confirm, with quorate.dev/confirm, to have drift corrected. If it is

@@ -4,13 +4,13 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/apply/backstop"
 )
 
 const (
-	// maxCorrections is how often the same field is corrected within correctionWindow. After that, its drift is only reported.
+	// maxCorrections is how often the same field is corrected within a day. After that, its drift is only reported.
 	maxCorrections = 2
-	// correctionWindow is how long a correction counts toward maxCorrections.
-	correctionWindow = 24 * time.Hour
 	// readLag is how long AWS may still return the old value after a correction. Corrections within this time count as one.
 	readLag = time.Minute
 )
@@ -62,7 +62,7 @@ func (h History) findOccurrence(f Finding, now time.Time) Occurrence {
 	corrections := h.Corrected[finding]
 	recent := 0
 	for _, at := range corrections {
-		if now.Sub(at) <= correctionWindow {
+		if now.Sub(at) <= backstop.ResetAfter {
 			recent++
 		}
 	}
@@ -84,7 +84,7 @@ func (h History) withFindings(findings []Finding, now time.Time) History {
 	corrected := maps.Clone(h.Corrected)
 	maps.DeleteFunc(corrected, func(finding string, at []time.Time) bool {
 		_, exists := seen[finding]
-		return !exists && now.Sub(slices.MaxFunc(at, time.Time.Compare)) > correctionWindow
+		return !exists && now.Sub(slices.MaxFunc(at, time.Time.Compare)) > backstop.ResetAfter
 	})
 
 	if !maps.Equal(h.Seen, seen) {

@@ -17,9 +17,18 @@ func (c *classifier) collectRequested() {
 		c.requested.add(ref, c.listNeededParts(ref)...)
 	}
 
-	for _, group := range c.RolledBack {
-		c.requested.add(group.Ref(), diff.TemplatePart)
+	for ref, restored := range c.RolledBack {
+		group, _ := topology.Find[topology.AutoScalingGroup](c.Have, ref)
+		c.requested.add(ref, diff.TemplatePart)
+		c.requested.add(ref, restored...)
 		c.requested.add(group.LaunchTemplate, wholeResource)
+	}
+
+	// Quorate suspends AZRebalance for a change of zones.
+	for _, change := range c.Plan.Changes {
+		if change.OnlySuspendsRebalance() && c.requested.has(change.Ref, "subnets") {
+			c.requested.add(change.Ref, "suspendedProcesses")
+		}
 	}
 
 	// A commit asked for what a hold has postponed, so doing it later corrects no drift.
@@ -69,9 +78,6 @@ func (c *classifier) requestCommitChanges() {
 	for _, change := range c.Plan.Changes {
 		if change.Effect == diff.Delete && prunesMore {
 			c.requested.add(change.Ref, wholeResource)
-		}
-		if change.OnlySuspendsRebalance() && c.changed.has(change.Ref, "subnets") {
-			c.requested.add(change.Ref, "suspendedProcesses")
 		}
 		if change.Stops() && (recorded || isFirst) {
 			c.requested.add(change.Ref, "max")

@@ -96,6 +96,7 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 			Rolling:    p.rollingSettings(),
 			EndedHalts: p.endedHalts,
 		},
+		Committed:     p.Comparison.Want,
 		Paused:        p.Pause(),
 		OutageSince:   p.Restore.Log.Etcd.OutageSince,
 		Digest:        manifests.Digest,

@@ -11,12 +11,14 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/identity"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/topology"
 )
 
 func TestStoredFormats(t *testing.T) {
 	formattest.Check(t, "backups.json", map[string][]backups.Verification{})
 	formattest.Check(t, "drift.json", drift.History{})
 	formattest.Check(t, "identity.json", identity.Identity{})
+	formattest.Check(t, "launch-settings.json", topology.LaunchSettings{})
 	formattest.Check(t, "lease.json", lease.Record{})
 	formattest.Check(t, "rendering.json", storedRendering{})
 	formattest.Check(t, "restore.json", restore.Log{})

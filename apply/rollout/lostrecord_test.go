@@ -1,0 +1,56 @@
+package rollout
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestALostRecordExcusesNoDamage(t *testing.T) {
+	tests := []struct {
+		name      string
+		failing   string
+		wantWait  condition.MessageID
+		wantCause string
+	}{
+		{
+			name:    "a healthy rollout continues",
+			failing: "nothing",
+		},
+		{
+			name:     "a broken workload still halts it",
+			failing:  "front",
+			wantWait: condition.HealthRegressed,
+		},
+		{
+			name:      "a broken new node still rolls it back",
+			failing:   "agent-i-new",
+			wantWait:  condition.HealthRegressed,
+			wantCause: "agent-i-new: " + crashLoop,
+		},
+		{
+			name:    "a pod that fails on the old nodes too rolls nothing back",
+			failing: "agent",
+		},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			r := newRollout(t)
+			r.deploy("front-1", "i-a1", false)
+			r.reconcile(1)
+
+			from := topology.Mark{At: r.in.At, Version: "1"}
+			r.in.Facts.Marks = map[topology.Ref]topology.Tags{groupA: {topology.TagRolledFrom: from.String()}}
+			r.startRollout()
+			r.replace("i-a1")
+			r.setPodState(crashLoop, test.failing)
+
+			r.stored = []byte("{}")
+			r.reconcile(12)
+
+			r.wantWait(groupA, "i-a2", test.wantWait)
+			r.wantCause(test.wantCause)
+		})
+	}
+}
