@@ -136,13 +136,15 @@ func (in Cluster) CommittedGroup(ref topology.Ref) topology.AutoScalingGroup {
 	return group
 }
 
-// hasForeignTemplate reports whether a rolling group launches what neither its rollout has written nor the manifests ask for.
+// hasForeignTemplate reports whether a rolling group launches something other than its rollout has written.
 func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from topology.Mark) bool {
-	committed := in.CommittedGroup(have.Ref()).Template
-	if committed == "" || from.Digest == "" {
-		return false // without a plan, less of AWS is observed, and the digests cannot be compared
-	}
-	return have.Template != from.Digest && have.Template != committed
+	// A digest names the image as the manifests do, so it can only be compared while they still ask for the same.
+	isComparable := from.Digest != "" && from.Digest == in.CommittedGroup(have.Ref()).Template
+
+	// The mark is written before the template, so the group may still have that of an earlier commit.
+	wasAccepted := in.Bindings.VersionNumber(have.LaunchTemplate, have.Follows) == from.Accepted
+
+	return isComparable && have.Template != from.Digest && !wasAccepted
 }
 
 // NeedsAcceptance reports whether a rolling group launches a template version that Auto Scaling has not checked. No node is
