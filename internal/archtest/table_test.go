@@ -514,7 +514,7 @@ var importRules = map[string]importRule{
 	"sim/sketchtest": {
 		[]string{
 			"actual", "desired", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
-			"internal/durable", "sim/rendertest", "sim/testprocess", "sync/reconcile/bootfiles",
+			"internal/durable", "sim/rendertest", "sim/testprocess", "sync/reconcile/bootfiles", "topology",
 		},
 		"it runs kops for tests in the same way as the planner",
 	},
