@@ -35,6 +35,7 @@ var (
 		text:  "the rollback of {group} has stopped: its new instance {instance} was not launched from the earlier template; {do}",
 		remedy: "see what the group launches with aws autoscaling describe-auto-scaling-groups --auto-scaling-group-names {name}, " +
 			"correct that, and terminate {instance}",
+		safeRemedy: "correct what {name} launches, and repair the other control-plane nodes",
 		explanation: "A rollback replaces each node once. The group launches something other than the launch template version that it " +
 			"names.",
 	})

@@ -55,6 +55,8 @@ type Condition struct {
 	// Before and After are added around the message, for example to show progress or the error code from AWS.
 	Before string `json:"-"`
 	After  string `json:"-"`
+	// JudgedRemedy, if set, replaces the remedy of the catalog; see [Condition.AdvisesTermination].
+	JudgedRemedy string `json:"-"`
 	// Decoded is set if the condition was read from JSON. Its texts are used instead of the local catalog's, because the
 	// process that wrote them may be another version of Quorate.
 	Decoded *Sentences `json:"-"`
@@ -241,7 +243,9 @@ func (c Condition) Shorten() Condition {
 
 // expand replaces {do} in text by the remedy, and then each {parameter} by its value.
 func (c Condition) expand(text string) string {
-	text = strings.Replace(text, "{do}", messages[c.MessageID].remedy, 1)
+	remedy := cmp.Or(c.JudgedRemedy, messages[c.MessageID].remedy)
+	text = strings.Replace(text, "{do}", remedy, 1)
+
 	var pairs []string
 	for name, value := range c.Args {
 		pairs = append(pairs, "{"+name+"}", fmt.Sprint(value))

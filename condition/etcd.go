@@ -150,9 +150,10 @@ var (
 		"Leadership of etcd cannot be moved off the node that is next. Terminate that node yourself, or confirm its replacement.")
 
 	EtcdLeaderStuck = CodeEtcdLeaderStuck.define("EtcdLeaderStuck", message{
-		actor:  Operator,
-		text:   "leadership of etcd {etcd} did not move in {count} attempts{detail}; {do}",
-		remedy: "terminate {instance}, or set quorate.dev/confirm: {confirm}",
+		actor:      Operator,
+		text:       "leadership of etcd {etcd} did not move in {count} attempts{detail}; {do}",
+		remedy:     "terminate {instance}, or set quorate.dev/confirm: {confirm}",
+		safeRemedy: "repair the other control-plane nodes, and then set quorate.dev/confirm: {confirm}",
 		explanation: "The rollout has stopped, and the node is in service again. The logs of the other etcd members say why none became " +
 			"leader. If you terminate the instance, writes stall until a leader is elected, and then the rollout continues.",
 	})

@@ -79,7 +79,7 @@ var (
 	})
 )
 
-// The code WorkerDown, and its message.
+// The code WorkerDown, and its messages.
 var (
 	CodeWorkerDown = defineCode("WorkerDown", "A worker has no Ready node. Repair or terminate it.")
 
@@ -88,6 +88,14 @@ var (
 		text:        "{why}",
 		remedy:      "{remedy}",
 		explanation: "A worker instance has no Ready node in Kubernetes.",
+	})
+
+	NodesNeverJoin = CodeWorkerDown.define("NodesNeverJoin", message{
+		actor:  Operator,
+		text:   "{group} cannot add a node: {count} instances in a row were removed before they joined",
+		remedy: "{first}revert or fix the group's last change; if the cause was elsewhere, scale the group up by one to show that it works",
+		explanation: "An autoscaler removes an instance that does not register, so the group may have all the nodes that it asks for. " +
+			"This ends when a new node joins, or when the group gets another launch template, gets a maxSize of 0, or is deleted.",
 	})
 )
 

@@ -51,7 +51,7 @@ var (
 	FixAwaitsQuorum = CodeFixAwaitsQuorum.define("FixAwaitsQuorum", message{
 		actor:  Author,
 		text:   "{outage}, so instance {instance} in {zone} is not replaced{evidence}; {do}",
-		remedy: "if {instance} is broken, set quorate.dev/confirm: {confirm}",
+		remedy: "as a last resort, if {instance} is broken, set quorate.dev/confirm: {confirm}",
 		explanation: "Unless it sees quorum, Quorate replaces a running control-plane instance by itself only if that has not attached " +
 			"its etcd volumes within quorate.dev/ready-within. The volumes and their data are kept. If Quorate is only cut off from the " +
 			"cluster, replacing a working node can cost quorum.",
@@ -67,6 +67,7 @@ var (
 		actor:       Operator,
 		text:        "{failures}; Quorate has stopped replacing them: {do}",
 		remedy:      "commit a fix, or terminate the instance",
+		safeRemedy:  "commit a fix, or repair the other control-plane nodes first",
 		explanation: "Several replacement instances in a row did not become healthy, and another would probably fail in the same way.",
 	})
 )
@@ -77,9 +78,10 @@ var (
 		"A node seems broken, but Quorate has too little evidence to replace it. Check it, and terminate it if it is broken.")
 
 	NodeInDoubt = CodeNodeInDoubt.define("NodeInDoubt", message{
-		actor:  Operator,
-		text:   "{what}; {doubt}. One failed check is not enough to replace it: {do}",
-		remedy: "check how Quorate reaches it (--kubeconfig, --proxy), or terminate the instance if you know that it is broken",
+		actor:      Operator,
+		text:       "{what}; {doubt}. One failed check is not enough to replace it: {do}",
+		remedy:     "check how Quorate reaches it (--kubeconfig, --proxy), or terminate the instance if you know that it is broken",
+		safeRemedy: "check how Quorate reaches it (--kubeconfig, --proxy), or log in to it and repair what /var/log/etcd*.log reports",
 		explanation: "The instance may be healthy and only unreachable from Quorate. Quorate replaces it when two independent health " +
 			"checks fail. If the disk of a member is full, commit a larger volumeSize. If its data is damaged, use " +
 			"quorate.dev/replace-volume.",
@@ -103,6 +105,7 @@ var (
 		actor:       Operator,
 		text:        "{attachment} and may write to it: {do}",
 		remedy:      "terminate that instance, or detach the volume by hand",
+		safeRemedy:  "repair the other control-plane nodes first",
 		explanation: "Quorate detaches an etcd volume only from an instance that is known not to be running.",
 	})
 )

@@ -37,6 +37,14 @@ var (
 			"continues automatically once it is healthy again.",
 	})
 
+	WorkloadNotRecovered = CodeHealthRegressed.define("WorkloadNotRecovered", message{
+		actor:  Operator,
+		text:   "{why}",
+		remedy: "{first}revert the change, fix the workload, or set quorate.dev/ignore-health: {id}",
+		explanation: "Quorate drained a node, and a workload has not got its pods back within quorate.dev/ready-within. The cluster is " +
+			"Degraded, also in a pause or outside a window, until the workload recovers, is scaled down or is deleted.",
+	})
+
 	Degraded = CodeHealthRegressed.define("Degraded", message{
 		actor:  Operator,
 		text:   "{why}",
