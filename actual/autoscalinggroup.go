@@ -190,6 +190,14 @@ func (o *discovery) desiredCapacities() map[topology.Ref]int {
 	return desired
 }
 
+func (o *discovery) collectLaunchedVersions() map[topology.Ref]string {
+	versions := map[topology.Ref]string{}
+	for _, group := range o.groups.found {
+		versions[groupRef(group.AutoScalingGroupName)] = o.launchedVersion(group).number
+	}
+	return versions
+}
+
 // markUnpropagated returns a copy of tags with a note appended to each value that is not propagated at launch. All tags must
 // reach the instances, so this makes the plan show a difference.
 func markUnpropagated(tags topology.Tags, list []asgtypes.TagDescription) topology.Tags {

@@ -86,23 +86,30 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
 	defer cancel()
 
-	podNamespaces := req.Namespaces
-	if req.AllPods {
-		podNamespaces = nil
-	}
-	seen.Pods, seen.Err = listIn(ctx, podNamespaces, o.Kubernetes.Pods)
+	seen.Pods, seen.Err = listIn(ctx, req.listPodNamespaces(), o.Kubernetes.Pods)
 	if seen.Err != nil {
 		return seen
 	}
 
 	seen.Workloads, seen.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
-	if req.Rollout {
+	if req.Rollout || len(req.EvictedFrom) > 0 {
 		seen.Replicas, seen.Err = o.Kubernetes.Replicas(ctx)
 	}
 	if req.Addons {
 		seen.Addons, seen.AddonsErr = o.Kubernetes.InstalledAddons(ctx)
 	}
 	return seen
+}
+
+// listPodNamespaces returns the namespaces whose pods are read, or nil for all.
+func (req Request) listPodNamespaces() []string {
+	if req.AllPods || len(req.Namespaces) == 0 {
+		return nil
+	}
+
+	namespaces := slices.Concat(req.Namespaces, req.EvictedFrom)
+	slices.Sort(namespaces)
+	return slices.Compact(namespaces)
 }
 
 // listIn lists objects in the given namespaces, or in all if there are none.

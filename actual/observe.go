@@ -139,6 +139,7 @@ func (o *discovery) collectFacts() Facts {
 		API:                  o.apiEndpoint(),
 		Marks:                o.collectMarks(),
 		Desired:              o.desiredCapacities(),
+		LaunchedVersions:     o.collectLaunchedVersions(),
 		ScheduledActions:     o.collectScheduledActions(),
 		Unreadable:           o.unreadableKinds(),
 		RetiredVolumes:       o.retired,

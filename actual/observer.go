@@ -55,6 +55,8 @@ type Request struct {
 
 	// Namespaces are those with system-critical pods. If it is empty, all are read.
 	Namespaces []string
+	// EvictedFrom are the namespaces of the workloads that have not recovered from a drain. Their pods and replicas are read too.
+	EvictedFrom []string
 	// AllPods also reads the pods of other namespaces, and Addons the addons that kops has installed. Rollouts need both.
 	AllPods, Addons bool
 	// Rollout reads [Kubernetes.Replicas] and [Observation.WorkerTargets].
@@ -114,15 +116,16 @@ func (o Observer) readWorkerTargets(ctx context.Context, state State) (Targets, 
 	return targets, errs
 }
 
-// Refresh reads etcd and Kubernetes again, and keeps what AWS said in the last observation. It makes no request to AWS.
-func (o Observer) Refresh(ctx context.Context, last Observation, namespaces []string) Observation {
+// Refresh reads etcd and Kubernetes again, and keeps what AWS said in the last observation. It makes no request to AWS. Of req,
+// it uses only the namespaces.
+func (o Observer) Refresh(ctx context.Context, last Observation, req Request) Observation {
 	seen := last
 	if last.ControlPlane != nil {
 		controlPlane := *last.ControlPlane
 		controlPlane.KubeNodes = ListNodes(ctx, o.Kubernetes)
 		o.probeEtcd(ctx, &controlPlane)
 		seen.ControlPlane = &controlPlane
-		seen.Kubernetes = o.readWorkloads(ctx, controlPlane.KubeNodes, Request{Namespaces: namespaces})
+		seen.Kubernetes = o.readWorkloads(ctx, controlPlane.KubeNodes, req)
 	}
 
 	seen.At = o.Now()
@@ -134,10 +137,13 @@ func (o Observation) Compact() Observation {
 	var kept []topology.Resource
 	for _, group := range topology.Of[topology.AutoScalingGroup](o.Topology) {
 		kept = append(kept, topology.AutoScalingGroup{
-			Name: group.Name,
-			Role: group.Role,
-			Min:  group.Min,
-			Tags: topology.Tags{topology.TagCluster: group.Tags[topology.TagCluster]},
+			Name:  group.Name,
+			Role:  group.Role,
+			Min:   group.Min,
+			Max:   group.Max,
+			Mixed: group.Mixed,
+			Zones: group.Zones,
+			Tags:  topology.Tags{topology.TagCluster: group.Tags[topology.TagCluster]},
 		})
 	}
 
@@ -149,7 +155,7 @@ func (o Observation) Compact() Observation {
 	compact := Observation{At: o.At}
 	compact.Topology, _ = topology.New(kept...) // cannot fail: the names are unique, and nothing is referenced
 	compact.Instances = o.Instances
-	compact.Facts = Facts{Desired: o.Facts.Desired, Marks: o.Facts.Marks}
+	compact.Facts = Facts{Desired: o.Facts.Desired, LaunchedVersions: o.Facts.LaunchedVersions, Marks: o.Facts.Marks}
 	compact.Kubernetes.Nodes.HasAccess = o.Kubernetes.Nodes.HasAccess
 	if o.ControlPlane != nil {
 		compact.ControlPlane = new(o.ControlPlane.Compact())

@@ -58,6 +58,8 @@ type Facts struct {
 
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
+	// LaunchedVersions has the number of the launch template version that each Auto Scaling group launches.
+	LaunchedVersions map[topology.Ref]string
 	// ScheduledActions has the scheduled actions of each Auto Scaling group.
 	ScheduledActions map[topology.Ref][]topology.ScheduledAction
 

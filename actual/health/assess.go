@@ -24,10 +24,12 @@ func assess(observed evidence, previous Report) Report {
 	}
 
 	a := &assessment{
-		evidence:   observed,
-		previous:   previous,
-		findings:   map[State][]condition.Condition{},
-		shortSince: map[topology.Ref]time.Time{},
+		evidence:     observed,
+		previous:     previous,
+		findings:     map[State][]condition.Condition{},
+		shortSince:   map[topology.Ref]time.Time{},
+		failedJoins:  previous.FailedJoins,
+		joinAttempts: map[topology.Ref]joinAttempt{},
 	}
 
 	hasDowntime := observed.Intent.Downtime.IsSet()
@@ -55,6 +57,8 @@ func assess(observed evidence, previous Report) Report {
 		a.checkWorkers()
 		a.checkSystemPods()
 		a.checkWorkloads()
+		a.checkEvictions()
+		a.checkJoins()
 	}
 
 	a.checkGroupSizes()
@@ -82,8 +86,10 @@ type assessment struct {
 
 	findings map[State][]condition.Condition
 	pending  []condition.Condition
-	// shortSince becomes that of the report.
-	shortSince map[topology.Ref]time.Time
+	// These become those of the report.
+	shortSince   map[topology.Ref]time.Time
+	failedJoins  FailedJoinsByGroup
+	joinAttempts map[topology.Ref]joinAttempt
 }
 
 // reportDowntime returns the report for a cluster that is down on purpose.
@@ -116,10 +122,12 @@ func (a *assessment) buildReport() Report {
 		State:          a.overallState(),
 		Pending:        a.pending,
 		ObservedAt:     a.At,
+		FailedJoins:    a.failedJoins,
 		readyInstances: a.listReadyInstances(),
 		workingCounts:  a.countWorking(),
 		expectsWorker:  a.expectsWorker(),
 		shortSince:     a.shortSince,
+		joinAttempts:   a.joinAttempts,
 		downZones:      a.DownZones,
 	}
 

@@ -176,11 +176,14 @@ func checkAPIServer(api kube.Readiness) Check {
 	return Check{Name: "API server", Reason: api.Reason}
 }
 
+// ec2Check is the name of the check that relies on EC2 alone.
+const ec2Check = "EC2"
+
 // checkEC2 fails if an etcd volume exists and is not attached, or if the status checks fail.
 func (cp ControlPlane) checkEC2(node Node, status actual.StatusCheck) Check {
 	volumesExist := !slices.ContainsFunc(node.Members, func(m Member) bool { return cp.AWS.Volumes[m.Volume].ID == "" })
 	if volumesExist && len(node.volumeProblems) > 0 {
-		return Check{Name: "EC2", Result: CheckFailed, Reason: node.volumeProblems[0].String()}
+		return Check{Name: ec2Check, Result: CheckFailed, Reason: node.volumeProblems[0].String()}
 	}
 	return checkStatus(status)
 }
@@ -189,9 +192,9 @@ func (cp ControlPlane) checkEC2(node Node, status actual.StatusCheck) Check {
 func checkStatus(status actual.StatusCheck) Check {
 	switch {
 	case status.Err != nil:
-		return Check{Name: "EC2", Reason: "its EC2 status checks cannot be read: " + awsapi.Explain(status.Err)}
+		return Check{Name: ec2Check, Reason: "its EC2 status checks cannot be read: " + awsapi.Explain(status.Err)}
 	case status.Impaired:
-		return Check{Name: "EC2", Result: CheckFailed, Reason: "EC2's status checks fail"}
+		return Check{Name: ec2Check, Result: CheckFailed, Reason: "EC2's status checks fail"}
 	}
-	return Check{Name: "EC2"}
+	return Check{Name: ec2Check}
 }

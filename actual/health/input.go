@@ -14,12 +14,16 @@ import (
 
 // evidence is the state of a cluster according to AWS, etcd and Kubernetes, together with what Quorate is doing to it.
 type evidence struct {
-	// Cluster has the time, the instances, the nodes and the pods. Only the system-critical pods are read.
+	// Cluster has the time, the instances, the nodes and the pods. Only the system-critical and the evicted pods are judged.
 	Cluster
 	// Groups are the observed Auto Scaling groups.
 	Groups []topology.AutoScalingGroup
 	// Desired is the desired capacity of each group.
 	Desired map[topology.Ref]int
+	// LaunchedVersions has the number of the launch template version that each group launches.
+	LaunchedVersions map[topology.Ref]string
+	// Replicas has the number of pods that each Deployment and StatefulSet wants. It may be nil unless one is in Unrecovered.
+	Replicas map[string]int
 	// Workloads are the controllers of the system-critical pods.
 	Workloads []kube.Workload
 	// ControlPlane is empty if there is none, or if it was not observed for lack of credentials.
@@ -46,7 +50,9 @@ type Settings struct {
 	CanProbeEtcd bool
 	// FailingCheck describes a user's own health check, from quorate.yaml, that passed before the latest rollout, and fails now.
 	FailingCheck condition.Condition
-	Intent       Intent
+	// Unrecovered are the workloads that lacked pods after a drain when the rollout was last tracked.
+	Unrecovered Evictions
+	Intent      Intent
 }
 
 // Intent describes the changes that Quorate is deliberately making to a cluster.
@@ -88,6 +94,8 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 		Settings:           settings,
 		Groups:             topology.Of[topology.AutoScalingGroup](seen.Topology),
 		Desired:            seen.Facts.Desired,
+		LaunchedVersions:   seen.Facts.LaunchedVersions,
+		Replicas:           kubernetes.Replicas,
 		Workloads:          kubernetes.Workloads,
 		NoKubernetesAccess: !kubernetes.Nodes.HasAccess,
 		NoEtcdAccess:       true,

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
 )
 
 // An Outage is an etcd cluster that has lost quorum, or may have. The zero value is no outage.
@@ -52,4 +53,39 @@ func (cp ControlPlane) HasQuorum(report etcdclient.Report) bool {
 func (cp ControlPlane) isAPIDown() bool {
 	err := cp.KubeNodes.Err
 	return err != nil && !kube.IsAccessDenied(err)
+}
+
+// A Rating says how likely a control-plane node is to work in an outage. Higher is better.
+type Rating int
+
+// The ratings.
+const (
+	// NodeDead lacks an etcd volume, or fails EC2's status checks.
+	NodeDead Rating = iota
+	// NodeSilent shows nothing that works.
+	NodeSilent
+	// NodeRunning succeeds in a health check.
+	NodeRunning
+	// NodeAnswering has only etcd members that answer, with or without a leader.
+	NodeAnswering
+)
+
+// RateNode rates a node by its signs of life. Its failed checks would mislead: without quorum a working node fails them, while
+// those of a hung node have no result.
+func (cp ControlPlane) RateNode(node Node) Rating {
+	failsInEC2 := func(check Check) bool { return check.Name == ec2Check && check.Result == CheckFailed }
+	succeeds := func(check Check) bool { return check.Result == CheckPassed }
+	isSilent := func(member Member) bool {
+		return member.Health == topology.MemberUnknown || cp.EtcdReport(member.Etcd).Unresponsive[member.Name]
+	}
+
+	switch {
+	case !node.HasVolumes(), slices.ContainsFunc(node.Checks, failsInEC2):
+		return NodeDead
+	case !slices.ContainsFunc(node.Members, isSilent):
+		return NodeAnswering
+	case slices.ContainsFunc(node.Checks, succeeds):
+		return NodeRunning
+	}
+	return NodeSilent
 }

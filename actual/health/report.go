@@ -17,7 +17,7 @@ const (
 	Down State = "Down"
 	// Unknown means that the cluster could not be observed, or that the observation is too old.
 	Unknown State = "Unknown"
-	// Degraded means that the cluster works, with less redundancy or with failing system pods.
+	// Degraded means that the cluster works, with less redundancy, failing system pods, or damage from a change.
 	Degraded State = "Degraded"
 	// Healthy means that nothing is wrong, apart from nodes and pods that are starting or being replaced on schedule.
 	Healthy State = "Healthy"
@@ -44,6 +44,8 @@ type Report struct {
 	Starting bool `json:"starting,omitempty"`
 	// HasNewNodes is set if a node whose instance is not in the observation is failing, or has a failing system pod.
 	HasNewNodes bool `json:"-"`
+	// FailedJoins is to be stored, and given back in the previous report after a restart. It is nil until the nodes were read.
+	FailedJoins FailedJoinsByGroup `json:"-"`
 
 	// hadAccess is set once the cluster has been observed with credentials for both etcd and Kubernetes.
 	hadAccess bool
@@ -56,6 +58,8 @@ type Report struct {
 	expectsWorker bool
 	// shortSince has, for each group with fewer working nodes than it wants, since when no new one has become Ready.
 	shortSince map[topology.Ref]time.Time
+	// joinAttempts has one instance of each group that is waiting for a node.
+	joinAttempts map[topology.Ref]joinAttempt
 	// downZones are the zones of control-plane nodes for which AWS last reported an outage.
 	downZones []string
 }

@@ -62,7 +62,7 @@ func (t *Tracker) awaitFailingFix(group trackedGroup) condition.Condition {
 
 	waits := t.describeWatches(func(id string, watch *Watch) bool {
 		workload, wasEvicted := strings.CutPrefix(id, evictedPrefix)
-		return wasEvicted && slices.ContainsFunc(t.podsOf(workload).failing, func(pod kube.Pod) bool {
+		return wasEvicted && slices.ContainsFunc(t.workloads[workload].Failing, func(pod kube.Pod) bool {
 			return isFixed[pod.Node] || (pod.Node == "" && !watch.Inherited)
 		})
 	})
@@ -118,8 +118,29 @@ func (t *Tracker) replacementBlockers(instance topology.Instance) []condition.Co
 			return false // an unready instance does not block its own replacement
 		case other.Role == topology.Worker && watch.Problem.Node && isolated:
 			return false // it counts against its group's maxUnavailable
+		case t.needsNewControlPlane(other):
+			return false // each would wait for the other
 		}
 		return !t.isBootingWorker(id)
+	})
+}
+
+// needsNewControlPlane reports whether an instance is among the cluster's first API server nodes, and the control plane has yet to
+// be replaced. Only a new control-plane node gives etcd the name and the certificate by which such a node reaches it.
+func (t *Tracker) needsNewControlPlane(instance topology.Instance) bool {
+	if instance.Role != topology.APIServer {
+		return false
+	}
+
+	for id, other := range t.instances {
+		hasWorked := t.IsValidated(id) && t.Record.Baseline.Failing[id] == 0
+		if other.Role == topology.APIServer && hasWorked {
+			return false
+		}
+	}
+
+	return slices.ContainsFunc(t.plan.groups, func(group trackedGroup) bool {
+		return group.Role == topology.ControlPlane && group.ReplacesInstances
 	})
 }
 

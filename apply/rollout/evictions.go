@@ -12,12 +12,12 @@ import (
 // recordWaveSizes adds the replicated workloads that the rollout sees for the first time to [Record.WaveSizes].
 func (t *Tracker) recordWaveSizes() {
 	for id, pods := range t.workloads {
-		if t.Record.WaveSizes[id] > 0 || len(pods.ready) < 2 {
+		if t.Record.WaveSizes[id] > 0 || len(pods.Ready) < 2 {
 			continue
 		}
 
 		perNode := map[string]int{}
-		for _, pod := range slices.Concat(pods.ready, pods.failing) {
+		for _, pod := range slices.Concat(pods.Ready, pods.Failing) {
 			if pod.Node != "" {
 				perNode[pod.Node]++
 				t.Record.WaveSizes[id] = max(t.Record.WaveSizes[id], perNode[pod.Node])
@@ -65,7 +65,7 @@ func (t *Tracker) listReadyPods(id string) []kube.Pod {
 
 // countStaying returns how many ready pods the pod's workload has without it, and without those that this reconcile evicts.
 func (t *Tracker) countStaying(pod kube.Pod) (count int) {
-	for _, other := range t.podsOf(pod.Workload).ready {
+	for _, other := range t.workloads[pod.Workload].Ready {
 		if other.Name != pod.Name && !t.evicting[other.Name] {
 			count++
 		}
@@ -76,14 +76,18 @@ func (t *Tracker) countStaying(pod kube.Pod) (count int) {
 // isLastReplica reports whether evicting a pod would leave a replicated workload without a ready one.
 func (t *Tracker) isLastReplica(pod kube.Pod) bool {
 	id := pod.Workload
-	before := max(t.Record.Evicted[id], t.Record.Removal.Ready[id])
-	isReplicated := min(before, t.countWanted(id)) > 1
+	before := max(t.Record.Evicted[id], t.Record.Removal.Ready[id], t.Record.Unrecovered[id].Ready)
+	if !t.Record.Active {
+		before = t.workloads[id].Wanted // the record of the drain is lost
+	}
+
+	isReplicated := min(before, t.workloads[id].Wanted) > 1
 	return isReplicated && !t.isIgnored(id) && t.countStaying(pod) == 0
 }
 
 // hasUnscheduledPod reports whether a pod of the workload waits for a node.
 func (t *Tracker) hasUnscheduledPod(workload string) bool {
-	return slices.ContainsFunc(t.podsOf(workload).failing, func(pod kube.Pod) bool { return pod.Node == "" })
+	return slices.ContainsFunc(t.workloads[workload].Failing, func(pod kube.Pod) bool { return pod.Node == "" })
 }
 
 // exceedsWave reports whether evicting a pod from an instance would leave its workload short of more than one wave of pods.
@@ -98,7 +102,7 @@ func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
 	if t.Record.Removal.Drains[instance] != nil {
 		before = t.Record.Removal.Ready[id]
 	}
-	missing := min(before, t.countWanted(id)) - t.countStaying(pod)
+	missing := min(before, t.workloads[id].Wanted) - t.countStaying(pod)
 
 	if t.isFromEarlierCommit(t.instances[instance]) {
 		missing -= t.countAwaitingFix(id)
@@ -109,7 +113,7 @@ func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
 // countAwaitingFix counts the pods of a workload that fail on nodes of an earlier commit whose drains have yet to begin. A fix that
 // waited for them would wait for itself.
 func (t *Tracker) countAwaitingFix(workload string) (count int) {
-	for _, pod := range t.podsOf(workload).failing {
+	for _, pod := range t.workloads[workload].Failing {
 		for id, node := range t.nodes() {
 			if node.Name == pod.Node && node.Draining.IsZero() && t.isFromEarlierCommit(t.instances[id]) {
 				count++

@@ -110,7 +110,7 @@ func (t *Tracker) belongsToNodePools(id string) bool {
 		isOtherNode[node.Name] = t.instances[instance].Pool.IsZero()
 	}
 
-	failing := t.podsOf(strings.TrimPrefix(id, evictedPrefix)).failing
+	failing := t.workloads[strings.TrimPrefix(id, evictedPrefix)].Failing
 	return len(failing) > 0 && !slices.ContainsFunc(failing, func(pod kube.Pod) bool { return isOtherNode[pod.Node] })
 }
 

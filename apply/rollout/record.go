@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -32,6 +33,8 @@ type Record struct {
 	// that have not recovered from their latest eviction.
 	Evicted map[string]int  `json:"evicted,omitempty"`
 	Moving  map[string]bool `json:"moving,omitempty"`
+	// Unrecovered has the evicted workloads that lack pods, for the cluster's health. It outlasts the rollout.
+	Unrecovered health.Evictions `json:"unrecovered,omitempty"`
 	// WaveSizes has the most pods that one node had of each replicated workload, when the rollout first saw it. A workload
 	// without a disruption budget loses no more at a time.
 	WaveSizes map[string]int `json:"waveSizes,omitempty"`

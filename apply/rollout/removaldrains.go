@@ -93,7 +93,7 @@ func (t *Tracker) findStranded(id string, drain *Drain) (Problem, bool) {
 			continue
 		}
 
-		for _, pod := range t.podsOf(workload).ready {
+		for _, pod := range t.workloads[workload].Ready {
 			if why := t.explainStuckPod(pod, id, drain); why != "" {
 				return Problem{Text: why, IgnoreAs: workload}, true
 			}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -43,7 +44,7 @@ func newTracker(in input.Cluster, plan planSummary, checks Checks, record Record
 	for _, instance := range t.cluster().Members() {
 		t.instances[instance.ID] = instance
 	}
-	t.workloads = t.indexWorkloads()
+	t.workloads = health.IndexWorkloads(in.Kubernetes.Pods, in.Kubernetes.Replicas)
 
 	t.updateRecord()
 	return t
@@ -87,6 +88,7 @@ func (t *Tracker) updateRecord() {
 		t.updateCanaries()
 		t.findCauses()
 	}
+	t.updateUnrecovered()
 }
 
 // syncRollout starts a new record if a rollout begins, and restarts the attempt after a new commit or a retry. It also records
@@ -99,7 +101,12 @@ func (t *Tracker) syncRollout() {
 	starts := appliesChanges && (!record.Active || t.plan.createsCluster)
 	firstSeen := !record.Active && !record.Baseline.Observed
 	if starts || firstSeen {
-		*record = Record{Active: starts, Digest: t.plan.digest, Baseline: newBaseline(t.in.Instances, t.plan.groups)}
+		*record = Record{
+			Active:      starts,
+			Digest:      t.plan.digest,
+			Baseline:    newBaseline(t.in.Instances, t.plan.groups),
+			Unrecovered: record.Unrecovered,
+		}
 		record.Baseline.Observed = t.plan.createsCluster // a new cluster has an empty baseline, so every failure counts
 	}
 

@@ -38,7 +38,7 @@ type Tracker struct {
 	// stranded says what has not recovered, for each affected instance in [Removal.Drains].
 	stranded map[string]Problem
 	// workloads has the movable pods of this observation.
-	workloads map[string]*workload
+	workloads health.Workloads
 	// evicting has the names of the pods that this reconcile evicts, and claimed the IDs of the instances that it begins to drain.
 	evicting, claimed map[string]bool
 }

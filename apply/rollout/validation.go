@@ -138,8 +138,8 @@ func (t *Tracker) WaitReasons() []condition.Condition {
 	return slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.IsSet() })
 }
 
-// Finish marks the rollout as complete, and keeps only its hash and its baseline, the state of the cluster before it began. Call
+// Finish marks the rollout as complete, and keeps only its hash, its baseline and the workloads that it has damaged. Call
 // it when the plan is empty and there is nothing to wait for.
 func (t *Tracker) Finish() {
-	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline}
+	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline, Unrecovered: t.Record.Unrecovered}
 }

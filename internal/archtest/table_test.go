@@ -256,7 +256,7 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/records": {
 		[]string{
-			"apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "sync/reconcile/identity",
+			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "sync/reconcile/identity",
 			"sync/state",
 		},
 		"it stores records, and makes no decisions",

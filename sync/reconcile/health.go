@@ -29,6 +29,8 @@ type healthFacts struct {
 	settings   health.Settings
 	// launching are the groups that the plan makes launch an instance. The effect shows in the next observation.
 	launching []topology.Ref
+	// storedJoins is what the state store had of the report's FailedJoins when it was last read.
+	storedJoins health.FailedJoinsByGroup
 }
 
 // assess returns the facts with the health of the observation in a reconcile's input. result says what the reconcile intends. If too

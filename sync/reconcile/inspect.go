@@ -26,6 +26,9 @@ type Inspection struct {
 	Repairs []apply.Repair
 	Drains  []actual.Drain
 	Status  status.Status
+
+	// recorded has the damage that is on record.
+	recorded healthFacts
 }
 
 // Processes are those that work on a cluster.
@@ -56,7 +59,7 @@ func Inspect(ctx context.Context, planner planning.Planner, cluster desired.Clus
 	run := reconcileRun{Request: Request{Cluster: cluster}, planner: planner, inspects: true}
 	in := inputOf(inspection.Planned, cluster)
 	in.Cluster = in.WithMode(input.ModePlanOnly)
-	in = run.observe(ctx, in, nil)
+	in, inspection.recorded = run.observe(ctx, in, healthFacts{})
 	if reason := findNewerState(in); reason.IsSet() {
 		inspection.PlanFailure = reason
 	}

@@ -18,8 +18,8 @@ import (
 const checksTimeout = time.Minute
 
 // observe adds the observation of the running cluster to the input, and compares it with the record of the latest rollout.
-// namespaces are those known to have system-critical pods.
-func (run reconcileRun) observe(ctx context.Context, in apply.Input, namespaces []string) apply.Input {
+// last are the cluster's cached facts, or zero. They are returned with the damage that is on record.
+func (run reconcileRun) observe(ctx context.Context, in apply.Input, last healthFacts) (apply.Input, healthFacts) {
 	planner := run.planner
 
 	// A reconcile that neither runs nor predicts operations needs only what health is judged from.
@@ -28,7 +28,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, namespaces 
 		State:      in.State,
 		Want:       in.Expected(),
 		Rolling:    in.Rolling,
-		Namespaces: namespaces,
+		Namespaces: last.namespaces,
 		Recent:     in.ControlPlane,
 		Groups:     !onlyMonitors,
 	}
@@ -36,15 +36,20 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, namespaces 
 	in.Kubernetes.Nodes.HasAccess = planner.Observer.Kubernetes != nil
 
 	// The record comes before the observation, because it says how much to observe.
-	var stored records.Rollout
-	var loadErr error
-	if !onlyMonitors {
-		stored, loadErr = planner.Store.LoadRollout(ctx, run.Cluster)
+	stored, loadErr := planner.Store.LoadRollout(ctx, run.Cluster)
+	facts := last.withStoredDamage(stored)
+	request.EvictedFrom = facts.settings.Unrecovered.ListNamespaces()
+
+	// Monitoring needs nothing else of the record, and goes on without it.
+	if onlyMonitors {
+		stored = records.Rollout{}
+		loadErr = nil
 	}
 	in.SaveRollout = planner.Store.RolloutSaver(run.Cluster, stored, loadErr)
 	in.SaveBackstops = planner.Store.BackstopSaver(run.Cluster, stored, loadErr)
 
 	record := stored.Record
+	record.Unrecovered = facts.settings.Unrecovered
 	tracksRollout := in.NeedsRollout() && !onlyMonitors
 	if tracksRollout {
 		request.AllPods = true
@@ -69,10 +74,11 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, namespaces 
 	case tracksRollout && (record.Active || !run.inspects):
 		checks := run.evaluateChecks(ctx, in)
 		in.Rollout = rollout.Track(in.Cluster, checks, record)
+		facts.settings.Unrecovered = in.Rollout.Record.Unrecovered
 	default:
 		in.Rollout = &rollout.Tracker{}
 	}
-	return in
+	return in, facts
 }
 
 // withBackstops compares the observation with the record of the backstops, and adds the resulting limits to the input.

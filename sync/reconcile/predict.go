@@ -40,9 +40,10 @@ func (i Inspection) predictResult(planner planning.Planner) Result {
 
 // assessHealth judges the observed cluster as a reconcile with the given result would.
 func (i Inspection) assessHealth(planner planning.Planner, result Result) health.Report {
-	var last healthFacts
+	last := i.recorded
 	if i.isServiceRunning() {
 		last.report = i.Service.Status.Health // it has the start time of each problem
+		last.report.FailedJoins = i.recorded.report.FailedJoins
 	}
 
 	facts, ok := last.assess(i.Input, result, planner.CanProbeEtcd)

@@ -43,7 +43,7 @@ func (r *Reconciler) probeHealth(ctx context.Context, cluster desired.Cluster, l
 		return healthFacts{}, err
 	}
 
-	seen := planner.Observer.Refresh(ctx, last.observed, last.namespaces)
+	seen := planner.Observer.Refresh(ctx, last.observed, last.newProbeRequest())
 	refreshed := last.withReport(seen, planner.CanProbeEtcd)
 	if last.observed.ControlPlane == nil || !needsAWS(last, refreshed.report, r.cfg.Now()) {
 		return refreshed, nil // a new control plane is only discovered by a reconcile
@@ -58,6 +58,11 @@ func (r *Reconciler) probeHealth(ctx context.Context, cluster desired.Cluster, l
 	return reread, nil
 }
 
+// newProbeRequest asks for no more pods than health judges.
+func (f healthFacts) newProbeRequest() actual.Request {
+	return actual.Request{Namespaces: f.namespaces, EvictedFrom: f.settings.Unrecovered.ListNamespaces()}
+}
+
 // rereadAWS returns the facts with a whole new observation.
 func rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) (healthFacts, error) {
 	state, err := planner.Observe.ForHealth(ctx, last.cluster)
@@ -65,7 +70,11 @@ func rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) 
 		return healthFacts{}, err
 	}
 
-	seen := planner.Observer.Observe(ctx, actual.Request{State: state, Want: state.Topology, Namespaces: last.namespaces})
+	request := last.newProbeRequest()
+	request.State = state
+	request.Want = state.Topology
+
+	seen := planner.Observer.Observe(ctx, request)
 	if seen.ControlPlaneErr != nil {
 		return healthFacts{}, seen.ControlPlaneErr
 	}
@@ -96,9 +105,9 @@ func (r *Reconciler) probeFirstTime(ctx context.Context, cluster desired.Cluster
 
 	result := Result{Mode: input.ModePlanOnly}
 	result.addObservation(read.observed)
-	in := read.run.observe(ctx, read.input, nil)
+	in, recorded := read.run.observe(ctx, read.input, healthFacts{})
 
-	facts, ok := healthFacts{}.assess(in, result, read.run.planner.CanProbeEtcd)
+	facts, ok := recorded.assess(in, result, read.run.planner.CanProbeEtcd)
 	if !ok {
 		return healthFacts{}, errors.Join(errors.New("its control plane cannot be read from AWS"), in.ControlPlaneErr)
 	}

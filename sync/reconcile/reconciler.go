@@ -138,7 +138,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	// If AWS cannot be read, the health stays what it last was.
 	facts := r.health.get(req.Cluster)
 	if readErr == nil {
-		in = run.observe(ctx, in, facts.namespaces)
+		in, facts = run.observe(ctx, in, facts)
 
 		// Even a repair could undo what a newer release has begun.
 		if reason := findNewerState(in); reason.IsSet() {
@@ -152,6 +152,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 		if ctx.Err() == nil {
 			if assessed, ok := facts.assess(in, result, run.planner.CanProbeEtcd); ok {
 				facts = assessed
+				run.saveFailedJoins(ctx, in.Mode, facts)
 			}
 		}
 

@@ -167,10 +167,10 @@ func (i *healthIncident) forgetEndedFindings(report health.Report, now time.Time
 	}
 }
 
-// findingKey returns the key that deduplicates a finding. All failed workers share one key, because a cluster can lose
-// hundreds for one reason.
+// findingKey returns the key that deduplicates a finding. All failed workers share one key, and so do all evicted workloads,
+// because a cluster can lose hundreds for one reason.
 func findingKey(c condition.Condition) string {
-	if c.Is(condition.WorkerDown) {
+	if c.Is(condition.WorkerDown, condition.WorkloadNotRecovered) {
 		return string(c.MessageID)
 	}
 	return string(c.MessageID) + " " + c.About

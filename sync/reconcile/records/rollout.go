@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/backstop"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
@@ -15,6 +16,8 @@ import (
 type Rollout struct {
 	rollout.Record
 	Backstops backstop.Record `json:"backstops,omitzero"`
+	// FailedJoins is that of the latest health report. A template can fail long after its rollout.
+	FailedJoins health.FailedJoinsByGroup `json:"failedJoins,omitempty"`
 }
 
 // LoadRollout reads the records of the cluster's latest rollout.
@@ -30,6 +33,18 @@ func (open Store) RolloutSaver(cluster desired.Cluster, loaded Rollout, loadErr 
 // BackstopSaver is like [Store.RolloutSaver], for the record of the backstops.
 func (open Store) BackstopSaver(cluster desired.Cluster, loaded Rollout, loadErr error) func(context.Context, backstop.Record) error {
 	return newSaver(open, cluster, loaded, loadErr, func(r *Rollout) *backstop.Record { return &r.Backstops })
+}
+
+// SaveFailedJoins replaces [Rollout.FailedJoins].
+func (open Store) SaveFailedJoins(ctx context.Context, cluster desired.Cluster, failed health.FailedJoinsByGroup) error {
+	err := update(ctx, open, cluster, rolloutDocument, func(stored *Rollout) error {
+		stored.FailedJoins = failed
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("save %s: %w", rolloutDocument, err)
+	}
+	return nil
 }
 
 // newSaver returns the function that saves the record that field selects. It skips writes that change nothing.

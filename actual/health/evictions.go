@@ -1,0 +1,71 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+)
+
+// An Eviction is a workload that has not got back the pods that Quorate's drains took from it. It is stored as JSON.
+type Eviction struct {
+	// Ready is the number of ready pods that it had before.
+	Ready int `json:"ready"`
+	// Moved is the most ready pods that it has had outside the nodes that are draining.
+	Moved int `json:"moved,omitempty"`
+	// Since is when it began to lack pods, or when one more of them last moved. Limit is how long it has from then, in nanoseconds.
+	Since time.Time     `json:"since"`
+	Limit time.Duration `json:"limit"`
+}
+
+// IsOverdue reports whether the workload has had its time to recover.
+func (e Eviction) IsOverdue(now time.Time) bool { return now.Sub(e.Since) > e.Limit }
+
+// Evictions is keyed by NAMESPACE/KIND/NAME.
+type Evictions map[string]Eviction
+
+// ListNamespaces returns the namespaces whose pods an observation needs to judge the evictions, sorted.
+func (all Evictions) ListNamespaces() []string {
+	namespaces := map[string]bool{}
+	for id := range all {
+		namespaces[namespaceOf(id)] = true
+	}
+	return slices.Sorted(maps.Keys(namespaces))
+}
+
+// checkEvictions adds a finding for each evicted workload that still lacks pods. The record only says what to expect, so the
+// finding begins and ends without a reconcile.
+func (a *assessment) checkEvictions() {
+	if len(a.Unrecovered) == 0 {
+		return
+	}
+
+	workloads := IndexWorkloads(a.Pods, a.Replicas)
+	for _, id := range slices.Sorted(maps.Keys(a.Unrecovered)) {
+		eviction := a.Unrecovered[id]
+		failure, isShort := workloads.FindShortfall(id, eviction.Ready)
+		isReportedAsSystemPod := slices.ContainsFunc(a.findings[Degraded], func(c condition.Condition) bool { return c.About == id })
+		if !isShort || isReportedAsSystemPod || a.isIgnored(id) {
+			continue
+		}
+
+		finding := condition.Of(condition.WorkloadNotRecovered, "why", failure.Summary, "first", runFirst(failure.Remedy), "id", id)
+		finding = finding.WithSubject(subject(id)).WithSince(eviction.Since)
+		if eviction.IsOverdue(a.At) {
+			a.addFinding(Degraded, finding)
+		} else {
+			a.addPending(finding)
+		}
+	}
+}
+
+// isIgnored reports whether quorate.dev/ignore-health lists a workload.
+func (a *assessment) isIgnored(workload string) bool {
+	for _, settings := range a.Rolling {
+		if slices.Contains(settings.IgnoreHealth, workload) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,91 @@
+package rollout
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/apply/input"
+)
+
+// newBrokenRollout has evicted two of three pods, which have crashed for eight of their ten minutes.
+func newBrokenRollout(t *testing.T) *rollout {
+	r := newRollout(t)
+	r.deploy("web-1", "i-a1", false)
+	r.deploy("web-2", "i-a1", false)
+	r.deploy("web-3", "i-a2", false)
+	r.reconcile(1)
+
+	r.startRollout()
+	r.replace("i-a1")
+	r.setPodState(crashLoop, "web-1", "web-2")
+	r.reconcile(8)
+	return r
+}
+
+func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
+	for name, tc := range map[string]struct {
+		event       func(*rollout)
+		wantOverdue bool
+	}{
+		"the time runs on outside a window": {
+			event:       func(r *rollout) { r.in.Mode = input.ModeFinishInFlight },
+			wantOverdue: true,
+		},
+		"another commit gives no more time": {
+			event:       func(r *rollout) { r.plan.digest = "second" },
+			wantOverdue: true,
+		},
+		"the next rollout does not take the damage for normal": {
+			event: func(r *rollout) {
+				r.Finish()
+				r.save()
+			},
+			wantOverdue: true,
+		},
+		"a pod that has moved gives more time": {
+			event: func(r *rollout) { r.setPodState("", "web-1") },
+		},
+		"a failure after the recovery is not the rollout's": {
+			event: func(r *rollout) {
+				r.setPodState("", "web")
+				r.reconcile(requiredSuccesses)
+				r.setPodState(crashLoop, "web")
+				r.reconcile(20)
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newBrokenRollout(t)
+
+			tc.event(r)
+			r.reconcile(5)
+
+			eviction, found := r.Record.Unrecovered["shop/Deployment/web"]
+			if got := found && eviction.IsOverdue(r.in.At); got != tc.wantOverdue {
+				t.Errorf("overdue = %t, want %t: %+v", got, tc.wantOverdue, eviction)
+			}
+		})
+	}
+}
+
+func TestADamagedWorkloadKeepsItsLastPodWithoutTheRecordOfItsRollout(t *testing.T) {
+	for name, lose := range map[string]func(*rollout){
+		"the damage is remembered": func(r *rollout) { r.Record = Record{Unrecovered: r.Record.Unrecovered} },
+		"nothing is recorded in a pause": func(r *rollout) {
+			r.Record = Record{}
+			r.in.Mode = input.ModeFinishInFlight
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newBrokenRollout(t)
+			lose(r)
+			r.save()
+			r.reconcile(1)
+
+			r.RecordDrain("i-a2")
+
+			if kept := r.ClaimEvictions("i-a2").LastReplicas; len(kept) != 1 {
+				t.Errorf("the drain keeps %v, want the last ready pod", kept)
+			}
+		})
+	}
+}
