@@ -23,22 +23,6 @@ func HoldsNoVolume(status health.ControlPlane, node health.Node) bool {
 	return len(node.Members) > 0 && !hasHealthyMember(node)
 }
 
-// IsBlockedByOutage reports whether an outage keeps the gate closed for a node, so that a user may confirm its removal. A
-// confirmation stands in only for the etcd clusters that are not seen with quorum. Each of the others must keep its own.
-func IsBlockedByOutage(status health.ControlPlane, node health.Node) bool {
-	if !status.FindOutage().IsSet() {
-		return false
-	}
-
-	for _, report := range status.Etcd {
-		verdict := decideWithout(report.EtcdCluster, node)
-		if status.HasQuorum(report) && verdict.Answer != Proceed {
-			return false
-		}
-	}
-	return true
-}
-
 func hasHealthyMember(node health.Node) bool {
 	return slices.ContainsFunc(node.Members, func(member health.Member) bool { return member.Health == topology.MemberHealthy })
 }

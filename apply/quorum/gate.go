@@ -146,7 +146,7 @@ func (g *Gate) deadNodePermits(dead health.Node, confirmed bool) disruption.Sour
 		}
 
 		node := status.Node(dead.Group)
-		isDead := HoldsNoVolume(status, node) || (confirmed && IsBlockedByOutage(status, node))
+		isDead := HoldsNoVolume(status, node) || (confirmed && IsLastResort(status, node))
 		if node.Instance != dead.Instance || !isDead {
 			return nil, condition.Wait(condition.Of(condition.NoLongerBroken))
 		}

@@ -46,8 +46,8 @@ func TestWhichOutageAConfirmationStandsInFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := c.status.assess()
-			if got := quorum.IsBlockedByOutage(s, s.Nodes[0]); got != c.want {
-				t.Errorf("IsBlockedByOutage() = %t, want %t", got, c.want)
+			if got := quorum.IsLastResort(s, s.Nodes[0]); got != c.want {
+				t.Errorf("IsLastResort() = %t, want %t", got, c.want)
 			}
 		})
 	}

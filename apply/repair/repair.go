@@ -37,9 +37,10 @@ func NextForWorkers(group input.WorkerGroup, paused bool) action.Advice {
 }
 
 // ApplyGate turns the termination of a control-plane instance into a wait if the quorum gate is closed. It also does if another
-// instance is being terminated, which the observation does not show yet.
+// instance is being terminated, which the observation does not show yet. A termination that is left to an operator is judged too.
 func ApplyGate(status health.ControlPlane, advice action.Advice, isTerminatingAnother bool) action.Advice {
 	if advice.Verb != action.VerbTerminate {
+		advice.Reason = quorum.JudgeAdvice(status, advice.Group, advice.Reason)
 		return advice
 	}
 

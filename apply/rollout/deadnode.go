@@ -66,7 +66,7 @@ func mustAwaitTurn(in input.Cluster, group topology.Ref) bool {
 // requestReplacement returns the node with its confirmation, if a lasting outage is what keeps it from being replaced.
 func requestReplacement(in input.Cluster, node health.Node) (dead DeadNode, found bool) {
 	status := *in.Health
-	if !hasLastingOutage(in) || !quorum.IsBlockedByOutage(status, node) || isSurvivor(status, node) {
+	if !hasLastingOutage(in) || !quorum.IsLastResort(status, node) {
 		return DeadNode{}, false
 	}
 
@@ -118,12 +118,6 @@ func describeOutage(outage health.Outage) condition.Long {
 		Whole: silent + " does not answer, and Quorate cannot tell whether etcd has quorum or which members work",
 		Short: "quorum is unknown",
 	}
-}
-
-// isSurvivor reports whether the node has its volumes, and the nodes that lack theirs are enough to explain the lost quorum.
-func isSurvivor(status health.ControlPlane, node health.Node) bool {
-	withoutVolumes := slices.DeleteFunc(slices.Clone(status.Nodes), health.Node.HasVolumes)
-	return node.HasVolumes() && 2*len(withoutVolumes) >= len(status.Nodes)
 }
 
 // ListDeadNodes is [FindDeadNode] for all groups. Those with the most failed checks come first, because a short status shows one.
