@@ -101,8 +101,8 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) error {
 	return errors.Join(controlPlaneErr, workersErr)
 }
 
-// isRolloutBlocked reports whether the first step that removes nodes cannot run, and that may last for days: a step has failed, or
-// the work has stalled.
+// isRolloutBlocked reports whether the first step that removes nodes cannot run, and that may last for hours: a step has failed or
+// announces a long wait, or the work has stalled.
 func (e *executor) isRolloutBlocked(report Report) bool {
 	index := slices.IndexFunc(report.Outcomes, func(out Outcome) bool {
 		change := e.in.Plan.Change(out.Ref)
@@ -115,7 +115,11 @@ func (e *executor) isRolloutBlocked(report Report) bool {
 
 	first := report.Outcomes[index]
 	if !first.BlockedBy.IsZero() {
-		return e.in.Limits.Stalled || report.Has(Failed)
+		limit := e.in.Rolling[first.Ref].ProgressLimit()
+		isBehindLongWait := slices.ContainsFunc(report.Outcomes[:index], func(out Outcome) bool {
+			return out.Reason.HasKnownEnd() && out.Reason.Until.Sub(e.in.At) > limit
+		})
+		return e.in.Limits.Stalled || report.Has(Failed) || isBehindLongWait
 	}
 
 	// No node goes before its group has the new template.

@@ -100,6 +100,23 @@ func (r *Record) observeProgress(in Input) {
 	for _, pool := range topology.NodePoolsIn(in.Rolling) {
 		progress.observeRemovals(in, pool, pool.String())
 	}
+	if in.Plan.Empty() && in.Plan.UpgradeContinues() {
+		progress.observeKarpenter(in)
+	}
+}
+
+// observeKarpenter measures how many of Karpenter's nodes are left on each version, while an upgrade waits for nothing else.
+func (p *Progress) observeKarpenter(in Input) {
+	counts := map[string]int{}
+	for _, instance := range in.Instances {
+		if instance.NodePool != "" && !instance.IsGone() {
+			counts[instance.KubernetesVersion]++
+		}
+	}
+
+	for version, count := range counts {
+		p.recordMeasure("karpenter "+version, -count, in.At)
+	}
 }
 
 // startOverIfWorkIsNew forgets all progress if work begins, a halt ends, or a commit changes a launch template. Other commits

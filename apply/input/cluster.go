@@ -157,6 +157,17 @@ func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.
 	return in.Plan.Change(ref).Effect == diff.Roll || in.Plan.ReplacesMembersOf(ref)
 }
 
+// HasWaitedTooLong reports whether a control-plane node must serve clients again while its replacement waits.
+func (in Cluster) HasWaitedTooLong(node health.Node) bool {
+	if in.Limits.Stalled {
+		return true
+	}
+
+	// The cluster's progress clock stands still in a pause or outside a window, so the node's own time counts.
+	isOutForLong := !node.Leaving.IsZero() && in.At.Sub(node.Leaving) > in.Rolling[node.Group].ProgressLimit()
+	return isOutForLong && !in.Mode.AppliesPlan()
+}
+
 // HasEtcdVolume reports whether an instance had an etcd volume attached when the plan was made.
 func (in Cluster) HasEtcdVolume(instance topology.Instance) bool {
 	return slices.Contains(slices.Collect(maps.Values(in.Facts.AttachedTo)), instance.ID)

@@ -42,7 +42,7 @@ type replacer struct {
 // run replaces the given instance. In a rollout it may be empty, and only the group's settings are updated.
 func (r *replacer) run(ctx context.Context, status health.ControlPlane, instance string, hold condition.Condition) error {
 	r.facts.ID = instance
-	r.facts.Stalled = r.Input.Limits.Stalled
+	r.facts.Stalled = r.Input.HasWaitedTooLong(status.Node(r.group.Ref()))
 	r.facts.Zone = status.Node(r.group.Ref()).Zone
 	r.updateFacts(status)
 
@@ -143,6 +143,7 @@ func (r *replacer) deriveFacts(status health.ControlPlane) {
 	r.facts.HostsLeader = len(r.node.LedEtcdClusters()) > 0
 	r.facts.LeaderCutOff = r.node.HostsUnreachableLeader() && r.node.IsNotReadyInKubernetes()
 	r.facts.Transfer = r.transferState(r.node)
+	r.facts.Transfer.Failure = quorum.JudgeAdvice(status, r.node.Group, r.facts.Transfer.Failure)
 	r.facts.Balancers = r.node.Balancers
 
 	if r.node.Instance == "" {

@@ -86,11 +86,13 @@ func (in Input) classifySync(s Status) Sync {
 		return Paused
 	case in.isBlocking(why), in.Hold.Refused:
 		return Blocked
-	case in.Hold.Active, in.isUnreachable(), why.Is(condition.KarpenterLags, condition.ChangesToCome):
+	case in.Hold.Active, in.isUnreachable(), why.Is(condition.ChangesToCome):
 		return Waiting
 	case s.Applied:
 		return Synced
-	case why.HasKnownEnd() && in.Report.StalledFor == 0 && in.operationKind() != Repair:
+	case in.Report.StalledFor > 0:
+		return Progressing // the progress deadline applies, whatever the wait has promised
+	case why.Is(condition.KarpenterLags), why.HasKnownEnd() && in.operationKind() != Repair:
 		return Waiting
 	}
 	return Progressing

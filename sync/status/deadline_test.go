@@ -35,6 +35,8 @@ func TestProgressDeadline(t *testing.T) {
 		"a rollback never ends":        {stalled(haltedWith(condition.GroupStepsBack, "")), exceeded},
 		"beside a stopped write":       {stalled(waitingFor(condition.CanaryFirst, condition.WriteNotEffective)), exceeded},
 		"a bake time keeps restarting": {stalled(baking), exceeded},
+		"Karpenter replaces no node":   {stalled(waitingFor(condition.KarpenterLags)), exceeded},
+		"Karpenter is replacing nodes": {waitingFor(condition.KarpenterLags), want{Waiting, condition.KarpenterLags, RequeueSoon}},
 		"a bake time":                  {baking, want{Waiting, condition.CanaryBaking, RequeueSoon}},
 		"the cause is known":           {stalled(waitingFor(condition.DrainOverdue)), want{Blocked, condition.DrainOverdue, RequeueSoon}},
 		"only a stopped write is left": {atLimit, want{Blocked, condition.WriteNotEffective, RequeueNever}},
