@@ -181,10 +181,16 @@ func healthDelay(state health.State, findings ...condition.Condition) time.Durat
 	switch {
 	case state == health.Down:
 		return downDelay
+	case state == health.Degraded && slices.ContainsFunc(findings, isDamage):
+		return 0 // it has lasted for quorate.dev/ready-within already
 	case !health.AreAboutWorkers(findings):
 		return problemDelay
 	}
 	return workerDelay
+}
+
+func isDamage(finding condition.Condition) bool {
+	return finding.Is(condition.WorkloadNotRecovered, condition.NodesNeverJoin)
 }
 
 // setState sets the current state, and opens an incident if none is open. stateNormal opens no incident.
