@@ -167,10 +167,10 @@ func (i *healthIncident) forgetEndedFindings(report health.Report, now time.Time
 	}
 }
 
-// findingKey returns the key that deduplicates a finding. All failed workers share one key, because a cluster can lose
-// hundreds for one reason.
+// findingKey returns the key that deduplicates a finding. All failed workers share one key, and so do all evicted workloads,
+// because a cluster can lose hundreds for one reason.
 func findingKey(c condition.Condition) string {
-	if c.Is(condition.WorkerDown) {
+	if c.Is(condition.WorkerDown, condition.WorkloadNotRecovered) {
 		return string(c.MessageID)
 	}
 	return string(c.MessageID) + " " + c.About
@@ -181,10 +181,16 @@ func healthDelay(state health.State, findings ...condition.Condition) time.Durat
 	switch {
 	case state == health.Down:
 		return downDelay
+	case state == health.Degraded && slices.ContainsFunc(findings, isDamage):
+		return 0 // it has lasted for quorate.dev/ready-within already
 	case !health.AreAboutWorkers(findings):
 		return problemDelay
 	}
 	return workerDelay
+}
+
+func isDamage(finding condition.Condition) bool {
+	return finding.Is(condition.WorkloadNotRecovered, condition.NodesNeverJoin)
 }
 
 // setState sets the current state, and opens an incident if none is open. stateNormal opens no incident.
