@@ -63,7 +63,7 @@ func (t *Tracker) blameRolloutForFailures() {
 	}
 
 	for workload := range record.Baseline.Ready {
-		record.Evicted[workload] = t.countWanted(workload)
+		record.Evicted[workload] = t.workloads[workload].Wanted
 		record.Moving[workload] = true
 	}
 	record.Baseline.Ready = nil
