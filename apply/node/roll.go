@@ -61,6 +61,14 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 		}
 	}
 
+	// A drain that began for an earlier commit costs this one its first node all the same.
+	draining := slices.IndexFunc(workers, func(w worker) bool { return w.Old && w.Draining && !w.Leaving })
+	if draining >= 0 && !limits.CanarySpent && r.in.Mode.AppliesPlan() {
+		if err := work.spendCanary(ctx, workers[draining]); err != nil {
+			return false, err
+		}
+	}
+
 	work.decision.Wait = Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition {
 		return t.ExplainWait(group.Ref(), work.decision.Wait)
 	})
@@ -82,22 +90,34 @@ func (r *removal) prepareReplacement(ctx context.Context, w worker, taintOld fun
 		}
 	}
 
-	hasNewNode := slices.ContainsFunc(r.workers, func(other worker) bool { return !other.Old && other.Ready })
-	if hasNewNode && r.in.Mode.AppliesPlan() {
+	if r.hasNewNode() && r.in.Mode.AppliesPlan() {
 		if err := taintOld(); err != nil {
 			return fmt.Errorf("taint the old nodes: %w", err)
 		}
 	}
 
-	// A node that has just joined works, although it is not validated yet.
-	isWorking := w.Ready || w.node.Ready
-	if hasTemplate && !hasNewNode && isWorking {
-		if err := r.cfg.SpendCanary(ctx, r.group.Ref(), w.ID); err != nil {
-			return fmt.Errorf("record the first node to go: %w", err)
-		}
+	if err := r.spendCanary(ctx, w); err != nil {
+		return err
+	}
+	return r.cfg.Recorder.recordDrain(ctx, w.node)
+}
+
+func (r *removal) hasNewNode() bool {
+	return slices.ContainsFunc(r.workers, func(w worker) bool { return !w.Old && w.Ready })
+}
+
+// spendCanary records a working node that goes while the group's launch template is unproven.
+func (r *removal) spendCanary(ctx context.Context, w worker) error {
+	_, hasTemplate := r.group.(topology.AutoScalingGroup)
+	isWorking := w.Ready || w.node.Ready // a node that has just joined works, although it is not validated yet
+	if !hasTemplate || !isWorking || r.hasNewNode() {
+		return nil
 	}
 
-	return r.cfg.Recorder.recordDrain(ctx, w.node)
+	if err := r.cfg.SpendCanary(ctx, r.group.Ref(), w.ID); err != nil {
+		return fmt.Errorf("record the first node to go: %w", err)
+	}
+	return nil
 }
 
 // restrictIfPaused returns the decision unchanged unless the cluster is paused. During a pause, it keeps only the actions on
