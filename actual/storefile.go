@@ -209,7 +209,7 @@ func (s *storeObserver) hideIPsecKeys() {
 		isSecretNewer := s.found[topology.CiliumPassword].LastModified.After(s.found[path].LastModified)
 		channelLacksHash := topology.WithIPsecKeys(channel, addon, keys) == channel // there was no hash to replace
 		if isSecretNewer || channelLacksHash {
-			keys = "stringData:\n  keys: older-than-the-secret\n"
+			keys = topology.OutdatedIPsecKeys
 		}
 
 		s.contents[path] = topology.WithIPsecKeys(addon, addon, keys)

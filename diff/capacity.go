@@ -59,15 +59,15 @@ func isWorkerManifest(doc map[string]any) bool {
 // autoscalerAddon is the name of kops's addon for the cluster autoscaler.
 const autoscalerAddon = "cluster-autoscaler.addons.k8s.io"
 
-// autoscalerSizes matches the sizes in --nodes=MIN:MAX:GROUP, which kops gives the cluster autoscaler for each worker group.
-var autoscalerSizes = regexp.MustCompile(`--nodes=\d+:\d+:`)
+// autoscalerSizes matches --nodes=MIN:MAX:GROUP, which kops gives the cluster autoscaler for each worker group.
+var autoscalerSizes = regexp.MustCompile(`--nodes=(\d+):(\d+):(\S+)`)
 
 // onlyResizesAutoscaler reports whether the change only gives new group sizes to the cluster autoscaler.
 func (c Change) onlyResizesAutoscaler() bool {
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
 	if strings.HasPrefix(want.Path, "addons/"+autoscalerAddon+"/") {
-		return autoscalerSizes.ReplaceAllString(want.Content, "") == autoscalerSizes.ReplaceAllString(have.Content, "")
+		return autoscalerSizes.ReplaceAllString(want.Content, "$3") == autoscalerSizes.ReplaceAllString(have.Content, "$3")
 	}
 
 	// The channel has a hash of the addon.

@@ -123,3 +123,32 @@ func copyTag(to, from topology.Tags, key string) topology.Tags {
 	}
 	return tags
 }
+
+// LimitedTo is like [Change.WithOnlyParts], but the desired state of the result also keeps the actual values of all other fields.
+// [TemplatePart] is the exception.
+func (c Change) LimitedTo(parts []string) Change {
+	others := slices.DeleteFunc(DifferingParts(c.Want, c.Have), func(part string) bool { return slices.Contains(parts, part) })
+	policy := Policy{KeptDrift: map[topology.Ref][]string{c.Ref: others}}
+
+	limited := c.WithOnlyParts(parts)
+	limited.Want = policy.keepAsFound(c.Want, c.Have)
+	return limited
+}
+
+// ReplacingOnly returns a rolling update that replaces only the selected instances. Its effect is [None] if nothing is left of it.
+// Surplus instances are still removed, and any other change is returned as it is.
+func (c Change) ReplacingOnly(isSelected func(OldInstance) bool) Change {
+	group, isGroup := c.Want.(topology.InstanceGroup)
+	kept := slices.DeleteFunc(slices.Clone(c.Old), func(old OldInstance) bool { return !old.Surplus && !isSelected(old) })
+	if !isGroup || c.Effect != Roll || len(kept) == len(c.Old) {
+		return c
+	}
+
+	replaced := slices.DeleteFunc(slices.Clone(kept), func(old OldInstance) bool { return old.Surplus })
+	settings := slices.DeleteFunc(slices.Clone(c.Fields), func(f FieldChange) bool { return f.Path == InstancesField })
+
+	c.Old = kept
+	c.Fields = slices.Concat(settings, oldInstancesChange(group, replaced))
+	c.recomputeEffect()
+	return c
+}

@@ -91,7 +91,7 @@ func compareChanges(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref)
 // Empty reports whether there is nothing to change.
 func (p Plan) Empty() bool { return len(p.Changes) == 0 }
 
-// Forbidden returns the changes that are refused. If there are any, no part of the plan is applied.
+// Forbidden returns the changes that are refused. If there are any, nothing but [Plan.Growth] is applied.
 func (p Plan) Forbidden() []Change {
 	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return c.Effect != Forbid })
 }

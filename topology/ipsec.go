@@ -19,6 +19,8 @@ const (
 	// placeholder in the addon.
 	IPsecPlaceholder = "keys: not-shown"
 	NoIPsecKeys      = "stringData:\n  " + IPsecPlaceholder + "\n"
+	// OutdatedIPsecKeys takes the place of stored keys that may differ from the secret.
+	OutdatedIPsecKeys = "stringData:\n  keys: older-than-the-secret\n"
 )
 
 var ipsecKeys = regexp.MustCompile(`(?m)^stringData:.*\n(?:\n* .*\n)*`)
