@@ -37,6 +37,8 @@ type Applied struct {
 	Topology []byte `json:"topology,omitempty"`
 	// AMIs has the AMI of each launch template. The topology may have only a name, which resolves to another AMI later.
 	AMIs map[topology.Ref]string `json:"amis,omitempty"`
+	// Finished describes the last manifests that were fully applied.
+	Finished Finished `json:"finished,omitzero"`
 }
 
 func listHeldGroups(c desired.Cluster) (groups []topology.Ref) {

@@ -43,6 +43,8 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 		confirmed := c.requestConfirmations(&report)
 		if len(confirmed) == 0 {
 			report.pending = c.requested.union(c.changed).union(sideEffects(plan))
+			report.Unfinished = history.Applied.Key != "" && !history.Applied.Done
+			report.Revert = history.Applied.Finished.findRevert(in.Cluster)
 			report.addUnmanaged(plan.Unmanaged, history, in.Now)
 			return plan, report
 		}

@@ -67,7 +67,11 @@ type Report struct {
 	// PreviouslyApplied is set if the manifests had been fully applied before, and no correction is confirmed. The plan then has only
 	// corrections and routine replacements.
 	PreviouslyApplied bool
-	Findings          []Finding
+	// Unfinished is set if the manifests that were last allowed to proceed are not fully applied. Revert says what these undo of them.
+	Unfinished bool
+	Revert     Revert
+
+	Findings []Finding
 	// Blocked are the corrections that are not made.
 	Blocked []diff.Change
 	// Correct is the request that a user confirms to have all blocked drift corrected. Overwrite is the request to correct only

@@ -126,6 +126,7 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 	if t.Role == Service || !writtenByService {
 		applied.Key = Key(t.cluster)
 		applied.Done = progress.Done
+		applied.Finished = applied.Finished.withProgress(t.cluster, progress.Done)
 		applied.Pruning = pruningOf(t.cluster)
 		applied.Held = listHeldGroups(t.cluster)
 		applied.AMIs = pinnedAMIs(t.cluster)

@@ -94,3 +94,15 @@ func (p Planned) withPart(part diff.Plan) Planned {
 	p.Rollout = describeRollout(p)
 	return p
 }
+
+// withOnlyChanges returns the plan for changes that go ahead of their manifests. It starts from what AWS has, and uses the rolling
+// update settings that were last accepted.
+func (p Planned) withOnlyChanges(changes []diff.Change) Planned {
+	p.Cluster.Rolling = p.Accepted.Rolling
+	p.Cluster.Topology = p.State.Topology
+	for _, change := range changes {
+		p.Cluster.Topology = p.Cluster.Topology.Swap(change.Ref, change.Want)
+	}
+
+	return p.withPart(diff.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Changes: changes})
+}

@@ -7,7 +7,6 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/identity"
@@ -94,13 +93,7 @@ func (p Planned) RestoreCleanup() (cleanup Planned, found bool) {
 		return Planned{}, false
 	}
 
-	p.Cluster.Rolling = p.Accepted.Rolling
-	p.Cluster.Topology = p.State.Topology
-	for _, change := range changes {
-		p.Cluster.Topology = p.Cluster.Topology.Swap(change.Ref, change.Want)
-	}
-
-	return p.withPart(diff.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Changes: changes}), true
+	return p.withOnlyChanges(changes), true
 }
 
 func toWaitingPlan(planned Planned) restore.WaitingPlan {

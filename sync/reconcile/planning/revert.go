@@ -1,0 +1,151 @@
+package planning
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/topology"
+)
+
+// OnlyReverts reports whether the plan does nothing but undo an unfinished rollout.
+func (p Planned) OnlyReverts() bool {
+	hasRoutineWork := func(change diff.Change) bool { return len(withoutRoutineWork(change).Old) < len(change.Old) }
+	return p.revertsManifests() && !slices.ContainsFunc(p.Plan.Changes, hasRoutineWork)
+}
+
+// revertsManifests reports whether the manifests are those before an unfinished rollout, and the plan corrects no drift.
+func (p Planned) revertsManifests() bool {
+	return p.mayRevert() && p.Drift.Revert.Whole && p.Drift.CountCorrections() == 0
+}
+
+// mayRevert reports whether there is an unfinished rollout, and no operation of higher precedence.
+func (p Planned) mayRevert() bool {
+	return p.Drift != nil && p.Drift.Unfinished && !p.Restore.IsActive() && !p.Cluster.Policy.Stopped && !p.Stopped()
+}
+
+// RevertPart returns the part of the plan that undoes an unfinished rollout, if there is any.
+func (p Planned) RevertPart() (part Planned, found bool) {
+	switch {
+	case p.revertsManifests():
+		part = p.postponeRoutineWork()
+	case p.mayRevert():
+		part = p.revertGroups()
+	}
+	return part, !part.Plan.Empty()
+}
+
+// postponeRoutineWork returns the plan without the replacements that no commit has caused.
+func (p Planned) postponeRoutineWork() Planned {
+	plan := p.Plan
+	plan.Changes = nil
+	for _, change := range p.Plan.Changes {
+		if rest := withoutRoutineWork(change); rest.Effect != diff.None {
+			plan.Changes = append(plan.Changes, rest)
+		}
+	}
+	return p.withPart(plan)
+}
+
+// revertGroups returns the plan with only the reverts of single groups.
+func (p Planned) revertGroups() Planned {
+	var changes []diff.Change
+	for _, group := range topology.Of[topology.AutoScalingGroup](p.State.Topology) {
+		changes = append(changes, p.revertGroup(group)...)
+	}
+	changes = slices.DeleteFunc(changes, func(change diff.Change) bool { return change.Effect == diff.None })
+	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
+
+	part := p.withOnlyChanges(changes)
+	part.Plan.Held = p.Plan.Held
+
+	// Any other fix ends a halt only when it may be applied.
+	part.endedHalts = maps.Clone(p.endedHalts)
+	maps.DeleteFunc(part.endedHalts, func(group topology.Ref, _ topology.Mark) bool { return p.findRevertedVersion(group) == "" })
+	return part
+}
+
+// withoutRoutineWork returns a change without the replacements that no commit has caused, such as those for an instance's age.
+func withoutRoutineWork(change diff.Change) diff.Change {
+	group, isGroup := change.Want.(topology.AutoScalingGroup)
+	return change.ReplacingOnly(func(old diff.OldInstance) bool {
+		isInOtherZone := isGroup && !slices.Contains(group.Zones, old.Zone)
+		return old.Outdated || isInOtherZone || !old.Detached.IsZero()
+	})
+}
+
+// revertGroup returns the changes that take a group back to what it launched before its unfinished rollout, and replace the
+// instances of that rollout. Some may have no effect.
+func (p Planned) revertGroup(group topology.AutoScalingGroup) []diff.Change {
+	ref := group.Ref()
+	change := p.Plan.Change(ref)
+	if change.Effect != diff.Roll && change.Effect != diff.InPlace {
+		return nil
+	}
+
+	var parts []string
+	if p.Drift.Revert.Mixed[ref] && !p.hasDrifted(ref, "mixed") {
+		parts = append(parts, "mixed")
+	}
+
+	version := p.findRevertedVersion(ref)
+	if version == "" || !p.canRevertAlone(group) {
+		if change.ChangesTemplateVersion() {
+			return nil // the instance types may not suit the template that the group has
+		}
+		return []diff.Change{change.LimitedTo(parts)}
+	}
+
+	// kops-controller labels a node by the tags of its instance, which come from the group as well as from the template.
+	template := p.Plan.Change(group.LaunchTemplate)
+	wanted, _ := topology.Find[topology.LaunchTemplate](p.Cluster.Topology, group.LaunchTemplate)
+	current, _ := topology.Find[topology.LaunchTemplate](p.State.Topology, group.LaunchTemplate)
+	parts = append(parts, diff.TemplatePart)
+	parts = append(parts, diff.DifferingParts(topology.LaunchTemplate{Tags: wanted.Tags}, topology.LaunchTemplate{Tags: current.Tags})...)
+
+	change = change.LimitedTo(parts).ReplacingOnly(func(old diff.OldInstance) bool {
+		isFromRollout := old.Outdated && topology.IsNewerTemplateVersion(old.TemplateVersion, version)
+		return !old.Detached.IsZero() || (isFromRollout && !p.Accepted.Rolling[ref].Held)
+	})
+
+	switch {
+	case change.ChangesTemplateVersion():
+		return []diff.Change{template, change}
+	case len(change.Old) > 0, change.Has("mixed"):
+		return []diff.Change{change}
+	}
+	return nil
+}
+
+// findRevertedVersion returns the launch template version that a group's unfinished rollout began from, if the manifests ask for its
+// content. Otherwise it returns "".
+func (p Planned) findRevertedVersion(group topology.Ref) string {
+	wanted, _ := topology.Find[topology.AutoScalingGroup](p.Cluster.Topology, group)
+	from := topology.ParseMarks(p.State.Facts.Marks[group]).RolledFrom
+	before := p.State.Facts.TemplateVersions[wanted.LaunchTemplate][from.Version]
+	if wanted.Template == "" || wanted.Template != before.Digest {
+		return ""
+	}
+	return from.Version
+}
+
+// canRevertAlone reports whether a group can get its earlier launch template without the rest of the plan.
+func (p Planned) canRevertAlone(group topology.AutoScalingGroup) bool {
+	ref := group.Ref()
+
+	// Versions and CAs must change in step with other groups.
+	change := p.Plan.Change(ref)
+	needsOtherGroups := disruption.ChangesKubernetesVersion(change) || change.OldTemplateCannotJoin()
+
+	template, _ := topology.Find[topology.LaunchTemplate](p.Cluster.Topology, group.LaunchTemplate)
+	isMissing := func(needed topology.Ref) bool { return p.Plan.Change(needed).Effect == diff.Create }
+	needsResources := slices.ContainsFunc(topology.Dependencies(template), isMissing) || p.Plan.ReplacesMembersOf(ref)
+
+	return !needsOtherGroups && !needsResources && !p.hasDrifted(ref, "template")
+}
+
+func (p Planned) hasDrifted(ref topology.Ref, path string) bool {
+	return slices.ContainsFunc(p.Drift.Findings, func(f drift.Finding) bool { return f.Ref == ref && f.Path == path })
+}
