@@ -60,7 +60,8 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 
 	// The plan runs after the repairs, because their result decides whether a group may roll.
 	plan := e.newPlanRun(repaired)
-	report.Outcomes = plan.runSteps(ctx, e.in.Steps)
+	grown := e.growWorkers(ctx)
+	report.Outcomes = mergeOutcomes(plan.runSteps(ctx, e.in.Steps), grown)
 	if ctx.Err() != nil {
 		return report
 	}

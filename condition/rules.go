@@ -55,6 +55,13 @@ var (
 		explanation: "The change waits, because a cluster in an earlier environment has been unhealthy since it got the change.",
 	})
 
+	ClustersStuck = CodeOtherClusterUnhealthy.define("ClustersStuck", message{
+		actor:       Operator,
+		text:        "quorate.yaml allows {most} at a time, and work is stuck on {busy}",
+		remedy:      "fix or revert that change, or raise the limit",
+		explanation: "A change that has halted or failed still counts against atOnce and quorumAtOnce.",
+	})
+
 	NeighbourUnhealthy = CodeOtherClusterUnhealthy.define("NeighbourUnhealthy", message{
 		actor:       Operator,
 		text:        "{cluster} {how}{why}; until it recovers, no other cluster of {environment} gets the change",
@@ -77,6 +84,12 @@ var (
 		actor:       Service,
 		text:        "{environment} gets the change at {ready}, {soak} after {earlier}; {cluster} has been healthy with it since {since}",
 		explanation: "The change waits until it has run without problems in the earlier environment for the soak time in quorate.yaml.",
+	})
+
+	OtherUnobserved = CodeWaitingForOtherClusters.define("OtherUnobserved", message{
+		actor:       Service,
+		text:        "{cluster} must be reconciled once first, because it may be changing or unhealthy",
+		explanation: "The service has no record of that cluster, because the cluster is new or the record was lost.",
 	})
 
 	ClustersAtWork = CodeWaitingForOtherClusters.define("ClustersAtWork", message{

@@ -82,8 +82,8 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 		refused = refused || outcome.Refused()
 
 		step := auditStepOf(outcome)
-		if isForbidden {
-			step.State = stepRefused // one forbidden change refuses the whole plan
+		if isForbidden && !outcome.Acted {
+			step.State = stepRefused // one forbidden change refuses all but more workers
 		}
 		record.Steps = append(record.Steps, step)
 	}

@@ -464,6 +464,15 @@ func (f *fakeCluster) observe() (actual.State, error) {
 func (f *fakeCluster) Run(_ context.Context, in apply.Input) apply.Report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
+	report := f.applyPlan(in)
+	if f.unhealthyReason != "" && !in.Plan.Empty() {
+		report.Rollout = rollout.Summary{Problem: newReason(f.unhealthyReason), RolloutActive: f.rolledZones > 0}
+	}
+	return report
+}
+
+func (f *fakeCluster) applyPlan(in apply.Input) apply.Report {
 	switch {
 	case in.Plan.Empty() && f.unhealthyReason != "":
 		return apply.Report{NotReady: []condition.Condition{newReason(f.unhealthyReason)}}
@@ -529,7 +538,7 @@ func (r sourceWithRules) EvaluateRules(req promotion.Request) rules.Verdict {
 }
 
 // fakeAWS keeps its clusters as plain values, so that a script can span weeks on a fake clock. Its state store saves only the
-// clusters' settings, which record what each cluster owns.
+// clusters' settings, which record what each cluster owns, and their drift history, which records what it has applied.
 type fakeAWS struct {
 	*scriptEnv
 	kopsstore.Notes
@@ -582,7 +591,7 @@ func (b *fakeAWS) Get(_ context.Context, key string) ([]byte, string, error) {
 }
 
 func (b *fakeAWS) Put(_ context.Context, key string, data []byte, _ string) (string, error) {
-	if strings.HasSuffix(key, "/settings.json") {
+	if strings.HasSuffix(key, "/settings.json") || strings.HasSuffix(key, "/drift.json") {
 		b.settings.Store(key, data)
 	}
 	return "", nil

@@ -34,8 +34,8 @@ type Cluster struct {
 	Unplanned bool
 	// Paused is the reason why no further step of the plan may start. It is zero if steps may start.
 	Paused condition.Condition
-	// MayAddCapacity is set if the plan waits only for a window, a freeze or an earlier environment. Worker groups still grow then.
-	MayAddCapacity bool
+	// Growth are the changes that add worker capacity although the manifests may not proceed, in order.
+	Growth []diff.Change
 
 	// Digest is a hash of the manifests.
 	Digest        string

@@ -14,7 +14,7 @@ import (
 func AddCapacity(in Input, step order.Step) action.Decision {
 	change := step.Change
 	have, exists := change.Have.(topology.AutoScalingGroup)
-	if !exists || !step.MayGoAhead {
+	if !exists || !step.MayGoAhead || !in.Mode.AppliesPlan() {
 		return action.Decision{}
 	}
 
@@ -26,13 +26,6 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 	// The first instance after a restart is to have the new template.
 	isEmpty := IsEmpty(in.Cluster, change.Ref)
 	if isEmpty && in.Restarts && in.MaySwitchEarly(change.Ref, input.Idle) {
-		return action.Decision{}
-	}
-
-	if !in.Mode.AppliesPlan() {
-		if in.MayAddCapacity && !in.Restarts {
-			return updateSettings(change.AddedCapacity())
-		}
 		return action.Decision{}
 	}
 

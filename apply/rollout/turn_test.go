@@ -156,11 +156,6 @@ func allUpgrade(l *lineup) {
 	}
 }
 
-func isFrozen(l *lineup) {
-	isPaused(l)
-	l.in.MayAddCapacity = true
-}
-
 func isPaused(l *lineup) {
 	l.in.Mode = input.ModeFinishInFlight
 	l.in.Paused.MessageID = condition.Paused
@@ -271,7 +266,6 @@ func TestAddCapacity(t *testing.T) {
 		"behind the control plane": {edits{webGrows}, "Update"},
 		"behind a stuck resource":  {edits{webGrows, keyIsStuck, webNeedsKey}, "Update"},
 		"in a halt":                {edits{webGrows, hasHalted("web")}, "Update"},
-		"in a freeze":              {edits{webGrows, isFrozen}, "Update"},
 		"in a pause":               {edits{webGrows, isPaused}, ""},
 	} {
 		in, _ := planLineup(t, c.edits)

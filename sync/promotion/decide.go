@@ -23,10 +23,13 @@ type Request struct {
 	DeletesCluster bool
 	// Overridden is true if the plan need not wait for a window, a freeze or the order of environments.
 	Overridden bool
+	// Partial is true if the plan is only a remedy, and the rest of the manifests goes on waiting. It takes a slot, and admits nothing.
+	Partial bool
+	// Begun is true if the cluster's own records say that it is applying these manifests. It stands in for a lost record.
+	Begun bool
 }
 
-// Decide decides whether the plan may be applied now. If so, the cluster counts as busy until [Promotion.Record] reports that
-// nothing is left to apply.
+// Decide decides whether the plan may be applied now. If so, the cluster holds a slot until [Promotion.Record] frees it.
 func (p *Promotion) Decide(request Request) rules.Verdict {
 	// One lock covers all steps. Otherwise invalid rules could arrive after their check, or two clusters could take the last slot.
 	p.mu.Lock()
@@ -45,76 +48,80 @@ func (p *Promotion) Decide(request Request) rules.Verdict {
 		return rules.Verdict{Answer: rules.Refuse, Reason: why}
 	}
 
-	ruleRequest := rules.Request{
-		Now:            time.Now(),
-		Cluster:        request.Cluster,
-		Path:           cluster.Path,
+	if request.Risk == diff.RiskNothing {
+		return rules.Verdict{Answer: rules.Proceed}
+	}
+	return p.admit(cluster, request)
+}
+
+// admit evaluates the rules, and records the admission if they allow the change. The caller holds p.mu.
+func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
+	now := time.Now().UTC().Round(0)
+	others := p.describeOtherClusters(cluster.Name)
+	own, isRecorded := p.progress[cluster.Name]
+	if !isRecorded && request.Begun {
+		own.Busy = cluster.Digest
+	}
+
+	// After the record was lost, several clusters may claim one slot.
+	state := own.describe(cluster)
+	if state.Begun && state.AdmittedAt.IsZero() {
+		state.Slot = diff.RiskNothing
+	}
+
+	verdict := p.book.Rules.Decide(rules.Request{
+		Now:            now,
+		ClusterState:   state,
+		Others:         others,
 		Risk:           request.Risk,
 		Overridden:     request.Overridden,
 		DestroyCount:   request.DestroyCount,
 		Resources:      request.Resources,
 		DeletesCluster: request.DeletesCluster,
-	}
-	return p.admit(ruleRequest, request.Digest)
-}
-
-// admit evaluates the rules, and marks the cluster busy if they allow the change. The caller holds p.mu.
-func (p *Promotion) admit(request rules.Request, digest string) rules.Verdict {
-	progress := p.progress[request.Cluster]
-	request.PartlyApplied = progress.Busy != "" && progress.Busy == digest
-	request.RiskInProgress = progress.Risk
-	if request.Risk > diff.RiskNothing { // a plan without changes is not checked against any rule
-		request.Others = p.describeOtherClusters(request.Cluster)
-	}
-
-	verdict := p.book.Rules.Decide(request)
+	})
 	if verdict.Answer != rules.Proceed {
-		p.blocked[request.Cluster] = true
+		p.blocked[cluster.Name] = true
 		return verdict
 	}
 
-	delete(p.blocked, request.Cluster)
-	if request.Risk > diff.RiskNothing {
-		progress.Busy = digest
-		progress.Risk = max(request.Risk, progress.Risk)
-		p.setProgress(request.Cluster, progress)
+	own.Risk = max(request.Risk, own.Risk)
+	if !request.Partial {
+		own = own.withAdmission(cluster.Digest, others, now)
+		delete(p.blocked, cluster.Name)
 	}
+	p.setProgress(cluster.Name, own)
 	return verdict
 }
 
 // describeOtherClusters returns the state of every cluster but one, as input for the rules. It includes clusters whose manifests
 // cannot be read. The caller holds p.mu.
-func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
-	var others []rules.OtherCluster
+func (p *Promotion) describeOtherClusters(except string) []rules.ClusterState {
+	var others []rules.ClusterState
 	for _, cluster := range p.clusters {
-		if cluster.Name == except && cluster.Digest != "" {
-			continue
+		switch {
+		case cluster.Digest == "":
+			others = append(others, rules.ClusterState{
+				Cluster:   cluster.Name,
+				Path:      cluster.Path,
+				Obstacle:  cluster.ReadError,
+				Unmanaged: cluster.Unmanaged,
+			})
+		case cluster.Name != except:
+			recorded, isRecorded := p.progress[cluster.Name]
+			other := recorded.describe(cluster)
+			other.Unobserved = !isRecorded
+			others = append(others, other)
 		}
-
-		progress := p.progress[cluster.Name]
-		other := rules.OtherCluster{
-			Cluster:         cluster.Name,
-			Path:            cluster.Path,
-			UnhealthyReason: cluster.ReadError,
-			Unmanaged:       cluster.Unmanaged,
-		}
-		if cluster.Digest != "" {
-			other.Busy = progress.Busy != ""
-			other.Risk = progress.Risk
-			other.UnhealthyReason = progress.UnhealthyReason
-			other.Halted = progress.Halted && progress.Busy == cluster.Digest
-			other.UpToDate = progress.Digest == cluster.Digest
-		}
-		if other.UpToDate && progress.UnhealthyReason == "" {
-			other.Healthy = progress.Healthy
-		}
-		others = append(others, other)
 	}
 
-	// A cluster stays busy even if a later commit makes its manifests unreadable.
+	// A commit that makes a cluster's manifests unreadable neither frees its slot nor hides its failure. Its work cannot continue.
 	for _, name := range slices.Sorted(maps.Keys(p.progress)) {
-		if progress := p.progress[name]; progress.Busy != "" && !p.isReadable(name) {
-			others = append(others, rules.OtherCluster{Cluster: name, Busy: true, Risk: progress.Risk})
+		recorded := p.progress[name]
+		concernsOthers := recorded.Risk > diff.RiskNothing || recorded.UnhealthyReason != ""
+		if concernsOthers && !p.isReadable(name) {
+			other := recorded.describe(Cluster{Name: name, Path: recorded.Path})
+			other.Halted = true
+			others = append(others, other)
 		}
 	}
 	return others

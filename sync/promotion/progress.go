@@ -1,14 +1,18 @@
 package promotion
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // progress records how far a cluster has got with applying its manifests.
 type progress struct {
-	// Digest identifies the manifests that were last applied completely.
+	// Path is where the cluster's manifest was when it could last be read.
+	Path string `json:"path,omitempty"`
+	// Digest identifies the manifests that are applied completely. It is empty while the cluster changes to other ones.
 	Digest string `json:"digest,omitempty"`
 
 	// Healthy is when the cluster became healthy with its applied manifests. It starts the soak, the time that later environments
@@ -17,22 +21,81 @@ type progress struct {
 	// UnhealthyReason explains why the cluster is unhealthy. UnhealthySince is when it became unhealthy.
 	UnhealthyReason string    `json:"unhealthyReason,omitempty"`
 	UnhealthySince  time.Time `json:"unhealthySince,omitzero"`
+	// FailedAt is when a problem last ended the soak.
+	FailedAt time.Time `json:"failedAt,omitzero"`
 
-	// Busy is the digest of the manifests that are being applied. It is empty once nothing is left to do.
-	Busy string `json:"applyingDigest,omitempty"`
-	// Risk is the highest risk of any plan since the cluster became busy.
+	// Busy is the digest of the manifests that are being applied. It is empty once nothing is left to do. AdmittedAt is when the
+	// rules let them begin, or zero if the record of that was lost.
+	Busy       string    `json:"applyingDigest,omitempty"`
+	AdmittedAt time.Time `json:"admittedAt,omitzero"`
+	// Risk is the highest risk of any plan since the cluster took its slot. It is zero if it holds none.
 	Risk diff.Risk `json:"risk,omitempty"`
-	// Halted is true if the change in progress is stuck.
-	Halted bool `json:"halted,omitempty"`
+
+	// Halted and Obstacle are those of the last [Outcome].
+	Halted   bool   `json:"halted,omitempty"`
+	Obstacle string `json:"obstacle,omitempty"`
+}
+
+// describe returns the state of the cluster with regard to its manifests at the head.
+func (p progress) describe(cluster Cluster) rules.ClusterState {
+	isReadable := cluster.Digest != ""
+	return rules.ClusterState{
+		Cluster:         cluster.Name,
+		Path:            cluster.Path,
+		UpToDate:        isReadable && p.Digest == cluster.Digest,
+		Begun:           isReadable && p.Busy == cluster.Digest,
+		AdmittedAt:      p.AdmittedAt,
+		Slot:            p.Risk,
+		Halted:          p.Halted,
+		Obstacle:        p.Obstacle,
+		UnhealthyReason: p.UnhealthyReason,
+		Healthy:         p.Healthy,
+		FailedAt:        p.FailedAt,
+	}
+}
+
+// withAdmission returns the progress after the rules have allowed the manifests with this digest.
+func (p progress) withAdmission(digest string, others []rules.ClusterState, now time.Time) progress {
+	// The time is renewed only where it matters, so that the record is not saved in every reconcile.
+	hasFailedSince := func(other rules.ClusterState) bool { return other.FailedAt.After(p.AdmittedAt) }
+	if p.Busy != digest || p.AdmittedAt.IsZero() || slices.ContainsFunc(others, hasFailedSince) {
+		p.AdmittedAt = now
+	}
+
+	// Whatever was stuck, other manifests may be its fix.
+	if p.Busy != digest {
+		p.Busy = digest
+		p.Halted = false
+	}
+
+	// A revert must not find the old manifests applied and soaked.
+	if p.Digest != digest {
+		p.Digest = ""
+		p.Healthy = time.Time{}
+	}
+	return p
 }
 
 // An Outcome is the result of one reconcile of a cluster.
 type Outcome struct {
 	Cluster, Digest string
-	// Applied is true if nothing is left to change. Converged is true if the cluster also works.
-	Applied, Converged bool
+	// Done is true if nothing is left to change or to validate. Applied is also true if only drift or routine replacements are left.
+	Done, Applied bool
+	// Risk and Begun are as in [Request]. They stand in for a lost record.
+	Risk  diff.Risk
+	Begun bool
+
+	// AtWork is true if the reconcile has applied a plan, or is finishing a node although its plan is blocked.
+	AtWork bool
+	// Locked is true if another process holds the cluster's lease, as after a failover. Only its health is known then.
+	Locked bool
+	// WaitsForOthers is true if the plan waits for another cluster.
+	WaitsForOthers bool
 	// Halted is true if the change cannot continue without intervention.
 	Halted bool
+	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
+	Obstacle string
+
 	// UnhealthyReason explains why the cluster does not count as healthy. It is empty for a healthy cluster.
 	UnhealthyReason string
 	// Transient is true if UnhealthyReason is expected to clear by itself, such as booting instances or an unreachable AWS API.
@@ -45,15 +108,24 @@ func (p *Promotion) Record(outcome Outcome) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if !p.isCurrent(outcome.Cluster, outcome.Digest) {
+	cluster, found := p.findCluster(outcome.Cluster)
+	if !found || cluster.Digest != outcome.Digest {
 		return nil // the manifests have changed since this reconcile began
 	}
 
-	before := p.progress[outcome.Cluster]
-	updated := before.withOutcome(outcome, time.Now().UTC().Round(0))
+	before, isRecorded := p.progress[outcome.Cluster]
+	if !isRecorded {
+		if outcome.Locked {
+			return nil
+		}
+		before = rebuildProgress(outcome)
+	}
+
+	updated := before.withWork(outcome).withHealth(outcome, time.Now().UTC().Round(0))
+	updated.Path = cluster.Path
 	p.setProgress(outcome.Cluster, updated)
 
-	if updated.isEquivalentForOthers(before) {
+	if isRecorded && updated.isEquivalentForOthers(before) {
 		return nil
 	}
 	return p.unblockAllExcept(outcome.Cluster)
@@ -62,45 +134,84 @@ func (p *Promotion) Record(outcome Outcome) []string {
 // isEquivalentForOthers reports whether p and q lead to the same verdicts for all other clusters.
 func (p progress) isEquivalentForOthers(q progress) bool {
 	sameHealth := (p.UnhealthyReason == "") == (q.UnhealthyReason == "") && p.Healthy.Equal(q.Healthy)
-	sameActivity := (p.Busy == "") == (q.Busy == "") && p.Halted == q.Halted
-	return p.Digest == q.Digest && sameHealth && sameActivity
+	sameActivity := p.Busy == q.Busy && p.Risk == q.Risk
+	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.Halted == q.Halted
+	return p.Digest == q.Digest && sameHealth && sameActivity && sameObstacle
+}
+
+// rebuildProgress returns what a reconcile shows of a lost record. That includes neither an admission nor a soak.
+func rebuildProgress(outcome Outcome) progress {
+	var rebuilt progress
+	if outcome.Begun {
+		rebuilt.Busy = outcome.Digest
+	}
+	if outcome.Begun || outcome.AtWork {
+		rebuilt.Risk = outcome.Risk
+	}
+	return rebuilt
+}
+
+// withWork returns the progress with the manifests, the admission and the slot that the cluster has after a reconcile.
+func (p progress) withWork(outcome Outcome) progress {
+	if outcome.Locked {
+		return p
+	}
+
+	p.Halted = outcome.Halted
+	p.Obstacle = outcome.Obstacle
+
+	if outcome.Applied && p.Digest != outcome.Digest {
+		p.Digest = outcome.Digest
+		p.Healthy = time.Time{} // new manifests restart the soak
+	}
+
+	// An admission belongs to one change.
+	if outcome.Done || p.Busy != outcome.Digest {
+		p.Busy = ""
+		p.AdmittedAt = time.Time{}
+	}
+
+	// The clusters that this one waits for may need its slot. It is kept until no node is out of service.
+	mustYield := outcome.WaitsForOthers || p.Busy == ""
+	if outcome.Done || (mustYield && !outcome.AtWork) {
+		p.Risk = diff.RiskNothing
+	}
+	return p
 }
 
 // maxTransientDuration is how long a transient problem may last before the soak restarts. It is twice the time that kops allows
 // an instance to boot.
 const maxTransientDuration = 30 * time.Minute
 
-// withOutcome returns the progress after a reconcile that ended with outcome at the time now.
-func (p progress) withOutcome(outcome Outcome, now time.Time) progress {
-	if outcome.Applied {
-		if p.Digest != outcome.Digest {
-			p.Healthy = time.Time{} // new manifests restart the soak
-		}
-		p.Digest = outcome.Digest
-		p.Busy = ""
-		p.Risk = diff.RiskNothing
+// withHealth returns the progress with the health and the soak after a reconcile that ended at the time now.
+func (p progress) withHealth(outcome Outcome, now time.Time) progress {
+	// A problem that begins during a change says nothing about the change before it. An older problem goes on counting.
+	isChanging := p.Digest == ""
+	if isChanging && p.UnhealthyReason == "" {
+		return p
 	}
-	p.Halted = p.Busy != "" && outcome.Halted
 
-	unhealthyReason := outcome.UnhealthyReason
-	if p.Digest != outcome.Digest && !p.Halted {
-		unhealthyReason = "" // disruption is expected while a change is in progress
-	}
-	if unhealthyReason != "" && p.UnhealthyReason == "" {
+	isUnhealthy := outcome.UnhealthyReason != ""
+	if isUnhealthy && p.UnhealthyReason == "" {
 		p.UnhealthySince = now
 	}
 
 	// A short and transient problem does not restart the soak.
 	lastedTooLong := !p.UnhealthySince.IsZero() && now.Sub(p.UnhealthySince) > maxTransientDuration
-	if lastedTooLong || (unhealthyReason != "" && !outcome.Transient) {
+	if lastedTooLong || (isUnhealthy && !outcome.Transient) {
 		p.Healthy = time.Time{}
+		if p.FailedAt.Before(p.UnhealthySince) {
+			p.FailedAt = now
+		}
 	}
 
-	p.UnhealthyReason = unhealthyReason
-	if unhealthyReason == "" {
-		p.UnhealthySince = time.Time{}
+	p.UnhealthyReason = outcome.UnhealthyReason
+	if isUnhealthy {
+		return p
 	}
-	if outcome.Converged && unhealthyReason == "" && p.Healthy.IsZero() {
+
+	p.UnhealthySince = time.Time{}
+	if p.Healthy.IsZero() && !isChanging && p.Obstacle == "" {
 		p.Healthy = now
 	}
 	return p

@@ -119,16 +119,6 @@ func (p *Promotion) isReadable(name string) bool {
 	return found
 }
 
-// isCurrent reports whether digest is that of the cluster's manifests at the head. As in [Cluster.Digest], unreadable manifests
-// have the empty digest. The caller holds p.mu.
-func (p *Promotion) isCurrent(name, digest string) bool {
-	cluster, found := p.findCluster(name)
-	if !found {
-		return digest == ""
-	}
-	return cluster.Digest == digest
-}
-
 // unblockAllExcept clears the blocked mark of every cluster but one, and returns the cleared names. The caller holds p.mu.
 func (p *Promotion) unblockAllExcept(except string) []string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.blocked)), func(name string) bool { return name == except })
@@ -139,7 +129,7 @@ func (p *Promotion) unblockAllExcept(except string) []string {
 // setProgress records how far a cluster has got with applying its manifests, and saves the state if it changed. The caller holds
 // p.mu.
 func (p *Promotion) setProgress(cluster string, updated progress) {
-	if p.progress[cluster] != updated {
+	if before, isRecorded := p.progress[cluster]; !isRecorded || before != updated {
 		p.progress[cluster] = updated
 		p.saveState()
 	}

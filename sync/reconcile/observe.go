@@ -93,7 +93,8 @@ func withBackstops(in apply.Input, stored records.Rollout) apply.Input {
 
 // evaluateChecks queries the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster.
 func (run reconcileRun) evaluateChecks(ctx context.Context, in apply.Input) rollout.Checks {
-	if !in.Mode.AppliesPlan() {
+	// Other clusters go by the checks, also while this one's plan is blocked.
+	if in.Mode == input.ModePlanOnly || in.Unplanned {
 		return rollout.Checks{}
 	}
 

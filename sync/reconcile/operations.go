@@ -29,7 +29,7 @@ func (run reconcileRun) newInput(result Result) apply.Input {
 	if isGated(result.Verdict) {
 		in.Paused = result.Hold
 	}
-	in.MayAddCapacity = result.mayAddCapacity()
+	in.Growth = result.growth
 	in.Cluster = in.WithMode(result.Mode)
 	in.Maintenance = run.maintenancePolicy(result)
 

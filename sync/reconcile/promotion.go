@@ -4,60 +4,95 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/status"
 )
 
 // PromotionOutcome converts a reconcile result into the record from which the rules decide whether the commit may move on to later
 // environments, such as from staging to production.
 func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome {
-	reconciled := result.Status.Reconcile
-	failures := []status.Outcome{status.OutcomeLocked, status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}
-	why, transient := describePromotionProblem(result)
+	planned := result.Planned
+	isDone := result.Status.Applied || (result.Status.Reconcile.PlanDone && !result.Report.Rollout.RolloutActive)
+	problem, isTransient := findHealthProblem(result)
 
-	return promotion.Outcome{
+	// A node that is never replaced becomes a finding or needs a person, so it cannot keep a slot for ever.
+	needsPerson := func(wait condition.Condition) bool { return wait.NeedsPerson() && !wait.Is(result.Hold.MessageID) }
+	isFinishing := result.Status.Operation.InFlight && !slices.ContainsFunc(result.Report.WaitReasons(), needsPerson)
+
+	outcome := promotion.Outcome{
 		Cluster:         cluster.Name,
 		Digest:          cluster.Digest,
-		Applied:         reconciled.PlanDone,
-		Converged:       result.Status.Converged,
-		UnhealthyReason: why,
-		Transient:       transient,
-		Halted:          reconciled.Stuck || slices.Contains(failures, reconciled.Outcome),
+		Done:            isDone,
+		Applied:         isDone || wasApplied(planned),
+		Risk:            planned.Plan.Risk(),
+		Begun:           hasBegun(planned, cluster),
+		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.NeedsAttention()),
+		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,
+		Locked:          result.Status.Reconcile.Outcome == status.OutcomeLocked,
+		Halted:          isHalted(result),
+		UnhealthyReason: problem.Cause(),
+		Transient:       isTransient,
 	}
-}
-
-// describePromotionProblem explains why the cluster does not yet count as a successful rollout for later environments. transient
-// reports whether the problem can clear without any action.
-func describePromotionProblem(result Result) (why string, transient bool) {
-	current := result.Status
-	syncReason := current.SyncReason().String()
-	hasFindings := len(current.Health.Findings) > 0 && !current.Health.IsUnmonitored()
 
 	switch {
-	case result.Err != nil:
-		return "unknown: " + syncReason, true
-	case current.Reconcile.Outcome == status.OutcomeRefused:
-		return "refused: " + result.Planned.Plan.Forbidden()[0].Reason.String(), false
-	case result.Hold.Is(condition.PlanUnconfirmed):
-		return result.Hold.String(), false
-	case current.Reconcile.Gated && current.Sync != status.Failed:
-		return "it has drifted: " + result.Verdict.Reason.String(), false
-	case current.Reconcile.Stuck:
-		return syncReason, false
-	case current.Reconcile.Stopped:
-		return "it is stopped", false
-	case current.Converged && hasFindings:
-		mayClear := current.Health.State == health.Unknown || health.AreAboutWorkers(current.Health.Findings)
-		return current.Health.WorstFinding().Cause(), mayClear
-	case current.Converged: // a workload or a check may be worse than before the rollout
-		return result.Report.Rollout.Problem.Cause(), result.Report.Rollout.Transient
-	case result.Report.State() == apply.Done:
-		return "its drift has just been corrected", false
+	case outcome.Halted, result.Hold.Is(condition.PlanUnconfirmed):
+		outcome.Obstacle = result.Status.SyncReason().Cause()
+	case result.Status.Reconcile.Stopped:
+		outcome.Obstacle = "it is stopped"
+	}
+	return outcome
+}
+
+// findHealthProblem judges a cluster by its health and by the checks of its latest rollout. It returns the zero condition for a
+// healthy one. isTransient reports whether the problem can clear without any action.
+func findHealthProblem(result Result) (problem condition.Condition, isTransient bool) {
+	current := result.Status
+	report := current.Health
+	rollout := result.Report.Rollout
+
+	// A large cluster always has a node that is starting.
+	verdict := report.Verdict()
+	isWorking := verdict.IsGood() || verdict == health.VerdictNotReady
+	hasFindings := len(report.Findings) > 0 && !report.IsUnmonitored()
+
+	switch {
+	case current.Reconcile.Deleted:
+		return condition.Condition{}, false
+	case !isWorking && hasFindings:
+		return report.WorstFinding(), verdict == health.VerdictUnknown || health.AreAboutWorkers(report.Findings)
+	case rollout.Problem.IsSet() && !rollout.RolloutActive: // an active rollout halts instead
+		return rollout.Problem, rollout.Transient
+	case !current.Reconcile.Observed: // the report is that of an earlier reconcile
+		return current.SyncReason(), true
+	case !isWorking && current.Reconcile.PlanDone && !current.Applied: // without credentials, only AWS says whether the instances work
+		return result.Report.MainCondition(), true
+	}
+	return condition.Condition{}, false
+}
+
+// isHalted reports whether the cluster's work has failed, or cannot continue without a user.
+func isHalted(result Result) bool {
+	reconciled := result.Status.Reconcile
+	failures := []status.Outcome{status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}
+	if reconciled.Stuck || result.Report.StalledFor > 0 || slices.Contains(failures, reconciled.Outcome) {
+		return true
 	}
 
-	onlyWaits := result.Report.State() == apply.Waiting && len(result.Report.Repairs) == 0
-	return syncReason, current.Reconcile.PlanDone && onlyWaits
+	// A plan that is blocked never gets as far as the step that would halt.
+	rollout := result.Report.Rollout
+	hasRegressed := rollout.RolloutActive && rollout.Problem.IsSet() && !rollout.Transient
+	return result.Planned.Halted() || (hasRegressed && !result.Mode.AppliesPlan())
+}
+
+// wasApplied reports whether the cluster's own records say that it has completely applied the planned manifests before.
+func wasApplied(planned planning.Planned) bool {
+	return planned.Drift != nil && planned.Drift.PreviouslyApplied
+}
+
+// hasBegun reports whether the cluster's own records say that it has begun to apply the manifests, and has not finished.
+func hasBegun(planned planning.Planned, manifests desired.Cluster) bool {
+	return planned.Accepted.Digest == manifests.Digest && planned.Drift != nil && planned.Drift.Unfinished
 }

@@ -3,12 +3,14 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 )
@@ -34,7 +36,8 @@ func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
 
-	if len(planned.Steps) > 0 && len(planned.Plan.Forbidden()) == 0 {
+	hasSteps := len(planned.Steps) > 0 && len(planned.Plan.Forbidden()) == 0
+	if hasSteps || len(result.growth) > 0 {
 		if err := run.Source.RecordStart(ctx, result, run.Commit); err != nil {
 			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
 		}
@@ -61,13 +64,18 @@ func (run reconcileRun) recordDriftStart(ctx context.Context, result Result) err
 	return run.tracker.RecordPending(ctx, listPartsAhead(result))
 }
 
-// listPartsAhead returns what may change although the manifests wait: the sizes of worker groups, and the volumes of a restore.
+// listPartsAhead returns what may change although the manifests wait: the remedies, and the volumes of a restore.
 func listPartsAhead(result Result) drift.Parts {
+	ahead := result.growth
+	if result.postponed.IsSet() {
+		ahead = slices.Concat(ahead, result.Planned.Plan.Changes)
+	}
+
 	parts := drift.Parts{}
-	if result.mayAddCapacity() || result.postponed.IsSet() {
-		for _, change := range result.Planned.Plan.Changes {
-			for _, field := range change.AddedCapacity().Fields {
-				parts[change.Ref] = append(parts[change.Ref], field.Path)
+	for _, change := range ahead {
+		for _, field := range change.Fields {
+			if field.Path != diff.InstancesField {
+				parts[change.Ref] = append(parts[change.Ref], change.PartOf(field))
 			}
 		}
 	}

@@ -15,6 +15,7 @@ func (run reconcileRun) releaseRestore(ctx context.Context, result *Result) erro
 	if !planned.Restore.Requested {
 		if cleanup, found := planned.RestoreCleanup(); found {
 			result.Planned = cleanup
+			result.growth = nil // the cleanup resizes the groups itself
 			result.postponed = result.Verdict.Reason.Prefix("only the restore goes ahead: ")
 			result.Verdict = nil
 		}

@@ -5,6 +5,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
@@ -27,8 +28,10 @@ type Result struct {
 	// Err is why there is no plan, or why it could not be started. The cluster may still have been observed and repaired.
 	Err error
 
-	// postponed is why the manifests wait, if Planned was reduced to the cleanup after a restore.
+	// postponed is why the manifests wait, if Planned was reduced to a revert or to the cleanup after a restore.
 	postponed condition.Condition
+	// growth are the changes that add worker capacity while the manifests wait or are refused.
+	growth []diff.Change
 }
 
 // NotRun returns the result of a reconcile that could not begin, or that has panicked.
@@ -43,15 +46,6 @@ func (r Result) AppliesManifests() bool { return r.Mode.AppliesPlan() && !r.post
 
 // hasPlan reports whether the operations get a plan, even one that they may not apply.
 func (r Result) hasPlan() bool { return r.Mode.AppliesPlan() || (r.Err == nil && r.Planned.Compared) }
-
-// mayAddCapacity reports whether the plan waits only for a window, a freeze or the order of environments. The rules are not asked
-// about a plan that is paused, refused or unconfirmed.
-func (r Result) mayAddCapacity() bool {
-	if r.Err != nil || r.Verdict == nil {
-		return false
-	}
-	return r.Verdict.Answer == rules.Wait && r.Verdict.Overridable
-}
 
 // restoresAlone reports whether a restore runs while the plan waits for a window, a freeze or the order of environments.
 func (r Result) restoresAlone() bool {

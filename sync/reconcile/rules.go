@@ -42,14 +42,15 @@ func requireConfirmation(source Source, planned planning.Planned) *rules.Verdict
 	return nil
 }
 
-// enforceRules sets the result's verdict. If that is a wait which a user can override, it adds the ID for that, and lets the work of
-// a restore go ahead.
+// enforceRules sets the result's verdict, and lets the remedies go ahead of a plan that is blocked. If a user can override the
+// verdict, it adds the ID for that.
 func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error {
 	planned := result.Planned
 	override := planned.OverrideRequest()
-	skipsWaits := override.Confirmed || planned.Restore.RunsWith(planned.SpecDigest)
+	skipsWaits := override.Confirmed || planned.Restore.RunsWith(planned.SpecDigest) || planned.OnlyReverts()
 
 	verdict := run.evaluateRules(planned, skipsWaits)
+	result.growth = run.findGrowth(planned, verdict)
 	if verdict == nil {
 		return nil
 	}
@@ -64,11 +65,57 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 	}
 
 	verdict.Reason.Override = planned.Confirmations.Add(override).Value
-	if result.mayAddCapacity() && planned.Plan.AddsCapacity() {
+	if verdict.Answer == rules.Wait && planned.Plan.AddsCapacity() {
 		// An author who only needs the workers must not think that they need the ID.
 		verdict.Reason = verdict.Reason.Prefix("workers scale now, the rest later: ")
 	}
+
+	if revert, found := planned.RevertPart(); found {
+		run.releaseRevert(revert, result)
+		return nil
+	}
 	return run.releaseRestore(ctx, result)
+}
+
+// findGrowth returns the changes that add worker capacity ahead of a plan that waits for the rules, or that is refused for another
+// group. verdict is the result of [reconcileRun.evaluateRules].
+func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verdict) []diff.Change {
+	waits := verdict != nil && verdict.Answer == rules.Wait
+
+	// quorate apply makes all changes of a plan or none, and so does the first plan for a cluster.
+	isManaged := run.Source.TracksDrift() && planned.Accepted.Digest != ""
+	isRefused := isManaged && len(planned.Plan.Forbidden()) > 0
+	if planned.Pause().IsSet() || (!waits && !isRefused) {
+		return nil
+	}
+
+	growth := planned.Plan.Growth(planned.Cluster.Topology, planned.State.Topology)
+	if len(growth) == 0 {
+		return nil
+	}
+
+	// Only invalid rules and a newer commit block a request without a risk.
+	request := promotion.Request{Cluster: run.Cluster.Name, Digest: run.Cluster.Digest, Commit: run.Commit}
+	if run.Source.EvaluateRules(request).Answer != rules.Proceed {
+		return nil
+	}
+	return growth
+}
+
+// releaseRevert makes a revert the result's plan. It takes nodes out of service, so it still needs a slot.
+func (run reconcileRun) releaseRevert(revert planning.Planned, result *Result) {
+	request := run.describePlan(revert)
+	request.Overridden = true
+	request.Partial = true
+
+	if verdict := run.Source.EvaluateRules(request); isGated(&verdict) {
+		result.Verdict = &verdict
+		return
+	}
+
+	result.Planned = revert
+	result.postponed = result.Verdict.Reason.Prefix("only the revert goes ahead: ")
+	result.Verdict = nil
 }
 
 // withoutOverride makes [reconcileRun.evaluateRules] apply windows, freezes and the order of environments.
@@ -83,13 +130,21 @@ func (run reconcileRun) evaluateRules(planned planning.Planned, overridden bool)
 		return nil
 	}
 
+	request := run.describePlan(planned)
+	request.Overridden = overridden
+	return new(run.Source.EvaluateRules(request))
+}
+
+// describePlan returns what the rules need to know of a plan.
+func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request {
+	plan := planned.Plan
 	risk := plan.Risk()
 	if planned.OnlyAddsCapacity() {
 		risk = diff.RiskNothing // only invalid rules block such a plan
 	}
 
 	destructive := slices.DeleteFunc(slices.Clone(plan.Changes), func(change diff.Change) bool { return !change.Destroys() })
-	verdict := run.Source.EvaluateRules(promotion.Request{
+	return promotion.Request{
 		Cluster:        run.Cluster.Name,
 		Digest:         run.Cluster.Digest,
 		Commit:         run.Commit,
@@ -97,7 +152,6 @@ func (run reconcileRun) evaluateRules(planned planning.Planned, overridden bool)
 		DestroyCount:   len(destructive),
 		Resources:      planned.State.Topology.Len(),
 		DeletesCluster: plan.IsTeardown(),
-		Overridden:     overridden,
-	})
-	return &verdict
+		Begun:          hasBegun(planned, run.Cluster),
+	}
 }

@@ -1,14 +1,18 @@
 package reconcile
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/topology"
 )
 
 func TestOnlyAHealthyClusterLetsAChangeBePromoted(t *testing.T) {
@@ -39,21 +43,92 @@ func TestOnlyAHealthyClusterLetsAChangeBePromoted(t *testing.T) {
 	}
 }
 
-func TestWorkerGroupsGrowOnlyIfThePlanMerelyWaitsForItsTime(t *testing.T) {
-	frozen := &rules.Verdict{Answer: rules.Wait, Overridable: true}
+func TestAClusterWhosePlanWaitsIsJudgedByItsHealthAndItsNodes(t *testing.T) {
+	booting := condition.Of(condition.NodeNotJoined, "instance", "i-1")
 	for name, c := range map[string]struct {
-		result Result
+		notReady   []condition.Condition
+		wantAtWork bool
+	}{
+		"it is at rest": {},
+		"it is finishing a node": {
+			notReady:   []condition.Condition{booting},
+			wantAtWork: true,
+		},
+		"its node needs an operator": {
+			notReady: []condition.Condition{booting.WithActor(condition.Operator)},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			current := status.Build(status.Input{
+				Health: health.Report{State: health.Healthy},
+				Hold:   status.Hold{Active: true},
+				Report: apply.Report{NotReady: c.notReady},
+			})
+
+			got := PromotionOutcome(Result{Status: current, Report: apply.Report{NotReady: c.notReady}}, desired.Cluster{})
+			if got.UnhealthyReason != "" {
+				t.Errorf("it counts as unhealthy: %s", got.UnhealthyReason)
+			}
+			if got.AtWork != c.wantAtWork {
+				t.Errorf("AtWork = %t, want %t", got.AtWork, c.wantAtWork)
+			}
+		})
+	}
+}
+
+// rulesThatAnswer is a repository whose rules always give the same answer.
+type rulesThatAnswer struct {
+	Operator
+	answer rules.Answer
+}
+
+func (r rulesThatAnswer) EvaluateRules(promotion.Request) rules.Verdict {
+	return rules.Verdict{Answer: r.answer}
+}
+
+func (rulesThatAnswer) TracksDrift() bool { return true }
+
+func TestWhenWorkersGrowDespiteAnotherGroupsRefusal(t *testing.T) {
+	workers := func(maxSize int) topology.Topology {
+		resources, err := topology.New(topology.AutoScalingGroup{Name: "web", Role: topology.Worker, Max: maxSize})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return resources
+	}
+
+	for name, c := range map[string]struct {
+		source Source
+		paused string
 		want   bool
 	}{
-		"a freeze":                      {result: Result{Verdict: frozen}, want: true},
-		"a freeze, and no audit record": {result: Result{Verdict: frozen, Err: errors.New("denied")}},
-		"the rules were not asked":      {},
-		"another wait":                  {result: Result{Verdict: &rules.Verdict{Answer: rules.Wait}}},
-		"a refusal":                     {result: Result{Verdict: &rules.Verdict{Answer: rules.Refuse, Overridable: true}}},
+		"a service grows them": {
+			source: rulesThatAnswer{answer: rules.Proceed},
+			want:   true,
+		},
+		"a pause stays a pause": {
+			source: rulesThatAnswer{answer: rules.Proceed},
+			paused: "incident",
+		},
+		"invalid rules block everything": {
+			source: rulesThatAnswer{answer: rules.Refuse},
+		},
+		"quorate apply changes nothing": {
+			source: Operator{},
+		},
 	} {
-		run := reconcileRun{Request: Request{Source: Operator{}}}
-		if got := run.newInput(c.result).MayAddCapacity; got != c.want {
-			t.Errorf("%s: MayAddCapacity = %t, want %t", name, got, c.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			planned := planning.Planned{Accepted: desired.Settings{Digest: "earlier"}}
+			planned.Cluster.Policy.Paused = c.paused
+			planned.Cluster.Topology = workers(9)
+			planned.State.Topology = workers(2)
+			planned.Plan = diff.Policy{}.Between(workers(9), workers(2), nil)
+			planned.Plan.Refuse(topology.AutoScalingGroup{Name: "db"}.Ref(), condition.Of(condition.StoppedCannotChange))
+
+			run := reconcileRun{Request: Request{Source: c.source}}
+			if grows := len(run.findGrowth(planned, nil)) > 0; grows != c.want {
+				t.Errorf("the workers grow: %t, want %t", grows, c.want)
+			}
+		})
 	}
 }

@@ -20,6 +20,9 @@ type exemptions struct {
 	addsCapacity     bool
 	onlyAddsCapacity bool
 
+	// reverts is set if the plan undoes a rollout that is unfinished now. It may finish before the merge.
+	reverts bool
+
 	// A restore of etcd does not wait either, unless it needs other changes of the plan.
 	restores        bool
 	canRestoreAlone bool
@@ -27,11 +30,13 @@ type exemptions struct {
 
 func findExemptions(p planning.Planned) exemptions {
 	override := p.OverrideRequest()
+	_, reverts := p.RevertPart()
 	return exemptions{
 		annotation:       override.Line(),
 		overridden:       override.Confirmed,
 		addsCapacity:     p.Plan.AddsCapacity(),
 		onlyAddsCapacity: p.OnlyAddsCapacity(),
+		reverts:          reverts,
 		restores:         slices.ContainsFunc(p.Plan.Changes, diff.Change.RestoresEtcd),
 		canRestoreAlone:  p.CanRestoreAlone(),
 	}
@@ -48,6 +53,8 @@ func (e exemptions) adjustWaits(waits []string) []string {
 		return append(waits, "The restore does not wait for that; any other change does.")
 	case e.restores:
 		return append(waits, "⚠ The restore waits too, because it needs other changes of this plan.")
+	case e.reverts:
+		return append(waits, "The revert does not wait for that while the rollout is unfinished.")
 	case e.addsCapacity:
 		return append(waits, "Worker groups grow at once; only the rest waits.")
 	}

@@ -113,9 +113,9 @@ func (q *Request) applyWords(words []string) (err error) {
 		case "change":
 			q.Risk, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
 		case "begun":
-			q.PartlyApplied, q.RiskInProgress = true, q.Risk
+			q.Begun, q.AdmittedAt, q.Slot = true, q.Now, q.Risk
 		case "was":
-			q.RiskInProgress, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
+			q.Slot, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
 		case "destroys":
 			q.DestroyCount, err = strconv.Atoi(next())
 		case "overridden":
@@ -132,17 +132,17 @@ func (q *Request) applyWords(words []string) (err error) {
 // addOtherCluster adds a cluster that is behind, unhealthy, halted, busy or rolling. Any other state is parsed as the duration
 // for which the cluster has been healthy.
 func (q *Request) addOtherCluster(name, state string) error {
-	o := OtherCluster{Cluster: name, Path: "clusters/" + name + "/cluster.yaml"}
+	o := ClusterState{Cluster: name, Path: "clusters/" + name + "/cluster.yaml"}
 	switch state {
 	case "behind":
 	case "unhealthy":
 		o.UpToDate, o.UnhealthyReason = true, "node i-1 is not ready"
 	case "halted":
-		o.Busy, o.Halted, o.UnhealthyReason = true, true, "the roll halted"
+		o.Begun, o.Halted, o.Obstacle = true, true, "the roll halted"
 	case "busy":
-		o.Busy, o.UpToDate, o.Risk = true, true, diff.RiskRolling
+		o.Begun, o.UpToDate, o.Slot = true, true, diff.RiskRolling
 	case "rolling":
-		o.Busy, o.UpToDate, o.Risk = true, true, diff.RiskQuorum
+		o.Begun, o.UpToDate, o.Slot = true, true, diff.RiskQuorum
 	default:
 		since, err := time.ParseDuration(state)
 		if err != nil {

@@ -9,48 +9,50 @@ import (
 
 // A Request is the input of [Rules.Decide]: the facts about one change to one cluster.
 type Request struct {
-	Now     time.Time
-	Cluster string
-	// Path is the path of the cluster's manifest.
-	Path string
+	Now time.Time
+	// ClusterState is that of the cluster which asks.
+	ClusterState
 
 	// Risk is the most dangerous class of effect in the change, such as rolling or destructive.
 	Risk diff.Risk
-	// PartlyApplied is true if part of the change has already been applied.
-	PartlyApplied bool
-	// RiskInProgress is the risk of the change that is already in progress on the cluster: this change, or one that it
-	// supersedes. A cluster with a change in progress already counts against the limits on concurrent changes.
-	RiskInProgress diff.Risk
 	// Overridden is true if the change need not wait for a window, a freeze or the order of environments.
 	Overridden bool
 
 	// Others are the other clusters of the repository.
-	Others []OtherCluster
+	Others []ClusterState
 	// DestroyCount is how many resources the change removes, and Resources is how many the cluster has.
 	DestroyCount, Resources int
 	// DeletesCluster is true if the change deletes the whole cluster by annotation.
 	DeletesCluster bool
 }
 
-// OtherCluster describes another cluster of the repository, for the rules on order and concurrency.
-type OtherCluster struct {
+// ClusterState is what the rules on order and concurrency know of a cluster.
+type ClusterState struct {
 	Cluster string
-	Path    string
-	// Unmanaged is true if the cluster is outside the service's folder, so that its state is unknown.
-	Unmanaged bool
-
-	// Busy is true while a change is being applied to the cluster. Risk is the risk of that change.
-	Busy bool
-	Risk diff.Risk
-	// Halted is true if the cluster's change is stuck: it has failed, or it needs action from a user.
-	Halted bool
+	// Path is the path of the cluster's manifest.
+	Path string
+	// Unmanaged is true if the cluster is outside the service's folder. Unobserved is true if the service has no record of it yet.
+	// The other fields are then unknown.
+	Unmanaged, Unobserved bool
 
 	// UpToDate is true if the cluster has applied its manifests as of the commit being decided.
 	UpToDate bool
-	// Healthy is the time since which the cluster has been current and healthy. It is zero otherwise.
-	Healthy time.Time
-	// UnhealthyReason explains why the cluster is not healthy.
+	// Begun is true while a change to those manifests is in progress. AdmittedAt is when the rules let it begin, or zero if that is
+	// not known.
+	Begun      bool
+	AdmittedAt time.Time
+	// Slot is the risk with which the cluster counts against the limits on concurrent changes, or [diff.RiskNothing].
+	Slot diff.Risk
+
+	// Halted is true if the cluster's work is stuck: it has failed, or it needs action from a user.
+	Halted bool
+	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
+	Obstacle string
+
+	// UnhealthyReason explains why the cluster is not healthy. It leaves out what a change in progress has caused.
 	UnhealthyReason string
+	// Healthy is when the cluster's soak began, or zero. FailedAt is when a problem last ended a soak.
+	Healthy, FailedAt time.Time
 }
 
 // Answer is the outcome of a [Verdict]. The zero value is the strictest.
@@ -84,6 +86,8 @@ type Verdict struct {
 	Until time.Time
 	// Overridable is true if [Request.Overridden] would skip the rule that blocks the change.
 	Overridable bool
+	// WaitsFor names the clusters whose progress the change waits for.
+	WaitsFor []string
 }
 
 // EqualForPath reports whether the rules in r for the manifest at path equal the rules in other for the manifest at otherPath.
@@ -96,7 +100,7 @@ func (r Rules) EqualForPath(path string, other Rules, otherPath string) bool {
 // DecideOnTime checks only whether the manifest at path may change at the time now: outside every no-change period, and inside a
 // weekly window if it has any.
 func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
-	e := r.newEvaluation(Request{Now: now, Path: path})
+	e := r.newEvaluation(Request{Now: now, ClusterState: ClusterState{Path: path}})
 	if frozen := e.checkFreezes(); frozen.Answer != Proceed {
 		return frozen
 	}
@@ -105,6 +109,8 @@ func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
 
 // Decide checks the rules in a fixed order, and returns the verdict of the first one that blocks the change. A plan that changes
 // nothing is always allowed.
+//
+// It is the only function that says which cluster goes next. order.go explains why its waits cannot form a circle.
 func (r Rules) Decide(request Request) Verdict {
 	if request.Risk == diff.RiskNothing {
 		return proceed

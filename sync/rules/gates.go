@@ -1,13 +1,9 @@
 package rules
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/printable"
 )
 
 // A gate checks one rule that can block a change.
@@ -25,6 +21,7 @@ var gates = []gate{
 	{check: evaluation.checkPeerHealth, overridable: true},
 	{check: evaluation.checkFreezes, overridable: true},
 	{check: evaluation.checkWindows, overridable: true},
+	{check: evaluation.checkPeersObserved, overridable: true},
 	{check: evaluation.checkConcurrency},
 }
 
@@ -62,101 +59,6 @@ func (e evaluation) checkDestroyLimit() Verdict {
 	}
 }
 
-// checkEnvironmentOrder blocks a change until every cluster of the earlier environments has it and has been healthy with it for
-// the configured time, the soak. It reports a soak only if no cluster is behind or unhealthy, and then reports the soak that ends
-// last.
-func (e evaluation) checkEnvironmentOrder() Verdict {
-	soak := proceed
-	for _, earlier := range e.env.After {
-		for _, other := range e.clustersIn(earlier) {
-			if verdict := e.checkEarlierCluster(earlier, other); verdict.Answer != Proceed {
-				return verdict
-			}
-
-			ready := other.Healthy.Add(e.env.Soak)
-			if e.Now.Before(ready) && ready.After(soak.Until) {
-				soak = Verdict{
-					Answer: Wait,
-					Until:  ready,
-					Reason: condition.Of(condition.ChangeSoaks,
-						"environment", e.env.Name,
-						"soak", e.env.Soak,
-						"earlier", earlier,
-						"ready", formatTime(ready),
-						"cluster", other.Cluster,
-						"since", formatTime(other.Healthy),
-					),
-				}
-			}
-		}
-	}
-	return soak
-}
-
-// checkEarlierCluster blocks a change until a cluster of an earlier environment has it, and is healthy with it.
-func (e evaluation) checkEarlierCluster(environment string, other OtherCluster) Verdict {
-	// The order has no short form: a commit status that also shows a confirmation ID has room only for what is wrong.
-	order := condition.Long{Whole: e.env.Name + " comes after " + environment + ", and "}
-	why := reasonSuffix(other.UnhealthyReason)
-
-	switch {
-	case other.Unmanaged:
-		return Verdict{
-			Answer: Refuse,
-			Reason: condition.Of(condition.EarlierUnmanaged, "order", order, "cluster", other.Cluster),
-		}
-	case !other.UpToDate:
-		return Verdict{
-			Answer: Wait,
-			Reason: condition.Of(condition.EarlierLacksChange, "order", order, "cluster", other.Cluster, "why", why),
-		}
-	case other.Healthy.IsZero():
-		return Verdict{
-			Answer: Wait,
-			Reason: condition.Of(condition.EarlierUnhealthy, "order", order, "cluster", other.Cluster, "why", why),
-		}
-	}
-	return proceed
-}
-
-// checkPeerHealth stops a change from spreading within an environment once another cluster there is stuck or unhealthy with it.
-// It does not stop a change that has begun on this cluster.
-func (e evaluation) checkPeerHealth() Verdict {
-	if e.PartlyApplied || e.env.Name == "" {
-		return proceed
-	}
-
-	for _, other := range e.clustersIn(e.env.Name) {
-		finishedChange := other.UpToDate && !other.Busy
-		hasTriedChange := finishedChange || other.Halted
-		if !hasTriedChange || !other.Healthy.IsZero() {
-			continue
-		}
-
-		how := "has the change and is not healthy with it"
-		if !other.UpToDate {
-			how = "is stuck applying the change"
-		}
-		return Verdict{
-			Answer: Wait,
-			Reason: condition.Of(condition.NeighbourUnhealthy,
-				"cluster", other.Cluster,
-				"how", how,
-				"why", reasonSuffix(other.UnhealthyReason),
-				"environment", e.env.Name,
-			),
-		}
-	}
-	return proceed
-}
-
-// clustersIn returns the other clusters that belong to the named environment.
-func (e evaluation) clustersIn(environment string) []OtherCluster {
-	return slices.DeleteFunc(slices.Clone(e.Others), func(o OtherCluster) bool {
-		return e.rules.EnvironmentFor(o.Path).Name != environment
-	})
-}
-
 // reasonSuffix returns ": reason", or an empty string if there is no reason.
 func reasonSuffix(reason string) string {
 	if reason == "" {
@@ -186,7 +88,7 @@ func (e evaluation) checkFreezes() Verdict {
 // checkWindows blocks a change outside the environment's weekly time windows, unless the change has begun and the environment
 // lets such changes finish.
 func (e evaluation) checkWindows() Verdict {
-	if e.PartlyApplied && e.env.Overrun == Finish {
+	if e.Begun && e.env.Overrun == Finish {
 		return proceed
 	}
 	if isAnyOpen(e.env.Windows, e.Now) {
@@ -195,7 +97,7 @@ func (e evaluation) checkWindows() Verdict {
 
 	next := nextOpening(e.env.Windows, e.Now)
 	how := condition.Long{Whole: "outside the windows of " + e.env.Name, Short: "no window is open"}
-	if e.PartlyApplied {
+	if e.Begun {
 		how.Whole = "the window of " + e.env.Name + " closed while the change was in progress"
 	}
 	return Verdict{
@@ -203,74 +105,6 @@ func (e evaluation) checkWindows() Verdict {
 		Until:  next,
 		Reason: condition.Of(condition.OutsideWindows, "how", how, "next", formatTime(next)),
 	}
-}
-
-// checkConcurrency enforces the limits on how many clusters may change at the same time. A cluster whose change is in progress
-// keeps its slot. It can be blocked only by the quorum limit, which counts changes to etcd members, and only if its change has
-// newly become one.
-func (e evaluation) checkConcurrency() Verdict {
-	for _, limit := range e.concurrencyLimits() {
-		var busy []string
-		for _, other := range limit.among {
-			if other.Busy {
-				busy = append(busy, other.Cluster)
-			}
-		}
-
-		if limit.most > 0 && len(busy) >= limit.most {
-			return Verdict{
-				Answer: Wait,
-				Reason: condition.Of(condition.ClustersAtWork, "most", limit.description, "busy", strings.Join(busy, ", ")),
-			}
-		}
-	}
-	return proceed
-}
-
-// A concurrencyLimit says how many clusters among some may change at the same time.
-type concurrencyLimit struct {
-	// most is zero if there is no limit.
-	most  int
-	among []OtherCluster
-	// description is the limit in a message, such as "2 clusters of prod".
-	description string
-}
-
-// concurrencyLimits returns the limits under which the change still needs a slot.
-func (e evaluation) concurrencyLimits() []concurrencyLimit {
-	var limits []concurrencyLimit
-
-	if e.RiskInProgress == diff.RiskNothing {
-		limits = append(limits,
-			concurrencyLimit{
-				most:        e.rules.MaxConcurrent,
-				among:       e.Others,
-				description: formatCount(e.rules.MaxConcurrent, "cluster"),
-			},
-			concurrencyLimit{
-				most:        e.env.MaxConcurrent,
-				among:       e.clustersIn(e.env.Name),
-				description: formatCount(e.env.MaxConcurrent, "cluster") + " of " + e.env.Name,
-			},
-		)
-	}
-
-	if e.Risk >= diff.RiskQuorum && e.RiskInProgress < diff.RiskQuorum {
-		limits = append(limits, concurrencyLimit{
-			most:        e.rules.MaxConcurrentQuorum,
-			among:       slices.DeleteFunc(slices.Clone(e.Others), func(o OtherCluster) bool { return o.Risk < diff.RiskQuorum }),
-			description: formatCount(e.rules.MaxConcurrentQuorum, "quorum-affecting change"),
-		})
-	}
-	return limits
-}
-
-// formatCount returns a phrase such as "one cluster" or "3 clusters".
-func formatCount(n int, noun string) string {
-	if n == 1 {
-		return "one " + noun
-	}
-	return printable.Count(n, noun)
 }
 
 // formatTime formats t for a status message. It includes the time zone, because readers may be in another one.

@@ -1,0 +1,56 @@
+package apply
+
+import (
+	"context"
+	"slices"
+
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// growWorkers makes the changes that add capacity while the manifests may not proceed.
+func (e *executor) growWorkers(ctx context.Context) (outcomes []Outcome) {
+	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
+	if len(e.in.Growth) == 0 || e.in.Restarts || e.readPause(ctx).Is(condition.Paused) {
+		return nil
+	}
+
+	r := e.newRunner()
+	isUnfinished := func(out Outcome) bool { return out.State != Done }
+	for _, change := range e.in.Growth {
+		// The autoscaler's addon relies on the groups, and the channel on the addon.
+		if change.Ref.Kind == topology.KindStoreFile && slices.ContainsFunc(outcomes, isUnfinished) {
+			break
+		}
+
+		out := r.RunOne(ctx, change.Ref, change.Effect, func(ctx context.Context, out *Outcome) error {
+			ctx = e.withTurnPermits(ctx, change, rollout.ScopeNone)
+			return e.execute(ctx, "rollout", action.Do(action.Update{Change: change}), out)
+		})
+		r.Progress(out)
+		outcomes = append(outcomes, out)
+	}
+	return outcomes
+}
+
+// mergeOutcomes returns one outcome for each resource. Of a resource that has grown and has a step, only a part is done. It modifies
+// steps.
+func mergeOutcomes(steps, grown []Outcome) []Outcome {
+	for _, out := range grown {
+		i := slices.IndexFunc(steps, func(step Outcome) bool { return step.Ref == out.Ref })
+		switch {
+		case i < 0:
+			steps = append(steps, out)
+		case out.State == Failed:
+			steps[i] = out
+		case out.Acted:
+			steps[i].Acted = true
+			steps[i].BlockedBy = topology.Ref{}
+			steps[i].Requests = slices.Concat(out.Requests, steps[i].Requests)
+			steps[i].RequestCount += out.RequestCount
+		}
+	}
+	return steps
+}

@@ -1,0 +1,231 @@
+package promotion
+
+import (
+	"log/slog"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/rules"
+)
+
+const (
+	staging = "staging"
+	prod    = "prod"
+	peer    = "peer"
+)
+
+// A company has one staging cluster and two of prod, and allows one quorum-affecting change at a time.
+type company struct {
+	*Promotion
+	t         *testing.T
+	stateFile string
+	digests   map[string]string
+}
+
+func (c *company) publishHead() {
+	book := Rulebook{Rules: rules.Rules{
+		Environments: []rules.Environment{
+			{Name: staging, Paths: []string{staging}},
+			{Name: prod, Paths: []string{prod, peer}, After: []string{staging}, Soak: time.Hour, MaxConcurrent: 1},
+		},
+		MaxConcurrentQuorum: 1,
+	}}
+
+	var clusters []Cluster
+	for name, digest := range c.digests {
+		clusters = append(clusters, Cluster{Name: name, Path: name, Digest: digest})
+	}
+	c.SetHead(gitrepo.Commit{}, book, clusters)
+}
+
+func (c *company) ask(name string, risk diff.Risk) condition.Condition {
+	return c.Decide(Request{Cluster: name, Digest: c.digests[name], Risk: risk}).Reason
+}
+
+func (c *company) begin(name string, risk diff.Risk) {
+	if wait := c.ask(name, risk); wait.IsSet() {
+		c.t.Fatalf("%s cannot begin: %s", name, wait)
+	}
+}
+
+type event func(*company)
+
+func restart(c *company) {
+	c.Promotion = New(Config{State: statetest.Document(c.t, c.stateFile), Log: slog.New(slog.DiscardHandler)})
+	c.publishHead()
+}
+
+func loseRecord(c *company) {
+	c.stateFile = filepath.Join(c.t.TempDir(), "promotion.json")
+	restart(c)
+}
+
+func commit(name string) event {
+	return func(c *company) {
+		c.digests[name] += "+"
+		c.publishHead()
+	}
+}
+
+func prodBegins(c *company) {
+	commit(prod)(c)
+	c.begin(prod, diff.RiskQuorum)
+}
+
+func rolls(name string) event {
+	return func(c *company) { c.begin(name, diff.RiskRolling) }
+}
+
+func reports(name string, outcome Outcome) event {
+	return func(c *company) {
+		outcome.Cluster = name
+		outcome.Digest = c.digests[name]
+		c.Record(outcome)
+	}
+}
+
+func rests(name string) event { return reports(name, Outcome{Done: true, Applied: true}) }
+
+func fails(name string) event {
+	return reports(name, Outcome{Done: true, Applied: true, UnhealthyReason: "DNS is down"})
+}
+
+func halts(name string) event {
+	return reports(name, Outcome{AtWork: true, Halted: true, UnhealthyReason: "a new node is down"})
+}
+
+func waits(name string) event {
+	return reports(name, Outcome{Begun: true, Risk: diff.RiskQuorum, WaitsForOthers: true})
+}
+
+func finishesNode(name string) event {
+	return reports(name, Outcome{Begun: true, Risk: diff.RiskQuorum, WaitsForOthers: true, AtWork: true})
+}
+
+func TestWhichClusterGoesNext(t *testing.T) {
+	for name, tc := range map[string]struct {
+		events   []event
+		asks     string
+		wantWait condition.MessageID
+	}{
+		"a newer commit for staging does not stop prod": {
+			events: []event{prodBegins, commit(staging), rolls(staging)},
+			asks:   prod,
+		},
+		"staging that halts with a newer commit does not stop prod": {
+			events: []event{prodBegins, commit(staging), rolls(staging), halts(staging)},
+			asks:   prod,
+		},
+		"an admission survives a restart": {
+			events: []event{prodBegins, commit(staging), restart},
+			asks:   prod,
+		},
+		"a later commit for prod does not inherit it": {
+			events:   []event{prodBegins, commit(staging), commit(prod)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"staging that fails with this change stops prod": {
+			events:   []event{prodBegins, fails(staging)},
+			asks:     prod,
+			wantWait: condition.EarlierUnhealthy,
+		},
+		"a newer commit does not hide that failure": {
+			events:   []event{prodBegins, fails(staging), commit(staging), rolls(staging)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"after that failure staging soaks again": {
+			events:   []event{prodBegins, fails(staging), rests(staging)},
+			asks:     prod,
+			wantWait: condition.ChangeSoaks,
+		},
+		"prod keeps its slot while it finishes a node": {
+			events:   []event{prodBegins, commit(staging), commit(prod), finishesNode(prod)},
+			asks:     staging,
+			wantWait: condition.ClustersAtWork,
+		},
+		"prod holds no slot while it waits for staging": {
+			events: []event{prodBegins, fails(staging), waits(prod), commit(staging)},
+			asks:   staging,
+		},
+		"an interrupted change goes before its peer's": {
+			events:   []event{prodBegins, waits(prod), commit(peer)},
+			asks:     peer,
+			wantWait: condition.ClustersAtWork,
+		},
+		"a slot that a halted change holds needs a person": {
+			events:   []event{prodBegins, halts(prod), commit(staging)},
+			asks:     staging,
+			wantWait: condition.ClustersStuck,
+		},
+		"an unhealthy peer keeps a change from spreading": {
+			events:   []event{fails(peer), commit(prod)},
+			asks:     prod,
+			wantWait: condition.NeighbourUnhealthy,
+		},
+		"two unhealthy peers may correct their drift": {
+			events: []event{fails(peer), fails(prod)},
+			asks:   prod,
+		},
+		"two unhealthy peers may get their fixes": {
+			events: []event{fails(peer), fails(prod), commit(peer), commit(prod)},
+			asks:   prod,
+		},
+		"a lost record frees no slot": {
+			events:   []event{prodBegins, commit(staging), loseRecord},
+			asks:     staging,
+			wantWait: condition.OtherUnobserved,
+		},
+		"the next reconcile claims the slot again": {
+			events:   []event{prodBegins, commit(staging), loseRecord, rests(peer), finishesNode(prod)},
+			asks:     staging,
+			wantWait: condition.ClustersAtWork,
+		},
+		"a failover hides no halt": {
+			events:   []event{prodBegins, halts(prod), restart, reports(prod, Outcome{Locked: true}), commit(peer)},
+			asks:     peer,
+			wantWait: condition.NeighbourUnhealthy,
+		},
+		"a locked cluster does not count as observed": {
+			events:   []event{prodBegins, commit(staging), loseRecord, rests(peer), reports(prod, Outcome{Locked: true})},
+			asks:     staging,
+			wantWait: condition.OtherUnobserved,
+		},
+		"a lost record admits nothing": {
+			events:   []event{prodBegins, fails(staging), loseRecord, rests(staging), finishesNode(prod)},
+			asks:     prod,
+			wantWait: condition.ChangeSoaks,
+		},
+		"a lost record causes no deadlock": {
+			events: []event{prodBegins, commit(staging), loseRecord, rests(peer), waits(prod)},
+			asks:   staging,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &company{t: t, digests: map[string]string{staging: "1", prod: "1", peer: "1"}}
+				loseRecord(c)
+				for cluster := range c.digests {
+					rests(cluster)(c)
+				}
+				time.Sleep(time.Hour) // the soak, on the fake clock
+
+				for _, play := range tc.events {
+					play(c)
+					time.Sleep(time.Minute)
+				}
+
+				if got := c.ask(tc.asks, diff.RiskQuorum); got.MessageID != tc.wantWait {
+					t.Errorf("%s waits for %q (%s), want %q", tc.asks, got.MessageID, got, tc.wantWait)
+				}
+			})
+		})
+	}
+}

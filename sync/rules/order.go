@@ -1,0 +1,252 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
+)
+
+// These gates make one cluster wait for another. The waits cannot form a circle, because each points to one of these:
+//
+//   - a cluster of an earlier environment;
+//   - a peer that has failed or has begun its change, from a cluster that has not;
+//   - a cluster that holds a slot, which it gives up if it has to wait for another cluster;
+//   - a cluster that is not observed yet, which its next reconcile ends whatever the verdict.
+
+// checkEnvironmentOrder blocks a change until every cluster of the earlier environments has it and has been healthy with it for
+// the configured time, the soak. It reports a soak only if no cluster is behind or unhealthy, and then reports the soak that ends
+// last.
+func (e evaluation) checkEnvironmentOrder() Verdict {
+	soak := proceed
+	for _, earlier := range e.env.After {
+		for _, other := range e.clustersIn(earlier) {
+			if e.isPromotedFrom(other) {
+				continue
+			}
+			if verdict := e.checkEarlierCluster(earlier, other); verdict.Answer != Proceed {
+				verdict.WaitsFor = []string{other.Cluster}
+				return verdict
+			}
+
+			ready := other.Healthy.Add(e.env.Soak)
+			if e.Now.Before(ready) && ready.After(soak.Until) {
+				soak = Verdict{
+					Answer:   Wait,
+					Until:    ready,
+					WaitsFor: []string{other.Cluster},
+					Reason: condition.Of(condition.ChangeSoaks,
+						"environment", e.env.Name,
+						"soak", e.env.Soak,
+						"earlier", earlier,
+						"ready", formatTime(ready),
+						"cluster", other.Cluster,
+						"since", formatTime(other.Healthy),
+					),
+				}
+			}
+		}
+	}
+	return soak
+}
+
+// isPromotedFrom reports whether the change was admitted, and a cluster of an earlier environment has not failed since. Newer commits
+// for that cluster are then of no concern.
+func (e evaluation) isPromotedFrom(earlier ClusterState) bool {
+	isAdmitted := e.Begun && !e.AdmittedAt.IsZero()
+	hasFailed := earlier.UnhealthyReason != "" || earlier.FailedAt.After(e.AdmittedAt)
+	return isAdmitted && !hasFailed
+}
+
+// checkEarlierCluster blocks a change until a cluster of an earlier environment has it, and is healthy with it.
+func (e evaluation) checkEarlierCluster(environment string, other ClusterState) Verdict {
+	// The order has no short form: a commit status that also shows a confirmation ID has room only for what is wrong.
+	order := condition.Long{Whole: e.env.Name + " comes after " + environment + ", and "}
+	why := reasonSuffix(other.describeProblem())
+
+	switch {
+	case other.Unmanaged:
+		return Verdict{
+			Answer: Refuse,
+			Reason: condition.Of(condition.EarlierUnmanaged, "order", order, "cluster", other.Cluster),
+		}
+	case !other.UpToDate:
+		return Verdict{
+			Answer: Wait,
+			Reason: condition.Of(condition.EarlierLacksChange, "order", order, "cluster", other.Cluster, "why", why),
+		}
+	case why != "", other.Healthy.IsZero():
+		return Verdict{
+			Answer: Wait,
+			Reason: condition.Of(condition.EarlierUnhealthy, "order", order, "cluster", other.Cluster, "why", why),
+		}
+	}
+	return proceed
+}
+
+// checkPeerHealth stops a change from spreading within an environment once another cluster there is stuck or unhealthy with it.
+// It does not stop a change that has begun on this cluster.
+func (e evaluation) checkPeerHealth() Verdict {
+	// Nothing spreads to a cluster that has failed with the change already, and its plan may be the repair.
+	if e.Begun || e.hasFailedWithChange() || e.env.Name == "" {
+		return proceed
+	}
+
+	for _, other := range e.clustersIn(e.env.Name) {
+		if !other.hasFailedWithChange() {
+			continue
+		}
+
+		how := "has the change and is not healthy with it"
+		if !other.UpToDate {
+			how = "is stuck applying the change"
+		}
+		return Verdict{
+			Answer:   Wait,
+			WaitsFor: []string{other.Cluster},
+			Reason: condition.Of(condition.NeighbourUnhealthy,
+				"cluster", other.Cluster,
+				"how", how,
+				"why", reasonSuffix(other.describeProblem()),
+				"environment", e.env.Name,
+			),
+		}
+	}
+	return proceed
+}
+
+// hasFailedWithChange reports whether the cluster is unhealthy with its current manifests, or is stuck applying them.
+func (c ClusterState) hasFailedWithChange() bool {
+	isUnhealthy := c.UpToDate && c.UnhealthyReason != ""
+	isStuck := c.Begun && c.Halted
+	return isUnhealthy || isStuck
+}
+
+func (c ClusterState) describeProblem() string { return cmp.Or(c.UnhealthyReason, c.Obstacle) }
+
+// checkPeersObserved blocks a new change until [evaluation.checkPeerHealth] knows all peers.
+func (e evaluation) checkPeersObserved() Verdict {
+	if e.Begun || e.env.Name == "" {
+		return proceed
+	}
+
+	for _, other := range e.clustersIn(e.env.Name) {
+		if other.Unobserved {
+			return awaitObservation(other)
+		}
+	}
+	return proceed
+}
+
+// awaitObservation waits for a cluster that may have failed or be at work, for all that the service knows. That cluster need not
+// make progress, so it is not in [Verdict.WaitsFor].
+func awaitObservation(other ClusterState) Verdict {
+	return Verdict{Answer: Wait, Reason: condition.Of(condition.OtherUnobserved, "cluster", other.Cluster)}
+}
+
+// clustersIn returns the other clusters that belong to the named environment.
+func (e evaluation) clustersIn(environment string) []ClusterState {
+	return slices.DeleteFunc(slices.Clone(e.Others), func(o ClusterState) bool {
+		return e.rules.EnvironmentFor(o.Path).Name != environment
+	})
+}
+
+// checkConcurrency enforces the limits on how many clusters may change at the same time. A cluster that holds a slot can be blocked
+// only by the quorum limit, which counts changes to etcd members, and only if its change has newly become one.
+func (e evaluation) checkConcurrency() Verdict {
+	for _, limit := range e.concurrencyLimits() {
+		if verdict := limit.check(); verdict.Answer != Proceed {
+			return verdict
+		}
+	}
+	return proceed
+}
+
+// A concurrencyLimit says how many clusters among some may change at the same time.
+type concurrencyLimit struct {
+	// most is zero if there is no limit.
+	most  int
+	among []ClusterState
+	// counts reports whether a cluster counts against the limit.
+	counts func(ClusterState) bool
+	// description is the limit in a message, such as "2 clusters of prod".
+	description string
+}
+
+// check blocks a change if the limit is reached, or may be.
+func (l concurrencyLimit) check() Verdict {
+	if l.most == 0 {
+		return proceed
+	}
+
+	var busy []string
+	areAllHalted := true
+	for _, other := range l.among {
+		if other.Unobserved {
+			return awaitObservation(other)
+		}
+		if l.counts(other) {
+			busy = append(busy, other.Cluster)
+			areAllHalted = areAllHalted && other.Halted
+		}
+	}
+	if len(busy) < l.most {
+		return proceed
+	}
+
+	names := strings.Join(busy, ", ")
+	reason := condition.Of(condition.ClustersAtWork, "most", l.description, "busy", names)
+	if areAllHalted {
+		reason = condition.Of(condition.ClustersStuck, "most", l.description, "busy", names)
+	}
+	return Verdict{Answer: Wait, WaitsFor: busy, Reason: reason}
+}
+
+// concurrencyLimits returns the limits under which the change still needs a slot.
+func (e evaluation) concurrencyLimits() []concurrencyLimit {
+	var limits []concurrencyLimit
+
+	holdsSlot := func(other ClusterState) bool { return other.Slot > diff.RiskNothing }
+
+	// A peer that was interrupted continues first. Otherwise more clusters than the limit would be half changed.
+	goesLast := !e.Begun && !e.Overridden
+	goesFirst := func(peer ClusterState) bool { return holdsSlot(peer) || (peer.Begun && goesLast) }
+
+	if e.Slot == diff.RiskNothing {
+		limits = append(limits,
+			concurrencyLimit{
+				most:        e.rules.MaxConcurrent,
+				among:       e.Others,
+				counts:      holdsSlot,
+				description: formatCount(e.rules.MaxConcurrent, "cluster"),
+			},
+			concurrencyLimit{
+				most:        e.env.MaxConcurrent,
+				among:       e.clustersIn(e.env.Name),
+				counts:      goesFirst,
+				description: formatCount(e.env.MaxConcurrent, "cluster") + " of " + e.env.Name,
+			},
+		)
+	}
+
+	if e.Risk >= diff.RiskQuorum && e.Slot < diff.RiskQuorum {
+		limits = append(limits, concurrencyLimit{
+			most:        e.rules.MaxConcurrentQuorum,
+			among:       e.Others,
+			counts:      func(other ClusterState) bool { return other.Slot >= diff.RiskQuorum },
+			description: formatCount(e.rules.MaxConcurrentQuorum, "quorum-affecting change"),
+		})
+	}
+	return limits
+}
+
+// formatCount returns a phrase such as "one cluster" or "3 clusters".
+func formatCount(n int, noun string) string {
+	if n == 1 {
+		return "one " + noun
+	}
+	return printable.Count(n, noun)
+}
