@@ -148,7 +148,7 @@ There is one table for each type of AWS resource. ` + "`make golden`" + ` genera
 | replace | Quorate deletes the resource and creates a new one. |
 | delete | Quorate deletes the resource after all other changes, starting with the resources that depend on it. |
 | kept | The resource is no longer in the manifests, but Quorate keeps it. The plan says so. |
-| forbid | Quorate refuses the whole plan. The message tells you what to do instead. |
+| forbid | Quorate refuses the plan; at most, other worker groups grow. The message tells you what to do instead. |
 | none | Quorate ignores the difference. |
 
 - Launch template changes are listed as in-place because they only create a new template version. The Auto Scaling group that uses the
