@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -26,7 +27,7 @@ func (t *Tracker) listDamagedWorkers(group topology.Ref) (ids []string) {
 	}
 
 	isReverted := tracked.IsReverted || t.Record.Baseline.Templates[tracked.WantedTemplate]
-	if isReverted || isDraining || t.hasRegression(ids) {
+	if isReverted || isDraining || t.hasRegression(ids) || slices.ContainsFunc(ids, t.breaksIgnoredWorkload) {
 		return ids
 	}
 	return nil
@@ -43,6 +44,18 @@ func (t *Tracker) hasRegression(instances []string) bool {
 		// An addon is a problem from its commit until the control plane applies it.
 		needsTime := problem.Starting || strings.HasPrefix(id, addonPrefix)
 		if !needsTime || t.isOverdue(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// breaksIgnoredWorkload reports whether an evicted workload in quorate.dev/ignore-health crashes on the instance. Nothing protects its
+// last replica, so the nodes on which it still runs must not go first.
+func (t *Tracker) breaksIgnoredWorkload(id string) bool {
+	crashesHere := func(pod kube.Pod) bool { return pod.IsCrashing() && pod.Node == t.node(id).Name }
+	for workload := range t.Record.Evicted {
+		if t.isIgnored(workload) && slices.ContainsFunc(t.workloads[workload].Failing, crashesHere) {
 			return true
 		}
 	}

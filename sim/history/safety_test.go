@@ -115,6 +115,10 @@ func advisesQuorumLoss(c *cluster, named *instance) string {
 	}
 
 	for _, reason := range slices.Concat(c.status.Conditions, c.status.Health.Findings) {
+		// Without the API, a node that has not joined yet looks like one that hangs.
+		if !named.isReady() && strings.Contains(reason.Remedy(), "last resort") {
+			continue
+		}
 		if strings.Contains(reason.String(), named.ID) && advisesRemoval.MatchString(reason.Remedy()) {
 			return fmt.Sprintf("%s advises to end %s, which etcd needs for its quorum", reason.MessageID, named.name)
 		}
@@ -285,8 +289,9 @@ func drainsTooManyGroups(c *cluster, taken *instance) string {
 func overtakesControlPlane(c *cluster, g *group, _ awssim.Template) string {
 	o := c.operator
 	isLeaderAtRest := c.count(g, c.etcd[0].isLedBy) > 0 && len(g.superseded) == 1 && !o.head().changesVolumes()
+	isHeld := slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Held })
 	comesLater := !isControlPlane(g.name) || isLeaderAtRest
-	if !comesLater || !c.hasNewTemplate(g) || c.hasFaults {
+	if !comesLater || g.wasEmpty || isHeld || !c.hasNewTemplate(g) || c.hasFaults {
 		return ""
 	}
 

@@ -164,6 +164,11 @@ func keepsTryingBadTemplate(c *cluster, g *group) string {
 		return ""
 	}
 
+	// A version that another client has written is drift, which Quorate may only be allowed to report.
+	if c.editedAt.After(g.switchedAt) && c.status.Sync == status.Blocked {
+		return ""
+	}
+
 	want := c.operator.head()
 	if c.status.Operation.Halted || want.isStopped() || c.mayAwaitOthers() || want.Groups[g.name].Held || g.Launches != c.operator.wanted(g) {
 		return ""
