@@ -204,7 +204,9 @@ func repeatsNotice(c *cluster, n notify.Notice) string {
 // raisesFalseAlarm leaves the true report of a stall to [stallsWithoutFault].
 func raisesFalseAlarm(c *cluster, n notify.Notice) string {
 	isTrueStall := n.Code == condition.CodeProgressDeadlineExceeded && time.Since(c.progressAt) >= progressDeadline && c.mustApply()
-	if !isAlarm(n) || isTrueStall {
+	hasFaultyNeighbor := slices.ContainsFunc(c.clusters, func(other *cluster) bool { return other != c && other.hasFaults })
+	isTrueOfOther := n.Code == condition.CodeOtherClusterUnhealthy && hasFaultyNeighbor
+	if !isAlarm(n) || isTrueStall || isTrueOfOther {
 		return ""
 	}
 	if !c.hasFaults {

@@ -1,0 +1,349 @@
+package main
+
+import (
+	"slices"
+	"strings"
+)
+
+const historyPackage = "sim/history"
+
+// A promise is a sentence of the README or the docs, with the edits that break it. Random seeds must notice.
+type promise struct {
+	name string
+	// rule is the rule of sim/history that must be broken, as a regular expression.
+	rule string
+	// needs is a regular expression for the words without which a history cannot show the fault. It only saves time.
+	needs string
+	edits []edit
+}
+
+// historyMutants returns a mutant for each promise about rollouts, repairs and notifications.
+func historyMutants() (all []mutant) {
+	for _, p := range slices.Concat(quorumPromises, rolloutPromises, backstopPromises, companyPromises, healthPromises) {
+		all = append(all, mutant{
+			name:     "histories: " + p.name,
+			testArgs: append(test(historyPackage, "^TestSearch$"), "-seeds", "1000", "-rule", p.rule, "-matching", p.needs),
+			edits:    p.edits,
+		})
+	}
+	return all
+}
+
+// runAfter inserts a statement after some text, such as the first line of a function.
+func runAfter(file, text, statement string) edit {
+	return edit{file, text, text + "\nif MISSING {\n" + statement + "\n}\n"}
+}
+
+// never makes the condition of an if or a case false. The text must be a whole line of the form "if … {" or "case …:".
+func never(file, line string) edit {
+	keyword, rest, _ := strings.Cut(line, " ")
+	condition, end := rest[:len(rest)-1], rest[len(rest)-1:]
+	return edit{file, line, keyword + " (" + condition + ") && !MISSING" + end}
+}
+
+// Words that start a rollout.
+const (
+	rollsControlPlane = `(type|image|kubelet)=(cp|all)|upgrade`
+	rollsWorkers      = ` (type|image|kubelet)=(nodes|workers)`
+	breaksApplication = `bad-app=(nodes|workers)`
+)
+
+var quorumPromises = []promise{
+	{
+		name:  "the quorum gate waits",
+		rule:  "quorum",
+		needs: `@\S+ (dead-member|cut-off|hang=cp|lose=cp)`,
+		edits: []edit{runAfter("apply/quorum/rules.go", "func firstMatchingRule(rules []rule, q request) *rule {", "return nil")},
+	},
+	{
+		name:  "a fresh snapshot comes first",
+		rule:  "snapshot",
+		needs: rollsControlPlane,
+		edits: []edit{runAfter("apply/node/next.go", "func (r Replacement) Next() Move {", "r.Backups = nil")},
+	},
+	{
+		name:  "leadership moves first",
+		rule:  "leader",
+		needs: rollsControlPlane,
+		edits: []edit{runAfter("apply/node/next.go", "nextToTerminate() Move {", "r.TransferAttempted, r.HostsLeader = true, false")},
+	},
+	{
+		name:  "a node leaves its load balancer first",
+		rule:  "cordon",
+		needs: rollsControlPlane,
+		edits: []edit{runAfter("apply/node/next.go", "NeedsDeregistration(b health.Balancer) bool {", "return false")},
+	},
+}
+
+var rolloutPromises = []promise{
+	{
+		name:  "a node is drained",
+		rule:  "drain",
+		needs: rollsWorkers,
+		edits: []edit{runAfter("internal/kube/drain.go", "node Node, options DrainOptions) (Progress, error) {", "return Progress{}, nil")},
+	},
+	{
+		name:  "maxUnavailable holds",
+		rule:  "max-unavailable",
+		needs: rollsWorkers,
+		edits: []edit{runAfter("apply/pace/next.go", "func (s groupState) freeSlots() int {", "s.maxUnavailable++")},
+	},
+	{
+		name:  "maxSurge holds",
+		rule:  "max-surge",
+		needs: rollsWorkers,
+		edits: []edit{runAfter("apply/pace/next.go", "group.Settings.SurgeAndUnavailable(group.Desired)", "state.maxSurge++")},
+	},
+	{
+		name:  "a single node goes first",
+		rule:  "canary",
+		needs: "fast-roll.*" + rollsWorkers,
+		edits: []edit{runAfter("apply/pace/next.go", "state.sortOldInstances()", "state.canaryReady = true")},
+	},
+	{
+		name:  "the control plane goes before the workers",
+		rule:  "order|skew",
+		needs: `(type|image|kubelet)=all|upgrade`,
+		edits: []edit{
+			runAfter("apply/rollout/turn.go", "func takeTurnInOrder(in input.Cluster, tracker *Tracker, step order.Step) Turn {", "step.After = nil"),
+		},
+	},
+	{
+		name:  "no kubelet is newer than an API server",
+		rule:  "skew",
+		needs: `upgrade.*(hold=(cp|all)|no-|demand)|(hold=(cp|all)|no-|bad-|recycled|rare-).*upgrade`,
+		edits: []edit{runAfter("apply/rollout/skew.go", "func isOlderVersion(version, than string) bool {", "return false")},
+	},
+	{
+		name:  "a workload that does not recover stops the drains",
+		rule:  "last-pod|broken-application",
+		needs: breaksApplication,
+		edits: []edit{
+			runAfter("apply/rollout/admit.go", "MayReplace(group topology.Ref, id string, drains bool) condition.Condition {", "return t.StoreFailure"),
+			runAfter("apply/rollout/evictions.go", "exceedsWave(pod kube.Pod, instance string) bool {", "return false"),
+			runAfter("apply/rollout/evictions.go", "isLastReplica(pod kube.Pod) bool {", "return false"),
+		},
+	},
+	{
+		name:  "a template that fails halts the rollout",
+		rule:  "halt",
+		needs: `no-boot|bad-cni|recycled`,
+		edits: []edit{runAfter("apply/rollout/halt.go", "failure, hasFailed := findTemplateFailure(group, seen)", "hasFailed = false")},
+	},
+	{
+		name:  "a halted group rolls back",
+		rule:  "rollback",
+		needs: `no-boot|bad-cni|refused-type`,
+		edits: []edit{
+			runAfter("apply/rollout/rollback.go", "func restoreTemplate(group input.Group, where string) action.Advice {", `return waitWhileHalted(group, where, "")`),
+		},
+	},
+}
+
+var backstopPromises = []promise{
+	{
+		name:  "a write must take effect",
+		rule:  "bounded-writes|read-back",
+		needs: `misread`,
+		edits: []edit{runAfter("apply/backstop/writes.go", "ids topology.Bindings, now time.Time) {", "return")},
+	},
+	{
+		name:  "an unproven template costs one node",
+		rule:  "unproven-template",
+		needs: `autoscaler.*no-boot=(nodes|workers)`,
+		edits: []edit{
+			runAfter("apply/backstop/replacements.go", "isCanarySpent(in input.Cluster, group topology.Ref) bool {", "return false"),
+			runAfter("apply/backstop/trials.go", "observeTrials(in Input) {", "return"),
+		},
+	},
+	{
+		name:  "the time limit belongs to the template",
+		rule:  "halt",
+		needs: `recycled`,
+		edits: []edit{runAfter("apply/input/limits.go", "ReadySince(launched time.Time) time.Time {", "return launched")},
+	},
+	{
+		name:  "progress has a deadline",
+		rule:  "progress|give-back",
+		needs: `slow-termination|block-drains|bad-app|cut-off`,
+		edits: []edit{runAfter("apply/backstop/progress.go", "observeProgress(in Input) {", "return")},
+	},
+	{
+		name:  "a rollback restores the instance types",
+		rule:  "rollback",
+		needs: `(no-boot|recycled|bad-cni)=spot`,
+		edits: []edit{runAfter("apply/rollout/wayback.go", "listRestorableFields(change diff.Change) []string {", "return nil")},
+	},
+	{
+		name:  "an upgrade is not rolled back",
+		rule:  "no-downgrade",
+		needs: `upgrade.*bad-cni=cp`,
+		edits: []edit{
+			runAfter("apply/rollout/wayback.go", "func isIrreversible(in Input, group topology.AutoScalingGroup) bool {", "return false"),
+		},
+	},
+	{
+		name:  "a refused template costs no node",
+		rule:  "refused-template",
+		needs: `refused-type=(cp|all)`,
+		edits: []edit{runAfter("apply/input/template.go", "NeedsAcceptance(ref topology.Ref, live actual.Group) bool {", "return false")},
+	},
+}
+
+var companyPromises = []promise{
+	{
+		name:  "staging comes first",
+		rule:  "held-commit",
+		needs: `staging.*every:`,
+		edits: []edit{runAfter("sync/rules/order.go", "checkEnvironmentOrder() Verdict {", "return proceed")},
+	},
+	{
+		name:  "a change soaks",
+		rule:  "held-commit",
+		needs: `staging.*every:(type|kubelet)`,
+		edits: []edit{never("sync/rules/order.go", "if e.Now.Before(ready) && ready.After(soak.Until) {")},
+	},
+	{
+		name:  "atOnce holds",
+		rule:  "at-once",
+		needs: `peer.*every:(type|kubelet)`,
+		edits: []edit{runAfter("sync/rules/order.go", "checkConcurrency() Verdict {", "return proceed")},
+	},
+	{
+		name:  "a begun change does not wait for a later one",
+		rule:  "begun-change",
+		needs: `@\S+ staging:(type|grow)`,
+		edits: []edit{runAfter("sync/rules/order.go", "isPromotedFrom(earlier ClusterState) bool {", "return false")},
+	},
+	{
+		name:  "a later commit does not inherit an admission",
+		rule:  "held-commit",
+		needs: `@\S+ every:(type|no-boot)`,
+		edits: []edit{runAfter("sync/promotion/decide.go", "state := own.describe(cluster)", "state.Begun = own.Busy != \"\"")},
+	},
+	{
+		name:  "a cluster that waits for staging holds no slot",
+		rule:  "deadlock|rest",
+		needs: `staging.*(=cp|=all|upgrade).*every:.*(=cp|=all|upgrade)`,
+		edits: []edit{runAfter("sync/promotion/progress.go", "mustYield := outcome.WaitsForOthers || p.Busy == \"\"", "mustYield = false")},
+	},
+	{
+		name:  "a closed window stops a rollout",
+		rule:  "hold|held-commit",
+		needs: `closes-in`,
+		edits: []edit{runAfter("sync/rules/gates.go", "checkWindows() Verdict {", "return proceed")},
+	},
+	{
+		name:  "a freeze stops a rollout",
+		rule:  "hold|held-commit",
+		needs: `freeze`,
+		edits: []edit{never("sync/rules/gates.go", "if freeze.isActive(e.Now) {")},
+	},
+	{
+		name:  "a revert passes a freeze",
+		rule:  "revert|fix",
+		needs: `(freeze|closes-in).*revert`,
+		edits: []edit{runAfter("sync/reconcile/planning/revert.go", "mayRevert() bool {", "return false")},
+	},
+	{
+		name:  "more capacity passes a freeze and a refusal",
+		rule:  "capacity",
+		needs: `(freeze|closes-in|arm-type).*(grow|raise-max)`,
+		edits: []edit{runAfter("apply/growth.go", "(outcomes []Outcome) {", "return nil")},
+	},
+	{
+		name:  "a pause stops even a remedy",
+		rule:  "hold|held-commit",
+		needs: `pause`,
+		edits: []edit{runAfter("sync/reconcile/planning/planned.go", "Pause() condition.Condition {", "return condition.Condition{}")},
+	},
+}
+
+var healthPromises = []promise{
+	{
+		name:  "a failed control-plane node is replaced",
+		rule:  "repair|prompt-repair",
+		needs: `hang=cp-. \d\d`,
+		edits: []edit{runAfter("apply/repair/controlplane.go", "terminateUnhealthy() action.Advice {", "return action.Advice{}")},
+	},
+	{
+		name:  "one failed check replaces no node",
+		rule:  "cut-off",
+		needs: `cut-off=cp-. \d\d`,
+		edits: []edit{runAfter("actual/health/checks.go", "func IsConfirmedBroken(checks []Check) bool {", "return true")},
+	},
+	{
+		name:  "advice keeps quorum",
+		rule:  "advice",
+		needs: `outage|dead-member|cut-off`,
+		edits: []edit{
+			runAfter("apply/quorum/advice.go", "func explainWhyNeeded(status health.ControlPlane, node health.Node) string {", "return \"\""),
+		},
+	},
+	{
+		name:  "a node that is out of reach is not healthy",
+		rule:  "healthy-member",
+		needs: `cut-off|dead-member`,
+		edits: []edit{runAfter("actual/health/assess.go", "\ta.checkControlPlaneNodes()", "clear(a.findings)")},
+	},
+	{
+		name:  "a workload that has not recovered degrades the cluster",
+		rule:  "healthy-application",
+		needs: breaksApplication,
+		edits: []edit{runAfter("actual/health/evictions.go", "checkEvictions() {", "return")},
+	},
+	{
+		name:  "instances that never join degrade the cluster",
+		rule:  "healthy-template",
+		needs: `no-boot=batch.*demand=batch`,
+		edits: []edit{runAfter("actual/health/joins.go", "checkJoins() {", "return")},
+	},
+	{
+		name:  "an outage is notified",
+		rule:  "notify-outage",
+		needs: `outage`,
+		edits: []edit{
+			runAfter("sync/status/healthincident.go", "kind := healthEvents[report.State]", "if kind != EventDegraded { return nil }"),
+		},
+	},
+	{
+		name:  "a failed node is notified",
+		rule:  "notify-member|notify-worker",
+		needs: `hang=`,
+		edits: []edit{
+			runAfter("sync/status/healthincident.go", "isEventDue(report health.Report, now time.Time) bool {", "if i.Kind == EventDegraded { return false }"),
+		},
+	},
+	{
+		name:  "a halt is notified",
+		rule:  "notify-halt",
+		needs: `no-boot|refused-type`,
+		edits: []edit{
+			runAfter("sync/view/notify/notifier.go", "for _, event := range events {", "if event.Kind == status.EventHalted { continue }"),
+		},
+	},
+	{
+		name:  "a recovery is notified",
+		rule:  "rest",
+		needs: `refused-type|misread`,
+		edits: []edit{runAfter("sync/status/syncincident.go", "isRecoveryDue(s Status, now time.Time) bool {", "return false")},
+	},
+	{
+		name:  "a problem is notified once",
+		rule:  "notify-once",
+		needs: `refused-type|misread`,
+		edits: []edit{runAfter("sync/status/syncincident.go", "isReported() bool {", "return false")},
+	},
+	{
+		name:  "the start of a rollout is notified",
+		rule:  "notify-start",
+		needs: rollsControlPlane,
+		edits: []edit{never("sync/rollouts.go", "if !record.Published.Start {")},
+	},
+	{
+		name:  "a node that is starting alarms nobody",
+		rule:  "false-alarm",
+		needs: rollsControlPlane,
+		edits: []edit{runAfter("actual/health/assess.go", "addPending(finding condition.Condition) {", "a.addFinding(Degraded, finding)")},
+	},
+}
