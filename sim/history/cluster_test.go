@@ -44,8 +44,8 @@ type cluster struct {
 	editedAt time.Time
 	// markedAt is when nodes were last annotated with needs-update.
 	markedAt time.Time
-	// unsettledAt is when it last differed from Git, or was not shown as Healthy and Synced.
-	unsettledAt time.Time
+	// settledAt is when it last matched Git, and was shown as Healthy and Synced. unsettledAt is when it last was not.
+	settledAt, unsettledAt time.Time
 	// begunAt is when a group first got a new template of the present manifests. It is zero again once the change is stopped.
 	begunAt time.Time
 }
@@ -166,7 +166,7 @@ type group struct {
 	writtenAt time.Time
 	// replacedAt is when Quorate last terminated one of its outdated instances.
 	replacedAt time.Time
-	// disturbedAt is when its capacity last changed, or the world took one of its instances.
+	// disturbedAt is when its capacity last changed, or the world took or damaged one of its instances.
 	disturbedAt time.Time
 	// demandAt is set while pods wait for one more node. It is when the autoscaler last had an instance for them.
 	demandAt time.Time

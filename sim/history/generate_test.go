@@ -86,6 +86,18 @@ var aims = []aim{
 		events:  []string{"dead-member", "dead-member", "cut-off", "hang=cp-a", "hang=cp-c", "lose=cp-a", "outage 10", "hang=cp-c lose=cp-a"},
 		weight:  4,
 	},
+	{ // Only the quorum gate helps if the failed member cannot simply go first, because its node stays, or because two have failed.
+		opener:  regexp.MustCompile(`=(cp.*|all)$|upgrade|volumes|member`),
+		moments: []string{"switch", "take-out"},
+		events:  []string{"dead-member=events-c 5", "dead-member=main-a dead-member=events-c 7", "dead-member=main-b dead-member=events-a 7"},
+		weight:  3,
+	},
+	{ // Only maxUnavailable stops the drains if the next workers do not come.
+		opener:  regexp.MustCompile(`(type|image|kubelet|expire|update)=(nodes|workers|spot)`),
+		moments: []string{"join", "termination"},
+		events:  []string{"no-capacity=workers 10"},
+		weight:  3,
+	},
 	{ // The rollout must stop with its work half done.
 		opener:  regexp.MustCompile(``),
 		moments: []string{"switch", "take-out", "eviction", "termination", "launch"},
@@ -138,6 +150,26 @@ var aims = []aim{
 		events:  []string{"staging:type=cp", "staging:type=cp-a", "staging:grow=nodes", "every:type=nodes", "every:no-boot=nodes"},
 		weight:  8,
 	},
+	{ // Staging fails with a change that it has applied: during the soak, or while prod is rolling.
+		opener:  regexp.MustCompile(`^every:(type|image|kubelet|upgrade)`),
+		trait:   "staging",
+		moments: []string{"staging:@finished", "switch"},
+		events:  []string{"1 staging:hang=cp-b 35", "1 staging:cut-off=cp-b 7 staging:heal 10"},
+		weight:  8,
+	},
+	{ // A change is merged while a peer is unhealthy.
+		opener:  regexp.MustCompile(`^(peer:)?(type|image|kubelet|scale-down|rename)`),
+		trait:   "peer",
+		moments: []string{"finished"},
+		events:  []string{"2 peer:hang=cp-b 5 prod-1:image=nodes 10"},
+		weight:  8,
+	},
+	{ // Quorate restarts while a problem lasts.
+		opener:  regexp.MustCompile(`refused|misread|no-boot`),
+		moments: []string{"halt", "blocked"},
+		events:  []string{"7 kill 10", "7 shut-down 10"},
+		weight:  2,
+	},
 }
 
 // drawAim draws a moment of the rollout that the opener starts, an event for that moment, and perhaps a long wait.
@@ -158,7 +190,12 @@ func (h history) drawAim(random *rand.Rand, opener word) history {
 		scope = ""
 	}
 
-	aimed := history{scope + "@" + pick(random, chosen.moments)}
+	moment := pick(random, chosen.moments)
+	if !strings.Contains(moment, "@") {
+		moment = scope + "@" + moment
+	}
+
+	aimed := history{moment}
 	for text := range strings.FieldsSeq(pick(random, chosen.events)) {
 		if at := slices.IndexFunc(events, func(e event) bool { return e.name == text }); at >= 0 {
 			text = h.drawValue(random, events[at])

@@ -175,12 +175,16 @@ func omitsStartNotice(c *cluster) string {
 // describeOpenNotice names a notification whose end has not been sent.
 func (c *cluster) describeOpenNotice() string {
 	for _, n := range c.notices {
+		endsIt := func(later notice) bool {
+			return (later.Kind == notify.Finished && later.Rollout.ID == n.Rollout.ID) || (later.Kind == status.EventHalted && later.at.After(n.at))
+		}
+
 		switch {
 		case n.at.Before(c.recordLostAt):
 			continue
 		case isAlarm(n.Notice) && !c.hasNotified(n.at, status.EventRecovered, notify.Finished):
 			return fmt.Sprintf("no recovery has followed the alarm %s", n.Code)
-		case n.Kind == notify.Started && !n.isInHalt && !c.hasNotified(n.at, notify.Finished, status.EventHalted):
+		case n.Kind == notify.Started && !n.isInHalt && !slices.ContainsFunc(c.notices, endsIt):
 			return "a rollout was notified as started, and not as finished"
 		}
 	}
@@ -194,7 +198,9 @@ func repeatsNotice(c *cluster, n notify.Notice) string {
 		if !isAlarm(n) || !isAlarm(earlier.Notice) || mayBeForgotten {
 			return ""
 		}
-		if earlier.Kind == n.Kind && earlier.Sentence == n.Sentence && earlier.Since.Equal(n.Since) {
+
+		isSameProblem := earlier.Since.Equal(n.Since) || (c.service.interruptedAt.After(earlier.at) && c.changedAt().Before(earlier.at))
+		if earlier.Kind == n.Kind && earlier.Code == n.Code && earlier.Sentence == n.Sentence && isSameProblem {
 			return fmt.Sprintf("%s [%s] was notified twice", n.Kind, n.Code)
 		}
 	}

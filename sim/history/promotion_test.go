@@ -22,7 +22,9 @@ func (c *cluster) recordPermissions() {
 	}
 
 	isSettled := c.status.Sync == status.Synced && c.showsHead() && c.showsHealthy() && c.difference() == ""
-	if !isSettled {
+	if isSettled {
+		c.settledAt = time.Now()
+	} else {
 		c.unsettledAt = time.Now()
 	}
 	for _, g := range c.groups {
@@ -166,6 +168,30 @@ func spreadsFailedChange(c *cluster, g *group, _ awssim.Template) string {
 		hasTried := other != c && same != nil && !same.firstHad[g.Launches].IsZero() && other.operator.wanted(same) == g.Launches
 		if hasTried && !other.haltedAt.IsZero() && c.begunAt.IsZero() {
 			return fmt.Sprintf("Quorate gave %s the template with which %s has halted", g.name, other.name)
+		}
+	}
+	return ""
+}
+
+// ignoresFailedCluster finds a change that goes on before a failed staging has soaked again, or that begins while a peer has failed.
+func ignoresFailedCluster(c *cluster, g *group, _ awssim.Template) string {
+	if c.name == stagingName || !c.hasNewTemplate(g) {
+		return ""
+	}
+
+	for _, other := range c.clusters {
+		failing := other.failing
+		isKnown := failing.to.Sub(latest(failing.from, c.checker.blindAt)) >= reactionTime
+		if other == c || !isKnown || other.operator.committedAt.After(failing.from) {
+			continue
+		}
+
+		isLaterChange := c.operator.committedAt.After(failing.from.Add(time.Minute)) && len(g.superseded) == 1 && !c.hasFaults
+		switch {
+		case other.name == stagingName && time.Since(failing.to) < c.soak():
+			return fmt.Sprintf("Quorate began to roll %s, although staging was unhealthy at %s", g.name, c.format(failing.to))
+		case isLaterChange && other.showsFailure("cp"):
+			return fmt.Sprintf("Quorate began to roll %s, although %s is unhealthy", g.name, other.name)
 		}
 	}
 	return ""

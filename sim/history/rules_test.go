@@ -49,6 +49,7 @@ var rules = []rule{
 	{name: "held-commit", class: safety, onSwitch: appliesHeldCommit, onResize: appliesHeldSize},
 	{name: "at-once", class: safety, onSwitch: exceedsAtOnce},
 	{name: "spread", class: safety, onSwitch: spreadsFailedChange},
+	{name: "failed-cluster", class: safety, onSwitch: ignoresFailedCluster},
 	{name: "drift-report", class: safety, onResize: correctsReportedDrift},
 	{name: "boot-files", class: safety, anyGroup: cannotJoin, within: slack},
 	{name: "latest", class: safety, onWrite: pinsGroup},

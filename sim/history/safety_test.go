@@ -206,7 +206,7 @@ func spreadsDamage(c *cluster, taken *instance) string {
 // or after a restore, and Quorate cannot know at once what others have just done to the group.
 func (c *cluster) isPaced(g *group) bool {
 	isShrinking := slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.Desired })
-	isSurprised := time.Since(latest(g.disturbedAt, c.damagedAt)) < time.Minute
+	isSurprised := time.Since(g.disturbedAt) < time.Minute
 	return !isControlPlane(g.name) && !isPool(g.name) && !isShrinking && !isSurprised && c.operator.restores == 0
 }
 

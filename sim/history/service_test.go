@@ -59,6 +59,8 @@ type outputs struct {
 	syncedAt, steadyAt time.Time
 	// haltedAt is since when the status has shown a halt, or zero.
 	haltedAt time.Time
+	// failing is when it has last shown a failed control-plane node, after it had applied its manifests.
+	failing period
 }
 
 // hasNotified reports whether a notification of one of the kinds was sent at or after a time.
@@ -220,6 +222,14 @@ func (c *cluster) recordStatus(now status.Status) {
 		c.haltedAt = time.Time{}
 	}
 
+	lacksNode := func(s status.Status) bool { return s.Health.WorstFinding().Is(condition.ControlPlaneNodeDown) }
+	if lacksNode(now) && c.settledAt.After(c.operator.committedAt) {
+		c.failing.to = time.Now()
+		if !lacksNode(before) {
+			c.failing.from = time.Now()
+		}
+	}
+
 	if worst := now.Health.WorstFinding(); now.Health.State != before.Health.State || worst.Code != before.Health.WorstFinding().Code {
 		c.logf("health: %s [%s] %s", now.Health.State, worst.Code, worst.Cause())
 	}
@@ -251,6 +261,7 @@ func (p pager) Send(_ context.Context, n notify.Notice) error {
 			c.logf("notification: %s [%s] %.200s", n.Kind, n.Code, w.service.hidePath(n.Sentence))
 			w.checker.onNotice(c, n)
 			c.notices = append(c.notices, notice{Notice: n, at: time.Now(), isInHalt: c.status.Operation.Halted})
+			c.reach(string(n.Kind))
 		}
 	}
 	w.checker.reached["notification "+string(n.Kind)]++

@@ -91,6 +91,7 @@ func (h history) clusterNames() []string {
 // scopes has the clusters that each prefix of a word selects.
 var scopes = map[string][]string{
 	"":         {prodName},
+	"prod-1:":  {prodName},
 	"peer:":    {peerName},
 	"staging:": {stagingName},
 	"prod:":    {prodName, peerName},
@@ -107,7 +108,9 @@ var moments = []string{
 	"termination", // by Quorate
 	"launch",
 	"join",
-	"halt", // with a rollback
+	"halt",     // with a rollback
+	"blocked",  // is notified
+	"finished", // is notified
 }
 
 // A word is a parsed word of a history. A trait has no field set.

@@ -44,7 +44,7 @@ func never(file, line string) edit {
 // Words that start a rollout.
 const (
 	rollsControlPlane = `(type|image|kubelet)=(cp|all)|upgrade`
-	rollsWorkers      = ` (type|image|kubelet)=(nodes|workers)`
+	rollsWorkers      = `(type|image|kubelet)=(nodes|workers)`
 	breaksApplication = `bad-app=(nodes|workers)`
 )
 
@@ -52,7 +52,7 @@ var quorumPromises = []promise{
 	{
 		name:  "the quorum gate waits",
 		rule:  "quorum",
-		needs: `@\S+ (dead-member|cut-off|hang=cp|lose=cp)`,
+		needs: `dead-member`,
 		edits: []edit{runAfter("apply/quorum/rules.go", "func firstMatchingRule(rules []rule, q request) *rule {", "return nil")},
 	},
 	{
@@ -97,8 +97,8 @@ var rolloutPromises = []promise{
 	{
 		name:  "a single node goes first",
 		rule:  "canary",
-		needs: "fast-roll.*" + rollsWorkers,
-		edits: []edit{runAfter("apply/pace/next.go", "state.sortOldInstances()", "state.canaryReady = true")},
+		needs: `fast-roll.*=(nodes|workers)`,
+		edits: []edit{runAfter("apply/pace/next.go", "if s.mayDetachForCanary() {", "return s.detachForSurge(s.maxSurge, nil)")},
 	},
 	{
 		name:  "the control plane goes before the workers",
@@ -202,6 +202,18 @@ var companyPromises = []promise{
 		rule:  "held-commit",
 		needs: `staging.*every:(type|kubelet)`,
 		edits: []edit{never("sync/rules/order.go", "if e.Now.Before(ready) && ready.After(soak.Until) {")},
+	},
+	{
+		name:  "a failure of staging restarts the soak",
+		rule:  "failed-cluster",
+		needs: `staging:(hang|cut-off)=cp`,
+		edits: []edit{never("sync/promotion/progress.go", "if lastedTooLong || (isUnhealthy && !outcome.Transient) {")},
+	},
+	{
+		name:  "an unhealthy peer stops a change",
+		rule:  "failed-cluster",
+		needs: `peer:hang=cp`,
+		edits: []edit{runAfter("sync/rules/order.go", "checkPeerHealth() Verdict {", "return proceed")},
 	},
 	{
 		name:  "atOnce holds",
