@@ -88,9 +88,10 @@ var (
 	})
 
 	WorkerNotReady = CodeNodeInDoubt.define("WorkerNotReady", message{
-		actor:  Operator,
-		text:   "instance {instance} of {group} {why}; {doubt}; {do}",
-		remedy: "restart its kubelet, or run aws ec2 terminate-instances --instance-ids {instance}",
+		actor: Operator,
+		text:  "instance {instance} of {group} {why}; {doubt}; {do}",
+		remedy: "restart its kubelet, or run aws ec2 terminate-instances --instance-ids {instance}; " +
+			"if its successor fails too, revert the last change to the group's image or instance types",
 		explanation: "Quorate terminates a worker only if it is new, two independent health checks fail, and none reports it healthy. A " +
 			"rollout that needs this worker's capacity waits.",
 	})

@@ -77,6 +77,7 @@ func (m manifest) toCluster() Cluster {
 		Region:            m.region,
 		Digest:            m.digest(),
 		SpecDigest:        m.specDigest(),
+		UnsizedDigest:     m.unsizedDigest(),
 		Policy:            m.readPolicy(),
 		Rolling:           m.rollingUpdates(),
 		KubernetesVersion: m.Spec.KubernetesVersion,

@@ -21,6 +21,8 @@ type Cluster struct {
 	Digest string
 	// SpecDigest is Digest without quorate.dev/confirm, so a commit that only confirms a pending action does not change it.
 	SpecDigest string
+	// UnsizedDigest is SpecDigest without minSize and maxSize of the worker groups.
+	UnsizedDigest string
 	// SecretsDigest changes with the keysets and secrets in the state store. It is empty before the store was read.
 	SecretsDigest string
 	// FollowedImages lists, separated by spaces, the AMIs of the groups that get newer images without a commit

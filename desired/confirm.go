@@ -2,6 +2,7 @@ package desired
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/quorate/quorate/internal/confirm"
 )
@@ -40,4 +41,20 @@ func (m manifest) specDigest() string {
 		m.Metadata.Annotations = nil // an empty map and a nil map hash differently
 	}
 	return m.digest()
+}
+
+// unsizedDigest returns [Cluster.UnsizedDigest].
+func (m manifest) unsizedDigest() string {
+	m.groups = slices.Clone(m.groups)
+	for i, group := range m.groups {
+		if group.Raw["role"] != "Node" {
+			continue
+		}
+
+		spec := maps.Clone(group.Raw)
+		delete(spec, "minSize")
+		delete(spec, "maxSize")
+		m.groups[i].Raw = spec
+	}
+	return m.specDigest()
 }

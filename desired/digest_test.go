@@ -65,3 +65,21 @@ func TestStoredDigestStaysValid(t *testing.T) {
 		t.Errorf("got the digest %s, want %s", got, want)
 	}
 }
+
+func TestUnsizedDigestIgnoresOnlyTheSizesOfWorkers(t *testing.T) {
+	buildWith := func(old, replacement string) Cluster {
+		clusters, problems := Build([]File{{Name: "a.yaml", Data: []byte(strings.ReplaceAll(string(examples.HA), old, replacement))}})
+		if len(clusters) != 1 {
+			t.Fatalf("got %d clusters, want 1; problems: %v", len(clusters), problems)
+		}
+		return clusters[0]
+	}
+	plain := buildWith("", "")
+
+	if buildWith("maxSize: 6", "maxSize: 9").UnsizedDigest != plain.UnsizedDigest {
+		t.Error("another maxSize changes the digest")
+	}
+	if buildWith("t3.medium", "m5.large").UnsizedDigest == plain.UnsizedDigest {
+		t.Error("another machineType leaves the digest as it is")
+	}
+}

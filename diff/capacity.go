@@ -35,6 +35,17 @@ func (p Plan) OnlyAddsCapacity() bool {
 	return true
 }
 
+// LowersSizes reports whether the plan lowers the minimum or maximum size of a group, in AWS or in the state store.
+func (p Plan) LowersSizes() bool {
+	lowersSize := func(f FieldChange) bool {
+		to, from, areNumbers := f.intValues()
+		isSize := f.Path == "min" || f.Path == "max" || f.Setting == "spec.minSize" || f.Setting == "spec.maxSize"
+		return isSize && (!areNumbers || to < from) // a size that is added or removed may be lower
+	}
+
+	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Effect != Create && slices.ContainsFunc(c.Fields, lowersSize) })
+}
+
 // raisesWorkerSize reports whether a field of the change raises a size of a worker group, or of its stored InstanceGroup.
 func (c Change) raisesWorkerSize(f FieldChange) bool {
 	to, from, areNumbers := f.intValues()

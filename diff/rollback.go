@@ -24,7 +24,7 @@ func (c Change) ExplainNoRollback() string {
 	case c.Has("mixed") && hadSpot && !want.WarmPool.IsZero():
 		return "AWS allows no Spot Instances beside its new warm pool"
 	case slices.ContainsFunc(topology.LaunchFields, c.Has) && !c.RollsOutTemplate():
-		return "its instance types or subnets change without a new launch template"
+		return "its instance types or subnets change without a new launch template, so no rollout tries them"
 	}
 	return ""
 }

@@ -53,9 +53,29 @@ func AssessWorkers(seen actual.Observation, group topology.AutoScalingGroup, lim
 
 		awsChecks := checkWorkerInAWS(seen.Groups[group.Ref()], group, instance.ID)
 		worker.HealthChecks = append(worker.HealthChecks, awsChecks...)
+
+		// A change of only the mixed instances policy has no rollout that would replace the instances which it fixes.
+		if worker.New && !worker.Joined && !mayLaunchType(seen.Topology, current, instance.InstanceType) {
+			worker.HealthChecks = append(worker.HealthChecks, Check{
+				Name:   "instance type",
+				Result: CheckFailed,
+				Reason: "its group no longer launches " + instance.InstanceType,
+			})
+		}
 		workers = append(workers, worker)
 	}
 	return workers
+}
+
+// mayLaunchType reports whether a group launches an instance type, or that is unknown.
+func mayLaunchType(have topology.Topology, group topology.AutoScalingGroup, instanceType string) bool {
+	allows := func(launched string) bool { return launched == instanceType || launched == "" || instanceType == "" }
+	if len(group.Mixed.Overrides) > 0 {
+		return slices.ContainsFunc(group.Mixed.Overrides, func(o topology.InstanceOverride) bool { return allows(o.InstanceType) })
+	}
+
+	template, _ := topology.Find[topology.LaunchTemplate](have, group.LaunchTemplate)
+	return template.Digest() != group.Template || allows(template.InstanceType)
 }
 
 // withNode adds what Kubernetes says to a worker that has been judged by AWS.

@@ -337,7 +337,10 @@ func (c *cluster) observeTakeOuts(by actor) {
 
 // recordSwitch is called when Quorate has given a group another template.
 func (c *cluster) recordSwitch(g *group, from awssim.Template) {
-	c.recordPermissions()
+	// The commit may be newer than the last tick. Staging comes first, because the others depend on it.
+	for _, each := range slices.Backward(c.clusters) {
+		each.recordPermissions()
+	}
 	c.checker.onSwitch(c, g, from)
 	c.reach("switch")
 

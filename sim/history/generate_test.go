@@ -36,7 +36,7 @@ func drawHistory(random *rand.Rand) (h history) {
 		}
 	}
 
-	openers, kinds := drawKinds(random)
+	openers, kinds := h.drawKinds(random)
 	opener := h.drawWord(random, pick(random, openers))
 	h = append(h, opener.text)
 
@@ -120,7 +120,7 @@ var aims = []aim{
 		weight: 2,
 	},
 	{ // The bad template of an empty group shows only when pods need it.
-		opener:  regexp.MustCompile(`(no-boot|recycled)=batch`),
+		opener:  regexp.MustCompile(`bad-batch|(no-boot|recycled)=batch`),
 		moments: []string{"switch"},
 		events:  []string{"5 demand=batch 35"},
 		weight:  12,
@@ -176,7 +176,7 @@ var aims = []aim{
 func (h history) drawAim(random *rand.Rand, opener word) history {
 	var fitting []aim
 	for _, a := range aims {
-		if a.opener.MatchString(opener.text) && (a.trait == "" || h.has(a.trait)) {
+		if a.opener.MatchString(opener.text) && h.has(a.trait) {
 			fitting = append(fitting, slices.Repeat([]aim{a}, a.weight)...)
 		}
 	}
@@ -213,11 +213,11 @@ func (h history) drawAim(random *rand.Rand, opener word) history {
 }
 
 // drawKinds selects about a third of the events, and lists each as often as its weight says. One seed in five has no faults.
-func drawKinds(random *rand.Rand) (openers, kinds []event) {
+func (h history) drawKinds(random *rand.Rand) (openers, kinds []event) {
 	allowsFaults := random.IntN(5) > 0
 	for len(openers) == 0 {
 		for _, e := range events {
-			if random.IntN(3) > 0 || (e.isFault && !allowsFaults) {
+			if random.IntN(3) > 0 || (e.isFault && !allowsFaults) || !h.has(e.trait) {
 				continue
 			}
 

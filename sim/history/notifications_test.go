@@ -2,8 +2,8 @@ package history
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -58,11 +58,14 @@ var (
 		name:       "the application is short of pods",
 		holds:      func(c *cluster) bool { return time.Since(c.kube.completeAt) >= tick || c.hasBrokenApplication() },
 		needsAlarm: func(c *cluster) bool { return c.hasBrokenApplication() && c.isSpare(nil) },
-		isNamedBy:  func(n notify.Notice) bool { return namesBrokenPod.MatchString(n.Sentence) },
+		isNamedBy:  namesBrokenPod,
 	}
 )
 
-var namesBrokenPod = regexp.MustCompile(`evicted.*` + appNamespace + `/|` + appNamespace + `/.*(evict(ed|ion) (by|at)|recover)`)
+// namesBrokenPod leaves out the prediction that a pod which still runs will find no other node.
+func namesBrokenPod(n notify.Notice) bool {
+	return strings.Contains(n.Sentence, "evicted pod "+appNamespace+"/") && !strings.Contains(n.Sentence, "fits on none")
+}
 
 func hasCode(codes ...condition.Code) func(notify.Notice) bool {
 	return func(n notify.Notice) bool { return slices.Contains(codes, n.Code) }

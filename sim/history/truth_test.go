@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -103,10 +104,19 @@ func hidesDifference(c *cluster) string {
 		return ""
 	}
 
-	if difference := c.difference(); difference != "" {
+	if difference := c.difference(); difference != "" && c.findUnmanagedGroup() == nil {
 		return "the cluster is Synced, but " + difference
 	}
 	return ""
+}
+
+// findUnmanagedGroup returns a deleted group that Quorate has reported as not its own, because it has lost its records.
+func (c *cluster) findUnmanagedGroup() *group {
+	isReported := slices.ContainsFunc(c.notices, func(n notice) bool { return n.Code == condition.CodeUnmanagedGroup })
+	return find(c.groups, func(g *group) bool {
+		_, isWanted := c.operator.head().Groups[g.name]
+		return !isWanted && isReported && !c.recordLostAt.IsZero()
+	})
 }
 
 // difference returns one way in which the world differs from Git.

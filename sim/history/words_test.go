@@ -14,7 +14,8 @@ type history []string
 
 func (h history) String() string { return strings.Join(h, " ") }
 
-func (h history) has(trait string) bool { return slices.Contains(h, "with="+trait) }
+// has reports whether the world has a trait. Every world has the empty one.
+func (h history) has(trait string) bool { return trait == "" || slices.Contains(h, "with="+trait) }
 
 // A trait is a way in which the world differs from the plain one, which has one cluster; see [newSpec].
 type trait struct {

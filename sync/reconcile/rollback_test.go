@@ -4,6 +4,7 @@ package reconcile_test
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -121,5 +122,26 @@ func TestAnotherClientsRollbackIsDrift(t *testing.T) {
 		if got := n.versions(workers)[0]; !strings.HasPrefix(got, "3 ") {
 			t.Errorf("the group and its instances have the versions %s, want it to launch the other client's, 3", got)
 		}
+	})
+}
+
+func TestARevertOfOnlyTheTypesReplacesTheInstanceThatNeverJoined(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		withTypes := func(types string) string {
+			return strings.Replace(withWorkerTypes("m5.large", "{instances: ["+types+"]}"), "minSize: 3", "minSize: 4", 1)
+		}
+		n := newScenario(t, withWorkerTypes("m5.large", "{instances: [m5.large]}"))
+		n.runWorkloads()
+		n.sim.region.SetBootHook(func(launch awssim.Launch) bool { return launch.Type != "c5.large" })
+		hasDeadInstance := func() bool {
+			return slices.ContainsFunc(n.sim.region.Instances(), func(i awssim.Instance) bool { return i.Type == "c5.large" && i.State == "running" })
+		}
+
+		n.commitManifest(withTypes("c5.large"), "add a worker of a type that does not boot")
+		n.until("it is launched", 10*time.Minute, hasDeadInstance)
+
+		n.commitManifest(withTypes("m5.large"), "revert the type")
+		n.until("it is replaced", 30*time.Minute, func() bool { return !hasDeadInstance() && n.isConverged() })
 	})
 }

@@ -50,6 +50,17 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 			}
 		}
 	}
+	return e.withLaterWait(soak)
+}
+
+// withLaterWait gives a soak the reason of the freeze or the closed window in which it ends. Its own would promise a start.
+func (e evaluation) withLaterWait(soak Verdict) Verdict {
+	if soak.Answer == Proceed {
+		return soak
+	}
+
+	e.Now = soak.Until
+	soak.Reason = condition.First(e.checkFreezes().Reason, e.checkWindows().Reason, soak.Reason)
 	return soak
 }
 

@@ -307,7 +307,7 @@ var healthPromises = []promise{
 	{
 		name:  "instances that never join degrade the cluster",
 		rule:  "healthy-template",
-		needs: `no-boot=batch.*demand=batch`,
+		needs: `bad-batch.*demand=batch`,
 		edits: []edit{runAfter("actual/health/joins.go", "checkJoins() {", "return")},
 	},
 	{

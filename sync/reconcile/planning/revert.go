@@ -16,9 +16,15 @@ func (p Planned) OnlyReverts() bool {
 	return p.revertsManifests() && !slices.ContainsFunc(p.Plan.Changes, hasRoutineWork)
 }
 
-// revertsManifests reports whether the manifests are those before an unfinished rollout, and the plan corrects no drift.
+// revertsManifests reports whether the manifests are those before an unfinished rollout, and the plan corrects no drift. They may
+// also have more workers, who would not wait either.
 func (p Planned) revertsManifests() bool {
-	return p.mayRevert() && p.Drift.Revert.Whole && p.Drift.CountCorrections() == 0
+	if !p.mayRevert() || p.Drift.CountCorrections() > 0 {
+		return false
+	}
+
+	revert := p.Drift.Revert
+	return revert.Whole || (revert.ButForSizes && !p.Plan.LowersSizes())
 }
 
 // mayRevert reports whether there is an unfinished rollout, and no operation of higher precedence.

@@ -71,6 +71,21 @@ func TestWhatARevertTakesAhead(t *testing.T) {
 			want:     "template max i-2",
 			wantOnly: true,
 		},
+		"they do so with more workers too": {
+			edit: func(r *halfRolled) {
+				r.want.Max = 12
+				r.report.Revert.ButForSizes = true
+			},
+			want:     "template max i-2",
+			wantOnly: true,
+		},
+		"a smaller group that is not part of the revert waits": {
+			edit: func(r *halfRolled) {
+				r.want.Max = 5
+				r.report.Revert.ButForSizes = true
+			},
+			want: "template i-2",
+		},
 		"a routine replacement still waits": {
 			edit: func(r *halfRolled) {
 				r.report.Revert.Whole = true
