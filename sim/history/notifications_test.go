@@ -198,7 +198,8 @@ func (c *cluster) describeOpenNotice() string {
 func repeatsNotice(c *cluster, n notify.Notice) string {
 	for _, earlier := range slices.Backward(c.notices) {
 		mayBeForgotten := earlier.at.Before(latest(c.recordLostAt, c.checker.unsavedAt)) || c.service.interruptedAt.Sub(earlier.at).Abs() < reactionTime
-		if !isAlarm(n) || !isAlarm(earlier.Notice) || mayBeForgotten {
+		wasOtherHealth := earlier.Kind != n.Kind && slices.Contains(healthAlarms, earlier.Kind)
+		if !isAlarm(n) || !isAlarm(earlier.Notice) || wasOtherHealth || mayBeForgotten {
 			return ""
 		}
 
