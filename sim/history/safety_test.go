@@ -254,7 +254,7 @@ func rollsBackEarly(c *cluster, g *group, from awssim.Template) string {
 	if g.Tags[haltTag] == "" || from.Type != typeNoBoot || time.Since(g.firstHad[from]) >= readyWithin || len(c.deletedImages)+len(c.deletedKeys) > 0 {
 		return ""
 	}
-	return fmt.Sprintf("Quorate rolled %s back before its new template had had its time", g.name)
+	return fmt.Sprintf("Quorate rolled %s back before the time of its new template was up", g.name)
 }
 
 func skipsCanary(c *cluster, taken *instance) string {
