@@ -39,8 +39,10 @@ func (p Plan) OnlyAddsCapacity() bool {
 func (p Plan) LowersSizes() bool {
 	lowersSize := func(f FieldChange) bool {
 		to, from, areNumbers := f.intValues()
-		isSize := f.Path == "min" || f.Path == "max" || f.Setting == "spec.minSize" || f.Setting == "spec.maxSize"
-		return isSize && (!areNumbers || to < from) // a size that is added or removed may be lower
+		mayBeLower := !areNumbers || to < from // a size that is added or removed may be lower
+		isGroupSize := f.Path == "min" || f.Path == "max"
+		isStoredSize := f.Setting == "spec.minSize" || f.Setting == "spec.maxSize"
+		return (isGroupSize || isStoredSize) && mayBeLower
 	}
 
 	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Effect != Create && slices.ContainsFunc(c.Fields, lowersSize) })
