@@ -76,7 +76,11 @@ func (cp ControlPlane) RateNode(node Node) Rating {
 	failsInEC2 := func(check Check) bool { return check.Name == ec2Check && check.Result == CheckFailed }
 	succeeds := func(check Check) bool { return check.Result == CheckPassed }
 	isSilent := func(member Member) bool {
-		return member.Health == topology.MemberUnknown || cp.EtcdReport(member.Etcd).Unresponsive[member.Name]
+		// Without a majority every member is unknown, even one that answers. That means silence only if none could be asked.
+		if unresponsive := cp.EtcdReport(member.Etcd).Unresponsive; len(unresponsive) > 0 {
+			return unresponsive[member.Name]
+		}
+		return member.Health == topology.MemberUnknown
 	}
 
 	switch {

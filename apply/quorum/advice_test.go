@@ -22,6 +22,17 @@ func (s observed) withLeaderless(member string) observed {
 	return s.withHealth(etcdMain, member, topology.MemberUnhealthy).withHealth(etcdEvents, member, topology.MemberUnhealthy)
 }
 
+// withUnresponsive marks members as the prober does. Without a majority, nothing else tells them from one that answers.
+func (s observed) withUnresponsive(members ...string) observed {
+	for i := range s.Reports {
+		s.Reports[i].Unresponsive = map[string]bool{}
+		for _, member := range members {
+			s.Reports[i].Unresponsive[member] = true
+		}
+	}
+	return s
+}
+
 func TestAdviceToTerminateIsJudgedLikeATermination(t *testing.T) {
 	outage := func() observed { return three().withSilence(context.DeadlineExceeded, etcdEvents, etcdMain) }
 
@@ -48,6 +59,14 @@ func TestAdviceToTerminateIsJudgedLikeATermination(t *testing.T) {
 		},
 		"the only node that answers stays": {
 			status: outage().withLeaderless("a"),
+		},
+		"it also stays while its health is unknown for lack of a majority": {
+			status: outage().withUnresponsive("b", "c"),
+		},
+		"a silent node beside it may go": {
+			status:         outage().withUnresponsive("a", "c"),
+			wantAdvice:     true,
+			wantLastResort: true,
 		},
 		"a hung node may go although the survivor fails more checks": {
 			status:         outage().withLeaderless("b").withProblem("c", volumeDetached),
