@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -152,7 +153,9 @@ func (r *Remover) withNode(w worker, observed topology.Instance, nodes map[strin
 	if len(nodes) > 0 {
 		w.node, w.hasNode = nodes[observed.ID]
 		w.node.Stale = r.isStale(observed)
-		w.Ready = w.Ready && w.node.Ready && r.cfg.Recorder.isValidated(observed.ID)
+		works := w.Ready && w.node.Ready
+		w.Ready = works && r.cfg.Recorder.isValidated(observed.ID)
+		w.Validating = works && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidating(observed.ID) })
 		w.Draining = !w.node.Draining.IsZero()
 		w.Blocked = w.node.DrainPostponed
 	}

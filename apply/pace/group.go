@@ -16,6 +16,8 @@ type Instance struct {
 	Waits bool
 	// Ready is true if the instance is InService in AWS and, if Kubernetes is checked, its node is Ready.
 	Ready bool
+	// Validating is true for an instance that works, and is not Ready only because it has not worked for long enough.
+	Validating bool
 	// Detached is true if the instance has left the group as surge capacity. It runs pods until it is replaced.
 	Detached bool
 	// Draining is true while the node's pods are being evicted.

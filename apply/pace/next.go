@@ -262,11 +262,12 @@ func (s groupState) detachForSurge(n int, started []Action) []Action {
 }
 
 // startReplacements starts replacing up to limit old instances. slots is how many instances may become unavailable, and each
-// ready instance uses one. An instance that is not ready needs no slot.
+// ready instance uses one. An instance that is not ready needs no slot. One that is validating serves pods and has not earned
+// its slot yet, so it stays for now.
 func (s groupState) startReplacements(slots, limit int) []Action {
 	var actions []Action
 	for _, inst := range s.old {
-		if inst.Draining || len(actions) == limit {
+		if inst.Draining || inst.Validating || len(actions) == limit {
 			continue
 		}
 		if !inst.Ready {

@@ -19,6 +19,12 @@ func (t *Tracker) isUnvalidated(id string) bool {
 // IsValidated reports whether an instance counts as capacity: it predates the rollout, or has been validated since.
 func (t *Tracker) IsValidated(id string) bool { return !t.Record.Active || !t.isUnvalidated(id) }
 
+// IsValidating reports whether an instance is healthy, and needs only more observations to be validated.
+func (t *Tracker) IsValidating(id string) bool {
+	watch := t.Record.Watches[id]
+	return !t.IsValidated(id) && watch != nil && watch.Successes > 0
+}
+
 // isHealthy reports whether an instance is validated, and has not failed since.
 func (t *Tracker) isHealthy(id string) bool { return t.IsValidated(id) && t.Record.Watches[id] == nil }
 
