@@ -168,10 +168,9 @@ func (n node) skipIfChanging() action.Advice {
 		return action.Advice{Verb: noAction}
 	}
 
-	// An instance that breaks after it was ready gets its time to recover, and not the rest of its time to boot as well.
+	// An instance that fails after it was ready gets its time to recover, and not the rest of its time to boot as well.
 	wasReady := instance.HasReadyAfterTag && !n.wasNeverReady(instance)
-	hasBroken := wasReady && health.IsConfirmedBroken(n.HealthChecks)
-	isBooting := n.IsBooting() && !hasBroken
+	isBooting := n.IsBooting() && !wasReady
 	return noActionIf(n.RolloutPending || isBooting || n.WaitsToJoin)
 }
 
