@@ -92,6 +92,13 @@ var (
 		explanation: "The service has no record of that cluster, because the cluster is new or the record was lost.",
 	})
 
+	ClusterInterrupted = CodeWaitingForOtherClusters.define("ClusterInterrupted", message{
+		actor:       Service,
+		text:        "quorate.yaml allows {most} at a time, and the change of {cluster} is interrupted: {why}",
+		remedy:      "let that change finish, or raise the limit",
+		explanation: "A change that is paused, frozen or outside its window halfway still counts against atOnce and quorumAtOnce.",
+	})
+
 	ClustersAtWork = CodeWaitingForOtherClusters.define("ClustersAtWork", message{
 		actor:       Service,
 		text:        "quorate.yaml allows {most} at a time, and work is in progress on {busy}",

@@ -165,6 +165,11 @@ func TestWhichClusterGoesNext(t *testing.T) {
 			asks:     staging,
 			wantWait: condition.ClustersStuck,
 		},
+		"a slot that a paused change holds is not called work in progress": {
+			events:   []event{prodBegins, reports(prod, Outcome{Obstacle: "paused"}), commit(staging)},
+			asks:     staging,
+			wantWait: condition.ClusterInterrupted,
+		},
 		"an unhealthy peer keeps a change from spreading": {
 			events:   []event{fails(peer), commit(prod)},
 			asks:     prod,

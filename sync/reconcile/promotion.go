@@ -42,6 +42,8 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		outcome.Obstacle = result.Status.SyncReason().Cause()
 	case result.Status.Reconcile.Stopped:
 		outcome.Obstacle = "it is stopped"
+	case !outcome.Applied && !outcome.AtWork && !outcome.WaitsForOthers:
+		outcome.Obstacle = result.Hold.Cause() // a pause, a freeze or a window
 	}
 	return outcome
 }

@@ -194,14 +194,18 @@ func (l concurrencyLimit) check() Verdict {
 	}
 
 	var busy []string
-	areAllHalted := true
+	var idle []ClusterState
 	for _, other := range l.among {
 		if other.Unobserved {
 			return awaitObservation(other)
 		}
-		if l.counts(other) {
-			busy = append(busy, other.Cluster)
-			areAllHalted = areAllHalted && other.Halted
+		if !l.counts(other) {
+			continue
+		}
+
+		busy = append(busy, other.Cluster)
+		if other.Halted || other.Obstacle != "" {
+			idle = append(idle, other)
 		}
 	}
 	if len(busy) < l.most {
@@ -209,8 +213,16 @@ func (l concurrencyLimit) check() Verdict {
 	}
 
 	names := strings.Join(busy, ", ")
-	reason := condition.Of(condition.ClustersAtWork, "most", l.description, "busy", names)
-	if areAllHalted {
+	interrupted := slices.IndexFunc(idle, func(other ClusterState) bool { return !other.Halted })
+
+	var reason condition.Condition
+	switch {
+	case len(idle) < len(busy):
+		reason = condition.Of(condition.ClustersAtWork, "most", l.description, "busy", names)
+	case interrupted >= 0:
+		other := idle[interrupted]
+		reason = condition.Of(condition.ClusterInterrupted, "most", l.description, "cluster", other.Cluster, "why", other.Obstacle)
+	default:
 		reason = condition.Of(condition.ClustersStuck, "most", l.description, "busy", names)
 	}
 	return Verdict{Answer: Wait, WaitsFor: busy, Reason: reason}
