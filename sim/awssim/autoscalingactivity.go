@@ -69,19 +69,18 @@ func (w *world) describeScalingActivities(in describeScalingActivitiesInput) (de
 	if _, exists := w.ScalingGroups[in.AutoScalingGroupName]; in.AutoScalingGroupName != "" && !exists && !in.IncludeDeletedGroups {
 		return describeScalingActivitiesOutput{}, invalidScaling("AutoScalingGroup name not found - AutoScalingGroup '%s' not found", in.AutoScalingGroupName)
 	}
-	var found []*scalingActivity
+	found := map[string]*scalingActivity{}
 	for _, a := range w.ScalingActivities {
 		matched, err := w.matchesActivity(a, in)
 		if err != nil {
 			return describeScalingActivitiesOutput{}, err
 		}
 		if matched {
-			found = append(found, a)
+			found[a.sortKey()] = a
 		}
 	}
-	slices.SortFunc(found, func(a, b *scalingActivity) int { return cmp.Compare(a.sortKey(), b.sortKey()) })
 	size := scalingPage{cmp.Or(in.MaxRecords, new(100)), in.NextToken}
-	cut, next, err := scalingList(found, (*scalingActivity).sortKey, size)
+	cut, next, err := scalingList(sortedRows(found), (*scalingActivity).sortKey, size)
 	out := describeScalingActivitiesOutput{NextToken: next}
 	for _, a := range cut {
 		out.Activities.Members = append(out.Activities.Members, a.xml())

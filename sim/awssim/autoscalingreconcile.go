@@ -211,13 +211,14 @@ func (w *world) removeFromGroup(g *scalingGroup, gone *groupInstance) {
 
 // checkHealth replaces the instances in service that are unhealthy.
 func (w *world) checkHealth(g *scalingGroup) {
+	failing := w.findUnhealthyTargets(g)
 	for _, i := range slices.Clone(g.Instances) {
 		if i.State != "InService" {
 			continue
 		}
 		cause := "in response to a user health-check"
 		if g.isProcessActive("HealthCheck") {
-			if found := w.unhealthyReason(g, i); found != "" {
+			if found := w.unhealthyReason(g, i, failing[i.ID]); found != "" {
 				i.Health, cause = "Unhealthy", found
 			}
 		}
@@ -229,7 +230,7 @@ func (w *world) checkHealth(g *scalingGroup) {
 
 // unhealthyReason returns why an instance must be replaced, worded for its activity, or "" if it is healthy. The grace period
 // does not apply to an instance that is no longer running.
-func (w *world) unhealthyReason(g *scalingGroup, i *groupInstance) string {
+func (w *world) unhealthyReason(g *scalingGroup, i *groupInstance, isUnhealthyTarget bool) string {
 	instance := w.Instances[i.ID]
 	if instance == nil || instance.State != "running" {
 		return "in response to an EC2 health check indicating it has been terminated or stopped"
@@ -245,28 +246,39 @@ func (w *world) unhealthyReason(g *scalingGroup, i *groupInstance) string {
 	if instance.Impaired && w.now().Sub(i.UnhealthySince) >= w.scaled(impairedReplaceDelay) {
 		return "in response to an EC2 instance status checks failure"
 	}
-	if strings.Contains(g.HealthCheck, "ELB") && w.isUnhealthyTarget(g, i.ID) {
+	if strings.Contains(g.HealthCheck, "ELB") && isUnhealthyTarget {
 		return "in response to an ELB system health check failure"
 	}
 	return ""
 }
 
-func (w *world) isUnhealthyTarget(g *scalingGroup, instanceID string) bool {
+// findUnhealthyTargets returns the IDs of the instances that fail the health check of one of the group's load balancers.
+func (w *world) findUnhealthyTargets(g *scalingGroup) map[string]bool {
+	failing := map[string]bool{}
 	for _, arn := range g.TargetARNs {
 		tg, exists := w.TargetGroups[arn]
 		if !exists {
 			continue
 		}
 		for _, t := range tg.Targets {
-			if t.ID == instanceID && t.State == targetUnhealthy {
-				return true
+			if t.State == targetUnhealthy {
+				failing[t.ID] = true
 			}
 		}
 	}
-	return slices.ContainsFunc(g.Classic, func(name string) bool {
-		b := w.Classic[name]
-		return b != nil && b.Members[instanceID] != nil && b.Members[instanceID].Known && !b.Members[instanceID].Healthy
-	})
+
+	for _, name := range g.Classic {
+		b, exists := w.Classic[name]
+		if !exists {
+			continue
+		}
+		for id, member := range b.Members {
+			if member.Known && !member.Healthy {
+				failing[id] = true
+			}
+		}
+	}
+	return failing
 }
 
 // replaceExpiredInstance replaces one instance that has exceeded the maximum instance lifetime, unless the group is scaling.

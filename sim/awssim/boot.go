@@ -58,8 +58,8 @@ type Guest struct {
 	Remove func(url string) error
 	// Now returns the region's simulated time.
 	Now func() time.Time
-	// Instances lists all instances of the region, as a controller on a control-plane node can.
-	Instances func() []Instance
+	// FindInstance returns any instance of the region by its ID, as a controller on a control-plane node can.
+	FindInstance func(id string) (instance Instance, found bool)
 }
 
 // Message is a message as software on an instance receives it.

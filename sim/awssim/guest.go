@@ -1,13 +1,11 @@
 package awssim
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"net/netip"
 	"os"
-	"slices"
 )
 
 // software tracks the guest process of an instance from boot to exit.
@@ -75,7 +73,7 @@ func (r *Region) newGuest(w *world, i *instance) Guest {
 		List:         r.ListObjects,
 		Remove:       r.RemoveObject,
 		Now:          r.Now,
-		Instances:    r.Instances,
+		FindInstance: r.FindInstance,
 	}
 }
 
@@ -174,34 +172,53 @@ type Instance struct {
 	BootError error
 }
 
-// Instances returns all instances, including recently terminated ones, sorted by ID.
+// Instances returns all instances, including recently terminated ones, sorted by ID. It copies them under the region's lock, so
+// use [Region.FindInstance] to ask about one.
 func (r *Region) Instances() []Instance {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var list []Instance
-	for id, i := range r.world.Instances {
-		x := Instance{
-			ID:        id,
-			Type:      i.Type,
-			Zone:      i.Zone,
-			State:     i.State,
-			Impaired:  i.Impaired,
-			PrivateIP: i.PrivateIP,
-			Tags:      maps.Clone(r.world.Tags[id]),
-			Template:  i.Data.summarize(),
-		}
-		if s := r.software[id]; s != nil {
-			select {
-			case <-s.exited:
-				x.BootError = s.err
-			default:
-				x.Up = true
-			}
-		}
-		list = append(list, x)
+
+	list := make([]Instance, 0, len(r.world.Instances))
+	for _, i := range sortedRows(r.world.Instances) {
+		list = append(list, r.copyInstance(i))
 	}
-	slices.SortFunc(list, func(a, b Instance) int { return cmp.Compare(a.ID, b.ID) })
 	return list
+}
+
+// FindInstance returns one of [Region.Instances], in constant time.
+func (r *Region) FindInstance(id string) (instance Instance, found bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	i, found := r.world.Instances[id]
+	if !found {
+		return Instance{}, false
+	}
+	return r.copyInstance(i), true
+}
+
+// copyInstance must be called under the region's lock.
+func (r *Region) copyInstance(i *instance) Instance {
+	copied := Instance{
+		ID:        i.ID,
+		Type:      i.Type,
+		Zone:      i.Zone,
+		State:     i.State,
+		Impaired:  i.Impaired,
+		PrivateIP: i.PrivateIP,
+		Tags:      maps.Clone(r.world.Tags[i.ID]),
+		Template:  i.Data.summarize(),
+	}
+
+	if s := r.software[i.ID]; s != nil {
+		select {
+		case <-s.exited:
+			copied.BootError = s.err
+		default:
+			copied.Up = true
+		}
+	}
+	return copied
 }
 
 // KillInstance kills the guest of an instance, like a kernel panic. EC2 still reports the instance as running. KillInstance

@@ -73,12 +73,13 @@ func (w *world) launch(in launchRequest) (*instance, error) {
 	i.PrivateIP = n.PrivateIP
 	i.DNSName = w.hostName(i)
 	w.Instances[i.ID] = i
-	if err := w.attachNewVolumes(i); err != nil {
+	volumes, err := w.attachNewVolumes(i)
+	if err != nil {
 		w.deleteInterface(n.ID)
 		delete(w.Instances, i.ID)
 		return nil, err
 	}
-	w.tagLaunched(i, n, in)
+	w.tagLaunched(i, n, volumes, in)
 	w.startInstance(i)
 	return i, nil
 }
@@ -251,8 +252,8 @@ func (r *Region) internalDomain() string {
 	return r.cfg.Region + ".compute.internal"
 }
 
-// attachNewVolumes creates and attaches the root volume and the other volumes in the block device mappings.
-func (w *world) attachNewVolumes(i *instance) error {
+// attachNewVolumes creates and attaches the root volume and the other volumes in the block device mappings. It returns their IDs.
+func (w *world) attachNewVolumes(i *instance) ([]string, error) {
 	rootSize, deleteOnTermination := imageVolumeSize, true
 	devices := []blockDevice{{DeviceName: i.Image.RootDevice, EBS: &ebsBlockDevice{VolumeSize: &rootSize, VolumeType: "gp3", DeleteOnTermination: &deleteOnTermination}}}
 	for _, d := range i.Data.BlockDevices {
@@ -270,11 +271,11 @@ func (w *world) attachNewVolumes(i *instance) error {
 			for _, id := range created {
 				w.removeVolume(id)
 			}
-			return err
+			return nil, err
 		}
 		created = append(created, v.ID)
 	}
-	return nil
+	return created, nil
 }
 
 func (w *world) newVolumeFor(i *instance, d blockDevice) (*volume, error) {
@@ -305,7 +306,7 @@ func (w *world) newVolumeFor(i *instance, d blockDevice) (*volume, error) {
 }
 
 // tagLaunched tags a new instance, its network interface and its volumes.
-func (w *world) tagLaunched(i *instance, n *networkInterface, in launchRequest) {
+func (w *world) tagLaunched(i *instance, n *networkInterface, volumes []string, in launchRequest) {
 	for _, spec := range i.Data.TagSpecifications {
 		switch spec.ResourceType {
 		case "instance":
@@ -313,10 +314,8 @@ func (w *world) tagLaunched(i *instance, n *networkInterface, in launchRequest) 
 		case "network-interface":
 			w.tag(n.ID, spec.Tags)
 		case "volume":
-			for id, v := range w.Volumes {
-				if v.Attachment != nil && v.Attachment.InstanceID == i.ID {
-					w.tag(id, spec.Tags)
-				}
+			for _, id := range volumes {
+				w.tag(id, spec.Tags)
 			}
 		}
 	}

@@ -69,26 +69,35 @@ func (w *world) newInterface(in interfaceRequest) (*networkInterface, error) {
 	}
 	n.ID = w.newID("eni")
 	w.Interfaces[n.ID] = n
+	w.indexInterface(n)
 	return n, nil
+}
+
+func (w *world) indexInterface(n *networkInterface) {
+	loopback := w.loopbackOf(n.PrivateIP)
+	w.byLoopback[loopback] = append(w.byLoopback[loopback], n)
+}
+
+// loopbackOf returns the address on this host that stands for a private address.
+func (w *world) loopbackOf(private netip.Addr) netip.Addr {
+	return w.region.cfg.Network.Addr(netip.AddrPortFrom(private, 0)).Addr()
 }
 
 // allocatePrivateIP returns the requested address, or a free one if none is requested. It cycles through the subnet instead of
 // reusing the last freed address, so that a replacement instance gets a new address, as is usual in AWS. VPCs with the same
 // CIDR map to the same loopback addresses on this host, so it prefers addresses whose loopback address is unused.
 func (w *world) allocatePrivateIP(s *subnet, requested netip.Addr) (netip.Addr, error) {
-	taken, loopbackInUse := map[netip.Addr]bool{}, map[netip.AddrPort]bool{}
-	loopbackOf := func(a netip.Addr) netip.AddrPort { return w.region.cfg.Network.Addr(netip.AddrPortFrom(a, 0)) }
-	for _, n := range w.Interfaces {
-		if n.SubnetID == s.ID {
-			taken[n.PrivateIP] = true
-		}
-		loopbackInUse[loopbackOf(n.PrivateIP)] = true
+	isTaken := func(a netip.Addr) bool {
+		return slices.ContainsFunc(w.byLoopback[w.loopbackOf(a)], func(n *networkInterface) bool {
+			return n.SubnetID == s.ID && n.PrivateIP == a
+		})
 	}
+
 	if requested.IsValid() {
 		if !s.CIDR.Contains(requested) {
 			return requested, refuse("InvalidParameterValue", "Address %s does not fall within the subnet's address range", requested)
 		}
-		if taken[requested] {
+		if isTaken(requested) {
 			return requested, refuse("InvalidIPAddress.InUse", "Address %s is in use.", requested)
 		}
 		return requested, nil
@@ -99,10 +108,10 @@ func (w *world) allocatePrivateIP(s *subnet, requested netip.Addr) (netip.Addr, 
 		// AWS reserves the first four addresses and the last address of each subnet.
 		candidate := nthAddress(s.CIDR, 4+s.NextHost%usable)
 		s.NextHost++
-		if !loopbackInUse[loopbackOf(candidate)] {
+		if len(w.byLoopback[w.loopbackOf(candidate)]) == 0 {
 			return candidate, nil
 		}
-		if !taken[candidate] {
+		if !isTaken(candidate) {
 			fallback = candidate
 		}
 	}
@@ -145,6 +154,11 @@ func (w *world) deleteInterface(id string) {
 		if a.InterfaceID == id {
 			a.InterfaceID, a.AssociationID = "", ""
 		}
+	}
+
+	if gone, exists := w.Interfaces[id]; exists {
+		loopback := w.loopbackOf(gone.PrivateIP)
+		w.byLoopback[loopback] = slices.DeleteFunc(w.byLoopback[loopback], func(n *networkInterface) bool { return n == gone })
 	}
 	delete(w.Interfaces, id)
 	delete(w.Tags, id)

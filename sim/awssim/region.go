@@ -94,7 +94,7 @@ func New(cfg Config) *Region {
 	}
 	cfg.Speed = cmp.Or(cfg.Speed, 1)
 	r := &Region{cfg: cfg, ids: newIDSource(cfg.Seed), images: map[string]image{}, software: map[string]*software{}, principals: map[string]string{}}
-	r.world = &world{state: newState(), region: r}
+	r.world = &world{state: newState(), region: r, byLoopback: map[netip.Addr][]*networkInterface{}}
 	r.world.newDefaultDHCPOptions()
 	return r
 }

@@ -72,6 +72,10 @@ func (r *Region) Restore(data []byte) error {
 	}
 	r.update(func(w *world) {
 		w.state = saved.State
+		for _, n := range w.Interfaces {
+			w.indexInterface(n)
+		}
+
 		r.images = saved.Images
 		r.trail = saved.Trail
 		r.ids.countByName = saved.Named

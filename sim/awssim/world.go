@@ -1,6 +1,7 @@
 package awssim
 
 import (
+	"net/netip"
 	"time"
 )
 
@@ -111,6 +112,8 @@ type world struct {
 	region *Region
 	// indexes are cached for the duration of one read. The map is nil in mutating operations; see rowsWith.
 	indexes map[string]any
+	// byLoopback has the network interfaces by the loopback address of their private address. It is nil in reads.
+	byLoopback map[netip.Addr][]*networkInterface
 }
 
 // now returns the simulated time.

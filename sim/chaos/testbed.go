@@ -156,7 +156,7 @@ func (t *testbed) registerNode(host awssim.Guest, isControlPlane bool) *kubesim.
 		role = kubesim.RoleControlPlane
 	}
 
-	host.Instances = nil // the model deletes its Node when it is killed
+	host.FindInstance = nil // the model deletes its Node when it is killed
 	node := t.kubernetes.AddNode(kubesim.Machine{Host: host, Config: kubesim.NewNodeConfig(role, "1.34.2")})
 	node.SetAPIServer(false) // until it has its etcd volumes
 	node.Register()

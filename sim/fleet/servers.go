@@ -126,7 +126,7 @@ func (s *servers) boot(ctx context.Context, host awssim.Guest) (awssim.Process, 
 	}
 
 	host.UserData = nil
-	host.Instances = nil // it would scan the whole account, so Kill deletes the Node instead
+	host.FindInstance = nil // Kill deletes the Node
 	n := &node{cluster: s.clusters[host.Tags[topology.TagCluster]], host: host, done: make(chan struct{})}
 	if topology.RoleOf(host.Tags) == topology.ControlPlane {
 		for !n.attachVolumes() {

@@ -1,7 +1,6 @@
 package kopsnode
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -79,12 +78,15 @@ func (c *cluster) locatePod(namespace, name string) *node {
 func (c *cluster) servingNodes() []*node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
+	// Each worker calls this while it boots, so only the few that serve are sorted.
 	var list []*node
-	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
-		if n := c.nodes[name]; n.isServing() {
+	for _, n := range c.nodes {
+		if n.isServing() {
 			list = append(list, n)
 		}
 	}
+	slices.SortFunc(list, func(a, b *node) int { return strings.Compare(a.host.InstanceID, b.host.InstanceID) })
 	return list
 }
 

@@ -81,12 +81,11 @@ func (n *node) serveBootstrap(w http.ResponseWriter, r *http.Request) {
 
 // instanceGroupOf returns the instance group of a running instance of this cluster, from the instance's tags.
 func (n *node) instanceGroupOf(instance string) (group string, known bool) {
-	for _, i := range n.host.Instances() {
-		if i.ID == instance && i.State == "running" && i.Tags["KubernetesCluster"] == n.boot.Cluster {
-			return i.Tags["kops.k8s.io/instancegroup"], true
-		}
+	i, found := n.host.FindInstance(instance)
+	if !found || i.State != "running" || i.Tags["KubernetesCluster"] != n.boot.Cluster {
+		return "", false
 	}
-	return "", false
+	return i.Tags["kops.k8s.io/instancegroup"], true
 }
 
 // join requests the node's configuration from kops-controller, and then certificates. The second request succeeds only if the

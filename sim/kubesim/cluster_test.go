@@ -49,7 +49,7 @@ func TestStoppedNodeStaysUntilItsInstanceIsTerminated(t *testing.T) {
 	f := newFixture(t, Config{})
 	instance := awssim.Instance{ID: "new", State: "shutting-down"}
 	host := f.launch("new", RoleNode, "1.36.0")
-	host.Instances = func() []awssim.Instance { return []awssim.Instance{instance} }
+	host.FindInstance = func(string) (awssim.Instance, bool) { return instance, true }
 	f.join(host)
 	nodes := f.cluster.Clientset().CoreV1().Nodes()
 

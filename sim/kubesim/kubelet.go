@@ -1,7 +1,6 @@
 package kubesim
 
 import (
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -12,7 +11,7 @@ import (
 
 // A Machine describes an instance on which nodeup has succeeded.
 type Machine struct {
-	// Host is the instance. If Host.Instances is nil, its Node stays until [Cluster.DeleteNode].
+	// Host is the instance. If Host.FindInstance is nil, its Node stays until [Cluster.DeleteNode].
 	Host awssim.Guest
 	// Config is the group's configuration. A node that has etcd clusters runs the control plane.
 	Config NodeConfig
@@ -89,10 +88,9 @@ func (n *Node) isServing() bool {
 func passes(probe func() bool) bool { return probe == nil || probe() }
 
 func (n *Node) isTerminated() bool {
-	if n.machine.Host.Instances == nil {
+	if n.machine.Host.FindInstance == nil {
 		return false
 	}
-	return !slices.ContainsFunc(n.machine.Host.Instances(), func(i awssim.Instance) bool {
-		return i.ID == n.name() && i.State != "terminated"
-	})
+	instance, found := n.machine.Host.FindInstance(n.name())
+	return !found || instance.State == "terminated"
 }
