@@ -11,8 +11,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// maxLag is how many log entries a healthy member may not have applied yet.
-const maxLag = 100
+// maxLag is how many log entries a member may be behind, however recent they are. Beyond it, etcd itself rejects the writes that
+// reach the member (maxGapBetweenApplyAndCommitIndex).
+const maxLag = 5000
 
 // buildReport derives the health of each member from two rounds of probes, in each of which every member was asked for its
 // status. It trusts only what a majority of the voters agrees on.
@@ -179,6 +180,12 @@ func (e evaluation) describeFault(member Member) string {
 		return "it does not agree with the majority on leader and member list"
 	case e.alarms.byMember[entry.id] != "":
 		return "it has raised the alarm " + e.alarms.byMember[entry.id]
+	}
+
+	// A count of entries says little: the members answer at different moments, and a busy cluster commits hundreds in between.
+	// So lag is judged by age. A voter has answered a linearizable request in time, which is etcd's own health check, and every
+	// member must have applied all that any of them knew to be committed one round earlier.
+	switch {
 	case second.applied+maxLag < e.after.index:
 		return fmt.Sprintf("it is %d log entries behind", e.after.index-second.applied)
 	case second.applied < e.before.index:

@@ -91,8 +91,6 @@ func TestBuildReportFromTwoProbeRounds(t *testing.T) {
 		{"b sees another member list", threeMemberCluster(), healthyRound(500), healthyRound(510).with("b", func(a *memberStatus) { a.members = a.members[:2] }), alarms{}, three(ok, bad, ok), "does not agree"},
 		{"b is a cluster of its own", threeMemberCluster(), healthyRound(500).with("b", formOwnCluster), healthyRound(510).with("b", formOwnCluster), alarms{}, three(unknown, unknown, unknown), "no majority"},
 		{"c answers at the address of b", threeMemberCluster(), healthyRound(500).with("b", respondAsC), healthyRound(510).with("b", respondAsC), alarms{}, three(ok, bad, ok), "another member answers at 172.20.2.5:4001"},
-		{"b is far behind", threeMemberCluster(), healthyRound(500), healthyRound(1000).with("b", func(a *memberStatus) { a.applied = 899 }), alarms{}, three(ok, bad, ok), "101 log entries behind"},
-		{"b is just near enough", threeMemberCluster(), healthyRound(500), healthyRound(1000).with("b", func(a *memberStatus) { a.applied = 900 }), alarms{}, three(ok, ok, ok), ""},
 		{"b has stopped applying", threeMemberCluster(), healthyRound(500).with("b", stopApplying), healthyRound(510).with("b", stopApplying), alarms{}, three(ok, bad, ok), "has not applied"},
 		{"b has raised an alarm", threeMemberCluster(), healthyRound(500), healthyRound(510), alarm(0xb), three(ok, bad, ok), "CORRUPT"},
 		{"nobody knows about alarms", threeMemberCluster(), healthyRound(500), healthyRound(510), alarms{err: errors.New("timed out")}, three(unknown, unknown, unknown), "alarms are not known: timed out"},
@@ -107,6 +105,74 @@ func TestBuildReportFromTwoProbeRounds(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLagOfABusyMember(t *testing.T) {
+	const committedAtFirst = 10_000
+
+	for _, tc := range []struct {
+		name string
+		// These are from the second round: the others' commit index, and what b reports.
+		committed, received, applied uint64
+		reason                       string // empty if b is healthy
+	}{
+		{
+			name:      "a member that answers before the others is healthy",
+			committed: 12_000,
+			received:  11_500,
+			applied:   11_500,
+		},
+		{
+			name:      "a member that is applying a burst is healthy",
+			committed: 12_000,
+			received:  12_000,
+			applied:   11_500,
+		},
+		{
+			name:      "a member that lacks one entry from the first round is behind",
+			committed: 10_010,
+			received:  10_010,
+			applied:   9_999,
+			reason:    "has not applied",
+		},
+		{
+			name:      "a member that has applied all that it has, but receives too slowly, is behind",
+			committed: 12_000,
+			received:  9_999,
+			applied:   9_999,
+			reason:    "has not applied",
+		},
+		{
+			name:      "a member at etcd's own limit is healthy",
+			committed: 20_000,
+			received:  20_000,
+			applied:   15_000,
+		},
+		{
+			name:      "a member beyond etcd's own limit is behind, although it makes progress",
+			committed: 20_000,
+			received:  20_000,
+			applied:   14_999,
+			reason:    "5001 log entries behind",
+		},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			first := healthyRound(committedAtFirst).with("b", reportIndexes(9_000, 9_000))
+			second := healthyRound(tc.committed).with("b", reportIndexes(tc.received, tc.applied))
+
+			report := buildReport(threeMemberCluster(), first, second, alarms{})
+			if got := healthByMember(report)["b"]; (got == topology.MemberHealthy) != (tc.reason == "") {
+				t.Errorf("b is %s: %s", got, report.Reasons["b"])
+			}
+			if got := report.Reasons["b"]; !strings.Contains(got, tc.reason) {
+				t.Errorf("reason for b = %q, want %q", got, tc.reason)
+			}
+		})
+	}
+}
+
+func reportIndexes(committed, applied uint64) func(*memberStatus) {
+	return func(a *memberStatus) { a.index, a.applied = committed, applied }
 }
 
 func TestReportIncludesRaftLag(t *testing.T) {
@@ -187,6 +253,16 @@ func TestFindTransferees(t *testing.T) {
 		{"both, in an order that progress does not change", healthyRound(500).with("c", func(a *memberStatus) { a.applied = 501 }), "b c"},
 		{"not the silent one", healthyRound(500).with("b", refuseConnection), "c"},
 		{"not the one far behind", healthyRound(500).with("b", func(a *memberStatus) { a.applied = 1 }), "c"},
+		{
+			name: "also one that has only answered before the others",
+			in:   healthyRound(1000).with("b", reportIndexes(500, 500)),
+			want: "b c",
+		},
+		{
+			name: "not one that is far from having received the log",
+			in:   healthyRound(6000).with("b", reportIndexes(500, 500)),
+			want: "c",
+		},
 		{"not one that disagrees", healthyRound(500).with("b", func(a *memberStatus) { a.leader = 0xb }), "c"},
 		{"nobody is fit", healthyRound(500).with("b", func(a *memberStatus) { a.applied = 1 }).with("c", func(a *memberStatus) { a.applied = 1 }), ""},
 	} {

@@ -6,6 +6,10 @@ import (
 	"fmt"
 )
 
+// maxTransfereeBacklog is how many of its own committed entries a new leader may have yet to apply. etcd expects some tens in a
+// healthy member. It is stricter than [maxLag], because a transfer can pick another member or another moment.
+const maxTransfereeBacklog = 100
+
 // errNoTransferee means that no member could take over. Removing the leader would then start an election that may have no
 // winner.
 var errNoTransferee = errors.New("no other voter agrees with the majority and has caught up")
@@ -55,7 +59,7 @@ func findTransferees(cluster Cluster, leader string, current consensus, answers 
 		if !asked || candidate.Name == leader || answer.learner {
 			continue
 		}
-		caughtUp := answer.applied+maxLag >= current.index
+		caughtUp := answer.applied+maxTransfereeBacklog >= answer.index && answer.applied+maxLag >= current.index
 		if current.isSharedBy(answer) && caughtUp && current.memberName(answer.id) == candidate.Name {
 			names = append(names, candidate.Name)
 		}
