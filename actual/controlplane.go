@@ -100,7 +100,7 @@ func (o Observer) readControlPlane(ctx context.Context, want topology.Topology, 
 	for i, host := range plane.Hosts {
 		if plane.mayBeBroken(host) {
 			plane.Hosts[i].APIServer = o.askAPIServer(ctx, nodes, host.Instance.ID)
-			plane.Hosts[i].StatusCheck = o.AWS.StatusCheck(ctx, host.Instance.ID)
+			plane.Hosts[i].StatusCheck = o.AWS.StatusChecks(ctx, host.Instance.ID)[host.Instance.ID]
 		}
 	}
 

@@ -22,7 +22,7 @@ type GroupDetails struct {
 	Err error
 }
 
-// maxStatusChecks bounds the requests for one group in an outage. A repair terminates only one worker at a time.
+// maxStatusChecks bounds the instances of one group that are checked in an outage. A repair terminates only one worker at a time.
 const maxStatusChecks = 10
 
 // readGroups reads the details of the groups. It makes no request for a group that works and has no marks.
@@ -127,10 +127,11 @@ func (o Observer) readWorkers(
 
 	// The newest instances are checked first, because old ones are never repaired.
 	slices.SortFunc(late, func(a, b topology.Instance) int { return b.Launched.Compare(a.Launched) })
-	details.StatusChecks = map[string]StatusCheck{}
+	var ids []string
 	for _, instance := range late[:min(len(late), maxStatusChecks)] {
-		details.StatusChecks[instance.ID] = o.AWS.StatusCheck(ctx, instance.ID)
+		ids = append(ids, instance.ID)
 	}
+	details.StatusChecks = o.AWS.StatusChecks(ctx, ids...)
 
 	details.Targets, err = o.AWS.Targets(ctx, BalancersOf(group), req.State.Bindings)
 	return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,27 +25,28 @@ type Launch struct {
 	MayBeOlder bool
 }
 
-// maxActivities is how many scaling activities of a group are read. It covers more than an hour of failed launches.
-const maxActivities = 50
+const (
+	// activityPageSize is how many scaling activities are read at a time. It covers more than an hour of failed launches.
+	activityPageSize = 50
+	// maxActivities bounds the search for a launch among the other activities of a group.
+	maxActivities = 1000
+)
 
 // LastLaunch summarizes a group's recent launch attempts: when the last one that did not fail started, and, if later ones
 // failed, since when and with which message.
 func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error) {
-	out, err := r.Clients.AutoScaling.DescribeScalingActivities(ctx, &autoscaling.DescribeScalingActivitiesInput{
-		AutoScalingGroupName: aws.String(group),
-		MaxRecords:           aws.Int32(maxActivities),
-	})
+	activities, err := r.listRecentActivities(ctx, group)
 	if err != nil {
 		return Launch{}, fmt.Errorf("list the scaling activities of Auto Scaling group %s: %w", group, err)
 	}
 
 	var last Launch
-	for i, activity := range out.Activities { // newest first
-		isCutOffHere := i == maxActivities-1
+	for i, activity := range activities { // newest first
+		isCutOffHere := i == len(activities)-1 && len(activities) >= activityPageSize
 		if isCutOffHere {
 			last.Succeeded = aws.ToTime(activity.StartTime) // assume that an older launch succeeded
 		}
-		if !strings.HasPrefix(aws.ToString(activity.Description), "Launching") {
+		if !isLaunch(activity) {
 			continue
 		}
 		if !hasFailed(activity.StatusCode) {
@@ -57,6 +59,33 @@ func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error)
 		last.MayBeOlder = isCutOffHere
 	}
 	return last, nil
+}
+
+// listRecentActivities reads up to the first page that has a launch. Each instance that is detached or terminated has an activity
+// too, so a large surge fills several pages.
+func (r AWSReader) listRecentActivities(ctx context.Context, group string) ([]asgtypes.Activity, error) {
+	pages := autoscaling.NewDescribeScalingActivitiesPaginator(r.Clients.AutoScaling, &autoscaling.DescribeScalingActivitiesInput{
+		AutoScalingGroupName: aws.String(group),
+		MaxRecords:           aws.Int32(activityPageSize),
+	})
+
+	var activities []asgtypes.Activity
+	for pages.HasMorePages() && len(activities) < maxActivities {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, err
+		}
+
+		activities = append(activities, page.Activities...)
+		if slices.ContainsFunc(page.Activities, isLaunch) {
+			break
+		}
+	}
+	return activities, nil
+}
+
+func isLaunch(activity asgtypes.Activity) bool {
+	return strings.HasPrefix(aws.ToString(activity.Description), "Launching")
 }
 
 // hasFailed reports whether a launch has ended without an instance in service. One is Cancelled if its instance died while

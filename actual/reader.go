@@ -26,7 +26,7 @@ type Reader interface {
 	Group(ctx context.Context, name string) (Group, error)
 	LastLaunch(ctx context.Context, group string) (Launch, error)
 	Targets(ctx context.Context, balancers []topology.Ref, ids topology.Bindings) (Targets, error)
-	StatusCheck(ctx context.Context, instance string) StatusCheck
+	StatusChecks(ctx context.Context, instances ...string) map[string]StatusCheck
 	DescribeState(ctx context.Context, instance string) (state string, ended time.Time, err error)
 	ListAPIServers(ctx context.Context) ([]topology.Instance, error)
 	ZoneDown(ctx context.Context, zone string) (bool, error)
@@ -205,22 +205,30 @@ func (r AWSReader) readVolumes(ctx context.Context, volumes []topology.Volume, i
 	return found, nil
 }
 
-// StatusCheck reports whether the instance fails EC2's instance or system status check.
-func (r AWSReader) StatusCheck(ctx context.Context, instance string) StatusCheck {
-	out, err := r.Clients.EC2.DescribeInstanceStatus(ctx, &ec2.DescribeInstanceStatusInput{InstanceIds: []string{instance}})
+// StatusChecks reports for each instance, by ID, whether it fails EC2's instance or system status check. It makes one request,
+// which takes 1 to 100 instances.
+func (r AWSReader) StatusChecks(ctx context.Context, instances ...string) map[string]StatusCheck {
+	checks := map[string]StatusCheck{}
+	out, err := r.Clients.EC2.DescribeInstanceStatus(ctx, &ec2.DescribeInstanceStatusInput{InstanceIds: instances})
 	if err != nil {
-		return StatusCheck{Err: fmt.Errorf("read the status of instance %s: %w", instance, err)}
+		for _, id := range instances {
+			checks[id] = StatusCheck{Err: fmt.Errorf("read the status of instance %s: %w", id, err)}
+		}
+		return checks
+	}
+
+	// EC2 omits the instances that are not running.
+	for _, id := range instances {
+		checks[id] = StatusCheck{}
 	}
 
 	impaired := func(check *ec2types.InstanceStatusSummary) bool {
 		return check != nil && check.Status == ec2types.SummaryStatusImpaired
 	}
 	for _, status := range out.InstanceStatuses {
-		if impaired(status.InstanceStatus) || impaired(status.SystemStatus) {
-			return StatusCheck{Impaired: true}
-		}
+		checks[aws.ToString(status.InstanceId)] = StatusCheck{Impaired: impaired(status.InstanceStatus) || impaired(status.SystemStatus)}
 	}
-	return StatusCheck{}
+	return checks
 }
 
 // DescribeState returns the EC2 state of an instance, or [StateNotListed] if EC2 does not list it. ended is when the instance was

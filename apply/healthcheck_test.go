@@ -195,9 +195,9 @@ func TestALeaderBehindADeadKubeletGoesWithoutATransfer(t *testing.T) {
 	s.violations = nil
 }
 
-func (c fixedStatusChecks) StatusCheck(context.Context, string) actual.StatusCheck {
+func (c fixedStatusChecks) StatusChecks(_ context.Context, ids ...string) map[string]actual.StatusCheck {
 	if c.checks == statusDenied {
-		return actual.StatusCheck{Err: errRefused}
+		return map[string]actual.StatusCheck{ids[0]: {Err: errRefused}}
 	}
-	return actual.StatusCheck{Impaired: c.checks == statusImpaired}
+	return map[string]actual.StatusCheck{ids[0]: {Impaired: c.checks == statusImpaired}}
 }

@@ -14,10 +14,10 @@ import (
 // slowEC2 takes half a minute for a status check. Zone b fails during that time.
 type slowEC2 struct{ *world }
 
-func (w slowEC2) StatusCheck(context.Context, string) actual.StatusCheck {
+func (w slowEC2) StatusChecks(_ context.Context, ids ...string) map[string]actual.StatusCheck {
 	time.Sleep(30 * time.Second)
 	w.zones["b"].dead = true
-	return actual.StatusCheck{Impaired: true}
+	return map[string]actual.StatusCheck{ids[0]: {Impaired: true}}
 }
 
 func TestGateSeesAZoneThatFailsDuringASlowHealthCheck(t *testing.T) {

@@ -458,8 +458,12 @@ func (w *world) write(ctx context.Context, a action.Action) error {
 	return nil
 }
 
-func (w *world) StatusCheck(_ context.Context, id string) actual.StatusCheck {
-	return actual.StatusCheck{Impaired: !w.isUp(letterOf(id))}
+func (w *world) StatusChecks(_ context.Context, ids ...string) map[string]actual.StatusCheck {
+	checks := map[string]actual.StatusCheck{}
+	for _, id := range ids {
+		checks[id] = actual.StatusCheck{Impaired: !w.isUp(letterOf(id))}
+	}
+	return checks
 }
 
 func (w *world) IsImageGone(context.Context, string) bool { return false }
