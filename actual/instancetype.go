@@ -21,11 +21,13 @@ func observeInstanceTypes(ctx context.Context, o *discovery) error {
 		return nil
 	}
 
-	pages := ec2.NewDescribeInstanceTypesPaginator(o.clients.EC2, &ec2.DescribeInstanceTypesInput{
-		Filters: []types.Filter{awsapi.Filter("instance-type", o.scope.InstanceTypes...)},
-	})
-	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo {
-		return p.InstanceTypes
+	found, err := awsapi.CollectBatches(o.scope.InstanceTypes, awsapi.MaxFilterValues, func(batch []string) ([]types.InstanceTypeInfo, error) {
+		pages := ec2.NewDescribeInstanceTypesPaginator(o.clients.EC2, &ec2.DescribeInstanceTypesInput{
+			Filters: []types.Filter{awsapi.Filter("instance-type", batch...)},
+		})
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo {
+			return p.InstanceTypes
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("describe the instance types %s: %w", strings.Join(o.scope.InstanceTypes, ", "), err)

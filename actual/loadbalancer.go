@@ -25,12 +25,8 @@ type loadBalancerResponses struct {
 	attributes map[string]attributes // by ARN
 }
 
-const (
-	// tagService is set by the Kubernetes cloud controller on the resources that it creates for a Service.
-	tagService = "kubernetes.io/service-name"
-	// maxTagARNs is the most ARNs that ELB accepts in one call.
-	maxTagARNs = 20
-)
+// tagService is set by the Kubernetes cloud controller on the resources that it creates for a Service.
+const tagService = "kubernetes.io/service-name"
 
 // observeLoadBalancers reads the network load balancers that have not failed. ELB cannot filter by tag, so it lists the whole
 // account.
@@ -72,7 +68,7 @@ func observeLoadBalancerTags(ctx context.Context, o *discovery) error {
 		}
 	}
 
-	batches := slices.Collect(slices.Chunk(unread, maxTagARNs))
+	batches := slices.Collect(slices.Chunk(unread, awsapi.MaxTagARNs))
 	responses, err := awsapi.MapConcurrently(ctx, batches, func(ctx context.Context, arns []string) ([]elbtypes.TagDescription, error) {
 		return describeBalancerTags(ctx, o.clients.ELB, arns...)
 	})
@@ -115,7 +111,7 @@ func (o *discovery) isAttachedToNonWorkers(arn string) bool {
 	})
 }
 
-// describeBalancerTags reads the tags of up to maxTagARNs load balancers and target groups.
+// describeBalancerTags reads the tags of up to [awsapi.MaxTagARNs] load balancers and target groups.
 func describeBalancerTags(ctx context.Context, api *elb.Client, arns ...string) ([]elbtypes.TagDescription, error) {
 	out, err := api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: arns})
 	if err != nil {

@@ -21,12 +21,12 @@ func (o *discovery) ownershipFilters() []ec2types.Filter {
 	}
 }
 
-// filterSets returns the filters for each call needed to find a kind's resources: one for the owned resources, and one more if
+// filterSets returns the filters for each call needed to find a kind's resources: one for the owned resources, and more if
 // the manifest names existing ("shared") ones by ID. Shared resources are selected with the filter idFilter, because a list of
 // IDs would fail the call if one of them did not exist.
 func (o *discovery) filterSets(kind topology.Kind, idFilter string) [][]ec2types.Filter {
 	lookups := [][]ec2types.Filter{o.ownershipFilters()}
-	if ids := o.shared[kind]; len(ids) > 0 {
+	for ids := range slices.Chunk(o.shared[kind], awsapi.MaxFilterValues) {
 		lookups = append(lookups, []ec2types.Filter{awsapi.Filter(idFilter, ids...)})
 	}
 	return lookups

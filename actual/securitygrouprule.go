@@ -17,16 +17,15 @@ import (
 // own.
 func observeSecurityGroupRules(ctx context.Context, o *discovery) error {
 	groups := awsapi.MapToStrings(o.securityGroups, func(g ec2types.SecurityGroup) *string { return g.GroupId })
-	if len(groups) == 0 {
-		return nil
-	}
 
-	pages := ec2.NewDescribeSecurityGroupRulesPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupRulesInput{
-		Filters:    []ec2types.Filter{awsapi.Filter("group-id", groups...)},
-		MaxResults: page1000,
-	})
-	rules, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
-		return p.SecurityGroupRules
+	rules, err := awsapi.CollectBatches(groups, awsapi.MaxFilterValues, func(batch []string) ([]ec2types.SecurityGroupRule, error) {
+		pages := ec2.NewDescribeSecurityGroupRulesPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupRulesInput{
+			Filters:    []ec2types.Filter{awsapi.Filter("group-id", batch...)},
+			MaxResults: page1000,
+		})
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
+			return p.SecurityGroupRules
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("list the rules of the cluster's security groups: %w", err)

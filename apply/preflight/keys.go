@@ -105,12 +105,13 @@ func checkAutoScalingKeyAccess(
 	partition, _, _ := strings.Cut(aws.ToString(metadata.Arn), ":kms:")
 	role := fmt.Sprintf("%s:iam::%s:role/aws-service-role/autoscaling.amazonaws.com/%s",
 		partition, aws.ToString(metadata.AWSAccountId), autoScalingRole)
-	granted, err := api.ListGrants(ctx, &kms.ListGrantsInput{KeyId: metadata.KeyId, GranteePrincipal: &role})
+	pages := kms.NewListGrantsPaginator(api, &kms.ListGrantsInput{KeyId: metadata.KeyId, GranteePrincipal: &role})
+	grants, err := awsapi.CollectPages(ctx, pages, func(p *kms.ListGrantsOutput) []kmstypes.GrantListEntry { return p.Grants })
 	if err != nil {
 		return fmt.Errorf("list the grants of KMS key %s: %w", key, err)
 	}
 
-	if len(granted.Grants) == 0 {
+	if len(grants) == 0 {
 		findings.addProblem(template, condition.Of(condition.KeyNotGranted, "key", key, "role", role))
 	}
 	return nil

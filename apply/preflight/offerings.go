@@ -55,15 +55,19 @@ func describeOfferings(ctx context.Context, api *ec2.Client, in Input, groups []
 
 	types = slices.Compact(slices.Sorted(slices.Values(types)))
 	zones = slices.Compact(slices.Sorted(slices.Values(zones)))
-	pages := ec2.NewDescribeInstanceTypeOfferingsPaginator(api, &ec2.DescribeInstanceTypeOfferingsInput{
-		LocationType: ec2types.LocationTypeAvailabilityZone,
-		Filters: []ec2types.Filter{
-			awsapi.Filter("instance-type", types...),
-			awsapi.Filter("location", zones...),
-		},
-	})
-	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypeOfferingsOutput) []ec2types.InstanceTypeOffering {
-		return p.InstanceTypeOfferings
+
+	maxTypes := max(awsapi.MaxFilterValues-len(zones), 1) // the zones count towards the same limit
+	found, err := awsapi.CollectBatches(types, maxTypes, func(batch []string) ([]ec2types.InstanceTypeOffering, error) {
+		pages := ec2.NewDescribeInstanceTypeOfferingsPaginator(api, &ec2.DescribeInstanceTypeOfferingsInput{
+			LocationType: ec2types.LocationTypeAvailabilityZone,
+			Filters: []ec2types.Filter{
+				awsapi.Filter("instance-type", batch...),
+				awsapi.Filter("location", zones...),
+			},
+		})
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypeOfferingsOutput) []ec2types.InstanceTypeOffering {
+			return p.InstanceTypeOfferings
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list the zones that offer %s: %w", strings.Join(types, ", "), err)

@@ -76,11 +76,13 @@ func findGivenSecurityGroups(in Input) map[string]topology.Ref {
 
 // readSecurityGroupVPCs returns the VPC ID of each of the security groups that exists.
 func readSecurityGroupVPCs(ctx context.Context, api *ec2.Client, ids []string) (map[string]string, error) {
-	pages := ec2.NewDescribeSecurityGroupsPaginator(api, &ec2.DescribeSecurityGroupsInput{
-		Filters: []ec2types.Filter{awsapi.Filter("group-id", ids...)},
-	})
-	groups, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
-		return p.SecurityGroups
+	groups, err := awsapi.CollectBatches(ids, awsapi.MaxFilterValues, func(batch []string) ([]ec2types.SecurityGroup, error) {
+		pages := ec2.NewDescribeSecurityGroupsPaginator(api, &ec2.DescribeSecurityGroupsInput{
+			Filters: []ec2types.Filter{awsapi.Filter("group-id", batch...)},
+		})
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup {
+			return p.SecurityGroups
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("describe the security groups %s: %w", strings.Join(ids, ", "), err)

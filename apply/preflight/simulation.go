@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -33,17 +34,20 @@ type simulation struct {
 
 // simulate runs the simulation, and records its results in s.
 func (s *simulation) simulate(ctx context.Context, api *iam.Client, in Input, callerARN string) error {
-	out, err := api.SimulatePrincipalPolicy(ctx, &iam.SimulatePrincipalPolicyInput{
+	pages := iam.NewSimulatePrincipalPolicyPaginator(api, &iam.SimulatePrincipalPolicyInput{
 		PolicySourceArn: &callerARN,
 		ActionNames:     slices.Sorted(maps.Keys(s.actions)),
 		ResourceArns:    []string{s.resourceARN(in, callerARN)},
 		ContextEntries:  s.contextEntries(callerARN, in.Region),
 	})
+	results, err := awsapi.CollectPages(ctx, pages, func(p *iam.SimulatePrincipalPolicyOutput) []iamtypes.EvaluationResult {
+		return p.EvaluationResults
+	})
 	if err != nil {
 		return fmt.Errorf("simulate the policies of %s: %w", callerARN, err)
 	}
 
-	for _, result := range out.EvaluationResults {
+	for _, result := range results {
 		if result.EvalDecision != iamtypes.PolicyEvaluationDecisionTypeAllowed {
 			s.recordDenial(result)
 		}

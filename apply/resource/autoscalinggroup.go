@@ -182,50 +182,52 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 // The target groups to detach are compared by ARN, not by Quorate's name for them. If AWS failed to list one of the cluster's
 // target groups, Quorate took it for an external one under another name, and it may in fact be the desired one.
 func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	if attach := t.idsOf(difference(t.want.TargetGroups, t.have.TargetGroups)); len(attach) > 0 {
+	attach := t.idsOf(difference(t.want.TargetGroups, t.have.TargetGroups))
+	err := awsapi.ForEachBatch(attach, awsapi.MaxAttachedBalancers, func(batch []string) error {
 		_, err := g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{
 			AutoScalingGroupName: &t.id,
-			TargetGroupARNs:      attach,
+			TargetGroupARNs:      batch,
 		})
-		if err != nil {
-			return err
-		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
 
 	detach := difference(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups))
-	if len(detach) == 0 {
-		return nil
-	}
-	_, err := g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{
-		AutoScalingGroupName: &t.id,
-		TargetGroupARNs:      detach,
+	return awsapi.ForEachBatch(detach, awsapi.MaxAttachedBalancers, func(batch []string) error {
+		_, err := g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{
+			AutoScalingGroupName: &t.id,
+			TargetGroupARNs:      batch,
+		})
+		return err
 	})
-	return err
 }
 
 // setClassicELBs attaches the new Classic load balancers before it detaches the old ones. It detaches only those that the cluster
 // does not own. The cluster's own stays attached until Quorate deletes it.
 func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-	if attach := t.idsOf(difference(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers)); len(attach) > 0 {
+	attach := t.idsOf(difference(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers))
+	err := awsapi.ForEachBatch(attach, awsapi.MaxAttachedBalancers, func(batch []string) error {
 		_, err := g.api.AttachLoadBalancers(ctx, &autoscaling.AttachLoadBalancersInput{
 			AutoScalingGroupName: &t.id,
-			LoadBalancerNames:    attach,
+			LoadBalancerNames:    batch,
 		})
-		if err != nil {
-			return err
-		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
 
 	unwanted := difference(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers)
 	foreign := slices.DeleteFunc(unwanted, func(ref topology.Ref) bool { return ref.Kind == topology.KindClassicELB })
-	if len(foreign) == 0 {
-		return nil
-	}
-	_, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
-		AutoScalingGroupName: &t.id,
-		LoadBalancerNames:    t.idsOf(foreign),
+	return awsapi.ForEachBatch(t.idsOf(foreign), awsapi.MaxAttachedBalancers, func(batch []string) error {
+		_, err := g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{
+			AutoScalingGroupName: &t.id,
+			LoadBalancerNames:    batch,
+		})
+		return err
 	})
-	return err
 }
 
 // setMetrics enables and disables group metrics. It never sends an empty list, which AWS would read as all metrics.

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -96,6 +97,33 @@ func TestClassicLoadBalancersAreAttachedAndDetached(t *testing.T) {
 		w.create(t, template, want)
 		for _, names := range [][]topology.Ref{{topology.Given("api"), topology.Given("web")}, {topology.Given("web")}, nil} {
 			want.ClassicLoadBalancers = names
+			w.update(t, want)
+			wantGroup(t, w, want, topology.LatestVersion)
+		}
+	})
+}
+
+func TestMoreBalancersThanOneCallTakesAreAttachedAndDetached(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, w *world) {
+		w.skipOnMoto(t, "has no limits")
+		subnet, group := w.createPrerequisites(t)
+		template := aLaunchTemplate(group)
+		without := aGroup(template, subnet)
+		without.TargetGroups = nil
+		w.create(t, template, without)
+
+		with := without
+		for n := range 11 {
+			targets := aTargetGroup()
+			targets.Name = fmt.Sprintf("web-%02d", n)
+			w.create(t, targets)
+			with.TargetGroups = append(with.TargetGroups, targets.Ref())
+
+			w.region.AddClassicLoadBalancer(targets.Name)
+			with.ClassicLoadBalancers = append(with.ClassicLoadBalancers, topology.Given(targets.Name))
+		}
+
+		for _, want := range []topology.AutoScalingGroup{with, without} {
 			w.update(t, want)
 			wantGroup(t, w, want, topology.LatestVersion)
 		}

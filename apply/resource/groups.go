@@ -95,23 +95,22 @@ const (
 
 // updateTags sets and removes tags on a group. propagate is [inheritedByInstances] or [onlyOnGroup].
 func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, propagate bool) error {
-	if len(tags.set) > 0 {
-		_, err := g.api.CreateOrUpdateTags(ctx, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)})
-		if err != nil {
-			return WaitIfBusy(err, GroupBusy)
-		}
-	}
-
-	if len(tags.drop) == 0 {
-		return nil
+	err := awsapi.ForEachBatch(groupTags(group, tags.set, propagate), awsapi.MaxGroupTagChanges, func(batch []asgtypes.Tag) error {
+		_, err := g.api.CreateOrUpdateTags(ctx, &autoscaling.CreateOrUpdateTagsInput{Tags: batch})
+		return WaitIfBusy(err, GroupBusy)
+	})
+	if err != nil {
+		return err
 	}
 
 	var removed []asgtypes.Tag
 	for _, key := range tags.drop { // with a value, even an empty one, AWS deletes only a tag that has this value
 		removed = append(removed, asgtypes.Tag{Key: &key, ResourceId: &group, ResourceType: aws.String("auto-scaling-group")})
 	}
-	_, err := g.api.DeleteTags(ctx, &autoscaling.DeleteTagsInput{Tags: removed})
-	return WaitIfBusy(err, GroupBusy)
+	return awsapi.ForEachBatch(removed, awsapi.MaxGroupTagChanges, func(batch []asgtypes.Tag) error {
+		_, err := g.api.DeleteTags(ctx, &autoscaling.DeleteTagsInput{Tags: batch})
+		return WaitIfBusy(err, GroupBusy)
+	})
 }
 
 func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag {

@@ -134,22 +134,28 @@ func (s *stateStore) getObject(ctx context.Context, location s3Path) (text, etag
 	return string(data), aws.ToString(out.ETag), nil
 }
 
-// listFiles lists a folder recursively, and returns paths relative to it. It reads only the first page of results, which is far
-// more than these folders contain.
+// listFiles lists a folder recursively, and returns paths relative to it.
 func (s *stateStore) listFiles(ctx context.Context, folder s3Path) ([]string, error) {
-	out, err := callInBucketRegion(ctx, s, folder.bucket, s.api.ListObjectsV2, &s3.ListObjectsV2Input{
+	in := &s3.ListObjectsV2Input{
 		Bucket: aws.String(folder.bucket),
 		Prefix: aws.String(folder.key + "/"),
-	})
-	if err != nil {
-		return nil, err
 	}
 
 	var names []string
-	for _, o := range out.Contents {
-		names = append(names, strings.TrimPrefix(aws.ToString(o.Key), folder.key+"/"))
+	for {
+		out, err := callInBucketRegion(ctx, s, folder.bucket, s.api.ListObjectsV2, in)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, o := range out.Contents {
+			names = append(names, strings.TrimPrefix(aws.ToString(o.Key), folder.key+"/"))
+		}
+		if aws.ToString(out.NextContinuationToken) == "" {
+			return names, nil
+		}
+		in.ContinuationToken = out.NextContinuationToken
 	}
-	return names, nil
 }
 
 // remove deletes an object. It succeeds if the object does not exist.

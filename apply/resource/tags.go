@@ -95,12 +95,15 @@ func isOwnershipTag(cluster string, key, value *string) bool {
 	return aws.ToString(key) == topology.OwnershipTag(cluster) && aws.ToString(value) == string(topology.Owned)
 }
 
-// MarkApplied sets the tag quorate.dev/applied on the security groups with the given IDs, in one call. The tag records that
+// MarkApplied sets the tag quorate.dev/applied on the security groups with the given IDs. The tag records that
 // Quorate has fully applied the cluster, even if the state store is lost later. It is idempotent.
 func MarkApplied(ctx context.Context, clients awsapi.Clients, ids []string) error {
-	_, err := clients.EC2.CreateTags(ctx, &ec2.CreateTagsInput{
-		Resources: ids,
-		Tags:      awsapi.EC2Tags(topology.Tags{topology.TagApplied: "true"}),
+	err := awsapi.ForEachBatch(ids, awsapi.MaxTaggedResources, func(batch []string) error {
+		_, err := clients.EC2.CreateTags(ctx, &ec2.CreateTagsInput{
+			Resources: batch,
+			Tags:      awsapi.EC2Tags(topology.Tags{topology.TagApplied: "true"}),
+		})
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("tag %d security groups with %s: %w", len(ids), topology.TagApplied, err)

@@ -348,6 +348,11 @@ func TestAmbiguousErrorCodesAreClassifiedByContext(t *testing.T) {
 		{"an image is somebody else's", apiError("RunInstances", "AuthFailure", noPermission), false, false},
 		{"the credentials are refused", apiError("DescribeVpcs", "AuthFailure", "AWS was not able to validate the provided access credentials"), false, true},
 		{"an instance is protected by somebody", apiError("TerminateInstances", "OperationNotPermitted", "may not be terminated"), false, false},
+		{
+			name: "a group still attaches the previous batch of target groups",
+			err:  apiError("AttachLoadBalancerTargetGroups", "ValidationError", "Trying to update too many Load Balancers/Target Groups at once. The limit is 10"),
+			busy: true,
+		},
 		{"an interface belongs to a service yet", apiError("DeleteSecurityGroup", "OperationNotPermitted", "in use"), true, false},
 	} {
 		if busy, bad := awsapi.IsResourceBusy(c.err), awsapi.IsCredentialsError(c.err); busy != c.busy || bad != c.badCredential {

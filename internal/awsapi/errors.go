@@ -118,6 +118,11 @@ func IsResourceBusy(err error) bool {
 			return busy
 		}
 	}
+
+	// The batches of earlier calls count towards [MaxAttachedBalancers] until Auto Scaling has finished with them.
+	if Code(err) == "ValidationError" && strings.Contains(Message(err), "too many Load Balancers/Target Groups at once") {
+		return true
+	}
 	return busyCodes[Code(err)] || isInvalidChangeBatch(err, "do not match the current values")
 }
 

@@ -236,6 +236,9 @@ func (r *Region) serve(req *http.Request, body []byte) (response, error) {
 	if e := fate.toAPIError(call, r.cfg.Account); e != nil {
 		return svc.protocol.encodeError(id, e), nil
 	}
+	if err := checkRequestLimits(call); err != nil {
+		return svc.protocol.encodeError(id, asAPIError(err)), nil
+	}
 	resp := r.run(svc, op, call, id, decode)
 	if resp.header == nil { // the query and REST services also return the request ID in a header
 		resp.header = map[string]string{"X-Amzn-RequestId": id}
