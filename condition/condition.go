@@ -50,6 +50,8 @@ type Condition struct {
 	Until time.Time `json:"until,omitzero"`
 	// Args holds the parameters by name. Each value is a string, an int, a [Long] or a nested Condition.
 	Args map[string]any `json:"args,omitempty"`
+	// Cases are the nodes or pods that a finding counts, oldest first. Read them with [Condition.ListCases].
+	Cases []Case `json:"-"`
 	// Override is the value of quorate.dev/confirm with which a user can skip this wait. It is empty for most conditions.
 	Override string `json:"override,omitempty"`
 	// Before and After are added around the message, for example to show progress or the error code from AWS.

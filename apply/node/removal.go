@@ -128,7 +128,7 @@ func (r *removal) remainingWork() error {
 			return condition.Wait(wait) // returned alone, so that a commit status does not truncate its remedy
 		}
 	}
-	return condition.Wait(condition.Join(waits))
+	return condition.Wait(condition.Join(condition.Fold(waits)))
 }
 
 // admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a blocked or

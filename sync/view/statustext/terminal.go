@@ -62,7 +62,7 @@ func Reason(s status.Status) string {
 		parts = append(parts, why.Cause())
 		parts = append(parts, describeMissingService(s, why)...)
 	case len(s.Notices) > 0:
-		parts = append(parts, condition.Join(s.Notices).String())
+		parts = append(parts, condition.Join(condition.Fold(s.Notices)).String())
 	}
 	return strings.Join(parts, "; ")
 }
