@@ -23,7 +23,12 @@ func assess(observed evidence, previous Report) Report {
 		observed.DownZones = previous.downZones
 	}
 
+	if previous.sightings == nil { // it was read from JSON
+		previous.sightings = indexSightings(previous.Findings, previous.Pending)
+	}
+
 	a := &assessment{
+		index:        buildIndex(observed, previous.ObservedAt),
 		evidence:     observed,
 		previous:     previous,
 		findings:     map[State][]condition.Condition{},
@@ -79,10 +84,13 @@ func assess(observed evidence, previous Report) Report {
 // An assessment is the working state of one call to [Assess].
 type assessment struct {
 	evidence
+	index
 	previous Report
 	failures []Failure
-	// working are the instances whose nodes are ready, and have no failing static pod or critical pod of a DaemonSet.
-	working []topology.Instance
+	// working has, by role, the instances whose nodes are ready, and have no failing static pod or critical pod of a DaemonSet.
+	working map[topology.Role][]topology.Instance
+	// missingWorkers counts the instances that the groups and pools lack.
+	missingWorkers int
 
 	findings map[State][]condition.Condition
 	pending  []condition.Condition
@@ -105,7 +113,7 @@ func (a *assessment) reportDowntime() Report {
 
 // reportMissingControlPlane returns the report for a cluster without a control plane, which is expected if the cluster is new.
 func (a *assessment) reportMissingControlPlane() Report {
-	isNew := a.mayBeStarting() && (a.Intent.Changing || len(a.Members()) == 0)
+	isNew := a.mayBeStarting() && (a.Intent.Changing || len(a.members) == 0)
 	missing := a.withSince(condition.Of(condition.ControlPlaneMissing))
 	return Report{
 		State:      Down,
@@ -120,7 +128,8 @@ func (a *assessment) reportMissingControlPlane() Report {
 func (a *assessment) buildReport() Report {
 	report := Report{
 		State:          a.overallState(),
-		Pending:        a.pending,
+		Pending:        a.sumUp(a.listShownPending()),
+		Workers:        a.countWantedWorkers(),
 		ObservedAt:     a.At,
 		FailedJoins:    a.failedJoins,
 		readyInstances: a.listReadyInstances(),
@@ -131,12 +140,14 @@ func (a *assessment) buildReport() Report {
 		downZones:      a.DownZones,
 	}
 
-	report.Findings = a.findings[report.State]
+	findings := a.findings[report.State]
 	for _, state := range States() {
 		if state != report.State {
-			report.Findings = slices.Concat(report.Findings, a.findings[state])
+			findings = slices.Concat(findings, a.findings[state])
 		}
 	}
+	report.Findings = a.sumUp(findings)
+	report.sightings = a.recordSightings(findings)
 
 	if !a.NoEtcdAccess {
 		for _, etcd := range a.Etcd {
@@ -226,11 +237,21 @@ func (a *assessment) recoveryLimit(group topology.Ref) time.Duration {
 	return a.Rolling[group].RecoveryLimit()
 }
 
-// withSince sets a finding's start time. A finding that was already in the previous report keeps its earlier time.
-func (a *assessment) withSince(finding condition.Condition) condition.Condition {
-	reported := findSame(a.previous.Findings, finding)
-	pending := findSame(a.previous.Pending, finding)
-	return finding.WithSince(cmp.Or(reported.Since, pending.Since, finding.Since, a.At))
+// listShownPending leaves out the starting pods of a workload that is reported as failing.
+func (a *assessment) listShownPending() []condition.Condition {
+	degraded := a.listDegradedSubjects()
+	return slices.DeleteFunc(slices.Clone(a.pending), func(c condition.Condition) bool {
+		return c.Is(condition.SystemPodFailing) && degraded[c.About]
+	})
+}
+
+// listDegradedSubjects returns the instances, groups and workloads that the checks so far have found to degrade the cluster.
+func (a *assessment) listDegradedSubjects() map[string]bool {
+	subjects := map[string]bool{}
+	for _, finding := range a.findings[Degraded] {
+		subjects[finding.About] = true
+	}
+	return subjects
 }
 
 func (a *assessment) addFinding(state State, finding condition.Condition) {
@@ -244,7 +265,7 @@ func (a *assessment) addPending(finding condition.Condition) {
 
 // wasReported reports whether the previous report had the finding, and it was not expected. Only evidence of a recovery ends it.
 func (a *assessment) wasReported(finding condition.Condition) bool {
-	return findSame(a.previous.Findings, finding).IsSet() && !a.previous.Expected
+	return a.recall(finding).isReported && !a.previous.Expected
 }
 
 // isWithin reports whether a finding is younger than the limit.
@@ -269,7 +290,7 @@ func (a *assessment) findShortSince(group topology.Ref) time.Time {
 
 // isChanged reports whether a finding about a group began while Quorate was taking a node from that group, or adding one.
 func (a *assessment) isChanged(group topology.Ref, finding condition.Condition) bool {
-	return slices.Contains(a.Intent.Groups, group) || findSame(a.previous.Pending, finding).IsSet()
+	return slices.Contains(a.Intent.Groups, group) || a.recall(finding).isPending
 }
 
 func isControlPlane(g topology.AutoScalingGroup) bool { return g.Role == topology.ControlPlane }

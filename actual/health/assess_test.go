@@ -160,8 +160,13 @@ func describe(r Report) string {
 		parts = append(parts, string(c.MessageID))
 	}
 	parts = slices.Compact(parts)
-	if len(r.Pending) > 0 {
-		parts = append(parts, fmt.Sprint(len(r.Pending), " pending"))
+
+	pending := 0
+	for _, c := range r.Pending {
+		pending += len(slices.Compact(slices.Clone(c.ListCases()))) // the vacancies of one group are equal
+	}
+	if pending > 0 {
+		parts = append(parts, fmt.Sprint(pending, " pending"))
 	}
 	return strings.Join(parts, " ")
 }

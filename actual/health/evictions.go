@@ -42,10 +42,11 @@ func (a *assessment) checkEvictions() {
 	}
 
 	workloads := IndexWorkloads(a.Pods, a.Replicas)
+	degraded := a.listDegradedSubjects()
 	for _, id := range slices.Sorted(maps.Keys(a.Unrecovered)) {
 		eviction := a.Unrecovered[id]
 		failure, isShort := workloads.FindShortfall(id, eviction.Ready)
-		isReportedAsSystemPod := slices.ContainsFunc(a.findings[Degraded], func(c condition.Condition) bool { return c.About == id })
+		isReportedAsSystemPod := degraded[id]
 		if !isShort || isReportedAsSystemPod || a.isIgnored(id) {
 			continue
 		}

@@ -89,7 +89,7 @@ func (a *assessment) listLaunchers() (all []launcher) {
 		all = append(all, launcher{
 			ref:       group.Ref(),
 			template:  fmt.Sprintf("%s %.8x", version, placement),
-			instances: slices.DeleteFunc(topology.ActiveInstances(group.Ref(), a.Instances), isOutdated),
+			instances: slices.DeleteFunc(slices.Clone(a.active[group.Ref()]), isOutdated),
 		})
 	}
 
@@ -97,7 +97,7 @@ func (a *assessment) listLaunchers() (all []launcher) {
 		all = append(all, launcher{
 			ref:       pool.Ref(),
 			template:  pool.Template,
-			instances: topology.ActiveInstances(pool.Ref(), a.Instances),
+			instances: a.active[pool.Ref()],
 		})
 	}
 	return all

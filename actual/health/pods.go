@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
@@ -20,7 +19,7 @@ const (
 	observationsToStart = 2
 )
 
-// checkSystemPods adds a finding for each workload with a system pod that exists and fails.
+// checkSystemPods adds a finding for each system pod that exists and fails.
 func (a *assessment) checkSystemPods() {
 	for _, failure := range a.failures {
 		if failure.isOfNode() {
@@ -28,10 +27,11 @@ func (a *assessment) checkSystemPods() {
 		}
 
 		finding := systemPodFinding(failure.Pod.Workload, describePod(failure), failure.Remedy)
+		finding = a.withCase(finding, condition.Case{About: identifyPod(failure.Pod), Instance: failure.Instance.ID})
 		if a.isPodExcused(failure, finding) {
-			a.addPendingWorkload(finding)
+			a.addPending(finding)
 		} else {
-			a.addFailingWorkload(finding)
+			a.addFinding(Degraded, finding)
 		}
 	}
 }
@@ -44,20 +44,31 @@ func systemPodFinding(workload, why, remedy string) condition.Condition {
 // no failure, as under a quota or an admission webhook that is down.
 func (a *assessment) checkWorkloads() {
 	for _, workload := range a.Workloads {
-		ready := a.countReadyPods(workload.ID())
-		why := fmt.Sprintf("%s %s/%s has %d of %d pods ready", workload.Kind, workload.Namespace, workload.Name, ready, workload.Replicas)
+		pods := a.pods[workload.ID()]
+		isUnavailable := pods.ready == 0 && mustStayAvailable(workload)
+		if !isUnavailable && pods.live >= pods.wanted {
+			continue
+		}
+
+		why := fmt.Sprintf("%s %s/%s has %d of %d pods ready", workload.Kind, workload.Namespace, workload.Name, pods.ready, pods.wanted)
 		remedy := fmt.Sprintf("kubectl -n %s describe %s %s", workload.Namespace, strings.ToLower(workload.Kind), workload.Name)
 		finding := systemPodFinding(workload.ID(), why, remedy)
+		if isUnavailable {
+			a.addFinding(Degraded, a.withVacancies(finding, pods.wanted, 0))
+			continue
+		}
 
-		lacksPods := a.countLivePods(workload.ID()) < workload.Replicas
-		mayBeStarting := a.isWithin(podStartLimit, finding) && !a.wasReported(finding)
-		switch {
-		case ready == 0 && mustStayAvailable(workload):
-			a.addFailingWorkload(finding)
-		case lacksPods && mayBeStarting:
-			a.addPendingWorkload(finding)
-		case lacksPods:
-			a.addFailingWorkload(finding)
+		// While nodes keep joining, a DaemonSet always lacks a pod, but never the same one.
+		arrived := 0
+		if workload.Kind != kube.KindDeployment {
+			arrived = pods.created
+		}
+
+		finding = a.withVacancies(finding, pods.wanted-pods.live, arrived)
+		if a.isWithin(podStartLimit, finding) && !a.wasReported(finding) {
+			a.addPending(finding)
+		} else {
+			a.addFinding(Degraded, finding)
 		}
 	}
 }
@@ -71,23 +82,12 @@ func mustStayAvailable(workload kube.Workload) bool {
 	return workload.Kind == kube.KindDeployment && workload.Replicas > 1
 }
 
-// addFailingWorkload adds a finding, unless its workload already has one. It replaces a pending finding of that workload.
-func (a *assessment) addFailingWorkload(finding condition.Condition) {
-	if slices.ContainsFunc(a.findings[Degraded], finding.IsSame) {
-		return
+// identifyPod returns a key for a pod. That of a node's own pod stays the same when the pod is created again.
+func identifyPod(pod kube.Pod) string {
+	if pod.PerNode && pod.Node != "" {
+		return pod.Workload + " on " + pod.Node
 	}
-
-	a.pending = slices.DeleteFunc(a.pending, finding.IsSame)
-	a.addFinding(Degraded, finding)
-}
-
-// addPendingWorkload adds a pending finding, unless its workload already has a finding of either kind.
-func (a *assessment) addPendingWorkload(finding condition.Condition) {
-	isFailing := slices.ContainsFunc(a.findings[Degraded], finding.IsSame)
-	isPending := slices.ContainsFunc(a.pending, finding.IsSame)
-	if !isFailing && !isPending {
-		a.addPending(finding)
-	}
+	return pod.Name
 }
 
 func describePod(failure Failure) string {
@@ -112,10 +112,10 @@ func (a *assessment) isPodExcused(failure Failure, finding condition.Condition) 
 		return false // a static pod that is missing
 	}
 
-	start := cmp.Or(pod.Created, a.withSince(finding).Since)
+	start := cmp.Or(pod.Created, finding.Since)
 	age := a.At.Sub(start)
 	limit := max(podStartLimit, a.Rolling[failure.Instance.Group].RecoveryLimit())
-	return age < limit && (a.Intent.Changing || a.countReadyPods(pod.Workload) > 0)
+	return age < limit && (a.Intent.Changing || a.pods[pod.Workload].ready > 0)
 }
 
 // mayCrashWhileStarting reports whether the node's own pods may crash, as they do until its network or a driver is there. They
@@ -124,18 +124,25 @@ func (a *assessment) mayCrashWhileStarting(instance topology.Instance) bool {
 	if !a.isRecentlyLaunched(instance) || a.previous.workingCounts[instance.ID] >= observationsToStart {
 		return false
 	}
-	return slices.ContainsFunc(a.working, func(other topology.Instance) bool { return other.Role == instance.Role })
+	return len(a.working[instance.Role]) > 0
 }
 
 // listWorkingNodes returns the instances whose node is ready, and has no failing static pod or critical pod of a DaemonSet.
-func (a *assessment) listWorkingNodes() []topology.Instance {
+func (a *assessment) listWorkingNodes() map[topology.Role][]topology.Instance {
 	failing := map[string]bool{}
 	for _, failure := range a.failures {
 		if failure.isOfNode() || failure.Pod.PerNode {
 			failing[failure.Instance.ID] = true
 		}
 	}
-	return slices.DeleteFunc(a.Members(), func(instance topology.Instance) bool { return failing[instance.ID] })
+
+	working := map[topology.Role][]topology.Instance{}
+	for id, instance := range a.members {
+		if !failing[id] {
+			working[instance.Role] = append(working[instance.Role], instance)
+		}
+	}
+	return working
 }
 
 // countWorking adds this observation to the previous report's workingCounts.
@@ -147,35 +154,12 @@ func (a *assessment) countWorking() map[string]int {
 		}
 	}
 
-	for _, instance := range a.working {
-		if a.isRecentlyLaunched(instance) {
-			counts[instance.ID]++
+	for _, instances := range a.working {
+		for _, instance := range instances {
+			if a.isRecentlyLaunched(instance) {
+				counts[instance.ID]++
+			}
 		}
 	}
 	return counts
-}
-
-// countReadyPods counts the ready pods of a workload on ready nodes. A pod stays ready for a while after its node has failed.
-func (a *assessment) countReadyPods(workload string) (count int) {
-	isReady := map[string]bool{}
-	for _, node := range a.Nodes {
-		isReady[node.Name] = node.Ready
-	}
-
-	for _, pod := range a.Pods {
-		if pod.Workload == workload && pod.Ready && isReady[pod.Node] {
-			count++
-		}
-	}
-	return count
-}
-
-// countLivePods counts the pods of a workload that have neither ended nor are terminating.
-func (a *assessment) countLivePods(workload string) (count int) {
-	for _, pod := range a.Pods {
-		if pod.Workload == workload && (pod.Ready || pod.Problem != "") {
-			count++
-		}
-	}
-	return count
 }

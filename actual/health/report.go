@@ -33,7 +33,7 @@ type Report struct {
 	// stopped, restored or deleted, while its only control-plane node is being replaced, and if Quorate was never given
 	// credentials for it.
 	Expected bool `json:"expected,omitempty"`
-	// Findings are the reasons why the cluster is not healthy, worst first.
+	// Findings are the reasons why the cluster is not healthy, worst first. One finding counts all cases of a problem.
 	Findings []condition.Condition `json:"findings,omitempty"`
 	// Pending are the nodes and pods that are starting or being replaced. Each moves to Findings if it takes too long.
 	Pending []condition.Condition `json:"pending,omitempty"`
@@ -42,11 +42,15 @@ type Report struct {
 	ObservedAt time.Time `json:"observedAt,omitzero"`
 	// Starting is set from the creation, start or restore of a cluster until it is first healthy.
 	Starting bool `json:"starting,omitempty"`
+	// Workers is the number of nodes that the cluster should have outside its control plane.
+	Workers int `json:"-"`
 	// HasNewNodes is set if a node whose instance is not in the observation is failing, or has a failing system pod.
 	HasNewNodes bool `json:"-"`
 	// FailedJoins is to be stored, and given back in the previous report after a restart. It is nil until the nodes were read.
 	FailedJoins FailedJoinsByGroup `json:"-"`
 
+	// sightings has the findings as they were before they were summed up.
+	sightings sightings
 	// hadAccess is set once the cluster has been observed with credentials for both etcd and Kubernetes.
 	hadAccess bool
 	// readyInstances has the IDs of the recently launched instances that have been ready at some point, and so are no longer
@@ -101,11 +105,23 @@ func IsAboutAccess(c condition.Condition) bool {
 	return c.Is(condition.HealthNoAccess, condition.HealthStale, condition.ClusterUnreachable)
 }
 
-// AreAboutWorkers reports whether all findings are about single workers, which any cluster loses now and then.
+// AreAboutWorkers reports whether all findings are about workers, which any cluster loses now and then.
 func AreAboutWorkers(findings []condition.Condition) bool {
-	return !slices.ContainsFunc(findings, func(c condition.Condition) bool {
-		return !c.Is(condition.WorkerDown, condition.WorkersMissing)
-	})
+	return !slices.ContainsFunc(findings, func(c condition.Condition) bool { return !isAboutWorkers(c) })
+}
+
+func isAboutWorkers(c condition.Condition) bool {
+	return c.Is(condition.WorkerDown, condition.WorkersMissing)
+}
+
+// CountFailedWorkers counts the workers that are down or missing, without those that are starting or being replaced on schedule.
+func (r Report) CountFailedWorkers() (count int) {
+	for _, finding := range r.Findings {
+		if isAboutWorkers(finding) {
+			count += finding.Count()
+		}
+	}
+	return count
 }
 
 // WorstFinding returns the worst finding, or zero if there is none.
@@ -123,7 +139,11 @@ func (r Report) HasSameState(other Report) bool {
 
 // HasSameFindings reports whether both reports have the same state and findings, ignoring wording and times.
 func (r Report) HasSameFindings(other Report) bool {
-	return r.HasSameState(other) && slices.EqualFunc(r.Findings, other.Findings, condition.Condition.IsSame)
+	isSameCase := func(a, b condition.Case) bool { return a.About == b.About }
+	isSame := func(a, b condition.Condition) bool {
+		return a.IsSame(b) && slices.EqualFunc(a.Cases, b.Cases, isSameCase)
+	}
+	return r.HasSameState(other) && slices.EqualFunc(r.Findings, other.Findings, isSame)
 }
 
 // Expire returns the report, or an unknown one if it is older than maxAge.
@@ -135,12 +155,4 @@ func (r Report) Expire(now time.Time, maxAge time.Duration) Report {
 
 	stale := condition.Of(condition.HealthStale, "age", age.Truncate(time.Second))
 	return Unobserved(stale.WithSince(r.ObservedAt), r.ObservedAt)
-}
-
-// findSame returns the entry of list that is the same finding as c, or zero if there is none.
-func findSame(list []condition.Condition, c condition.Condition) condition.Condition {
-	if i := slices.IndexFunc(list, c.IsSame); i >= 0 {
-		return list[i]
-	}
-	return condition.Condition{}
 }

@@ -48,11 +48,13 @@ func Validate(c Cluster) []Failure {
 	}
 
 	ready := c.ReadyNodes()
-	for _, pod := range slices.Concat(c.MissingPods(), c.Pods) {
-		instance, onReadyNode := ready[pod.Node]
-		isFailing := pod.Critical && pod.Problem != ""
-		if isFailing && (onReadyNode || pod.Node == "") {
-			failures = append(failures, PodFailure(pod, instance))
+	for _, pods := range [][]kube.Pod{c.MissingPods(), c.Pods} { // joining them would copy every pod of the cluster
+		for _, pod := range pods {
+			instance, onReadyNode := ready[pod.Node]
+			isFailing := pod.Critical && pod.Problem != ""
+			if isFailing && (onReadyNode || pod.Node == "") {
+				failures = append(failures, PodFailure(pod, instance))
+			}
 		}
 	}
 	return failures
@@ -109,6 +111,13 @@ const podStateMissing = "missing"
 
 // MissingPods returns a placeholder pod for each static pod that is absent from a control-plane node.
 func (c Cluster) MissingPods() []kube.Pod {
+	components := map[string][]string{} // by node
+	for _, pod := range c.Pods {
+		if pod.Component != "" {
+			components[pod.Node] = append(components[pod.Node], pod.Component)
+		}
+	}
+
 	var pods []kube.Pod
 	for _, instance := range c.Members() {
 		node := c.Nodes[instance.ID].Name
@@ -117,7 +126,7 @@ func (c Cluster) MissingPods() []kube.Pod {
 		}
 
 		for _, component := range kube.ControlPlaneComponents {
-			if slices.ContainsFunc(c.Pods, func(pod kube.Pod) bool { return pod.Node == node && pod.Component == component }) {
+			if slices.Contains(components[node], component) {
 				continue
 			}
 

@@ -17,10 +17,18 @@ func (a *assessment) checkWorkers() {
 			continue
 		}
 
-		finding := workerDownFinding(subject(failure.Instance.ID), failure.Summary, failure.Remedy)
+		id := failure.Instance.ID
+		worker := condition.Case{About: id, Instance: id}
+		finding := a.withCase(workerDownFinding(subject(id), failure.Summary, failure.Remedy), worker)
 		if a.isLeaving(failure.Instance, finding) || a.isBooting(failure.Instance, finding) {
 			a.addPending(finding)
 			continue
+		}
+
+		// A restart must not give a dead worker its time again.
+		if a.previous.ObservedAt.IsZero() {
+			worker.Since = a.Nodes[id].Since
+			finding = a.withCase(finding, worker)
 		}
 
 		down = append(down, failure)
@@ -48,7 +56,7 @@ func workerDownFinding(about fmt.Stringer, why any, remedy string) condition.Con
 }
 
 func (a *assessment) hasReadyWorker() bool {
-	return slices.ContainsFunc(a.Members(), func(instance topology.Instance) bool {
+	return slices.ContainsFunc(a.workers, func(instance topology.Instance) bool {
 		return instance.Role.RunsWorkloads() && a.Nodes[instance.ID].Ready
 	})
 }
@@ -69,13 +77,15 @@ func (a *assessment) expectsWorker() bool {
 func (a *assessment) checkGroupSizes() {
 	for _, group := range a.Groups {
 		ref := group.Ref()
-		count := a.countInstances(ref)
+		count := len(a.owned[ref])
 		wanted := max(group.Min, a.Desired[ref])
 		if !isWorkerGroup(group) || count >= wanted {
 			continue
 		}
 
+		a.missingWorkers += wanted - count
 		finding := condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", wanted).WithSubject(ref)
+		finding = a.withVacancies(finding, wanted-count, a.countNodes(ref).joined)
 
 		isCauseUnknown := a.Intent.Changing && a.mayBeStarting()
 		mayBeLaunching := a.isChanged(ref, finding) || isCauseUnknown || count >= group.Min
@@ -92,16 +102,8 @@ func isWorkerGroup(group topology.AutoScalingGroup) bool {
 	return group.Role != topology.ControlPlane && group.Role != topology.Bastion
 }
 
-// countInstances counts the instances of a group, including those that were detached from it to be replaced.
-func (a *assessment) countInstances(group topology.Ref) int {
-	count := 0
-	for _, instance := range a.Members() {
-		if instance.Group == group || instance.Detached == group {
-			count++
-		}
-	}
-	return count
-}
+// countWantedWorkers is valid once the sizes of the groups and pools have been checked.
+func (a *assessment) countWantedWorkers() int { return len(a.workers) + a.missingWorkers }
 
 // hasTimeToLaunch reports whether the finding that a group lacks instances is within the group's time limit, and not yet reported.
 func (a *assessment) hasTimeToLaunch(group topology.Ref, finding condition.Condition) bool {
@@ -111,14 +113,16 @@ func (a *assessment) hasTimeToLaunch(group topology.Ref, finding condition.Condi
 // checkPoolSizes adds a finding for each static pool of Karpenter that has too few instances. Karpenter may leave any other empty.
 func (a *assessment) checkPoolSizes() {
 	for _, pool := range a.Pools {
-		count := len(topology.ActiveInstances(pool.Ref(), a.Instances))
+		count := len(a.active[pool.Ref()])
 		_, isWanted := a.Rolling[pool.Ref()]
 		if !isWanted || count >= pool.Replicas {
 			continue
 		}
 
+		a.missingWorkers += pool.Replicas - count
 		why := fmt.Sprintf("%s has %d of %d instances, and Karpenter has not launched the rest", pool.Name, count, pool.Replicas)
 		finding := workerDownFinding(pool.Ref(), why, "kubectl describe nodepool "+pool.Name)
+		finding = a.withVacancies(finding, pool.Replicas-count, a.countNodes(pool.Ref()).joined)
 
 		// Karpenter replaces nodes without telling anyone. Only a single check, which cannot wait for that, reports it at once.
 		mayBeLaunching := a.Intent.Changing || !a.previous.ObservedAt.IsZero()
@@ -133,55 +137,59 @@ func (a *assessment) checkPoolSizes() {
 // checkReadyCounts adds a finding for each worker group that stays short of Ready nodes. The other checks miss a group whose
 // instances are replaced again and again, because each of those is still booting.
 func (a *assessment) checkReadyCounts() {
+	degraded := a.listDegradedSubjects()
+	isDegraded := func(instance topology.Instance) bool { return degraded[instance.ID] }
+
 	for _, group := range a.Groups {
 		ref := group.Ref()
-		ready, hasNew := a.countReadyNodes(ref)
+		nodes := a.countNodes(ref)
 		wanted := max(group.Min, a.Desired[ref])
-		if !isWorkerGroup(group) || ready >= wanted {
+		if !isWorkerGroup(group) || nodes.ready >= wanted {
 			continue
 		}
 
-		// A group that keeps growing is always short, but its new nodes work.
+		// A group that keeps growing, or in which one node after another fails for a moment, is always short, but it works.
 		since := a.findShortSince(ref)
-		if hasNew {
+		if nodes.joined > 0 || nodes.recovered > 0 {
 			since = a.At
 		}
 		a.shortSince[ref] = since
 
-		if a.At.Sub(since) >= a.Rolling[ref].ProgressLimit() && !a.hasFindingAbout(ref) {
+		hasFinding := degraded[ref.String()] || slices.ContainsFunc(a.active[ref], isDegraded)
+		if a.At.Sub(since) >= a.Rolling[ref].ProgressLimit() && !hasFinding {
 			why := fmt.Sprintf("%s has %d of %d nodes Ready, and its new instances are replaced before they join",
-				group.Name, ready, wanted)
+				group.Name, nodes.ready, wanted)
 			remedy := "aws autoscaling describe-scaling-activities --max-items 3 --auto-scaling-group-name " + group.Name
-			a.addFinding(Degraded, workerDownFinding(ref, why, remedy).WithSince(since))
+
+			finding := workerDownFinding(ref, why, remedy).WithSince(since)
+			finding.Cases = slices.Repeat(finding.ListCases(), wanted-nodes.ready)
+			a.addFinding(Degraded, finding)
 		}
 	}
 }
 
-// countReadyNodes returns the number of Ready nodes of a group, and whether one of them is Ready for the first time.
-func (a *assessment) countReadyNodes(group topology.Ref) (count int, hasNew bool) {
-	for _, instance := range a.Members() {
-		if instance.Owner() != group || !a.Nodes[instance.ID].Ready {
+// nodeCounts counts the Ready nodes of a group.
+type nodeCounts struct {
+	ready int
+	// joined are Ready for the first time. recovered had failed in the previous report.
+	joined, recovered int
+}
+
+func (a *assessment) countNodes(group topology.Ref) (counts nodeCounts) {
+	for _, instance := range a.owned[group] {
+		if !a.Nodes[instance.ID].Ready {
 			continue
 		}
 
-		count++
+		counts.ready++
 		if a.isRecentlyLaunched(instance) && !a.previous.readyInstances[instance.ID] {
-			hasNew = true
+			counts.joined++
+		}
+		if a.previous.sightings[findingID{message: condition.WorkerDown, about: instance.ID}].isReported {
+			counts.recovered++
 		}
 	}
-	return count, hasNew
-}
-
-// hasFindingAbout reports whether the group or one of its instances already degrades the cluster.
-func (a *assessment) hasFindingAbout(group topology.Ref) bool {
-	subjects := []string{group.String()}
-	for _, instance := range topology.ActiveInstances(group, a.Instances) {
-		subjects = append(subjects, instance.ID)
-	}
-
-	return slices.ContainsFunc(a.findings[Degraded], func(finding condition.Condition) bool {
-		return slices.Contains(subjects, finding.About)
-	})
+	return counts
 }
 
 // isRecentlyLaunched reports whether an instance is still within the time that its group allows for becoming ready.
@@ -200,7 +208,7 @@ func (a *assessment) isLeaving(instance topology.Instance, finding condition.Con
 // isBooting reports whether an instance was launched recently, has never been ready, and was not already reported as failed.
 func (a *assessment) isBooting(instance topology.Instance, finding condition.Condition) bool {
 	wasReady := a.Nodes[instance.ID].WasReady || instance.ReadyAfter > 0 || a.previous.readyInstances[instance.ID]
-	hasFailed := findSame(a.previous.Findings, finding).IsSet()
+	hasFailed := a.recall(finding).isReported
 	return a.isRecentlyLaunched(instance) && !wasReady && !hasFailed
 }
 
