@@ -74,7 +74,7 @@ func statusFingerprint(s status.Status) string {
 	var key strings.Builder
 	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Operation.HaltedBy, s.Health.State, s.Health.Starting)
 
-	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.MessageID, c.About) }
+	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.MessageID, c.About, c.Count()) }
 	add(s.SyncReason())
 	add(s.Health.WorstFinding())
 	for _, c := range s.Health.Pending {

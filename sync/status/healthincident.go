@@ -23,12 +23,21 @@ type healthIncident struct {
 	FirstObserved time.Time `json:"firstObserved,omitzero"`
 	// Last is the latest event, or zero if there was none.
 	Last Event `json:"last,omitzero"`
-	// Reported has the key of each finding that has been reported, so that none is reported twice. The value is when the finding
-	// left the health report, or zero while it is there.
+	// Reported has the [health.ProblemKey] of each finding that has been reported, so that none is reported twice. The value is
+	// since when it has had fewer cases than Sizes says, or zero.
 	Reported map[string]time.Time `json:"reported,omitempty"`
+	// Sizes has the same keys. A missing one stands for a single case.
+	Sizes map[string]problemSize `json:"sizes,omitempty"`
+	// QuietSince is since when a reported incident has had no lasting finding, or zero.
+	QuietSince time.Time `json:"quietSince,omitzero"`
 }
 
 func (i *healthIncident) hasSentEvent() bool { return i.Last.Kind != "" }
+
+// isChurn reports whether the cluster has been degraded for longer than any delay, without a failure that lasted.
+func (i *healthIncident) isChurn(now time.Time) bool {
+	return !i.hasSentEvent() && i.Kind == EventDegraded && now.Sub(i.KindSince) > workerDelay
+}
 
 var healthEvents = map[health.State]EventKind{
 	health.Down:     EventDown,
@@ -38,13 +47,23 @@ var healthEvents = map[health.State]EventKind{
 
 // observe updates the health incident with a report, and returns the events that are due.
 func (i *healthIncident) observe(report health.Report, now time.Time) []Event {
-	switch {
-	case report.ObservedAt.IsZero():
+	if report.ObservedAt.IsZero() {
 		return nil
-	case report.State == health.Healthy && i.isStillPending(report):
+	}
+
+	isQuiet := i.isQuiet(report)
+	if !isQuiet {
+		i.QuietSince = time.Time{}
+	} else if i.QuietSince.IsZero() {
+		i.QuietSince = report.ObservedAt
+	}
+
+	switch {
+	case isQuiet && i.isStillPending(report):
+		i.trackRecoveries(report, now)
 		i.suspendRecovery()
 		return nil
-	case report.State == health.Healthy, report.IsUnmonitored():
+	case isQuiet, report.State == health.Healthy, report.IsUnmonitored():
 		i.setState(stateNormal, report, now)
 		if !i.isConfirmedBy(report) && i.hasSentEvent() {
 			return nil
@@ -57,27 +76,57 @@ func (i *healthIncident) observe(report health.Report, now time.Time) []Event {
 	return i.observeProblem(report, now)
 }
 
+// isQuiet reports whether a reported incident has nothing left but nodes and pods that have only just failed. A large cluster
+// always has some, so the incident cannot wait for a moment without any.
+func (i *healthIncident) isQuiet(report health.Report) bool {
+	if !i.hasSentEvent() {
+		return false
+	}
+	if report.State != health.Degraded || report.Expected {
+		return report.State == health.Healthy
+	}
+
+	isOtherKind := func(c condition.Condition) bool { return len(c.Cases) == 0 }
+	return !findLasting(report).IsSet() && !slices.ContainsFunc(report.Findings, isOtherKind)
+}
+
 // observeProblem is [healthIncident.observe] for a cluster that is unexpectedly down, degraded or unknown.
 func (i *healthIncident) observeProblem(report health.Report, now time.Time) []Event {
 	kind := healthEvents[report.State]
+
+	// Churn can keep an unreported incident open for days. That time must not count towards the delay of another state.
+	wasChurn := i.isChurn(now)
+	if wasChurn && kind != EventDegraded {
+		*i = healthIncident{}
+	}
 	i.setState(kind, report, now)
 
 	if kind == EventDegraded { // any other state can hide findings
-		i.forgetEndedFindings(report, now)
+		i.trackRecoveries(report, now)
 	}
 	if kind == i.Last.Kind {
 		return i.emitNewFinding(kind, report)
 	}
-	if !i.isEventDue(report, now) {
+
+	cause := report.WorstFinding()
+	if kind == EventDegraded {
+		cause = findLasting(report)
+	}
+	if !cause.IsSet() || !i.isEventDue(report, now) {
 		return nil
+	}
+	if wasChurn && cause.Since.After(i.Began) {
+		i.Began = cause.Since
 	}
 
 	var events []Event
 	if i.Last.Kind == EventDown {
 		events = append(events, i.Last.recoveryAt(i.KindSince)) // the outage is over, although the incident is not
 	}
-	i.markFindingsSent(report.Findings...)
-	return append(events, i.emitEvent(kind, report.WorstFinding())...)
+
+	i.markSent(cause)
+	i.markLesserSent(report.Findings, cause)
+	return append(events, i.emitEvent(kind, cause)...)
 }
 
 // isEventDue reports whether the current state, which differs from that of the last event, must be reported now.
@@ -114,14 +163,18 @@ func (i *healthIncident) suspendRecovery() {
 	i.KindSince = time.Time{}
 }
 
-// isStillPending reports whether the node of the last event is being replaced, and its replacement is not ready yet.
+// isStillPending reports whether the node of the last event is being replaced, and its replacement is not ready yet, or whether
+// a reported problem may have returned.
 func (i *healthIncident) isStillPending(report health.Report) bool {
-	hasLastCode := func(c condition.Condition) bool { return c.Code == i.Last.Code }
-	return i.hasSentEvent() && slices.ContainsFunc(report.Pending, hasLastCode)
+	isReplacement := func(c condition.Condition) bool { return c.Code == i.Last.Code && mayContinue(c, i.QuietSince) }
+	isRelapse := func(c condition.Condition) bool {
+		return i.countReported(health.ProblemKey(c)) > 0 && mayContinue(c, i.QuietSince)
+	}
+	return slices.ContainsFunc(report.Pending, isReplacement) || slices.ContainsFunc(report.Findings, isRelapse)
 }
 
-// emitNewFinding returns an event for an additional problem of a cluster whose state has already been reported. If the cluster is
-// down or unknown, only its worst finding (problem in the health report) is considered.
+// emitNewFinding returns an event for an additional or doubled problem of a cluster whose state has already been reported. If the
+// cluster is down or unknown, only its worst finding is considered.
 func (i *healthIncident) emitNewFinding(kind EventKind, report health.Report) []Event {
 	findings := report.Findings
 	if kind != EventDegraded {
@@ -129,51 +182,18 @@ func (i *healthIncident) emitNewFinding(kind EventKind, report health.Report) []
 	}
 
 	for _, finding := range findings {
-		_, isReported := i.Reported[findingKey(finding)]
-		isNew := !isReported && !health.IsAboutAccess(finding)
-		if isNew && report.ObservedAt.Sub(finding.Since) >= healthDelay(report.State, finding) {
-			i.markFindingsSent(finding)
+		if !health.IsAboutAccess(finding) && i.isNews(report, finding) {
+			i.markSent(finding)
 			return i.emitEvent(kind, finding)
 		}
 	}
 	return nil
 }
 
-func (i *healthIncident) markFindingsSent(findings ...condition.Condition) {
-	if i.Reported == nil {
-		i.Reported = map[string]time.Time{}
+func (i *healthIncident) trackRecoveries(report health.Report, now time.Time) {
+	for key := range i.Reported {
+		i.trackRecovery(key, report, now)
 	}
-	for _, c := range findings {
-		i.Reported[findingKey(c)] = time.Time{}
-	}
-}
-
-// forgetEndedFindings forgets the findings that have been absent for progressDelay, so that they are reported again if they return.
-func (i *healthIncident) forgetEndedFindings(report health.Report, now time.Time) {
-	present := map[string]bool{}
-	for _, c := range slices.Concat(report.Findings, report.Pending) {
-		present[findingKey(c)] = true
-	}
-
-	for key, absentSince := range i.Reported {
-		switch {
-		case present[key]:
-			i.Reported[key] = time.Time{}
-		case absentSince.IsZero():
-			i.Reported[key] = now
-		case now.Sub(absentSince) >= progressDelay:
-			delete(i.Reported, key)
-		}
-	}
-}
-
-// findingKey returns the key that deduplicates a finding. All failed workers share one key, and so do all evicted workloads,
-// because a cluster can lose hundreds for one reason.
-func findingKey(c condition.Condition) string {
-	if c.Is(condition.WorkerDown, condition.WorkloadNotRecovered) {
-		return string(c.MessageID)
-	}
-	return string(c.MessageID) + " " + c.About
 }
 
 // healthDelay returns how long a state with these findings must last before it causes an event.

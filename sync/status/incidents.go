@@ -81,6 +81,6 @@ func (i Incidents) IsZero() bool { return i.Health.Began.IsZero() && i.Sync.IsZe
 // and periodically with an unchanged one.
 func (i *Incidents) Observe(s Status, now time.Time) []Event {
 	events := i.Health.observe(s.Health, now)
-	isStillUnhealthy := !i.Health.Began.IsZero()
+	isStillUnhealthy := !i.Health.Began.IsZero() && !i.Health.isChurn(now)
 	return append(events, i.Sync.observe(s, isStillUnhealthy, now)...)
 }
