@@ -17,8 +17,20 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} cannot be observed, and may be down"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quorateunknown
+      - alert: QuorateManyWorkersDown
+        expr: >-
+          quorate_workers_failed > 1 and quorate_workers_failed >= quorate_workers / 5
+          unless on (cluster) quorate_health_expected == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} workers of {{ $labels.cluster }} are down or missing, which is a fifth or more"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratemanyworkersdown
       - alert: QuorateDegraded
-        expr: quorate_health{state="Degraded"} == 1 unless on (cluster) quorate_health_expected == 1
+        # A large cluster may always have some worker that is down for a moment.
+        expr: >-
+          quorate_health{state="Degraded"} == 1 and on (cluster) quorate_health_lasting_failures > 0
+          unless on (cluster) quorate_health_expected == 1
         for: 15m
         labels: {severity: warning}
         annotations:

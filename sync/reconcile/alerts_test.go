@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -210,6 +211,45 @@ func TestServiceProblemsFireTheExpectedAlerts(t *testing.T) {
 				tc.minute(s)
 				s.scrape()
 			}
+			if d := cmp.Diff(tc.want, s.firingAlerts(t)); d != "" {
+				t.Errorf("alerts (-want +got):\n%s", d)
+			}
+		})
+	}
+}
+
+func TestAlertsTellOneWorkerFromMany(t *testing.T) {
+	for name, tc := range map[string]struct {
+		failed  int // of 100 workers
+		downFor time.Duration
+		want    []string
+	}{
+		"some workers are always down for a moment": {
+			failed:  3,
+			downFor: time.Minute,
+		},
+		"one worker stays down": {
+			failed:  1,
+			downFor: time.Hour,
+			want:    []string{"QuorateDegraded"},
+		},
+		"half of the workers stay down": {
+			failed:  50,
+			downFor: time.Hour,
+			want:    []string{"QuorateDegraded", "QuorateManyWorkersDown"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScraper(time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC))
+			for range 30 {
+				finding := condition.Of(condition.WorkerDown)
+				finding.Cases = slices.Repeat([]condition.Case{{Since: s.at.Add(-tc.downFor)}}, tc.failed)
+				report := health.Report{State: health.Degraded, Findings: []condition.Condition{finding}, Workers: 100, ObservedAt: s.at}
+
+				s.services[0].SetStatus(status.Status{Name: clusterName, Health: report})
+				s.scrape()
+			}
+
 			if d := cmp.Diff(tc.want, s.firingAlerts(t)); d != "" {
 				t.Errorf("alerts (-want +got):\n%s", d)
 			}

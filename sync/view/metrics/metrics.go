@@ -30,6 +30,9 @@ type Metrics struct {
 
 	health           *prometheus.GaugeVec
 	healthExpected   *prometheus.GaugeVec
+	lastingFailures  *prometheus.GaugeVec
+	workers          *prometheus.GaugeVec
+	failedWorkers    *prometheus.GaugeVec
 	quorumMargin     *prometheus.GaugeVec
 	unhealthyMembers *prometheus.GaugeVec
 
@@ -98,6 +101,15 @@ func New(version string) *Metrics {
 			"cluster", "state"),
 		healthExpected: newGauge("health_expected",
 			"1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.",
+			"cluster"),
+		lastingFailures: newGauge("health_lasting_failures",
+			"Number of nodes, pods and other parts that have each been failing for long enough to be notified.",
+			"cluster"),
+		workers: newGauge("workers",
+			"Number of nodes that the cluster should have outside its control plane.",
+			"cluster"),
+		failedWorkers: newGauge("workers_failed",
+			"Number of workers that are known to be down or missing, without those that are starting or being replaced on schedule.",
 			"cluster"),
 		quorumMargin: newGauge("quorum_margin",
 			"Number of etcd members that can fail before quorum is lost: "+
@@ -174,6 +186,7 @@ func (m *Metrics) register(version string) {
 	m.registry.MustRegister(
 		m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits,
 		m.health, m.healthExpected, m.quorumMargin, m.unhealthyMembers,
+		m.lastingFailures, m.workers, m.failedWorkers,
 		m.backup, m.backupMaxAge, m.verification, m.certificate,
 		m.awsCalls, m.awsThrottles, m.rateLimit, m.rateLimitWait,
 		m.drift, m.images, m.stopped,
@@ -194,6 +207,7 @@ func (m *Metrics) register(version string) {
 	m.perCluster = []*prometheus.MetricVec{
 		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec,
 		m.health.MetricVec, m.healthExpected.MetricVec, m.quorumMargin.MetricVec, m.unhealthyMembers.MetricVec,
+		m.lastingFailures.MetricVec, m.workers.MetricVec, m.failedWorkers.MetricVec,
 		m.backup.MetricVec, m.backupMaxAge.MetricVec, m.verification.MetricVec, m.certificate.MetricVec,
 		m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}

@@ -21,6 +21,10 @@ func (m *Metrics) SetStatus(s status.Status) {
 	}
 	m.healthExpected.WithLabelValues(s.Name).Set(boolToFloat(s.Health.Expected))
 
+	m.lastingFailures.WithLabelValues(s.Name).Set(float64(s.CountLastingFailures()))
+	m.workers.WithLabelValues(s.Name).Set(float64(s.Health.Workers))
+	m.failedWorkers.WithLabelValues(s.Name).Set(float64(s.Health.CountFailedWorkers()))
+
 	if len(s.Health.Etcd) == 0 { // an old value would read as healthy
 		m.quorumMargin.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
 		m.unhealthyMembers.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
