@@ -201,7 +201,7 @@ func (p Policy) noteScheduledRolls(plan *Plan, instances []topology.Instance) {
 			ids := listLaunchedBefore(at, group, instances)
 			if at.After(p.Now) && len(ids) > 0 {
 				plan.addNote(group, fmt.Sprintf("at %s, quorate.dev/roll-at replaces its older instances, including %s",
-					formatTime(at), strings.Join(ids, ", ")))
+					formatTime(at), printable.List(ids)))
 			}
 		}
 	}

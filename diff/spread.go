@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -105,7 +105,7 @@ func (c *Change) drainFirst(instances []topology.Instance) {
 
 	if len(ids) > 0 {
 		slices.Sort(ids)
-		c.Reason = c.Reason.Suffix("; its instances are drained first, as in a rolling update: " + strings.Join(ids, ", "))
+		c.Reason = c.Reason.Suffix("; its instances are drained first, as in a rolling update: " + printable.List(ids))
 	}
 }
 

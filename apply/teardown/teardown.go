@@ -7,7 +7,6 @@ package teardown
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/order"
@@ -62,10 +61,10 @@ func AwaitInstances(instances []topology.Instance) condition.Condition {
 	}
 
 	if len(foreign) > 0 {
-		return condition.Of(condition.ForeignInstances, "instances", strings.Join(foreign, ", "), "tag", topology.TagCluster)
+		return condition.Of(condition.ForeignInstances, "instances", printable.List(foreign), "tag", topology.TagCluster)
 	}
 
-	described := fmt.Sprintf("%s (%s)", printable.Count(len(ours), "instance"), strings.Join(ours, ", "))
+	described := fmt.Sprintf("%s (%s)", printable.Count(len(ours), "instance"), printable.List(ours))
 	return condition.Of(condition.InstancesEnding, "instances", described)
 }
 

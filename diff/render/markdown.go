@@ -72,18 +72,38 @@ func Details(p Plan) string {
 // markdownSettings formats the changed settings as a diff code block, which Git hosts colour. Every line has a prefix, so that
 // no value can close the block.
 func markdownSettings(settings []diff.Setting) string {
+	describeEdit := func(s diff.Setting) string { return fmt.Sprintf("%t %q %q %q", s.Group == "", s.Path, s.Have, s.Want) }
+
 	b := &strings.Builder{}
-	for i, s := range settings {
-		if i == 0 || s.Group != settings[i-1].Group {
-			object := "Cluster"
-			if s.Group != "" {
-				object = "InstanceGroup " + printable.Line(s.Group)
-			}
-			fmt.Fprintf(b, "@@ %s @@\n", object)
+	lastHeading := ""
+	for _, alike := range groupAlike(settings, describeEdit) {
+		if heading := nameManifests(alike); heading != lastHeading {
+			lastHeading = heading
+			b.WriteString(heading)
 		}
-		writeDiff(b, s.Path, s.Have, s.Want)
+		writeDiff(b, alike[0].Path, alike[0].Have, alike[0].Want)
 	}
 	return fenceDiff(b.String())
+}
+
+// nameManifests returns the lines of a diff that say whose settings follow.
+func nameManifests(settings []diff.Setting) string {
+	if settings[0].Group == "" {
+		return "@@ Cluster @@\n"
+	}
+
+	var groups []string
+	for _, setting := range settings {
+		groups = append(groups, printable.Line(setting.Group))
+	}
+	if len(groups) == 1 {
+		return "@@ InstanceGroup " + groups[0] + " @@\n"
+	}
+
+	b := &strings.Builder{}
+	fmt.Fprintf(b, "@@ %d InstanceGroups @@\n", len(groups))
+	writeWrapped(b, "# ", strings.Join(groups, ", "))
+	return b.String()
 }
 
 func fenceDiff(lines string) string {
@@ -135,7 +155,8 @@ func markdownChanges(p Plan) string {
 	}
 
 	b := &strings.Builder{}
-	for i, line := range p.Lines {
+	for i, alike := range p.groupAlikeLines() {
+		line := alike[0]
 		marker := fmt.Sprintf("%d. ", i+1)
 		fmt.Fprintf(b, "%s%s %s\n", marker, line.Change.Effect, codeSpan(line.Change.Ref.String()))
 
@@ -149,6 +170,9 @@ func markdownChanges(p Plan) string {
 		if line.Irreversible {
 			details = append(details, "**Cannot be undone:** "+irreversibleNote)
 		}
+		if len(alike) > 1 {
+			details = append(details, p.nameAlike(alike[1:], codeSpan))
+		}
 
 		indent := strings.Repeat(" ", len(marker)) // a nested list must be indented by the width of its parent's marker
 		for _, detail := range details {
@@ -156,8 +180,8 @@ func markdownChanges(p Plan) string {
 		}
 	}
 
-	for _, instance := range p.Instances {
-		fmt.Fprintf(b, "1. terminate instance %s\n", EscapeProse(formatInstance(instance)))
+	for _, termination := range p.listTerminations() {
+		fmt.Fprintf(b, "1. %s\n", EscapeProse(termination))
 	}
 	return b.String()
 }

@@ -104,14 +104,6 @@ func (l Line) reason() string {
 	return l.OrderReason
 }
 
-// formatInstance returns "ID (ZONE, ROLE)".
-func formatInstance(instance topology.Instance) string {
-	if instance.Role == "" {
-		return fmt.Sprintf("%s (%s)", instance.ID, instance.Zone)
-	}
-	return fmt.Sprintf("%s (%s, %s)", instance.ID, instance.Zone, instance.Role)
-}
-
 // Summary counts the changes by effect, such as "12 create, 3 roll".
 func (p Plan) Summary() string {
 	counts := p.countByEffect()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
 )
 
 // writeRollout writes the rollout as text for a terminal.
@@ -25,6 +26,11 @@ func writeRollout(b *strings.Builder, rollout Rollout) {
 	}
 
 	for i, stage := range rollout.Stages {
+		if len(rollout.Stages) > maxRepeats && i > 0 && stage.isLike(rollout.Stages[i-1]) {
+			fmt.Fprintf(b, "  %3d. %s: %s\n", i+1, stage.Group.Name, stage.summarize())
+			continue
+		}
+
 		fmt.Fprintf(b, "  %3d. %s in %s: %s\n", i+1, stage.Role, strings.Join(stage.Zones, ", "), stage.Group)
 		for _, fact := range stage.detailLines() {
 			fmt.Fprintf(b, "       %s\n", fact)
@@ -40,17 +46,29 @@ func markdownRollout(rollout Rollout) string {
 	}
 
 	for i, stage := range rollout.Stages {
-		instances := printable.Count(len(stage.Instances)+stage.Warm, string(stage.Role)+" instance")
-		facts := []string{instances + " in " + strings.Join(stage.Zones, ", "), FormatEstimate(stage.Seconds)}
-		if margin, touchesEtcd := lowestMargin(stage.Margins); touchesEtcd {
-			facts = append(facts, fmt.Sprintf("etcd at %d of %d members", margin.During, margin.Voters))
-		}
-		if stage.Pace != nil && len(stage.Instances) > 0 {
-			facts = append(facts, stage.Pace.String())
-		}
-		fmt.Fprintf(b, "%d. %s: %s\n", i+1, codeSpan(stage.Group.Name), EscapeProse(strings.Join(facts, "; ")))
+		fmt.Fprintf(b, "%d. %s: %s\n", i+1, codeSpan(stage.Group.Name), EscapeProse(stage.summarize()))
 	}
 	return b.String()
+}
+
+// summarize returns the size, duration and pace of the stage in one line.
+func (s Stage) summarize() string {
+	instances := printable.Count(len(s.Instances)+s.Warm, string(s.Role)+" instance")
+	facts := []string{instances + " in " + strings.Join(s.Zones, ", "), FormatEstimate(s.Seconds)}
+	if margin, touchesEtcd := lowestMargin(s.Margins); touchesEtcd {
+		facts = append(facts, fmt.Sprintf("etcd at %d of %d members", margin.During, margin.Voters))
+	}
+	if s.Pace != nil && len(s.Instances) > 0 {
+		facts = append(facts, s.Pace.String())
+	}
+	return strings.Join(facts, "; ")
+}
+
+// isLike reports whether its summary is enough for a reader who has seen the details of the other stage.
+func (s Stage) isLike(other Stage) bool {
+	isOrdinary := s.Role != topology.ControlPlane && s.Held == 0 && s.Now == ""
+	hasSameRules := s.Role == other.Role && s.Gate == other.Gate && s.ReadyWithin == other.ReadyWithin
+	return isOrdinary && hasSameRules
 }
 
 // title returns a heading with the number of instances and stages, and the expected duration.
@@ -84,7 +102,7 @@ func (s Stage) detailLines() []string {
 }
 
 // maxListedInstances is how many instances the text output names for each reason. The JSON output has all of them.
-const maxListedInstances = 12
+const maxListedInstances = 6
 
 // instanceLines returns one line for each replacement reason, with the instances that it applies to, and one for the warm pool.
 func (s Stage) instanceLines() []string {

@@ -28,7 +28,8 @@ type Painter func(effect diff.Effect, text string) string
 func Plain(_ diff.Effect, text string) string { return text }
 
 // Text writes the plan for a terminal. It writes an overview table, and then one line for each change in apply order. Below each
-// change are the fields that differ and, if it replaces or deletes something or is refused, the reason.
+// change are the fields that differ and, if it replaces or deletes something or is refused, the reason. A change that many
+// resources share is written once, in the place of the first.
 func Text(w io.Writer, p Plan, paint Painter) error {
 	b := &strings.Builder{}
 	hasAllowedChange := p.anyChange(func(c diff.Change) bool { return c.Effect != diff.Forbid })
@@ -44,10 +45,14 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 		fmt.Fprintf(b, "  warning: %s\n", printable.Line(warning))
 	}
 
-	for _, line := range p.Lines {
+	for _, alike := range p.groupAlikeLines() {
+		line := alike[0]
 		writeChange(b, line, paint)
 		if cause := p.FirstPlan.describeCause(line.Change.Ref); cause != "" {
 			fmt.Fprintf(b, "      %s\n", cause)
+		}
+		if len(alike) > 1 {
+			writeWrapped(b, "      ", p.nameAlike(alike[1:], printable.Line))
 		}
 	}
 
@@ -87,8 +92,8 @@ func writeNotes(b *strings.Builder, p Plan, paint Painter) {
 	for _, note := range p.Notes {
 		fmt.Fprintf(b, "  i %s: %s\n", note.Ref, printable.Line(note.Text))
 	}
-	for _, instance := range p.Instances {
-		fmt.Fprintf(b, "  %s\n", paint(diff.Delete, "- terminate instance "+formatInstance(instance)))
+	for _, termination := range p.listTerminations() {
+		fmt.Fprintf(b, "  %s\n", paint(diff.Delete, "- "+termination))
 	}
 	for _, leftover := range p.leftoversWithAge() {
 		fmt.Fprintf(b, "  ? %s\n", printable.Line(leftover.String()))

@@ -69,6 +69,9 @@ func JoinFirst[T any](items []T, limit int, separator string) string {
 	return text
 }
 
+// List joins names with commas, for a sentence that must stay short in a cluster of any size. It names ten, and counts the rest.
+func List(names []string) string { return JoinFirst(names, 10, ", ") }
+
 // JoinWithAnd lists words as in "a, b and c".
 func JoinWithAnd(words []string) string {
 	last := len(words) - 1

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
@@ -49,7 +48,7 @@ func (d *draft) rehearseDrains(ctx context.Context, api Kubernetes) {
 			consequence = "without it they are terminated undrained"
 		}
 		d.warnf("no access to Kubernetes: whether the instances of %s can be drained is unknown, and %s; "+
-			"give --keys-from-state or --kubeconfig", strings.Join(unchecked, ", "), consequence)
+			"give --keys-from-state or --kubeconfig", printable.List(unchecked), consequence)
 	}
 
 	d.rehearseGroups(ctx, api, drained)
@@ -63,7 +62,7 @@ func (d *draft) rehearseGroups(ctx context.Context, api Kubernetes, drained drai
 
 	obstaclesByGroup, err := api.DryRunDrain(ctx, drained.groups)
 	if err != nil {
-		d.warnf("whether the instances of %s can be drained is unknown: %v", strings.Join(drained.names, ", "), err)
+		d.warnf("whether the instances of %s can be drained is unknown: %v", printable.List(drained.names), err)
 		return
 	}
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -25,7 +24,7 @@ func checkTemplates(f Facts) (found []Finding) {
 
 		if len(old) > 0 {
 			text := fmt.Sprintf("an older launch template is used by %d of %s: %s",
-				len(old), printable.Count(len(instances), "instance"), strings.Join(old, ", "))
+				len(old), printable.Count(len(instances), "instance"), printable.List(old))
 			found = append(found, warningFinding(group.Name, text, "a rollout replaces them, unless they are held"))
 		}
 	}

@@ -2,7 +2,6 @@ package findings
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -61,7 +60,7 @@ func (f Facts) countInService(group topology.Ref) (count int, detail string) {
 	if len(others) == 0 {
 		return count, ""
 	}
-	return count, " (" + strings.Join(others, "; ") + ")"
+	return count, " (" + printable.JoinFirst(others, 3, "; ") + ")"
 }
 
 // checkUnmanagedInstances returns a warning for each instance that neither a group nor Karpenter manages.
