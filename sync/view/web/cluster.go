@@ -52,7 +52,7 @@ func (c Cluster) Text() string {
 	}
 	text := "In sync with commit " + shortHash(c.Commit.Hash)
 	if len(c.Notices) > 0 {
-		text += "; " + condition.Join(c.Notices).String()
+		text += "; " + condition.Join(condition.Fold(c.Notices)).String()
 	}
 	return text + "."
 }
@@ -64,6 +64,33 @@ func (c Cluster) Problems() []condition.Condition {
 		return c.Conditions
 	}
 	return slices.Concat(c.Health.Findings, c.Conditions)
+}
+
+// FailedWorkers returns the instances that are not Ready nodes. AWS may still have them in service.
+func (c Cluster) FailedWorkers() InstanceSet {
+	failed := InstanceSet{}
+	for _, finding := range c.Health.Findings {
+		if !finding.Is(condition.WorkerDown) {
+			continue
+		}
+		for _, one := range finding.Cases {
+			failed[one.Instance] = true
+		}
+	}
+	return failed
+}
+
+// An InstanceSet is keyed by instance ID.
+type InstanceSet map[string]bool
+
+// CountIn counts the instances of a group that are in the set.
+func (s InstanceSet) CountIn(group status.Group) (count int) {
+	for _, worker := range group.Nodes {
+		if s[worker.Instance] {
+			count++
+		}
+	}
+	return count
 }
 
 // Tone returns the state that determines the cluster's color: its health if it is unexpectedly not healthy, and otherwise its
