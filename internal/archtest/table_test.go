@@ -497,6 +497,7 @@ var importRules = map[string]importRule{
 	},
 	"sim/kubesim":              {[]string{"sim/awssim"}, "it answers as Kubernetes does, and must not adapt to the product's client"},
 	"sim/kubetest":             {[]string{"sim/testprocess"}, "it runs the real Kubernetes, independently of the product"},
+	"sim/largeoutput":          {nil, testsOnlyReason},
 	"sim/mototest":             {[]string{"sim/testprocess"}, "it runs a third-party AWS emulator, independently of the product"},
 	"sim/realmachines":         {nil, testsOnlyReason},
 	"sim/realmachines/shop":    {nil, "it is a sample workload, independent of the product"},
