@@ -23,18 +23,20 @@ func assess(observed evidence, previous Report) Report {
 		observed.DownZones = previous.downZones
 	}
 
-	if previous.sightings == nil { // it was read from JSON
+	isPreviousStored := previous.sightings == nil
+	if isPreviousStored {
 		previous.sightings = indexSightings(previous.Findings, previous.Pending)
 	}
 
 	a := &assessment{
-		index:        buildIndex(observed, previous.ObservedAt),
-		evidence:     observed,
-		previous:     previous,
-		findings:     map[State][]condition.Condition{},
-		shortSince:   map[topology.Ref]time.Time{},
-		failedJoins:  previous.FailedJoins,
-		joinAttempts: map[topology.Ref]joinAttempt{},
+		index:            buildIndex(observed, previous.ObservedAt),
+		evidence:         observed,
+		previous:         previous,
+		isPreviousStored: isPreviousStored,
+		findings:         map[State][]condition.Condition{},
+		shortSince:       map[topology.Ref]time.Time{},
+		failedJoins:      previous.FailedJoins,
+		joinAttempts:     map[topology.Ref]joinAttempt{},
 	}
 
 	hasDowntime := observed.Intent.Downtime.IsSet()
@@ -86,6 +88,9 @@ type assessment struct {
 	evidence
 	index
 	previous Report
+	// isPreviousStored is set if the previous report has no cases, as when a command has read it from the state store.
+	isPreviousStored bool
+
 	failures []Failure
 	// working has, by role, the instances whose nodes are ready, and have no failing static pod or critical pod of a DaemonSet.
 	working map[topology.Role][]topology.Instance

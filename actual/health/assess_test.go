@@ -340,6 +340,19 @@ func TestFindingKeepsStartTimeAndOmitsDialDetails(t *testing.T) {
 	}
 }
 
+func TestAPodFindingKeepsTheStartTimeOfAStoredReport(t *testing.T) {
+	o := healthyCluster()
+	crashPlugin("w1")(&o)
+
+	began := noon.Add(-time.Hour)
+	finding := systemPodFinding("kube-system/DaemonSet/cilium", "", "").WithSince(began)
+	stored := Report{State: Degraded, Findings: []condition.Condition{finding}, ObservedAt: began}
+
+	if got := assess(o, stored).WorstFinding().Since; !got.Equal(began) {
+		t.Errorf("the finding began at %s, want %s", got, began)
+	}
+}
+
 func TestAStaleReportIsUnknown(t *testing.T) {
 	report := assess(healthyCluster(), Report{})
 	for age, want := range map[time.Duration]string{time.Minute: "Healthy", 3 * time.Minute: "Unknown HealthStale"} {

@@ -90,6 +90,9 @@ func (a *assessment) withSince(finding condition.Condition) condition.Condition 
 // withCase makes a finding count one node or pod. If that was in the previous report, it keeps its earlier time.
 func (a *assessment) withCase(finding condition.Condition, one condition.Case) condition.Condition {
 	earlier := a.previous.sightings[findingID{message: finding.MessageID, about: one.About}]
+	if a.isPreviousStored {
+		earlier = a.recall(finding)
+	}
 	one.Since = cmp.Or(earlier.since(), one.Since, a.At)
 
 	finding.Cases = []condition.Case{one}
