@@ -74,6 +74,8 @@ type groupState struct {
 	canaryReady bool
 	// available counts the instances that can run pods, whether attached or detached.
 	available int
+	// validating counts those that will be available once they are validated.
+	validating int
 	// Every instance is counted in exactly one of these. Only attached instances count towards the group's size.
 	attached, detached, terminating int
 }
@@ -105,6 +107,9 @@ func newGroupState(group Group) groupState {
 		}
 		if inst.isAvailable() {
 			state.available++
+		}
+		if inst.Validating && !inst.Draining {
+			state.validating++
 		}
 
 		// An instance that waits is neither replaced nor a canary, unless its drain has already begun.
@@ -262,20 +267,22 @@ func (s groupState) detachForSurge(n int, started []Action) []Action {
 }
 
 // startReplacements starts replacing up to limit old instances. slots is how many instances may become unavailable, and each
-// ready instance uses one. An instance that is not ready needs no slot. One that is validating serves pods and has not earned
-// its slot yet, so it stays for now.
+// ready instance uses one. An instance that is not ready needs no slot. One that is validating has not earned a slot yet, but it
+// serves pods, so it goes only if enough others do.
 func (s groupState) startReplacements(slots, limit int) []Action {
+	dispensable := s.available + s.validating - (s.Desired - s.maxUnavailable)
+
 	var actions []Action
 	for _, inst := range s.old {
-		if inst.Draining || inst.Validating || len(actions) == limit {
+		serves := inst.Ready || inst.Validating
+		isNeeded := (inst.Ready && slots <= 0) || (serves && dispensable <= 0)
+		if inst.Draining || isNeeded || len(actions) == limit {
 			continue
 		}
-		if !inst.Ready {
-			actions = append(actions, Action{Verb: Replace, Instance: inst.ID})
-		} else if slots > 0 {
-			slots--
-			actions = append(actions, Action{Verb: Replace, Instance: inst.ID})
-		}
+
+		slots -= boolToInt(inst.Ready)
+		dispensable -= boolToInt(serves)
+		actions = append(actions, Action{Verb: Replace, Instance: inst.ID})
 	}
 	return actions
 }

@@ -340,3 +340,25 @@ func TestAGroupThatRunsQuorateSurges(t *testing.T) {
 		}
 	}
 }
+
+func TestAValidatingInstanceGoesOnlyIfEnoughOthersServe(t *testing.T) {
+	for name, c := range map[string]struct {
+		desired int
+		want    []Action
+	}{
+		"the group can spare it": {desired: 1, want: []Action{{Verb: Replace, Instance: "validating"}}},
+		"the group needs it":     {desired: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			batch := Next(Group{
+				Desired:   c.desired,
+				Instances: []Instance{{ID: "new", Ready: true}, {ID: "validating", Old: true, Validating: true}},
+				Settings:  topology.RollingUpdate{MaxSurge: topology.Count{N: 1}},
+			})
+
+			if diff := cmp.Diff(c.want, batch.Actions); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
