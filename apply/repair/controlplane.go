@@ -168,10 +168,16 @@ func (n node) skipIfChanging() action.Advice {
 		return action.Advice{Verb: noAction}
 	}
 
-	// An instance that fails after it was ready gets its time to recover, and not the rest of its time to boot as well.
+	if n.RolloutPending || n.WaitsToJoin {
+		return action.Advice{Verb: noAction}
+	}
+
+	// An instance that fails after it was ready gets its time to recover, and not the rest of its time to boot as well. While the
+	// failure is in doubt, both run at once.
 	wasReady := instance.HasReadyAfterTag && !n.wasNeverReady(instance)
-	isBooting := n.IsBooting() && !wasReady
-	return noActionIf(n.RolloutPending || isBooting || n.WaitsToJoin)
+	hasBroken := wasReady && health.IsConfirmedBroken(n.HealthChecks)
+	needsTimer := wasReady && !n.IsUnobservable() && n.Marks.Unhealthy.Instance != instance.ID
+	return noActionIf(n.IsBooting() && !hasBroken && !needsTimer)
 }
 
 // waitIfUnobservable waits if the instance's only problem is that it cannot be observed, which is no evidence that it is broken.

@@ -136,7 +136,9 @@ func DescribeChange(change diff.Change) string {
 // checked because a rollout of workers that keeps their template leaves no tag.
 func HasStarted(in input.Cluster) bool {
 	for _, tags := range in.Facts.Marks {
-		if len(topology.ParseMarks(tags).TagKeys) > 0 {
+		marks := topology.ParseMarks(tags)
+		isOnlyInDoubt := len(marks.TagKeys) == 1 && marks.Unhealthy.Inconclusive
+		if len(marks.TagKeys) > 0 && !isOnlyInDoubt {
 			return true
 		}
 	}
