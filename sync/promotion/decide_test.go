@@ -170,6 +170,15 @@ func TestWhichClusterGoesNext(t *testing.T) {
 			asks:     staging,
 			wantWait: condition.ClusterInterrupted,
 		},
+		"pausing a halted cluster does not let the change spread": {
+			events:   []event{prodBegins, halts(prod), commit(prod), reports(prod, Outcome{Obstacle: "paused"}), commit(peer)},
+			asks:     peer,
+			wantWait: condition.NeighbourUnhealthy,
+		},
+		"the peer goes on once the halted change is reverted": {
+			events: []event{prodBegins, halts(prod), commit(prod), rests(prod), commit(peer)},
+			asks:   peer,
+		},
 		"an unhealthy peer keeps a change from spreading": {
 			events:   []event{fails(peer), commit(prod)},
 			asks:     prod,

@@ -34,6 +34,8 @@ type progress struct {
 	// Halted and Obstacle are those of the last [Outcome].
 	Halted   bool   `json:"halted,omitempty"`
 	Obstacle string `json:"obstacle,omitempty"`
+	// Stuck is set if the last change that was admitted has halted. Unlike Halted, it outlasts commits that do not begin.
+	Stuck bool `json:"stuck,omitempty"`
 }
 
 // describe returns the state of the cluster with regard to its manifests at the head.
@@ -48,6 +50,7 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		Slot:            p.Risk,
 		Halted:          p.Halted,
 		Obstacle:        p.Obstacle,
+		LeftHalted:      p.Stuck && p.Busy != cluster.Digest,
 		UnhealthyReason: p.UnhealthyReason,
 		Healthy:         p.Healthy,
 		FailedAt:        p.FailedAt,
@@ -66,6 +69,7 @@ func (p progress) withAdmission(digest string, others []rules.ClusterState, now 
 	if p.Busy != digest {
 		p.Busy = digest
 		p.Halted = false
+		p.Stuck = false
 	}
 
 	// A revert must not find the old manifests applied and soaked.
@@ -135,7 +139,7 @@ func (p *Promotion) Record(outcome Outcome) []string {
 func (p progress) isEquivalentForOthers(q progress) bool {
 	sameHealth := (p.UnhealthyReason == "") == (q.UnhealthyReason == "") && p.Healthy.Equal(q.Healthy)
 	sameActivity := p.Busy == q.Busy && p.Risk == q.Risk
-	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.Halted == q.Halted
+	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.Halted == q.Halted && p.Stuck == q.Stuck
 	return p.Digest == q.Digest && sameHealth && sameActivity && sameObstacle
 }
 
@@ -159,6 +163,9 @@ func (p progress) withWork(outcome Outcome) progress {
 
 	p.Halted = outcome.Halted
 	p.Obstacle = outcome.Obstacle
+	if outcome.Applied || p.Busy == outcome.Digest {
+		p.Stuck = outcome.Halted && !outcome.Applied
+	}
 
 	if outcome.Applied && p.Digest != outcome.Digest {
 		p.Digest = outcome.Digest

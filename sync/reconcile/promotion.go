@@ -15,7 +15,10 @@ import (
 // environments, such as from staging to production.
 func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome {
 	planned := result.Planned
-	isDone := result.Status.Applied || (result.Status.Reconcile.PlanDone && !result.Report.Rollout.RolloutActive)
+
+	// During a restore of etcd, the plan lacks the changes that must wait for it.
+	hasWorkLeft := result.Report.Rollout.RolloutActive || planned.Restore.IsActive()
+	isDone := result.Status.Applied || (result.Status.Reconcile.PlanDone && !hasWorkLeft)
 	problem, isTransient := findHealthProblem(result)
 
 	// A node that is never replaced becomes a finding or needs a person, so it cannot keep a slot for ever.

@@ -48,6 +48,8 @@ type ClusterState struct {
 	Halted bool
 	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
 	Obstacle string
+	// LeftHalted is true if a change has halted halfway, and the manifests that have replaced it, such as with a pause, have not begun.
+	LeftHalted bool
 
 	// UnhealthyReason explains why the cluster is not healthy. It leaves out what a change in progress has caused.
 	UnhealthyReason string

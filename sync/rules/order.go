@@ -132,7 +132,7 @@ func (e evaluation) checkPeerHealth() Verdict {
 // hasFailedWithChange reports whether the cluster is unhealthy with its current manifests, or is stuck applying them.
 func (c ClusterState) hasFailedWithChange() bool {
 	isUnhealthy := c.UpToDate && c.UnhealthyReason != ""
-	isStuck := c.Begun && c.Halted
+	isStuck := (c.Begun && c.Halted) || c.LeftHalted
 	return isUnhealthy || isStuck
 }
 
