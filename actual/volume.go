@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
@@ -89,10 +90,14 @@ func convertVolumes(o *discovery) {
 }
 
 func (o *discovery) addRetiredVolume(found candidate) {
+	date, _, _ := strings.Cut(found.tags[topology.TagRetiredReason], " ")
+	at, _ := time.Parse(time.RFC3339, date) // zero if someone has edited the tag
+
 	o.retired = append(o.retired, topology.RetiredVolume{
 		ID:       found.id,
 		Name:     found.tags[topology.TagRetiredFrom],
 		Instance: found.tags[topology.TagRetiredInstance],
+		At:       at,
 	})
 	o.addLeftover(found, "a retired etcd volume ("+found.tags[topology.TagRetiredReason]+"); "+keptVolumeRemedy)
 }

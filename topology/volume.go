@@ -1,6 +1,9 @@
 package topology
 
-import "strings"
+import (
+	"strings"
+	"time"
+)
 
 // Volume is the EBS volume of one etcd member. It outlives instances, and is only deleted with the cluster. A volume that is
 // replaced is kept as a [RetiredVolume].
@@ -52,6 +55,8 @@ type RetiredVolume struct {
 	ID, Name string
 	// Instance is the value of [TagRetiredInstance]; it may be empty.
 	Instance string
+	// At is the time in [TagRetiredReason], or zero.
+	At time.Time
 }
 
 // IsRetiredVolume reports whether the tags belong to a [RetiredVolume]. A volume that still has etcd-manager's tag is in use,

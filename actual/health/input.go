@@ -106,6 +106,8 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 		return collected
 	}
 
+	collected.Intent.Groups = slices.Concat(collected.Intent.Groups, listRejoiningGroups(seen, settings.Rolling))
+
 	plane := AssessControlPlane(*seen.ControlPlane, settings.Rolling)
 	collected.NoEtcdAccess = !settings.CanProbeEtcd && !plane.HasHealthyMember()
 	collected.Etcd = plane.summarizeAllEtcd()
@@ -177,4 +179,19 @@ func withRolloutMarks(intent Intent, state actual.State, rolling map[topology.Re
 		intent.Groups = append(slices.Clip(intent.Groups), group.Ref())
 	}
 	return intent
+}
+
+// listRejoiningGroups returns the control-plane groups whose first instance after the replacement of an etcd member is starting. That
+// leaves no tag on the group, so a process that has just taken over knows it only from the retired volume.
+func listRejoiningGroups(seen actual.Observation, rolling map[topology.Ref]topology.RollingUpdate) (groups []topology.Ref) {
+	for _, retired := range seen.Facts.RetiredVolumes {
+		for _, host := range seen.ControlPlane.Hosts {
+			hadIt := slices.ContainsFunc(host.Volumes, func(volume topology.Volume) bool { return volume.Name == retired.Name })
+			isRecent := seen.At.Sub(retired.At) < rolling[host.Group.Ref()].RecoveryLimit()
+			if hadIt && isRecent && host.Instance.ID != "" && !host.Instance.HasReadyAfterTag {
+				groups = append(groups, host.Group.Ref())
+			}
+		}
+	}
+	return groups
 }
