@@ -50,11 +50,11 @@ type installedAddon struct {
 	broken     bool        // see Faults.BreakAddons
 }
 
-// daemonSet is a system-node-critical DaemonSet with a pod on every node.
-type daemonSet struct{ namespace, name, container string }
+// daemonSet is a DaemonSet with a pod on every node.
+type daemonSet struct{ namespace, name, container, priority string }
 
 // ebsCSINode runs in every cluster, even before its addon is installed.
-var ebsCSINode = daemonSet{metav1.NamespaceSystem, "ebs-csi-node", "ebs-plugin"}
+var ebsCSINode = daemonSet{metav1.NamespaceSystem, "ebs-csi-node", "ebs-plugin", nodeCritical}
 
 func (d daemonSet) key() string    { return d.namespace + "/" + d.name }
 func (d daemonSet) uid() types.UID { return types.UID("daemonset-" + d.namespace + "-" + d.name) }
@@ -143,7 +143,7 @@ func (a *installedAddon) addWorkload(document string) {
 	meta, pod := object.Metadata, object.Spec.Template.Spec
 	a.workloads = append(a.workloads, meta.Namespace+"/"+meta.Name)
 	if isDaemonSet && pod.PriorityClassName == nodeCritical && len(pod.Containers) > 0 && meta.Name != ebsCSINode.name {
-		a.daemonSets = append(a.daemonSets, daemonSet{meta.Namespace, meta.Name, pod.Containers[0].Name})
+		a.daemonSets = append(a.daemonSets, daemonSet{meta.Namespace, meta.Name, pod.Containers[0].Name, nodeCritical})
 	}
 }
 
@@ -162,6 +162,15 @@ func (c *Cluster) daemonSets() []daemonSet {
 	sets := []daemonSet{ebsCSINode}
 	for _, name := range slices.Sorted(maps.Keys(c.addons)) {
 		sets = append(sets, c.addons[name].daemonSets...)
+	}
+
+	for _, key := range c.config.DaemonSets {
+		namespace, name, _ := strings.Cut(key, "/")
+		set := daemonSet{namespace: namespace, name: name, container: name}
+		if namespace == metav1.NamespaceSystem {
+			set.priority = nodeCritical
+		}
+		sets = append(sets, set)
 	}
 	return sets
 }

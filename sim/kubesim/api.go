@@ -244,12 +244,15 @@ func (h handler) serve(n *Node, w http.ResponseWriter, r *http.Request) {
 	}
 
 	n.cluster.lock()
-	object, failure := h(n.cluster, request{r, body})
+	object, failure := n.cluster.answer(h, request{r, body})
 	n.cluster.unlock()
 
 	if failure != nil {
 		WriteError(w, failure)
 		return
+	}
+	if observe := n.cluster.config.OnResponse; observe != nil {
+		observe(object)
 	}
 	writeObject(w, r, object)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -50,9 +51,22 @@ func (c *Cluster) DeleteBudget(namespace, name string) {
 	delete(c.budgets, namespace+"/"+name)
 }
 
-func selectsPod(budget policyv1.PodDisruptionBudget, pod corev1.Pod) bool {
+// selectorOf returns a function that reports whether a budget covers a pod of its namespace.
+func selectorOf(budget policyv1.PodDisruptionBudget) func(*storedPod) bool {
 	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
-	return err == nil && budget.Namespace == pod.Namespace && selector.Matches(labels.Set(pod.Labels))
+	return func(p *storedPod) bool { return err == nil && selector.Matches(labels.Set(p.object.Labels)) }
+}
+
+// listCovering returns the keys of the budgets that cover a pod, sorted.
+func (c *Cluster) listCovering(p *storedPod) (keys []string) {
+	prefix := p.object.Namespace + "/"
+	for key := range c.budgets {
+		if strings.HasPrefix(key, prefix) && selectorOf(c.budgets[key])(p) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
 }
 
 // renderBudget computes a budget's status as the disruption controller does. A budget with neither minAvailable nor
@@ -62,10 +76,11 @@ func (c *Cluster) renderBudget(budget policyv1.PodDisruptionBudget) policyv1.Pod
 		return budget
 	}
 	var expected, healthy int
-	for _, p := range c.pods {
-		if !p.isTerminating() && selectsPod(budget, p.object) {
+	covers := selectorOf(budget)
+	for _, p := range c.pods.byNamespace[budget.Namespace] {
+		if !p.isTerminating() && covers(p) {
 			expected++
-			if IsPodReady(c.renderPod(p)) {
+			if c.isReady(p) {
 				healthy++
 			}
 		}
@@ -83,13 +98,13 @@ func (c *Cluster) renderBudget(budget policyv1.PodDisruptionBudget) policyv1.Pod
 
 // evictPod deletes a pod unless a budget forbids it.
 func (c *Cluster) evictPod(r request) (runtime.Object, *apierrors.StatusError) {
-	p := c.pods[r.key()]
+	p := c.pods.byKey[r.key()]
 	if p == nil {
 		return nil, notFound("pods", r.name())
 	}
 	pod := c.renderPod(p)
-	for _, key := range slices.Sorted(maps.Keys(c.budgets)) {
-		if budget := c.renderBudget(c.budgets[key]); selectsPod(budget, pod) && !allowsEviction(budget, pod) {
+	for _, key := range c.listCovering(p) {
+		if budget := c.renderBudget(c.budgets[key]); !allowsEviction(budget, pod) {
 			blocked := apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 			blocked.ErrStatus.Details.Causes = []metav1.StatusCause{{
 				Type:    policyv1.DisruptionBudgetCause,

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 )
 
 // Config configures a [Cluster]. The zero value is valid.
@@ -29,6 +30,16 @@ type Config struct {
 	// OnEviction is called after a client of the API has evicted or deleted a pod, with the pod as it was before. It may call
 	// the cluster.
 	OnEviction func(corev1.Pod)
+	// OnResponse is called with each object or page before it is sent. It may sleep.
+	OnResponse func(runtime.Object)
+
+	// SyncPeriod is the shortest time between two passes of the controllers over all pods, which are slow in a large cluster. The
+	// successor of an evicted pod is created at once in any case.
+	SyncPeriod time.Duration
+	// MaxPods, if set, is how many pods fit on a node besides its static and DaemonSet pods. The scheduler then prefers empty nodes.
+	MaxPods int
+	// DaemonSets are added to those of the addons, as NAMESPACE/NAME. Only those in kube-system are critical.
+	DaemonSets []string
 }
 
 // A Cluster holds the objects that a real API server keeps in etcd. Statuses are not stored: they are computed for each
@@ -38,14 +49,22 @@ type Cluster struct {
 	config Config
 	faults atomic.Pointer[Faults]
 
-	mu      sync.Mutex
-	nodes   map[string]*Node        // by name, which is the instance's id
-	objects map[string]*corev1.Node // by name; missing for a Node that was deleted
-	serial  int                     // the last number used in a pod's name or UID
-	evicted []corev1.Pod            // not yet passed to Config.OnEviction
+	mu           sync.Mutex
+	nodes        map[string]*Node        // by name, which is the instance's id
+	objects      map[string]*corev1.Node // by name; missing for a Node that was deleted
+	controlPlane []string                // the names of the control-plane nodes that there have been, sorted
+	serial       int                     // the last number used in a pod's name or UID
+	evicted      []corev1.Pod            // not yet passed to Config.OnEviction
+
+	pods podStore
+	// syncedAt is when the controllers last passed over all pods.
+	syncedAt time.Time
+
+	// unsent has the rest of each list that is being sent in pages, by its continue token.
+	unsent    map[string]runtime.Object
+	listCount int
 
 	// By NAMESPACE/NAME.
-	pods        map[string]*storedPod
 	deployments map[string]*appsv1.Deployment
 	budgets     map[string]policyv1.PodDisruptionBudget
 
@@ -69,7 +88,8 @@ func New(config Config) *Cluster {
 		config:      config,
 		nodes:       map[string]*Node{},
 		objects:     map[string]*corev1.Node{},
-		pods:        map[string]*storedPod{},
+		pods:        newPodStore(),
+		unsent:      map[string]runtime.Object{},
 		deployments: map[string]*appsv1.Deployment{},
 		budgets:     map[string]policyv1.PodDisruptionBudget{},
 		addons:      map[string]*installedAddon{},
@@ -86,6 +106,11 @@ func (c *Cluster) now() metav1.Time { return metav1.NewTime(c.config.Now()) }
 // lock locks the cluster and runs its controllers.
 func (c *Cluster) lock() {
 	c.mu.Lock()
+	if period := c.config.SyncPeriod; period > 0 && c.now().Sub(c.syncedAt) < period {
+		return
+	}
+
+	c.syncedAt = c.config.Now()
 	c.removeTerminatedNodes()
 	c.reconcilePods()
 }
@@ -131,8 +156,8 @@ func (c *Cluster) findAPIServer() *Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
-		if n := c.nodes[name]; n.isServing() {
+	for _, name := range c.controlPlane {
+		if n := c.nodes[name]; n != nil && n.isServing() {
 			return n
 		}
 	}

@@ -1,6 +1,7 @@
 package kubesim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -65,7 +66,7 @@ func (c *Cluster) ApplyDeployment(d *appsv1.Deployment) {
 	defer c.unlock()
 
 	c.storeDeployment(d.DeepCopy())
-	c.reconcilePods()
+	c.reconcileDeployment(keyOf(d))
 }
 
 // DeleteDeployment deletes a Deployment and its pods.
@@ -89,44 +90,53 @@ func (c *Cluster) storeDeployment(d *appsv1.Deployment) {
 
 // reconcilePods does the work of the pod garbage collector, the ReplicaSet controller and the scheduler.
 func (c *Cluster) reconcilePods() {
-	maps.DeleteFunc(c.pods, func(_ string, p *storedPod) bool { return c.shouldDelete(p) })
-	c.scaleDeployments()
+	for key, p := range c.pods.byKey {
+		if c.shouldDelete(p) {
+			c.pods.remove(key)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.deployments)) {
+		c.scaleDeployment(key)
+	}
 
-	for _, key := range slices.Sorted(maps.Keys(c.pods)) {
-		switch p := c.pods[key]; {
-		case p.object.Spec.NodeName == "":
-			c.schedule(p)
-		case p.deployment == coreDNSKey && !p.isTerminating() && c.isControlPlane(p.object.Spec.NodeName):
+	for _, p := range slices.Clone(c.pods.byDeployment[coreDNSKey]) {
+		if node := p.object.Spec.NodeName; node != "" && !p.isTerminating() && c.isControlPlane(node) {
 			c.moveToWorker(p)
+		}
+	}
+	for _, p := range slices.Clone(c.pods.byNode[""]) {
+		c.schedule(p)
+	}
+}
+
+// reconcileDeployment is [Cluster.reconcilePods] for the pods of one Deployment. With "" it schedules those that have none.
+func (c *Cluster) reconcileDeployment(key string) {
+	if c.deployments[key] != nil {
+		c.scaleDeployment(key)
+	}
+	for _, p := range c.pods.byDeployment[key] {
+		if p.object.Spec.NodeName == "" {
+			c.schedule(p)
 		}
 	}
 }
 
-// scaleDeployments creates the pods that are missing, and terminates the youngest where there are too many.
-func (c *Cluster) scaleDeployments() {
-	replicas := map[string]int32{}
-	for _, key := range slices.Sorted(maps.Keys(c.pods)) {
-		p := c.pods[key]
-		if p.deployment == "" || p.isTerminating() {
-			continue
-		}
+// scaleDeployment creates the pods that are missing, and terminates the youngest if there are too many.
+func (c *Cluster) scaleDeployment(key string) {
+	wanted := int(*c.deployments[key].Spec.Replicas)
+	live := slices.DeleteFunc(slices.Clone(c.pods.byDeployment[key]), (*storedPod).isTerminating)
 
-		replicas[p.deployment]++
-		if replicas[p.deployment] > *c.deployments[p.deployment].Spec.Replicas {
-			c.terminatePod(p)
-		}
+	for _, p := range live[min(wanted, len(live)):] {
+		c.terminatePod(p)
 	}
-
-	for _, key := range slices.Sorted(maps.Keys(c.deployments)) {
-		for range *c.deployments[key].Spec.Replicas - replicas[key] {
-			c.createReplica(c.deployments[key])
-		}
+	for range wanted - len(live) {
+		c.createReplica(c.deployments[key])
 	}
 }
 
 func (c *Cluster) schedule(p *storedPod) {
 	if name := c.selectNode(p); name != "" {
-		p.object.Spec.NodeName = name
+		c.pods.bind(p, name)
 		p.started = c.now().Add(c.config.RealDuration(c.config.PodStartup()))
 	}
 }
@@ -162,8 +172,8 @@ func (c *Cluster) createReplica(d *appsv1.Deployment) *storedPod {
 // moveToWorker replaces a pod on the control plane by one that has already started, if a worker can take it.
 func (c *Cluster) moveToWorker(p *storedPod) {
 	if name := c.selectNode(p); name != "" && !c.isControlPlane(name) {
-		delete(c.pods, keyOf(&p.object))
-		c.createReplica(c.deployments[p.deployment]).object.Spec.NodeName = name
+		c.pods.remove(p.key)
+		c.pods.bind(c.createReplica(c.deployments[p.deployment]), name)
 	}
 }
 
@@ -176,33 +186,52 @@ func (c *Cluster) isControlPlane(name string) bool {
 // a PreferNoSchedule taint, then those with the fewest replicas of the pod.
 func (c *Cluster) selectNode(p *storedPod) string {
 	replicas := map[string]int{}
-	for _, other := range c.pods {
-		if other.deployment == p.deployment {
-			replicas[other.object.Spec.NodeName]++
-		}
+	for _, other := range c.pods.byDeployment[p.deployment] {
+		replicas[other.object.Spec.NodeName]++
 	}
-	best, lowest := "", []int(nil)
-	for _, n := range c.registeredNodes() {
-		name := n.name()
-		if !c.fits(p.object.Spec, n) {
-			continue
-		}
-		if hasNoRoom := c.currentFaults().HasNoRoom; hasNoRoom != nil && hasNoRoom(name, replicas[name]) {
-			continue
-		}
 
-		cost := []int{0, countUntolerated(p.object.Spec, c.objects[name], corev1.TaintEffectPreferNoSchedule), replicas[name]}
-		if c.isControlPlane(name) {
+	var best string
+	var lowest [5]int
+	for name, object := range c.objects {
+		cost := [5]int{0, countUntolerated(&p.object.Spec, object, corev1.TaintEffectPreferNoSchedule), replicas[name]}
+		if _, isControlPlane := object.Labels[controlPlaneRole]; isControlPlane {
 			cost[0] = 1
 		}
-		if best == "" || slices.Compare(cost, lowest) < 0 {
-			best, lowest = name, cost
+		if c.config.MaxPods > 0 {
+			cost[3] = len(c.pods.byNode[name])
+			cost[4] = scatter(name, c.serial)
+		}
+
+		isBetter := best == "" || cmp.Or(slices.Compare(cost[:], lowest[:]), cmp.Compare(name, best)) < 0
+		if isBetter && c.fits(&p.object.Spec, c.nodes[name]) && c.hasRoom(name, replicas[name]) {
+			best = name
+			lowest = cost
 		}
 	}
 	return best
 }
 
-func (c *Cluster) fits(pod corev1.PodSpec, n *Node) bool {
+// scatter stands for the scheduler's random choice among equal nodes. In the order of names, neighbors would share all their workloads.
+func scatter(node string, seed int) int {
+	const prime = 16777619 // of FNV
+	hash := uint32(seed) * prime
+	for _, letter := range []byte(node) {
+		hash = (hash ^ uint32(letter)) * prime
+	}
+	return int(hash)
+}
+
+// hasRoom reports whether a node can take one more pod of a Deployment of which it has this many.
+func (c *Cluster) hasRoom(node string, replicas int) bool {
+	if c.config.MaxPods > 0 && len(c.pods.byNode[node]) >= c.config.MaxPods {
+		return false
+	}
+
+	hasNoRoom := c.currentFaults().HasNoRoom
+	return hasNoRoom == nil || !hasNoRoom(node, replicas)
+}
+
+func (c *Cluster) fits(pod *corev1.PodSpec, n *Node) bool {
 	faults, object := n.cluster.currentFaults(), c.objects[n.name()]
 	critical := pod.PriorityClassName == nodeCritical || pod.PriorityClassName == clusterCritical
 	return n.isAlive() && !n.isIn(faults.NotReady) && !n.isIn(faults.NetworkUnavailable) && !object.Spec.Unschedulable &&
@@ -211,7 +240,7 @@ func (c *Cluster) fits(pod corev1.PodSpec, n *Node) bool {
 		countUntolerated(pod, object, corev1.TaintEffectNoSchedule, corev1.TaintEffectNoExecute) == 0
 }
 
-func countUntolerated(pod corev1.PodSpec, node *corev1.Node, effects ...corev1.TaintEffect) (count int) {
+func countUntolerated(pod *corev1.PodSpec, node *corev1.Node, effects ...corev1.TaintEffect) (count int) {
 	for _, taint := range node.Spec.Taints {
 		tolerates := func(t corev1.Toleration) bool {
 			return (t.Key == "" || t.Key == taint.Key) && (t.Effect == "" || t.Effect == taint.Effect) &&
@@ -240,20 +269,33 @@ func (c *Cluster) createDeployment(r request) (runtime.Object, *apierrors.Status
 
 func (c *Cluster) renderDeployment(stored *appsv1.Deployment) *appsv1.Deployment {
 	d := *stored
-	d.Status = appsv1.DeploymentStatus{Replicas: *d.Spec.Replicas}
-	for _, p := range c.pods {
-		if p.deployment == keyOf(&d) && IsPodReady(c.renderPod(p)) {
-			d.Status.ReadyReplicas++
-			d.Status.AvailableReplicas++
+	ready := int32(c.countReady(keyOf(&d)))
+	d.Status = appsv1.DeploymentStatus{Replicas: *d.Spec.Replicas, ReadyReplicas: ready, AvailableReplicas: ready}
+	return &d
+}
+
+// CountReady counts the ready pods of a Deployment.
+func (c *Cluster) CountReady(namespace, name string) int {
+	c.lock()
+	defer c.unlock()
+
+	return c.countReady(namespace + "/" + name)
+}
+
+func (c *Cluster) countReady(deployment string) (count int) {
+	for _, p := range c.pods.byDeployment[deployment] {
+		if c.isReady(p) {
+			count++
 		}
 	}
-	return &d
+	return count
 }
 
 func (c *Cluster) listDeployments(r request) (runtime.Object, *apierrors.StatusError) {
 	list := appsv1.DeploymentList{TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DeploymentList"}}
+	isSelected := r.selector()
 	for _, key := range slices.Sorted(maps.Keys(c.deployments)) {
-		if d := c.deployments[key]; r.selector()(d) {
+		if d := c.deployments[key]; isSelected(d) {
 			list.Items = append(list.Items, *c.renderDeployment(d))
 		}
 	}

@@ -39,6 +39,8 @@ type Faults struct {
 	HasNoRoom func(node string, replicas int) bool `json:"-"`
 	// FailsReadiness selects running pods whose readiness probe fails. It must not call the cluster.
 	FailsReadiness func(corev1.Pod) bool `json:"-"`
+	// Crashes selects running pods that crash. It must not call the cluster.
+	Crashes func(pod corev1.Pod, instanceType string) bool `json:"-"`
 }
 
 // SetFaults replaces all faults. They take effect with the next API request.

@@ -1,6 +1,7 @@
 package kubesim
 
 import (
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -22,7 +23,7 @@ type Machine struct {
 	KubeletUp, APIServerUp func() bool
 }
 
-func (m Machine) isControlPlane() bool { return len(m.Config.EtcdClusters) > 0 }
+func (m *Machine) isControlPlane() bool { return len(m.Config.EtcdClusters) > 0 }
 
 // A Node is the kubelet of one instance and, on the control plane, its API server. Both are up at first.
 type Node struct {
@@ -42,6 +43,10 @@ func (c *Cluster) AddNode(machine Machine) *Node {
 
 	n := &Node{cluster: c, machine: machine}
 	c.nodes[n.name()] = n
+	if machine.isControlPlane() {
+		c.controlPlane = append(c.controlPlane, n.name())
+		slices.Sort(c.controlPlane)
+	}
 	return n
 }
 

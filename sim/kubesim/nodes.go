@@ -100,12 +100,7 @@ func (c *Cluster) IsDrained(name string) bool {
 	c.lock()
 	defer c.unlock()
 
-	for _, p := range c.pods {
-		if p.object.Spec.NodeName == name {
-			return false
-		}
-	}
-	return c.objects[name] != nil && c.objects[name].Spec.Unschedulable
+	return len(c.pods.byNode[name]) == 0 && c.objects[name] != nil && c.objects[name].Spec.Unschedulable
 }
 
 // UpdateNode changes the metadata or spec of a Node, if it exists. change must not call the cluster.

@@ -2,7 +2,6 @@ package kubesim
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +26,7 @@ var podType = metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}
 
 // storedPod is a pod of a Deployment, or one that a user created. Static and DaemonSet pods are derived from their node.
 type storedPod struct {
+	key              string     // NAMESPACE/NAME
 	object           corev1.Pod // without a status
 	deployment       string     // NAMESPACE/NAME; empty if no controller replaces the pod
 	started          time.Time  // when its containers start, once it has a node
@@ -50,11 +50,34 @@ func stateOf(crashes bool) podState {
 	return podReady
 }
 
+// withFaults returns the state of a pod after the faults that select single pods.
+func (n *Node) withFaults(pod *corev1.Pod, state podState) podState {
+	faults := n.cluster.currentFaults()
+	switch {
+	case state != podReady:
+		return state
+	case faults.FailsReadiness != nil && faults.FailsReadiness(*pod):
+		return podUnready
+	case faults.Crashes != nil && faults.Crashes(*pod, n.machine.Host.InstanceType):
+		return podCrashing
+	}
+	return podReady
+}
+
+// isReady is [IsPodReady] without the cost of rendering the pod.
+func (c *Cluster) isReady(p *storedPod) bool {
+	on := c.nodes[p.object.Spec.NodeName]
+	if on == nil || !on.isAlive() || p.isTerminating() || c.config.Now().Before(p.started) {
+		return false
+	}
+
+	state := on.withFaults(&p.object, stateOf(c.crashes(on, p.object.Spec.PriorityClassName, p.deployment)))
+	return state == podReady || (state == podCrashing && c.currentFaults().SlowCrashes)
+}
+
 // withStatus returns the pod as the kubelet of this node reports it.
 func (n *Node) withStatus(pod corev1.Pod, state podState, started time.Time) corev1.Pod {
-	if fails := n.cluster.currentFaults().FailsReadiness; state == podReady && fails != nil && fails(pod) {
-		state = podUnready
-	}
+	state = n.withFaults(&pod, state)
 
 	since, address := metav1.NewTime(started), n.machine.Host.PrivateIP.String()
 	now := n.cluster.now()
@@ -141,9 +164,9 @@ func (c *Cluster) appendSystemPods(list []corev1.Pod, n *Node, sets []daemonSet)
 		add(staticPod(node, "kube-controller-manager"), state)
 	}
 	for _, set := range sets {
-		pod := nodePod(node, set.name, set.container, nodeCritical, controllerRef("apps/v1", "DaemonSet", set.name, set.uid()))
+		pod := nodePod(node, set.name, set.container, set.priority, controllerRef("apps/v1", "DaemonSet", set.name, set.uid()))
 		pod.Namespace = set.namespace
-		add(pod, stateOf(c.crashes(n, nodeCritical, set.key())))
+		add(pod, stateOf(c.crashes(n, set.priority, set.key())))
 	}
 	return list
 }
@@ -175,11 +198,11 @@ func (c *Cluster) Pods(namespace string) []corev1.Pod {
 	c.lock()
 	defer c.unlock()
 
-	return c.renderPods(namespace, c.registeredNodes())
+	return c.renderPods(namespace, c.pods.list(namespace), c.registeredNodes())
 }
 
-// renderPods returns pods of a namespace with their status: all stored ones by name, then the system pods of the given nodes.
-func (c *Cluster) renderPods(namespace string, nodes []*Node) []corev1.Pod {
+// renderPods returns pods of a namespace with their status: the given stored ones, then the system pods of the given nodes.
+func (c *Cluster) renderPods(namespace string, stored []*storedPod, nodes []*Node) []corev1.Pod {
 	// The static pods are in kube-system, which always has a DaemonSet.
 	sets := c.daemonSets()
 	hasSystemPods := slices.ContainsFunc(sets, func(set daemonSet) bool { return set.namespace == namespace })
@@ -188,7 +211,7 @@ func (c *Cluster) renderPods(namespace string, nodes []*Node) []corev1.Pod {
 	}
 
 	// Growing the list would cost more than filling it.
-	size := len(c.pods) + len(nodes)*len(sets)
+	size := len(stored) + len(nodes)*len(sets)
 	for _, n := range nodes {
 		if n.machine.isControlPlane() {
 			size += len(n.machine.Config.EtcdClusters) + 3 // the API server, the scheduler and the controller manager
@@ -196,8 +219,8 @@ func (c *Cluster) renderPods(namespace string, nodes []*Node) []corev1.Pod {
 	}
 
 	list := make([]corev1.Pod, 0, size)
-	for _, key := range slices.Sorted(maps.Keys(c.pods)) {
-		list = append(list, c.renderPod(c.pods[key]))
+	for _, p := range stored {
+		list = append(list, c.renderPod(p))
 	}
 	for _, n := range nodes {
 		list = c.appendSystemPods(list, n, sets)
@@ -209,19 +232,33 @@ func keyOf(object metav1.Object) string { return object.GetNamespace() + "/" + o
 
 func (c *Cluster) listPods(r request) (runtime.Object, *apierrors.StatusError) {
 	// A drain asks for one node, so the pods of the others need not be rendered.
-	nodes := c.registeredNodes()
+	var pods []corev1.Pod
 	if name, found := strings.CutPrefix(r.FormValue("fieldSelector"), "spec.nodeName="); found && c.objects[name] != nil {
-		nodes = []*Node{c.nodes[name]}
+		pods = c.renderPods(r.namespace(), c.pods.byNode[name], []*Node{c.nodes[name]})
+	} else {
+		pods = c.renderPods(r.namespace(), c.pods.list(r.namespace()), c.registeredNodes())
 	}
 
 	return &corev1.PodList{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"},
-		Items:    filter(c.renderPods(r.namespace(), nodes), r.selector()),
+		Items:    filter(pods, r.selector()),
 	}, nil
 }
 
 func (c *Cluster) getPod(r request) (runtime.Object, *apierrors.StatusError) {
-	for _, pod := range c.renderPods(r.namespace(), c.registeredNodes()) {
+	if p := c.pods.byKey[r.key()]; p != nil {
+		return new(c.renderPod(p)), nil
+	}
+
+	// The name of a system pod ends in that of its node.
+	var nodes []*Node
+	for name := range c.objects {
+		if strings.HasSuffix(r.name(), name) {
+			nodes = append(nodes, c.nodes[name])
+		}
+	}
+
+	for _, pod := range c.renderPods(r.namespace(), nil, nodes) {
 		if pod.Name == r.name() {
 			return new(pod), nil
 		}
@@ -273,8 +310,8 @@ func (c *Cluster) storePod(pod corev1.Pod, deployment string) *storedPod {
 		pod.Spec.Containers = []corev1.Container{{Name: "app"}}
 	}
 	pod.TypeMeta, pod.UID, pod.ResourceVersion, pod.CreationTimestamp = podType, types.UID(fmt.Sprint("pod-", c.serial)), "1", c.now()
-	stored := &storedPod{object: pod, deployment: deployment, started: c.config.Now()}
-	c.pods[keyOf(&pod)] = stored
+	stored := &storedPod{key: keyOf(&pod), object: pod, deployment: deployment, started: c.config.Now()}
+	c.pods.add(stored)
 	return stored
 }
 
@@ -283,8 +320,10 @@ func (c *Cluster) DeletePod(namespace, name string) {
 	c.lock()
 	defer c.unlock()
 
-	delete(c.pods, namespace+"/"+name)
-	c.reconcilePods()
+	if p := c.pods.byKey[namespace+"/"+name]; p != nil {
+		c.pods.remove(p.key)
+		c.reconcileDeployment(p.deployment)
+	}
 }
 
 // DeletePods is [Cluster.DeletePod] for all pods of a namespace, except static ones and those of DaemonSets.
@@ -292,13 +331,15 @@ func (c *Cluster) DeletePods(namespace string) {
 	c.lock()
 	defer c.unlock()
 
-	maps.DeleteFunc(c.pods, func(_ string, p *storedPod) bool { return p.object.Namespace == namespace })
+	for _, p := range c.pods.list(namespace) {
+		c.pods.remove(p.key)
+	}
 	c.reconcilePods()
 }
 
 // deletePod terminates a pod within [Config.PodShutdown].
 func (c *Cluster) deletePod(r request) (runtime.Object, *apierrors.StatusError) {
-	p := c.pods[r.key()]
+	p := c.pods.byKey[r.key()]
 	if p == nil {
 		return nil, notFound("pods", r.name())
 	}
@@ -309,9 +350,9 @@ func (c *Cluster) deletePod(r request) (runtime.Object, *apierrors.StatusError) 
 
 	c.terminatePod(p)
 	if d := c.deployments[p.deployment]; d != nil && c.currentFaults().ReturnEvictedPods {
-		c.createReplica(d).object.Spec.NodeName = pod.Spec.NodeName
+		c.pods.bind(c.createReplica(d), pod.Spec.NodeName)
 	}
-	c.reconcilePods()
+	c.reconcileDeployment(p.deployment)
 
 	if c.config.OnEviction != nil {
 		c.evicted = append(c.evicted, pod)
@@ -321,7 +362,7 @@ func (c *Cluster) deletePod(r request) (runtime.Object, *apierrors.StatusError) 
 
 func (c *Cluster) terminatePod(p *storedPod) {
 	if c.config.PodShutdown == 0 || p.object.Spec.NodeName == "" {
-		delete(c.pods, keyOf(&p.object))
+		c.pods.remove(p.key)
 		return
 	}
 
