@@ -11,6 +11,16 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
+// listBudgets returns the PodDisruptionBudgets of all namespaces.
+func (c Cluster) listBudgets(ctx context.Context, cache *DrainCache) ([]policyv1.PodDisruptionBudget, error) {
+	return cache.budgets.get(metav1.NamespaceAll, func() (budgets []policyv1.PodDisruptionBudget, err error) {
+		err = listEach(ctx, c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List, "", func(budget *policyv1.PodDisruptionBudget) {
+			budgets = append(budgets, *budget)
+		})
+		return budgets, err
+	})
+}
+
 // budgetIndex has the selectors of the PodDisruptionBudgets, by namespace and name.
 type budgetIndex map[string]map[string]labels.Selector
 
@@ -58,16 +68,16 @@ func budgetBlockReason(budget policyv1.PodDisruptionBudget) (reason string, neve
 }
 
 // withoutBudget returns those of the named pods that no PodDisruptionBudget covers. Budgets that cannot be listed cover none.
-func (c Cluster) withoutBudget(ctx context.Context, pods []corev1.Pod, names []string) []string {
+func (c Cluster) withoutBudget(ctx context.Context, cache *DrainCache, pods []corev1.Pod, names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
 
-	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	listed, err := c.listBudgets(ctx, cache)
 	if err != nil {
 		return names // keeping a pod for longer is safe, and the eviction API enforces its budget in any case
 	}
-	budgets := indexBudgets(list.Items)
+	budgets := indexBudgets(listed)
 
 	var uncovered []string
 	for _, pod := range pods {

@@ -19,7 +19,7 @@ type Cluster struct {
 	guard func(ctx context.Context, operation string) error
 	until func() time.Time
 
-	// pageTimeout bounds each request that lists nodes. timedOut is when such a request last timed out.
+	// pageTimeout bounds each request that reads nodes. timedOut is when such a request last timed out.
 	pageTimeout time.Duration
 	timedOut    *atomic.Pointer[time.Time]
 }
@@ -71,6 +71,3 @@ func (c Cluster) sendGuarded(ctx context.Context, operation string, send func(co
 	}
 	return send(httptrace.WithClientTrace(ctx, trace))
 }
-
-// listPageSize is the number of objects per page of a list request. It is kubectl's default.
-const listPageSize = 500

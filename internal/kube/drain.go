@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 )
@@ -26,6 +26,8 @@ type DrainOptions struct {
 	ForceAfter time.Duration
 	// Keep has the pods that only a forced drain evicts now.
 	Keep KeptPods
+	// Cache is shared with the other drains of the reconcile. It may be nil.
+	Cache *DrainCache
 }
 
 // KeptPods are the pods, as NAMESPACE/NAME, that a drain keeps until other pods of their workloads are ready.
@@ -51,12 +53,14 @@ const forceGrace = time.Minute
 //
 // If an eviction fails, the progress up to that pod is returned beside the error, so that the drain can still become overdue.
 func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Progress, error) {
+	options.Cache = cmp.Or(options.Cache, &DrainCache{})
+
 	// The cordon comes first, so that the scheduler adds no pod after the pods are listed.
 	if err := c.cordon(ctx, &node); err != nil {
 		return Progress{}, err
 	}
 
-	pods, err := c.listPodsToEvict(ctx, node.Name)
+	pods, err := c.listPodsToEvict(ctx, options.Cache, node.Name)
 	if err != nil {
 		return Progress{}, fmt.Errorf("list the pods of node %s: %w", node.Name, err)
 	}
@@ -77,7 +81,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 	pods = slices.DeleteFunc(pods, func(pod corev1.Pod) bool {
 		return pod.DeletionTimestamp != nil && c.isAbandoned(pod, node, forcedAt)
 	})
-	options.Keep.LaterWaves = c.withoutBudget(ctx, pods, options.Keep.LaterWaves)
+	options.Keep.LaterWaves = c.withoutBudget(ctx, options.Cache, pods, options.Keep.LaterWaves)
 	return c.evictPods(ctx, node, pods, options)
 }
 
@@ -127,36 +131,28 @@ func hashPod(pod corev1.Pod) string {
 
 // listPodsToEvict returns the pods on a node that kubectl drain would evict. It does not use kubectl's drain library, which
 // would link kustomize and its Go plugin loader into the service.
-func (c Cluster) listPodsToEvict(ctx context.Context, node string) (pods []corev1.Pod, _ error) {
-	options := metav1.ListOptions{
-		Limit:         listPageSize,
-		FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String(),
+func (c Cluster) listPodsToEvict(ctx context.Context, cache *DrainCache, node string) (pods []corev1.Pod, _ error) {
+	var all []*corev1.Pod
+	onNode := fields.OneTermEqualSelector("spec.nodeName", node).String()
+	err := listEach(ctx, c.api.CoreV1().Pods(metav1.NamespaceAll).List, onNode, func(pod *corev1.Pod) { all = append(all, pod) })
+	if err != nil {
+		return nil, err
 	}
-	for {
-		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
+
+	for _, pod := range all {
+		stays, err := c.staysOnNode(ctx, cache, *pod)
 		if err != nil {
 			return nil, err
 		}
-
-		for _, pod := range page.Items {
-			stays, err := c.staysOnNode(ctx, pod)
-			if err != nil {
-				return nil, err
-			}
-			if !stays {
-				pods = append(pods, pod)
-			}
+		if !stays {
+			pods = append(pods, *pod)
 		}
-
-		if page.Continue == "" {
-			return pods, nil
-		}
-		options.Continue = page.Continue
 	}
+	return pods, nil
 }
 
 // staysOnNode reports whether a drain skips the pod: it is a static pod, or an unfinished pod of a DaemonSet that still exists.
-func (c Cluster) staysOnNode(ctx context.Context, pod corev1.Pod) (bool, error) {
+func (c Cluster) staysOnNode(ctx context.Context, cache *DrainCache, pod corev1.Pod) (bool, error) {
 	if _, static := pod.Annotations[corev1.MirrorPodAnnotationKey]; static {
 		return true, nil
 	}
@@ -169,12 +165,8 @@ func (c Cluster) staysOnNode(ctx context.Context, pod corev1.Pod) (bool, error) 
 		return false, nil
 	}
 
-	_, err := c.api.AppsV1().DaemonSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("get DaemonSet %s of pod %s: %w", owner.Name, namespacedName(pod), err)
-	}
-	return true, nil
+	return cache.daemonSets.get(pod.Namespace+"/"+owner.Name, func() (exists bool, err error) {
+		_, err = c.api.AppsV1().DaemonSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
+		return err == nil, ignoreNotFound(err, "get DaemonSet "+owner.Name+" of pod "+namespacedName(pod))
+	})
 }

@@ -26,7 +26,8 @@ func (c Cluster) evictPods(ctx context.Context, node Node, pods []corev1.Pod, op
 		case slices.Contains(options.Keep.LaterWaves, name):
 			progress.Kept.LaterWaves = append(progress.Kept.LaterWaves, name)
 		case !options.DisableEviction && refusesDisruption(pod, node, c.now()):
-			progress.Blocked = append(progress.Blocked, BlockedPod{Pod: name, Owner: c.ownerOf(ctx, pod), Reason: doNotDisruptReason})
+			owner := c.ownerOf(ctx, options.Cache, pod)
+			progress.Blocked = append(progress.Blocked, BlockedPod{Pod: name, Owner: owner, Reason: doNotDisruptReason})
 		default:
 			blocked, err := c.evictGuarded(ctx, pod, options)
 			if err != nil {
@@ -37,7 +38,7 @@ func (c Cluster) evictPods(ctx context.Context, node Node, pods []corev1.Pod, op
 				continue
 			}
 
-			blocked.Owner = c.ownerOf(ctx, pod)
+			blocked.Owner = c.ownerOf(ctx, options.Cache, pod)
 			progress.Blocked = append(progress.Blocked, *blocked)
 			refused = append(refused, pod)
 		}
@@ -82,7 +83,7 @@ func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOpti
 	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}
 	err := c.api.PolicyV1().Evictions(pod.Namespace).Evict(ctx, eviction)
 	switch {
-	case apierrors.IsTooManyRequests(err):
+	case apierrors.IsTooManyRequests(err), apierrors.IsConflict(err): // concurrent evictions compete for the status of a budget
 		if cause, ok := apierrors.StatusCause(err, policyv1.DisruptionBudgetCause); ok {
 			return &BlockedPod{Pod: name, Reason: cause.Message}, nil
 		}
@@ -121,13 +122,13 @@ func (c Cluster) canNeverEvict(ctx context.Context, pods []corev1.Pod, options D
 		return true
 	}
 
-	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	budgets, err := c.listBudgets(ctx, options.Cache)
 	if err != nil {
 		return false // the pods are still reported as blocked, and the next step of the drain asks again
 	}
 
 	var neverAllowing []policyv1.PodDisruptionBudget
-	for _, budget := range list.Items {
+	for _, budget := range budgets {
 		if _, never := budgetBlockReason(budget); never {
 			neverAllowing = append(neverAllowing, budget)
 		}

@@ -44,6 +44,7 @@ func (c Cluster) DriftedInstances(ctx context.Context) (map[string]bool, error) 
 	body, err := c.api.CoreV1().RESTClient().Get().
 		AbsPath(nodeClaimsPath).
 		SetHeader("Accept", "application/json").
+		Timeout(nodePageTimeout).
 		DoRaw(ctx)
 	if apierrors.IsNotFound(err) {
 		return nil, nil

@@ -74,34 +74,47 @@ const (
 // Nodes returns the nodes by EC2 instance ID. It skips nodes without an instance, such as virtual nodes. Two nodes with the
 // same instance ID are an error.
 func (c Cluster) Nodes(ctx context.Context) (map[string]Node, error) {
-	nodes := map[string]Node{}
-	options := metav1.ListOptions{Limit: listPageSize}
-	for {
-		page, err := c.listNodes(ctx, options)
-		if err != nil {
-			return nil, fmt.Errorf("list nodes: %w", err)
-		}
-
-		for _, n := range page.Items {
-			node := convertNode(n)
-			if node.Instance == "" {
-				continue
-			}
-			if other, duplicate := nodes[node.Instance]; duplicate {
-				return nil, fmt.Errorf("nodes %s and %s both have the provider ID of instance %s; delete the stale node",
-					other.Name, node.Name, node.Instance)
-			}
-			nodes[node.Instance] = node
-		}
-
-		if page.Continue == "" {
-			return nodes, nil
-		}
-		options.Continue = page.Continue
+	list := func(ctx context.Context, options metav1.ListOptions) (page *corev1.NodeList, err error) {
+		err = c.readNodes(ctx, func(ctx context.Context) error {
+			page, err = c.api.CoreV1().Nodes().List(ctx, options)
+			return err
+		})
+		return page, err
 	}
+
+	var listed []Node
+	if err := listEach(ctx, list, "", func(n *corev1.Node) { listed = append(listed, convertNode(*n)) }); err != nil {
+		return nil, fmt.Errorf("list nodes: %w", err)
+	}
+
+	nodes := map[string]Node{}
+	for _, node := range listed {
+		if node.Instance == "" {
+			continue
+		}
+		if other, duplicate := nodes[node.Instance]; duplicate {
+			return nil, fmt.Errorf("nodes %s and %s both have the provider ID of instance %s; delete the stale node",
+				other.Name, node.Name, node.Instance)
+		}
+		nodes[node.Instance] = node
+	}
+	return nodes, nil
 }
 
-// An API server that has lost etcd accepts requests and lets them hang. Every stage of a reconcile lists the nodes, so after
+// Node returns the node with this name, or the zero Node if there is none.
+func (c Cluster) Node(ctx context.Context, name string) (Node, error) {
+	var found *corev1.Node
+	err := c.readNodes(ctx, func(ctx context.Context) (err error) {
+		found, err = c.api.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
+		return err
+	})
+	if err != nil {
+		return Node{}, ignoreNotFound(err, "get node "+name)
+	}
+	return convertNode(*found), nil
+}
+
+// An API server that has lost etcd accepts requests and lets them hang. Each stage of a reconcile then asks again, so after
 // one timeout further requests fail immediately for hungAPIRetryDelay. Otherwise they would use up the reconcile's time, and
 // the AWS calls would time out and be reported as the cause.
 const (
@@ -109,25 +122,22 @@ const (
 	hungAPIRetryDelay = time.Minute
 )
 
-// listNodes returns one page of nodes. It fails without a request if one has timed out within hungAPIRetryDelay.
-func (c Cluster) listNodes(ctx context.Context, options metav1.ListOptions) (*corev1.NodeList, error) {
+// readNodes sends one request for nodes. It fails without sending it if one has timed out within hungAPIRetryDelay.
+func (c Cluster) readNodes(ctx context.Context, send func(context.Context) error) error {
 	if at := c.timedOut.Load(); at != nil && time.Since(*at) <= hungAPIRetryDelay {
-		return nil, c.timeoutError()
+		return c.timeoutError()
 	}
 
 	limited, cancel := context.WithTimeout(ctx, c.pageTimeout)
 	defer cancel()
 
-	page, err := c.api.CoreV1().Nodes().List(limited, options)
-	if err != nil {
-		// If the caller's context has ended too, the API server is not to blame.
-		if limited.Err() != nil && ctx.Err() == nil {
-			c.timedOut.Store(new(time.Now()))
-			return nil, c.timeoutError()
-		}
-		return nil, err
+	// If the caller's context has ended too, the API server is not to blame.
+	err := send(limited)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		c.timedOut.Store(new(time.Now()))
+		return c.timeoutError()
 	}
-	return page, nil
+	return err
 }
 
 func (c Cluster) timeoutError() error {

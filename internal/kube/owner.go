@@ -25,7 +25,7 @@ func (c Cluster) Owners(ctx context.Context, pods []string) ([]string, error) {
 			return nil, fmt.Errorf("get pod %s to find its controller: %w", name, err)
 		}
 
-		if owner := c.ownerOf(ctx, *found); owner != "" {
+		if owner := c.ownerOf(ctx, &DrainCache{}, *found); owner != "" {
 			owners = append(owners, owner)
 		}
 	}
@@ -36,7 +36,7 @@ func (c Cluster) Owners(ctx context.Context, pods []string) ([]string, error) {
 
 // ownerOf returns KIND/NAME of the pod's controller, or "" if it has none. It resolves a ReplicaSet to its Deployment, which is
 // the object that users manage.
-func (c Cluster) ownerOf(ctx context.Context, pod corev1.Pod) string {
+func (c Cluster) ownerOf(ctx context.Context, cache *DrainCache, pod corev1.Pod) string {
 	owner := metav1.GetControllerOf(&pod)
 	if owner == nil {
 		return ""
@@ -47,12 +47,18 @@ func (c Cluster) ownerOf(ctx context.Context, pod corev1.Pod) string {
 		return name
 	}
 
-	set, err := c.api.AppsV1().ReplicaSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
+	resolved, err := cache.owners.get(pod.Namespace+"/"+owner.Name, func() (string, error) {
+		set, err := c.api.AppsV1().ReplicaSets(pod.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
+		if err != nil {
+			return "", err
+		}
+		if deployment := metav1.GetControllerOf(set); deployment != nil {
+			return deployment.Kind + "/" + deployment.Name, nil
+		}
+		return name, nil
+	})
 	if err != nil {
 		return name // good enough for a message
 	}
-	if deployment := metav1.GetControllerOf(set); deployment != nil {
-		return deployment.Kind + "/" + deployment.Name
-	}
-	return name
+	return resolved
 }

@@ -130,16 +130,14 @@ func (n Node) InZone(zone string) Node {
 
 // ZonalClaims returns the PersistentVolumeClaims, as NAMESPACE/NAME, whose volumes can be used in only one zone.
 func (c Cluster) ZonalClaims(ctx context.Context) (map[string]bool, error) {
-	volumes, err := c.api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("list persistentvolumes: %w", err)
-	}
-
 	zonal := map[string]bool{}
-	for _, volume := range volumes.Items {
+	err := listEach(ctx, c.api.CoreV1().PersistentVolumes().List, "", func(volume *corev1.PersistentVolume) {
 		if claim := volume.Spec.ClaimRef; claim != nil && isZonal(volume.Spec.NodeAffinity) {
 			zonal[claim.Namespace+"/"+claim.Name] = true
 		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list persistentvolumes: %w", err)
 	}
 	return zonal, nil
 }

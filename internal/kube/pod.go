@@ -22,6 +22,8 @@ type Pod struct {
 	// Workload is NAMESPACE/KIND/NAME of what users manage, such as kube-system/Deployment/coredns. For a static pod it is
 	// the same on every node: kube-system/Pod/kube-scheduler.
 	Workload string
+	// Revision is the pod-template-hash of a Deployment's pod. It is empty for other kinds.
+	Revision string
 	// Movable is set if a controller replaces the pod on another node after an eviction. It is not set for pods of DaemonSets,
 	// for static and unmanaged pods, and for pods that run to completion.
 	Movable bool
@@ -41,6 +43,8 @@ type Pod struct {
 	// Problem says why the pod does not work, as in "is not ready: dns (CrashLoopBackOff)", and State is the same in one
 	// word. Both are empty if it works, has completed or is terminating.
 	Problem, State string
+	// Starting is set for a pod that has a node and no error, and has not been ready for less than [StartupTime].
+	Starting bool
 	// Restarting is set if a container has restarted several times and did so recently, even if it runs now.
 	Restarting bool
 
@@ -63,21 +67,11 @@ var ControlPlaneComponents = []string{"kube-apiserver", "kube-controller-manager
 // Pods returns the pods of one namespace, or of all if it is "", sorted by name.
 func (c Cluster) Pods(ctx context.Context, namespace string) ([]Pod, error) {
 	var pods []Pod
-	options := metav1.ListOptions{Limit: listPageSize}
-	for {
-		page, err := c.api.CoreV1().Pods(namespace).List(ctx, options)
-		if err != nil {
-			return nil, fmt.Errorf("list pods in %s: %w", describeNamespace(namespace), err)
-		}
-
-		for _, pod := range page.Items {
-			pods = append(pods, convertPod(pod, c.now()))
-		}
-
-		if page.Continue == "" {
-			break
-		}
-		options.Continue = page.Continue
+	err := listEach(ctx, c.api.CoreV1().Pods(namespace).List, "", func(pod *corev1.Pod) {
+		pods = append(pods, convertPod(*pod, c.now()))
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list pods in %s: %w", describeNamespace(namespace), err)
 	}
 
 	slices.SortFunc(pods, func(a, b Pod) int { return strings.Compare(a.Name, b.Name) })
@@ -109,6 +103,7 @@ func convertPod(pod corev1.Pod, now time.Time) Pod {
 	}
 
 	result.Problem, result.State = diagnosePod(pod)
+	result.Starting = !result.Restarting && isStarting(pod, result.State, now)
 	if crash := describeRecentCrash(pod, now); result.Ready && crash != "" {
 		result.Ready = false
 		result.Problem = "has restarted: " + crash
@@ -141,6 +136,7 @@ func (p *Pod) setWorkload(pod corev1.Pod) {
 		p.Workload = id(owner.Kind, owner.Name)
 	case owner.Kind == "ReplicaSet" && templateHash != "": // a Deployment appends the hash to the name of its ReplicaSet
 		p.Workload = id(KindDeployment, strings.TrimSuffix(owner.Name, "-"+templateHash))
+		p.Revision = templateHash
 		p.Movable = true
 	default:
 		policy := pod.Spec.RestartPolicy

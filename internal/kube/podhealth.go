@@ -51,6 +51,25 @@ func describeRecentCrash(pod corev1.Pod, now time.Time) string {
 	return ""
 }
 
+// StartupTime is how long a pod without an error is taken to be starting. It is about as long as an instance boots, so the pods of one
+// batch of nodes run, or count as failing, by the time the next batch is due.
+const StartupTime = 2 * time.Minute
+
+// isStarting returns [Pod.Starting] for a pod with this [Pod.State].
+func isStarting(pod corev1.Pod, state string, now time.Time) bool {
+	if pod.Spec.NodeName == "" || !slices.Contains([]string{"Pending", "ContainerCreating", "PodInitializing", "not ready"}, state) {
+		return false
+	}
+
+	since := pod.CreationTimestamp.Time
+	for _, reported := range pod.Status.Conditions {
+		if reported.Type == corev1.PodReady && reported.LastTransitionTime.After(since) {
+			since = reported.LastTransitionTime.Time
+		}
+	}
+	return now.Sub(since) < StartupTime
+}
+
 // diagnosePod returns [Pod.Problem] and [Pod.State]. Both are empty if the pod is healthy, has completed or is terminating.
 func diagnosePod(pod corev1.Pod) (problem, state string) {
 	if pod.DeletionTimestamp != nil {

@@ -44,25 +44,22 @@ type NodeGroup struct {
 	Settings topology.RollingUpdate
 }
 
-// dryRunPageSize is the number of pods in one response. With Kubernetes' limit of 110 pods per node, 1,000 nodes take 22 requests.
-const dryRunPageSize = 5000
-
 // DryRunDrain finds what would block draining the nodes one at a time, and changes nothing. It returns the blockers of each
 // group, in the order of the groups, with permanent blockers first. It lists the PodDisruptionBudgets and the pods only once,
 // however many nodes and groups there are.
 func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]DrainBlocker, error) {
-	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	budgets, err := c.listBudgets(ctx, &DrainCache{})
 	if err != nil {
 		return nil, fmt.Errorf("list PodDisruptionBudgets: %w", err)
 	}
-	pods, err := c.listEvictions(ctx, groups, indexBudgets(list.Items))
+	pods, err := c.listEvictions(ctx, groups, indexBudgets(budgets))
 	if err != nil {
 		return nil, err
 	}
 
 	blockers := make([][]DrainBlocker, len(groups))
 	for i, group := range groups {
-		blockers[i] = findDrainBlockers(pods[i], list.Items, group.Settings)
+		blockers[i] = findDrainBlockers(pods[i], budgets, group.Settings)
 	}
 	return blockers, nil
 }
@@ -88,32 +85,21 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 	}
 
 	evictions := make([][]eviction, len(groups))
-	options := metav1.ListOptions{
-		Limit:         dryRunPageSize,
-		FieldSelector: podSelectorFor(slices.Collect(maps.Keys(nodes))),
+	selector := podSelectorFor(slices.Collect(maps.Keys(nodes)))
+	err := listEach(ctx, c.api.CoreV1().Pods(metav1.NamespaceAll).List, selector, func(pod *corev1.Pod) {
+		if i, drained := groupOf[pod.Spec.NodeName]; drained && needsEviction(*pod) {
+			evictions[i] = append(evictions[i], eviction{
+				name:         namespacedName(*pod),
+				unmanaged:    metav1.GetControllerOf(pod) == nil,
+				budgets:      budgets.budgetsCovering(*pod),
+				doNotDisrupt: refusesDisruption(*pod, nodes[pod.Spec.NodeName], c.now()),
+			})
+		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the pods that a drain would evict: %w", err)
 	}
-	for {
-		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
-		if err != nil {
-			return nil, fmt.Errorf("list the pods that a drain would evict: %w", err)
-		}
-
-		for _, pod := range page.Items {
-			if i, drained := groupOf[pod.Spec.NodeName]; drained && needsEviction(pod) {
-				evictions[i] = append(evictions[i], eviction{
-					name:         namespacedName(pod),
-					unmanaged:    metav1.GetControllerOf(&pod) == nil,
-					budgets:      budgets.budgetsCovering(pod),
-					doNotDisrupt: refusesDisruption(pod, nodes[pod.Spec.NodeName], c.now()),
-				})
-			}
-		}
-
-		if page.Continue == "" {
-			return evictions, nil
-		}
-		options.Continue = page.Continue
-	}
+	return evictions, nil
 }
 
 // podSelectorFor returns a field selector that covers the pods of the named nodes. It can name only one node, so for several it

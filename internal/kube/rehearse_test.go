@@ -46,7 +46,7 @@ func largeCluster() (*fake.Clientset, []kube.NodeGroup) {
 	return api, groups
 }
 
-func TestDryRunDrainOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
+func TestDryRunDrainOfAThousandNodesListsThePodsOnce(t *testing.T) {
 	api, groups := largeCluster()
 	got, err := kube.New(api, nil).DryRunDrain(t.Context(), groups)
 	if err != nil {
@@ -57,9 +57,9 @@ func TestDryRunDrainOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
-	const nodeLists = 2 // a plan lists the nodes first, 500 at a time
-	if n := nodeLists + len(api.Actions()); n >= 30 {
-		t.Errorf("got %d requests, want under 30", n)
+	const pages = 110_000/500 + 1 // the last has the budgets
+	if n := len(api.Actions()); n != pages {
+		t.Errorf("got %d requests, want %d", n, pages)
 	}
 }
 

@@ -23,6 +23,9 @@ const addonPrefix = "addons.k8s.io/"
 
 // InstalledAddons returns the manifest hash of each addon that kops has applied in kube-system, by the addon's name.
 func (c Cluster) InstalledAddons(ctx context.Context) (map[string]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+
 	namespace, err := c.api.CoreV1().Namespaces().Get(ctx, metav1.NamespaceSystem, metav1.GetOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("get namespace %s: %w", metav1.NamespaceSystem, err)

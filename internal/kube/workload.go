@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -30,15 +31,6 @@ func workloadID(namespace, kind, name string) string { return namespace + "/" + 
 
 // CriticalWorkloads returns the workloads whose pods have a system-critical priority class. An empty namespace means all.
 func (c Cluster) CriticalWorkloads(ctx context.Context, namespace string) ([]Workload, error) {
-	deployments, err := c.api.AppsV1().Deployments(namespace).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("list deployments in %s: %w", describeNamespace(namespace), err)
-	}
-	daemonSets, err := c.api.AppsV1().DaemonSets(namespace).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("list daemonsets in %s: %w", describeNamespace(namespace), err)
-	}
-
 	var workloads []Workload
 	add := func(kind string, meta metav1.ObjectMeta, pods corev1.PodTemplateSpec, replicas int32) {
 		if !isCritical(pods.Spec) || meta.DeletionTimestamp != nil {
@@ -53,11 +45,18 @@ func (c Cluster) CriticalWorkloads(ctx context.Context, namespace string) ([]Wor
 		})
 	}
 
-	for _, d := range deployments.Items {
+	err := listEach(ctx, c.api.AppsV1().Deployments(namespace).List, "", func(d *appsv1.Deployment) {
 		add(KindDeployment, d.ObjectMeta, d.Spec.Template, *d.Spec.Replicas) // the API server sets the default
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list deployments in %s: %w", describeNamespace(namespace), err)
 	}
-	for _, d := range daemonSets.Items {
+
+	err = listEach(ctx, c.api.AppsV1().DaemonSets(namespace).List, "", func(d *appsv1.DaemonSet) {
 		add(KindDaemonSet, d.ObjectMeta, d.Spec.Template, d.Status.DesiredNumberScheduled)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list daemonsets in %s: %w", describeNamespace(namespace), err)
 	}
 	return workloads, nil
 }
@@ -68,21 +67,20 @@ func isCritical(pod corev1.PodSpec) bool {
 
 // Replicas returns spec.replicas of every Deployment and StatefulSet, by [Pod.Workload].
 func (c Cluster) Replicas(ctx context.Context) (map[string]int, error) {
-	deployments, err := c.api.AppsV1().Deployments(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	replicas := map[string]int{}
+
+	err := listEach(ctx, c.api.AppsV1().Deployments(metav1.NamespaceAll).List, "", func(d *appsv1.Deployment) {
+		replicas[workloadID(d.Namespace, KindDeployment, d.Name)] = int(*d.Spec.Replicas)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("list deployments: %w", err)
 	}
-	sets, err := c.api.AppsV1().StatefulSets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+
+	err = listEach(ctx, c.api.AppsV1().StatefulSets(metav1.NamespaceAll).List, "", func(s *appsv1.StatefulSet) {
+		replicas[workloadID(s.Namespace, "StatefulSet", s.Name)] = int(*s.Spec.Replicas)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("list statefulsets: %w", err)
-	}
-
-	replicas := map[string]int{}
-	for _, d := range deployments.Items {
-		replicas[workloadID(d.Namespace, KindDeployment, d.Name)] = int(*d.Spec.Replicas)
-	}
-	for _, s := range sets.Items {
-		replicas[workloadID(s.Namespace, "StatefulSet", s.Name)] = int(*s.Spec.Replicas)
 	}
 	return replicas, nil
 }
