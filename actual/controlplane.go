@@ -79,12 +79,17 @@ func (c ControlPlane) EtcdByVolumeID() map[string]string {
 // ReadControlPlane reads only the control plane, as the quorum gate does before each removal. It makes three describe calls,
 // plus one per load balancer. A failure of etcd or Kubernetes is part of the result, and no error.
 func (o Observer) ReadControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings) (*ControlPlane, error) {
-	return o.readControlPlane(ctx, want, ids, ListNodes(ctx, o.Kubernetes))
+	return o.readControlPlane(ctx, want, ids, o.rereadNodes)
 }
 
 // readControlPlane probes etcd last, because quorum decisions need the freshest data.
-func (o Observer) readControlPlane(ctx context.Context, want topology.Topology, ids topology.Bindings, nodes Nodes) (*ControlPlane, error) {
-	plane := &ControlPlane{KubeNodes: nodes}
+func (o Observer) readControlPlane(
+	ctx context.Context,
+	want topology.Topology,
+	ids topology.Bindings,
+	readNodes func(ctx context.Context, instances []string) Nodes,
+) (*ControlPlane, error) {
+	plane := &ControlPlane{}
 	if len(topology.ControlPlaneGroups(want)) > 0 {
 		resources, err := o.AWS.ControlPlane(ctx, want, ids)
 		if err != nil {
@@ -93,13 +98,21 @@ func (o Observer) readControlPlane(ctx context.Context, want topology.Topology, 
 		plane.AWS = resources
 	}
 
+	var instances []string
+	for _, group := range plane.AWS.Groups {
+		for _, instance := range group.Instances {
+			instances = append(instances, instance.ID)
+		}
+	}
+	plane.KubeNodes = readNodes(ctx, instances)
+
 	plane.Hosts = listHosts(want, plane.AWS)
 	plane.Endpoints = listEndpoints(o.Cluster, plane.Hosts)
 	o.probeEtcd(ctx, plane)
 
 	for i, host := range plane.Hosts {
 		if plane.mayBeBroken(host) {
-			plane.Hosts[i].APIServer = o.askAPIServer(ctx, nodes, host.Instance.ID)
+			plane.Hosts[i].APIServer = o.askAPIServer(ctx, plane.KubeNodes, host.Instance.ID)
 			plane.Hosts[i].StatusCheck = o.AWS.StatusChecks(ctx, host.Instance.ID)[host.Instance.ID]
 		}
 	}

@@ -14,6 +14,7 @@ import (
 // KubernetesAPI is what an [Observer] reads of a cluster's API. [kube.Cluster] implements it, and documents the methods.
 type KubernetesAPI interface {
 	NodeLister
+	Node(ctx context.Context, name string) (kube.Node, error)
 	Readiness(ctx context.Context, node string) kube.Readiness
 	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)
 	CriticalWorkloads(ctx context.Context, namespace string) ([]kube.Workload, error)
@@ -32,15 +33,30 @@ type Nodes struct {
 	HasAccess  bool
 	ByInstance map[string]kube.Node
 	Err        error
+	// ListedAt is when the list arrived, by the local clock. It is zero if none did.
+	ListedAt time.Time
 }
 
 // AreKnown reports whether the API has listed the nodes.
 func (n Nodes) AreKnown() bool { return n.HasAccess && n.Err == nil }
 
+// nodesMaxAge is how often a kubelet renews its lease. A younger list would say nothing new about a node that has failed.
+const nodesMaxAge = 10 * time.Second
+
+// ReuseOrList returns the nodes if they have just been listed, and otherwise lists them.
+func (n Nodes) ReuseOrList(ctx context.Context, api NodeLister) Nodes {
+	if api != nil && time.Since(n.ListedAt) <= nodesMaxAge {
+		return n
+	}
+	return ListNodes(ctx, api)
+}
+
 // Kubernetes is what the cluster's API has reported.
 type Kubernetes struct {
 	Nodes Nodes
 	Pods  []kube.Pod
+	// OnlySystemPods is set if Pods may have only the namespaces that health is judged from.
+	OnlySystemPods bool
 	// Replicas has the number of pods that each Deployment and StatefulSet wants.
 	Replicas map[string]int
 	// Err is why Nodes, Pods or Replicas are unknown. Nothing else is read then.
@@ -55,23 +71,38 @@ type Kubernetes struct {
 	AddonsErr error
 }
 
-// kubernetesTimeout bounds a round of requests. Listing the pods of a large cluster takes tens of seconds.
-const kubernetesTimeout = time.Minute
-
 // ListNodes lists the nodes. api is nil without credentials.
 func ListNodes(ctx context.Context, api NodeLister) Nodes {
 	if api == nil {
 		return Nodes{}
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
-	defer cancel()
-
 	nodes, err := api.Nodes(ctx)
 	if err != nil {
 		return Nodes{HasAccess: true, Err: err}
 	}
-	return Nodes{HasAccess: true, ByInstance: nodes}
+	return Nodes{HasAccess: true, ByInstance: nodes, ListedAt: time.Now()}
+}
+
+// rereadNodes reads the nodes of a few instances by the names that they have in [Observer.Nodes]. If one has none, only a list can
+// show whether it has joined since.
+func (o Observer) rereadNodes(ctx context.Context, instances []string) Nodes {
+	hasNoName := func(id string) bool { return o.Nodes.ByInstance[id].Name == "" }
+	if o.Kubernetes == nil || len(instances) == 0 || slices.ContainsFunc(instances, hasNoName) {
+		return ListNodes(ctx, o.Kubernetes)
+	}
+
+	nodes := Nodes{HasAccess: true, ByInstance: map[string]kube.Node{}}
+	for _, id := range instances {
+		node, err := o.Kubernetes.Node(ctx, o.Nodes.ByInstance[id].Name)
+		if err != nil {
+			return Nodes{HasAccess: true, Err: err}
+		}
+		if node.Instance == id {
+			nodes.ByInstance[id] = node
+		}
+	}
+	return nodes
 }
 
 // readWorkloads reads the pods, and whatever else the request asks of Kubernetes. Failures are part of the result.
@@ -83,16 +114,14 @@ func (o Observer) readWorkloads(ctx context.Context, nodes Nodes, req Request) (
 		return seen
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, kubernetesTimeout)
-	defer cancel()
-
+	seen.OnlySystemPods = !req.AllPods
 	seen.Pods, seen.Err = listIn(ctx, req.listPodNamespaces(), o.Kubernetes.Pods)
 	if seen.Err != nil {
 		return seen
 	}
 
 	seen.Workloads, seen.WorkloadsErr = listIn(ctx, req.Namespaces, o.Kubernetes.CriticalWorkloads)
-	if req.Rollout || len(req.EvictedFrom) > 0 {
+	if (req.Rollout && req.AllPods) || len(req.EvictedFrom) > 0 {
 		seen.Replicas, seen.Err = o.Kubernetes.Replicas(ctx)
 	}
 	if req.Addons {

@@ -34,7 +34,9 @@ type Observer struct {
 	Etcd EtcdProber
 	// Kubernetes is nil without credentials for the cluster's API.
 	Kubernetes KubernetesAPI
-	Now        func() time.Time
+	// Nodes are those that the reconcile has listed already, or zero.
+	Nodes Nodes
+	Now   func() time.Time
 }
 
 // An EtcdProber probes the health of etcd members. [etcdclient.Prober] implements it.
@@ -59,7 +61,7 @@ type Request struct {
 	EvictedFrom []string
 	// AllPods also reads the pods of other namespaces, and Addons the addons that kops has installed. Rollouts need both.
 	AllPods, Addons bool
-	// Rollout reads [Kubernetes.Replicas] and [Observation.WorkerTargets].
+	// Rollout reads [Observation.WorkerTargets], and with AllPods also [Kubernetes.Replicas].
 	Rollout bool
 
 	// Recent may be a control plane that was read for the same Want. It is reused unless it is stale.
@@ -69,7 +71,7 @@ type Request struct {
 // Observe reads the control plane, Kubernetes and the groups. What cannot be read is recorded in the observation.
 func (o Observer) Observe(ctx context.Context, req Request) Observation {
 	seen := Observation{State: req.State, ControlPlane: req.Recent}
-	nodes := ListNodes(ctx, o.Kubernetes)
+	nodes := o.Nodes.ReuseOrList(ctx, o.Kubernetes)
 
 	// Listing the pods of a large cluster is slow, so AWS and etcd are read meanwhile.
 	var reading sync.WaitGroup
@@ -77,7 +79,8 @@ func (o Observer) Observe(ctx context.Context, req Request) Observation {
 
 	canReuse := req.Recent != nil && !req.Recent.IsStale() && req.Recent.KubeNodes.HasAccess == nodes.HasAccess
 	if !canReuse {
-		seen.ControlPlane, seen.ControlPlaneErr = o.readControlPlane(ctx, req.Want, req.State.Bindings, nodes)
+		listed := func(context.Context, []string) Nodes { return nodes }
+		seen.ControlPlane, seen.ControlPlaneErr = o.readControlPlane(ctx, req.Want, req.State.Bindings, listed)
 	}
 	if seen.ControlPlane != nil && req.Groups {
 		seen.Groups = o.readGroups(ctx, req, *seen.ControlPlane, nodes)

@@ -104,6 +104,7 @@ func (e *executor) observe(ctx context.Context, want topology.Topology) (health.
 		AWS:        e.reader,
 		Etcd:       e.cfg.Etcd,
 		Kubernetes: e.cfg.Kubernetes,
+		Nodes:      e.in.Kubernetes.Nodes,
 		Now:        e.cfg.Now,
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -265,7 +266,7 @@ func (s *scenario) admitRequest(r *http.Request) error {
 		s.injected = s.kubernetesFaults
 	}
 
-	if r.URL.Path == "/api/v1/nodes" {
+	if r.Method == http.MethodGet && strings.HasPrefix(r.URL.Path, "/api/v1/nodes") {
 		return s.injectedError("Nodes")
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // An Eviction is a workload that has not got back the pods that Quorate's drains took from it. It is stored as JSON.
@@ -22,14 +23,22 @@ type Eviction struct {
 // IsOverdue reports whether the workload has had its time to recover.
 func (e Eviction) IsOverdue(now time.Time) bool { return now.Sub(e.Since) > e.Limit }
 
+// isRecent reports whether the workload's pods may only be starting. In a large rollout that is true of every namespace, so health
+// does not read them yet.
+func (e Eviction) isRecent(now time.Time) bool {
+	return now.Sub(e.Since) < min(e.Limit, kube.StartupTime)
+}
+
 // Evictions is keyed by NAMESPACE/KIND/NAME.
 type Evictions map[string]Eviction
 
 // ListNamespaces returns the namespaces whose pods an observation needs to judge the evictions, sorted.
-func (all Evictions) ListNamespaces() []string {
+func (all Evictions) ListNamespaces(now time.Time) []string {
 	namespaces := map[string]bool{}
-	for id := range all {
-		namespaces[namespaceOf(id)] = true
+	for id, eviction := range all {
+		if !eviction.isRecent(now) {
+			namespaces[namespaceOf(id)] = true
+		}
 	}
 	return slices.Sorted(maps.Keys(namespaces))
 }
@@ -45,9 +54,9 @@ func (a *assessment) checkEvictions() {
 	degraded := a.listDegradedSubjects()
 	for _, id := range slices.Sorted(maps.Keys(a.Unrecovered)) {
 		eviction := a.Unrecovered[id]
-		failure, isShort := workloads.FindShortfall(id, eviction.Ready)
+		failure, isShort := workloads[id].FindShortfall(id, eviction.Ready)
 		isReportedAsSystemPod := degraded[id]
-		if !isShort || isReportedAsSystemPod || a.isIgnored(id) {
+		if !isShort || eviction.isRecent(a.At) || isReportedAsSystemPod || a.isIgnored(id) {
 			continue
 		}
 

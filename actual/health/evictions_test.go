@@ -58,7 +58,7 @@ func TestAnEvictedWorkloadIsAFindingUntilItRecovers(t *testing.T) {
 			seen := healthyCluster()
 			seen.Pods = append(seen.Pods, tc.pods...)
 			seen.Rolling = map[topology.Ref]topology.RollingUpdate{workers.Ref(): {IgnoreHealth: tc.ignored}}
-			seen.Unrecovered = Evictions{web: {Ready: 2, Since: noon.Add(-time.Second), Limit: tc.timeLeft}}
+			seen.Unrecovered = Evictions{web: {Ready: 2, Since: noon.Add(-time.Hour - time.Second), Limit: time.Hour + tc.timeLeft}}
 			if tc.replicas > 0 {
 				seen.Replicas = map[string]int{web: tc.replicas}
 			}

@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
@@ -52,16 +53,16 @@ func IndexWorkloads(pods []kube.Pod, replicas map[string]int) Workloads {
 }
 
 // FindShortfall returns a failure if an evicted workload has fewer ready pods than before, and than its controller wants now. The
-// failure has no pod if none was created.
-func (all Workloads) FindShortfall(id string, before int) (_ Failure, isShort bool) {
-	workload := all[id]
+// failure names a pod that is starting only if there is no other. It has no pod if none was created.
+func (workload Workload) FindShortfall(id string, before int) (_ Failure, isShort bool) {
 	needed := min(before, workload.Wanted)
 	if len(workload.Ready) >= needed {
 		return Failure{}, false
 	}
 
 	if len(workload.Failing) > 0 {
-		failure := PodFailure(workload.Failing[0], topology.Instance{})
+		worst := max(0, slices.IndexFunc(workload.Failing, func(pod kube.Pod) bool { return !pod.Starting }))
+		failure := PodFailure(workload.Failing[worst], topology.Instance{})
 		failure.Summary.Whole = "evicted " + failure.Summary.Whole
 		return failure, true
 	}

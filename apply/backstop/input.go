@@ -29,11 +29,15 @@ func (in Input) isReady(instance topology.Instance) bool {
 		return false
 	}
 
+	if in.IsValidated(instance.ID) {
+		return true // a pod that fails on it may have failed before the rollout
+	}
+
 	node := in.Kubernetes.Nodes.ByInstance[instance.ID].Name
 	for _, pod := range in.Kubernetes.Pods {
 		isNodeCritical := pod.Node == node && pod.PerNode && pod.Critical
 		if isNodeCritical && pod.Problem != "" {
-			return in.IsValidated(instance.ID) // the pod may have failed before the rollout
+			return false
 		}
 	}
 	return true

@@ -17,18 +17,38 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// deregisterWorkers calls [Remover.deregisterWorker] for workers of one group, and returns the results in their order.
+func (r *Remover) deregisterWorkers(ctx context.Context, workers []worker) (stillConnected []string, _ error) {
+	stillConnected = make([]string, len(workers))
+	attached := slices.IndexFunc(workers, func(w worker) bool { return len(w.balancers) > 0 })
+	if attached < 0 {
+		return stillConnected, nil
+	}
+
+	balancers := workers[attached].balancers
+	states, err := r.cfg.Reader.Targets(ctx, sortedRefs(balancers), balancers)
+	if err != nil {
+		return nil, err
+	}
+
+	err = forEach(workers, func(i int, w worker) (err error) {
+		// Cordon first: after a restart, that is how Quorate finds the node to register it again.
+		if err := r.cfg.Kubernetes.Cordon(ctx, w.node); err != nil {
+			return err
+		}
+
+		stillConnected[i], err = r.deregisterWorker(ctx, w, states)
+		return err
+	})
+	return stillConnected, err
+}
+
 // deregisterWorker deregisters a worker from the load balancers of its group. It returns the name of one that still has
 // connections to the instance, or "" if none has. If Quorate may not change a load balancer, it is skipped: Auto Scaling
 // deregisters the instance at termination.
-func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnected string, err error) {
+func (r *Remover) deregisterWorker(ctx context.Context, w worker, states actual.Targets) (stillConnected string, err error) {
 	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
-	refs := sortedRefs(w.balancers)
-	states, err := r.cfg.Reader.Targets(ctx, refs, w.balancers)
-	if err != nil {
-		return "", err
-	}
-
-	for _, ref := range refs {
+	for _, ref := range sortedRefs(w.balancers) {
 		state := states[ref][w.ID]
 		if state == "" {
 			continue
@@ -41,7 +61,7 @@ func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnecte
 				continue
 			}
 			if err != nil {
-				return "", fmt.Errorf("deregister from %s: %w", ref.Name, err)
+				return "", fmt.Errorf("deregister %s from %s: %w", w.ID, ref.Name, err)
 			}
 		}
 		stillConnected = ref.Name

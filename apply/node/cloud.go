@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -27,20 +26,17 @@ type cloud struct {
 	resources *resource.Client
 }
 
-// detachForSurge detaches an instance so that its group launches a replacement. It tags the instance first: without the tag, a
-// detached instance would keep running, and no operator would know why.
-func (c cloud) detachForSurge(ctx context.Context, group, instance string) error {
-	if err := c.resources.Groups.TagInstance(ctx, instance, topology.TagDetachedFrom, group); err != nil {
-		return fmt.Errorf("record the group that it leaves: %w", err)
-	}
-	return c.detach(ctx, group, instance)
+// tagForSurge records the group that instances are about to leave. Without the tag, a detached instance would keep running, and no
+// operator would know why.
+func (c cloud) tagForSurge(ctx context.Context, group string, instances []string) error {
+	return c.resources.Groups.TagInstances(ctx, instances, topology.TagDetachedFrom, group)
 }
 
-// detach removes an instance from its group and keeps the desired capacity, so the group launches another instance.
-func (c cloud) detach(ctx context.Context, group, instance string) error {
+// detach removes up to [awsapi.MaxDetachedInstances] instances from their group, which then launches others.
+func (c cloud) detach(ctx context.Context, group string, instances ...string) error {
 	_, err := c.clients.AutoScaling.DetachInstances(ctx, &autoscaling.DetachInstancesInput{
 		AutoScalingGroupName:           &group,
-		InstanceIds:                    []string{instance},
+		InstanceIds:                    instances,
 		ShouldDecrementDesiredCapacity: aws.Bool(false),
 	})
 	return resource.WaitIfBusy(err, resource.GroupBusy)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/apply/rollout"
@@ -10,48 +11,69 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// drainWorker advances the drain of a worker, and returns what is left. As in kops, no pod is evicted before the instance has
-// left the load balancers of its group.
-func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker) (kube.Progress, error) {
-	r.keepCordoned.add(w.ID)
-
-	if len(w.balancers) > 0 {
-		// Cordon first: after a restart, that is how Quorate finds the node to register it again.
-		if err := r.cfg.Kubernetes.Cordon(ctx, w.node); err != nil {
-			return kube.Progress{}, err
-		}
-
-		balancer, err := r.deregisterWorker(ctx, w)
-		if err != nil {
-			return kube.Progress{}, err
-		}
-
-		isForced := r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter)
-		if balancer != "" && !isForced {
-			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), nil
-		}
+// drainWorkers advances the drains of some workers of a group, and returns what is left of each, by instance ID. As in kops, no pod is
+// evicted before its instance has left the load balancers of the group.
+func (r *Remover) drainWorkers(ctx context.Context, group topology.Ref, workers []worker) (map[string]kube.Progress, error) {
+	for _, w := range workers {
+		r.keepCordoned.add(w.ID)
 	}
 
-	// A stale kubelet may never stop an evicted pod, so waiting for its successor could take for ever.
-	var keep kube.KeptPods
-	if w.node.Ready && !w.node.Stale {
-		if wait := Ask(r.cfg.Recorder, (*rollout.Tracker).AwaitEvidence); wait.IsSet() {
-			return kube.Progress{}, condition.Wait(wait)
-		}
-		keep = Ask(r.cfg.Recorder, func(t *rollout.Tracker) kube.KeptPods { return t.ClaimEvictions(w.ID) })
-	}
-
-	progress, err := r.drainNode(ctx, group, w.node, keep)
+	connected, err := r.deregisterWorkers(ctx, workers)
 	if err != nil {
-		return kube.Progress{}, err
+		return nil, err
 	}
-	if len(progress.Terminating) == 0 {
-		return progress, nil
+
+	drains := map[string]kube.Progress{}
+	var evicting []worker
+	for i, w := range workers {
+		isForced := r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter)
+		if connected[i] != "" && !isForced {
+			drains[w.ID] = r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: connected[i]})
+		} else {
+			evicting = append(evicting, w)
+		}
 	}
+
+	left, err := r.evictFrom(ctx, group, evicting)
+	if err != nil {
+		return nil, err
+	}
+	for i, w := range evicting {
+		drains[w.ID] = left[i]
+	}
+	return drains, nil
+}
+
+// evictFrom evicts the pods that may leave the workers now, and returns what is left on each. The first ones get the waves first.
+func (r *Remover) evictFrom(ctx context.Context, group topology.Ref, workers []worker) ([]kube.Progress, error) {
+	keep := make([]kube.KeptPods, len(workers))
+	for i, w := range workers {
+		if !w.node.Ready || w.node.Stale {
+			continue // its kubelet may never stop an evicted pod, so waiting for the successor could take for ever
+		}
+		if wait := Ask(r.cfg.Recorder, (*rollout.Tracker).AwaitEvidence); wait.IsSet() {
+			return nil, condition.Wait(wait)
+		}
+		keep[i] = Ask(r.cfg.Recorder, func(t *rollout.Tracker) kube.KeptPods { return t.ClaimEvictions(w.ID) })
+	}
+
+	left := make([]kube.Progress, len(workers))
+	err := forEach(workers, func(i int, w worker) (err error) {
+		left[i], err = r.drainNode(ctx, group, w.node, keep[i])
+		if err != nil {
+			return fmt.Errorf("drain %s: %w", w.ID, err)
+		}
+		if len(left[i].Terminating) > 0 {
+			r.cfg.Recorder.stage(func(t *rollout.Tracker) { t.RecordEviction(w.ID) })
+		}
+		return nil
+	})
 
 	// The error can be ignored: if the rollout's state is not saved, no further node is terminated or drained in this reconcile.
-	_ = r.cfg.Recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordEviction(w.ID) })
-	return progress, nil
+	if len(workers) > 0 {
+		_ = r.cfg.Recorder.flush(ctx)
+	}
+	return left, err
 }
 
 // drainNode advances the drain of a node of any role, and returns what is left.
@@ -62,6 +84,7 @@ func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.N
 		Unmanaged:  settings.Unmanaged,
 		ForceAfter: settings.ForceAfter,
 		Keep:       keep,
+		Cache:      &r.drainCache,
 	})
 
 	// Even a drain that has failed partway can show that it is overdue.

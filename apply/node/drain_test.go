@@ -102,10 +102,12 @@ func TestAWorkerLeavesItsTargetGroupBeforeAnyEviction(t *testing.T) {
 			fake := &fakeWorker{workerState: workerState{target: c.target}}
 			group := asgtypes.AutoScalingGroup{HealthCheckType: &c.healthCheck, TargetGroupARNs: []string{"ingress"}}
 			w := worker{Instance: pace.Instance{ID: "i-1"}, balancers: workerBalancers(group)}
-			progress, err := fake.newRemover(topology.Topology{}).drainWorker(t.Context(), topology.Ref{}, w)
+			drains, err := fake.newRemover(topology.Topology{}).drainWorkers(t.Context(), topology.Ref{}, []worker{w})
 			if err != nil {
 				t.Fatal(err)
 			}
+
+			progress := drains[w.ID]
 			if fake.workerState != c.want {
 				t.Errorf("worker = %+v, want %+v", fake.workerState, c.want)
 			}
@@ -159,7 +161,7 @@ func TestNothingIsEvictedWhileTheLastReplicasAreUnknown(t *testing.T) {
 	fake := &fakeWorker{}
 	r := fake.newRemover(topology.Topology{})
 	r.cfg.Recorder = NewRecorder(rollout.Unrecorded(errors.New("S3 is down")), nil)
-	_, err := r.drainWorker(t.Context(), topology.Ref{}, worker{node: kube.Node{Ready: true}})
+	_, err := r.drainWorkers(t.Context(), topology.Ref{}, []worker{{node: kube.Node{Ready: true}}})
 	if !condition.IsWait(err) || fake.evicted {
 		t.Errorf("error = %v, evicted = %t; want a wait and no eviction", err, fake.evicted)
 	}

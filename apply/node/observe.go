@@ -40,46 +40,59 @@ func (r *Remover) advanceDrains(
 		return pace.Group{}, nil, err
 	}
 
-	drains := map[string]kube.Progress{}
-	state, workers, err := r.observeWorkers(ctx, group, isOld, drains)
+	nodes, err := r.listNodes(ctx, group, r.in.Kubernetes.Nodes)
+	if err != nil {
+		return pace.Group{}, nil, err
+	}
+	state, workers, err := r.observeWorkers(ctx, group, isOld, nodes, nil)
 	if err != nil {
 		return pace.Group{}, nil, err
 	}
 
-	for _, w := range workers {
-		if !w.Draining || !w.Old || w.Leaving {
-			continue
-		}
-
-		progress, err := r.drainWorker(ctx, group.Ref(), w)
-		if err != nil {
-			return pace.Group{}, nil, fmt.Errorf("drain %s: %w", w.ID, err)
-		}
-		drains[w.ID] = progress
-	}
-
-	if len(drains) == 0 {
+	draining := slices.DeleteFunc(slices.Clone(workers), func(w worker) bool { return !w.Draining || !w.Old || w.Leaving })
+	if len(draining) == 0 {
 		return state, workers, nil
 	}
-	return r.observeWorkers(ctx, group, isOld, drains)
+
+	slices.SortStableFunc(draining, func(a, b worker) int { return a.node.Draining.Compare(b.node.Draining) })
+	drains, err := r.drainWorkers(ctx, group.Ref(), draining)
+	if err != nil {
+		return pace.Group{}, nil, err
+	}
+	return r.observeWorkers(ctx, group, isOld, nodes, drains)
 }
 
-// observeWorkers reads a group from AWS and its nodes from Kubernetes, and joins them with the progress of each drain. If
+// observeAfresh also lists the nodes again. It precedes a termination without a drain, for which the instance must not have joined since.
+func (r *Remover) observeAfresh(ctx context.Context, group topology.InstanceGroup) ([]worker, error) {
+	nodes, err := r.listNodes(ctx, group, actual.Nodes{})
+	if err != nil {
+		return nil, err
+	}
+
+	_, workers, err := r.observeWorkers(ctx, group, r.IsOld, nodes, nil)
+	return workers, err
+}
+
+// listNodes returns the observed nodes by instance ID. It asks Kubernetes only if there are none.
+func (r *Remover) listNodes(ctx context.Context, group topology.InstanceGroup, observed actual.Nodes) (map[string]kube.Node, error) {
+	switch {
+	case r.cfg.Kubernetes == nil, group.InstanceRole() == topology.Bastion: // bastions do not join Kubernetes
+		return map[string]kube.Node{}, nil
+	case len(observed.ByInstance) > 0:
+		return observed.ByInstance, nil
+	}
+	return r.cfg.Kubernetes.Nodes(ctx)
+}
+
+// observeWorkers reads a group from AWS, and joins its instances with their nodes and with the progress of each drain. If
 // drains is empty, it also completes the termination hooks of drained instances.
 func (r *Remover) observeWorkers(
 	ctx context.Context,
 	group topology.InstanceGroup,
 	isOld func(topology.Instance) bool,
+	nodes map[string]kube.Node,
 	drains map[string]kube.Progress,
 ) (state pace.Group, workers []worker, err error) {
-	nodes := map[string]kube.Node{}
-	if r.cfg.Kubernetes != nil && group.InstanceRole() != topology.Bastion { // bastions do not join Kubernetes
-		nodes, err = r.cfg.Kubernetes.Nodes(ctx)
-		if err != nil {
-			return pace.Group{}, nil, err
-		}
-	}
-
 	if pool, isPool := group.(topology.NodePool); isPool {
 		state, workers = r.observePool(pool, isOld, nodes, drains)
 		return state, workers, nil

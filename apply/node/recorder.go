@@ -44,6 +44,19 @@ func (r *Recorder) Update(ctx context.Context, change func(*rollout.Tracker)) er
 	return condition.WaitIdle(r.tracker.StoreFailure)
 }
 
+// stage changes the tracker without saving its record, so that a batch of nodes needs one write. Call flush before acting on it.
+func (r *Recorder) stage(change func(*rollout.Tracker)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.tracker.IsTracking() {
+		change(r.tracker)
+	}
+}
+
+// flush saves what was staged, as Update does.
+func (r *Recorder) flush(ctx context.Context) error { return r.Update(ctx, func(*rollout.Tracker) {}) }
+
 // await is like Update for a method that returns a condition to wait for.
 func (r *Recorder) await(ctx context.Context, method func(*rollout.Tracker) condition.Condition) error {
 	var wait condition.Condition

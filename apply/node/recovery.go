@@ -63,7 +63,7 @@ func (r *Remover) ReplaceUnjoined(
 	instance string,
 	record func(context.Context) error,
 ) error {
-	_, workers, err := r.observeWorkers(ctx, group, r.IsOld, nil)
+	workers, err := r.observeAfresh(ctx, group)
 	if err != nil {
 		return err
 	}

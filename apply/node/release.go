@@ -15,7 +15,7 @@ import (
 func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topology.Instance) bool) error {
 	var errs []error
 	nodes := r.in.Kubernetes.Nodes.ByInstance
-	untainted := 0
+	var tainted []kube.Node
 	for _, instance := range r.in.Instances {
 		node := nodes[instance.ID]
 		runsDetached := !instance.Detached.IsZero() && !instance.IsGone()
@@ -30,11 +30,12 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		if r.shouldUndoDrain(instance, node, removedSoon) {
 			errs = append(errs, r.undoDrain(ctx, instance, node))
 		}
-		if node.Tainted && !r.shouldKeepTaint(instance, removedSoon) && untainted < taintsPerRun {
-			errs = append(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
-			untainted++
+		if node.Tainted && !r.shouldKeepTaint(instance, removedSoon) && len(tainted) < taintsPerRun {
+			tainted = append(tainted, node)
 		}
 	}
+
+	errs = append(errs, r.untaint(ctx, tainted))
 	return errors.Join(errs...)
 }
 

@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,7 +41,25 @@ type removal struct {
 	// hasSwapped ends the work of this reconcile, because a read of the group may still show the sizes of the swap.
 	hasSwapped bool
 
+	// hasStaged is set while the record has drains that are not saved yet.
+	hasStaged bool
+	// rereadAt is when the group was last read again; see [removal.authorize].
+	rereadAt time.Time
+
+	acted bool
 	waits []condition.Condition
+}
+
+// A task is an action that may be taken now.
+type task struct {
+	worker
+	verb pace.Verb
+}
+
+// stage records a drain that is about to begin. The record is saved once for all drains of a batch.
+func (r *removal) stage(change func(*rollout.Tracker)) {
+	r.cfg.Recorder.stage(change)
+	r.hasStaged = true
 }
 
 // admitInBatches configures the removal to start draining its Ready nodes together, as one batch, once the pods of the previous
@@ -63,7 +84,8 @@ func (r *removal) admitInBatches(ctx context.Context, gate func() error) {
 			return nil
 		}
 		limit := r.in.Rolling[r.group.Ref()].RecoveryLimit()
-		return r.cfg.Recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRemoval(w.ID, limit) })
+		r.stage(func(t *rollout.Tracker) { t.RecordRemoval(w.ID, limit) })
+		return nil
 	}
 }
 
@@ -77,30 +99,96 @@ func (r *removal) run(ctx context.Context) (acted bool, err error) {
 		"reason", r.decision.Wait.String(),
 	)
 
+	var begun, due []task
 	for _, action := range r.decision.Actions {
-		w := findWorker(r.workers, action.Instance)
-		verb, err := r.admitAction(ctx, w, action.Verb)
+		next := task{worker: findWorker(r.workers, action.Instance), verb: action.Verb}
+		if next.Draining {
+			begun = append(begun, next)
+		} else {
+			due = append(due, next)
+		}
+	}
+
+	// Drained nodes go first, because their replacements take longest.
+	for _, batch := range [][]task{begun, due} {
+		if r.hasSwapped {
+			break
+		}
+
+		admitted, err := r.admitTasks(ctx, batch)
+		if err != nil {
+			return r.acted, err
+		}
+		if err := r.runTasks(ctx, admitted); err != nil {
+			return r.acted, err
+		}
+	}
+	return r.acted, r.remainingWork()
+}
+
+// admitTasks returns those of the tasks that may run now, and saves the record of the drains that they begin.
+func (r *removal) admitTasks(ctx context.Context, batch []task) (admitted []task, _ error) {
+	checkPause := sync.OnceValue(func() error { return r.cfg.CheckPause.Allow(ctx, r.phase) })
+	for _, next := range batch {
+		verb, err := r.admitAction(ctx, next.worker, next.verb, checkPause)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
 			r.decision.Wait = wait.Reason
 			continue
 		}
 		if err != nil {
-			return acted, fmt.Errorf("prepare to %s %s: %w", action.Verb, action.Instance, err)
+			return nil, fmt.Errorf("prepare to %s %s: %w", next.verb, next.ID, err)
 		}
+		admitted = append(admitted, task{worker: next.worker, verb: verb})
+	}
 
-		reason, err := r.runAction(ctx, w, verb)
-		if err != nil {
-			return acted, fmt.Errorf("%s %s: %w", action.Verb, action.Instance, err)
-		}
+	if !r.hasStaged {
+		return admitted, nil
+	}
+	return admitted, r.cfg.Recorder.flush(ctx)
+}
 
-		acted = true
-		r.waits = append(r.waits, reason)
-		if r.hasSwapped {
-			break
+// runTasks takes each worker as far as it can get now, and adds what the group then waits for to r.waits.
+func (r *removal) runTasks(ctx context.Context, tasks []task) error {
+	var toDetach, toDrain []worker
+	for _, next := range tasks {
+		switch {
+		case next.verb == pace.Detach:
+			toDetach = append(toDetach, next.worker)
+		case next.hasNode && !next.drainAdvanced && next.verb != pace.PostponeDrain:
+			toDrain = append(toDrain, next.worker)
 		}
 	}
 
-	return acted, r.remainingWork()
+	if err := r.detach(ctx, toDetach); err != nil {
+		return err
+	}
+	drains, err := r.drainWorkers(ctx, r.group.Ref(), toDrain)
+	if err != nil {
+		return err
+	}
+
+	var toEnd []task
+	for _, next := range tasks {
+		if progress, hasBegun := drains[next.ID]; hasBegun {
+			next.progress = progress
+		}
+
+		switch {
+		case next.verb == pace.Detach:
+			continue
+		case next.verb == pace.PostponeDrain, next.progress.IsDrained():
+			toEnd = append(toEnd, next)
+		default:
+			r.report(r.describeDrain(next.worker))
+		}
+	}
+	return r.endDrains(ctx, toEnd)
+}
+
+// report records an action, with the condition that the group waits for after it.
+func (r *removal) report(wait condition.Condition) {
+	r.acted = true
+	r.waits = append(r.waits, wait)
 }
 
 // findWorker returns the worker with an ID that is known to be among them.
@@ -133,7 +221,7 @@ func (r *removal) remainingWork() error {
 
 // admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a blocked or
 // overdue drain is postponed, which returns the node to service.
-func (r *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
+func (r *removal) admitAction(ctx context.Context, w worker, verb pace.Verb, checkPause func() error) (pace.Verb, error) {
 	stalledBy := r.findStall(w)
 
 	switch paused := r.in.Paused.IsSet(); {
@@ -158,7 +246,7 @@ func (r *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pa
 	if err := r.admit(w, verb); err != nil {
 		return "", err
 	}
-	if err := r.cfg.CheckPause.Allow(ctx, r.phase); err != nil {
+	if err := checkPause(); err != nil {
 		return "", err
 	}
 	if verb == pace.Detach {
@@ -194,43 +282,126 @@ func (r *removal) awaitEvictedPods(ctx context.Context, w worker) error {
 	return r.cfg.Recorder.await(ctx, func(t *rollout.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
 }
 
-// runAction performs one action on a worker, and returns the condition that the group then waits for.
-func (r *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (condition.Condition, error) {
-	ctx = r.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
-
-	if verb == pace.Detach {
-		return r.detach(ctx, w)
-	}
-	if verb == pace.PostponeDrain {
-		return r.postponeDrain(ctx, w)
-	}
-
-	if w.hasNode && !w.drainAdvanced {
-		progress, err := r.drainWorker(ctx, r.group.Ref(), w)
-		if err != nil {
-			return condition.Condition{}, err
+// authorize returns a context for the AWS calls that remove some workers. A large batch outlasts the observation that their permits
+// rest on, so it reads the group again. If one of them has left it since, the rest is for the next reconcile to decide.
+func (r *removal) authorize(ctx context.Context, workers []worker) (context.Context, error) {
+	observedAt := cmp.Or(r.rereadAt, workers[0].observedAt)
+	if time.Since(observedAt) > awsapi.PermitTTL/2 {
+		observedAt = time.Now()
+		if err := r.requireMembers(ctx, workers); err != nil {
+			return nil, err
 		}
-		w.progress = progress
+		r.rereadAt = observedAt
 	}
-	if !w.progress.IsDrained() {
-		return r.describeDrain(w), nil
-	}
-
-	if verb == pace.Remove {
-		return r.retire(ctx, w)
-	}
-	if err := r.terminateForReplacement(ctx, w); err != nil {
-		return condition.Condition{}, err
-	}
-	return condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone), nil
+	return r.WithPermits(ctx, disruption.Finish, func() time.Time { return observedAt }), nil
 }
 
-// detach takes a worker out of its group, which then launches the replacement while the worker still runs.
-func (r *removal) detach(ctx context.Context, w worker) (condition.Condition, error) {
-	if err := r.aws.detachForSurge(ctx, r.group.Ref().Name, w.ID); err != nil {
+// requireMembers returns a [*condition.WaitError] unless the workers that were in their Auto Scaling group still are.
+func (r *removal) requireMembers(ctx context.Context, workers []worker) error {
+	group, isScalingGroup := r.group.(topology.AutoScalingGroup)
+	if !isScalingGroup {
+		return nil
+	}
+
+	live, err := r.groups.Describe(ctx, group)
+	if err != nil {
+		return fmt.Errorf("observe the group's instances again: %w", err)
+	}
+
+	for _, w := range workers {
+		isIt := func(member asgtypes.Instance) bool { return aws.ToString(member.InstanceId) == w.ID }
+		if !w.Detached && !slices.ContainsFunc(live.Instances, isIt) {
+			return condition.Wait(condition.Of(condition.LeftToNext, "why", "instance "+w.ID+" has left its group"))
+		}
+	}
+	return nil
+}
+
+// detach takes workers out of their group, which then launches the replacements while the workers still run.
+func (r *removal) detach(ctx context.Context, workers []worker) error {
+	group := r.group.Ref()
+	for chunk := range slices.Chunk(workers, awsapi.MaxDetachedInstances) {
+		var ids []string
+		for _, w := range chunk {
+			ids = append(ids, w.ID)
+		}
+		names := strings.Join(ids, ", ")
+
+		if err := r.aws.tagForSurge(ctx, group.Name, ids); err != nil {
+			return fmt.Errorf("record the group that %s leaves: %w", names, err)
+		}
+
+		permitted, err := r.authorize(ctx, chunk)
+		if err != nil {
+			return err
+		}
+		if err := r.aws.detach(permitted, group.Name, ids...); err != nil {
+			return fmt.Errorf("detach %s: %w", names, err)
+		}
+
+		for _, id := range ids {
+			r.report(condition.Of(condition.InstanceDetached, "instance", id, "group", group))
+		}
+	}
+	return nil
+}
+
+// endDrains terminates the drained workers, and returns the postponed ones to service.
+func (r *removal) endDrains(ctx context.Context, tasks []task) error {
+	// A swap and a scale-down change the group's sizes, so they take one instance at a time.
+	atOnce := maxParallelNodes
+	if len(r.spares) > 0 || slices.ContainsFunc(tasks, func(next task) bool { return next.verb == pace.Remove }) {
+		atOnce = 1
+	}
+
+	for chunk := range slices.Chunk(tasks, atOnce) {
+		if r.hasSwapped {
+			break
+		}
+
+		var workers []worker
+		for _, next := range chunk {
+			workers = append(workers, next.worker)
+		}
+		permitted, err := r.authorize(ctx, workers)
+		if err != nil {
+			return err
+		}
+
+		waits := make([]condition.Condition, len(chunk))
+		err = forEach(chunk, func(i int, next task) (err error) {
+			waits[i], err = r.endDrain(permitted, next)
+			if err != nil {
+				return fmt.Errorf("%s %s: %w", next.verb, next.ID, err)
+			}
+			return nil
+		})
+
+		for _, wait := range waits {
+			if wait.IsSet() {
+				r.report(wait)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endDrain is [removal.endDrains] for one worker. It returns the condition that the group then waits for.
+func (r *removal) endDrain(ctx context.Context, next task) (condition.Condition, error) {
+	if next.verb == pace.PostponeDrain {
+		return r.postponeDrain(ctx, next.worker)
+	}
+	if next.verb == pace.Remove {
+		return r.retire(ctx, next.worker)
+	}
+
+	if err := r.terminateForReplacement(ctx, next.worker); err != nil {
 		return condition.Condition{}, err
 	}
-	return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", r.group.Ref()), nil
+	return condition.Of(condition.InstanceReplaced, "instance", next.ID, "zone", next.Zone), nil
 }
 
 // postponeDrain returns a worker to service, and marks it for a later attempt.

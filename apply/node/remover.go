@@ -6,7 +6,7 @@
 // Workers are removed by one procedure (removal.go), whatever the reason. It follows these rules:
 //
 //   - apply/pace limits how many workers are removed at once, and only Ready nodes count as capacity.
-//   - After each batch, every evicted workload has as many ready pods as before; see apply/rollout.
+//   - Every evicted workload gets back as many ready pods as it had; see apply/rollout.
 //   - A drain that exceeds its time limit continues, and is reported to an operator.
 //   - Without access to Kubernetes, no running worker is removed unless the manifests allow that.
 //   - Every suspension, cordon, taint and deregistration is undone once it is no longer needed (release.go, suspension.go).
@@ -22,6 +22,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
@@ -75,6 +77,8 @@ type Remover struct {
 	aws    cloud
 	groups resource.Groups
 
+	drainCache kube.DrainCache
+
 	// keepCordoned has the IDs of the instances that must stay cordoned.
 	keepCordoned syncSet
 	// keepSuspended has the names of the groups whose launches must stay suspended.
@@ -100,6 +104,27 @@ func (s *syncSet) add(name string) { s.members.Store(name, true) }
 func (s *syncSet) has(name string) bool {
 	_, found := s.members.Load(name)
 	return found
+}
+
+// maxParallelNodes bounds the nodes that are being worked on at one moment. At 0.3 s a call, terminations then stay near the 20 a second
+// that internal/awsapi assumes for Auto Scaling.
+const maxParallelNodes = 8
+
+// forEach calls work for several items at once. After an error it begins no further item, and returns the first error.
+func forEach[T any](items []T, work func(i int, item T) error) error {
+	group, failed := errgroup.WithContext(context.Background())
+	group.SetLimit(maxParallelNodes)
+
+	for i, item := range items {
+		if failed.Err() != nil {
+			break
+		}
+		group.Go(func() (err error) {
+			defer condition.Recover(&err)
+			return work(i, item)
+		})
+	}
+	return group.Wait()
 }
 
 // NewRemover returns a Remover. It makes no API call.

@@ -75,31 +75,38 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 	work.admit = func(w worker, verb pace.Verb) error {
 		return condition.WaitIdle(r.cfg.Recorder.mayReplace(group.Ref(), w.ID, verb == pace.Replace))
 	}
-	taint := sync.OnceValue(func() error { return r.taintOld(ctx, workers) })
-	work.beforeDrain = func(w worker) error { return work.prepareReplacement(ctx, w, taint) }
+	work.beforeDrain = work.prepareReplacements(ctx)
 
 	return work.run(ctx)
 }
 
-// prepareReplacement does what must precede the drain of a worker in a rollout.
-func (r *removal) prepareReplacement(ctx context.Context, w worker, taintOld func() error) error {
+// prepareReplacements returns a function that does what must precede the drain of a worker in a rollout.
+func (r *removal) prepareReplacements(ctx context.Context) func(worker) error {
 	scalingGroup, hasTemplate := r.group.(topology.AutoScalingGroup)
-	if hasTemplate && !w.Detached {
-		if err := requireLaunchable(ctx, r.cfg.Reader, r.in.Bindings, scalingGroup); err != nil {
+	checkImage := sync.OnceValue(func() error { return requireLaunchable(ctx, r.cfg.Reader, r.in.Bindings, scalingGroup) })
+	taintOld := sync.OnceValue(func() error { return r.taintOld(ctx, r.workers) })
+
+	return func(w worker) error {
+		if hasTemplate && !w.Detached {
+			if err := checkImage(); err != nil {
+				return err
+			}
+		}
+
+		if r.hasNewNode() && r.in.Mode.AppliesPlan() {
+			if err := taintOld(); err != nil {
+				return fmt.Errorf("taint the old nodes: %w", err)
+			}
+		}
+
+		if err := r.spendCanary(ctx, w); err != nil {
 			return err
 		}
-	}
-
-	if r.hasNewNode() && r.in.Mode.AppliesPlan() {
-		if err := taintOld(); err != nil {
-			return fmt.Errorf("taint the old nodes: %w", err)
+		if w.hasNode {
+			r.stage(func(t *rollout.Tracker) { t.RecordDrain(w.ID) })
 		}
+		return nil
 	}
-
-	if err := r.spendCanary(ctx, w); err != nil {
-		return err
-	}
-	return r.cfg.Recorder.recordDrain(ctx, w.node)
 }
 
 func (r *removal) hasNewNode() bool {

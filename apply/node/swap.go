@@ -151,7 +151,7 @@ func (r *removal) swapForSpare(ctx context.Context, group topology.AutoScalingGr
 // makeRoom terminates a drained worker without a replacement. It observes the worker again, because the writes that prepare a
 // swap can outlast a permit.
 func (r *removal) makeRoom(ctx context.Context, drained worker) error {
-	_, workers, err := r.observeWorkers(ctx, r.group, r.IsOld, nil)
+	workers, err := r.observeAfresh(ctx, r.group)
 	if err != nil {
 		return err
 	}

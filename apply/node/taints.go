@@ -1,17 +1,18 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/quorate/quorate/apply/pace"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
 // taintsPerRun limits how many taints are set or removed at once, which keeps the step of a large group well within its
 // timeout.
-const taintsPerRun = 100
+const taintsPerRun = 1000
 
 // taintOld taints the nodes that are about to be replaced. The scheduler then prefers other nodes, so that a pod moves only
 // once.
@@ -21,13 +22,20 @@ func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
 		return !isOldNode || w.node.Tainted
 	})
 
-	for _, w := range todo[:min(len(todo), taintsPerRun)] {
+	return forEach(todo[:min(len(todo), taintsPerRun)], func(_ int, w worker) error {
 		r.tainted.add(w.ID)
-		if err := r.cfg.Kubernetes.SetTaint(ctx, w.node, true); err != nil {
-			return err
-		}
-	}
-	return nil
+		return r.cfg.Kubernetes.SetTaint(ctx, w.node, true)
+	})
+}
+
+// untaint removes the taints of the nodes. One that fails does not keep the others tainted.
+func (r *Remover) untaint(ctx context.Context, nodes []kube.Node) error {
+	errs := make([]error, len(nodes))
+	err := forEach(nodes, func(i int, node kube.Node) error {
+		errs[i] = r.cfg.Kubernetes.SetTaint(ctx, node, false)
+		return nil
+	})
+	return cmp.Or(err, cmp.Or(errs...))
 }
 
 // TaintStale taints the workers that were launched before an etcd restore, because pods might never start on them.
@@ -70,11 +78,11 @@ func (r *Remover) removeTaints(ctx context.Context) error {
 		return err
 	}
 
-	var errs []error
+	var tainted []kube.Node
 	for _, instance := range r.in.Instances {
 		if node := nodes[instance.ID]; node.Tainted && !r.isStale(instance) {
-			errs = append(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
+			tainted = append(tainted, node)
 		}
 	}
-	return errors.Join(errs...)
+	return r.untaint(ctx, tainted)
 }

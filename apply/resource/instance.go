@@ -5,6 +5,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -27,6 +28,12 @@ func (g Groups) Unmark(ctx context.Context, group string, keys []string) error {
 // TagInstance sets one tag on an instance.
 func (g Groups) TagInstance(ctx context.Context, instance, key, value string) error {
 	return setEC2Tags(ctx, g.ec2, instance, tagChange{set: topology.Tags{key: value}})
+}
+
+// TagInstances is [Groups.TagInstance] for up to [awsapi.MaxTaggedResources] instances.
+func (g Groups) TagInstances(ctx context.Context, instances []string, key, value string) error {
+	_, err := g.ec2.CreateTags(ctx, &ec2.CreateTagsInput{Resources: instances, Tags: awsapi.EC2Tags(topology.Tags{key: value})})
+	return WaitIfBusy(err, resourceNotPropagated)
 }
 
 // UntagInstance removes one tag from an instance.

@@ -38,7 +38,7 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 		return condition.Condition{}
 	}
 
-	if waits := t.replacementBlockers(instance); len(waits) > 0 {
+	if waits := t.replacementBlockers(instance, drains); len(waits) > 0 {
 		return waits[0]
 	}
 	if t.isFromEarlierCommit(instance) && len(t.problems) > 0 {
@@ -106,9 +106,14 @@ func (t *Tracker) awaitOtherGroups(group trackedGroup) condition.Condition {
 
 // replacementBlockers returns the conditions that block the replacement of the instance, most urgent first. For the zero
 // instance, it returns those that block any replacement.
-func (t *Tracker) replacementBlockers(instance topology.Instance) []condition.Condition {
+func (t *Tracker) replacementBlockers(instance topology.Instance, drains bool) []condition.Condition {
 	fromEarlierCommit := t.isFromEarlierCommit(instance)
 	isolated := t.workerFailuresAreIsolated()
+
+	first := t.Record.FirstDrains[instance.Owner()]
+	awaitsFirstDrain := drains && first != nil && !first.Passed
+	mayOverlap := instance.Role == topology.Worker && !awaitsFirstDrain
+
 	return t.describeWatches(func(id string, watch *Watch) bool {
 		other := t.instances[id]
 		switch {
@@ -116,13 +121,37 @@ func (t *Tracker) replacementBlockers(instance topology.Instance) []condition.Co
 			return false // damage from an earlier commit does not block its own fix
 		case id == instance.ID && (watch.Problem.Node || t.isUnvalidated(id)):
 			return false // an unready instance does not block its own replacement
+		case mayOverlap && t.isOnSchedule(id):
+			return false // waves and disruption budgets set the pace of a workload that is only moving
 		case other.Role == topology.Worker && watch.Problem.Node && isolated:
 			return false // it counts against its group's maxUnavailable
+		case t.isUnchangedWorker(id) && isolated:
+			return false // the rollout cannot have broken it, and is going to replace it
 		case t.needsNewControlPlane(other):
 			return false // each would wait for the other
 		}
 		return !t.isBootingWorker(id)
 	})
+}
+
+// isOnSchedule reports whether a subject is an evicted workload whose pods run, or are only starting. After a crash, it must be
+// validated again first.
+func (t *Tracker) isOnSchedule(id string) bool {
+	if !strings.HasPrefix(id, evictedPrefix) {
+		return false
+	}
+	if problem, isShort := t.problems[id]; isShort {
+		return problem.OnSchedule && !t.isOverdue(id)
+	}
+
+	watch := t.Record.Watches[id]
+	return watch == nil || watch.Problem == Problem{} || watch.Problem.Starting
+}
+
+// isUnchangedWorker reports whether a subject is an old worker on which the rollout has changed nothing, not even an addon.
+func (t *Tracker) isUnchangedWorker(id string) bool {
+	isOld := t.plan.old[id] && t.Record.Baseline.Instances[id]
+	return isOld && t.instances[id].Role == topology.Worker && len(t.Record.Addons) == 0
 }
 
 // needsNewControlPlane reports whether an instance is among the cluster's first API server nodes, and the control plane has yet to
@@ -146,7 +175,7 @@ func (t *Tracker) needsNewControlPlane(instance topology.Instance) bool {
 
 // isAnyReplacementBlocked reports whether something blocks the replacement of every instance.
 func (t *Tracker) isAnyReplacementBlocked() bool {
-	return len(t.replacementBlockers(topology.Instance{})) > 0
+	return len(t.replacementBlockers(topology.Instance{}, withoutDrain)) > 0
 }
 
 // isBootingWorker reports whether the instance is a new worker that is still within its time limit, and is not validated yet: it
@@ -159,7 +188,7 @@ func (t *Tracker) isBootingWorker(id string) bool {
 // workersPerIsolatedFailure is the number of workers among which one may fail without blocking a rollout.
 const workersPerIsolatedFailure = 20
 
-// workerFailuresAreIsolated reports whether at most one worker, or one in twenty, is not ready. That happens in any cluster.
+// workerFailuresAreIsolated reports whether at most one worker, or one in twenty, has failed. That happens in any cluster.
 // More failures suggest that the rollout is the cause.
 func (t *Tracker) workerFailuresAreIsolated() bool {
 	workers := 0
@@ -167,7 +196,7 @@ func (t *Tracker) workerFailuresAreIsolated() bool {
 	for id, instance := range t.instances {
 		if instance.Role == topology.Worker && !t.isBootingWorker(id) {
 			workers++
-			if t.problems[id].Node {
+			if problem, isFailing := t.problems[id]; problem.Node || (isFailing && t.isUnchangedWorker(id)) {
 				failed++
 			}
 		}
@@ -180,6 +209,10 @@ func (t *Tracker) workerFailuresAreIsolated() bool {
 func (t *Tracker) ClaimBudget(id string) condition.Condition {
 	if !t.node(id).Ready {
 		return condition.Condition{}
+	}
+
+	if t.in.Kubernetes.OnlySystemPods {
+		return t.AwaitEvidence()
 	}
 
 	limit := 1
@@ -208,6 +241,9 @@ func (t *Tracker) ClaimBudget(id string) condition.Condition {
 func (t *Tracker) AwaitEvidence() condition.Condition {
 	if t.healthErr != nil {
 		return t.healthUnknown()
+	}
+	if t.in.Kubernetes.OnlySystemPods {
+		return condition.Of(condition.LeftToNext, "why", "no node is drained until the instances that are booting have joined")
 	}
 	return t.StoreFailure
 }

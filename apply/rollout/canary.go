@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -54,6 +55,21 @@ func (t *Tracker) isReplaced(canary *Canary) bool {
 	return slices.ContainsFunc(topology.ActiveInstances(canary.Group, t.in.Instances), func(instance topology.Instance) bool {
 		return t.Record.Validated[instance.ID] && !t.plan.old[instance.ID]
 	})
+}
+
+// updateFirstDrains lets a group's first drain pass once its pods run again. While another group keeps pods moving, it is enough that
+// they have had their time to start: one that is still missing then blocks all drains by itself.
+func (t *Tracker) updateFirstDrains() {
+	for group, drain := range t.Record.FirstDrains {
+		_, exists := t.instances[drain.Instance]
+		switch {
+		case exists && !t.isDraining(drain.Instance):
+			delete(t.Record.FirstDrains, group) // its node was returned to service
+		case !exists && !drain.Passed:
+			drain.EndedAt = cmp.Or(drain.EndedAt, t.in.At)
+			drain.Passed = len(t.Record.Moving) == 0 || t.in.At.Sub(drain.EndedAt) >= kube.StartupTime
+		}
+	}
 }
 
 // awaitCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed

@@ -52,11 +52,10 @@ func (t *Tracker) ClaimEvictions(id string) (keep kube.KeptPods) {
 // listReadyPods returns the ready, movable pods of an instance, oldest first. The newest is the one to keep: it may be a successor
 // that tolerates the cordon, and then the drain does not wait for it.
 func (t *Tracker) listReadyPods(id string) []kube.Pod {
-	node := t.node(id).Name
 	var pods []kube.Pod
-	for _, pod := range t.in.Kubernetes.Pods {
-		if pod.Node == node && pod.Movable && pod.Ready {
-			pods = append(pods, pod)
+	for _, pod := range t.podsByNode[t.node(id).Name] {
+		if pod.Ready {
+			pods = append(pods, *pod)
 		}
 	}
 	slices.SortStableFunc(pods, func(a, b kube.Pod) int { return a.Created.Compare(b.Created) })
@@ -81,7 +80,10 @@ func (t *Tracker) isLastReplica(pod kube.Pod) bool {
 		before = t.workloads[id].Wanted // the record of the drain is lost
 	}
 
-	isReplicated := min(before, t.workloads[id].Wanted) > 1
+	// A workload that has lost its other pods during the rollout keeps its last one, whatever the cause.
+	hadOtherPods := before > 1 || t.Record.WaveSizes[id] > 0
+
+	isReplicated := hadOtherPods && t.workloads[id].Wanted > 1
 	return isReplicated && !t.isIgnored(id) && t.countStaying(pod) == 0
 }
 
@@ -90,7 +92,11 @@ func (t *Tracker) hasUnscheduledPod(workload string) bool {
 	return slices.ContainsFunc(t.workloads[workload].Failing, func(pod kube.Pod) bool { return pod.Node == "" })
 }
 
-// exceedsWave reports whether evicting a pod from an instance would leave its workload short of more than one wave of pods.
+// wavesPerWorkload makes a wave a quarter of the replicas, which is the default maxUnavailable of a Deployment.
+const wavesPerWorkload = 4
+
+// exceedsWave reports whether evicting a pod from an instance would leave its workload short of more than one wave of pods. A wave
+// is what one node had or a quarter of the replicas, whichever is more.
 func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
 	id := pod.Workload
 	if t.isIgnored(id) {
@@ -102,22 +108,24 @@ func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
 	if t.Record.Removal.Drains[instance] != nil {
 		before = t.Record.Removal.Ready[id]
 	}
-	missing := min(before, t.workloads[id].Wanted) - t.countStaying(pod)
+	needed := min(before, t.workloads[id].Wanted)
+	staying := t.countStaying(pod)
+	leaving := len(t.workloads[id].Ready) - staying
 
+	missing := min(needed-staying, t.countOwed(id, before)+leaving)
 	if t.isFromEarlierCommit(t.instances[instance]) {
 		missing -= t.countAwaitingFix(id)
 	}
-	return missing > max(1, t.Record.WaveSizes[id])
+	return missing > max(1, t.Record.WaveSizes[id], needed/wavesPerWorkload)
 }
 
 // countAwaitingFix counts the pods of a workload that fail on nodes of an earlier commit whose drains have yet to begin. A fix that
 // waited for them would wait for itself.
 func (t *Tracker) countAwaitingFix(workload string) (count int) {
 	for _, pod := range t.workloads[workload].Failing {
-		for id, node := range t.nodes() {
-			if node.Name == pod.Node && node.Draining.IsZero() && t.isFromEarlierCommit(t.instances[id]) {
-				count++
-			}
+		node := t.nodesByName[pod.Node]
+		if node.Draining.IsZero() && t.isFromEarlierCommit(t.instances[node.Instance]) {
+			count++
 		}
 	}
 	return count
@@ -146,12 +154,13 @@ func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
 		return t.AwaitEvictedPods(id)
 	}
 
-	for _, pod := range t.in.Kubernetes.Pods {
+	var waits []condition.Condition
+	for _, pod := range t.podsByNode[t.node(id).Name] {
 		if _, isFailing := t.problems[evictedPrefix+pod.Workload]; isFailing && slices.Contains(kept, pod.Name) {
-			return t.describeWatch(evictedPrefix + pod.Workload)
+			waits = append(waits, t.describeWatch(evictedPrefix+pod.Workload))
 		}
 	}
-	return condition.Condition{}
+	return condition.First(sortByUrgency(waits)...)
 }
 
 // AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.

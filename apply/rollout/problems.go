@@ -35,6 +35,7 @@ func (t *Tracker) findProblems() {
 		t.findTargetProblems()
 	}
 	t.findEvictedProblems()
+	t.findStrayFailures()
 	t.findAddonProblems()
 	t.findCheckProblems()
 }

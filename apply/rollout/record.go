@@ -1,13 +1,10 @@
 package rollout
 
 import (
-	"maps"
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -29,14 +26,15 @@ type Record struct {
 	// Watches is keyed by subject: an instance ID, a workload, evicted/WORKLOAD, addon/NAME or check/NAME.
 	Watches map[string]*Watch `json:"watches,omitempty"`
 
-	// Evicted has the number of ready pods that each workload had before the rollout first evicted one. Moving has those of them
-	// that have not recovered from their latest eviction.
+	// Evicted has the number of ready pods that each evicted workload must get back. Moving has those of them that have not recovered
+	// from their latest eviction.
 	Evicted map[string]int  `json:"evicted,omitempty"`
 	Moving  map[string]bool `json:"moving,omitempty"`
+	// Successors says which pods of each evicted workload the drains answer for.
+	Successors map[string]Successors `json:"successors,omitempty"`
 	// Unrecovered has the evicted workloads that lack pods, for the cluster's health. It outlasts the rollout.
 	Unrecovered health.Evictions `json:"unrecovered,omitempty"`
-	// WaveSizes has the most pods that one node had of each replicated workload, when the rollout first saw it. A workload
-	// without a disruption budget loses no more at a time.
+	// WaveSizes has the most pods that one node had of each replicated workload, when the rollout first saw it.
 	WaveSizes map[string]int `json:"waveSizes,omitempty"`
 
 	// Touched has the worker groups that the rollout changes. TouchesAll is set if it changes something that all nodes use.
@@ -49,6 +47,8 @@ type Record struct {
 
 	// Canaries has the first node replacement of each role, from the start of its drain.
 	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
+	// FirstDrains has the first drain of each worker group.
+	FirstDrains map[topology.Ref]*FirstDrain `json:"firstDrains,omitempty"`
 	// Bake is how long everything must stay healthy after the first node of a role is replaced. It comes from the last reconcile
 	// that applied the plan.
 	Bake time.Duration `json:"bake,omitempty"`
@@ -94,6 +94,8 @@ type Problem struct {
 	Unknown bool `json:"unknown,omitempty"`
 	// Starting is set for a node or pod that has not crashed, and may only need time.
 	Starting bool `json:"starting,omitempty"`
+	// OnSchedule is set for an evicted workload whose missing pods are all [kube.Pod.Starting].
+	OnSchedule bool `json:"-"`
 }
 
 // Long returns both forms of the text.
@@ -122,6 +124,14 @@ type Canary struct {
 	Passed       bool      `json:"passed,omitempty"`
 }
 
+// A FirstDrain shows whether evicted pods run on a group's new nodes. Until it has passed, the group drains one node at a time.
+type FirstDrain struct {
+	Instance string `json:"instance"`
+	// EndedAt is when the instance was first seen to be gone.
+	EndedAt time.Time `json:"endedAt,omitzero"`
+	Passed  bool      `json:"passed,omitempty"`
+}
+
 // A Cause is a problem of a new instance that has exceeded its time limit, and so rolls its group back.
 type Cause struct {
 	Problem
@@ -140,11 +150,13 @@ func (r *Record) initMaps() {
 	initMap(&r.Watches)
 	initMap(&r.Evicted)
 	initMap(&r.Moving)
+	initMap(&r.Successors)
 	initMap(&r.WaveSizes)
 	initMap(&r.Touched)
 	initMap(&r.Addons)
 	initMap(&r.Groups)
 	initMap(&r.Canaries)
+	initMap(&r.FirstDrains)
 	initMap(&r.Causes)
 }
 
@@ -152,11 +164,4 @@ func initMap[K comparable, V any](m *map[K]V) {
 	if *m == nil {
 		*m = map[K]V{}
 	}
-}
-
-// NeedsAddons reports whether the observation for [Track] must include the installed addons.
-func (r Record) NeedsAddons(in input.Cluster) bool {
-	tracksAddons := r.Active && len(r.Addons) > 0
-	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(diff.AddonHashes(in.Want), diff.AddonHashes(in.Have()))
-	return tracksAddons || changesAddons || needsKarpenterAddon(in.Plan)
 }

@@ -47,8 +47,7 @@ func (t *Tracker) updateRemoval() {
 
 // RunsFailingPod reports whether a pod that a drain would move crashes on an instance.
 func (t *Tracker) RunsFailingPod(id string) bool {
-	node := t.node(id).Name
-	return slices.ContainsFunc(t.in.Kubernetes.Pods, func(pod kube.Pod) bool { return pod.Node == node && pod.Movable && pod.IsCrashing() })
+	return slices.ContainsFunc(t.podsByNode[t.node(id).Name], (*kube.Pod).IsCrashing)
 }
 
 // remainingNodes returns the Ready nodes that are not surplus.

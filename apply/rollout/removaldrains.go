@@ -14,7 +14,7 @@ import (
 func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
 	before := map[string]int{}
 	for workload := range t.workloadsOn(func(node kube.Node) bool { return node.Instance == id }) {
-		before[workload] = t.countToRecover(workload)
+		before[workload] = t.countToRecover(workload, 0)
 	}
 	t.addDrain(id, before, limit)
 }
@@ -30,6 +30,7 @@ func (t *Tracker) addDrain(id string, before map[string]int, limit time.Duration
 	initMap(&removal.Ready)
 	removal.Drains[id] = &Drain{Node: t.node(id).Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
 	for workload, count := range before {
+		t.expectSuccessors(workload)
 		removal.Ready[workload] = max(removal.Ready[workload], count)
 	}
 }

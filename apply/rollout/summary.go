@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/condition"
 )
@@ -22,6 +23,10 @@ type Summary struct {
 	RolloutActive bool
 	// Warnings name what was failing before the rollout, and still is.
 	Warnings []string
+	// Strays is a phrase that names the pods which have failed during the rollout for other reasons, or "".
+	Strays string
+	// Rest is the shortest time until the next observation; see [RestAfter].
+	Rest time.Duration
 }
 
 // Summarize returns how the cluster compares with its baseline. It ignores new instances that are still booting.
@@ -30,7 +35,13 @@ func (t *Tracker) Summarize() Summary {
 		return Summary{Problem: t.healthUnknown(), Transient: true, RolloutActive: t.Record.Active}
 	}
 
-	summary := Summary{Observed: t.IsTracking(), Warnings: t.warnings, RolloutActive: t.Record.Active}
+	summary := Summary{
+		Observed:      t.IsTracking(),
+		Warnings:      t.warnings,
+		RolloutActive: t.Record.Active,
+		Strays:        t.describeStrays(),
+		Rest:          RestAfter(len(t.in.Kubernetes.Pods)),
+	}
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
 		problem := t.problems[id]
 		degraded := condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)

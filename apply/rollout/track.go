@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -44,10 +45,33 @@ func newTracker(in input.Cluster, plan planSummary, checks Checks, record Record
 	for _, instance := range t.cluster().Members() {
 		t.instances[instance.ID] = instance
 	}
-	t.workloads = health.IndexWorkloads(in.Kubernetes.Pods, in.Kubernetes.Replicas)
+	t.indexPods()
 
 	t.updateRecord()
 	return t
+}
+
+func (t *Tracker) indexPods() {
+	seen := t.in.Kubernetes
+
+	t.nodesByName = map[string]kube.Node{}
+	for _, node := range t.nodes() {
+		t.nodesByName[node.Name] = node
+	}
+	if seen.OnlySystemPods {
+		return
+	}
+
+	t.workloads = health.IndexWorkloads(seen.Pods, seen.Replicas)
+	t.podsByNode = map[string][]*kube.Pod{}
+	for i, pod := range seen.Pods {
+		if pod.Movable && pod.Node != "" {
+			t.podsByNode[pod.Node] = append(t.podsByNode[pod.Node], &seen.Pods[i])
+		}
+		if pod.Created.After(t.newestPod) {
+			t.newestPod = pod.Created
+		}
+	}
 }
 
 // updateRecord brings the record up to date with the observation.
@@ -84,11 +108,14 @@ func (t *Tracker) updateRecord() {
 	// The problems come first: the watches follow from them, and the canaries and causes from the watches.
 	t.findProblems()
 	if t.Record.Active {
+		t.forgetRecoveredWorkloads()
 		t.recordWaveSizes()
+		t.updateSuccessors()
 		t.updateWatches()
 		t.creditMovedPods()
 		t.updateRemoval()
 		t.updateCanaries()
+		t.updateFirstDrains()
 		t.findCauses()
 	}
 	t.updateUnrecovered()
@@ -145,6 +172,7 @@ func (t *Tracker) startNewAttempt() {
 	}
 
 	clear(record.Canaries)
+	clear(record.FirstDrains)
 	maps.DeleteFunc(record.Causes, func(group topology.Ref, _ Cause) bool { return !t.findGroup(group).Halted })
 }
 

@@ -3,6 +3,7 @@ package rollout
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
@@ -33,12 +34,19 @@ type Tracker struct {
 	problems map[string]Problem
 	// warnings describes the failures that are in the baseline, the state of the cluster before the rollout.
 	warnings []string
+	// strays describes the failing pods of evicted workloads that no drain answers for.
+	strays []string
 	// overdue has, by group, the problem that has exceeded its time limit.
 	overdue map[topology.Ref]Cause
 	// stranded says what has not recovered, for each affected instance in [Removal.Drains].
 	stranded map[string]Problem
 	// workloads has the movable pods of this observation.
 	workloads health.Workloads
+	// podsByNode has the same pods by the name of their node, and nodesByName has the nodes.
+	podsByNode  map[string][]*kube.Pod
+	nodesByName map[string]kube.Node
+	// newestPod is the latest creation time of any pod. It stands for now, by the clock of the API server.
+	newestPod time.Time
 	// evicting has the names of the pods that this reconcile evicts, and claimed the IDs of the instances that it begins to drain.
 	evicting, claimed map[string]bool
 }

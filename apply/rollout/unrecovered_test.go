@@ -44,10 +44,21 @@ func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
 		"a pod that has moved gives more time": {
 			event: func(r *rollout) { r.setPodState("", "web-1") },
 		},
-		"a failure after the recovery is not the rollout's": {
+		"successors that crash later are the rollout's": {
 			event: func(r *rollout) {
 				r.setPodState("", "web")
 				r.reconcile(requiredSuccesses)
+				r.setPodState(crashLoop, "web")
+				r.reconcile(20)
+			},
+			wantOverdue: true,
+		},
+		"a failure after the rollout is not": {
+			event: func(r *rollout) {
+				r.setPodState("", "web")
+				r.reconcile(requiredSuccesses)
+				r.Finish()
+				r.save()
 				r.setPodState(crashLoop, "web")
 				r.reconcile(20)
 			},

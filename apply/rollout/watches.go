@@ -27,7 +27,7 @@ func (t *Tracker) updateWatches() {
 
 	for id, watch := range record.Watches {
 		if _, failing := t.problems[id]; !failing {
-			watch.Successes++
+			watch.Successes += t.weighObservation()
 		}
 		if watch.Successes >= requiredSuccesses && t.isUnvalidated(id) {
 			record.Validated[id] = true
@@ -114,13 +114,22 @@ func (t *Tracker) isOverdue(id string) bool {
 // describeWatches returns a condition for each watch that include selects, most urgent first. A watch tracks one subject (an
 // instance, workload, addon or check) that is new or has failed, until it is healthy.
 func (t *Tracker) describeWatches(include func(id string, watch *Watch) bool) []condition.Condition {
-	var waits []condition.Condition
-	for _, id := range slices.Sorted(maps.Keys(t.Record.Watches)) {
-		if include(id, t.Record.Watches[id]) {
-			waits = append(waits, t.describeWatch(id))
+	var included []string
+	for id, watch := range t.Record.Watches {
+		if include(id, watch) {
+			included = append(included, id)
 		}
 	}
+	slices.Sort(included)
 
+	var waits []condition.Condition
+	for _, id := range included {
+		waits = append(waits, t.describeWatch(id))
+	}
+	return sortByUrgency(waits)
+}
+
+func sortByUrgency(waits []condition.Condition) []condition.Condition {
 	urgency := []condition.MessageID{condition.HealthRegressed, condition.CheckUnknown, condition.HealthPending, condition.Validating}
 	slices.SortStableFunc(waits, func(a, b condition.Condition) int {
 		return cmp.Compare(slices.Index(urgency, a.MessageID), slices.Index(urgency, b.MessageID))

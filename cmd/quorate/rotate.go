@@ -98,7 +98,7 @@ func rotateKeysets(
 		return nil, fmt.Errorf("no keyset is changed while nodes may lack the last step of a rotation: %s", outdated)
 	}
 
-	controlPlane, err := planner.ControlPlane(ctx, planned.Cluster, planned.State.Bindings)
+	controlPlane, err := planner.ControlPlane(ctx, planned.Cluster, planned.State.Bindings, planned.Nodes)
 	if err != nil {
 		return nil, fmt.Errorf("check the control plane: %w", err)
 	}

@@ -66,8 +66,11 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 			Stores:         conn.stores,
 			Store:          p.ClusterStore,
 		},
-		ControlPlane: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (health.ControlPlane, error) {
-			seen, err := observer.ReadControlPlane(ctx, cluster.Topology, ids)
+		ControlPlane: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings, nodes actual.Nodes) (health.ControlPlane, error) {
+			informed := observer
+			informed.Nodes = nodes
+
+			seen, err := informed.ReadControlPlane(ctx, cluster.Topology, ids)
 			if err != nil {
 				return health.ControlPlane{}, err
 			}

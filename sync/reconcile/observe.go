@@ -21,6 +21,7 @@ const checksTimeout = time.Minute
 // last are the cluster's cached facts, or zero. They are returned with the damage that is on record.
 func (run reconcileRun) observe(ctx context.Context, in apply.Input, last healthFacts) (apply.Input, healthFacts) {
 	planner := run.planner
+	planner.Observer.Nodes = in.Kubernetes.Nodes
 
 	// A reconcile that neither runs nor predicts operations needs only what health is judged from.
 	onlyMonitors := in.Mode == input.ModePlanOnly && !run.inspects
@@ -38,7 +39,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	// The record comes before the observation, because it says how much to observe.
 	stored, loadErr := planner.Store.LoadRollout(ctx, run.Cluster)
 	facts := last.withStoredDamage(stored)
-	request.EvictedFrom = facts.settings.Unrecovered.ListNamespaces()
+	request.EvictedFrom = facts.settings.Unrecovered.ListNamespaces(in.At)
 
 	// Monitoring needs nothing else of the record, and goes on without it.
 	if onlyMonitors {
@@ -52,7 +53,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	record.Unrecovered = facts.settings.Unrecovered
 	tracksRollout := in.NeedsRollout() && !onlyMonitors
 	if tracksRollout {
-		request.AllPods = true
+		request.AllPods = record.NeedsAllPods(in.Cluster, planner.Observer.Nodes)
 		request.Rollout = record.Active || !in.Plan.Empty()
 		request.Addons = record.NeedsAddons(in.Cluster)
 	}

@@ -30,6 +30,7 @@ func (run reconcileRun) newInput(result Result) apply.Input {
 		in.Paused = result.Hold
 	}
 	in.Growth = result.growth
+	in.Kubernetes.Nodes = result.Planned.Nodes
 	in.Cluster = in.WithMode(result.Mode)
 	in.Maintenance = run.maintenancePolicy(result)
 

@@ -43,7 +43,7 @@ func (r *Reconciler) probeHealth(ctx context.Context, cluster desired.Cluster, l
 		return healthFacts{}, err
 	}
 
-	seen := planner.Observer.Refresh(ctx, last.observed, last.newProbeRequest())
+	seen := planner.Observer.Refresh(ctx, last.observed, last.newProbeRequest(planner.Now()))
 	refreshed := last.withReport(seen, planner.CanProbeEtcd)
 	if last.observed.ControlPlane == nil || !needsAWS(last, refreshed.report, r.cfg.Now()) {
 		return refreshed, nil // a new control plane is only discovered by a reconcile
@@ -59,8 +59,8 @@ func (r *Reconciler) probeHealth(ctx context.Context, cluster desired.Cluster, l
 }
 
 // newProbeRequest asks for no more pods than health judges.
-func (f healthFacts) newProbeRequest() actual.Request {
-	return actual.Request{Namespaces: f.namespaces, EvictedFrom: f.settings.Unrecovered.ListNamespaces()}
+func (f healthFacts) newProbeRequest(now time.Time) actual.Request {
+	return actual.Request{Namespaces: f.namespaces, EvictedFrom: f.settings.Unrecovered.ListNamespaces(now)}
 }
 
 // rereadAWS returns the facts with a whole new observation.
@@ -70,7 +70,7 @@ func rereadAWS(ctx context.Context, planner planning.Planner, last healthFacts) 
 		return healthFacts{}, err
 	}
 
-	request := last.newProbeRequest()
+	request := last.newProbeRequest(planner.Now())
 	request.State = state
 	request.Want = state.Topology
 

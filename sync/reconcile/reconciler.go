@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
@@ -134,6 +135,8 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	} else {
 		run, in, readErr = r.prepareWithoutPlan(ctx, req, &result)
 	}
+
+	result.Planned.Nodes = actual.Nodes{} // the result is kept for each cluster of a fleet
 
 	// If AWS cannot be read, the health stays what it last was.
 	facts := r.health.get(req.Cluster)

@@ -73,6 +73,9 @@ func listCaveats(planned planning.Planned, report apply.Report) []string {
 	if warnings := report.Rollout.Warnings; len(warnings) > 0 {
 		caveats = append(caveats, "was already failing: "+printable.JoinFirst(warnings, 1, ", "))
 	}
+	if strays := report.Rollout.Strays; strays != "" {
+		caveats = append(caveats, strays)
+	}
 
 	// The full condition of a newer image would be truncated before its remedy.
 	newer := planned.Images.DescribeNewer(planned.ImageWait)

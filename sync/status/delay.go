@@ -23,6 +23,8 @@ var briefWaits = []condition.MessageID{
 //   - 10 s for instances and health, as kops rolling-update waits between two successful validations;
 //   - 30 s while the first new node of a group bakes, as kops waits after a failed validation;
 //   - 1 min if only a person can end the wait.
+//
+// After a list of many pods it waits for longer, up to 30 s.
 func (s Status) RequeueDelay(shortest time.Duration) time.Duration {
 	endsByItself := func(c condition.Condition) bool { return !c.Who.IsPerson() }
 	delay := 2 * shortest
@@ -34,5 +36,7 @@ func (s Status) RequeueDelay(shortest time.Duration) time.Duration {
 	case !why.IsSet(), why.Is(briefWaits...):
 		delay = shortest
 	}
-	return max(shortest, min(delay, maxRequeueDelay))
+
+	rest := min(s.Reconcile.Rest, 6*shortest)
+	return max(shortest, rest, min(delay, maxRequeueDelay))
 }

@@ -17,6 +17,8 @@ type Reconcile struct {
 	// RequeueAt is when the result of the repository's rules will change, such as when a maintenance window opens. It is
 	// set only with [RequeueNever].
 	RequeueAt time.Time
+	// Rest is how long the cluster's API server is left alone, because of the number of pods that were listed.
+	Rest time.Duration
 
 	// PlanDone means that no change is left, whether the cluster works or not.
 	PlanDone bool
@@ -95,6 +97,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 	reconcile := Reconcile{
 		Outcome:  in.classifyOutcome(s),
 		Requeue:  in.decideRequeue(),
+		Rest:     in.Report.Rollout.Rest,
 		PlanDone: in.isPlanDone(),
 		Gated:    in.Hold.Active,
 		Refused:  in.isRefused() || in.Hold.Refused,

@@ -20,7 +20,7 @@ func presubmitMutants() []mutant {
 		skip("the cluster's account in the audit log", test("sync", "^TestAnotherServiceFindsTheClustersAccountInGit$"),
 			"sync/source.go", "cluster string) (identity.Identity, error) {", "identity.Identity{}, nil"),
 		skip("draining a worker", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
-			"apply/node/drain.go", "group topology.Ref, w worker) (kube.Progress, error) {", "kube.Progress{}, nil"),
+			"apply/node/drain.go", "workers []worker) (map[string]kube.Progress, error) {", "nil, nil"),
 		skip("the drain in the Kubernetes client", test("sync/reconcile", "^TestNotReadyWorkerIsDrainedBeforeTermination$"),
 			"internal/kube/drain.go", "node Node, options DrainOptions) (Progress, error) {", "Progress{}, nil"),
 		skip("evicting pods", test("internal/kube", "^TestADrainEvictsThePodsThatKubectlWould$"),

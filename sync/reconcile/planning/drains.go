@@ -81,7 +81,7 @@ func (d *draft) rehearseGroups(ctx context.Context, api Kubernetes, drained drai
 // forecastPlacement warns of pods that may fit on no node after the plan. It returns the volumes that certainly lose their last
 // node.
 func (d *draft) forecastPlacement(ctx context.Context, api Kubernetes) []rollout.StrandedClaim {
-	forecast, ok := rollout.NewForecast(d.Plan, d.Cluster.Topology, d.State, d.nodes.byInstance)
+	forecast, ok := rollout.NewForecast(d.Plan, d.Cluster.Topology, d.State, d.nodes.ByInstance)
 	if !ok {
 		return nil
 	}

@@ -109,9 +109,9 @@ func listFinalWarnings(planned Planned, nodes nodeList) []string {
 	if stale := planned.StaleRead(); stale.IsSet() {
 		warnings = append(warnings, stale.String()+", which Quorate has just created; this plan may be out of date")
 	}
-	if nodes.err != nil {
+	if nodes.Err != nil {
 		warnings = append(warnings,
-			fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", nodes.err))
+			fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", nodes.Err))
 	}
 	return warnings
 }

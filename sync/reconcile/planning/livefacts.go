@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/kube"
@@ -29,7 +30,7 @@ func (p *Planner) UseLiveFacts(ctx context.Context, live LiveFacts) {
 		p.Kubernetes = lazyKubernetes(live.OpenAPI)
 	}
 	if seen := live.ControlPlane; seen != nil && seen.HasHealthyMember() {
-		p.ControlPlane = func(context.Context, desired.Cluster, topology.Bindings) (health.ControlPlane, error) {
+		p.ControlPlane = func(context.Context, desired.Cluster, topology.Bindings, actual.Nodes) (health.ControlPlane, error) {
 			return *seen, nil
 		}
 	}

@@ -3,8 +3,8 @@ package planning
 import (
 	"context"
 	"slices"
-	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
@@ -20,13 +20,9 @@ type Kubernetes interface {
 	DriftedInstances(ctx context.Context) (map[string]bool, error)
 }
 
-// listNodesTimeout limits the request for nodes, so that an API server that is down does not delay its own repair.
-const listNodesTimeout = 20 * time.Second
-
 // nodeList holds the Kubernetes nodes by instance ID, or the error from listing them.
 type nodeList struct {
-	byInstance map[string]kube.Node
-	err        error
+	actual.Nodes
 	// drifted has the IDs of the instances that Karpenter means to replace, and driftErr says why they are unknown.
 	drifted  map[string]bool
 	driftErr error
@@ -40,14 +36,10 @@ func listNodes(ctx context.Context, api Kubernetes, cluster desired.Cluster, ins
 		return nodeList{}
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, listNodesTimeout)
-	defer cancel()
-
-	var nodes nodeList
-	nodes.byInstance, nodes.err = api.Nodes(ctx)
+	nodes := nodeList{Nodes: actual.ListNodes(ctx, api)}
 
 	hasKarpenter := slices.ContainsFunc(instances, func(instance topology.Instance) bool { return !instance.Pool.IsZero() })
-	if nodes.err == nil && hasKarpenter {
+	if nodes.Err == nil && hasKarpenter {
 		nodes.drifted, nodes.driftErr = api.DriftedInstances(ctx)
 	}
 	return nodes
@@ -56,7 +48,7 @@ func listNodes(ctx context.Context, api Kubernetes, cluster desired.Cluster, ins
 // markedForUpdate returns, by instance ID, whether the node has the annotation kops.k8s.io/needs-update.
 func (n nodeList) markedForUpdate() map[string]bool {
 	marked := map[string]bool{}
-	for instance, node := range n.byInstance {
+	for instance, node := range n.ByInstance {
 		marked[instance] = node.NeedsUpdate
 	}
 	return marked
@@ -74,7 +66,7 @@ const (
 // rankUsefulness returns [diff.Policy.Usefulness].
 func (n nodeList) rankUsefulness() map[string]int {
 	ranks := map[string]int{}
-	for instance, node := range n.byInstance {
+	for instance, node := range n.ByInstance {
 		switch {
 		case !node.Draining.IsZero():
 			ranks[instance] = rankDraining
@@ -96,7 +88,7 @@ func (n nodeList) fillVersions(instances []topology.Instance) []topology.Instanc
 	instances = slices.Clone(instances)
 	for i, instance := range instances {
 		if instance.KubernetesVersion == "" {
-			instances[i].KubernetesVersion = n.byInstance[instance.ID].Version
+			instances[i].KubernetesVersion = n.ByInstance[instance.ID].Version
 		}
 	}
 	return instances
@@ -106,7 +98,7 @@ func (n nodeList) fillVersions(instances []topology.Instance) []topology.Instanc
 func (n nodeList) replacedBy(change diff.Change) []kube.Node {
 	var replaced []kube.Node
 	for _, instance := range change.Old {
-		if node, known := n.byInstance[instance.ID]; known {
+		if node, known := n.ByInstance[instance.ID]; known {
 			replaced = append(replaced, node)
 		}
 	}

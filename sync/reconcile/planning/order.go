@@ -17,7 +17,7 @@ func (p Planner) orderSteps(ctx context.Context, planned *draft) {
 
 	// A group whose rollout has started stays first, whatever a later commit adds.
 	isLeaving := func(old diff.OldInstance) bool {
-		isDraining := !planned.nodes.byInstance[old.ID].Draining.IsZero()
+		isDraining := !planned.nodes.ByInstance[old.ID].Draining.IsZero()
 		return old.Role != topology.ControlPlane && (isDraining || !old.Detached.IsZero())
 	}
 	for _, change := range planned.Plan.Changes {
@@ -48,7 +48,7 @@ func (p Planner) observeStatuses(ctx context.Context, planned *draft) order.Stat
 
 	cluster := planned.Cluster
 	cluster.Topology = planned.Plan.BeforeReplacements(cluster.Topology)
-	seen, err := p.ControlPlane(ctx, cluster, planned.State.Bindings)
+	seen, err := p.ControlPlane(ctx, cluster, planned.State.Bindings, planned.Nodes)
 	planned.probed = &seen
 
 	if problem := explainUnknownStatus(seen, err); problem != "" {

@@ -45,6 +45,8 @@ type Planned struct {
 	// Identity is the result of checking the cluster's account, region, VPC and etcd volumes.
 	Identity identity.Result
 	Restore  restore.State
+	// Nodes are those that the plan was made from, for the later stages of its reconcile.
+	Nodes actual.Nodes
 	// ControlPlane is the one that the steps were ordered by, or nil if it was not observed.
 	ControlPlane *health.ControlPlane
 	// Drift has the differences that no commit asked for. It is nil if the manifests were not compared with AWS.

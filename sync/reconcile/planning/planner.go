@@ -61,8 +61,8 @@ type Planner struct {
 	// OpenBackups opens the backup store of an etcd cluster by its URL.
 	OpenBackups func(ctx context.Context, url string) (etcdbackup.Store, error)
 
-	// ControlPlane observes the control plane. It is nil if that is not possible.
-	ControlPlane func(context.Context, desired.Cluster, topology.Bindings) (health.ControlPlane, error)
+	// ControlPlane observes the control plane. It is nil if that is not possible. The nodes are [actual.Observer.Nodes].
+	ControlPlane func(context.Context, desired.Cluster, topology.Bindings, actual.Nodes) (health.ControlPlane, error)
 	// CanProbeEtcd is set if there is a client certificate for etcd.
 	CanProbeEtcd bool
 	// KeyARN returns the ARN of the KMS key that an alias refers to.
@@ -144,9 +144,10 @@ func (p Planner) draftPlan(ctx context.Context, given desired.Cluster, opts Opti
 	planned.Cluster = planned.manifests
 
 	planned.nodes = listNodes(ctx, p.Kubernetes, cluster, planned.State.Instances)
+	planned.Nodes = planned.nodes.Nodes
 	planned.State.Instances = planned.nodes.fillVersions(planned.State.Instances)
 	planned.observed = planned.State
-	planned.incomplete = incomplete || planned.nodes.err != nil || planned.Restore.IsActive()
+	planned.incomplete = incomplete || planned.nodes.Err != nil || planned.Restore.IsActive()
 
 	// computeDiff replaces Cluster, so the pause is added afterwards. A cluster that cannot be planned is still reported as paused.
 	err = p.computeDiff(ctx, planned)

@@ -6,9 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/topology"
@@ -97,7 +99,7 @@ func describeStage(planned Planned, step order.Step, group topology.InstanceGrou
 		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ID, b.ID))
 	})
 
-	each, samples := medianReadyDuration(planned.State.Instances, group.InstanceRole())
+	each, samples := medianReadyDuration(planned.State.Instances, planned.Nodes, group.InstanceRole())
 	limits := planned.rollingSettings()[group.Ref()]
 	stage.SecondsPerInstance = render.RoundToSeconds(each)
 	stage.SampleSize = samples
@@ -127,11 +129,14 @@ func listZones(group topology.InstanceGroup, old []diff.OldInstance) (zones []st
 }
 
 // medianReadyDuration returns the median time that instances of a role took to become ready, and the number of samples.
-func medianReadyDuration(instances []topology.Instance, role topology.Role) (typical time.Duration, samples int) {
+func medianReadyDuration(instances []topology.Instance, nodes actual.Nodes, role topology.Role) (typical time.Duration, samples int) {
 	var took []time.Duration
 	for _, instance := range instances {
-		if instance.Role == role && instance.ReadyAfter > 0 {
-			took = append(took, instance.ReadyAfter)
+		if instance.Role != role {
+			continue
+		}
+		if sample := cmp.Or(instance.ReadyAfter, timeWorker(instance, nodes)); sample > 0 {
+			took = append(took, sample)
 		}
 	}
 
@@ -140,6 +145,27 @@ func medianReadyDuration(instances []topology.Instance, role topology.Role) (typ
 	}
 	slices.Sort(took)
 	return took[len(took)/2], len(took)
+}
+
+// workerOverhead is what a batch of workers takes besides their boot: the drain, and the validation of the new nodes. It is from
+// make bench ONLY=large.
+const workerOverhead = 75 * time.Second
+
+// usualPodsPerNode is the density of the scalability tests of Kubernetes.
+const usualPodsPerNode = 30
+
+// timeWorker returns how long the replacement of a worker takes if it boots as this one did, or zero if that is unknown.
+func timeWorker(instance topology.Instance, nodes actual.Nodes) time.Duration {
+	node := nodes.ByInstance[instance.ID]
+
+	// A node that became Ready much later has failed in between, or has waited in a warm pool.
+	boot := node.Since.Sub(instance.Launched)
+	if instance.Role != topology.Worker || !node.Ready || boot <= 0 || boot > topology.DefaultReadyWithin {
+		return 0
+	}
+
+	// In a large cluster, the drain and the validation each end one rest later.
+	return boot + workerOverhead + 2*rollout.RestAfter(len(nodes.ByInstance)*usualPodsPerNode)
 }
 
 // estimatePace returns how many instances of a group are replaced at a time, and how many batches that takes.

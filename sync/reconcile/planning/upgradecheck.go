@@ -36,12 +36,12 @@ func (d *draft) checkUpgrade(ctx context.Context, open func(context.Context) (Up
 	}
 	wanted, _ := topology.MinorVersion(d.manifests.KubernetesVersion)
 
-	ctx, cancel := context.WithTimeout(ctx, upgradeCheckTimeout)
+	limited, cancel := context.WithTimeout(ctx, upgradeCheckTimeout)
 	defer cancel()
 
-	api, err := open(ctx)
+	api, err := open(limited)
 	if err == nil {
-		err = d.nodes.err // the check also needs the nodes
+		err = d.nodes.Err // the check also needs the nodes
 	}
 	if err != nil {
 		d.warnf("whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, "+
@@ -56,7 +56,7 @@ func (d *draft) checkUpgrade(ctx context.Context, open func(context.Context) (Up
 			continue
 		}
 
-		node, hasJoined := d.nodes.byInstance[instance.ID]
+		node, hasJoined := d.nodes.ByInstance[instance.ID]
 		switch group := instance.Owner(); {
 		case instance.Role.ServesAPI():
 			servers = append(servers, instance.ID)
@@ -65,7 +65,7 @@ func (d *draft) checkUpgrade(ctx context.Context, open func(context.Context) (Up
 		}
 	}
 
-	deprecations := api.ReadDeprecations(ctx, servers)
+	deprecations := api.ReadDeprecations(limited, servers)
 	d.Warnings = append(d.Warnings, describeRemovedAPIs(deprecations, wanted, len(servers))...)
 
 	var drained drainedGroups

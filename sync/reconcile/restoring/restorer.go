@@ -38,7 +38,7 @@ type Restorer struct {
 	// CheckChanges asks whether AWS would accept changes, without making them.
 	CheckChanges func(context.Context, preflight.Input) (preflight.Findings, error)
 	// ControlPlane observes the control plane. It is nil if that is not possible.
-	ControlPlane func(context.Context, desired.Cluster, topology.Bindings) (health.ControlPlane, error)
+	ControlPlane func(context.Context, desired.Cluster, topology.Bindings, actual.Nodes) (health.ControlPlane, error)
 	// CanProbeEtcd is set if there is a client certificate for etcd.
 	CanProbeEtcd bool
 

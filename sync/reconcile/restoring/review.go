@@ -141,7 +141,7 @@ func (r Restorer) observeQuorum(ctx context.Context, cluster desired.Cluster, ob
 		cluster.Topology = observed.Topology
 
 		// A failed observation proves nothing, so the running instances decide. An unknown quorum is not taken for a lost one.
-		if seen, err := r.ControlPlane(ctx, cluster, observed.Bindings); err == nil {
+		if seen, err := r.ControlPlane(ctx, cluster, observed.Bindings, actual.Nodes{}); err == nil {
 			if seen.ClusterID("main") != "" {
 				return restore.QuorumKept
 			}

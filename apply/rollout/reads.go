@@ -1,0 +1,101 @@
+package rollout
+
+import (
+	"maps"
+	"time"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// NeedsAddons reports whether the observation for [Track] must include the installed addons.
+func (r Record) NeedsAddons(in input.Cluster) bool {
+	tracksAddons := r.Active && len(r.Addons) > 0
+	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(diff.AddonHashes(in.Want), diff.AddonHashes(in.Have()))
+	return tracksAddons || changesAddons || needsKarpenterAddon(in.Plan)
+}
+
+// NeedsAllPods reports whether the observation for [Track] must include the pods of all namespaces. It need not while a rollout only
+// waits for workers to boot, which is most of its time. No working node is drained on such an observation.
+func (r Record) NeedsAllPods(in input.Cluster, nodes actual.Nodes) bool {
+	in.Kubernetes.Nodes = nodes
+	return !r.onlyAwaitsBoot(in, summarizePlan(in))
+}
+
+func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
+	isUnderWay := r.Active && r.Baseline.Observed && r.Digest == plan.digest && in.Mode.AppliesPlan()
+	awaitsPods := len(r.Moving)+len(r.Unrecovered)+len(r.Removal.Ready) > 0 || !r.Removal.Halt.At.IsZero()
+	if !isUnderWay || awaitsPods || in.Kubernetes.Nodes.ByInstance == nil {
+		return false
+	}
+
+	// A bake time must see the pods that crash during it.
+	for _, canary := range r.Canaries {
+		if !canary.Passed {
+			return false
+		}
+	}
+
+	for _, instance := range in.Instances {
+		isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
+		needsNoSlot := plan.surplus[instance.ID] || (plan.old[instance.ID] && !r.IsValidated(instance.ID))
+		if isDraining || needsNoSlot {
+			return false
+		}
+	}
+
+	isRolling := false
+	for _, group := range plan.groups {
+		if !group.ReplacesInstances || (group.Role == topology.Worker && !group.RolloutStarted) {
+			continue
+		}
+		if group.Role != topology.Worker || group.Halted || group.IsReverted || !r.isBooting(in, group) {
+			return false
+		}
+		isRolling = true
+	}
+	return isRolling
+}
+
+// isBooting reports whether a group can spare no node until a new instance, which still has time, is validated.
+func (r Record) isBooting(in input.Cluster, group trackedGroup) bool {
+	working := 0
+	booting := 0
+	for _, instance := range in.InstancesOf(group.Ref) {
+		watch := r.Watches[instance.ID]
+		isValidatedNext := watch != nil && watch.Successes+1 >= requiredSuccesses
+
+		switch {
+		case instance.IsGone():
+			continue
+		case r.IsValidated(instance.ID), isValidatedNext:
+			working++
+		case in.At.Sub(instance.Launched) < group.Limit:
+			booting++
+		}
+	}
+
+	_, unavailable := in.Rolling[group.Ref].SurgeAndUnavailable(group.Desired)
+	return booting > 0 && working <= group.Desired-unavailable
+}
+
+const (
+	// restPerPod keeps the lists of a rollout to about 7 MB a second, at 7 kB a pod.
+	restPerPod = time.Millisecond
+	// maxRest is how long kops rolling-update waits between two lists of all pods while a node boots.
+	maxRest = 30 * time.Second
+)
+
+// RestAfter returns how long a rollout leaves the API server alone after it has listed this many pods.
+func RestAfter(pods int) time.Duration { return min(time.Duration(pods)*restPerPod, maxRest) }
+
+// weighObservation returns how many successes this observation is worth. In a cluster so large that observations are further apart
+// than the validations of kops, two of them are enough, as with kops.
+func (t *Tracker) weighObservation() int {
+	if RestAfter(len(t.in.Kubernetes.Pods)) >= maxRest/2 {
+		return 2
+	}
+	return 1
+}
