@@ -94,9 +94,16 @@ include hack/programs.mk
 
 ##@ Measure
 
+# The clusters of ONLY=large, each as WORKERS:SURGE.
+SIZES ?= 10:1 10:3 100:1 100:10 100:25 1000:250
+
 .PHONY: bench
-bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan, CLUSTERS="1 10 100", FLAGS=-details
+bench: build ## Measure the service on generated fleets (hours): ONLY=check|rollouts|day|plan|large, CLUSTERS="1 10 100", FLAGS=-details
+ifeq ($(ONLY),large)
+	go test -C sim/history -tags integration -run '^TestMeasureLargeClusters$$' -timeout 12h -sizes '$(SIZES)' $(FLAGS)
+else
 	go test -C sim/fleet -tags integration -run '^$$' -bench 'Fleet/$(ONLY)' -benchtime 1x -timeout 12h -clusters '$(CLUSTERS)' $(FLAGS)
+endif
 
 .PHONY: bench-repository
 bench-repository: build ## Measure the service on a generated repository of 1 GiB (5 minutes, 3 GiB of disk); FLAGS=-percent=10 shrinks it

@@ -137,8 +137,8 @@ soak_stale-reads() { long_test -run='^TestStaleReadsCreateNothingTwice$' ./sync/
 # ROLLOUTS (100) rollouts with an autoscaler, spot interruptions and unrelated failing pods, of which none may halt or alarm
 soak_no-false-halts() { long_test -run='^TestChurn' ./sync/reconcile -args -rollouts "${ROLLOUTS:-100}"; }
 
-# measure a rollout in simulated minutes, against the least that is possible
-soak_roll-time() { long_test -run='^TestMeasureRoll' ./sync/reconcile; }
+# ROLLOUTS (10) rollouts of WORKERS (200) workers under churn, of which none may halt, and the same with a bad template
+soak_large-churn() { long_test -run='^TestChurn' ./sim/history -args -rollouts "${ROLLOUTS:-10}" -workers "${WORKERS:-200}"; }
 
 # the product's tables and scenarios under the race detector; TESTS=regexp selects some
 soak_race() { go_test -race -tags=integration -timeout=2h -run="${TESTS:-.}" ./actual/... ./apply/... ./desired/... ./internal/... ./sync/...; }

@@ -27,7 +27,10 @@ type cluster struct {
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
 	groups    []*group
 	instances []*instance
+	byID      map[string]*instance
 	launches  map[string]int // by group
+	// bootTime is the time from a launch until nodeup reads the boot files.
+	bootTime time.Duration
 
 	hasAutoscaler bool
 	faults        faults
@@ -77,7 +80,9 @@ func newCluster(w *world, name string) *cluster {
 		world:    w,
 		name:     name,
 		etcd:     []*etcdCluster{{name: "main", device: "/dev/xvdu"}, {name: "events", device: "/dev/xvdv"}},
+		byID:     map[string]*instance{},
 		launches: map[string]int{},
+		bootTime: shortBoot,
 		problems: map[string]period{},
 	}
 	c.kube = newKubernetes(c)
@@ -126,6 +131,11 @@ func (c *cluster) recordStates() {
 	}
 	if len(c.kube.readyPods()) == appReplicas {
 		c.kube.completeAt = time.Now()
+	}
+	perNode := map[string]int{}
+	for _, node := range c.kube.readyPods() {
+		perNode[node]++
+		c.kube.mostOnOneNode = max(c.kube.mostOnOneNode, perNode[node])
 	}
 	if want.isStopped() {
 		c.begunAt = time.Time{}
@@ -288,6 +298,7 @@ func (c *cluster) observeInstance(seen awssim.Instance, by actor) {
 	}
 	if seen.State == "terminated" {
 		c.kube.DeleteNode(i.ID)
+		delete(c.byID, i.ID)
 	}
 }
 
@@ -306,6 +317,7 @@ func (c *cluster) addInstance(seen awssim.Instance) {
 		volumes:    map[string]string{},
 	}
 	c.instances = append(c.instances, i)
+	c.byID[i.ID] = i
 	c.logf("%s launches as %s (%s, %s)", i.name, i.ID, i.Type, i.Zone)
 	c.reach("launch")
 }
@@ -331,6 +343,10 @@ func (c *cluster) observeTakeOuts(by actor) {
 			c.logf("Quorate takes %s out (detached %t, serving %t)", i.name, i.isDetached(), i.isServing())
 			c.checker.onTakeOut(c, i)
 			c.reach("take-out")
+
+			if i.isCordoned && c.count(i.group, func(other *instance) bool { return other.stays() && other.isCordoned }) > 1 {
+				c.checker.reached["parallel drain"]++
+			}
 		}
 	}
 }
@@ -384,9 +400,10 @@ func (c *cluster) countRemoval(i *instance) {
 	// The replacement of a member is a change of its own, and can happen only once to a volume.
 	replacesMember := c.operator.head().replacesOneOf(i.volumes)
 
-	// So is that of a marked node, until its group gets the template of a later commit.
+	// So is that of a node that is marked or predates a restore, until its group gets the template of a later commit.
 	g := i.group
-	isForEarlierMark := i.needsUpdate && i.Template == g.Launches && g.Launches != c.operator.wanted(g)
+	isMarked := i.needsUpdate || c.predatesRestore(i)
+	isForEarlierMark := isMarked && i.Template == g.Launches && g.Launches != c.operator.wanted(g)
 	if !c.isReplacement(i) || replacesMember || isForEarlierMark {
 		return
 	}
@@ -416,7 +433,7 @@ func (c *cluster) allGroups() []*group { return slices.Concat(c.groups, c.karpen
 
 // instance returns nil if there is no such instance.
 func (c *cluster) instance(id string) *instance {
-	return find(c.instances, func(i *instance) bool { return i.ID == id })
+	return c.byID[id]
 }
 
 // count counts the instances of a group that match, including those that were detached from it.

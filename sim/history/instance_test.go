@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// bootTime is the time from a launch until nodeup reads the boot files.
-	bootTime = 50 * time.Second
+	// shortBoot is [cluster.bootTime] in a history.
+	shortBoot = 50 * time.Second
 	// provisionTime is how long the autoscaler and EC2's status checks wait for an instance. It is less than [readyWithin].
 	provisionTime = 10 * time.Minute
 )
@@ -79,7 +79,7 @@ func (i *instance) countsAsCapacity() bool {
 // runSoftware takes an instance as far as it can get: through nodeup and etcd-manager to a Ready node.
 func (c *cluster) runSoftware(i *instance) {
 	neverBoots := i.Type == typeNoBoot || i.Type == typeRecycled
-	if neverBoots || i.isOff || time.Since(i.launchedAt) < bootTime {
+	if neverBoots || i.isOff || time.Since(i.launchedAt) < c.bootTime {
 		return
 	}
 
@@ -105,6 +105,9 @@ func (c *cluster) runSoftware(i *instance) {
 	c.logf("%s joins with Kubernetes %s", i.name, i.version)
 	i.hasJoined = true
 	i.joinedAt = time.Now()
+	if i.works() && !i.group.proven[i.Template] {
+		i.group.change.risked = 0
+	}
 	i.group.proven[i.Template] = i.works()
 	i.group.newestVersion = max(i.group.newestVersion, i.version)
 	i.group.joinedAt = time.Now()

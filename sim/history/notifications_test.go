@@ -75,7 +75,11 @@ func hasCode(codes ...condition.Code) func(notify.Notice) bool {
 func (c *cluster) lacksNode(target string) bool {
 	isImpaired := func(i *instance) bool { return !i.isServing() || i.deadMember != "" || i.ID == c.faults.cutOff }
 	return slices.ContainsFunc(c.allGroups(), func(g *group) bool {
-		return selects(target, g.name) && (c.count(g, (*instance).isServing) < g.Desired || c.count(g, isImpaired) > 0)
+		wanted := g.Desired
+		if isPool(g.name) {
+			wanted = c.operator.head().Groups[g.name].Min
+		}
+		return selects(target, g.name) && (c.count(g, (*instance).isServing) < wanted || c.count(g, isImpaired) > 0)
 	})
 }
 
@@ -179,7 +183,7 @@ func omitsStartNotice(c *cluster) string {
 func (c *cluster) describeOpenNotice() string {
 	for _, n := range c.notices {
 		endsIt := func(later notice) bool {
-			return (later.Kind == notify.Finished && later.Rollout.ID == n.Rollout.ID) || (later.Kind == status.EventHalted && later.at.After(n.at))
+			return (later.Kind == notify.Finished && later.Rollout.ID == n.Rollout.ID) || (later.Kind == status.EventHalted && !later.at.Before(n.at))
 		}
 
 		switch {

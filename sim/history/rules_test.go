@@ -33,6 +33,7 @@ var rules = []rule{
 	{name: "drain", class: safety, onRemoval: isUndrained},
 	{name: "cordon", class: safety, onEviction: isStillServing, onRemoval: isStillServing},
 	{name: "budget", class: safety, onEviction: exceedsBudget},
+	{name: "wave", class: safety, onEviction: exceedsWave},
 	{name: "broken-application", class: safety, onTakeOut: spreadsDamage},
 	{name: "max-unavailable", class: safety, onTakeOut: exceedsUnavailable},
 	{name: "max-surge", class: safety, onTakeOut: exceedsSurge},

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
@@ -190,6 +192,17 @@ func exceedsBudget(c *cluster, _ *instance) string {
 		return ""
 	}
 	return "Quorate removed a pod against the application's disruption budget"
+}
+
+// exceedsWave is about an application without a budget. With faults, it may lack pods that no drain has taken.
+func exceedsWave(c *cluster, _ *instance) string {
+	k := c.kube
+	waitsForRoom := slices.ContainsFunc(k.Pods(appNamespace), func(pod corev1.Pod) bool { return pod.Spec.NodeName == "" })
+	missing := appReplicas - len(k.readyPods())
+	if k.hasBudget || c.hasFaults || waitsForRoom || missing <= k.mostOnOneNode {
+		return ""
+	}
+	return fmt.Sprintf("the application lacks %d pods, and no node had more than %d", missing, k.mostOnOneNode)
 }
 
 // spreadsDamage finds a rollout that goes on although the pods that it has evicted crash on its new nodes.

@@ -104,8 +104,14 @@ func (p *process) die() {
 
 // start starts a process. The caller must not hold the world's lock.
 func (s *service) start() *process {
+	p := &process{world: s.world}
+	p.run(s.configure(p))
+	return p
+}
+
+// configure connects a process to the world.
+func (s *service) configure(p *process) sync.Config {
 	w := s.world
-	p := &process{world: w}
 	kubernetes := map[string]apply.Kubernetes{}
 	for _, c := range w.clusters {
 		kubernetes[c.name] = c.kube.client(p)
@@ -117,7 +123,7 @@ func (s *service) start() *process {
 		return kubernetes[cluster]
 	}
 
-	running, err := sync.New(sync.Config{
+	return sync.Config{
 		Repository: sync.RepositoryConfig{Git: gitrepo.Config{URL: w.repository.remote}},
 		Schedule: schedule.Config{
 			Poll:         pollInterval,
@@ -139,7 +145,12 @@ func (s *service) start() *process {
 		Receivers: []notify.Receiver{pager{p}},
 		Log:       slog.New(logReader{p}),
 		Listeners: sync.Listeners{OnPoll: p.recordLeadership, OnResult: p.countConditions},
-	})
+	}
+}
+
+func (p *process) run(cfg sync.Config) {
+	w := p.world
+	running, err := sync.New(cfg)
 	w.must(err)
 
 	ctx, cancel := context.WithCancel(w.t.Context())
@@ -152,7 +163,6 @@ func (s *service) start() *process {
 
 	go func() { done <- running.Run(ctx) }()
 	synctest.Wait()
-	return p
 }
 
 // addReplica starts one more process. The caller must not hold the world's lock.
@@ -260,7 +270,8 @@ func (p pager) Send(_ context.Context, n notify.Notice) error {
 		if n.Cluster == c.name || n.Cluster == "repository" {
 			c.logf("notification: %s [%s] %.200s", n.Kind, n.Code, w.service.hidePath(n.Sentence))
 			w.checker.onNotice(c, n)
-			c.notices = append(c.notices, notice{Notice: n, at: time.Now(), isInHalt: c.status.Operation.Halted})
+			hasHaltTag := slices.ContainsFunc(c.groups, func(g *group) bool { return g.Tags[haltTag] != "" })
+			c.notices = append(c.notices, notice{Notice: n, at: time.Now(), isInHalt: hasHaltTag || c.status.Operation.Halted})
 			c.reach(string(n.Kind))
 		}
 	}

@@ -40,6 +40,7 @@ var traits = []trait{
 	{name: "held-db", percent: 15, edit: addHeldGroup},
 	{name: "no-surge", percent: 20, edit: func(s *spec) { s.Surge, s.Unavailable = 0, 1 }},
 	{name: "fast-roll", percent: 15, edit: func(s *spec) { s.Surge, s.Unavailable = 2, 1 }},
+	{name: "wide", percent: 15, edit: widenBatches},
 	{name: "parallel-groups", percent: 15, edit: func(s *spec) { s.Annotations["parallel-groups"] = "2" }},
 	{name: "drift-report", percent: 20, edit: func(s *spec) { s.Annotations["drift"] = "report" }},
 	{name: "budget", percent: 40},     // see [kubernetes.hasBudget]
@@ -48,6 +49,15 @@ var traits = []trait{
 	// These are drawn by [history.withKarpenter].
 	{name: "pool", edit: addPool(0, 6)}, // the application runs only there
 	{name: "static-pool", edit: addPool(2, 3)},
+}
+
+// widenBatches gives the main workers enough nodes and surge for three drains at once.
+func widenBatches(s *spec) {
+	s.Surge = 3
+	s.edit("nodes", func(g *groupSpec) {
+		g.Min = 5
+		g.Max = 8
+	})
 }
 
 func addExampleGroup(name string) func(*spec) {

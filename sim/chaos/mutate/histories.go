@@ -77,6 +77,12 @@ var quorumPromises = []promise{
 
 var rolloutPromises = []promise{
 	{
+		name:  "parallel drains share the waves of a workload",
+		rule:  "wave",
+		needs: "with=wide",
+		edits: []edit{never("apply/rollout/evictions.go", "if canWait && t.exceedsWave(pod, id) {")},
+	},
+	{
 		name:  "a node is drained",
 		rule:  "drain",
 		needs: rollsWorkers,

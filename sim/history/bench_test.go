@@ -1,0 +1,77 @@
+package history
+
+import (
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+var measuredSizes = flag.String("sizes", "", "run TestMeasureLargeClusters for these WORKERS:SURGE, separated by spaces")
+
+// A measurement is the cost of replacing all workers of a [bigCluster].
+type measurement struct {
+	took, estimate time.Duration
+	// read is the MB from Kubernetes for each worker.
+	read            float64
+	drains, outages int
+}
+
+func (m measurement) String() string {
+	return fmt.Sprintf("%5.1f min, %5.1f MB a node, %3d drains at once, %d outages", m.took.Minutes(), m.read, m.drains, m.outages)
+}
+
+// TestMeasureLargeClusters is make bench ONLY=large. It is no benchmark, because synctest needs a [testing.T].
+func TestMeasureLargeClusters(t *testing.T) {
+	if *measuredSizes == "" {
+		t.Skip("make bench ONLY=large sets -sizes")
+	}
+
+	for word := range strings.FieldsSeq(*measuredSizes) {
+		var size shape
+		if _, err := fmt.Sscanf(word, "%d:%d", &size.workers, &size.surge); err != nil {
+			t.Fatalf("%q is not WORKERS:SURGE: %v", word, err)
+		}
+
+		fmt.Printf("%d workers, maxSurge %d\n", size.workers, size.surge)
+		quorate := measureRollout(t, size, (*bigCluster).rollWithQuorate)
+		fmt.Printf("  Quorate %s; the plan estimated %.1f min\n", quorate, quorate.estimate.Minutes())
+		kops := measureRollout(t, size, (*bigCluster).rollLikeKops)
+		fmt.Printf("  kops    %s\n", kops)
+
+		fmt.Printf("  ratios: time %.2f, bytes %.2f, estimate %.2f\n",
+			quorate.took.Seconds()/kops.took.Seconds(),
+			quorate.read/kops.read,
+			quorate.estimate.Seconds()/quorate.took.Seconds(),
+		)
+	}
+}
+
+func measureRollout(t *testing.T, size shape, roll func(*bigCluster)) (result measurement) {
+	t.Helper()
+	withBigCluster(t, size, func(t *testing.T, b *bigCluster) {
+		roll(b)
+
+		b.act(func() {
+			result = measurement{
+				took:     time.Since(b.began),
+				estimate: b.estimate,
+				read:     float64(b.sent.Load()) / 1000 / float64(size.workers),
+				drains:   b.mostDrains,
+				outages:  b.countOutages(),
+			}
+			if b.service.leader != nil {
+				saveTrace(t, fmt.Sprintf("workers-%d-surge-%d", size.workers, size.surge), nil, outcome{trace: strings.Join(b.trace, "\n")})
+			}
+		})
+	})
+	return result
+}
+
+// rollWithQuorate commits another instance type, and waits until the cluster is Synced.
+func (b *bigCluster) rollWithQuorate() {
+	b.startQuorate()
+	b.commitType(goodTypes[1])
+	b.runUntil(time.Duration(3+b.shape.workers/b.shape.surge)*10*time.Minute, b.isRolled)
+}
