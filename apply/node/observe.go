@@ -169,6 +169,7 @@ func (r *Remover) withNode(w worker, observed topology.Instance, nodes map[strin
 		works := w.Ready && w.node.Ready
 		w.Ready = works && r.cfg.Recorder.isValidated(observed.ID)
 		w.Validating = works && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidating(observed.ID) })
+		w.HasFailingPod = Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.RunsFailingPod(observed.ID) })
 		w.Draining = !w.node.Draining.IsZero()
 		w.Blocked = w.node.DrainPostponed
 	}

@@ -216,7 +216,12 @@ func (r *removal) remainingWork() error {
 			return condition.Wait(wait) // returned alone, so that a commit status does not truncate its remedy
 		}
 	}
-	return condition.Wait(condition.Join(condition.Fold(waits)))
+
+	joined := condition.Join(condition.Fold(waits))
+	if strays := Ask(r.cfg.Recorder, (*rollout.Tracker).DescribeStrays); strays != "" {
+		joined = joined.Suffix("; " + strays)
+	}
+	return condition.Wait(joined)
 }
 
 // admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a blocked or

@@ -28,10 +28,6 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 		return false, err
 	}
 
-	for i, instance := range state.Instances {
-		state.Instances[i].HasFailingPod = Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.RunsFailingPod(instance.ID) })
-	}
-
 	work := removal{
 		Remover:  r,
 		group:    group,

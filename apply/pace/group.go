@@ -24,7 +24,7 @@ type Instance struct {
 	Draining bool
 	// Blocked is true if some of the node's pods cannot be evicted. It stays true while its drain is postponed.
 	Blocked bool
-	// HasFailingPod is true if a pod fails on a surplus node. It goes first, because that pod may use up a disruption budget.
+	// HasFailingPod is true if a pod crashes on the node. It goes first, because that pod may use up a disruption budget.
 	HasFailingPod bool
 	// Leaving is true once the instance has been told to terminate.
 	Leaving bool

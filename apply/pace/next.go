@@ -231,23 +231,37 @@ func (s groupState) freeSlots() int {
 	return max(0, s.available-(s.Desired-s.maxUnavailable))
 }
 
+// maxPostponedBatches limits the drains that are postponed. If that many nodes are blocked, the cause is probably on all of them, and
+// trying each in turn would only keep it from the operator.
+const maxPostponedBatches = 2
+
 // continueDrains returns an action for each instance that is already draining. The drain of a blocked instance is postponed while
 // there are others to replace, but only if it is ready. One that is not ready adds no capacity, so it would be drained again at
 // once, and its drain would never time out.
 func (s groupState) continueDrains() []Action {
+	postponed := 0
+	for _, inst := range s.old {
+		postponed += boolToInt(inst.Blocked && !inst.Draining)
+	}
 	othersWaiting := slices.ContainsFunc(s.old, func(inst Instance) bool { return !inst.Blocked && !inst.Draining })
+	mayTryOthers := othersWaiting && postponed < maxPostponedBatches*(s.maxSurge+s.maxUnavailable)
 
 	var actions []Action
+	continued := 0
 	for _, inst := range s.old {
 		if !inst.Draining {
 			continue
 		}
 
-		verb := Replace
-		if inst.Blocked && inst.Ready && othersWaiting {
-			verb = PostponeDrain
+		// A commit in the middle of a batch brings a template that has not worked yet. It may cost only one of the batch's nodes.
+		isSecondCanary := !s.canaryReady && continued > 0
+		if inst.Ready && (isSecondCanary || (inst.Blocked && mayTryOthers)) {
+			actions = append(actions, Action{Verb: PostponeDrain, Instance: inst.ID})
+			continue
 		}
-		actions = append(actions, Action{Verb: verb, Instance: inst.ID})
+
+		continued += boolToInt(inst.Ready)
+		actions = append(actions, Action{Verb: Replace, Instance: inst.ID})
 	}
 	return actions
 }

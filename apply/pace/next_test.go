@@ -362,3 +362,42 @@ func TestAValidatingInstanceGoesOnlyIfEnoughOthersServe(t *testing.T) {
 		})
 	}
 }
+
+func TestWhichDrainsContinue(t *testing.T) {
+	canary := Instance{ID: "new", Ready: true}
+	first := Instance{ID: "1", Old: true, Ready: true, Draining: true}
+	second := Instance{ID: "2", Old: true, Ready: true, Draining: true}
+	blocked := Instance{ID: "3", Old: true, Ready: true, Draining: true, Blocked: true}
+	postponed := Instance{ID: "4", Old: true, Ready: true, Blocked: true}
+	untried := Instance{ID: "5", Old: true, Ready: true}
+
+	for name, c := range map[string]struct {
+		instances []Instance
+		want      []Action
+	}{
+		"all do once the template has worked": {
+			instances: []Instance{canary, first, second},
+			want:      []Action{{Verb: Replace, Instance: "1"}, {Verb: Replace, Instance: "2"}},
+		},
+		"only one does for a template that has not": {
+			instances: []Instance{first, second},
+			want:      []Action{{Verb: Replace, Instance: "1"}, {Verb: PostponeDrain, Instance: "2"}},
+		},
+		"a blocked one makes way for another": {
+			instances: []Instance{canary, blocked, postponed, untried},
+			want:      []Action{{Verb: PostponeDrain, Instance: "3"}},
+		},
+		"after two blocked batches it stays, so that it becomes overdue": {
+			instances: []Instance{canary, blocked, postponed, postponed, untried},
+			want:      []Action{{Verb: Replace, Instance: "3"}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			state := newGroupState(Group{Instances: c.instances, Settings: topology.RollingUpdate{MaxSurge: topology.Count{N: 1}}})
+
+			if diff := cmp.Diff(c.want, state.continueDrains()); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}

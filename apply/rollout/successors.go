@@ -102,8 +102,8 @@ func (t *Tracker) findStrayFailures() {
 	slices.Sort(t.strays)
 }
 
-// describeStrays names the failing pods that the rollout does not wait for, or returns "".
-func (t *Tracker) describeStrays() string {
+// DescribeStrays names the failing pods that the rollout does not wait for, or returns "".
+func (t *Tracker) DescribeStrays() string {
 	if len(t.strays) == 0 {
 		return ""
 	}

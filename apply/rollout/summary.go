@@ -39,7 +39,7 @@ func (t *Tracker) Summarize() Summary {
 		Observed:      t.IsTracking(),
 		Warnings:      t.warnings,
 		RolloutActive: t.Record.Active,
-		Strays:        t.describeStrays(),
+		Strays:        t.DescribeStrays(),
 		Rest:          RestAfter(len(t.in.Kubernetes.Pods)),
 	}
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {

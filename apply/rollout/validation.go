@@ -115,11 +115,7 @@ func (t *Tracker) ExplainWait(group topology.Ref, wait condition.Condition) cond
 	case why.Who.IsPerson(), t.hasFailingPod(group): // returned alone: a commit status would truncate a suffix
 		return why
 	case why.IsSet():
-		wait = wait.Suffix(": "+why.String()).WithPeriod(why.Since, why.Until)
-	}
-
-	if strays := t.describeStrays(); strays != "" {
-		return wait.Suffix("; " + strays)
+		return wait.Suffix(": "+why.String()).WithPeriod(why.Since, why.Until)
 	}
 	return wait
 }

@@ -46,7 +46,7 @@ func TestMaxSurgeSetsThePaceOfDrains(t *testing.T) {
 func TestAPodThatCrashesOnAnOldNodeStopsNoRollout(t *testing.T) {
 	for name, prefix := range map[string]string{"a pod of an application": "app-0-", "a node-critical pod": "cni-"} {
 		t.Run(name, func(t *testing.T) {
-			withBigCluster(t, shape{workers: 8, groups: []string{"nodes", "web"}, surge: 2}, func(_ *testing.T, b *bigCluster) {
+			withBigCluster(t, shape{workers: 8, groups: []string{"nodes", "web"}, surge: 2}, func(t *testing.T, b *bigCluster) {
 				b.startQuorate()
 				b.commitType(goodTypes[1])
 				b.runUntil(10*time.Minute, func() bool { return b.countReplaced() > 0 })
@@ -56,7 +56,16 @@ func TestAPodThatCrashesOnAnOldNodeStopsNoRollout(t *testing.T) {
 					return pod.Spec.NodeName == node.ID && strings.HasPrefix(pod.Name, prefix)
 				}})
 
-				b.runUntil(25*time.Minute, b.isRolled)
+				isReported := false
+				b.runUntil(25*time.Minute, func() bool {
+					shown := b.status.SyncReason().String() + b.status.Health.WorstFinding().String()
+					isReported = isReported || strings.Contains(shown, "CrashLoopBackOff")
+					return b.isRolled()
+				})
+
+				if !isReported {
+					t.Error("the status never named the pod")
+				}
 			})
 		})
 	}
