@@ -223,8 +223,14 @@ func (p *Progress) observeWaits(waits []condition.Condition, now time.Time) {
 func (p *Progress) extendDeadline(waits []condition.Condition, now time.Time) {
 	var end time.Time
 	for _, wait := range waits {
-		if wait.HasKnownEnd() && wait.Until.After(end) {
-			end = wait.Until
+		// The time that a node has to recover fits within one deadline, so that counts from its start.
+		quietUntil := wait.Until
+		if wait.Is(condition.NodeUnhealthy) {
+			quietUntil = wait.Since
+		}
+
+		if wait.HasKnownEnd() && quietUntil.After(end) {
+			end = quietUntil
 		}
 	}
 

@@ -384,7 +384,7 @@ func (c *cluster) recordRemoval(i *instance, by actor) {
 		return
 	}
 
-	if i.isReady() {
+	if i.hasJoined {
 		c.progressAt = time.Now()
 	}
 	if i.Template != i.group.Launches {

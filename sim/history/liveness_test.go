@@ -99,7 +99,8 @@ func withholdsFix(c *cluster, g *group) string {
 		return ""
 	}
 
-	isRemedy := o.wanted(g) == g.settled && c.mayAct() && !o.head().isRefused()
+	waitsForSlot := c.shows(condition.ClustersAtWork) || c.shows(condition.ClustersStuck) || c.shows(condition.ClusterInterrupted)
+	isRemedy := o.wanted(g) == g.settled && c.mayAct() && !o.head().isRefused() && !waitsForSlot
 	if !isRemedy && !c.mustApply() {
 		return ""
 	}

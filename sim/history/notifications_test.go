@@ -228,7 +228,7 @@ func raisesFalseAlarm(c *cluster, n notify.Notice) string {
 	}
 
 	for _, problem := range causes {
-		isFounded := time.Since(latest(c.problems[problem.name].to, c.checker.blindAt)) < slack
+		isFounded := problem.holds(c) || time.Since(latest(c.problems[problem.name].to, c.checker.blindAt)) < slack
 		if problem.isNamedBy(n) && !isFounded {
 			return fmt.Sprintf("the operator was notified that %s, which is not true: %s [%s]", problem.name, n.Kind, n.Code)
 		}

@@ -205,7 +205,8 @@ func (c *cluster) showsWaitForOthers() bool {
 func waitsInCircle(c *cluster) string {
 	isWorthAWait := func(other *cluster) bool {
 		isDone := time.Since(latest(other.unsettledAt, c.recordLostAt)) > c.soak()
-		return !isDone && (!other.showsWaitForOthers() || !other.showsHealthy())
+		isFinishingNode := other.lacksNode("cp")
+		return !isDone && (!other.showsWaitForOthers() || !other.showsHealthy() || isFinishingNode)
 	}
 	if !c.showsWaitForOthers() || slices.ContainsFunc(c.clusters, isWorthAWait) {
 		return ""

@@ -68,11 +68,19 @@ func (in Input) describeHalt(conditions []condition.Condition) condition.Conditi
 
 	// Other groups may be under repair at the same time.
 	i := slices.IndexFunc(in.Report.Repairs, func(r apply.Repair) bool { return r.GroupHalted })
-	if i < 0 || in.RetryID == "" {
+	if i < 0 {
 		return condition.Condition{}
 	}
 
+	// Without a plan there is no retry to offer, but a rollback that is stuck must still be told.
 	rollback := in.Report.Repairs[i].Reason
+	if in.RetryID == "" && in.hasFailure() && !in.Report.Repairs[i].Acted {
+		return rollback
+	}
+	if in.RetryID == "" {
+		return condition.Condition{}
+	}
+
 	halt := condition.Of(condition.RollHalted,
 		"story", rollback,
 		"state", "", // the rollback's reason already says what happens to the group
