@@ -55,6 +55,13 @@ func (a *assessment) checkJoins() {
 	known := a.failedJoins
 	a.failedJoins = FailedJoinsByGroup{}
 
+	// A new process knows no node pool until its first plan.
+	for group, failed := range known {
+		if group.Kind == topology.KindNodePool && len(a.Pools) == 0 {
+			a.failedJoins[group] = failed
+		}
+	}
+
 	for _, group := range a.listLaunchers() {
 		failed := a.countFailedJoins(group, known[group.ref])
 		a.followAttempt(group)
