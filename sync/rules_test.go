@@ -557,7 +557,7 @@ func (b *fakeAWS) Planner(_ context.Context, c desired.Cluster) (planning.Planne
 		},
 		Preflight: func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil },
 		Observer:  actual.Observer{AWS: noControlPlane{}, Now: time.Now},
-		ControlPlane: func(context.Context, desired.Cluster, topology.Bindings) (health.ControlPlane, error) {
+		ControlPlane: func(context.Context, desired.Cluster, topology.Bindings, actual.Nodes) (health.ControlPlane, error) {
 			return health.ControlPlane{}, errors.New("there is no etcd")
 		},
 		Identity: &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: b.ClusterStore, Stores: emptyKopsStore{}},
