@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/actual"
@@ -38,12 +39,8 @@ func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 		}
 	}
 
-	for _, instance := range in.Instances {
-		isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
-		needsNoSlot := plan.surplus[instance.ID] || (plan.old[instance.ID] && !r.IsValidated(instance.ID))
-		if isDraining || needsNoSlot {
-			return false
-		}
+	if slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool { return r.needsNoSlot(in, plan, instance) }) {
+		return false
 	}
 
 	isRolling := false
@@ -57,6 +54,13 @@ func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 		isRolling = true
 	}
 	return isRolling
+}
+
+// needsNoSlot reports whether an instance can be drained even if its group can spare no node.
+func (r Record) needsNoSlot(in input.Cluster, plan planSummary, instance topology.Instance) bool {
+	isDraining := !instance.IsGone() && !in.Kubernetes.Nodes.ByInstance[instance.ID].Draining.IsZero()
+	hasNeverWorked := plan.old[instance.ID] && !r.IsValidated(instance.ID)
+	return isDraining || hasNeverWorked || plan.surplus[instance.ID]
 }
 
 // isBooting reports whether a group can spare no node until a new instance, which still has time, is validated.
