@@ -92,7 +92,7 @@ var rolloutPromises = []promise{
 		name:  "maxUnavailable holds",
 		rule:  "max-unavailable",
 		needs: rollsWorkers,
-		edits: []edit{runAfter("apply/pace/next.go", "group.Settings.SurgeAndUnavailable(group.Desired)", "state.maxUnavailable += 2")},
+		edits: []edit{runAfter("apply/pace/next.go", "group.Settings.SurgeAndUnavailable(group.Desired)", "state.maxUnavailable++")},
 	},
 	{
 		name:  "maxSurge holds",
