@@ -103,7 +103,8 @@ func TestChurnHaltsNoRollout(t *testing.T) {
 						t.Errorf("the rollout has halted: %s", b.status.SyncReason())
 					}
 					for _, n := range b.notices {
-						if slices.Contains(syncAlarms, n.Kind) {
+						// The churn does crash system pods, so that alarm is true.
+						if isAlarm(n.Notice) && n.Code != condition.CodeSystemPodFailing {
 							t.Errorf("the operator was notified: %s [%s] %s", n.Kind, n.Code, n.Sentence)
 						}
 					}
