@@ -54,9 +54,13 @@ func (a *assessment) checkEvictions() {
 	degraded := a.listDegradedSubjects()
 	for _, id := range slices.Sorted(maps.Keys(a.Unrecovered)) {
 		eviction := a.Unrecovered[id]
+		if eviction.isRecent(a.At) {
+			continue // its pods may not have been read
+		}
+
 		failure, isShort := workloads[id].FindShortfall(id, eviction.Ready)
 		isReportedAsSystemPod := degraded[id]
-		if !isShort || eviction.isRecent(a.At) || isReportedAsSystemPod || a.isIgnored(id) {
+		if !isShort || isReportedAsSystemPod || a.isIgnored(id) {
 			continue
 		}
 

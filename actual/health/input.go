@@ -188,7 +188,8 @@ func listRejoiningGroups(seen actual.Observation, rolling map[topology.Ref]topol
 		for _, host := range seen.ControlPlane.Hosts {
 			hadIt := slices.ContainsFunc(host.Volumes, func(volume topology.Volume) bool { return volume.Name == retired.Name })
 			isRecent := seen.At.Sub(retired.At) < rolling[host.Group.Ref()].RecoveryLimit()
-			if hadIt && isRecent && host.Instance.ID != "" && !host.Instance.HasReadyAfterTag {
+			isStarting := host.Instance.ID != "" && !host.Instance.HasReadyAfterTag
+			if hadIt && isRecent && isStarting {
 				groups = append(groups, host.Group.Ref())
 			}
 		}

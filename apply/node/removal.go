@@ -43,7 +43,7 @@ type removal struct {
 
 	// hasStaged is set while the record has drains that are not saved yet.
 	hasStaged bool
-	// rereadAt is when the group was last read again; see [removal.authorize].
+	// rereadAt is when the group was last read again; see [removal.permitRemoval].
 	rereadAt time.Time
 
 	acted bool
@@ -179,14 +179,14 @@ func (r *removal) runTasks(ctx context.Context, tasks []task) error {
 		case next.verb == pace.PostponeDrain, next.progress.IsDrained():
 			toEnd = append(toEnd, next)
 		default:
-			r.report(r.describeDrain(next.worker))
+			r.recordAction(r.describeDrain(next.worker))
 		}
 	}
 	return r.endDrains(ctx, toEnd)
 }
 
-// report records an action, with the condition that the group waits for after it.
-func (r *removal) report(wait condition.Condition) {
+// recordAction records an action, with the condition that the group waits for after it.
+func (r *removal) recordAction(wait condition.Condition) {
 	r.acted = true
 	r.waits = append(r.waits, wait)
 }
@@ -287,9 +287,9 @@ func (r *removal) awaitEvictedPods(ctx context.Context, w worker) error {
 	return r.cfg.Recorder.await(ctx, func(t *rollout.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
 }
 
-// authorize returns a context for the AWS calls that remove some workers. A large batch outlasts the observation that their permits
+// permitRemoval returns a context for the AWS calls that remove some workers. A large batch outlasts the observation that their permits
 // rest on, so it reads the group again. If one of them has left it since, the rest is for the next reconcile to decide.
-func (r *removal) authorize(ctx context.Context, workers []worker) (context.Context, error) {
+func (r *removal) permitRemoval(ctx context.Context, workers []worker) (context.Context, error) {
 	observedAt := cmp.Or(r.rereadAt, workers[0].observedAt)
 	if time.Since(observedAt) > awsapi.PermitTTL/2 {
 		observedAt = time.Now()
@@ -336,7 +336,7 @@ func (r *removal) detach(ctx context.Context, workers []worker) error {
 			return fmt.Errorf("record the group that %s leaves: %w", names, err)
 		}
 
-		permitted, err := r.authorize(ctx, chunk)
+		permitted, err := r.permitRemoval(ctx, chunk)
 		if err != nil {
 			return err
 		}
@@ -345,7 +345,7 @@ func (r *removal) detach(ctx context.Context, workers []worker) error {
 		}
 
 		for _, id := range ids {
-			r.report(condition.Of(condition.InstanceDetached, "instance", id, "group", group))
+			r.recordAction(condition.Of(condition.InstanceDetached, "instance", id, "group", group))
 		}
 	}
 	return nil
@@ -368,7 +368,7 @@ func (r *removal) endDrains(ctx context.Context, tasks []task) error {
 		for _, next := range chunk {
 			workers = append(workers, next.worker)
 		}
-		permitted, err := r.authorize(ctx, workers)
+		permitted, err := r.permitRemoval(ctx, workers)
 		if err != nil {
 			return err
 		}
@@ -384,7 +384,7 @@ func (r *removal) endDrains(ctx context.Context, tasks []task) error {
 
 		for _, wait := range waits {
 			if wait.IsSet() {
-				r.report(wait)
+				r.recordAction(wait)
 			}
 		}
 		if err != nil {

@@ -255,7 +255,8 @@ func (s groupState) continueDrains() []Action {
 
 		// A commit in the middle of a batch brings a template that has not worked yet. It may cost only one of the batch's nodes.
 		isSecondCanary := !s.canaryReady && continued > 0
-		if inst.Ready && (isSecondCanary || (inst.Blocked && mayTryOthers)) {
+		makesWay := inst.Blocked && mayTryOthers
+		if inst.Ready && (isSecondCanary || makesWay) {
 			actions = append(actions, Action{Verb: PostponeDrain, Instance: inst.ID})
 			continue
 		}
@@ -288,9 +289,14 @@ func (s groupState) startReplacements(slots, limit int) []Action {
 
 	var actions []Action
 	for _, inst := range s.old {
+		if len(actions) == limit {
+			break
+		}
+
 		serves := inst.Ready || inst.Validating
-		isNeeded := (inst.Ready && slots <= 0) || (serves && dispensable <= 0)
-		if inst.Draining || isNeeded || len(actions) == limit {
+		lacksSlot := inst.Ready && slots <= 0
+		isNeeded := serves && dispensable <= 0
+		if inst.Draining || lacksSlot || isNeeded {
 			continue
 		}
 

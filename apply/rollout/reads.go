@@ -26,7 +26,8 @@ func (r Record) NeedsAllPods(in input.Cluster, nodes actual.Nodes) bool {
 }
 
 func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
-	isUnderWay := r.Active && r.Baseline.Observed && r.Digest == plan.digest && in.Mode.AppliesPlan()
+	appliesSameChange := in.Mode.AppliesPlan() && r.Digest == plan.digest
+	isUnderWay := r.Active && r.Baseline.Observed && appliesSameChange
 	awaitsPods := len(r.Moving)+len(r.Unrecovered)+len(r.Removal.Ready) > 0 || !r.Removal.Halt.At.IsZero()
 	if !isUnderWay || awaitsPods || in.Kubernetes.Nodes.ByInstance == nil {
 		return false
@@ -48,7 +49,9 @@ func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 		if !group.ReplacesInstances || (group.Role == topology.Worker && !group.RolloutStarted) {
 			continue
 		}
-		if group.Role != topology.Worker || group.Halted || group.IsReverted || !r.isBooting(in, group) {
+
+		isBeingUndone := group.Halted || group.IsReverted
+		if group.Role != topology.Worker || isBeingUndone || !r.isBooting(in, group) {
 			return false
 		}
 		isRolling = true

@@ -157,10 +157,13 @@ const usualPodsPerNode = 30
 // timeWorker returns how long the replacement of a worker takes if it boots as this one did, or zero if that is unknown.
 func timeWorker(instance topology.Instance, nodes actual.Nodes) time.Duration {
 	node := nodes.ByInstance[instance.ID]
+	if instance.Role != topology.Worker || !node.Ready {
+		return 0
+	}
 
 	// A node that became Ready much later has failed in between, or has waited in a warm pool.
 	boot := node.Since.Sub(instance.Launched)
-	if instance.Role != topology.Worker || !node.Ready || boot <= 0 || boot > topology.DefaultReadyWithin {
+	if boot <= 0 || boot > topology.DefaultReadyWithin {
 		return 0
 	}
 
