@@ -236,3 +236,24 @@ func TestAllPodsAreReadUnlessWorkersOnlyBoot(t *testing.T) {
 		})
 	}
 }
+
+func TestHowManyObservationsValidateANode(t *testing.T) {
+	for name, c := range map[string]struct{ pods, want int }{
+		"a cluster that is observed often needs three": {pods: 14_000, want: 3},
+		"one with 15,000 pods needs two":               {pods: 15_000, want: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.in.Kubernetes.Pods = append(r.in.Kubernetes.Pods, make([]kube.Pod, c.pods)...)
+			r.reconcile(1)
+			r.startRollout()
+
+			for count := 1; count <= c.want; count++ {
+				r.reconcile(1)
+				if got := r.IsValidated("i-new"); got != (count == c.want) {
+					t.Errorf("IsValidated(i-new) = %t after %d observations", got, count)
+				}
+			}
+		})
+	}
+}
