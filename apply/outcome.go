@@ -47,7 +47,7 @@ type Outcome struct {
 	Err   error
 	Began time.Time // zero if the step never began
 	Took  time.Duration
-	// Requests are the first few mutating AWS requests of the step. RequestCount counts all of them.
+	// Requests are the mutating AWS requests of the step, up to a limit. RequestCount counts all of them.
 	Requests     []Request
 	RequestCount int
 }

@@ -53,7 +53,9 @@ func mayBeSecret(keyPath []string, value string) bool {
 	if setting := strings.Join(keyPath, "."); setting == keyStoreSetting || setting == secretStoreSetting {
 		return false
 	}
-	return secretPattern.MatchString(value) || slices.ContainsFunc(keyPath, secretPattern.MatchString)
+
+	isNamedSecret := slices.ContainsFunc(keyPath, secretPattern.MatchString) || slices.ContainsFunc(keyPath, secretKeyPattern.MatchString)
+	return isNamedSecret || secretPattern.MatchString(value) || redactText(value) != value
 }
 
 // imageDigestPattern matches the digest of a container image.

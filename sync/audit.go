@@ -35,7 +35,7 @@ func (w *auditWriter) auditReconcile(
 
 	w.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, worthRecording := buildAuditRecord(result)
-		acted := result.Report.Acted() || len(result.Report.Maintenance.Actions) > 0
+		acted := result.Report.Acted() || len(result.Report.Maintenance.Actions) > 0 || record.HasWritten()
 		if result.Err != nil && !acted {
 			return w.recorder.Interrupt(ctx, want.Name, why.String())
 		}
@@ -46,9 +46,6 @@ func (w *auditWriter) auditReconcile(
 		fillRecord(result, &record, want, commit.Hash, reason)
 		record.Began = began
 		record.Ended = time.Now()
-		if !record.Maintenance { // the commit's author did not ask for maintenance
-			record.Author = commit.Author
-		}
 		return w.recorder.Record(ctx, record)
 	})
 }

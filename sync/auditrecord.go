@@ -1,22 +1,27 @@
 package sync
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
 	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/topology"
 )
 
 // newStartRecord returns the audit record of a reconcile that is about to apply its plan.
-func newStartRecord(result reconcile.Result, commit, author string) audit.Record {
+func newStartRecord(result reconcile.Result, commit string) audit.Record {
 	record := audit.Record{Began: result.Planned.At}
 	fillRecord(result, &record, result.Planned.Cluster, commit, "")
-	if !record.Maintenance {
-		record.Author = author
+	if result.Mode.AppliesPlan() {
+		record.Drift = listCorrectedDrift(result, func(topology.Ref) bool { return true })
 	}
 
 	for _, step := range result.Planned.Steps {
@@ -74,7 +79,7 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 	refused := result.Status.Reconcile.Refused
 	isForbidden := len(result.Planned.Plan.Forbidden()) > 0
 	for _, outcome := range result.Report.Outcomes {
-		if !outcome.BlockedBy.IsZero() {
+		if !outcome.BlockedBy.IsZero() && outcome.RequestCount == 0 {
 			record.StepsBehind++
 			continue
 		}
@@ -102,6 +107,9 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 		record.Steps = append(record.Steps, steps...)
 	}
 
+	addOtherRequests(&record, result)
+	record.Drift = listCorrectedDrift(result, func(ref topology.Ref) bool { return hasActedOn(result.Report, ref) })
+
 	why := result.Status.SyncReason()
 	deletionRefused := why.Is(condition.DeletionBlocked) && !result.Report.Acted()
 	switch {
@@ -109,7 +117,7 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 		record.Result = audit.Refused
 	case result.Report.State() == apply.Failed:
 		record.Result = audit.Failed
-	case changed:
+	case changed, record.HasWritten():
 		record.Result = audit.Changed
 		return record, true // a change needs no reason
 	default:
@@ -119,6 +127,59 @@ func buildAuditRecord(result reconcile.Result) (audit.Record, bool) {
 	record.Reason = why.String()
 	record.Code = string(why.Code)
 	return record, true
+}
+
+// addOtherRequests adds the writes that no step lists, such as those of a repair, or the tags in which a rollout keeps its state.
+func addOtherRequests(record *audit.Record, result reconcile.Result) {
+	inSteps := record.AllRequests()
+	for _, request := range result.Requests {
+		if converted := auditRequestOf(request); !slices.Contains(inSteps, converted) {
+			record.Requests = append(record.Requests, converted)
+		}
+	}
+	record.MoreRequests = result.RequestCount - len(result.Requests)
+}
+
+// maxAuditedResource is the length of a request's identifiers in a record, in characters. 20 instance IDs fit.
+const maxAuditedResource = 800
+
+func auditRequestOf(request apply.Request) audit.Request {
+	request.Resource = printable.Shorten(request.Resource, maxAuditedResource)
+	return audit.Request(request)
+}
+
+func hasActedOn(report apply.Report, ref topology.Ref) bool {
+	return slices.ContainsFunc(report.Outcomes, func(outcome apply.Outcome) bool {
+		return outcome.Ref == ref && (outcome.Acted || outcome.State == apply.Done)
+	})
+}
+
+// listCorrectedDrift returns the drift that the plan corrects in the resources that isWritten accepts.
+func listCorrectedDrift(result reconcile.Result, isWritten func(topology.Ref) bool) (corrected []audit.Drift) {
+	if result.Planned.Drift == nil {
+		return nil
+	}
+
+	for _, finding := range result.Planned.Drift.Findings {
+		if finding.Blocked() || !isWritten(finding.Ref) {
+			continue
+		}
+
+		keyPath := strings.Split(finding.Path, ".")
+		drift := audit.Drift{
+			Resource: finding.Ref.String(),
+			Field:    finding.Path,
+			Found:    diff.HideSecret(keyPath, finding.Have),
+			Wanted:   diff.HideSecret(keyPath, finding.Want),
+		}
+		if event := finding.Event; event != nil {
+			drift.By = event.By
+			drift.Call = event.Call
+			drift.At = event.At
+		}
+		corrected = append(corrected, drift)
+	}
+	return corrected
 }
 
 // stepRefused is the state of a step that Quorate has refused to make.
@@ -153,7 +214,7 @@ func auditStepOf(outcome apply.Outcome) audit.Step {
 	}
 
 	for _, request := range outcome.Requests {
-		step.Requests = append(step.Requests, audit.Request(request))
+		step.Requests = append(step.Requests, auditRequestOf(request))
 	}
 	return step
 }

@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"maps"
@@ -209,4 +210,11 @@ func (set *clusterSet) isRemoved(managed *managedCluster) bool {
 	set.mu.Lock()
 	defer set.mu.Unlock()
 	return set.clusters[managed.want.Name] != managed || errors.Is(managed.skipErr, errManifestGone)
+}
+
+// lastKnownCommit returns the head or, while Git has not been read, the last commit that the cluster was reconciled at.
+func (set *clusterSet) lastKnownCommit(cluster string) string {
+	set.mu.Lock()
+	defer set.mu.Unlock()
+	return cmp.Or(set.head.Hash, set.inventory[cluster].Commit)
 }

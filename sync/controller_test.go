@@ -73,9 +73,6 @@ func (b *fakeBranch) Units(commit, _ string) (gitrepo.Listing, error) {
 	return listing, nil
 }
 
-// LastChange assumes that every commit touches every file.
-func (*fakeBranch) LastChange(head string, _ func(string) bool) (string, error) { return head, nil }
-
 // File always returns fs.ErrNotExist, so the branch has no rules.
 func (*fakeBranch) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
 

@@ -1,9 +1,14 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
+	"time"
 
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
@@ -11,20 +16,17 @@ import (
 // rolloutAuditRecord returns the audit record of a finished rollout. Its ID is deterministic, so that the next leader can append
 // it again after a crash without creating a duplicate.
 func rolloutAuditRecord(rollout rollouts.Record) audit.Record {
-	return audit.Record{
+	record := audit.Record{
 		ID:          fmt.Sprintf("%s-%d", rollout.ID, rollout.Ended.UnixMilli()),
 		Rollout:     rollout.ID,
 		Cluster:     rollout.Cluster,
 		Commit:      rollout.Commit,
-		Author:      rollout.Author,
-		PullRequest: rollout.PullRequest.URL,
-		Approver:    rollout.Approvers,
 		Override:    rollout.Override,
 		Maintenance: rollout.Maintenance,
 		Result:      audit.Result(rollout.State),
 		Reason:      rollout.Reason.Message,
 		Code:        string(rollout.Reason.Code),
-		Began:       rollout.Started,
+		Began:       cmp.Or(rollout.Started, rollout.Ended),
 		Ended:       rollout.Ended,
 		Summary: &audit.Summary{
 			Change:        rollout.Change,
@@ -36,31 +38,63 @@ func rolloutAuditRecord(rollout rollouts.Record) audit.Record {
 			Members:       rollout.LowestQuorum.Members,
 		},
 	}
+
+	record = withCommits(record, rollout.Commits)
+	if rollout.State == rollouts.Halted {
+		record.Author = rollout.Author
+		record.PullRequest = rollout.PullRequest.URL
+		record.Approver = rollout.Approvers
+	}
+	return record
 }
 
-// rolloutRecorder adds to the audit record of each reconcile the ID of the rollout that it belongs to.
+// withCommits returns the record with the commits and their people. An approval is of one pull request, never of a range.
+func withCommits(record audit.Record, commits []changelog.Commit) audit.Record {
+	record.Commits = commits
+	record.Author = changelog.JoinAuthors(commits...)
+	if len(commits) == 1 {
+		record.PullRequest = commits[0].PullRequest.URL
+		record.Approver = strings.Join(commits[0].PullRequest.Approvers, ", ")
+	}
+	return record
+}
+
+// rolloutRecorder adds to the audit record of each reconcile the rollout and the commits that it belongs to.
 type rolloutRecorder struct {
 	audit.Recorder
 	rollouts *rollouts.Tracker
 }
 
 func (r rolloutRecorder) Begin(record audit.Record) error {
-	return r.Recorder.Begin(r.withRolloutID(record))
+	return r.Recorder.Begin(r.withRollout(record))
 }
 
 func (r rolloutRecorder) Record(ctx context.Context, record audit.Record) error {
-	return r.Recorder.Record(ctx, r.withRolloutID(record))
+	return r.Recorder.Record(ctx, r.withRollout(record))
 }
 
-// withRolloutID sets the record's rollout ID, pull request and approvers if the cluster's latest rollout is in progress, or ended
-// during this reconcile.
-func (r rolloutRecorder) withRolloutID(record audit.Record) audit.Record {
-	rollout, _ := r.rollouts.Latest(record.Cluster)
-	overlaps := rollout.IsOpen() || record.Began.Before(rollout.Ended)
-	if !rollout.Started.IsZero() && overlaps {
+// withRollout adds the cluster's latest rollout to the record, if that is open or has ended during this reconcile.
+func (r rolloutRecorder) withRollout(record audit.Record) audit.Record {
+	rollout, found := r.rollouts.Latest(record.Cluster)
+	overlaps := rollout.IsOpen() || !record.Began.Truncate(time.Millisecond).After(rollout.Ended)
+	if !found || !overlaps {
+		return record
+	}
+
+	if rollout.IsAudited() {
 		record.Rollout = rollout.ID
-		record.PullRequest = rollout.PullRequest.URL
-		record.Approver = rollout.Approvers
+		return withCommits(record, rollout.Commits)
+	}
+
+	// The rollout waits or is refused. Its authors have not asked for the repairs that are made meanwhile.
+	isResizing := func(step audit.Step) bool {
+		return slices.ContainsFunc(step.Requests, func(request audit.Request) bool { return request.Operation == "UpdateAutoScalingGroup" })
+	}
+	switch {
+	case record.Result == audit.Refused:
+		return withCommits(record, rollout.Commits)
+	case slices.ContainsFunc(record.Steps, isResizing):
+		return withCommits(record, rollout.ResizingCommits())
 	}
 	return record
 }

@@ -1,6 +1,7 @@
 package sync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -8,8 +9,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/status"
@@ -21,15 +23,12 @@ import (
 // mergeIndexTime is how long a Git host may take to associate a commit with the pull request that merged it.
 const mergeIndexTime = 2 * time.Minute
 
-// maxApprovers limits how many approvers the record of a rollout names.
-const maxApprovers = 10
-
 // A rolloutPublisher keeps the records of rollouts, and publishes their starts and ends.
 type rolloutPublisher struct {
 	service   *Service
 	checkout  *checkout
 	host      host.Host
-	promotion *promotion.Promotion
+	changelog *changelog.Reader
 	auditLog  *audit.Log
 	tracker   *rollouts.Tracker
 }
@@ -46,7 +45,7 @@ func (r *repository) openRollouts() error {
 		service:   r.service,
 		checkout:  r.checkout,
 		host:      r.host,
-		promotion: r.promotion,
+		changelog: &changelog.Reader{Repository: r.git, Units: r.readUnits},
 		auditLog:  r.auditLog,
 	}
 	r.rollouts.tracker = rollouts.Open(doc, r.log, func(cluster string, records []rollouts.Record) {
@@ -56,6 +55,17 @@ func (r *repository) openRollouts() error {
 		}
 	})
 	return nil
+}
+
+// readUnits reads the manifests of a commit with the controller's reader, which has most of them in its cache.
+func (r *repository) readUnits(commit string) (map[string]manifests.Unit, error) {
+	ctrl := r.controller.Load()
+	if ctrl == nil {
+		return nil, errors.New("the repository has not been polled yet")
+	}
+
+	store := r.promotion.CurrentRulebook().Rules.StateStore
+	return ctrl.reporter.manifests.AtWith(commit, store, manifests.Kops{Expand: ctrl.cfg.Expand})
 }
 
 // resumeRollouts shows the previous leader's rollout records in the UI, and sends the notifications and audit records that it
@@ -68,14 +78,11 @@ func (p *rolloutPublisher) resumeRollouts() {
 }
 
 // rolloutTarget describes what a cluster is being rolled out to. The digest is left empty unless the manifests are valid.
-func (p *rolloutPublisher) rolloutTarget(c desired.Cluster, head string, valid bool) rollouts.Target {
+func (p *rolloutPublisher) rolloutTarget(ctx context.Context, c desired.Cluster, head string, valid bool) rollouts.Target {
 	target := rollouts.Target{
-		Cluster: c.Name,
-		Head:    head,
-		LastChange: func() (string, string) {
-			commit := p.promotion.LastChange(c.Name, head)
-			return commit, p.checkout.describeCommit(commit).Author
-		},
+		Cluster:     c.Name,
+		Head:        head,
+		ListCommits: func(query changelog.Query) (changelog.Range, bool) { return p.listCommits(ctx, query) },
 	}
 	if valid {
 		target.Digest = c.Digest
@@ -83,12 +90,37 @@ func (p *rolloutPublisher) rolloutTarget(c desired.Cluster, head string, valid b
 	return target
 }
 
+// listCommits returns the commits that are new to a cluster. It logs a failure, which must not keep them from being applied.
+func (p *rolloutPublisher) listCommits(ctx context.Context, query changelog.Query) (changelog.Range, bool) {
+	log := p.service.log.With("cluster", query.Cluster)
+
+	// The records of rollouts are lost, or the cluster comes from another service.
+	if len(query.Known) == 0 {
+		ctx, cancel := context.WithTimeout(ctx, postTimeout)
+		defer cancel()
+
+		applied, err := p.auditLog.LastApplied(ctx, query.Cluster)
+		if err != nil {
+			log.Warn("cannot read which commit was applied last; the audit log will name only the newest", "error", err)
+		}
+		if applied != "" {
+			query.Known = []string{applied}
+		}
+	}
+
+	listed, err := p.changelog.List(query)
+	if err != nil {
+		log.Warn("cannot list the commits of a rollout; the audit log will name them with the next one", "error", err)
+	}
+	return listed, err == nil
+}
+
 // startRollout opens the record of a rollout, and sends its first notification.
 func (p *rolloutPublisher) startRollout(ctx context.Context, c desired.Cluster, commit string, current status.Status) {
-	p.tracker.Start(p.rolloutTarget(c, commit, true), current)
+	p.tracker.Start(p.rolloutTarget(ctx, c, commit, true), current)
 	if record, found := p.tracker.Latest(c.Name); found && !record.Published.Start {
 		limited, cancel := context.WithTimeout(ctx, postTimeout)
-		p.findPullRequest(limited, record) // so that the first notification names the approvers
+		p.findPullRequests(limited, record) // so that the first notification names the approvers
 		cancel()
 	}
 	p.publishRollouts(c.Name)
@@ -104,12 +136,12 @@ func (p *rolloutPublisher) updateRollout(ctx context.Context, t task, result rec
 		return // a shutdown makes probes and steps fail, which says nothing about the rollout
 	}
 
-	p.tracker.Update(p.rolloutTarget(t.cluster, t.commit, t.skipErr == nil), result.Status)
+	p.tracker.Update(p.rolloutTarget(ctx, t.cluster, t.commit, t.skipErr == nil), result.Status)
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	if record, found := p.tracker.Latest(t.cluster.Name); found && !record.IsOpen() && !record.Published.End {
-		p.findPullRequest(ctx, record)
+		p.findPullRequests(ctx, record)
 	}
 	if appended := p.publishRollouts(t.cluster.Name); appended {
 		_ = p.auditLog.Push(ctx, t.cluster.Name) // the next poll tries again, and logs the error
@@ -140,11 +172,13 @@ func (p *rolloutPublisher) endRemovedRollouts(commit string, isRemoved func(clus
 // ended. Each is published once. It reports whether it appended any record.
 func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 	for _, record := range slices.Backward(p.tracker.Records(cluster)) {
-		if record.Started.IsZero() {
+		if !record.IsAudited() {
 			continue
 		}
 
-		if !record.Published.Start {
+		// Commits that need no change are audited, and notify nobody.
+		hasStarted := !record.Started.IsZero()
+		if hasStarted && !record.Published.Start {
 			p.service.notifier.SendRollout(record, notify.Started)
 			p.tracker.Modify(record, func(record *rollouts.Record) { record.Published.Start = true })
 		}
@@ -156,7 +190,7 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 		if err := p.auditLog.Append(rolloutAuditRecord(record.Attributed())); err != nil {
 			p.service.log.Warn("cannot save the audit record of a rollout; trying again later", "cluster", cluster, "error", err)
 		}
-		if record.State != rollouts.Halted { // a halt was notified when it happened, before the rollback
+		if hasStarted && record.State != rollouts.Halted { // a halt was notified when it happened, before the rollback
 			p.service.notifier.SendRollout(record, notify.Finished)
 		}
 		p.tracker.Modify(record, func(record *rollouts.Record) { record.Published.End = true })
@@ -181,40 +215,55 @@ func (s *Service) latestRollout(cluster string) rollouts.Record {
 	return record.Attributed()
 }
 
-// findPullRequest asks the Git host which pull request merged a rollout's commit and who approved it, and saves the answer in
-// the record. The answer is only reported, and decides nothing.
-func (p *rolloutPublisher) findPullRequest(ctx context.Context, record rollouts.Record) {
+// findPullRequests asks the Git host which pull requests have merged a rollout's commits, and saves the answers in the record. They
+// are only reported, and decide nothing.
+func (p *rolloutPublisher) findPullRequests(ctx context.Context, record rollouts.Record) {
 	if record.Published.Origin || !host.HasPullRequests(p.host) {
 		return
 	}
 
-	pr, err := p.host.Merged(ctx, p.checkout.branch(), record.Commit)
-	isDirectPush := errors.Is(err, host.ErrNotFound) && time.Since(record.Created) > mergeIndexTime
-	if err != nil && !isDirectPush {
-		p.service.log.Debug("cannot find the pull request of a rollout", "cluster", record.Cluster, "error", err)
-		return // a later call asks again
-	}
+	isComplete := true
+	for _, commit := range record.Commits {
+		if commit.PullRequest.Number > 0 && !commit.HostFailed {
+			continue
+		}
 
-	var approvers []string
-	if !isDirectPush {
-		approvers, err = host.Approvers(ctx, p.host, pr)
+		err := p.askHost(ctx, &commit)
 		if err != nil {
-			p.service.log.Warn("cannot read who approved the pull request of a rollout",
-				"cluster", record.Cluster,
-				"number", pr.Number,
-				"error", err,
-			)
+			p.service.log.Debug("cannot read the pull request of a commit", "cluster", record.Cluster, "commit", commit.Hash, "error", err)
+		}
+		commit.HostFailed = err != nil
+		p.tracker.Modify(record, func(record *rollouts.Record) { record.SetPullRequest(commit) })
+
+		mayBeFoundLater := commit.PullRequest.Number == 0 && time.Since(record.Created) <= mergeIndexTime
+		if commit.HostFailed || mayBeFoundLater {
+			isComplete = false
 		}
 	}
+	p.tracker.Modify(record, func(record *rollouts.Record) { record.Published.Origin = isComplete })
+}
 
-	p.tracker.Modify(record, func(record *rollouts.Record) {
-		record.PullRequest = rollouts.PullRequest{Number: pr.Number, URL: pr.URL}
-		record.Approvers = printable.JoinFirst(approvers, maxApprovers, ", ")
-		record.Published.Origin = true
-	})
+// askHost adds to a commit its pull request, if it has one, with who has opened, approved and merged that.
+func (p *rolloutPublisher) askHost(ctx context.Context, commit *changelog.Commit) error {
+	pr, err := p.host.Merged(ctx, p.checkout.branch(), commit.Hash)
+	if errors.Is(err, host.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	commit.MergedBy = cmp.Or(printable.Line(pr.MergedBy), commit.MergedBy)
+	commit.PullRequest = changelog.PullRequest{
+		Number:   pr.Number,
+		URL:      printable.Line(pr.URL),
+		OpenedBy: printable.Line(pr.Author),
+	}
+	commit.PullRequest.Approvers, err = host.Approvers(ctx, p.host, pr)
+	return err
 }
 
 // mergedPullRequests returns what the pull request planner needs to follow the rollouts of merged pull requests.
 func (p *rolloutPublisher) mergedPullRequests() review.Rollouts {
-	return review.Rollouts{Tracker: p.tracker, FindPullRequest: p.findPullRequest}
+	return review.Rollouts{Tracker: p.tracker, FindPullRequests: p.findPullRequests}
 }

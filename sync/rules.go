@@ -90,9 +90,7 @@ func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unm
 		if managed.skipErr == nil {
 			clusters = append(clusters, promotion.Cluster{
 				Name:   name,
-				Unit:   managed.unit,
 				Path:   managed.want.File,
-				Inputs: p.set.units[managed.unit].Inputs,
 				Digest: managed.want.Digest,
 			})
 		}
@@ -113,5 +111,5 @@ func describeInvalidUnit(path string, unit manifests.Unit) promotion.Cluster {
 	if unit.Template != nil {
 		file = unit.Template.Config // the problem may be in a shared file, which is in no environment
 	}
-	return promotion.Cluster{Name: path, Unit: path, Path: file, ReadError: "its manifests have problems"}
+	return promotion.Cluster{Name: path, Path: file, ReadError: "its manifests have problems"}
 }

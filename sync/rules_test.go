@@ -410,8 +410,6 @@ func (e *scriptEnv) File(commit, path string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-func (e *scriptEnv) LastChange(head string, _ func(string) bool) (string, error) { return head, nil }
-
 func (e *scriptEnv) IsDescendant(commit, older string) (bool, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

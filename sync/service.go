@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -126,7 +125,7 @@ func (s *Service) logWrite(request awsapi.RequestOutcome) {
 		attrs = append(attrs, "error", cmp.Or(awsapi.Code(write.Err), "no response")) // AWS's message can quote the request
 	}
 
-	if strings.Contains(write.Resource, ".quorate/") {
+	if awsapi.IsOwnState(write.Resource) {
 		s.log.Debug("AWS write", attrs...)
 		return
 	}

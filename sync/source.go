@@ -23,10 +23,15 @@ type gitSource struct {
 // RecordStart opens the rollout record and then the audit record, so that both exist even if the process is killed. In this order,
 // both are uploaded before anything changes.
 func (s gitSource) RecordStart(ctx context.Context, result reconcile.Result, commit string) error {
-	result.Status = status.Build(result.StatusInput()) // the start of a change is published before it has a result
-	s.repo.rollouts.startRollout(ctx, s.cluster, commit, result.Status)
-	author, _ := s.repo.git.Author(commit) // an unknown author must not block the reconcile
-	return s.repo.newAuditRecorder().Begin(newStartRecord(result, commit, author))
+	if !result.Planned.Plan.Empty() {
+		result.Status = status.Build(result.StatusInput()) // the start of a change is published before it has a result
+		s.repo.rollouts.startRollout(ctx, s.cluster, commit, result.Status)
+	}
+
+	if ctrl := s.repo.controller.Load(); commit == "" && ctrl != nil {
+		commit = ctrl.set.lastKnownCommit(s.cluster.Name)
+	}
+	return s.repo.newAuditRecorder().Begin(newStartRecord(result, commit))
 }
 
 // EvaluateRules decides by the rules in quorate.yaml whether a plan may proceed.

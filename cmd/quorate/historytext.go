@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// printEntry prints one line for the entry. It removes control characters, because any user who can push notes could have written
-// the text.
+// printEntry prints one line for the entry, and its commits and drift below that. It removes control characters, because any user
+// who can push notes could have written the text.
 func printEntry(w io.Writer, entry audit.Entry) {
 	author := ""
 	if entry.Author != "" {
@@ -24,13 +24,21 @@ func printEntry(w io.Writer, entry audit.Entry) {
 	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s",
 		entry.Ended.Format(time.RFC3339), entry.Cluster, entry.Sequence, entry.Commit, entry.Result, author, describeEntry(entry))
 	fmt.Fprintln(w, printable.StripUnprintable(line))
+
+	for _, detail := range listDetails(entry) {
+		fmt.Fprintln(w, printable.StripUnprintable(detail))
+	}
 }
 
-// printSteps prints one line for each step of the entry's reconciles.
+// printSteps prints one line for each step of the entry's reconciles, and for each write outside them.
 func printSteps(w io.Writer, entry audit.Entry) {
 	for _, record := range slices.Concat(entry.Reconciles, []audit.Record{entry.Record}) {
 		for _, step := range record.Steps {
 			fmt.Fprintln(w, printable.StripUnprintable(formatStep(step)))
+		}
+		for _, request := range record.Requests {
+			line := fmt.Sprintf("    %s %s: request %s", request.Operation, request.Resource, request.ID)
+			fmt.Fprintln(w, printable.StripUnprintable(line))
 		}
 	}
 }
@@ -78,6 +86,9 @@ func formatStep(step audit.Step) string {
 	for _, request := range step.Requests {
 		parts = append(parts, request.Operation+" "+request.ID)
 	}
+	if !step.Began.IsZero() {
+		parts = append(parts, "at "+step.Began.Format(time.RFC3339))
+	}
 	return strings.Join(parts, "; ")
 }
 
@@ -91,15 +102,19 @@ func appendCode(reason, code string) string {
 
 // summarizeSteps counts a record's steps by state, and adds its reason, as in "3 done, 1 waiting".
 func summarizeSteps(record audit.Record) string {
+	var parts []string
 	counts := map[string]int{}
 	for _, step := range record.Steps {
 		if step.Code == string(condition.CodeRollingBack) {
 			return "rollback: " + appendCode(step.Reason, step.Code)
 		}
+		if step.Effect == "repair" {
+			parts = append(parts, "repair: "+appendCode(step.Reason, step.Code))
+			continue
+		}
 		counts[step.State]++
 	}
 
-	var parts []string
 	if record.CorrectsDrift {
 		parts = append(parts, "drift correction")
 	}
@@ -107,6 +122,10 @@ func summarizeSteps(record audit.Record) string {
 		if counts[state] > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
 		}
+	}
+	if len(record.Steps) == 0 && len(record.Requests) > 0 {
+		first := record.Requests[0]
+		parts = append(parts, fmt.Sprintf("%s to AWS: %s %s", printable.Count(len(record.Requests), "write"), first.Operation, first.Resource))
 	}
 	if record.StepsBehind > 0 {
 		parts = append(parts, fmt.Sprintf("%d not started", record.StepsBehind))

@@ -175,7 +175,7 @@ var importRules = map[string]importRule{
 	"sync": {
 		[]string{
 			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates",
-			"diff/render", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/format", "internal/prices",
+			"diff", "diff/render", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/format", "internal/prices",
 			"internal/printable", "internal/watchdog", "sync/...", "topology",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
@@ -204,7 +204,8 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/health", "apply", "apply/backstop", "apply/creation", "apply/etcd", "apply/input", "apply/order",
 			"apply/restore", "apply/rollout", "condition", "desired", "diff", "diff/render", "internal/confirm", "internal/format",
-			"internal/karpenter", "internal/printable", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
+			"internal/awsapi", "internal/karpenter", "internal/netutil", "internal/printable",
+			"sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
 			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
 			"sync/reconcile/records", "sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status", "topology",
 		},
@@ -299,6 +300,10 @@ var importRules = map[string]importRule{
 	},
 
 	// Git, Git hosts and rules.
+	"sync/git/changelog": {
+		[]string{"diff", "sync/git/gitrepo", "sync/git/manifests"},
+		"it compares the manifests of commits, and knows nothing of rollouts",
+	},
 	"sync/git/gitrepo": {
 		[]string{"desired/kopsspec", "desired/templates", "internal/netutil", "internal/printable", "internal/watchdog"},
 		"it knows Git and which files belong together, but not what the manifests mean",
@@ -334,7 +339,7 @@ var importRules = map[string]importRule{
 
 	// Views, which present the status.
 	"sync/view/audit": {
-		[]string{"internal/batch", "internal/netutil", "internal/printable", "sync/state"},
+		[]string{"internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/view/bundle": {
@@ -350,11 +355,14 @@ var importRules = map[string]importRule{
 	},
 	"sync/view/metrics": {[]string{"actual/health", "desired/kopsbin", "diff", "sync/status"}, viewReason},
 	"sync/view/notify": {
-		[]string{"condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/state", "sync/status", "sync/view/rollouts"},
+		[]string{
+			"condition", "internal/netutil", "internal/printable", "internal/watchdog", "sync/git/changelog", "sync/state", "sync/status",
+			"sync/view/rollouts",
+		},
 		viewReason,
 	},
 	"sync/view/rollouts": {
-		[]string{"condition", "diff", "diff/render", "internal/printable", "sync/state", "sync/status", "topology"},
+		[]string{"condition", "diff", "diff/render", "internal/printable", "sync/git/changelog", "sync/state", "sync/status", "topology"},
 		"it summarizes statuses as rollout records, and does not depend on where those are shown",
 	},
 	"sync/view/statustext": {

@@ -26,13 +26,15 @@ func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 		if isDryRun(in.Parameters) {
 			operation = dryRunPrefix + operation
 		} else if IsMutating(operation) {
+			resource = describeResource(in.Parameters)
+			announceWrite(ctx, resource) // it may take a while, so the lease and the permit are checked afterwards
+
 			permitted, cancel, err := o.checkLeaseAndPermit(ctx, operation, in.Parameters)
 			if err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
 			}
 			defer cancel()
 			ctx = permitted
-			resource = describeResource(in.Parameters)
 		}
 		return next.HandleInitialize(ctx, in)
 	})
@@ -86,7 +88,6 @@ func (o Options) sendAttempt(
 	o.Calls.add(operation)
 	out, metadata, err = next.HandleFinalize(ctx, in)
 	updateClockSkew(metadata)
-	recordRequest(ctx, operation, metadata, err)
 
 	if IsMutating(operation) {
 		result.Write = &Write{
@@ -94,6 +95,7 @@ func (o Options) sendAttempt(
 			RequestID: requestID(metadata, err),
 			Err:       err,
 		}
+		recordWrite(ctx, operation, *result.Write)
 	}
 	result.Throttled = IsThrottled(err)
 	result.Limits = rateTicket.finish(result.Throttled)

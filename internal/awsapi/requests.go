@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 
 	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
@@ -11,27 +12,34 @@ import (
 	"github.com/aws/smithy-go/middleware"
 )
 
-// maxRequests is how many requests a [Requests] keeps. Further requests are only counted.
-const maxRequests = 16
+// maxRequests is how many requests a [Requests] keeps. Further requests are only counted. Removing a batch of 250 nodes takes fewer.
+const maxRequests = 2000
 
 // A Request identifies one mutating request, so that it can be found in CloudTrail.
 type Request struct {
 	Operation string
+	// Resource is that of a [Write].
+	Resource string
 	// ID is AWS's request ID. It is empty if no response arrived.
 	ID string
 	// Failed is set if AWS rejected the request or no response arrived.
 	Failed bool
 }
 
-// Requests collects the mutating requests sent with one context, retries included. The zero value is ready to use. It is safe
-// for concurrent use.
+// Requests collects the mutating requests sent with one context, retries included. It leaves out those to Quorate's own state.
+// The zero value is ready to use. It is safe for concurrent use.
 type Requests struct {
+	// BeforeEach, if set, is called before each of them.
+	BeforeEach func()
+	// outer also collects the requests, because the context of these was made from its own.
+	outer *Requests
+
 	mu    sync.Mutex
 	first []Request
 	count int
 }
 
-// All returns the first 16 requests in the order of their responses, and the total number of requests.
+// All returns the first 2,000 requests in the order of their responses, and the total number of requests.
 func (r *Requests) All() (first []Request, count int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -49,18 +57,44 @@ func (r *Requests) add(request Request) {
 
 type requestsKey struct{}
 
-// WithRequests returns a context whose mutating requests are recorded in r.
+// WithRequests returns a context whose mutating requests are recorded in r, and wherever those of ctx are. Use r only once.
 func WithRequests(ctx context.Context, r *Requests) context.Context {
+	r.outer, _ = ctx.Value(requestsKey{}).(*Requests)
 	return context.WithValue(ctx, requestsKey{}, r)
 }
 
-// recordRequest adds a mutating request to the context's [Requests], if it has one.
-func recordRequest(ctx context.Context, operation string, metadata middleware.Metadata, err error) {
-	r, collecting := ctx.Value(requestsKey{}).(*Requests)
-	if !collecting || !IsMutating(operation) {
-		return
+// findCollectors returns the [Requests] that collect a write of a resource.
+func findCollectors(ctx context.Context, resource string) (all []*Requests) {
+	if IsOwnState(resource) {
+		return nil
 	}
-	r.add(Request{Operation: operation, ID: requestID(metadata, err), Failed: err != nil})
+
+	for r, _ := ctx.Value(requestsKey{}).(*Requests); r != nil; r = r.outer {
+		all = append(all, r)
+	}
+	return all
+}
+
+// IsOwnState reports whether the resource of a [Write] is one of Quorate's records in the state store, such as a lease.
+func IsOwnState(resource string) bool { return strings.Contains(resource, ".quorate/") }
+
+func announceWrite(ctx context.Context, resource string) {
+	for _, r := range findCollectors(ctx, resource) {
+		if r.BeforeEach != nil {
+			r.BeforeEach()
+		}
+	}
+}
+
+func recordWrite(ctx context.Context, operation string, write Write) {
+	for _, r := range findCollectors(ctx, write.Resource) {
+		r.add(Request{
+			Operation: operation,
+			Resource:  write.Resource,
+			ID:        write.RequestID,
+			Failed:    write.Err != nil,
+		})
+	}
 }
 
 // requestID returns AWS's ID of a request, or "" if no response arrived.

@@ -1,6 +1,8 @@
 package awsapi_test
 
 import (
+	"context"
+	"slices"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -37,15 +39,25 @@ func TestMutatingRequestsAreCollectedWithRequestIDs(t *testing.T) {
 	}
 }
 
-func TestCollectedRequestsAreBounded(t *testing.T) {
+func TestAnOuterCollectorHearsOfEachWriteBeforeItIsSent(t *testing.T) {
 	s := newFixture(t, allowAll)
-	var requests awsapi.Requests
-	ctx := awsapi.WithRequests(t.Context(), &requests)
-	const sent = 20
-	for range sent {
-		_, _ = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: aws.String("vpc-none")}) // fails, but counts as sent
+	var outer, inner awsapi.Requests
+	var sentBefore []int
+	outer.BeforeEach = func() {
+		_, count := outer.All()
+		sentBefore = append(sentBefore, count)
 	}
-	if got, count := requests.All(); len(got) != 16 || count != sent {
-		t.Errorf("kept %d of %d requests, want 16 of %d", len(got), count, sent)
+
+	ctx := awsapi.WithRequests(t.Context(), &outer)
+	for _, ctx := range []context.Context{ctx, awsapi.WithRequests(ctx, &inner)} {
+		if err := s.createVPC(ctx); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	_, outerCount := outer.All()
+	_, innerCount := inner.All()
+	if outerCount != 2 || innerCount != 1 || !slices.Equal(sentBefore, []int{0, 1}) {
+		t.Errorf("collected %d and %d requests, announced after %v; want 2 and 1, after [0 1]", outerCount, innerCount, sentBefore)
 	}
 }

@@ -59,15 +59,16 @@ func (r *repository) push() {
 
 // commit commits what is staged, which may be nothing.
 func (r *repository) commit() {
+	author := fmt.Sprint("author-", r.commitCount)
 	hash, err := r.worktree.Commit(fmt.Sprint("Commit ", r.commitCount), &git.CommitOptions{
-		Author:            &object.Signature{Name: "ada", Email: "ada@example.com", When: time.Now()},
+		Author:            &object.Signature{Name: author, Email: author + "@example.com", When: time.Now()},
 		AllowEmptyCommits: true,
 	})
 	r.world.must(err)
 
 	r.commitCount++
 	for _, c := range r.world.clusters {
-		c.operator.recordCommit(hash.String(), r.pushed)
+		c.operator.recordCommit(hash.String(), author, r.pushed)
 	}
 }
 

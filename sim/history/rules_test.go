@@ -88,6 +88,10 @@ var rules = []rule{
 	{name: "notify-start", class: truth, cluster: omitsStartNotice, within: slack},
 	{name: "notify-once", class: truth, onNotice: repeatsNotice},
 	{name: "false-alarm", class: truth, onNotice: raisesFalseAlarm},
+	{name: "audit-verify", class: truth, auditLog: failsVerification},
+	{name: "audit-write", class: truth, auditLog: omitsWrite},
+	{name: "audit-commit", class: truth, auditLog: omitsCommit},
+	{name: "audit-author", class: truth, auditLog: blamesWrongAuthor},
 
 	{name: "stall", class: liveness, cluster: stallsWithoutFault, within: progressDeadline - reactionTime},
 	{name: "deadlock", class: liveness, cluster: waitsInCircle, within: driftInterval + slack},

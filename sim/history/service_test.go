@@ -223,6 +223,9 @@ func (c *cluster) recordStatus(now status.Status) {
 
 	if now.Sync == status.Synced {
 		c.syncedAt = time.Now()
+		for _, made := range c.operator.commits {
+			made.wasSynced = made.wasSynced || made.hash == now.Commit
+		}
 	}
 	if now.Health.IsSteady() && before.Health.IsSteady() {
 		c.steadyAt = time.Now()

@@ -1,7 +1,6 @@
 package promotion
 
 import (
-	"cmp"
 	"log/slog"
 	"maps"
 	"slices"
@@ -12,10 +11,9 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// History reads files and commits from the repository. gitrepo.Repo implements it.
+// History reads files from the repository. gitrepo.Repo implements it.
 type History interface {
 	File(commit, path string) ([]byte, error)
-	LastChange(head string, touches func(path string) bool) (string, error)
 }
 
 // Config holds the dependencies of a [Promotion].
@@ -41,23 +39,12 @@ type Promotion struct {
 // A Cluster is a cluster as the head of the branch describes it.
 type Cluster struct {
 	Name string
-	// Unit is the folder or single file that holds the cluster's manifests. Path is the file with its Cluster document.
-	Unit, Path string
-	// Inputs are the files that the manifests are generated from, such as templates and values. Changing one changes the cluster.
-	Inputs []string
+	// Path is the file with its Cluster document.
+	Path string
 	// Digest is the digest of the manifests. If they cannot be read, Digest is empty and ReadError explains why.
 	Digest, ReadError string
 	// Unmanaged is true if the cluster is outside the service's folder. Such a cluster has no Digest.
 	Unmanaged bool
-}
-
-// hasFile reports whether path is one of the cluster's manifests, or a file that they are generated from.
-func (c Cluster) hasFile(path string) bool {
-	if c.Unit == "" || c.Unit == "." { // the cluster's folder is the repository root
-		return true
-	}
-	isInUnit := path == c.Unit || strings.HasPrefix(path, c.Unit+"/")
-	return isInUnit || gitrepo.DependsOn(c.Inputs, path)
 }
 
 // New creates a Promotion and loads the state that an earlier process saved. If that fails, it logs a warning and starts empty.
@@ -140,23 +127,4 @@ func (p *Promotion) saveState() {
 	if err := p.cfg.State.SaveBatched(&p.mu, func() any { return p.progress }); err != nil {
 		p.cfg.Log.Warn("cannot save the progress of the clusters; a restart would lose it", "error", err)
 	}
-}
-
-// LastChange returns the last commit up to head that changed the cluster's files. The result only says whom to attribute a
-// rollout to, so it falls back to head if the manifests are unreadable or there is no such commit. It does the same if Git fails,
-// and logs that.
-func (p *Promotion) LastChange(cluster, head string) string {
-	p.mu.Lock()
-	c, found := p.findCluster(cluster)
-	p.mu.Unlock()
-	if !found {
-		return head
-	}
-
-	commit, err := p.cfg.History.LastChange(head, c.hasFile)
-	if err != nil {
-		p.cfg.Log.Warn("cannot find the commit that last changed the cluster; using the head", "cluster", cluster, "error", err)
-		return head
-	}
-	return cmp.Or(commit, head)
 }

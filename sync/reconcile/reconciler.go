@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -122,11 +123,19 @@ func (run reconcileRun) confirmCommit(ctx context.Context) error {
 // Run is one reconcile: it plans, decides the mode, observes the cluster, judges its health, runs the operations, and builds the
 // status. Without a plan, it still observes and repairs the cluster.
 func (r *Reconciler) Run(ctx context.Context, req Request) Result {
+	var requests awsapi.Requests
+	ctx = awsapi.WithRequests(ctx, &requests)
+
 	checks := r.takeChecks(req)
 	run, result := r.plan(ctx, req, &checks.results)
 
 	run.authorize(ctx, &result)
 	r.cfg.Log.Debug("decision", "cluster", req.Cluster.Name, "mode", result.Mode, "reason", result.Hold.String())
+
+	// A repair has no plan that announces it, and must be in the audit log even if the process is killed.
+	if !result.hasStartRecord() {
+		ctx = awsapi.WithRequests(ctx, &awsapi.Requests{BeforeEach: run.recordUnplannedStart(ctx)})
+	}
 
 	var in apply.Input
 	var readErr error
@@ -176,6 +185,8 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 		r.keepChecks(req, result, checks)
 		r.recordOutcome(ctx, run, result)
 	}
+
+	result.Requests, result.RequestCount = requests.All()
 	return result
 }
 

@@ -12,7 +12,9 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/netutil"
 	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/reconcile/planning"
 )
 
 // saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's
@@ -36,8 +38,7 @@ func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's settings: %w", err)
 	}
 
-	hasSteps := len(planned.Steps) > 0 && len(planned.Plan.Forbidden()) == 0
-	if hasSteps || len(result.growth) > 0 {
+	if result.hasStartRecord() {
 		if err := run.Source.RecordStart(ctx, result, run.Commit); err != nil {
 			return fmt.Errorf("nothing was changed: cannot write the audit record: %w", err)
 		}
@@ -47,6 +48,28 @@ func (run reconcileRun) saveRecords(ctx context.Context, result Result) error {
 		return nil
 	}
 	return run.planner.Restorer().ResetEtcd(ctx, run.Cluster, planned.Restore, planned.Plan)
+}
+
+// recordUnplannedStart returns a function that records, once, that the reconcile writes without a step. A failure is only logged,
+// because it must not keep a node from being repaired.
+func (run reconcileRun) recordUnplannedStart(ctx context.Context) func() {
+	began := Result{Planned: planning.Planned{Cluster: run.Cluster, At: run.cfg.Now()}}
+
+	// A sync.Once would do, but simulated time stands still while a second write waits for it.
+	var mu netutil.Mutex
+	isRecorded := false
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if isRecorded || !run.mayWrite() {
+			return
+		}
+
+		isRecorded = true
+		if err := run.Source.RecordStart(ctx, began, run.Commit); err != nil {
+			run.cfg.Log.Warn("cannot save the audit record before a repair", "cluster", run.Cluster.Name, "error", err)
+		}
+	}
 }
 
 // recordDriftStart saves which changes a commit or a user's confirmation asks for, so that later reconciles do not take them for

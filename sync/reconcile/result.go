@@ -18,6 +18,9 @@ type Result struct {
 	Planned planning.Planned
 	Health  health.Report
 	Report  apply.Report
+	// Requests are all writes to the cluster in AWS, up to a limit. RequestCount counts them.
+	Requests     []apply.Request
+	RequestCount int
 	// Verdict says whether the plan has its confirmations, and the rules allow it. It is nil if that was not evaluated.
 	Verdict *rules.Verdict
 	// Override is the confirmation ID with which a user overrode the rules, or empty.
@@ -46,6 +49,14 @@ func (r Result) AppliesManifests() bool { return r.Mode.AppliesPlan() && !r.post
 
 // hasPlan reports whether the operations get a plan, even one that they may not apply.
 func (r Result) hasPlan() bool { return r.Mode.AppliesPlan() || (r.Err == nil && r.Planned.Compared) }
+
+// hasStartRecord reports whether the reconcile records its steps before it changes anything.
+func (r Result) hasStartRecord() bool {
+	planned := r.Planned
+	isPlanned := r.Err == nil && (planned.Compared || planned.Plan.IsTeardown())
+	hasSteps := len(planned.Steps) > 0 && len(planned.Plan.Forbidden()) == 0
+	return isPlanned && (hasSteps || len(r.growth) > 0)
+}
 
 // restoresAlone reports whether a restore runs while the plan waits for a window, a freeze or the order of environments.
 func (r Result) restoresAlone() bool {

@@ -23,7 +23,8 @@ type Source interface {
 	HealthChecks(c desired.Cluster) (rules.HealthChecks, error)
 	// CheckWindow returns why routine maintenance of the cluster must wait, or the zero condition if it may start now.
 	CheckWindow(c desired.Cluster) condition.Condition
-	// RecordStart durably records what a reconcile is about to do. If it fails, the plan is not applied.
+	// RecordStart durably records what a reconcile is about to do. If it fails, the plan is not applied. For writes outside
+	// a plan, the result has only the cluster and the time.
 	RecordStart(ctx context.Context, r Result, commit string) error
 	// AuditedIdentity returns the cluster's identity (where in AWS it was last seen) from the audit log, or the zero value if
 	// there is none.

@@ -18,8 +18,8 @@ const followLimit = 24 * time.Hour
 type Rollouts struct {
 	// Tracker is nil if merged pull requests are not followed.
 	Tracker *rollouts.Tracker
-	// FindPullRequest fills in the pull request of a record, if the Git host knows it by now.
-	FindPullRequest func(context.Context, rollouts.Record)
+	// FindPullRequests fills in the pull requests of a record's commits, as far as the Git host knows them by now.
+	FindPullRequests func(context.Context, rollouts.Record)
 }
 
 // RolloutChanged schedules an update of the progress comments. It does not block.
@@ -34,71 +34,93 @@ type progressCommenter struct {
 
 // followMerged updates the progress comments of merged pull requests.
 func (p *progressCommenter) followMerged(ctx context.Context) {
-	if p.cfg.Rollouts.Tracker == nil {
+	tracker := p.cfg.Rollouts.Tracker
+	if tracker == nil {
 		return
 	}
 
-	byNumber := p.rolloutsByPullRequest(ctx)
-	maps.DeleteFunc(byNumber, func(_ int, records []rollouts.Record) bool {
-		return !slices.ContainsFunc(records, needsComment)
-	})
-	maps.DeleteFunc(p.written, func(number int, _ string) bool { return byNumber[number] == nil })
+	for _, record := range slices.DeleteFunc(tracker.All(), isReported) {
+		p.cfg.Rollouts.FindPullRequests(ctx, record)
+	}
 
-	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
-		err := p.updateProgress(ctx, number, byNumber[number])
-		if err != nil && ctx.Err() == nil {
+	// The records are read again, because they may have their pull requests now.
+	all := tracker.All()
+	due := slices.DeleteFunc(slices.Clone(all), isReported)
+	numbers := listPullRequests(due...)
+	maps.DeleteFunc(p.written, func(number int, _ string) bool { return !slices.Contains(numbers, number) })
+
+	for _, number := range numbers {
+		err := p.updateProgress(ctx, number, all)
+		if err == nil {
+			continue
+		}
+
+		due = slices.DeleteFunc(due, func(r rollouts.Record) bool { return slices.Contains(listPullRequests(r), number) })
+		if ctx.Err() == nil {
 			p.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
 		}
 	}
+
+	for _, shown := range due {
+		tracker.Modify(shown, func(r *rollouts.Record) {
+			// The rollout may have been resumed, or have ended, since it was read.
+			ended := endOf(shown)
+			r.Published.Comment = shown.Published.Origin && !ended.IsZero() && endOf(*r).Equal(ended)
+		})
+	}
 }
 
-// rolloutsByPullRequest groups the rollout records by pull request number. Each group has the newest record of each cluster,
-// sorted by cluster, and reduced to the pull request's own change.
-func (p *progressCommenter) rolloutsByPullRequest(ctx context.Context) map[int][]rollouts.Record {
-	tracker := p.cfg.Rollouts.Tracker
-	for _, record := range tracker.All() {
-		if needsComment(record.OfOwnChange()) {
-			p.cfg.Rollouts.FindPullRequest(ctx, record)
-		}
+// endOf returns when both a rollout and the change of its own commit had their results, or zero if one has none.
+func endOf(r rollouts.Record) time.Time {
+	own := r.OfOwnChange()
+	if r.IsOpen() || own.IsOpen() {
+		return time.Time{}
 	}
-
-	// The records are read again, because FindPullRequest may have filled in their numbers.
-	byNumber := map[int][]rollouts.Record{}
-	for _, record := range tracker.All() {
-		number := record.PullRequest.Number
-		hasNewer := slices.ContainsFunc(byNumber[number], func(newer rollouts.Record) bool { return newer.Cluster == record.Cluster })
-		if number > 0 && !hasNewer {
-			byNumber[number] = append(byNumber[number], record.OfOwnChange())
-		}
-	}
-	return byNumber
+	return slices.MaxFunc([]time.Time{r.Ended, own.Ended}, time.Time.Compare)
 }
 
-// needsComment reports whether a rollout is still running, or has ended recently and its result has not been posted.
-func needsComment(r rollouts.Record) bool {
-	if r.IsOpen() {
-		return true
-	}
-	return !r.Published.Comment && time.Since(r.Ended) < followLimit
+// isReported reports whether the pull requests of a rollout have its result, or whether it is too late for that.
+func isReported(r rollouts.Record) bool {
+	ended := endOf(r)
+	return !ended.IsZero() && (r.Published.Comment || time.Since(ended) >= followLimit)
 }
 
-// updateProgress writes the progress comment if its text has changed, and marks the ended rollouts as published.
-func (p *progressCommenter) updateProgress(ctx context.Context, number int, records []rollouts.Record) error {
-	if body := progressComment(records); body != p.written[number] {
-		comment := host.StickyComment{Name: progressCommentName, Body: body}
-		if err := p.cfg.Host.UpsertComment(ctx, number, comment); err != nil {
-			return fmt.Errorf("show the progress of the rollout: %w", err)
+// listPullRequests returns the sorted numbers of the pull requests that have merged the commits of the records.
+func listPullRequests(records ...rollouts.Record) (numbers []int) {
+	for _, record := range records {
+		for _, commit := range record.Commits {
+			if number := commit.PullRequest.Number; number > 0 {
+				numbers = append(numbers, number)
+			}
 		}
-		p.written[number] = body
+	}
+	slices.Sort(numbers)
+	return slices.Compact(numbers)
+}
+
+// updateProgress writes the progress comment of a pull request if its text has changed. all has the records of all clusters.
+func (p *progressCommenter) updateProgress(ctx context.Context, number int, all []rollouts.Record) error {
+	byCluster := map[string][]rollouts.Record{}
+	for _, record := range all {
+		byCluster[record.Cluster] = append(byCluster[record.Cluster], record)
 	}
 
-	for _, shown := range records {
-		if needsComment(shown) && !shown.IsOpen() {
-			p.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) {
-				// The rollout may have been resumed, or have ended again, since it was read.
-				r.Published.Comment = r.OfOwnChange().Ended.Equal(shown.Ended)
-			})
+	var shown []rollouts.Record
+	for _, cluster := range slices.Sorted(maps.Keys(byCluster)) {
+		if record, found := rollouts.OfPullRequest(byCluster[cluster], number); found {
+			shown = append(shown, record)
 		}
 	}
+
+	body := progressComment(shown)
+	if len(shown) == 0 || body == p.written[number] {
+		return nil
+	}
+
+	comment := host.StickyComment{Name: progressCommentName, Body: body}
+	if err := p.cfg.Host.UpsertComment(ctx, number, comment); err != nil {
+		return fmt.Errorf("show the progress of the rollout: %w", err)
+	}
+	p.written[number] = body
 	return nil
 }

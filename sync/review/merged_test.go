@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
@@ -32,15 +33,17 @@ func serviceWithRollouts(t *testing.T, h host.Host, records ...rollouts.Record) 
 		t.Fatal(err)
 	}
 	tracker := rollouts.Open(doc, log, func(string, []rollouts.Record) {})
-	return &progressCommenter{written: map[int]string{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{Tracker: tracker, FindPullRequest: func(context.Context, rollouts.Record) {}}}}
+	return &progressCommenter{written: map[int]string{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{Tracker: tracker, FindPullRequests: func(context.Context, rollouts.Record) {}}}}
 }
 
 func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
 	h := &commentHost{}
 	record := rollouts.Record{
-		ID: "1", Cluster: "a.example.com", PullRequest: rollouts.PullRequest{Number: 7}, State: rollouts.InProgress, Instances: 2,
+		ID: "1", Cluster: "a.example.com", State: rollouts.InProgress, Instances: 2,
 		Change: "<img src=x> @all [a](https://evil.example)\n# title",
 	}
+	record.Commits = []changelog.Commit{{Hash: "a", PullRequest: changelog.PullRequest{Number: 7}}}
+	record.Published.Origin = true
 	s := serviceWithRollouts(t, h, record)
 	for range 3 {
 		s.followMerged(t.Context())

@@ -356,7 +356,19 @@ var healthPromises = []promise{
 		name:  "the start of a rollout is notified",
 		rule:  "notify-start",
 		needs: rollsControlPlane,
-		edits: []edit{never("sync/rollouts.go", "if !record.Published.Start {")},
+		edits: []edit{never("sync/rollouts.go", "if hasStarted && !record.Published.Start {")},
+	},
+	{
+		name:  "a rollout names the commits that waited before it",
+		rule:  "audit-commit",
+		needs: `freeze|pause`,
+		edits: []edit{runAfter("sync/view/rollouts/commits.go", "unfinished = records[0].CommitRange", "unfinished.Commits = nil")},
+	},
+	{
+		name:  "a write outside the steps of a plan is audited",
+		rule:  "audit-write",
+		needs: rollsControlPlane,
+		edits: []edit{runAfter("sync/auditrecord.go", "addOtherRequests(record *audit.Record, result reconcile.Result) {", "return")},
 	},
 	{
 		name:  "a node that is starting alarms nobody",

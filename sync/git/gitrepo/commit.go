@@ -52,12 +52,6 @@ func (r *Repo) Signature(commit string) (payload []byte, signature string, err e
 	return payload, c.PGPSignature, nil
 }
 
-// Author returns the author name recorded in a commit. The name is not verified.
-func (r *Repo) Author(commit string) (string, error) {
-	author, _, err := r.AuthorAndSubject(commit)
-	return author, err
-}
-
 // Parent returns the first parent of a commit, or "" if it has none.
 func (r *Repo) Parent(commit string) (string, error) {
 	r.mu.Lock()
@@ -89,11 +83,15 @@ func (r *Repo) AuthorAndSubject(commit string) (author, subject string, err erro
 		return "", "", err
 	}
 
-	subject, _, _ = strings.Cut(strings.TrimSpace(c.Message), "\n")
 	author = sanitizeCommitText(c.Author.Name)
-	subject = sanitizeCommitText(subject)
+	subject = subjectOf(c)
 	r.lastSummary.Store(&commitSummary{hash: commit, author: author, subject: subject})
 	return author, subject, nil
+}
+
+func subjectOf(commit *object.Commit) string {
+	subject, _, _ := strings.Cut(strings.TrimSpace(commit.Message), "\n")
+	return sanitizeCommitText(subject)
 }
 
 // File reads one regular file of a commit, up to [Limits.FileBytes]. It returns fs.ErrNotExist if there is no such file.

@@ -26,18 +26,35 @@ const (
 // maxMergeBases bounds the common ancestors of one merge. More than two are rare.
 const maxMergeBases = 10
 
-// findMergeBases returns the best common ancestors of two commits, like git merge-base --all. It walks from both commits, newest
-// first, only until they have met. go-git's MergeBase reads the whole history. Wrong dates make it slower, but not wrong.
+// findMergeBases returns the best common ancestors of two commits, like git merge-base --all.
 func findMergeBases(store storer.EncodedObjectStorer, base, head plumbing.Hash) ([]*object.Commit, error) {
-	search := ancestorWalk{store: store, reached: map[plumbing.Hash]reach{}}
-	if err := search.mark(fromBase, base); err != nil {
-		return nil, err
-	}
-	if err := search.mark(fromHead, head); err != nil {
+	search, err := walkToCommonAncestors(store, base, head)
+	if err != nil {
 		return nil, err
 	}
 
-	var common []*object.Commit
+	// A common ancestor that is behind another one is not among the best.
+	common := slices.DeleteFunc(search.common, func(c *object.Commit) bool { return search.reached[c.Hash]&fromCommonAncestor != 0 })
+	switch {
+	case len(common) == 0:
+		return nil, ErrUnrelated
+	case len(common) > maxMergeBases:
+		return nil, fmt.Errorf("%w: too many common ancestors; rebase the pull request", ErrTooLarge)
+	}
+	return object.Independents(common)
+}
+
+// walkToCommonAncestors walks from base and from the heads, newest first, only until they have met. go-git's MergeBase reads the
+// whole history. Wrong dates make it slower, but hide no common ancestor.
+func walkToCommonAncestors(store storer.EncodedObjectStorer, base plumbing.Hash, heads ...plumbing.Hash) (*ancestorWalk, error) {
+	search := &ancestorWalk{store: store, reached: map[plumbing.Hash]reach{}}
+	if err := search.mark(fromBase, base); err != nil {
+		return nil, err
+	}
+	if err := search.mark(fromHead, heads...); err != nil {
+		return nil, err
+	}
+
 	for search.undecided > 0 {
 		next := heap.Pop(&search.queue).(queuedCommit)
 		if next.flags&fromCommonAncestor == 0 {
@@ -48,30 +65,22 @@ func findMergeBases(store storer.EncodedObjectStorer, base, head plumbing.Hash) 
 		}
 
 		if next.flags == fromBase|fromHead {
-			common = append(common, next.Commit)
+			search.common = append(search.common, next.Commit)
 			next.flags |= fromCommonAncestor
 		}
 		if err := search.mark(next.flags, next.ParentHashes...); err != nil {
 			return nil, err
 		}
 	}
-
-	// A common ancestor that is behind another one is not among the best.
-	common = slices.DeleteFunc(common, func(c *object.Commit) bool { return search.reached[c.Hash]&fromCommonAncestor != 0 })
-	switch {
-	case len(common) == 0:
-		return nil, ErrUnrelated
-	case len(common) > maxMergeBases:
-		return nil, fmt.Errorf("%w: too many common ancestors; rebase the pull request", ErrTooLarge)
-	}
-	return object.Independents(common)
+	return search, nil
 }
 
-// An ancestorWalk is the state of [findMergeBases].
+// An ancestorWalk is the state of [walkToCommonAncestors].
 type ancestorWalk struct {
 	store   storer.EncodedObjectStorer
 	reached map[plumbing.Hash]reach
 	queue   commitQueue
+	common  []*object.Commit
 	// undecided counts the queued commits that are not known to be behind a common ancestor.
 	undecided int
 }

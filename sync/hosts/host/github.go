@@ -248,7 +248,10 @@ func (h *gitHub) findMergedPullRequest(ctx context.Context, branch, commit strin
 	if err != nil {
 		return PullRequest{}, err
 	}
-	return convertGitHubPullRequest(merged), nil
+
+	pr := convertGitHubPullRequest(merged)
+	pr.MergedBy = merged.GetMergedBy().GetLogin()
+	return pr, nil
 }
 
 func (h *gitHub) currentUser(ctx context.Context) (string, error) {

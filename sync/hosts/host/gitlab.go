@@ -174,9 +174,15 @@ func (h *gitLab) findMergedPullRequest(ctx context.Context, branch, commit strin
 	}
 
 	for _, mr := range withoutNils(all) {
-		if mr.State == "merged" && mr.TargetBranch == branch {
-			return convertGitLabMergeRequest(mr), nil
+		if mr.State != "merged" || mr.TargetBranch != branch {
+			continue
 		}
+
+		pr := convertGitLabMergeRequest(mr)
+		if mr.MergeUser != nil {
+			pr.MergedBy = mr.MergeUser.Username
+		}
+		return pr, nil
 	}
 	return PullRequest{}, nil
 }

@@ -78,6 +78,9 @@ type PullRequest struct {
 	// BaseCommit is the tip of Base when the list was made.
 	BaseCommit string
 
+	// MergedBy is set only by [Host.Merged].
+	MergedBy string
+
 	Author string
 	Fork   bool   // the head comes from another repository
 	URL    string // its web page

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/git/changelog"
 )
 
 // Format is the version of the record format that this release writes.
@@ -50,7 +51,7 @@ const (
 )
 
 // A Record describes what one reconcile did, or the result of a rollout. It contains names, digests, counts and messages.
-// Values from a manifest appear only in the one-line summary of a rollout.
+// Values from a manifest or from AWS are hidden if they may be secret.
 type Record struct {
 	Format int `json:"format"`
 	// ID identifies the reconcile. It makes writing a record idempotent.
@@ -68,7 +69,13 @@ type Record struct {
 	Rollout string   `json:"rollout,omitempty"`
 	Summary *Summary `json:"summary,omitempty"`
 
-	Commit      string `json:"commit"` // 40 hex digits
+	// Commits are the commits that are being applied or refused, oldest first. Drift is what the steps have corrected.
+	Commits []changelog.Commit `json:"commits,omitempty"`
+	Drift   []Drift            `json:"drift,omitempty"`
+
+	// Commit is where the record's note is: 40 hex digits. Author has the authors of all Commits, and PullRequest and Approver are
+	// set only if there is one. The result of a halt has all four of the commit that has caused it.
+	Commit      string `json:"commit"`
 	Author      string `json:"author,omitempty"`
 	PullRequest string `json:"pullRequest,omitempty"`
 	Approver    string `json:"approver,omitempty"`
@@ -100,6 +107,9 @@ type Record struct {
 	Steps       []Step `json:"steps,omitempty"`
 	StepsBehind int    `json:"stepsBehind,omitempty"`
 	Omitted     int    `json:"stepsOmitted,omitempty"`
+	// Requests are the mutating AWS requests that none of Steps lists. MoreRequests counts those beyond a limit.
+	Requests     []Request `json:"requests,omitempty"`
+	MoreRequests int       `json:"requestsOmitted,omitempty"`
 
 	Version string `json:"version,omitempty"` // version of Quorate
 	Holder  string `json:"holder,omitempty"`  // replica that had the cluster's lock
@@ -110,6 +120,19 @@ type Identity struct {
 	Account string `json:"account,omitempty"`
 	Region  string `json:"region,omitempty"`
 	VPC     string `json:"vpc,omitempty"`
+}
+
+// A Drift is a change that was made outside Git. Field is empty for a whole resource.
+type Drift struct {
+	Resource string `json:"resource"`
+	Field    string `json:"field,omitempty"`
+	// Found is the value that AWS had, and Wanted that of the manifests.
+	Found  string `json:"found,omitempty"`
+	Wanted string `json:"wanted,omitempty"`
+	// By, Call and At are CloudTrail's event that has probably caused it. They are zero if none was found in time.
+	By   string    `json:"by,omitempty"`
+	Call string    `json:"call,omitempty"`
+	At   time.Time `json:"at,omitzero"`
 }
 
 // A Step is one step of a plan and its outcome.
@@ -123,7 +146,7 @@ type Step struct {
 	Began        time.Time `json:"began,omitzero"`
 	Milliseconds int64     `json:"milliseconds,omitempty"`
 	Quorum       *Quorum   `json:"quorum,omitempty"`
-	// Requests are the first few mutating AWS requests of the step. MoreRequests counts the rest.
+	// Requests are the mutating AWS requests of the step, up to a limit. MoreRequests counts the rest.
 	Requests     []Request `json:"requests,omitempty"`
 	MoreRequests int       `json:"requestsOmitted,omitempty"`
 }
@@ -148,7 +171,8 @@ func (q Quorum) String() string {
 // A Request is one request to AWS. Its ID finds it in CloudTrail.
 type Request struct {
 	Operation string `json:"operation"`
-	ID        string `json:"id,omitempty"` // empty if AWS did not respond
+	Resource  string `json:"resource,omitempty"` // the IDs and names in the request
+	ID        string `json:"id,omitempty"`       // empty if AWS did not respond
 	Failed    bool   `json:"failed,omitempty"`
 }
 
@@ -173,6 +197,15 @@ func (r Record) normalize() Record {
 		*text = shortenText(*text)
 	}
 
+	r.Drift = slices.Clone(r.Drift[:min(len(r.Drift), maxSteps)])
+	for i := range r.Drift {
+		drift := &r.Drift[i]
+		drift.At = truncateToMillis(drift.At)
+		for _, text := range []*string{&drift.Resource, &drift.Field, &drift.Found, &drift.Wanted, &drift.By, &drift.Call} {
+			*text = shortenText(*text)
+		}
+	}
+
 	steps := r.Steps[:min(len(r.Steps), maxSteps)]
 	r.Omitted += len(r.Steps) - len(steps)
 	r.Steps = nil
@@ -194,7 +227,21 @@ func shortenText(text string) string { return printable.Shorten(text, maxText) }
 // hasChanges reports whether the reconcile changed something, or may have because it was interrupted.
 func (r Record) hasChanges() bool {
 	done := func(s Step) bool { return s.State == "done" }
-	return slices.ContainsFunc(r.Steps, done) || r.Result == Changed || r.Result == Interrupted
+	hasActed := slices.ContainsFunc(r.Steps, done) || r.HasWritten()
+	return hasActed || r.Result == Changed || r.Result == Interrupted
+}
+
+// AllRequests returns the requests of the steps, and then the others.
+func (r Record) AllRequests() (all []Request) {
+	for _, step := range r.Steps {
+		all = append(all, step.Requests...)
+	}
+	return append(all, r.Requests...)
+}
+
+// HasWritten reports whether AWS has accepted one of the requests, or may have because no response arrived.
+func (r Record) HasWritten() bool {
+	return slices.ContainsFunc(r.AllRequests(), func(request Request) bool { return !request.Failed || request.ID == "" })
 }
 
 // fingerprint returns a hash of the record's content, to recognize a repeated record. It ignores IDs, chain links, times, the
@@ -211,6 +258,8 @@ func (r Record) fingerprint() string {
 	r.Ended = time.Time{}
 	r.Version = ""
 	r.Holder = ""
+	r.Requests = nil
+	r.MoreRequests = 0
 
 	for i := range r.Steps {
 		step := &r.Steps[i]

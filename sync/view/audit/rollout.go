@@ -11,6 +11,7 @@ import (
 const (
 	Succeeded  Result = "succeeded"
 	Halted     Result = "halted"
+	Continued  Result = "continued"
 	Superseded Result = "superseded"
 	// InProgress is never written. [Trail.Entries] gives it to a rollout that has no result yet.
 	InProgress Result = "in progress"

@@ -45,11 +45,23 @@ func (s *spool) enqueue(r Record) {
 
 	size := 0
 	for i, old := range slices.Backward(s.Backlog) {
-		steps, _ := json.Marshal(old.Steps) // a Step has no field that can fail to encode
-		size += len(steps)
+		details, _ := json.Marshal([]any{old.Steps, old.Requests, old.Commits}) // none has a field that can fail to encode
+		size += len(details)
 		if size > maxBacklogSteps {
-			s.Backlog[i].Steps = nil
-			s.Backlog[i].Omitted = old.Omitted + len(old.Steps)
+			s.Backlog[i] = old.withoutDetails()
 		}
 	}
+}
+
+// withoutDetails returns the record with only the counts of its steps and requests. The result of its rollout has the commits.
+func (r Record) withoutDetails() Record {
+	r.Omitted += len(r.Steps)
+	r.Steps = nil
+	r.MoreRequests += len(r.Requests)
+	r.Requests = nil
+
+	if r.Summary == nil {
+		r.Commits = nil
+	}
+	return r
 }

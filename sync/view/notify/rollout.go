@@ -2,7 +2,9 @@ package notify
 
 import (
 	"cmp"
+	"fmt"
 
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
@@ -62,7 +64,11 @@ func (n *Notifier) SendRollout(record rollouts.Record, kind Kind) {
 	n.saveState()
 }
 
+// describeStart names the approvers only of a single commit, because those of the newest have not approved the others.
 func describeStart(record rollouts.Record) string {
+	if len(record.Commits) > 1 {
+		return fmt.Sprintf("%s (%d commits by %s)", record.Change, len(record.Commits), changelog.JoinAuthors(record.Commits...))
+	}
 	if record.Approvers == "" {
 		return record.Change
 	}

@@ -11,21 +11,23 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// newRecord returns the record for a new rollout. It returns false if the plan starts none: the plan is empty, it only corrects
-// drift in place, or the rollout of these manifests has halted.
-func newRecord(target Target, s status.Status, last Record, now time.Time) (Record, bool) {
+// noChange describes commits that the cluster already matches, such as one that sets an annotation.
+const noChange = "no change to AWS"
+
+// newRecord returns the record for a new rollout. It returns false if there is none: the manifests have no plan, they are known and
+// only drift is corrected in place, or their rollout has halted. listCommits is called only if it is needed.
+func newRecord(target Target, s status.Status, last Record, listCommits func() CommitRange, now time.Time) (Record, bool) {
 	change := s.Reconcile.Change
 	unchanged := last.Digest == target.Digest
-	if change.Render == nil || target.Digest == "" {
-		return Record{}, false
-	}
-	if unchanged && last.State == Halted {
+	if target.Digest == "" || (unchanged && last.State == Halted) {
 		return Record{}, false
 	}
 
 	maintenance := (unchanged && last.State == Succeeded) || change.Maintenance
 	replacesInstances := len(s.Stages) > 0 && change.AppliesPlan
-	if maintenance && !replacesInstances {
+	hasWork := change.Render != nil && (replacesInstances || !maintenance)
+	isAlreadyApplied := s.Applied && (!unchanged || last.wasHandedOver())
+	if !hasWork && !isAlreadyApplied {
 		return Record{}, false
 	}
 
@@ -34,9 +36,15 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 		Cluster:     target.Cluster,
 		Digest:      target.Digest,
 		Commit:      target.Head,
-		Maintenance: maintenance,
+		Maintenance: maintenance && hasWork,
+		Change:      noChange,
 		State:       Waiting,
 		Created:     now,
+	}
+
+	record.setRange(listCommits())
+	if !hasWork {
+		return record, true
 	}
 
 	plan := change.Render()
@@ -46,18 +54,6 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 	record.Removes = change.OnlyRemoves
 	if maintenance && change.CorrectsDrift {
 		record.Change = shortenText("correct drift: " + record.Change)
-	}
-
-	// Only a commit that has caused the rollout has a pull request to look up.
-	record.Published.Origin = true
-	if !maintenance {
-		// If the manifests were last changed by the previous rollout's commit, this rollout has another cause. Do not
-		// attribute it to that commit, so that its pull request keeps its result.
-		if commit, author := target.LastChange(); commit != last.Commit {
-			record.Commit = commit
-			record.Author = shortenText(author)
-			record.Published.Origin = false
-		}
 	}
 	return record, true
 }

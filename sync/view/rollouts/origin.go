@@ -1,11 +1,13 @@
 package rollouts
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
@@ -54,12 +56,6 @@ func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stag
 	}
 }
 
-// dropPendingChanges keeps the next rollout from inheriting what this one had planned.
-func (r *Record) dropPendingChanges() {
-	r.Planned = nil
-	r.Inherited = nil
-}
-
 // listTemplateDifferences returns what the plan changes in the launch template of a group.
 func listTemplateDifferences(plan render.Plan, group topology.Ref) []diff.Difference {
 	template := topology.LaunchTemplate{Name: group.Name}.Ref()
@@ -77,10 +73,28 @@ func (r *Record) attributeHalt(stages []render.Stage) {
 	case r.State != Halted:
 		r.HaltedBy = Origin{}
 	case len(r.Rollbacks) > 0:
-		r.HaltedBy = r.Inherited[r.Rollbacks[len(r.Rollbacks)-1]]
+		r.HaltedBy = r.findOrigin(r.Rollbacks[len(r.Rollbacks)-1])
 	case len(stages) > 0:
-		r.HaltedBy = r.Inherited[stages[0].Group.Name]
+		r.HaltedBy = r.findOrigin(stages[0].Group.Name)
 	}
+}
+
+// findOrigin returns the earlier commit that has changed a group's launch template, or zero if the record's own commit has.
+func (r *Record) findOrigin(group string) Origin {
+	inherited := r.Inherited[group]
+	suspect := changelog.Index(r.Commits, cmp.Or(inherited.Commit, r.Commit))
+
+	// Commits that arrive in one poll have one plan, so only their fields tell them apart.
+	for i, commit := range slices.Backward(r.Commits[:suspect+1]) {
+		if !mayChangeNodes(commit, group) {
+			continue
+		}
+		if i == suspect {
+			break
+		}
+		return originOf(commit, cmp.Or(inherited.Change, r.Change))
+	}
+	return inherited
 }
 
 // FindHaltedCommit returns the commit whose rollout has caused the halt in a status, or "" if no commit has. It also returns ""

@@ -203,13 +203,13 @@ func (o *OwnChange) end(result State, message string, now time.Time) {
 // OfOwnChange returns the record with the description, progress and result of its commit's own change.
 func (r Record) OfOwnChange() Record {
 	own := r.Own
-	isWholeRollout := own.AlsoPending == "" && r.State != Superseded
+	isWholeRollout := own.AlsoPending == "" && !r.wasHandedOver()
 	if own.State == "" || isWholeRollout {
 		return r
 	}
 
 	// The quorum and the rollbacks are known only for a rollout as a whole.
-	outlivesRollout := r.State == Superseded && own.State != Superseded
+	outlivesRollout := r.wasHandedOver() && own.State != Superseded
 	if own.Instances == 0 || outlivesRollout {
 		r.LowestQuorum = Quorum{}
 		r.Rollbacks = nil
@@ -218,7 +218,7 @@ func (r Record) OfOwnChange() Record {
 	r.Change = own.Change
 	r.Instances = own.Instances
 	r.Replaced = own.Instances - len(own.Remaining)
-	if r.State == Superseded || !own.Ended.IsZero() {
+	if r.wasHandedOver() || !own.Ended.IsZero() {
 		r.State = own.State
 		r.Reason = own.Reason
 		r.Ended = own.Ended

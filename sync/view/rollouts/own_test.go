@@ -71,7 +71,7 @@ func TestACommitIsJudgedByItsOwnChange(t *testing.T) {
 			var tracker *Tracker
 			for _, step := range c.steps { // a new Tracker for each step, as after a leader change
 				tracker = Open(doc, slog.New(slog.DiscardHandler), func(string, []Record) {})
-				target := Target{Cluster: cluster, Digest: step.digest, LastChange: func() (string, string) { return step.digest, "Ada" }}
+				target := targetAt(step.digest)
 
 				s := statusWithChanges(step.changes)
 				s.Reconcile.Change.Drifted = c.drifted
@@ -82,6 +82,9 @@ func TestACommitIsJudgedByItsOwnChange(t *testing.T) {
 
 			var got []string
 			for _, r := range slices.Backward(tracker.Records(cluster)) {
+				if r.Change == noChange {
+					continue
+				}
 				r = r.OfOwnChange()
 				got = append(got, strings.TrimSpace(fmt.Sprintf("%s: %s %s", r.Change, r.State, r.Progress())))
 			}

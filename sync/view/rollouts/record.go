@@ -1,12 +1,13 @@
 // Package rollouts tracks the progress and the result of each change to a cluster.
 //
-// A rollout applies one version of a cluster's manifests, over as many reconciles as that takes. Its [Record] is the single
+// A rollout applies a range of commits to a cluster, over as many reconciles as that takes. Its [Record] is the single
 // source for the comment on the merged pull request, the audit log, notifications and the UI. A [Tracker] updates the records
 // from the status after each reconcile, and saves them in the state store. No decision about a cluster depends on them.
 package rollouts
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,7 +31,9 @@ const (
 	// Halted means that the rollout made something unhealthy. The record ends once the rollback has finished.
 	Halted    State = "halted"
 	Succeeded State = "succeeded"
-	// Superseded means that a later commit changed or removed the cluster's manifests before the rollout finished.
+	// Continued means that a later commit arrived before the rollout finished, and that the next rollout has its commits too.
+	Continued State = "continued"
+	// Superseded means that later commits took back or replaced all of the change, or removed the manifests.
 	Superseded State = "superseded"
 )
 
@@ -38,7 +41,7 @@ const (
 type Record struct {
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
-	// Digest is a hash of the manifests, and Commit the last commit of the branch that changed them.
+	// Digest is a hash of the manifests. Commit is the newest of the range, and Author, PullRequest and Approvers are of that commit.
 	Digest string `json:"manifestDigest"`
 	Commit string `json:"commit"`
 	Author string `json:"author,omitempty"`
@@ -50,6 +53,8 @@ type Record struct {
 	Override  string `json:"override,omitempty"`
 	// Maintenance is set if the rollout replaces instances although the manifests did not change.
 	Maintenance bool `json:"maintenance,omitempty"`
+
+	CommitRange
 
 	// Change is the one-line summary of the rollout's first plan. Summary and Diff are its details, and are dropped when the
 	// next rollout begins.
@@ -83,7 +88,7 @@ type Record struct {
 
 	// Inherited has, by Auto Scaling group, the earlier commit whose launch template this rollout goes on to roll out.
 	Inherited map[string]Origin `json:"inherited,omitempty"`
-	// HaltedBy is the entry of Inherited whose group has halted. It is zero otherwise.
+	// HaltedBy is the commit whose change has halted, if that is an earlier one than Commit.
 	HaltedBy Origin `json:"haltedBy,omitzero"`
 
 	// Planned has the differences of the first plan, by which the next rollout knows what was pending. It is dropped then.
@@ -128,16 +133,24 @@ func (q Quorum) String() string { return fmt.Sprintf("%d of %d", q.Healthy, q.Me
 // none.
 type Published struct {
 	// Start is set after the start notification, End after the result's notification and audit record, and Comment after the
-	// final comment on the pull request.
+	// final comments on the pull requests.
 	Start   bool `json:"start,omitempty"`
 	End     bool `json:"end,omitempty"`
 	Comment bool `json:"comment,omitempty"`
-	// Origin is set once it is known which pull request merged the commit, or that none did.
+	// Origin is set once it is known which pull request merged each commit, or that none did.
 	Origin bool `json:"origin,omitempty"`
 }
 
 // IsOpen reports whether the rollout has no result yet.
 func (r Record) IsOpen() bool { return r.Ended.IsZero() }
+
+// wasHandedOver reports whether later manifests have ended the rollout before it had a result of its own.
+func (r Record) wasHandedOver() bool { return r.State == Continued || r.State == Superseded }
+
+// IsAudited reports whether the rollout's result belongs in the audit log. The commits of one that has only waited are in the next.
+func (r Record) IsAudited() bool {
+	return !r.Started.IsZero() || (r.State == Succeeded && len(r.Commits) > 0)
+}
 
 // Duration returns the time from start to end, formatted for display. It is empty unless the rollout has started and ended.
 func (r Record) Duration() string {
@@ -189,6 +202,18 @@ func (r Record) withoutDetails() Record {
 	if !r.followsOwnChange() {
 		r.Own.Settings = nil
 		r.Own.Outstanding = nil
+	}
+	if r.IsAudited() && !r.Published.End {
+		return r
+	}
+
+	if r.State != Succeeded {
+		r.Commits = r.NewCommits()
+		r.Carried = 0
+	}
+	r.Commits = slices.Clone(r.Commits)
+	for i := range r.Commits {
+		r.Commits[i].Fields = nil
 	}
 	return r
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 )
@@ -50,8 +51,8 @@ type Target struct {
 	Cluster string
 	// Digest is the digest of the manifests, or empty if there are no valid manifests. Head is the branch's head commit.
 	Digest, Head string
-	// LastChange returns the last commit that changed the manifests, and its author. It is called at most once per rollout.
-	LastChange func() (commit, author string)
+	// ListCommits is [changelog.Reader.List]. It returns false if Git cannot be read.
+	ListCommits func(changelog.Query) (changelog.Range, bool)
 }
 
 // Start must be called with a reconcile's status before the reconcile changes anything. It opens a record if the plan begins a
@@ -104,15 +105,16 @@ func hasResumed(s status.Status) bool {
 	return s.Reconcile.Change.AppliesPlan && !s.Operation.Halted && madeProgress
 }
 
-// modifyOpen applies change to the target's open record, and creates that record if the plan starts a rollout. An open record
-// for other manifests is ended as superseded first.
+// modifyOpen applies change to the target's open record, and creates that record if there is a new rollout. An open record for
+// other manifests is ended first.
 func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time, change func(*Record)) {
+	listCommits := sync.OnceValue(func() CommitRange { return nextRange(target, current, t.Records(target.Cluster)) })
+
 	last, found := t.Latest(target.Cluster)
 	open := found && last.IsOpen()
 	if open && target.Digest != "" && target.Digest != last.Digest {
-		t.Modify(last, func(r *Record) {
-			r.endAsSuperseded(fmt.Sprintf("commit %.10s changed the manifests again", target.Head), now)
-		})
+		next := listCommits()
+		t.Modify(last, func(r *Record) { r.handOver(next, target.Head) })
 		open = false
 	}
 
@@ -121,17 +123,10 @@ func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time
 		return
 	}
 
-	record, needed := newRecord(target, current, last, now)
-	if !needed {
-		// A revert that leaves nothing to do gets no record, so the next rollout would inherit from the reverted commit.
-		if found && current.Converged && last.State != Succeeded {
-			t.Modify(last, (*Record).dropPendingChanges)
-		}
-		return
+	if record, needed := newRecord(target, current, last, listCommits, now); needed {
+		change(&record)
+		t.add(record)
 	}
-
-	change(&record)
-	t.add(record)
 }
 
 // add saves a cluster's newest record, and drops the records beyond maxRecords.
@@ -141,7 +136,8 @@ func (t *Tracker) add(record Record) {
 
 	records := []Record{record}
 	for i, old := range t.clusters[record.Cluster] {
-		if i < maxRecords-1 || old.followsOwnChange() {
+		isCarried := changelog.Index(record.Commits, old.Commit) >= 0
+		if i < maxRecords-1 || isCarried || old.followsOwnChange() {
 			records = append(records, old.withoutDetails())
 		}
 	}
@@ -156,13 +152,13 @@ func (t *Tracker) EndRemoved(commit string, isRemoved func(cluster string) bool)
 			continue
 		}
 
-		message := fmt.Sprintf("commit %.10s removed the manifests", commit)
+		const removed = "commit %.10s removed the manifests"
 		t.Modify(r, func(r *Record) {
 			if r.IsOpen() {
-				r.endAsSuperseded(message, currentTime())
+				r.endUnfinished(Superseded, removed, commit)
 			}
 			if r.followsOwnChange() {
-				r.Own.end(Superseded, message, currentTime())
+				r.Own.end(Superseded, fmt.Sprintf(removed, commit), currentTime())
 			}
 		})
 	}

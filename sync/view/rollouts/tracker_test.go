@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -86,7 +85,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		steps []step
 		want  []string // newest first
 	}{
-		"nothing to do":         {[]step{done}, nil},
+		"nothing to do":         {[]step{done, done}, []string{"succeeded: "}},
 		"waiting for a window":  {[]step{window}, []string{"waiting, open: 0 of 2 instances replaced"}},
 		"half way":              {[]step{window, begin, half}, []string{"in progress, open: 1 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
 		"finished":              {[]step{begin, half, done, done}, []string{"succeeded: 2 of 2 instances replaced, lowest etcd quorum 2 of 3"}},
@@ -107,7 +106,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 			var tracker *Tracker
 			for _, s := range c.steps { // a new Tracker for each step, as after a leader change
 				tracker = Open(doc, slog.New(slog.DiscardHandler), func(string, []Record) {})
-				target := Target{Cluster: cluster, Digest: s.digest, LastChange: func() (string, string) { return strings.Repeat(s.digest, 40), "Ada" }}
+				target := targetAt(s.digest)
 				if !s.result.Planned.Plan.Empty() {
 					tracker.Start(target, status.Build(s.result.StatusInput()))
 				}
@@ -134,7 +133,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 func TestElapsedWaitTimeDoesNotChangeTheRecord(t *testing.T) {
 	changes := 0
 	tracker := Open(statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler), func(string, []Record) { changes++ })
-	target := Target{Cluster: cluster, Digest: "1", LastChange: func() (string, string) { return "1", "Ada" }}
+	target := targetAt("1")
 	for seconds := range 5 {
 		result := rollingResult(3, "a")
 		result.Report.Outcomes[0].Reason.After = fmt.Sprintf(", for %d s", seconds)
@@ -192,7 +191,7 @@ func TestAHaltBelongsToTheCommitThatChangedTheTemplate(t *testing.T) {
 		tracker := Open(statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json")), slog.New(slog.DiscardHandler), func(string, []Record) {})
 		var target Target
 		for i, result := range commits {
-			target = Target{Cluster: cluster, Digest: fmt.Sprint(i), LastChange: func() (string, string) { return fmt.Sprint(i), "Ada" }}
+			target = targetAt(fmt.Sprint(i))
 			if result.Planned.Plan.Empty() {
 				tracker.Update(target, status.Build(result.StatusInput()))
 			} else {

@@ -156,11 +156,16 @@ func (r *Record) nextState(s status.Status) State {
 	return InProgress
 }
 
-// endAsSuperseded ends a record whose manifests were changed or removed. A halted rollout keeps Halted as its result.
-func (r *Record) endAsSuperseded(message string, now time.Time) {
+// endUnfinished ends a record whose manifests a commit has changed or removed. format has one verb, for that commit.
+func (r *Record) endUnfinished(result State, format, commit string) {
+	r.setUnfinished(result, format, commit)
+	r.Ended = currentTime()
+}
+
+// setUnfinished sets the result and its reason. A halted rollout keeps Halted as its result.
+func (r *Record) setUnfinished(result State, format, commit string) {
 	if r.State != Halted {
-		r.State = Superseded
-		r.Reason = Reason{Message: message}
+		r.State = result
+		r.Reason = Reason{Message: fmt.Sprintf(format, commit)}
 	}
-	r.Ended = now
 }

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/view/audit"
+)
+
+// listDetails returns the indented lines below an entry: its commits with their fields, and the drift that it has corrected.
+func listDetails(entry audit.Entry) (lines []string) {
+	for _, commit := range entry.Commits {
+		lines = append(lines,
+			fmt.Sprintf("    commit %.10s by %s%s: %s", commit.Hash, changelog.JoinAuthors(commit), describeFate(entry, commit), commit.Subject),
+			"      "+describeMerge(commit),
+		)
+		for _, field := range listFields(commit) {
+			lines = append(lines, "      "+field)
+		}
+	}
+
+	// A correction that replaces nodes is in each of its reconciles.
+	for _, record := range slices.Concat(entry.Reconciles, []audit.Record{entry.Record}) {
+		for _, drift := range record.Drift {
+			if line := "    " + describeDrift(drift); !slices.Contains(lines, line) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	return lines
+}
+
+// describeFate says what has become of a commit, as a clause. It is empty until the commit has a result.
+func describeFate(entry audit.Entry, commit changelog.Commit) string {
+	switch {
+	case commit.SupersededBy != "":
+		return fmt.Sprintf(", superseded by %.10s", commit.SupersededBy)
+	case entry.Result == audit.Succeeded:
+		return ", applied"
+	}
+	return ""
+}
+
+// describeMerge says when and how a commit has reached the branch.
+func describeMerge(commit changelog.Commit) string {
+	when := commit.Time.Format(time.RFC3339)
+	parts := []string{"committed at " + when}
+	if commit.MergedBy != "" {
+		parts = []string{fmt.Sprintf("merged by %s at %s", commit.MergedBy, when)}
+	}
+
+	pr := commit.PullRequest
+	if pr.Number > 0 {
+		parts = append(parts, fmt.Sprintf("%s opened by %s", pr.URL, pr.OpenedBy))
+	}
+
+	switch {
+	case commit.HostFailed:
+		parts = append(parts, "the Git host did not say who approved it")
+	case pr.Number == 0:
+		parts = append(parts, "no pull request found")
+	default:
+		parts = append(parts, "approved by "+cmp.Or(strings.Join(pr.Approvers, ", "), "nobody"))
+	}
+	return strings.Join(parts, "; ")
+}
+
+func listFields(commit changelog.Commit) (lines []string) {
+	switch {
+	case commit.AddsCluster:
+		return []string{"adds the cluster's manifests"}
+	case commit.Unreadable:
+		return []string{"its manifests cannot be parsed, so its fields are listed with those of the next commit"}
+	}
+
+	for _, edit := range commit.Fields {
+		lines = append(lines, edit.String())
+	}
+	if commit.FieldsOmitted > 0 {
+		lines = append(lines, printable.AndMore(commit.FieldsOmitted))
+	}
+	return lines
+}
+
+func describeDrift(drift audit.Drift) string {
+	subject := strings.TrimSpace(drift.Resource + " " + drift.Field)
+	text := fmt.Sprintf("drift in %s: was %s, corrected to %s", subject, cmp.Or(drift.Found, "nothing"), cmp.Or(drift.Wanted, "nothing"))
+	if drift.By == "" {
+		return text + "; who made it is not known"
+	}
+	return fmt.Sprintf("%s; made by %s with %s at %s", text, drift.By, drift.Call, drift.At.Format(time.RFC3339))
+}

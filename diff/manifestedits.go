@@ -1,0 +1,187 @@
+package diff
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/printable"
+)
+
+// A ManifestEdit is one field that differs between two versions of a cluster's manifests.
+type ManifestEdit struct {
+	// Object is "Cluster", or the kind and the name of another document, as in "InstanceGroup nodes".
+	Object string `json:"object"`
+	// Path is written like that of a [Setting].
+	Path string `json:"path"`
+	// Old and New are empty if the field is not set. They have passed [HideSecret].
+	Old string `json:"old,omitempty"`
+	New string `json:"new,omitempty"`
+	// IsItem is set if the field is a list of strings, which loses the item Old or gains the item New.
+	IsItem bool `json:"item,omitempty"`
+}
+
+// String describes the edit, as in "Cluster spec.sshAccess: added 203.0.113.0/24".
+func (e ManifestEdit) String() string {
+	field := e.Object + " " + e.Path
+	switch {
+	case e.New == "":
+		return field + ": removed " + e.Old
+	case e.IsItem:
+		return field + ": added " + e.New
+	case e.Old == "":
+		return field + ": set to " + e.New
+	}
+	return fmt.Sprintf("%s: %s → %s", field, e.Old, e.New)
+}
+
+// Overwrites reports whether nothing is left of an earlier edit after this one.
+func (e ManifestEdit) Overwrites(earlier ManifestEdit) bool {
+	if e.Object != earlier.Object || e.Path != earlier.Path {
+		return false
+	}
+	isInverse := e.Old == earlier.New && e.New == earlier.Old
+	return isInverse || !earlier.IsItem
+}
+
+// ManifestObjects are the documents of one cluster, by their [ManifestEdit.Object].
+type ManifestObjects map[string]any
+
+// ReadManifestObjects parses YAML files, and leaves out the documents of other clusters. They need not be valid manifests. It
+// returns false if a file is not YAML.
+func ReadManifestObjects(cluster string, files []string) (ManifestObjects, bool) {
+	objects := ManifestObjects{}
+	for _, file := range files {
+		parsed, valid := readDocument(file)
+		if !valid {
+			return nil, false
+		}
+
+		documents, hasSeveral := parsed.([]any)
+		if !hasSeveral {
+			documents = []any{parsed}
+		}
+		for _, document := range documents {
+			if name, owner := identifyObject(document); owner == "" || owner == cluster {
+				objects[name] = document
+			}
+		}
+	}
+	return objects, true
+}
+
+// identifyObject returns the name of a document in an edit, and its cluster. An addon names no cluster.
+func identifyObject(document any) (name, cluster string) {
+	fields, _ := document.(map[string]any)
+	metadata, _ := fields["metadata"].(map[string]any)
+	labels, _ := metadata["labels"].(map[string]any)
+
+	kind := stringAt(fields, "kind")
+	name = stringAt(metadata, "name")
+	if kind == "Cluster" {
+		return kind, name
+	}
+
+	if namespace := stringAt(metadata, "namespace"); namespace != "" {
+		name = namespace + "/" + name
+	}
+	cluster, _ = labels["kops.k8s.io/cluster"].(string)
+	return kind + " " + name, cluster
+}
+
+// ListEdits returns the fields that differ between two versions of the manifests, sorted by object and path.
+func ListEdits(before, after ManifestObjects) (edits []ManifestEdit) {
+	for _, object := range unionKeys(before, after) {
+		edits = append(edits, listEditsAt([]string{object}, before[object], after[object])...)
+	}
+	return edits
+}
+
+// listEditsAt compares the values at keyPath, which begins with the name of their object.
+func listEditsAt(keyPath []string, before, after any) (edits []ManifestEdit) {
+	if equalAsText(before, after) {
+		return nil
+	}
+
+	oldChildren, hadChildren := settingChildren(before)
+	newChildren, hasChildren := settingChildren(after)
+	oldItems, hadItems := before.([]any)
+	newItems, hasItems := after.([]any)
+	wasList := hadItems || before == nil
+	isList := hasItems || after == nil
+
+	switch {
+	case (hadChildren || isEmpty(before)) && (hasChildren || isEmpty(after)):
+		for _, key := range unionKeys(oldChildren, newChildren) {
+			childPath := append(slices.Clone(keyPath), key)
+			edits = append(edits, listEditsAt(childPath, oldChildren[key], newChildren[key])...)
+		}
+	case wasList && isList:
+		edits = listItemEdits(keyPath, oldItems, newItems)
+	}
+
+	// The value is plain, is empty, or has only changed its order.
+	if len(edits) == 0 {
+		return []ManifestEdit{newEdit(keyPath, before, after)}
+	}
+	return edits
+}
+
+func listItemEdits(keyPath []string, before, after []any) (edits []ManifestEdit) {
+	for _, removed := range subtractItems(before, after) {
+		edits = append(edits, newEdit(keyPath, removed, nil))
+	}
+	for _, added := range subtractItems(after, before) {
+		edits = append(edits, newEdit(keyPath, nil, added))
+	}
+
+	for i := range edits {
+		edits[i].IsItem = true
+	}
+	return edits
+}
+
+// maxEditText bounds each text of an edit, in characters.
+const maxEditText = 300
+
+func newEdit(keyPath []string, before, after any) ManifestEdit {
+	format := func(value any) string {
+		text, isText := value.(string)
+		if !isText || text == "" {
+			text = formatSettingValue(nil, value)
+		}
+		return printable.Shorten(HideSecret(keyPath, text), maxEditText)
+	}
+
+	return ManifestEdit{
+		Object: printable.Shorten(keyPath[0], maxEditText),
+		Path:   printable.Shorten(strings.Join(keyPath[1:], "."), maxEditText),
+		Old:    format(before),
+		New:    format(after),
+	}
+}
+
+var (
+	// freeFormKeys hold what users pass to programs. No name tells which part of that is a secret.
+	freeFormKeys = []string{"args", "binaryData", "command", "configOverride", "data", "env", "environment", "manifest", "stringData"}
+	// publicKeys match secretPattern, and hold no secret.
+	publicKeys = []string{"httpTokens", "keyName", "kmsKeyId", "publicKey", "sshKeyName"}
+)
+
+// HideSecret returns the value of the field at keyPath, or "(not shown)" if it may have a secret. It is stricter than a plan,
+// because it is for records that can never be edited.
+func HideSecret(keyPath []string, value string) string {
+	if value == "" || value == "true" || value == "false" {
+		return value
+	}
+
+	mayHoldSecret := func(key string) bool {
+		isNamedSecret := secretPattern.MatchString(key) || secretKeyPattern.MatchString(key)
+		return slices.Contains(freeFormKeys, key) || (isNamedSecret && !slices.Contains(publicKeys, key))
+	}
+	isDocument := strings.Contains(strings.TrimSpace(value), "\n")
+	if isDocument || mayBeSecret(nil, value) || slices.ContainsFunc(keyPath, mayHoldSecret) {
+		return hiddenValue
+	}
+	return value
+}

@@ -1,0 +1,89 @@
+// Package changelog lists the commits that have changed a cluster's manifests, with their authors and their fields.
+//
+// It follows the first parents of the branch, so a merge commit stands for all that it has merged. Start with [Reader.List].
+package changelog
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/diff"
+)
+
+// A Commit is one commit of the branch that has changed the manifests of a cluster.
+type Commit struct {
+	Hash    string    `json:"commit"`
+	Subject string    `json:"subject"`
+	Time    time.Time `json:"committed"`
+	// Authors are the names in Git, which anyone can choose. For a merge, they are the authors of Merged.
+	Authors []string `json:"authors"`
+	// Merged are the commits of the merged branch that touch the cluster's files.
+	Merged []string `json:"merged,omitempty"`
+	// MergedBy is an account on the Git host or, if that names none, the author of the merge commit.
+	MergedBy string `json:"mergedBy,omitempty"`
+
+	// PullRequest is zero if the Git host knows of none, or has not been asked. HostFailed means that it has not answered.
+	PullRequest PullRequest `json:"pullRequest,omitzero"`
+	HostFailed  bool        `json:"hostFailed,omitempty"`
+
+	// Fields are the first edits of the manifests, and FieldsOmitted counts the rest.
+	Fields        []diff.ManifestEdit `json:"fields,omitempty"`
+	FieldsOmitted int                 `json:"fieldsOmitted,omitempty"`
+	// AddsCluster is set in place of Fields for the first commit of the manifests.
+	AddsCluster bool `json:"addsCluster,omitempty"`
+	// Unreadable means that the commit's manifests cannot be parsed. Its edits are then among the Fields of the next commit.
+	Unreadable bool `json:"unreadable,omitempty"`
+	// SupersededBy is the later commit of the same range after which nothing is left of this one.
+	SupersededBy string `json:"supersededBy,omitempty"`
+}
+
+// A PullRequest is what the Git host says about the pull request that has merged a commit. The names are its accounts.
+type PullRequest struct {
+	Number    int      `json:"number"`
+	URL       string   `json:"url"`
+	OpenedBy  string   `json:"openedBy,omitempty"`
+	Approvers []string `json:"approvers,omitempty"`
+}
+
+// JoinAuthors returns the authors of the commits, each once, separated by commas.
+func JoinAuthors(commits ...Commit) string {
+	var authors []string
+	for _, commit := range commits {
+		for _, author := range commit.Authors {
+			if !slices.Contains(authors, author) {
+				authors = append(authors, author)
+			}
+		}
+	}
+	return strings.Join(authors, ", ")
+}
+
+// Index returns the position of the commit with the hash, or -1.
+func Index(commits []Commit, hash string) int {
+	return slices.IndexFunc(commits, func(commit Commit) bool { return commit.Hash == hash })
+}
+
+// MarkSuperseded sets SupersededBy in a range of commits, which is ordered from old to new.
+func MarkSuperseded(commits []Commit) {
+	for i := range commits {
+		commits[i].SupersededBy = findSuperseder(commits[i], commits[i+1:])
+	}
+}
+
+func findSuperseder(commit Commit, later []Commit) string {
+	if len(commit.Fields) == 0 || commit.FieldsOmitted > 0 {
+		return ""
+	}
+
+	left := slices.Clone(commit.Fields)
+	for _, next := range later {
+		for _, edit := range next.Fields {
+			left = slices.DeleteFunc(left, edit.Overwrites)
+		}
+		if len(left) == 0 {
+			return next.Hash
+		}
+	}
+	return ""
+}

@@ -1,0 +1,189 @@
+package rollouts
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// A CommitRange has the commits that a rollout applies: all that have changed the manifests since these were last applied in full.
+type CommitRange struct {
+	// Base is the last commit before the range that has changed the manifests, if that is known.
+	Base string `json:"base,omitempty"`
+	// Commits are ordered from old to new. The first Carried of them were left unfinished by earlier rollouts.
+	Commits []changelog.Commit `json:"commits,omitempty"`
+	Carried int                `json:"carried,omitempty"`
+}
+
+// NewCommits returns the commits that no earlier rollout has.
+func (c CommitRange) NewCommits() []changelog.Commit { return c.Commits[c.Carried:] }
+
+// newest returns the hash at which the next range begins, or "" if that is unknown.
+func (c CommitRange) newest() string {
+	if len(c.Commits) == 0 {
+		return c.Base
+	}
+	return c.Commits[len(c.Commits)-1].Hash
+}
+
+// nextRange returns the range of a rollout that follows the records, which are ordered from new to old.
+func nextRange(target Target, s status.Status, records []Record) CommitRange {
+	running := s.Reconcile.Change.Running
+	query := changelog.Query{
+		Cluster: target.Cluster,
+		Head:    target.Head,
+		IsNew:   len(records) == 0 && running != nil && len(running) == 0,
+	}
+
+	// Older commits count too, because a force push can drop the newer ones.
+	for _, record := range records {
+		if record.Base != "" {
+			query.Known = append(query.Known, record.Base)
+		}
+		for _, commit := range record.Commits {
+			query.Known = append(query.Known, commit.Hash)
+		}
+	}
+
+	var unfinished CommitRange
+	if len(records) > 0 {
+		unfinished = records[0].CommitRange
+		if records[0].State == Succeeded {
+			unfinished = CommitRange{Base: unfinished.newest()}
+		}
+	}
+
+	listed, isListed := target.ListCommits(query)
+	if !isListed {
+		listed.After = unfinished.newest() // the next rollout lists what this one misses
+	}
+
+	next := CommitRange{Base: listed.After, Carried: changelog.Index(unfinished.Commits, listed.After) + 1}
+	if next.Carried > 0 {
+		next.Base = unfinished.Base
+	}
+	next.Commits = slices.Concat(unfinished.Commits[:next.Carried], listed.Commits)
+	changelog.MarkSuperseded(next.Commits)
+	return next
+}
+
+// setRange gives a new record its commits. Without a new one, the rollout has another cause, such as a rotated key, and no author.
+func (r *Record) setRange(commits CommitRange) {
+	r.CommitRange = commits
+	r.Published.Origin = len(r.Commits) == 0
+
+	if added := r.NewCommits(); len(added) > 0 {
+		r.Commit = commits.newest()
+		r.Author = shortenText(changelog.JoinAuthors(added[len(added)-1]))
+	}
+}
+
+// handOver ends an open record, because later manifests have arrived with the range next.
+func (r *Record) handOver(next CommitRange, head string) {
+	carried := next.Commits[:next.Carried]
+	r.Commits = slices.Concat(carried, r.Commits[next.Carried:])
+
+	isStillWanted := func(commit changelog.Commit) bool { return commit.SupersededBy == "" && !commit.Unreadable }
+	later := cmp.Or(next.newest(), head)
+	if slices.ContainsFunc(carried, isStillWanted) {
+		r.endUnfinished(Continued, "the rollout of commit %.10s goes on with this change", later)
+		return
+	}
+	r.endUnfinished(Superseded, "commit %.10s changed the manifests again", later)
+}
+
+// SetPullRequest saves what the Git host has said about one of the record's commits.
+func (r *Record) SetPullRequest(answered changelog.Commit) {
+	at := changelog.Index(r.Commits, answered.Hash)
+	if at < 0 {
+		return
+	}
+
+	r.Commits = slices.Clone(r.Commits) // readers may hold the old slice
+	r.Commits[at].PullRequest = answered.PullRequest
+	r.Commits[at].MergedBy = answered.MergedBy
+	r.Commits[at].HostFailed = answered.HostFailed
+
+	if answered.Hash == r.Commit {
+		origin := originOf(answered, r.Change)
+		r.PullRequest = origin.PullRequest
+		r.Approvers = origin.Approvers
+	}
+}
+
+func originOf(commit changelog.Commit, change string) Origin {
+	return Origin{
+		Commit:      commit.Hash,
+		Author:      shortenText(changelog.JoinAuthors(commit)),
+		PullRequest: PullRequest{Number: commit.PullRequest.Number, URL: commit.PullRequest.URL},
+		Approvers:   shortenText(strings.Join(commit.PullRequest.Approvers, ", ")),
+		Change:      change,
+	}
+}
+
+// mayChangeNodes reports whether a commit has edited anything that the nodes of an Auto Scaling group could depend on.
+func mayChangeNodes(commit changelog.Commit, group string) bool {
+	return len(commit.Fields) == 0 || slices.ContainsFunc(commit.Fields, func(edit diff.ManifestEdit) bool {
+		name, isGroup := strings.CutPrefix(edit.Object, "InstanceGroup ")
+		if isGroup && !strings.HasPrefix(group+".", name+".") {
+			return false
+		}
+		return !strings.HasPrefix(edit.Path, "metadata.") && !isGroupSize(edit)
+	})
+}
+
+func isGroupSize(edit diff.ManifestEdit) bool { return diff.Setting{Path: edit.Path}.IsGroupSize() }
+
+// ResizingCommits returns the commits that change the size of a group, with only those fields. More workers are all that a rollout
+// applies before it has started.
+func (c CommitRange) ResizingCommits() (resizing []changelog.Commit) {
+	for _, commit := range c.Commits {
+		commit.Fields = slices.DeleteFunc(slices.Clone(commit.Fields), func(edit diff.ManifestEdit) bool { return !isGroupSize(edit) })
+		if len(commit.Fields) > 0 && commit.SupersededBy == "" {
+			resizing = append(resizing, commit)
+		}
+	}
+	return resizing
+}
+
+// OfPullRequest returns what has become of a pull request in one cluster, whose records are ordered from new to old. It returns
+// false if they do not tell.
+func OfPullRequest(records []Record, number int) (Record, bool) {
+	isMerged := func(commit changelog.Commit) bool { return commit.PullRequest.Number == number }
+	newest := slices.IndexFunc(records, func(r Record) bool { return slices.ContainsFunc(r.Commits, isMerged) })
+	if newest < 0 {
+		return Record{}, false
+	}
+	latest := records[newest]
+
+	// After a rebase, a pull request has several commits.
+	commits := slices.DeleteFunc(slices.Clone(latest.Commits), func(commit changelog.Commit) bool { return !isMerged(commit) })
+	last := commits[len(commits)-1]
+	isSuperseded := !slices.ContainsFunc(commits, func(commit changelog.Commit) bool { return commit.SupersededBy == "" })
+
+	first := slices.IndexFunc(records, func(r Record) bool { return changelog.Index(r.NewCommits(), last.Hash) >= 0 })
+	if first < 0 {
+		return Record{}, false
+	}
+
+	shown := records[first].OfOwnChange()
+	hasArrivedWithSuperseder := changelog.Index(records[first].NewCommits(), last.SupersededBy) >= 0
+	isOver := shown.wasHandedOver() || (shown.State == Halted && latest.State == Succeeded)
+	switch {
+	case isSuperseded && (hasArrivedWithSuperseder || shown.wasHandedOver() || shown.IsOpen()):
+		shown.Ended = cmp.Or(shown.Ended, latest.Created)
+		shown.setUnfinished(Superseded, "commit %.10s changed the manifests again", last.SupersededBy)
+	case isOver && !isSuperseded:
+		change := shown.Change
+		shown = latest
+		shown.Change = change
+		shown.Own = OwnChange{}
+	}
+
+	shown.Approvers = originOf(last, "").Approvers
+	return shown, true
+}

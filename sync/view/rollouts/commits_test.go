@@ -1,0 +1,165 @@
+package rollouts
+
+import (
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/rules"
+	"github.com/quorate/quorate/sync/status"
+)
+
+// A branch has the commits that have changed the cluster, oldest first.
+type branch []changelog.Commit
+
+func (b branch) list(query changelog.Query) (changelog.Range, bool) {
+	for i, commit := range slices.Backward(b) {
+		if slices.Contains(query.Known, commit.Hash) {
+			return changelog.Range{After: commit.Hash, Commits: b[i+1:]}, true
+		}
+	}
+	return changelog.Range{Commits: b}, true
+}
+
+func (b branch) target() Target {
+	head := b[len(b)-1].Hash
+	return Target{Cluster: cluster, Digest: head, Head: head, ListCommits: b.list}
+}
+
+// targetAt returns the target of a branch that has only one commit.
+func targetAt(commit string) Target { return branch{{Hash: commit}}.target() }
+
+func merged(number int, hash string, edit diff.ManifestEdit) changelog.Commit {
+	return changelog.Commit{Hash: hash, PullRequest: changelog.PullRequest{Number: number}, Fields: []diff.ManifestEdit{edit}}
+}
+
+func TestARolloutAppliesARangeOfCommits(t *testing.T) {
+	var (
+		ssh      = merged(1, "ssh", diff.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "a", IsItem: true})
+		moreSSH  = merged(2, "more-ssh", diff.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "b", IsItem: true})
+		note     = merged(3, "note", diff.ManifestEdit{Object: "Cluster", Path: "metadata.annotations.note", New: "a"})
+		image    = merged(4, "image", diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "a", New: "b"})
+		revert   = merged(5, "revert", diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.image", Old: "b", New: "a"})
+		otherOne = merged(6, "other", diff.ManifestEdit{Object: "InstanceGroup batch", Path: "spec.image", Old: "a", New: "b"})
+
+		rolling = rollingResult(3, "a")
+		done    = rollingResult(3)
+		halted  = repairingResult(condition.RollHalted)
+		frozen  = modified(rolling, func(r *reconcile.Result) {
+			r.Mode = input.ModeFinishInFlight
+			r.Verdict = &rules.Verdict{Answer: rules.Wait}
+		})
+	)
+	type step struct {
+		branch branch
+		result reconcile.Result
+	}
+
+	for _, tt := range []struct {
+		name  string
+		steps []step
+		// wantAudited has the result, the commit that answers for it, and the range of each audited rollout.
+		wantAudited []string
+		// wantPulls has what the pull request of each commit of the last branch is told.
+		wantPulls []State
+	}{
+		{
+			name:        "the commits of a freeze are applied together",
+			steps:       []step{{branch{ssh}, frozen}, {branch{ssh, note}, frozen}, {branch{ssh, note}, rolling}, {branch{ssh, note}, done}},
+			wantAudited: []string{"succeeded note [ssh note]"},
+			wantPulls:   []State{Succeeded, Succeeded},
+		},
+		{
+			name:        "a commit that adds to the same list continues the rollout",
+			steps:       []step{{branch{ssh}, rolling}, {branch{ssh, moreSSH}, rolling}, {branch{ssh, moreSSH}, done}},
+			wantAudited: []string{"continued ssh [ssh]", "succeeded more-ssh [ssh more-ssh]"},
+			wantPulls:   []State{Succeeded, Succeeded},
+		},
+		{
+			name:        "a revert supersedes the rollout",
+			steps:       []step{{branch{image}, rolling}, {branch{image, revert}, done}},
+			wantAudited: []string{"superseded image [image]", "succeeded revert [image revert]"},
+			wantPulls:   []State{Superseded, Succeeded},
+		},
+		{
+			name:        "commits of one poll each get their own result",
+			steps:       []step{{branch{ssh, image, revert}, rolling}, {branch{ssh, image, revert}, done}},
+			wantAudited: []string{"succeeded revert [ssh image revert]"},
+			wantPulls:   []State{Succeeded, Superseded, Succeeded},
+		},
+		{
+			name:        "a commit that needs no change is named, and an applied one is not named again",
+			steps:       []step{{branch{ssh}, rolling}, {branch{ssh}, done}, {branch{ssh, note}, done}, {branch{ssh, note}, done}},
+			wantAudited: []string{"succeeded ssh [ssh]", "succeeded note [note]"},
+			wantPulls:   []State{Succeeded, Succeeded},
+		},
+		{
+			name:        "a commit that a force push drops while it waits is not applied",
+			steps:       []step{{branch{ssh, image}, frozen}, {branch{ssh, note}, rolling}, {branch{ssh, note}, done}},
+			wantAudited: []string{"succeeded note [ssh note]"},
+			wantPulls:   []State{Succeeded, Succeeded},
+		},
+		{
+			name:        "a halt belongs to the commit of the poll that changed the group",
+			steps:       []step{{branch{image, otherOne, note}, rolling}, {branch{image, otherOne, note}, halted}},
+			wantAudited: []string{"halted image [image other note]"},
+			wantPulls:   []State{Halted, Halted, Halted},
+		},
+		{
+			name:        "after a halt and its revert, the other commits succeed",
+			steps:       []step{{branch{ssh, image}, rolling}, {branch{ssh, image}, halted}, {branch{ssh, image, revert}, done}},
+			wantAudited: []string{"halted image [ssh image]", "succeeded revert [ssh image revert]"},
+			wantPulls:   []State{Succeeded, Halted, Succeeded},
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			doc := statetest.Document(t, filepath.Join(t.TempDir(), "rollouts.json"))
+			var records []Record
+			for _, step := range tt.steps { // a new Tracker for each step, as after a leader change
+				tracker := Open(doc, slog.New(slog.DiscardHandler), func(string, []Record) {})
+				current := status.Build(step.result.StatusInput())
+				if !step.result.Planned.Plan.Empty() {
+					tracker.Start(step.branch.target(), current)
+				}
+				tracker.Update(step.branch.target(), current)
+				records = tracker.Records(cluster)
+			}
+
+			if d := cmp.Diff(tt.wantAudited, describeAudited(records)); d != "" {
+				t.Errorf("audited rollouts (-want +got):\n%s", d)
+			}
+
+			var pulls []State
+			for _, commit := range tt.steps[len(tt.steps)-1].branch {
+				shown, _ := OfPullRequest(records, commit.PullRequest.Number)
+				pulls = append(pulls, shown.State)
+			}
+			if d := cmp.Diff(tt.wantPulls, pulls); d != "" {
+				t.Errorf("results of the pull requests (-want +got):\n%s", d)
+			}
+		})
+	}
+}
+
+func describeAudited(records []Record) (described []string) {
+	for _, record := range slices.Backward(records) {
+		var hashes []string
+		for _, commit := range record.Commits {
+			hashes = append(hashes, commit.Hash)
+		}
+		if record.IsAudited() {
+			described = append(described, fmt.Sprintf("%s %s %s", record.State, record.Attributed().Commit, hashes))
+		}
+	}
+	return described
+}
