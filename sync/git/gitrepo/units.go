@@ -226,6 +226,7 @@ func newUnit(unitPath string, files []manifest) Unit {
 		_, _ = fmt.Fprintf(sum, "%s %s\n", file.hash, file.path) // writing to a hash cannot fail; paths contain no newline
 		if file.refused != "" {
 			unit.Refused = append(unit.Refused, UnreadablePath{Path: file.path, Reason: file.refused})
+			fmt.Fprintln(sum, "unreadable") // a symbolic link can have the same blob as the file that it replaces
 			continue
 		}
 		if template := file.template; template != nil {
