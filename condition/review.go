@@ -71,8 +71,8 @@ var (
 		actor:  Reviewer,
 		text:   "{subject} needs {needed}, and has {has}",
 		remedy: "approve the pull request",
-		explanation: "An approval counts if it is for the last commit of the pull request, and from a user with write access who is not " +
-			"its author.",
+		explanation: "An approval counts if it is for the current manifests and rules of the pull request, and from a user with " +
+			"write access who is not its author.",
 	})
 
 	ApprovalOutdated = CodeApprovalsMissing.define("ApprovalOutdated", message{

@@ -60,6 +60,9 @@ func (r *repository) openReviews() (*review.Service, error) {
 		return nil, err
 	}
 
+	// The record of a rollout also names the reviewers whose approvals were kept across a push.
+	r.rollouts.host = shown.WithKeptApprovals(r.host)
+
 	provider := s.pullRequestAccess()
 	cfg := s.cfg.PullRequests
 	return review.New(review.Config{

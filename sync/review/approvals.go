@@ -36,10 +36,10 @@ func (s *Service) showPlan(ctx context.Context, res reviewResult) (reviewedPull,
 	if err := s.updateComment(ctx, res); err != nil {
 		return reviewedPull{}, err
 	}
-	if err := s.cfg.Shown.record(res.pr, subjects, reviews); err != nil {
+	if err := s.cfg.Shown.record(res.pr, res.impact.filesDigest, subjects, reviews); err != nil {
 		return reviewedPull{}, err
 	}
-	return s.newReviewedPull(res.pr, reviews), nil
+	return s.newReviewedPull(res.pr, res.impact.filesDigest, reviews), nil
 }
 
 // postVerdict posts the approvals status. A status belongs to a commit, so a head that several pull requests share gets the

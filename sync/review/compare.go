@@ -44,6 +44,9 @@ type pullImpact struct {
 	// the merge. Its comment must then keep showing what the reviewers approved.
 	alreadyMerged bool
 
+	// filesDigest is the result of [digestChangedFiles] for the merge. It is empty if the merge fails.
+	filesDigest string
+
 	changes  []change // sorted by cluster name
 	problems []desired.Problem
 	// conflicts are the files that cannot be merged.

@@ -36,16 +36,13 @@ type verdict struct {
 type reviewedPull struct {
 	pr      host.PullRequest
 	reviews []host.Review
-	// seen has the subjects of the plan that each reviewer could see.
-	seen map[string][]rules.Subject
+	// shown is what the reviewers could see.
+	shown shownPlan
 }
 
-func (s *Service) newReviewedPull(pr host.PullRequest, reviews []host.Review) reviewedPull {
-	seen := map[string][]rules.Subject{}
-	for _, review := range reviews {
-		seen[review.Author] = s.cfg.Shown.seenBy(pr, review)
-	}
-	return reviewedPull{pr: pr, reviews: reviews, seen: seen}
+// newReviewedPull adds what was shown to the reviews of a pull request. files is the digest of what its merge changes.
+func (s *Service) newReviewedPull(pr host.PullRequest, files string, reviews []host.Review) reviewedPull {
+	return reviewedPull{pr: pr, reviews: reviews, shown: s.cfg.Shown.find(pr.Number).follow(pr, files)}
 }
 
 // unknownVerdict returns the verdict for a commit whose approvals could not be read.
@@ -122,12 +119,15 @@ func checkRequirements(required []rules.Requirement, approvers []rules.Approver,
 func (s *Service) findApprovers(ctx context.Context, pulls []reviewedPull) ([]rules.Approver, error) {
 	seen := map[string][]rules.Subject{}
 	for _, pull := range pulls {
-		names, err := host.ApproversAmong(ctx, s.cfg.Host, pull.pr, pull.reviews)
+		names, err := host.ApproversAmong(ctx, s.cfg.Host, pull.pr, pull.shown.carryToHead(pull.reviews))
 		if err != nil {
 			return nil, fmt.Errorf("find who approved #%d: %w", pull.pr.Number, err)
 		}
-		for _, name := range names {
-			seen[name] = append(seen[name], pull.seen[name]...)
+
+		for _, review := range pull.reviews {
+			if slices.Contains(names, review.Author) {
+				seen[review.Author] = append(seen[review.Author], pull.shown.seenBy(review)...)
+			}
 		}
 	}
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -114,10 +113,17 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 		return impact, nil
 	}
 
-	impact.rulesChanged, err = l.haveRulesChanged(pr.BaseCommit, result.Commit)
+	before, err := l.withRulesAt(pr.BaseCommit, branch)
 	if err != nil {
 		return impact, err
 	}
+	proposed, err := l.withRulesAt(result.Commit, merged)
+	if err != nil {
+		return impact, err
+	}
+
+	impact.filesDigest = digestChangedFiles(before, proposed)
+	impact.rulesChanged = before.rules != proposed.rules
 	if !impact.rulesChanged {
 		return impact, nil
 	}
@@ -202,46 +208,74 @@ func (l *loader) kopsFor(ctx context.Context, pr host.PullRequest) manifests.Kop
 	return l.unlockDuringKops(pr, l.cfg.Kops(ctx))
 }
 
-// isMergeOf reports whether a merge group has the manifests and rules that result from merging the pull requests into its base.
-func (l *loader) isMergeOf(ctx context.Context, group host.PullRequest, pulls []host.PullRequest) (bool, error) {
+// A queueReplay is the result of merging the pull requests of a merge group into its base, one after the other.
+type queueReplay struct {
+	// isGenuine is true if the group has the manifests and rules that result.
+	isGenuine bool
+	// filesDigests has the digest of what each pull request changes at its place in the queue, by number.
+	filesDigests map[int]string
+}
+
+// replayQueue compares a merge group with its pull requests, which are in the order of the queue.
+func (l *loader) replayQueue(ctx context.Context, group host.PullRequest, pulls []host.PullRequest) (queueReplay, error) {
 	for _, pr := range append([]host.PullRequest{group}, pulls...) {
 		if err := l.fetchRef(ctx, pr.HeadRef, pr.Head); err != nil {
-			return false, err
+			return queueReplay{}, err
 		}
 	}
 
+	digests := map[int]string{}
 	expected := group.BaseCommit
 	for _, pr := range pulls {
 		merged, err := l.cfg.Repository.Merge(expected, pr.Head)
 		if err != nil {
-			return false, err
+			return queueReplay{}, err
+		}
+		digests[pr.Number], err = l.digestBetween(expected, merged.Commit)
+		if err != nil {
+			return queueReplay{}, err
 		}
 		expected = merged.Commit
 	}
 
 	queued, err := l.cfg.Repository.Merge(group.BaseCommit, group.Head)
 	if err != nil {
-		return false, err
+		return queueReplay{}, err
 	}
-	return l.haveSameFiles(expected, queued.Commit)
+	difference, err := l.digestBetween(expected, queued.Commit)
+	if err != nil {
+		return queueReplay{}, err
+	}
+	return queueReplay{isGenuine: difference == "", filesDigests: digests}, nil
 }
 
-// haveSameFiles reports whether two commits have the same manifests and rules.
-func (l *loader) haveSameFiles(one, other string) (bool, error) {
-	rulesDiffer, err := l.haveRulesChanged(one, other)
+// digestBetween returns the result of [digestChangedFiles] for two commits.
+func (l *loader) digestBetween(from, to string) (string, error) {
+	before, err := l.readFiles(from)
 	if err != nil {
-		return false, err
+		return "", err
 	}
+	after, err := l.readFiles(to)
+	if err != nil {
+		return "", err
+	}
+	return digestChangedFiles(before, after), nil
+}
 
-	units, err := l.readUnitsAt(one, manifests.Kops{})
+// readFiles reads the manifests and the rules of a commit, without kops.
+func (l *loader) readFiles(commit string) (commitFiles, error) {
+	units, err := l.readUnitsAt(commit, manifests.Kops{})
 	if err != nil {
-		return false, err
+		return commitFiles{}, err
 	}
-	otherUnits, err := l.readUnitsAt(other, manifests.Kops{})
-	if err != nil {
-		return false, err
-	}
+	return l.withRulesAt(commit, units)
+}
 
-	sameUnits := maps.EqualFunc(units, otherUnits, func(a, b manifests.Unit) bool { return a.Hash == b.Hash })
-	return sameUnits && !rulesDiffer, nil
+// withRulesAt completes the units of a commit with its quorate.yaml.
+func (l *loader) withRulesAt(commit string, units map[string]manifests.Unit) (commitFiles, error) {
+	file, err := l.readRulesFile(commit)
+	if err != nil {
+		return commitFiles{}, err
+	}
+	return commitFiles{units: units, rules: file}, nil
 }

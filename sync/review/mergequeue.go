@@ -146,11 +146,11 @@ func (s *Service) readMembers(ctx context.Context, group *mergeGroup, listed hos
 	pulls := s.findQueuedPulls(listed)
 
 	// A user with write access can push a branch that is named like a merge group.
-	isGenuine, err := s.loader.isMergeOf(ctx, listed, pulls)
+	replay, err := s.loader.replayQueue(ctx, listed, pulls)
 	if err != nil {
 		return fmt.Errorf("compare %s with its pull requests: %w", listed.HeadRef, err)
 	}
-	if !isGenuine {
+	if !replay.isGenuine {
 		clear(group.members)
 		return nil
 	}
@@ -160,7 +160,7 @@ func (s *Service) readMembers(ctx context.Context, group *mergeGroup, listed hos
 		if err != nil {
 			return err
 		}
-		group.members[pr.Number] = s.newReviewedPull(pr, reviews)
+		group.members[pr.Number] = s.newReviewedPull(pr, replay.filesDigests[pr.Number], reviews)
 	}
 	return nil
 }

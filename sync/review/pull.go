@@ -16,6 +16,9 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 	_, notified := s.notified.LoadAndDelete(workItem{number: pr.Number})
 	began := time.Now()
 	retry, err := s.reviewPull(ctx, pr, notified)
+	if pull := s.pulls[pr.Number]; pull != nil {
+		pull.settled = !retry && err == nil
+	}
 
 	log := s.cfg.Log.With("number", pr.Number, "head", pr.Head)
 	switch {
@@ -34,15 +37,22 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 // reviewPull runs the pull request's new commands, plans it, and updates its commit statuses and its comment. notified is true if
 // a webhook triggered the review. retry is true if the results were posted but include a failure that is worth retrying.
 func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified bool) (retry bool, err error) {
-	moved := s.pulls[pr.Number].hasMoved(pr)
+	previous := s.pulls[pr.Number]
+	moved := previous.hasMoved(pr)
 	if moved {
-		justMerged, err := s.loadMovedPull(ctx, pr)
+		fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, previous))
 		if err != nil {
 			s.postLoadError(ctx, pr, err)
 			return false, fmt.Errorf("read the pull request: %w", err)
 		}
-		if justMerged {
+		if previous != nil && fresh.impact.alreadyMerged {
 			return false, nil // keep the statuses that allowed the merge
+		}
+
+		// The trial merge is local, so a commit that does not concern the pull request costs no request to the Git host.
+		unaffected := s.storeMovedPull(pr, fresh)
+		if unaffected && !notified && !s.needsReview(ctx, pr) {
+			return false, nil
 		}
 	}
 	pull := s.pulls[pr.Number]
@@ -63,26 +73,28 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 	return pull.needsRetry(), errors.Join(commandErr, reportErr)
 }
 
-// loadMovedPull loads a pull request that is new or has another head or base, and stores it in s.pulls. If it has been merged
-// since its last review, justMerged is true and the old entry stays.
-func (s *Service) loadMovedPull(ctx context.Context, pr host.PullRequest) (justMerged bool, err error) {
+// storeMovedPull updates s.pulls for a pull request that is new or has another head or base. unaffected is true if only the base
+// has moved, and what was last reported holds for the new base too.
+func (s *Service) storeMovedPull(pr host.PullRequest, fresh *pullState) (unaffected bool) {
 	previous := s.pulls[pr.Number]
-	fresh, err := s.loader.loadPull(ctx, pr, s.mayPlan(pr, previous))
-	if err != nil {
-		return false, err
+	if previous == nil {
+		s.pulls[pr.Number] = fresh
+		return false
 	}
 
-	if previous != nil {
-		if fresh.impact.alreadyMerged {
-			return true, nil
-		}
-		fresh.plans = previous.plans
-		fresh.lastComment = previous.lastComment
-		fresh.permittedHead = previous.permittedHead
+	// The status of a shared head may have been posted by another pull request since.
+	isReported := previous.settled && previous.lastSeen.Head == pr.Head && len(previous.sharedWith) == 0
+	if isReported && previous.hasSameImpact(fresh) {
+		previous.impact = fresh.impact
+		previous.lastSeen.BaseCommit = pr.BaseCommit
+		return true
 	}
 
+	fresh.plans = previous.plans
+	fresh.lastComment = previous.lastComment
+	fresh.permittedHead = previous.permittedHead
 	s.pulls[pr.Number] = fresh
-	return false, nil
+	return false
 }
 
 // catchUpOnCommands runs the pull request's commands if there may be new ones, and records pr as seen. hasNews is true if it is

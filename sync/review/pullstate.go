@@ -1,6 +1,7 @@
 package review
 
 import (
+	"reflect"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -29,12 +30,27 @@ type pullState struct {
 	// needsRecheck is true if the last review found the pull request changed. It is then checked once more, because the Git
 	// host's timestamps have a resolution of one second and could hide a second update.
 	needsRecheck bool
+	// settled is true if the last review ended without a failure, so that the statuses and the comment show this state.
+	settled bool
 }
 
 // hasMoved reports whether the head or the base of the pull request has changed. It is true for a new pull request, whose p is
 // nil.
 func (p *pullState) hasMoved(pr host.PullRequest) bool {
 	return p == nil || p.lastSeen.Head != pr.Head || p.lastSeen.BaseCommit != pr.BaseCommit
+}
+
+// hasSameImpact reports whether two loads of one head, on different commits of the base, have the same to report.
+func (p *pullState) hasSameImpact(other *pullState) bool {
+	a, b := p.impact, other.impact
+
+	sameFiles := a.filesDigest == b.filesDigest
+	sameRules := a.baseRulesText == b.baseRulesText && a.baseRulesInvalid == b.baseRulesInvalid
+	sameProblems := p.refused.String() == other.refused.String() && reflect.DeepEqual(a.problems, b.problems)
+	// A change of the rules also affects the clusters that the base has gained.
+	sameRuleChanges := reflect.DeepEqual(a.ruleChanges, b.ruleChanges)
+
+	return sameFiles && sameRules && sameProblems && sameRuleChanges
 }
 
 // mayHaveUpdates reports whether there may be comments to read or to write, even if the plans are still current.

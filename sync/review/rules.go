@@ -17,6 +17,8 @@ type baseRulebook struct {
 	// baseRules is the zero value if quorate.yaml is missing, or if baseRulesInvalid is true.
 	baseRules        rules.Rules
 	baseRulesInvalid bool
+	// baseRulesText is what baseRules were read from.
+	baseRulesText string
 }
 
 // readRulebook reads quorate.yaml at the base of a pull request.
@@ -35,23 +37,10 @@ func (l *loader) readRulebook(base string) (baseRulebook, error) {
 	if len(problems) > 0 {
 		return baseRulebook{baseRulesInvalid: true}, nil
 	}
-	return baseRulebook{baseRules: parsed}, nil
+	return baseRulebook{baseRules: parsed, baseRulesText: string(text)}, nil
 }
 
-// haveRulesChanged reports whether quorate.yaml differs between two commits. An empty file differs from none, because it is invalid.
-func (l *loader) haveRulesChanged(before, after string) (bool, error) {
-	oldFile, err := l.readRulesFile(before)
-	if err != nil {
-		return false, err
-	}
-	newFile, err := l.readRulesFile(after)
-	if err != nil {
-		return false, err
-	}
-	return oldFile != newFile, nil
-}
-
-// A rulesFile is quorate.yaml at one commit.
+// A rulesFile is quorate.yaml at one commit. An empty file differs from none, because it is invalid.
 type rulesFile struct {
 	exists bool
 	text   string

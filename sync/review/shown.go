@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -11,13 +12,18 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
+// maxClosedPlans is how many closed pull requests keep their earlier heads, for the audit records of their rollouts.
+const maxClosedPlans = 200
+
 // ShownPlans records what the plan comment of each open pull request shows, and which reviews are older than that. A review names
 // only a head, but the plan of that head changes with the base branch and with AWS.
 //
 // The record is not kept in the comment, because any user with write access can edit that. If it is lost, reviewers must approve
-// again. It is not safe for concurrent use.
+// again. It is safe for concurrent use.
 type ShownPlans struct {
-	doc   *state.Document
+	doc *state.Document
+
+	mu    sync.Mutex
 	plans map[int]shownPlan // by pull request number
 	// unlisted are the pull requests that the last listing lacked.
 	unlisted map[int]bool
@@ -28,6 +34,13 @@ type shownPlan struct {
 	Head     string                         `json:"head"`
 	Base     string                         `json:"base"`
 	Subjects map[rules.Subject]priorReviews `json:"subjects"`
+
+	// Files is the result of [digestChangedFiles] for the merge of Head.
+	Files string `json:"files,omitempty"`
+	// EarlierHeads were shown with the same Files, oldest first. A review of one of them is a review of Head.
+	EarlierHeads []string `json:"earlierHeads,omitempty"`
+	// Closed is when the pull request was found closed or merged. It has no Subjects from then on.
+	Closed time.Time `json:"closed,omitzero"`
 }
 
 // priorReviews has the time of each user's latest review from before a subject was shown. All times are the Git host's, so no two
@@ -43,35 +56,47 @@ func OpenShownPlans(doc *state.Document) (*ShownPlans, error) {
 	return s, nil
 }
 
-// record notes that the comment now shows exactly these subjects. reviews must have been read before the comment was written.
-func (s *ShownPlans) record(pr host.PullRequest, subjects []rules.Subject, reviews []host.Review) error {
+// record notes that the comment now shows exactly these subjects, for the files with that digest. reviews must have been read
+// before the comment was written.
+func (s *ShownPlans) record(pr host.PullRequest, files string, subjects []rules.Subject, reviews []host.Review) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
 	current := priorReviews{}
 	for _, review := range reviews {
 		current[review.Author] = review.At
 	}
 
-	before := s.subjectsOf(pr)
+	shown := s.plans[pr.Number].follow(pr, files)
 	after := map[rules.Subject]priorReviews{}
 	for _, subject := range subjects {
-		prior, wasShown := before[subject]
+		prior, wasShown := shown.Subjects[subject]
 		if !wasShown {
 			prior = current
 		}
 		after[subject] = prior
 	}
+	shown.Subjects = after
 
-	if len(after) == 0 {
+	if shown.Files == "" {
 		delete(s.plans, pr.Number)
 	} else {
-		s.plans[pr.Number] = shownPlan{Head: pr.Head, Base: pr.Base, Subjects: after}
+		s.plans[pr.Number] = shown
 	}
 	return s.save()
 }
 
+// find returns the record of a pull request, which must not be modified, or the zero value.
+func (s *ShownPlans) find(number int) shownPlan {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.plans[number]
+}
+
 // seenBy returns the subjects that have been shown since before a review.
-func (s *ShownPlans) seenBy(pr host.PullRequest, review host.Review) []rules.Subject {
+func (p shownPlan) seenBy(review host.Review) []rules.Subject {
 	var seen []rules.Subject
-	for subject, prior := range s.subjectsOf(pr) {
+	for subject, prior := range p.Subjects {
 		if review.At.After(prior[review.Author]) {
 			seen = append(seen, subject)
 		}
@@ -79,35 +104,56 @@ func (s *ShownPlans) seenBy(pr host.PullRequest, review host.Review) []rules.Sub
 	return seen
 }
 
-// subjectsOf returns what the comment shows for the current head and base of a pull request, or nil.
-func (s *ShownPlans) subjectsOf(pr host.PullRequest) map[rules.Subject]priorReviews {
-	shown := s.plans[pr.Number]
-	if shown.Head != pr.Head || shown.Base != pr.Base {
-		return nil
-	}
-	return shown.Subjects
-}
-
-// prune forgets the pull requests that were closed or got another base. open lists those into all branches.
+// prune ends the approvals of the pull requests that were closed or got another base. open lists those into all branches.
 func (s *ShownPlans) prune(open []host.PullRequest) error {
-	count := len(s.plans)
-	unlisted := map[int]bool{}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	maps.DeleteFunc(s.plans, func(number int, shown shownPlan) bool {
-		if i := slices.IndexFunc(open, func(pr host.PullRequest) bool { return pr.Number == number }); i >= 0 {
-			return open[i].Base != shown.Base
+	changed := false
+	unlisted := map[int]bool{}
+	for number, shown := range s.plans {
+		i := slices.IndexFunc(open, func(pr host.PullRequest) bool { return pr.Number == number })
+		if i >= 0 && open[i].Base != shown.Base {
+			delete(s.plans, number)
+			changed = true
+		}
+		if i >= 0 || !shown.Closed.IsZero() {
+			continue
 		}
 
 		// One listing can skip an open pull request, if another is closed between two of its pages.
 		unlisted[number] = true
-		return s.unlisted[number]
-	})
+		if s.unlisted[number] {
+			s.markClosed(number)
+			changed = true
+		}
+	}
 	s.unlisted = unlisted
 
-	if len(s.plans) == count {
+	if !changed {
 		return nil
 	}
 	return s.save()
+}
+
+// markClosed keeps only what is needed to name the approvers of a merged pull request. The caller holds s.mu.
+func (s *ShownPlans) markClosed(number int) {
+	shown := s.plans[number]
+	if len(shown.EarlierHeads) == 0 {
+		delete(s.plans, number)
+		return
+	}
+
+	shown.Subjects = nil
+	shown.Closed = time.Now()
+	s.plans[number] = shown
+
+	numbers := slices.Collect(maps.Keys(s.plans))
+	closed := slices.DeleteFunc(numbers, func(n int) bool { return s.plans[n].Closed.IsZero() })
+	if len(closed) > maxClosedPlans {
+		oldest := slices.MinFunc(closed, func(a, b int) int { return s.plans[a].Closed.Compare(s.plans[b].Closed) })
+		delete(s.plans, oldest)
+	}
 }
 
 func (s *ShownPlans) save() error {

@@ -173,6 +173,9 @@ func serviceMutants() []mutant {
 		{"an approval counts for one commit", test("sync/review", "^TestApprovalsStatusFollows"), []edit{
 			{"sync/hosts/host/approvals.go", "r.Commit != pr.Head {", "r.Commit != pr.Head && !MISSING {"},
 		}},
+		{"an approval is kept only for the same files", test("sync/review", "^TestAnApprovalIsOfTheFiles$"), []edit{
+			{"sync/review/kept.go", "files == p.Files", "(files == p.Files || MISSING)"},
+		}},
 		// A plan that cannot finish is not started.
 		{"a member keeps its name", scene("a member is to have another name"), []edit{
 			{"diff/membership.go", "if len(removed) == 0 {", "if len(removed) == 0 || MISSING {"},
