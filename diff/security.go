@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A SecurityFinding is a change to the manifests that widens access, weakens a protection, or edits a field that is not known to
-// be harmless.
+// A SecurityFinding is a change to the manifests that widens access, weakens a protection, edits a field that is not known to
+// be harmless, or has text that could leave its place in what kops renders.
 type SecurityFinding struct {
 	// Category is a short noun phrase, such as "network access".
 	Category string `json:"category"`

@@ -25,7 +25,18 @@ type classifier struct {
 
 func (c classifier) classifyDocument(before, after map[string]any) []SecurityFinding {
 	root := fieldEdit{classifier: c, before: before, after: after}
-	return root.classify(securityRule{category: unclassified})
+	findings := root.classify(securityRule{category: unclassified})
+
+	// kops encodes addon objects as they are, so any text in them stays in its place.
+	if !slices.Contains(kopsKinds, c.kind) {
+		return findings
+	}
+
+	reported := map[string]bool{}
+	for _, finding := range findings {
+		reported[finding.Path] = true
+	}
+	return append(findings, root.findInjections(reported)...)
 }
 
 // A fieldEdit is a field whose value differs. before is nil if the field is added, and after is nil if it is removed.
@@ -52,12 +63,7 @@ func (e fieldEdit) classify(rule securityRule) []SecurityFinding {
 	if before, after, ok := e.children(); ok && (hasChildRules || flagsEveryEdit) {
 		var findings []SecurityFinding
 		for _, key := range unionKeys(before, after) {
-			child := fieldEdit{
-				classifier: e.classifier,
-				path:       append(slices.Clone(e.path), key),
-				before:     before[key],
-				after:      after[key],
-			}
+			child := e.child(key, before, after)
 			findings = append(findings, child.classify(rule)...)
 		}
 		return findings
@@ -87,13 +93,30 @@ func (e fieldEdit) toFindings(rule securityRule) []SecurityFinding {
 		}
 	}
 
-	return []SecurityFinding{{
-		Category: rule.category,
+	return []SecurityFinding{e.newFinding(rule.category, summary)}
+}
+
+func (e fieldEdit) newFinding(category, summary string) SecurityFinding {
+	return SecurityFinding{
+		Category: category,
 		Summary:  summary,
-		Path:     e.title + " " + joinPath(e.path),
+		Path:     e.location(),
 		Before:   formatRedacted(e.path, e.before),
 		After:    formatRedacted(e.path, e.after),
-	}}
+	}
+}
+
+// location returns the [SecurityFinding.Path] of the field.
+func (e fieldEdit) location() string { return e.title + " " + joinPath(e.path) }
+
+// child returns the edit of one of the [fieldEdit.children].
+func (e fieldEdit) child(key string, before, after map[string]any) fieldEdit {
+	return fieldEdit{
+		classifier: e.classifier,
+		path:       append(slices.Clone(e.path), key),
+		before:     before[key],
+		after:      after[key],
+	}
 }
 
 // listsByName are the lists whose items the rules address by name. Removing an item from one of them is harmless.
@@ -136,8 +159,8 @@ func (e fieldEdit) isNamedList() bool {
 	return len(e.path) > 0 && slices.Contains(listsByName, e.path[len(e.path)-1])
 }
 
-// describe returns the default summary of an edit, such as "sshKeyName is set to admin".
-func (e fieldEdit) describe() string {
+// subject names the field in a summary: "kubelet.maxPods of nodes".
+func (e fieldEdit) subject() string {
 	subject := strings.TrimPrefix(joinPath(e.path), "spec.")
 	if name, ok := strings.CutPrefix(subject, "metadata.annotations["); ok {
 		subject = strings.TrimSuffix(name, "]")
@@ -145,14 +168,19 @@ func (e fieldEdit) describe() string {
 	if e.owner != "" {
 		subject += " of " + e.owner
 	}
+	return subject
+}
 
+// describe returns the default summary of an edit, such as "sshKeyName is set to admin".
+func (e fieldEdit) describe() string {
+	subject := e.subject()
 	value := formatRedacted(e.path, e.after)
-	isPlainValue := !isCollection(e.after) && !strings.Contains(value, "\n") && !strings.Contains(value, redacted)
+	isOneLine := !isCollection(e.after) && !strings.Contains(value, "\n") && !strings.Contains(value, redacted)
 	fitsSummary := len(subject)+len(value) < maxSummary-len(" is set to ")
 	switch {
 	case e.after == nil:
 		return subject + " is removed"
-	case isPlainValue && fitsSummary:
+	case isOneLine && fitsSummary:
 		return subject + " is set to " + value
 	case e.before == nil || e.isNew:
 		return subject + " is added"

@@ -23,10 +23,7 @@ var rulePathsByKind = sync.OnceValue(func() map[string][]rulePath {
 	byKind := map[string][]rulePath{}
 	for _, rule := range securityRules {
 		for _, path := range expandAlternatives(rule.paths) {
-			keys := pathKey.FindAllString(path, -1)
-			for i, key := range keys {
-				keys[i] = strings.Trim(key, "[]")
-			}
+			keys := splitRulePath(path)
 			for _, kind := range rule.kinds {
 				byKind[kind] = append(byKind[kind], rulePath{keys: keys, rule: rule})
 			}
@@ -34,6 +31,20 @@ var rulePathsByKind = sync.OnceValue(func() map[string][]rulePath {
 	}
 	return byKind
 })
+
+// splitRulePath returns the keys of an expanded path, without their brackets.
+func splitRulePath(path string) []string {
+	keys := pathKey.FindAllString(path, -1)
+	for i, key := range keys {
+		keys[i] = strings.Trim(key, "[]")
+	}
+	return keys
+}
+
+// coversPath reports whether the keys of a rule match the field at path, or one of its parents.
+func coversPath(keys, path []string) bool {
+	return len(keys) <= len(path) && slices.EqualFunc(keys, path[:len(keys)], matchKey)
+}
 
 // expandAlternatives expands braces as a shell does.
 func expandAlternatives(paths []string) []string {

@@ -6,6 +6,7 @@ import "slices"
 // harmless field gives none.
 const (
 	harmless         = ""
+	injection        = "injection"
 	networkAccess    = "network access"
 	iamAccess        = "IAM"
 	authentication   = "authentication"
@@ -18,7 +19,7 @@ const (
 
 // securityCategories lists the categories in the order in which findings are sorted.
 var securityCategories = []string{
-	networkAccess, iamAccess, privilegedObject, authentication, encryption, codeOnNodes, enforcement, unclassified,
+	injection, networkAccess, iamAccess, privilegedObject, authentication, encryption, codeOnNodes, enforcement, unclassified,
 }
 
 const (
@@ -51,7 +52,7 @@ const (
 
 // securityRules defines which manifest fields are security-sensitive. A field that no rule covers is unclassified, and is
 // treated as sensitive. The longest matching path wins, and among equally long ones the first. Field names are those of
-// kops.k8s.io/v1alpha2.
+// kops.k8s.io/v1alpha2. An edit that these rules accept must also have a plain value (securityvalues.go).
 var securityRules = []securityRule{
 	// Metadata.
 	{
@@ -347,6 +348,15 @@ var securityRules = []securityRule{
 		category: codeOnNodes,
 		check:    unlessOneOf(nil),
 	},
+	// kops-controller turns these tags of an instance into the same labels.
+	{
+		kinds: kopsKinds,
+		paths: []string{
+			"spec.cloudLabels[k8s.io/cluster-autoscaler/node-template/label/node-role.kubernetes.io/{control-plane,master,api-server}]",
+		},
+		category: codeOnNodes,
+		check:    unlessOneOf(nil),
+	},
 	{
 		kinds:    []string{kindCluster},
 		paths:    []string{"spec.etcdClusters.*.manager.env"},
@@ -379,7 +389,7 @@ var securityRules = []securityRule{
 			"spec.*.{logLevel,logFormat}",
 			"spec.networking.*.{version,mtu,debug}",
 			"spec.networking.*." + resourceFields,
-			"spec.kubeDNS.nodeLocalDNS." + resourceFields,
+			"spec.kubeDNS.nodeLocalDNS.{cpuRequest,memoryRequest}",
 			"spec.api.loadBalancer.{class,crossZoneLoadBalancing,idleTimeoutSeconds}",
 			"spec.etcdClusters.*.{name,version,heartbeatInterval,leaderElectionTimeout,cpuRequest,memoryRequest}",
 			"spec.etcdClusters.*.manager.{backupInterval,backupRetentionDays,discoveryPollInterval,logLevel}",
