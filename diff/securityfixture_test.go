@@ -136,8 +136,8 @@ func loadFixture(t *testing.T, v variant) kopsFixture {
 	t.Helper()
 	documents := readYAMLFile(t, "testdata/harmless.yaml")
 	manifests := kopsFixture{
-		edited: map[string]map[string]any{kindCluster: documents[0], kindGroup: documents[2]},
-		others: []any{documents[1]},
+		edited: map[string]map[string]any{kindCluster: documents[0], kindGroup: documents[3]},
+		others: []any{documents[1], documents[2]},
 	}
 
 	for kind, fields := range map[string]string{kindCluster: v.cluster, kindGroup: v.group} {

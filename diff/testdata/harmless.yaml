@@ -40,6 +40,12 @@ kind: InstanceGroup
 metadata: {name: control-plane, labels: {kops.k8s.io/cluster: plain.example.com}}
 spec: {role: Master, image: ami-1, machineType: t3.medium, minSize: 1, maxSize: 1, subnets: [a]}
 ---
+# This group inherits the Cluster's values, which the last group overrides.
+apiVersion: kops.k8s.io/v1alpha2
+kind: InstanceGroup
+metadata: {name: defaults, labels: {kops.k8s.io/cluster: plain.example.com}}
+spec: {role: Node, image: ami-1, machineType: t3.medium, subnets: [a]}
+---
 apiVersion: kops.k8s.io/v1alpha2
 kind: InstanceGroup
 metadata: {name: nodes, labels: {kops.k8s.io/cluster: plain.example.com}, annotations: {}}
