@@ -61,7 +61,7 @@ func TestList(t *testing.T) {
 		},
 		{
 			name:   "a commit that is not YAML is named before the one that mends it",
-			script: `edit Eve 's/a1/[a2/'; edit Dan 's/.a2/a2/'`,
+			script: `edit Eve 's/a1/[a2/'; edit Dan 's/[[]//'`,
 			want:   []string{"Eve [] unreadable", "Dan [Cluster spec.a: a1 → a2]"},
 		},
 		{
