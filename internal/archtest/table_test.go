@@ -194,8 +194,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/leader": {
 		[]string{
-			"apply", "condition", "internal/awsapi", "internal/durable", "internal/format", "internal/kopsstore", "internal/watchdog", "sync/reconcile/lease",
-			"sync/state", "topology",
+			"apply", "condition", "internal/awsapi", "internal/durable", "internal/format", "internal/kopsstore", "internal/netutil", "internal/watchdog",
+			"sync/reconcile/lease", "sync/state", "topology",
 		},
 		"it elects a leader without knowing what the leader does",
 	},

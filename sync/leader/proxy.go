@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 // A Proxy serves one listening address. On a standby it forwards requests to the leader, so that no client has to know
@@ -56,7 +58,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	// The secret vouches for a local user, so it must not be added to any other request.
 	headerValue := "yes"
-	if leaderSecret != "" && isFromLoopback(r) {
+	if leaderSecret != "" && netutil.IsLocal(r) {
 		headerValue = leaderSecret
 	}
 	if p.hasOwnSecret(r) {
@@ -87,11 +89,6 @@ func (p *Proxy) hasOwnSecret(r *http.Request) bool {
 		return false
 	}
 	return subtle.ConstantTimeCompare([]byte(r.Header.Get(forwardedHeader)), []byte(p.secret)) == 1
-}
-
-func isFromLoopback(r *http.Request) bool {
-	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	return err == nil && from.Addr().Unmap().IsLoopback()
 }
 
 func isEventStream(r *http.Request) bool {

@@ -71,6 +71,7 @@ func TestForwardedRequestIsLocalOnlyFromLoopbackWithTheSecret(t *testing.T) {
 		{"127.0.0.1:4711", "secret", "127.0.0.1:0"},
 		{"127.0.0.1:4711", "that of an older leader", "10.0.0.7:4711"},
 		{"127.0.0.1:4711", "", "10.0.0.7:4711"},
+		{"127.0.0.6:4711", "secret", "10.0.0.7:4711"},
 		{"10.0.0.8:4711", "secret", "10.0.0.7:4711"},
 	} {
 		standby.forwardTo(strings.TrimPrefix(remote.URL, "http://"), c.secret)

@@ -3,8 +3,9 @@ package web
 import (
 	"context"
 	"net/http"
-	"net/netip"
 	"slices"
+
+	"github.com/quorate/quorate/internal/netutil"
 )
 
 // publicPaths need no sign-in. They reveal nothing about a cluster, except for /metrics, which the network must protect.
@@ -31,7 +32,7 @@ func withUser(r *http.Request, u user) *http.Request {
 // requireLoopback is the access control without sign-in. Clients on this host are operators. Other clients get only publicPaths.
 func requireLoopback(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !slices.Contains(publicPaths, r.URL.Path) && !isFromLoopback(r) {
+		if !slices.Contains(publicPaths, r.URL.Path) && !netutil.IsLocal(r) {
 			const message = "Without sign-in, the UI is only served to localhost. " +
 				"Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md."
 			http.Error(w, message, http.StatusForbidden)
@@ -39,12 +40,4 @@ func requireLoopback(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, withUser(r, user{Operator: true}))
 	})
-}
-
-func isFromLoopback(r *http.Request) bool {
-	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return false
-	}
-	return from.Addr().Unmap().IsLoopback()
 }
