@@ -58,6 +58,8 @@ func PushTestNote(ctx context.Context, r RepositoryConfig) (err error) {
 	if err != nil {
 		return fmt.Errorf("open the repository: %w", err)
 	}
+	defer repo.Close()
+
 	timestamp := func(string) string { return time.Now().Format(time.RFC3339Nano) + "\n" }
 	return repo.EditNote(ctx, audit.Ref+"-doctor", emptyTree, timestamp)
 }

@@ -4,21 +4,26 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/plumbing/storer"
+	"github.com/go-git/go-git/v5/storage"
 )
 
 // ErrNoNotes means that a clone does not have the notes ref. git does not fetch notes by default.
 var ErrNoNotes = errors.New("the clone has no such notes; fetch them: git fetch origin 'refs/notes/*:refs/notes/*'")
 
+// ErrShallow means that a clone has only the newest part of a history.
+var ErrShallow = errors.New("the clone is shallow")
+
 // An Archive gives read-only access to a local clone. It never contacts a remote.
 type Archive struct {
 	dir   string
-	store storer.Storer
+	store storage.Storer
 }
 
 // OpenArchive opens the bare repository at dir, or the repository of the working copy that contains dir.
@@ -85,7 +90,7 @@ type LostFile struct {
 }
 
 // FindLosses searches the whole history of a notes ref for files below dir that were overwritten or deleted. dir is expected to
-// be append-only.
+// be append-only. If the clone has only part of that history, it returns what it found there together with ErrShallow.
 func (a *Archive) FindLosses(ref, dir string) ([]LostFile, error) {
 	tip, err := a.resolveNotesRef(ref)
 	if err != nil {
@@ -96,8 +101,20 @@ func (a *Archive) FindLosses(ref, dir string) ([]LostFile, error) {
 		return nil, fmt.Errorf("%w: notes %s: %w", ErrCorrupt, tip, err)
 	}
 
+	cutOff, err := a.listCutOffParents()
+	if err != nil {
+		return nil, fmt.Errorf("find where the clone's history ends: %w", err)
+	}
+	isCutOff := func(parent plumbing.Hash) bool { return slices.Contains(cutOff, parent) }
+
 	var all []LostFile
-	err = object.NewCommitPreorderIter(head, nil, nil).ForEach(func(commit *object.Commit) error {
+	var incomplete error
+	err = object.NewCommitPreorderIter(head, nil, cutOff).ForEach(func(commit *object.Commit) error {
+		if slices.ContainsFunc(commit.ParentHashes, isCutOff) {
+			incomplete = ErrShallow
+			return nil
+		}
+
 		return commit.Parents().ForEach(func(parent *object.Commit) error {
 			found, err := a.lossesInCommit(parent, commit, dir)
 			if err != nil {
@@ -110,7 +127,25 @@ func (a *Archive) FindLosses(ref, dir string) ([]LostFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the history of %s: %w", ref, err)
 	}
-	return all, nil
+	return all, incomplete
+}
+
+// listCutOffParents returns the parents that a shallow clone has left out.
+func (a *Archive) listCutOffParents() ([]plumbing.Hash, error) {
+	oldest, err := a.store.Shallow()
+	if err != nil {
+		return nil, err
+	}
+
+	var parents []plumbing.Hash
+	for _, hash := range oldest {
+		commit, err := object.GetCommit(a.store, hash)
+		if err != nil {
+			return nil, err
+		}
+		parents = append(parents, commit.ParentHashes...)
+	}
+	return slices.DeleteFunc(parents, func(parent plumbing.Hash) bool { return a.HasCommit(parent.String()) }), nil
 }
 
 // lossesInCommit returns the files below dir that exist in parent and that commit overwrites or deletes.

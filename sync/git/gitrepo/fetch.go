@@ -34,7 +34,7 @@ func (r *Repo) fetchRef(ctx context.Context, timeout time.Duration, from *plumbi
 
 // fetch fetches the refspecs into the mirror. It is not an error if the mirror is up to date.
 func (r *Repo) fetch(ctx context.Context, timeout time.Duration, specs ...gitconfig.RefSpec) error {
-	if err := r.store.repackIfNeeded(ctx); err != nil {
+	if err := r.store.repackFrom(ctx, maxPacks); err != nil {
 		return err
 	}
 

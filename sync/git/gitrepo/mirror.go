@@ -81,7 +81,7 @@ func (r *Repo) isMirrorDeleted() bool {
 // ctx stops the indexing of a fetched pack.
 func (r *Repo) newRemote(ctx context.Context) *git.Remote {
 	return git.NewRemote(
-		limitedStorage{mirrorStore: r.store, ctx: ctx, limits: r.cfg.Limits},
+		limitedStorage{mirrorStore: r.store, ctx: ctx, limits: r.cfg.Limits, onData: r.onPackData},
 		&gitconfig.RemoteConfig{Name: git.DefaultRemoteName, URLs: []string{r.cfg.URL}},
 	)
 }

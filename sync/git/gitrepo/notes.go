@@ -9,7 +9,6 @@ import (
 	"os"
 	"time"
 
-	gitconfig "github.com/go-git/go-git/v5/config"
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/go-git/go-git/v5/storage/memory"
@@ -42,11 +41,13 @@ func (r *Repo) EditNote(ctx context.Context, ref, commit string, edit NoteEdit) 
 // WriteNotes applies change to a notes ref of the remote, in one commit. The remote accepts the push only if the ref has not
 // moved. Otherwise change is called again on the newer notes, so concurrent writers lose nothing. Failures of the remote wrap
 // one of this package's Err… values.
+//
+// A download of the notes that outlasts ctx continues until [Repo.Close]. Meanwhile, calls fail at once.
 func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) error) error {
-	if err := r.mu.LockContext(ctx); err != nil {
+	if err := r.notes.mu.LockContext(ctx); err != nil {
 		return fmt.Errorf("write %s of %s: %w", ref, r, classifyError(ctx, err))
 	}
-	defer r.mu.Unlock()
+	defer r.notes.mu.Unlock()
 
 	name := plumbing.ReferenceName(ref)
 	if !name.IsNote() {
@@ -54,14 +55,14 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 	}
 
 	for attempt := 1; ; attempt++ {
-		err := r.writeNotesOnce(ctx, name, change)
+		err := r.notes.writeNotesOnce(ctx, name, change)
 		if err == nil {
 			return nil
 		}
 
 		mayBeRace := errors.Is(err, errConcurrentUpdate) || errors.Is(err, errPushRefused)
 		if !mayBeRace || attempt == noteAttempts {
-			r.markIfCorrupt(err)
+			r.notes.markIfCorrupt(err)
 			return fmt.Errorf("write %s of %s: %w", ref, r, err)
 		}
 
@@ -77,29 +78,27 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 
 // writeNotesOnce fetches the notes ref, applies change, and pushes the result as one commit unless nothing changed. It returns
 // errConcurrentUpdate if another writer moved the ref meanwhile.
-func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) error {
+func (m *notesMirror) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 
-	if r.isMirrorDeleted() { // a merely damaged mirror is left to the next poll
-		if err := r.recreateMirror(); err != nil {
-			return err
-		}
+	if err := m.prepare(); err != nil {
+		return err
 	}
 
-	push, err := r.openPush(ctx)
+	push, err := m.openPush(ctx)
 	if err != nil {
 		return err
 	}
 	defer push.session.Close() // the push's result is known by then, so a close error does not matter
 
 	base := push.advertised.References[name.String()] // zero if the remote has no such ref
-	if err := r.fetchNotes(ctx, name, base); err != nil {
+	if err := m.fetchNotes(ctx, name, base); err != nil {
 		return err
 	}
 
 	fresh := memory.NewStorage()
-	staged := transactional.NewObjectStorage(r.store, fresh) // new objects reach the mirror only if the push succeeds
+	staged := transactional.NewObjectStorage(m.store, fresh) // new objects reach the mirror only if the push succeeds
 	notes, err := notesAt(staged, base)
 	if err != nil {
 		return err
@@ -129,11 +128,12 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 
 	// The push succeeded. If updating the mirror fails, the next edit only has to fetch.
 	for _, hash := range objects {
-		if _, err := r.store.SetEncodedObject(fresh.Objects[hash]); err != nil {
+		if _, err := m.store.SetEncodedObject(fresh.Objects[hash]); err != nil {
 			return nil
 		}
 	}
-	_ = r.store.SetReference(plumbing.NewHashReference(name, next))
+	_ = m.store.SetReference(plumbing.NewHashReference(name, next))
+	m.countPush(ctx)
 	return nil
 }
 
@@ -173,23 +173,4 @@ func (n *Notes) writeCommit(parent plumbing.Hash) (plumbing.Hash, error) {
 		commit.ParentHashes = []plumbing.Hash{parent}
 	}
 	return n.writeObject(commit)
-}
-
-// fetchNotes fetches a notes ref unless the mirror already has it at base. It returns errConcurrentUpdate if the remote ref
-// has moved away from base.
-func (r *Repo) fetchNotes(ctx context.Context, name plumbing.ReferenceName, base plumbing.Hash) error {
-	if base.IsZero() {
-		return nil
-	}
-	if r.localRef(name) == base && r.store.HasEncodedObject(base) == nil {
-		return nil
-	}
-
-	if err := r.fetch(ctx, fetchTimeout, gitconfig.RefSpec("+"+name+":"+name)); err != nil {
-		return err
-	}
-	if r.localRef(name) != base {
-		return errConcurrentUpdate
-	}
-	return nil
 }

@@ -155,7 +155,7 @@ func (n *Notes) Names(dir string) ([]string, error) {
 	return names, nil
 }
 
-// Read returns a file of the notes ref. It returns fs.ErrNotExist if there is none, and ErrTooLarge above 4 MiB.
+// Read returns a file of the notes ref. It returns fs.ErrNotExist if there is none, and fs.ErrInvalid above 4 MiB.
 func (n *Notes) Read(path string) ([]byte, error) {
 	file, err := findTreeEntry(n.store, n.root, path)
 	if errors.Is(err, ErrPathMissing) {
@@ -167,7 +167,12 @@ func (n *Notes) Read(path string) ([]byte, error) {
 	if !file.Mode.IsFile() {
 		return nil, fmt.Errorf("%s beside the notes: %w", path, fs.ErrNotExist)
 	}
-	return readBlob(n.store, file.Hash, maxNotesFileBytes)
+
+	data, err := readBlob(n.store, file.Hash, maxNotesFileBytes)
+	if errors.Is(err, ErrTooLarge) {
+		return nil, fmt.Errorf("%s beside the notes: %w: %w", path, fs.ErrInvalid, err)
+	}
+	return data, err
 }
 
 // Put writes a file to the notes ref. The path must start with a folder whose name is longer than two characters, so that git

@@ -21,6 +21,7 @@ type limitedStorage struct {
 	*mirrorStore
 	ctx    context.Context // stops the indexing; go-git's interface has no context
 	limits Limits
+	onData func() // may be nil
 }
 
 // PackfileWriter returns the writer for a fetched pack. The pack is checked and imported when the writer is closed.
@@ -41,6 +42,10 @@ type incomingPack struct {
 }
 
 func (in *incomingPack) Write(p []byte) (int, error) {
+	if in.storage.onData != nil {
+		in.storage.onData()
+	}
+
 	in.size += int64(len(p))
 	if in.size > in.storage.limits.PackBytes {
 		in.writeErr = fmt.Errorf("%w: a fetch of more than %d bytes", ErrTooLarge, in.storage.limits.PackBytes)

@@ -24,15 +24,15 @@ const (
 	maxRepackBytes = 128 << 20
 )
 
-// repackIfNeeded combines the small packs and the loose objects into one pack, once there are maxPacks small packs. It drops
+// repackFrom combines the small packs and the loose objects into one pack, once there are minPacks small packs. It drops
 // no object, because a [PullMirror] may depend on any of them.
-func (s *mirrorStore) repackIfNeeded(ctx context.Context) error {
+func (s *mirrorStore) repackFrom(ctx context.Context, minPacks int) error {
 	sizes, err := s.packSizes()
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	maps.DeleteFunc(sizes, func(_ plumbing.Hash, size int64) bool { return size >= smallPackBytes })
-	if len(sizes) < maxPacks {
+	if len(sizes) < minPacks {
 		return nil
 	}
 

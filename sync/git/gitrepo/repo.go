@@ -68,6 +68,10 @@ type Repo struct {
 	history  historyCache
 	tooLarge map[plumbing.ReferenceName]refusedFetch // by remote ref
 
+	// notes is nil in the Repo of a notesMirror, which alone sets onPackData. That is called whenever part of a pack arrives.
+	notes      *notesMirror
+	onPackData func()
+
 	// lastSummary caches the last result of [Repo.AuthorAndSubject]. Every reconcile asks for the author and subject of the
 	// head commit, and must not wait for mu while a fetch or a push is running.
 	lastSummary atomic.Pointer[commitSummary]
@@ -108,6 +112,7 @@ func Open(cfg Config) (*Repo, error) {
 		listed:   map[string]*listingCache{},
 		tooLarge: map[plumbing.ReferenceName]refusedFetch{},
 	}
+	r.notes = newNotesMirror(r)
 	if err := r.openMirror(); err != nil {
 		return nil, fmt.Errorf("git cache %s: %w", r.dir, err)
 	}
