@@ -165,10 +165,8 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
-		OnPush: r.reportAuditPush,
-		OnTampered: func(f audit.Finding) {
-			r.log.Error("the audit log was tampered with", "cluster", f.Cluster, "finding", f.Text)
-		},
+		OnPush:   r.reportAuditPush,
+		OnReport: r.publishAuditReport,
 	})
 }
 

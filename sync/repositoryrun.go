@@ -21,6 +21,7 @@ import (
 
 // run reconciles the repository's clusters and plans its pull requests until ctx ends.
 func (r *repository) run(ctx context.Context) {
+	defer r.git.Close()
 	if !r.service.cfg.PlanOnly {
 		r.rollouts.resumeRollouts()
 	}
@@ -28,6 +29,7 @@ func (r *repository) run(ctx context.Context) {
 	out := &outbox{service: r.service, batches: r.batches, spool: r.spool, auditLog: r.auditLog}
 	var tasks sync.WaitGroup
 	tasks.Go(func() { out.flushOutputs(ctx) })
+	tasks.Go(func() { r.watchAuditLog(ctx) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
 	r.runController(ctx)
 
@@ -67,6 +69,7 @@ func (r *repository) runController(ctx context.Context) {
 		Plan:      r.planCluster,
 		IsHandedBack: func(ctx context.Context, removed desired.Cluster) bool {
 			r.publisher.setUnmanaged(ctx, removed) // first, because a cluster that is handed back is forgotten at once
+			r.releaseAuditTrail(removed.Name)
 			return s.isHandedBack(ctx, removed)
 		},
 		Queue: queue.New(s.cfg.Parallel),
@@ -117,6 +120,7 @@ func (r *repository) onRemoved(cluster string) {
 	s.notifier.Forget(cluster)
 	r.publisher.forgetCluster(cluster)
 	r.reviews.Clusters.Forget(cluster)
+	r.releaseAuditTrail(cluster)
 }
 
 // resultHandler returns the controller's OnResult callback. The callback saves the cluster's control-plane status, has open pull

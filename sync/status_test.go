@@ -36,7 +36,7 @@ type fakeNotes struct {
 // openAuditLog opens an audit log that writes to the notes and has its own state folder.
 func (n *fakeNotes) openAuditLog(t *testing.T) *audit.Log {
 	t.Helper()
-	l, err := audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), OnTampered: func(audit.Finding) {}, Write: func(_ context.Context, change func(audit.Tree) error) error {
+	l, err := audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), Write: func(_ context.Context, change func(audit.Tree) error) error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.down.Load() {

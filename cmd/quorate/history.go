@@ -103,6 +103,9 @@ func (o *historyOptions) printHistory(w io.Writer) error {
 
 	for _, entry := range entries {
 		printEntry(w, entry)
+		if entry.Warning != "" {
+			fmt.Fprintln(w, "    warning: "+entry.Warning)
+		}
 		if o.steps {
 			printSteps(w, entry)
 		}
@@ -206,7 +209,8 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 	}
 
 	losses, err := archive.FindLosses(audit.Ref, audit.Root)
-	if err != nil {
+	trail.IsShallow = errors.Is(err, gitrepo.ErrShallow)
+	if err != nil && !trail.IsShallow {
 		return fmt.Errorf("search for deleted records: %w", err)
 	}
 	for _, loss := range losses {
@@ -215,7 +219,7 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 	trail.HasCommit = archive.HasCommit
 
 	findings := trail.Verify()
-	if err := printVerification(w, o.output, findings, trail.Heads()); err != nil {
+	if err := printVerification(w, o.output, findings, trail.Caveats(), trail.Heads()); err != nil {
 		return fmt.Errorf("print the findings: %w", err)
 	}
 	if len(findings) > 0 {
@@ -226,13 +230,16 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 
 // printVerification prints the findings. heads are the last records of the clusters; the text output lists them only if there
 // is no finding.
-func printVerification(w io.Writer, output string, findings []audit.Finding, heads []audit.Link) error {
+func printVerification(w io.Writer, output string, findings []audit.Finding, caveats []string, heads []audit.Link) error {
 	if output == "json" {
-		return writeJSON(w, map[string]any{"findings": nonNil(findings), "heads": nonNil(heads)})
+		return writeJSON(w, map[string]any{"findings": nonNil(findings), "notes": nonNil(caveats), "heads": nonNil(heads)})
 	}
 
 	for _, finding := range findings {
 		fmt.Fprintln(w, printable.Line(finding.Text))
+	}
+	for _, caveat := range caveats {
+		fmt.Fprintln(w, "note: "+printable.Line(caveat))
 	}
 	if len(findings) == 0 {
 		for _, head := range heads {

@@ -43,9 +43,9 @@ func newAuditedRepository(t *testing.T) string {
 		t.Fatal(err)
 	}
 	log, err := audit.Open(audit.Config{
-		State:      statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")),
-		Holder:     "host/1",
-		OnTampered: func(finding audit.Finding) { t.Error(finding) },
+		State:    statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")),
+		Holder:   "host/1",
+		OnReport: func(report audit.Record) { t.Error(report.Reason) },
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return repo.WriteNotes(ctx, audit.Ref, func(notes *gitrepo.Notes) error { return change(notes) })
 		},
@@ -98,6 +98,12 @@ func TestHistoryVerifyFindsTampering(t *testing.T) {
 		"the branch is rewritten": {
 			tamper: "rm -rf .git; git init -q; git fetch -q " + origin + " refs/notes/quorate:refs/notes/quorate",
 			want:   `record 1 of small.example.com is about commit [0-9a-f]{12}, which is not in this clone`,
+			intact: true,
+		},
+		"the notes are shallow": {
+			tamper: "rm -rf .git; git init -q; git fetch -q --depth 1 file://" + origin + " refs/notes/quorate:refs/notes/quorate",
+			want:   `note: this clone lacks the history of the notes`,
+			intact: true,
 		},
 		"there is no repository": {
 			tamper: "rm -rf .git",

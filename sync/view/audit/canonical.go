@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 )
 
 // encode returns the record as canonical JSON (RFC 8785). [marshalCanonical] is enough for that, because a record has no
@@ -38,19 +37,26 @@ func marshalCanonical(v any) ([]byte, error) {
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
 }
 
-// decodeRecord parses a record. It fails unless data is byte for byte what [Record.encode] returns for that record.
-func decodeRecord(data []byte) (Record, error) {
+// unmarshalRecord parses a record. It skips the fields that a later release has added, or that a later format has changed.
+func unmarshalRecord(data []byte) (Record, error) {
 	var record Record
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&record); err != nil {
+	err := json.Unmarshal(data, &record)
+
+	_, hasOtherType := errors.AsType[*json.UnmarshalTypeError](err)
+	if hasOtherType && record.Format > Format {
+		return record, nil
+	}
+	return record, err
+}
+
+// decodeRecord parses a record. It fails unless data is canonical JSON.
+func decodeRecord(data []byte) (Record, error) {
+	record, err := unmarshalRecord(data)
+	if err != nil {
 		return Record{}, err
 	}
-	if _, err := decoder.Token(); err != io.EOF {
-		return Record{}, errors.New("other data follows the record")
-	}
 
-	reencoded, err := record.encode()
+	reencoded, err := marshalCanonical(json.RawMessage(data))
 	if err != nil {
 		return Record{}, err
 	}

@@ -1,11 +1,14 @@
 package audit
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -15,34 +18,51 @@ import (
 type hashedRecord struct {
 	Record
 	SHA256 string
+	// data is the JSON as it was read. It is nil if the file is damaged, or holds the record of another position.
+	data []byte
 }
 
 func (r hashedRecord) link() *Link {
 	return &Link{Cluster: r.Cluster, Sequence: r.Sequence, SHA256: r.SHA256}
 }
 
-// readLatestRecord returns the cluster's record with the highest sequence number, or a zero record if there is none. It skips
-// files that are not named like a record, which Verify reports.
+// readLatestRecord returns the cluster's record with the highest sequence number, or a zero record if there is none.
 func readLatestRecord(tree Tree, cluster string) (hashedRecord, error) {
-	folders, err := listHighestFirst(tree, path.Join(recordsDir, cluster))
-	if err != nil {
-		return hashedRecord{}, err
-	}
-
-	for _, folder := range folders {
-		if !isRecordPath(path.Join(folder, "001.json")) {
-			continue // no record can be in a folder of this name
-		}
-
-		files, err := listHighestFirst(tree, folder)
-		if err != nil {
-			return hashedRecord{}, err
-		}
-		if i := slices.IndexFunc(files, isRecordPath); i >= 0 {
-			return readRecord(tree, files[i])
-		}
+	for record, err := range readNewestFirst(tree, cluster) {
+		return record, err
 	}
 	return hashedRecord{}, nil
+}
+
+// readNewestFirst yields the cluster's records in descending order of their numbers. It skips files that are not named like a
+// record, which Verify reports.
+func readNewestFirst(tree Tree, cluster string) iter.Seq2[hashedRecord, error] {
+	return func(yield func(hashedRecord, error) bool) {
+		folders, err := listHighestFirst(tree, path.Join(recordsDir, cluster))
+		if err != nil {
+			yield(hashedRecord{}, err)
+			return
+		}
+
+		for _, folder := range slices.DeleteFunc(folders, isStrayFolder) {
+			files, err := listHighestFirst(tree, folder)
+			if err != nil {
+				yield(hashedRecord{}, err)
+				return
+			}
+			for _, file := range files {
+				if isRecordPath(file) && !yield(readRecord(tree, file)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// isStrayFolder reports whether a folder's name is not a number, or one from which counting on could overflow.
+func isStrayFolder(folder string) bool {
+	_, sequence, ok := parseRecordPath(path.Join(folder, "001.json"))
+	return !ok || sequence > math.MaxInt/2
 }
 
 // listHighestFirst returns the paths of the entries of a folder, in descending order of their numbers.
@@ -71,27 +91,35 @@ func compareAsNumbers(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
 }
 
-// readRecord reads the record at a path. For a damaged file it returns only the cluster, the sequence number and the hash.
+// readRecord reads the record at a path. For a damaged or missing file it returns only the cluster, the sequence number and a hash.
 func readRecord(tree Tree, name string) (hashedRecord, error) {
 	data, err := tree.Read(name)
-	if err != nil {
+	if err != nil && !isUnusable(err) {
 		return hashedRecord{}, fmt.Errorf("read a record: %w", err)
 	}
+	data = bytes.TrimSuffix(data, []byte("\n"))
 
-	text := strings.TrimSuffix(string(data), "\n")
-	var record Record
-	if err := json.Unmarshal([]byte(text), &record); err != nil {
-		record = Record{} // Verify reports the damage; new records are still chained to this file
+	cluster, sequence, _ := parseRecordPath(name) // Verify reports a file with any other name
+	record, err := unmarshalRecord(data)
+	if err == nil && record.Cluster == cluster && record.Sequence == sequence {
+		return hashedRecord{Record: record, SHA256: sha256Hex(data), data: data}, nil
 	}
-	record.Cluster, record.Sequence, _ = parseRecordPath(name) // Verify reports a file with any other name
-	return hashedRecord{Record: record, SHA256: sha256Hex([]byte(text))}, nil
+
+	// Verify reports the damage. New records are still chained to this file.
+	return hashedRecord{Record: Record{Cluster: cluster, Sequence: sequence}, SHA256: sha256Hex(data)}, nil
+}
+
+// isUnusable reports whether a file is missing, is a folder or is too large. Any user who can push can cause that, so it must not
+// block new records.
+func isUnusable(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrInvalid)
 }
 
 // readLastLink returns the cluster, sequence number and hash of the newest record from last.json, or nil if that file is
 // missing or damaged.
 func readLastLink(tree Tree) (*Link, error) {
 	data, err := tree.Read(lastFile)
-	if errors.Is(err, fs.ErrNotExist) {
+	if isUnusable(err) {
 		return nil, nil
 	}
 	if err != nil {
@@ -110,9 +138,8 @@ func readLastLink(tree Tree) (*Link, error) {
 const duplicateSearchDepth = 2 * maxRecordsPerPush
 
 // appendRecord writes a record with the next sequence number and the hash of the cluster's newest record. If a recent
-// record has the same ID, it returns that one instead. lastPushed is the cluster's newest record that this service wrote, or
-// zero.
-func appendRecord(tree Tree, record Record, lastPushed Link) (hashedRecord, error) {
+// record of the same signer has the same ID, it returns that one instead. Some IDs can be guessed, so no other record counts.
+func appendRecord(tree Tree, record Record, head clusterHead, by signer) (hashedRecord, error) {
 	latest, err := readLatestRecord(tree, record.Cluster)
 	if err != nil {
 		return hashedRecord{}, err
@@ -121,9 +148,9 @@ func appendRecord(tree Tree, record Record, lastPushed Link) (hashedRecord, erro
 	for n := latest.Sequence; n > max(0, latest.Sequence-duplicateSearchDepth); n-- {
 		old, err := readRecord(tree, recordPath(record.Cluster, n))
 		if err != nil {
-			continue // Verify reports a missing record; it must not block new ones
+			return hashedRecord{}, err
 		}
-		if old.ID == record.ID {
+		if old.ID == record.ID && old.provenSigner() == by.id {
 			return old, nil
 		}
 	}
@@ -133,18 +160,25 @@ func appendRecord(tree Tree, record Record, lastPushed Link) (hashedRecord, erro
 		return hashedRecord{}, err
 	}
 	if record.Identity == nil {
-		record.Identity = latest.Identity
+		record.Identity, err = findIdentity(tree, record.Cluster, head, by.id)
+		if err != nil {
+			return hashedRecord{}, err
+		}
 	}
 
 	record.Sequence = latest.Sequence + 1
 	record.Previous = latest.SHA256
-	if lastPushed.Sequence > latest.Sequence {
+	if head.Link.Sequence > latest.Sequence {
 		// Records of this service were deleted. Continue their numbering, so that Verify sees the gap.
-		record.Sequence = lastPushed.Sequence + 1
-		record.Previous = lastPushed.SHA256
+		record.Sequence = head.Link.Sequence + 1
+		record.Previous = head.Link.SHA256
 	}
 
-	return writeRecord(tree, record)
+	signed, err := by.sign(record)
+	if err != nil {
+		return hashedRecord{}, fmt.Errorf("sign record %d: %w", record.Sequence, err)
+	}
+	return writeRecord(tree, signed)
 }
 
 // writeRecord writes a record, and names it in last.json and in the note of its commit.

@@ -39,8 +39,9 @@ type Config struct {
 	// Version is Quorate's version, and Holder is the name under which this replica takes the lease (the lock) of a cluster.
 	// Both are copied into each record.
 	Version, Holder string
-	// OnTampered is called when a record that this service pushed turns out to be deleted or edited.
-	OnTampered func(Finding)
+	// OnReport, if set, is called with each record that the log has pushed about itself. Its result is Tampered for a record that
+	// was forged, edited or deleted, and Noticed for one with an unknown key.
+	OnReport func(Record)
 	// OnPush, if set, is called after each attempt to push, with its error and the number of records that it could not push.
 	OnPush func(pending int, err error)
 	// Log reports records that were dropped; nil means slog's default.
@@ -49,7 +50,8 @@ type Config struct {
 
 // A Log queues audit records in the state store and pushes them to Git. It is safe for concurrent use.
 type Log struct {
-	cfg Config
+	cfg    Config
+	signer signer
 
 	mu     sync.Mutex
 	spool  spool
@@ -60,6 +62,9 @@ type Log struct {
 // progress becomes an Interrupted record, because any of its steps may have happened.
 func Open(cfg Config) (*Log, error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
+	if cfg.OnReport == nil {
+		cfg.OnReport = func(Record) {}
+	}
 	if cfg.OnPush == nil {
 		cfg.OnPush = func(int, error) {}
 	}
@@ -68,6 +73,10 @@ func Open(cfg Config) (*Log, error) {
 	if err := cfg.State.Load(&l.spool); err != nil {
 		return nil, wrapSpoolError(err)
 	}
+
+	// A new secret is saved with the first record, so a successor that inherits a record also inherits the key.
+	l.spool.SigningSecret = cmp.Or(l.spool.SigningSecret, rand.Text())
+	l.signer = newSigner(l.spool.SigningSecret)
 
 	for cluster := range l.spool.InProgress {
 		// A failure to save is reported with the next record.
@@ -198,7 +207,7 @@ func (l *Log) Record(ctx context.Context, record Record) error {
 }
 
 // Append queues a record that is not about a reconcile, and does not affect a reconcile in progress. It returns once the state
-// store has the record. [Log.Flush] pushes it, unless a recent record has the same ID.
+// store has the record. [Log.Flush] pushes it, unless a recent record of this service has the same ID.
 func (l *Log) Append(record Record) error {
 	record = l.withDefaults(record)
 	if err := record.validateClusterAndCommit(); err != nil {
@@ -236,7 +245,8 @@ func (l *Log) enqueueFinished(record Record) error {
 			return
 		}
 
-		s.Heads[record.Cluster] = clusterHead{Link: head.Link, Fingerprint: fingerprint}
+		head.Fingerprint = fingerprint
+		s.Heads[record.Cluster] = head
 		s.enqueue(record)
 	})
 }

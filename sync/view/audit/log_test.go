@@ -54,17 +54,14 @@ func (u upstream) git(args ...string) string {
 }
 
 // openLog opens the audit log of a service whose state directory is dir.
-func (u upstream) openLog(dir, holder string, tampered func(audit.Finding)) *audit.Log {
+func (u upstream) openLog(dir, holder string, onReport func(audit.Record)) *audit.Log {
 	u.t.Helper()
 	repo, err := gitrepo.Open(gitrepo.Config{URL: u.dir, Dir: u.t.TempDir()})
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	if tampered == nil {
-		tampered = func(audit.Finding) {}
-	}
 	l, err := audit.Open(audit.Config{
-		State: statetest.Document(u.t, filepath.Join(dir, "audit.json")), Holder: holder, Version: "1.0", OnTampered: tampered,
+		State: statetest.Document(u.t, filepath.Join(dir, "audit.json")), Holder: holder, Version: "1.0", OnReport: onReport,
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
@@ -192,16 +189,6 @@ func TestConcurrentWritersLoseNoRecordsAndDoNotFork(t *testing.T) {
 	if n := len(summarizeRecords(u.loadTrail())); n != services*recordsPerService {
 		t.Errorf("%d records, want %d", n, services*recordsPerService)
 	}
-}
-
-func TestTwoServicesOnOneClusterAreDetected(t *testing.T) {
-	u := newUpstream(t)
-	one, two := u.openLog(t.TempDir(), "a/1", nil), u.openLog(t.TempDir(), "b/2", nil)
-	long := reconcileRecord("ha.example.com", u.first, 0)
-	long.Ended = noon.Add(time.Hour)
-	mustRecord(t, one, long)
-	mustRecord(t, two, reconcileRecord("ha.example.com", u.first, 30))
-	u.wantFindings("record 2 of ha.example.com began before record 1 ended, and another service wrote it (b/2, a/1): two worked on the cluster at once")
 }
 
 func TestUnpushedRecordsSurviveARestart(t *testing.T) {
@@ -335,7 +322,7 @@ func TestNotesHistoryShowsWhoRemovedARecord(t *testing.T) {
 func TestTheServiceNoticesThatTheNotesWereRewritten(t *testing.T) {
 	u := newUpstream(t)
 	var noticed []string
-	l := u.openLog(t.TempDir(), "a/1", func(f audit.Finding) { noticed = append(noticed, f.Text) })
+	l := u.openLog(t.TempDir(), "a/1", func(r audit.Record) { noticed = append(noticed, r.Reason) })
 	mustRecord(t, l, reconcileRecord("ha.example.com", u.first, 0))
 	before := strings.TrimSpace(u.git("-C", u.dir, "rev-parse", "refs/notes/quorate"))
 	mustRecord(t, l, reconcileRecord("ha.example.com", u.first, 1))
@@ -345,7 +332,7 @@ func TestTheServiceNoticesThatTheNotesWereRewritten(t *testing.T) {
 	if d := cmp.Diff([]string{"record 2 of ha.example.com, which this service wrote, is gone from the notes or was edited"}, noticed); d != "" {
 		t.Errorf("noticed (-want +got):\n%s", d)
 	}
-	u.wantFindings("record 2 of ha.example.com is missing")
+	u.wantFindings("record 2 of ha.example.com is missing", "record 3 of ha.example.com reports tampering: "+noticed[0])
 }
 
 func TestTheBacklogKeepsItsRecordsWhenTheirStepsNoLongerFit(t *testing.T) {
@@ -368,19 +355,6 @@ func TestTheBacklogKeepsItsRecordsWhenTheirStepsNoLongerFit(t *testing.T) {
 	if got := u.loadTrail().Records(); len(got) != records || got[0].Omitted != 500 || len(got[records-1].Steps) != 500 {
 		t.Errorf("got %d records, the first with %d steps omitted; want 20, with 500 omitted in the first and none in the last", len(got), got[0].Omitted)
 	}
-}
-
-func TestLateCommandRecordIsNotReportedAsAConcurrentWriter(t *testing.T) {
-	u := newUpstream(t)
-	mustRecord(t, u.openLog(t.TempDir(), "a/1", nil), reconcileRecord("ha.example.com", u.first, 5))
-	pause := audit.Record{ID: "event", Cluster: "ha.example.com", Commit: u.first, Result: audit.Command, Began: noon, Ended: noon}
-	next := u.openLog(t.TempDir(), "b/2", nil)
-	if err := errors.Join(next.Append(pause), next.Flush(t.Context()), next.Append(pause), next.Flush(t.Context())); err != nil {
-		t.Fatal(err)
-	}
-	u.wantFindings()
-	mustRecord(t, next, reconcileRecord("ha.example.com", u.first, 4))
-	u.wantFindings("record 3 of ha.example.com began before record 1 ended, and another service wrote it (b/2, a/1): two worked on the cluster at once")
 }
 
 func TestRecordWithInvalidClusterOrCommitIsRejected(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 )
@@ -49,78 +48,94 @@ func (l *Log) Flush(ctx context.Context) error {
 // pushBatch pushes the records in one commit of the notes ref, and then removes them from the backlog.
 func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 	l.mu.Lock()
-	heads := maps.Clone(l.spool.Heads)
+	heads := map[string]clusterHead{}
+	for _, record := range records {
+		head := l.spool.Heads[record.Cluster]
+		head.Commit = record.Commit // a report is about the current commit
+		heads[record.Cluster] = head
+	}
 	pending := len(l.spool.Backlog)
 	l.mu.Unlock()
 
-	var sent []hashedRecord
-	var tampered []Finding
-	err := l.cfg.Write(ctx, func(tree Tree) (err error) {
-		sent, tampered, err = appendRecords(tree, records, heads)
-		return err
-	})
+	pushed, err := l.inspectAndAppend(ctx, heads, records)
 	if err != nil {
 		l.cfg.OnPush(pending, err)
 		return fmt.Errorf("%w: %w", ErrDeferred, err)
 	}
-
-	for _, f := range tampered {
-		l.cfg.OnTampered(f)
-	}
-	return l.markPushed(sent)
+	return l.markPushed(pushed)
 }
 
-// appendRecords appends each record to its cluster's hash chain in the tree. tampered has a finding for each cluster whose
-// last pushed record, according to heads, is missing or was edited.
-func appendRecords(tree Tree, records []Record, heads map[string]clusterHead) (sent []hashedRecord, tampered []Finding, err error) {
-	heads = maps.Clone(heads) // Config.Write may try again with the same map
-	for _, record := range records {
-		previous := heads[record.Cluster].Link
-		if damage := describeDamage(tree, previous); damage != "" {
-			tampered = append(tampered, Finding{
-				Cluster:  previous.Cluster,
-				Sequence: previous.Sequence,
-				Text:     fmt.Sprintf("record %d of %s, which this service wrote, %s", previous.Sequence, previous.Cluster, damage),
-			})
-		}
+// A pushResult is what the spool must learn from a push.
+type pushResult struct {
+	sent []hashedRecord
+	// heads has the new Link, Commit and Signers of each cluster that was inspected.
+	heads map[string]clusterHead
+}
 
-		stored, err := appendRecord(tree, record, previous)
+// inspectAndAppend inspects the clusters in heads, and pushes its reports and the records in one commit. So no record of this
+// service follows a forged one without a report.
+func (l *Log) inspectAndAppend(ctx context.Context, heads map[string]clusterHead, records []Record) (pushResult, error) {
+	var pushed pushResult
+	var reports []Record
+	err := l.cfg.Write(ctx, func(tree Tree) (err error) {
+		pushed.heads = maps.Clone(heads) // Write may try again
+		reports, err = l.inspectChains(tree, pushed.heads)
 		if err != nil {
-			return nil, nil, fmt.Errorf("append to the trail of %s: %w", record.Cluster, err)
+			return err
 		}
 
-		sent = append(sent, stored)
-		heads[record.Cluster] = clusterHead{Link: *stored.link()}
+		pushed.sent, err = appendRecords(tree, slices.Concat(reports, records), pushed.heads, l.signer)
+		return err
+	})
+	if err != nil {
+		return pushResult{}, err
 	}
-	return sent, tampered, nil
+
+	for _, report := range reports {
+		l.cfg.OnReport(report)
+	}
+	return pushed, nil
 }
 
-// describeDamage says what is wrong with the record that link names. It returns "" if the tree has it with the same content, or
-// if link is zero because no record was pushed yet.
-func describeDamage(tree Tree, link Link) string {
-	if link.Sequence == 0 {
-		return ""
-	}
+// appendRecords appends each record to its cluster's hash chain in the tree, and advances heads.
+func appendRecords(tree Tree, records []Record, heads map[string]clusterHead, by signer) ([]hashedRecord, error) {
+	var sent []hashedRecord
+	for _, record := range records {
+		head := heads[record.Cluster]
+		stored, err := appendRecord(tree, record, head, by)
+		if err != nil {
+			return nil, fmt.Errorf("append to the trail of %s: %w", record.Cluster, err)
+		}
+		sent = append(sent, stored)
 
-	stored, err := readRecord(tree, recordPath(link.Cluster, link.Sequence))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "cannot be checked: " + err.Error()
+		// Any other number is a duplicate of an earlier push.
+		if stored.Sequence > head.Link.Sequence {
+			head.Link = *stored.link()
+			head.Commit = stored.Commit
+			heads[record.Cluster] = head
+		}
 	}
-	if err != nil || stored.SHA256 != link.SHA256 {
-		return "is gone from the notes or was edited"
-	}
-	return ""
+	return sent, nil
 }
 
 // markPushed removes the records from the backlog, and remembers the newest one of each cluster.
-func (l *Log) markPushed(sent []hashedRecord) error {
+func (l *Log) markPushed(pushed pushResult) error {
 	return l.updateSpool(func(s *spool) {
-		for _, stored := range sent {
-			// A lower number is a duplicate of an earlier push.
-			if head := s.Heads[stored.Cluster]; stored.Sequence >= head.Link.Sequence {
-				s.Heads[stored.Cluster] = clusterHead{Link: *stored.link(), Fingerprint: head.Fingerprint}
-			}
+		// The other fields of a head may have changed during the push.
+		for cluster, next := range pushed.heads {
+			head := s.Heads[cluster]
+			head.Link = next.Link
+			head.Commit = next.Commit
+			head.Signers = next.Signers
+			s.Heads[cluster] = head
+		}
 
+		for _, stored := range pushed.sent {
+			if stored.Result == Changed {
+				head := s.Heads[stored.Cluster]
+				head.Owned = true
+				s.Heads[stored.Cluster] = head
+			}
 			s.Backlog = slices.DeleteFunc(s.Backlog, func(r Record) bool { return r.ID == stored.ID })
 		}
 	})

@@ -1,22 +1,27 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 )
 
-// Identity returns the account, region and VPC in the cluster's newest pushed record. It is zero if no record has them.
+// Identity returns the account, region and VPC in the cluster's newest genuine record. It is zero if no record has them.
 func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
+	l.mu.Lock()
+	head := l.spool.Heads[cluster]
+	l.mu.Unlock()
+
 	var identity Identity
 	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
-		newest, err := readLatestRecord(tree, cluster)
+		found, err := findIdentity(tree, cluster, head, l.signer.id)
 		if err != nil {
 			return err
 		}
 
-		if newest.Identity != nil {
-			identity = *newest.Identity
+		if found != nil {
+			identity = *found
 		}
 		return nil
 	})
@@ -24,6 +29,24 @@ func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
 		return Identity{}, fmt.Errorf("read the trail of %s: %w", cluster, err)
 	}
 	return identity, nil
+}
+
+// findIdentity returns the identity in the cluster's newest record that has a valid signature, or nil. While the cluster belongs
+// to this service, only the key own counts. A log without such a record may be from before Quorate signed them.
+func findIdentity(tree Tree, cluster string, head clusterHead, own string) (*Identity, error) {
+	var unproven *Identity
+	for record, err := range readNewestFirst(tree, cluster) {
+		if err != nil {
+			return nil, err
+		}
+
+		signer := record.provenSigner()
+		if signer == own || (signer != "" && !head.Owned) {
+			return record.Identity, nil
+		}
+		unproven = cmp.Or(unproven, record.Identity)
+	}
+	return unproven, nil
 }
 
 // Changes counts the distinct resources that any replica changed to apply the given commits, which must be the cluster's
@@ -35,16 +58,13 @@ func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (i
 	l.mu.Unlock()
 
 	err := l.cfg.Write(ctx, func(tree Tree) error { // only reads
-		latest, err := readLatestRecord(tree, cluster)
-		if err != nil {
-			return err
-		}
-
 		// Walk back from the newest record to the first reconcile of another commit.
-		for n := latest.Sequence; n > 0; n-- {
-			stored, err := readRecord(tree, recordPath(cluster, n))
+		for stored, err := range readNewestFirst(tree, cluster) {
 			if err != nil {
 				return err
+			}
+			if stored.provenSigner() == "" {
+				continue
 			}
 			if stored.Manifest != "" && !slices.Contains(commits, stored.Commit) {
 				break

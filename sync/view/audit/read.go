@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -56,7 +55,7 @@ func (t Trail) loadFiles(tree ReadTree, dir string) error {
 			}
 			continue
 		}
-		if err != nil {
+		if err != nil && !isUnusable(err) { // Verify reports a file that is too large, and it must not hide the others
 			return fmt.Errorf("read %s: %w", entry, err)
 		}
 
@@ -68,18 +67,9 @@ func (t Trail) loadFiles(tree ReadTree, dir string) error {
 // Records returns the records, oldest first. It skips files that are damaged or stored at the wrong path.
 func (t Trail) Records() []Record {
 	var all []Record
-	for name, data := range t.Files {
-		cluster, sequence, ok := parseRecordPath(name)
-		if !ok {
-			continue
-		}
-
-		record, err := decodeRecord(bytes.TrimSuffix(data, []byte("\n")))
-		if err != nil {
-			continue
-		}
-		if record.Cluster == cluster && record.Sequence == sequence {
-			all = append(all, record)
+	for _, record := range newVerifier(t).allRecords() {
+		if record.data != nil {
+			all = append(all, record.Record)
 		}
 	}
 

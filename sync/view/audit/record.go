@@ -103,6 +103,10 @@ type Record struct {
 
 	Version string `json:"version,omitempty"` // version of Quorate
 	Holder  string `json:"holder,omitempty"`  // replica that had the cluster's lock
+
+	// Signer is the Ed25519 public key of the service that pushed the record, and Signature covers all other fields. Both are hex.
+	Signer    string `json:"signer,omitempty"`
+	Signature string `json:"signature,omitempty"`
 }
 
 // An Identity is the AWS account, region and VPC of a cluster. It is empty once the cluster's deletion has been requested.

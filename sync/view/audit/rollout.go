@@ -1,7 +1,8 @@
 package audit
 
 import (
-	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -37,48 +38,81 @@ type Summary struct {
 type Entry struct {
 	Record
 	Reconciles []Record `json:"reconciles,omitempty"`
+	// Warning is a sentence if a record of the entry is forged, or has another signer than the record before it.
+	Warning string `json:"warning,omitempty"`
 }
 
-// Entries returns one entry for each rollout and one for each other record, sorted by end time.
+// Entries returns one entry for each result of a rollout, each rollout in progress and each other record, sorted by end time. No
+// record replaces another, so a rollout that halted and then resumed has two entries.
 func (t Trail) Entries() []Entry {
-	// Clocks can differ between replicas, so only the sequence numbers give the order of a rollout's records.
-	records := t.Records()
-	slices.SortStableFunc(records, func(a, b Record) int { return cmp.Compare(a.Sequence, b.Sequence) })
-
-	type rolloutKey struct{ cluster, rollout string }
-	index := map[rolloutKey]int{}
-
 	var entries []Entry
-	for _, record := range records {
-		if record.Rollout == "" {
-			entries = append(entries, Entry{Record: record})
-			continue
-		}
-
-		key := rolloutKey{cluster: record.Cluster, rollout: record.Rollout}
-		if _, found := index[key]; !found {
-			index[key] = len(entries)
-			entries = append(entries, Entry{})
-		}
-		entries[index[key]].addRecord(record)
+	chains := newVerifier(t).chains
+	for _, cluster := range slices.Sorted(maps.Keys(chains)) {
+		entries = append(entries, groupRecords(chains[cluster])...)
 	}
 
 	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Ended.Compare(b.Ended) })
 	return entries
 }
 
-// addRecord adds the next record of a rollout to its entry. A rollout that halted and then resumed has two results, and the
-// later one wins. Until there is a result, or after a resume, the entry gets a synthetic InProgress record.
+// groupRecords returns the entries of one cluster. Clocks can differ between replicas, so it follows the sequence numbers.
+func groupRecords(chain []hashedRecord) []Entry {
+	// A rollout's ID is public. Only the service that began an entry can add to it.
+	type rolloutKey struct{ rollout, signer string }
+	newest := map[rolloutKey]int{}
+
+	var entries []Entry
+	var origin provenance
+	for _, record := range chain {
+		if record.data == nil {
+			continue // Verify reports the damage
+		}
+
+		previousSigner := origin.signer
+		if !origin.admit(record) {
+			entries = append(entries, Entry{Record: record.Record, Warning: fmt.Sprintf("record %d %s", record.Sequence, forgedText)})
+			continue
+		}
+
+		key := rolloutKey{rollout: record.Rollout, signer: record.Signer}
+		if i, found := newest[key]; !found || !entries[i].accepts(record.Record) {
+			newest[key] = len(entries)
+			entries = append(entries, Entry{})
+		}
+		entry := &entries[newest[key]]
+		entry.addRecord(record.Record)
+
+		if previousSigner != "" && previousSigner != record.Signer {
+			entry.Warning = fmt.Sprintf("the writer changes at record %d, from the key %.12s to %.12s",
+				record.Sequence, previousSigner, record.Signer)
+		}
+	}
+	return entries
+}
+
+// accepts reports whether the next record with the entry's rollout ID belongs to the entry.
+func (e *Entry) accepts(record Record) bool {
+	if record.Rollout == "" {
+		return false
+	}
+	if e.Summary == nil {
+		return true
+	}
+
+	// A result is final. But it is recorded before the reconcile during which the rollout ended.
+	return record.Summary == nil && !record.Began.After(e.Ended)
+}
+
+// addRecord adds a record to its entry. Until a rollout has a result, the entry gets a synthetic InProgress record.
 func (e *Entry) addRecord(record Record) {
-	if record.Summary != nil {
+	if record.Summary != nil || record.Rollout == "" {
 		e.Record = record
 		return
 	}
 
 	e.Reconciles = append(e.Reconciles, record)
 
-	hasResumed := record.Began.After(e.Ended)
-	if e.Summary == nil || hasResumed {
+	if e.Summary == nil {
 		first := e.Reconciles[0]
 		e.Record = Record{
 			Format:      record.Format,

@@ -16,6 +16,9 @@ const (
 	maxBacklog = 1000
 )
 
+// maxSigners limits the keys that are remembered for a cluster, because a forger can make any number.
+const maxSigners = 16
+
 // spool is what a [Log] saves in the state store. It holds the audit records that have not been pushed yet.
 type spool struct {
 	// InProgress has the running reconcile of each cluster.
@@ -24,6 +27,8 @@ type spool struct {
 	Backlog []Record `json:"backlog,omitempty"`
 	// Heads has the newest record of each cluster that this service pushed.
 	Heads map[string]clusterHead `json:"heads"`
+	// SigningSecret is what the service's key is derived from. It must never be shown.
+	SigningSecret string `json:"signingSecret,omitempty"`
 }
 
 // clusterHead is what this service remembers of a cluster's newest record.
@@ -32,6 +37,12 @@ type clusterHead struct {
 	// Fingerprint is a hash of the cluster's latest reconcile without its IDs and times, so that a reconcile that refuses the
 	// same change again is not recorded twice.
 	Fingerprint string `json:"fingerprint"`
+	// Commit is the commit that the record is about.
+	Commit string `json:"commit,omitempty"`
+	// Owned is set from when this service changes the cluster until [Log.Release].
+	Owned bool `json:"owned,omitempty"`
+	// Signers are the keys of other services whose records of the cluster were expected, or have been reported.
+	Signers []string `json:"signers,omitempty"`
 }
 
 // enqueue adds a record to the backlog, replacing any record with the same ID. It sorts the backlog by end time, and drops the

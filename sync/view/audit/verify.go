@@ -18,6 +18,8 @@ type Trail struct {
 	Notes map[string]string
 	// Losses are the files that the history of the notes ref shows to have been deleted or changed.
 	Losses []LostFile
+	// IsShallow is set if the clone lacks part of the history of the notes ref, so that Losses may be incomplete.
+	IsShallow bool
 	// HasCommit reports whether the clone holds a commit.
 	HasCommit func(commit string) bool
 }
@@ -53,6 +55,56 @@ func (t Trail) Verify() []Finding {
 		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Text, b.Text))
 	})
 	return slices.Compact(v.findings)
+}
+
+// forgedText follows the name of a record that [provenance.admit] refuses.
+const forgedText = "is forged or was edited: it has no valid signature"
+
+// Caveats returns sentences about what [Trail.Verify] cannot judge. An intact trail can have them.
+func (t Trail) Caveats() []string {
+	var caveats []string
+	if t.IsShallow {
+		caveats = append(caveats, "this clone lacks the history of the notes, which shows deleted records; "+
+			"fetch it: git fetch --unshallow origin "+Ref)
+	}
+
+	chains := newVerifier(t).chains
+	for _, cluster := range slices.Sorted(maps.Keys(chains)) {
+		chain := chains[cluster]
+		caveats = append(caveats, describeSigners(chain)...)
+
+		// A shallow clone lacks nearly all commits, so only the first is named.
+		if i := slices.IndexFunc(chain, t.lacksCommit); i >= 0 {
+			caveats = append(caveats, fmt.Sprintf("record %d of %s is about commit %.12s, which is not in this clone",
+				chain[i].Sequence, cluster, chain[i].Commit))
+		}
+	}
+	return caveats
+}
+
+func (t Trail) lacksCommit(record hashedRecord) bool {
+	return t.HasCommit != nil && record.Commit != "" && !t.HasCommit(record.Commit)
+}
+
+// describeSigners returns a sentence for each key in a cluster's chain but the first.
+func describeSigners(chain []hashedRecord) []string {
+	var keys []string
+	byKey := map[string][]hashedRecord{}
+	for _, record := range chain {
+		if record.Signer != "" && byKey[record.Signer] == nil {
+			keys = append(keys, record.Signer)
+		}
+		byKey[record.Signer] = append(byKey[record.Signer], record)
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+
+	var sentences []string
+	for _, key := range keys[1:] {
+		sentences = append(sentences, fmt.Sprintf("another service, with the key %.12s, wrote %s", key, nameRecords(byKey[key])))
+	}
+	return sentences
 }
 
 // A verifier collects the findings of one call of [Trail.Verify].
@@ -101,9 +153,12 @@ func (v *verifier) decodeRecords() {
 				sequence, cluster, record.Sequence, record.Cluster)
 		}
 
-		record.Cluster = cluster
-		record.Sequence = sequence
 		hashed := hashedRecord{Record: record, SHA256: sha256Hex([]byte(text))}
+		if record.Cluster == cluster && record.Sequence == sequence {
+			hashed.data = data[:len(text)]
+		}
+		hashed.Cluster = cluster
+		hashed.Sequence = sequence
 		v.chains[cluster] = append(v.chains[cluster], hashed)
 		v.byLink[*hashed.link()] = hashed
 	}
@@ -113,11 +168,11 @@ func (v *verifier) decodeRecords() {
 	}
 }
 
-// checkClusterChain checks one cluster's records for gaps, broken hash links, duplicate IDs, unknown commits and impossible
-// times.
+// checkClusterChain checks one cluster's records for gaps, broken hash links, forgeries and a service's reports. Times and IDs
+// prove nothing: clocks differ, and a service that has lost its state may record an event twice.
 func (v *verifier) checkClusterChain(cluster string, chain []hashedRecord) {
-	sequenceByID := map[string]int{}
-	var previous, lastReconcile hashedRecord
+	var previous hashedRecord
+	var origin provenance
 	for _, record := range chain {
 		v.reportGap(cluster, previous.Sequence+1, record.Sequence-1)
 		if previous.Sequence == record.Sequence-1 && record.Previous != previous.SHA256 {
@@ -125,24 +180,13 @@ func (v *verifier) checkClusterChain(cluster string, chain []hashedRecord) {
 				"record %d of %s does not follow record %d: one of the two was edited or exchanged, or two services wrote",
 				record.Sequence, cluster, record.Sequence-1)
 		}
-		if first, duplicate := sequenceByID[record.ID]; duplicate && record.ID != "" {
-			v.addFinding(cluster, record.Sequence,
-				"record %d of %s describes the same reconcile as record %d",
-				record.Sequence, cluster, first)
-		}
-		if v.trail.HasCommit != nil && record.Commit != "" && !v.trail.HasCommit(record.Commit) {
-			v.addFinding(cluster, record.Sequence,
-				"record %d of %s is about commit %.12s, which is not in this clone",
-				record.Sequence, cluster, record.Commit)
-		}
 
-		// Commands and the results of rollouts begin long before they are recorded.
-		if record.Result != Command && record.Summary == nil {
-			v.checkTimes(lastReconcile, record)
-			lastReconcile = record
+		if !origin.admit(record) {
+			v.addFinding(cluster, record.Sequence, "record %d of %s %s", record.Sequence, cluster, forgedText)
 		}
-
-		sequenceByID[record.ID] = record.Sequence
+		if record.Result == Tampered {
+			v.addFinding(cluster, record.Sequence, "record %d of %s reports tampering: %s", record.Sequence, cluster, record.Reason)
+		}
 		previous = record
 	}
 }
@@ -155,21 +199,6 @@ func (v *verifier) reportGap(cluster string, from, to int) {
 		v.addFinding(cluster, from, "record %d of %s is missing", from, cluster)
 	case from < to:
 		v.addFinding(cluster, from, "records %d to %d of %s are missing", from, to, cluster)
-	}
-}
-
-// checkTimes reports a record that ends before it begins, and overlapping reconciles by two different replicas. An overlap
-// means that two services worked on the cluster at once, although a lock should allow only one.
-func (v *verifier) checkTimes(previous, record hashedRecord) {
-	if record.Ended.Before(record.Began) {
-		v.addFinding(record.Cluster, record.Sequence, "record %d of %s ended before it began", record.Sequence, record.Cluster)
-	}
-
-	hasOtherWriter := previous.Sequence > 0 && previous.Holder != record.Holder
-	if hasOtherWriter && record.Began.Before(previous.Ended) {
-		v.addFinding(record.Cluster, record.Sequence,
-			"record %d of %s began before record %d ended, and another service wrote it (%s, %s): two worked on the cluster at once",
-			record.Sequence, record.Cluster, previous.Sequence, record.Holder, previous.Holder)
 	}
 }
 

@@ -54,6 +54,8 @@ func (s *fakeNotes) Annotated() ([]string, error) { return slices.Sorted(maps.Ke
 
 func (s *fakeNotes) Note(commit string) (string, error) { return s.notes[commit], nil }
 
+var testSigner = newSigner("secret")
+
 var morning = time.Date(2026, 3, 1, 8, 0, 0, 0, time.UTC)
 
 // nthRecord returns a record for the cluster. Its ID, commit and times are derived from n.
@@ -73,7 +75,7 @@ func trailOf(t *testing.T, records int, clusters ...string) Trail {
 	s := newFakeNotes()
 	for n := range records {
 		s.notes[strings.Repeat("a", 40)] += "quorate/apply/x: success: a status (2026-03-01T08:00:00Z)\n"
-		if _, err := appendRecord(s, nthRecord(clusters[n%len(clusters)], n), Link{}); err != nil {
+		if _, err := appendRecord(s, nthRecord(clusters[n%len(clusters)], n), clusterHead{}, testSigner); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -181,7 +183,7 @@ func forge(t *testing.T, intact Trail, cluster string, from int, edit func(*Reco
 			t.Fatal(err)
 		}
 		b.Files[recordPath(cluster, n)] = append(data, '\n')
-		old := *hashedRecord{r, sha256Hex(bytes.TrimSuffix(intact.Files[recordPath(cluster, n)], []byte("\n")))}.link()
+		old := *hashedRecord{Record: r, SHA256: sha256Hex(bytes.TrimSuffix(intact.Files[recordPath(cluster, n)], []byte("\n")))}.link()
 		previous = sha256Hex(data)
 		b.Notes[r.Commit] = strings.ReplaceAll(b.Notes[r.Commit], formatNoteLine(old), formatNoteLine(Link{cluster, n, previous}))
 	}
@@ -229,15 +231,10 @@ func TestFindingMessages(t *testing.T) {
 		"a field more": {func(b Trail) Trail {
 			b.Files[ha(2)] = bytes.Replace(b.Files[ha(2)], []byte("{"), []byte(`{"a":1,`), 1)
 			return b
-		}, `record 2 of ha.example.com was edited: json: unknown field "a"`},
-		"dropped": {func(b Trail) Trail { delete(b.Files, ha(2)); return b }, "record 2 of ha.example.com is missing"},
-		"moved":   {func(b Trail) Trail { b.Files[ha(2)], b.Files[ha(3)] = b.Files[ha(3)], b.Files[ha(2)]; return b }, "the file of record 2 of ha.example.com contains record 3 of ha.example.com"},
-		"an unknown commit": {func(b Trail) Trail { b.HasCommit = func(string) bool { return false }; return b },
-			"record 1 of ha.example.com is about commit aaaaaaaaaaaa, which is not in this clone"},
+		}, "record 2 of ha.example.com is forged or was edited: it has no valid signature"},
+		"dropped":        {func(b Trail) Trail { delete(b.Files, ha(2)); return b }, "record 2 of ha.example.com is missing"},
+		"moved":          {func(b Trail) Trail { b.Files[ha(2)], b.Files[ha(3)] = b.Files[ha(3)], b.Files[ha(2)]; return b }, "the file of record 2 of ha.example.com contains record 3 of ha.example.com"},
 		"something else": {func(b Trail) Trail { b.Files[Root+"/readme"] = nil; return b }, "audit/readme is not a record, and does not belong in the audit log"},
-		"two services": {func(b Trail) Trail {
-			return forge(t, b, "ha.example.com", 5, func(r *Record) { r.Holder, r.Began = "host/2", morning })
-		}, "record 5 of ha.example.com began before record 4 ended, and another service wrote it (host/2, host/1): two worked on the cluster at once"},
 		"lost": {func(b Trail) Trail {
 			b.Losses = []LostFile{{Path: ha(7), Commit: strings.Repeat("c", 40), By: "Eve", When: morning}}
 			return b
@@ -259,7 +256,7 @@ func TestFindingMessages(t *testing.T) {
 // Merging the notes by hand can cause such a fork.
 func TestForkByIndependentWritersIsDetected(t *testing.T) {
 	a := newFakeNotes()
-	if _, err := appendRecord(a, nthRecord("ha.example.com", 0), Link{}); err != nil {
+	if _, err := appendRecord(a, nthRecord("ha.example.com", 0), clusterHead{}, testSigner); err != nil {
 		t.Fatal(err)
 	}
 	b := &fakeNotes{maps.Clone(a.files), maps.Clone(a.notes)}
@@ -267,7 +264,7 @@ func TestForkByIndependentWritersIsDetected(t *testing.T) {
 		on *fakeNotes
 		r  Record
 	}{{a, nthRecord("ha.example.com", 1)}, {b, nthRecord("small.example.com", 2)}} {
-		if _, err := appendRecord(w.on, w.r, Link{}); err != nil {
+		if _, err := appendRecord(w.on, w.r, clusterHead{}, testSigner); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -317,7 +314,7 @@ func TestRecordsAreShardedIntoFoldersOfAThousand(t *testing.T) {
 	}
 	s := newFakeNotes()
 	for n := range 1005 {
-		if _, err := appendRecord(s, nthRecord("ha.example.com", n), Link{}); err != nil {
+		if _, err := appendRecord(s, nthRecord("ha.example.com", n), clusterHead{}, testSigner); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -338,7 +335,7 @@ func TestAStrayFileDoesNotRestartTheSequence(t *testing.T) {
 		}
 
 		for want := 1; want <= 3; want++ {
-			stored, err := appendRecord(notes, nthRecord("a", want), Link{})
+			stored, err := appendRecord(notes, nthRecord("a", want), clusterHead{}, testSigner)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -367,7 +364,7 @@ func TestRandomValidTrailsHaveNoFindings(t *testing.T) {
 		s := newFakeNotes()
 		for n := range 1 + random.IntN(40) {
 			cluster := fmt.Sprintf("c%d.example.com", random.IntN(4))
-			if _, err := appendRecord(s, nthRecord(cluster, n), Link{}); err != nil {
+			if _, err := appendRecord(s, nthRecord(cluster, n), clusterHead{}, testSigner); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -18,6 +18,9 @@ import (
 // Kind is why a notification is sent: a cluster has a new problem or has recovered, or a rollout has started or finished.
 type Kind = status.EventKind
 
+// Audit is the kind of a notification that the audit log differs from what the service wrote.
+const Audit Kind = "audit"
+
 // runbookURL is the on-call guide, to which every notification links.
 const runbookURL = "https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md"
 

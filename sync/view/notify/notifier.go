@@ -122,6 +122,18 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 	return events
 }
 
+// Send queues a notification that does not follow from a status, and sets its URL. It does not detect duplicates.
+func (n *Notifier) Send(notice Notice) {
+	if n.cfg.PageURL != nil {
+		notice.URL = n.cfg.PageURL(notice.Cluster, notice.Commit)
+	}
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.enqueue(notice)
+	n.saveState()
+}
+
 // findHaltedRollout returns the cluster's rollout if it has halted, and otherwise zero.
 func (n *Notifier) findHaltedRollout(s status.Status) Rollout {
 	if !s.Operation.Halted || n.cfg.Rollout == nil {

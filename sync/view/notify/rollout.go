@@ -52,14 +52,7 @@ func (n *Notifier) SendRollout(record rollouts.Record, kind Kind) {
 		notice.Sentence = describeEnd(record)
 		notice.Over = record.Ended
 	}
-	if n.cfg.PageURL != nil {
-		notice.URL = n.cfg.PageURL(record.Cluster, record.Commit)
-	}
-
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.enqueue(notice)
-	n.saveState()
+	n.Send(notice)
 }
 
 func describeStart(record rollouts.Record) string {

@@ -1,0 +1,168 @@
+package audit
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Tampered is the result of a record in which a service reports that the log was tampered with.
+const Tampered Result = "tampered"
+
+// inspectChain compares a cluster's records with what this service remembers of them. It returns the records in which to report
+// what is wrong, and all the signers that it now knows. own is the key of this service.
+func inspectChain(tree Tree, cluster string, head clusterHead, own string) (reports []Record, signers []string, err error) {
+	// Without a record of its own, the service is new to the cluster or has lost its state. It takes the log as it is.
+	if head.Link.Sequence == 0 {
+		latest, err := readLatestRecord(tree, cluster)
+		if err != nil {
+			return nil, nil, err
+		}
+		if predecessor := latest.provenSigner(); predecessor != "" {
+			signers = append(signers, predecessor)
+		}
+		return nil, signers, nil
+	}
+
+	last, err := readRecord(tree, recordPath(cluster, head.Link.Sequence))
+	if err != nil {
+		return nil, nil, err
+	}
+
+	var added []hashedRecord
+	for record, err := range readNewestFirst(tree, cluster) {
+		if err != nil {
+			return nil, nil, err
+		}
+		if record.Sequence <= head.Link.Sequence {
+			break
+		}
+		added = append(added, record)
+	}
+	slices.Reverse(added)
+
+	reports, signers = judgeRecords(head, last, added, own)
+	return reports, signers, nil
+}
+
+// judgeRecords decides what to report. last is what the log now has in the place of head.Link, and added are the records after it.
+func judgeRecords(head clusterHead, last hashedRecord, added []hashedRecord, own string) (reports []Record, signers []string) {
+	if last.SHA256 != head.Link.SHA256 {
+		reports = append(reports, newReport(Tampered, head,
+			fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited", last.Sequence, last.Cluster)))
+	}
+
+	// The signature decides, and not the spool, which lags behind after a kill, a failover or a lost response.
+	var forged, foreign []hashedRecord
+	signers = slices.Clone(head.Signers)
+	origin := provenance{signer: last.provenSigner()}
+	for _, record := range added {
+		if !origin.admit(record) {
+			forged = append(forged, record)
+			continue
+		}
+
+		// Each key is reported once, or two services would report each other's reports for ever.
+		isKnown := record.Signer == "" || record.Signer == own || slices.Contains(signers, record.Signer)
+		if !isKnown {
+			foreign = append(foreign, record)
+			signers = append(signers, record.Signer)
+		}
+	}
+	if len(forged) > 0 {
+		reports = append(reports, newReport(Tampered, head, "no service has signed "+nameRecords(forged)))
+	}
+
+	// An unknown key may be a forger's or another shard's. It is expected unless the cluster belongs to this service.
+	if len(foreign) > 0 && head.Owned {
+		reports = append(reports, newReport(Noticed, head,
+			fmt.Sprintf("the cluster's service did not write %s: the key %.12s is another service's, or a forger's",
+				nameRecords(foreign), foreign[0].Signer)))
+	}
+	return reports, signers[max(0, len(signers)-maxSigners):]
+}
+
+// nameRecords names the first record and counts the rest, as in "record 7 of ha.example.com and 2 more".
+func nameRecords(records []hashedRecord) string {
+	name := fmt.Sprintf("record %d of %s", records[0].Sequence, records[0].Cluster)
+	if len(records) == 1 {
+		return name
+	}
+	return fmt.Sprintf("%s and %d more", name, len(records)-1)
+}
+
+// newReport returns a record without times. Its ID follows from its text, so a repeated push does not add it twice.
+func newReport(result Result, head clusterHead, text string) Record {
+	return Record{
+		ID:          sha256Hex([]byte(text)),
+		Cluster:     head.Link.Cluster,
+		Commit:      head.Commit,
+		Result:      result,
+		Reason:      text,
+		Maintenance: true,
+	}
+}
+
+// inspectChains inspects each cluster in heads, and updates its signers there. It returns the reports, ready to be appended.
+func (l *Log) inspectChains(tree Tree, heads map[string]clusterHead) ([]Record, error) {
+	var all []Record
+	for _, cluster := range slices.Sorted(maps.Keys(heads)) {
+		head := heads[cluster]
+		reports, signers, err := inspectChain(tree, cluster, head, l.signer.id)
+		if err != nil {
+			return nil, fmt.Errorf("check the trail of %s: %w", cluster, err)
+		}
+		head.Signers = signers
+		heads[cluster] = head
+
+		for _, report := range reports {
+			report.Began = time.Now()
+			report.Ended = report.Began
+			all = append(all, l.withDefaults(report))
+		}
+	}
+	return all, nil
+}
+
+// Inspect checks the records of every cluster for which this service has written any, and reports those that it did not write. A
+// push does the same, but only for its own clusters.
+func (l *Log) Inspect(ctx context.Context) error {
+	if err := l.pushMu.LockContext(ctx); err != nil {
+		return fmt.Errorf("wait for a push of the audit log: %w", err)
+	}
+	defer l.pushMu.Unlock()
+
+	l.mu.Lock()
+	heads := maps.Clone(l.spool.Heads)
+	l.mu.Unlock()
+
+	maps.DeleteFunc(heads, func(_ string, head clusterHead) bool { return head.Commit == "" }) // a report needs a commit
+	if len(heads) == 0 {
+		return nil
+	}
+
+	pushed, err := l.inspectAndAppend(ctx, heads, nil)
+	if err != nil {
+		return err
+	}
+	return l.markPushed(pushed)
+}
+
+// Release says that a cluster's manifests have left this service. Records of other services are then expected, until this one
+// changes the cluster again.
+func (l *Log) Release(cluster string) error {
+	l.mu.Lock()
+	isOwned := l.spool.Heads[cluster].Owned
+	l.mu.Unlock()
+	if !isOwned {
+		return nil
+	}
+
+	return l.updateSpool(func(s *spool) {
+		head := s.Heads[cluster]
+		head.Owned = false
+		s.Heads[cluster] = head
+	})
+}

@@ -1,0 +1,69 @@
+package audit
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/sha256"
+	"encoding/hex"
+)
+
+// A signer signs the records of one service. Its replicas share it through the spool.
+type signer struct {
+	key ed25519.PrivateKey
+	// id is the public key in hex, as in [Record.Signer].
+	id string
+}
+
+// newSigner derives a key from a random secret.
+func newSigner(secret string) signer {
+	seed := sha256.Sum256([]byte(secret))
+	key := ed25519.NewKeyFromSeed(seed[:])
+	return signer{key: key, id: hex.EncodeToString(key.Public().(ed25519.PublicKey))}
+}
+
+// sign returns the record with its signature. That covers the record's position, so a copy elsewhere is not valid.
+func (s signer) sign(record Record) (Record, error) {
+	record.Signer = s.id
+	record.Signature = ""
+	data, err := record.encode()
+	if err != nil {
+		return Record{}, err
+	}
+
+	record.Signature = hex.EncodeToString(ed25519.Sign(s.key, data))
+	return record, nil
+}
+
+// provenSigner returns the record's Signer if its signature is valid, and otherwise "".
+func (r hashedRecord) provenSigner() string {
+	key, err := hex.DecodeString(r.Signer)
+	if err != nil || len(key) != ed25519.PublicKeySize {
+		return ""
+	}
+	signature, err := hex.DecodeString(r.Signature)
+	if err != nil {
+		return ""
+	}
+
+	// Encoding the record again would lose the fields of a later release.
+	signed := bytes.Replace(r.data, []byte(`"signature":"`+r.Signature+`",`), nil, 1)
+	if !ed25519.Verify(key, signed, signature) {
+		return ""
+	}
+	return r.Signer
+}
+
+// A provenance follows who signed a cluster's records, oldest first.
+type provenance struct {
+	// signer is the key of the newest record with a valid signature, or "" if there was none yet.
+	signer string
+}
+
+// admit takes the next record, and returns false if it is forged. A log may begin with records from before Quorate signed them.
+func (p *provenance) admit(record hashedRecord) bool {
+	if signer := record.provenSigner(); signer != "" {
+		p.signer = signer
+		return true
+	}
+	return p.signer == "" && record.Signer == "" && record.Signature == ""
+}
