@@ -78,7 +78,7 @@ func listHighestFirst(tree Tree, dir string) ([]string, error) {
 	}
 	slices.SortFunc(paths, compareAsNumbers)
 	slices.Reverse(paths)
-	return paths, nil
+	return slices.Compact(paths), nil // a malformed tree can list a name twice
 }
 
 func isRecordPath(name string) bool {

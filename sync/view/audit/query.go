@@ -63,9 +63,6 @@ func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (i
 			if err != nil {
 				return err
 			}
-			if stored.provenSigner() == "" {
-				continue
-			}
 			if stored.Manifest != "" && !slices.Contains(commits, stored.Commit) {
 				break
 			}
