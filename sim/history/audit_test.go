@@ -93,7 +93,13 @@ func failsVerification(_ *world, trail audit.Trail) string {
 	return ""
 }
 
-// omitsWrite accepts an interrupted record for a write whose request ID has died with its process.
+// mayBeIn reports whether a record covers a write whose request ID has died with its process.
+func (write acceptedWrite) mayBeIn(record audit.Record) bool {
+	wasRunning := !record.Began.After(write.at) && write.at.Sub(record.Began) < reactionTime
+	isUnanswered := func(request audit.Request) bool { return request.ID == "" && request.Operation == write.what }
+	return wasRunning && (record.Result == audit.Interrupted || slices.ContainsFunc(record.AllRequests(), isUnanswered))
+}
+
 func omitsWrite(w *world, trail audit.Trail) string {
 	records := trail.Records()
 	isListed := map[string]bool{}
@@ -104,10 +110,7 @@ func omitsWrite(w *world, trail audit.Trail) string {
 	}
 
 	for _, write := range w.checker.writes {
-		wasRunning := func(record audit.Record) bool {
-			return record.Result == audit.Interrupted && !record.Began.After(write.at) && write.at.Sub(record.Began) < reactionTime
-		}
-		isCovered := isListed[write.requestID] || (write.by.isDead() && slices.ContainsFunc(records, wasRunning))
+		isCovered := isListed[write.requestID] || (write.by.isDead() && slices.ContainsFunc(records, write.mayBeIn))
 		if !isCovered {
 			return fmt.Sprintf("no audit record has the write %s at %s", write.what, w.format(write.at))
 		}

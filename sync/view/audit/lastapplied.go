@@ -6,9 +6,6 @@ import (
 	"slices"
 )
 
-// maxSearchedRecords bounds the search for a cluster's last successful rollout. Rolling 1,000 nodes leaves fewer records.
-const maxSearchedRecords = 5000
-
 // LastApplied returns the newest commit that a successful rollout of the cluster names, or "" if there is none.
 func (l *Log) LastApplied(ctx context.Context, cluster string) (commit string, err error) {
 	l.mu.Lock()
@@ -21,17 +18,14 @@ func (l *Log) LastApplied(ctx context.Context, cluster string) (commit string, e
 	}
 
 	err = l.cfg.Write(ctx, func(tree Tree) error { // only reads
-		latest, err := readLatestRecord(tree, cluster)
-		if err != nil {
-			return err
-		}
-
-		for n := latest.Sequence; commit == "" && n > max(0, latest.Sequence-maxSearchedRecords); n-- {
-			stored, err := readRecord(tree, recordPath(cluster, n))
+		for stored, err := range readNewestFirst(tree, cluster) {
 			if err != nil {
 				return err
 			}
-			commit = stored.lastApplied()
+			if applied := stored.lastApplied(); applied != "" && stored.provenSigner() != "" {
+				commit = applied
+				break
+			}
 		}
 		return nil
 	})
