@@ -34,7 +34,7 @@ func (e entry) isDue(now time.Time) bool {
 func (e entry) minInterval(s Status, now time.Time) time.Duration {
 	age := now.Sub(e.FirstPosted)
 	switch {
-	case e.Posts < throttleTextAfter:
+	case e.Posts < throttleTextAfter, s.Pipeline != e.Last.Pipeline:
 		return 0
 	case s.State == e.Last.State:
 		return max(minTextInterval, age/textAgeDivisor)

@@ -32,10 +32,19 @@ type Spool struct {
 	maxFinished int
 
 	mu sync.Mutex
-	// entries is keyed by commit and then by context. queued has the keys of the entries that wait to be posted, and pending
+	// entries is grouped by commit. queued has the keys of the entries that wait to be posted, and pending
 	// the keys of those whose latest state is Pending.
-	entries         map[string]map[string]entry
+	entries         map[string]map[key]entry
 	queued, pending map[key]bool
+	// failures has the statuses whose last post failed, whether they are still queued or were given up.
+	failures map[key]failure
+}
+
+// A failure is an attempt to post a status that did not succeed.
+type failure struct {
+	at           time.Time
+	err          error
+	isMergeCheck bool
 }
 
 const (
@@ -66,9 +75,10 @@ func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
 		next:        next,
 		sending:     make(chan struct{}, 1),
 		maxFinished: maxFinished,
-		entries:     map[string]map[string]entry{},
+		entries:     map[string]map[key]entry{},
 		queued:      map[key]bool{},
 		pending:     map[key]bool{},
+		failures:    map[key]failure{},
 	}
 	for _, e := range all {
 		s.setEntry(e.key(), e)
@@ -113,6 +123,20 @@ func (s *Spool) Len() int {
 	return len(s.queued)
 }
 
+// FailedMergeChecks returns, by commit, why one of its merge checks could not be posted. A restart forgets these errors.
+func (s *Spool) FailedMergeChecks() map[string]error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	byCommit := map[string]error{}
+	for k, failed := range s.failures {
+		if failed.isMergeCheck {
+			byCommit[k.commit] = failed.err
+		}
+	}
+	return byCommit
+}
+
 // Post queues the status unless it is a duplicate. It then posts that status followed by older queued ones, unless
 // [Spool.Window] is collecting a batch. ErrDeferred, with the cause, means that a status stays queued. Any other error means
 // that something was lost.
@@ -139,6 +163,13 @@ func (s *Spool) enqueue(status Status) (queued bool, err error) {
 	defer s.mu.Unlock()
 
 	e := s.getEntry(status.key())
+	if e.Last.isEquivalent(status) {
+		delete(s.failures, status.key()) // what failed is no longer wanted
+	}
+	if status.Pipeline != e.latest().Pipeline {
+		e.PendingAfter = time.Time{} // a new pipeline has no job to replace
+	}
+
 	switch {
 	case status.First && e != entry{}: // not the first status
 		return false, nil
@@ -201,7 +232,11 @@ func (s *Spool) groupDue(first key) (groups [][]entry) {
 		}
 	}
 
-	slices.SortFunc(due, func(a, b entry) int { return cmp.Or(a.QueuedAt.Compare(b.QueuedAt), oldestFirst(*a.Queued, *b.Queued)) })
+	// A flush stops after a few failures. What has failed goes last, so that it cannot keep the rest from being tried.
+	slices.SortFunc(due, func(a, b entry) int {
+		byLastFailure := s.failures[a.key()].at.Compare(s.failures[b.key()].at)
+		return cmp.Or(byLastFailure, a.QueuedAt.Compare(b.QueuedAt), oldestFirst(*a.Queued, *b.Queued))
+	})
 	if i := slices.IndexFunc(due, func(e entry) bool { return e.key() == first }); i > 0 {
 		due = slices.Concat(due[i:i+1], due[:i], due[i+1:])
 	}
@@ -231,6 +266,8 @@ func (s *Spool) sendGroup(ctx context.Context, group []entry) error {
 	defer s.mu.Unlock()
 	for _, sent := range group {
 		status := *sent.Queued
+		s.recordAttempt(status, err, now)
+
 		current := s.getEntry(sent.key())
 		switch {
 		case err == nil:
@@ -257,6 +294,17 @@ func (s *Spool) sendGroup(ctx context.Context, group []entry) error {
 	return errors.Join(append(lost, deferred, saveErr)...)
 }
 
+// recordAttempt updates s.failures with the result of a post. The caller holds s.mu.
+func (s *Spool) recordAttempt(status Status, err error, now time.Time) {
+	if err == nil || errors.Is(err, ErrTooSoon) {
+		delete(s.failures, status.key())
+		return
+	}
+
+	maps.DeleteFunc(s.failures, func(_ key, old failure) bool { return now.Sub(old.at) > maxRetryAge })
+	s.failures[status.key()] = failure{at: now, err: err, isMergeCheck: status.MergeCheck}
+}
+
 func (s *Spool) postGroup(ctx context.Context, group []entry) error {
 	next, canBatch := s.next.(BatchPoster)
 	if !canBatch {
@@ -270,7 +318,7 @@ func (s *Spool) postGroup(ctx context.Context, group []entry) error {
 	return next.PostAll(ctx, statuses)
 }
 
-func (s *Spool) getEntry(k key) entry { return s.entries[k.commit][k.context] }
+func (s *Spool) getEntry(k key) entry { return s.entries[k.commit][k] }
 
 // setEntry stores an entry in memory and updates the queued and pending sets. The zero entry is removed.
 func (s *Spool) setEntry(k key, e entry) {
@@ -278,7 +326,7 @@ func (s *Spool) setEntry(k key, e entry) {
 	delete(s.pending, k)
 
 	if e == (entry{}) {
-		delete(s.entries[k.commit], k.context)
+		delete(s.entries[k.commit], k)
 		if len(s.entries[k.commit]) == 0 {
 			delete(s.entries, k.commit)
 		}
@@ -286,9 +334,9 @@ func (s *Spool) setEntry(k key, e entry) {
 	}
 
 	if s.entries[k.commit] == nil {
-		s.entries[k.commit] = map[string]entry{}
+		s.entries[k.commit] = map[key]entry{}
 	}
-	s.entries[k.commit][k.context] = e
+	s.entries[k.commit][k] = e
 
 	if e.Queued != nil {
 		s.queued[k] = true

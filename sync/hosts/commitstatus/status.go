@@ -47,6 +47,19 @@ type Status struct {
 	First bool `json:"first,omitempty"`
 	// MergeCheck is true if the status decides whether a pull request may be merged.
 	MergeCheck bool `json:"mergeCheck,omitempty"`
+	// Pipeline is set for a merge check on GitLab.
+	Pipeline Pipeline `json:"pipeline,omitzero"`
+}
+
+// A Pipeline is the GitLab pipeline that decides whether a merge request may be merged. A status counts only as one of its jobs.
+type Pipeline struct {
+	MergeRequest int `json:"mergeRequest"`
+	// ID is zero if there is no pipeline yet. The status then creates one for Ref.
+	ID int64 `json:"id,omitempty"`
+	// Ref is empty if the pipeline belongs to a fork, where no status can be posted.
+	Ref string `json:"ref,omitempty"`
+	// Commit is what the pipeline runs on: the head, or its merge with the base. It is empty if ID is zero.
+	Commit string `json:"commit,omitempty"`
 }
 
 // ErrRejected means that a status will never be accepted, so it must not be retried.
@@ -69,9 +82,15 @@ type BatchPoster interface {
 }
 
 // key identifies a status. A later status replaces an earlier one with the same key.
-type key struct{ commit, context string }
+type key struct {
+	commit, context string
+	// mergeRequest is set on GitLab, where merge requests with the same head do not share their statuses.
+	mergeRequest int
+}
 
-func (s Status) key() key { return key{commit: s.Commit, context: s.Context} }
+func (s Status) key() key {
+	return key{commit: s.Commit, context: s.Context, mergeRequest: s.Pipeline.MergeRequest}
+}
 
 // isEquivalent reports whether two statuses are equal apart from At and First.
 func (s Status) isEquivalent(other Status) bool {
