@@ -146,3 +146,23 @@ var (
 		explanation: "Quorate applies whatever is merged, and could not confirm that the Git host enforces the approvals.",
 	})
 )
+
+// The code ReviewsFailing, and its messages.
+var (
+	CodeReviewsFailing = defineCode("ReviewsFailing",
+		"The service cannot review pull requests. Fix the error, and do not rely on their statuses until then.")
+
+	ReviewsStopped = CodeReviewsFailing.define("ReviewsStopped", message{
+		actor:       Operator,
+		text:        "pull requests are not being reviewed: {why}; {do}",
+		remedy:      "check the Git host and its token",
+		explanation: "Quorate cannot list the pull requests or the merge queue. New commits get no plan, and old statuses stand.",
+	})
+
+	ReviewFailing = CodeReviewsFailing.define("ReviewFailing", message{
+		actor:       Operator,
+		text:        "the review of {pulls} keeps failing: {why}; {do}",
+		remedy:      "fix the error, or close the pull request",
+		explanation: "Quorate cannot read or plan a pull request, or cannot post the result. It retries, and still reviews the others.",
+	})
+)

@@ -211,6 +211,17 @@ func (p *publisher) setVerdict(ctx context.Context, verdict headVerdict) {
 	}
 }
 
+// setReviewHealth exports and notifies why pull requests cannot be reviewed. problem is zero if they can.
+func (p *publisher) setReviewHealth(ctx context.Context, problem condition.Condition) {
+	s := p.repo.service
+	s.metrics.SetReviewsFailing(problem.IsSet())
+
+	current := status.OfReviews(problem)
+	for _, event := range s.notifier.Observe(current) {
+		p.logEvent(ctx, current, event)
+	}
+}
+
 func (p *publisher) currentRefusal() condition.Condition {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/review"
 	"github.com/quorate/quorate/sync/rules"
@@ -85,6 +86,9 @@ func (r *repository) openReviews() (*review.Service, error) {
 		Shown:           shown,
 		PublishPlan:     s.publishPlan,
 		PendingStatuses: r.spool.Pending,
+		FailedStatuses:  r.spool.FailedMergeChecks,
+		FindPipeline:    host.NewPipelineFinder(r.host),
+		OnHealth:        r.publisher.setReviewHealth,
 		Rollouts:        r.rollouts.mergedPullRequests(),
 		Rules:           func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanForks:       cfg.PlanForks,

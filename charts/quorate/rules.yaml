@@ -122,6 +122,13 @@ groups:
         annotations:
           summary: "{{ $value }} Quorate replicas are leaders at the same time"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratetwoleaders
+      - alert: QuorateReviewsFailing
+        expr: quorate_reviews_failing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Quorate cannot review pull requests"
+          runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratereviewsfailing
       - alert: QuorateStatusesUnposted
         expr: quorate_statuses_spooled > 0
         for: 30m

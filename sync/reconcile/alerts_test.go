@@ -184,6 +184,11 @@ func TestServiceProblemsFireTheExpectedAlerts(t *testing.T) {
 				s.services[1].SetLeader(true)
 			}
 		}, []string{"QuorateTwoLeaders"}},
+		"pull requests cannot be reviewed": {func(s *scraper) {
+			s.recordBackup()
+			s.recordResult(reconcile.Result{})
+			s.services[0].SetReviewsFailing(true)
+		}, []string{"QuorateReviewsFailing"}},
 		"nobody hears of commits": {func(s *scraper) {
 			s.recordBackup()
 			s.recordResult(reconcile.Result{})

@@ -21,12 +21,14 @@ func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullR
 			delete(s.pulls, number)
 		}
 	}
-	s.failAbandonedStatuses(ctx, open)
+
+	heads := s.listHeads(open)
+	s.pipelines.keepOnly(heads)
+	s.failAbandonedStatuses(ctx, heads)
 }
 
-// failAbandonedStatuses sets pending statuses to error if their commit is no longer the head of a pull request or of an entry in
-// the merge queue.
-func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.PullRequest) {
+// listHeads returns the heads of the open pull requests, of the reviews in progress and of the entries in the merge queue.
+func (s *Service) listHeads(open map[int]host.PullRequest) map[string]bool {
 	heads := map[string]bool{}
 	for _, pr := range open {
 		heads[pr.Head] = true
@@ -38,17 +40,23 @@ func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.P
 		heads[group.listed.Head] = true
 	}
 
+	return heads
+}
+
+// failAbandonedStatuses sets pending statuses to error if their commit is not among the heads.
+func (s *Service) failAbandonedStatuses(ctx context.Context, heads map[string]bool) {
 	for _, status := range s.cfg.PendingStatuses() {
 		why := s.abandonedReason(status.Context)
 		if heads[status.Commit] || !why.IsSet() {
 			continue
 		}
 
-		s.postStatuses(ctx, commitstatus.Status{
+		s.postMergeCheck(ctx, commitstatus.Status{
 			Commit:      status.Commit,
 			Context:     status.Context,
 			State:       commitstatus.Error,
 			Description: commitstatus.Describe(why),
+			Pipeline:    status.Pipeline,
 		})
 	}
 }

@@ -2,8 +2,11 @@ package review
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,18 +56,21 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, pull *pu
 		return fmt.Errorf("find new commands: %w", err)
 	}
 
+	// A command that fails holds up only the later ones of its author.
+	failures := map[string]error{}
 	answers := len(ownComments)
 	for _, comment := range comments {
 		command, isCommand := parseCommand(comment.Body)
 		_, answered := ownComments[answerName(comment)]
-		if !isCommand || answered {
+		if !isCommand || answered || failures[comment.Author] != nil {
 			continue
 		}
 
 		if answers >= maxAnswers {
 			isExempt, err := s.isExemptFromLimit(ctx, cc, comment)
 			if err != nil {
-				return err
+				failures[comment.Author] = err
+				continue
 			}
 			if !isExempt {
 				continue
@@ -72,11 +78,11 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, pull *pu
 		}
 
 		if err := s.answerCommand(ctx, cc, comment, command); err != nil {
-			return err
+			failures[comment.Author] = err
 		}
 		answers++
 	}
-	return nil
+	return errors.Join(slices.Collect(maps.Values(failures))...)
 }
 
 // answerName returns the name of the service's reply to a comment.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/git/gitrepo"
@@ -56,6 +57,12 @@ type Config struct {
 	PublishPlan func(p render.Page) (planURL, indexURL string)
 	// PendingStatuses returns the commit statuses that were posted as pending and have no final state yet.
 	PendingStatuses func() []commitstatus.Status
+	// FailedStatuses returns, by commit, why Poster could not deliver one of its statuses.
+	FailedStatuses func() map[string]error
+	// FindPipeline is nil unless the host is GitLab.
+	FindPipeline host.PipelineFinder
+	// OnHealth is told after a poll why pull requests cannot be reviewed. It gets the zero condition if they all can.
+	OnHealth func(ctx context.Context, problem condition.Condition)
 	// Shown records what reviewers could see when they approved.
 	Shown *ShownPlans
 	// Rollouts reports how far merged changes have been applied, for a comment on their pull requests.

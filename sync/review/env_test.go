@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/preflight"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/examples"
@@ -186,7 +187,7 @@ func (d *fakeEnv) Post(_ context.Context, s commitstatus.Status) error {
 	return d.hostErr
 }
 
-func (d *fakeEnv) PullRequests(context.Context) ([]host.PullRequest, error) {
+func (d *fakeEnv) PullRequests(context.Context, string) ([]host.PullRequest, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Collect(maps.Values(d.pulls)), d.hostErr
@@ -442,6 +443,8 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 		Rules:           func(string) []desired.Problem { return nil },
 		PublishPlan:     func(render.Page) (string, string) { return "", "" },
 		PendingStatuses: func() []commitstatus.Status { return nil },
+		FailedStatuses:  func() map[string]error { return nil },
+		OnHealth:        func(context.Context, condition.Condition) {},
 	}
 	for _, set := range options {
 		set(&cfg)

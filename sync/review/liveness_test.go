@@ -16,7 +16,7 @@ type endlessHost struct {
 	makesProgress bool
 }
 
-func (h endlessHost) PullRequests(ctx context.Context) ([]host.PullRequest, error) {
+func (h endlessHost) PullRequests(ctx context.Context, _ string) ([]host.PullRequest, error) {
 	for {
 		select {
 		case <-ctx.Done():

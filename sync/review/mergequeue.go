@@ -22,16 +22,18 @@ type mergeGroup struct {
 	// members are its pull requests, by number. One that is merged stays, because the plan includes it until it is applied.
 	members map[int]reviewedPull
 	running bool
+	// failure is why its last review failed, or nil.
+	failure error
 }
 
 // syncMergeGroups lists the merge groups and schedules those that need a plan.
-func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullRequest) {
+func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullRequest) error {
 	listed, err := s.cfg.Host.MergeGroups(ctx, s.cfg.Branch)
 	if err != nil {
 		if ctx.Err() == nil {
 			s.cfg.Log.Warn("cannot list the merge groups", "error", err)
 		}
-		return
+		return err
 	}
 
 	// The ref of a group can outlive its pull request.
@@ -58,6 +60,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 		}
 	}
 	s.mergeGroups = groups
+	return nil
 }
 
 // groupNeedsReview reports whether the last review of a merge group may be out of date.
@@ -78,6 +81,7 @@ func (s *Service) reviewMergeGroup(ctx context.Context, ref string) (retry bool)
 	group.running = true
 	retry, err := s.planMergeGroup(kopsbin.ForPullRequest(ctx, group.listed.Fork), group)
 	group.running = false
+	group.failure = findReviewFailure(group.planned, err)
 
 	retry = retry || err != nil
 	if retry && ctx.Err() == nil {

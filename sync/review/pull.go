@@ -16,6 +16,7 @@ func (s *Service) reviewAndLog(ctx context.Context, pr host.PullRequest) (retry 
 	_, notified := s.notified.LoadAndDelete(workItem{number: pr.Number})
 	began := time.Now()
 	retry, err := s.reviewPull(ctx, pr, notified)
+	s.outcomes[pr.Number] = findReviewFailure(s.pulls[pr.Number], err)
 
 	log := s.cfg.Log.With("number", pr.Number, "head", pr.Head)
 	switch {

@@ -104,16 +104,30 @@ func (s *Service) postLoadError(ctx context.Context, pr host.PullRequest, err er
 // postTimeout limits the time to post one commit status.
 const postTimeout = 10 * time.Second
 
-// postStatuses posts commit statuses, even during shutdown. It only logs failures, because the poster retries them.
+// postStatuses posts the statuses of a pull request or a merge group to where they decide about its merge.
 func (s *Service) postStatuses(ctx context.Context, statuses ...commitstatus.Status) {
+	var scoped []commitstatus.Status
 	for _, status := range statuses {
 		status.Context = scopeContext(status.Context, s.cfg.Branch, s.cfg.Shard)
-		status.MergeCheck = true
+		scoped = append(scoped, status)
+	}
 
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
-		if err := s.cfg.Poster.Post(limited, status); err != nil {
-			s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)
-		}
-		cancel()
+	if s.cfg.FindPipeline != nil {
+		s.pipelines.setStatuses(ctx, scoped, s.open)
+		return
+	}
+	for _, status := range scoped {
+		s.postMergeCheck(ctx, status)
+	}
+}
+
+// postMergeCheck posts one status, even during shutdown. It only logs a failure, because the poster retries it.
+func (s *Service) postMergeCheck(ctx context.Context, status commitstatus.Status) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
+	defer cancel()
+
+	status.MergeCheck = true
+	if err := s.cfg.Poster.Post(ctx, status); err != nil {
+		s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)
 	}
 }

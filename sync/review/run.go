@@ -142,13 +142,16 @@ func (s *Service) processItem(ctx context.Context, item workItem) (retry bool) {
 	}
 	if err != nil {
 		s.cfg.Log.Warn("cannot list the pull requests", "error", err)
+		s.reportHealth(ctx, err)
 		return item != pollItem // the next poll comes anyway
 	}
 
 	if item == pollItem {
-		s.syncMergeGroups(ctx, open)
+		s.pipelines.followPipelines(ctx, open)
+		groupsErr := s.syncMergeGroups(ctx, open)
 		s.enqueueChangedPulls(ctx, open)
 		s.progress.followMerged(ctx)
+		s.reportHealth(ctx, groupsErr)
 		return false
 	}
 	if pr, isOpen := open[item.number]; isOpen {

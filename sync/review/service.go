@@ -40,6 +40,12 @@ type Service struct {
 	progress *progressCommenter
 	// mergeGroups holds the entries of the branch's merge queue, by ref.
 	mergeGroups map[string]*mergeGroup
+	pipelines   *pipelineFollower
+
+	// outcomes has the error, or nil, of the last review of each open pull request, by number.
+	outcomes map[int]error
+	// hasCaughtUp is set once the pull requests that were open at the start have all had a review.
+	hasCaughtUp bool
 }
 
 // New creates a Service.
@@ -49,6 +55,7 @@ func New(cfg Config) *Service {
 		workLock: make(chan struct{}, 1),
 		running:  map[int]*runningReview{},
 		pulls:    map[int]*pullState{},
+		outcomes: map[int]error{},
 		progress: &progressCommenter{cfg: cfg, written: map[int]string{}},
 	}
 	s.Clusters = &ClusterWatch{
@@ -57,6 +64,12 @@ func New(cfg Config) *Service {
 		observations:     map[string]observation{},
 	}
 	s.planner = &clusterPlanner{cfg: cfg, watch: s.Clusters}
+	s.pipelines = &pipelineFollower{
+		find:   cfg.FindPipeline,
+		post:   s.postMergeCheck,
+		wanted: map[string]statusesByContext{},
+		checks: map[int]pipelineCheck{},
+	}
 
 	// The reader does not validate with kops. kops sees a pull request's manifests only once they are valid and may be planned.
 	reader := &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
@@ -85,7 +98,7 @@ func (s *Service) HandleWebhook(e host.WebhookEvent) {
 
 // listOpenPulls updates s.open, and returns it.
 func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, error) {
-	all, err := s.cfg.Host.PullRequests(ctx)
+	all, err := s.cfg.Host.PullRequests(ctx, s.cfg.Branch)
 	if err != nil {
 		return nil, err
 	}

@@ -109,7 +109,7 @@ func TestReadsAreConditionalAndNeverStale(t *testing.T) {
 			} {
 				*server = step.server
 				server.item = c.item
-				pulls, err := h.PullRequests(t.Context())
+				pulls, err := h.PullRequests(t.Context(), "main")
 				if !errors.Is(err, step.err) || err == nil && len(pulls) != server.items {
 					t.Errorf("%s: got %d pull requests and want %d, or unexpected error %v", step.name, len(pulls), server.items, err)
 				}

@@ -204,7 +204,7 @@ func testRateLimit(t *testing.T, g fixture, limitName string) {
 	posts := g.faults().requestCount("POST")
 	g.faults().clear()
 	reads := g.faults().requestCount("GET")
-	if _, err := h.PullRequests(t.Context()); errors.Is(err, host.ErrRateLimited) && g.faults().requestCount("GET") != reads {
+	if _, err := h.PullRequests(t.Context(), "main"); errors.Is(err, host.ErrRateLimited) && g.faults().requestCount("GET") != reads {
 		t.Errorf("PullRequests() sent a request while rate limited: %v", err)
 	} else if err == nil && time.Now().Before(until) {
 		t.Error("PullRequests() succeeded before the rate limit ended")
@@ -245,7 +245,7 @@ func testOutage(t *testing.T, g fixture) {
 		if g.hasPullRequests() {
 			ctx, cancel := context.WithTimeout(t.Context(), hangTimeout)
 			defer cancel()
-			if _, err := g.open(t).PullRequests(ctx); !errors.Is(err, host.ErrUnavailable) {
+			if _, err := g.open(t).PullRequests(ctx, "main"); !errors.Is(err, host.ErrUnavailable) {
 				t.Errorf("host %s: PullRequests() = %v, want ErrUnavailable", name, err)
 			}
 		}
@@ -260,7 +260,7 @@ func testOutage(t *testing.T, g fixture) {
 // findPullRequest returns the open pull request with the given number, and all open pull requests.
 func findPullRequest(t *testing.T, h host.Host, number int) (host.PullRequest, []host.PullRequest) {
 	t.Helper()
-	all, err := h.PullRequests(t.Context())
+	all, err := h.PullRequests(t.Context(), "main")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -274,7 +274,7 @@ func findPullRequest(t *testing.T, h host.Host, number int) (host.PullRequest, [
 func testPullRequests(t *testing.T, g fixture) {
 	h := g.open(t)
 	if !g.hasPullRequests() {
-		if all, err := h.PullRequests(t.Context()); err != nil || len(all) != 0 {
+		if all, err := h.PullRequests(t.Context(), "main"); err != nil || len(all) != 0 {
 			t.Errorf("PullRequests() = %v, %v; want none on plain Git", all, err)
 		}
 		if err := h.UpsertComment(t.Context(), 1, host.StickyComment{Name: "plan"}); !errors.Is(err, host.ErrNotFound) {
@@ -510,7 +510,7 @@ func testMerged(t *testing.T, g fixture) {
 		if reviews, err := h.Reviews(t.Context(), number); err != nil || len(reviews) != 1 || !reviews[0].Approved || reviews[0].Commit != head {
 			t.Errorf("%s: Reviews() = %+v, %v; want one approval of the merged head", method, reviews, err)
 		}
-		open, err := h.PullRequests(t.Context())
+		open, err := h.PullRequests(t.Context(), "main")
 		if err != nil || slices.ContainsFunc(open, func(pr host.PullRequest) bool { return pr.Number == number }) {
 			t.Errorf("%s: the merged pull request is listed as open, or listing failed: %v", method, err)
 		}

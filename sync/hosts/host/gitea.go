@@ -104,6 +104,7 @@ func (h *giteaHost) isMissingCommitError(ctx context.Context, err error, commit 
 }
 
 func (h *giteaHost) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
+	ctx = withLenientList[gitea.PullRequest](ctx)
 	opts := gitea.ListPullRequestsOptions{State: gitea.StateOpen, ListOptions: giteaOptions(page)}
 	items, resp, err := h.newClient(ctx).ListRepoPullRequests(h.owner, h.name, opts)
 	if err != nil {
@@ -212,6 +213,7 @@ func (h *giteaHost) currentUser(ctx context.Context) (string, error) {
 
 // listComments returns all comments at once, because Gitea does not paginate them.
 func (h *giteaHost) listComments(ctx context.Context, number int, since time.Time, page int) ([]Comment, int, error) {
+	ctx = withLenientList[gitea.Comment](ctx)
 	opts := gitea.ListIssueCommentOptions{ListOptions: giteaOptions(page), Since: since}
 	items, resp, err := h.newClient(ctx).ListIssueComments(h.owner, h.name, int64(number), opts)
 	if err != nil {

@@ -43,7 +43,7 @@ func TestGiteaRepositoryIsFollowedWhenItMoves(t *testing.T) {
 		t.Run(move.name, func(t *testing.T) {
 			robot.Do(t, move.method, move.path, move.body, nil)
 
-			if pulls, err := h.PullRequests(t.Context()); err != nil || len(pulls) != 1 {
+			if pulls, err := h.PullRequests(t.Context(), "main"); err != nil || len(pulls) != 1 {
 				t.Errorf("PullRequests() = %v, %v; want one", pulls, err)
 			}
 

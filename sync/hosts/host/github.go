@@ -116,6 +116,7 @@ func (h *gitHub) postStatus(ctx context.Context, s commitstatus.Status) error {
 }
 
 func (h *gitHub) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
+	ctx = withLenientList[github.PullRequest](ctx)
 	opts := &github.PullRequestListOptions{State: "open", ListOptions: gitHubOptions(page)}
 	items, resp, err := h.client.PullRequests.List(ctx, h.owner, h.name, opts)
 	if err != nil {
@@ -270,6 +271,7 @@ func (h *gitHub) currentUser(ctx context.Context) (string, error) {
 }
 
 func (h *gitHub) listComments(ctx context.Context, number int, since time.Time, page int) ([]Comment, int, error) {
+	ctx = withLenientList[github.IssueComment](ctx)
 	opts := &github.IssueListCommentsOptions{ListOptions: gitHubOptions(page)}
 	if !since.IsZero() {
 		opts.Since = &since

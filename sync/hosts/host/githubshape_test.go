@@ -366,7 +366,7 @@ func TestGitHubAppToleratesClockSkew(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := h.PullRequests(t.Context()); err != nil {
+		if _, err := h.PullRequests(t.Context(), "main"); err != nil {
 			t.Errorf("GitHub's clock %v behind: PullRequests() = %v, want success", behind, err)
 		}
 	}

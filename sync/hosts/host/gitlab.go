@@ -94,6 +94,8 @@ func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (WebhookEvent, er
 		event.After = payload.After
 	case "merge_request":
 		event.Number = payload.Attributes.IID
+	case "pipeline":
+		event.Number = payload.MergeRequest.IID
 	case "note":
 		if payload.Attributes.NoteableType == "MergeRequest" {
 			event.Number = payload.MergeRequest.IID
@@ -123,6 +125,7 @@ func nextGitLabPage(resp *gitlab.Response, page, items int) int {
 }
 
 func (h *gitLab) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
+	ctx = withLenientList[gitlab.BasicMergeRequest](ctx)
 	opts := &gitlab.ListProjectMergeRequestsOptions{State: new("opened"), ListOptions: gitLabOptions(page)}
 	items, resp, err := h.client.MergeRequests.ListProjectMergeRequests(h.path, opts, gitlab.WithContext(ctx))
 	if err != nil {
@@ -195,6 +198,7 @@ func (h *gitLab) currentUser(ctx context.Context) (string, error) {
 // listComments returns one page of a merge request's comments, with zero values for system notes and for internal notes, which
 // only project members can read.
 func (h *gitLab) listComments(ctx context.Context, number int, _ time.Time, page int) ([]Comment, int, error) {
+	ctx = withLenientList[gitlab.Note](ctx)
 	opts := &gitlab.ListMergeRequestNotesOptions{ListOptions: gitLabOptions(page), Sort: new("asc")}
 	items, resp, err := h.client.Notes.ListMergeRequestNotes(h.path, int64(number), opts, gitlab.WithContext(ctx))
 	if err != nil {
@@ -310,7 +314,7 @@ func (h *gitLab) listReviews(ctx context.Context, number, _ int) ([]Review, int,
 	if err != nil {
 		return nil, 0, err
 	}
-	if approvals == nil {
+	if approvals == nil || len(approvals.ApprovedBy) == 0 {
 		return nil, 0, nil
 	}
 

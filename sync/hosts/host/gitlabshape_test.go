@@ -20,26 +20,14 @@ func TestGitLabContract(t *testing.T) {
 	runContractTests(t, newFakeGitLab(t))
 }
 
-func TestGitLabStatusesJoinTheProjectsPipelineOnlyAsMergeChecks(t *testing.T) {
-	for _, mergeCheck := range []bool{false, true} {
-		g := newFakeGitLab(t)
-		g.startPipeline(forgeTip, "main")
-		s := newStatus(t, g, commitstatus.Failure, "drifted")
-		s.MergeCheck = mergeCheck
-		post(t, g.open(t), s)
-		if _, joined := g.pipelines[0].jobs[s.Context]; joined != mergeCheck {
-			t.Errorf("MergeCheck = %v, but joined the project's pipeline = %v; want them equal", mergeCheck, joined)
-		}
-	}
-}
-
 func TestGitLabLeavesNoPendingJobInAnOlderPipeline(t *testing.T) {
 	g := newFakeGitLab(t)
 	h := g.open(t)
 	s := newStatus(t, g, commitstatus.Pending, "planning")
-	s.MergeCheck = true
+	s.Pipeline.Ref = "topic"
 	post(t, h, s)
-	g.startPipeline(forgeTip, "refs/merge-requests/1/head")
+	s.Pipeline.Ref = "refs/merge-requests/1/head"
+	s.Pipeline.ID = int64(g.startPipeline(forgeTip, s.Pipeline.Ref))
 	s.State = commitstatus.Success
 	post(t, h, s)
 	for _, p := range g.pipelines {
@@ -203,6 +191,10 @@ func (g *fakeGitLab) postStatus(w http.ResponseWriter, r *http.Request) {
 	}
 	if in.Pipeline == 0 {
 		in.Pipeline = g.selectPipeline(sha, in.Ref)
+	}
+	if in.Pipeline > len(g.pipelines) {
+		reply(w, http.StatusNotFound, map[string]string{"message": "404 Pipeline for pipeline_id, sha and ref Not Found"})
+		return
 	}
 	p := g.pipelines[in.Pipeline-1]
 	if p.jobs[in.Name].Status == "pending" && in.State == "pending" {

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// GitLab makes each status a job of the newest pipeline of its commit and ref, and creates a pipeline if there is none:
+// GitLab makes each status a job of the pipeline that it names, or else of the newest one of its commit and ref, or of a new one:
 // https://docs.gitlab.com/ci/ci_cd_for_external_repos/external_commit_statuses/
 const (
 	// gitLabStatusRef is not a branch, so its pipeline has none of the project's jobs. Otherwise Quorate's pending or failed
@@ -32,12 +33,19 @@ var gitLabStates = map[commitstatus.State]gitlab.BuildStateValue{
 	commitstatus.Error:   gitlab.Failed,
 }
 
-// postStatus replaces the status of a commit in a context. If GitLab does not know the commit, the error is ErrRejected.
+// postStatus replaces the status of a commit in a context. A status that names no pipeline goes to that of gitLabStatusRef. If
+// GitLab does not know the commit or the pipeline, the error is ErrRejected.
 func (h *gitLab) postStatus(ctx context.Context, status commitstatus.Status) error {
+	status.Commit = cmp.Or(status.Pipeline.Commit, status.Commit)
+	status.Pipeline.Ref = cmp.Or(status.Pipeline.Ref, gitLabStatusRef)
 	err := h.replaceStatus(ctx, status)
-	failure, ok := errors.AsType[*Error](err)
-	if ok && errors.Is(failure, ErrNotFound) && strings.Contains(strings.ToLower(failure.Detail), "commit") {
-		failure.Class = ErrRejected // the commit is unknown, as opposed to the project being hidden
+
+	// A project that is hidden from the token is not found either, but an operator can change that.
+	if failure, ok := errors.AsType[*Error](err); ok && errors.Is(failure, ErrNotFound) {
+		missing := strings.ToLower(failure.Detail)
+		if strings.Contains(missing, "commit") || strings.Contains(missing, "pipeline") {
+			failure.Class = ErrRejected
+		}
 	}
 	return err
 }
@@ -49,7 +57,8 @@ func (h *gitLab) replaceStatus(ctx context.Context, status commitstatus.Status) 
 		return err
 	}
 	if status.State == commitstatus.Pending {
-		return h.replacePendingJobs(ctx, status, pending)
+		own := slices.DeleteFunc(pending, func(job *gitlab.CommitStatus) bool { return !isInPipeline(job, status.Pipeline) })
+		return h.replacePendingJobs(ctx, status, own)
 	}
 
 	job, err := h.setStatus(ctx, status)
@@ -63,6 +72,13 @@ func (h *gitLab) replaceStatus(ctx context.Context, status commitstatus.Status) 
 	// If a pipeline has started since the status became pending, the older pipeline would wait for ever.
 	older := slices.DeleteFunc(pending, func(other *gitlab.CommitStatus) bool { return other.PipelineID == job.PipelineID })
 	return h.finishJobs(ctx, status, older, gitLabStates[status.State])
+}
+
+func isInPipeline(job *gitlab.CommitStatus, pipeline commitstatus.Pipeline) bool {
+	if pipeline.ID == 0 {
+		return job.Ref == pipeline.Ref
+	}
+	return job.PipelineID == pipeline.ID
 }
 
 // replacePendingJobs changes the text of a pending status. GitLab takes a text only with a change of state, so the job is
@@ -86,6 +102,7 @@ func (h *gitLab) replacePendingJobs(ctx context.Context, status commitstatus.Sta
 
 // listPendingJobs returns the pending jobs for the commit and context of a status. Each pipeline has at most one.
 func (h *gitLab) listPendingJobs(ctx context.Context, status commitstatus.Status) ([]*gitlab.CommitStatus, error) {
+	ctx = withLenientList[gitlab.CommitStatus](ctx)
 	jobs, err := readAllPages(maxPipelines, func(page int) ([]*gitlab.CommitStatus, int, error) {
 		opts := &gitlab.GetCommitStatusesOptions{Name: &status.Context, ListOptions: gitLabOptions(page)}
 		items, resp, err := h.client.Commits.GetCommitStatuses(h.path, status.Commit, opts, gitlab.WithContext(ctx))
@@ -125,14 +142,14 @@ func (h *gitLab) finishJobs(
 	return nil
 }
 
-// setStatus creates or updates the job for a status. A status that decides whether a merge request may be merged goes to the merge
-// request's own pipeline, which is the only one that can block the merge. Other statuses go to the pipeline of
-// gitLabStatusRef.
+// setStatus creates or updates the job for a status. It always names a ref, or GitLab would choose any branch that has the commit.
 func (h *gitLab) setStatus(ctx context.Context, status commitstatus.Status) (*gitlab.CommitStatus, error) {
 	opts := newStatusOptions(status)
-	if !status.MergeCheck {
-		opts.Ref = new(gitLabStatusRef)
+	opts.Ref = &status.Pipeline.Ref
+	if status.Pipeline.ID != 0 {
+		opts.PipelineID = &status.Pipeline.ID
 	}
+
 	job, _, err := h.client.Commits.SetCommitStatus(h.path, status.Commit, opts, gitlab.WithContext(ctx))
 	return job, err
 }

@@ -27,8 +27,9 @@ type Host interface {
 	// accepted.
 	Post(ctx context.Context, s commitstatus.Status) error
 
-	// PullRequests lists the open pull requests, sorted by number.
-	PullRequests(ctx context.Context) ([]PullRequest, error)
+	// PullRequests lists the open pull requests, sorted by number. Only those into the branch have a BaseCommit. It leaves
+	// out those without a head, which cannot be merged.
+	PullRequests(ctx context.Context, branch string) ([]PullRequest, error)
 
 	// MergeGroups lists the commits that the merge queue of a branch is checking. Each has the number of the last pull
 	// request in it, its own head and ref, and the base; no other field is set.

@@ -77,7 +77,7 @@ func (h hostedRepo) Post(ctx context.Context, status commitstatus.Status) error 
 	return nil
 }
 
-func (h hostedRepo) PullRequests(ctx context.Context) ([]PullRequest, error) {
+func (h hostedRepo) PullRequests(ctx context.Context, branch string) ([]PullRequest, error) {
 	operation := "list " + h.pullRequestTerm() + "s"
 	all, err := readAllPages(maxPullRequests, func(page int) ([]PullRequest, int, error) {
 		return h.listPullRequests(ctx, page)
@@ -89,7 +89,7 @@ func (h hostedRepo) PullRequests(ctx context.Context) ([]PullRequest, error) {
 		return nil, h.wrapError(ctx, operation, err)
 	}
 
-	all, err = resolveBaseCommits(ctx, all, h.branchTip)
+	all, err = resolveBaseCommits(ctx, all, branch, h.branchTip)
 	if err != nil {
 		return nil, h.wrapError(ctx, operation, err)
 	}

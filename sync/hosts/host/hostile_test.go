@@ -62,7 +62,7 @@ func FuzzAnswer(f *testing.F) {
 
 // callAllMethods calls the host's API methods, validates their results and returns their errors.
 func callAllMethods(t *testing.T, h host.Host) []error {
-	prs, err1 := h.PullRequests(t.Context())
+	prs, err1 := h.PullRequests(t.Context(), "main")
 	for _, pr := range prs {
 		if pr.Number <= 0 || len(pr.Head) != 40 || pr.Base == "" {
 			t.Errorf("%s: got an invalid pull request: %+v", h, pr)

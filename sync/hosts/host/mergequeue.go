@@ -51,7 +51,7 @@ func (h hostedRepo) MergeGroups(ctx context.Context, branch string) ([]PullReque
 		return nil, h.wrapError(ctx, operation, err)
 	}
 
-	groups, err = resolveBaseCommits(ctx, groups, h.branchTip)
+	groups, err = resolveBaseCommits(ctx, groups, branch, h.branchTip)
 	if err != nil {
 		return nil, h.wrapError(ctx, operation, err)
 	}

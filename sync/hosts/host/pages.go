@@ -44,31 +44,32 @@ func readAllPages[T any](maxItems int, read func(page int) (items []T, next int,
 	return all, nil
 }
 
-// resolveBaseCommits validates pull requests, sets their BaseCommit with one call of tip per base branch, and sorts them by
-// number. BaseCommit stays empty if the base branch no longer exists.
+// resolveBaseCommits drops the incomplete pull requests, sorts the others by number, and sets the BaseCommit of those into the
+// branch. BaseCommit stays empty if the branch no longer exists.
 func resolveBaseCommits(
 	ctx context.Context,
 	all []PullRequest,
+	branch string,
 	tip func(ctx context.Context, branch string) (string, error),
 ) ([]PullRequest, error) {
-	tips := map[string]string{}
-	for i := range all {
-		pr := &all[i]
-		if pr.Number <= 0 || !commitID.MatchString(pr.Head) || pr.Base == "" {
-			return nil, &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("pull request %d has no head or no base", pr.Number)}
-		}
+	// GitLab, for one, lists a merge request without a head if its source branch is gone.
+	isIncomplete := func(pr PullRequest) bool { return pr.Number <= 0 || !commitID.MatchString(pr.Head) || pr.Base == "" }
+	all = slices.DeleteFunc(all, isIncomplete)
+	slices.SortFunc(all, func(a, b PullRequest) int { return a.Number - b.Number })
 
-		if _, known := tips[pr.Base]; !known {
-			commit, err := tip(ctx, pr.Base)
-			if err != nil && !isNotFound(ctx, err) {
-				return nil, err
-			}
-			tips[pr.Base] = commit
-		}
-		pr.BaseCommit = tips[pr.Base]
+	if !slices.ContainsFunc(all, func(pr PullRequest) bool { return pr.Base == branch }) {
+		return all, nil
+	}
+	commit, err := tip(ctx, branch)
+	if err != nil && !isNotFound(ctx, err) {
+		return nil, err
 	}
 
-	slices.SortFunc(all, func(a, b PullRequest) int { return a.Number - b.Number })
+	for i := range all {
+		if all[i].Base == branch {
+			all[i].BaseCommit = commit
+		}
+	}
 	return all, nil
 }
 

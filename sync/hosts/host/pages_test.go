@@ -46,15 +46,15 @@ func TestDeletedBaseBranchIsNotAnOutage(t *testing.T) {
 	branchTip := func(commit string, err error) func(context.Context, string) (string, error) {
 		return func(context.Context, string) (string, error) { calls++; return commit, err }
 	}
-	all, err := resolveBaseCommits(t.Context(), pulls(), branchTip("c", nil))
+	all, err := resolveBaseCommits(t.Context(), pulls(), "main", branchTip("c", nil))
 	if err != nil || calls != 1 || all[0].Number != 3 || all[1].BaseCommit != "c" {
 		t.Errorf("got %d calls and %+v, %v; want 1 call and sorted pull requests with their base commit", calls, all, err)
 	}
-	all, err = resolveBaseCommits(t.Context(), pulls(), branchTip("", &Error{Class: ErrNotFound}))
+	all, err = resolveBaseCommits(t.Context(), pulls(), "main", branchTip("", &Error{Class: ErrNotFound}))
 	if err != nil || len(all) != 2 || all[0].BaseCommit != "" {
 		t.Errorf("deleted base branch: got %+v, %v; want both pull requests without a base commit", all, err)
 	}
-	if _, err = resolveBaseCommits(t.Context(), pulls(), branchTip("", &Error{Class: ErrUnavailable})); !errors.Is(err, ErrUnavailable) {
+	if _, err = resolveBaseCommits(t.Context(), pulls(), "main", branchTip("", &Error{Class: ErrUnavailable})); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("unavailable host: error = %v, want ErrUnavailable", err)
 	}
 }

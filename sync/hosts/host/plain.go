@@ -12,7 +12,7 @@ type plainGit struct{ commitstatus.Poster }
 
 func (plainGit) String() string { return "plain Git" }
 
-func (plainGit) PullRequests(context.Context) ([]PullRequest, error) { return nil, nil }
+func (plainGit) PullRequests(context.Context, string) ([]PullRequest, error) { return nil, nil }
 
 func (plainGit) MergeGroups(context.Context, string) ([]PullRequest, error) { return nil, nil }
 

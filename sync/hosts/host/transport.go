@@ -49,9 +49,11 @@ func (a address) newHTTPClient(cred credential) *http.Client {
 	if transport == nil {
 		transport = newNetworkTransport()
 	}
+
+	transport = withConditionalRequests(&apiTransport{origin: a.apiURL(), cred: cred, next: transport})
 	return &http.Client{
 		Timeout:       requestTimeout,
-		Transport:     withConditionalRequests(&apiTransport{origin: a.apiURL(), cred: cred, next: transport}),
+		Transport:     lenientTransport{next: transport},
 		CheckRedirect: checkRedirect,
 	}
 }

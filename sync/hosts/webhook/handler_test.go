@@ -275,6 +275,7 @@ func TestPayloadsAreParsedIntoEvents(t *testing.T) {
 		{senders[2], "Merge Request Hook", `{"object_kind":"merge_request","object_attributes":{"iid":7,"action":"update"},` + project + `}`, host.WebhookEvent{Number: 7}},
 		{senders[2], "Note Hook", `{"object_kind":"note","user":{"username":"ada"},"object_attributes":{"id":9,"noteable_type":"MergeRequest"},"merge_request":{"iid":7},` + project + `}`, host.WebhookEvent{Number: 7}},
 		{senders[2], "Note Hook", `{"object_kind":"note","object_attributes":{"id":9,"noteable_type":"Issue"},` + project + `}`, host.WebhookEvent{}},
+		{senders[2], "Pipeline Hook", `{"object_kind":"pipeline","object_attributes":{"iid":9},"merge_request":{"iid":7},` + project + `}`, host.WebhookEvent{Number: 7}},
 		{senders[3], "Tag Push Hook", `{"object_kind":"tag_push","ref":"refs/tags/v1","before":"0","after":"c",` + project + `}`, host.WebhookEvent{Ref: "refs/tags/v1", After: "c"}},
 	} {
 		h := newTestHandler(c.sender.kind, c.sender.secret)

@@ -52,6 +52,7 @@ type Metrics struct {
 
 	notifications   *prometheus.CounterVec
 	unpushedRecords prometheus.Gauge
+	reviewsFailing  prometheus.Gauge
 	leading         prometheus.Gauge
 	etcd            etcdMetrics
 
@@ -163,6 +164,10 @@ func New(version string) *Metrics {
 			Name: "quorate_audit_records_unpushed",
 			Help: "Audit records that the last push to Git failed to deliver.",
 		}),
+		reviewsFailing: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "quorate_reviews_failing",
+			Help: "1 if the pull requests cannot be listed, or if the review of one fails or cannot be posted.",
+		}),
 		leading: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "quorate_leading",
 			Help: "1 if this replica is the leader, 0 if it is a standby.",
@@ -189,7 +194,7 @@ func (m *Metrics) register(version string) {
 		m.lastingFailures, m.workers, m.failedWorkers,
 		m.backup, m.backupMaxAge, m.verification, m.certificate,
 		m.awsCalls, m.awsThrottles, m.rateLimit, m.rateLimitWait,
-		m.drift, m.images, m.stopped,
+		m.drift, m.images, m.stopped, m.reviewsFailing,
 		m.notifications, m.unpushedRecords, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
@@ -242,6 +247,11 @@ func (m *Metrics) countSpooledStatuses() float64 {
 	return float64(m.spool.Len())
 }
 
+// SetReviewsFailing records whether there are pull requests that the service cannot review.
+func (m *Metrics) SetReviewsFailing(isFailing bool) {
+	m.reviewsFailing.Set(boolToFloat(isFailing))
+}
+
 // RecordAWSCall counts one request to AWS. service and operation are the SDK's names.
 func (m *Metrics) RecordAWSCall(service, operation string, throttled bool) {
 	m.awsCalls.WithLabelValues(service, operation).Inc()
@@ -259,13 +269,14 @@ func (m *Metrics) RecordRateLimit(account, region, family string, limit float64,
 	m.rateLimitWait.WithLabelValues(account, region, family).Add(waited.Seconds())
 }
 
-// SetLeader records whether this replica is the leader. A standby drops its cluster and audit metrics, which would go stale.
+// SetLeader records whether this replica is the leader. A standby drops its cluster, review and audit metrics, which would go stale.
 func (m *Metrics) SetLeader(isLeader bool) {
 	m.leading.Set(boolToFloat(isLeader))
 	if isLeader {
 		return
 	}
 
+	m.reviewsFailing.Set(0)
 	m.unpushedRecords.Set(0)
 	for _, vec := range m.perCluster {
 		vec.Reset()

@@ -112,7 +112,7 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 		if event.Kind == status.EventHalted {
 			notice.Rollout = halted
 		}
-		if n.cfg.PageURL != nil {
+		if n.cfg.PageURL != nil && s.Name != status.ReviewsName {
 			notice.URL = n.cfg.PageURL(s.Name, s.Commit)
 		}
 		n.enqueue(notice)

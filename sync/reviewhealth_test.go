@@ -1,0 +1,42 @@
+package sync
+
+import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/view/metrics"
+	"github.com/quorate/quorate/sync/view/notify"
+)
+
+func TestFailingReviewsReachTheNotifierAndTheMetrics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logged strings.Builder
+		log := slog.New(slog.NewTextHandler(&logged, nil))
+		doc := statetest.Document(t, filepath.Join(t.TempDir(), notificationsDocument))
+		s := &Service{metrics: metrics.New(""), notifier: notify.New(notify.Config{State: doc, Log: log})}
+		p := newPublisher(&repository{service: s, log: log})
+
+		expired := condition.Of(condition.ReviewsStopped, "why", "HTTP 401")
+		p.setReviewHealth(t.Context(), expired)
+		time.Sleep(time.Minute)
+		p.setReviewHealth(t.Context(), expired)
+
+		if want := "cluster=reviews event=failed"; !strings.Contains(logged.String(), want) {
+			t.Errorf("want %q in the log:\n%s", want, &logged)
+		}
+
+		scraped := httptest.NewRecorder()
+		s.metrics.Handler().ServeHTTP(scraped, httptest.NewRequest(http.MethodGet, "/metrics", http.NoBody))
+		if want := "\nquorate_reviews_failing 1\n"; !strings.Contains(scraped.Body.String(), want) {
+			t.Errorf("the metrics lack %q", want)
+		}
+	})
+}
