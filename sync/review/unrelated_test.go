@@ -24,8 +24,8 @@ func (h *countingHost) count() host.Host {
 	return h.Host
 }
 
-func (h *countingHost) PullRequests(ctx context.Context) ([]host.PullRequest, error) {
-	return h.count().PullRequests(ctx)
+func (h *countingHost) PullRequests(ctx context.Context, branch string) ([]host.PullRequest, error) {
+	return h.count().PullRequests(ctx, branch)
 }
 
 func (h *countingHost) Post(ctx context.Context, status commitstatus.Status) error {
