@@ -52,6 +52,10 @@ type Settings struct {
 	// manifests have requested since, whichever is larger.
 	VolumeSizes map[string]int `json:"volumeSizes,omitempty"`
 
+	// Service has the newest manifests that a service has planned, even if they wait, and the first commit at which it found them.
+	// A command leaves it as it is.
+	Service Revision `json:"service,omitzero"`
+
 	// Digest is a hash of the manifests' content, and Rolling has the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
@@ -135,4 +139,10 @@ func (s Settings) Cluster() Cluster {
 		spec.EtcdClusters = append(spec.EtcdClusters, etcd)
 	}
 	return cluster
+}
+
+// A Revision is a commit, with the [Cluster.Digest] of one cluster's manifests in it.
+type Revision struct {
+	Commit string `json:"commit"`
+	Digest string `json:"manifestDigest"`
 }

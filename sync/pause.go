@@ -31,7 +31,7 @@ const (
 )
 
 // watchPauses polls the pauses of all clusters until ctx ends. When any process pauses or resumes a cluster, it reconciles the
-// cluster and writes the event to the audit log. It does not need Git.
+// cluster and writes the event to the audit log. It also collects the records of other commands. It does not need Git.
 func (r *repository) watchPauses(ctx context.Context, ctrl *controller) {
 	interval := maxPausePoll
 	if poll := r.service.cfg.Schedule.Poll; poll > 0 {
@@ -181,7 +181,7 @@ func (r *repository) pollPause(ctx context.Context, ctrl *controller, cluster de
 	}
 	*seen = pauseVersion{since: since, lastEvent: lastEvent}
 
-	if len(doc.Unaudited) == 0 {
+	if len(doc.Unaudited) == 0 && doc.NewestRecord == "" {
 		return true
 	}
 	if commit == "" {
@@ -191,6 +191,10 @@ func (r *repository) pollPause(ctx context.Context, ctrl *controller, cluster de
 		r.log.Warn("cannot write a pause or resume to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
 		return false
 	}
+	if err := r.auditCommands(limited, store, cluster.Name, commit, doc.NewestRecord); err != nil {
+		r.log.Warn("cannot write a command's record to the audit log; the next poll tries again", "cluster", cluster.Name, "error", err)
+	}
+
 	ctrl.flushAuditLog(ctx)
 	return false
 }

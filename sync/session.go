@@ -74,6 +74,9 @@ func (s *Session) GiveBack(ctx context.Context, c desired.Cluster) error {
 	return s.service.reconciler.GiveBack(ctx, request)
 }
 
+// Access returns the provider of the service's clients.
+func (s *Service) Access() *access.Provider { return s.access }
+
 // AWSRequestCount returns the number of AWS requests that the service has sent.
 func (s *Service) AWSRequestCount() int { return s.access.AWSRequestCount() }
 

@@ -36,6 +36,8 @@ type applier struct {
 	log     *logOutput
 	prompt  *prompter
 
+	// audit records the changes to the current cluster.
+	audit *sync.CommandLog
 	// progress is the display of the current call of converge.
 	progress *progress
 	// sawWorkerRemoval is set once a plan has had a worker to remove.
@@ -79,13 +81,11 @@ func newApplier(cmd *cobra.Command, opts applyOptions, accessConfig access.Confi
 
 // applyCluster takes the cluster's lease (its lock in the state store), prints the plan, asks for confirmation, and reconciles
 // until AWS matches the manifests.
-func (a *applier) applyCluster(ctx context.Context, cluster desired.Cluster, warnings []desired.Problem) error {
-	session, err := a.service.OpenSession(ctx, cluster)
-	if errors.Is(err, lease.ErrHeld) {
-		return err
-	}
+func (a *applier) applyCluster(ctx context.Context, change localChange, warnings []desired.Problem) error {
+	cluster := withConfirmations(change.cluster, a.planConfirmations())
+	session, err := a.awaitSession(ctx, func() (*sync.Session, error) { return a.service.OpenSession(ctx, cluster) })
 	if err != nil {
-		return explainAWSError(err)
+		return err
 	}
 	defer session.Close(ctx)
 
@@ -94,22 +94,61 @@ func (a *applier) applyCluster(ctx context.Context, cluster desired.Cluster, war
 		return explainAWSError(err)
 	}
 
-	agreed, err := a.confirmPlan(ctx, planned, warnings)
+	if err := a.printAllowedPlan(planned, warnings); err != nil {
+		return err
+	}
+
+	// Once is enough: the service applies no commit while this command holds the lease.
+	if err := change.checkServiceCommit(ctx); err != nil {
+		return err
+	}
+
+	agreed, err := a.confirmPlan(ctx, planned)
 	if err != nil {
 		return err
 	}
 	if !agreed {
 		return nil
 	}
-	return a.converge(ctx, session, cluster)
+
+	return change.runAudited(ctx, &planned, func(log *sync.CommandLog) error {
+		a.audit = log
+		return a.converge(ctx, session, cluster)
+	})
 }
 
-// confirmPlan prints the plan and reports whether to apply it. It prompts unless the plan is empty or --yes was given. It fails
-// without a prompt if the plan has a forbidden change, or an action that needs --confirm.
-func (a *applier) confirmPlan(ctx context.Context, planned planning.Planned, warnings []desired.Problem) (bool, error) {
-	if err := a.printAllowedPlan(planned, warnings); err != nil {
-		return false, err
+// awaitSession calls open until no service holds the cluster's lease, for at most progressDeadline. It does not wait for another
+// command, because it could not tell whose manifests are newer.
+func (a *applier) awaitSession(ctx context.Context, open func() (*sync.Session, error)) (*sync.Session, error) {
+	deadline := time.Now().Add(a.progressDeadline)
+	for attempt := 1; ctx.Err() == nil; attempt++ {
+		session, err := open()
+		if err == nil {
+			return session, nil
+		}
+
+		held, isHeld := errors.AsType[*lease.HeldError](err)
+		if !isHeld {
+			return nil, explainAWSError(err)
+		}
+		isHeldByCommand := held.Record.Parent == ""
+		if isHeldByCommand || !time.Now().Before(deadline) {
+			return nil, err
+		}
+
+		if attempt == 1 {
+			fmt.Fprintf(a.cmd.ErrOrStderr(), "Waiting up to %s for the service: %s. "+
+				"quorate status shows its work; to take over, stop the service.\n",
+				printable.Duration(a.progressDeadline), held.Record)
+		}
+		sleep(ctx, a.interval)
 	}
+	return nil, errStopped
+}
+
+// confirmPlan reports whether to apply the plan. It prompts unless the plan is empty or --yes was given. It fails without a prompt
+// if the plan has an action that needs --confirm.
+func (a *applier) confirmPlan(ctx context.Context, planned planning.Planned) (bool, error) {
 	if why := planned.UnconfirmedAction(); why.IsSet() {
 		return false, unconfirmedError(why)
 	}
@@ -165,7 +204,10 @@ func (a *applier) converge(ctx context.Context, session *sync.Session, cluster d
 func (a *applier) reconcileUntilDone(ctx context.Context, session *sync.Session, cluster desired.Cluster) (reconcile.Result, error) {
 	began := time.Now()
 	for {
-		result := session.Reconcile(ctx, cluster, cluster.Digest, reconcile.Operator{})
+		reconcileBegan := time.Now()
+		result := session.Reconcile(ctx, cluster, cluster.Digest, a.audit)
+		a.audit.RecordReconcile(ctx, cluster, result, reconcileBegan)
+
 		report := result.Report
 		if slices.ContainsFunc(result.Planned.Plan.Changes, removesWorkers) {
 			a.sawWorkerRemoval = true
@@ -206,7 +248,9 @@ func (a *applier) giveBack(ctx context.Context, session *sync.Session, cluster d
 	if ctx.Err() != nil {
 		fmt.Fprintln(a.cmd.OutOrStdout(), "A node that was being drained stays cordoned. To return it to service, use kubectl uncordon.")
 	}
-	if err := session.GiveBack(ctx, cluster); err != nil {
+
+	giveBack := func(ctx context.Context) error { return session.GiveBack(ctx, cluster) }
+	if err := a.audit.RunStep(ctx, "resume", "launches", giveBack); err != nil {
 		fmt.Fprintf(a.cmd.ErrOrStderr(), "warning: Launch may stay suspended, and nodes tainted, until you run the command again: %v\n",
 			explainAWSError(err))
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/confirm"
 )
 
 func applyCommand() *cobra.Command {
@@ -25,6 +26,10 @@ each halt to standard error; --log-level warn leaves out the writes.
 Answering yes, or --yes, confirms a first plan. A restore, the retry of a halted
 rollout and the correction of reported drift each need the ID that the plan
 prints, in --confirm or in quorate.dev/confirm.
+
+If a service manages the cluster, the command waits until that is idle, and its
+changes reach the audit log. A clone that lacks the service's commit needs the
+ID that the command prints, in --confirm.
 
 Stopping it at any point loses nothing: run it again to continue. Exits 0 on
 success, and 1 if a step failed, a change is forbidden, or there was no progress
@@ -49,8 +54,13 @@ for the time given by --progress-deadline.`,
 			return err
 		}
 
+		var changes []localChange
 		for _, cluster := range clusters {
-			if err := runner.applyCluster(cmd.Context(), withConfirmations(cluster, opts.confirmed), warnings); err != nil {
+			changes = append(changes, newLocalChange(cmd, runner.service.Access(), cluster))
+		}
+
+		for _, change := range changes {
+			if err := runner.applyCluster(cmd.Context(), change, warnings); err != nil {
 				return err
 			}
 		}
@@ -65,6 +75,14 @@ type applyOptions struct {
 	confirmed        []string // the IDs in --confirm
 	interval         time.Duration
 	progressDeadline time.Duration
+}
+
+// planConfirmations returns the IDs in --confirm that are for the plan. [localChange.checkServiceCommit] uses the others.
+func (o applyOptions) planConfirmations() []string {
+	return slices.DeleteFunc(slices.Clone(o.confirmed), func(id string) bool {
+		action, _ := confirm.ActionOf(id)
+		return action == confirm.ApplyStale
+	})
 }
 
 func addConfirmFlag(cmd *cobra.Command, ids *[]string) {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
@@ -74,7 +75,13 @@ again, or leave the rest to the service.`,
 			return explainAWSError(err)
 		}
 
-		run := restoreRun{applier: runner, planner: planner, cluster: withConfirmations(cluster, opts.confirmed), warnings: warnings}
+		run := restoreRun{
+			applier:  runner,
+			planner:  planner,
+			change:   newLocalChange(cmd, runner.service.Access(), cluster, "--from", from),
+			cluster:  withConfirmations(cluster, opts.planConfirmations()),
+			warnings: warnings,
+		}
 		return run.restoreCluster(cmd.Context())
 	}
 	return cmd
@@ -84,6 +91,7 @@ again, or leave the rest to the service.`,
 type restoreRun struct {
 	*applier
 	planner planning.Planner
+	change  localChange
 	// cluster asks for the restore in its policy. It gains the ID that the operator confirms.
 	cluster  desired.Cluster
 	warnings []desired.Problem
@@ -100,13 +108,16 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 	}
 
 	isSameBackup := last.Request == r.cluster.Policy.Restore.Text
-	isSameConfirmation := len(r.confirmed) == 0 || slices.Contains(r.confirmed, last.Confirmation)
+	isSameConfirmation := len(r.planConfirmations()) == 0 || slices.Contains(r.confirmed, last.Confirmation)
 	if isSameBackup && isSameConfirmation && last.InProgress() {
 		fmt.Fprintf(r.cmd.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
 		if last.Confirmation == "" {
 			return nil // a restore can only be followed by its ID
 		}
-		return r.followOrCancel(ctx, last.Confirmation)
+		return r.change.runAudited(ctx, nil, func(log *sync.CommandLog) error {
+			r.audit = log
+			return r.followOrCancel(ctx, last.Confirmation)
+		})
 	}
 
 	planned, err := r.planConfirmedRestore(ctx)
@@ -118,10 +129,14 @@ func (r *restoreRun) restoreCluster(ctx context.Context) error {
 	}
 
 	id := listRestoreRequests(planned)[0].ID
-	if err := r.queueRestore(ctx, planned, id); err != nil {
-		return err
-	}
-	return r.followOrCancel(ctx, id)
+	queue := func(ctx context.Context) error { return r.queueRestore(ctx, planned, id) }
+	return r.change.runAudited(ctx, &planned, func(log *sync.CommandLog) error {
+		r.audit = log
+		if err := log.RunStep(ctx, "queue", id, queue); err != nil {
+			return err
+		}
+		return r.followOrCancel(ctx, id)
+	})
 }
 
 // planConfirmedRestore shows the plan, and asks unless the restore is confirmed already. It returns the confirmed plan, or
@@ -140,6 +155,9 @@ func (r *restoreRun) planConfirmedRestore(ctx context.Context) (planning.Planned
 	if why := planned.Cluster.Policy.Paused; why != "" {
 		return planning.Planned{}, fmt.Errorf(
 			"nothing was changed: the cluster is paused (%s); run quorate resume, or remove quorate.dev/paused", why)
+	}
+	if err := r.change.checkServiceCommit(ctx); err != nil {
+		return planning.Planned{}, err
 	}
 
 	if !listRestoreRequests(planned)[0].Confirmed {
@@ -182,7 +200,7 @@ func (r *restoreRun) askToRestore(ctx context.Context, planned planning.Planned)
 	case len(requests) > 1:
 		return "", fmt.Errorf("nothing was changed: whether etcd has quorum cannot be seen from here; "+
 			"if it has lost quorum, add --confirm %s; if not, add --confirm %s", first.ID, requests[1].ID)
-	case len(r.confirmed) > 0:
+	case len(r.planConfirmations()) > 0:
 		return "", fmt.Errorf("nothing was changed: %s; use --confirm %s", planned.UnconfirmedAction().Cause(), first.ID)
 	case r.yes && planned.Restore.Log.Has(r.cluster.Policy.Restore.Text):
 		return "", fmt.Errorf("nothing was changed: %s was already restored. To finish replacing the workers, run quorate apply; "+
@@ -236,6 +254,11 @@ func (r *restoreRun) followRestore(ctx context.Context, id string) error {
 		session, leaseErr := r.service.OpenSession(ctx, r.cluster)
 		if leaseErr == nil {
 			defer session.Close(ctx)
+
+			// The service may have applied a commit since the plan was shown.
+			if err := r.change.checkServiceCommit(ctx); err != nil {
+				return err
+			}
 			return r.converge(ctx, session, r.cluster)
 		}
 		if !errors.Is(leaseErr, lease.ErrHeld) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,8 +56,14 @@ func (o *rotateOptions) rotate(cmd *cobra.Command, step string, cluster desired.
 		return rotateKeysets(ctx, o.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
 	}
 
+	var written []string
+	change := newLocalChange(cmd, o.access(), cluster, step, cmp.Or(o.keyset, "all"))
+	err := change.editStore(ctx, url, func(ctx context.Context) (err error) {
+		written, err = kopskeys.Rotate(ctx, o.access().WritableBuckets(cluster), url, o.keyset, runStep)
+		return err
+	})
+
 	// Some keysets may have been written before an error.
-	written, err := kopskeys.Rotate(ctx, o.access().WritableBuckets(cluster), url, o.keyset, runStep)
 	for _, name := range written {
 		fmt.Fprintln(cmd.OutOrStdout(), "wrote", name)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -54,7 +55,10 @@ func (o *secretOptions) putSecret(cmd *cobra.Command, name string, cluster desir
 	}
 
 	url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "secrets/")
-	err = kopskeys.PutSecret(cmd.Context(), o.access().WritableBuckets(cluster), url, name, data, o.force)
+	change := newLocalChange(cmd, o.access(), cluster, name)
+	err = change.editStore(cmd.Context(), url+name, func(ctx context.Context) error {
+		return kopskeys.PutSecret(ctx, o.access().WritableBuckets(cluster), url, name, data, o.force)
+	})
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s%s exists; --force replaces it, and keeps no copy", url, name)
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -141,8 +140,12 @@ func (o *statusOptions) observeStatuses(ctx context.Context, problems io.Writer)
 	for i, cluster := range clusters {
 		observers.Go(func() error {
 			all[i] = inspector.Status(ctx, cluster)
-			all[i].Commit = cmp.Or(all[i].Commit, gitrepo.WorkingCopyHead(filepath.Dir(cluster.File)))
 			all[i].Layout = status.Layout{}
+
+			// Wherever there may be a service, the local commit would be mistaken for the one that it applies.
+			if all[i].Service.State == status.ServiceNone {
+				all[i].Commit = gitrepo.WorkingCopyHead(filepath.Dir(cluster.File))
+			}
 			return nil
 		})
 	}

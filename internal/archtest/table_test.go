@@ -175,8 +175,8 @@ var importRules = map[string]importRule{
 	"sync": {
 		[]string{
 			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates",
-			"diff/render", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/format", "internal/prices",
-			"internal/printable", "internal/watchdog", "sync/...", "topology",
+			"diff/render", "internal/awsapi", "internal/batch", "internal/confirm", "internal/durable", "internal/etcdbackup", "internal/format",
+			"internal/prices", "internal/printable", "internal/watchdog", "sync/...", "topology",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},

@@ -35,6 +35,7 @@ const (
 	Restore       Action = "restore"   // restore etcd after it has lost quorum
 	Overwrite     Action = "overwrite" // restore etcd although it has quorum
 	OverrideRules Action = "now"       // apply a plan without waiting for a window, a freeze or an earlier environment
+	ApplyStale    Action = "stale"     // let a command apply manifests that lack the commit of the cluster's service
 )
 
 // ActionOf returns the first word of an ID. isID is false for text that can never confirm anything.

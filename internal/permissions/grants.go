@@ -299,7 +299,7 @@ var applyGrants = []grant{
 	{
 		sid:       "RemoveState",
 		actions:   "s3:DeleteObject",
-		resources: stateStoreARNs([]string{"instancegroup/*", "pki/ssh/public/*"}, nil),
+		resources: stateStoreARNs([]string{"instancegroup/*", "pki/ssh/public/*"}, []string{"commands/*"}),
 	},
 	// Quorate processes that watch the same repository elect their leader and share its state in this folder.
 	{sid: "LeadServices", actions: "s3:GetObject s3:PutObject", resources: serviceStateARNs},

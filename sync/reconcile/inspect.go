@@ -116,7 +116,7 @@ func planOrObserve(ctx context.Context, planner planning.Planner, cluster desire
 }
 
 // withServiceStatus takes the sync state from a running service if that is current, because only the service knows its rules,
-// its failures and its Git host.
+// its failures and its Git host. The commit is the service's in any case.
 func (i Inspection) withServiceStatus(own status.Status) status.Status {
 	if i.isServiceCurrent() {
 		service := i.Service.Status
@@ -126,6 +126,11 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 	}
 
 	own.Service = i.Service.Status.Service
+	if own.Service.Manages() {
+		own.Commit = i.Service.Status.Commit
+		own.Service.HasOtherManifests = i.Service.Digest != "" && i.Service.Digest != i.Input.Digest
+	}
+
 	if own.Service.State == status.ServiceStopped && !i.unattendedReason().Is(condition.ServiceNotRunning) {
 		own.Notices = append(own.Notices, condition.Of(condition.ServiceNotRunning, "what", "its service has stopped"))
 	}

@@ -48,3 +48,19 @@ func TestServiceStatusIsCurrentOnlyForTheSameManifests(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusHasTheServicesCommitBesideOtherManifests(t *testing.T) {
+	for _, state := range []status.ServiceState{status.ServiceRunning, status.ServiceStopped} {
+		var inspection Inspection
+		inspection.Input.Digest = "reverted"
+		inspection.Service = status.Stored{Digest: "bad", Status: status.Status{Commit: "merged", Service: status.Service{State: state}}}
+
+		got := inspection.withServiceStatus(status.Status{})
+		if got.Commit != "merged" {
+			t.Errorf("%s: commit = %q, want the service's", state, got.Commit)
+		}
+		if !got.Service.HasOtherManifests {
+			t.Errorf("%s: the status does not say that the manifests differ", state)
+		}
+	}
+}

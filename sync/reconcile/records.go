@@ -91,10 +91,21 @@ func listPartsAhead(result Result) drift.Parts {
 // saveSettings writes the cluster's settings if they have changed.
 func (run reconcileRun) saveSettings(ctx context.Context, result Result) error {
 	next := nextSettings(run.Cluster, result)
+	next.Service = run.nextServiceRevision(result.Planned.Accepted.Service)
 	if cmp.Equal(next, result.Planned.Accepted, cmpopts.EquateEmpty()) {
 		return nil
 	}
 	return run.planner.Store.UpdateSettings(ctx, run.Cluster, func(stored *desired.Settings) { *stored = next })
+}
+
+// nextServiceRevision returns the commit that a clone must have for quorate apply. A commit that leaves the cluster's manifests as
+// they are does not move it.
+func (run reconcileRun) nextServiceRevision(last desired.Revision) desired.Revision {
+	isService := run.Source.TracksDrift()
+	if !isService || last.Digest == run.Cluster.Digest {
+		return last
+	}
+	return desired.Revision{Commit: run.Commit, Digest: run.Cluster.Digest}
 }
 
 // nextSettings returns the settings of the manifests if their plan is about to be applied. Otherwise it returns the accepted

@@ -44,7 +44,8 @@ func (Operator) EvaluateRules(promotion.Request) rules.Verdict {
 	return rules.Verdict{Answer: rules.Proceed}
 }
 
-// ConfirmCommit always confirms: the operator has just asked for these manifests.
+// ConfirmCommit always confirms: the operator has asked for these manifests, and no service can apply a newer commit while the
+// command holds the lease.
 func (Operator) ConfirmCommit(context.Context, string) error { return nil }
 
 // HealthChecks returns no checks, because quorate apply does not read quorate.yaml.

@@ -33,7 +33,7 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 		return []diff.Risk{diff.RiskDestructive, diff.RiskRolling}
 	case confirm.ReplaceNode:
 		return []diff.Risk{diff.RiskQuorum}
-	case confirm.FirstPlan, confirm.Preflight, confirm.CorrectDrift, confirm.Retry, confirm.OverrideRules:
+	case confirm.FirstPlan, confirm.Preflight, confirm.CorrectDrift, confirm.Retry, confirm.OverrideRules, confirm.ApplyStale:
 		if matchesPlan {
 			return nil
 		}

@@ -57,6 +57,8 @@ type PauseState struct {
 	Pause *Pause `json:"pause,omitempty"`
 	// Unaudited are the events that are not in the audit log yet, oldest first.
 	Unaudited []Event `json:"unaudited,omitempty"`
+	// NewestRecord is the ID of the last audit record that a command has left, until [CollectRecords] has collected them all.
+	NewestRecord string `json:"newestRecord,omitempty"`
 }
 
 // Pause reads the cluster's pause from S3. It returns nil if the cluster is not paused. After an error, the caller must not start

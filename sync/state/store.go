@@ -4,6 +4,7 @@
 // conditional on the ETag that was read. A document of a newer release is neither decoded nor overwritten; see [format.IsTooNew].
 //
 //	.quorate/CLUSTER/NAME.json       shared by all processes: [Get], [Update], [Store.Pause]
+//	.quorate/CLUSTER/commands/…      left by commands for the service: [Store.LeaveRecord]
 //	.quorate/services/ID/state/…     written only by the leader of a service: [Session]
 package state
 

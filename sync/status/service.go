@@ -28,7 +28,12 @@ type Service struct {
 	Source string `json:"source,omitempty"`
 	// LastSeen is when a stopped service last wrote its lease, by its own clock. It is zero in the other states.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
+	// HasOtherManifests is set by a command whose sync state is about local manifests that differ from the service's.
+	HasOtherManifests bool `json:"-"`
 }
+
+// Manages reports whether a service applies commits to the cluster, or will when it runs again.
+func (s Service) Manages() bool { return s.State == ServiceRunning || s.State == ServiceStopped }
 
 // IsRunning reports whether a service is known to reconcile the cluster, even if it only plans.
 func (s Service) IsRunning() bool { return s.State == ServiceRunning || s.State == ServicePlanOnly }

@@ -214,7 +214,7 @@ func OfRepository(name, commit string, problems ...condition.Condition) Status {
 const StoredFileName = "status.json"
 
 // Stored is the copy of a cluster's status that the service keeps in the state store. It lets a command without --server show
-// the same status. No decision about the cluster depends on it.
+// the same status. It also tells a command that a service manages the cluster.
 type Stored struct {
 	Status Status `json:"status"`
 	// Digest is the hash of the manifests. It is empty if the service has no valid manifests.

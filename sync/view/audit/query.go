@@ -63,7 +63,7 @@ func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (i
 func countChangedResources(records []Record, cluster string, commits []string) int {
 	changed := map[string]bool{}
 	for _, record := range records {
-		appliesCommit := record.Cluster == cluster && slices.Contains(commits, record.Commit)
+		appliesCommit := record.Cluster == cluster && slices.Contains(commits, record.Commit) && !record.Invocation.IsSet()
 		if !appliesCommit || record.Maintenance || record.Result == Refused {
 			continue
 		}

@@ -42,7 +42,8 @@ const (
 	Changed Result = "changed"
 	// Noticed is not about a reconcile. It records an event on the branch that operators may want to find later.
 	Noticed Result = "noticed"
-	// Command is not about a reconcile. It records that a user paused or resumed the cluster.
+	// Command is not about a reconcile. It records that a user paused or resumed the cluster, or that another command began
+	// or ended.
 	Command Result = "command"
 	// StatusChanged is not about a reconcile. It records a change in the cluster's health, or in whether AWS matches its
 	// manifests. The record's Reason begins with the kind of the event.
@@ -100,6 +101,9 @@ type Record struct {
 	Steps       []Step `json:"steps,omitempty"`
 	StepsBehind int    `json:"stepsBehind,omitempty"`
 	Omitted     int    `json:"stepsOmitted,omitempty"`
+
+	// Invocation is set if a command made the change. Author is then its user, and Commit is the service's when it took the record.
+	Invocation Invocation `json:"invocation,omitzero"`
 
 	Version string `json:"version,omitempty"` // version of Quorate
 	Holder  string `json:"holder,omitempty"`  // replica that had the cluster's lock
@@ -163,6 +167,7 @@ type Link struct {
 // they survive a JSON round trip.
 func (r Record) normalize() Record {
 	r.Format = Format
+	r.Invocation = r.Invocation.normalize()
 	r.Began = truncateToMillis(r.Began)
 	r.Ended = truncateToMillis(r.Ended)
 

@@ -18,6 +18,11 @@ func WriteServices(w io.Writer, all []status.Status) error {
 	for _, s := range all {
 		text := DescribeService(s.Service)
 		clusters[text] = append(clusters[text], s.Name)
+
+		if s.Service.HasOtherManifests {
+			const differs = "the local manifests differ from the service's; COMMIT is the service's, and SYNC is about the local ones"
+			clusters[differs] = append(clusters[differs], s.Name)
+		}
 	}
 
 	var b strings.Builder

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync"
+	"github.com/quorate/quorate/sync/access"
+	"github.com/quorate/quorate/sync/git/gitrepo"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/state"
+	"github.com/quorate/quorate/sync/view/audit"
+)
+
+// A localChange is a command's change to one cluster, which a service may manage.
+type localChange struct {
+	cmd      *cobra.Command
+	provider *access.Provider
+	cluster  desired.Cluster
+	// command names the command in the audit log, and confirmed has the IDs in --confirm.
+	command   string
+	confirmed []string
+	// head is the HEAD of the manifests' clone, or "" outside a clone.
+	head string
+}
+
+// newLocalChange must be called right after the manifests were read, because a later git pull does not make them current. words
+// follow the command's name in the audit log.
+func newLocalChange(cmd *cobra.Command, provider *access.Provider, cluster desired.Cluster, words ...string) localChange {
+	confirmed, _ := cmd.Flags().GetStringSlice("confirm") // it fails if the command has no such flag
+	return localChange{
+		cmd:       cmd,
+		provider:  provider,
+		cluster:   cluster,
+		command:   strings.Join(append([]string{cmd.CommandPath()}, words...), " "),
+		confirmed: confirmed,
+		head:      gitrepo.WorkingCopyHead(filepath.Dir(cluster.File)),
+	}
+}
+
+func (c localChange) readServiceCommit(ctx context.Context) (*state.Store, sync.ServiceCommit, error) {
+	store, err := c.provider.ClusterStore(ctx, c.cluster)
+	if err != nil {
+		return nil, sync.ServiceCommit{}, fmt.Errorf("open Quorate's state of %s: %w", c.cluster.Name, explainAWSError(err))
+	}
+
+	service, err := sync.ReadServiceCommit(ctx, store)
+	if err != nil {
+		return nil, sync.ServiceCommit{}, explainAWSError(err)
+	}
+	return store, service, nil
+}
+
+// checkServiceCommit fails if the manifests may undo a commit that the operator has not seen, unless that is confirmed.
+func (c localChange) checkServiceCommit(ctx context.Context) error {
+	_, service, err := c.readServiceCommit(ctx)
+	if err != nil {
+		return err
+	}
+
+	inHistory := func(commit string) bool {
+		return gitrepo.IsInLocalHistory(filepath.Dir(c.cluster.File), c.head, commit)
+	}
+	request, isNeeded := service.RequestFor(withConfirmations(c.cluster, c.confirmed), inHistory)
+	if isNeeded && !request.Confirmed {
+		return c.staleError(printable.Line(service.Commit), request.ID)
+	}
+	return nil
+}
+
+func (c localChange) staleError(commit, id string) error {
+	problem := "this working copy lacks that commit"
+	remedy := "Run git pull"
+	if c.head == "" {
+		problem = "these manifests differ from that commit's and are in no clone"
+		remedy = "Use a current clone"
+	}
+
+	message := fmt.Sprintf("the manifests were not applied: a service manages %s at commit %.10s, but %s, "+
+		"so they may undo the changes of others", c.cluster.Name, commit, problem)
+	return errorWithHint(message, fmt.Sprintf("%s. If Git is down, read the plan, and add --confirm %s", remedy, id))
+}
+
+// runAudited calls change between the first and the last audit record of the command. planned is nil if there is no plan.
+func (c localChange) runAudited(ctx context.Context, planned *planning.Planned, change func(*sync.CommandLog) error) error {
+	store, service, err := c.readServiceCommit(ctx)
+	if err != nil {
+		return err
+	}
+	if !service.Managed {
+		return change(&sync.CommandLog{})
+	}
+
+	hasOtherManifests := service.Digest != c.cluster.Digest
+	if hasOtherManifests && planned != nil {
+		fmt.Fprintln(c.cmd.ErrOrStderr(), "warning: these manifests differ from the service's, so it may undo the change. "+
+			"Merge them, or run quorate pause afterwards.")
+	}
+
+	log := sync.NewCommandLog(store, callerIdentity(ctx, c.provider, c.cluster.Region), audit.Invocation{
+		Command:        c.command,
+		Host:           access.Identity("").Host,
+		LocalCommit:    c.head,
+		OtherManifests: hasOtherManifests,
+		Confirmations:  strings.Join(c.confirmed, ","),
+	})
+	if err := log.Begin(ctx, planned); err != nil {
+		return fmt.Errorf("nothing was changed: %w", explainAWSError(err))
+	}
+
+	changeErr := change(log)
+	if err := log.End(ctx, changeErr); err != nil {
+		fmt.Fprintf(c.cmd.ErrOrStderr(), "warning: the audit log lacks the result of this command: %v\n", explainAWSError(err))
+	}
+	return changeErr
+}
+
+// editStore is [localChange.runAudited] for a command whose only step writes at url in the state store.
+func (c localChange) editStore(ctx context.Context, url string, write func(context.Context) error) error {
+	return c.runAudited(ctx, nil, func(log *sync.CommandLog) error { return log.RunStep(ctx, "write", url, write) })
+}
