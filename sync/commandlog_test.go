@@ -1,0 +1,92 @@
+package sync
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/view/audit"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestTheServiceAuditsACommandThatWasKilled(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	planFor := func(subnet string) planning.Planned {
+		change := diff.Change{Ref: topology.Ref{Kind: topology.KindSubnet, Name: subnet}, Effect: diff.InPlace}
+		return planning.Planned{Steps: []order.Step{{Change: change}}}
+	}
+
+	stateBucket(t)
+	ctx := t.Context()
+	cluster := exampleCluster(t)
+	store, err := newService(t, Config{}).access.ClusterStore(ctx, cluster)
+	check(err)
+
+	// The command applies one plan. Its record is written even after Ctrl-C.
+	first := planFor("a")
+	log := NewCommandLog(store, "ada", audit.Invocation{Command: "quorate apply", LocalCommit: "unpushed"})
+	check(log.Begin(ctx, &first))
+	check(log.RecordStart(ctx, reconcile.Result{Planned: first}, ""))
+
+	done := apply.Outcome{
+		Ref:          first.Steps[0].Change.Ref,
+		State:        apply.Done,
+		Requests:     []awsapi.Request{{Operation: "ModifySubnetAttribute", ID: "request-1"}},
+		RequestCount: 1,
+	}
+	stopped, stop := context.WithCancel(ctx)
+	stop()
+	log.RecordReconcile(stopped, cluster, built(reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{done}}}), time.Now())
+
+	// It is killed during the next plan.
+	check(log.RecordStart(ctx, reconcile.Result{Planned: planFor("b")}, ""))
+
+	// A service starts later.
+	spool := statetest.Document(t, filepath.Join(t.TempDir(), "audit.json"))
+	auditLog, err := audit.Open(audit.Config{State: spool})
+	check(err)
+	pause, err := store.PauseState(ctx)
+	check(err)
+
+	head := strings.Repeat("a", 40)
+	repo := &repository{auditLog: auditLog}
+	check(repo.auditCommands(ctx, store, cluster.Name, head, pause.NewestRecord))
+
+	var queued struct{ Backlog []audit.Record }
+	check(spool.Load(&queued))
+
+	var got []string
+	for _, record := range queued.Backlog {
+		if record.Commit != head {
+			t.Errorf("commit = %q, want the service's", record.Commit)
+		}
+
+		step := record.Steps[0]
+		words := []string{record.Author, record.Invocation.LocalCommit, step.Ref, step.State}
+		for _, request := range step.Requests {
+			words = append(words, request.ID)
+		}
+		got = append(got, strings.Join(words, " "))
+	}
+
+	want := []string{"ada unpushed subnet/a planned", "ada unpushed subnet/a done request-1", "ada unpushed subnet/b planned"}
+	if difference := cmp.Diff(want, got); difference != "" {
+		t.Errorf("records (-want +got):\n%s", difference)
+	}
+}

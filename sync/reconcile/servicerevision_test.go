@@ -1,0 +1,43 @@
+package reconcile
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/desired"
+)
+
+type serviceRevisionSource struct{ Operator }
+
+func (serviceRevisionSource) TracksDrift() bool { return true }
+
+func TestOnlyAServicesNewManifestsMoveItsCommit(t *testing.T) {
+	tests := map[string]struct {
+		source Source
+		digest string
+		want   string
+	}{
+		"a commit that changes the cluster moves it": {
+			source: serviceRevisionSource{},
+			digest: "new",
+			want:   "second",
+		},
+		"an unrelated commit does not": {
+			source: serviceRevisionSource{},
+			digest: "old",
+			want:   "first",
+		},
+		"a command does not": {
+			source: Operator{},
+			digest: "new",
+			want:   "first",
+		},
+	}
+	for name, tt := range tests {
+		run := reconcileRun{Request: Request{Cluster: desired.Cluster{Digest: tt.digest}, Commit: "second", Source: tt.source}}
+
+		got := run.nextServiceRevision(desired.Revision{Commit: "first", Digest: "old"})
+		if got.Commit != tt.want {
+			t.Errorf("%s: commit = %q, want %q", name, got.Commit, tt.want)
+		}
+	}
+}
