@@ -33,8 +33,8 @@ type CommandLog struct {
 
 	// announced has the effect and the resource of each step that a record has announced.
 	announced []string
-	// lastReason is the reason of the last reconcile that was recorded.
-	lastReason string
+	// lastCode is the condition code of the last reconcile that was recorded.
+	lastCode string
 	// ownSteps are the steps outside of reconciles, for the last record.
 	ownSteps []audit.Step
 	// unsent are the records that the state store does not have yet, and count is the number of all records.
@@ -89,14 +89,14 @@ func (l *CommandLog) announce(ctx context.Context, record audit.Record, text str
 // RecordReconcile records what a reconcile has changed or refused, if anything. It also works after ctx has ended.
 func (l *CommandLog) RecordReconcile(ctx context.Context, cluster desired.Cluster, result reconcile.Result, began time.Time) {
 	record, worthRecording := buildAuditRecord(result)
-	repeatsRefusal := record.Result == audit.Refused && record.Reason == l.lastReason
+	repeatsRefusal := record.Result == audit.Refused && record.Code == l.lastCode
 	if !worthRecording || repeatsRefusal {
 		return
 	}
-	l.lastReason = record.Reason
+	l.lastCode = record.Code
 
 	fillRecord(result, &record, cluster, "", "")
-	if record.Reason == "" {
+	if record.Result == audit.Changed {
 		record.Reason = "by " + l.invocation.Command
 	}
 
