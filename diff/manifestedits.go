@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
 )
 
 // A ManifestEdit is one field that differs between two versions of a cluster's manifests.
@@ -93,6 +94,25 @@ func identifyObject(document any) (name, cluster string) {
 func ListEdits(before, after ManifestObjects) (edits []ManifestEdit) {
 	for _, object := range unionKeys(before, after) {
 		edits = append(edits, listEditsAt([]string{object}, before[object], after[object])...)
+	}
+	return edits
+}
+
+// ManifestEdits returns how the plan edits the Cluster and the InstanceGroups in the state store.
+func (p Plan) ManifestEdits() (edits []ManifestEdit) {
+	for _, change := range p.Changes {
+		settings := change.Settings()
+		if len(settings) == 0 {
+			continue
+		}
+
+		object := "Cluster"
+		if group := settings[0].Group; group != "" {
+			object = "InstanceGroup " + group
+		}
+		have, _ := change.Have.(topology.StoreFile)
+		want, _ := change.Want.(topology.StoreFile)
+		edits = append(edits, listEditsAt([]string{object, "spec"}, readFields(have.Content)["spec"], readFields(want.Content)["spec"])...)
 	}
 	return edits
 }

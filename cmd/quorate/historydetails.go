@@ -24,6 +24,10 @@ func listDetails(entry audit.Entry) (lines []string) {
 		}
 	}
 
+	for _, edit := range entry.Fields {
+		lines = append(lines, "    "+edit.String())
+	}
+
 	// A correction that replaces nodes is in each of its reconciles.
 	for _, record := range slices.Concat(entry.Reconciles, []audit.Record{entry.Record}) {
 		for _, drift := range record.Drift {

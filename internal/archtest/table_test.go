@@ -175,8 +175,8 @@ var importRules = map[string]importRule{
 	"sync": {
 		[]string{
 			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates",
-			"diff", "diff/render", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/format", "internal/prices",
-			"internal/printable", "internal/watchdog", "sync/...", "topology",
+			"diff", "diff/render", "internal/awsapi", "internal/batch", "internal/confirm", "internal/durable", "internal/etcdbackup",
+			"internal/format", "internal/prices", "internal/printable", "internal/watchdog", "sync/...", "topology",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
@@ -339,7 +339,7 @@ var importRules = map[string]importRule{
 
 	// Views, which present the status.
 	"sync/view/audit": {
-		[]string{"internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
+		[]string{"diff", "internal/batch", "internal/netutil", "internal/printable", "sync/git/changelog", "sync/state"},
 		"it records the events that it is given, and reaches the repository through an interface of its own",
 	},
 	"sync/view/bundle": {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/changelog"
 )
@@ -43,7 +44,8 @@ const (
 	Changed Result = "changed"
 	// Noticed is not about a reconcile. It records an event on the branch that operators may want to find later.
 	Noticed Result = "noticed"
-	// Command is not about a reconcile. It records that a user paused or resumed the cluster.
+	// Command is not about a reconcile. It records that a user paused or resumed the cluster, or that another command began
+	// or ended.
 	Command Result = "command"
 	// StatusChanged is not about a reconcile. It records a change in the cluster's health, or in whether AWS matches its
 	// manifests. The record's Reason begins with the kind of the event.
@@ -72,6 +74,8 @@ type Record struct {
 	// Commits are the commits that are being applied or refused, oldest first. Drift is what the steps have corrected.
 	Commits []changelog.Commit `json:"commits,omitempty"`
 	Drift   []Drift            `json:"drift,omitempty"`
+	// Fields are the edits that a command is about to make to the manifests in the state store. They need be in no commit.
+	Fields []diff.ManifestEdit `json:"fields,omitempty"`
 
 	// Commit is where the record's note is: 40 hex digits. Author has the authors of all Commits, and PullRequest and Approver are
 	// set only if there is one. The result of a halt has all four of the commit that has caused it.
@@ -110,6 +114,9 @@ type Record struct {
 	// Requests are the mutating AWS requests that none of Steps lists. MoreRequests counts those beyond a limit.
 	Requests     []Request `json:"requests,omitempty"`
 	MoreRequests int       `json:"requestsOmitted,omitempty"`
+
+	// Invocation is set if a command made the change. Author is then its user, and Commit is the service's when it took the record.
+	Invocation Invocation `json:"invocation,omitzero"`
 
 	Version string `json:"version,omitempty"` // version of Quorate
 	Holder  string `json:"holder,omitempty"`  // replica that had the cluster's lock
@@ -191,6 +198,7 @@ type Link struct {
 // they survive a JSON round trip.
 func (r Record) normalize() Record {
 	r.Format = Format
+	r.Invocation = r.Invocation.normalize()
 	r.Began = truncateToMillis(r.Began)
 	r.Ended = truncateToMillis(r.Ended)
 
