@@ -181,14 +181,14 @@ func TestControllerReportsEveryReconcileToTheAuditor(t *testing.T) {
 	})
 }
 
-func TestStartRecordNamesAuthorAndOverride(t *testing.T) {
+func TestStartRecordNamesItsStepsAndOverride(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "one.example.com"}
 	result := reconcile.Result{
 		Planned:  planning.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
 		Override: "now-3fa2b81c90de",
 	}
-	if r := newStartRecord(built(result), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.Override != "now-3fa2b81c90de" {
-		t.Errorf("start record = %+v, want the author, one step and the override", r)
+	if r := newStartRecord(built(result), "abc"); len(r.Steps) != 1 || r.Override != "now-3fa2b81c90de" {
+		t.Errorf("start record = %+v, want one step and the override", r)
 	}
 }
 

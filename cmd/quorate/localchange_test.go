@@ -83,7 +83,7 @@ func TestASecretOfAManagedClusterIsAuditedWithoutItsValue(t *testing.T) {
 	f.must(err)
 
 	got := f.collectRecords()
-	want := regexp.MustCompile(`"arn:aws:.*quorate secret dockerconfig began outside a clone.*\n.*succeeded.*"PutObject","id":"\w`)
+	want := regexp.MustCompile(`"arn:aws:.*quorate secret dockerconfig began outside a clone.*\n.*succeeded.*"PutObject","resource":"[^"]+","id":"\w`)
 	if !want.MatchString(got) {
 		t.Errorf("want %s in\n%s", want, got)
 	}
