@@ -2,13 +2,11 @@ package sync
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
@@ -146,40 +144,6 @@ const maxAuditedResource = 800
 func auditRequestOf(request apply.Request) audit.Request {
 	request.Resource = printable.Shorten(request.Resource, maxAuditedResource)
 	return audit.Request(request)
-}
-
-func hasActedOn(report apply.Report, ref topology.Ref) bool {
-	return slices.ContainsFunc(report.Outcomes, func(outcome apply.Outcome) bool {
-		return outcome.Ref == ref && (outcome.Acted || outcome.State == apply.Done)
-	})
-}
-
-// listCorrectedDrift returns the drift that the plan corrects in the resources that isWritten accepts.
-func listCorrectedDrift(result reconcile.Result, isWritten func(topology.Ref) bool) (corrected []audit.Drift) {
-	if result.Planned.Drift == nil {
-		return nil
-	}
-
-	for _, finding := range result.Planned.Drift.Findings {
-		if finding.Blocked() || !isWritten(finding.Ref) {
-			continue
-		}
-
-		keyPath := strings.Split(finding.Path, ".")
-		drift := audit.Drift{
-			Resource: finding.Ref.String(),
-			Field:    finding.Path,
-			Found:    diff.HideSecret(keyPath, finding.Have),
-			Wanted:   diff.HideSecret(keyPath, finding.Want),
-		}
-		if event := finding.Event; event != nil {
-			drift.By = event.By
-			drift.Call = event.Call
-			drift.At = event.At
-		}
-		corrected = append(corrected, drift)
-	}
-	return corrected
 }
 
 // stepRefused is the state of a step that Quorate has refused to make.

@@ -53,6 +53,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		s.access.Disconnect(cluster.Name)
 	}
 
+	r.auditDriftNews(t, result)
 	r.rollouts.updateRollout(ctx, t, result)
 	result.Status.Operation.HaltedBy = r.rollouts.tracker.FindHaltedCommit(result.Status)
 	if t.monitorOnly {

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// listDetails returns the indented lines below an entry: its commits with their fields, and the drift that it has corrected.
+// listDetails returns the indented lines below an entry: its commits with their fields, and its drift.
 func listDetails(entry audit.Entry) (lines []string) {
 	for _, commit := range entry.Commits {
 		lines = append(lines,
@@ -31,7 +31,7 @@ func listDetails(entry audit.Entry) (lines []string) {
 	// A correction that replaces nodes is in each of its reconciles.
 	for _, record := range slices.Concat(entry.Reconciles, []audit.Record{entry.Record}) {
 		for _, drift := range record.Drift {
-			if line := "    " + describeDrift(drift); !slices.Contains(lines, line) {
+			if line := "    " + describeDrift(record, drift); !slices.Contains(lines, line) {
 				lines = append(lines, line)
 			}
 		}
@@ -91,11 +91,21 @@ func listFields(commit changelog.Commit) (lines []string) {
 	return lines
 }
 
-func describeDrift(drift audit.Drift) string {
-	subject := strings.TrimSpace(drift.Resource + " " + drift.Field)
-	text := fmt.Sprintf("drift in %s: was %s, corrected to %s", subject, cmp.Or(drift.Found, "nothing"), cmp.Or(drift.Wanted, "nothing"))
+func describeDrift(record audit.Record, drift audit.Drift) string {
+	text := strings.TrimSpace("drift in " + drift.Resource + " " + drift.Field)
+	found := cmp.Or(drift.Found, "nothing")
+	wanted := cmp.Or(drift.Wanted, "nothing")
+	switch {
+	case record.Result != audit.Noticed:
+		text += fmt.Sprintf(": was %s, corrected to %s", found, wanted)
+	case drift.Found == "" && drift.Wanted == "":
+		text += ": is gone by now"
+	default:
+		text += fmt.Sprintf(": is %s instead of %s, and is not corrected", found, wanted)
+	}
+
 	if drift.By == "" {
-		return text + "; who made it is not known"
+		return text + "; CloudTrail has not said who made it"
 	}
 	return fmt.Sprintf("%s; made by %s with %s at %s", text, drift.By, drift.Call, drift.At.Format(time.RFC3339))
 }

@@ -60,6 +60,11 @@ func TestList(t *testing.T) {
 			want: []string{"Dan [Cluster spec.b: b1 → b2]", "Eve [Cluster spec.a: a1 → a2] merged by Mia"},
 		},
 		{
+			name:   "a squashed commit keeps its co-authors",
+			script: "edit Eve s/a1/a2/; git commit -q --amend -m Squash -m 'Co-authored-by: Dan Doe <dan@example.com>'",
+			want:   []string{"Eve, Dan Doe [Cluster spec.a: a1 → a2]"},
+		},
+		{
 			name:   "a commit that is not YAML is named before the one that mends it",
 			script: `edit Eve 's/a1/[a2/'; edit Dan 's/[[]//'`,
 			want:   []string{"Eve [] unreadable", "Dan [Cluster spec.a: a1 → a2]"},

@@ -3,6 +3,7 @@ package gitrepo
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -17,7 +18,7 @@ type ChangeDescription struct {
 	Subject string
 	// Time is the committer's, in UTC.
 	Time time.Time
-	// Authors has the commit's author or, for a merge, the authors of Merged.
+	// Authors has the commit's author and co-authors or, for a merge, those of Merged.
 	Authors []string
 	// Merged are the commits that a merge brings to the branch and that change the files, oldest first. MergedBy is its own author.
 	Merged   []string
@@ -32,14 +33,13 @@ func (r *Repo) DescribeChange(hash string, touches func(path string) bool) (Chan
 			return ChangeDescription{}, err
 		}
 
-		author := sanitizeCommitText(commit.Author.Name)
 		described := ChangeDescription{Subject: subjectOf(commit), Time: commit.Committer.When.UTC()}
 		if commit.NumParents() > 0 {
 			described.Parent = commit.ParentHashes[0].String()
 		}
 
 		if commit.NumParents() > 1 {
-			described.MergedBy = author
+			described.MergedBy = sanitizeCommitText(commit.Author.Name)
 			if err := r.addMergedCommits(&described, commit, touches); err != nil {
 				return ChangeDescription{}, err
 			}
@@ -47,7 +47,7 @@ func (r *Repo) DescribeChange(hash string, touches func(path string) bool) (Chan
 
 		// A merge can also have changes that none of its parents has.
 		if len(described.Authors) == 0 {
-			described.Authors = []string{author}
+			described.addAuthorsOf(commit)
 		}
 		return described, nil
 	})
@@ -90,9 +90,26 @@ func (r *Repo) addMergedCommits(described *ChangeDescription, merge *object.Comm
 		}
 
 		described.Merged = append(described.Merged, commit.Hash.String())
-		if author := sanitizeCommitText(commit.Author.Name); !slices.Contains(described.Authors, author) {
-			described.Authors = append(described.Authors, author)
-		}
+		described.addAuthorsOf(commit)
 	}
 	return nil
+}
+
+// coAuthorPattern captures the name in the trailer with which a squashed commit keeps the authors of its parts.
+var coAuthorPattern = regexp.MustCompile(`(?im)^co-authored-by: *([^<\n]*[^<\s])`)
+
+// maxCoAuthors keeps a commit message from filling a record.
+const maxCoAuthors = 10
+
+func (d *ChangeDescription) addAuthorsOf(commit *object.Commit) {
+	names := []string{commit.Author.Name}
+	for _, match := range coAuthorPattern.FindAllStringSubmatch(commit.Message, maxCoAuthors) {
+		names = append(names, match[1])
+	}
+
+	for _, name := range names {
+		if name = sanitizeCommitText(name); !slices.Contains(d.Authors, name) {
+			d.Authors = append(d.Authors, name)
+		}
+	}
 }

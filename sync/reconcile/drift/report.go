@@ -72,6 +72,8 @@ type Report struct {
 	Revert     Revert
 
 	Findings []Finding
+	// News is set only by the [Service] role, and only in the check that has saved it.
+	News []News
 	// Blocked are the corrections that are not made.
 	Blocked []diff.Change
 	// Correct is the request that a user confirms to have all blocked drift corrected. Overwrite is the request to correct only

@@ -76,10 +76,12 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (diff.Plan, Report, er
 	if t.Role == Service {
 		t.logNewFindings(report.Findings)
 		history = t.attributeFindings(ctx, in, history, report.Findings)
+		report.News = listNews(t.saved, history, report.Findings)
 	}
 
 	if err := t.save(ctx, history); err != nil {
 		report.SaveError = err.Error()
+		report.News = nil // the next check finds it again
 	}
 	return plan, report, nil
 }

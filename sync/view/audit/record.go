@@ -42,7 +42,7 @@ const (
 	Refused Result = "refused"
 	// Changed means that the reconcile changed something, and none of the results above applies.
 	Changed Result = "changed"
-	// Noticed is not about a reconcile. It records an event on the branch that operators may want to find later.
+	// Noticed is not about a reconcile. It records an event on the branch, or drift, that operators may want to find later.
 	Noticed Result = "noticed"
 	// Command is not about a reconcile. It records that a user paused or resumed the cluster, or that another command began
 	// or ended.
@@ -71,7 +71,7 @@ type Record struct {
 	Rollout string   `json:"rollout,omitempty"`
 	Summary *Summary `json:"summary,omitempty"`
 
-	// Commits are the commits that are being applied or refused, oldest first. Drift is what the steps have corrected.
+	// Commits are the commits that are being applied or refused, oldest first. Drift is what was corrected or noticed.
 	Commits []changelog.Commit `json:"commits,omitempty"`
 	Drift   []Drift            `json:"drift,omitempty"`
 	// Fields are the edits that a command is about to make to the manifests in the state store. They need be in no commit.
