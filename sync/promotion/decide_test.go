@@ -175,6 +175,11 @@ func TestWhichClusterGoesNext(t *testing.T) {
 			asks:     peer,
 			wantWait: condition.NeighbourUnhealthy,
 		},
+		"a change that halts during a pause does not spread": {
+			events:   []event{prodBegins, commit(prod), reports(prod, Outcome{Halted: true, RolloutHalted: true}), commit(peer)},
+			asks:     peer,
+			wantWait: condition.NeighbourUnhealthy,
+		},
 		"the peer goes on once the halted change is reverted": {
 			events: []event{prodBegins, halts(prod), commit(prod), rests(prod), commit(peer)},
 			asks:   peer,

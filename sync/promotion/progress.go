@@ -97,7 +97,9 @@ type Outcome struct {
 	WaitsForOthers bool
 	// Halted is true if the change cannot continue without intervention.
 	Halted bool
-	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
+	// RolloutHalted is true if that is because of a rollout that has done damage, which may be of earlier manifests.
+	RolloutHalted bool
+	// Obstacle explains a halt, or whatever else but its health keeps the cluster from proving a change.
 	Obstacle string
 
 	// UnhealthyReason explains why the cluster does not count as healthy. It is empty for a healthy cluster.
@@ -163,8 +165,8 @@ func (p progress) withWork(outcome Outcome) progress {
 
 	p.Halted = outcome.Halted
 	p.Obstacle = outcome.Obstacle
-	if outcome.Applied || p.Busy == outcome.Digest {
-		p.Stuck = outcome.Halted && !outcome.Applied
+	if outcome.Applied || outcome.RolloutHalted || p.Busy == outcome.Digest {
+		p.Stuck = (outcome.Halted || outcome.RolloutHalted) && !outcome.Applied
 	}
 
 	if outcome.Applied && p.Digest != outcome.Digest {

@@ -36,6 +36,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,
 		Locked:          result.Status.Reconcile.Outcome == status.OutcomeLocked,
 		Halted:          isHalted(result),
+		RolloutHalted:   result.Status.Operation.Halted,
 		UnhealthyReason: problem.Cause(),
 		Transient:       isTransient,
 	}
