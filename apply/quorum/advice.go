@@ -49,7 +49,7 @@ func explainWhyNeeded(status health.ControlPlane, node health.Node) string {
 		return ""
 	}
 
-	if isSurvivor(status, node) {
+	if isSurvivor(status, node) || hostsSurvivingMembers(status, node) {
 		return "the faults of the other control-plane nodes are enough to explain the outage"
 	}
 	if other, found := findStartingNode(status, node); found && status.RateNode(node) > health.NodeDead {
@@ -67,6 +67,24 @@ func isSurvivor(status health.ControlPlane, node health.Node) bool {
 		}
 	}
 	return 2*worse >= len(status.Nodes)
+}
+
+// hostsSurvivingMembers reports whether the node's member answers, and most others do not, in each etcd cluster without quorum.
+// Its replacement then cannot end the outage, even if its member of another etcd cluster is dead.
+func hostsSurvivingMembers(status health.ControlPlane, node health.Node) bool {
+	survives := false
+	for _, member := range node.Members {
+		report := status.EtcdReport(member.Etcd)
+		if status.HasQuorum(report) {
+			continue
+		}
+
+		survives = !report.Unresponsive[member.Name] && 2*len(report.Unresponsive) >= len(status.Nodes)
+		if !survives {
+			return false
+		}
+	}
+	return survives
 }
 
 // findStartingNode finds a node that is newer than the given one, and is within its time to attach its volumes and start etcd.

@@ -36,6 +36,9 @@ func (s observed) withUnresponsive(members ...string) observed {
 func TestAdviceToTerminateIsJudgedLikeATermination(t *testing.T) {
 	outage := func() observed { return three().withSilence(context.DeadlineExceeded, etcdEvents, etcdMain) }
 
+	lastOfEvents := three().withSilence(nil, etcdEvents).withUnresponsive("b", "c").withHealth(etcdMain, "a", topology.MemberUnknown)
+	lastOfEvents.Reports[etcdMain].Unresponsive = map[string]bool{"a": true}
+
 	// Each case is about node a.
 	for name, tc := range map[string]struct {
 		status         observed
@@ -62,6 +65,9 @@ func TestAdviceToTerminateIsJudgedLikeATermination(t *testing.T) {
 		},
 		"it also stays while its health is unknown for lack of a majority": {
 			status: outage().withUnresponsive("b", "c"),
+		},
+		"the last member of one etcd cluster stays although its node's other member is dead": {
+			status: lastOfEvents,
 		},
 		"a silent node beside it may go": {
 			status:         outage().withUnresponsive("a", "c"),
