@@ -93,6 +93,11 @@ func TestHideSecret(t *testing.T) {
 			value:   "https://ada:hunter2@proxy.example.com",
 		},
 		{
+			name:    "the address of a webhook is its password",
+			keyPath: []string{"cloudLabels", "hook"},
+			value:   "https://hooks.slack.com/services/hunter2",
+		},
+		{
 			name:    "a script can have anything",
 			keyPath: []string{"script"},
 			value:   "#!/bin/sh\nlogin hunter2",

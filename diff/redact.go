@@ -25,7 +25,7 @@ const (
 
 var (
 	// secretKeyPattern matches the names of fields whose whole value is secret, such as apiToken, tls-key, DB_PASS and auth.
-	secretKeyPattern = regexp.MustCompile(`(?i)` + secretWordPattern + `$|[-_]key$|(^|[-_])(pass|pwd)$|^auth$`)
+	secretKeyPattern = regexp.MustCompile(`(?i)` + secretWordPattern + `$|[-_]key$|(^|[-_])(pass|pwd?)$|^auth$`)
 	// inlineSecretPatterns match secrets within a string. Redaction keeps the two capture groups and replaces what is between
 	// them.
 	inlineSecretPatterns = []*regexp.Regexp{
@@ -36,6 +36,8 @@ var (
 			secretWordPattern + `[ \t]+["']?|\b(?:Bearer|Basic) )` + secretValuePattern + `()`),
 		// The password in USER:PASSWORD@HOST.
 		regexp.MustCompile(`((?:^|://|\s)[\w.-]+:)[^\s/@:$;|&]+(@[\w.-]+(?:$|[^\w.:-]|:\d+(?:$|[^\w])))`),
+		// The address of a webhook of Slack or Discord, which is all that it takes to post.
+		regexp.MustCompile(`(hooks\.slack\.com/|/api/webhooks/)[\w/-]+()`),
 		// Tokens with a known prefix: those of GitHub, GitLab and Slack, and JSON Web Tokens.
 		regexp.MustCompile(`()\b(?:gh[pousr]_\w{20,}|glpat-[\w-]{20,}|xox[a-z]-[\w-]{10,}|eyJ[\w-]{10,}\.[\w-]+\.[\w-]+)()`),
 	}

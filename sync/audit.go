@@ -76,12 +76,18 @@ func (c *controller) flushAuditLog(ctx context.Context) {
 
 // auditPush writes an audit record about a push as a whole, rather than about one cluster.
 func (w *auditWriter) auditPush(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
+	// Git does not tell who has pushed. The head after a force push is often an old commit of someone else.
+	author := head.Author
+	if result == audit.Noticed {
+		author = ""
+	}
+
 	now := time.Now()
 	w.writeAuditLog(context.WithoutCancel(ctx), repositoryName, func(ctx context.Context) error {
 		return w.recorder.Record(ctx, audit.Record{
 			Cluster: repositoryName,
 			Commit:  head.Hash,
-			Author:  head.Author,
+			Author:  author,
 			Trigger: string(schedule.Poll),
 			Result:  result,
 			Reason:  why.Cause(),

@@ -253,6 +253,11 @@ func (p *rolloutPublisher) askHost(ctx context.Context, commit *changelog.Commit
 		return err
 	}
 
+	// A commit that is merged without being rewritten keeps the time at which its author made it.
+	if !pr.MergedAt.IsZero() {
+		commit.Time = pr.MergedAt.UTC()
+	}
+
 	commit.MergedBy = cmp.Or(printable.Line(pr.MergedBy), commit.MergedBy)
 	commit.PullRequest = changelog.PullRequest{
 		Number:   pr.Number,

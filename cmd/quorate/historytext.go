@@ -65,6 +65,9 @@ func describeEntry(entry audit.Entry) string {
 	}
 
 	parts := []string{summary.Change, appendCode(entry.Reason, entry.Code), "took " + rollout.Duration(), rollout.Statistics()}
+	if entry.Override != "" {
+		parts = append(parts, "rules overridden with "+entry.Override)
+	}
 	if entry.Approver != "" {
 		parts = append(parts, "approved by "+entry.Approver)
 	}
@@ -117,6 +120,9 @@ func summarizeSteps(record audit.Record) string {
 
 	if record.CorrectsDrift {
 		parts = append(parts, "drift correction")
+	}
+	if record.Result == audit.Changed && record.Rollout == "" && len(record.Commits) > 0 {
+		parts = append(parts, "more workers ahead of the rollout")
 	}
 	for _, state := range []string{"done", "waiting", "failed", "refused", "unknown"} {
 		if counts[state] > 0 {

@@ -13,9 +13,10 @@ import (
 
 // A Commit is one commit of the branch that has changed the manifests of a cluster.
 type Commit struct {
-	Hash    string    `json:"commit"`
-	Subject string    `json:"subject"`
-	Time    time.Time `json:"committed"`
+	Hash    string `json:"commit"`
+	Subject string `json:"subject"`
+	// Time is when the Git host has merged the commit, or else the time of its committer.
+	Time time.Time `json:"committed"`
 	// Authors are the names in Git, which anyone can choose. For a merge, they are the authors of Merged.
 	Authors []string `json:"authors"`
 	// Merged are the commits of the merged branch that touch the cluster's files.

@@ -23,7 +23,8 @@ func Approvers(ctx context.Context, h Host, pr PullRequest) ([]string, error) {
 func ApproversAmong(ctx context.Context, h Host, pr PullRequest, reviews []Review) ([]string, error) {
 	var approvers []string
 	for _, r := range reviews {
-		if !r.Approved || r.Commit != pr.Head {
+		isAfterMerge := !pr.MergedAt.IsZero() && r.At.After(pr.MergedAt)
+		if isAfterMerge || !r.Approved || r.Commit != pr.Head {
 			continue
 		}
 		if strings.EqualFold(r.Author, pr.Author) || botAccountPattern.MatchString(r.Author) {

@@ -185,9 +185,13 @@ func (h *giteaHost) findMergedPullRequest(ctx context.Context, branch, commit st
 		return PullRequest{}, nil
 	}
 
-	// Gitea reports the present tip of the source branch as the head, even after the merge. The pull request's own ref stays.
 	out := convertGiteaPullRequest(pr)
 	out.MergedBy = giteaLogin(pr.MergedBy)
+	if pr.Merged != nil {
+		out.MergedAt = *pr.Merged
+	}
+
+	// Gitea reports the present tip of the source branch as the head, even after the merge. The pull request's own ref stays.
 	refs, _, err := h.newClient(ctx).GetRepoRefs(h.owner, h.name, out.HeadRef)
 	if isNotFound(ctx, err) {
 		return out, nil // an administrator can clean up these refs

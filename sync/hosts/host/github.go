@@ -252,6 +252,7 @@ func (h *gitHub) findMergedPullRequest(ctx context.Context, branch, commit strin
 
 	pr := convertGitHubPullRequest(merged)
 	pr.MergedBy = merged.GetMergedBy().GetLogin()
+	pr.MergedAt = merged.GetMergedAt().Time
 	return pr, nil
 }
 

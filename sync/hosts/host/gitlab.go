@@ -182,6 +182,9 @@ func (h *gitLab) findMergedPullRequest(ctx context.Context, branch, commit strin
 		}
 
 		pr := convertGitLabMergeRequest(mr)
+		if mr.MergedAt != nil {
+			pr.MergedAt = *mr.MergedAt
+		}
 		if mr.MergeUser != nil {
 			pr.MergedBy = mr.MergeUser.Username
 		}

@@ -79,8 +79,9 @@ type PullRequest struct {
 	// BaseCommit is the tip of Base when the list was made.
 	BaseCommit string
 
-	// MergedBy is set only by [Host.Merged].
+	// MergedBy and MergedAt are set only by [Host.Merged].
 	MergedBy string
+	MergedAt time.Time
 
 	Author string
 	Fork   bool   // the head comes from another repository

@@ -30,6 +30,24 @@ func (c CommitRange) newest() string {
 	return c.Commits[len(c.Commits)-1].Hash
 }
 
+// abridged returns what the comments on pull requests need of a range that is in the audit log or in a later range.
+func (c CommitRange) abridged(hasSucceeded bool) CommitRange {
+	// The newest of the carried commits still shows that the new ones were not alone.
+	if !hasSucceeded && c.Carried > 1 {
+		c.Commits = c.Commits[c.Carried-1:]
+		c.Carried = 1
+	}
+
+	c.Commits = slices.Clone(c.Commits)
+	for i, commit := range c.Commits {
+		if len(commit.Fields) > 1 {
+			c.Commits[i].Fields = commit.Fields[:1]
+			c.Commits[i].FieldsOmitted += len(commit.Fields) - 1
+		}
+	}
+	return c
+}
+
 // nextRange returns the range of a rollout that follows the records, which are ordered from new to old.
 func nextRange(target Target, s status.Status, records []Record) CommitRange {
 	running := s.Reconcile.Change.Running
@@ -105,6 +123,7 @@ func (r *Record) SetPullRequest(answered changelog.Commit) {
 
 	r.Commits = slices.Clone(r.Commits) // readers may hold the old slice
 	r.Commits[at].PullRequest = answered.PullRequest
+	r.Commits[at].Time = answered.Time
 	r.Commits[at].MergedBy = answered.MergedBy
 	r.Commits[at].HostFailed = answered.HostFailed
 
@@ -125,15 +144,26 @@ func originOf(commit changelog.Commit, change string) Origin {
 	}
 }
 
-// mayChangeNodes reports whether a commit has edited anything that the nodes of an Auto Scaling group could depend on.
-func mayChangeNodes(commit changelog.Commit, group string) bool {
-	return len(commit.Fields) == 0 || slices.ContainsFunc(commit.Fields, func(edit diff.ManifestEdit) bool {
-		name, isGroup := strings.CutPrefix(edit.Object, "InstanceGroup ")
-		if isGroup && !strings.HasPrefix(group+".", name+".") {
-			return false
+// findNodeChange returns the commit that has most likely changed the nodes of an Auto Scaling group: the newest that edits its
+// InstanceGroup, or else the newest that edits what all groups share.
+func findNodeChange(commits []changelog.Commit, group string) (shared changelog.Commit, found bool) {
+	for _, commit := range slices.Backward(commits) {
+		for _, edit := range commit.Fields {
+			if commit.SupersededBy != "" || strings.HasPrefix(edit.Path, "metadata.") || isGroupSize(edit) {
+				continue
+			}
+
+			name, isGroup := strings.CutPrefix(edit.Object, "InstanceGroup ")
+			if isGroup && strings.HasPrefix(group+".", name+".") {
+				return commit, true
+			}
+			if !isGroup && !found {
+				shared = commit
+				found = true
+			}
 		}
-		return !strings.HasPrefix(edit.Path, "metadata.") && !isGroupSize(edit)
-	})
+	}
+	return shared, found
 }
 
 func isGroupSize(edit diff.ManifestEdit) bool { return diff.Setting{Path: edit.Path}.IsGroupSize() }
@@ -148,42 +178,4 @@ func (c CommitRange) ResizingCommits() (resizing []changelog.Commit) {
 		}
 	}
 	return resizing
-}
-
-// OfPullRequest returns what has become of a pull request in one cluster, whose records are ordered from new to old. It returns
-// false if they do not tell.
-func OfPullRequest(records []Record, number int) (Record, bool) {
-	isMerged := func(commit changelog.Commit) bool { return commit.PullRequest.Number == number }
-	newest := slices.IndexFunc(records, func(r Record) bool { return slices.ContainsFunc(r.Commits, isMerged) })
-	if newest < 0 {
-		return Record{}, false
-	}
-	latest := records[newest]
-
-	// After a rebase, a pull request has several commits.
-	commits := slices.DeleteFunc(slices.Clone(latest.Commits), func(commit changelog.Commit) bool { return !isMerged(commit) })
-	last := commits[len(commits)-1]
-	isSuperseded := !slices.ContainsFunc(commits, func(commit changelog.Commit) bool { return commit.SupersededBy == "" })
-
-	first := slices.IndexFunc(records, func(r Record) bool { return changelog.Index(r.NewCommits(), last.Hash) >= 0 })
-	if first < 0 {
-		return Record{}, false
-	}
-
-	shown := records[first].OfOwnChange()
-	hasArrivedWithSuperseder := changelog.Index(records[first].NewCommits(), last.SupersededBy) >= 0
-	isOver := shown.wasHandedOver() || (shown.State == Halted && latest.State == Succeeded)
-	switch {
-	case isSuperseded && (hasArrivedWithSuperseder || shown.wasHandedOver() || shown.IsOpen()):
-		shown.Ended = cmp.Or(shown.Ended, latest.Created)
-		shown.setUnfinished(Superseded, "commit %.10s changed the manifests again", last.SupersededBy)
-	case isOver && !isSuperseded:
-		change := shown.Change
-		shown = latest
-		shown.Change = change
-		shown.Own = OwnChange{}
-	}
-
-	shown.Approvers = originOf(last, "").Approvers
-	return shown, true
 }

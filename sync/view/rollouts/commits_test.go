@@ -116,6 +116,12 @@ func TestARolloutAppliesARangeOfCommits(t *testing.T) {
 			wantPulls:   []State{Halted, Halted, Halted},
 		},
 		{
+			name:        "the halt of a retry still belongs to the commit that changed the group",
+			steps:       []step{{branch{image, ssh}, frozen}, {branch{image, ssh, note}, rolling}, {branch{image, ssh, note}, halted}},
+			wantAudited: []string{"halted image [image ssh note]"},
+			wantPulls:   []State{Halted, Halted, Halted},
+		},
+		{
 			name:        "after a halt and its revert, the other commits succeed",
 			steps:       []step{{branch{ssh, image}, rolling}, {branch{ssh, image}, halted}, {branch{ssh, image, revert}, done}},
 			wantAudited: []string{"halted image [ssh image]", "succeeded revert [ssh image revert]"},
@@ -148,6 +154,19 @@ func TestARolloutAppliesARangeOfCommits(t *testing.T) {
 				t.Errorf("results of the pull requests (-want +got):\n%s", d)
 			}
 		})
+	}
+}
+
+func TestAPullRequestIsNotShownTheChangeOfAnother(t *testing.T) {
+	record := Record{State: Succeeded, Change: "resize group nodes"}
+	record.Commits = branch{
+		merged(1, "ssh", diff.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "a", IsItem: true}),
+		merged(2, "size", diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.maxSize", Old: "2", New: "3"}),
+	}
+
+	const want = "Cluster spec.sshAccess: added a"
+	if shown, _ := OfPullRequest([]Record{record}, 1); shown.Change != want {
+		t.Errorf("Change = %q, want %q", shown.Change, want)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
@@ -47,7 +46,7 @@ func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stag
 		if origin, found := last.Inherited[stage.Group.Name]; found {
 			inherited[stage.Group.Name] = origin
 		} else if len(pending) > 0 || !last.Started.IsZero() {
-			inherited[stage.Group.Name] = lastCommit
+			inherited[stage.Group.Name] = cmp.Or(last.findOrigin(stage.Group.Name), lastCommit)
 		}
 	}
 
@@ -81,20 +80,20 @@ func (r *Record) attributeHalt(stages []render.Stage) {
 
 // findOrigin returns the earlier commit that has changed a group's launch template, or zero if the record's own commit has.
 func (r *Record) findOrigin(group string) Origin {
-	inherited := r.Inherited[group]
-	suspect := changelog.Index(r.Commits, cmp.Or(inherited.Commit, r.Commit))
-
-	// Commits that arrive in one poll have one plan, so only their fields tell them apart.
-	for i, commit := range slices.Backward(r.Commits[:suspect+1]) {
-		if !mayChangeNodes(commit, group) {
-			continue
-		}
-		if i == suspect {
-			break
-		}
-		return originOf(commit, cmp.Or(inherited.Change, r.Change))
+	if inherited, found := r.Inherited[group]; found {
+		return inherited
 	}
-	return inherited
+
+	// Commits that arrive in one poll have one plan, so only their fields tell them apart. A commit that confirms a retry has
+	// the plan of an earlier one.
+	commit, found := findNodeChange(r.NewCommits(), group)
+	if !found {
+		commit, found = findNodeChange(r.Commits, group)
+	}
+	if !found || commit.Hash == r.Commit {
+		return Origin{}
+	}
+	return originOf(commit, r.Change)
 }
 
 // FindHaltedCommit returns the commit whose rollout has caused the halt in a status, or "" if no commit has. It also returns ""

@@ -7,7 +7,6 @@ package rollouts
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -207,13 +206,6 @@ func (r Record) withoutDetails() Record {
 		return r
 	}
 
-	if r.State != Succeeded {
-		r.Commits = r.NewCommits()
-		r.Carried = 0
-	}
-	r.Commits = slices.Clone(r.Commits)
-	for i := range r.Commits {
-		r.Commits[i].Fields = nil
-	}
+	r.CommitRange = r.abridged(r.State == Succeeded)
 	return r
 }
