@@ -74,7 +74,7 @@ func convertInstanceProfiles(o *discovery) {
 
 		switch {
 		case o.isShared(topology.KindInstanceProfile, name):
-			o.addResource(name, topology.InstanceProfile{Name: name, Role: topology.Given(roleName), Tags: tags, Ownership: topology.Shared})
+			o.addResource(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Shared})
 		case o.hasOwnershipTags(tags):
 			o.addResource(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Owned})
 		case o.isExternallyManaged(topology.KindInstanceProfile, name):

@@ -78,7 +78,15 @@ func Observe(ctx context.Context, clients awsapi.Clients, scope Scope) (State, e
 			return State{}, err
 		}
 	}
-	return o.buildState()
+
+	state, err := o.buildState()
+	if err != nil {
+		return State{}, err
+	}
+	if state.Facts.Users, err = o.findUsers(ctx); err != nil {
+		return State{}, err
+	}
+	return state, nil
 }
 
 // runRound runs the calls of all kinds for one round concurrently.

@@ -94,7 +94,10 @@ func convertVPCs(o *discovery) {
 			Tags:         tags,
 			Ownership:    ident.owner,
 		}
-		if options := aws.ToString(found.DhcpOptionsId); ident.owner == topology.Owned && options != "default" {
+
+		// The options of a shared VPC matter only if they are the cluster's, which must then not delete them.
+		options := aws.ToString(found.DhcpOptionsId)
+		if (ident.owner == topology.Owned && options != "default") || o.ownsResource(options) {
 			vpc.DHCPOptions = o.refByID(&options)
 		}
 		o.addResource(id, vpc)

@@ -53,6 +53,8 @@ type Cluster struct {
 	// StoredManifests are the YAML documents that the state store has, and RenderedManifests those that kops would write there.
 	// Both are empty before the store was read.
 	StoredManifests, RenderedManifests []string
+	// ReplacedAddons has the stored content of the bootstrap channel and of its addons by path, where kops would write another, or none.
+	ReplacedAddons map[string]string
 	// Warnings are messages about kops's rendering of the manifests. They do not keep Quorate from applying them.
 	Warnings []string
 

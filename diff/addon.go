@@ -23,6 +23,10 @@ type channelEntry struct {
 	ID                 string `yaml:"id"`
 	ManifestHash       string `yaml:"manifestHash"`
 	NeedsRollingUpdate string `yaml:"needsRollingUpdate"`
+	Manifest           string `yaml:"manifest"`
+	Prune              struct {
+		Kinds []pruneRule `yaml:"kinds"`
+	} `yaml:"prune"`
 }
 
 // parseChannelEntries returns the addons in a bootstrap channel file. It returns nil for invalid YAML, which the kops channels

@@ -28,7 +28,7 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	p.refuseMissingDependencies(&plan, have)
 	p.refuseUnknownSpec(&plan)
 
-	p.planDeletions(&plan, have)
+	p.planDeletions(&plan, have, instances)
 	p.planMemberReplacements(&plan, have, instances)
 	p.warnOfUnusedOverrides(&plan, have)
 	plan.planGroupDrains(instances)

@@ -8,15 +8,18 @@ import (
 )
 
 // planDeletions decides for each resource that exists but is no longer desired whether it is deleted or kept.
-func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
+func (p Policy) planDeletions(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	for ref, actual := range have.All() {
 		if _, wanted := p.want.Get(ref); !wanted {
 			p.planDeletion(plan, actual)
 		}
 	}
 
-	plan.cancelProtectedDeletions(p.Lifecycles, p.unmanagedResources(have))
+	p.keepWhatIsUsed(plan, instances)
+	plan.KeepOverridden(p.Lifecycles)
 	p.deleteWithParents(plan, have)
+
+	p.listKeptRoutes(plan)
 	p.listUnmanaged(plan)
 }
 
@@ -48,19 +51,10 @@ func (p Policy) planDeletion(plan *Plan, have topology.Resource) {
 	plan.Changes = append(plan.Changes, change)
 }
 
-// KeepOverridden removes from a plan that deletes the whole cluster the deletions that lifecycle overrides prevent.
+// KeepOverridden removes two kinds of deletions from the plan: those that a lifecycle override prevents, and those of resources
+// that an overridden resource depends on. It lists them in p.Kept, unless their lifecycle is Ignore.
 func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) {
-	p.cancelProtectedDeletions(overrides, nil)
-}
-
-// cancelProtectedDeletions removes two kinds of deletions from the plan: those that a lifecycle override prevents, and those of
-// resources that an overridden resource, or one added outside Quorate (unmanaged), depends on. It lists them in p.Kept, unless
-// their lifecycle is Ignore.
-func (p *Plan) cancelProtectedDeletions(overrides topology.LifecycleOverrides, unmanaged []topology.Resource) {
 	keepReasons := map[topology.Ref]string{}
-	for _, r := range unmanaged {
-		p.keepDependencies(r, keepReasons)
-	}
 
 	// Resources are sorted after their dependencies, so a single backward iteration also finds the indirect dependencies.
 	for _, change := range slices.Backward(p.Changes) {
@@ -94,7 +88,7 @@ func (p *Plan) keepDependencies(r topology.Resource, keepReasons map[topology.Re
 
 	for _, need := range topology.Dependencies(r) {
 		if p.Change(need).Effect == Delete {
-			keepReasons[need] = r.Ref().String() + " uses it, and is not deleted"
+			keepReasons[need] = describeUse(r.Ref().String())
 		}
 	}
 }

@@ -70,15 +70,12 @@ func (c Change) ShortensLifetime() bool {
 	return have.MaxInstanceLifetime == 0 || want.MaxInstanceLifetime < have.MaxInstanceLifetime
 }
 
-// noteHeld names the held instances of each group, and warns of those that keep a subnet from being deleted.
+// noteHeld names the held instances of each group.
 func (p *Plan) noteHeld() {
 	for _, group := range p.heldGroups() {
 		var ids []string
 		for _, instance := range p.Held[group] {
 			ids = append(ids, instance.ID)
-			if p.Change(instance.Subnet).Effect == Delete {
-				p.warnf("%s cannot be deleted until a commit releases the held instance %s", instance.Subnet, instance.ID)
-			}
 		}
 
 		names := printable.JoinFirst(ids, 5, ", ")

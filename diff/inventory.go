@@ -51,7 +51,7 @@ func (inv Inventory) With(want topology.Topology, overrides topology.LifecycleOv
 		if topology.OwnershipOf(r) != topology.Owned {
 			continue
 		}
-		for _, item := range itemsOf(r) {
+		for _, item := range slices.Concat(itemsOf(r), routeItemsOf(r)) {
 			if overrides.Of(item.Ref, item.Field).Lifecycle.Manages() {
 				next = append(next, item.String())
 			}
@@ -67,6 +67,14 @@ func (inv Inventory) With(want topology.Topology, overrides topology.LifecycleOv
 func (inv Inventory) Existing(have topology.Topology) Inventory {
 	exists := Inventory{}.With(have, nil)
 	return slices.DeleteFunc(slices.Clone(inv), func(name string) bool { return !exists.contains(name) })
+}
+
+// WithoutHandedOver returns the inventory without the resources that a plan leaves to someone else. They are unmanaged from then
+// on, so that no plan deletes them even while their new owner does not use them.
+func (inv Inventory) WithoutHandedOver(plan Plan) Inventory {
+	return slices.DeleteFunc(slices.Clone(inv), func(name string) bool {
+		return slices.ContainsFunc(plan.Kept, func(kept Kept) bool { return kept.HandedOver && kept.Ref.String() == name })
+	})
 }
 
 func (inv Inventory) contains(name string) bool {

@@ -15,7 +15,7 @@ type Plan struct {
 	Region  string
 	Changes []Change
 
-	// Kept lists the resources that are no longer in the manifests but are not deleted.
+	// Kept lists what is no longer in the manifests but is not deleted.
 	Kept []Kept
 	// Unmanaged lists the items that were added outside Quorate and that the plan leaves alone.
 	Unmanaged []Unmanaged
@@ -65,12 +65,6 @@ func (p Plan) IsTeardown() bool { return p.isTeardown }
 type Note struct {
 	Ref  topology.Ref `json:"ref"`
 	Text string       `json:"text"`
-}
-
-// Kept is a resource that is no longer in the manifests but is not deleted.
-type Kept struct {
-	Ref    topology.Ref `json:"ref"`
-	Reason string       `json:"reason"`
 }
 
 // Refuse adds a forbidden change for ref, which blocks the plan until an operator has fixed the cause. It replaces any existing

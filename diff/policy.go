@@ -57,6 +57,11 @@ type Policy struct {
 	// Unmanaged lists the resources and list entries that were added outside Quorate. The plan keeps them unless their Remove is
 	// set.
 	Unmanaged []Unmanaged
+	// Inventory names all that the manifests have asked for, now or earlier.
+	Inventory Inventory `json:"-"`
+	// Users lists, for resources that are no longer desired, the AWS IDs of what uses them from outside the topology. The cluster's
+	// own instances are among them.
+	Users map[topology.Ref][]string `json:"-"`
 	// Lifecycles are the lifecycle overrides, which make Quorate only validate a resource, or ignore it.
 	Lifecycles topology.LifecycleOverrides
 	// Blocked maps each group whose image is deregistered to the condition that says so. Such a group keeps its launch

@@ -1,6 +1,8 @@
 package diff
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -44,4 +46,51 @@ func associationChanges(want, have topology.RouteTable) []FieldChange {
 		changes = append(changes, FieldChange{Path: "subnets[" + subnet.Name + "]", Want: "associated", Effect: InPlace})
 	}
 	return changes
+}
+
+// listExtraRoutes returns the routes of have to the destinations for which want has none. No plan changes them.
+func listExtraRoutes(want, have topology.RouteTable) []topology.Route {
+	return slices.DeleteFunc(slices.Clone(have.Routes), func(route topology.Route) bool {
+		return slices.ContainsFunc(want.Routes, func(wanted topology.Route) bool { return wanted.Destination == route.Destination })
+	})
+}
+
+func routeItem(table topology.RouteTable, route topology.Route) Item {
+	return Item{Ref: table.Ref(), Field: "routes", Key: route.Destination.String()}
+}
+
+// routeItemsOf returns an item for each route of a route table, and nil for any other resource.
+func routeItemsOf(resource topology.Resource) []Item {
+	table, _ := resource.(topology.RouteTable)
+
+	var items []Item
+	for _, route := range table.Routes {
+		items = append(items, routeItem(table, route))
+	}
+	return items
+}
+
+// listKeptRoutes lists the routes that earlier manifests asked for, and that AWS still has.
+func (p Policy) listKeptRoutes(plan *Plan) {
+	for _, want := range topology.Of[topology.RouteTable](p.want) {
+		have, _ := topology.Find[topology.RouteTable](p.have, want.Ref())
+		for _, route := range listExtraRoutes(want, have) {
+			item := routeItem(have, route)
+			if !p.Inventory.contains(item.String()) {
+				continue
+			}
+
+			plan.Kept = append(plan.Kept, Kept{
+				Ref:    item.Ref,
+				Part:   "routes[" + item.Key + "]",
+				Reason: "like kops, Quorate deletes no route, so traffic still goes to " + route.Target.Name,
+				route:  item.Key,
+				access: SecurityFinding{
+					Category: networkAccess,
+					Summary:  "The route to " + item.Key + " stays until you delete it",
+					Path:     item.String(),
+				},
+			})
+		}
+	}
 }

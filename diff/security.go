@@ -41,6 +41,7 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 		findings = append(findings, classifyKeyPairs(p.Changes)...)
 	}
 	findings = append(findings, classifyObjects(have.objects, want.objects)...)
+	findings = append(findings, classifyKept(p.Kept, have.cluster)...)
 
 	for i, finding := range findings {
 		findings[i].Summary = shortenSummary(finding.Summary)

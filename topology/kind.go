@@ -62,6 +62,8 @@ const (
 	KindStateStore Kind = "state-store"
 	// KindManifest is a position in a cluster's manifests: FILE:LINE:COLUMN.
 	KindManifest Kind = "manifest"
+	// KindAddon is an addon that kops has installed in Kubernetes.
+	KindAddon Kind = "addon"
 	// KindEtcdData is the content of all etcd clusters of the named cluster. A restore replaces it.
 	KindEtcdData Kind = "etcd-data"
 )

@@ -236,7 +236,11 @@ func markdownNotes(p Plan) string {
 	}
 
 	for _, kept := range p.Kept {
-		notes = append(notes, codeSpan(kept.Ref.String())+" stays: "+EscapeProse(kept.Reason))
+		note := codeSpan(kept.Name()) + " stays: " + EscapeProse(kept.Reason)
+		if kept.Command != "" {
+			note += ". To remove it: " + codeSpan(kept.Command)
+		}
+		notes = append(notes, note)
 	}
 	for _, unmanaged := range p.Unmanaged {
 		notes = append(notes, "Unmanaged (not in the manifests, and kept): "+codeSpan(unmanaged.String()))

@@ -39,7 +39,7 @@ var riskMeanings = map[diff.Risk]string{
 // riskLines returns the lines of the Risk row. They repeat the warnings from later rows that a reviewer must not miss.
 func (p Plan) riskLines() []string {
 	lines := []string{p.riskLine()}
-	if p.Irreversible() || p.DeletesCluster {
+	if p.Irreversible() || p.DeletesCluster || p.anyChange(diff.Change.ReleasesAddress) {
 		lines = append(lines, "⚠ cannot be undone")
 	}
 	if len(p.listBlockers()) > 0 {
@@ -107,6 +107,17 @@ func (p Plan) karpenterLine() string {
 	return ""
 }
 
+// keepsLine returns the text of the Keeps row: what has left the manifests, and stays until an operator removes it.
+func (p Plan) keepsLine() string {
+	var names []string
+	for _, kept := range p.Kept {
+		if kept.Command != "" || kept.Ref.Kind == topology.KindAddon {
+			names = append(names, kept.Name())
+		}
+	}
+	return printable.JoinFirst(names, maxRowLines, ", ")
+}
+
 // deletesLines returns the lines of the Deletes row: the nodes, access and resources that the plan removes.
 func (p Plan) deletesLines() []string {
 	if p.DeletesCluster {
@@ -165,6 +176,8 @@ func (p Plan) rollbackLine() string {
 		return "A volume cannot shrink, so a revert replaces each etcd member in turn."
 	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") }):
 		return "Not possible: a volume cannot shrink again."
+	case p.anyChange(diff.Change.ReleasesAddress):
+		return "A released Elastic IP cannot be had again. A revert allocates another address, which allowlists do not have."
 	case p.anyChange(diff.Change.Destroys):
 		return "A revert creates the deleted resources again, but not their data or addresses."
 	case withoutRollback >= 0:

@@ -51,6 +51,7 @@ func Summarize(p Plan) Summary {
 		summary.Add("Risk", p.riskLines()...)
 		summary.Add("Replaces", p.replacesLine(), p.karpenterLine(), p.etcdVersionLine())
 		summary.Add("Deletes", p.deletesLines()...)
+		summary.Add("Keeps", p.keepsLine())
 		summary.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
 		summary.Add("Rollback", p.rollbackLine())
 		summary.Add("Blockers", blockers...)

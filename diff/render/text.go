@@ -80,7 +80,10 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 // that is deleted.
 func writeNotes(b *strings.Builder, p Plan, paint Painter) {
 	for _, kept := range p.Kept {
-		fmt.Fprintf(b, "  = %s stays: %s\n", kept.Ref, printable.Line(kept.Reason))
+		fmt.Fprintf(b, "  = %s stays: %s\n", printable.Line(kept.Name()), printable.Line(kept.Reason))
+		if kept.Command != "" {
+			fmt.Fprintf(b, "      to remove it: %s\n", printable.Line(kept.Command))
+		}
 	}
 	if len(p.Unmanaged) > 0 {
 		b.WriteString("  Unmanaged (not in the manifests, and kept):\n")
@@ -120,6 +123,9 @@ func writeChange(b *strings.Builder, line Line, paint Painter) {
 
 	if effect >= diff.Roll && line.reason() != "" {
 		fmt.Fprintf(b, "      %s\n", line.reason())
+	}
+	if line.Change.ReleasesAddress() {
+		fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "cannot be undone: a released Elastic IP cannot be had again"))
 	}
 	if line.Irreversible {
 		fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "cannot be undone: "+irreversibleNote))

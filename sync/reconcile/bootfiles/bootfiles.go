@@ -121,6 +121,7 @@ func withFullRendering(c desired.Cluster, state actual.State, req request, resul
 
 	c.StoredManifests = manifestsAmong(req.Store, nil)
 	c.RenderedManifests = manifestsAmong(result.Files, req.Store)
+	c.ReplacedAddons = findReplacedAddons(req.imageFiles, result.Files)
 	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, req.Store, result.Files)...)
 	c.SecretsDigest = req.secretsDigest(result.Secrets)
 	return c, nil

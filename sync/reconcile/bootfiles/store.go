@@ -56,6 +56,32 @@ func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, req *
 	return err
 }
 
+// findReplacedAddons returns [desired.Cluster.ReplacedAddons], without Cilium's IPsec keys.
+func findReplacedAddons(stored []topology.BootFile, rendered map[string]string) map[string]string {
+	channel := slices.IndexFunc(stored, func(file topology.BootFile) bool { return file.Path == topology.BootstrapChannel })
+	if channel < 0 {
+		return nil
+	}
+
+	replaced := map[string]string{}
+	for i, file := range stored {
+		// The store also has the manifests of addons that were removed long ago.
+		manifest, isAddon := strings.CutPrefix(file.Path, kopsstore.AddonsFolder)
+		isInstalled := isAddon && strings.Contains(stored[channel].Content, manifest)
+		if !isInstalled && i != channel {
+			continue
+		}
+
+		if strings.HasPrefix(file.Path, topology.CiliumFolder) {
+			file.Content = topology.WithIPsecKeys(file.Content, file.Content, topology.NoIPsecKeys)
+		}
+		if file.Content != rendered[file.Path] {
+			replaced[file.Path] = file.Content
+		}
+	}
+	return replaced
+}
+
 // nodeupConfig returns the nodeup configuration of the first control-plane group that still exists. That of a deleted group stays
 // in the store with old certificates, and is used only if there is no other.
 func nodeupConfig(objects []kopsstore.Object) kopsstore.Object {

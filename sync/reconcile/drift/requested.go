@@ -75,8 +75,9 @@ func (c *classifier) requestCommitChanges() {
 
 	// A commit can also ask for changes that are no difference between the two topologies.
 	prunesMore := isFirst || (recorded && applied.Pruning != pruningOf(c.Cluster))
+	releasesNodes := slices.ContainsFunc(applied.Held, func(group topology.Ref) bool { return !c.Cluster.Rolling[group].Held })
 	for _, change := range c.Plan.Changes {
-		if change.Effect == diff.Delete && prunesMore {
+		if change.Effect == diff.Delete && (prunesMore || releasesNodes) { // what held nodes use was kept until now
 			c.requested.add(change.Ref, wholeResource)
 		}
 		if change.Stops() && (recorded || isFirst) {

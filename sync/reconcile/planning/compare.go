@@ -55,6 +55,8 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft) error {
 	if planned.inventory, err = loadInventory(ctx, p.Kops, target.Cluster, have, planned.Accepted.Inventory); err != nil {
 		return err
 	}
+	policy.Inventory = planned.inventory
+	policy.Users = planned.State.Facts.Users
 	policy.Unmanaged = diff.FindUnmanaged(want, have, planned.inventory, cluster.Policy.RemoveUnmanaged)
 
 	planned.compare(target, policy)
@@ -160,6 +162,9 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 	d.Plan.Region = d.manifests.Region
 	d.Plan.UpgradeStep = target.Step
 	d.Plan.Blocked = append(d.Plan.Blocked, target.blockingHolds...)
+
+	d.Plan.AddRemovalCommands(d.State.Topology, d.State.Bindings)
+	d.Plan.ListKeptAddons(d.Cluster.Topology, d.Cluster.ReplacedAddons)
 
 	d.refuseUnexpectedKops()
 	d.refuseUpgrade(policy.Blocked)

@@ -48,7 +48,9 @@ func targetTopology(planned Planned) topology.Topology {
 func listKeptRefs(plan diff.Plan) []topology.Ref {
 	var refs []topology.Ref
 	for _, kept := range plan.Kept {
-		refs = append(refs, kept.Ref)
+		if kept.Part == "" {
+			refs = append(refs, kept.Ref)
+		}
 	}
 	for _, unmanaged := range plan.Unmanaged {
 		if unmanaged.Field == "" {

@@ -59,12 +59,12 @@ func manifestFiles(resources topology.Topology) (files []manifestFile) {
 	return files
 }
 
-// nextInventory returns the inventory to record before the plan is applied. It drops deleted resources only once the plan is
-// empty, because a single AWS response may omit a resource that still has to be deleted.
+// nextInventory returns the inventory to record before the plan is applied. It drops what is deleted or handed over only once
+// the plan is empty, because a single AWS response may omit a resource that still has to be deleted.
 func nextInventory(planned Planned) diff.Inventory {
 	inventory := planned.inventory
 	if planned.Plan.Empty() && !planned.incomplete {
-		inventory = inventory.Existing(planned.State.Topology)
+		inventory = inventory.Existing(planned.State.Topology).WithoutHandedOver(planned.Plan)
 	}
 	return inventory.With(planned.Cluster.Topology, planned.Cluster.Policy.Lifecycles)
 }
