@@ -125,6 +125,8 @@ func quoteForShell(name string) string {
 	if plainWord.MatchString(name) {
 		return name
 	}
+
+	name = strings.ReplaceAll(name, "`", "?") // Markdown output would turn it into a quote, which ends the word
 	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 }
 

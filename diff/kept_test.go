@@ -50,6 +50,11 @@ func TestObjectsThatKopsLeavesAreListed(t *testing.T) {
 			entry:    "{name: a, prune: {kinds: [{group: apps, kind: DaemonSet, namespaces: [other]}]}}",
 			commands: []string{"kubectl delete daemonset.apps/agent -n ops"},
 		},
+		"a name cannot end its quotes in Markdown": {
+			before:   "{apiVersion: v1, kind: Secret, metadata: {name: 'a`; id'}}",
+			entry:    entry,
+			commands: []string{"kubectl delete 'secret/a?; id'"},
+		},
 		"a name cannot add a command": {
 			before:   `{apiVersion: v1, kind: Secret, metadata: {name: "a'; id"}}`,
 			entry:    entry,

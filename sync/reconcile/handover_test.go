@@ -1,6 +1,8 @@
 package reconcile_test
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,17 +13,22 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// withPrivateSubnet returns the example with a private subnet that has the given fields, and a utility subnet for its NAT gateway.
+func withSubnetEntry(manifest, fields string) string {
+	return strings.Replace(manifest, "  topology:\n", "  - {zone: us-east-1a, "+fields+"}\n  topology:\n", 1)
+}
+
+// withUtilitySubnet is the example with a subnet for a NAT gateway.
+var withUtilitySubnet = withSubnetEntry(small, "name: utility, cidr: 172.20.129.0/24, type: Utility")
+
+// withPrivateSubnet returns withUtilitySubnet plus a private subnet that has the given fields.
 func withPrivateSubnet(fields string) string {
-	subnets := "  - {name: inner, cidr: 172.20.128.0/24, type: Private, zone: us-east-1a, " + fields + "}\n" +
-		"  - {name: utility, cidr: 172.20.129.0/24, type: Utility, zone: us-east-1a}\n"
-	return strings.Replace(small, "  topology:\n", subnets+"  topology:\n", 1)
+	return withSubnetEntry(withUtilitySubnet, "name: inner, cidr: 172.20.128.0/24, type: Private, "+fields)
 }
 
 func (n *scenario) applyManifest(manifest, message string) {
 	n.Helper()
 	n.commitManifest(manifest, message)
-	n.until(message, 2*time.Hour, n.isConverged)
+	n.until(message, 30*time.Minute, n.isConverged)
 }
 
 // observedID returns the AWS ID that the last reconcile saw for the resource PREFIX.CLUSTER, or "".
@@ -49,7 +56,7 @@ func TestEgressThatIsHandedOverStays(t *testing.T) {
 		n.applyManifest(withPrivateSubnet("egress: External"), "the egress is external")
 		n.wantEgress(1)
 
-		n.applyManifest(small, "the subnets are removed")
+		n.applyManifest(withUtilitySubnet, "the subnet is removed")
 		n.wantEgress(1)
 		if n.observedID(topology.KindSubnet, "inner") != "" {
 			t.Error("the unused private subnet was not deleted")
@@ -61,12 +68,12 @@ func TestEgressThatIsHandedOverStays(t *testing.T) {
 	})
 }
 
-func TestAnUnusedNATGatewayIsDeletedWithItsSubnets(t *testing.T) {
+func TestAnUnusedNATGatewayIsDeletedWithItsPrivateSubnet(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, withPrivateSubnet(""))
 
-		n.applyManifest(small, "the subnets are removed")
+		n.applyManifest(withUtilitySubnet, "the subnet is removed")
 
 		n.wantEgress(0)
 		if kept := n.last.Planned.Plan.Kept; len(kept) > 0 {
@@ -81,7 +88,7 @@ func TestANATGatewayStaysForAnotherTeamsRoute(t *testing.T) {
 		n := newScenario(t, withPrivateSubnet(""))
 		n.reconcile()
 
-		table, err := n.EC2.CreateRouteTable(t.Context(), &ec2.CreateRouteTableInput{VpcId: aws.String(n.id("vpc/" + clusterName))})
+		table, err := n.EC2.CreateRouteTable(t.Context(), &ec2.CreateRouteTableInput{VpcId: &n.last.Planned.Identity.Identity.VPC})
 		n.must(err)
 		n.advanceMinute()
 		n.mustCall(n.EC2.CreateRoute(t.Context(), &ec2.CreateRouteInput{
@@ -91,7 +98,7 @@ func TestANATGatewayStaysForAnotherTeamsRoute(t *testing.T) {
 		}))
 		n.advanceMinute()
 
-		n.applyManifest(small, "the subnets are removed")
+		n.applyManifest(withUtilitySubnet, "the subnet is removed")
 		n.wantEgress(1)
 	})
 }
@@ -103,12 +110,78 @@ func TestHeldNodesKeepTheirSubnetUntilTheyAreReleased(t *testing.T) {
 			return manifest[:strings.LastIndex(manifest, "  subnets:\n")] + "  subnets: [" + subnet + "]\n"
 		}
 		n := newScenario(t, withWorkersIn(withPrivateSubnet(""), "inner"))
-		moved := withWorkersIn(small, "us-east-1a")
+		moved := withWorkersIn(withUtilitySubnet, "us-east-1a")
 
 		n.applyManifest(moved+"  rollingUpdate: {drainAndTerminate: false}\n", "the workers are held")
 		n.wantEgress(1)
 
 		n.applyManifest(moved, "the workers are released")
 		n.wantEgress(0)
+	})
+}
+
+func TestResourcesThatAreHandedOverByIDStay(t *testing.T) {
+	t.Parallel()
+	for name, edit := range map[string]func(n *scenario) string{
+		"the NAT gateway": func(n *scenario) string {
+			return withPrivateSubnet("egress: " + n.observedID(topology.KindNATGateway, "us-east-1a"))
+		},
+		"the Elastic IP": func(n *scenario) string {
+			return withPrivateSubnet("egress: " + n.observedID(topology.KindElasticIP, "us-east-1a"))
+		},
+		"the instance profile": func(n *scenario) string {
+			return n.manifest + "  iam: {profile: 'arn:aws:iam::123456789012:instance-profile/nodes." + clusterName + "'}\n"
+		},
+		"the security group": func(n *scenario) string {
+			return n.manifest + "  securityGroupOverride: " + n.observedID(topology.KindSecurityGroup, "nodes") + "\n"
+		},
+		"the VPC and its subnets": func(n *scenario) string {
+			edits := []string{"  networkCIDR:", "  networkID: " + n.last.Planned.Identity.Identity.VPC + "\n  networkCIDR:"}
+			for _, subnet := range topology.Of[topology.Subnet](n.last.Planned.State.Topology) {
+				cidr := "cidr: " + subnet.CIDR.String()
+				id := "id: " + n.last.Planned.State.Bindings[subnet.Ref()]
+				edits = append(edits, cidr+",", cidr+", "+id+",", cidr+"\n", cidr+"\n    "+id+"\n")
+			}
+			return strings.NewReplacer(edits...).Replace(n.manifest)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				n := newScenario(t, withPrivateSubnet(""))
+				n.reconcile()
+				before := n.last.Planned.State
+
+				n.applyManifest(edit(n), "it is given by its ID")
+				n.reconcile()
+
+				after := slices.Collect(maps.Values(n.last.Planned.State.Bindings))
+				for ref := range before.Topology.All() {
+					if !slices.Contains(after, before.Bindings[ref]) {
+						t.Errorf("%s is gone", ref)
+					}
+				}
+				if n.observedID(topology.KindIAMRole, "nodes") == "" { // other resources have its name as their ID too
+					t.Error("the role of the workers is gone")
+				}
+			})
+		})
+	}
+}
+
+func TestARemovedBastionLeavesNothing(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		workers := small[strings.LastIndex(small, "---\n"):]
+		bastions := strings.NewReplacer(": nodes\n", ": bastions\n", "role: Node", "role: Bastion").Replace(workers)
+		n := newScenario(t, strings.Replace(small, "  topology:\n", "  topology:\n    bastion: {}\n", 1)+bastions)
+
+		n.applyManifest(small, "the bastion is removed")
+
+		for ref := range n.last.Planned.State.Topology.All() {
+			if strings.Contains(ref.Name, "bastion") {
+				t.Errorf("%s is left", ref)
+			}
+		}
 	})
 }
