@@ -36,6 +36,8 @@ type Host struct {
 	Instance Instance
 	// Volumes are those of its etcd members, sorted by etcd cluster.
 	Volumes []topology.Volume
+	// Unjoined are those of the volumes whose members are being added to a running etcd cluster, and cannot have joined it yet.
+	Unjoined []topology.Ref
 	// APIServer and StatusCheck are read only for an instance that may be broken.
 	APIServer   kube.Readiness
 	StatusCheck StatusCheck
@@ -107,6 +109,10 @@ func (o Observer) readControlPlane(
 	plane.KubeNodes = readNodes(ctx, instances)
 
 	plane.Hosts = listHosts(want, plane.AWS)
+	for i, host := range plane.Hosts {
+		plane.Hosts[i].Unjoined = o.listUnjoined(ctx, host, plane.AWS)
+	}
+
 	plane.Endpoints = listEndpoints(o.Cluster, plane.Hosts)
 	o.probeEtcd(ctx, plane)
 

@@ -23,6 +23,10 @@ type Launch struct {
 	Succeeded time.Time
 	// MayBeOlder is set if all activities that were read are failures, so that they may have begun before Since.
 	MayBeOlder bool
+	// Total counts the group's launches that did not fail, in the six weeks for which AWS keeps them. It is valid only if
+	// IsTotalKnown is set.
+	Total        int
+	IsTotalKnown bool
 }
 
 const (
@@ -40,7 +44,7 @@ func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error)
 		return Launch{}, fmt.Errorf("list the scaling activities of Auto Scaling group %s: %w", group, err)
 	}
 
-	var last Launch
+	last := Launch{Total: countLaunches(activities), IsTotalKnown: len(activities) < activityPageSize}
 	for i, activity := range activities { // newest first
 		isCutOffHere := i == len(activities)-1 && len(activities) >= activityPageSize
 		if isCutOffHere {
@@ -82,6 +86,16 @@ func (r AWSReader) listRecentActivities(ctx context.Context, group string) ([]as
 		}
 	}
 	return activities, nil
+}
+
+// countLaunches counts the launches that have succeeded or are in progress.
+func countLaunches(activities []asgtypes.Activity) (count int) {
+	for _, activity := range activities {
+		if isLaunch(activity) && !hasFailed(activity.StatusCode) {
+			count++
+		}
+	}
+	return count
 }
 
 func isLaunch(activity asgtypes.Activity) bool {

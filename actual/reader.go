@@ -192,7 +192,7 @@ func (r AWSReader) readVolumes(ctx context.Context, volumes []topology.Volume, i
 
 	found := map[topology.Ref]Volume{}
 	for _, described := range out.Volumes {
-		volume := Volume{ID: aws.ToString(described.VolumeId), Tags: ec2Tags(described.Tags)}
+		volume := Volume{ID: aws.ToString(described.VolumeId), Created: aws.ToTime(described.CreateTime), Tags: ec2Tags(described.Tags)}
 		for _, attachment := range described.Attachments {
 			volume.Attachments = append(volume.Attachments, Attachment{
 				Instance: aws.ToString(attachment.InstanceId),

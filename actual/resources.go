@@ -62,6 +62,7 @@ type Instance struct {
 // A Volume is an EBS volume.
 type Volume struct {
 	ID          string
+	Created     time.Time
 	Tags        topology.Tags
 	Attachments []Attachment
 }

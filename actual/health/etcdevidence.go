@@ -15,13 +15,15 @@ type etcdEvidence struct {
 	LostVolumes int
 	// Down counts the voters that are known to be unhealthy.
 	Down int
+	// Unjoined counts those of the wanted voters that cannot have joined yet. They are not down, and etcd needs none of their votes.
+	Unjoined int
 	// AbsentZones are the zones of the voters that do not answer, or have no volume. Without quorum the others are unhealthy too,
 	// but only as a consequence.
 	AbsentZones []string
 	// Unreachable is the reason why a member's health is unknown. It is empty if the health of all members is known.
 	Unreachable string
 	// HasLeader is set if a majority agrees on a leader. This is stronger evidence of quorum than the counts, in which members
-	// that have not been added yet count as down.
+	// that have not been added yet count as voters.
 	HasLeader bool
 	// Leaderless is set if the members that answer have no leader. NoSpace is etcd's alarm of that name.
 	Leaderless, NoSpace bool
@@ -38,7 +40,11 @@ func (e etcdEvidence) hasLostQuorum() bool { return e.Leaderless || e.hasLostMaj
 func (e etcdEvidence) hasQuorum() bool { return e.HasLeader || e.Margin() >= 0 }
 
 // hasLostMajority reports whether there is no leader and too many voters are known to be down to form a majority.
-func (e etcdEvidence) hasLostMajority() bool { return !e.HasLeader && e.Voters-e.Down < e.Majority }
+func (e etcdEvidence) hasLostMajority() bool {
+	joined := e.Voters - e.Unjoined
+	majority := joined/2 + 1
+	return !e.HasLeader && joined-e.Down < majority
+}
 
 // HasLostQuorum reports whether any etcd cluster is known to have lost quorum.
 func (cp ControlPlane) HasLostQuorum() bool {
@@ -72,12 +78,19 @@ func (cp ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
 			continue
 		}
 
+		etcd.Voters++
+
+		// Between two reads of AWS, only etcd shows that a member has joined.
+		if member.Health != topology.MemberHealthy && cp.isUnjoined(report.Name, member.Name) {
+			etcd.Unjoined++
+			continue
+		}
+
 		isAbsent := report.Unresponsive[member.Name] || cp.lacksVolume(report.Name, member.Name)
 		if isAbsent && member.Zone != "" && !slices.Contains(etcd.AbsentZones, member.Zone) {
 			etcd.AbsentZones = append(etcd.AbsentZones, member.Zone)
 		}
 
-		etcd.Voters++
 		switch member.Health {
 		case topology.MemberHealthy:
 			etcd.Healthy++
@@ -94,6 +107,18 @@ func (cp ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
 
 	etcd.Majority = etcd.Voters/2 + 1
 	return etcd
+}
+
+// isUnjoined reports whether AWS shows that a member is being added, and cannot have joined yet.
+func (cp ControlPlane) isUnjoined(etcd, name string) bool {
+	for _, host := range cp.Hosts {
+		for _, volume := range host.Volumes {
+			if volume.EtcdCluster == etcd && volume.Member == name {
+				return slices.Contains(host.Unjoined, volume.Ref())
+			}
+		}
+	}
+	return false
 }
 
 // lacksVolume reports whether the member's volume is not attached to its node's instance, so that the member cannot be running.

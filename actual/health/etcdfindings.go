@@ -45,7 +45,7 @@ func (a *assessment) explainQuorumLoss(etcd etcdEvidence) string {
 	case len(etcd.AbsentZones) > 0:
 		return "members are down in " + printable.JoinWithAnd(etcd.AbsentZones)
 	case etcd.hasLostMajority():
-		return fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters, "member is", "members are"))
+		return fmt.Sprintf("%d of %s down", etcd.Down, printable.Count(etcd.Voters-etcd.Unjoined, "member is", "members are"))
 	}
 	return "its members have no leader"
 }
