@@ -64,3 +64,17 @@ func controlPlaneGroupsInZone(zone string, t topology.Topology) []topology.Ref {
 	}
 	return topology.SortRefs(refs)
 }
+
+// GrowsEtcdFromOneMember reports whether the change adds members to an etcd cluster that has only one, in the tag of its volume
+// or in the count that etcd-manager reads.
+func (c Change) GrowsEtcdFromOneMember() bool {
+	if have, exists := c.Have.(topology.Volume); exists {
+		want, _ := c.Want.(topology.Volume)
+		return len(have.Members) == 1 && len(want.Members) > 1
+	}
+
+	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
+		want, have, areNumbers := f.intValues()
+		return f.Setting == "memberCount" && areNumbers && have == 1 && want > 1
+	})
+}

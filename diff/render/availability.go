@@ -47,6 +47,8 @@ func (p Plan) apiAvailability() string {
 		return "etcd has lost quorum, and the API is down now."
 	case p.hasRequestFor(confirm.ReplaceNode):
 		return "Quorate cannot confirm that etcd has quorum, so the API may be down now."
+	case p.anyChange(diff.Change.GrowsEtcdFromOneMember):
+		return "The API is down for some seconds: etcd has no leader from when its second member is added until that has started."
 	case !touchesEtcd:
 		return ""
 	case margin.spare() < 0:
