@@ -67,6 +67,20 @@ var (
 	})
 )
 
+// The code EtcdOutdated, and its message.
+var (
+	CodeEtcdOutdated = defineCode("EtcdOutdated",
+		"etcd runs an older version than the state store asks for. Find out what stops etcd-manager.")
+
+	EtcdOutdated = CodeEtcdOutdated.define("EtcdOutdated", message{
+		actor:  Operator,
+		text:   "a member of etcd {etcd} runs version {running}, and should run {wanted}",
+		remedy: "follow docs/how-to/maintain-etcd.md#when-etcd-is-not-upgraded",
+		explanation: "etcd works, but etcd-manager has not finished its upgrade. Until it has, it cannot replace a member that has " +
+			"lost its data.",
+	})
+)
+
 // The code NoWorkerReady, and its message.
 var (
 	CodeNoWorkerReady = defineCode("NoWorkerReady", "Workloads have no node to run on. Repair the workers.")

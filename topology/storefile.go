@@ -2,6 +2,7 @@ package topology
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 )
 
@@ -79,4 +80,14 @@ func EtcdVersions(t Topology) string {
 		versions = append(versions, spec.EtcdVersion)
 	}
 	return strings.Join(versions, ",")
+}
+
+// EtcdVersion returns the one version of [EtcdVersions], such as "3.6.5". kops gives all etcd clusters the same. It returns "" if
+// there is none, or if only some of the files have been written.
+func EtcdVersion(t Topology) string {
+	versions := slices.Compact(strings.Split(EtcdVersions(t), ","))
+	if len(versions) != 1 {
+		return ""
+	}
+	return strings.TrimPrefix(versions[0], "v")
 }

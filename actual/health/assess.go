@@ -73,6 +73,7 @@ func assess(observed evidence, previous Report) Report {
 	if a.canReadKubernetes() {
 		a.checkReadyCounts() // after the other checks, so that it repeats none of their findings
 	}
+	a.checkEtcdVersion()
 	if observed.FailingCheck.IsSet() {
 		a.addFinding(Degraded, observed.FailingCheck)
 	}

@@ -27,6 +27,8 @@ type etcdEvidence struct {
 	HasLeader bool
 	// Leaderless is set if the members that answer have no leader. NoSpace is etcd's alarm of that name.
 	Leaderless, NoSpace bool
+	// OldestVersion is that of the members that answered, such as 3.6.12, or empty.
+	OldestVersion string
 }
 
 // hasLostQuorum reports whether any etcd cluster is known to have lost quorum.
@@ -67,10 +69,11 @@ func (cp ControlPlane) summarizeAllEtcd() (all []etcdEvidence) {
 // volume is not attached.
 func (cp ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
 	etcd := etcdEvidence{
-		Quorum:     Quorum{Name: report.Name},
-		HasLeader:  report.ClusterID != 0,
-		Leaderless: report.Leaderless,
-		NoSpace:    len(report.NoSpace) > 0,
+		Quorum:        Quorum{Name: report.Name},
+		HasLeader:     report.ClusterID != 0,
+		Leaderless:    report.Leaderless,
+		NoSpace:       len(report.NoSpace) > 0,
+		OldestVersion: findOldestVersion(report.Versions),
 	}
 
 	for _, member := range report.Members {

@@ -46,6 +46,8 @@ type Settings struct {
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// Pools are the groups of Karpenter, as the state store had them when it was last read.
 	Pools []topology.NodePool
+	// EtcdVersion is the version that the state store asked for when it was last read, such as 3.6.12. It is empty if unknown.
+	EtcdVersion string
 	// CanProbeEtcd is set if Quorate has a client certificate for etcd.
 	CanProbeEtcd bool
 	// FailingCheck describes a user's own health check, from quorate.yaml, that passed before the latest rollout, and fails now.

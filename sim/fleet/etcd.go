@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/version"
 	"google.golang.org/grpc/peer"
 )
 
@@ -44,7 +45,7 @@ func (etcdMember) Status(ctx context.Context, _ *etcdserverpb.StatusRequest) (*e
 	}
 	return &etcdserverpb.StatusResponse{
 		Header:  &etcdserverpb.ResponseHeader{ClusterId: 1, MemberId: memberID(endpointOf(ctx).member), Revision: index},
-		Version: "3.6.5", Leader: leader, RaftIndex: index, RaftAppliedIndex: index,
+		Version: version.Version, Leader: leader, RaftIndex: index, RaftAppliedIndex: index,
 		DbSize: 20 << 20, DbSizeInUse: 16 << 20, DbSizeQuota: 2 << 30,
 	}, nil
 }
