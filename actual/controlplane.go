@@ -27,6 +27,8 @@ type ControlPlane struct {
 	Reports   []etcdclient.Report
 	AWS       Resources
 	KubeNodes Nodes
+	// WantedEtcdVersion is the version that etcd is expected to run, such as 3.6.12. It is empty without a plan.
+	WantedEtcdVersion string
 }
 
 // A Host is a control-plane group with its instance.
@@ -91,7 +93,7 @@ func (o Observer) readControlPlane(
 	ids topology.Bindings,
 	readNodes func(ctx context.Context, instances []string) Nodes,
 ) (*ControlPlane, error) {
-	plane := &ControlPlane{}
+	plane := &ControlPlane{WantedEtcdVersion: topology.EtcdVersion(want)}
 	if len(topology.ControlPlaneGroups(want)) > 0 {
 		resources, err := o.AWS.ControlPlane(ctx, want, ids)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -95,4 +96,18 @@ func EtcdManagerVersion(files []BootFile) (oldest string) {
 		}
 	}
 	return oldest
+}
+
+var etcdReleaseFolder = regexp.MustCompile(`/opt/etcd-v(\d+\.\d+\.\d+)`)
+
+// EtcdReleases returns the distinct versions of etcd that the etcd manifests among files install, sorted as strings.
+func EtcdReleases(files []BootFile) (versions []string) {
+	for _, file := range files {
+		for _, match := range etcdReleaseFolder.FindAllStringSubmatch(file.Content, -1) {
+			versions = append(versions, match[1])
+		}
+	}
+
+	slices.Sort(versions)
+	return slices.Compact(versions)
 }

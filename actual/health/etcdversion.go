@@ -6,6 +6,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -34,6 +35,45 @@ func (a *assessment) isEtcdUpgradeOverdue() bool {
 		return node.Instance == "" || a.At.Sub(node.Launched) < a.recoveryLimit(node.Group)
 	}
 	return !slices.ContainsFunc(a.Instances, awaitsReplacement) && !slices.ContainsFunc(a.ControlPlane, isStarting)
+}
+
+// MayBeUpgrading reports whether the members of an etcd cluster run different versions, and etcd-manager may restart one of them.
+//
+// A node of a newer kops runs the new patch release as soon as it boots. etcd-manager still restarts its member to record that
+// version, but only once the leading etcd-manager has the release too (verifyEtcdVersion in its pkg/controller).
+func (cp ControlPlane) MayBeUpgrading(report etcdclient.Report) bool {
+	if len(report.Versions) < 2 {
+		return false
+	}
+
+	// An old node may well have the next minor version.
+	isOtherMinor := func(version string) bool {
+		return semver.MajorMinor("v"+version) != semver.MajorMinor("v"+cp.WantedEtcdVersion)
+	}
+	if slices.ContainsFunc(report.Versions, isOtherMinor) {
+		return true
+	}
+
+	// A member that is not healthy may be restarting, and leaves it open which etcd-manager leads.
+	if slices.ContainsFunc(report.Members, func(m topology.EtcdMember) bool { return m.Health != topology.MemberHealthy }) {
+		return true
+	}
+
+	leader := report.ManagerLeader()
+	running := report.MemberVersions[leader]
+	if running != findOldestVersion(report.Versions) {
+		return true
+	}
+
+	// The leader is on an old node. It acts only if the wanted version has changed to one that the node has.
+	node := cp.Node(cp.GroupOf(report.Name, leader))
+	hasChanged := cp.AWS.Instances[node.Instance].EtcdVersions != ""
+	return hasChanged && !isOlderVersion(running, cp.WantedEtcdVersion)
+}
+
+// LeadsEtcdManager reports whether the node hosts the [etcdclient.Report.ManagerLeader] of an etcd cluster.
+func (cp ControlPlane) LeadsEtcdManager(node Node) bool {
+	return slices.ContainsFunc(cp.Etcd, func(r etcdclient.Report) bool { return node.HostsMember(r.Name, r.ManagerLeader()) })
 }
 
 // isOlderVersion compares two versions such as 3.6.12. It returns false if either is unknown.

@@ -15,7 +15,7 @@ func orderMemberReplacements(volumes []diff.Change, earlier []Step, status Statu
 		groupA := a.Member.From
 		groupB := b.Member.From
 		return cmp.Or(
-			cmp.Compare(status[groupA.Ref()].rolloutRank(), status[groupB.Ref()].rolloutRank()),
+			cmp.Compare(status[groupA.Ref()].rolloutRank(a), status[groupB.Ref()].rolloutRank(b)),
 			slices.Compare(groupA.Zones, groupB.Zones),
 			cmp.Compare(groupA.Name, groupB.Name),
 		)

@@ -67,14 +67,14 @@ func orderRollouts(rolls []diff.Change, earlier []Step, status Status, parallel 
 // rankAmong returns the rank of a change in a rollout. Karpenter's files stay ahead of its node pools, whose new nodes are launched
 // from them.
 func rankAmong(rolls []diff.Change, change diff.Change, status Status) int {
-	rank := status[change.Ref].rolloutRank()
+	rank := status[change.Ref].rolloutRank(change)
 	if !change.ReplacesKarpenterNodes() {
 		return rank
 	}
 
 	for _, other := range rolls {
 		if other.IsNodePool() {
-			rank = min(rank, status[other.Ref].rolloutRank())
+			rank = min(rank, status[other.Ref].rolloutRank(other))
 		}
 	}
 	return rank
@@ -114,7 +114,7 @@ func limitParallelism(steps []Step, lanes int) []Step {
 func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []Step {
 	slices.SortStableFunc(groups, func(a, b diff.Change) int {
 		return cmp.Or(
-			cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank()),
+			cmp.Compare(status[a.Ref].rolloutRank(a), status[b.Ref].rolloutRank(b)),
 			strings.Compare(zoneOf(a), zoneOf(b)),
 		)
 	})
@@ -133,7 +133,7 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 			}
 		}
 
-		if rankReason := status[step.Change.Ref].rankReason(); rankReason != "" && len(chain) > 1 {
+		if rankReason := status[step.Change.Ref].rankReason(step.Change); rankReason != "" && len(chain) > 1 {
 			step.OrderReason += "; " + rankReason
 		}
 	}

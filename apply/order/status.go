@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -21,6 +22,8 @@ type Node struct {
 	RolloutInProgress bool
 	// LedEtcdClusters lists the etcd clusters whose leader runs on the node, sorted.
 	LedEtcdClusters []string
+	// LeadsEtcdManager is true if an etcd-manager on the node directs those on the others.
+	LeadsEtcdManager bool
 }
 
 // StatusOf returns the facts that determine which control-plane node is replaced first.
@@ -29,7 +32,11 @@ func StatusOf(controlPlane health.ControlPlane) Status {
 
 	status := Status{}
 	for _, node := range controlPlane.Nodes {
-		state := Node{Leaving: !node.Leaving.IsZero(), LedEtcdClusters: node.LedEtcdClusters()}
+		state := Node{
+			Leaving:          !node.Leaving.IsZero(),
+			LedEtcdClusters:  node.LedEtcdClusters(),
+			LeadsEtcdManager: controlPlane.LeadsEtcdManager(node),
+		}
 
 		// The first node must be one for which the gate can open. A symptom closes it for all others, and a node that is only not
 		// Ready closes it for the healthy ones.
@@ -45,8 +52,8 @@ func StatusOf(controlPlane health.ControlPlane) Status {
 
 // rolloutRank returns the node's position in a rollout, lowest first. An unhealthy node goes first, because replacing it costs
 // the least and may repair it. Replacements in progress are finished next. An etcd leader goes last, so that leadership moves
-// only once.
-func (n Node) rolloutRank() int {
+// only once. Only a node that starts an upgrade of etcd comes after it, because the gate would then delay each later node.
+func (n Node) rolloutRank(change diff.Change) int {
 	switch {
 	case n.Unhealthy != "":
 		return 0
@@ -54,6 +61,8 @@ func (n Node) rolloutRank() int {
 		return 1
 	case n.RolloutInProgress:
 		return 2
+	case n.startsEtcdUpgrade(change):
+		return 5
 	case len(n.LedEtcdClusters) == 0:
 		return 3
 	}
@@ -61,14 +70,28 @@ func (n Node) rolloutRank() int {
 }
 
 // rankReason explains the node's position in a rollout. It returns "" if only its zone decided.
-func (n Node) rankReason() string {
+func (n Node) rankReason(change diff.Change) string {
 	switch {
 	case n.Unhealthy != "":
 		return "it is unhealthy: " + n.Unhealthy
 	case n.Leaving, n.RolloutInProgress:
 		return "its replacement has begun"
+	case n.startsEtcdUpgrade(change):
+		return "its etcd-manager may restart the other members once it has the new release of etcd"
 	case len(n.LedEtcdClusters) > 0:
 		return "it leads etcd " + strings.Join(n.LedEtcdClusters, " and ")
 	}
 	return ""
+}
+
+// startsEtcdUpgrade reports whether the change gives the leading etcd-manager other releases of etcd, as an upgrade of kops does.
+// See [health.ControlPlane.MayBeUpgrading].
+func (n Node) startsEtcdUpgrade(change diff.Change) bool {
+	if !n.LeadsEtcdManager {
+		return false
+	}
+
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	return !slices.Equal(topology.EtcdReleases(have.BootFiles), topology.EtcdReleases(want.BootFiles))
 }

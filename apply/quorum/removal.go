@@ -68,7 +68,7 @@ func etcdUpgradeInProgress(status health.ControlPlane) condition.Condition {
 	for _, report := range status.Etcd {
 		// A member of unknown health may be the one that is restarting, after which etcd-manager stops the next.
 		down := slices.ContainsFunc(report.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberUnhealthy })
-		if len(report.Versions) > 1 && !down && status.At.Before(until) {
+		if status.MayBeUpgrading(report) && !down && status.At.Before(until) {
 			versions := strings.Join(report.Versions, " and ")
 			return condition.Of(condition.EtcdUpgrades, "etcd", report.Name, "versions", versions).WithPeriod(time.Time{}, until)
 		}

@@ -30,14 +30,15 @@ func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 	}
 
 	report := Report{
-		EtcdCluster:  topology.EtcdCluster{Name: cluster.Name},
-		ClusterID:    cmp.Or(after.cluster, before.cluster),
-		Leaderless:   first.isLeaderless() && second.isLeaderless(),
-		NoSpace:      raised.noSpace,
-		Reasons:      map[string]string{},
-		Unresponsive: map[string]bool{},
-		Sizes:        map[string]Size{},
-		RaftLag:      map[string]uint64{},
+		EtcdCluster:    topology.EtcdCluster{Name: cluster.Name},
+		ClusterID:      cmp.Or(after.cluster, before.cluster),
+		Leaderless:     first.isLeaderless() && second.isLeaderless(),
+		NoSpace:        raised.noSpace,
+		Reasons:        map[string]string{},
+		Unresponsive:   map[string]bool{},
+		Sizes:          map[string]Size{},
+		RaftLag:        map[string]uint64{},
+		MemberVersions: map[string]string{},
 	}
 	if eval.isStable() {
 		report.Leader = after.memberName(after.leader)

@@ -43,6 +43,8 @@ type Report struct {
 	RaftLag map[string]uint64
 	// Versions are the distinct etcd versions that the members run, sorted.
 	Versions []string
+	// MemberVersions has the version of each member that answered, by name.
+	MemberVersions map[string]string
 }
 
 // addMeasurements records the size, lag, revision and version of a member that has answered. committed is the majority's commit
@@ -52,10 +54,22 @@ func (r *Report) addMeasurements(member string, answer memberStatus, committed u
 	r.RaftLag[member] = committed - min(answer.applied, committed)
 	r.Revision = max(r.Revision, answer.revision)
 
+	r.MemberVersions[member] = answer.version
 	if !slices.Contains(r.Versions, answer.version) {
 		r.Versions = append(r.Versions, answer.version)
 		slices.Sort(r.Versions)
 	}
+}
+
+// ManagerLeader returns the member whose etcd-manager directs the others while all of them run: the one whose name sorts first.
+// It has nothing to do with etcd's own leader.
+func (r Report) ManagerLeader() (name string) {
+	for _, member := range r.Members {
+		if name == "" || member.Name < name {
+			name = member.Name
+		}
+	}
+	return name
 }
 
 // WorstSize combines the worst values of the members that answered: the largest sizes and the smallest quota. One member
