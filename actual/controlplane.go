@@ -27,6 +27,8 @@ type ControlPlane struct {
 	Reports   []etcdclient.Report
 	AWS       Resources
 	KubeNodes Nodes
+	// WantedEtcdVersion is the version that etcd is expected to run, such as 3.6.12. It is empty without a plan.
+	WantedEtcdVersion string
 }
 
 // A Host is a control-plane group with its instance.
@@ -36,6 +38,8 @@ type Host struct {
 	Instance Instance
 	// Volumes are those of its etcd members, sorted by etcd cluster.
 	Volumes []topology.Volume
+	// Unjoined are those of the volumes whose members are being added to a running etcd cluster, and cannot have joined it yet.
+	Unjoined []topology.Ref
 	// APIServer and StatusCheck are read only for an instance that may be broken.
 	APIServer   kube.Readiness
 	StatusCheck StatusCheck
@@ -89,7 +93,7 @@ func (o Observer) readControlPlane(
 	ids topology.Bindings,
 	readNodes func(ctx context.Context, instances []string) Nodes,
 ) (*ControlPlane, error) {
-	plane := &ControlPlane{}
+	plane := &ControlPlane{WantedEtcdVersion: topology.EtcdVersion(want)}
 	if len(topology.ControlPlaneGroups(want)) > 0 {
 		resources, err := o.AWS.ControlPlane(ctx, want, ids)
 		if err != nil {
@@ -107,6 +111,10 @@ func (o Observer) readControlPlane(
 	plane.KubeNodes = readNodes(ctx, instances)
 
 	plane.Hosts = listHosts(want, plane.AWS)
+	for i, host := range plane.Hosts {
+		plane.Hosts[i].Unjoined = o.listUnjoined(ctx, host, plane.AWS)
+	}
+
 	plane.Endpoints = listEndpoints(o.Cluster, plane.Hosts)
 	o.probeEtcd(ctx, plane)
 
