@@ -169,7 +169,7 @@ func convertNode(n corev1.Node) Node {
 		node.Reason = "its network is unavailable"
 	}
 
-	node.Deleting = n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, isRemovalTaint)
+	node.Deleting = n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, isRemovalTaint) || isDrainedByHandler(n)
 	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)
 
 	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSinceAnnotation]) // zero without the annotation
@@ -203,6 +203,12 @@ func isRemovalTaint(t corev1.Taint) bool {
 		return true
 	}
 	return strings.HasPrefix(t.Key, "aws-node-termination-handler/")
+}
+
+// isDrainedByHandler reports whether aws-node-termination-handler has cordoned the node. With kops's defaults it sets no taint, but
+// it writes its name into the label that excludes the node from load balancers.
+func isDrainedByHandler(n corev1.Node) bool {
+	return n.Spec.Unschedulable && n.Labels[corev1.LabelNodeExcludeBalancers] == "aws-node-termination-handler"
 }
 
 func isNetworkUnavailable(c corev1.NodeCondition) bool {
