@@ -10,8 +10,8 @@ var (
 		actor:  Author,
 		text:   "changed in AWS{by}: {fields}, since {since}; {do}",
 		remedy: "commit it, or set quorate.dev/confirm: {confirm}",
-		explanation: "AWS was changed outside Quorate, and quorate.dev/drift is set to report. To keep the change, add it to the " +
-			"manifest. To undo it, confirm the ID in the message.",
+		explanation: "AWS was changed outside Quorate, and quorate.dev/drift is set to report, or the correction would leave " +
+			"fewer workers. To keep the change, add it to the manifest. To undo it, confirm the ID in the message.",
 	})
 
 	DriftConflict = CodeDriftBlocked.define("DriftConflict", message{

@@ -55,9 +55,10 @@ var (
 		},
 
 		driftModes: {
-			validate:    validateDriftPolicy,
-			valueDoc:    "`fix` (default) or `report`, optionally per risk class: `\"fix, rolling=report, destructive=report\"`",
-			description: "Sets what Quorate does when AWS is changed outside Git ([drift](../how-to/correct-drift.md))",
+			validate: validateDriftPolicy,
+			valueDoc: "`fix` or `report`, optionally per risk class: `\"fix, rolling=report, destructive=report\"`",
+			description: "Sets what Quorate does when AWS is changed outside Git ([drift](../how-to/correct-drift.md)). " +
+				"Default: `fix`, unless the correction would leave fewer workers",
 		},
 		driftSchedule: {
 			validate: validateDriftSchedule,

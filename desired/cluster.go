@@ -25,6 +25,9 @@ type Cluster struct {
 	UnsizedDigest string
 	// SecretsDigest changes with the keysets and secrets in the state store. It is empty before the store was read.
 	SecretsDigest string
+	// ChangedSecrets are the keysets and secrets that the state store has in a version whose public part is not published yet, as
+	// after a rotation. A plan creates them, which only publishes that part.
+	ChangedSecrets []topology.Ref
 	// FollowedImages lists, separated by spaces, the AMIs of the groups that get newer images without a commit
 	// (quorate.dev/follow-image). [Cluster.WithImages] sets it.
 	FollowedImages string

@@ -39,7 +39,7 @@ var driftModeNames = []string{string(FixDrift), string(ReportDrift)}
 var DriftClasses = []string{"metadata", "in place", "rolling", "quorum-affecting", "destructive"}
 
 // A DriftPolicy is the value of quorate.dev/drift, such as "fix, rolling=report, destructive=report". The zero
-// value fixes everything.
+// value leaves every class to the default.
 type DriftPolicy string
 
 // Mode returns the mode for drift whose correction has the given risk class. A class without its own entry gets the policy's
@@ -47,6 +47,12 @@ type DriftPolicy string
 func (p DriftPolicy) Mode(class string) DriftMode {
 	modes, _ := parseDrift(string(p)) // annotationRule rejects an invalid policy; an empty one has no modes
 	return cmp.Or(modes[class], modes[""], FixDrift)
+}
+
+// Covers reports whether the policy states a mode for the risk class, in an entry of its own or in the default entry.
+func (p DriftPolicy) Covers(class string) bool {
+	modes, _ := parseDrift(string(p))
+	return modes[class] != "" || modes[""] != ""
 }
 
 func validateDriftPolicy(_ manifest, value string) string {

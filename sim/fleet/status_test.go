@@ -148,9 +148,12 @@ var scenarios = []scenario{
 	{
 		name: "corrected drift",
 		setUp: func(sh *statusHarness) {
+			sh.Push("kind: Cluster\nmetadata:\n", fixAllMetadata, sh.name)
+			sh.runFor(3 * time.Minute)
 			sh.api.sendForm(scalingAPI, "UpdateAutoScalingGroup", workerGroupParameter(sh.clusters[sh.name]), "MinSize=2", "MaxSize=2")
 		},
-		health: health.Healthy, sync: status.Synced, notification: "finished", notifyWithin: 15 * time.Minute,
+		tearDown: withCommit(fixAllMetadata, "kind: Cluster\nmetadata:\n"),
+		health:   health.Healthy, sync: status.Synced, notification: "finished", notifyWithin: 15 * time.Minute,
 	},
 	{
 		name: "reported drift",
@@ -189,7 +192,10 @@ var scenarios = []scenario{
 	},
 }
 
-const reportOnlyMetadata = "kind: Cluster\nmetadata:\n  annotations:\n    quorate.dev/drift: report\n"
+const (
+	reportOnlyMetadata = "kind: Cluster\nmetadata:\n  annotations:\n    quorate.dev/drift: report\n"
+	fixAllMetadata     = "kind: Cluster\nmetadata:\n  annotations:\n    quorate.dev/drift: fix\n"
+)
 
 func TestAllStatusOutputsAgreeInEveryScenario(t *testing.T) {
 	var got strings.Builder

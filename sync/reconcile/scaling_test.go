@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
 )
@@ -117,7 +118,10 @@ func TestScheduledSizesSurviveARollout(t *testing.T) {
 			ScheduledActionName:  aws.String("morning"),
 		})
 		n.must(err)
-		n.reconcile()
+		n.reconcileForMinutes(3)
+		n.wantSizes(7, 7, 7)
+
+		n.annotate("confirm", n.awaitRequest(confirm.CorrectDrift))
 		n.until("the manifest's sizes apply again", time.Hour, n.isConverged)
 		n.wantSizes(3, 6, 6)
 	})

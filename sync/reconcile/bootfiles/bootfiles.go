@@ -123,6 +123,7 @@ func withFullRendering(c desired.Cluster, state actual.State, req request, resul
 	c.RenderedManifests = manifestsAmong(result.Files, req.Store)
 	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, req.Store, result.Files)...)
 	c.SecretsDigest = req.secretsDigest(result.Secrets)
+	c.ChangedSecrets = req.listChangedSecrets(result.Secrets)
 	return c, nil
 }
 

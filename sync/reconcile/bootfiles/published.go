@@ -72,6 +72,16 @@ func (f TopologyBuilder) addPublic(
 	return unpublished, nil
 }
 
+// listChangedSecrets returns those of the secrets at the used paths that exist, and whose public part must be published.
+func (r request) listChangedSecrets(used []string) (secrets []topology.Ref) {
+	for _, secretPath := range r.unpublished {
+		if slices.Contains(used, secretPath) {
+			secrets = append(secrets, topology.StoreSecret{Path: secretPath}.Ref())
+		}
+	}
+	return secrets
+}
+
 // listPublished lists the published public parts of the cluster's keysets. It also returns their store, which is the parent of
 // the cluster's folder.
 func (f TopologyBuilder) listPublished(

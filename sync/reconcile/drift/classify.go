@@ -17,6 +17,9 @@ type Input struct {
 	Have    topology.Topology
 	IDs     topology.Bindings
 	Plan    diff.Plan
+	// Capacities has the desired capacity of each Auto Scaling group, and Marks has the tags of its rollout.
+	Capacities map[topology.Ref]int
+	Marks      map[topology.Ref]topology.Tags
 	// Replan computes the plan again, leaving the given parts as they are in AWS. A part is a field of a resource, or several
 	// related fields that count as one.
 	Replan func(asFound map[topology.Ref][]string) diff.Plan
@@ -43,6 +46,7 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 		confirmed := c.requestConfirmations(&report)
 		if len(confirmed) == 0 {
 			report.pending = c.requested.union(c.changed).union(sideEffects(plan))
+			report.isRolling = isRolling(plan, in.Marks)
 			report.Unfinished = history.Applied.Key != "" && !history.Applied.Done
 			report.Revert = history.Applied.Finished.findRevert(in.Cluster)
 			report.addUnmanaged(plan.Unmanaged, history, in.Now)
@@ -56,6 +60,19 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 			c.requested.add(f.Ref, f.part)
 		}
 	}
+}
+
+// isRolling reports whether a rollout is in progress. It lasts until its last new node is validated, or until it halts.
+func isRolling(plan diff.Plan, tags map[topology.Ref]topology.Tags) bool {
+	hasBegun := false
+	for _, groupTags := range tags {
+		marks := topology.ParseMarks(groupTags)
+		if marks.Halt.IsSet() {
+			return false
+		}
+		hasBegun = hasBegun || marks.RolledFrom.IsSet()
+	}
+	return hasBegun || slices.ContainsFunc(plan.Changes, func(change diff.Change) bool { return change.Effect == diff.Roll })
 }
 
 // A classifier decides for each difference in one plan whether it was requested.
@@ -133,12 +150,19 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 	// Only a confirmation may replace an etcd member.
 	isNeverCorrected := correction.Effect == diff.Forbid || correction.Member != nil
 
+	// Workers that were added by hand may be what keeps a service up. In a cluster that is to be stopped, they keep nothing up.
+	policy := c.Cluster.Policy.Drift
+	removesWorkers := c.Plan.LeavesFewerWorkers(correction, c.Capacities[change.Ref]) && !c.Plan.Stops()
+	sparesWorkers := removesWorkers && !policy.Covers(risk.String())
+
 	for i := range found {
 		finding := &found[i]
 		finding.Risk = risk
+		finding.sparesWorkers = sparesWorkers
+		finding.counting = chooseCounting(change, *finding)
 		finding.Occurrence = c.history.findOccurrence(*finding, c.Now)
-		finding.Mode = c.Cluster.Policy.Drift.Mode(risk.String())
-		if finding.Recurring || isNeverCorrected {
+		finding.Mode = policy.Mode(risk.String())
+		if finding.Recurring || isNeverCorrected || sparesWorkers {
 			finding.Mode = desired.ReportDrift
 		}
 	}

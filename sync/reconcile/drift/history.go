@@ -25,6 +25,8 @@ type History struct {
 	Seen map[string]Occurrence `json:"seen,omitempty"`
 	// Corrected has the times at which each finding was corrected, oldest first.
 	Corrected map[string][]time.Time `json:"corrected,omitempty"`
+	// CountedInRollout lists the findings that have been corrected during the rollout in progress.
+	CountedInRollout []string `json:"countedInRollout,omitempty"`
 	// Traces are the CloudTrail searches for the findings' causes.
 	Traces map[string]Trace `json:"traces,omitempty"`
 	// LookupError is the error of the last CloudTrail lookup, or "" if it succeeded.
@@ -59,6 +61,10 @@ func (h History) findOccurrence(f Finding, now time.Time) Occurrence {
 		seen.Serial = h.Serial
 	}
 
+	if !h.countsCorrectionOf(f) {
+		return seen
+	}
+
 	corrections := h.Corrected[finding]
 	recent := 0
 	for _, at := range corrections {
@@ -71,6 +77,14 @@ func (h History) findOccurrence(f Finding, now time.Time) Occurrence {
 	justCorrected := recent > 0 && now.Sub(corrections[len(corrections)-1]) < readLag
 	seen.Recurring = seen.Recurring || (recent >= maxCorrections && !justCorrected)
 	return seen
+}
+
+// countsCorrectionOf reports whether correcting the finding now would count towards [maxCorrections].
+func (h History) countsCorrectionOf(f Finding) bool {
+	if f.counting == countOncePerRollout {
+		return !slices.Contains(h.CountedInRollout, f.key())
+	}
+	return f.counting == countEach
 }
 
 // withFindings returns the history with the findings of a new check. It forgets findings that are gone, but keeps their recent
@@ -100,13 +114,14 @@ func (h History) withNextSerial(now time.Time) History {
 	return h
 }
 
-// withCorrections returns the history with a correction recorded for each finding.
+// withCorrections returns the history with a correction recorded for each finding whose correction counts.
 func (h History) withCorrections(findings []Finding, now time.Time) History {
 	corrected := map[string][]time.Time{}
 	maps.Copy(corrected, h.Corrected)
 	for _, f := range findings {
 		before := corrected[f.key()]
-		if len(before) > 0 && now.Sub(before[len(before)-1]) < readLag {
+		isStaleRead := len(before) > 0 && now.Sub(before[len(before)-1]) < readLag
+		if isStaleRead || !h.countsCorrectionOf(f) {
 			continue
 		}
 
@@ -115,5 +130,16 @@ func (h History) withCorrections(findings []Finding, now time.Time) History {
 	}
 
 	h.Corrected = corrected
+	return h
+}
+
+// withCountedInRollout returns the history with findings that have been corrected during the rollout in progress.
+func (h History) withCountedInRollout(findings []Finding) History {
+	h.CountedInRollout = slices.Clone(h.CountedInRollout)
+	for _, f := range findings {
+		if !slices.Contains(h.CountedInRollout, f.key()) {
+			h.CountedInRollout = append(h.CountedInRollout, f.key())
+		}
+	}
 	return h
 }

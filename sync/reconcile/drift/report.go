@@ -35,6 +35,9 @@ type Finding struct {
 
 	// part is the element of [Parts] that the field belongs to, or wholeResource.
 	part string
+	// sparesWorkers is set if the drift is only reported because correcting its resource would leave fewer workers.
+	sparesWorkers bool
+	counting      counting
 }
 
 // key identifies the finding in the [History]: its resource, a space, and its field, which may be empty.
@@ -90,6 +93,8 @@ type Report struct {
 	// pending are the fields that Quorate is about to change on purpose. They are stored before the plan is applied, so that
 	// later reconciles do not take them for drift.
 	pending Parts
+	// isRolling is set during a rollout.
+	isRolling bool
 }
 
 // CountCorrections returns the number of findings that the plan corrects.

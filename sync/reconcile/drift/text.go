@@ -63,6 +63,9 @@ func (r Report) Condition(cluster string) condition.Condition {
 			"confirm", confirmationText(r.Correct),
 		)
 	case slices.ContainsFunc(r.Findings, Finding.AwaitsConfirmation):
+		if slices.ContainsFunc(r.Findings, func(finding Finding) bool { return finding.sparesWorkers }) {
+			fields += " (a correction would remove workers)"
+		}
 		return condition.Of(condition.DriftBlocked,
 			"by", by,
 			"since", since,

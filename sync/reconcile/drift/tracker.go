@@ -69,6 +69,9 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (diff.Plan, Report, er
 	}
 
 	history = history.withFindings(report.Findings, in.Now)
+	if !report.isRolling {
+		history.CountedInRollout = nil
+	}
 	if history.Manifests != in.Cluster.Digest { // an unused confirmation ID in the manifests must not match later drift
 		history = history.withNextSerial(in.Now)
 		history.Manifests = in.Cluster.Digest
@@ -163,7 +166,12 @@ func (t *Tracker) RecordCorrections(ctx context.Context, report Report, done []t
 	corrected := slices.DeleteFunc(slices.Clone(report.Findings), func(f Finding) bool {
 		return f.Blocked() || !slices.Contains(done, f.Ref)
 	})
-	return t.save(ctx, t.saved.withCorrections(corrected, now))
+
+	next := t.saved.withCorrections(corrected, now)
+	if report.isRolling {
+		next = next.withCountedInRollout(corrected)
+	}
+	return t.save(ctx, next)
 }
 
 // save writes the history if it has changed.

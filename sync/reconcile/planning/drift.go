@@ -36,6 +36,8 @@ func (d *draft) applyDriftPolicy(ctx context.Context, open records.Store) error 
 		Have:          d.State.Topology,
 		IDs:           d.State.Bindings,
 		Plan:          d.Plan,
+		Capacities:    d.State.Facts.Desired,
+		Marks:         d.State.Facts.Marks,
 		Replan:        d.replan,
 		ImageName:     func(template topology.Ref, ami string) string { return d.Images.NameOf(template, ami, d.State) },
 		Requested:     listRequestedResources(d.Planned),
@@ -64,7 +66,7 @@ func (d *draft) applyDriftPolicy(ctx context.Context, open records.Store) error 
 }
 
 // listRequestedResources returns the resources whose changes are not drift, because they are needed to restore etcd, to recreate
-// resources whose loss a user has confirmed, or for quorate.dev/replace-volume.
+// resources whose loss a user has confirmed, for quorate.dev/replace-volume, or to take up a rotated key.
 func listRequestedResources(planned Planned) []topology.Ref {
 	var refs []topology.Ref
 	var neededByRestore map[topology.Ref]bool
@@ -86,7 +88,19 @@ func listRequestedResources(planned Planned) []topology.Ref {
 			refs = append(refs, change.Ref)
 		}
 	}
-	return refs
+	return append(refs, planned.Cluster.ChangedSecrets...)
+}
+
+// noteChangedSecrets explains why the plan creates keysets and secrets that the state store already has.
+func (d *draft) noteChangedSecrets() {
+	const text = "it has changed in the state store, and is not overwritten; Quorate records its public part, " +
+		"and then plans the replacement of the nodes that use it"
+
+	for _, secret := range d.Cluster.ChangedSecrets {
+		if d.Plan.Change(secret).Effect == diff.Create {
+			d.Plan.Notes = append(d.Plan.Notes, diff.Note{Ref: secret, Text: text})
+		}
+	}
 }
 
 // withReportedDrift returns the desired topology with AWS's current values wherever drift is only reported. Otherwise steps would

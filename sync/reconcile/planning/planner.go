@@ -234,6 +234,7 @@ func (p Planner) finishPlan(ctx context.Context, planned *draft) error {
 	if err := planned.applyDriftPolicy(ctx, p.Store); err != nil {
 		return err
 	}
+	planned.noteChangedSecrets()
 
 	// Only the changes that remain need a confirmation and a preflight.
 	planned.FirstPlan = reviewFirstPlan(planned.Planned)
