@@ -1,6 +1,7 @@
 package actual
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -12,6 +13,8 @@ type GroupDetails struct {
 	Group
 	// Launch is read only while instances are missing.
 	Launch Launch
+	// PastLaunch is read in its place for a worker group in a rollout whose desired capacity an autoscaler may have lowered.
+	PastLaunch Launch
 	// ZoneDown and Volumes are read for the control plane.
 	ZoneDown bool
 	Volumes  []EtcdVolume
@@ -21,6 +24,9 @@ type GroupDetails struct {
 	// Err is set if the details are incomplete.
 	Err error
 }
+
+// LastLaunch returns the group's latest attempt to launch an instance, whether or not it still wants that instance.
+func (d GroupDetails) LastLaunch() Launch { return cmp.Or(d.Launch, d.PastLaunch) }
 
 // maxStatusChecks bounds the instances of one group that are checked in an outage. A repair terminates only one worker at a time.
 const maxStatusChecks = 10
@@ -112,11 +118,15 @@ func (o Observer) readWorkers(
 		return err
 	}
 
-	if len(details.ActiveInstances()) < details.Desired {
+	hasMarks := len(req.State.Facts.Marks[group.Ref()]) > 0
+	switch {
+	case len(details.ActiveInstances()) < details.Desired:
 		details.Launch, err = o.AWS.LastLaunch(ctx, group.Name)
-		if err != nil {
-			return err
-		}
+	case hasMarks && details.Desired < group.Max:
+		details.PastLaunch, err = o.AWS.LastLaunch(ctx, group.Name)
+	}
+	if err != nil {
+		return err
 	}
 
 	limit := req.Rolling[group.Ref()].RecoveryLimit()

@@ -19,6 +19,8 @@ type Launch struct {
 	Failure string
 	// Since is the time of the first of the consecutive failures, as far back as the scaling activities were read.
 	Since time.Time
+	// FailedAt is the time of the last of them.
+	FailedAt time.Time
 	// Succeeded is the latest moment at which a launch may have begun that did not fail; zero if there was none.
 	Succeeded time.Time
 	// MayBeOlder is set if all activities that were read are failures, so that they may have begun before Since.
@@ -55,6 +57,7 @@ func (r AWSReader) LastLaunch(ctx context.Context, group string) (Launch, error)
 		}
 
 		last.Failure = cmp.Or(last.Failure, aws.ToString(activity.StatusMessage), string(activity.StatusCode))
+		last.FailedAt = cmp.Or(last.FailedAt, aws.ToTime(activity.StartTime))
 		last.Since = aws.ToTime(activity.StartTime)
 		last.MayBeOlder = isCutOffHere
 	}

@@ -2,7 +2,7 @@
 //
 //   - A write must take effect (writes.go).
 //   - Disruption is bounded: one change replaces a node once (replacements.go), and a new launch template has a limited time to
-//     produce a working node (trials.go).
+//     produce a working node (trials.go). A failed launch does not shrink a group (capacities.go).
 //   - Progress has a deadline (progress.go).
 //
 // Only a commit to the group, a confirmation or a day at rest resets a limit. The record and the group's tags each have a copy of
@@ -39,6 +39,8 @@ type Record struct {
 	Progress     Progress                     `json:"progress,omitzero"`
 	// Interrupted has the trials of the unproven templates that the manifests still ask for, but that are no longer being tried.
 	Interrupted map[topology.Ref]Trial `json:"interrupted,omitempty"`
+	// Capacities has the number of workers that each group in a rollout must keep.
+	Capacities map[topology.Ref]int `json:"capacities,omitempty"`
 	// Marks has copies of the groups' tags; see [Record.CopyMark].
 	Marks map[topology.Ref]topology.Tags `json:"marks,omitempty"`
 }
@@ -64,6 +66,7 @@ func (r *Record) Observe(in Input) {
 	}
 
 	r.observeMarks(in)
+	r.observeCapacities(in.Cluster)
 
 	// The start of a trial counts as progress, so the trials come first.
 	r.observeTrials(in)
@@ -93,6 +96,7 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 			TrialStart:  trial.timeLimitStart(in.At),
 			Proven:      trial.Proven,
 			CanarySpent: r.isCanarySpent(in, ref),
+			Capacity:    r.Capacities[ref],
 			NoRollback:  r.limitRollback(in, group),
 		}
 	}

@@ -107,9 +107,26 @@ func laterOf(a, b time.Time) time.Time {
 // Validations returns the result of validating each group's rollout.
 type Validations func(group topology.Ref) Validation
 
+// DetailsOf returns the details of a group. If an autoscaler has canceled a failed launch that a rollout needs, they show the group
+// as it was before: short of an instance, and unable to launch it.
+func (in Cluster) DetailsOf(group topology.Ref) actual.GroupDetails {
+	details := in.Groups[group]
+	if in.HasCanceledLaunch(group) {
+		details.Launch = details.LastLaunch()
+		details.Desired = in.Limits.Groups[group].Capacity
+	}
+	return details
+}
+
+// HasCanceledLaunch reports whether a group's desired capacity was lowered after a failed launch that its rollout needs.
+func (in Cluster) HasCanceledLaunch(group topology.Ref) bool {
+	details := in.Groups[group]
+	return details.LastLaunch().Failure != "" && details.Desired < in.Limits.Groups[group].Capacity
+}
+
 func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Validation) Group {
 	ref := want.Ref()
-	live := in.Groups[ref]
+	live := in.DetailsOf(ref)
 	marks := in.ReadMarks(ref, live.Marks)
 	template, _ := topology.Find[topology.LaunchTemplate](in.Want, want.LaunchTemplate)
 	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)

@@ -31,6 +31,9 @@ type GroupLimits struct {
 	Proven     bool
 	// CanarySpent is set if the group has lost a working node, and no new node has worked since. It may lose no other.
 	CanarySpent bool
+	// Capacity is how many workers the rollout must leave the group with, or zero outside a rollout. It exceeds the desired
+	// capacity only if that was lowered after a failed launch.
+	Capacity int
 	// NoRollback is why a rollback may replace no more instances, or zero.
 	NoRollback condition.Condition
 }

@@ -105,7 +105,7 @@ func (r *Remover) observeWorkers(
 		return pace.Group{}, nil, fmt.Errorf("observe the group's instances: %w", err)
 	}
 
-	state.Desired = int(aws.ToInt32(live.DesiredCapacity))
+	state.Desired = max(int(aws.ToInt32(live.DesiredCapacity)), r.in.Limits.Groups[group.Ref()].Capacity)
 	state.Settings = r.in.Rolling[group.Ref()]
 	for _, observed := range r.in.InstancesOf(group.Ref()) {
 		w := worker{Instance: newPaceInstance(observed, scalingGroup, live), observedAt: now}

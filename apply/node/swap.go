@@ -32,7 +32,8 @@ func (r *Remover) planSwaps(group topology.Ref, mustGo func(topology.Instance) b
 	spares := slices.DeleteFunc(r.listAttachable(group), mustGo)
 	members := topology.ActiveInstances(group, r.in.Instances)
 
-	places := max(0, r.in.Facts.Desired[group]-len(members))
+	capacity := max(r.in.Facts.Desired[group], r.in.Limits.Groups[group].Capacity)
+	places := max(0, capacity-len(members))
 	for _, member := range members {
 		if mustGo(member) {
 			places++

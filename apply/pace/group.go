@@ -35,7 +35,7 @@ func (inst Instance) isAvailable() bool { return inst.Ready && !inst.Draining &&
 
 // A Group is the current state of a worker group.
 type Group struct {
-	// Desired is the group's current desired capacity, which AWS and autoscalers control. It is only read here.
+	// Desired is the group's desired capacity, including the failed launches that an autoscaler has canceled. It is only read here.
 	Desired   int
 	Instances []Instance
 	Settings  topology.RollingUpdate

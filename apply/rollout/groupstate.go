@@ -30,7 +30,7 @@ func classifyGroup(in input.Cluster, tracker *Tracker, change diff.Change) input
 		return input.Failing
 	case isControlPlane:
 		return input.Serving
-	case in.Groups[change.Ref].Launch.Failure != "", isRevert(in, change.Ref), tracker.hasFailingTemplate(change.Ref):
+	case in.DetailsOf(change.Ref).Launch.Failure != "", isRevert(in, change.Ref), tracker.hasFailingTemplate(change.Ref):
 		return input.Failing
 	case change.OldTemplateCannotJoin() && !rollsAPIServers(in):
 		return input.Failing

@@ -1,0 +1,66 @@
+package backstop
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// observeCapacities remembers the capacity of each worker group that is being rolled.
+func (r *Record) observeCapacities(in input.Cluster) {
+	previous := r.Capacities
+	r.Capacities = nil
+
+	for _, have := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		ref := have.Ref()
+		if have.Role == topology.ControlPlane {
+			continue
+		}
+
+		// Detached instances outlast the plan in a pause or a halt.
+		running := slices.DeleteFunc(in.InstancesOf(ref), topology.Instance.IsGone)
+		members := len(topology.ActiveInstances(ref, running))
+		if in.Plan.Change(ref).Effect != diff.Roll && len(running) == members {
+			continue
+		}
+
+		capacity, isKnown := previous[ref]
+		if !isKnown {
+			capacity = estimateCapacity(in, ref, members, len(running)-members)
+		}
+
+		// A higher desired capacity counts once the instances exist. Until then, the autoscaler may give up its own scale-up.
+		desired := in.Facts.Desired[ref]
+		capacity = max(capacity, min(desired, members))
+
+		// The cluster autoscaler answers any failed launch by lowering the desired capacity. That is no sign of less demand.
+		details := in.Groups[ref]
+		isUnobserved := in.Groups == nil || details.Err != nil
+		mayHaveFailed := details.LastLaunch().Failure != "" || (isKnown && isUnobserved)
+		if !mayHaveFailed {
+			capacity = min(capacity, desired)
+		}
+
+		// A scale-down or a deletion may take the group below it.
+		want, _ := topology.Find[topology.AutoScalingGroup](in.Want, ref)
+		capacity = min(capacity, have.Max, want.Max)
+		if capacity > 0 {
+			setEntry(&r.Capacities, ref, capacity)
+		}
+	}
+}
+
+// estimateCapacity returns the capacity of a group that has no record, from the numbers of its running instances.
+func estimateCapacity(in input.Cluster, group topology.Ref, members, detached int) int {
+	running := members + detached
+	isCanceled := in.Groups[group].LastLaunch().Failure != "" && in.Facts.Desired[group] < running
+	if detached == 0 || !isCanceled {
+		return running
+	}
+
+	// The record was lost after a canceled launch. The rollout may have used up maxUnavailable, and must not use it again.
+	_, maxUnavailable := in.Rolling[group].SurgeAndUnavailable(running)
+	return running + maxUnavailable
+}

@@ -1,0 +1,106 @@
+package backstop
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
+	failed := actual.GroupDetails{PastLaunch: actual.Launch{Failure: "no capacity"}}
+	tests := []struct {
+		name string
+		// The group has three members and a detached instance.
+		recorded, desired, maxSize int
+		details                    actual.GroupDetails
+		want                       int
+	}{
+		{
+			name:     "the autoscaler cancels the surge",
+			recorded: 4,
+			desired:  3,
+			maxSize:  9,
+			details:  failed,
+			want:     4,
+		},
+		{
+			name:     "the autoscaler removes an idle node",
+			recorded: 4,
+			desired:  3,
+			maxSize:  9,
+			want:     3,
+		},
+		{
+			name:     "the autoscaler may give up its own scale-up",
+			recorded: 4,
+			desired:  6,
+			maxSize:  9,
+			details:  failed,
+			want:     4,
+		},
+		{
+			name:     "a scale-up counts once it has launched",
+			recorded: 2,
+			desired:  3,
+			maxSize:  9,
+			want:     3,
+		},
+		{
+			name:     "a commit lowers maxSize",
+			recorded: 4,
+			desired:  3,
+			maxSize:  2,
+			details:  failed,
+			want:     2,
+		},
+		{
+			name:     "the scaling activities cannot be read",
+			recorded: 4,
+			desired:  3,
+			maxSize:  9,
+			details:  actual.GroupDetails{Err: errors.New("throttled")},
+			want:     4,
+		},
+		{
+			name:    "without a record the detached instance counts",
+			desired: 3,
+			maxSize: 9,
+			details: failed,
+			want:    4,
+		},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			groups, err := topology.New(
+				topology.LaunchTemplate{Name: template.Name},
+				topology.AutoScalingGroup{Name: nodes.Name, Role: topology.Worker, LaunchTemplate: template, Max: test.maxSize},
+			)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			var in input.Cluster
+			in.Want = groups
+			in.Topology = groups
+			in.Rolling = map[topology.Ref]topology.RollingUpdate{nodes: {MaxSurge: topology.Count{N: 1}}}
+			in.Facts.Desired = map[topology.Ref]int{nodes: test.desired}
+			in.Groups = map[topology.Ref]actual.GroupDetails{nodes: test.details}
+			in.Instances = slices.Repeat([]topology.Instance{{Group: nodes, State: "running", Lifecycle: "InService"}}, 3)
+			in.Instances = append(in.Instances, topology.Instance{Detached: nodes, State: "running"})
+
+			var record Record
+			if test.recorded > 0 {
+				record.Capacities = map[topology.Ref]int{nodes: test.recorded}
+			}
+
+			record.observeCapacities(in)
+			if got := record.Capacities[nodes]; got != test.want {
+				t.Errorf("capacity = %d, want %d", got, test.want)
+			}
+		})
+	}
+}
