@@ -180,6 +180,12 @@ type group struct {
 	disturbedAt time.Time
 	// demandAt is set while pods wait for one more node. It is when the autoscaler last had an instance for them.
 	demandAt time.Time
+	// launchFailedAt is when a launch first failed, until one succeeds or the autoscaler gives up.
+	launchFailedAt time.Time
+	// isSurgeCanceled means that the autoscaler gave up while it had detached instances, and nothing has been launched since.
+	isSurgeCanceled bool
+	// filledCapacity is the last desired capacity that it reached before that.
+	filledCapacity int
 	// newestVersion is the newest version of Kubernetes that one of its nodes has run.
 	newestVersion string
 	// hasSwitched means that it had another template before, and wasEmpty that it had no instance at the last switch.
@@ -307,6 +313,9 @@ func (c *cluster) addInstance(seen awssim.Instance) {
 	if g.firstLaunchAt.IsZero() {
 		g.firstLaunchAt = time.Now()
 	}
+
+	g.launchFailedAt = time.Time{}
+	g.isSurgeCanceled = false
 
 	c.launches[g.name]++
 	i := &instance{

@@ -3,6 +3,7 @@ package history
 import (
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 )
@@ -10,6 +11,8 @@ import (
 const (
 	// scaleUpBackoff is how long the cluster autoscaler leaves a group alone after an instance has failed to join.
 	scaleUpBackoff = 5 * time.Minute
+	// cancelDelay is how long the cluster autoscaler takes to notice a failed launch.
+	cancelDelay = 30 * time.Second
 	// markDelay is how long a node runs before [faults.keepsMarking] marks it. The rollout that launched it is over by then.
 	markDelay = 15 * time.Minute
 )
@@ -17,6 +20,8 @@ const (
 // runOthers lets the others act who keep changing a cluster: the autoscaler, other tools, and the Spot market.
 func (c *cluster) runOthers() {
 	for _, g := range c.groups {
+		c.recordFilledCapacity(g)
+		c.cancelFailedLaunches(g)
 		c.meetDemand(g)
 		c.runRival(g)
 		c.markAgain(g)
@@ -26,6 +31,45 @@ func (c *cluster) runOthers() {
 		c.faults.reclaimedAt = time.Now()
 		reclaimWorker(c, "")
 	}
+}
+
+func (c *cluster) recordFailedLaunch(name string) {
+	if g := c.group(name); g != nil && g.launchFailedAt.IsZero() {
+		g.launchFailedAt = time.Now()
+	}
+}
+
+func (c *cluster) recordFilledCapacity(g *group) {
+	if c.count(g, (*instance).isDetached) == 0 {
+		g.isSurgeCanceled = false
+	}
+	if !g.isSurgeCanceled && c.count(g, (*instance).countsAsCapacity) >= g.Desired {
+		g.filledCapacity = g.Desired
+	}
+}
+
+// cancelFailedLaunches lowers the desired capacity to the instances that the group has. The cluster autoscaler does that after a
+// failed scaling activity, no matter who asked for the instance.
+func (c *cluster) cancelFailedLaunches(g *group) {
+	isNoticed := !g.launchFailedAt.IsZero() && time.Since(g.launchFailedAt) >= cancelDelay
+	if !isNoticed || !c.hasAutoscaler || isControlPlane(g.name) || !c.isAPIUp() {
+		return
+	}
+
+	g.launchFailedAt = time.Time{}
+	capacity := max(g.Min, c.count(g, (*instance).countsAsCapacity))
+	if capacity >= g.Desired {
+		return
+	}
+
+	c.logf("the autoscaler gives up a launch of %s", g.name)
+	c.checker.reached["canceled launch"]++
+	g.isSurgeCanceled = c.count(g, (*instance).isDetached) > 0
+	c.mustCall(c.aws.AutoScaling.SetDesiredCapacity(c.t.Context(), &autoscaling.SetDesiredCapacityInput{
+		AutoScalingGroupName: &g.Name,
+		DesiredCapacity:      new(int32(capacity)),
+	}))
+	c.observe(byWorld)
 }
 
 // addDemand makes pods wait for one more node of the target.

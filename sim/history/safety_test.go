@@ -232,6 +232,25 @@ func exceedsUnavailable(c *cluster, taken *instance) string {
 	return fmt.Sprintf("Quorate cordoned %s, and only %d of %d nodes serve", taken.name, serving, g.Desired)
 }
 
+// spendsFailedSurge is [exceedsUnavailable] for a group whose desired capacity the autoscaler has lowered after a failed launch.
+func spendsFailedSurge(c *cluster, taken *instance) string {
+	g := taken.group
+	if !g.isSurgeCanceled || taken.isServing() || c.operator.restores > 0 {
+		return ""
+	}
+
+	needed := min(g.filledCapacity, g.Max)
+	for _, recent := range c.operator.recentCommits() {
+		needed = min(needed, recent.Groups[g.name].Max)
+	}
+
+	serving := c.count(g, (*instance).isServing)
+	if serving >= needed-c.operator.head().Unavailable {
+		return ""
+	}
+	return fmt.Sprintf("Quorate cordoned %s after its surge had failed to launch, and only %d of %d nodes serve", taken.name, serving, needed)
+}
+
 func exceedsSurge(c *cluster, taken *instance) string {
 	detached := c.count(taken.group, (*instance).isDetached)
 	if !taken.isServing() || !c.isPaced(taken.group) || detached <= c.operator.head().Surge || c.hasFaults {
@@ -349,6 +368,22 @@ func correctsReportedDrift(c *cluster, g *group, from awssim.Group) string {
 		return ""
 	}
 	return fmt.Sprintf("Quorate corrected the maxSize of %s, although it may only report drift", g.name)
+}
+
+// undoesScaleUp finds a worker that goes because it exceeds a maxSize that no commit has changed.
+func undoesScaleUp(c *cluster, removed *instance) string {
+	g := removed.group
+	wanted := c.operator.head().Groups[g.name].Max
+	isRequested := slices.ContainsFunc(c.operator.commits, func(earlier *commit) bool {
+		return earlier.Groups[g.name].Max != wanted || earlier.Annotations["confirm"] != ""
+	})
+
+	// A swap lowers the capacity too, to make room for a detached instance.
+	isScaleDown := g.isShrinking && g.Desired >= wanted && c.count(g, (*instance).isDetached) == 0
+	if removed.isControlPlane() || isRequested || !isScaleDown {
+		return ""
+	}
+	return fmt.Sprintf("Quorate removed %s to correct drift, without a confirmation", removed.name)
 }
 
 func outrunsAPIServer(c *cluster, worker *instance) string {

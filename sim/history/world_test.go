@@ -144,6 +144,9 @@ func (w *world) refuseType() {
 func (w *world) decideLaunch(launch awssim.Launch) awssim.LaunchOutcome {
 	c := w.clusterOf(launch.Template)
 	if launch.Type == typeNoCapacity || (c != nil && c.faults.lacksCapacity(groupName(launch.Template), launch.Zone)) {
+		if c != nil {
+			c.recordFailedLaunch(groupName(launch.Template))
+		}
 		return awssim.NoCapacity
 	}
 	return awssim.LaunchSucceeds

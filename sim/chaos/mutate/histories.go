@@ -148,6 +148,12 @@ var rolloutPromises = []promise{
 
 var backstopPromises = []promise{
 	{
+		name:  "a failed launch does not shrink a group",
+		rule:  "failed-surge",
+		needs: `with=autoscaler.*(rare-type|no-capacity)=(nodes|workers)`,
+		edits: []edit{runAfter("apply/backstop/capacities.go", "observeCapacities(in input.Cluster) {", "return")},
+	},
+	{
 		name:  "a write must take effect",
 		rule:  "bounded-writes|read-back",
 		needs: `misread`,
