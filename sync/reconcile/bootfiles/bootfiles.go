@@ -124,6 +124,7 @@ func withFullRendering(c desired.Cluster, state actual.State, req request, resul
 	c.ReplacedAddons = findReplacedAddons(req.imageFiles, result.Files)
 	c.Warnings = append(c.Warnings, warnOfKeptFiles(c, req.Store, result.Files)...)
 	c.SecretsDigest = req.secretsDigest(result.Secrets)
+	c.ChangedSecrets = req.listChangedSecrets(result.Secrets)
 	return c, nil
 }
 
