@@ -21,8 +21,22 @@ var annotationRules = []rule{
 
 func annotationRule(m manifest, r *report) {
 	checkAnnotations(m, m.Source, m.Metadata.Annotations, clusterAnnotations, r)
+	checkLabels(m.Source, m.Metadata.Labels, r)
 	for _, g := range m.groups {
 		checkAnnotations(m, g.Source, g.Metadata.Annotations, groupAnnotations, r)
+		checkLabels(g.Source, g.Metadata.Labels, r)
+	}
+}
+
+// checkLabels reports the annotations that one document has among its labels, where they would have no effect.
+func checkLabels(source kopsspec.Source, labels map[string]string, r *report) {
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		shortName, hasPrefix := strings.CutPrefix(name, annotationPrefix)
+		_, isForCluster := clusterAnnotations[shortName]
+		_, isForGroup := groupAnnotations[shortName]
+		if hasPrefix && (isForCluster || isForGroup) {
+			r.errorf(source, kopsspec.JoinYAMLPath("metadata.labels", name), "it belongs under metadata.annotations; move it there")
+		}
 	}
 }
 
@@ -66,6 +80,9 @@ func annotationPath(name string) string {
 func unknownAnnotationMessage(name string, known map[string]annotation) string {
 	if _, isClusterAnnotation := clusterAnnotations[name]; isClusterAnnotation {
 		return "it belongs on the Cluster; move it there"
+	}
+	if _, isGroupAnnotation := groupAnnotations[name]; isGroupAnnotation {
+		return "it belongs on an InstanceGroup; move it there"
 	}
 
 	names := slices.Sorted(maps.Keys(known))

@@ -44,6 +44,7 @@ var ruleCases = map[string][]ruleCase{
 			`warning: metadata.annotations["quorate.dev/kops-version"]: this Quorate is tested with kops up to 1.37, not with 1.38.0`),
 	},
 	"annotations for Quorate are known and well-formed": {
+		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  labels: {quorate.dev/prune: 'false'}\n", `metadata.labels["quorate.dev/prune"]: it belongs under metadata.annotations`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {other.dev/x: v, quorate.dev/zzzzzzzz: v}\n", `metadata.annotations["quorate.dev/zzzzzzzz"]: there is no such annotation; write one of quorate.dev/`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/deletion: \"true\"}\n", `metadata.annotations["quorate.dev/deletion"]: "true" is not the name of this cluster; to delete the cluster and all its resources write "k.example.com", to keep it remove the annotation`),
 		replaceCase("  name: k.example.com\n", "  name: k.example.com\n  annotations: {quorate.dev/roll-at: tomorrow}\n", `metadata.annotations["quorate.dev/roll-at"]: "tomorrow" is not a valid time`),

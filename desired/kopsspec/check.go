@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -14,6 +15,8 @@ type checker struct {
 	Source
 	strict   bool // for Quorate's own files, where every unknown field is an error
 	problems []Problem
+	// places says where each misplaced key belongs, by its value; see [Fields.findMisplaced].
+	places map[*value]string
 }
 
 func newChecker(file string) checker {
@@ -138,7 +141,7 @@ func (c *checker) checkUntyped(v *value, path string) any {
 const maxSuggestions = 1000
 
 // reportUnknownField records a field that the schema lacks, and that kops would drop silently. It is an error if the name
-// resembles a known field, or in strict mode. Otherwise it is a warning.
+// resembles a known field or belongs elsewhere, or in strict mode. Otherwise it is a warning.
 func (c *checker) reportUnknownField(entry field, s *schema, path string) {
 	// Manifests from older kops versions have many obsolete fields, which have no effect on the cluster.
 	severity := Warning
@@ -157,6 +160,14 @@ func (c *checker) reportUnknownField(entry field, s *schema, path string) {
 			remedy = fmt.Sprintf("did you mean %q?", name)
 			meant = name
 		}
+	}
+
+	// maxSurge resembles maxSize, but is more likely to be misplaced.
+	isSlip := meant != "" && editDistance(strings.ToLower(entry.key), strings.ToLower(meant)) <= 1
+	if place := c.places[entry.value]; place != "" && !isSlip {
+		severity = Error
+		remedy = "it belongs " + place + ", so move it there"
+		meant = ""
 	}
 
 	c.problems = append(c.problems, Problem{

@@ -38,6 +38,19 @@ func (f Field) Key() string {
 	return f[len(f)-1]
 }
 
+func (f Field) parent() Field { return f[:len(f)-1] }
+
+// parentType returns the type that the parent must have for the field to exist.
+func (f Field) parentType() string {
+	switch f[len(f)-1] {
+	case EachItem:
+		return TypeList
+	case EachValue:
+		return TypeMap
+	}
+	return TypeObject
+}
+
 func (f Field) withStep(step string) Field { return append(slices.Clip(f), step) }
 
 // Fields maps [Field.String] to the field's type in one version of kops, for the fields that were probed so far: tried on that
@@ -60,8 +73,34 @@ const (
 
 // Missing yields the fields of the documents that have no type yet, or have [TypeNone]. It yields each field once, parents
 // first. Below a field without a type it guesses the structure from the document, so that one run of kops is usually enough.
+// For a field that kops lacks, it yields the places where its key may belong.
 func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 	return func(yield func(Field) bool) {
+		seen := map[string]bool{}
+		searches := 0
+		for current := range f.walk(documents) {
+			var missing []Field
+			switch typ := f.typeOf(current.field); {
+			case typ == "" || typ == TypeNone:
+				missing = []Field{current.field}
+			case typ == TypeUnknown && searches < maxPlaceSearches:
+				searches++
+				missing = f.listUnprobed(f.listNearbyPlaces(current))
+			}
+
+			for _, field := range missing {
+				if !seen[field.String()] && !yield(field) {
+					return
+				}
+				seen[field.String()] = true
+			}
+		}
+	}
+}
+
+// walk yields the values of the documents, parents first.
+func (f Fields) walk(documents []Source) iter.Seq[fieldValue] {
+	return func(yield func(fieldValue) bool) {
 		var queue []fieldValue
 		for _, d := range documents {
 			if d.root != nil {
@@ -69,20 +108,12 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 			}
 		}
 
-		seen := map[string]bool{}
 		for ; len(queue) > 0; queue = queue[1:] {
 			current := queue[0]
-			typ := f.typeOf(current.field)
-			key := current.field.String()
-			isMissing := typ == "" || typ == TypeNone
-			if isMissing && !seen[key] {
-				if !yield(current.field) {
-					return
-				}
+			if !yield(current) {
+				return
 			}
-
-			seen[key] = true
-			queue = append(queue, current.children(typ)...)
+			queue = append(queue, current.children(f.typeOf(current.field))...)
 		}
 	}
 }
@@ -91,6 +122,8 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 type fieldValue struct {
 	field Field
 	value *value
+	// siblings are the entries of the object that has the field. They are nil in a list or a map.
+	siblings []field
 }
 
 // children returns the items or entries of v, given its type. If typ is empty, it treats a YAML mapping as an object.
@@ -106,7 +139,7 @@ func (v fieldValue) children(typ string) (children []fieldValue) {
 		case TypeMap:
 			children = append(children, fieldValue{field: v.field.withStep(EachValue), value: child.value})
 		case "", TypeObject:
-			children = append(children, fieldValue{field: v.field.Child(child.key), value: child.value})
+			children = append(children, fieldValue{field: v.field.Child(child.key), value: child.value, siblings: v.value.fields})
 		}
 	}
 	return children
@@ -123,15 +156,7 @@ func (f Fields) typeOf(field Field) string {
 // Add records the type of a field. It ignores a field that does not fit its parent's type, such as a list item below an object.
 // That happens when [Fields.Missing] guessed wrong.
 func (f Fields) Add(field Field, typ string) {
-	parentType := TypeObject
-	switch field[len(field)-1] {
-	case EachItem:
-		parentType = TypeList
-	case EachValue:
-		parentType = TypeMap
-	}
-
-	if f.typeOf(field[:len(field)-1]) == parentType {
+	if f.typeOf(field.parent()) == field.parentType() {
 		f[field.String()] = typ
 	}
 }
@@ -141,7 +166,10 @@ var ErrTooManyFields = errors.New("the manifests have thousands of different fie
 	"remove those that are not kops's")
 
 // A Schema checks documents against [Fields].
-type Schema struct{ kinds *schema }
+type Schema struct {
+	kinds  *schema
+	fields Fields
+}
 
 // Schema builds a schema from the fields. f must cover the documents that will be checked, because the schema reports any other
 // field as unknown to kops.
@@ -167,7 +195,7 @@ func (f Fields) Schema() Schema {
 			parent.setChild(key[lastSpace+1:], child)
 		}
 	}
-	return Schema{kinds: root}
+	return Schema{kinds: root, fields: f}
 }
 
 // Check returns the document's spec without its unknown fields and values of the wrong type, and a problem for each of those.
@@ -177,6 +205,7 @@ func (s Schema) Check(document Source) (spec map[string]any, problems []Problem)
 	}
 
 	c := newChecker(document.file)
+	c.places = s.fields.findMisplaced(document)
 	tree, _ := c.checkValue(document.root, s.kinds.fields[document.kind], "").(map[string]any)
 	spec, _ = tree["spec"].(map[string]any)
 	return spec, c.problems
