@@ -108,6 +108,7 @@ func (o *discovery) convertInstance(found ec2types.Instance, member membership) 
 		Template:        o.launchTemplates.digests[version],
 		TemplateVersion: version.number,
 		EtcdVersions:    tags[topology.TagEtcdVersions],
+		BootedWith:      tags[topology.TagBootedWith],
 		Lifecycle:       string(member.LifecycleState),
 		Protected:       aws.ToBool(member.ProtectedFromScaleIn),
 		Healthy:         strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),

@@ -39,6 +39,8 @@ type Instance struct {
 	TemplateVersion string `json:"-"`
 	// EtcdVersions is the value of [TagEtcdVersions], or empty.
 	EtcdVersions string `json:"-"`
+	// BootedWith is the value of [TagBootedWith], or empty.
+	BootedWith string `json:"-"`
 	// KubernetesVersion is the version that the instance's launch template version installs. It is empty if unknown, for
 	// example because the template version was deleted or another tool wrote its user data.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`

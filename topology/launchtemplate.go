@@ -43,7 +43,7 @@ type LaunchTemplate struct {
 	UserDataPending string `json:"userDataPending,omitempty"`
 	// EtcdSetup is a digest of the etcd manifests and versions, which control-plane instances read at boot but which do not
 	// affect the user data. Including it makes a change to them roll the control plane. It is stored in the template version's
-	// description, which kops ignores.
+	// description, which kops ignores. In a version that rolls out [SharedBootFiles], it covers those too.
 	EtcdSetup string `json:"etcdSetup,omitempty"`
 
 	// Tags apply to the template, and to the instances, volumes and network interfaces launched from it.

@@ -35,6 +35,9 @@ func (p NodePool) Ref() Ref { return Ref{Kind: KindNodePool, Name: p.Name} }
 // InstanceRole returns [Worker], because kops allows Karpenter no other role.
 func (NodePool) InstanceRole() Role { return Worker }
 
+// IsStatic reports whether the pool has a fixed size, and does not grow for pending pods.
+func (p NodePool) IsStatic() bool { return p.Replicas > 0 }
+
 // IsFull reports whether a pool with that many instances launches another only after one has gone.
 func (p NodePool) IsFull(instances int) bool {
 	size := cmp.Or(p.Replicas, p.Max)

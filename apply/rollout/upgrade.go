@@ -56,7 +56,7 @@ func BeforeEtcdChange(in input.Cluster, existing health.ControlPlane) action.Dec
 			}))
 		}
 	}
-	return decision
+	return decision.Then(recordSharedBootFiles(in))
 }
 
 // awaitGrowth returns a condition unless all existing nodes are healthy. A new member raises the majority before it can vote, so

@@ -56,13 +56,19 @@ func hasEtcdSetup(have topology.Topology, group topology.AutoScalingGroup, want 
 func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.Topology, error) {
 	var versions []topology.Resource
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
+		if template, found := findSharedFilesTemplate(want, state, group); found {
+			group.Template = template.Digest()
+			versions = append(versions, template, group)
+			continue
+		}
+
 		setup := etcdSetup(want, group)
 		if len(setup) == 0 {
 			continue
 		}
 
 		template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
-		template.EtcdSetup = fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, setup))) // fmt prints maps in key order
+		template.EtcdSetup = hashSetup(setup)
 
 		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
 		instances := topology.ActiveInstances(group.Ref(), state.Instances)
@@ -86,4 +92,9 @@ func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.T
 		}
 	}
 	return replaceResources(want, nil, versions...)
+}
+
+// hashSetup returns the value of [topology.LaunchTemplate.EtcdSetup] for texts by path.
+func hashSetup(setup map[string]string) string {
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, setup))) // fmt prints maps in key order
 }

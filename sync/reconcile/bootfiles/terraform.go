@@ -27,6 +27,9 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 		if newest.Digest() == template.Digest() {
 			continue // a roll has begun
 		}
+		if _, rolls := findSharedFilesTemplate(want, state, group); rolls {
+			continue
+		}
 
 		with := group.BootFiles[i]
 		without := topology.BootFile{Path: with.Path, Content: strings.Replace(with.Content, setting, "", 1)}
