@@ -46,9 +46,17 @@ func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 	if err != nil {
 		return append(found, newFinding(findings.Warning,
 			"IAM's policy simulator cannot tell what this role may change: "+awsapi.Explain(err),
-			"allow iam:SimulatePrincipalPolicy, or a missing permission shows only when a change needs it")...)
+			adviseIfDenied(err, "allow iam:SimulatePrincipalPolicy, or a missing permission shows only when a change needs it"))...)
 	}
 	return append(found, reportWrites(writes)...)
+}
+
+// adviseIfDenied returns advice on permissions only if IAM has denied the call, and not after a timeout.
+func adviseIfDenied(err error, advice string) string {
+	if _, isDenied := awsapi.DeniedAction(err); isDenied {
+		return advice
+	}
+	return "run quorate doctor again"
 }
 
 // sketchCluster returns the cluster with the resources that kops would create for it. On error it returns the cluster unchanged.

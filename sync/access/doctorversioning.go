@@ -25,8 +25,8 @@ func (d *doctor) checkVersioning(ctx context.Context) []findings.Finding {
 	versioning, err := d.aws.stores.ReadVersioning(ctx, d.cluster.ConfigBase)
 	if err != nil {
 		return newFinding(findings.Warning, "not checked: "+awsapi.Explain(err),
-			"allow s3:GetBucketVersioning and s3:GetLifecycleConfiguration on the bucket, "+
-				"or ask its owner whether old versions under .quorate/ expire")
+			adviseIfDenied(err, "allow s3:GetBucketVersioning and s3:GetLifecycleConfiguration on the bucket, "+
+				"or ask its owner whether old versions under .quorate/ expire"))
 	}
 
 	if !versioning.Enabled {

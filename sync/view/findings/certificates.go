@@ -126,7 +126,7 @@ func checkAuthorities(f Facts) (found []Finding) {
 	if !f.CACertificates.Known() {
 		return []Finding{unknownFinding(keyset,
 			"the CA certificates cannot be read: "+f.CACertificates.Unknown,
-			"let Quorate read igconfig in the state store, or skip this check with --without certificates")}
+			"fix that error, or skip this check with --without certificates")}
 	}
 
 	for _, authority := range f.CACertificates.Value {
