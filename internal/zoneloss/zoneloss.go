@@ -30,6 +30,8 @@ type Impact struct {
 	// Workers is the desired number of workers in the cluster, and WorkerPercent the zone's share of them.
 	Workers       int `json:"workers"`
 	WorkerPercent int `json:"workerPercent"`
+	// WorkersLost is the most workers that the zone can have, if each group is spread as evenly as possible.
+	WorkersLost int `json:"workersLost"`
 	// Shortfall is how many workers are still missing once the groups in other zones have reached their maxSize.
 	Shortfall int `json:"shortfall"`
 }
@@ -116,6 +118,7 @@ func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]in
 		case topology.Worker:
 			i.Workers += size
 			lostWorkers += lost
+			i.WorkersLost += int(math.Ceil(lost))
 			if slices.ContainsFunc(group.Zones, func(zone string) bool { return zone != i.Zone }) {
 				capacityElsewhere += group.Max
 			}
@@ -216,7 +219,7 @@ func (i Impact) Cells() []string {
 		growth = fmt.Sprintf("no, %d short at maxSize", i.Shortfall)
 	}
 
-	return []string{quorum, api, nat, fmt.Sprintf("%d%% of %d", i.WorkerPercent, i.Workers), growth}
+	return []string{quorum, api, nat, fmt.Sprintf("up to %d of %d", i.WorkersLost, i.Workers), growth}
 }
 
 // shareTolerance is by how many percentage points a zone's share of the workers may exceed the previous largest share without

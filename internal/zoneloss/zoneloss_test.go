@@ -63,21 +63,21 @@ func TestTheLossOfAZone(t *testing.T) {
 		layout             layout
 		zoneA, regressions string
 	}{
-		"spread evenly": {spread, "kept (2 of 3)|2 of 3 left|-|33% of 3|yes", ""},
-		"scaled up":     {layout{"aabbc", "abc", "abc", []workers{{"abc", 5, 3, 9}}}, "kept (3 of 5)|3 of 5 left|-|33% of 5|yes", ""},
+		"spread evenly": {spread, "kept (2 of 3)|2 of 3 left|-|up to 1 of 3|yes", ""},
+		"scaled up":     {layout{"aabbc", "abc", "abc", []workers{{"abc", 5, 3, 9}}}, "kept (3 of 5)|3 of 5 left|-|up to 2 of 5|yes", ""},
 		"two members in one zone": {
-			layout{"aab", "abc", "abc", spread.workers}, "lost (1 of 3)|1 of 3 left|-|33% of 3|yes", "losing a would cost etcd its quorum",
+			layout{"aab", "abc", "abc", spread.workers}, "lost (1 of 3)|1 of 3 left|-|up to 1 of 3|yes", "losing a would cost etcd its quorum",
 		},
 		"one NAT gateway and a load balancer in one zone": {
-			layout{"abc", "a", "aaa", spread.workers}, "kept (2 of 3)|no load balancer left|b, c|33% of 3|yes",
+			layout{"abc", "a", "aaa", spread.workers}, "kept (2 of 3)|no load balancer left|b, c|up to 1 of 3|yes",
 			"losing a would leave no API endpoint, cut b and c off from NAT",
 		},
 		"the autoscaler filled one zone": {
-			layout{"abc", "abc", "abc", []workers{{"a", 1, 8, 10}, {"bc", 2, 2, 4}}}, "kept (2 of 3)|2 of 3 left|-|80% of 10|no, 6 short at maxSize",
+			layout{"abc", "abc", "abc", []workers{{"a", 1, 8, 10}, {"bc", 2, 2, 4}}}, "kept (2 of 3)|2 of 3 left|-|up to 8 of 10|no, 6 short at maxSize",
 			"losing a would take 80% of the workers (now 33%), leave 6 workers that the other zones cannot replace",
 		},
 		"a fixed group in each zone": {
-			layout{"abc", "abc", "abc", []workers{{"a", 1, 1, 1}, {"b", 1, 1, 1}, {"c", 1, 1, 1}}}, "kept (2 of 3)|2 of 3 left|-|33% of 3|no, 1 short at maxSize",
+			layout{"abc", "abc", "abc", []workers{{"a", 1, 1, 1}, {"b", 1, 1, 1}, {"c", 1, 1, 1}}}, "kept (2 of 3)|2 of 3 left|-|up to 1 of 3|no, 1 short at maxSize",
 			"losing a or b or c would leave 1 worker that the other zones cannot replace",
 		},
 	} {
