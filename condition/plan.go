@@ -292,6 +292,14 @@ var (
 			"you wrote yourself is yours to delete.",
 	})
 
+	NodePoolModeChanged = CodeChangeNeedsSteps.define("NodePoolModeChanged", message{
+		actor:  Author,
+		text:   "Karpenter's group {group} cannot gain or lose its minSize; {do}",
+		remedy: "rename the group in the same commit",
+		explanation: "A minSize above zero makes a NodePool static, and Kubernetes refuses to switch an existing one between static " +
+			"and dynamic. A renamed group gets a new NodePool.",
+	})
+
 	AppliedSpecUnknown = CodeChangeNeedsSteps.define("AppliedSpecUnknown", message{
 		actor:  Author,
 		text:   "the state store has no readable copy of the applied cluster spec, so this change cannot be checked against it; {do}",
@@ -311,6 +319,13 @@ var (
 		text:        "pods on old instances and pods on new ones cannot reach each other until every instance is replaced; {do}",
 		remedy:      "go back to {old}, or set quorate.dev/confirm: {confirm}",
 		explanation: "Pods that use different network plugins cannot reach each other.",
+	})
+
+	EncryptionKeyWouldBeLost = CodeRiskUnconfirmed.define("EncryptionKeyWouldBeLost", message{
+		actor:       Author,
+		text:        "the API servers would lose an encryption key, and could not read the Secrets that were written with it; {do}",
+		remedy:      "keep the key, or rewrite all Secrets without it and set quorate.dev/confirm: {confirm}",
+		explanation: "etcd and its backups keep the data encrypted. See docs/reference/change-effects.md.",
 	})
 
 	APIRecordWouldGoStale = CodeRiskUnconfirmed.define("APIRecordWouldGoStale", message{
@@ -519,6 +534,12 @@ var (
 		text:  "the instances no longer get traffic from {balancers}",
 		explanation: "The plan detaches this group from these load balancers. Clients may lose their connections, so the change is " +
 			"classified as destructive.",
+	})
+
+	EncryptionKeyIsLost = CodeChangeExplained.define("EncryptionKeyIsLost", message{
+		actor:       Service,
+		text:        "the API servers lose an encryption key, and cannot read the Secrets that are still encrypted with it",
+		explanation: "The encryption configuration is removed or replaced. The author has confirmed this change.",
 	})
 
 	NetworkIsCut = CodeChangeExplained.define("NetworkIsCut", message{

@@ -44,7 +44,7 @@ var (
 	BackupUnverified = CodeBackupUnverified.define("BackupUnverified", message{
 		actor:  Operator,
 		text:   "cannot verify the backup of etcd {etcd}: {why}; {do}",
-		remedy: "check IAM and disk space",
+		remedy: "fix that error if it lasts",
 		explanation: "Quorate could not download or restore the backup. The backup itself may be intact. Verification needs the " +
 			"permissions that quorate iam-policy --apply prints for the cluster, and disk space for twice the database. It is retried " +
 			"every 15 minutes.",
@@ -53,7 +53,7 @@ var (
 	BackupsUnknown = CodeBackupUnverified.define("BackupsUnknown", message{
 		actor:       Operator,
 		text:        "cannot list the backups of etcd: {why}; {do}",
-		remedy:      "update the role with quorate iam-policy",
+		remedy:      "fix that error if it lasts",
 		explanation: "Quorate could not list a backup store, or read the results of its verifications.",
 	})
 )

@@ -123,6 +123,14 @@ var (
 			"API servers may differ by one.",
 	})
 
+	HeldNodesUnknown = CodeNodesHeld.define("HeldNodesUnknown", message{
+		actor:  Author,
+		text:   "the held nodes of {group} may be too old for {version}; {do}",
+		remedy: "plan with access to Kubernetes, or set drainAndTerminate: true",
+		explanation: "Only Kubernetes knows the version of an outdated node. A process that can read it begins the upgrade, unless " +
+			"the node is too old.",
+	})
+
 	APIServersHeld = CodeNodesHeld.define("APIServersHeld", message{
 		actor:       Author,
 		text:        "its change waits until {server} has {what}, but that group is held; {do}",

@@ -62,14 +62,14 @@ var (
 	StateUnreadable = CodeStateUnreadable.define("StateUnreadable", message{
 		actor:       Operator,
 		text:        "no disruptive change starts, because Quorate cannot read or write its state: {why}",
-		remedy:      "let Quorate read .quorate in the state store; it continues by itself",
+		remedy:      "fix the reported error if it lasts; Quorate continues by itself",
 		explanation: "Before each disruptive change, Quorate checks the state store for a pause, and saves the record of the rollout.",
 	})
 
 	LeaseUnreadable = CodeStateUnreadable.define("LeaseUnreadable", message{
 		actor:       Operator,
 		text:        "the cluster's lease cannot be read, so nothing is changed: {why}",
-		remedy:      "make its lease in the state store readable: docs/reference/iam-permissions.md",
+		remedy:      "fix the reported error if it lasts",
 		explanation: "The lease is a lock in the state store that keeps two processes from changing the cluster at once.",
 	})
 

@@ -172,12 +172,13 @@ func (p Policy) confirmStaleRecord(record string) (Effect, condition.Condition) 
 	return InPlace, goesStale
 }
 
-// apiAccessLosses are the reasons of the field changes that cut nodes or clients off from the Kubernetes API.
+// apiAccessLosses are the reasons of the field changes that cut nodes or clients off from the Kubernetes API or its data.
 var apiAccessLosses = []condition.MessageID{
 	condition.APICertificateAdded,
 	condition.APICertificateRemoved,
 	condition.APIRecordGoesStale,
 	condition.APIZoneChanged,
+	condition.EncryptionKeyIsLost,
 }
 
 // CutsAPIAccess reports whether nodes or clients lose access to the Kubernetes API when the field change is applied.

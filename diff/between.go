@@ -99,6 +99,7 @@ func (p Policy) addChange(plan *Plan, c Change, instances []topology.Instance) {
 	}
 
 	p.refuseOrphanedPools(&c, instances)
+	c.refusePoolModeChange()
 	c.Disrupted = countDisrupted(c, instances)
 	plan.noteKarpenter(c, instances)
 	plan.Changes = append(plan.Changes, c)
@@ -159,6 +160,7 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 	change.Fields = append(p.requestedReplacement(change.Ref), differences...)
 	p.confirmNetworkSwitch(change.Fields)
 	p.classifyAPIAccess(&change)
+	p.guardEncryptionKeys(&change)
 
 	group, isGroup := want.(topology.AutoScalingGroup)
 	if isGroup && !p.Stopped && !p.isFrozen(group) {

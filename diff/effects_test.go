@@ -159,6 +159,31 @@ There is one table for each type of AWS resource. ` + "`make golden`" + ` genera
 - Adding workers, or changing the template of a group that has no instances, [does not wait](../concepts/rolling-updates.md#remedies-go-first).
 - Quorate never changes a shared resource (one that the manifest refers to by ID), except for the tags that Kubernetes uses to find subnets.
 
+## Files in the state store
+
+A new entry in spec.addons replaces the control plane from kops 1.36. The list is in the static pod kops-channels, which a node copies when it boots.
+
+| file | who reads it | effect |
+| --- | --- | --- |
+| addons and their channel | the control plane, every minute | in-place, unless the addon asks for a rolling update |
+| the manifests, the completed spec, SSH keys, OIDC documents | kops, and clients outside the cluster | in-place |
+| a group's nodeup configuration and etcd manifests | its nodes, at boot | roll |
+| any other file, such as a shared static pod | the control plane, and nodes whose configuration names it, at boot | roll |
+
+A shared file is written before the first node is replaced, and a rollback does not restore it. If the rollout halts, revert the commit.
+One that was deleted or damaged by hand is only written again.
+
+## Removing an encryption key
+
+Without encryptionConfig, new API servers cannot read the Secrets that were encrypted. Quorate refuses that change until you
+[confirm](../how-to/confirm-an-action.md) it. The same holds for kubeAPIServer.encryptionProviderConfig, and for a key in the Cluster's file asset that it names.
+
+1. Put the provider identity, or the new key, first in the configuration. Keep the old key, and let the control plane roll.
+2. Rewrite each encrypted resource: kubectl get secrets -A -o json | kubectl replace -f -
+3. Commit the removal with its confirmation. Keep a copy of the key for as long as you keep older etcd backups.
+
+Plans never read the secret encryptionconfig, so they cannot tell whether a new version of it lacks a key.
+
 ## Changes to how the API is reached
 
 These changes keep the API servers running, but cut off some of their clients. The plan says who loses access, and its risk is destructive.

@@ -85,6 +85,26 @@ func (p Policy) refuseOrphanedPools(c *Change, instances []topology.Instance) {
 	}
 }
 
+// refusePoolModeChange forbids an addon in which an existing node pool gains or loses spec.replicas. Karpenter's CRD rejects that,
+// so the control plane would fail to apply the addon from then on.
+func (c *Change) refusePoolModeChange() {
+	if !c.ReplacesKarpenterNodes() {
+		return
+	}
+
+	want, _ := c.Want.(topology.StoreFile)
+	have, _ := c.Have.(topology.StoreFile)
+	stored := karpenter.ParseAddon(have.Content).Pools()
+
+	for _, pool := range karpenter.ParseAddon(want.Content).Pools() {
+		hasOtherMode := func(old topology.NodePool) bool { return old.Name == pool.Name && old.IsStatic() != pool.IsStatic() }
+		if slices.ContainsFunc(stored, hasOtherMode) {
+			c.forbid(condition.Of(condition.NodePoolModeChanged, "group", pool.Name))
+			return
+		}
+	}
+}
+
 // countDisrupted returns how many instances Karpenter replaces or removes by itself, once the change has written its addon.
 func countDisrupted(c Change, instances []topology.Instance) int {
 	if !c.ReplacesKarpenterNodes() {
@@ -100,7 +120,7 @@ func countDisrupted(c Change, instances []topology.Instance) int {
 		size := len(karpenter.InstancesOf(pool, instances))
 		if pool.Template != stored.Pool(pool.Name).Template {
 			count += size
-		} else if pool.Replicas > 0 {
+		} else if pool.IsStatic() {
 			count += max(0, size-pool.Replicas)
 		}
 	}

@@ -39,6 +39,7 @@ func TestKarpenterInstancesInPlans(t *testing.T) {
 		settings topology.RollingUpdate
 		deleted  bool
 		spec     string
+		stored   string
 		want     result
 	}{
 		"nothing changes":    {},
@@ -52,7 +53,7 @@ func TestKarpenterInstancesInPlans(t *testing.T) {
 		"a deleted group":    {deleted: true, want: result{risk: RiskDestructive, old: 2}},
 		"without pruning":    {deleted: true, policy: Policy{KeepUnwanted: true}},
 		"a new template":     {spec: "template: b", want: result{risk: RiskRolling, disrupted: 2}},
-		"fewer replicas":     {spec: "template: a, replicas: 1", want: result{risk: RiskRolling, disrupted: 1}},
+		"fewer replicas":     {stored: "template: a, replicas: 2", spec: "template: a, replicas: 1", want: result{risk: RiskRolling, disrupted: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.policy.Now = now
@@ -60,7 +61,7 @@ func TestKarpenterInstancesInPlans(t *testing.T) {
 				tc.policy.Rolling = map[topology.Ref]topology.RollingUpdate{pool: tc.settings}
 			}
 
-			plan := tc.policy.Between(addon(cmp.Or(tc.spec, "template: a")), addon("template: a"), instances)
+			plan := tc.policy.Between(addon(cmp.Or(tc.spec, "template: a")), addon(cmp.Or(tc.stored, "template: a")), instances)
 
 			got := result{risk: plan.Risk(), held: plan.CountHeld(), left: len(plan.LeftToKarpenter)}
 			for _, c := range plan.Changes {
@@ -69,6 +70,48 @@ func TestKarpenterInstancesInPlans(t *testing.T) {
 			}
 			if got != tc.want {
 				t.Errorf("got %+v, want %+v", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestANodePoolKeepsItsMode(t *testing.T) {
+	addon := func(name, spec string) topology.Topology {
+		return newTopology(t, topology.StoreFile{
+			Path:      "addons/karpenter.sh/a.yaml",
+			Content:   "apiVersion: karpenter.sh/v1\nkind: NodePool\nmetadata: {name: " + name + "}\nspec: {" + spec + "}\n",
+			Karpenter: true,
+		})
+	}
+
+	for name, tc := range map[string]struct {
+		have, want topology.Topology
+		refused    bool
+	}{
+		"a first minimum is refused": {
+			have:    addon("a", ""),
+			want:    addon("a", "replicas: 2"),
+			refused: true,
+		},
+		"dropping the minimum is refused": {
+			have:    addon("a", "replicas: 2"),
+			want:    addon("a", ""),
+			refused: true,
+		},
+		"the minimum may change": {
+			have: addon("a", "replicas: 2"),
+			want: addon("a", "replicas: 3"),
+		},
+		"a renamed group may get a minimum": {
+			have: addon("a", ""),
+			want: addon("b", "replicas: 2"),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan := Policy{}.Between(tc.want, tc.have, nil)
+
+			if refused := len(plan.Forbidden()) > 0; refused != tc.refused {
+				t.Errorf("refused = %t, want %t", refused, tc.refused)
 			}
 		})
 	}

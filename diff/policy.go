@@ -42,6 +42,8 @@ type Policy struct {
 	// quorate.dev/confirm that allows the change, and whether the user has set that value. If ConfirmNetwork is nil, such
 	// changes are refused.
 	ConfirmNetwork func(from, to string) (value string, confirmed bool) `json:"-"`
+	// ConfirmKeyLoss is like ConfirmNetwork, for a change that takes an encryption key from the API servers.
+	ConfirmKeyLoss func() (value string, confirmed bool) `json:"-"`
 	// KeyARNs maps the KMS key aliases of etcd volumes to key ARNs.
 	KeyARNs map[string]string
 	// KeptDrift lists, by resource, the fields that were changed outside Git and are to be left as they are in AWS. Fields that

@@ -71,6 +71,12 @@ func (p Plan) Risk() Risk {
 	return risk
 }
 
+// ImmediateRisk is like [Plan.Risk], but leaves out the later steps of an upgrade, which may wait for weeks.
+func (p Plan) ImmediateRisk() Risk {
+	p.UpgradeStep = nil
+	return p.Risk()
+}
+
 // RiskLabel formats the plan's risk for a status line, such as "rolling" or "security, rolling".
 func (p Plan) RiskLabel() string {
 	if len(p.Security) > 0 {
@@ -100,6 +106,10 @@ func (p Plan) Risks() map[Risk]int {
 	if slices.ContainsFunc(p.Changes, Change.RestoresEtcd) { // all etcd members and all workers are replaced, too
 		counts[RiskQuorum]++
 		counts[RiskRolling]++
+	}
+	if !p.UpgradeStep.IsLast() { // the later steps need no further commit, and replace every node
+		counts[RiskQuorum] = max(counts[RiskQuorum], 1)
+		counts[RiskRolling] = max(counts[RiskRolling], 1)
 	}
 	if len(p.Security) > 0 {
 		counts[RiskSecurity] = len(p.Security)

@@ -31,6 +31,8 @@ func (p Plan) availabilityLine() string {
 	switch {
 	case p.Risk == diff.RiskDestructive || p.anyChange(diff.Change.Destroys):
 		return "Whatever still uses the removed resources stops working."
+	case p.upgradesLater():
+		return "No downtime is expected before the upgrade begins. Its effect is not assessed yet."
 	case len(p.Security) == 0 && p.anyChange(deletesRule):
 		return "No downtime is expected. Clients that rely on a deleted security group rule lose access."
 	}

@@ -53,6 +53,8 @@ func (p Plan) describeAsWhole() string {
 	switch {
 	case len(p.Lines) == 0 && len(p.Security) > 0:
 		return "change security settings"
+	case len(p.Lines) == 0 && p.upgradesLater():
+		return "upgrade Kubernetes to " + p.finalVersion() + " later, with no changes now"
 	case len(p.Lines) == 0:
 		return "no changes"
 	case p.DeletesCluster:

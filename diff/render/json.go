@@ -41,6 +41,9 @@ type jsonPlan struct {
 	Summary   map[string]int   `json:"summary"`
 	FirstPlan *FirstPlan       `json:"firstPlan,omitempty"`
 
+	// Irreversible is about the whole change, so it can be set although none of Changes has it.
+	Irreversible bool `json:"irreversible,omitempty"`
+
 	Security      []diff.SecurityFinding `json:"security,omitempty"`
 	Drift         []jsonDrift            `json:"drift,omitempty"`
 	Confirmations []confirm.Request      `json:"confirmations,omitempty"`
@@ -59,6 +62,7 @@ func JSON(w io.Writer, p Plan) error {
 		Cluster:       p.Cluster,
 		Region:        p.Region,
 		Overview:      Summarize(p),
+		Irreversible:  p.Irreversible(),
 		Changes:       []jsonChange{},
 		Kept:          p.Kept,
 		Notes:         p.Notes,

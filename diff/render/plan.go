@@ -22,6 +22,10 @@ type Plan struct {
 	Risk diff.Risk
 	// DeletesCluster is set if the plan deletes the whole cluster.
 	DeletesCluster bool
+	// MayUpgrade is set if the plan replaces API servers whose version is unknown, and may be an older minor version.
+	MayUpgrade bool
+	// OnlyDrift is set if every change corrects drift that needs no confirmation.
+	OnlyDrift bool
 
 	// Blockers lists what the plan would wait for if it started now. A blocker may also appear in Warnings.
 	Blockers  []string
@@ -91,8 +95,12 @@ type Line struct {
 // irreversibleNote is shown with each change that cannot be undone.
 const irreversibleNote = "neither a rollback nor a revert restores the old version, so a failure must be fixed forward"
 
-// Irreversible reports whether any change cannot be undone.
+// Irreversible reports whether any part of the whole change cannot be undone, or is not known to be reversible.
 func (p Plan) Irreversible() bool {
+	return p.hasIrreversibleLine() || p.upgradesLater() || p.MayUpgrade || p.upgradesKops()
+}
+
+func (p Plan) hasIrreversibleLine() bool {
 	return slices.ContainsFunc(p.Lines, func(l Line) bool { return l.Irreversible })
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -36,6 +37,8 @@ var riskMeanings = map[diff.Risk]string{
 	diff.RiskDestructive: "something that may be in use is removed",
 }
 
+const seeBlockers = "⚠ would not finish now: see Blockers"
+
 // riskLines returns the lines of the Risk row. They repeat the warnings from later rows that a reviewer must not miss.
 func (p Plan) riskLines() []string {
 	lines := []string{p.riskLine()}
@@ -43,7 +46,7 @@ func (p Plan) riskLines() []string {
 		lines = append(lines, "⚠ cannot be undone")
 	}
 	if len(p.listBlockers()) > 0 {
-		lines = append(lines, "⚠ would not finish now: see Blockers")
+		lines = append(lines, seeBlockers)
 	}
 	return lines
 }
@@ -88,7 +91,7 @@ func (p Plan) replacesLine() string {
 
 // replacesNothingLine returns the text of the Replaces row if Quorate itself replaces no node.
 func (p Plan) replacesNothingLine() string {
-	if p.karpenterLine() != "" {
+	if p.karpenterLine() != "" || p.upgradesLater() {
 		return ""
 	}
 	if p.anyChange(diff.Change.ReplacesKarpenterNodes) && !p.anyChange(diff.Change.DeletesNodePool) {
@@ -151,10 +154,14 @@ func (p Plan) rollbackLine() string {
 		return "Not possible. A snapshot of each etcd volume is kept."
 	case p.createsCluster():
 		return ""
-	case slices.ContainsFunc(p.Lines, upgradesAPIServers):
+	case slices.ContainsFunc(p.Lines, upgradesAPIServers), p.upgradesLater():
 		return "Not possible after the first control-plane node: Kubernetes cannot be downgraded."
-	case p.Irreversible():
+	case p.hasIrreversibleLine():
 		return "Not possible once it has started: etcd cannot be downgraded."
+	case p.MayUpgrade:
+		return "Not possible if the old API servers run an older minor version, which is unknown without access to Kubernetes."
+	case p.upgradesKops():
+		return "A revert does not undo it: kops cannot be downgraded."
 	case changesVolume(func(c diff.Change) bool { return replacesMember(c) && c.Has("encrypted") }):
 		return "Not possible: encryption is never removed from an etcd volume. The old volumes are kept."
 	case changesVolume(replacesMember):
@@ -165,15 +172,34 @@ func (p Plan) rollbackLine() string {
 		return "A volume cannot shrink, so a revert replaces each etcd member in turn."
 	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") }):
 		return "Not possible: a volume cannot shrink again."
+	case p.anyChange(diff.Change.AddsEncryptionKey):
+		return "A revert needs a confirmation, because it makes the Secrets unreadable that were written with the new key."
+	case p.correctsOnlyDrift():
+		return "This corrects drift, so a revert does not undo it. To keep what AWS has, write it into the manifests."
 	case p.anyChange(diff.Change.Destroys):
 		return "A revert creates the deleted resources again, but not their data or addresses."
 	case withoutRollback >= 0:
 		change := p.Lines[withoutRollback].Change
 		return "No automatic rollback for " + change.Ref.Name + ": " + change.ExplainNoRollback() + "."
+	case p.anyChange(overwritesSharedBootFile) && p.anyChange(rollsScalingGroup):
+		return "Revert the commit, also if the rollout halts: a rollback does not restore the static pods that all control-plane nodes share."
 	case len(formatNodeCounts(replaced)) > 0 && p.anyChange(rollsScalingGroup):
 		return "A group rolls back automatically if its new nodes are unhealthy. To undo a finished rollout, revert the commit."
 	}
 	return "Revert the commit."
+}
+
+// correctsOnlyDrift reports whether no edit of the manifests is behind the plan, other than a confirmation.
+func (p Plan) correctsOnlyDrift() bool {
+	isConfirmed := slices.ContainsFunc(p.Confirmations, func(request confirm.Request) bool {
+		return request.Action == confirm.CorrectDrift && request.Confirmed
+	})
+	return p.OnlyDrift || (isConfirmed && len(p.changedSettings()) == 0)
+}
+
+func overwritesSharedBootFile(c diff.Change) bool {
+	file, isFile := c.Want.(topology.StoreFile)
+	return isFile && c.Effect == diff.InPlace && file.Pending == "" && file.NeedsNewNodes()
 }
 
 // upgradesAPIServers reports whether a line takes a group to a Kubernetes version from which there is no way back.

@@ -47,9 +47,9 @@ func Summarize(p Plan) Summary {
 		summary.Add("Rollback", "A revert does not undo it. The old etcd volumes are kept, each with a snapshot.")
 		summary.Add("Blockers", blockers...)
 		summary.Add("Security", slices.Insert(p.securityLines(), 0, "Secrets and RBAC also return to the state of the backup.")...)
-	case len(p.Lines) > 0 || len(p.Security) > 0:
+	case len(p.Lines) > 0 || len(p.Security) > 0 || p.upgradesLater():
 		summary.Add("Risk", p.riskLines()...)
-		summary.Add("Replaces", p.replacesLine(), p.karpenterLine(), p.etcdVersionLine())
+		summary.Add("Replaces", p.replacesLine(), p.karpenterLine(), p.etcdVersionLine(), p.laterStepsLine())
 		summary.Add("Deletes", p.deletesLines()...)
 		summary.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
 		summary.Add("Rollback", p.rollbackLine())
@@ -57,7 +57,7 @@ func Summarize(p Plan) Summary {
 		summary.Add("Security", append(p.securityLines(), p.accessLine())...)
 		summary.Add("Cost", p.costLine())
 		summary.Add("Traffic", p.trafficLine())
-	case p.Held.IsSet(), !p.Rollout.UpgradeStep.IsLast(): // the plan is empty if an upgrade cannot begin
+	case p.Held.IsSet():
 		summary.Add("Blockers", blockers...)
 	}
 
@@ -89,6 +89,18 @@ func (s *Summary) Add(label string, lines ...string) {
 	if len(row.Lines) > 0 {
 		s.Rows = append(slices.Clip(s.Rows), row)
 	}
+}
+
+// LastingRows returns the rows without what goes out of date: blockers, warnings and refusals.
+func (s Summary) LastingRows() []Row {
+	var rows []Row
+	for _, row := range s.Rows {
+		row.Lines = slices.DeleteFunc(slices.Clone(row.Lines), func(line string) bool { return line == seeBlockers })
+		if len(row.Lines) > 0 && !slices.Contains([]string{"Blockers", "Warnings", "Refused"}, row.Label) {
+			rows = append(rows, row)
+		}
+	}
+	return rows
 }
 
 // writeText writes the headline and the aligned rows for a terminal.

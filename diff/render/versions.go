@@ -78,8 +78,8 @@ func (p Plan) kubernetesVersionChange() versionChange {
 		from = setting.Have
 		to = setting.Want
 	}
-	if step := p.Rollout.UpgradeStep; !step.IsLast() {
-		to = step.Next[len(step.Next)-1]
+	if p.upgradesLater() {
+		to = p.finalVersion()
 	}
 	return newVersionChange("Kubernetes", from, to)
 }
@@ -143,4 +143,26 @@ func (p Plan) etcdVersionLine() string {
 		sentences = append(sentences, change.sentence())
 	}
 	return strings.Join(sentences, " ")
+}
+
+// upgradesLater reports whether later plans take the API servers to a newer minor version, without another commit.
+func (p Plan) upgradesLater() bool { return !p.Rollout.UpgradeStep.IsLast() }
+
+// finalVersion returns the Kubernetes version that an upgrade ends with, such as "1.35.4". The plan must have later steps.
+func (p Plan) finalVersion() string {
+	next := p.Rollout.UpgradeStep.Next
+	return shortenValue(strings.TrimPrefix(next[len(next)-1], "v"))
+}
+
+// laterStepsLine returns the line of the Replaces row for the rest of an upgrade, or "".
+func (p Plan) laterStepsLine() string {
+	if !p.upgradesLater() {
+		return ""
+	}
+	return "Later steps of the upgrade to Kubernetes " + p.finalVersion() + " replace every node that is not held, and evict its pods."
+}
+
+func (p Plan) upgradesKops() bool {
+	kops := p.kopsVersionChange()
+	return semver.IsValid("v"+kops.from) && kops.verb() == "upgrade"
 }

@@ -30,7 +30,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		Digest:          cluster.Digest,
 		Done:            isDone,
 		Applied:         isDone || wasApplied(planned),
-		Risk:            planned.Plan.Risk(),
+		Risk:            planned.Plan.ImmediateRisk(),
 		Begun:           hasBegun(planned, cluster),
 		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.NeedsAttention()),
 		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,

@@ -138,7 +138,7 @@ func (run reconcileRun) evaluateRules(planned planning.Planned, overridden bool)
 // describePlan returns what the rules need to know of a plan.
 func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request {
 	plan := planned.Plan
-	risk := plan.Risk()
+	risk := plan.ImmediateRisk()
 	if planned.OnlyAddsCapacity() {
 		risk = diff.RiskNothing // only invalid rules block such a plan
 	}

@@ -61,9 +61,8 @@ func (plan clusterPlan) listRisks() []string {
 	}
 
 	var lines []string
-	hasUnnamedRisks := len(plan.risks) > max(1, len(plan.pending.risks))
-	if hasUnnamedRisks || len(plan.confirmedRisks) > 0 {
-		lines = append(lines, "all risks: "+joinRisks(plan.risks))
+	if len(plan.confirmedRisks) > 0 {
+		lines = append(lines, "⚠ adds a "+slices.Max(plan.confirmedRisks).String()+" confirmation")
 	}
 	if len(plan.pending.risks) > 0 {
 		lines = append(lines, "⚠ only from what is also pending: "+joinRisks(plan.pending.risks))

@@ -25,7 +25,7 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 	}
 
 	switch action {
-	case confirm.Restore, confirm.Overwrite, confirm.SwitchNetwork:
+	case confirm.Restore, confirm.Overwrite, confirm.SwitchNetwork, confirm.DropKey:
 		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling}
 	case confirm.GiveUpLost, confirm.AcceptData:
 		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum}

@@ -209,6 +209,7 @@ func (in Input) countDrift() map[diff.Risk]int {
 	var drifted diff.Plan
 	if in.Drift.Known {
 		drifted = in.Plan
+		drifted.UpgradeStep = nil // its later steps are no drift
 	}
 	drifted.Changes = slices.Concat(drifted.Changes, in.Drift.Uncorrected)
 	return drifted.Risks()

@@ -118,6 +118,10 @@ func (d *draft) diffPolicy(target planTarget) diff.Policy {
 		request := confirmations.RequestOnce(confirm.SwitchNetwork, effect, from+" "+to)
 		return request.Value, request.Confirmed
 	}
+	confirmKeyLoss := func() (value string, confirmed bool) {
+		request := confirmations.RequestOnce(confirm.DropKey, "take an encryption key from the API servers", d.manifests.SpecDigest)
+		return request.Value, request.Confirmed
+	}
 
 	return diff.Policy{
 		KeepUnwanted:     !d.manifests.Policy.Prune,
@@ -136,6 +140,7 @@ func (d *draft) diffPolicy(target planTarget) diff.Policy {
 		ReplaceVolumes:   volumesToReplace(d.manifests, d.State),
 		ScheduledActions: d.State.Facts.ScheduledActions,
 		ConfirmNetwork:   confirmNetwork,
+		ConfirmKeyLoss:   confirmKeyLoss,
 	}
 }
 
@@ -148,7 +153,10 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 
 	d.Compared = true
 	d.Comparison = Comparison{Policy: policy, Want: target.Cluster.Topology}
-	d.Comparison.Policy.ConfirmNetwork = nil // it would add requests to the plan
+
+	// These would add requests to the plan.
+	d.Comparison.Policy.ConfirmNetwork = nil
+	d.Comparison.Policy.ConfirmKeyLoss = nil
 
 	d.replan = func(asFound map[topology.Ref][]string) diff.Plan {
 		keeping := policy

@@ -22,6 +22,8 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		At:             p.At,
 		Risk:           p.Plan.Risk(),
 		DeletesCluster: p.Plan.IsTeardown(),
+		MayUpgrade:     mayUpgradeAPIServers(p),
+		OnlyDrift:      correctsOnlyDrift(p),
 		Lines:          listLines(p),
 		Kept:           p.Plan.Kept,
 		Held:           p.Plan.HeldNotice(),
@@ -55,6 +57,42 @@ func listLines(planned Planned) []render.Line {
 		lines = append(lines, render.Line{Change: change})
 	}
 	return lines
+}
+
+// mayUpgradeAPIServers reports whether the plan may finish an upgrade that it cannot see. Once a group has its new template, only
+// Kubernetes knows the version of its old instances.
+func mayUpgradeAPIServers(planned Planned) bool {
+	if len(planned.Nodes.ByInstance) > 0 {
+		return false
+	}
+
+	isUnknown := func(old diff.OldInstance) bool { return old.Outdated && old.KubernetesVersion == "" }
+	return slices.ContainsFunc(planned.Plan.Changes, func(change diff.Change) bool {
+		group, _ := change.Want.(topology.AutoScalingGroup)
+		if !group.Role.ServesAPI() || group.KubernetesVersion == "" {
+			return false
+		}
+
+		// A rollout that has begun has recorded whether it can be undone.
+		begun := topology.ParseMarks(planned.State.Facts.Marks[change.Ref]).RolledFrom
+		isReversible := begun.IsSet() && !begun.Irreversible
+		return !isReversible && slices.ContainsFunc(change.Old, isUnknown)
+	})
+}
+
+// correctsOnlyDrift reports whether the plan has changes, and each is for a resource whose drift is corrected.
+func correctsOnlyDrift(planned Planned) bool {
+	if planned.Drift == nil || planned.Plan.Empty() {
+		return false
+	}
+
+	for _, change := range planned.Plan.Changes {
+		isCorrected := func(finding drift.Finding) bool { return finding.Ref == change.Ref && !finding.Blocked() }
+		if !slices.ContainsFunc(planned.Drift.Findings, isCorrected) {
+			return false
+		}
+	}
+	return true
 }
 
 // listReportedDrift returns the drift corrections that were left out of the plan.

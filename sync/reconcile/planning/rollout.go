@@ -57,7 +57,7 @@ func describeRollout(planned Planned) render.Rollout {
 
 			// Later stages have to wait for the first one anyway.
 			if seen != nil && len(out.Stages) == 0 {
-				stage.Now = describeGateVerdict(*seen, group.Ref())
+				stage.Now = describeGateVerdict(planned.Plan, *seen, group.Ref())
 			}
 		}
 		out.Stages = append(out.Stages, stage)
@@ -208,8 +208,17 @@ func describeGate(group topology.InstanceGroup) string {
 	return "every control-plane node is ready"
 }
 
-// describeGateVerdict says whether the group's control-plane node could be terminated now.
-func describeGateVerdict(seen health.ControlPlane, group topology.Ref) string {
+// describeGateVerdict says whether the group's control-plane node could be terminated now. It returns "" if the only other
+// nodes that are not ready are those whose groups the plan creates first.
+func describeGateVerdict(plan diff.Plan, seen health.ControlPlane, group topology.Ref) string {
+	isCreated := func(node health.Node) bool { return plan.Change(node.Group).Effect == diff.Create }
+	if slices.ContainsFunc(seen.Nodes, isCreated) {
+		seen.Nodes = slices.DeleteFunc(slices.Clone(seen.Nodes), isCreated)
+		if _, isUnready := seen.FindUnreadyNode(group); !isUnready {
+			return ""
+		}
+	}
+
 	verdict := quorum.CheckRemoval(seen, group)
 	if verdict.Answer == quorum.Proceed {
 		return render.GateOpen

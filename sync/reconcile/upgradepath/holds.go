@@ -35,11 +35,22 @@ func (path upgradePath) findHeldAPIServers() (blockers []condition.Condition) {
 	return blockers
 }
 
-// findHeldKubelets returns a condition for each held group with a worker that is too old for API servers of a minor version.
+// findHeldKubelets returns a condition for each held group with a worker that may be too old for API servers of a minor version.
 func (path upgradePath) findHeldKubelets(minor int) (blockers []condition.Condition) {
+	isKnownToLag := func(instance topology.Instance) bool {
+		kubeletMinor, known := topology.MinorVersion(instance.KubernetesVersion)
+		return known && minor-kubeletMinor > maxKubeletSkew
+	}
+
 	for _, group := range path.heldGroups() {
-		if group.Role == topology.Worker && path.groupLags(group.Ref(), minor) {
+		if group.Role != topology.Worker || !path.groupLags(group.Ref(), minor) {
+			continue
+		}
+
+		if slices.ContainsFunc(path.activeInstances(group.Ref()), isKnownToLag) {
 			blockers = append(blockers, path.describeHold(group))
+		} else {
+			blockers = append(blockers, path.describeUnknownHold(group))
 		}
 	}
 	return blockers
@@ -53,4 +64,9 @@ func (path upgradePath) heldGroups() []topology.AutoScalingGroup {
 func (path upgradePath) describeHold(group topology.AutoScalingGroup) condition.Condition {
 	name := cmp.Or(group.Tags[topology.TagGroup], group.Name)
 	return condition.Of(condition.HeldNodesTooOld, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
+}
+
+func (path upgradePath) describeUnknownHold(group topology.AutoScalingGroup) condition.Condition {
+	name := cmp.Or(group.Tags[topology.TagGroup], group.Name)
+	return condition.Of(condition.HeldNodesUnknown, "group", name, "version", withV(path.want.KubernetesVersion)).WithSubject(group.Ref())
 }

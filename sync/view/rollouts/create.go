@@ -72,10 +72,7 @@ func (r *Record) describePlan(plan render.Plan) {
 		r.Diff = append(r.Diff[:maxDiffLines], DiffLine{Resource: printable.AndMore(more)})
 	}
 
-	// Blockers and warnings go out of date. The record's Reason has the current one.
-	r.Summary = slices.DeleteFunc(summary.Rows, func(row render.Row) bool {
-		return slices.Contains([]string{"Blockers", "Warnings", "Refused"}, row.Label)
-	})
+	r.Summary = summary.LastingRows() // the record's Reason has the current blocker
 }
 
 // listSettings lists the edits of the Cluster and the InstanceGroups.
