@@ -98,7 +98,7 @@ func (b *Board) takeRunLocked(cluster string) (run Run, begun bool) {
 	return run, begun
 }
 
-// finishRunLocked stores a finished reconcile, unless it only repeats the previous one. b.mu must be locked.
+// finishRunLocked stores a finished reconcile, unless it has nothing to show or repeats the previous one. b.mu must be locked.
 func (b *Board) finishRunLocked(record audit.Record, subject string) error {
 	run := b.planned[record.Cluster] // all that is known of a reconcile that has not begun
 	if running, begun := b.takeRunLocked(record.Cluster); begun {
@@ -107,6 +107,11 @@ func (b *Board) finishRunLocked(record audit.Record, subject string) error {
 	}
 	run.Record = record
 	run.Subject = subject
+
+	// A reconcile that has only written Quorate's tags would take the place of the steps on its commit's page.
+	if record.Result == audit.Changed && len(record.Steps) == 0 && len(record.Requests) > 0 {
+		return b.store.remove(run)
+	}
 
 	if before := b.store.finishedRuns(record.Cluster, 1); len(before) > 0 && run.isRepeatOf(before[0]) {
 		return b.store.remove(run)
