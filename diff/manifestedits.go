@@ -125,13 +125,16 @@ func listEditsAt(keyPath []string, before, after any) (edits []ManifestEdit) {
 
 	oldChildren, hadChildren := settingChildren(before)
 	newChildren, hasChildren := settingChildren(after)
+	wasNested := hadChildren || isEmpty(before)
+	isNested := hasChildren || isEmpty(after)
+
 	oldItems, hadItems := before.([]any)
 	newItems, hasItems := after.([]any)
 	wasList := hadItems || before == nil
 	isList := hasItems || after == nil
 
 	switch {
-	case (hadChildren || isEmpty(before)) && (hasChildren || isEmpty(after)):
+	case wasNested && isNested:
 		for _, key := range unionKeys(oldChildren, newChildren) {
 			childPath := append(slices.Clone(keyPath), key)
 			edits = append(edits, listEditsAt(childPath, oldChildren[key], newChildren[key])...)

@@ -22,16 +22,16 @@ type CommitRange struct {
 // NewCommits returns the commits that no earlier rollout has.
 func (c CommitRange) NewCommits() []changelog.Commit { return c.Commits[c.Carried:] }
 
-// newest returns the hash at which the next range begins, or "" if that is unknown.
-func (c CommitRange) newest() string {
+// newestHash returns the hash at which the next range begins, or "" if that is unknown.
+func (c CommitRange) newestHash() string {
 	if len(c.Commits) == 0 {
 		return c.Base
 	}
 	return c.Commits[len(c.Commits)-1].Hash
 }
 
-// abridged returns what the comments on pull requests need of a range that is in the audit log or in a later range.
-func (c CommitRange) abridged(hasSucceeded bool) CommitRange {
+// trimForComments returns what the comments on pull requests need of a range that is in the audit log or in a later range.
+func (c CommitRange) trimForComments(hasSucceeded bool) CommitRange {
 	// The newest of the carried commits still shows that the new ones were not alone.
 	if !hasSucceeded && c.Carried > 1 {
 		c.Commits = c.Commits[c.Carried-1:]
@@ -71,13 +71,13 @@ func nextRange(target Target, s status.Status, records []Record) CommitRange {
 	if len(records) > 0 {
 		unfinished = records[0].CommitRange
 		if records[0].State == Succeeded {
-			unfinished = CommitRange{Base: unfinished.newest()}
+			unfinished = CommitRange{Base: unfinished.newestHash()}
 		}
 	}
 
 	listed, isListed := target.ListCommits(query)
 	if !isListed {
-		listed.After = unfinished.newest() // the next rollout lists what this one misses
+		listed.After = unfinished.newestHash() // the next rollout lists what this one misses
 	}
 
 	next := CommitRange{Base: listed.After, Carried: changelog.Index(unfinished.Commits, listed.After) + 1}
@@ -95,7 +95,7 @@ func (r *Record) setRange(commits CommitRange) {
 	r.Published.Origin = len(r.Commits) == 0
 
 	if added := r.NewCommits(); len(added) > 0 {
-		r.Commit = commits.newest()
+		r.Commit = commits.newestHash()
 		r.Author = shortenText(changelog.JoinAuthors(added[len(added)-1]))
 	}
 }
@@ -106,7 +106,7 @@ func (r *Record) handOver(next CommitRange, head string) {
 	r.Commits = slices.Concat(carried, r.Commits[next.Carried:])
 
 	isStillWanted := func(commit changelog.Commit) bool { return commit.SupersededBy == "" && !commit.Unreadable }
-	later := cmp.Or(next.newest(), head)
+	later := cmp.Or(next.newestHash(), head)
 	if slices.ContainsFunc(carried, isStillWanted) {
 		r.endUnfinished(Continued, "the rollout of commit %.10s goes on with this change", later)
 		return

@@ -30,9 +30,10 @@ func OfPullRequest(records []Record, number int) (Record, bool) {
 
 	shown := records[first].OfOwnChange()
 	hasArrivedWithSuperseder := changelog.Index(records[first].NewCommits(), last.SupersededBy) >= 0
+	lacksOwnResult := hasArrivedWithSuperseder || shown.wasHandedOver() || shown.IsOpen()
 	isOver := shown.wasHandedOver() || (shown.State == Halted && latest.State == Succeeded)
 	switch {
-	case isSuperseded && (hasArrivedWithSuperseder || shown.wasHandedOver() || shown.IsOpen()):
+	case isSuperseded && lacksOwnResult:
 		shown.Ended = cmp.Or(shown.Ended, latest.Created)
 		shown.setUnfinished(Superseded, "commit %.10s changed the manifests again", last.SupersededBy)
 	case isOver && !isSuperseded:

@@ -206,6 +206,6 @@ func (r Record) withoutDetails() Record {
 		return r
 	}
 
-	r.CommitRange = r.abridged(r.State == Succeeded)
+	r.CommitRange = r.trimForComments(r.State == Succeeded)
 	return r
 }
