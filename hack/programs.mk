@@ -88,11 +88,19 @@ bin/terraform-aws:
 
 # Whole clusters: each instance is a container that boots with nodeup. See sim/realmachines/doc.go.
 .PHONY: $(MACHINES)
-$(MACHINES): build $(addprefix $(MACHINES)/,nodeup debian kubernetes-v1.33.4 kubernetes-v1.34.3)
+$(MACHINES): build $(addprefix $(MACHINES)/,nodeup debian containerd etcd-3.5/etcd etcd-3.6/etcd kubernetes-v1.33.4 kubernetes-v1.34.3)
 	go build -ldflags '-s -w' -o $@/ ./sim/realmachines/standin ./sim/realmachines/shop
 
 $(MACHINES)/nodeup: hack/tools/nodeup/go.mod hack/tools/nodeup/go.sum
 	for program in $$(go list -C $(<D) tool); do MODULE=$(<D) PACKAGE=$$program hack/build-kops.sh $(@D)/$${program##*/}; done
+
+$(MACHINES)/containerd: hack/tools/containerd/go.mod hack/tools/containerd/go.sum
+	go build -C $(<D) -tags no_btrfs,no_devmapper,no_tracing,no_zfs -ldflags '-s -w' -o $(CURDIR)/$(@D)/ tool
+	touch $@
+
+$(MACHINES)/etcd-%/etcd: hack/tools/etcd-%/go.mod hack/tools/etcd-%/go.sum
+	go build -C $(<D) -ldflags '-s -w' -o $(CURDIR)/$(@D)/ tool
+	mv $(@D)/server $@
 
 $(MACHINES)/debian: sim/realmachines/debian.sh
 	$< $@

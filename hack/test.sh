@@ -189,14 +189,14 @@ soak_terraform() {
 # run make e2e-aws against the simulated region, also with Ctrl-C and with a step that fails
 soak_e2e-aws() { long_test -run='^TestKopsSlowScript$/e2e-aws' ./cmd/quorate; }
 
-# as root, all scenarios on whole clusters: SCENARIO=name, ZONES=a, KEEP=1; see docs/development/testing.md
+# as root, all scenarios on whole clusters: SCENARIO=upgrade,restore, ZONES=a, KEEP=1; see docs/development/testing.md
 soak_whole-cluster() {
-	local flags=(-zones "${ZONES:-a,b,c}" ${KEEP:+-keep} ${ETCD_MANAGER:+-etcd-manager})
+	local flags=(-zones "${ZONES:-a,b,c}" -scenarios "${SCENARIO:-}" ${KEEP:+-keep} ${ETCD_MANAGER:+-etcd-manager})
 	make --no-print-directory bin/machines || return
 	if [ -n "${ETCD_MANAGER:-}" ]; then
-		install "$ETCD_MANAGER" bin/machines/etcd-manager && install "$ETCD" bin/machines/etcd && install "$ETCDUTL" bin/machines/etcdutl || return
+		install "$ETCD_MANAGER" bin/machines/etcd-manager || return
 	fi
-	go test -tags machines -count=1 -timeout 2h -v -run "^TestWholeCluster$/${SCENARIO:-}" ./sim/realmachines "${flags[@]}"
+	go test -tags machines -count=1 -timeout 3h -v -run '^TestWholeCluster$' ./sim/realmachines "${flags[@]}"
 }
 
 # fuzz each fuzz test for FUZZTIME (60s)

@@ -18,5 +18,5 @@
 //   - If only some members are quarantined and no majority is healthy, the real leader quarantines all of them.
 //
 // Start with [Manager.Run], then read the list of steps in leader.go. Each member runs in a child process of the same
-// executable (see [Main]), so that it can be killed abruptly.
+// executable (see [Main]), so that it can be killed abruptly. Whole clusters run etcd's own releases instead ([Config.Release]).
 package etcdmanager

@@ -337,8 +337,8 @@ func (m *Manager) removeLost(ctx context.Context, v view) (bool, error) {
 	return true, m.remove(ctx, v, lost[0])
 }
 
-// upgrade restarts one member per cycle with the desired version, while all members are healthy. The etcd binary does not
-// actually change: only the order and timing of the restarts are simulated.
+// upgrade restarts one member per cycle with the desired version, while all members are healthy. Without [Config.Release],
+// only the order and timing of the restarts are simulated.
 func (m *Manager) upgrade(ctx context.Context, v view) (bool, error) {
 	for _, r := range v.managers {
 		if r.state.idle() || r.state.Version == m.lead.spec.EtcdVersion {

@@ -34,9 +34,9 @@ type Config struct {
 	Fsync bool
 	// Log receives the nodes' logs as text; nil discards them.
 	Log io.Writer
-	// Enter returns the command prefix that runs a program in a node's network namespace. It is nil if the nodes share the
-	// host's network.
-	Enter func(node string) []string
+	// Release returns the command that runs a release of etcd, such as 3.6.12, in a node's network namespace, with hostsFile as
+	// its /etc/hosts. If it is nil, the nodes share the host's network, and Program runs their members whatever the version.
+	Release func(node, version, hostsFile string) []string
 	// Program is the executable that runs a member, and must call Main. If empty, it is this executable. Environ is added to
 	// its environment.
 	Program string
@@ -305,8 +305,12 @@ func (m *Manager) setHosts(hosts map[string]netip.Addr) {
 		return
 	}
 	m.hosts = hosts
-	if m.member != nil {
-		m.member.setHosts(hosts)
+	if m.member == nil || m.member.hasExited() {
+		return
+	}
+
+	if err := m.member.setHosts(hosts); err != nil {
+		m.log.Warn("the member has not learned the addresses of its peers", "error", err)
 	}
 }
 

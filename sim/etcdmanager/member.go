@@ -28,9 +28,10 @@ import (
 type member struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the process has exited
-	input  *json.Encoder
 	client *clientv3.Client
 	serves atomic.Bool
+	// setHosts tells the process the addresses of the members, by host name.
+	setHosts func(map[string]netip.Addr) error
 }
 
 // settings are sent to the member's process. Data and PKI are directories.
@@ -50,7 +51,7 @@ type settings struct {
 // listenAddr returns the address that a member listens on. If the node has its own network namespace, that is all addresses, as
 // with the real etcd-manager.
 func (m *Manager) listenAddr(port uint16) netip.AddrPort {
-	if m.Enter != nil {
+	if m.Release != nil {
 		return netip.AddrPortFrom(netip.IPv4Unspecified(), port)
 	}
 	return m.hostAddr(port)
@@ -92,22 +93,15 @@ func (m *Manager) newMember() (*member, error) {
 }
 
 func (p *member) run(ctx context.Context, m *Manager, s settings) error {
-	args := []string{m.Program}
-	if m.Enter != nil {
-		args = append(m.Enter(m.host.InstanceID), args...)
+	start := p.startEmbedded
+	if m.Release != nil {
+		start = p.startRelease
 	}
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env = append(append(os.Environ(), m.Environ...), childVariable+"=1")
-	cmd.Stderr = m.Log
-	stdin, err := cmd.StdinPipe()
+	cmd, err := start(ctx, m, s)
 	if err != nil {
-		return err
+		return fmt.Errorf("start etcd: %w", err)
 	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	p.input = json.NewEncoder(stdin)
-	_ = p.input.Encode(s) // fails if the process has already exited, which cmd.Wait detects
+
 	go func() {
 		defer close(p.done)
 		_ = cmd.Wait()
@@ -116,7 +110,24 @@ func (p *member) run(ctx context.Context, m *Manager, s settings) error {
 	return nil
 }
 
-func (p *member) setHosts(hosts map[string]netip.Addr) { _ = p.input.Encode(hosts) }
+// startEmbedded starts [Config.Program], which reads its settings and then each change of the hosts from standard input.
+func (p *member) startEmbedded(ctx context.Context, m *Manager, s settings) (*exec.Cmd, error) {
+	cmd := exec.CommandContext(ctx, m.Program)
+	cmd.Env = append(append(os.Environ(), m.Environ...), childVariable+"=1")
+	cmd.Stderr = m.Log
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+
+	input := json.NewEncoder(stdin)
+	_ = input.Encode(s) // fails if the process has already exited, which cmd.Wait detects
+	p.setHosts = func(hosts map[string]netip.Addr) error { return input.Encode(hosts) }
+	return cmd, nil
+}
 
 func (p *member) hasExited() bool {
 	select {

@@ -28,6 +28,18 @@ const (
 	retryDelay = time.Second
 )
 
+// startClients starts one client that writes to the API with the current kubeconfig, and one that calls the shop.
+func (c *cluster) startClients(t *testing.T) (stop func()) {
+	t.Helper()
+	stopWriter := c.startWriter(t)
+	stopOrders := startClient(t, "shop orders", func(ctx context.Context, _ int) error { return placeOrder(ctx, c.shopHost) })
+
+	return func() {
+		stopOrders()
+		stopWriter()
+	}
+}
+
 // startClient sends numbered requests, and retries each once. The returned function stops it, fails the test if a retry failed,
 // and returns the numbers of the requests that succeeded.
 func startClient(t *testing.T, name string, request func(ctx context.Context, n int) error) (stop func() []int) {

@@ -24,37 +24,66 @@ func TestWholeCluster(t *testing.T) {
 	if requireSupportedHost(t); rerunInNamespaces(t) {
 		return
 	}
-	c := &cluster{environment: newEnvironment(t), spec: clusterSpec{Zones: strings.Split(*zones, ","), KubernetesVersion: oldVersion, WorkerImage: goodImage}}
+
+	selected := selectScenarios(t)
+	spec := clusterSpec{Zones: strings.Split(*zones, ","), KubernetesVersion: newVersion, WorkerImage: goodImage}
+	if selected[0].name == "upgrade" {
+		spec.KubernetesVersion = oldVersion
+	}
+
+	c := &cluster{environment: newEnvironment(t), spec: spec}
 	defer c.writeShellScript(t)()
 	defer c.logStateIfFailed(t)
 	c.create(t)
-	for _, scenario := range []struct {
-		name string
-		run  func(*testing.T)
-	}{
-		{"upgrade", c.testUpgrade},
-		{"bad-worker-image", c.testBadWorkerImage},
-		{"bad-controller-manager-flag", c.testBadControllerManagerFlag},
-	} {
+	c.checkSettled(t)
+
+	for _, s := range selected {
 		if t.Failed() {
 			return
 		}
-		t.Run(scenario.name, func(t *testing.T) {
-			stopWriter := c.startWriter(t)
-			stopOrders := startClient(t, "shop orders", func(ctx context.Context, _ int) error { return placeOrder(ctx, c.shopHost) })
-			scenario.run(t)
-			stopOrders()
-			stopWriter()
+		t.Run(s.name, func(t *testing.T) {
+			if s.withClients {
+				defer c.startClients(t)()
+			}
+			s.run(c, t)
+			c.checkSettled(t)
 		})
-	}
-	if !t.Failed() {
-		t.Run("restore", c.testRestore) // without the clients: the API is down for minutes
-	}
-	if !t.Failed() {
-		t.Run("zone-loss", c.testZoneLoss) // it has a client of its own, whose requests may fail
 	}
 }
 
+type scenario struct {
+	name string
+	run  func(*cluster, *testing.T)
+	// withClients runs the clients from start to end.
+	withClients bool
+}
+
+// scenarios run in this order. All but the first begin with newVersion.
+var scenarios = []scenario{
+	{name: "upgrade", run: (*cluster).testUpgrade, withClients: true},
+	{name: "bad-worker-image", run: (*cluster).testBadWorkerImage, withClients: true},
+	{name: "bad-controller-manager-flag", run: (*cluster).testBadControllerManagerFlag, withClients: true},
+	{name: "key-rotation", run: (*cluster).testKeyRotation}, // it restarts the clients with new credentials
+	{name: "restore", run: (*cluster).testRestore},          // the API is down for minutes
+	{name: "zone-loss", run: (*cluster).testZoneLoss},       // it has a client of its own, whose requests may fail
+}
+
+// selectScenarios returns the scenarios that -scenarios names. There is at least one.
+func selectScenarios(t *testing.T) []scenario {
+	t.Helper()
+	if *only == "" {
+		return scenarios
+	}
+
+	names := strings.Split(*only, ",")
+	selected := slices.DeleteFunc(slices.Clone(scenarios), func(s scenario) bool { return !slices.Contains(names, s.name) })
+	if len(selected) != len(names) {
+		t.Fatalf("one of the scenarios %q is unknown; docs/development/testing.md lists them", names)
+	}
+	return selected
+}
+
+// testUpgrade raises the minor version of Kubernetes, and with it that of etcd.
 func (c *cluster) testUpgrade(t *testing.T) {
 	before := c.nodes(t, "")
 	c.spec.KubernetesVersion = newVersion
@@ -132,7 +161,7 @@ func (c *cluster) create(t *testing.T) {
 	t.Helper()
 	c.run(t, "git init -q --bare -b main clusters.git; git init -q -b main clusters")
 	c.commit(t, c.spec, "Add a cluster")
-	service := c.shell(t.Context(), "exec quorate run --repo clusters.git --poll 2s --soon 5s --cache-dir state")
+	service := c.shell(t.Context(), "exec quorate run --repo clusters.git --poll 2s --soon 5s --drift '@every 1m' --cache-dir state --listen "+serviceAddress)
 	service.Stderr = c.createLog(t, "quorate.log")
 	must(t, service.Start())
 	t.Cleanup(func() { _ = service.Wait() })
@@ -193,6 +222,18 @@ func (c *cluster) awaitStatus(t *testing.T, pattern string) (seen []string) {
 		t.Fatalf("the status is %q; want %s", status, pattern)
 	}
 	return seen
+}
+
+// checkSettled checks that Quorate calls the cluster Healthy and Synced, and that etcd has the wanted version.
+func (c *cluster) checkSettled(t *testing.T) {
+	t.Helper()
+
+	// Only the service knows what it has given up on, and only a new observation shows drift since its last reconcile.
+	for _, source := range []string{"--server http://" + serviceAddress, "clusters"} {
+		logf(t, "quorate status %s:\n%s", source, c.run(t, "quorate status --wait 5m "+source))
+	}
+
+	c.checkEtcdVersion(t)
 }
 
 // validate runs kops validate cluster. kops finds the node of a static pod by its hostIP, which the kubelet fills in up to 90 s

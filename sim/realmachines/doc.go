@@ -10,6 +10,7 @@
 // real cluster. Only the checksums of downloads are rewritten.
 //
 // etcd-manager is not available as a module, so sim/etcdmanager runs etcd unless the test is given a build of the real one.
+// Either runs the release of etcd that kops asks for.
 // There is no EBS driver and no node termination handler.
 //
 // The tests need root, cgroup v1, and the programs that `make bin/machines` builds. Start with TestWholeCluster.

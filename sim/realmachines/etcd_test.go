@@ -4,12 +4,17 @@ package realmachines
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
+	"testing"
 	"time"
 
+	"golang.org/x/mod/semver"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/quorate/quorate/sim/kopsnode"
@@ -21,11 +26,31 @@ import (
 type etcdManagers struct{ nodes *kopsnode.Nodes }
 
 func newEtcdManagers(h *host, network simnet.Network, log io.Writer) (etcdManagers, error) {
-	nodes, err := kopsnode.New(kopsnode.Config{Network: network, Speed: speed, Log: log, Enter: func(id string) []string {
+	release := func(id, version, hostsFile string) []string {
 		m := h.find(func(m *instance) bool { return m.InstanceID == id })
-		return []string{"nsenter", "--net=/proc/" + strconv.Itoa(m.pid) + "/ns/net", "--"}
-	}})
+		return []string{
+			"nsenter", "--net=/proc/" + strconv.Itoa(m.pid) + "/ns/net",
+			"unshare", "--mount",
+			"sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, hostsFile,
+			filepath.Join(*programsDir, etcdProgram("v"+version, "etcd")),
+		}
+	}
+
+	nodes, err := kopsnode.New(kopsnode.Config{
+		Network: network,
+		Speed:   speed,
+		Log:     log,
+		Release: release,
+		Environ: []string{kopsnode.ReduceSysmonWakeups},
+	})
 	return etcdManagers{nodes}, err
+}
+
+// etcdProgram returns the path of a program in the -machines directory, for a version such as v3.6.12. As with kops, one patch
+// release serves for its whole minor version.
+func etcdProgram(version, name string) string {
+	minor := strings.TrimPrefix(semver.MajorMinor(version), "v")
+	return filepath.Join("etcd-"+minor, name)
 }
 
 // etcdLogs are the files that nodeup creates for the pods of etcd-manager, by etcd cluster.
@@ -51,4 +76,23 @@ func (e etcdManagers) run(ctx context.Context, m *instance) error {
 	}
 	all.Wait()
 	return nil
+}
+
+// checkEtcdVersion asks each member for its version, with the credentials of the API server beside it.
+func (c *cluster) checkEtcdVersion(t *testing.T) {
+	t.Helper()
+	const keys = "/srv/kubernetes/kube-apiserver/"
+	const curl = "curl -sS --cacert " + keys + "etcd-ca.crt --cert " + keys + "etcd-client.crt --key " + keys + "etcd-client.key"
+	want := etcdVersions[c.spec.KubernetesVersion]
+
+	for _, zone := range c.spec.Zones {
+		m := c.host.find(func(m *instance) bool { return m.isControlPlane() && m.Zone == "us-east-1"+zone })
+		for etcd, port := range map[string]int{"main": 4001, "events": 4002} {
+			got := c.run(t, fmt.Sprintf("nsenter --target %d --net --mount %s https://127.0.0.1:%d/version", m.pid, curl, port))
+			logf(t, "etcd %s in zone %s: %s", etcd, zone, got)
+			if !strings.Contains(got, `"etcdserver":"`+want+`"`) {
+				t.Errorf("the member of etcd %s in zone %s does not run version %s", etcd, zone, want)
+			}
+		}
+	}
 }

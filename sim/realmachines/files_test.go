@@ -20,6 +20,8 @@ func instanceFiles(m *instance, ca string) map[string]string {
 		"etc/containerd/config.toml":    containerdConfig,
 		"etc/containerd/base-spec.json": baseSpec,
 		"etc/containerd/cni.template":   cniTemplate,
+
+		"etc/systemd/system/containerd.service.d/programs.conf": containerdOverride,
 	}
 	if m.Image == badImage {
 		// kube-proxy mounts this as a file. The node becomes Ready, but no Service works on it.
@@ -38,6 +40,13 @@ After=network.target containerd.service
 Type=oneshot
 TimeoutStartSec=infinity
 ExecStart=/bin/bash -c 'curl -sf --retry 9 --retry-connrefused http://169.254.169.254/latest/user-data -o /var/lib/user-data && exec bash /var/lib/user-data'
+`
+
+// containerdOverride runs our build of containerd and its shim instead of Debian's.
+const containerdOverride = `[Service]
+Environment=PATH=` + programsMount + `:/usr/sbin:/usr/bin
+ExecStart=
+ExecStart=` + programsMount + `/containerd
 `
 
 // containerdConfig restricts OOM scores because a container may not lower its own.

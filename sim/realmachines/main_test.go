@@ -20,7 +20,8 @@ import (
 
 var (
 	programsDir = flag.String("machines", testprocess.Path("machines"), "folder with the programs and the root file system of instances; make bin/machines fills it")
-	realManager = flag.Bool("etcd-manager", false, "run the etcd-manager and etcd in that folder, instead of sim/etcdmanager")
+	realManager = flag.Bool("etcd-manager", false, "run the etcd-manager in that folder, instead of sim/etcdmanager")
+	only        = flag.String("scenarios", "", "scenarios to run on one cluster, separated by commas (default all)")
 	zones       = flag.String("zones", "a,b,c", "zones that have a control-plane node")
 	keep        = flag.Bool("keep", false, "at the end, keep the cluster running until the file named in the log is removed")
 )

@@ -16,6 +16,9 @@ const (
 	badImage  = "ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-amd64-server-20251113"
 )
 
+// etcdVersions are kops's defaults, by version of Kubernetes. The modules hack/tools/etcd-* pin the same ones.
+var etcdVersions = map[string]string{oldVersion: "3.5.31", newVersion: "3.6.12"}
+
 // clusterSpec has the values that the scenarios change in the template testdata/cluster.yaml.
 type clusterSpec struct {
 	Zones             []string
@@ -25,6 +28,8 @@ type clusterSpec struct {
 	FeatureGate string
 	// Moved is set if spareZone has a subnet, and hosts the etcd members that are named after lostZone.
 	Moved bool
+	// Drift is the value of quorate.dev/drift, unless it is empty.
+	Drift string
 	// ReadyWithin is the value of quorate.dev/ready-within, unless it is empty.
 	ReadyWithin string
 	// Restore and Confirm are the values of quorate.dev/restore and quorate.dev/confirm, unless they are empty.

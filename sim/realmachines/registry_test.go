@@ -28,14 +28,14 @@ type image struct {
 }
 
 // lookupImage returns the image with a name, such as kube-proxy for registry.k8s.io/kube-proxy. The tag selects the version
-// of Kubernetes' own programs; there is one build of each other program.
+// of etcd and of Kubernetes' own programs; there is one build of each other program.
 func lookupImage(name, tag string) (image, bool) {
 	withProgram := func(file, program string) (image, bool) {
 		return image{links: map[string]string{file: program}, entrypoint: []string{file}}, true
 	}
-	etcdManager, etcd, etcdctl := "standin", "standin", "standin"
+	etcdManager := "standin"
 	if *realManager {
-		etcdManager, etcd, etcdctl = "etcd-manager", "etcd", "etcdutl" // etcd-manager only runs snapshot restore
+		etcdManager = "etcd-manager"
 	}
 	logRunner := kubernetesProgram("v"+newVersion, "kube-log-runner")
 	switch name {
@@ -55,7 +55,11 @@ func lookupImage(name, tag string) (image, bool) {
 	case "cluster-proportional-autoscaler", "shop":
 		return withProgram("/"+name, name)
 	case "etcd":
-		return image{links: map[string]string{"/usr/local/bin/etcd": etcd, "/usr/local/bin/etcdctl": etcdctl}}, true
+		return image{links: map[string]string{
+			"/usr/local/bin/etcd":    etcdProgram(tag, "etcd"),
+			"/usr/local/bin/etcdutl": etcdProgram(tag, "etcdutl"),
+			"/usr/local/bin/etcdctl": etcdProgram(tag, "etcdutl"), // etcd-manager only runs snapshot restore, for etcd 3.5
+		}}, true
 	case "etcd-manager-slim":
 		return image{links: map[string]string{"/go-runner": logRunner, "/ko-app/etcd-manager": etcdManager}}, true
 	}

@@ -33,6 +33,8 @@ const (
 	speed = 4
 	// proxy is the SOCKS5 proxy through which Quorate reaches the cluster. endpoint is the address of the AWS API.
 	proxy, endpoint = "127.0.0.1:4567", "127.0.0.1:4566"
+	// serviceAddress is where quorate run serves its status.
+	serviceAddress = "127.0.0.1:8081"
 )
 
 // environment is a simulated region whose instances are containers, and an operator's shell.

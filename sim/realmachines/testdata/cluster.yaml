@@ -4,6 +4,9 @@ metadata:
   name: ha.example.com
   annotations:
     quorate.dev/prune: "true"
+    {{- with .Drift}}
+    quorate.dev/drift: {{.}}
+    {{- end}}
     {{- with .ReadyWithin}}
     quorate.dev/ready-within: {{.}}
     {{- end}}
@@ -20,16 +23,13 @@ spec:
   cloudProvider: aws
   configBase: s3://state.example.com/ha.example.com
   etcdClusters:
-  # etcd 3.6 cannot be restored with a containerd this old.
   - name: main
-    version: 3.5.31
     manager: {backupInterval: 2m}
     etcdMembers:
     {{- range .Zones}}
     - {name: {{$.Member .}}, instanceGroup: control-plane-{{.}}}
     {{- end}}
   - name: events
-    version: 3.5.31
     etcdMembers:
     {{- range .Zones}}
     - {name: {{$.Member .}}, instanceGroup: control-plane-{{.}}}
@@ -59,7 +59,7 @@ spec:
 
   # The instances are containers, and the registry has no images of these addons.
   cloudConfig: {awsEBSCSIDriver: {managed: false}}
-  containerd: {skipInstall: true, version: 1.6.20}
+  containerd: {skipInstall: true, version: 2.2.10}
   kubeProxy: {conntrackMaxPerCore: 0}
   # Nodes see the host's disk. With kops's default, they take no pods when less than a tenth of it is free.
   kubelet: {anonymousAuth: false, cgroupDriver: cgroupfs, evictionHard: 'memory.available<100Mi,nodefs.available<1Gi,imagefs.available<1Gi'}
