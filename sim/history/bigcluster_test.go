@@ -227,7 +227,7 @@ func (b *bigCluster) startQuorate() {
 	cfg.Access.Environment.HTTP = &http.Client{Transport: transport(b.callAWS)}
 	cfg.Access.Environment.Kubernetes = func(string) apply.Kubernetes { return client }
 	cfg.Listeners.OnResult = func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
-		p.countConditions(reason, c, result)
+		p.recordResult(reason, c, result)
 		b.act(func() { b.estimate = cmp.Or(b.estimate, time.Duration(result.Planned.Rollout.Seconds)*time.Second) })
 	}
 

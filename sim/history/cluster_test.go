@@ -23,6 +23,7 @@ type cluster struct {
 	kube      *kubernetes
 	karpenter *karpenter
 	operator  *operator
+	ledger    planLedger
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
 	groups    []*group
@@ -167,6 +168,8 @@ type group struct {
 	permitted map[awssim.Template]bool
 	// settled is the template that it had when the cluster was last Synced, and all its nodes had that template.
 	settled awssim.Template
+	// finished is like settled, but may be a bad template whose damage has not shown yet.
+	finished awssim.Template
 	// superseded has the templates that it has had since then, before its present one.
 	superseded []awssim.Template
 	// switchedAt is when it got its present template, and switchedBy is who wrote that.
@@ -398,6 +401,9 @@ func (c *cluster) recordRemoval(i *instance, by actor) {
 	}
 	if i.Template != i.group.Launches {
 		i.group.replacedAt = time.Now()
+	}
+	if i.works() {
+		c.ledger.pending = append(c.ledger.pending, i)
 	}
 	c.countRemoval(i)
 	c.checker.onRemoval(c, i)

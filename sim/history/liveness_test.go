@@ -100,7 +100,8 @@ func withholdsFix(c *cluster, g *group) string {
 	}
 
 	waitsForSlot := c.shows(condition.ClustersAtWork) || c.shows(condition.ClustersStuck) || c.shows(condition.ClusterInterrupted)
-	isRemedy := o.wanted(g) == g.settled && c.mayAct() && !o.head().isRefused() && !waitsForSlot
+	// The revert of a finished rollout is an ordinary change.
+	isRemedy := o.wanted(g) == g.finished && c.mayAct() && !o.head().isRefused() && !waitsForSlot
 	if !isRemedy && !c.mustApply() {
 		return ""
 	}

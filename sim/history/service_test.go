@@ -144,7 +144,7 @@ func (s *service) configure(p *process) sync.Config {
 		}},
 		Receivers: []notify.Receiver{pager{p}},
 		Log:       slog.New(logReader{p}),
-		Listeners: sync.Listeners{OnPoll: p.recordLeadership, OnResult: p.countConditions},
+		Listeners: sync.Listeners{OnPoll: p.recordLeadership, OnResult: p.recordResult},
 	}
 }
 
@@ -290,8 +290,12 @@ func (p *process) recordLeadership(string, error) {
 	})
 }
 
-func (p *process) countConditions(_ schedule.Reason, _ desired.Cluster, result reconcile.Result) {
+func (p *process) recordResult(_ schedule.Reason, _ desired.Cluster, result reconcile.Result) {
 	p.world.act(func() {
+		if c := p.world.clusterOf(result.Planned.Plan.Cluster); c != nil {
+			c.recordPlan(result.Planned)
+		}
+
 		p.world.checker.reached["reconcile"]++
 		for _, c := range result.Status.Conditions {
 			p.world.checker.reached["condition "+string(c.Code)+"/"+string(c.MessageID)]++

@@ -19,7 +19,7 @@ type promise struct {
 
 // historyMutants returns a mutant for each promise about rollouts, repairs and notifications.
 func historyMutants() (all []mutant) {
-	for _, p := range slices.Concat(quorumPromises, rolloutPromises, backstopPromises, companyPromises, healthPromises) {
+	for _, p := range slices.Concat(quorumPromises, rolloutPromises, backstopPromises, companyPromises, healthPromises, planPromises) {
 		all = append(all, mutant{
 			name:     "histories: " + p.name,
 			testArgs: append(test(historyPackage, "^TestSearch$"), "-seeds", "1000", "-rule", p.rule, "-matching", p.needs),
@@ -381,5 +381,28 @@ var healthPromises = []promise{
 		rule:  "false-alarm",
 		needs: rollsControlPlane,
 		edits: []edit{runAfter("actual/health/assess.go", "addPending(finding condition.Condition) {", "a.addFinding(Degraded, finding)")},
+	},
+}
+
+var planPromises = []promise{
+	{
+		name:  "the plan lists every node that is replaced",
+		rule:  "plan-nodes",
+		needs: rollsWorkers,
+		edits: []edit{runAfter("sync/reconcile/planning/rollout.go", "stage.Held = len(planned.Plan.Held[group.Ref()])",
+			"step.Change.Old = step.Change.Old[len(step.Change.Old)/2:]")},
+	},
+	{
+		name:  "the plan lists every resource that is deleted",
+		rule:  "plan-deletes",
+		needs: `rename`,
+		edits: []edit{runAfter("sync/reconcile/planning/render.go", "for _, step := range planned.Steps {",
+			"if step.Change.Effect == diff.Delete && step.Change.Ref.Kind == topology.KindLaunchTemplate { continue }")},
+	},
+	{
+		name:  "the plan says that an upgrade cannot be undone",
+		rule:  "plan-rollback",
+		needs: `upgrade`,
+		edits: []edit{runAfter("diff/render/plan.go", "func (p Plan) Irreversible() bool {", "return false")},
 	},
 }

@@ -1,0 +1,243 @@
+package history
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/topology"
+)
+
+// The rules in this file compare what happens to a cluster without faults with the first plan of each change. That is the one
+// on whose word a reviewer merges.
+
+// A plan is what the rules read of quorate plan --output json.
+type plan struct {
+	at time.Time
+
+	Overview     struct{ Rows []planRow }
+	Irreversible bool
+	Changes      []plannedChange
+	Rollout      struct{ Stages []plannedStage }
+}
+
+type planRow struct {
+	Label string
+	Lines []string
+}
+
+type plannedChange struct {
+	Ref    topology.Ref
+	Effect string
+}
+
+type plannedStage struct {
+	Group     topology.Ref
+	Instances []struct{ ID string }
+}
+
+// planLedger has the first plans since a cluster was last settled, and what has happened since then.
+type planLedger struct {
+	// request identifies what the last plan is for.
+	request string
+	plans   []plan
+
+	// removed are the working nodes that Quorate has terminated. Those of a reconcile are pending until it has shown its plan.
+	removed, pending []*instance
+	// resources are those of the last reconcile, and deleted the ones that have gone.
+	resources, deleted []awssim.Item
+	// version is that of the API servers at the start, and volumes has the size in GiB of each etcd volume by its ID.
+	version string
+	volumes map[string]int
+}
+
+// openLedger starts a new ledger. The cluster must be settled.
+func (c *cluster) openLedger() {
+	c.ledger = planLedger{
+		resources: c.listResources(),
+		version:   c.newestAPIServer(),
+		volumes:   c.listEtcdVolumes(),
+	}
+}
+
+// recordPlan is called at the end of each reconcile. A change is requested by a commit, or by marks on the nodes.
+func (c *cluster) recordPlan(planned planning.Planned) {
+	ledger := &c.ledger
+	if c.hasFaults || !planned.Compared || ledger.version == "" {
+		return
+	}
+
+	request := fmt.Sprint(planned.SpecDigest, c.markedAt, planned.At.After(c.markedAt))
+	if request != ledger.request {
+		ledger.request = request
+		ledger.plans = append(ledger.plans, c.readPlan(planned))
+		c.checker.reached["first plan"]++
+	}
+
+	ledger.removed = append(ledger.removed, ledger.pending...)
+	ledger.pending = nil
+
+	remaining := c.listResources()
+	for _, before := range ledger.resources {
+		if !slices.ContainsFunc(remaining, func(now awssim.Item) bool { return now.ID == before.ID }) {
+			ledger.deleted = append(ledger.deleted, before)
+		}
+	}
+	ledger.resources = remaining
+}
+
+func (c *cluster) readPlan(planned planning.Planned) plan {
+	var output bytes.Buffer
+	c.must(render.JSON(&output, planned.Render()))
+
+	read := plan{at: planned.At}
+	c.must(json.Unmarshal(output.Bytes(), &read))
+	return read
+}
+
+// closeLedger forgets the plans of a cluster that has settled, so that they excuse no later change.
+func (c *cluster) closeLedger() {
+	hasEntries := slices.ContainsFunc(c.ledger.plans, func(p plan) bool { return len(p.Changes) > 0 })
+	if hasEntries && c.isPlanDone() {
+		c.openLedger()
+		c.checker.reached["finished plan"]++
+	}
+}
+
+func (c *cluster) isPlanDone() bool {
+	return !c.hasFaults && len(c.ledger.plans) > 0 && describeUnrest(c) == ""
+}
+
+// listResources leaves out the instances with their root volumes, and the snapshots, which expire.
+func (c *cluster) listResources() []awssim.Item {
+	return slices.DeleteFunc(c.region.Inventory(), func(item awssim.Item) bool {
+		isOfInstance := item.Type == "instance" || (item.Type == "volume" && item.Tags[topology.TagGroup] != "")
+		return item.Tags[topology.TagCluster] != c.name || isOfInstance || item.Type == "snapshot"
+	})
+}
+
+func (c *cluster) listEtcdVolumes() map[string]int {
+	sizes := map[string]int{}
+	for _, volume := range c.region.Volumes("k8s.io/etcd/main") {
+		if volume.Tags[topology.TagCluster] == c.name {
+			sizes[volume.ID] = volume.SizeGiB
+		}
+	}
+	return sizes
+}
+
+func (c *cluster) newestAPIServer() (version string) {
+	for _, g := range c.groups {
+		if isControlPlane(g.name) {
+			version = max(version, g.newestVersion)
+		}
+	}
+	return version
+}
+
+// announces reports whether the plan lists an instance. It cannot list one that its group launches later.
+func (p plan) announces(i *instance) bool {
+	if p.replacesMemberOn(i) {
+		return strings.Contains(p.row("Replaces"), "control-plane node")
+	}
+
+	return slices.ContainsFunc(p.Rollout.Stages, func(stage plannedStage) bool {
+		isListed := slices.Contains(stage.Instances, struct{ ID string }{i.ID})
+		return isListed || (groupName(stage.Group.Name) == i.group.name && i.launchedAt.After(p.at))
+	})
+}
+
+// replacesMemberOn reports whether the plan replaces a volume of the instance's etcd members, such as a.etcd-main of cp-a.
+func (p plan) replacesMemberOn(i *instance) bool {
+	return slices.ContainsFunc(p.Changes, func(change plannedChange) bool {
+		member, _, isMember := strings.Cut(change.Ref.Name, ".etcd-")
+		return change.Effect == "replace" && isMember && i.group.name == "cp-"+member
+	})
+}
+
+// row returns the text of a row of the overview, or "".
+func (p plan) row(label string) string {
+	for _, row := range p.Overview.Rows {
+		if row.Label == label {
+			return strings.Join(row.Lines, " ")
+		}
+	}
+	return ""
+}
+
+// deletes reports whether the plan deletes a resource. Its kinds have the names of AWS's types, but for the dashes.
+func (p plan) deletes(item awssim.Item) bool {
+	return slices.ContainsFunc(p.Changes, func(change plannedChange) bool {
+		isSameKind := strings.ReplaceAll(string(change.Ref.Kind), "-", "") == strings.ReplaceAll(item.Type, "-", "")
+		return change.Effect == "delete" && isSameKind && change.Ref.Name == item.Name
+	})
+}
+
+// warnsOfRevert reports whether the plan says that a revert does not simply undo it.
+func (p plan) warnsOfRevert() bool {
+	advice := strings.ToLower(p.row("Rollback"))
+	return advice != "" && !strings.Contains(advice, "revert the commit")
+}
+
+func misstatesNodes(c *cluster) string {
+	plans := c.ledger.plans
+	for _, i := range c.ledger.removed {
+		if !slices.ContainsFunc(plans, func(p plan) bool { return p.announces(i) }) {
+			return "Quorate has terminated " + i.name + ", which the plan did not list"
+		}
+	}
+
+	if !c.isPlanDone() {
+		return ""
+	}
+
+	last := plans[len(plans)-1]
+	kept := find(c.instances, func(i *instance) bool { return i.stays() && i.launchedAt.Before(last.at) && last.announces(i) })
+	if kept != nil {
+		return "the cluster is Synced with " + kept.name + ", which the plan was to replace"
+	}
+	return ""
+}
+
+func misstatesDeletions(c *cluster) string {
+	plans := c.ledger.plans
+	for _, item := range c.ledger.deleted {
+		if !slices.ContainsFunc(plans, func(p plan) bool { return p.deletes(item) }) {
+			return fmt.Sprintf("the %s %s is deleted, which the plan did not list", item.Type, item.Name)
+		}
+	}
+
+	if !c.isPlanDone() {
+		return ""
+	}
+
+	if at := slices.IndexFunc(c.ledger.resources, plans[len(plans)-1].deletes); at >= 0 {
+		return "the cluster is Synced with " + c.ledger.resources[at].Name + ", which the plan was to delete"
+	}
+	return ""
+}
+
+func misstatesRollback(c *cluster) string {
+	if c.hasFaults {
+		return ""
+	}
+
+	ledger := c.ledger
+	rulesOutRollback := func(p plan) bool { return p.Irreversible && p.warnsOfRevert() }
+	if c.newestAPIServer() > ledger.version && !slices.ContainsFunc(ledger.plans, rulesOutRollback) {
+		return "an API server runs a newer minor version, and the plan did not call that irreversible"
+	}
+
+	for id, size := range c.listEtcdVolumes() {
+		if size != ledger.volumes[id] && !slices.ContainsFunc(ledger.plans, plan.warnsOfRevert) {
+			return "an etcd volume is new or has grown, and the plan said that a revert undoes it"
+		}
+	}
+	return ""
+}
