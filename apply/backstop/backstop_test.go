@@ -46,6 +46,8 @@ type cluster struct {
 	nodes     map[string]kube.Node
 	pods      []kube.Pod
 	apiErr    error
+	// launch is the last attempt of the group to launch an instance.
+	launch actual.Launch
 	// volumeHolder is the instance that has the group's etcd volume.
 	volumeHolder string
 	// reasons has the instances that are replaced although they have the wanted template.
@@ -110,7 +112,7 @@ func (c *cluster) observe() (in input.Cluster) {
 	in.Instances = slices.Clone(c.instances)
 	in.Facts.Marks = map[topology.Ref]topology.Tags{nodes: c.marks}
 	in.Facts.Desired = map[topology.Ref]int{nodes: c.desired}
-	in.Groups = map[topology.Ref]actual.GroupDetails{nodes: {Group: actual.Group{Version: c.group.Template}}}
+	in.Groups = map[topology.Ref]actual.GroupDetails{nodes: {Group: actual.Group{Version: c.group.Template}, Launch: c.launch}}
 	in.Kubernetes.Nodes = actual.Nodes{HasAccess: true, ByInstance: maps.Clone(c.nodes), Err: c.apiErr}
 	in.Kubernetes.Pods = c.pods
 

@@ -154,12 +154,21 @@ func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial
 
 // observeRemovals measures how far the old instances of a group have come. name identifies the group's rollout.
 func (p *Progress) observeRemovals(in Input, group topology.Ref, name string) {
-	p.recordMeasure("old "+name, -len(in.Plan.Change(group).Old), in.At)
+	if !failsToLaunch(in.Cluster, group) {
+		p.recordMeasure("old "+name, -len(in.Plan.Change(group).Old), in.At)
+	}
+
 	for _, instance := range in.InstancesOf(group) {
 		if isTakenOut(in, instance) {
 			p.recordMilestone("out "+instance.ID, in.At)
 		}
 	}
+}
+
+// failsToLaunch reports whether a group's last launch has failed. It is then no progress that old nodes go, as to Spot
+// interruptions, even if none is left.
+func failsToLaunch(in input.Cluster, group topology.Ref) bool {
+	return in.Groups[group].LastLaunch().Failure != ""
 }
 
 // isTakenOut reports whether Quorate has begun to take an instance out of service.
@@ -182,7 +191,7 @@ func (r *Record) concludeProgress(in input.Cluster, result Result) {
 	}
 
 	for _, ref := range progress.Unfinished {
-		if in.Plan.Change(ref).Effect == diff.None {
+		if in.Plan.Change(ref).Effect == diff.None && !failsToLaunch(in, ref) {
 			progress.recordMilestone("done "+ref.String(), in.At)
 		}
 	}

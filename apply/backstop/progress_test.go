@@ -29,6 +29,8 @@ func TestProgressMovesTheDeadline(t *testing.T) {
 	noWait := conclude(Result{})
 	queue := topology.Queue{Name: "events"}
 	awaitQueue := conclude(Result{Unfinished: []topology.Ref{queue.Ref()}})
+	awaitGroup := conclude(Result{Unfinished: []topology.Ref{nodes}})
+	failLaunches := func(c *cluster) { c.launch.Failure = "InsufficientInstanceCapacity" }
 
 	for name, tc := range map[string]struct {
 		events []event
@@ -41,6 +43,9 @@ func TestProgressMovesTheDeadline(t *testing.T) {
 		"it becomes Ready":            {[]event{roll, launch("c", "new"), after(10), join("c")}, 30},
 		"it is recycled":              {[]event{roll, launch("c", "new"), after(10), terminate("c"), launch("d", "new")}, 20},
 		"an autoscaler is busy":       {[]event{after(10), launch("c", "old"), join("c"), terminate("c")}, 20},
+
+		"an old node is lost while launches fail": {[]event{roll, failLaunches, after(10), terminate("a")}, 20},
+		"so is the last one":                      {[]event{roll, awaitGroup, failLaunches, after(10), terminate("a"), terminate("b"), noWait}, 20},
 
 		"a drain begins":       {[]event{after(10), drain}, 30},
 		"it moves a pod":       {[]event{drain, after(10), movePod}, 30},
