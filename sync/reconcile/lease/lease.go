@@ -135,6 +135,7 @@ func Acquire(ctx context.Context, object Object, claim Claim) (*Lease, error) {
 
 // acquire polls the lease until it can be taken, or until its holder renews it.
 func (l *Lease) acquire(ctx context.Context) error {
+	var last Record
 	var lastTag string
 	var unchangedSince time.Time
 	for {
@@ -143,8 +144,15 @@ func (l *Lease) acquire(ctx context.Context) error {
 			return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Subject, err)
 		}
 
+		// The holder of a deleted lease goes on until its next renewal fails, so that lease must expire like any other.
+		isDeleted := current.ID == "" && last.ID != ""
+		if isDeleted {
+			current = last
+		}
+		last = current
+
 		now := l.claim.Now()
-		renewed := tag != lastTag && !unchangedSince.IsZero()
+		renewed := tag != lastTag && !unchangedSince.IsZero() && !isDeleted
 		if tag != lastTag || unchangedSince.IsZero() {
 			lastTag = tag
 			unchangedSince = now

@@ -339,6 +339,27 @@ func TestDeletedLeaseEndsUpWithOneHolder(t *testing.T) {
 	})
 }
 
+func TestAWaitingProcessOutlastsTheHolderOfADeletedLease(t *testing.T) {
+	withFakeClock(t, func(t *testing.T) {
+		object := &fakeObject{}
+		first := mustAcquire(t, object, newClaim(1, 0))
+		defer release(t, first)
+
+		claim := newClaim(2, 0)
+		claim.OnWait = func(Record, time.Time) {
+			object.mu.Lock()
+			defer object.mu.Unlock()
+			object.data = nil
+		}
+		second := mustAcquire(t, object, claim)
+		defer release(t, second)
+
+		if first.Guard(t.Context(), "CreateVpc") == nil {
+			t.Error("both processes may write")
+		}
+	})
+}
+
 func TestSuspendedHostRenewsBeforeItMakesCalls(t *testing.T) {
 	withFakeClock(t, func(t *testing.T) {
 		object, slept := &fakeObject{}, atomic.Int64{}
