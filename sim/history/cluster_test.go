@@ -181,6 +181,8 @@ type group struct {
 	replacedAt time.Time
 	// disturbedAt is when its capacity last changed, or the world took or damaged one of its instances.
 	disturbedAt time.Time
+	// scaledAt is when someone other than Quorate last changed its capacity.
+	scaledAt time.Time
 	// demandAt is set while pods wait for one more node. It is when the autoscaler last had an instance for them.
 	demandAt time.Time
 	// launchFailedAt is when a launch first failed, until one succeeds or the autoscaler gives up.
@@ -258,6 +260,9 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 		c.logf("%s sets the capacity of %s to %d", by, name, seen.Desired)
 		g.isShrinking = by == byQuorate && seen.Desired < before.Desired
 		g.disturbedAt = time.Now()
+		if by == byWorld {
+			g.scaledAt = time.Now()
+		}
 	}
 	if by == byQuorate && (seen.Min != before.Min || seen.Max != before.Max) {
 		c.checker.onResize(c, g, before)

@@ -35,6 +35,7 @@ type planRow struct {
 type plannedChange struct {
 	Ref    topology.Ref
 	Effect string
+	Fields []struct{ Path string }
 }
 
 type plannedStage struct {
@@ -153,6 +154,14 @@ func (p plan) announces(i *instance) bool {
 	})
 }
 
+// scalesDownResized reports whether the plan sets the maxSize of a group that others have resized since. Which nodes are then
+// surplus, no plan could know.
+func (p plan) scalesDownResized(g *group) bool {
+	return g.scaledAt.After(p.at.Add(-reactionTime)) && slices.ContainsFunc(p.Changes, func(change plannedChange) bool {
+		return change.Ref.Name == g.Name && slices.Contains(change.Fields, struct{ Path string }{"max"})
+	})
+}
+
 // replacesMemberOn reports whether the plan replaces a volume of the instance's etcd members, such as a.etcd-main of cp-a.
 func (p plan) replacesMemberOn(i *instance) bool {
 	return slices.ContainsFunc(p.Changes, func(change plannedChange) bool {
@@ -188,7 +197,7 @@ func (p plan) warnsOfRevert() bool {
 func misstatesNodes(c *cluster) string {
 	plans := c.ledger.plans
 	for _, i := range c.ledger.removed {
-		if !slices.ContainsFunc(plans, func(p plan) bool { return p.announces(i) }) {
+		if !slices.ContainsFunc(plans, func(p plan) bool { return p.announces(i) || p.scalesDownResized(i.group) }) {
 			return "Quorate has terminated " + i.name + ", which the plan did not list"
 		}
 	}
@@ -199,7 +208,7 @@ func misstatesNodes(c *cluster) string {
 
 	last := plans[len(plans)-1]
 	kept := find(c.instances, func(i *instance) bool { return i.stays() && i.launchedAt.Before(last.at) && last.announces(i) })
-	if kept != nil {
+	if kept != nil && !last.scalesDownResized(kept.group) {
 		return "the cluster is Synced with " + kept.name + ", which the plan was to replace"
 	}
 	return ""
