@@ -23,6 +23,7 @@ type cluster struct {
 	kube      *kubernetes
 	karpenter *karpenter
 	operator  *operator
+	ledger    planLedger
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
 	groups    []*group
@@ -167,6 +168,8 @@ type group struct {
 	permitted map[awssim.Template]bool
 	// settled is the template that it had when the cluster was last Synced, and all its nodes had that template.
 	settled awssim.Template
+	// finished is like settled, but may be a bad template whose damage has not shown yet.
+	finished awssim.Template
 	// superseded has the templates that it has had since then, before its present one.
 	superseded []awssim.Template
 	// switchedAt is when it got its present template, and switchedBy is who wrote that.
@@ -178,6 +181,8 @@ type group struct {
 	replacedAt time.Time
 	// disturbedAt is when its capacity last changed, or the world took or damaged one of its instances.
 	disturbedAt time.Time
+	// scaledAt is when someone other than Quorate last changed its capacity.
+	scaledAt time.Time
 	// demandAt is set while pods wait for one more node. It is when the autoscaler last had an instance for them.
 	demandAt time.Time
 	// launchFailedAt is when a launch first failed, until one succeeds or the autoscaler gives up.
@@ -255,6 +260,9 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 		c.logf("%s sets the capacity of %s to %d", by, name, seen.Desired)
 		g.isShrinking = by == byQuorate && seen.Desired < before.Desired
 		g.disturbedAt = time.Now()
+		if by == byWorld {
+			g.scaledAt = time.Now()
+		}
 	}
 	if by == byQuorate && (seen.Min != before.Min || seen.Max != before.Max) {
 		c.checker.onResize(c, g, before)
@@ -398,6 +406,9 @@ func (c *cluster) recordRemoval(i *instance, by actor) {
 	}
 	if i.Template != i.group.Launches {
 		i.group.replacedAt = time.Now()
+	}
+	if i.works() {
+		c.ledger.pending = append(c.ledger.pending, i)
 	}
 	c.countRemoval(i)
 	c.checker.onRemoval(c, i)
