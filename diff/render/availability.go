@@ -96,11 +96,16 @@ func (p Plan) listAPIAccessLosses() []string {
 	return lines
 }
 
-// apiDowntimeNote returns a sentence, with a leading space, that says that no API downtime is expected. It returns "" if the
+// apiDowntimeNote returns a sentence, with a leading space, that says what clients of the API will notice. It returns "" if the
 // plan cuts access to the API.
 func (p Plan) apiDowntimeNote() string {
 	if len(p.listAPIAccessLosses()) > 0 {
 		return ""
+	}
+
+	// An API server uses only the members on its own node, and stays in the load balancer while they restart.
+	if len(p.etcdVersionChanges()) > 0 {
+		return " Some API requests may time out while etcd-manager restarts each member with the new version."
 	}
 	return " No API downtime is expected."
 }

@@ -53,3 +53,32 @@ func TestAvailabilityWhileEtcdGrows(t *testing.T) {
 		})
 	}
 }
+
+func TestAvailabilityWhileEtcdIsUpgraded(t *testing.T) {
+	cases := []struct {
+		name    string
+		version string
+		want    string
+	}{
+		{
+			name:    "a node leaves the load balancer before its members stop",
+			version: "3.5.31",
+			want:    "No API downtime is expected.",
+		},
+		{
+			name:    "etcd-manager restarts members whose API servers are in use",
+			version: "3.6.12",
+			want:    "Some API requests may time out",
+		},
+	}
+	for _, tc := range cases {
+		t.Run(tc.name, func(t *testing.T) {
+			plan := planOf(t, stored("{}", "3.5.31"), stored("{}", tc.version))
+			plan.Rollout.Stages = []Stage{{Margins: []Margin{{Voters: 3, Majority: 2, During: 2}}}}
+
+			if got := plan.availabilityLine(); !strings.Contains(got, tc.want) {
+				t.Errorf("availability is %q, want %q", got, tc.want)
+			}
+		})
+	}
+}
