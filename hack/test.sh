@@ -189,7 +189,7 @@ soak_terraform() {
 # run make e2e-aws against the simulated region, also with Ctrl-C and with a step that fails
 soak_e2e-aws() { long_test -run='^TestKopsSlowScript$/e2e-aws' ./cmd/quorate; }
 
-# as root, all scenarios on whole clusters: SCENARIO=upgrade,restore, ZONES=a, KEEP=1; see docs/development/testing.md
+# as root, all scenarios on whole clusters: SCENARIO=name[,name], ZONES=a, KEEP=1; see docs/development/testing.md
 soak_whole-cluster() {
 	local flags=(-zones "${ZONES:-a,b,c}" -scenarios "${SCENARIO:-}" ${KEEP:+-keep} ${ETCD_MANAGER:+-etcd-manager})
 	make --no-print-directory bin/machines || return

@@ -1,4 +1,5 @@
 // The etcd that kops bundles for this minor version, which whole clusters run.
+// server and api decide its version. Where another module of etcd differs, not every module proxy has that release.
 module github.com/quorate/quorate/hack/tools/etcd-3.5
 
 go 1.26.5
