@@ -16,12 +16,16 @@ type history struct {
 	steps []step
 	// refusals are tried after the first step.
 	refusals []refusal
+	// handovers leave one of the cluster's resources to someone else. Each starts from the result of the first step.
+	handovers []step
 	// endsInDeletion makes both tools delete the cluster after the last step.
 	endsInDeletion bool
 }
 
+// A step is also played backwards. An edit that cannot be undone needs a step of its own, because it stops the whole revert.
 type step struct {
-	name  string
+	name string
+	// edits may name IDs in the syntax of [expandIDs].
 	edits []edit
 	// sshKey replaces the SSHCredential.
 	sshKey string
@@ -29,6 +33,10 @@ type step struct {
 	byHand string
 	// kops is the version from this step on.
 	kops string
+
+	// In a handover, Quorate may delete more than kops only of the types in drops.
+	isHandover bool
+	drops      []string
 }
 
 // A refusal is an edit that Quorate must refuse before its first write.
@@ -44,6 +52,8 @@ const (
 	certificate    = "arn:aws:acm:us-east-1:123456789012:certificate/"
 	subnetA        = "{name: us-east-1a, zone: us-east-1a, type: Public, cidr: 172.20.0.0/19}"
 	subnetB        = "{name: us-east-1b, zone: us-east-1b, type: Public, cidr: 172.20.32.0/19}"
+	utilitySubnet  = "{name: utility, zone: us-east-1a, type: Utility, cidr: 172.20.64.0/19}"
+	privateSubnet  = "{name: inner, zone: us-east-1a, type: Private, cidr: 172.20.96.0/19}"
 	memberA        = "etcdMembers: [{name: a, instanceGroup: control-plane-us-east-1a, encryptedVolume: true}]"
 	etcdMain       = "{name: main, " + memberA + "}"
 	withBalancer   = oneZone + " " + public + " --networking=cilium --api-loadbalancer-type=public " + privateDNS
@@ -69,9 +79,12 @@ var histories = []history{{
 	name: "groups", flags: withBalancer,
 	steps: []step{
 		{name: "create", edits: []edit{{"Cluster", "subnets: [" + subnetA + "]"}}},
-		{name: "add settings", edits: []edit{
-			{"Cluster", "{subnets: [" + subnetA + ", " + subnetB + "], additionalNetworkCIDRs: [10.7.0.0/16]}"},
+		{name: "add a zone", edits: []edit{{"Cluster", "subnets: [" + subnetA + ", " + subnetB + "]"}}},
+		{name: "grow the volumes", edits: []edit{
 			{"Cluster", "etcdClusters: {etcdMembers: {volumeSize: 30, volumeIops: 4000, volumeThroughput: 250}}"},
+		}},
+		{name: "add settings", edits: []edit{
+			{"Cluster", "additionalNetworkCIDRs: [10.7.0.0/16]"},
 			{"Node", "{minSize: 2, maxSize: 4, subnets: [us-east-1a, us-east-1b], suspendProcesses: [AZRebalance], instanceProtection: true}"},
 			{"Node", "{maxInstanceLifetime: 720h, externalLoadBalancers: [{loadBalancerName: given}], warmPool: {maxSize: 1}}"},
 			{"Node", "{rootVolumeSize: 200, rootVolumeOptimization: true, cpuCredits: standard, detailedInstanceMonitoring: true}"},
@@ -164,20 +177,30 @@ autoscaling PutLifecycleHook AutoScalingGroupName=` + workers + ` LifecycleHookN
 sqs SetQueueAttributes {"QueueUrl":"` + queueURL + `","Attributes":{"MessageRetentionPeriod":"600"}}
 events PutRule {"Name":"` + name + `-ASGLifecycle","State":"DISABLED","EventPattern":"{\"source\":[\"aws.s3\"]}"}`},
 	},
+	handovers: []step{{name: "all egress with IPv6", edits: []edit{
+		{"Private", "egress: External"},
+		{"DualStack", "egress: External"},
+		{"Utility", "egress: External"},
+	}}},
 	endsInDeletion: true,
 }, {
 	name: "classic", flags: withBalancer + " --api-loadbalancer-class=classic",
 	steps: []step{
 		{name: "create", edits: []edit{{"Cluster", "{cloudLabels: {team: web}, subnets: [" + subnetA + "]}"}}},
+		{name: "add a zone", edits: []edit{{"Cluster", "subnets: [" + subnetA + ", " + subnetB + "]"}}},
 		{name: "change settings", edits: []edit{
 			{"Cluster", "cloudLabels: null"},
-			{"Cluster", "{cloudLabels: {owner: shop}, subnets: [" + subnetA + ", " + subnetB + "]}"},
+			{"Cluster", "cloudLabels: {owner: shop}"},
 			{"Cluster", "api: {loadBalancer: {crossZoneLoadBalancing: true, idleTimeoutSeconds: 900, accessLog: {bucket: " + discoveryBucket + ", interval: 60}}}"},
 		}, byHand: `elb ApplySecurityGroupsToLoadBalancer LoadBalancerName=api-made-example-com-snfg1a SecurityGroups.member.1=<security-group/nodes>
 elb DeleteLoadBalancerListeners LoadBalancerName=api-made-example-com-snfg1a LoadBalancerPorts.member.1=443
 elb ModifyLoadBalancerAttributes LoadBalancerName=api-made-example-com-snfg1a LoadBalancerAttributes.ConnectionDraining.Enabled=true LoadBalancerAttributes.ConnectionDraining.Timeout=20
 elb ConfigureHealthCheck LoadBalancerName=api-made-example-com-snfg1a HealthCheck.Target=TCP:443 HealthCheck.Interval=30 HealthCheck.Timeout=5 HealthCheck.HealthyThreshold=2 HealthCheck.UnhealthyThreshold=2`},
 	},
+	handovers: []step{{name: "the load balancer", edits: []edit{
+		{"Cluster", "api: {loadBalancer: {class: Network}}"},
+		{"Master", "externalLoadBalancers: [{loadBalancerName: api-made-example-com-snfg1a}]"},
+	}}},
 	refusals:       []refusal{{condition.ClassicImmutable, toInternalAPI, ""}},
 	endsInDeletion: true,
 }, {
@@ -193,6 +216,40 @@ elb ConfigureHealthCheck LoadBalancerName=api-made-example-com-snfg1a HealthChec
 	refusals: []refusal{
 		{condition.ControlPlaneMoves, edit{"Master", "subnets: [us-east-1b]"}, ""},
 		{condition.LoadBalancerSubnets, edit{"Cluster", "api: {loadBalancer: {subnets: [{name: us-east-1a}]}}"}, ""},
+	},
+}, {
+	name: "sharing", flags: oneZone + " " + private + " --networking=cilium " + noDNS,
+	steps: []step{
+		{name: "create", sshKey: publicKey},
+		{name: "remove the bastion", edits: []edit{removeBastions, {"Cluster", "topology: {bastion: null}"}}},
+	},
+	handovers: []step{
+		{name: "the egress", edits: []edit{{"Private", "egress: External"}}},
+		{name: "the NAT gateway", edits: []edit{{"Private", "egress: <natgateway/us-east-1a>"}}},
+		{name: "the Elastic IP", edits: []edit{{"Private", "egress: <elastic-ip/us-east-1a>"}}},
+		{name: "the VPC", edits: []edit{{"Cluster", "networkID: <vpc/made>"}}},
+		{name: "the subnets", edits: []edit{
+			{"Cluster", "networkID: <vpc/made>"},
+			{"Private", "id: <subnet/us-east-1a>"},
+			{"Utility", "id: <subnet/utility>"},
+		}},
+		{name: "security groups", edits: []edit{
+			{"Node", "securityGroupOverride: <security-group/nodes>"},
+			{"Cluster", "api: {loadBalancer: {securityGroupOverride: <security-group/api-elb>}}"},
+		}},
+		{name: "the instance profile", edits: []edit{{"Node", "iam: {profile: '<iam-instance-profile/nodes>'}"}}},
+		{name: "the key pair", edits: []edit{{"Cluster", "sshKeyName: 'kubernetes." + name + "-" + publicKeyFingerprint + "'"}}},
+		{name: "the target group", edits: []edit{
+			removeBastions,
+			{"Cluster", "topology: {bastion: null}"},
+			{"Node", "externalLoadBalancers: [{targetGroupArn: '<target-group/bastion>'}]"},
+		}},
+	},
+}, {
+	name: "egress", flags: oneZone + " " + public + " --networking=cilium " + noDNS,
+	steps: []step{
+		{name: "create", edits: []edit{{"Cluster", "subnets: [" + subnetA + ", " + utilitySubnet + ", " + privateSubnet + "]"}}},
+		{name: "remove the private subnet", edits: []edit{{"Cluster", "subnets: [" + subnetA + ", " + utilitySubnet + "]"}}},
 	},
 }}
 

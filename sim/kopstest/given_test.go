@@ -73,6 +73,9 @@ func createNATGateway(t *testing.T, w *kopstest.World, vpc string) (id string) {
 
 const publicKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJPhmvfhcFxFoTyVKnaGM4bpzxIrqIyvF6vtGSQ2M5vW me@example.com"
 
+// publicKeyFingerprint ends the name that kops gives to the key pair.
+const publicKeyFingerprint = "38:40:27:75:5c:71:1c:73:62:64:b0:9b:4b:d7:bd:fc"
+
 // callResult is the result of a call that must succeed.
 type callResult[T any] struct {
 	value T

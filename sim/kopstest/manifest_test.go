@@ -14,6 +14,9 @@ import (
 // edit is a YAML patch for a manifest. Its target is "Cluster", a subnet type, or the role of instance groups.
 type edit struct{ target, text string }
 
+// removeBastions deletes the documents of the bastion groups.
+var removeBastions = edit{"Bastion", "role: null"}
+
 // applyEdits applies edits to a manifest. Maps are merged; everything else is replaced.
 func applyEdits(t *testing.T, manifest string, edits []edit) string {
 	t.Helper()
@@ -28,19 +31,10 @@ func applyEdits(t *testing.T, manifest string, edits []edit) string {
 		}
 		spec, _ := document["spec"].(map[string]any)
 		for _, e := range edits {
-			var patch map[string]any
-			if err := yaml.Unmarshal([]byte(e.text), &patch); err != nil {
-				t.Fatalf("%s: %v", e.text, err)
-			}
-			if e.target == document["kind"] || e.target == spec["role"] {
-				mergeMaps(spec, patch)
-			}
-			subnets, _ := spec["subnets"].([]any)
-			for _, s := range subnets {
-				if s, ok := s.(map[string]any); ok && s["type"] == e.target {
-					mergeMaps(s, patch)
-				}
-			}
+			e.apply(t, document["kind"], spec)
+		}
+		if document["kind"] == "InstanceGroup" && spec["role"] == nil {
+			continue
 		}
 		if err := encoder.Encode(document); err != nil {
 			t.Fatal(err)
@@ -50,6 +44,23 @@ func applyEdits(t *testing.T, manifest string, edits []edit) string {
 		t.Fatal(err)
 	}
 	return out.String()
+}
+
+func (e edit) apply(t *testing.T, kind any, spec map[string]any) {
+	var patch map[string]any
+	if err := yaml.Unmarshal([]byte(e.text), &patch); err != nil {
+		t.Fatalf("%s: %v", e.text, err)
+	}
+	if e.target == kind || e.target == spec["role"] {
+		mergeMaps(spec, patch)
+	}
+
+	subnets, _ := spec["subnets"].([]any)
+	for _, s := range subnets {
+		if s, ok := s.(map[string]any); ok && s["type"] == e.target {
+			mergeMaps(s, patch)
+		}
+	}
 }
 
 // mergeMaps merges patch into base. A map that is merged into a list of maps is merged into each item.

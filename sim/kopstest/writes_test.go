@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net/netip"
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -35,8 +36,8 @@ var (
 	upgradePath = flag.String("upgrade-path", "", "versions of kops to compare the upgrades of, separated by spaces")
 )
 
-// TestWritesMatchKops gives kops and Quorate the same edits. Their requests and the resulting clusters may differ only as
-// docs/reference/aws-writes.md says.
+// TestWritesMatchKops gives kops and Quorate the same edits, and then their reverts. Their requests and the resulting clusters may
+// differ only as docs/reference/aws-writes.md says, and Quorate must do what its first plan has promised.
 func TestWritesMatchKops(t *testing.T) {
 	page := readWritesPage(t)
 	selected := histories[:1]
@@ -75,6 +76,8 @@ func playHistories(t *testing.T, selected []history, page *writesPage) bool {
 type stage struct {
 	region                 []byte
 	manifest, sshKey, kops string
+	// byQuorate is what Quorate has made of the same manifests. It is zero before the cluster exists.
+	byQuorate account
 	// deleting asks Quorate to delete the cluster.
 	deleting bool
 }
@@ -85,37 +88,120 @@ func (h history) play(t *testing.T, page *writesPage) {
 	createDiscoveryBucket(t, w)
 	createExistingResources(t, w, false)
 	s := stage{region: saveRegion(t, w), manifest: generateManifest(t, w, h.flags), kops: kopsbin.DefaultVersion}
-	for i, step := range h.steps {
-		s = s.withEdits(t, step)
-		var next []byte
-		t.Run(step.name, func(t *testing.T) {
-			byKops := s.start(t)
-			step.changeByHand(t, byKops)
-			kopsWrites := recordWrites(t, byKops, func() { s.applyWithKops(t, byKops, step, i == 0) })
-			next = saveRegion(t, byKops)
-			leftByKops := describeChanges(planFromStore(t, byKops, name).Plan)
 
-			byQuorate := s.start(t)
-			step.changeByHand(t, byQuorate)
-			quorateWrites := recordWrites(t, byQuorate, func() { s.applyWithQuorate(t, byQuorate, page) })
-
-			for _, unlisted := range page.compare(page.inEdits, kopsWrites, quorateWrites, leftByKops) {
-				t.Error(unlisted)
-			}
-			checkSameToKops(t, byKops, byQuorate)
-		})
-		if s.region = next; next == nil {
-			t.FailNow()
-		}
-		for _, r := range h.refusals {
-			if i == 0 {
-				t.Run(string(r.code), func(t *testing.T) { s.checkRefusal(t, r) })
-			}
-		}
+	s = s.playStep(t, h.steps[0], page)
+	for _, r := range h.refusals {
+		t.Run(string(r.code), func(t *testing.T) { s.checkRefusal(t, r) })
+	}
+	for _, handover := range h.handovers {
+		handover.name = "hand over " + handover.name
+		handover.isHandover = true
+		s.playStep(t, handover, page)
 	}
 
+	for _, step := range h.steps[1:] {
+		s = s.playStep(t, step, page)
+	}
 	if h.endsInDeletion {
 		t.Run("delete", func(t *testing.T) { s.compareDeletion(t, page) })
+	}
+}
+
+// playStep plays an edit forwards and backwards, and returns the stage that kops has reached with it.
+func (s stage) playStep(t *testing.T, step step, page *writesPage) stage {
+	reached := s
+	t.Run(step.name, func(t *testing.T) {
+		edited := s.withEdits(t, step)
+		edited.manifest = expandIDs(t, s.start(t), edited.manifest)
+		byKops := edited.runKops(t, step)
+		reached = edited
+		reached.region = byKops.after.saved
+
+		forwards := edited.runQuorate(t, step, page)
+		if refusal := forwards.row("Refused"); refusal != "" {
+			t.Fatal(refusal)
+		}
+		reached.byQuorate = forwards.after
+		page.compareRuns(t, byKops, forwards, step)
+
+		isCreation := s.byQuorate.saved == nil
+		isOnlyDrift := len(step.edits) == 0 && step.sshKey == ""
+		if !isCreation && !isOnlyDrift {
+			t.Run("backwards", func(t *testing.T) { s.revert(t, step, forwards.outcome, page) })
+		}
+	})
+	return reached
+}
+
+// revert gives both tools the stage's manifests again, in the cluster that Quorate has edited.
+func (s stage) revert(t *testing.T, edit step, forwards outcome, page *writesPage) {
+	s.region = forwards.after.saved
+	back := step{sshKey: edit.sshKey}
+
+	backwards := s.runQuorate(t, back, page)
+	if refusal := backwards.row("Refused"); refusal != "" {
+		forwards.checkReversibility(t, []string{refusal})
+		return
+	}
+
+	forwards.checkReversibility(t, forwards.listLosses(backwards.outcome))
+	for _, unlisted := range page.compare(page.inEdits, nil, nil, forwards.listResidue(backwards.outcome, s.byQuorate)) {
+		t.Errorf("the revert has not undone the edit: %s", unlisted)
+	}
+
+	page.compareRuns(t, s.runKops(t, back), backwards, back)
+}
+
+// A run is what one tool has done with an edit.
+type run struct {
+	outcome
+	world  *kopstest.World
+	writes writes
+	// ignored is what Quorate would still change after kops.
+	ignored []difference
+}
+
+func (s stage) runKops(t *testing.T, step step) run {
+	r := run{world: s.start(t)}
+	step.changeByHand(t, r.world)
+
+	r.writes = recordWrites(t, r.world, func() { s.applyWithKops(t, r.world, step) })
+	replaceInstances(t, r.world)
+	r.after = readAccount(t, r.world)
+	r.ignored = describeChanges(planFromStore(t, r.world, name).Plan)
+	return r
+}
+
+// runQuorate plans, applies, and checks the result against the plan. It applies nothing if the plan is refused.
+func (s stage) runQuorate(t *testing.T, step step, page *writesPage) run {
+	r := run{world: s.start(t)}
+	r.before = readAccount(t, r.world)
+	step.changeByHand(t, r.world)
+
+	r.promise = readPromise(t, must(planCluster(t.Context(), newTopologyBuilder(t, r.world), s.buildCluster(t, ""))).of(t))
+	if r.row("Refused") != "" {
+		return r
+	}
+
+	r.writes = recordWrites(t, r.world, func() { s.applyWithQuorate(t, r.world, page) })
+	r.after = readAccount(t, r.world)
+	r.checkNodes(t)
+	r.checkDeletions(t)
+	return r
+}
+
+func (p *writesPage) compareRuns(t *testing.T, kops, quorate run, step step) {
+	deletions := quorate.listExtraDeletions(kops.after)
+	for _, unlisted := range p.compare(p.inEdits, kops.writes, quorate.writes, slices.Concat(kops.ignored, deletions)) {
+		t.Error(unlisted)
+	}
+	checkSameToKops(t, kops.world, quorate.world)
+
+	// The page excuses the deletion of what is unused. That must not excuse the same request in a handover.
+	for _, d := range deletions {
+		if step.isHandover && !slices.Contains(step.drops, strings.TrimPrefix(d.operation, "deleted:")) {
+			t.Errorf("the handover has cost a resource: %s", d)
+		}
 	}
 }
 
@@ -256,15 +342,22 @@ func (e healthyEtcd) Observe(ctx context.Context, clusters []etcdclient.Cluster)
 	return reports
 }
 
-func (s stage) applyWithKops(t *testing.T, w *kopstest.World, step step, isNew bool) {
-	verb := "create"
-	if !isNew {
-		verb = "replace"
+func (s stage) applyWithKops(t *testing.T, w *kopstest.World, step step) {
+	groups := w.Region.ListObjects("s3://" + kopstest.Bucket + "/" + name + "/instancegroup/")
+	for _, file := range groups {
+		if group := path.Base(file); !strings.Contains(s.manifest, " name: "+group+"\n") {
+			w.Run(t, "delete", "instancegroup", group, "--name="+name, "--yes")
+		}
 	}
-	if !isNew && step.sshKey != "" {
+
+	command := []string{"replace", "--force"}
+	if len(groups) == 0 {
+		command = []string{"create"}
+	} else if step.sshKey != "" {
 		w.Run(t, "delete", "sshpublickey", name)
 	}
-	w.Run(t, verb, "-f", tempFile(t, []byte(s.documents())))
+
+	w.Run(t, append(command, "-f", tempFile(t, []byte(s.documents())))...)
 	if err := updateWithKops(t, w); err != nil {
 		t.Fatal(err)
 	}
