@@ -16,7 +16,7 @@ import (
 // observeElasticIPs reads the cluster's own Elastic IPs, and the existing ("shared") ones that the manifest specifies by public
 // IP or allocation ID. A shared address is named the way the manifest specifies it.
 func observeElasticIPs(ctx context.Context, o *discovery) error {
-	lookups := [][]ec2types.Filter{o.ownershipFilters()}
+	lookups := [][]ec2types.Filter{o.creatorFilters(topology.KindElasticIP)}
 	for _, given := range o.shared[topology.KindElasticIP] {
 		filterName := "public-ip"
 		if strings.HasPrefix(given, "eipalloc-") {

@@ -12,15 +12,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeNATGateways reads the pending and available NAT gateways. AWS keeps listing failed and deleted ones for about an hour.
-func observeNATGateways(ctx context.Context, o *discovery) error {
+// describeNATGateways returns pending and available NAT gateways. AWS keeps listing failed and deleted ones for about an hour.
+func (o *discovery) describeNATGateways(ctx context.Context, filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
 	alive := awsapi.Filter("state", string(ec2types.NatGatewayStatePending), string(ec2types.NatGatewayStateAvailable))
+	pages := ec2.NewDescribeNatGatewaysPaginator(o.clients.EC2, &ec2.DescribeNatGatewaysInput{
+		Filter:     append(filters, alive),
+		MaxResults: page1000,
+	})
+	return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNatGatewaysOutput) []ec2types.NatGateway { return p.NatGateways })
+}
+
+// observeNATGateways reads the NAT gateways that the cluster owns or the manifest names by ID.
+func observeNATGateways(ctx context.Context, o *discovery) error {
 	describe := func(filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
-		pages := ec2.NewDescribeNatGatewaysPaginator(o.clients.EC2, &ec2.DescribeNatGatewaysInput{
-			Filter:     append(filters, alive),
-			MaxResults: page1000,
-		})
-		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNatGatewaysOutput) []ec2types.NatGateway { return p.NatGateways })
+		return o.describeNATGateways(ctx, filters)
 	}
 	idOf := func(gateway ec2types.NatGateway) *string { return gateway.NatGatewayId }
 

@@ -41,6 +41,8 @@ type Scope struct {
 
 	// LiteralIPv6Subnets are the subnets for which the manifest has a literal IPv6 CIDR, rather than the "/64#K" notation.
 	LiteralIPv6Subnets []topology.Ref
+	// NATGateways are the desired ones. The routes to a gateway that differs are read, because its replacement would break them.
+	NATGateways []topology.NATGateway
 	// Zone selects the hosted zone for the cluster's DNS records. It is zero if the cluster has none.
 	Zone topology.HostedZone
 	// Records are the desired DNS records.

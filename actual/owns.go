@@ -25,7 +25,7 @@ func (o *discovery) ownershipFilters() []ec2types.Filter {
 // the manifest names existing ("shared") ones by ID. Shared resources are selected with the filter idFilter, because a list of
 // IDs would fail the call if one of them did not exist.
 func (o *discovery) filterSets(kind topology.Kind, idFilter string) [][]ec2types.Filter {
-	lookups := [][]ec2types.Filter{o.ownershipFilters()}
+	lookups := [][]ec2types.Filter{o.creatorFilters(kind)}
 	for ids := range slices.Chunk(o.shared[kind], awsapi.MaxFilterValues) {
 		lookups = append(lookups, []ec2types.Filter{awsapi.Filter(idFilter, ids...)})
 	}
@@ -60,7 +60,7 @@ func (o *discovery) identifyResource(found candidate) (ident identity, ok bool) 
 	switch {
 	case o.isShared(found.kind, found.id) && !o.isWantedAsOwned(found):
 		return identity{name: found.id, owner: topology.Shared}, true
-	case !o.hasOwnershipTags(found.tags):
+	case !o.hasOwnershipTags(found.tags) && !o.isTakenBack(found):
 		return identity{}, false
 	case found.tags[topology.TagName] == "":
 		o.addLeftover(found, "it has no Name tag")

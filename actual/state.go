@@ -69,8 +69,8 @@ type Facts struct {
 	// [State.Leftovers].
 	RetiredVolumes []topology.RetiredVolume
 
-	// Users has an entry for each owned resource that is not in [Scope.Owned], and that something outside the topology uses. It
-	// lists the sorted AWS IDs of those instances, load balancers, network interfaces, route tables and security groups.
+	// Users has an entry for each owned resource that the manifests remove or replace, and that something outside the topology uses.
+	// It lists the sorted AWS IDs of those instances, load balancers, NAT gateways, network interfaces, route tables and security groups.
 	Users map[topology.Ref][]string
 
 	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and the cluster's lifecycle

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -17,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A userSearch collects what uses the owned resources that the manifests no longer have.
+// A userSearch collects what uses the owned resources that the manifests no longer have, or replace.
 type userSearch struct {
 	*discovery
 	users map[topology.Ref][]string
@@ -33,6 +32,12 @@ func (o *discovery) findUsers(ctx context.Context) (map[topology.Ref][]string, e
 	search.addObservedUsers()
 	if err := search.addRouteTables(ctx); err != nil {
 		return nil, fmt.Errorf("list the route tables that use removed gateways: %w", err)
+	}
+	if err := search.addNATGateways(ctx); err != nil {
+		return nil, fmt.Errorf("list the NAT gateways that use removed subnets and Elastic IPs: %w", err)
+	}
+	if err := search.addInstances(ctx); err != nil {
+		return nil, fmt.Errorf("list the instances that use removed instance profiles: %w", err)
 	}
 	if err := search.addInterfaces(ctx); err != nil {
 		return nil, fmt.Errorf("list the network interfaces that use removed subnets and security groups: %w", err)
@@ -50,7 +55,15 @@ func (o *discovery) findUsers(ctx context.Context) (map[topology.Ref][]string, e
 
 func (s userSearch) isUnwanted(ref topology.Ref) bool {
 	resource := s.resources[ref]
-	return resource != nil && topology.OwnershipOf(resource) == topology.Owned && !slices.Contains(s.scope.Owned, ref)
+	if resource == nil || topology.OwnershipOf(resource) != topology.Owned {
+		return false
+	}
+
+	gateway, _ := resource.(topology.NATGateway)
+	isReplaced := slices.ContainsFunc(s.scope.NATGateways, func(wanted topology.NATGateway) bool {
+		return wanted.Ref() == ref && (wanted.Subnet != gateway.Subnet || wanted.ElasticIP != gateway.ElasticIP)
+	})
+	return isReplaced || !slices.Contains(s.scope.Owned, ref)
 }
 
 // listUnwanted returns the sorted AWS IDs of the unwanted resources of some kinds.
@@ -85,11 +98,6 @@ func (s userSearch) add(used topology.Ref, user string) {
 
 // addObservedUsers adds the users that the earlier responses show.
 func (s userSearch) addObservedUsers() {
-	for _, instance := range s.ec2Instances {
-		arn := aws.ToString(valueOrZero(instance.IamInstanceProfile).Arn)
-		s.add(topology.InstanceProfile{Name: path.Base(arn)}.Ref(), aws.ToString(instance.InstanceId))
-	}
-
 	for _, address := range s.elasticIPs {
 		s.add(s.refByID(address.AllocationId), aws.ToString(address.InstanceId))
 	}
@@ -123,6 +131,62 @@ func (s userSearch) addRouteTables(ctx context.Context) error {
 	for _, table := range tables {
 		for _, route := range table.Routes {
 			s.add(s.refByID(routeTarget(route)), aws.ToString(table.RouteTableId))
+		}
+	}
+	return nil
+}
+
+// addNATGateways adds the NAT gateways of others that are in an unwanted subnet, or have an unwanted address. A network interface
+// does not show whether its gateway is being deleted.
+func (s userSearch) addNATGateways(ctx context.Context) error {
+	vpcs := s.vpcIDs()
+	if len(s.listUnwanted(topology.KindSubnet, topology.KindElasticIP)) == 0 || len(vpcs) == 0 {
+		return nil
+	}
+
+	gateways, err := s.describeNATGateways(ctx, []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)})
+	if err != nil {
+		return err
+	}
+
+	for _, gateway := range gateways {
+		if s.hasOwnershipTags(ec2Tags(gateway.Tags)) {
+			continue // a stale response may still have the one that Quorate has just deleted
+		}
+
+		id := aws.ToString(gateway.NatGatewayId)
+		s.add(s.refByID(gateway.SubnetId), id)
+		for _, address := range gateway.NatGatewayAddresses {
+			s.add(s.refByID(address.AllocationId), id)
+		}
+	}
+	return nil
+}
+
+// addInstances adds the region's instances that have an unwanted instance profile. IAM would delete it regardless of them.
+func (s userSearch) addInstances(ctx context.Context) error {
+	for _, profile := range s.profiles {
+		ref := topology.InstanceProfile{Name: aws.ToString(profile.InstanceProfileName)}.Ref()
+		if !s.isUnwanted(ref) {
+			continue
+		}
+
+		pages := ec2.NewDescribeInstancesPaginator(s.clients.EC2, &ec2.DescribeInstancesInput{
+			Filters: []ec2types.Filter{
+				awsapi.Filter("iam-instance-profile.arn", aws.ToString(profile.Arn)),
+				awsapi.Filter("instance-state-name", "pending", "running", "stopping", "stopped"),
+			},
+			MaxResults: page1000,
+		})
+		reservations, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstancesOutput) []ec2types.Reservation { return p.Reservations })
+		if err != nil {
+			return err
+		}
+
+		for _, reservation := range reservations {
+			for _, instance := range reservation.Instances {
+				s.add(ref, aws.ToString(instance.InstanceId))
+			}
 		}
 	}
 	return nil

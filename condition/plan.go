@@ -292,6 +292,14 @@ var (
 			"you wrote yourself is yours to delete.",
 	})
 
+	ReplacedWhileInUse = CodeChangeNeedsSteps.define("ReplacedWhileInUse", message{
+		actor:  Author,
+		text:   "it would be replaced, but {user} uses it and is not in the manifests; {do}",
+		remedy: "revert the change, or first have its owner point that elsewhere",
+		explanation: "A NAT gateway with another subnet or Elastic IP has a new ID. Quorate updates only the routes of the manifests, " +
+			"so any other route would drop its traffic.",
+	})
+
 	NodePoolModeChanged = CodeChangeNeedsSteps.define("NodePoolModeChanged", message{
 		actor:  Author,
 		text:   "Karpenter's group {group} cannot gain or lose its minSize; {do}",

@@ -153,7 +153,7 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 	case isShared:
 		return Change{Ref: change.Ref, Effect: Forbid, Want: want, Reason: condition.Of(condition.SharedResourceMissing)}, true
 	case !found:
-		return Change{Ref: change.Ref, Effect: Create, Want: want}, true
+		return Change{Ref: change.Ref, Effect: Create, Want: want, Permanent: isPermanent(want, p.have)}, true
 	}
 
 	differences := kindRules[change.Ref.Kind].compare(p.resolveKeyAlias(want), have)

@@ -28,6 +28,8 @@ type Change struct {
 	// client needs it while moving to another endpoint. Quorate applies such a deletion without waiting for instances to be
 	// replaced.
 	Revokes bool
+	// Permanent is set on the creation of a resource whose deletion by a revert would be refused.
+	Permanent bool `json:"-"`
 	// Member is set if an etcd volume is replaced by an empty one. It names the groups that run the etcd member before and after.
 	Member *MemberReplacement
 

@@ -18,8 +18,11 @@ func (p Policy) planDeletions(plan *Plan, have topology.Topology, instances []to
 	p.keepWhatIsUsed(plan, instances)
 	plan.KeepOverridden(p.Lifecycles)
 	p.deleteWithParents(plan, have)
+	p.refuseReplacementsInUse(plan)
 
 	p.listKeptRoutes(plan)
+	p.listKeptLabels(plan)
+	p.listKeptRecords(plan)
 	p.listUnmanaged(plan)
 }
 

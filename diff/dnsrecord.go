@@ -1,6 +1,9 @@
 package diff
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -26,4 +29,26 @@ func recordKeepReason(have topology.Resource) string {
 		return "the cluster's dns-controller manages this record"
 	}
 	return ""
+}
+
+// listKeptRecords lists the records of a custom name that the plan removes from the Cluster. Records have no tags, so Quorate finds
+// only those with kops's standard names, and with the names in the current manifests.
+func (p Policy) listKeptRecords(plan *Plan) {
+	stored, _ := plan.Change(topology.StoreFile{Path: "config"}.Ref()).Have.(topology.StoreFile)
+	words := strings.Fields(stored.Content)
+
+	for _, item := range p.Inventory {
+		record, isRecord := strings.CutPrefix(item, string(topology.KindDNSRecord)+"/")
+		name, _, _ := strings.Cut(record, "/")
+		if !isRecord || !slices.Contains(words, name) {
+			continue
+		}
+
+		ref := topology.Ref{Kind: topology.KindDNSRecord, Name: record}
+		_, isWanted := p.want.Get(ref)
+		_, isObserved := p.have.Get(ref)
+		if !isWanted && !isObserved {
+			plan.Kept = append(plan.Kept, Kept{Ref: ref, Reason: "like kops, Quorate leaves the record of a former name; delete it in Route 53"})
+		}
+	}
 }

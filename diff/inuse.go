@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -55,6 +56,34 @@ func (p Policy) keepWhatIsUsed(plan *Plan, instances []topology.Instance) {
 		}
 	}
 	plan.Changes = changes
+}
+
+// refuseReplacementsInUse forbids replacing a resource whose users the plan does not move to the new one. Keeping the old one is no
+// way out, because the new one takes its name.
+func (p Policy) refuseReplacementsInUse(plan *Plan) {
+	for i, change := range plan.Changes {
+		if change.Effect != Replace {
+			continue
+		}
+
+		if users := slices.Concat(p.Users[change.Ref], p.listExtraRoutesTo(change.Ref, *plan)); len(users) > 0 {
+			plan.Changes[i].forbid(condition.Of(condition.ReplacedWhileInUse, "user", users[0]))
+		}
+	}
+}
+
+// listExtraRoutesTo returns the names of the routes to a target that stay in the cluster's tables, and are not in the manifests.
+func (p Policy) listExtraRoutesTo(target topology.Ref, plan Plan) []string {
+	var names []string
+	for _, have := range topology.Of[topology.RouteTable](p.have) {
+		want, _ := topology.Find[topology.RouteTable](p.want, have.Ref())
+		for _, route := range listExtraRoutes(want, have) {
+			if route.Target == target && plan.Change(have.Ref()).Effect != Delete {
+				names = append(names, routeItem(have, route).String())
+			}
+		}
+	}
+	return names
 }
 
 // listSharedByID lists the resources that earlier manifests created, and that these only refer to.

@@ -139,6 +139,49 @@ func TestWhatIsUsedOrHandedOverIsKept(t *testing.T) {
 	}
 }
 
+func TestAGatewayIsReplacedOnlyIfAllItsRoutesFollow(t *testing.T) {
+	old := topology.NATGateway{Name: "a", ElasticIP: topology.Given("eipalloc-1"), Ownership: topology.Owned}
+	next := topology.NATGateway{Name: "a", ElasticIP: topology.Given("eipalloc-2"), Ownership: topology.Owned}
+	tableFor := func(destinations ...string) topology.RouteTable {
+		table := topology.RouteTable{Name: "a", Ownership: topology.Owned}
+		for _, destination := range destinations {
+			table.Routes = append(table.Routes, topology.Route{Destination: netip.MustParsePrefix(destination), Target: old.Ref()})
+		}
+		return table
+	}
+	wanted := tableFor("0.0.0.0/0")
+
+	for name, c := range map[string]struct {
+		table topology.RouteTable
+		users []string
+		want  diff.Effect
+	}{
+		"only a route of the manifests leads to it": {
+			table: wanted,
+			want:  diff.Replace,
+		},
+		"another team's table leads to it": {
+			table: wanted,
+			users: []string{"rtb-1"},
+			want:  diff.Forbid,
+		},
+		"a route that was added by hand leads to it": {
+			table: tableFor("0.0.0.0/0", "10.9.0.0/16"),
+			want:  diff.Forbid,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			policy := diff.Policy{Users: map[topology.Ref][]string{old.Ref(): c.users}}
+
+			plan := policy.Between(topologyOf(t, next, wanted), topologyOf(t, old, c.table), nil)
+
+			if got := plan.Change(old.Ref()).Effect; got != c.want {
+				t.Errorf("effect = %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
 func describeFates(plan diff.Plan) map[string]string {
 	fates := map[string]string{}
 	for _, change := range plan.Changes {

@@ -3,16 +3,19 @@ package diff
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
 // Kept is something that is no longer in the manifests but is not deleted.
 type Kept struct {
 	Ref topology.Ref `json:"ref"`
-	// Part is set if only a part of the resource has left the manifests: a route, or a Kubernetes object of an addon.
+	// Part is set if only a part of the resource has left the manifests: a route, a label, or a Kubernetes object of an addon.
 	Part   string `json:"part,omitempty"`
 	Reason string `json:"reason"`
 	// Command is the shell command that removes it. It is empty if no single command does, or if it would destroy etcd data or keys.
@@ -68,6 +71,49 @@ func hasAdditionalRoute(cluster map[string]any, destination string) bool {
 		}
 	}
 	return false
+}
+
+// listKeptLabels lists the cloudLabels that the plan removes from the Cluster, and that stay on resources whose extra tags are
+// left alone.
+func (p Policy) listKeptLabels(plan *Plan) {
+	config := plan.Change(topology.StoreFile{Path: "config"}.Ref())
+	for _, key := range subtract(listCloudLabels(config.Have), listCloudLabels(config.Want)) {
+		var tagged []topology.Ref
+		for ref, want := range p.want.All() {
+			have, exists := p.have.Get(ref)
+			if exists && keepsExtraTag(key, want, have) {
+				tagged = append(tagged, ref)
+			}
+		}
+		if len(tagged) == 0 {
+			continue
+		}
+
+		plan.Kept = append(plan.Kept, Kept{
+			Ref:    config.Ref,
+			Part:   "cloudLabels[" + key + "]",
+			Reason: "like kops, Quorate leaves the tag on " + printable.JoinFirst(tagged, 2, ", ") + "; remove it with the Tag Editor of AWS",
+		})
+	}
+}
+
+// keepsExtraTag reports whether only have has a tag, and the comparison of its kind ignores that.
+func keepsExtraTag(key string, want, have topology.Resource) bool {
+	_, isWanted := topology.TagsOf(want)[key]
+	_, exists := topology.TagsOf(have)[key]
+	if isWanted || !exists {
+		return false
+	}
+
+	compared := Change{Fields: kindRules[have.Ref().Kind].compare(want, have)}
+	return !compared.Has("tags[" + key + "]")
+}
+
+func listCloudLabels(config topology.Resource) []string {
+	file, _ := config.(topology.StoreFile)
+	cluster := parseManifests(Manifests{Documents: []string{file.Content}}).cluster
+	labels, _ := valueAt(cluster, "spec", "cloudLabels").(map[string]any)
+	return slices.Sorted(maps.Keys(labels))
 }
 
 // deleteCommands has the arguments of the AWS CLI that delete a resource, up to its AWS ID.

@@ -116,6 +116,48 @@ func TestARemovedRouteIsListed(t *testing.T) {
 	}
 }
 
+func TestARemovedLabelIsListedIfItsTagStays(t *testing.T) {
+	const owned = topology.Owned
+	tags := topology.Tags{"team": "web"}
+	labelled := topology.StoreFile{Path: "config", Content: "{apiVersion: kops, kind: Cluster, spec: {cloudLabels: {team: web}}}"}
+	plain := topology.StoreFile{Path: "config", Content: "{apiVersion: kops, kind: Cluster, spec: {}}"}
+
+	for name, c := range map[string]struct {
+		have, want topology.Resource
+		kept       int
+	}{
+		"a VPC keeps the tag": {
+			have: topology.VPC{Name: "a", Tags: tags, Ownership: owned},
+			want: topology.VPC{Name: "a", Ownership: owned},
+			kept: 1,
+		},
+		"a role loses the tag": {
+			have: topology.IAMRole{Name: "a", Tags: tags, Ownership: owned},
+			want: topology.IAMRole{Name: "a", Ownership: owned},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan := diff.Policy{}.Between(topologyOf(t, plain, c.want), topologyOf(t, labelled, c.have), nil)
+
+			if len(plan.Kept) != c.kept {
+				t.Errorf("kept = %+v, want %d", plan.Kept, c.kept)
+			}
+		})
+	}
+}
+
+func TestTheRecordOfAFormerNameIsListed(t *testing.T) {
+	have := topologyOf(t, topology.StoreFile{Path: "config", Content: "spec:\n  masterPublicName: k8s.example.com\n"})
+	want := topologyOf(t, topology.StoreFile{Path: "config", Content: "spec: {}"})
+	policy := diff.Policy{Inventory: diff.Inventory{"dns-record/deleted.example.com/A", "dns-record/k8s.example.com/A"}}
+
+	plan := policy.Between(want, have, nil)
+
+	if len(plan.Kept) != 1 || plan.Kept[0].Name() != "dns-record/k8s.example.com/A" {
+		t.Errorf("kept = %+v, want only the record of k8s.example.com", plan.Kept)
+	}
+}
+
 func wantKept(t *testing.T, plan diff.Plan, commands []string, findings int) {
 	t.Helper()
 

@@ -58,6 +58,22 @@ func (p *Plan) ListKeptAddons(want topology.Topology, replaced map[string]string
 	}
 }
 
+// ListKeptOwnObjects adds the Kubernetes objects among the stored manifests to [Plan.Kept], if the commit removes the last of them.
+// Their file then stays in the state store, as with kops replace, so no addon changes.
+func (p *Plan) ListKeptOwnObjects(want topology.Topology, inventory Inventory, stored []string) {
+	file := topology.StoreFile{Path: "clusteraddons/default"}.Ref()
+	if _, isWanted := want.Get(file); isWanted || !inventory.contains(file.String()) {
+		return
+	}
+
+	objects := parseManifests(Manifests{Documents: stored}).objects
+	for _, key := range slices.Sorted(maps.Keys(objects)) {
+		kept := describeKeptObject(channelEntry{Name: "cluster-addons.kops.k8s.io"}, objects[key])
+		kept.Reason += "; first remove " + file.Name + " from the state store, from which kops would install it again"
+		p.Kept = append(p.Kept, kept)
+	}
+}
+
 // listKeptChannels lists the entries that the plan removes from spec.addons. Quorate does not read those channels.
 func (p *Plan) listKeptChannels() {
 	config := p.Change(topology.StoreFile{Path: "config"}.Ref())

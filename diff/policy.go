@@ -61,7 +61,7 @@ type Policy struct {
 	Unmanaged []Unmanaged
 	// Inventory names all that the manifests have asked for, now or earlier.
 	Inventory Inventory `json:"-"`
-	// Users lists, for resources that are no longer desired, the AWS IDs of what uses them from outside the topology. The cluster's
+	// Users lists, for resources that are removed or replaced, the AWS IDs of what uses them from outside the topology. The cluster's
 	// own instances are among them.
 	Users map[topology.Ref][]string `json:"-"`
 	// Lifecycles are the lifecycle overrides, which make Quorate only validate a resource, or ignore it.

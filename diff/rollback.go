@@ -29,6 +29,34 @@ func (c Change) ExplainNoRollback() string {
 	return ""
 }
 
+// isPermanent returns [Change.Permanent]. Of the other refused deletions, only that of an etcd member can be a revert, and its new
+// volumes show that.
+func isPermanent(created topology.Resource, have topology.Topology) bool {
+	return created.Ref().Kind == topology.KindLoadBalancer && checkDeletion(created, have).IsSet()
+}
+
+// DescribeRefusedRevert returns what a revert of the change would have to do, and no plan may, such as "change subnets of
+// load-balancer/api.example.com back". It returns "" if there is no such thing.
+func (c Change) DescribeRefusedRevert() string {
+	if c.Permanent {
+		return "delete " + c.Ref.String()
+	}
+
+	// For these kinds, a confirmation or a new etcd member can lift what the comparison forbids.
+	hasOwnRules := slices.Contains([]topology.Kind{topology.KindStoreFile, topology.KindVolume, topology.KindAutoScalingGroup}, c.Ref.Kind)
+	isUpdate := c.Effect == InPlace && c.Want != nil && c.Have != nil
+	if hasOwnRules || !isUpdate {
+		return ""
+	}
+
+	for _, reverted := range kindRules[c.Ref.Kind].compare(c.Have, c.Want) {
+		if reverted.Effect == Forbid && c.Has(reverted.Path) {
+			return "change " + reverted.Path + " of " + c.Ref.String() + " back"
+		}
+	}
+	return ""
+}
+
 // RollsOutTemplate reports whether a change gives a group, or some of its instances, another launch template version.
 func (c Change) RollsOutTemplate() bool {
 	return c.ChangesTemplateVersion() || slices.ContainsFunc(c.Old, func(old OldInstance) bool { return old.Outdated })

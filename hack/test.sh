@@ -161,7 +161,7 @@ soak_kops-faults() { long_test -run='^TestKopsStops' ./cmd/quorate -args -faults
 # let kops and Quorate roll SEEDS (30) generated busy clusters, from FIRST (1) on, under the real scheduler
 soak_kops-busy() { long_test -run='^TestBusyClusters$' ./cmd/quorate -args -busy-seeds "${SEEDS:-30}" -busy-first "${FIRST:-1}"; }
 
-# give kops and Quorate the same edits and the upgrades along UPGRADE_PATH, and compare their requests; EDITS=regexp selects some
+# give kops and Quorate the same edits, their reverts and the upgrades along UPGRADE_PATH, and compare their requests; EDITS=regexp selects some
 soak_kops-writes() {
 	local versions=${UPGRADE_PATH-1.32.1 1.33.1 1.34.1 1.35.0 1.36.2 1.37.0} version
 	for version in $versions; do

@@ -97,7 +97,7 @@ const irreversibleNote = "neither a rollback nor a revert restores the old versi
 
 // Irreversible reports whether any part of the whole change cannot be undone, or is not known to be reversible.
 func (p Plan) Irreversible() bool {
-	return p.hasIrreversibleLine() || p.upgradesLater() || p.MayUpgrade || p.upgradesKops()
+	return p.explainIrreversible() != ""
 }
 
 func (p Plan) hasIrreversibleLine() bool {

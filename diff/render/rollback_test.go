@@ -17,6 +17,10 @@ func TestTheRollbackRowIsAboutTheWholeChange(t *testing.T) {
 	}
 	edit := write("config", "a: 1", "a: 2")
 	upgrade := Rollout{UpgradeStep: &diff.UpgradeStep{Version: "v1.34.2", Next: []string{"v1.35.4"}}}
+	change := func(effect diff.Effect, field string, have, want topology.Resource) []Line {
+		fields := []diff.FieldChange{{Path: field}}
+		return []Line{{Change: diff.Change{Ref: have.Ref(), Effect: effect, Fields: fields, Have: have, Want: want}}}
+	}
 
 	for name, tc := range map[string]struct {
 		plan         Plan
@@ -45,6 +49,21 @@ func TestTheRollbackRowIsAboutTheWholeChange(t *testing.T) {
 		"kops is upgraded": {
 			plan:         Plan{Lines: write(topology.KopsVersionFile, "1.35.0", "1.36.2")},
 			want:         "kops cannot be downgraded",
+			irreversible: true,
+		},
+		"an Elastic IP is released": {
+			plan:         Plan{Lines: change(diff.Delete, "", topology.ElasticIP{}, nil)},
+			want:         "cannot be had again",
+			irreversible: true,
+		},
+		"the volume of the only etcd member grows": {
+			plan:         Plan{Lines: change(diff.InPlace, "sizeGiB", topology.Volume{SizeGiB: 20}, topology.Volume{SizeGiB: 30})},
+			want:         "cannot shrink",
+			irreversible: true,
+		},
+		"a subnet gets a range that it cannot lose": {
+			plan:         Plan{Lines: change(diff.InPlace, "ipv6CIDR", topology.Subnet{}, topology.Subnet{IPv6CIDR: "/64#1"})},
+			want:         "a revert is refused",
 			irreversible: true,
 		},
 		"encryption is switched on": {

@@ -42,7 +42,7 @@ const seeBlockers = "⚠ would not finish now: see Blockers"
 // riskLines returns the lines of the Risk row. They repeat the warnings from later rows that a reviewer must not miss.
 func (p Plan) riskLines() []string {
 	lines := []string{p.riskLine()}
-	if p.Irreversible() || p.DeletesCluster || p.anyChange(diff.Change.ReleasesAddress) {
+	if p.Irreversible() {
 		lines = append(lines, "⚠ cannot be undone")
 	}
 	if len(p.listBlockers()) > 0 {
@@ -152,14 +152,8 @@ func (p Plan) deletesLines() []string {
 	return append(lines, printable.JoinFirst(refs, maxRowLines, ", "))
 }
 
-// rollbackLine returns the text of the Rollback row: whether and how the plan can be undone.
-func (p Plan) rollbackLine() string {
-	replaced, _ := p.countNodes()
-	changesVolume := func(matches func(diff.Change) bool) bool {
-		return p.anyChange(func(c diff.Change) bool { return c.Ref.Kind == topology.KindVolume && matches(c) })
-	}
-	withoutRollback := slices.IndexFunc(p.Lines, func(line Line) bool { return line.Change.ExplainNoRollback() != "" })
-
+// explainIrreversible returns the text of the Rollback row if a revert does not undo the plan, and otherwise "".
+func (p Plan) explainIrreversible() string {
 	switch {
 	case p.DeletesCluster:
 		return "Not possible. A snapshot of each etcd volume is kept."
@@ -173,18 +167,48 @@ func (p Plan) rollbackLine() string {
 		return "Not possible if the old API servers run an older minor version, which is unknown without access to Kubernetes."
 	case p.upgradesKops():
 		return "A revert does not undo it: kops cannot be downgraded."
-	case changesVolume(func(c diff.Change) bool { return replacesMember(c) && c.Has("encrypted") }):
+	case p.changesVolume(func(c diff.Change) bool { return replacesMember(c) && c.Has("encrypted") }):
 		return "Not possible: encryption is never removed from an etcd volume. The old volumes are kept."
-	case changesVolume(replacesMember):
-		return "A revert does not restore a replaced member. The old volumes are kept, and no instance attaches them."
-	case changesVolume(func(c diff.Change) bool { return c.Effect == diff.Create }):
+	case p.changesVolume(func(c diff.Change) bool { return c.Effect == diff.Create && !replacesMember(c) }):
 		return "Not possible: etcd members cannot be removed again."
-	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") && canReplaceMember(c) }):
-		return "A volume cannot shrink, so a revert replaces each etcd member in turn."
-	case changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") }):
+	case p.changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") && !canReplaceMember(c) }):
 		return "Not possible: a volume cannot shrink again."
 	case p.anyChange(diff.Change.ReleasesAddress):
 		return "A released Elastic IP cannot be had again. A revert allocates another address, which allowlists do not have."
+	case p.correctsOnlyDrift():
+		return "" // there is no commit whose revert could be refused
+	}
+
+	for _, line := range p.Lines {
+		if refused := line.Change.DescribeRefusedRevert(); refused != "" {
+			return "Not possible: a revert is refused, because it would " + refused + "."
+		}
+	}
+	return ""
+}
+
+func (p Plan) changesVolume(matches func(diff.Change) bool) bool {
+	return p.anyChange(func(c diff.Change) bool {
+		return c.Ref.Kind == topology.KindVolume && c.Effect != diff.Forbid && matches(c)
+	})
+}
+
+// rollbackLine returns the text of the Rollback row: whether and how the plan can be undone.
+func (p Plan) rollbackLine() string {
+	if why := p.explainIrreversible(); why != "" {
+		return why
+	}
+
+	replaced, _ := p.countNodes()
+	withoutRollback := slices.IndexFunc(p.Lines, func(line Line) bool { return line.Change.ExplainNoRollback() != "" })
+
+	switch {
+	case p.createsCluster():
+		return ""
+	case p.changesVolume(replacesMember):
+		return "A revert does not restore a replaced member. The old volumes are kept, and no instance attaches them."
+	case p.changesVolume(func(c diff.Change) bool { return c.Has("sizeGiB") }):
+		return "A volume cannot shrink, so a revert replaces each etcd member in turn."
 	case p.anyChange(diff.Change.AddsEncryptionKey):
 		return "A revert needs a confirmation, because it makes the Secrets unreadable that were written with the new key."
 	case p.correctsOnlyDrift():

@@ -84,7 +84,7 @@ func (a *account) completeResources(t *testing.T) {
 			}
 			ScalingGroups map[string]struct{ Hooks map[string]any }
 			VPCs          map[string]struct {
-				CIDRs []struct{ ID, CIDR, State string }
+				CIDRs []struct{ ID, CIDR string }
 			}
 		}
 	}
@@ -108,9 +108,7 @@ func (a *account) completeResources(t *testing.T) {
 	}
 	for _, vpc := range region.State.VPCs {
 		for _, block := range vpc.CIDRs {
-			if !strings.HasPrefix(block.State, "disassociat") {
-				a.resources = append(a.resources, awssim.Item{Type: "vpc-cidr", ID: block.ID, Name: block.CIDR})
-			}
+			a.resources = append(a.resources, awssim.Item{Type: "vpc-cidr", ID: block.ID, Name: block.CIDR})
 		}
 	}
 }

@@ -33,6 +33,8 @@ type step struct {
 	byHand string
 	// kops is the version from this step on.
 	kops string
+	// kopsFlags are for kops update cluster.
+	kopsFlags []string
 
 	// In a handover, Quorate may delete more than kops only of the types in drops.
 	isHandover bool
@@ -61,6 +63,13 @@ const (
 
 var toInternalAPI = edit{"Cluster", "{api: {loadBalancer: {type: Internal}}, subnets: [" + subnetA +
 	", {name: inner, zone: us-east-1a, type: Private, cidr: 172.20.96.0/19, egress: External}]}"}
+
+// keepRoles gets kops past a role that the manifests no longer have. It would delete the role's policies, and then fail for good
+// to delete the role, which is still in its instance profile.
+var keepRoles = []string{"--lifecycle-overrides=IAMRole=ExistsAndWarnIfChanges"}
+
+// partsOfBastions are the types of resources that only the instances of a bastion group need.
+var partsOfBastions = []string{"iam-role", "iam-instance-profile", "security-group", "security-group-rule"}
 
 // histories begins with the one that make test-all runs.
 var histories = []history{{
@@ -221,7 +230,7 @@ elb ConfigureHealthCheck LoadBalancerName=api-made-example-com-snfg1a HealthChec
 	name: "sharing", flags: oneZone + " " + private + " --networking=cilium " + noDNS,
 	steps: []step{
 		{name: "create", sshKey: publicKey},
-		{name: "remove the bastion", edits: []edit{removeBastions, {"Cluster", "topology: {bastion: null}"}}},
+		{name: "remove the bastion", kopsFlags: keepRoles, edits: []edit{removeBastions, {"Cluster", "topology: {bastion: null}"}}},
 	},
 	handovers: []step{
 		{name: "the egress", edits: []edit{{"Private", "egress: External"}}},
@@ -237,9 +246,9 @@ elb ConfigureHealthCheck LoadBalancerName=api-made-example-com-snfg1a HealthChec
 			{"Node", "securityGroupOverride: <security-group/nodes>"},
 			{"Cluster", "api: {loadBalancer: {securityGroupOverride: <security-group/api-elb>}}"},
 		}},
-		{name: "the instance profile", edits: []edit{{"Node", "iam: {profile: '<iam-instance-profile/nodes>'}"}}},
+		{name: "the instance profile", kopsFlags: keepRoles, edits: []edit{{"Node", "iam: {profile: '<iam-instance-profile/nodes>'}"}}},
 		{name: "the key pair", edits: []edit{{"Cluster", "sshKeyName: 'kubernetes." + name + "-" + publicKeyFingerprint + "'"}}},
-		{name: "the target group", edits: []edit{
+		{name: "the target group", kopsFlags: keepRoles, drops: partsOfBastions, edits: []edit{
 			removeBastions,
 			{"Cluster", "topology: {bastion: null}"},
 			{"Node", "externalLoadBalancers: [{targetGroupArn: '<target-group/bastion>'}]"},

@@ -21,7 +21,8 @@ const referenceDir = "../../docs/reference/"
 // writesPage is docs/reference/aws-writes.md, and what the test has seen of its claims.
 type writesPage struct {
 	text string
-	// inEdits and inDeletions are the page's two tables. What excuses a request in a deletion must not excuse it in an edit.
+	// inEdits and inDeletions are the page's tables before and after the heading about deletions.
+	// What excuses a request in a deletion must not excuse it in an edit.
 	inEdits, inDeletions allowances
 	// compared has the operations in which the test would have noticed a mistake.
 	compared map[string]bool

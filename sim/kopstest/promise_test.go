@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -22,11 +23,12 @@ type promise struct {
 	Changes  []struct {
 		Ref    topology.Ref
 		Effect string
+		Fields []struct{ Want string }
 	}
 	Rollout struct {
-		Stages []struct{ Instances []struct{ ID string } }
+		Stages []render.Stage
 	}
-	Kept         []struct{ Ref topology.Ref }
+	Kept         []diff.Kept
 	Irreversible bool
 
 	// ids tells which resource the plan means by a name.
@@ -78,7 +80,22 @@ func (p promise) means(ref topology.Ref, item awssim.Item) bool {
 }
 
 func (p promise) keeps(item awssim.Item) bool {
-	return slices.ContainsFunc(p.Kept, func(kept struct{ Ref topology.Ref }) bool { return p.means(kept.Ref, item) })
+	return slices.ContainsFunc(p.Kept, func(kept diff.Kept) bool { return p.means(kept.Ref, item) })
+}
+
+func (p promise) keepsLabel(key string) bool {
+	return slices.ContainsFunc(p.Kept, func(kept diff.Kept) bool { return kept.Part == "cloudLabels["+key+"]" })
+}
+
+func (p promise) isUnsureOf(ref topology.Ref) bool {
+	for _, change := range p.Changes {
+		for _, field := range change.Fields {
+			if change.Ref == ref && strings.HasPrefix(field.Want, "not known yet") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // An outcome is what Quorate has promised for an edit, and what it has done.
@@ -87,17 +104,21 @@ type outcome struct {
 	before, after account
 }
 
-// checkNodes fails unless exactly those nodes are gone that the plan has named.
+// checkNodes fails unless exactly those nodes are gone that the plan has named. Where it cannot know yet what a group boots from,
+// it must assume the worst, so those nodes may stay.
 func (o outcome) checkNodes(t *testing.T) {
+	gone := slices.DeleteFunc(slices.Clone(o.before.nodes), func(id string) bool { return slices.Contains(o.after.nodes, id) })
+
 	var promised []string
 	for _, stage := range o.Rollout.Stages {
 		for _, instance := range stage.Instances {
-			promised = append(promised, instance.ID)
+			if slices.Contains(gone, instance.ID) || !o.isUnsureOf(stage.Group) {
+				promised = append(promised, instance.ID)
+			}
 		}
 	}
-	slices.Sort(promised)
 
-	gone := slices.DeleteFunc(slices.Clone(o.before.nodes), func(id string) bool { return slices.Contains(o.after.nodes, id) })
+	slices.Sort(promised)
 	if !slices.Equal(gone, promised) {
 		t.Errorf("the plan is wrong: it replaces the nodes %v, but %v are gone", promised, gone)
 	}
@@ -157,7 +178,7 @@ func (o outcome) listLosses(revert outcome) (lost []string) {
 	return lost
 }
 
-// listResidue returns how the cluster differs after the edit and its revert, apart from the resources that the revert's plan lists
+// listResidue returns how the cluster differs after the edit and its revert, apart from what the revert's plan lists
 // as kept. earlier is Quorate's result for the manifests before the edit. A setting may match that too, because kops ignores some edits.
 func (o outcome) listResidue(revert outcome, earlier account) (found []difference) {
 	for _, item := range revert.after.resources {
@@ -179,7 +200,8 @@ func (o outcome) listResidue(revert outcome, earlier account) (found []differenc
 	fromEarlier := compareWith(earlier.settings)
 	for _, d := range compareWith(o.before.settings) {
 		existsInBoth := now[d.target] != nil && o.before.settings[d.target] != nil
-		if existsInBoth && slices.Contains(fromEarlier, d) {
+		isListed := d.operation == "stays:Tags" && revert.keepsLabel(d.parameter)
+		if existsInBoth && !isListed && slices.Contains(fromEarlier, d) {
 			found = append(found, d)
 		}
 	}

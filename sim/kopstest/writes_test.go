@@ -192,7 +192,13 @@ func (s stage) runQuorate(t *testing.T, step step, page *writesPage) run {
 
 func (p *writesPage) compareRuns(t *testing.T, kops, quorate run, step step) {
 	deletions := quorate.listExtraDeletions(kops.after)
-	for _, unlisted := range p.compare(p.inEdits, kops.writes, quorate.writes, slices.Concat(kops.ignored, deletions)) {
+	ignored := slices.DeleteFunc(kops.ignored, func(d difference) bool {
+		ref := topology.Ref{Kind: topology.Kind(strings.TrimPrefix(d.operation, "state:")), Name: d.resource}
+		isAmongDeletions := func(item awssim.Item) bool { return quorate.means(ref, item) && !quorate.after.has(item.ID) }
+		return d.parameter == "delete" && slices.ContainsFunc(quorate.before.resources, isAmongDeletions)
+	})
+
+	for _, unlisted := range p.compare(p.inEdits, kops.writes, quorate.writes, slices.Concat(ignored, deletions)) {
 		t.Error(unlisted)
 	}
 	checkSameToKops(t, kops.world, quorate.world)
@@ -358,16 +364,17 @@ func (s stage) applyWithKops(t *testing.T, w *kopstest.World, step step) {
 	}
 
 	w.Run(t, append(command, "-f", tempFile(t, []byte(s.documents())))...)
-	if err := updateWithKops(t, w); err != nil {
+	if err := updateWithKops(t, w, step.kopsFlags...); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // updateWithKops runs kops update cluster. It does not let kops retry a task that cannot succeed, which takes ten minutes.
-func updateWithKops(t *testing.T, w *kopstest.World) error {
+func updateWithKops(t *testing.T, w *kopstest.World, flags ...string) error {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	process := exec.CommandContext(ctx, w.Program, "update", "cluster", name, "--yes", "--prune", "--create-kube-config=false")
+	process.Args = append(process.Args, flags...)
 	process.Env = w.Env
 	lines := bufio.NewScanner(must(process.StderrPipe()).of(t))
 	if err := process.Start(); err != nil {

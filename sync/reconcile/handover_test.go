@@ -10,6 +10,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -23,6 +26,12 @@ var withUtilitySubnet = withSubnetEntry(small, "name: utility, cidr: 172.20.129.
 // withPrivateSubnet returns withUtilitySubnet plus a private subnet that has the given fields.
 func withPrivateSubnet(fields string) string {
 	return withSubnetEntry(withUtilitySubnet, "name: inner, cidr: 172.20.128.0/24, type: Private, "+fields)
+}
+
+func withBastion() string {
+	workers := small[strings.LastIndex(small, "---\n"):]
+	bastions := strings.NewReplacer(": nodes\n", ": bastions\n", "role: Node", "role: Bastion").Replace(workers)
+	return strings.Replace(small, "  topology:\n", "  topology:\n    bastion: {}\n", 1) + bastions
 }
 
 func (n *scenario) applyManifest(manifest, message string) {
@@ -98,8 +107,84 @@ func TestANATGatewayStaysForAnotherTeamsRoute(t *testing.T) {
 		}))
 		n.advanceMinute()
 
+		n.commitManifest(withPrivateSubnet("egress: "+n.allocateAddress()), "the gateway gets another address")
+		n.reconcile()
+		if refused := n.last.Planned.Plan.Forbidden(); len(refused) != 1 || !refused[0].Reason.Is(condition.ReplacedWhileInUse) {
+			t.Errorf("the plan refuses %+v, want only the replacement of the gateway", refused)
+		}
+
 		n.applyManifest(withUtilitySubnet, "the subnet is removed")
 		n.wantEgress(1)
+	})
+}
+
+func (n *scenario) allocateAddress() (id string) {
+	address, err := n.EC2.AllocateAddress(n.Context(), &ec2.AllocateAddressInput{Domain: "vpc"})
+	n.must(err)
+	n.advanceMinute()
+	return *address.AllocationId
+}
+
+func TestASubnetStaysForAnotherTeamsNATGateway(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, withPrivateSubnet(""))
+		n.reconcile()
+		n.mustCall(n.EC2.CreateNatGateway(t.Context(), &ec2.CreateNatGatewayInput{
+			SubnetId:     aws.String(n.observedID(topology.KindSubnet, "inner")),
+			AllocationId: aws.String(n.allocateAddress()),
+		}))
+		n.advanceMinute()
+
+		n.applyManifest(withUtilitySubnet, "the subnet is removed")
+
+		if n.observedID(topology.KindSubnet, "inner") == "" {
+			t.Error("the subnet is gone")
+		}
+	})
+}
+
+func TestAProfileStaysForAnotherTeamsInstance(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, withBastion())
+		n.reconcile()
+		n.mustCall(n.sim.region.LaunchDirectly(awssim.DirectLaunch{
+			ImageID:  n.sim.region.Instances()[0].Template.Image,
+			Type:     "t3.medium",
+			SubnetID: n.observedID(topology.KindSubnet, "us-east-1a"),
+			Profile:  "bastions." + clusterName,
+		}))
+		n.advanceMinute()
+
+		n.applyManifest(small, "the bastion is removed")
+
+		for _, kind := range []topology.Kind{topology.KindInstanceProfile, topology.KindIAMRole} {
+			if n.observedID(kind, "bastions") == "" {
+				t.Errorf("the %s is gone", kind)
+			}
+		}
+	})
+}
+
+func TestRemovingTheLastOwnObjectIsASecurityFindingOnce(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		const mapping = "---\napiVersion: iamauthenticator.k8s.aws/v1alpha1\nkind: IAMIdentityMapping\nmetadata: {name: admin}\n"
+		n := newScenario(t, small+mapping)
+
+		n.commitManifest(small, "the mapping is removed")
+		n.reconcile()
+		if found := n.last.Planned.Plan.Security; len(found) != 1 || !strings.HasPrefix(found[0].Summary, "Access stays") {
+			t.Errorf("security findings = %+v, want that the access stays", found)
+		}
+
+		n.reconcileForMinutes(3)
+		n.commitManifest(small+"  suspendProcesses: [AZRebalance]\n", "something else changes")
+		n.reconcile()
+		if found := n.last.Planned.Plan.Security; len(found) > 0 {
+			t.Errorf("security findings of a later commit = %+v, want none", found)
+		}
 	})
 }
 
@@ -164,17 +249,28 @@ func TestResourcesThatAreHandedOverByIDStay(t *testing.T) {
 				if n.observedID(topology.KindIAMRole, "nodes") == "" { // other resources have its name as their ID too
 					t.Error("the role of the workers is gone")
 				}
+
+				n.applyManifest(withPrivateSubnet(""), "the handover is reverted")
+				n.wantSameIDs(before)
 			})
 		})
+	}
+}
+
+func (n *scenario) wantSameIDs(before actual.State) {
+	n.Helper()
+
+	for ref := range before.Topology.All() {
+		if id := n.last.Planned.State.Bindings[ref]; id != before.Bindings[ref] {
+			n.Errorf("%s: %s is %q, want %q", n.message, ref, id, before.Bindings[ref])
+		}
 	}
 }
 
 func TestARemovedBastionLeavesNothing(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		workers := small[strings.LastIndex(small, "---\n"):]
-		bastions := strings.NewReplacer(": nodes\n", ": bastions\n", "role: Node", "role: Bastion").Replace(workers)
-		n := newScenario(t, strings.Replace(small, "  topology:\n", "  topology:\n    bastion: {}\n", 1)+bastions)
+		n := newScenario(t, withBastion())
 
 		n.applyManifest(small, "the bastion is removed")
 

@@ -129,7 +129,7 @@ func (s suite) runTest(ctx context.Context, mutant string, testArgs []string) (f
 	return false, string(output), err
 }
 
-var violationLine = regexp.MustCompile(`(?m)^.*(?:FAIL: testdata/|is broken at|quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|reached AWS|shown to strangers|webhooks kept out|the gate says|quorum is lost|did not end|did not end as they should).*: .*$`)
+var violationLine = regexp.MustCompile(`(?m)^.*(?:FAIL: testdata/|is broken at|the plan is wrong|quorum losses|acknowledged writes lost|without a roll's steps|made twice|two hands at once|reached AWS|shown to strangers|webhooks kept out|the gate says|quorum is lost|did not end|did not end as they should).*: .*$`)
 
 // firstViolation returns the first safety violation in the output of a failed test, or else the end of the output.
 func firstViolation(text string) string {

@@ -41,7 +41,7 @@ var gateTest = []string{"sim/chaos", "-test.run", "^TestChaos$", "-part", "gate"
 
 // mutants returns at least one mutant for each rule.
 func mutants() []mutant {
-	return slices.Concat(rolloutMutants(), permitMutants(), evidenceMutants(), serviceMutants(), gateRuleMutants(), featureMutants(), presubmitMutants(), historyMutants())
+	return slices.Concat(rolloutMutants(), permitMutants(), evidenceMutants(), serviceMutants(), gateRuleMutants(), featureMutants(), presubmitMutants(), historyMutants(), editMutants())
 }
 
 func rolloutMutants() []mutant {

@@ -173,6 +173,7 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 
 	d.Plan.AddRemovalCommands(d.State.Topology, d.State.Bindings)
 	d.Plan.ListKeptAddons(d.Cluster.Topology, d.Cluster.ReplacedAddons)
+	d.Plan.ListKeptOwnObjects(d.Cluster.Topology, policy.Inventory, d.Cluster.StoredManifests)
 
 	d.refuseUnexpectedKops()
 	d.refuseUpgrade(policy.Blocked)

@@ -118,6 +118,8 @@ func ScopeOf(cluster desired.Cluster) actual.Scope {
 			if resource.IPv6CIDR != "" && !strings.HasPrefix(resource.IPv6CIDR, "/") {
 				scope.LiteralIPv6Subnets = append(scope.LiteralIPv6Subnets, ref)
 			}
+		case topology.NATGateway:
+			scope.NATGateways = append(scope.NATGateways, resource)
 		case topology.LaunchTemplate:
 			scope.ImageByTemplate[ref] = resource.Image
 		}
