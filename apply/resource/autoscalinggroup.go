@@ -273,8 +273,12 @@ func (g Groups) checkNewMaxSize(ctx context.Context, t task[topology.AutoScaling
 	if err != nil {
 		return fmt.Errorf("count the instances before lowering the maximum size: %w", err)
 	}
-	if count := len(ActiveInstances(live)); count > t.want.Max {
-		return condition.Wait(condition.Of(condition.InstancesCame, "count", count))
+
+	// Neither Auto Scaling nor any plan removes an instance with scale-in protection, so a wait for that would never end.
+	active := ActiveInstances(live)
+	isUnprotected := func(instance asgtypes.Instance) bool { return !aws.ToBool(instance.ProtectedFromScaleIn) }
+	if len(active) > t.want.Max && slices.ContainsFunc(active, isUnprotected) {
+		return condition.Wait(condition.Of(condition.InstancesCame, "count", len(active)))
 	}
 	return nil
 }

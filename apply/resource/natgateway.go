@@ -22,11 +22,8 @@ func (e env) natGateways() kindHandler {
 			return "", condition.Wait(BusyWith("an older NAT gateway, which has the elastic IP"))
 		},
 		updateTags: e.tagEC2,
-		// The Elastic IP stays in use for about a minute after the deletion. Releasing the address is retried until then.
-		remove: sdkCall(e.clients.EC2.DeleteNatGateway, func(t task[topology.NATGateway], in *ec2.DeleteNatGatewayInput) {
-			in.NatGatewayId = &t.id
-		}),
-		inUse: BusyWith("the NAT gateway"),
+		remove:     g.remove,
+		inUse:      BusyWith("the NAT gateway"),
 	})
 }
 
@@ -52,6 +49,36 @@ func (g natGateways) create(ctx context.Context, t task[topology.NATGateway]) (s
 		return aws.ToString(out.NatGateway.NatGatewayId), nil
 	}
 	return g.clientTokens().createWithToken(ctx, t.want.Ref(), in, send, g.checkLiveness)
+}
+
+// remove does not wait for the Elastic IP, which stays in use for about a minute. Releasing the address is retried until then.
+func (g natGateways) remove(ctx context.Context, t task[topology.NATGateway]) error {
+	if err := g.untagSubnet(ctx, t); err != nil {
+		return fmt.Errorf("remove the gateway's ID from the tags of its subnet: %w", err)
+	}
+
+	_, err := g.clients.EC2.DeleteNatGateway(ctx, &ec2.DeleteNatGatewayInput{NatGatewayId: &t.id})
+	return err
+}
+
+// untagSubnet removes the tag by which kops finds a gateway that it has created. While that tag names a deleted gateway, kops
+// cannot create another one in the subnet.
+func (g natGateways) untagSubnet(ctx context.Context, t task[topology.NATGateway]) error {
+	subnet := t.idOf(t.have.Subnet)
+	if subnet == nil || g.plan.IsTeardown() {
+		return nil
+	}
+
+	_, err := g.clients.EC2.DeleteTags(ctx, &ec2.DeleteTagsInput{
+		Resources: []string{*subnet},
+		Tags:      []ec2types.Tag{{Key: aws.String("AssociatedNatgateway"), Value: &t.id}},
+	})
+
+	// Quorate's policy does not allow this on the subnets of others.
+	if _, isDenied := awsapi.DeniedAction(err); isDenied || awsapi.IsNotFound(err) {
+		return nil
+	}
+	return err
 }
 
 // checkLiveness reports whether a NAT gateway is live (pending or available), dead (failed, deleting or deleted), or not

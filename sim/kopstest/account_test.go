@@ -122,7 +122,7 @@ var settingTables = []string{
 }
 
 // volatileField matches the fields that follow from time, chance or the current instances.
-var volatileField = regexp.MustCompile(`\b(ID|ARN|Created|Written|Modified|InterfaceID|NextHost)$|` +
+var volatileField = regexp.MustCompile(`\b(ID|ARN|Created|Written|Modified|InterfaceID|NextHost|Address)$|` +
 	`^(Instances|Targets\.i-|Members|Attachment|Changes|Messages|RetryAt|Rebalancing|Active|quorate\.dev/)`)
 
 func (a *account) readSettings(t *testing.T) {
@@ -153,6 +153,7 @@ var groupID = regexp.MustCompile(`autoScalingGroup:[^:]*:`)
 
 func (a *account) addSettings(of target, fields map[string]string, names *strings.Replacer) {
 	for path, value := range fields {
+		value, _, _ = strings.Cut(value, " suspended at ") // the reason for a suspended process ends with a time
 		isUnset := slices.Contains([]string{"", "<nil>", "false", "0"}, value)
 		if !isUnset && !volatileField.MatchString(path) {
 			a.settings.add(of, parameterValues{listIndex.ReplaceAllString(path, ""): {normalizeValue("", names.Replace(value))}})

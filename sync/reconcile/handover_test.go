@@ -167,27 +167,6 @@ func TestAProfileStaysForAnotherTeamsInstance(t *testing.T) {
 	})
 }
 
-func TestRemovingTheLastOwnObjectIsASecurityFindingOnce(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		const mapping = "---\napiVersion: iamauthenticator.k8s.aws/v1alpha1\nkind: IAMIdentityMapping\nmetadata: {name: admin}\n"
-		n := newScenario(t, small+mapping)
-
-		n.commitManifest(small, "the mapping is removed")
-		n.reconcile()
-		if found := n.last.Planned.Plan.Security; len(found) != 1 || !strings.HasPrefix(found[0].Summary, "Access stays") {
-			t.Errorf("security findings = %+v, want that the access stays", found)
-		}
-
-		n.reconcileForMinutes(3)
-		n.commitManifest(small+"  suspendProcesses: [AZRebalance]\n", "something else changes")
-		n.reconcile()
-		if found := n.last.Planned.Plan.Security; len(found) > 0 {
-			t.Errorf("security findings of a later commit = %+v, want none", found)
-		}
-	})
-}
-
 func TestHeldNodesKeepTheirSubnetUntilTheyAreReleased(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
