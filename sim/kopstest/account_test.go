@@ -65,7 +65,7 @@ func checkGroupsSettled(w *kopstest.World) error {
 			}
 		}
 
-		if inService != group.Desired {
+		if inService < group.Desired { // scale-in protection can keep more
 			return fmt.Errorf("%s has %d of %d instances", group.Name, inService, group.Desired)
 		}
 	}

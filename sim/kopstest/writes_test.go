@@ -123,6 +123,7 @@ func (s stage) playStep(t *testing.T, step step, page *writesPage) stage {
 		}
 		reached.byQuorate = forwards.after
 		page.compareRuns(t, byKops, forwards, step)
+		checkSameToKops(t, byKops.world, forwards.world)
 
 		isCreation := s.byQuorate.saved == nil
 		isOnlyDrift := len(step.edits) == 0 && step.sshKey == ""
@@ -135,6 +136,7 @@ func (s stage) playStep(t *testing.T, step step, page *writesPage) stage {
 
 // revert gives both tools the stage's manifests again, in the cluster that Quorate has edited.
 func (s stage) revert(t *testing.T, edit step, forwards outcome, page *writesPage) {
+	unedited := s
 	s.region = forwards.after.saved
 	back := step{sshKey: edit.sshKey}
 
@@ -149,7 +151,11 @@ func (s stage) revert(t *testing.T, edit step, forwards outcome, page *writesPag
 		t.Errorf("the revert has not undone the edit: %s", unlisted)
 	}
 
-	page.compareRuns(t, s.runKops(t, back), backwards, back)
+	byKops := s.runKops(t, back)
+	page.compareRuns(t, byKops, backwards, back)
+
+	// kops ignores some reverts, so the measure is its cluster before the edit.
+	checkSameToKops(t, unedited.start(t), backwards.world)
 }
 
 // A run is what one tool has done with an edit.
@@ -201,7 +207,6 @@ func (p *writesPage) compareRuns(t *testing.T, kops, quorate run, step step) {
 	for _, unlisted := range p.compare(p.inEdits, kops.writes, quorate.writes, slices.Concat(ignored, deletions)) {
 		t.Error(unlisted)
 	}
-	checkSameToKops(t, kops.world, quorate.world)
 
 	// The page excuses the deletion of what is unused. That must not excuse the same request in a handover.
 	for _, d := range deletions {
