@@ -123,7 +123,7 @@ func (s stage) playStep(t *testing.T, step step, page *writesPage) stage {
 		}
 		reached.byQuorate = forwards.after
 		page.compareRuns(t, byKops, forwards, step)
-		checkSameToKops(t, byKops.world, forwards.world)
+		checkSameToKops(t, forwards.world, byKops.world)
 
 		isCreation := s.byQuorate.saved == nil
 		isOnlyDrift := len(step.edits) == 0 && step.sshKey == ""
@@ -154,8 +154,8 @@ func (s stage) revert(t *testing.T, edit step, forwards outcome, page *writesPag
 	byKops := s.runKops(t, back)
 	page.compareRuns(t, byKops, backwards, back)
 
-	// kops ignores some reverts, so the measure is its cluster before the edit.
-	checkSameToKops(t, unedited.start(t), backwards.world)
+	// kops ignores some reverts, so its cluster before the edit counts too.
+	checkSameToKops(t, backwards.world, byKops.world, unedited.start(t))
 }
 
 // A run is what one tool has done with an edit.
@@ -476,17 +476,20 @@ func describeChanges(plan diff.Plan) (found []difference) {
 }
 
 // checkSameToKops fails if kops would change anything in Quorate's cluster that it would not change again in its own.
-func checkSameToKops(t *testing.T, byKops, byQuorate *kopstest.World) {
+func checkSameToKops(t *testing.T, byQuorate *kopstest.World, byKops ...*kopstest.World) {
 	t.Helper()
 	pending := parseKopsChanges(pendingKopsChanges(t, byQuorate))
-	if len(pending) == 0 {
-		return
-	}
-	perpetual := parseKopsChanges(pendingKopsChanges(t, byKops))
-	for field, line := range pending {
-		if perpetual[field] == "" {
-			t.Errorf("kops would change %s in Quorate's cluster: %s", field, line)
+	for _, own := range byKops {
+		if len(pending) == 0 {
+			return
 		}
+		for perpetual := range parseKopsChanges(pendingKopsChanges(t, own)) {
+			delete(pending, perpetual)
+		}
+	}
+
+	for field, line := range pending {
+		t.Errorf("kops would change %s in Quorate's cluster: %s", field, line)
 	}
 }
 
