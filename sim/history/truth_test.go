@@ -168,7 +168,8 @@ func keepsTryingBadTemplate(c *cluster, g *group) string {
 	}
 
 	// A real worker can hang on the address of a control-plane node that is down, so Quorate does not blame its template then.
-	lacksNode := func(other *group) bool { return isControlPlane(other.name) && c.count(other, (*instance).works) == 0 }
+	isWhole := func(i *instance) bool { return i.works() && i.deadMember == "" }
+	lacksNode := func(other *group) bool { return isControlPlane(other.name) && c.count(other, isWhole) == 0 }
 	looksDown := slices.ContainsFunc(c.groups, lacksNode) || c.instance(c.faults.cutOff) != nil
 	if !isControlPlane(g.name) && looksDown {
 		return ""
