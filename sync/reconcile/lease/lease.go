@@ -144,11 +144,8 @@ func (l *Lease) acquire(ctx context.Context) error {
 			return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Subject, err)
 		}
 
-		// The holder of a deleted lease goes on until its next renewal fails, so that lease must expire like any other.
-		isDeleted := current.ID == "" && last.ID != ""
-		if isDeleted {
-			current = last
-		}
+		isDeleted := current.ID == ""
+		current = chooseBindingRecord(current, last)
 		last = current
 
 		now := l.claim.Now()
@@ -178,6 +175,15 @@ func (l *Lease) acquire(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// chooseBindingRecord returns the last record if the lease has been deleted since. Its holder goes on until its next renewal
+// fails, so that record must expire like any other.
+func chooseBindingRecord(current, last Record) Record {
+	if current.ID == "" && last.ID != "" {
+		return last
+	}
+	return current
 }
 
 // takeOver replaces the previous holder's record with ours. It also computes how long to wait for that holder's writes to settle,
