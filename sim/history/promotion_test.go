@@ -29,11 +29,7 @@ func (c *cluster) recordPermissions() {
 	}
 	for _, g := range c.groups {
 		isTried := g.proven[g.Launches] || !g.hasSwitched
-		isFinished := isSettled && isTried && c.count(g, (*instance).isOutdated) == 0
-		if isFinished {
-			g.finished = g.Launches
-		}
-		if isFinished && o.isGood(g.Launches) {
+		if isSettled && isTried && o.isGood(g.Launches) && c.count(g, (*instance).isOutdated) == 0 {
 			g.settled = g.Launches
 			g.superseded = nil
 			g.permitted = map[awssim.Template]bool{g.Launches: true}

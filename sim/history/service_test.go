@@ -223,6 +223,7 @@ func (c *cluster) recordStatus(now status.Status) {
 
 	if now.Sync == status.Synced {
 		c.syncedAt = time.Now()
+		c.recordFinishedRollouts()
 		for _, made := range c.operator.commits {
 			made.wasSynced = made.wasSynced || made.hash == now.Commit
 		}
@@ -248,6 +249,16 @@ func (c *cluster) recordStatus(now status.Status) {
 	}
 	if reason := now.SyncReason(); now.Sync != before.Sync || !reason.IsSame(before.SyncReason()) {
 		c.logf("sync: %s [%s] %.300s", now.Sync, reason.Code, c.service.hidePath(reason.String()))
+	}
+}
+
+// recordFinishedRollouts is called when the status is Synced. It cannot wait for a tick, because the next event may come first.
+func (c *cluster) recordFinishedRollouts() {
+	for _, g := range c.groups {
+		isTried := g.proven[g.Launches] || !g.hasSwitched
+		if isTried && c.count(g, (*instance).isOutdated) == 0 {
+			g.finished = g.Launches
+		}
 	}
 }
 

@@ -46,6 +46,7 @@ ExecStart=/bin/bash -c 'curl -sf --retry 9 --retry-connrefused http://169.254.16
 const containerdOverride = `[Service]
 Environment=PATH=` + programsMount + `:/usr/sbin:/usr/bin
 ExecStart=
+# systemd needs the empty value above to drop the command of the package.
 ExecStart=` + programsMount + `/containerd
 `
 
