@@ -36,7 +36,8 @@ func (k Kept) Name() string { return strings.TrimSpace(k.Ref.String() + " " + k.
 // the manifests no longer narrow it.
 func withOpenAccess(kept Kept, resource topology.Resource) Kept {
 	rule, isRule := resource.(topology.SecurityGroupRule)
-	if !isRule || !kept.HandedOver || rule.Direction != topology.Ingress || !rule.Peer.IsZero() {
+	admitsAddresses := isRule && rule.Direction == topology.Ingress && rule.Peer.IsZero()
+	if !kept.HandedOver || !admitsAddresses {
 		return kept
 	}
 

@@ -75,6 +75,7 @@ func (c Change) GrowsEtcdFromOneMember() bool {
 
 	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
 		want, have, areNumbers := f.intValues()
-		return f.Setting == "memberCount" && areNumbers && have == 1 && want > 1
+		growsFromOne := areNumbers && have == 1 && want > 1
+		return f.Setting == "memberCount" && growsFromOne
 	})
 }

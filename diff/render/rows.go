@@ -236,7 +236,8 @@ func (p Plan) correctsOnlyDrift() bool {
 
 func overwritesSharedBootFile(c diff.Change) bool {
 	file, isFile := c.Want.(topology.StoreFile)
-	return isFile && c.Effect == diff.InPlace && file.Pending == "" && file.NeedsNewNodes()
+	isOverwritten := isFile && c.Effect == diff.InPlace && file.Pending == ""
+	return isOverwritten && file.NeedsNewNodes()
 }
 
 // upgradesAPIServers reports whether a line takes a group to a Kubernetes version from which there is no way back.
