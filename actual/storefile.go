@@ -2,6 +2,7 @@ package actual
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -212,6 +213,9 @@ func (s *storeObserver) hideIPsecKeys() {
 			keys = topology.OutdatedIPsecKeys
 		}
 
+		if !channelLacksHash {
+			s.state.Facts.IPsecAddonHash = fmt.Sprintf("%x", sha256.Sum256([]byte(addon)))
+		}
 		s.contents[path] = topology.WithIPsecKeys(addon, addon, keys)
 		s.contents[topology.BootstrapChannel] = topology.WithIPsecKeys(channel, addon, keys)
 	}

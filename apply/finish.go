@@ -51,6 +51,10 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		cleanup := condition.Of(condition.LeftToNext, "why", "the IAM permissions that only the old nodes needed can now be removed")
 		report.NotReady = append(report.NotReady, cleanup)
 	}
+	if applied && report.State() == Done && diff.MayStopSparingNodes(e.in.Want, e.in.Kubernetes.Addons) {
+		cleanup := condition.Of(condition.LeftToNext, "why", "Cilium has the new tags, so its addon can get needsRollingUpdate back")
+		report.NotReady = append(report.NotReady, cleanup)
+	}
 
 	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool {
 		return c.Is(condition.RemovalHalted)

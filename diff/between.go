@@ -102,6 +102,7 @@ func (p Policy) addChange(plan *Plan, c Change, instances []topology.Instance) {
 	c.refusePoolModeChange()
 	c.Disrupted = countDisrupted(c, instances)
 	plan.noteKarpenter(c, instances)
+	plan.noteSparedNodes(c)
 	plan.Changes = append(plan.Changes, c)
 }
 

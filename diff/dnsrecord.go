@@ -34,7 +34,7 @@ func recordKeepReason(have topology.Resource) string {
 // listKeptRecords lists the records of a custom name that the plan removes from the Cluster. Records have no tags, so Quorate finds
 // only those with kops's standard names, and with the names in the current manifests.
 func (p Policy) listKeptRecords(plan *Plan) {
-	stored, _ := plan.Change(topology.StoreFile{Path: "config"}.Ref()).Have.(topology.StoreFile)
+	stored, _ := plan.Change(clusterManifestRef).Have.(topology.StoreFile)
 	words := strings.Fields(stored.Content)
 
 	for _, item := range p.Inventory {

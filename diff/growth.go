@@ -1,7 +1,6 @@
 package diff
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strconv"
@@ -76,7 +75,7 @@ func (p Plan) growAutoscaler(want, have topology.Topology, sizes map[string]topo
 	}
 
 	// The control plane applies an addon when its hash changes. An interrupted reconcile may have written only the addon.
-	newHash := fmt.Sprintf("%x", sha256.Sum256([]byte(strings.TrimSpace(addon.Content))))
+	newHash := hashAddon(addon.Content)
 	if newHash == oldHash {
 		return changes
 	}

@@ -77,7 +77,7 @@ func hasAdditionalRoute(cluster map[string]any, destination string) bool {
 // listKeptLabels lists the cloudLabels that the plan removes from the Cluster, and that stay on resources whose extra tags are
 // left alone.
 func (p Policy) listKeptLabels(plan *Plan) {
-	config := plan.Change(topology.StoreFile{Path: "config"}.Ref())
+	config := plan.Change(clusterManifestRef)
 	for _, key := range subtract(listCloudLabels(config.Have), listCloudLabels(config.Want)) {
 		var tagged []topology.Ref
 		for ref, want := range p.want.All() {

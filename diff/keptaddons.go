@@ -76,7 +76,7 @@ func (p *Plan) ListKeptOwnObjects(want topology.Topology, inventory Inventory, s
 
 // listKeptChannels lists the entries that the plan removes from spec.addons. Quorate does not read those channels.
 func (p *Plan) listKeptChannels() {
-	config := p.Change(topology.StoreFile{Path: "config"}.Ref())
+	config := p.Change(clusterManifestRef)
 	for _, url := range subtract(listOwnChannels(config.Have), listOwnChannels(config.Want)) {
 		p.Kept = append(p.Kept, Kept{
 			Ref:    topology.Ref{Kind: topology.KindAddon, Name: redactText(url)},

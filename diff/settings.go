@@ -34,7 +34,7 @@ func (c Change) Settings() []Setting {
 	group, isGroup := strings.CutPrefix(c.Ref.Name, "instancegroup/")
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
-	isManifest := c.Ref.Kind == topology.KindStoreFile && (isGroup || c.Ref.Name == "config")
+	isManifest := c.Ref.Kind == topology.KindStoreFile && (isGroup || c.Ref == clusterManifestRef)
 	if !isManifest || want.Pending != "" {
 		return nil
 	}

@@ -13,8 +13,9 @@ import (
 const (
 	// CiliumPassword is the path of the secret. Operators create or replace it with "quorate secret ciliumpassword".
 	CiliumPassword = "secrets/ciliumpassword"
-	// CiliumFolder is the state store folder of the Cilium addon.
-	CiliumFolder = "addons/networking.cilium.io/"
+	// CiliumAddon is the name of the Cilium addon, and CiliumFolder is its folder in the state store.
+	CiliumAddon  = "networking.cilium.io"
+	CiliumFolder = "addons/" + CiliumAddon + "/"
 	// IPsecPlaceholder is the placeholder that kops receives instead of the secret. NoIPsecKeys is how kops renders the
 	// placeholder in the addon.
 	IPsecPlaceholder = "keys: not-shown"

@@ -31,6 +31,9 @@ type StoreFile struct {
 // in the channel changes.
 const BootstrapChannel = "addons/bootstrap-channel.yaml"
 
+// ClusterManifest is the path of the Cluster's manifest.
+const ClusterManifest = "config"
+
 // KopsVersionFile is the path of the file that records which kops version wrote the state store.
 const KopsVersionFile = "kops-version.txt"
 

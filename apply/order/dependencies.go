@@ -33,6 +33,10 @@ var implicitDependencies = map[topology.Kind]topology.Kind{
 // once, when it sees a new hash in this file.
 var addonChannel = topology.StoreFile{Path: topology.BootstrapChannel}.Ref()
 
+// clusterManifest must be written after the channel. Until then, it has the tags of the addons that the channel lists; see
+// [diff.SpareNodes].
+var clusterManifest = topology.StoreFile{Path: topology.ClusterManifest}.Ref()
+
 // sortKey returns the key by which a change is sorted. It puts the addon channel after the other files in its folder.
 func sortKey(ref topology.Ref) topology.Ref {
 	if ref == addonChannel {
@@ -45,6 +49,9 @@ func sortKey(ref topology.Ref) topology.Ref {
 func dependsOn(resource topology.Resource, other topology.Ref) bool {
 	isAddon := other != addonChannel && strings.HasPrefix(other.Name, "addons/")
 	if resource.Ref() == addonChannel && isAddon {
+		return true
+	}
+	if resource.Ref() == clusterManifest && other == addonChannel {
 		return true
 	}
 	return slices.Contains(topology.Dependencies(resource), other) || implicitDependencies[resource.Ref().Kind] == other.Kind

@@ -108,6 +108,17 @@ func TestTheChannelIsWrittenAfterItsAddonsAndBeforeAnyRoll(t *testing.T) {
 	}
 }
 
+func TestTheClustersManifestIsWrittenAfterTheChannel(t *testing.T) {
+	channel := topology.StoreFile{Path: topology.BootstrapChannel}
+	manifest := topology.StoreFile{Path: topology.ClusterManifest}
+
+	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.InPlace, channel), change(diff.InPlace, manifest)}}, nil)
+
+	if last := steps[len(steps)-1]; last.Change.Ref != manifest.Ref() || !slices.Contains(last.After, channel.Ref()) {
+		t.Errorf("the last step is %s, after %v; want the manifest, after the channel", last.Change.Ref, last.After)
+	}
+}
+
 func TestControlPlaneZonesAreChained(t *testing.T) {
 	var zones []string
 	steps := Steps(mixedPlan(), nil)

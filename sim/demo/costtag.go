@@ -8,13 +8,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// addCostTag commits a tag for every instance group, and waits until the running instances have it. It returns the new manifest.
+// addCostTag commits a tag for the whole cluster, and waits until the running instances have it. It returns the new manifest.
 func (d *runner) addCostTag(ctx context.Context, manifest string, before []topology.Instance) (string, error) {
 	d.printHeading("Commit a cost tag, for which kops would replace every node")
 
-	// A tag of the Cluster would also change kops's Cilium addon, whose update replaces the nodes.
-	manifest = strings.ReplaceAll(manifest, "\n  role: ", "\n  cloudLabels:\n    cost-center: shop\n  role: ")
-	if err := d.env.repo.push(manifest, "Tag all groups with their cost center"); err != nil {
+	manifest = strings.Replace(manifest, "\n  cloudProvider: ", "\n  cloudLabels:\n    cost-center: shop\n  cloudProvider: ", 1)
+	if err := d.env.repo.push(manifest, "Tag the cluster with its cost center"); err != nil {
 		return "", err
 	}
 

@@ -109,7 +109,29 @@ func (p Planner) resolveTarget(
 	}
 
 	target.Cluster.Topology = diff.RetainPermissions(target.Cluster.Topology, target.state.Topology, target.state.Facts.Marks)
+	if want, have := target.Cluster.Topology, target.state.Topology; diff.ChangesCiliumEntry(want, have) {
+		target.Cluster.Topology = diff.SpareNodes(want, have, p.readInstalledCilium(ctx, target.state))
+	}
 	return target, nil
+}
+
+// readInstalledCilium returns the hash of the Cilium addon that the control plane has applied, or "" if that is unknown.
+func (p Planner) readInstalledCilium(ctx context.Context, state actual.State) string {
+	if p.Kubernetes == nil || len(state.Instances) == 0 {
+		return ""
+	}
+
+	installed, err := p.Kubernetes.InstalledAddons(ctx)
+	if err != nil {
+		return ""
+	}
+
+	// The observed channel has the hash of the addon without its IPsec keys.
+	hash := installed[topology.CiliumAddon]
+	if hash != "" && hash == state.Facts.IPsecAddonHash {
+		return diff.AddonHashes(state.Topology)[topology.CiliumAddon]
+	}
+	return hash
 }
 
 // diffPolicy returns the options for comparing the desired with the observed topology, except for those that need I/O.

@@ -66,7 +66,7 @@ func (d *draft) applyDriftPolicy(ctx context.Context, open records.Store) error 
 }
 
 // listRequestedResources returns the resources whose changes are not drift, because they are needed to restore etcd, to recreate
-// resources whose loss a user has confirmed, for quorate.dev/replace-volume, or to take up a rotated key.
+// resources whose loss a user has confirmed, for quorate.dev/replace-volume, to take up a rotated key, or to finish a change of tags.
 func listRequestedResources(planned Planned) []topology.Ref {
 	var refs []topology.Ref
 	var neededByRestore map[topology.Ref]bool
@@ -84,7 +84,7 @@ func listRequestedResources(planned Planned) []topology.Ref {
 		rebuilds := change.Effect == diff.Create && mayCreate
 		replacesVolume := change.Member != nil && change.Has("id")
 
-		if change.RestoresEtcd() || replacesVolume || rebuilds {
+		if change.RestoresEtcd() || replacesVolume || rebuilds || change.StopsSparingNodes() {
 			refs = append(refs, change.Ref)
 		}
 	}

@@ -64,6 +64,14 @@ func (open lazyKubernetes) DriftedInstances(ctx context.Context) (map[string]boo
 	return api.DriftedInstances(ctx)
 }
 
+func (open lazyKubernetes) InstalledAddons(ctx context.Context) (map[string]string, error) {
+	api, err := open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return api.InstalledAddons(ctx)
+}
+
 func (open lazyKubernetes) Pods(ctx context.Context, namespace string) ([]kube.Pod, error) {
 	api, err := open(ctx)
 	if err != nil {

@@ -18,6 +18,7 @@ type Kubernetes interface {
 	ZonalClaims(ctx context.Context) (map[string]bool, error)
 	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
 	DriftedInstances(ctx context.Context) (map[string]bool, error)
+	InstalledAddons(ctx context.Context) (map[string]string, error)
 }
 
 // nodeList holds the Kubernetes nodes by instance ID, or the error from listing them.
