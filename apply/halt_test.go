@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/kubesim"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -30,6 +31,7 @@ func (s *scenario) wantVersions(a, b, c string) {
 }
 
 func TestHaltRollsBackOnceWhicheverCallFails(t *testing.T) {
+	testsize.Large(t)
 	injectAtEveryChange(t, "2", callFailures, func(s *scenario) {
 		s.runUntilHalted()
 		s.runMinutes(12)

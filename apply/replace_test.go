@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -24,6 +25,7 @@ func TestARollTerminatesEachInstanceOnceWhicheverCallFails(t *testing.T) {
 
 // The instance fails in the middle of a reconcile, so only the check right before a termination can detect the failure.
 func TestARollKeepsQuorumWheneverAnOldInstanceDies(t *testing.T) {
+	testsize.Large(t)
 	failures := map[string]changeFault{}
 	for _, l := range zoneLetters {
 		failures["is followed by a failure in "+l] = func(s *scenario, change func()) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -144,7 +145,7 @@ func TestPausedRolloutFinishesTheNodeInProgress(t *testing.T) {
 
 // This test runs rollouts in which instances fail one at a time and processes are killed, both at random.
 func TestQuorumIsKeptUnderRandomFailuresAndCrashes(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range testsize.Choose[uint64](20, 150) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		w := newWorld(t)
 		w.reconcileUntil(t, "2", func() bool {

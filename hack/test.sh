@@ -57,21 +57,28 @@ check_format() {
 # packages_with REGEXP lists the packages whose tests match.
 packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname | sort -u; }
 
-# run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last, because CPU-bound tests would
-# delay their heartbeats. Results are not cached: for that, go test would log and then hash each of the millions of files and
-# variables that the scenarios read.
-# The scenarios keep every core busy by themselves. Beside other packages, half of their time limit would go to waiting.
+# run_tests FLAG… runs the tests of all packages.
 run_tests() {
-	local clusters scenarios others
+	local clusters scenarios programs tables
 	scenarios=$(go list ./sync/reconcile)
 	mapfile -t clusters < <(go list "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\('))
-	mapfile -t others < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "$scenarios" "${clusters[@]}"))
-	stage tables go_test "$@" -count=1 -timeout=20m "${others[@]}"
-	stage scenarios go_test "$@" -count=1 -timeout=20m "$scenarios"
-	stage "scripts and etcd" go_test "$@" -count=1 -timeout=50m "${clusters[@]}"
+	mapfile -t programs < <(go list "$@" $(packages_with 'exec\.Command.*("go"|"sh"|"bash"|quorate,)') | grep -vxFf <(printf '%s\n' "$scenarios" "${clusters[@]}"))
+	mapfile -t tables < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "$scenarios" "${clusters[@]}" "${programs[@]}"))
+
+	# Linking a package's tests takes up to five seconds, which is longer than most of them run. So make test lets go test skip those
+	# that have passed with the same code and files. It cannot see the files that a compiler, a shell or quorate reads for a test.
+	stage tables go_test "$@" "${test_flags[@]}" -timeout=20m "${tables[@]}"
+	stage "tables that run programs" go_test "$@" "${test_flags[@]}" -count=1 -timeout=20m "${programs[@]}"
+
+	# The scenarios keep every core busy by themselves. Beside other packages, half of their time limit would go to waiting.
+	stage scenarios go_test "$@" "${test_flags[@]}" -count=1 -timeout=20m "$scenarios"
+
+	# Real etcd members run last, because CPU-bound tests would delay their heartbeats.
+	stage "scripts and etcd" go_test "$@" "${test_flags[@]}" -count=1 -timeout=50m "${clusters[@]}"
 }
 
 presubmit() {
+	local test_flags=(-short)
 	build build
 	stage gofmt check_format
 	stage "go vet" go vet ./...
@@ -86,6 +93,7 @@ race() {
 }
 
 all() {
+	local test_flags=(-count=1)
 	hack/install-deps.sh
 	build integration-programs bin/static
 	stage lint make --no-print-directory lint

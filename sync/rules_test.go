@@ -32,6 +32,7 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/promotion"
@@ -58,7 +59,11 @@ func TestRuleScripts(t *testing.T) {
 		t.Fatalf("found no scripts in testdata/rules: %v", err)
 	}
 	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".txtar"), func(t *testing.T) {
+		name := strings.TrimSuffix(filepath.Base(file), ".txtar")
+		t.Run(name, func(t *testing.T) {
+			if slices.Contains([]string{"windows", "promotion", "neighbours", "bounds"}, name) { // they simulate days
+				testsize.Large(t)
+			}
 			synctest.Test(t, func(t *testing.T) { runScript(t, file) })
 		})
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -146,6 +147,7 @@ func resultWithChanges(d *drift.Report, names ...string) reconcile.Result {
 }
 
 func TestSuccessStatusCountsTheChangesOfItsCommit(t *testing.T) {
+	testsize.Large(t)
 	const none, one, three = "no changes; ", "applied 1 change; ", "applied 3 changes; "
 	var converged reconcile.Result
 	booting, x, xy, yz := waitingResult("it boots")(), resultWithChanges(nil, "x"), resultWithChanges(nil, "x", "y"), resultWithChanges(nil, "y", "z")

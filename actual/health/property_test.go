@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 // circumstances are the operations and faults that the property test combines.
@@ -90,7 +91,7 @@ func listLosses(o evidence) map[string]change {
 }
 
 func TestLosingSomethingReadyNeverImprovesHealth(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range testsize.Choose[uint64](100, 1000) {
 		whole := randomCluster(seed)
 		for history, previous := range map[string]Report{
 			"after a restart":    {},

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -32,7 +33,7 @@ func TestDecideMatchesTheReferenceForUpToSevenMembers(t *testing.T) {
 	t.Parallel()
 	var total atomic.Int64
 	var wg sync.WaitGroup
-	for n := range maxMembers + 1 {
+	for n := range testsize.Choose(5, maxMembers) + 1 {
 		wg.Go(func() { total.Add(compareWithReference(t, allInputs(n))) })
 		wg.Go(func() { total.Add(compareWithReference(t, singleZoneInputs(n))) })
 	}
@@ -180,7 +181,7 @@ func TestSecondZoneWaitsEvenIfAMajorityWouldRemain(t *testing.T) {
 // Swaps generate all permutations.
 func TestNamesAndOrderChangeNothing(t *testing.T) {
 	t.Parallel()
-	for n := range 4 {
+	for n := range testsize.Choose(3, 4) {
 		out := make([]bool, n)
 		for members := range orderedLists(n) {
 			for _, inProgress := range allZoneSets {

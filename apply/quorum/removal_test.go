@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -130,6 +131,7 @@ func TestCheckRemoval(t *testing.T) {
 // inputs, and not from the readiness that the gate derives. There is one exception: another Kubernetes node may be not ready if
 // the node to remove is broken, or has a silent member.
 func TestGateAllowsOneZoneAtATimeForEveryStatus(t *testing.T) {
+	testsize.Large(t)
 	healths := []topology.MemberHealth{topology.MemberUnknown, topology.MemberHealthy, topology.MemberUnhealthy}
 	names := []string{"a", "b", "c"}
 	tried, allowed := 0, 0

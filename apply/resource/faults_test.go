@@ -7,11 +7,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
 
 // Creating a cluster under faults results in the same number of resources of each type as creating it without faults.
 func TestAWSFaultsCreateNoDuplicates(t *testing.T) {
+	testsize.Large(t)
 	baseline := countCreatedResources(t, func(*world) {})
 	for name, injectFault := range map[string]func(*world){
 		"the first answer of every operation is lost": func(w *world) { w.transport.dropNextResponse(createOperations...) },

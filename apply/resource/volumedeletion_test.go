@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -170,7 +171,7 @@ func (s *fakeEBS) reconcile(ids topology.Bindings) {
 // The test runs random sequences of events: volumes are attached and detached, snapshots complete late, and responses are lost.
 // The deletion may also be canceled, which removes the marks before an instance starts.
 func TestVolumeIsDeletedOnlyWithAnUpToDateSnapshot(t *testing.T) {
-	for seed := range uint64(2000) {
+	for seed := range testsize.Choose[uint64](200, 2000) {
 		s, ids := newFakeEBS(t)
 		random := rand.New(rand.NewPCG(seed, 0))
 		for range 60 {

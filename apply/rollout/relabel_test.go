@@ -44,6 +44,7 @@ func TestRelabelInstances(t *testing.T) {
 		stages []labelStage
 		// checkFailsFor is how long one of the user's checks has been failing.
 		checkFailsFor time.Duration
+		noKubernetes  bool
 		want          labelDecision
 	}{
 		"tags alone go to all instances at once": {
@@ -108,6 +109,16 @@ func TestRelabelInstances(t *testing.T) {
 			stages: []labelStage{{count: 4, tagged: "2", labeledAgo: settled}},
 			want:   labelDecision{Finished: 4},
 		},
+		"labels wait for access to Kubernetes": {
+			stages:       []labelStage{{count: 3, unjoined: true}},
+			noKubernetes: true,
+			want:         labelDecision{Wait: condition.LabelsNeedKubernetes},
+		},
+		"tags need no such access": {
+			stages:       []labelStage{{count: 3, unjoined: true, tagsOnly: true}},
+			noKubernetes: true,
+			want:         labelDecision{Finished: 3},
+		},
 		"an instance that has not joined is waited for last": {
 			stages: []labelStage{{count: 1, unjoined: true}, {count: 3, tagged: "2", labeledAgo: settled}},
 			want:   labelDecision{Finished: 3, Wait: condition.NodeNotJoined},
@@ -115,6 +126,7 @@ func TestRelabelInstances(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in, change := stageLabelRollout(tc.stages)
+			in.Kubernetes.Nodes.HasAccess = !tc.noKubernetes
 
 			record := Record{Active: true, Baseline: newBaseline(in.Instances, nil), Touched: map[topology.Ref]bool{change.Ref: true}}
 			record.Baseline.Observed = true

@@ -534,6 +534,7 @@ var importRules = map[string]importRule{
 	},
 	"sim/statetest":   {[]string{"internal/kopsstore", "sync/state"}, "it only replaces S3 in tests"},
 	"sim/testprocess": {nil, "it runs any program that it is given"},
+	"sim/testsize":    {nil, "the tests of any package import it"},
 
 	// Packaging, examples and development tools.
 	"charts":   {nil, testsOnlyReason},

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/sync/access"
 )
 
@@ -76,6 +77,9 @@ func TestHistories(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		name := fmt.Sprint("seed-", seed)
 		t.Run(name, func(t *testing.T) {
+			if seed > *firstSeed {
+				testsize.Large(t)
+			}
 			t.Parallel()
 			result := judge(t, name, generate(seed))
 			saveTrace(t, name, generate(seed), result)

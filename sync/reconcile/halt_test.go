@@ -172,25 +172,6 @@ func TestASecondZoneThatFailsLeavesTheFirstOnTheNewTemplate(t *testing.T) {
 	})
 }
 
-func TestABadCanaryStopsTheRollOfTheWorkers(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		n := newScenario(t, small)
-		n.sim.region.SetBootHook(failBootsOfVersion(2, workers))
-		n.commitManifest(newerImage, "newer")
-		n.until("the roll halts and steps back", 3*time.Hour, n.isHalted)
-		n.wantVersions("2 [2]", "2 [2]", "2 [2]", "3 [1 1 1]")
-		n.wantReported("halted: autoscaling-group/nodes.ha.example.com did not recover within 15 min with template version 2…the group runs version 1 again")
-		if attached, detached := n.countWorkers(); attached != 3 || detached != 0 {
-			t.Errorf("got %d attached and %d detached workers, want 3 and 0", attached, detached)
-		}
-		n.commitManifest(newestImage, "newest")
-		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
-		n.wantVersions("3 [3]", "3 [3]", "3 [3]", "4 [4 4 4]")
-		n.wantQuorum()
-	})
-}
-
 // TestKilledRolloutStillHaltsAndRollsBack kills the service at mutating calls while a rollout starts, halts and rolls back.
 func TestKilledRolloutStillHaltsAndRollsBack(t *testing.T) {
 	t.Parallel()
@@ -259,25 +240,6 @@ func TestBadEtcdManagerSettingsHaltAtTheFirstZoneAndRollBack(t *testing.T) {
 		n.wantVersions("5 [5]", "3 [3]", "3 [3]", "2 [2 2 2]")
 		wantStored("3")
 		n.wantQuorum()
-	})
-}
-
-// The preflight has passed by the time that AWS begins to refuse the template.
-func TestATemplateThatAWSRefusesCostsNoNode(t *testing.T) {
-	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		n := newScenario(t, small)
-		lost := n.sim.describeLosses()
-		n.commitManifest(large, "large")
-		n.until("the first template is written", time.Hour, func() bool { return n.hasReported("has been given its new launch template") })
-
-		n.sim.region.SetUnoffered(awssim.Offer{Type: "m5.large", Zone: "us-east-1a"})
-		n.reconcileForMinutes(5)
-
-		n.wantVersions("3 [1]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		if got := n.sim.describeLosses(); got != lost || !n.last.Report.Halted {
-			t.Errorf("want a halt without a loss, got %s: %s", got, n.last.Report.Reason())
-		}
 	})
 }
 

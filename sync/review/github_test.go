@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -225,7 +226,7 @@ func TestIdleDayUsesFewGitHubRequests(t *testing.T) {
 			t.Fatalf("at startup: got %d plans and %d comments, want 30 of each", len(plans), len(d.comments))
 		}
 		var busiest int64
-		for range 24 {
+		for range testsize.Choose(2, 24) {
 			g.counted.Store(0)
 			for range 6 {
 				reconcileAll()

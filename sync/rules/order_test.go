@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
@@ -58,6 +59,7 @@ func leadsToCircle(waits map[string][]string, path ...string) bool {
 }
 
 func TestWaitsFormNoCircle(t *testing.T) {
+	testsize.Large(t)
 	r := Rules{
 		Environments: []Environment{
 			{Name: "staging", Paths: []string{"staging"}},

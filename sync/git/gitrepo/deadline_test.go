@@ -18,6 +18,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/transport/client"
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 // A stallProxy forwards TCP connections. When its budget is spent, one connection goes silent but stays open.
@@ -161,6 +163,7 @@ func await(t *testing.T, operation func() error) error {
 // The server goes silent before each of its writes in turn. That covers every phase: handshake, authentication, session,
 // advertisement, pack, report and close.
 func TestOperationEndsAtItsDeadlineInEveryPhase(t *testing.T) {
+	testsize.Large(t)
 	for protocol, serve := range map[string]remoteServer{"ssh": serveOverSSH, "https": serveOverHTTPS} {
 		for name, operation := range remoteOperations {
 			t.Run(protocol+"/"+name, func(t *testing.T) { stallInEveryPhase(t, serve, operation) })

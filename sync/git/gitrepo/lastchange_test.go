@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 // workingCopy is a Git working copy that is changed with the git binary. Tests identify commits by their subjects.
@@ -127,6 +129,7 @@ func TestLastChangeWithoutAMatch(t *testing.T) {
 }
 
 func TestLastChangeStopsAtTheHistoryLimit(t *testing.T) {
+	testsize.Large(t)
 	o := newOrigin(t)
 	o.commit(map[string]string{"clusters/a/cluster.yaml": "1"})
 	tree := o.tree(map[string]string{"clusters/a/cluster.yaml": "1", "notes": "1"})

@@ -15,6 +15,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
+
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 type files = map[string]string
@@ -123,7 +125,7 @@ func TestMergeBasesAgreeWithGitWhateverTheDates(t *testing.T) {
 	tree := o.tree(someFiles)
 	commits := []plumbing.Hash{o.writeCommit(tree, 1)}
 	pick := func() plumbing.Hash { return commits[max(0, len(commits)-1-random.IntN(8))] }
-	for range 150 {
+	for range testsize.Choose(30, 150) {
 		a, b := pick(), pick()
 		commits = append(commits, o.writeCommit(tree, random.IntN(100), slices.Compact([]plumbing.Hash{a, b})...))
 
@@ -181,6 +183,7 @@ func TestMergeCombinesBothSidesAndListsConflicts(t *testing.T) {
 }
 
 func TestMergeRefusesATreeBombOnlyInsideThePath(t *testing.T) {
+	testsize.Large(t)
 	o := newOrigin(t)
 	bomb := func(text string) plumbing.Hash {
 		tree := o.tree(map[string]string{text: text})

@@ -16,6 +16,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/format/idxfile"
 	"github.com/go-git/go-git/v5/plumbing/object"
+
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 // commitHugeFile replaces main with a commit that has a cluster and a zero-filled file of the given size.
@@ -47,6 +49,7 @@ func allocatedMiB(f func()) uint64 {
 }
 
 func TestDecompressionBombIsRefusedBeforeUnpacking(t *testing.T) {
+	testsize.Large(t)
 	o := newOrigin(t)
 	o.commitHugeFile(100)
 	r := openWith(t, Config{URL: o.serve("").url(), Dir: t.TempDir(), Limits: Limits{UnpackedBytes: 1 << 20}})
@@ -67,6 +70,7 @@ func TestDecompressionBombIsRefusedBeforeUnpacking(t *testing.T) {
 }
 
 func TestHugeFileIsRefusedAndTheClusterIsStillRead(t *testing.T) {
+	testsize.Large(t)
 	o := newOrigin(t)
 	hash := o.commitHugeFile(100)
 	r := openWith(t, Config{URL: o.serve("").url(), Dir: t.TempDir(), Limits: Limits{ObjectBytes: 1 << 20}})
@@ -166,6 +170,7 @@ func TestDeltaHeaderResultSize(t *testing.T) {
 }
 
 func TestAMillionFilesAreRefusedInBoundedMemory(t *testing.T) {
+	testsize.Large(t)
 	o := newOrigin(t)
 	file := o.blob("kind: nothing\n")
 	var leaves []object.TreeEntry

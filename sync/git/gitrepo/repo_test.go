@@ -16,6 +16,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/object"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 var someFiles = map[string]string{"clusters/ha.yaml": clusterDoc}
@@ -213,6 +215,7 @@ func TestDamageFoundWhileReadingIsRepairedAtTheNextPoll(t *testing.T) {
 }
 
 func TestSmallPacksAreCombinedWithoutANewClone(t *testing.T) {
+	testsize.Large(t)
 	o := newOrigin(t)
 	r := open(t, o.dir)
 	var commits []string

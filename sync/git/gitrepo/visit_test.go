@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/desired/templates"
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 const (
@@ -31,7 +32,7 @@ func TestCachedListingEqualsAFreshListing(t *testing.T) {
 	folders := []string{"", "clusters/", "clusters/a/", "clusters/a/b/", "clusters/.hidden/", "other/", "other/b/"}
 	o, random, files := newOrigin(t), rand.New(rand.NewPCG(1, 2)), map[string]string{"clusters/README": ""}
 	caches := map[string]*listingCache{"": newListingCache(), "clusters": newListingCache()}
-	for step := range 400 {
+	for step := range testsize.Choose(60, 400) {
 		choice := choices[random.IntN(len(choices))]
 		name := folders[random.IntN(len(folders))] + choice.name
 		if delete(files, name); random.IntN(3) > 0 {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 // fakeNotes is an in-memory notes ref.
@@ -119,6 +121,7 @@ var byteMutations = []func(data []byte, at int) []byte{
 
 // The test corrupts each byte of each file, and drops, duplicates and swaps each record.
 func TestAnySingleMutationIsDetected(t *testing.T) {
+	testsize.Large(t)
 	intact := trailOf(t, 5, "ha.example.com", "small.example.com")
 	names := slices.Sorted(maps.Keys(intact.Files))
 	wantDetected := func(what string, mutate func(Trail)) {
@@ -303,6 +306,7 @@ func TestRecordsAreBoundedAndPrintable(t *testing.T) {
 }
 
 func TestRecordsAreShardedIntoFoldersOfAThousand(t *testing.T) {
+	testsize.Large(t)
 	for sequence, want := range map[int]string{1: "00000/001", 999: "00000/999", 1000: "00001/000", 123_456_789: "123456/789"} {
 		name := recordPath("ha.example.com", sequence)
 		if name != "audit/records/ha.example.com/"+want+".json" {
