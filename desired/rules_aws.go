@@ -3,6 +3,8 @@ package desired
 import (
 	"regexp"
 	"strconv"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 )
@@ -10,6 +12,7 @@ import (
 // awsRules have only what AWS would refuse too late: when an instance is already terminated, or an etcd volume retired.
 var awsRules = []rule{
 	{name: "cloudLabels do not override kops's tags", check: tagRule},
+	{name: "cloudLabels are tags that AWS allows", check: tagLimitsRule},
 	{name: "ARNs are valid in the cluster's partition and region", check: arnRule},
 	{name: "KMS keys are in the cluster's region", check: kmsKeyRule},
 	{name: "volumes are within the limits of EBS", check: diskRule},
@@ -20,8 +23,12 @@ var awsRules = []rule{
 
 // The limits of AWS for tags (Tagging AWS Resources User Guide, "Tag naming limits and requirements").
 const (
-	maxTags   = 50
-	maxTagKey = 128
+	maxTags = 50
+	// maxTagKey and maxTagValue count characters.
+	maxTagKey   = 128
+	maxTagValue = 256
+	// awsTagPrefix is reserved for AWS, in any combination of upper and lower case.
+	awsTagPrefix = "aws:"
 )
 
 // kopsTagKey matches the keys of the tags that kops sets and depends on. kops itself only rejects them on instance groups.
@@ -34,6 +41,29 @@ func tagRule(m manifest, r *report) {
 		if kopsTagKey.MatchString(key) {
 			r.errorf(m.Source, kopsspec.JoinYAMLPath("spec.cloudLabels", key),
 				"kops writes the tag %s itself; remove it from cloudLabels", key)
+		}
+	}
+}
+
+// tagLimitsRule rejects the tags that AWS would refuse, or drop, halfway through a change.
+func tagLimitsRule(m manifest, r *report) {
+	checkTagLimits(m.Source, m.Spec.CloudLabels, r)
+	for _, group := range m.groups {
+		checkTagLimits(group.Source, group.Spec.CloudLabels, r)
+	}
+}
+
+func checkTagLimits(source kopsspec.Source, tags map[string]string, r *report) {
+	for key, value := range tags {
+		path := kopsspec.JoinYAMLPath("spec.cloudLabels", key)
+		if strings.HasPrefix(strings.ToLower(key), awsTagPrefix) {
+			r.errorf(source, path, "AWS reserves the tags that begin with %s; choose another key", awsTagPrefix)
+		}
+		if length := utf8.RuneCountInString(key); length > maxTagKey {
+			r.errorf(source, path, "the key has %d characters, and AWS allows %d; shorten it", length, maxTagKey)
+		}
+		if length := utf8.RuneCountInString(value); length > maxTagValue {
+			r.errorf(source, path, "the value has %d characters, and AWS allows %d; shorten it", length, maxTagValue)
 		}
 	}
 }

@@ -218,6 +218,11 @@ var ruleCases = map[string][]ruleCase{
 	"cloudLabels do not override kops's tags": {
 		replaceCase("    team: platform\n", "    KubernetesCluster: other\n", `spec.cloudLabels.KubernetesCluster: kops writes the tag KubernetesCluster itself`),
 	},
+	"cloudLabels are tags that AWS allows": {
+		replaceCase("    team: platform\n", "    AWS:team: platform\n", `AWS reserves the tags that begin with aws:`),
+		inNodesSpec("cloudLabels: {"+strings.Repeat("k", 129)+": a}", `the key has 129 characters, and AWS allows 128`),
+		inNodesSpec("cloudLabels: {team: "+strings.Repeat("ä", 257)+"}", `spec.cloudLabels.team: the value has 257 characters`),
+	},
 	"ARNs are valid in the cluster's partition and region": {
 		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: mine\n", `spec.api.loadBalancer.sslCertificate: "mine" is not a valid ACM certificate ARN; write one such as arn:aws:acm:eu-west-1:ACCOUNT:certificate/…`),
 		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: arn:aws:acm:eu-west-1:1:certificate/\n", `spec.api.loadBalancer.sslCertificate: "arn:aws:acm:eu-west-1:1:certificate/" is not a valid ACM certificate ARN`),

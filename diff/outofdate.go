@@ -87,6 +87,9 @@ func (p Policy) replacementReason(group topology.AutoScalingGroup, instance topo
 // outdatedReason returns why an instance cannot stay in the group, or "".
 func (p Policy) outdatedReason(group topology.AutoScalingGroup, instance topology.Instance) string {
 	if p.hasOtherTemplate(group, instance) {
+		if key := p.findReservedTagChange(group, instance); key != "" {
+			return "made from an older template, and the tag " + printable.Line(key) + " is reserved, so it is not changed in place"
+		}
 		return "made from an older template"
 	}
 	if isOutsideGroupZones(group, instance) {

@@ -106,15 +106,7 @@ func (p Policy) findRelabelable(group topology.AutoScalingGroup, instances []top
 			continue
 		}
 
-		// An earlier change may have stopped halfway, so the instance can have keys of several versions.
-		var earlier []topology.Tags
-		for _, number := range slices.Concat([]string{instance.TemplateVersion}, instance.Relabel.Pending) {
-			if version, exists := versions[number]; exists {
-				earlier = append(earlier, version.Content.Tags)
-			}
-		}
-
-		relabeled := RelabeledInstance{Instance: instance, Tags: compareKeys(want.Tags, earlier)}
+		relabeled := RelabeledInstance{Instance: instance, Tags: compareKeys(want.Tags, listEarlierTags(instance, versions))}
 		if instance.Role != topology.Bastion {
 			relabeled.Labels = listLabelChanges(relabeled.Tags)
 		}
@@ -123,6 +115,34 @@ func (p Policy) findRelabelable(group topology.AutoScalingGroup, instances []top
 		}
 	}
 	return found
+}
+
+// listEarlierTags returns the tags of each version whose keys an instance can have. There are several if a change has stopped halfway.
+func listEarlierTags(instance topology.Instance, versions map[string]topology.TemplateVersion) (earlier []topology.Tags) {
+	for _, number := range slices.Concat([]string{instance.TemplateVersion}, instance.Relabel.Pending) {
+		if version, exists := versions[number]; exists {
+			earlier = append(earlier, version.Content.Tags)
+		}
+	}
+	return earlier
+}
+
+// findReservedTagChange returns a reserved tag in which an instance's template differs from the desired one. It returns "" if there is
+// none, or if more than tags differ.
+func (p Policy) findReservedTagChange(group topology.AutoScalingGroup, instance topology.Instance) string {
+	want := p.desiredTemplate(group)
+	old, found := p.findTemplateContent(group.LaunchTemplate, instance.Template)
+	changed := listChangedKeys(want.Tags, old.Tags)
+	i := slices.IndexFunc(changed, isReservedTag)
+	if !found || i < 0 {
+		return ""
+	}
+
+	old.Tags = want.Tags
+	if old.Digest() != want.Digest() {
+		return ""
+	}
+	return changed[i]
 }
 
 // canRelabelNode reports whether an instance has a node that Quorate can label, or may still get one. One that has yet to read its

@@ -3,6 +3,7 @@ package diff
 import (
 	"cmp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,6 +39,8 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 
 		wantEffect    Effect
 		wantRelabeled []RelabeledInstance
+		// wantReason is a part of the reason for a replacement.
+		wantReason string
 	}{
 		"a tag is added": {
 			versions:      []nodeSpec{plain},
@@ -109,6 +112,12 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 			rolling:    topology.RollingUpdate{CloudOnly: true},
 			wantEffect: Roll,
 		},
+		"a reserved tag is named as the reason for a roll": {
+			versions:   []nodeSpec{plain},
+			desired:    nodeSpec{tags: topology.Tags{"k8s.io/cluster-autoscaler/enabled": "true"}},
+			wantEffect: Roll,
+			wantReason: "the tag k8s.io/cluster-autoscaler/enabled is reserved",
+		},
 		"roll-at forces a roll": {
 			versions:   []nodeSpec{plain},
 			desired:    team,
@@ -178,6 +187,11 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 			}
 			if isReplaced := len(change.Old) > 0; isReplaced != (tc.wantEffect == Roll) {
 				t.Errorf("replaced instances = %v, but the effect is to be %s", change.Old, tc.wantEffect)
+			}
+			for _, old := range change.Old {
+				if !strings.Contains(old.Reason, tc.wantReason) {
+					t.Errorf("reason = %q, want it to contain %q", old.Reason, tc.wantReason)
+				}
 			}
 			onlyKeys := gocmp.Options{cmpopts.EquateEmpty(), cmpopts.IgnoreTypes(topology.Instance{})}
 			if d := gocmp.Diff(tc.wantRelabeled, change.Relabeled, onlyKeys); d != "" {

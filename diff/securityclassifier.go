@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -181,7 +182,7 @@ func (e fieldEdit) describe() string {
 	case e.after == nil:
 		return subject + " is removed"
 	case isOneLine && fitsSummary:
-		return subject + " is set to " + value
+		return subject + " is set to " + cmp.Or(value, `""`)
 	case e.before == nil || e.isNew:
 		return subject + " is added"
 	}

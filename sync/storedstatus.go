@@ -68,8 +68,8 @@ func (s *Service) storeStatus(ctx context.Context, cluster desired.Cluster, doc 
 	return state.Put(ctx, store, status.StoredFileName, doc)
 }
 
-// statusFingerprint returns a string that changes only when a status is worth storing again. It leaves out wording, timestamps
-// and worker nodes that are starting, so that an unchanged cluster causes no write.
+// statusFingerprint returns a string that changes only when a status is worth storing again. At rest, it leaves out wording,
+// timestamps and worker nodes that are starting, so that an unchanged cluster causes no write.
 func statusFingerprint(s status.Status) string {
 	var key strings.Builder
 	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Operation.HaltedBy, s.Health.State, s.Health.Starting)
@@ -83,6 +83,9 @@ func statusFingerprint(s status.Status) string {
 		}
 	}
 
+	if s.Sync == status.Progressing {
+		key.WriteString(s.SyncReason().String()) // it counts what is done, and an old count looks like a hang
+	}
 	if s.Sync == status.Blocked || s.Sync == status.Paused {
 		key.WriteString(s.Commit)
 		key.WriteString(s.SyncReason().Remedy()) // the remedy may contain a new ID to confirm

@@ -81,9 +81,18 @@ func (p Plan) podAvailability() string {
 	case p.karpenterLine() != "":
 		return "Karpenter evicts pods."
 	case p.anyChange(diff.Change.ChangesNodeLabels):
-		return "Running pods stay where they are. Only DaemonSets follow the labels, and may start or stop pods."
+		return "Running pods stay where they are. Only DaemonSets follow the labels, and may start or stop pods." + p.addonNote()
 	case p.anyChange(relabelsInstances) && p.Risk <= diff.RiskInPlace:
-		return "Running pods stay where they are."
+		return "Running pods stay where they are." + p.addonNote()
+	}
+	return ""
+}
+
+// addonNote qualifies the promise that pods stay. kops passes the Cluster's tags to the controllers of some addons.
+func (p Plan) addonNote() string {
+	channel := topology.StoreFile{Path: topology.BootstrapChannel}.Ref()
+	if p.anyChange(func(c diff.Change) bool { return c.Ref == channel }) {
+		return " Addons that are updated restart their pods."
 	}
 	return ""
 }
