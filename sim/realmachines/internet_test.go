@@ -25,11 +25,12 @@ import (
 
 const registryHost = "registry.k8s.io"
 
-// internetHosts are the host names that instances use for AWS, downloads and images. All resolve to the gateway.
+// internetHosts are the host names that instances and kops use for AWS, downloads and images. All resolve to the gateway.
 var internetHosts = []string{
 	registryHost, "artifacts.k8s.io", "dl.k8s.io", "github.com",
 	"s3.us-east-1.amazonaws.com", "s3.dualstack.us-east-1.amazonaws.com", "ec2.us-east-1.amazonaws.com", "sts.us-east-1.amazonaws.com",
 	"autoscaling.us-east-1.amazonaws.com", "elasticloadbalancing.us-east-1.amazonaws.com", "route53.amazonaws.com",
+	"iam.amazonaws.com", "sqs.us-east-1.amazonaws.com", "events.us-east-1.amazonaws.com", "ssm.us-east-1.amazonaws.com",
 }
 
 // internet serves everything outside the cluster: AWS, downloads and the image registry.
@@ -47,6 +48,9 @@ type internet struct {
 
 const nodeupConfig = "nodeupconfig.yaml"
 
+// operatorKey is the AWS access key of Quorate and kops.
+const operatorKey = "AKIDOPERATOR"
+
 // serveInstance handles requests from instances.
 func (n *internet) serveInstance(w http.ResponseWriter, r *http.Request) {
 	switch {
@@ -54,6 +58,8 @@ func (n *internet) serveInstance(w http.ResponseWriter, r *http.Request) {
 		n.registry.ServeHTTP(w, r)
 	case !strings.HasSuffix(r.Host, ".amazonaws.com"):
 		n.serveDownload(w, r)
+	case strings.Contains(r.Header.Get("Authorization"), operatorKey): // kops uses the same host names
+		n.serveOperator(w, r)
 	case r.Method == http.MethodGet && path.Base(r.URL.Path) == nodeupConfig:
 		response := httptest.NewRecorder()
 		n.region.ServeHTTP(response, r)

@@ -82,7 +82,7 @@ func newEnvironment(t *testing.T) *environment {
 	must(t, os.WriteFile(filepath.Join(e.dir, "kops"), []byte("#!/bin/sh\nexec env -u AWS_ENDPOINT_URL "+bin+"/kops/kops \"$@\"\n"), 0o700))
 	e.env = []string{
 		"HOME=" + e.dir, "PATH=" + strings.Join([]string{e.dir, bin, *programsDir + "/kubernetes-v" + newVersion + "/bin", os.Getenv("PATH")}, ":"),
-		"AWS_ENDPOINT_URL=http://" + endpoint, "AWS_REGION=us-east-1", "AWS_ACCESS_KEY_ID=AKIDOPERATOR", "AWS_SECRET_ACCESS_KEY=secret",
+		"AWS_ENDPOINT_URL=http://" + endpoint, "AWS_REGION=us-east-1", "AWS_ACCESS_KEY_ID=" + operatorKey, "AWS_SECRET_ACCESS_KEY=secret",
 		"SSL_CERT_FILE=" + e.dir + "/ca.crt",
 		"KOPS_STATE_STORE=s3://" + bucket, "KOPS_CLUSTER_NAME=" + clusterName, "QUORATE_PROXY=socks5://" + proxy,
 		"GIT_AUTHOR_NAME=Ada", "GIT_AUTHOR_EMAIL=ada@example.com", "GIT_COMMITTER_NAME=Ada", "GIT_COMMITTER_EMAIL=ada@example.com",
