@@ -325,10 +325,13 @@ func (c *cluster) hasBadLabel() bool {
 	return slices.ContainsFunc(c.instances, func(i *instance) bool { return readLabeling(i.Tags).Labels.Project == badProject })
 }
 
-// isStoppedByBadLabel reports whether a pod crashes because of a label that Quorate has set, and that Git still has.
+// isStoppedByBadLabel reports whether a pod crashes because of a label that Quorate has set, and that Git still has. A node
+// that is to be replaced is no longer watched for its labels, as change-tags-and-labels.md says.
 func (c *cluster) isStoppedByBadLabel() bool {
+	head := c.operator.head()
 	return c.mayAct() && c.isSpare(nil) && slices.ContainsFunc(c.instances, func(i *instance) bool {
-		return i.gotBadLabel() && i.isReady() && !i.isOutdated() && c.operator.head().labeling(i.group.name).Labels.Project == badProject
+		isToBeReplaced := i.isOutdated() || c.operator.template(head.spec, i.group.name) != i.Template
+		return i.gotBadLabel() && i.isReady() && !isToBeReplaced && head.labeling(i.group.name).Labels.Project == badProject
 	})
 }
 

@@ -22,19 +22,12 @@ func (c *cluster) testLabels(t *testing.T) {
 	pods := c.run(t, listPods)
 	launched := c.host.boots.Load()
 
+	c.checkTeam(t, "", len(nodes))
 	for _, team := range []string{"shop", "search", ""} {
 		c.spec.Team = team
 		c.commit(t, c.spec, "Set the team to "+team)
 		c.awaitStatus(t, `^success: `)
-
-		c.checkTeamLabel(t, team)
-		c.checkTeamTag(t, team, len(nodes))
-		if plan := c.run(t, "quorate plan clusters --keys-from-state"); !strings.Contains(plan, ": no changes") {
-			t.Errorf("the next plan is not empty:\n%s", plan)
-		}
-		if update := c.run(t, "kops update cluster"); !strings.Contains(update, "No changes need to be applied") {
-			t.Errorf("kops would change something:\n%s", update)
-		}
+		c.checkTeam(t, team, len(nodes))
 	}
 
 	if n := c.host.boots.Load() - launched; n > 0 {
@@ -45,6 +38,20 @@ func (c *cluster) testLabels(t *testing.T) {
 	}
 	if gone := subtract(strings.Fields(pods), strings.Fields(c.run(t, listPods))); len(gone) > 0 {
 		t.Errorf("the pods %v are gone", gone)
+	}
+}
+
+// checkTeam checks that all nodes have the team, and that neither tool has anything left to change.
+func (c *cluster) checkTeam(t *testing.T, team string, nodes int) {
+	t.Helper()
+	c.checkTeamLabel(t, team)
+	c.checkTeamTag(t, team, nodes)
+
+	if plan := c.run(t, "quorate plan clusters --keys-from-state"); !strings.Contains(plan, ": no changes") {
+		t.Errorf("the next plan is not empty:\n%s", plan)
+	}
+	if update := c.run(t, "kops update cluster"); !strings.Contains(update, "No changes need to be applied") {
+		t.Errorf("kops would change something:\n%s", update)
 	}
 }
 
@@ -70,7 +77,8 @@ func (c *cluster) checkTeamTag(t *testing.T, want string, nodes int) {
 	t.Helper()
 
 	var tags []struct{ ResourceID, Key, Value string }
-	list := "aws ec2 describe-tags --filters Name=resource-type,Values=instance,volume,network-interface --query Tags --output json"
+	list := "aws ec2 describe-tags --region us-east-1 --query Tags --output json" +
+		" --filters Name=resource-type,Values=instance,volume,network-interface"
 	must(t, json.Unmarshal([]byte(c.run(t, list)), &tags))
 
 	byResource := map[string]topology.Tags{}
