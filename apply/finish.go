@@ -47,6 +47,11 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		report.NotReady = append(report.NotReady, slices.DeleteFunc(waits, isReported)...)
 	}
 
+	// While a window or a freeze holds the plan, no step looks at what its labels have done.
+	if !e.in.Mode.AppliesPlan() {
+		report.NotReady = append(report.NotReady, node.Ask(e.recorder, (*rollout.Tracker).ListLabelFailures)...)
+	}
+
 	if applied && report.State() == Done && rollout.MayReleasePermissions(e.in.Cluster) {
 		cleanup := condition.Of(condition.LeftToNext, "why", "the IAM permissions that only the old nodes needed can now be removed")
 		report.NotReady = append(report.NotReady, cleanup)

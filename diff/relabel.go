@@ -201,11 +201,14 @@ func listLabelChanges(tags KeyChange) KeyChange {
 	return labels
 }
 
-// listRelabeled returns the relabelable instances that are not replaced for another reason, oldest first.
-func listRelabeled(relabelable map[string]RelabeledInstance, old []OldInstance) []RelabeledInstance {
+// listRelabeled returns the relabelable instances that are not replaced for another reason, oldest first. A held node stays
+// whatever asks for its replacement.
+func listRelabeled(relabelable map[string]RelabeledInstance, old []OldInstance, isHeld bool) []RelabeledInstance {
 	staying := maps.Clone(relabelable)
 	for _, instance := range old {
-		delete(staying, instance.ID)
+		if !isHeld || instance.IsInWarmPool() {
+			delete(staying, instance.ID)
+		}
 	}
 
 	byAge := func(a, b RelabeledInstance) int { return compareByAge(a.Instance, b.Instance) }

@@ -70,6 +70,13 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 			wantEffect:    InPlace,
 			wantRelabeled: addsTeam,
 		},
+		"a held node that awaits its replacement gets it too": {
+			versions:      []nodeSpec{plain},
+			desired:       team,
+			rolling:       topology.RollingUpdate{Held: true, RollAt: []time.Time{now}},
+			wantEffect:    InPlace,
+			wantRelabeled: addsTeam,
+		},
 		"an instance in the warm pool gets a tag": {
 			versions:      []nodeSpec{plain},
 			desired:       cost,

@@ -199,7 +199,8 @@ type group struct {
 	filledCapacity int
 	// newestVersion is the newest version of Kubernetes that one of its nodes has run.
 	newestVersion string
-	// hasSwitched means that it had another template before, and wasEmpty that it had no instance at the last switch.
+	// hasSwitched means that it had another template before, and wasEmpty that it had no instance at the last switch, or has
+	// been scaled to zero since.
 	hasSwitched, wasEmpty bool
 	// isShrinking means that Quorate has lowered its capacity, so that Auto Scaling's next terminations are Quorate's.
 	isShrinking bool
@@ -288,6 +289,9 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 	}
 	if seen.Tags[haltTag] != "" && before.Tags[haltTag] == "" {
 		c.reach("halt")
+	}
+	if seen.Tags[topology.TagUnhealthy] != "" && before.Tags[topology.TagUnhealthy] == "" {
+		c.progressAt = time.Now() // a node's time to recover has begun; see backstops.md
 	}
 	if seen.Launches != before.Launches {
 		c.logf("%s switches %s to a new template (%s)", by, name, seen.Launches.Type)

@@ -188,6 +188,7 @@ func (c *cluster) scaleIn(i *instance) {
 		ShouldDecrementDesiredCapacity: new(true),
 	}))
 	c.observe(byWorld)
+	i.group.wasEmpty = i.group.wasEmpty || c.count(i.group, (*instance).stays) == 0
 }
 
 // scaleOut adds an instance to each group of the target that is below its maximum.

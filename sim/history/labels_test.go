@@ -309,11 +309,16 @@ func (i *instance) gotBadLabel() bool {
 	return i.stays() && readLabeling(i.Tags).Labels.Project == badProject && i.launchedWith.Labels.Project != badProject
 }
 
+// isWatchedForLabels is false for a node that is to be replaced, as change-tags-and-labels.md says.
+func (c *cluster) isWatchedForLabels(i *instance) bool {
+	return !i.isOutdated() && c.operator.template(c.operator.head().spec, i.group.name) == i.Template
+}
+
 // spreadsBadLabel treats the control plane as one group.
 func spreadsBadLabel(c *cluster, retagged *instance) string {
 	first := find(c.instances, func(i *instance) bool {
 		isPeer := i.group == retagged.group || (i.isControlPlane() && retagged.isControlPlane())
-		return isPeer && i != retagged && i.gotBadLabel() && i.isReady()
+		return isPeer && i != retagged && i.gotBadLabel() && i.isReady() && c.isWatchedForLabels(i)
 	})
 	if first == nil || !retagged.gotBadLabel() || !retagged.isReady() {
 		return ""
@@ -325,13 +330,11 @@ func (c *cluster) hasBadLabel() bool {
 	return slices.ContainsFunc(c.instances, func(i *instance) bool { return readLabeling(i.Tags).Labels.Project == badProject })
 }
 
-// isStoppedByBadLabel reports whether a pod crashes because of a label that Quorate has set, and that Git still has. A node
-// that is to be replaced is no longer watched for its labels, as change-tags-and-labels.md says.
+// isStoppedByBadLabel reports whether a pod crashes because of a label that Quorate has set, and that Git still has.
 func (c *cluster) isStoppedByBadLabel() bool {
 	head := c.operator.head()
 	return c.mayAct() && c.isSpare(nil) && slices.ContainsFunc(c.instances, func(i *instance) bool {
-		isToBeReplaced := i.isOutdated() || c.operator.template(head.spec, i.group.name) != i.Template
-		return i.gotBadLabel() && i.isReady() && !isToBeReplaced && head.labeling(i.group.name).Labels.Project == badProject
+		return i.gotBadLabel() && i.isReady() && c.isWatchedForLabels(i) && head.labeling(i.group.name).Labels.Project == badProject
 	})
 }
 

@@ -47,8 +47,11 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 
 	// The rules count a cluster as busy once they allow its plan, so they are asked last.
 	result.Verdict = requireConfirmation(req.Source, planned)
-	if result.Verdict == nil {
+	switch {
+	case result.Verdict == nil:
 		result.Err = run.enforceRules(ctx, &result)
+	case result.Verdict.Reason.Is(condition.DriftConflict):
+		result.growth = run.findGrowth(planned, result.Verdict)
 	}
 	return run, result
 }

@@ -77,14 +77,15 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 	return run.releaseRestore(ctx, result)
 }
 
-// findGrowth returns the changes that add worker capacity ahead of a plan that waits for the rules, or that is refused for another
-// group. verdict is the result of [reconcileRun.evaluateRules].
+// findGrowth returns the changes that add worker capacity ahead of a plan that waits for the rules, that is refused for another
+// group, or that would overwrite drift. verdict is that of the rules, or of a missing confirmation.
 func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verdict) []diff.Change {
 	waits := verdict != nil && verdict.Answer == rules.Wait
 
 	// quorate apply makes all changes of a plan or none, and so does the first plan for a cluster.
 	isManaged := run.Source.TracksDrift() && planned.Accepted.Digest != ""
-	isRefused := isManaged && len(planned.Plan.Forbidden()) > 0
+	overwritesDrift := verdict != nil && verdict.Reason.Is(condition.DriftConflict)
+	isRefused := isManaged && (len(planned.Plan.Forbidden()) > 0 || overwritesDrift)
 	if planned.Pause().IsSet() || (!waits && !isRefused) {
 		return nil
 	}
