@@ -166,7 +166,9 @@ func countLabeled(in Input, group topology.Ref) (count int) {
 
 // observeRemovals measures how far the old instances of a group have come. name identifies the group's rollout.
 func (p *Progress) observeRemovals(in Input, group topology.Ref, name string) {
-	if !failsToLaunch(in.Cluster, group) {
+	// Spot interruptions take old nodes from a group that waits behind a stalled one, too.
+	hasHadTurn := slices.Contains(p.Unfinished, group)
+	if hasHadTurn && !failsToLaunch(in.Cluster, group) {
 		p.recordMeasure("old "+name, -len(in.Plan.Change(group).Old), in.At)
 	}
 

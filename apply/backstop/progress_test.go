@@ -38,14 +38,15 @@ func TestProgressMovesTheDeadline(t *testing.T) {
 		want time.Duration
 	}{
 		"nothing happens":             {[]event{after(10)}, 20},
-		"an old node is gone":         {[]event{after(10), terminate("a")}, 30},
+		"an old node is gone":         {[]event{awaitGroup, after(10), terminate("a")}, 30},
 		"the first instance launches": {[]event{roll, after(10), launch("c", "new")}, 30},
 		"it becomes Ready":            {[]event{roll, launch("c", "new"), after(10), join("c")}, 30},
 		"it is recycled":              {[]event{roll, launch("c", "new"), after(10), terminate("c"), launch("d", "new")}, 20},
 		"an autoscaler is busy":       {[]event{after(10), launch("c", "old"), join("c"), terminate("c")}, 20},
 
-		"an old node is lost while launches fail": {[]event{roll, failLaunches, after(10), terminate("a")}, 20},
-		"so is the last one":                      {[]event{roll, awaitGroup, failLaunches, after(10), terminate("a"), terminate("b"), noWait}, 20},
+		"an old node is lost before its group's turn": {[]event{after(10), terminate("a")}, 20},
+		"an old node is lost while launches fail":     {[]event{roll, awaitGroup, failLaunches, after(10), terminate("a")}, 20},
+		"so is the last one":                          {[]event{roll, awaitGroup, failLaunches, after(10), terminate("a"), terminate("b"), noWait}, 20},
 
 		"a drain begins":       {[]event{after(10), drain}, 30},
 		"it moves a pod":       {[]event{drain, after(10), movePod}, 30},

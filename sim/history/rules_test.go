@@ -18,6 +18,8 @@ const (
 const (
 	// reactionTime allows for a poll, and for the reconcile that was running.
 	reactionTime = 3 * time.Minute
+	// twoFailedJoins is how long the autoscaler takes to remove the two instances that health-and-repairs.md asks for.
+	twoFailedJoins = 2*provisionTime + scaleUpBackoff
 	// slack allows for a reconcile that starts a clock, one that finds it expired, and a notification.
 	slack = 6 * time.Minute
 )
@@ -76,7 +78,7 @@ var rules = []rule{
 	{name: "healthy-nodes", class: truth, group: hidesMissingNode, within: progressDeadline + slack},
 	{name: "healthy-member", class: truth, instance: hidesFailedNode, within: slack},
 	{name: "healthy-application", class: truth, cluster: hidesBrokenApplication, within: progressDeadline + slack},
-	{name: "healthy-template", class: truth, group: hidesDeadTemplate, within: progressDeadline + slack},
+	{name: "healthy-template", class: truth, group: hidesDeadTemplate, within: twoFailedJoins + slack},
 	{name: "waiting", class: truth, cluster: waitsInSilence, within: progressDeadline + slack},
 	{name: "synced", class: truth, cluster: hidesDifference, within: reactionTime},
 	{name: "drifted-node", class: truth, instance: hidesDriftedNode, within: driftInterval + slack},
