@@ -102,7 +102,7 @@ func (p Plan) replacesNothingLine() string {
 	if p.anyChange(diff.Change.ReplacesKarpenterNodes) && !p.anyChange(diff.Change.DeletesNodePool) {
 		return "Karpenter replaces its nodes at its own pace."
 	}
-	if p.anyChange(relabelsInstances) {
+	if p.anyChange(diff.Change.Relabels) {
 		return "No node is replaced."
 	}
 	return "No nodes."
