@@ -18,5 +18,10 @@ func TestCiliumAddonIsCurrentOnlyIfChannelHasItsHash(t *testing.T) {
 		if got := l.contents[path]; (got == topology.NoIPsecKeys) != current || strings.Contains(got, "real") {
 			t.Errorf("with the hash of %q in the channel, the addon is %q; want its keys hidden, and current only if the hash matches", hashed, got)
 		}
+
+		hash := fmt.Sprintf("%x", sha256.Sum256([]byte(addon)))
+		if got := l.state.Facts.IPsecAddonHash; (got == hash) != current {
+			t.Errorf("with the hash of %q in the channel, IPsecAddonHash = %q; want the real one only if the hash matches", hashed, got)
+		}
 	}
 }

@@ -48,7 +48,8 @@ type Facts struct {
 	NetworkLoadBalancers int
 	// API is the address of the API load balancer.
 	API APIEndpoint
-	// IPsecAddonHash is the hash of Cilium's stored addon before its IPsec keys were hidden. It is empty if there is no such addon.
+	// IPsecAddonHash is the hash of Cilium's stored addon before its IPsec keys were hidden. It is empty unless the channel
+	// lists that hash.
 	IPsecAddonHash string
 
 	// Marks has the tags in which Quorate records the progress of applies, rollouts and repairs, by Auto Scaling group or

@@ -68,9 +68,13 @@ func MayStopSparingNodes(want topology.Topology, installed map[string]string) bo
 
 // StopsSparingNodes reports whether the change only writes the setting that [SpareNodes] had left out.
 func (c Change) StopsSparingNodes() bool {
+	if c.Ref != channelRef || c.Effect != InPlace {
+		return false
+	}
+
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
-	return c.Ref == channelRef && c.Effect == InPlace && dropCiliumRoll(want.Content) == have.Content
+	return want.Content != have.Content && dropCiliumRoll(want.Content) == have.Content
 }
 
 // noteSparedNodes explains a change to the bootstrap channel that [SpareNodes] has caused.

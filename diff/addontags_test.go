@@ -207,3 +207,44 @@ func TestTheChannelThatGoesWithKarpentersAddonSparesNodesToo(t *testing.T) {
 		t.Errorf("channel:\n%s\nwant it without Cilium's needsRollingUpdate", got.With[0].Content)
 	}
 }
+
+func TestOnlyTheReturnOfCiliumsSettingIsExemptFromDrift(t *testing.T) {
+	old := ciliumRelease{image: "v1", costCenter: "shop"}
+	tagged := ciliumRelease{image: "v1", costCenter: "bank"}
+
+	for _, c := range []struct {
+		name            string
+		stored, desired string
+		want            bool
+	}{
+		{
+			name:    "the setting returns",
+			stored:  tagged.sparingChannel(),
+			desired: tagged.channel(),
+			want:    true,
+		},
+		{
+			name:    "the hash changes too",
+			stored:  old.sparingChannel(),
+			desired: tagged.channel(),
+		},
+		{
+			name:    "the content of a channel without the setting is not known yet",
+			stored:  tagged.sparingChannel(),
+			desired: tagged.sparingChannel(),
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			change := Change{
+				Ref:    channelRef,
+				Effect: InPlace,
+				Want:   topology.StoreFile{Path: topology.BootstrapChannel, Content: c.desired},
+				Have:   topology.StoreFile{Path: topology.BootstrapChannel, Content: c.stored},
+			}
+
+			if got := change.StopsSparingNodes(); got != c.want {
+				t.Errorf("StopsSparingNodes() = %t, want %t", got, c.want)
+			}
+		})
+	}
+}

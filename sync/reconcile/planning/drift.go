@@ -83,8 +83,9 @@ func listRequestedResources(planned Planned) []topology.Ref {
 		mayCreate := (mayRebuild && isLost) || neededByRestore[change.Ref]
 		rebuilds := change.Effect == diff.Create && mayCreate
 		replacesVolume := change.Member != nil && change.Has("id")
+		recovers := change.RestoresEtcd() || replacesVolume || rebuilds
 
-		if change.RestoresEtcd() || replacesVolume || rebuilds || change.StopsSparingNodes() {
+		if recovers || change.StopsSparingNodes() {
 			refs = append(refs, change.Ref)
 		}
 	}
