@@ -80,7 +80,7 @@ func (a *assessment) sumUpProblem(findings []condition.Condition) []condition.Co
 // describeTotal returns how many cases a finding could have, or 0 if that says nothing, and the words that follow the numbers.
 func (a *assessment) describeTotal(finding condition.Condition) (total int, words string) {
 	switch {
-	case isAboutWorkers(finding):
+	case IsAboutWorkers(finding):
 		return a.countWantedWorkers(), countedMessages[finding.MessageID]
 	case finding.Is(condition.SystemPodFailing):
 		return a.pods[finding.About].wanted, "pods are not ready" // the example names the workload

@@ -107,17 +107,18 @@ func IsAboutAccess(c condition.Condition) bool {
 
 // AreAboutWorkers reports whether all findings are about workers, which any cluster loses now and then.
 func AreAboutWorkers(findings []condition.Condition) bool {
-	return !slices.ContainsFunc(findings, func(c condition.Condition) bool { return !isAboutWorkers(c) })
+	return !slices.ContainsFunc(findings, func(c condition.Condition) bool { return !IsAboutWorkers(c) })
 }
 
-func isAboutWorkers(c condition.Condition) bool {
+// IsAboutWorkers reports whether a finding says that workers are down or missing.
+func IsAboutWorkers(c condition.Condition) bool {
 	return c.Is(condition.WorkerDown, condition.WorkersMissing)
 }
 
 // CountFailedWorkers counts the workers that are down or missing, without those that are starting or being replaced on schedule.
 func (r Report) CountFailedWorkers() (count int) {
 	for _, finding := range r.Findings {
-		if isAboutWorkers(finding) {
+		if IsAboutWorkers(finding) {
 			count += finding.Count()
 		}
 	}

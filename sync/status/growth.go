@@ -71,10 +71,14 @@ func (i *healthIncident) markSent(finding condition.Condition) {
 	i.remember(health.ProblemKey(finding), problemSize{Count: finding.Count()}, time.Time{})
 }
 
-// markLesserSent lets the event for cause stand for one case of each finding after it. One that has more gets its own event, or a
-// control-plane node would hide the 300 workers of its zone.
+// markLesserSent lets the event for cause stand for one case of each finding after it, such as a pod on the failed node. A finding
+// with more cases gets its own event. So does a failed worker, which can stay down long after the cause is repaired.
 func (i *healthIncident) markLesserSent(findings []condition.Condition, cause condition.Condition) {
 	for _, finding := range findings[slices.IndexFunc(findings, cause.IsSame)+1:] {
+		if health.IsAboutWorkers(finding) {
+			continue
+		}
+
 		key := health.ProblemKey(finding)
 		i.remember(key, problemSize{Count: max(1, i.countReported(key))}, time.Time{})
 	}

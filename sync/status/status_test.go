@@ -132,6 +132,8 @@ func TestEvents(t *testing.T) {
 	twoProblems.Health.Findings = append(twoProblems.Health.Findings, conditionOf(condition.SystemPodFailing).WithSince(noon.Add(10*time.Minute)))
 	twoWorkloads := withHealth(Input{}, health.Degraded, condition.SystemPodFailing)
 	twoWorkloads.Health.Findings = append(twoWorkloads.Health.Findings, condition.Condition{Code: condition.CodeSystemPodFailing, MessageID: condition.SystemPodFailing, About: "coredns", Since: noon.Add(90 * time.Second)})
+	workerAndControlPlane := withHealth(Input{}, health.Degraded, condition.ControlPlaneNodeDown)
+	workerAndControlPlane.Health.Findings = append(workerAndControlPlane.Health.Findings, conditionOf(condition.WorkerDown).WithSince(noon))
 	otherTypo := healthy(Input{Failure: condition.Of(condition.ManifestInvalid, "why", "another typo")})
 	booting := healthy(Input{})
 	booting.Health.Pending = []condition.Condition{conditionOf(condition.WorkerDown)}
@@ -153,6 +155,10 @@ func TestEvents(t *testing.T) {
 		"its successor boots":               {[]period{{workerDown, 330}, {booting, 270}, {ok, 60}}, []string{"300 degraded WorkerDown", "630 recovered WorkerDown"}},
 		"without credentials":               {[]period{{degraded, 90}, {noAccess, 600}}, []string{"60 degraded SystemPodFailing", "120 recovered SystemPodFailing"}},
 		"Git fails in a rollout":            {[]period{{noGit, 900}, {ok, 30}}, []string{"60 failed RepositoryUnreachable", "900 recovered RepositoryUnreachable"}},
+		"a control-plane node hides no worker": {
+			periods: []period{{workerAndControlPlane, 600}},
+			want:    []string{"60 degraded ControlPlaneNodeDown", "300 degraded WorkerDown"},
+		},
 		"two typos while degraded": {
 			[]period{{invalidWhileDegraded, 30}, {degraded, 90}, {invalidWhileDegraded, 30}},
 			[]string{"0 blocked ManifestInvalid", "60 degraded SystemPodFailing", "120 blocked ManifestInvalid"},
