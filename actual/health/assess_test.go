@@ -230,6 +230,15 @@ func TestAssess(t *testing.T) {
 		"a rollout begins after a failure":       {[]step{{terminate(0)}, {rolling, terminate(0)}}, "Degraded ControlPlaneNodeDown"},
 		"a second member fails in a rollout":     {[]step{{allYoung}, {allYoung, rolling, terminate(0, 1)}}, "Down QuorumLost 2 pending"},
 
+		"a replacement that never worked is replaced": {
+			steps: []step{
+				{rolling, terminate(0)},
+				{rolling, leaving, after(15 * time.Minute)},
+				{rolling, terminate(0), after(21 * time.Minute)},
+			},
+			want: "Degraded ControlPlaneNodeDown",
+		},
+
 		"a member does not answer":            {[]step{{unresponsive(0)}}, "Degraded ControlPlaneNodeDown"},
 		"the cluster is unreachable":          {[]step{{unreachable}}, "Unknown ClusterUnreachable"},
 		"it is, and one member is known down": {[]step{{terminate(0), unreachable}}, "Unknown ClusterUnreachable ControlPlaneNodeDown"},

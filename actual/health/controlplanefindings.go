@@ -53,7 +53,8 @@ func (a *assessment) checkControlPlaneNodes() {
 			finding = nodeDownFinding(node, "AWS reports an outage in that zone")
 		}
 
-		if node.Leaving.IsZero() {
+		// Taking out a node that never worked does not give its group more time.
+		if _, wasShort := a.previous.shortSince[node.Group]; wasShort || node.Leaving.IsZero() {
 			a.shortSince[node.Group] = a.findShortSince(node.Group)
 		}
 
