@@ -37,10 +37,10 @@ func IsLastResort(status health.ControlPlane, node health.Node) bool {
 
 // explainWhyNeeded returns why not even a user should terminate the node's instance, or "".
 func explainWhyNeeded(status health.ControlPlane, node health.Node) string {
-	// An outage suspends the rules only for the etcd clusters that are not seen with quorum. Each of the others must keep its own.
+	// An outage suspends the rules only for the etcd clusters that show no sign of quorum. Each of the others must keep its own.
 	isOutage := status.FindOutage().IsSet()
 	for _, report := range status.Etcd {
-		rulesApply := !isOutage || status.HasQuorum(report)
+		rulesApply := !isOutage || status.HasQuorum(report) || report.LeaderNamed
 		if rulesApply && decideWithout(report.EtcdCluster, node).Answer != Proceed {
 			return "etcd " + report.Name + " may lose quorum without it"
 		}

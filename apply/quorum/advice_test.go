@@ -39,6 +39,9 @@ func TestAdviceToTerminateIsJudgedLikeATermination(t *testing.T) {
 	lastOfEvents := three().withSilence(nil, etcdEvents).withUnresponsive("b", "c").withHealth(etcdMain, "a", topology.MemberUnknown)
 	lastOfEvents.Reports[etcdMain].Unresponsive = map[string]bool{"a": true}
 
+	outOfReach := three().withSilence(nil, etcdMain).withUnresponsive("a", "b")
+	outOfReach.Reports[etcdMain].LeaderNamed = true
+
 	// Each case is about node a.
 	for name, tc := range map[string]struct {
 		status         observed
@@ -73,6 +76,9 @@ func TestAdviceToTerminateIsJudgedLikeATermination(t *testing.T) {
 			status:         outage().withUnresponsive("a", "c"),
 			wantAdvice:     true,
 			wantLastResort: true,
+		},
+		"a silent node stays if the member that answers still has a leader": {
+			status: outOfReach,
 		},
 		"a hung node may go although the survivor fails more checks": {
 			status:         outage().withLeaderless("b").withProblem("c", volumeDetached),

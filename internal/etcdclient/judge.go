@@ -33,6 +33,7 @@ func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 		EtcdCluster:    topology.EtcdCluster{Name: cluster.Name},
 		ClusterID:      cmp.Or(after.cluster, before.cluster),
 		Leaderless:     first.isLeaderless() && second.isLeaderless(),
+		LeaderNamed:    first.namesLeader() && second.namesLeader(),
 		NoSpace:        raised.noSpace,
 		Reasons:        map[string]string{},
 		Unresponsive:   map[string]bool{},

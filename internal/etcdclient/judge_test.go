@@ -107,6 +107,43 @@ func TestBuildReportFromTwoProbeRounds(t *testing.T) {
 	}
 }
 
+func TestWhatTheOnlyMemberThatAnswersSaysOfQuorum(t *testing.T) {
+	led := healthyRound(500).with("b", refuseConnection).with("c", refuseConnection)
+	leaderless := led.with("a", noLeader)
+
+	for name, tc := range map[string]struct {
+		first, second   round
+		wantLeaderNamed bool
+		wantLeaderless  bool
+	}{
+		"it has a leader": {
+			first:           led,
+			second:          led,
+			wantLeaderNamed: true,
+		},
+		"it has none": {
+			first:          leaderless,
+			second:         leaderless,
+			wantLeaderless: true,
+		},
+		"it has just lost its leader": {
+			first:  led,
+			second: leaderless,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := buildReport(threeMemberCluster(), tc.first, tc.second, alarms{})
+
+			if r.LeaderNamed != tc.wantLeaderNamed {
+				t.Errorf("LeaderNamed = %t, want %t", r.LeaderNamed, tc.wantLeaderNamed)
+			}
+			if r.Leaderless != tc.wantLeaderless {
+				t.Errorf("Leaderless = %t, want %t", r.Leaderless, tc.wantLeaderless)
+			}
+		})
+	}
+}
+
 func TestLagOfABusyMember(t *testing.T) {
 	const committedAtFirst = 10_000
 

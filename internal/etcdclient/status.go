@@ -55,6 +55,16 @@ func (r round) isLeaderless() bool {
 	return answered
 }
 
+// namesLeader reports whether some member has answered that it has a leader.
+func (r round) namesLeader() bool {
+	for _, answer := range r {
+		if answer.err == nil && answer.leader != 0 {
+			return true
+		}
+	}
+	return false
+}
+
 func findStatusByID(answers round, id uint64) (memberStatus, bool) {
 	for _, answer := range answers {
 		if answer.err == nil && answer.id == id {
