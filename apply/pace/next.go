@@ -50,7 +50,7 @@ func Next(group Group) Batch {
 	switch {
 	case state.canaryReady:
 		started := state.startReplacements(state.freeSlots(), len(state.old))
-		detached := state.detachForSurge(state.maxSurge-state.detached, started)
+		detached := state.detachForSurge(state.freeSurge(), started)
 		batch.Actions = slices.Concat(batch.Actions, started, detached)
 	case state.isCanaryInFlight():
 		batch.Wait = condition.Of(condition.CanaryFirst)
@@ -229,6 +229,19 @@ func (s groupState) isCanaryInFlight() bool {
 // freeSlots returns how many more instances may become unavailable now.
 func (s groupState) freeSlots() int {
 	return max(0, s.available-(s.Desired-s.maxUnavailable))
+}
+
+// freeSurge returns how many more instances may be detached now. After a revert, each detached instance that is up to date again
+// needs the place of an old one. Detaching that one would launch an instance which then has to make room.
+func (s groupState) freeSurge() int {
+	places := 0
+	for _, inst := range s.old {
+		places += boolToInt(!inst.Detached)
+	}
+	for _, inst := range s.Instances {
+		places -= boolToInt(inst.Detached && !inst.Old && !inst.Leaving)
+	}
+	return min(s.maxSurge-s.detached, places)
 }
 
 // maxPostponedBatches limits the drains that are postponed. If that many nodes are blocked, the cause is probably on all of them, and

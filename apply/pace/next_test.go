@@ -86,6 +86,23 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 	}
 }
 
+func TestARevertLeavesAPlaceForEachDetachedInstanceThatReturns(t *testing.T) {
+	group := Group{
+		Desired:  3,
+		Settings: topology.RollingUpdate{MaxSurge: topology.Count{N: 3}},
+		Instances: []Instance{
+			{ID: "serving", Zone: "a", Ready: true},
+			{ID: "booting", Zone: "b"},
+			{ID: "reverted", Zone: "c", Ready: true, Old: true},
+			{ID: "returning", Zone: "c", Ready: true, Detached: true},
+		},
+	}
+
+	if batch := Next(group); len(batch.Actions) > 0 {
+		t.Errorf("Next() = %s, want a wait for the booting instance", formatDecision(batch))
+	}
+}
+
 // The test calls Next for every group of up to four instances in every state, with maxSurge and maxUnavailable up to two.
 // checkDecision computes the effect of each decision independently of the implementation.
 func TestNoDecisionExceedsMaxSurgeOrMaxUnavailable(t *testing.T) {
