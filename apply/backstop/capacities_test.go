@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/input"
@@ -17,7 +18,10 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 		// The group has three members and a detached instance.
 		recorded, desired, maxSize int
 		details                    actual.GroupDetails
-		want                       int
+		// trialAge is how long ago the first new instance was launched, if there was one.
+		trialAge time.Duration
+		isProven bool
+		want     int
 	}{
 		{
 			name:     "the autoscaler cancels the surge",
@@ -33,6 +37,26 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 			desired:  3,
 			maxSize:  9,
 			want:     3,
+		},
+		{
+			name:     "the autoscaler empties the group by removing a canary that never joined",
+			recorded: 1,
+			maxSize:  9,
+			trialAge: 10 * time.Minute,
+			want:     1,
+		},
+		{
+			name:     "the group is scaled to zero while its canary boots",
+			recorded: 1,
+			maxSize:  9,
+			trialAge: time.Minute,
+		},
+		{
+			name:     "the group is scaled to zero after its canary has worked",
+			recorded: 1,
+			maxSize:  9,
+			trialAge: 10 * time.Minute,
+			isProven: true,
 		},
 		{
 			name:     "the autoscaler may give up its own scale-up",
@@ -84,6 +108,7 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 			}
 
 			var in input.Cluster
+			in.At = time.Now()
 			in.Want = groups
 			in.Topology = groups
 			in.Rolling = map[topology.Ref]topology.RollingUpdate{nodes: {MaxSurge: topology.Count{N: 1}}}
@@ -95,6 +120,9 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 			var record Record
 			if test.recorded > 0 {
 				record.Capacities = map[topology.Ref]int{nodes: test.recorded}
+			}
+			if test.trialAge > 0 {
+				record.Trials = map[topology.Ref]Trial{nodes: {Since: in.At.Add(-test.trialAge), Proven: test.isProven}}
 			}
 
 			record.observeCapacities(in)

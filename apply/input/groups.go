@@ -118,10 +118,14 @@ func (in Cluster) DetailsOf(group topology.Ref) actual.GroupDetails {
 	return details
 }
 
-// HasCanceledLaunch reports whether a group's desired capacity was lowered after a failed launch that its rollout needs.
+// HasCanceledLaunch reports whether a group's desired capacity was lowered after a launch that its rollout needs has
+// failed, or has produced no node.
 func (in Cluster) HasCanceledLaunch(group topology.Ref) bool {
 	details := in.Groups[group]
-	return details.LastLaunch().Failure != "" && details.Desired < in.Limits.Groups[group].Capacity
+	limits := in.Limits.Groups[group]
+
+	hasFailed := details.LastLaunch().Failure != "" || (details.Err == nil && limits.IsCanaryLate(in.At))
+	return hasFailed && details.Desired < limits.Capacity
 }
 
 func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Validation) Group {

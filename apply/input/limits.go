@@ -32,10 +32,19 @@ type GroupLimits struct {
 	// CanarySpent is set if the group has lost a working node, and no new node has worked since. It may lose no other.
 	CanarySpent bool
 	// Capacity is how many workers the rollout must leave the group with, or zero outside a rollout. It exceeds the desired
-	// capacity only if that was lowered after a failed launch.
+	// capacity only if that was lowered after a failed launch, or to zero while the canary was late.
 	Capacity int
 	// NoRollback is why a rollback may replace no more instances, or zero.
 	NoRollback condition.Condition
+}
+
+// usualJoinTime is how long an instance takes at most to join if nothing is wrong. The cluster autoscaler gives up on one after
+// 15 minutes by default (--max-node-provision-time).
+const usualJoinTime = 5 * time.Minute
+
+// IsCanaryLate reports whether the group's launch template should have produced a working node by now, and has not.
+func (l GroupLimits) IsCanaryLate(now time.Time) bool {
+	return !l.Proven && !l.TrialStart.IsZero() && now.Sub(l.TrialStart) > usualJoinTime
 }
 
 // ReadySince returns the time from which quorate.dev/ready-within counts for an instance with the given launch time. Until the
