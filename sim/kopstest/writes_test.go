@@ -479,6 +479,8 @@ func describeChanges(plan diff.Plan) (found []difference) {
 func checkSameToKops(t *testing.T, byQuorate *kopstest.World, byKops ...*kopstest.World) {
 	t.Helper()
 	pending := parseKopsChanges(pendingKopsChanges(t, byQuorate))
+	dropCiliumRollSetting(pending)
+
 	for _, own := range byKops {
 		if len(pending) == 0 {
 			return
@@ -490,6 +492,18 @@ func checkSameToKops(t *testing.T, byQuorate *kopstest.World, byKops ...*kopstes
 
 	for field, line := range pending {
 		t.Errorf("kops would change %s in Quorate's cluster: %s", field, line)
+	}
+}
+
+// dropCiliumRollSetting forgets a change to the bootstrap channel that only gives Cilium its needsRollingUpdate back. Without
+// Kubernetes, as here, a new tag leaves that line out (docs/how-to/change-tags-and-labels.md).
+func dropCiliumRollSetting(pending map[string]string) {
+	const task = "BootstrapChannel/" + name + "-addons-bootstrap"
+
+	contents := strings.Join(strings.Fields(pending[task+" "]), " ")
+	changedLines := strings.Count(pending[task+" "], "\t+ ") + strings.Count(pending[task+" "], "\t- ")
+	if changedLines == 1 && strings.Contains(contents, "name: networking.cilium.io + needsRollingUpdate: all") {
+		maps.DeleteFunc(pending, func(field, _ string) bool { return strings.HasPrefix(field, task) })
 	}
 }
 
