@@ -19,9 +19,13 @@ func (s *Service) startNotifier(ctx context.Context, session *state.Session) (st
 	if err != nil {
 		return nil, err
 	}
-	var receivers []notify.Receiver
-	for _, receiver := range slices.Concat(configured, s.cfg.Receivers) {
-		receivers = append(receivers, leaderReceiver{Receiver: receiver, elector: s.elector})
+
+	// No leader takes over the queue of a service that only monitors, so that one delivers it to the end.
+	receivers := slices.Concat(configured, s.cfg.Receivers)
+	if !s.elector.OnlyMonitors() {
+		for i, receiver := range receivers {
+			receivers[i] = leaderReceiver{Receiver: receiver, elector: s.elector}
+		}
 	}
 
 	doc, err := session.Open(notificationsDocument)

@@ -254,6 +254,11 @@ func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 		s.log.Warn("the leader is unknown; this service only monitors the clusters")
 		s.showStandby("it is unknown which service leads")
 		repo.runController(ctx)
+
+		// The state store works again. The leader cannot report that, because what this service has notified was never saved.
+		if s.elector.IsDeposed(ctx) {
+			s.notifier.ResolveFailures()
+		}
 		return nil
 	}
 

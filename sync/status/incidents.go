@@ -1,6 +1,8 @@
 package status
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -83,4 +85,18 @@ func (i *Incidents) Observe(s Status, now time.Time) []Event {
 	events := i.Health.observe(s.Health, now)
 	isStillUnhealthy := !i.Health.Began.IsZero() && !i.Health.isChurn(now)
 	return append(events, i.Sync.observe(s, isStillUnhealthy, now)...)
+}
+
+// ResolveFailures closes the reported failures of reconciles, and returns their recoveries. It is for a caller that knows that
+// their cause is gone, and will see no further status.
+func (i *Incidents) ResolveFailures(now time.Time) []Event {
+	var events []Event
+	for _, key := range slices.Sorted(maps.Keys(i.Sync.Open)) {
+		open := i.Sync.Open[key]
+		if open.Source == sourceReconcile && open.Sent.Kind == EventFailed {
+			events = append(events, open.Sent.recoveryAt(now))
+			delete(i.Sync.Open, key)
+		}
+	}
+	return events
 }

@@ -99,16 +99,8 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 	}
 
 	for _, event := range events {
-		notice := Notice{
-			Cluster:  s.Name,
-			Commit:   s.Commit,
-			Kind:     event.Kind,
-			Code:     event.Code,
-			Sentence: event.Cause,
-			Remedy:   event.Remedy,
-			Since:    event.Since,
-			Over:     event.Resolved,
-		}
+		notice := newNotice(s.Name, event)
+		notice.Commit = s.Commit
 		if event.Kind == status.EventHalted {
 			notice.Rollout = halted
 		}
@@ -120,6 +112,33 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 
 	n.saveState()
 	return events
+}
+
+// ResolveFailures queues a recovery for each failed reconcile that has been notified. See [status.Incidents.ResolveFailures].
+func (n *Notifier) ResolveFailures() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+
+	for _, cluster := range slices.Sorted(maps.Keys(n.saved.Clusters)) {
+		incidents := n.saved.Clusters[cluster]
+		for _, event := range incidents.ResolveFailures(time.Now()) {
+			n.enqueue(newNotice(cluster, event))
+		}
+		n.saved.Clusters[cluster] = incidents
+	}
+	n.saveState()
+}
+
+func newNotice(cluster string, event status.Event) Notice {
+	return Notice{
+		Cluster:  cluster,
+		Kind:     event.Kind,
+		Code:     event.Code,
+		Sentence: event.Cause,
+		Remedy:   event.Remedy,
+		Since:    event.Since,
+		Over:     event.Resolved,
+	}
 }
 
 // Send queues a notification that does not follow from a status, and sets its URL. It does not detect duplicates.
