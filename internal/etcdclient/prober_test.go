@@ -271,6 +271,44 @@ func TestProberWithUnreachableMembers(t *testing.T) {
 	}
 }
 
+func TestTheLastReachableMemberNamesALeaderOnlyWhileThereIsQuorum(t *testing.T) {
+	t.Parallel()
+
+	for name, reachesLeader := range map[string]bool{"it is the leader": true, "it is a follower": false} {
+		t.Run(name, func(t *testing.T) {
+			r := newEmbeddedCluster(t, "a", "b", "c")
+			leader := waitForHealth(t, newTestProber(), r.Cluster, allMembers(topology.MemberHealthy)).Leader
+			reachable := slices.IndexFunc(r.Members, func(m Member) bool { return (m.Name == leader) == reachesLeader })
+
+			p := newTestProber()
+			p.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+				if address != r.Members[reachable].Address.String() {
+					return dialRefused(ctx)
+				}
+				return (&net.Dialer{}).DialContext(ctx, network, address)
+			}
+			waitForLeaderNamed := func(want bool) {
+				eventually(t, func(context.Context) error {
+					report := p.Observe(t.Context(), []Cluster{r.Cluster})[0]
+					if report.LeaderNamed != want {
+						return fmt.Errorf("LeaderNamed = %t, want %t", report.LeaderNamed, want)
+					}
+					return nil
+				})
+			}
+
+			waitForLeaderNamed(true)
+
+			for i, member := range r.Members {
+				if i != reachable {
+					r.stop(member.Name)
+				}
+			}
+			waitForLeaderNamed(false)
+		})
+	}
+}
+
 func dialRefused(context.Context) (net.Conn, error) { return nil, errors.New("connection refused") }
 
 func dialBlackhole(ctx context.Context) (net.Conn, error) {

@@ -15,8 +15,8 @@ type Report struct {
 	ClusterID uint64
 	// Leaderless is set if a member has answered in both rounds, and had no leader in either.
 	Leaderless bool
-	// LeaderNamed is set if a member has named a leader in both rounds. A member forgets its leader within seconds of losing
-	// quorum, so this is a sign of quorum even if no majority can be reached.
+	// LeaderNamed is set if a member has named a leader in both rounds. Each probe begins with a linearizable read, which
+	// fails without quorum. So this shows quorum even if no majority can be reached.
 	LeaderNamed bool
 	// Leader is the name of the leader, if a majority agrees on one.
 	Leader string
