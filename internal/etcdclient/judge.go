@@ -138,6 +138,10 @@ func isRecoveredPanic(err error) bool {
 // cluster at its address does not count.
 func (e evaluation) describeSilence(member Member) string {
 	for _, answer := range []memberStatus{e.first[member.Name], e.second[member.Name]} {
+		// This may be the survivor of an outage. Beside a majority that has a leader, the member is cut off.
+		if errors.Is(answer.err, errNoLeader) && !e.isStable() {
+			continue
+		}
 		if answer.err != nil {
 			why := printable.WithoutDialErrors(trimGRPCError(answer.err))
 			return fmt.Sprintf("%s does not answer: %s", member.Address, why)

@@ -44,6 +44,8 @@ func (r round) with(name string, change func(*memberStatus)) round {
 
 func refuseConnection(a *memberStatus) { *a = memberStatus{err: errors.New("connection refused")} }
 
+func refuseWithoutLeader(a *memberStatus) { *a = memberStatus{err: errNoLeader} }
+
 func healthByMember(r Report) map[string]topology.MemberHealth {
 	found := map[string]topology.MemberHealth{}
 	for _, m := range r.Members {
@@ -79,6 +81,14 @@ func TestBuildReportFromTwoProbeRounds(t *testing.T) {
 	}{
 		{"all is well", threeMemberCluster(), healthyRound(500), healthyRound(510), alarms{}, three(ok, ok, ok), ""},
 		{"b is silent", threeMemberCluster(), healthyRound(500).with("b", refuseConnection), healthyRound(510).with("b", refuseConnection), alarms{}, three(ok, bad, ok), "does not answer: connection refused"},
+		{
+			name:    "b is cut off from the majority",
+			cluster: threeMemberCluster(),
+			first:   healthyRound(500).with("b", refuseWithoutLeader),
+			second:  healthyRound(510).with("b", refuseWithoutLeader),
+			want:    three(ok, bad, ok),
+			reason:  "does not answer: it has no leader",
+		},
 		{"b falls silent", threeMemberCluster(), healthyRound(500), healthyRound(510).with("b", refuseConnection), alarms{}, three(ok, bad, ok), "does not answer"},
 		{"b wakes up", threeMemberCluster(), healthyRound(500).with("b", refuseConnection), healthyRound(510), alarms{}, three(ok, bad, ok), "does not answer"},
 		{"b and c are silent", threeMemberCluster(), healthyRound(500).with("b", refuseConnection).with("c", refuseConnection), healthyRound(510).with("b", refuseConnection).with("c", refuseConnection), alarms{}, three(unknown, unknown, unknown), "no majority"},
@@ -124,6 +134,11 @@ func TestWhatTheOnlyMemberThatAnswersSaysOfQuorum(t *testing.T) {
 		"it has none": {
 			first:          leaderless,
 			second:         leaderless,
+			wantLeaderless: true,
+		},
+		"it cannot serve the probe for lack of one": {
+			first:          led.with("a", refuseWithoutLeader),
+			second:         led.with("a", refuseWithoutLeader),
 			wantLeaderless: true,
 		},
 		"it has just lost its leader": {

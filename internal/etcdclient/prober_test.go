@@ -309,6 +309,48 @@ func TestTheLastReachableMemberNamesALeaderOnlyWhileThereIsQuorum(t *testing.T) 
 	}
 }
 
+func TestTheSurvivorOfAnOutageAnswersThatItHasNoLeader(t *testing.T) {
+	t.Parallel()
+	r := newEmbeddedCluster(t, "a", "b", "c")
+	waitForHealth(t, newTestProber(), r.Cluster, allMembers(topology.MemberHealthy))
+
+	r.stop("b", "c")
+	report := r.observeWithoutLeader(t, "a")
+
+	if !report.Leaderless {
+		t.Error("Leaderless = false, want true")
+	}
+	if diff := cmp.Diff(map[string]bool{"b": true, "c": true}, report.Unresponsive); diff != "" {
+		t.Errorf("Unresponsive (-want +got):\n%s", diff)
+	}
+}
+
+func TestAClusterThatGrowsFromOneMemberHasNotLostItsLeader(t *testing.T) {
+	t.Parallel()
+	r := newEmbeddedCluster(t, "a")
+
+	if _, err := r.client(t, "a").MemberAdd(t.Context(), []string{r.url(1, 2380)}); err != nil {
+		t.Fatal(err)
+	}
+
+	if r.observeWithoutLeader(t, "a").Leaderless {
+		t.Error("Leaderless = true, want false")
+	}
+}
+
+// observeWithoutLeader waits until the member has no leader, and then probes the cluster.
+func (r *embeddedCluster) observeWithoutLeader(t *testing.T, name string) Report {
+	t.Helper()
+	eventually(t, func(context.Context) error {
+		if leader := r.running[name].Server.Leader(); leader != 0 {
+			return fmt.Errorf("member %s has the leader %s", name, leader)
+		}
+		return nil
+	})
+
+	return newTestProber().Observe(t.Context(), []Cluster{r.Cluster})[0]
+}
+
 func dialRefused(context.Context) (net.Conn, error) { return nil, errors.New("connection refused") }
 
 func dialBlackhole(ctx context.Context) (net.Conn, error) {

@@ -14,6 +14,9 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
+// errNoLeader is the error of a member that runs, but could not serve the probe because it has no leader.
+var errNoLeader = errors.New("it has no leader")
+
 // memberStatus is what one member reported about itself and its cluster in one probe.
 type memberStatus struct {
 	err      error // set if it did not answer
@@ -44,7 +47,7 @@ type round map[string]memberStatus
 func (r round) isLeaderless() bool {
 	answered := false
 	for _, answer := range r {
-		if answer.err != nil {
+		if answer.err != nil && !errors.Is(answer.err, errNoLeader) {
 			continue
 		}
 		if answer.leader != 0 {
@@ -117,7 +120,14 @@ func (s *session) readMemberStatus(ctx context.Context, client *clientv3.Client)
 	ctx, cancel := context.WithTimeout(ctx, s.prober.requestTimeout())
 	defer cancel()
 
+	// Without a leader the linearizable request only times out, as if the member were down. It is still made, because an
+	// election may end in time.
+	hadLostLeader := hasLostLeader(ctx, client)
 	list, err := client.MemberList(ctx)
+	if err != nil && hadLostLeader {
+		return memberStatus{err: errNoLeader}
+	}
+
 	refusedAsLearner := errors.Is(err, rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner))
 	if err != nil && !refusedAsLearner {
 		return memberStatus{err: err}
@@ -156,4 +166,22 @@ func (s *session) readMemberStatus(ctx context.Context, client *clientv3.Client)
 	}
 	slices.SortFunc(answer.members, func(x, y memberEntry) int { return cmp.Compare(x.id, y.id) })
 	return answer
+}
+
+// hasLostLeader reports whether a member says that it has no leader. That does not count while a voter has been added and has yet
+// to start, because a cluster that grows from one member has no leader in that time.
+func hasLostLeader(ctx context.Context, client *clientv3.Client) bool {
+	// The client's own MemberList would retry the refusal.
+	cluster := etcdserverpb.NewClusterClient(client.ActiveConnection())
+	_, err := cluster.MemberList(clientv3.WithRequireLeader(ctx), &etcdserverpb.MemberListRequest{})
+	if !errors.Is(rpctypes.Error(err), rpctypes.ErrNoLeader) {
+		return false
+	}
+
+	list, err := cluster.MemberList(ctx, &etcdserverpb.MemberListRequest{})
+	if err != nil {
+		return false
+	}
+	isAwaitedVoter := func(m *etcdserverpb.Member) bool { return m.GetName() == "" && !m.GetIsLearner() }
+	return !slices.ContainsFunc(list.Members, isAwaitedVoter)
 }
