@@ -44,17 +44,8 @@ func writesKarpenterAddon(plan diff.Plan) bool {
 
 // goAheadIfPoolsFail decides whether Karpenter's addon is written in its usual order, inOrder, or at once. It is written at once if
 // a node pool is failing, because the earlier steps wait for that failure to end, and the addon may be its fix.
-func goAheadIfPoolsFail(in input.Cluster, tracker *Tracker, change diff.Change, inOrder Turn) Turn {
+func goAheadIfPoolsFail(in input.Cluster, tracker *Tracker, inOrder Turn) Turn {
 	if !tracker.hasFailingPool() || !in.RestoreStep.IsZero() {
-		return inOrder
-	}
-
-	// No node may get a version or a key before the API servers have it.
-	want, _ := change.Want.(topology.StoreFile)
-	have, _ := change.Have.(topology.StoreFile)
-	hasNewVersion := topology.BootVersion(want.Files()) != topology.BootVersion(have.Files())
-	hasNewCA := topology.BootKeypairID(want.Files(), "kubernetes-ca") != topology.BootKeypairID(have.Files(), "kubernetes-ca")
-	if (hasNewVersion || hasNewCA) && rollsAPIServers(in) {
 		return inOrder
 	}
 	return Turn{Scope: ScopeAll}

@@ -13,25 +13,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// awaitSkew is the only check that keeps a worker group from getting a version of Kubernetes, or a new CA, before all API servers
-// have it. It holds for remedies too.
+// awaitSkew is the only check that keeps a worker group or a node pool from getting a version of Kubernetes, or a new CA, before
+// all API servers have it. It holds for remedies too.
 func awaitSkew(in input.Cluster, change diff.Change) condition.Condition {
-	want, _ := change.Want.(topology.AutoScalingGroup)
-	have, _ := change.Have.(topology.AutoScalingGroup)
-	if want.Role != topology.Worker || !change.ChangesTemplateVersion() || change.Stops() {
+	boot, found := findWorkerBootChange(change)
+	if !found {
 		return condition.Condition{}
 	}
 
-	isOlder := func(version string) bool { return isOlderVersion(version, want.KubernetesVersion) }
+	isOlder := func(version string) bool { return isOlderVersion(version, boot.newVersion) }
 	for _, server := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		outdated := listOutdatedVersions(in, server)
 
 		var what string
 		switch {
-		case len(outdated) > 0 && change.OldTemplateCannotJoin():
+		case len(outdated) > 0 && boot.hasNewCA:
 			what = "the new CA"
-		case isOlder(have.KubernetesVersion) && slices.ContainsFunc(outdated, isOlder):
-			what = "Kubernetes " + want.KubernetesVersion
+		case isOlder(boot.oldVersion) && slices.ContainsFunc(outdated, isOlder):
+			what = "Kubernetes " + boot.newVersion
 		default:
 			continue
 		}
@@ -44,6 +43,38 @@ func awaitSkew(in input.Cluster, change diff.Change) condition.Condition {
 		return condition.Of(condition.AwaitsAPIServers, "what", what, "server", name)
 	}
 	return condition.Condition{}
+}
+
+// A workerBootChange is how the workers that launch after a change differ from those that launch before it.
+type workerBootChange struct {
+	oldVersion, newVersion string // of Kubernetes
+	hasNewCA               bool
+}
+
+// findWorkerBootChange reads the change of a worker group's launch template, or of Karpenter's addon. found is false for any other.
+func findWorkerBootChange(change diff.Change) (_ workerBootChange, found bool) {
+	if change.ReplacesKarpenterNodes() {
+		want, _ := change.Want.(topology.StoreFile)
+		have, _ := change.Have.(topology.StoreFile)
+		oldCA := topology.BootKeypairID(have.Files(), "kubernetes-ca")
+		newCA := topology.BootKeypairID(want.Files(), "kubernetes-ca")
+		return workerBootChange{
+			oldVersion: topology.BootVersion(have.Files()),
+			newVersion: topology.BootVersion(want.Files()),
+			hasNewCA:   oldCA != "" && newCA != "" && oldCA != newCA,
+		}, true
+	}
+
+	want, _ := change.Want.(topology.AutoScalingGroup)
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	if want.Role != topology.Worker || !change.ChangesTemplateVersion() || change.Stops() {
+		return workerBootChange{}, false
+	}
+	return workerBootChange{
+		oldVersion: have.KubernetesVersion,
+		newVersion: want.KubernetesVersion,
+		hasNewCA:   change.OldTemplateCannotJoin(),
+	}, true
 }
 
 // listOutdatedVersions returns the versions of Kubernetes that a group of API servers runs, launches or may roll back to, apart

@@ -107,7 +107,7 @@ func goAheadIfRemedy(in input.Cluster, tracker *Tracker, step order.Step, inOrde
 
 	switch {
 	case change.ReplacesKarpenterNodes():
-		return goAheadIfPoolsFail(in, tracker, change, inOrder)
+		return goAheadIfPoolsFail(in, tracker, inOrder)
 	case change.Effect == diff.Create && in.HasControlPlane():
 		return Turn{Scope: ScopeAll}
 	case in.FindLostImage(group).IsSet() && in.MaySwitchEarly(change.Ref, input.Failing):

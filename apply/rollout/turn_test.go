@@ -257,6 +257,59 @@ func TestDecideTurn(t *testing.T) {
 	}
 }
 
+func TestKarpentersAddonWaitsForTheAPIServers(t *testing.T) {
+	addon := func(version, ca string) topology.StoreFile {
+		config := topology.BootFile{
+			Path:    "igconfig/node/flex/nodeupconfig.yaml",
+			Content: fmt.Sprintf("KeypairIDs:\n  kubernetes-ca: %q\nKubernetesVersion: %s\n", ca, version),
+		}
+		return topology.StoreFile{Path: "addons/karpenter.sh/k8s-1.19.yaml", Karpenter: true, With: []topology.BootFile{config}}
+	}
+
+	for name, c := range map[string]struct {
+		edits  edits
+		wanted topology.StoreFile
+		want   string
+	}{
+		"a new version waits for the control plane": {
+			edits:  edits{allUpgrade},
+			wanted: addon("1.35.1", "1"),
+			want:   "AwaitsAPIServers",
+		},
+		"a new version waits for a held control plane": {
+			edits:  edits{isHeld("cp"), isWritten("cp"), allUpgrade},
+			wanted: addon("1.35.1", "1"),
+			want:   "APIServersHeld",
+		},
+		"a new CA waits for a held control plane": {
+			edits:  edits{isHeld("cp"), isWritten("cp")},
+			wanted: addon("1.34.2", "2"),
+			want:   "APIServersHeld",
+		},
+		"any other change passes a held control plane": {
+			edits:  edits{isHeld("cp"), isWritten("cp")},
+			wanted: addon("1.34.2", "1"),
+			want:   "all",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in, tracker := planLineup(t, c.edits)
+			change := diff.Change{
+				Ref:    c.wanted.Ref(),
+				Effect: diff.InPlace,
+				Have:   addon("1.34.2", "1"),
+				Want:   c.wanted,
+			}
+
+			turn := rollout.DecideTurn(in, tracker, order.Step{Change: change})
+
+			if got := describeTurn(turn); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
 func TestAddCapacity(t *testing.T) {
 	for name, c := range map[string]struct {
 		edits edits
