@@ -230,6 +230,11 @@ func TestAssess(t *testing.T) {
 		"a rollout begins after a failure":       {[]step{{terminate(0)}, {rolling, terminate(0)}}, "Degraded ControlPlaneNodeDown"},
 		"a second member fails in a rollout":     {[]step{{allYoung}, {allYoung, rolling, terminate(0, 1)}}, "Down QuorumLost 2 pending"},
 
+		"a static pool that Quorate has closed is not short": {
+			steps: []step{{emptyPool(2), func(o *evidence) { o.Pools[0].Closed = true }}},
+			want:  "Healthy",
+		},
+
 		"a replacement that never worked is replaced": {
 			steps: []step{
 				{rolling, terminate(0)},

@@ -113,9 +113,10 @@ func (a *assessment) hasTimeToLaunch(group topology.Ref, finding condition.Condi
 // checkPoolSizes adds a finding for each static pool of Karpenter that has too few instances. Karpenter may leave any other empty.
 func (a *assessment) checkPoolSizes() {
 	for _, pool := range a.Pools {
-		count := len(a.active[pool.Ref()])
+		// After the revert of its deletion, a pool is wanted again. Karpenter cannot fill it until Quorate has reopened it.
 		_, isWanted := a.Rolling[pool.Ref()]
-		if !isWanted || count >= pool.Replicas {
+		count := len(a.active[pool.Ref()])
+		if !isWanted || pool.Closed || count >= pool.Replicas {
 			continue
 		}
 

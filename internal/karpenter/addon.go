@@ -94,7 +94,8 @@ func (a Addon) Pool(name string) topology.NodePool {
 	spec := a.find(kindNodePool, name).Spec
 	replicas, _ := spec["replicas"].(int)
 	limits, _ := spec["limits"].(map[string]any)
-	maxNodes, _ := strconv.Atoi(fmt.Sprint(limits["nodes"])) // a quantity may be written as a number or a string
+	nodeLimit := fmt.Sprint(limits["nodes"]) // a quantity may be written as a number or a string
+	maxNodes, _ := strconv.Atoi(nodeLimit)
 
 	// fmt prints maps sorted by key, so equal specs have the same hash.
 	nodeClass := a.find(kindNodeClass, name)
@@ -105,6 +106,7 @@ func (a Addon) Pool(name string) topology.NodePool {
 		Name:      name,
 		Replicas:  replicas,
 		Max:       maxNodes,
+		Closed:    replicas > 0 && nodeLimit == "0",
 		Template:  fmt.Sprintf("%x", sum[:8]),
 		Ownership: topology.Owned,
 	}

@@ -34,6 +34,9 @@ spec:
 		if closed.Pool("spot").Template != open.Pool("spot").Template {
 			t.Errorf("the template has changed:\n%s", text)
 		}
+		if isStatic := replicas != ""; open.Pool("spot").Closed || closed.Pool("spot").Closed != isStatic {
+			t.Errorf("Closed is %t before and %t after, want false and %t", open.Pool("spot").Closed, closed.Pool("spot").Closed, isStatic)
+		}
 		if again, _ := closed.ClosedDocuments("spot"); again != text {
 			t.Errorf("the next plan would write the pool again:\n%s", again)
 		}
