@@ -31,6 +31,11 @@ func relabelGroup(in Input, tracker *Tracker, change diff.Change) action.Decisio
 		return update.Then(relabelInstances(in, tracker, change))
 	}
 
+	// The template that has halted may differ only in labels from the one that the group rolls back to.
+	if in.MarksOf(change.Ref).Halt.IsSet() {
+		return action.Wait(in.Blocked)
+	}
+
 	// A control-plane instance that has yet to read its boot files would wait for the old ones for ever, and its zone with it.
 	group, _ := change.Want.(topology.AutoScalingGroup)
 	if wait := awaitNodes(in, change); wait.IsSet() && group.Role == topology.ControlPlane {

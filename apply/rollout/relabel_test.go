@@ -213,6 +213,33 @@ func stageLabelRollout(stages []labelStage) (input.Cluster, diff.Change) {
 	return in, change
 }
 
+func TestAChangeInPlaceDoesNotUndoARollback(t *testing.T) {
+	for name, tc := range map[string]struct {
+		haltedGroup string
+		wantsWrite  bool
+	}{
+		"the group that has halted keeps its template": {haltedGroup: "nodes"},
+		"any other group gets its new one":             {haltedGroup: "batch", wantsWrite: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster, change := stageLabelRollout([]labelStage{{count: 1, tagsOnly: true}})
+			change.Fields = []diff.FieldChange{{Path: "template", Effect: diff.InPlace}}
+			halted := topology.AutoScalingGroup{Name: tc.haltedGroup}.Ref()
+			cluster.Facts.Marks = map[topology.Ref]topology.Tags{halted: {topology.TagHalted: "at=2027-01-02T11:00:00Z"}}
+			in := Input{Cluster: cluster, Blocked: cluster.Halt()}
+
+			decision := relabelGroup(in, Track(cluster, Checks{}, Record{}), change)
+
+			if writes := len(decision.Actions) > 0; writes != tc.wantsWrite {
+				t.Errorf("writes = %t, want %t: %s", writes, tc.wantsWrite, decision)
+			}
+			if !tc.wantsWrite && !decision.Wait.Is(condition.RollStillHalted) {
+				t.Errorf("waits for %q, want the halt", decision.Wait)
+			}
+		})
+	}
+}
+
 func summarizeLabelDecision(decision action.Decision) labelDecision {
 	summary := labelDecision{Wait: decision.Wait.MessageID}
 	for _, a := range decision.Actions {
