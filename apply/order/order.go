@@ -118,12 +118,9 @@ func orderPhases(phase phases, plan diff.Plan, status Status) []Step {
 // orderRelabels puts the control-plane groups whose nodes get new labels one after another. A group that has begun goes first, so
 // that a revert reaches it before it waits for any other.
 func orderRelabels(changes []diff.Change, earlier []Step) []Step {
-	hasNotBegun := func(change diff.Change) bool {
-		return !slices.ContainsFunc(change.Relabeled, func(instance diff.RelabeledInstance) bool { return instance.Relabel.IsPending() })
-	}
-	hasBegun := func(change diff.Change) bool { return !hasNotBegun(change) }
+	hasNotBegun := func(change diff.Change) bool { return !hasBegunRelabeling(change) }
 	begun := slices.DeleteFunc(slices.Clone(changes), hasNotBegun)
-	waiting := slices.DeleteFunc(slices.Clone(changes), hasBegun)
+	waiting := slices.DeleteFunc(slices.Clone(changes), hasBegunRelabeling)
 
 	steps := slices.Clone(earlier)
 	for _, change := range slices.Concat(begun, waiting) {

@@ -55,6 +55,8 @@ func groupByPhase(changes []diff.Change) phases {
 			phase = &byPhase.revocations
 		case change.Effect == diff.Delete:
 			phase = &byPhase.removals
+		case roleOf(change) == topology.ControlPlane && hasBegunRelabeling(change) && len(change.Old) == 0:
+			phase = &byPhase.relabels // whatever else has changed in the group since, the other zones wait for its node's health
 		case change.Effect == diff.Roll || change.ReplacesKarpenterNodes() || disruption.NeedsGate(change):
 			phase = &byPhase.rollouts
 		case change.ChangesNodeLabels() && roleOf(change) == topology.ControlPlane:
@@ -69,6 +71,12 @@ func groupByPhase(changes []diff.Change) phases {
 
 	byPhase.attached, byPhase.onSuccessors = splitBySuccessor(byPhase.attached, byPhase.successors)
 	return byPhase
+}
+
+// hasBegunRelabeling reports whether a node of the group is in the middle of a change of its labels.
+func hasBegunRelabeling(change diff.Change) bool {
+	isPending := func(instance diff.RelabeledInstance) bool { return instance.Relabel.IsPending() }
+	return change.ChangesNodeLabels() && slices.ContainsFunc(change.Relabeled, isPending)
 }
 
 // isDeletedWithGroup reports whether the change deletes a lifecycle hook whose group is also deleted.

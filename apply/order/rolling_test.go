@@ -57,6 +57,49 @@ func TestControlPlaneRolloutOrder(t *testing.T) {
 	}
 }
 
+func TestTheZoneThatHasBegunToChangeLabelsGoesFirst(t *testing.T) {
+	relabel := func(zone string, effect diff.Effect, record topology.Relabel) diff.Change {
+		relabeling := change(effect, controlPlane(zone))
+		relabeling.Relabeled = []diff.RelabeledInstance{{
+			Instance: topology.Instance{Relabel: record},
+			Labels:   diff.KeyChange{Set: map[string]string{"team": "shop"}},
+		}}
+		return relabeling
+	}
+	begun := topology.Relabel{Pending: []string{"2"}}
+
+	for name, tc := range map[string]struct {
+		effect    diff.Effect
+		record    topology.Relabel
+		wantFirst string
+	}{
+		"zones that have not begun go by name": {
+			effect:    diff.InPlace,
+			wantFirst: "a",
+		},
+		"a zone that has begun goes first": {
+			effect:    diff.InPlace,
+			record:    begun,
+			wantFirst: "b",
+		},
+		"it still does after another tool has changed its template": {
+			effect:    diff.Roll,
+			record:    begun,
+			wantFirst: "b",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			changes := []diff.Change{relabel("a", diff.InPlace, topology.Relabel{}), relabel("b", tc.effect, tc.record)}
+			steps := Steps(diff.Plan{Changes: changes}, nil)
+
+			first := controlPlane(tc.wantFirst).Ref()
+			if steps[0].Change.Ref != first || !slices.Equal(steps[1].After, []topology.Ref{first}) {
+				t.Errorf("%s goes first, and the other zone waits for %v; want %s", steps[0].Change.Ref, steps[1].After, first)
+			}
+		})
+	}
+}
+
 func TestTheReasonOfAnUnhealthyControlPlaneNodeIsInThePlan(t *testing.T) {
 	a, b := controlPlane("a"), controlPlane("b")
 	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, b)}}, Status{b.Ref(): {Unhealthy: "its volume is gone"}})
