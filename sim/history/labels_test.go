@@ -295,13 +295,16 @@ func replacesForLabels(c *cluster, taken *instance) string {
 
 func (c *cluster) hasOtherReasonToReplace(i *instance) bool {
 	o := c.operator
-	if i.needsUpdate || !c.editedAt.IsZero() || !o.isGood(i.Template) {
+	if i.needsUpdate || !o.isGood(i.Template) {
 		return true
 	}
+
+	isEdited := !c.editedAt.IsZero()
 	if i.isControlPlane() {
-		return !c.isPlannedControlPlaneReplacement(i) || o.head().changesVolumes()
+		mayHaveEditedTemplate := isEdited && !i.launchedAt.Before(c.began)
+		return mayHaveEditedTemplate || !c.isPlannedControlPlaneReplacement(i) || o.head().changesVolumes()
 	}
-	return !c.isPaced(i.group)
+	return isEdited || !c.isPaced(i.group)
 }
 
 // gotBadLabel reports whether Quorate has given the instance the tag of the bad label. kops-controller then labels its Node anyway.

@@ -88,7 +88,11 @@ func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.T
 		newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate)
 		isWritten := diff.DiffersOnlyInLabels(template, group.BootFiles, newest)
 
-		if !unchanged || awaitsEtcd || isWritten {
+		// A version that kops or another tool adds has no hash. That must not outdate the instance that has one.
+		withSetup := findVersionsLike(template, group, state)
+		isRunning := slices.ContainsFunc(instances, func(instance topology.Instance) bool { return withSetup[instance.Template] })
+
+		if !unchanged || awaitsEtcd || isWritten || isRunning {
 			group.Template = template.Digest()
 			versions = append(versions, template, group)
 		}

@@ -43,3 +43,59 @@ func TestOnlyAnotherEtcdVersionRollsAnAdoptedControlPlane(t *testing.T) {
 		}
 	}
 }
+
+func TestAVersionThatAnotherToolWroteOutdatesNoControlPlaneInstance(t *testing.T) {
+	manifest := topology.BootFile{Path: "manifests/etcd/main-a.yaml", Content: "kind: Pod"}
+	currentSetup := hashSetup(map[string]string{manifest.Path: manifest.Content})
+
+	for name, tc := range map[string]struct {
+		running   topology.LaunchTemplate
+		wantSetup string
+	}{
+		"an instance with the hash keeps it": {
+			running:   topology.LaunchTemplate{Name: "a", EtcdSetup: currentSetup},
+			wantSetup: currentSetup,
+		},
+		"an instance with the hash and other tags keeps it": {
+			running:   topology.LaunchTemplate{Name: "a", EtcdSetup: currentSetup, Tags: topology.Tags{"team": "shop"}},
+			wantSetup: currentSetup,
+		},
+		"an instance without the hash gets none": {
+			running: topology.LaunchTemplate{Name: "a"},
+		},
+		"an instance with the hash of a reverted setup returns to the version without one": {
+			running: topology.LaunchTemplate{Name: "a", EtcdSetup: "reverted"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			latest := topology.LaunchTemplate{Name: "a"}
+			group := topology.AutoScalingGroup{
+				Name:           "a",
+				LaunchTemplate: latest.Ref(),
+				Template:       latest.Digest(),
+				BootFiles:      []topology.BootFile{manifest},
+			}
+			resources, err := topology.New(latest, group)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			instance := topology.Instance{ID: "i-1", Group: group.Ref(), Template: tc.running.Digest()}
+			state := actual.State{Topology: resources, Instances: []topology.Instance{instance}}
+			state.Facts.TemplateVersions = map[topology.Ref]map[string]topology.TemplateVersion{latest.Ref(): {
+				"1": {Content: tc.running, Digest: tc.running.Digest()},
+				"2": {Content: latest, Digest: latest.Digest()},
+			}}
+
+			planned, err := withEtcdSetupHashes(resources, state)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			got, _ := topology.Find[topology.LaunchTemplate](planned, latest.Ref())
+			if got.EtcdSetup != tc.wantSetup {
+				t.Errorf("the template has the hash %q, want %q", got.EtcdSetup, tc.wantSetup)
+			}
+		})
+	}
+}
