@@ -131,6 +131,9 @@ func TestDiffersOnlyInLabels(t *testing.T) {
 			if got := DiffersOnlyInLabels(next, files, old); got != tc.want {
 				t.Errorf("DiffersOnlyInLabels() = %t, want %t", got, tc.want)
 			}
+			if got := tc.old.bootRevision(t) == tc.next.bootRevision(t); got != tc.want {
+				t.Errorf("has the same BootRevision() = %t, want %t", got, tc.want)
+			}
 		})
 	}
 }

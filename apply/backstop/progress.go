@@ -115,7 +115,7 @@ func (p *Progress) observeKarpenter(in Input) {
 func (p *Progress) startOverIfWorkIsNew(in Input) {
 	var templates []string
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Want) {
-		templates = append(templates, group.Template)
+		templates = append(templates, diff.BootRevision(in.Want, group))
 	}
 	target := hashValues(templates, in.Plan.IsTeardown())
 
@@ -138,14 +138,14 @@ func (p *Progress) startOverIfWorkIsNew(in Input) {
 // observeGroup measures a group by its counts and not by its instances, so that an autoscaler cannot keep the clock from running.
 func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial Trial) {
 	ref := group.Ref()
-	name := group.Name + " " + group.Template
+	name := group.Name + " " + diff.BootRevision(in.Have(), group)
 
 	p.observeRemovals(in, ref, name)
 	if !trial.Since.IsZero() && trial.SuspendedAt.IsZero() {
 		p.recordMilestone("launched "+name, in.At)
 	}
 
-	p.recordMeasure("labeled "+name, countLabeled(in, ref), in.At)
+	p.recordMeasure("labeled "+group.Name+" "+group.Template, countLabeled(in, ref), in.At)
 
 	awaitsTurn := in.Plan.Change(ref).Has("template") && !in.MarksOf(ref).RolledFrom.IsSet()
 	isAwaited := trial.Version != "" || group.Role == topology.ControlPlane || slices.Contains(p.Awaited, ref.String())

@@ -46,7 +46,7 @@ func identifyChange(in input.Cluster, ref topology.Ref) string {
 			volumeSizes = append(volumeSizes, volume.SizeGiB)
 		}
 	}
-	return hashValues(group.Template, group.LaunchSettings().Digest(), volumeSizes, diff.AddonHashes(want))
+	return hashValues(diff.BootRevision(want, group), group.LaunchSettings().Digest(), volumeSizes, diff.AddonRevisions(want))
 }
 
 // observeReplacements forgets the changes that are over, and the canaries that have a working successor.

@@ -17,6 +17,8 @@ type Trial struct {
 	Template  string    `json:"template,omitempty"`
 	Version   string    `json:"version"`
 	WrittenAt time.Time `json:"writtenAt"`
+	// Boot is the [diff.BootRevision] of the template. New tags and labels gain it no time.
+	Boot string `json:"boot,omitempty"`
 	// RetriedAt is when a halt last ended with this version. Older instances say nothing about the new attempt.
 	RetriedAt time.Time `json:"retriedAt,omitzero"`
 	// Since is when its first instance was launched, or zero.
@@ -51,7 +53,13 @@ func (r *Record) observeTrials(in Input) {
 
 		// An upgrade of Quorate can change the digest of a version, so the same number is the same template too.
 		trial, found := previous[ref]
-		continues := found && hasBegun && (trial.Template == group.Template || trial.Version == version)
+		isSameTemplate := trial.Template == group.Template || trial.Version == version
+		isRelabeled := found && !isSameTemplate && !in.IsRolledBack(ref) && trial.Boot == diff.BootRevision(in.Have(), group)
+		if isRelabeled {
+			trial.WrittenAt = in.At
+		}
+
+		continues := found && hasBegun && (isSameTemplate || isRelabeled)
 		if found && !continues {
 			r.interruptTrial(in, ref, trial)
 		}
@@ -63,6 +71,9 @@ func (r *Record) observeTrials(in Input) {
 		endedHalt := in.EndedHalts[ref]
 		if !continues || endedHalt.IsSet() {
 			trial = r.startTrial(in, group)
+		}
+		if in.HasUsablePlan() { // otherwise the boot files may not have been read
+			trial.Boot = diff.BootRevision(in.Have(), group)
 		}
 		trial.Template = group.Template
 		trial.Version = cmp.Or(version, trial.Version) // the group could not be read

@@ -44,7 +44,7 @@ type Group struct {
 
 	// RolloutPending is set if a rollout that is not blocked is about to replace the group's instances anyway.
 	RolloutPending bool
-	// HasNewerTemplate is set if the plan that is being applied replaces the current template.
+	// HasNewerTemplate is set if the plan that is being applied replaces the current template with one that may fix it.
 	HasNewerTemplate bool
 	// HasForeignTemplate is set if another client has replaced the template that the rollout wrote.
 	HasForeignTemplate bool
@@ -134,6 +134,7 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 	marks := in.ReadMarks(ref, live.Marks)
 	template, _ := topology.Find[topology.LaunchTemplate](in.Want, want.LaunchTemplate)
 	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+	launched := in.LaunchedVersion(ref, live.Group)
 
 	return Group{
 		Ref:         ref,
@@ -152,11 +153,11 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 		Desired:            live.Desired,
 		Suspended:          live.Suspended,
 		Deleting:           live.Deleting,
-		Version:            in.OriginalVersion(ref, in.LaunchedVersion(ref, live.Group), listVersions(marks)...),
+		Version:            in.OriginalVersion(ref, launched, listVersions(marks)...),
 		Unaccepted:         marks.RolledFrom.IsSet() && in.NeedsAcceptance(ref, live.Group),
 		Launch:             live.Launch,
 		RolloutPending:     in.isAboutToRoll(want, marks),
-		HasNewerTemplate:   in.Mode.AppliesPlan() && want.Template != have.Template && want.BootFilesPending == "",
+		HasNewerTemplate:   in.Mode.AppliesPlan() && MayFixTemplate(in.Want, in.Facts, ref, launched, have.Template),
 		HasForeignTemplate: in.hasForeignTemplate(have, marks.RolledFrom),
 		Health:             validation,
 		Limits:             in.Limits.Groups[ref],

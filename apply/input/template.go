@@ -181,3 +181,24 @@ func (in Cluster) FindLostImage(group topology.AutoScalingGroup) condition.Condi
 	}
 	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).WithSubject(group.Ref())
 }
+
+// MayFixTemplate is [diff.MayFix] for a group of want, and for its attempt at the given version of its launch template. If either
+// template is unknown, any other digest than attempted counts as a fix.
+func MayFixTemplate(want topology.Topology, facts actual.Facts, ref topology.Ref, version, attempted string) bool {
+	group, _ := topology.Find[topology.AutoScalingGroup](want, ref)
+	versions := facts.TemplateVersions[group.LaunchTemplate]
+	to, wasRead := versions[version]
+
+	// This release may read more of a version than the one that has stored its digest.
+	if group.BootFilesPending != "" || group.Template == attempted || (wasRead && group.Template == to.Digest) {
+		return false
+	}
+
+	template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
+	if !wasRead || template.Digest() != group.Template {
+		return true
+	}
+
+	from := versions[topology.ParseMarks(facts.Marks[ref]).RolledFrom.Version]
+	return diff.MayFix(template, group.BootFiles, from.Content, to.Content)
+}

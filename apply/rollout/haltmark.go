@@ -79,11 +79,9 @@ func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt
 		return false // its template is not known yet
 	}
 
-	// This release may read more of the failed version than the one that halted, so another digest alone proves no fix.
-	failed, wasRead := facts.TemplateVersions[wanted.LaunchTemplate][halt.Version]
-	wantsFailed := wanted.Template == halt.Digest || (wasRead && wanted.Template == failed.Digest)
+	hasOtherTemplate := input.MayFixTemplate(want, facts, group, halt.Version, halt.Digest)
 	hasOtherSettings := halt.Launch != "" && halt.Launch != wanted.LaunchSettings().Digest()
-	return !wantsFailed || hasOtherSettings || changesAddonOf(halt, want)
+	return hasOtherTemplate || hasOtherSettings || changesAddonOf(halt, want)
 }
 
 // changesAddonOf reports whether the manifests change or remove one of the addons that the halted rollout installed.
@@ -92,14 +90,14 @@ func changesAddonOf(halt topology.Mark, want topology.Topology) bool {
 		return false
 	}
 
-	names := slices.Collect(maps.Keys(diff.AddonHashes(want)))
+	names := slices.Collect(maps.Keys(diff.AddonRevisions(want)))
 	wanted := strings.Split(hashAddons(want, names), ",")
 	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wanted, hash) })
 }
 
 // hashAddons returns a comma-separated list with a short hash of the name and content of each named addon.
 func hashAddons(cluster topology.Topology, names []string) string {
-	contents := diff.AddonHashes(cluster)
+	contents := diff.AddonRevisions(cluster)
 	var hashes []string
 	for _, name := range names {
 		if contents[name] != "" {

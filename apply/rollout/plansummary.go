@@ -161,19 +161,19 @@ const digestBytes = 8
 func rolloutDigest(want topology.Topology) string {
 	sum := sha256.New()
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		fmt.Fprintln(sum, group.Name, group.Template)
+		fmt.Fprintln(sum, group.Name, diff.BootRevision(want, group))
 	}
-	fmt.Fprintln(sum, diff.AddonHashes(want))
+	fmt.Fprintln(sum, diff.AddonRevisions(want))
 	return hex.EncodeToString(sum.Sum(nil)[:digestBytes])
 }
 
-// capacityDigest returns a hash of everything that affects where pods can run: the rollout digest, and the sizes and zones of
+// capacityDigest returns a hash of everything that affects where pods can run: the rollout digest, and the sizes, zones and labels of
 // the groups.
 func capacityDigest(want topology.Topology) string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, rolloutDigest(want))
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		fmt.Fprintln(sum, group.Min, group.Max, group.Zones)
+		fmt.Fprintln(sum, group.Min, group.Max, group.Zones, diff.NodeLabelsOf(group))
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:digestBytes])
 }

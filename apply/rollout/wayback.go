@@ -140,6 +140,12 @@ func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScaling
 		return from.Version
 	}
 
+	// New tags do not make the nodes of this very attempt its way back.
+	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
+	if from.IsSet() && !input.MayFixTemplate(in.Want, in.Facts, ref, in.LaunchedVersion(ref, in.Live), have.Template) {
+		return from.Version
+	}
+
 	for _, instance := range in.InstancesOf(ref) {
 		isKnown := instance.Template != "" && instance.Template == in.ContentOf(ref, instance.TemplateVersion)
 		if !isKnown || !isWorking(in, tracker, instance) {
