@@ -138,3 +138,8 @@ func (s State) InstancesOf(group topology.Ref) []topology.Instance {
 		return instance.IsInWarmPool() || instance.Owner() != group
 	})
 }
+
+// IsInRollout reports whether the rollout of a group's launch template has begun and not ended.
+func (s State) IsInRollout(group topology.Ref) bool {
+	return topology.ParseMarks(s.Facts.Marks[group]).RolledFrom.IsSet()
+}

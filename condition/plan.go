@@ -588,6 +588,12 @@ var (
 			"have Quorate drain the nodes at the pace of rollingUpdate, rename the instance group in the same commit.",
 	})
 
+	TemplateRestored = CodeChangeExplained.define("TemplateRestored", message{
+		actor:       Service,
+		text:        "the group gets the launch template back that its nodes already run",
+		explanation: "No node is replaced. The change has the risk of a rollout, because it decides what the next node runs.",
+	})
+
 	SurplusDrained = CodeChangeExplained.define("SurplusDrained", message{
 		actor:       Service,
 		text:        "instances above the new size are drained gradually before the group is resized",

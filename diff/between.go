@@ -167,6 +167,7 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 	group, isGroup := want.(topology.AutoScalingGroup)
 	if isGroup && !p.Stopped && !p.isFrozen(group) {
 		p.compareInstances(&change, group, instances)
+		p.classifyTemplate(&change, group, instances)
 	}
 
 	change.updateEffect()
@@ -175,11 +176,6 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 
 // compareInstances adds to the change of a group which of its instances are replaced, and which only get new tags and labels.
 func (p Policy) compareInstances(change *Change, group topology.AutoScalingGroup, instances []topology.Instance) {
-	have, _ := change.Have.(topology.AutoScalingGroup)
-	if template := change.field("template"); template != nil && p.relabelsTemplate(group, have) {
-		template.Effect = InPlace
-	}
-
 	p.relabelable = p.findRelabelable(group, instances)
 	change.Old = p.findOldInstances(group, instances)
 	change.Old = append(change.Old, p.findExpiredInstances(*change, instances)...)

@@ -12,7 +12,7 @@ const (
 	// InPlace updates the resource without touching any instance.
 	InPlace
 	// Roll replaces the instances of a group in a rolling update. Before it terminates a control-plane instance, Quorate checks
-	// that etcd would keep quorum.
+	// that etcd would keep quorum. Only [Change.Old] says which instances go: an empty or a held group rolls out a template with none.
 	Roll
 	// Replace deletes the resource and creates a new one in its place.
 	Replace

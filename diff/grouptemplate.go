@@ -1,6 +1,47 @@
 package diff
 
-import "github.com/quorate/quorate/topology"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/topology"
+)
+
+// classifyTemplate lets a group get another template version in place, if no new node has to prove it. Any other version is rolled
+// out even in an empty or a held group, so that there is a way back if its first node fails.
+func (p Policy) classifyTemplate(change *Change, group topology.AutoScalingGroup, instances []topology.Instance) {
+	template := change.field("template")
+	if template == nil {
+		return
+	}
+
+	have, _ := change.Have.(topology.AutoScalingGroup)
+	switch {
+	case p.relabelsTemplate(group, have):
+		template.Effect = InPlace
+	case p.runsDesiredTemplate(*change, instances):
+		template.Effect = InPlace
+		template.Reason = condition.Of(condition.TemplateRestored)
+	}
+}
+
+// runsDesiredTemplate reports whether a group at rest has nodes, and none of them needs a replacement for the desired template.
+func (p Policy) runsDesiredTemplate(change Change, instances []topology.Instance) bool {
+	// During a rollout the nodes may still be unproven, and a revert has to update the way back.
+	if len(change.Old) > 0 || p.InRollout[change.Ref] {
+		return false
+	}
+
+	return slices.ContainsFunc(topology.ActiveInstances(change.Ref, instances), func(instance topology.Instance) bool {
+		return instance.InService() && !p.Unjoined[instance.ID]
+	})
+}
+
+// RestoresTemplate reports whether the change gives a group the launch template back that its nodes already run.
+func (c Change) RestoresTemplate() bool {
+	template := c.field("template")
+	return c.Effect == InPlace && template != nil && template.Reason.Is(condition.TemplateRestored)
+}
 
 // TemplateChange returns the change of a launch template that takes effect in the group at once, because the group follows the
 // template's newest version. It must wait for the group's turn. For any other group or resource it returns the zero Change.

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/quorate/quorate/topology"
@@ -64,5 +65,68 @@ func TestPinIsNeedlessOnlyIfLatestHasTheWantedContent(t *testing.T) {
 		if len(plan.NeedlessPins) != c.want {
 			t.Errorf("%s: needless pins = %v, want %d", name, plan.NeedlessPins, c.want)
 		}
+	}
+}
+
+func TestOnlyATemplateThatNodesAlreadyRunIsNoRoll(t *testing.T) {
+	wanted, other := kopsTemplate("t3.medium"), kopsTemplate("m5.large")
+	ref := groupOnLatest(other).Ref()
+
+	for name, tc := range map[string]struct {
+		running    []topology.LaunchTemplate
+		policy     Policy
+		wantEffect Effect
+	}{
+		"the nodes run the desired template": {
+			running:    []topology.LaunchTemplate{wanted, wanted},
+			wantEffect: InPlace,
+		},
+		"one node was launched from the other template": {
+			running:    []topology.LaunchTemplate{wanted, other},
+			wantEffect: Roll,
+		},
+		"an empty group has yet to prove the template": {
+			wantEffect: Roll,
+		},
+		"a held group has yet to prove the template": {
+			running:    []topology.LaunchTemplate{other},
+			policy:     Policy{Rolling: map[topology.Ref]topology.RollingUpdate{ref: {Held: true}}},
+			wantEffect: Roll,
+		},
+		"an instance that has not joined proves nothing": {
+			running:    []topology.LaunchTemplate{wanted},
+			policy:     Policy{Unjoined: map[string]bool{"i-0": true}},
+			wantEffect: Roll,
+		},
+		"a revert belongs to the rollout that it ends": {
+			running:    []topology.LaunchTemplate{wanted},
+			policy:     Policy{InRollout: map[topology.Ref]bool{ref: true}},
+			wantEffect: Roll,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var instances []topology.Instance
+			for i, template := range tc.running {
+				instances = append(instances, topology.Instance{
+					ID:        "i-" + strconv.Itoa(i),
+					Group:     ref,
+					Template:  template.Digest(),
+					State:     "running",
+					Lifecycle: "InService",
+					Healthy:   true,
+				})
+			}
+			want := newTopology(t, wanted, group(topology.Worker, wanted))
+			have := newTopology(t, other, groupOnLatest(other))
+
+			plan := tc.policy.Between(want, have, instances)
+
+			if got := plan.Change(ref).Effect; got != tc.wantEffect {
+				t.Errorf("effect = %s, want %s", got, tc.wantEffect)
+			}
+			if got := plan.Risk(); got != RiskRolling {
+				t.Errorf("risk = %s, want %s", got, RiskRolling)
+			}
+		})
 	}
 }

@@ -38,6 +38,8 @@ type Policy struct {
 	// TemplateVersions has the versions that groups and instances use, by launch template and number. Without them, every change
 	// of a template replaces instances.
 	TemplateVersions map[topology.Ref]map[string]topology.TemplateVersion
+	// InRollout holds the groups whose rollout has begun and not ended.
+	InRollout map[topology.Ref]bool
 	// Drifted holds the IDs of the instances that Karpenter has found to differ from their node pool.
 	Drifted map[string]bool
 	// Usefulness ranks instances by ID. A scale-down takes those with the lowest rank first.

@@ -42,7 +42,8 @@ func (c KeyChange) Apply(values map[string]string) map[string]string {
 	return changed
 }
 
-// Relabels reports whether the change gives a group, or its running instances, new tags or labels, and replaces no instance.
+// Relabels reports whether the change brings a group and its instances to the desired template in place. The instances lack at most
+// its tags and labels.
 func (c Change) Relabels() bool {
 	template := c.field("template")
 	relabelsTemplate := template != nil && template.Effect == InPlace

@@ -208,7 +208,13 @@ func (c Change) baseRisk(hasControlPlane bool) Risk {
 		return RiskDestructive
 	}
 
-	switch c.Effect {
+	// What a group launches needs the same approvals, whether or not a node is replaced for it now.
+	effect := c.Effect
+	if c.RestoresTemplate() {
+		effect = Roll
+	}
+
+	switch effect {
 	case None, Forbid:
 		return RiskNothing // a forbidden change is never applied
 	case Create:

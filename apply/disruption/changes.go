@@ -26,7 +26,7 @@ func NeedsGate(change diff.Change) bool {
 	// Ignore the removal of the cluster's own Classic load balancer. It is detached by the separate step that deletes it.
 	want.ClassicLoadBalancers = topology.SortRefs(slices.Concat(want.ClassicLoadBalancers, ownedClassicELBs(have)))
 	if change.Relabels() {
-		have.Template = want.Template // it differs only in tags and labels
+		have.Template = want.Template // the running node lacks at most its tags and labels
 	}
 	return change.Effect != diff.InPlace || !cmp.Equal(applyHarmless(have, want), want, cmpopts.EquateEmpty())
 }

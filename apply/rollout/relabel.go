@@ -24,7 +24,7 @@ const (
 	minLabelWave = 10
 )
 
-// relabelGroup gives a group the launch template that differs only in tags and labels, and then gives those to its instances.
+// relabelGroup gives a group a launch template that needs no new node, and then gives its tags and labels to the instances.
 func relabelGroup(in Input, tracker *Tracker, change diff.Change) action.Decision {
 	if !change.ChangesTemplateVersion() {
 		update := action.Do(action.CorrectBootFiles{Change: change}).Then(updateSettings(change))

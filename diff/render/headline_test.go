@@ -90,6 +90,7 @@ func TestTheHeadlineNamesTheMostDisruptiveChange(t *testing.T) {
 
 	resize := diff.Change{Ref: nodes.Ref(), Effect: diff.InPlace, Have: nodes, Want: grown, Fields: []diff.FieldChange{{Path: "max"}}}
 	roll := diff.Change{Ref: batch.Ref(), Effect: diff.Roll, Have: batch, Want: batch, Fields: []diff.FieldChange{{Path: "template"}}}
+	roll.Old = []diff.OldInstance{{Outdated: true}}
 	remove := diff.Change{Ref: batch.Ref(), Effect: diff.Delete, Have: batch}
 	edit := planOf(t, stored("{kubelet: {maxPods: 110}}", ""), stored("{kubelet: {maxPods: 200}}", "")).Lines[0].Change
 	change := func(effect diff.Effect, kind topology.Kind, name string) diff.Change {

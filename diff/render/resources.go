@@ -43,7 +43,7 @@ func (p Plan) resourceHeadline() headline {
 	}
 
 	object := CountResources(len(names), main.Ref.Kind)
-	if main.Effect == diff.Roll {
+	if concernsNodes(main) {
 		object = formatGroupNames(names)
 	} else if len(names) == 1 {
 		object = kindName(main.Ref.Kind) + " " + shortenValue(names[0])
@@ -56,8 +56,10 @@ func (p Plan) resourceHeadline() headline {
 func importance(c diff.Change) int {
 	switch {
 	case c.Destroys():
+		return 4
+	case len(c.Old) > 0:
 		return 3
-	case c.Effect == diff.Roll:
+	case concernsNodes(c):
 		return 2
 	case c.Effect == diff.Create:
 		return 1
@@ -65,15 +67,21 @@ func importance(c diff.Change) int {
 	return 0
 }
 
+// concernsNodes reports whether a change replaces the nodes of a group, or decides what its next ones run.
+func concernsNodes(c diff.Change) bool { return c.Effect == diff.Roll || c.RestoresTemplate() }
+
 // describeAction returns the beginning of the headline for a change, such as "create" or "replace the nodes of".
 func (p Plan) describeAction(c diff.Change) string {
-	if c.Effect != diff.Roll {
+	if !concernsNodes(c) {
 		return effectVerbs[c.Effect]
 	}
 
 	isHeld := slices.ContainsFunc(p.Rollout.Stages, func(s Stage) bool { return s.Group == c.Ref && s.Held > 0 })
-	if isHeld {
+	switch {
+	case isHeld:
 		return "hold the nodes of"
+	case len(c.Old) == 0:
+		return "change the launch template of"
 	}
 	return "replace the nodes of"
 }

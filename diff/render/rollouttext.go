@@ -127,7 +127,7 @@ func (s Stage) describeDuration() string {
 		return printable.Count(s.Held, "instance is", "instances are") + " held; only new instances launch from the new template"
 	}
 	if len(s.Instances) == 0 {
-		return "no instance is running; the next one launches from the new template"
+		return "no instance is replaced; the next one launches from the new template"
 	}
 
 	basis := "a default, because no instance has been timed yet"

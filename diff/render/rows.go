@@ -61,8 +61,19 @@ func (p Plan) riskLine() string {
 		return fmt.Sprintf("%s, %s: etcd members get empty volumes", p.Risk, diff.RiskQuorum)
 	case p.Risk == diff.RiskInPlace && p.anyChange(relabelsInstances):
 		return fmt.Sprintf("%s: running nodes only get new tags or labels", p.Risk)
+	case p.onlyRestoresTemplates():
+		return fmt.Sprintf("%s: the launch template of future nodes changes", p.Risk)
 	}
 	return fmt.Sprintf("%s: %s", p.Risk, riskMeanings[p.Risk])
+}
+
+// onlyRestoresTemplates reports whether the plan does nothing but give groups the launch templates back that their nodes run.
+func (p Plan) onlyRestoresTemplates() bool {
+	doesMore := func(c diff.Change) bool {
+		isRestore := c.RestoresTemplate() && len(c.Fields) == 1
+		return !isRestore && c.Ref.Kind != topology.KindLaunchTemplate
+	}
+	return p.anyChange(diff.Change.RestoresTemplate) && !p.anyChange(doesMore)
 }
 
 // isOutage reports whether the plan takes the whole cluster down, by deleting it or scaling it to zero.

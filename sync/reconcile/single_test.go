@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/topology"
 )
@@ -63,6 +66,25 @@ func TestReplacingASingleControlPlaneNodeRequiresAllowDowntime(t *testing.T) {
 		defer n.sim.mu.Unlock()
 		if len(n.sim.membersUp) != 2 {
 			t.Errorf("members up = %v, want 2", n.sim.membersUp)
+		}
+	})
+}
+
+func TestTheTemplateOfASingleControlPlaneNodeIsCorrectedWithoutDowntime(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newDriftScenario(t, withSingleControlPlaneNode(small))
+
+		n.mustCall(n.EC2.CreateLaunchTemplateVersion(n.Context(), &ec2.CreateLaunchTemplateVersionInput{
+			LaunchTemplateName: new(controlPlaneGroupA),
+			SourceVersion:      new("1"),
+			LaunchTemplateData: &ec2types.RequestLaunchTemplateData{InstanceType: "m5.2xlarge"},
+		}))
+		n.reconcileForMinutes(2)
+		n.until("the template is corrected", 10*time.Minute, n.isConverged)
+
+		if got := n.versions(controlPlaneGroup("a")); !slices.Equal(got, []string{"3 [1]"}) {
+			t.Errorf("control-plane versions = %v, want [3 [1]]", got)
 		}
 	})
 }

@@ -186,11 +186,12 @@ func riskOf(plan diff.Plan, change diff.Change) diff.Risk {
 
 	for _, other := range plan.Changes {
 		group, isGroup := other.Want.(topology.AutoScalingGroup)
-		rollsGroup := isGroup && group.LaunchTemplate == change.Ref && other.Effect == diff.Roll
+		usesTemplate := isGroup && group.LaunchTemplate == change.Ref
+		changesLaunches := usesTemplate && (other.Effect == diff.Roll || other.RestoresTemplate())
 		deletesParent := change.Effect == diff.Delete && other.Effect == diff.Delete &&
 			slices.Contains(topology.Dependencies(change.Have), other.Ref)
 		deletesPool := change.ReplacesKarpenterNodes() && other.DeletesNodePool()
-		if rollsGroup || deletesParent || deletesPool {
+		if changesLaunches || deletesParent || deletesPool {
 			risk = max(risk, plan.RiskOf(other))
 		}
 	}

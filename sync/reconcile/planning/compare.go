@@ -154,6 +154,7 @@ func (d *draft) diffPolicy(target planTarget) diff.Policy {
 		NeedsUpdate:      d.nodes.markedForUpdate(),
 		Unjoined:         d.nodes.findUnjoined(target.state.Instances),
 		TemplateVersions: target.state.Facts.TemplateVersions,
+		InRollout:        findGroupsInRollout(target.state),
 		Drifted:          d.nodes.drifted,
 		Usefulness:       d.nodes.rankUsefulness(),
 		Deferred:         target.Deferred,
@@ -168,6 +169,15 @@ func (d *draft) diffPolicy(target planTarget) diff.Policy {
 		ConfirmNetwork:   confirmNetwork,
 		ConfirmKeyLoss:   confirmKeyLoss,
 	}
+}
+
+// findGroupsInRollout returns [diff.Policy.InRollout].
+func findGroupsInRollout(state actual.State) map[topology.Ref]bool {
+	groups := map[topology.Ref]bool{}
+	for group := range state.Facts.Marks {
+		groups[group] = state.IsInRollout(group)
+	}
+	return groups
 }
 
 // compare makes the target that of the draft, computes the differences, and refuses those that cannot be applied.

@@ -52,8 +52,11 @@ func describeRollout(planned Planned) render.Rollout {
 		role := group.InstanceRole()
 		stage := describeStage(planned, step, group)
 		if role == topology.ControlPlane && stage.Held == 0 {
-			stage.Margins = voters.marginsWithout(group.Ref())
-			out.Members = voters.source
+			hasNode := len(topology.ActiveInstances(group.Ref(), planned.State.Instances)) > 0
+			if keepsNode := hasNode && len(step.Change.Old) == 0; !keepsNode {
+				stage.Margins = voters.marginsWithout(group.Ref())
+				out.Members = voters.source
+			}
 
 			// Later stages have to wait for the first one anyway.
 			if seen != nil && len(out.Stages) == 0 {
