@@ -138,6 +138,7 @@ func (o *discovery) convertInstance(found ec2types.Instance, member membership) 
 		Zone:            aws.ToString(valueOrZero(found.Placement).AvailabilityZone),
 		Subnet:          o.refByID(found.SubnetId),
 		InstanceType:    string(found.InstanceType),
+		Spot:            found.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot,
 		Template:        template.Digest,
 		TemplateVersion: version.number,
 		Relabel:         topology.ParseRelabel(tags[topology.TagRelabeled]),

@@ -13,8 +13,8 @@ var autoScalingGroupFields = []fieldComparator{
 	// Boot files, the state store files that instances read at boot, are corrected without replacing instances. If the template
 	// changes too, they are written during the group's rolling update.
 	compareWith(bootFilesChange),
-	// A new mixed instances policy applies only to instances that are launched later. The exception is a new share of on-demand
-	// instances; see checkSpotShare.
+	// A new mixed instances policy applies only to instances that are launched later; see LostSetting. The exception is a new
+	// share of on-demand instances; see checkSpotShare.
 	compareFields(InPlace, "mixed"),
 	// Scheduled actions may decide min and max; see keepScheduledSizes. The desired capacity is never compared.
 	compareFields(InPlace, "min", "max"),

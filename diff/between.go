@@ -15,6 +15,7 @@ func (p Policy) Between(want, have topology.Topology, instances []topology.Insta
 	p.have = have
 	plan := p.buildPlan(have, instances)
 	plan.addonRolls = p.predictAddonRolls(plan, have, instances)
+	p.noteLostSettings(&plan, instances)
 	return plan
 }
 

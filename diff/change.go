@@ -25,6 +25,8 @@ type Change struct {
 	Relabeled []RelabeledInstance `json:"-"`
 	// Disrupted is how many instances Karpenter replaces or removes by itself, once this change has written its addon.
 	Disrupted int
+	// ReplacedByAWS is how many instances Auto Scaling replaces by itself, to meet the group's new share of Spot Instances.
+	ReplacedByAWS int `json:"-"`
 
 	// Revokes is set on the deletion of a security group rule that only revokes outside access: no node needs the rule, and no
 	// client needs it while moving to another endpoint. Quorate applies such a deletion without waiting for instances to be

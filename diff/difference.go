@@ -111,6 +111,9 @@ func (c Change) withOnly(kept []Difference) Change {
 	if only.Has(RelabelField) {
 		only.Relabeled = c.Relabeled
 	}
+	if only.Has("mixed") {
+		only.ReplacedByAWS = c.ReplacedByAWS
+	}
 
 	only.updateEffect()
 	if only.Effect == c.Effect {

@@ -83,6 +83,9 @@ func (c Change) WithOnlyParts(parts []string) Change {
 	if only.Has(RelabelField) {
 		only.Relabeled = c.Relabeled
 	}
+	if only.Has("mixed") {
+		only.ReplacedByAWS = c.ReplacedByAWS
+	}
 
 	only.updateEffect()
 	return only

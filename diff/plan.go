@@ -41,6 +41,8 @@ type Plan struct {
 	// Held lists, by group, the instances that would be replaced if the group did not have drainAndTerminate: false.
 	// They are not in [Change.Old]. A group without such instances has no entry.
 	Held map[topology.Ref][]OldInstance
+	// LostSettings lists the settings that nodes keep although their group has lost them, sorted by group.
+	LostSettings []LostSetting
 	// LeftToKarpenter has the IDs of Karpenter's outdated instances that the plan neither replaces nor holds: Karpenter has found
 	// them drifted, or they belong to no group of the manifests.
 	LeftToKarpenter []string

@@ -15,13 +15,12 @@ func (c Change) ExplainNoRollback() string {
 		return ""
 	}
 
-	hadSpot := !have.Mixed.IsZero() && have.Mixed.OnDemandPercent < topology.DefaultOnDemandPercent
 	switch {
 	case c.OldTemplateCannotJoin():
 		return "nodes of its old template cannot join under the new certificate authority"
 	case c.Has("launchTemplate"):
 		return "it moves to another launch template"
-	case c.Has("mixed") && hadSpot && !want.WarmPool.IsZero():
+	case c.Has("mixed") && have.Mixed.HasSpot() && !want.WarmPool.IsZero():
 		return "AWS allows no Spot Instances beside its new warm pool"
 	case slices.ContainsFunc(topology.LaunchFields, c.Has) && !c.RollsOutTemplate():
 		return "its instance types or subnets change without a new launch template, so no rollout tries them"

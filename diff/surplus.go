@@ -120,7 +120,8 @@ func (p *Plan) checkSpotShare(c *Change, instances []topology.Instance) {
 	}
 
 	running := len(topology.ActiveInstances(want.Ref(), instances))
-	if want.Mixed.OnDemandCount(running) == have.Mixed.OnDemandCount(running) {
+	moreOnDemand := want.Mixed.OnDemandCount(running) - have.Mixed.OnDemandCount(running)
+	if moreOnDemand == 0 {
 		return
 	}
 
@@ -130,6 +131,7 @@ func (p *Plan) checkSpotShare(c *Change, instances []topology.Instance) {
 		return
 	}
 
+	c.ReplacedByAWS = max(moreOnDemand, -moreOnDemand)
 	field.Reason = condition.Of(condition.SpotShareChanged)
 	p.warnf("%s: %s; only the node termination handler drains them", c.Ref, field.Reason)
 }

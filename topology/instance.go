@@ -32,6 +32,8 @@ type Instance struct {
 
 	// InstanceType is the actual type, which may differ from the type that the group launches now.
 	InstanceType string `json:"instanceType,omitempty"`
+	// Spot is set for a Spot Instance.
+	Spot bool `json:"spot,omitempty"`
 	// Template is the content hash ([LaunchTemplate.Digest]) of the launch template version that the instance was launched from,
 	// or whose tags and labels it has been given since. It is empty if that version has been deleted.
 	Template string `json:"template"`

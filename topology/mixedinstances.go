@@ -1,5 +1,7 @@
 package topology
 
+import "slices"
+
 // MixedInstances is a mixed instances policy with AWS's defaults filled in. It lets a group launch several instance types, or
 // Spot Instances. The zero value means no policy.
 type MixedInstances struct {
@@ -36,6 +38,21 @@ const (
 
 // IsZero reports whether there is no policy. A policy always has a strategy.
 func (m MixedInstances) IsZero() bool { return m.OnDemandStrategy == "" }
+
+// HasSpot reports whether the policy launches Spot Instances.
+func (m MixedInstances) HasSpot() bool {
+	return !m.IsZero() && m.OnDemandPercent < DefaultOnDemandPercent
+}
+
+// MayLaunchType reports whether a group with this policy and template launches an instance type. It is also true if that is
+// unknown, as with instance requirements.
+func (m MixedInstances) MayLaunchType(template LaunchTemplate, instanceType string) bool {
+	allows := func(launched string) bool { return launched == instanceType || launched == "" || instanceType == "" }
+	if len(m.Overrides) == 0 {
+		return allows(template.InstanceType)
+	}
+	return slices.ContainsFunc(m.Overrides, func(o InstanceOverride) bool { return allows(o.InstanceType) })
+}
 
 // OnDemandCount returns how many of n instances are on-demand. Like AWS, it rounds up.
 func (m MixedInstances) OnDemandCount(n int) int {

@@ -69,13 +69,11 @@ func AssessWorkers(seen actual.Observation, group topology.AutoScalingGroup, lim
 
 // mayLaunchType reports whether a group launches an instance type, or that is unknown.
 func mayLaunchType(have topology.Topology, group topology.AutoScalingGroup, instanceType string) bool {
-	allows := func(launched string) bool { return launched == instanceType || launched == "" || instanceType == "" }
-	if len(group.Mixed.Overrides) > 0 {
-		return slices.ContainsFunc(group.Mixed.Overrides, func(o topology.InstanceOverride) bool { return allows(o.InstanceType) })
-	}
-
 	template, _ := topology.Find[topology.LaunchTemplate](have, group.LaunchTemplate)
-	return template.Digest() != group.Template || allows(template.InstanceType)
+	if template.Digest() != group.Template {
+		template = topology.LaunchTemplate{} // the group is pinned to another version
+	}
+	return group.Mixed.MayLaunchType(template, instanceType)
 }
 
 // withNode adds what Kubernetes says to a worker that has been judged by AWS.

@@ -22,7 +22,7 @@ func (p Plan) availabilityLine() string {
 		return ""
 	}
 
-	parts := []string{p.apiAvailability(), p.podAvailability(), p.egressAvailability()}
+	parts := []string{p.apiAvailability(), p.podAvailability(), p.autoScalingAvailability(), p.egressAvailability()}
 	if text := strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), " "); text != "" {
 		return text
 	}
@@ -80,12 +80,22 @@ func (p Plan) podAvailability() string {
 		return "Pods are evicted. Check that they fit on the remaining workers."
 	case p.karpenterLine() != "":
 		return "Karpenter evicts pods."
+	case p.autoScalingLine() != "":
+		return "Pods are evicted."
 	case p.anyChange(diff.Change.ChangesNodeLabels):
 		return "Running pods stay where they are. Only DaemonSets follow the labels, and may start or stop pods." + p.addonNote()
 	case p.anyChange(relabelsInstances) && p.Risk <= diff.RiskInPlace:
 		return "Running pods stay where they are." + p.addonNote()
 	}
 	return ""
+}
+
+// autoScalingAvailability says that Quorate does not drain the nodes that AWS replaces. It returns "" if there are none.
+func (p Plan) autoScalingAvailability() string {
+	if p.autoScalingLine() == "" {
+		return ""
+	}
+	return "Only the node termination handler drains the nodes that AWS replaces."
 }
 
 // addonNote qualifies the promise that pods stay. kops passes the Cluster's tags to the controllers of some addons.

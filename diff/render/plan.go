@@ -43,6 +43,8 @@ type Plan struct {
 
 	// Held counts the outdated nodes that the plan leaves, because their groups have drainAndTerminate: false. It may be zero.
 	Held condition.Condition
+	// LostSettings lists the settings that nodes keep although their group has lost them.
+	LostSettings []diff.LostSetting
 	// Notes are informational messages that are not changes.
 	Notes []diff.Note
 	// Warnings are messages about the manifests that do not block the plan.

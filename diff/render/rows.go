@@ -107,7 +107,7 @@ func (p Plan) replacesLine() string {
 
 // replacesNothingLine returns the text of the Replaces row if Quorate itself replaces no node.
 func (p Plan) replacesNothingLine() string {
-	if p.karpenterLine() != "" || p.upgradesLater() {
+	if p.autoScalingLine() != "" || p.karpenterLine() != "" || p.upgradesLater() {
 		return ""
 	}
 	if p.anyChange(diff.Change.ReplacesKarpenterNodes) && !p.anyChange(diff.Change.DeletesNodePool) {
@@ -148,15 +148,33 @@ func (p Plan) karpenterLine() string {
 	return ""
 }
 
-// keepsLine returns the text of the Keeps row: what has left the manifests, and stays until an operator removes it.
-func (p Plan) keepsLine() string {
+// autoScalingLine counts the nodes that the plan makes AWS replace. It returns "" if there are none.
+func (p Plan) autoScalingLine() string {
+	count := 0
+	for _, line := range p.Lines {
+		count += line.Change.ReplacedByAWS
+	}
+
+	if count == 0 {
+		return ""
+	}
+	return "AWS replaces about " + printable.Count(count, "node") + " at its own pace, to meet the new share of Spot instances."
+}
+
+// keepsLines returns the lines of the Keeps row: what has left the manifests, and stays until an operator removes it.
+func (p Plan) keepsLines() []string {
 	var names []string
 	for _, kept := range p.Kept {
 		if kept.Command != "" || kept.Ref.Kind == topology.KindAddon {
 			names = append(names, kept.Name())
 		}
 	}
-	return printable.JoinFirst(names, maxRowLines, ", ")
+
+	lines := []string{printable.JoinFirst(names, maxRowLines, ", ")}
+	for _, lost := range p.LostSettings {
+		lines = append(lines, lost.String()+"; "+lost.Remedy()+".")
+	}
+	return lines
 }
 
 // deletesLines returns the lines of the Deletes row: the nodes, access and resources that the plan removes.

@@ -49,9 +49,10 @@ func Summarize(p Plan) Summary {
 		summary.Add("Security", slices.Insert(p.securityLines(), 0, "Secrets and RBAC also return to the state of the backup.")...)
 	case len(p.Lines) > 0 || len(p.Security) > 0 || p.upgradesLater():
 		summary.Add("Risk", p.riskLines()...)
-		summary.Add("Replaces", p.replacesLine(), p.relabelsLine(), p.karpenterLine(), p.etcdVersionLine(), p.laterStepsLine())
+		summary.Add("Replaces", p.replacesLine(), p.autoScalingLine(), p.relabelsLine(), p.karpenterLine(),
+			p.etcdVersionLine(), p.laterStepsLine())
 		summary.Add("Deletes", p.deletesLines()...)
-		summary.Add("Keeps", p.keepsLine())
+		summary.Add("Keeps", p.keepsLines()...)
 		summary.Add("Availability", append(p.listAPIAccessLosses(), p.availabilityLine())...)
 		summary.Add("Rollback", p.rollbackLine())
 		summary.Add("Blockers", blockers...)

@@ -29,3 +29,53 @@ func TestAPlanThatCutsAPIAccessDoesNotPromiseAvailability(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSummarySaysWhatBecomesOfNodes(t *testing.T) {
+	restored := diff.FieldChange{Path: "template", Effect: diff.InPlace, Reason: condition.Of(condition.TemplateRestored)}
+
+	for name, tc := range map[string]struct {
+		change   diff.Change
+		lost     []diff.LostSetting
+		want     string
+		unwanted string
+	}{
+		"a restored template replaces no node": {
+			change:   diff.Change{Effect: diff.InPlace, Fields: []diff.FieldChange{restored}},
+			want:     "change the launch template of group web",
+			unwanted: "can be replaced",
+		},
+		"the rollout of an empty group replaces no node": {
+			change:   diff.Change{Effect: diff.Roll},
+			want:     "change the launch template of group web",
+			unwanted: "replace the nodes",
+		},
+		"the nodes that AWS replaces are counted": {
+			change:   diff.Change{Effect: diff.InPlace, ReplacedByAWS: 2},
+			want:     "AWS replaces about 2 nodes",
+			unwanted: "No nodes",
+		},
+		"a node that keeps a lost setting is counted": {
+			change:   diff.Change{Effect: diff.InPlace},
+			lost:     []diff.LostSetting{{InstanceGroup: "web", Setting: "m5.large", Instances: []string{"i-1"}}},
+			want:     "1 node still runs on m5.large",
+			unwanted: "evicted",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			group := topology.AutoScalingGroup{Name: "web", Role: topology.Worker}
+			change := tc.change
+			change.Ref = group.Ref()
+			change.Want = group
+			change.Have = group
+
+			text := Summarize(Plan{Risk: diff.RiskRolling, Lines: []Line{{Change: change}}, LostSettings: tc.lost}).Markdown("prod")
+
+			if !strings.Contains(text, tc.want) {
+				t.Errorf("the summary lacks %q:\n%s", tc.want, text)
+			}
+			if strings.Contains(text, tc.unwanted) {
+				t.Errorf("the summary says %q:\n%s", tc.unwanted, text)
+			}
+		})
+	}
+}

@@ -28,6 +28,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		Lines:          listLines(p),
 		Kept:           p.Plan.Kept,
 		Held:           p.Plan.HeldNotice(),
+		LostSettings:   p.Plan.LostSettings,
 		Unmanaged:      p.Plan.Unmanaged,
 		Security:       p.Plan.Security,
 		Instances:      p.Plan.Instances,

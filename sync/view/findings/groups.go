@@ -5,11 +5,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// checkTemplates checks that no instance runs an older template than its group.
+// checkTemplates checks that no instance runs an older template than its group, or keeps a setting that its group has lost.
 func checkTemplates(f Facts) (found []Finding) {
 	groups := topology.Of[topology.AutoScalingGroup](f.Topology)
 	for _, group := range groups {
@@ -25,14 +26,29 @@ func checkTemplates(f Facts) (found []Finding) {
 		if len(old) > 0 {
 			text := fmt.Sprintf("an older launch template is used by %d of %s: %s",
 				len(old), printable.Count(len(instances), "instance"), printable.List(old))
-			found = append(found, warningFinding(group.Name, text, "a rollout replaces them, unless they are held"))
+			found = append(found, warningFinding(group.Name, text, describeFate(f.Plan, group.Ref())))
 		}
+	}
+
+	for _, lost := range f.Plan.LostSettings {
+		found = append(found, warningFinding(lost.Group.Name, lost.Detail(), lost.Remedy()))
 	}
 
 	if len(found) == 0 && len(groups) > 0 {
 		return okFindings("all instances of " + printable.Count(len(groups), "group") + " use the current launch template")
 	}
 	return found
+}
+
+// describeFate says what the plan does with the instances that differ from their group's template.
+func describeFate(plan diff.Plan, group topology.Ref) string {
+	switch {
+	case len(plan.Held[group]) > 0:
+		return "they are held until a commit removes drainAndTerminate: false"
+	case len(plan.Change(group).Old) > 0:
+		return "a rollout replaces those that differ from the manifests"
+	}
+	return "the plan replaces none of them; quorate plan shows what differs"
 }
 
 // checkLaunches shows why a group that lacks an instance cannot launch one.

@@ -171,6 +171,17 @@ func TestChecksDetectEachProblem(t *testing.T) {
 		want  string // one of problemLines; its first word is the highest severity in the report
 	}{
 		"a change waits": {func(f *Facts) { f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Roll}} }, "warning manifest : 1 change is not applied yet"},
+		"a node keeps a lost setting": {
+			setup: func(f *Facts) {
+				f.Plan.LostSettings = []diff.LostSetting{{
+					Group:         groupRef("nodes"),
+					InstanceGroup: "nodes",
+					Setting:       "m5.large",
+					Instances:     []string{"i-1"},
+				}}
+			},
+			want: "warning templates nodes: 1 node still runs on m5.large, which group nodes no longer launches: i-1",
+		},
 		"a change is forbidden": {func(f *Facts) {
 			f.Plan.Changes = []diff.Change{{Ref: groupRef("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
 		}, "failure manifest autoscaling-group/nodes: the manifest asks for a forbidden change, so nothing is applied: it would destroy"},

@@ -1,0 +1,109 @@
+package diff
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/topology"
+)
+
+func mixedPolicy(onDemandPercent int, instanceTypes ...string) topology.MixedInstances {
+	policy := topology.MixedInstances{OnDemandStrategy: topology.OnDemandPrioritized, OnDemandPercent: onDemandPercent}
+	for _, name := range instanceTypes {
+		policy.Overrides = append(policy.Overrides, topology.InstanceOverride{InstanceType: name})
+	}
+	return policy
+}
+
+func TestNodesThatKeepALostSettingAreCounted(t *testing.T) {
+	now := time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC)
+
+	// The group's one instance is a Spot Instance of the template's type, m5.large.
+	for name, tc := range map[string]struct {
+		before, after topology.MixedInstances
+		maxPrice      string
+		rolling       topology.RollingUpdate
+
+		wantEffect        Effect
+		wantLost          []string
+		wantReplacedByAWS int
+	}{
+		"a Spot node outlives its policy": {
+			before:     mixedPolicy(0),
+			wantEffect: InPlace,
+			wantLost:   []string{"Spot instances"},
+		},
+		"adopting a group with such a node changes nothing": {
+			wantLost: []string{"Spot instances"},
+		},
+		"the template asks for Spot Instances": {
+			maxPrice: "0.1",
+		},
+		"the policy loses the node's type": {
+			before:     mixedPolicy(0, "m5.large", "m6i.large"),
+			after:      mixedPolicy(0, "m6i.large"),
+			wantEffect: InPlace,
+			wantLost:   []string{"m5.large"},
+		},
+		"the policy loses another type": {
+			before:     mixedPolicy(0, "m5.large", "m6i.large"),
+			after:      mixedPolicy(0, "m5.large"),
+			wantEffect: InPlace,
+		},
+		"instance requirements may allow any type": {
+			before: mixedPolicy(0, ""),
+			after:  mixedPolicy(0, ""),
+		},
+		"AWS replaces the node for a new share": {
+			before:            mixedPolicy(0),
+			after:             mixedPolicy(100),
+			wantEffect:        InPlace,
+			wantReplacedByAWS: 1,
+		},
+		"roll-at replaces the node": {
+			rolling:    topology.RollingUpdate{RollAt: []time.Time{now}},
+			wantEffect: Roll,
+		},
+		"a held node counts only as held": {
+			rolling: topology.RollingUpdate{RollAt: []time.Time{now}, Held: true},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			launched := template("m5.large")
+			launched.Spot.MaxPrice = tc.maxPrice
+			have := group(topology.Worker, launched)
+			have.Mixed = tc.before
+			want := have
+			want.Mixed = tc.after
+
+			instances := []topology.Instance{{
+				ID:           "i-1",
+				Group:        have.Ref(),
+				Template:     have.Template,
+				InstanceType: launched.InstanceType,
+				Spot:         true,
+				Launched:     now.Add(-time.Hour),
+			}}
+			policy := Policy{Now: now, Rolling: map[topology.Ref]topology.RollingUpdate{have.Ref(): tc.rolling}}
+
+			plan := policy.Between(newTopology(t, launched, want), newTopology(t, launched, have), instances)
+
+			change := plan.Change(have.Ref())
+			if change.Effect != tc.wantEffect {
+				t.Errorf("effect = %s, want %s", change.Effect, tc.wantEffect)
+			}
+			if change.ReplacedByAWS != tc.wantReplacedByAWS {
+				t.Errorf("AWS replaces %d instances, want %d", change.ReplacedByAWS, tc.wantReplacedByAWS)
+			}
+
+			var settings []string
+			for _, lost := range plan.LostSettings {
+				settings = append(settings, lost.Setting)
+			}
+			if !slices.Equal(settings, tc.wantLost) {
+				t.Errorf("lost settings = %q, want %q", settings, tc.wantLost)
+			}
+		})
+	}
+}
