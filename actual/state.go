@@ -143,3 +143,18 @@ func (s State) InstancesOf(group topology.Ref) []topology.Instance {
 func (s State) IsInRollout(group topology.Ref) bool {
 	return topology.ParseMarks(s.Facts.Marks[group]).RolledFrom.IsSet()
 }
+
+// MayReattach reports whether a detached instance can return to its group, if the group has a place for it.
+func (s State) MayReattach(instance topology.Instance) bool {
+	// Outside a rollout, someone has detached the instance to have it replaced, as kops delete instance does.
+	if !s.IsInRollout(instance.Detached) {
+		return false
+	}
+
+	for _, hook := range topology.Of[topology.LifecycleHook](s.Topology) {
+		if hook.Group == instance.Detached && hook.Transition == topology.Launching {
+			return false // an attached instance would wait at the hook, and be abandoned
+		}
+	}
+	return instance.State == "running" && !instance.AttachRefused
+}

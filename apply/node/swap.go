@@ -54,23 +54,11 @@ func (r *Remover) planSwaps(group topology.Ref, mustGo func(topology.Instance) b
 
 // listAttachable returns the healthy instances that were detached from a group, and may be attached again.
 func (r *Remover) listAttachable(group topology.Ref) []topology.Instance {
-	// Outside a rollout, someone has detached the instance to have it replaced, as kops delete instance does.
-	if !r.in.MarksOf(group).RolledFrom.IsSet() {
-		return nil
-	}
-
-	for _, hook := range topology.Of[topology.LifecycleHook](r.in.Have()) {
-		if hook.Group == group && hook.Transition == topology.Launching {
-			return nil // an attached instance would wait at the hook, and be abandoned
-		}
-	}
-
 	var attachable []topology.Instance
 	for _, instance := range r.in.Instances {
 		node := r.in.Kubernetes.Nodes.ByInstance[instance.ID]
 		serves := r.cfg.Kubernetes == nil || (node.Ready && node.Draining.IsZero())
-		mayReturn := instance.Detached == group && !instance.AttachRefused
-		if mayReturn && instance.State == "running" && serves {
+		if instance.Detached == group && r.in.MayReattach(instance) && serves {
 			attachable = append(attachable, instance)
 		}
 	}

@@ -91,7 +91,6 @@ func describeStage(planned Planned, step order.Step, group topology.InstanceGrou
 	}
 
 	stage.Held = len(planned.Plan.Held[group.Ref()])
-	isRolling := topology.ParseMarks(planned.State.Facts.Marks[group.Ref()]).RolledFrom.IsSet()
 	for _, old := range step.Change.Old {
 		if old.IsInWarmPool() {
 			stage.Warm++
@@ -102,7 +101,7 @@ func describeStage(planned Planned, step order.Step, group topology.InstanceGrou
 			ID:      old.ID,
 			Zone:    old.Zone,
 			Reason:  old.Reason,
-			MayStay: old.OnlyDetached && isRolling,
+			MayStay: old.OnlyDetached && planned.State.MayReattach(old.Instance),
 		})
 	}
 	slices.SortFunc(stage.Instances, func(a, b render.OutgoingInstance) int {
