@@ -350,6 +350,13 @@ var (
 		remedy:      "keep a worker there, or set quorate.dev/confirm: {confirm}",
 		explanation: "The change removes the last worker of a zone, and a pod there has a volume that cannot leave that zone.",
 	})
+
+	WorkloadsStranded = CodeRiskUnconfirmed.define("WorkloadsStranded", message{
+		actor:       Author,
+		text:        "no node would match {workloads}",
+		remedy:      "keep the label, or set quorate.dev/confirm: {confirm}",
+		explanation: "The change takes a label from the last node that a running workload selects.",
+	})
 )
 
 // The code PlanUnconfirmed, and its message.

@@ -19,6 +19,8 @@ type Target struct {
 	Steps []order.Step
 	// Rolling has the rolling update settings of each group.
 	Rolling map[topology.Ref]topology.RollingUpdate
+	// StrandsWorkloads is set if a user has confirmed that the new node labels leave a workload without a node.
+	StrandsWorkloads bool
 	// EndedHalts has, by group, the halt that the manifests fix, or whose retry a user has confirmed.
 	EndedHalts map[topology.Ref]topology.Mark
 }

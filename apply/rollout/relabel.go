@@ -16,6 +16,9 @@ const (
 	// firstLabelWatch is how long a group's first relabeled node is watched. A DaemonSet's pod appears within seconds, so this is
 	// mostly for it to crash.
 	firstLabelWatch = time.Minute
+	// firstTargetWatch is the same in a group with load balancers. With the defaults of Kubernetes and ELB, a pod takes 30 seconds to
+	// stop, and its target then has to fail two health checks, 30 seconds apart.
+	firstTargetWatch = 2 * time.Minute
 	// waveLabelWatch is the same for each later wave.
 	waveLabelWatch = 30 * time.Second
 
@@ -114,7 +117,7 @@ func relabelInstances(in Input, tracker *Tracker, change diff.Change) action.Dec
 	if len(rollout.tagged) > 0 {
 		return decision.Then(labelNodes(in, rollout.tagged)).ThenWait(progress)
 	}
-	if rollout.isWatching(in.At) {
+	if rollout.isWatching(in.At, len(tracker.Record.Baseline.Balancers[change.Ref]) > 0) {
 		return decision.ThenWait(progress)
 	}
 	if reset := listResetNodes(in, rollout.labeled); len(reset) > 0 {
@@ -147,9 +150,12 @@ func (r labelRollout) listCurable(tracker *Tracker) []diff.RelabeledInstance {
 }
 
 // isWatching reports whether a node has had its labels too briefly to show their effect.
-func (r labelRollout) isWatching(now time.Time) bool {
+func (r labelRollout) isWatching(now time.Time, hasBalancers bool) bool {
 	watch := waveLabelWatch
-	if len(r.labeled) == 1 {
+	switch {
+	case len(r.labeled) == 1 && hasBalancers:
+		watch = firstTargetWatch
+	case len(r.labeled) == 1:
 		watch = firstLabelWatch
 	}
 	return slices.ContainsFunc(r.labeled, func(instance diff.RelabeledInstance) bool { return now.Sub(instance.Relabel.Labeled) < watch })

@@ -45,7 +45,10 @@ func TestRelabelInstances(t *testing.T) {
 		// checkFailsFor is how long one of the user's checks has been failing.
 		checkFailsFor time.Duration
 		noKubernetes  bool
-		want          labelDecision
+		// target is the state of the first node in a load balancer in which all nodes were healthy.
+		target      actual.TargetState
+		isConfirmed bool
+		want        labelDecision
 	}{
 		"tags alone go to all instances at once": {
 			stages: []labelStage{{count: 100, tagsOnly: true}},
@@ -78,6 +81,22 @@ func TestRelabelInstances(t *testing.T) {
 		"a first node that turns NotReady stops the others": {
 			stages: []labelStage{{count: 1, tagged: "2", labeledAgo: settled, notReady: true}, {count: 99}},
 			want:   labelDecision{Wait: condition.HealthPending},
+		},
+		"so does one that fails the health check of its load balancer": {
+			stages: []labelStage{{count: 1, tagged: "2", labeledAgo: settled}, {count: 3}},
+			target: actual.TargetUnhealthy,
+			want:   labelDecision{Wait: condition.HealthPending},
+		},
+		"a user who has confirmed the loss of the pods is not asked about their load balancer": {
+			stages:      []labelStage{{count: 1, tagged: "2", labeledAgo: settled}, {count: 3}},
+			target:      actual.TargetUnhealthy,
+			isConfirmed: true,
+			want:        labelDecision{Tagged: 3, First: "i-1", Wait: condition.Relabeling},
+		},
+		"a load balancer gets two minutes to notice": {
+			stages: []labelStage{{count: 1, tagged: "2", labeledAgo: 90 * time.Second}, {count: 3}},
+			target: actual.TargetHealthy,
+			want:   labelDecision{Wait: condition.Relabeling},
 		},
 		"one failing node among many does not": {
 			stages: []labelStage{
@@ -130,6 +149,14 @@ func TestRelabelInstances(t *testing.T) {
 
 			record := Record{Active: true, Baseline: newBaseline(in.Instances, nil), Touched: map[topology.Ref]bool{change.Ref: true}}
 			record.Baseline.Observed = true
+			if tc.target != "" {
+				balancers := []topology.Ref{topology.Given("shop")}
+				in.Topology = in.Topology.Swap(change.Ref, topology.AutoScalingGroup{Name: "nodes", TargetGroups: balancers})
+				in.Want = in.Topology
+				in.WorkerTargets = actual.Targets{balancers[0]: {"i-0": tc.target}}
+				in.StrandsWorkloads = tc.isConfirmed
+				record.Baseline.Balancers = map[topology.Ref][]topology.Ref{change.Ref: balancers}
+			}
 			record.Digest = rolloutDigest(in.Want)
 			var checks Checks
 			if tc.checkFailsFor > 0 {
@@ -260,22 +287,29 @@ func summarizeLabelDecision(decision action.Decision) labelDecision {
 	return summary
 }
 
-func TestWarnOfLostLabels(t *testing.T) {
+func TestFindLostLabels(t *testing.T) {
 	team := map[string]string{"team": "shop"}
+	began := time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC)
 	plan := diff.Plan{Changes: []diff.Change{{Relabeled: []diff.RelabeledInstance{{
-		Instance: topology.Instance{ID: "i-1"},
+		Instance: topology.Instance{ID: "i-1", Relabel: topology.Relabel{Pending: []string{"2"}, Began: began}},
 		Labels:   diff.KeyChange{Remove: []string{"team"}},
 	}}}}}
 
 	for name, tc := range map[string]struct {
 		pod kube.Pod
 		// otherNode has the labels of a node that the plan leaves alone.
-		otherNode map[string]string
-		want      []string
+		otherNode    map[string]string
+		want         []string
+		wantStranded int
 	}{
 		"a pod that selects no label is not affected": {},
 		"a DaemonSet loses its pods": {
-			pod:  kube.Pod{PerNode: true, Placement: kube.Placement{NodeSelector: team}},
+			pod:          kube.Pod{PerNode: true, Placement: kube.Placement{NodeSelector: team}},
+			want:         []string{"shop/web selects a label that goes away, as on node one: Kubernetes deletes its pods from those nodes"},
+			wantStranded: 1,
+		},
+		"a DaemonSet that the unfinished change has started does not hold up its revert": {
+			pod:  kube.Pod{PerNode: true, Created: began, Placement: kube.Placement{NodeSelector: team}},
 			want: []string{"shop/web selects a label that goes away, as on node one: Kubernetes deletes its pods from those nodes"},
 		},
 		"a Deployment loses its last node": {
@@ -283,6 +317,7 @@ func TestWarnOfLostLabels(t *testing.T) {
 			want: []string{
 				"shop/web selects a label that goes away, as on node one: its pods keep running, but no node would accept a successor",
 			},
+			wantStranded: 1,
 		},
 		"a Deployment has another node": {
 			pod:       kube.Pod{Placement: kube.Placement{NodeSelector: team}},
@@ -298,12 +333,16 @@ func TestWarnOfLostLabels(t *testing.T) {
 				"i-2": {Name: "two", Labels: tc.otherNode},
 			}
 			tc.pod.Node = "one"
+			tc.pod.Ready = true
 			tc.pod.Workload = "shop/web"
 
-			got := WarnOfLostLabels(plan, nodes, []kube.Pod{tc.pod, tc.pod})
+			got := FindLostLabels(plan, nodes, []kube.Pod{tc.pod, tc.pod})
 
-			if d := cmp.Diff(tc.want, got); d != "" {
+			if d := cmp.Diff(tc.want, got.Warnings); d != "" {
 				t.Errorf("warnings (-want +got):\n%s", d)
+			}
+			if len(got.Stranded) != tc.wantStranded {
+				t.Errorf("stranded workloads = %q, want %d", got.Stranded, tc.wantStranded)
 			}
 		})
 	}

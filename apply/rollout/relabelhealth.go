@@ -7,11 +7,17 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
 // maxClockSkew is how far the API server's clock may be behind the one that has timed a change of labels.
 const maxClockSkew = 10 * time.Second
+
+// hasStartedFor reports whether a pod is newer than an unfinished change to the labels of its node.
+func hasStartedFor(pod kube.Pod, change topology.Relabel) bool {
+	return change.IsPending() && !pod.Created.Before(change.Began.Add(-maxClockSkew))
+}
 
 // findLabelProblems records a problem for each node on which a DaemonSet's pod has started since its labels changed, and does not work.
 func (t *Tracker) findLabelProblems() {
@@ -28,8 +34,7 @@ func (t *Tracker) findLabelProblems() {
 			continue
 		}
 
-		predatesLabels := pod.Created.Before(instance.Relabel.Began.Add(-maxClockSkew))
-		if !pod.PerNode || predatesLabels {
+		if !pod.PerNode || !hasStartedFor(pod, instance.Relabel) {
 			continue
 		}
 

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -41,6 +42,11 @@ func (t *Tracker) recordBalancers() {
 		}
 	}
 	baseline.UnreadBalancers = unread
+
+	// A user who has agreed that a workload loses its nodes is not asked again for its load balancer.
+	maps.DeleteFunc(baseline.Balancers, func(group topology.Ref, _ []topology.Ref) bool {
+		return t.in.StrandsWorkloads && t.in.Plan.Change(group).ChangesNodeLabels()
+	})
 }
 
 // areOldNodesHealthyTargets reports whether the group's Ready nodes from before the rollout are healthy in a load balancer. One in
@@ -60,10 +66,11 @@ func describeUnreadBalancer(ref topology.Ref) string {
 	return "the target health of " + balancerName(ref) + " cannot be read"
 }
 
-// findTargetProblems records a problem for each new worker that is not healthy in a load balancer in which the old ones were.
+// findTargetProblems records a problem for each new or relabeled worker that is not healthy in a load balancer in which the old ones were.
 func (t *Tracker) findTargetProblems() {
 	for id, instance := range t.instances {
-		if !t.isUnvalidated(id) || !t.isTouched(instance) || t.isIgnored(id) {
+		isOnTrial := t.isUnvalidated(id) || (instance.Relabel.IsPending() && !t.plan.old[id])
+		if !isOnTrial || !t.isTouched(instance) || t.isIgnored(id) {
 			continue
 		}
 

@@ -31,6 +31,7 @@ const (
 	Retry         Action = "retry"      // continue a rollout that has halted
 	AcceptPending Action = "pending"    // remove nodes although their pods have nowhere to go
 	StrandVolumes Action = "volumes"    // remove the last worker of a zone in which pods have volumes
+	StrandPods    Action = "labels"     // take a label from the last node that a workload selects
 	ReplaceNode   Action = "replace"    // terminate a control-plane instance although etcd is not seen with quorum
 	AcceptData    Action = "data"       // continue after etcd's data has changed unexpectedly
 	Restore       Action = "restore"    // restore etcd after it has lost quorum

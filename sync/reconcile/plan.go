@@ -50,7 +50,7 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 	switch {
 	case result.Verdict == nil:
 		result.Err = run.enforceRules(ctx, &result)
-	case result.Verdict.Reason.Is(condition.DriftConflict):
+	case result.Verdict.Reason.Is(condition.DriftConflict, condition.WorkloadsStranded):
 		result.growth = run.findGrowth(planned, result.Verdict)
 	}
 	return run, result

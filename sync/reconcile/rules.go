@@ -78,14 +78,14 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 }
 
 // findGrowth returns the changes that add worker capacity ahead of a plan that waits for the rules, that is refused for another
-// group, or that would overwrite drift. verdict is that of the rules, or of a missing confirmation.
+// group, or that would overwrite drift or strand a workload. verdict is that of the rules, or of a missing confirmation.
 func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verdict) []diff.Change {
 	waits := verdict != nil && verdict.Answer == rules.Wait
 
 	// quorate apply makes all changes of a plan or none, and so does the first plan for a cluster.
 	isManaged := run.Source.TracksDrift() && planned.Accepted.Digest != ""
-	overwritesDrift := verdict != nil && verdict.Reason.Is(condition.DriftConflict)
-	isRefused := isManaged && (len(planned.Plan.Forbidden()) > 0 || overwritesDrift)
+	isUnconfirmed := verdict != nil && verdict.Reason.Is(condition.DriftConflict, condition.WorkloadsStranded)
+	isRefused := isManaged && (len(planned.Plan.Forbidden()) > 0 || isUnconfirmed)
 	if planned.Pause().IsSet() || (!waits && !isRefused) {
 		return nil
 	}

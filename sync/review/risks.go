@@ -29,7 +29,7 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling}
 	case confirm.GiveUpLost, confirm.AcceptData:
 		return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum}
-	case confirm.AcceptPending, confirm.StrandVolumes:
+	case confirm.AcceptPending, confirm.StrandVolumes, confirm.StrandPods:
 		return []diff.Risk{diff.RiskDestructive, diff.RiskRolling}
 	case confirm.ReplaceNode:
 		return []diff.Risk{diff.RiskQuorum}

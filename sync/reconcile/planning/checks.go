@@ -17,6 +17,7 @@ type Checks struct {
 	warnings, blockers []string
 	overridden         []preflight.Finding
 	stranded           []rollout.StrandedClaim
+	deselected         []string
 }
 
 // runChecks checks whether AWS would accept the plan's changes, and whether the pods on the nodes to be replaced could be
@@ -40,18 +41,20 @@ func (p Planner) runChecks(ctx context.Context, planned *draft) error {
 	if rehearsed := planned.checkUpgrade(ctx, p.OpenUpgradeAPI); !rehearsed {
 		planned.rehearseDrains(ctx, p.Kubernetes)
 	}
-	planned.warnOfLostLabels(ctx, p.Kubernetes)
+	deselected := planned.checkLostLabels(ctx, p.Kubernetes)
+	planned.confirmLostLabels(deselected)
 	stranded := planned.forecastPlacement(ctx, p.Kubernetes)
 	planned.confirmStranded(stranded)
 
 	// A refused plan is checked again, because its problems may go away.
-	if cache != nil && len(planned.Plan.Forbidden()) == 0 {
+	if cache != nil && len(planned.Plan.Forbidden()) == 0 && !planned.podsUnknown {
 		*cache = Checks{
 			changes:    changes,
 			warnings:   slices.Clone(planned.Warnings),
 			blockers:   planned.Blockers,
 			overridden: found.Problems,
 			stranded:   stranded,
+			deselected: deselected,
 		}
 	}
 	return nil
@@ -67,6 +70,7 @@ func (d *draft) reuseChecks(earlier Checks) {
 	d.enforcePreflight(earlier.overridden)
 	d.Warnings = slices.Clone(earlier.warnings)
 	d.Blockers = earlier.blockers
+	d.confirmLostLabels(earlier.deselected)
 	d.confirmStranded(earlier.stranded)
 }
 

@@ -13,7 +13,9 @@ import (
 // A draft is a plan that is being computed. Each step adds its refusals, warnings and notes to it.
 type draft struct {
 	Planned
-	opts Options
+	// podsUnknown is set if a check that needs the pods could not list them.
+	podsUnknown bool
+	opts        Options
 
 	// manifests is the cluster as its manifests describe it. Unlike Cluster, it is never an intermediate upgrade step.
 	manifests desired.Cluster

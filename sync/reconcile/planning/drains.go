@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/quorate/quorate/apply/rollout"
@@ -110,23 +111,43 @@ func (d *draft) forecastPlacement(ctx context.Context, api Kubernetes) []rollout
 	return slices.DeleteFunc(stranded, func(volume rollout.StrandedClaim) bool { return !isZonal[volume.Claim] })
 }
 
-// warnOfLostLabels warns of the workloads that select a label which the plan takes from a running node.
-func (d *draft) warnOfLostLabels(ctx context.Context, api Kubernetes) {
+// checkLostLabels warns of the workloads that select a label which the plan takes from a running node. It returns those that would be
+// left without a node.
+func (d *draft) checkLostLabels(ctx context.Context, api Kubernetes) (stranded []string) {
 	const unknown = "whether workloads select a label that goes away is unknown"
 	if !slices.ContainsFunc(d.Plan.Changes, diff.Change.ChangesNodeLabels) {
-		return
+		return nil
 	}
 	if api == nil {
 		d.warnf("no access to Kubernetes: %s; give --keys-from-state or --kubeconfig", unknown)
-		return
+		return nil
 	}
 
 	pods, err := api.Pods(ctx, "")
 	if err = cmp.Or(d.nodes.Err, err); err != nil {
 		d.warnf("%s: %v", unknown, err)
+		d.podsUnknown = true
+		return nil
+	}
+
+	lost := rollout.FindLostLabels(d.Plan, d.nodes.ByInstance, pods)
+	d.Warnings = append(d.Warnings, lost.Warnings...)
+	return lost.Stranded
+}
+
+// confirmLostLabels makes the plan wait for a confirmation if its labels leave workloads without a node.
+func (d *draft) confirmLostLabels(stranded []string) {
+	if len(stranded) == 0 {
 		return
 	}
-	d.Warnings = append(d.Warnings, rollout.WarnOfLostLabels(d.Plan, d.nodes.ByInstance, pods)...)
+
+	workloads := condition.Long{Whole: printable.JoinFirst(stranded, 3, ", "), Short: path.Base(stranded[0])}
+	request := d.Confirmations.RequestOnce(confirm.StrandPods, "leave "+workloads.Whole+" without a node", stranded...)
+
+	d.strandsPods = request.Confirmed
+	if !request.Confirmed {
+		d.stranded = condition.Of(condition.WorkloadsStranded, "workloads", workloads, "confirm", request.Value)
+	}
 }
 
 // confirmStranded makes the plan wait for a confirmation if it leaves volumes without a node.

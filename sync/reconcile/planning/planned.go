@@ -73,11 +73,12 @@ type Planned struct {
 	// Overridden are the preflight failures that a user has chosen to ignore, with quorate.dev/confirm.
 	Overridden []string
 
-	inventory  diff.Inventory                 // the resources that the cluster is proven to own
-	orderedBy  order.Status                   // the group statuses that Steps is sorted by
-	incomplete bool                           // AWS omitted something, or Kubernetes did not respond
-	stranded   condition.Condition            // the volumes that would be left without a node, until that is confirmed
-	endedHalts map[topology.Ref]topology.Mark // the halted rollouts that may resume, by group
+	inventory   diff.Inventory                 // the resources that the cluster is proven to own
+	orderedBy   order.Status                   // the group statuses that Steps is sorted by
+	incomplete  bool                           // AWS omitted something, or Kubernetes did not respond
+	stranded    condition.Condition            // the volumes or workloads that would be left without a node, until that is confirmed
+	strandsPods bool                           // that is confirmed for workloads
+	endedHalts  map[topology.Ref]topology.Mark // the halted rollouts that may resume, by group
 }
 
 // A Comparison is the desired side of a diff. Unlike the topology of [Planned.Cluster], Want has not adopted any drift.
@@ -92,11 +93,12 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 	return input.Cluster{
 		Observation: actual.Observation{At: p.At, State: p.State},
 		Target: input.Target{
-			Want:       p.Cluster.Topology,
-			Plan:       p.Plan,
-			Steps:      p.Steps,
-			Rolling:    p.rollingSettings(),
-			EndedHalts: p.endedHalts,
+			Want:             p.Cluster.Topology,
+			Plan:             p.Plan,
+			Steps:            p.Steps,
+			Rolling:          p.rollingSettings(),
+			StrandsWorkloads: p.strandsPods,
+			EndedHalts:       p.endedHalts,
 		},
 		Committed:     p.Comparison.Want,
 		Paused:        p.Pause(),
