@@ -19,9 +19,9 @@ func TestNextActionForAMemberThatDoesNotStart(t *testing.T) {
 	events, main := health.UnhealthyMember{Etcd: "events", Name: "b"}, health.UnhealthyMember{Etcd: "main", Name: "b"}
 	corrupt := health.UnhealthyMember{Etcd: "main", Name: "b", Corrupt: true}
 	unhealthy := func(at time.Time) topology.Marks {
-		return topology.Marks{Unhealthy: topology.Mark{At: at, Instance: "i-2"}}
+		return topology.Marks{Unhealthy: topology.Sighting{At: at, Instance: "i-2"}}
 	}
-	afterTermination := topology.Marks{Terminated: topology.Mark{At: long, Instance: "i-1"}}
+	afterTermination := topology.Marks{Terminated: topology.Termination{At: long, Instance: "i-1"}}
 
 	for _, tc := range []struct {
 		name         string

@@ -49,7 +49,7 @@ func volumeOnOldInstance(state, attachment string) func(*input.ControlPlaneGroup
 func nodeRecovered(m *input.ControlPlaneGroup) { m.Problems = nil }
 
 func rolledFrom6(m *input.ControlPlaneGroup) {
-	m.Marks.RolledFrom = topology.Mark{At: now.Add(-time.Hour), Version: "6"}
+	m.Marks.RolledFrom = topology.WayBack{At: now.Add(-time.Hour), Version: "6"}
 	m.Marks.TagKeys = []string{topology.TagRolledFrom}
 }
 
@@ -58,15 +58,15 @@ func rolloutPending(m *input.ControlPlaneGroup) { m.RolloutPending = true }
 func noInstance(m *input.ControlPlaneGroup) { m.Instances = nil }
 
 func predecessorTerminated(m *input.ControlPlaneGroup) {
-	m.Marks.Terminated = topology.Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-before", Count: 1}
+	m.Marks.Terminated = topology.Termination{Digest: "new", At: now.Add(-time.Hour), Instance: "i-before", Count: 1}
 }
 
 func terminationStarted(m *input.ControlPlaneGroup) {
-	m.Marks.Terminated = topology.Mark{Digest: "new", At: now.Add(-time.Minute), Instance: "i-new", Count: 1}
+	m.Marks.Terminated = topology.Termination{Digest: "new", At: now.Add(-time.Minute), Instance: "i-new", Count: 1}
 }
 
 func haltedAt7(m *input.ControlPlaneGroup) {
-	m.Marks.Halt = topology.Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
+	m.Marks.Halt = topology.Halt{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
 }
 
 func launches6(m *input.ControlPlaneGroup) { m.Version = "6" }
@@ -95,7 +95,7 @@ func launchFails(ago time.Duration, message string) func(*input.ControlPlaneGrou
 
 func markedUnhealthy(ago time.Duration, instance string) func(*input.ControlPlaneGroup) {
 	return func(m *input.ControlPlaneGroup) {
-		m.Marks.Unhealthy = topology.Mark{At: now.Add(-ago), Instance: instance}
+		m.Marks.Unhealthy = topology.Sighting{At: now.Add(-ago), Instance: instance}
 	}
 }
 
@@ -119,7 +119,7 @@ func unobservable(m *input.ControlPlaneGroup) {
 
 func markedInconclusive(ago time.Duration) func(*input.ControlPlaneGroup) {
 	return func(m *input.ControlPlaneGroup) {
-		m.Marks.Unhealthy = topology.Mark{At: now.Add(-ago), Instance: "i-new", Inconclusive: true}
+		m.Marks.Unhealthy = topology.Sighting{At: now.Add(-ago), Instance: "i-new", Inconclusive: true}
 	}
 }
 
@@ -185,7 +185,7 @@ func TestNodeNextAction(t *testing.T) {
 		{"the first instance of a new template gets its time", failingNode(14*time.Minute, rolledFrom6), "", "", "", ""},
 		{"then the roll halts", failingNode(16*time.Minute, rolledFrom6), action.VerbHalt, "i-new", "b did not recover within 15 min with template version 7 (image ami-7) (member b of etcd main is unhealthy); the rollout halts", condition.Service},
 		{"but not on one word", failingNode(16*time.Minute, rolledFrom6, onlyEtcdFails), action.VerbWait, "i-new", "One failed check is not enough to replace it", condition.Operator},
-		{"a retry replaces the instance that has failed", failingNode(time.Hour, rolledFrom6, func(m *input.ControlPlaneGroup) { m.Limits.RetriedAt = now }),
+		{"a retry replaces the instance that has failed", failingNode(time.Hour, rolledFrom6, func(m *input.ControlPlaneGroup) { m.Trial.RetriedAt = now }),
 			action.VerbTerminate, "i-new", "it is terminated", condition.Service},
 		{"a template that makes no instance halts too", failingNode(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), action.VerbHalt, "", "b did not recover", condition.Service},
 		{"also if AWS lists only the latest failures", failingNode(0, rolledFrom6, launchFails(time.Minute, noCapacityMessage), func(m *input.ControlPlaneGroup) { m.Launch.MayBeOlder = true }),

@@ -66,16 +66,16 @@ func rolledBack(w *input.WorkerGroup) { w.Version = "6" }
 func oneShort(w *input.WorkerGroup) { w.Desired++; w.Needed++ }
 
 func unverifiedTemplate(w *input.WorkerGroup) {
-	w.Marks.RolledFrom, w.Marks.TagKeys = topology.Mark{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.TagKeys, topology.TagRolledFrom)
+	w.Marks.RolledFrom, w.Marks.TagKeys = topology.WayBack{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.TagKeys, topology.TagRolledFrom)
 }
 
 func rolloutHalted(w *input.WorkerGroup) {
-	w.Marks.Halt, w.Marks.TagKeys = topology.Mark{At: now, Version: "7", LastGoodVersion: "6"}, append(w.Marks.TagKeys, topology.TagHalted)
+	w.Marks.Halt, w.Marks.TagKeys = topology.Halt{At: now, Version: "7", LastGoodVersion: "6"}, append(w.Marks.TagKeys, topology.TagHalted)
 }
 
 func terminated(count int, last string) func(*input.WorkerGroup) {
 	return func(w *input.WorkerGroup) {
-		w.Marks.Terminated, w.Marks.TagKeys = topology.Mark{At: now, Count: count, Instance: last}, append(w.Marks.TagKeys, topology.TagTerminated)
+		w.Marks.Terminated, w.Marks.TagKeys = topology.Termination{At: now, Count: count, Instance: last}, append(w.Marks.TagKeys, topology.TagTerminated)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/etcd"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/resource"
@@ -66,9 +67,9 @@ type Input struct {
 	// Rollout is the rollout's record, compared with the observation. It may be nil.
 	Rollout     *rollout.Tracker
 	SaveRollout func(context.Context, rollout.Record) error
-	// Backstops is the record that [input.Cluster.Limits] comes from. SaveBackstops may be nil.
+	// Backstops is the record that [input.Cluster.Limits] comes from. SaveBackstops also saves the statuses, and may be nil.
 	Backstops     backstop.Record
-	SaveBackstops func(context.Context, backstop.Record) error
+	SaveBackstops func(context.Context, backstop.Record, groupstatus.ByGroup) error
 	// Restore is the latest recorded etcd restore.
 	Restore     restore.Restore
 	SaveRestore func(context.Context, restore.Restore) error

@@ -6,40 +6,47 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/backstop"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
-// A backstopLedger lets steps that run in parallel use the record of the backstops.
+// A backstopLedger lets steps that run in parallel use the record of the backstops, and the statuses of the groups.
 type backstopLedger struct {
 	in   input.Cluster
-	save func(context.Context, backstop.Record) error
+	save func(context.Context, backstop.Record, groupstatus.ByGroup) error
 
 	// record is a channel of capacity one. A step takes the record out while it uses it.
-	record chan *backstop.Record
+	record chan *ledgerRecord
+}
+
+type ledgerRecord struct {
+	backstop.Record
+	statuses groupstatus.ByGroup
 }
 
 func newBackstopLedger(in Input) backstopLedger {
-	ledger := backstopLedger{in: in.Cluster, save: in.SaveBackstops, record: make(chan *backstop.Record, 1)}
-	ledger.record <- &in.Backstops
+	ledger := backstopLedger{in: in.Cluster, save: in.SaveBackstops, record: make(chan *ledgerRecord, 1)}
+	ledger.record <- &ledgerRecord{Record: in.Backstops, statuses: in.Statuses}
 	return ledger
 }
 
-func (l backstopLedger) use(f func(*backstop.Record)) {
+func (l backstopLedger) use(f func(*ledgerRecord)) {
 	record := <-l.record
 	defer func() { l.record <- record }()
 	f(record)
 }
 
 // update changes the record and saves it. It returns a [*condition.WaitError] if that fails.
-func (l backstopLedger) update(ctx context.Context, change func(*backstop.Record)) (err error) {
-	l.use(func(record *backstop.Record) {
+func (l backstopLedger) update(ctx context.Context, change func(*ledgerRecord)) (err error) {
+	l.use(func(record *ledgerRecord) {
 		change(record)
 		if l.save != nil {
-			err = l.save(ctx, *record)
+			err = l.save(ctx, record.Record, record.statuses)
 		}
 	})
 	if err != nil {
@@ -50,19 +57,29 @@ func (l backstopLedger) update(ctx context.Context, change func(*backstop.Record
 
 // spendCanary implements [node.Config.SpendCanary].
 func (l backstopLedger) spendCanary(ctx context.Context, group topology.Ref, instance string) error {
-	return l.update(ctx, func(record *backstop.Record) { record.SpendCanary(l.in, group, instance) })
+	return l.update(ctx, func(record *ledgerRecord) { record.SpendCanary(l.in, group, instance) })
+}
+
+// forgetMarks takes marks out of a group's status, which would otherwise publish them again.
+func (l backstopLedger) forgetMarks(ctx context.Context, unmark action.Unmark) error {
+	group := topology.AutoScalingGroup{Name: unmark.Group}.Ref()
+	return l.update(ctx, func(record *ledgerRecord) {
+		for _, key := range unmark.Keys {
+			record.statuses = record.statuses.WithTag(group, key, "")
+		}
+	})
 }
 
 // writeWithinLimit carries out an action that changes AWS, unless that would repeat a write which has not taken effect.
 func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *Outcome) error {
 	var wait condition.Condition
-	e.backstops.use(func(record *backstop.Record) { wait = record.AdmitWrite(e.in.Cluster, a) })
+	e.backstops.use(func(record *ledgerRecord) { wait = record.AdmitWrite(e.in.Cluster, a) })
 	if wait.IsSet() {
 		return condition.WaitIdle(condition.First(e.in.Limits.Stopped[out.Ref], wait))
 	}
 
 	if unmark, removesMarks := a.(action.Unmark); removesMarks {
-		if err := e.backstops.update(ctx, func(record *backstop.Record) { record.ForgetMarks(unmark) }); err != nil {
+		if err := e.backstops.forgetMarks(ctx, unmark); err != nil {
 			return err
 		}
 	}
@@ -74,7 +91,7 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 		return err
 	}
 
-	e.backstops.use(func(record *backstop.Record) {
+	e.backstops.use(func(record *ledgerRecord) {
 		record.CountWrite(e.in.Cluster, a, e.resources.IDs(), e.cfg.Now())
 	})
 
@@ -84,7 +101,8 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 	case action.WriteTemplate:
 		e.updated.Store(a.Template.Ref, true)
 	case action.Mark:
-		e.backstops.use(func(record *backstop.Record) { record.CopyMark(a) })
+		group := topology.AutoScalingGroup{Name: a.Group}.Ref()
+		e.backstops.use(func(record *ledgerRecord) { record.statuses = record.statuses.WithTag(group, a.Key, a.Value.String()) })
 	}
 	return nil
 }
@@ -92,8 +110,7 @@ func (e *executor) writeWithinLimit(ctx context.Context, a action.Action, out *O
 // restoreMarks writes the marks again that kops has deleted. If it returns a repair, the plan was made without them, and must not
 // be applied.
 func (e *executor) restoreMarks(ctx context.Context) []Repair {
-	var writes []action.Action
-	e.backstops.use(func(record *backstop.Record) { writes = record.RestoreMarks(e.in.Cluster) })
+	writes := rollout.PublishStatuses(e.in.Cluster)
 	if len(writes) == 0 {
 		return nil
 	}
@@ -120,8 +137,11 @@ func (e *executor) concludeBackstops(ctx context.Context, report Report) Report 
 	result := e.summarizeForBackstops(report)
 	result.AtRest = result.AtRest && !isInterrupted
 
-	err := e.backstops.update(ctx, func(record *backstop.Record) {
+	err := e.backstops.update(ctx, func(record *ledgerRecord) {
 		record.Conclude(e.in.Cluster, result)
+		if result.AtRest {
+			record.statuses = record.statuses.AtRest(e.in.Facts.Marks)
+		}
 
 		deadline := record.Progress.Deadline(e.in.Cluster)
 		report.QuietSince = record.Progress.QuietSince()
@@ -140,10 +160,10 @@ func (e *executor) concludeBackstops(ctx context.Context, report Report) Report 
 	return report
 }
 
-// syncLimitTags copies the limits into the groups' tags. It reports only failures.
+// syncLimitTags tags the groups whose nodes are being replaced. It reports only failures.
 func (e *executor) syncLimitTags(ctx context.Context) []Repair {
 	var writes action.Each
-	e.backstops.use(func(record *backstop.Record) { writes = record.SyncLimitTags(e.in.Cluster) })
+	e.backstops.use(func(record *ledgerRecord) { writes = record.SyncLimitTags(e.in.Cluster) })
 
 	if err := e.do(ctx, writes, &Outcome{}); err != nil {
 		reason := condition.Of(condition.LeftToNext, "why", "the tag "+topology.TagLimits+" of a group is out of date")

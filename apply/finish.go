@@ -39,7 +39,7 @@ func (p *planRun) listPendingInstances(ctx context.Context, report Report) []con
 // finishRollout adds the validation of the rollout to the report, and records its end if nothing is left to do or wait for.
 func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 	applied := e.in.Mode.AppliesPlan() && e.in.Plan.Empty()
-	if applied && !report.Halted {
+	if applied && !e.in.Halt().IsSet() {
 		isReported := func(c condition.Condition) bool {
 			return c.Is(condition.GroupShort) && slices.ContainsFunc(report.NotReady, c.IsSame)
 		}
@@ -47,10 +47,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		report.NotReady = append(report.NotReady, slices.DeleteFunc(waits, isReported)...)
 	}
 
-	// While a window or a freeze holds the plan, no step looks at what its labels have done.
-	if !e.in.Mode.AppliesPlan() {
-		report.NotReady = append(report.NotReady, node.Ask(e.recorder, (*rollout.Tracker).ListLabelFailures)...)
-	}
+	report = e.withHalts(report)
 
 	if applied && report.State() == Done && rollout.MayReleasePermissions(e.in.Cluster) {
 		cleanup := condition.Of(condition.LeftToNext, "why", "the IAM permissions that only the old nodes needed can now be removed")
@@ -60,11 +57,6 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		cleanup := condition.Of(condition.LeftToNext, "why", "Cilium has the new tags, so its addon can get needsRollingUpdate back")
 		report.NotReady = append(report.NotReady, cleanup)
 	}
-
-	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool {
-		return c.Is(condition.RemovalHalted)
-	})
-	report.Halted = report.Halted || removalHalted || report.MainCondition().Is(condition.HealthRegressed)
 
 	if applied && !e.in.Plan.UpgradeContinues() && report.State() == Done {
 		if e.cfg.Kubernetes == nil && e.in.SaveRollout != nil {
@@ -80,6 +72,11 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 	}
 
 	report.Rollout = node.Ask(e.recorder, (*rollout.Tracker).Summarize)
+	return report
+}
+
+func (e *executor) withHalts(report Report) Report {
+	report.Halts = node.Ask(e.recorder, func(t *rollout.Tracker) []Halt { return ListHalts(e.in.Cluster, t, report) })
 	return report
 }
 
@@ -105,7 +102,7 @@ func (p *planRun) releaseNodes(ctx context.Context, report Report) error {
 		}
 		return slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Group == instance.Group })
 	}
-	stalled := blocked || report.Halted || p.in.Limits.Stalled
+	stalled := blocked || report.Halted() || p.in.Limits.Stalled
 	workersErr := p.remover.ReleaseNodes(ctx, stalled, isBusy)
 	return errors.Join(controlPlaneErr, workersErr)
 }

@@ -2,10 +2,14 @@ package apply
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/groupstatus"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/kubesim"
@@ -46,7 +50,7 @@ func TestHaltIsRecordedAtTheDeadlineAndBeforeTheRollback(t *testing.T) {
 		s.rollingUpdate.ReadyWithin = setting
 		s.runUntilHalted()
 		a := s.zones["a"]
-		want := topology.Mark{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", LastGoodVersion: "1", Image: "ami-2"}
+		want := topology.Halt{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", LastGoodVersion: "1", Image: "ami-2"}
 		if got := s.marks("a").Halt; got.String() != want.String() || a.pinned != "2" {
 			t.Errorf("halt tag = %q with version %s pinned, want %q with version 2", got, a.pinned, want)
 		}
@@ -74,7 +78,7 @@ func TestHaltPersistsOverTimeAndAcrossUnrelatedCommits(t *testing.T) {
 	}
 	s.wantVersions("1", "1", "1")
 	r := s.nextRun()
-	if s.repairs(r); !r.plan.halted {
+	if s.repairs(r); !r.Halt().IsSet() {
 		t.Error("Halted() = false, want true")
 	}
 	s.endHalt()
@@ -118,7 +122,7 @@ func TestADeadNodeIsRepairedWhicheverGroupHaltedTheRoll(t *testing.T) {
 	for _, halted := range []string{"a", "c", "workers"} {
 		t.Run(halted, func(t *testing.T) {
 			s := newScenario(t, "2")
-			tags := topology.Tags{topology.TagHalted: topology.Mark{Digest: s.digest, At: noon, Version: "2", LastGoodVersion: "1"}.String()}
+			tags := topology.Tags{topology.TagHalted: topology.Halt{Digest: s.digest, At: noon, Version: "2", LastGoodVersion: "1"}.String()}
 			if site, found := s.zones[halted]; found {
 				site.marks = tags
 			}
@@ -153,32 +157,94 @@ func TestANodeThatFailsValidationStopsTheRolloutAtItsZone(t *testing.T) {
 	}
 }
 
-func describeHalts(halts []Halt) (text string) {
+func describeHalts(halts []Repair) (text string) {
 	for _, halt := range halts {
 		text += strings.Join(strings.Fields(fmt.Sprintln(halt.Group.Name, halt.Rule, halt.Instance, halt.Version)), " ") + "\n"
 	}
 	return text
 }
 
-func TestEachHaltWithoutARollbackIsReportedOnce(t *testing.T) {
-	began := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	regressed := condition.Of(condition.HealthRegressed, "why", "web crashes", "id", "web").WithSince(began)
-	removal := condition.Of(condition.RemovalHalted, "why", "web is pending", "confirm", "ID").WithSince(began)
-	stuck := condition.Of(condition.EtcdLeaderStuck).WithSince(began)
+func TestListHalts(t *testing.T) {
+	regressed := condition.Of(condition.HealthRegressed, "why", "web crashes", "id", "web").WithSince(noon)
+	removal := condition.Of(condition.RemovalHalted, "why", "web is pending", "confirm", "ID").WithSince(noon)
+	stuck := condition.Of(condition.EtcdLeaderStuck).WithSince(noon)
+	starting := condition.Of(condition.HealthPending, "why", "web starts")
+	haltTag := topology.Tags{topology.TagHalted: topology.Halt{At: noon}.String()}
+	rollback := action.Advice{Verb: action.VerbRollBackGroup, Reason: condition.Of(condition.GroupStepsBack)}.For(groupIn("a"))
+
 	waitFor := func(letter string, why condition.Condition) Outcome {
 		return Outcome{Ref: groupIn(letter), State: Waiting, Reason: why}
 	}
 
-	for want, report := range map[string]Report{
-		"":                            {Outcomes: []Outcome{waitFor("a", condition.Of(condition.HealthPending, "why", "web starts"))}},
-		"health-regressed\n":          {NotReady: []condition.Condition{regressed}, Paused: condition.Of(condition.Paused)},
-		"master-b health-regressed\n": {Outcomes: []Outcome{waitFor("a", regressed.WithSince(began.Add(time.Minute))), waitFor("b", regressed)}},
-		"removal-halted\n":            {Repairs: []Repair{newWait(removal)}, NotReady: []condition.Condition{removal}},
-		"master-c leader-stuck\n":     {Outcomes: []Outcome{{Ref: groupIn("c"), State: Failed, Reason: stuck}}},
-		"leader-stuck\n":              {Repairs: []Repair{{Err: condition.Fail(stuck)}}},
+	for name, tc := range map[string]struct {
+		// tags and status are those of the group in zone a.
+		tags   topology.Tags
+		status groupstatus.Status
+		report Report
+		want   []string
+	}{
+		"a workload that still has time halts nothing": {
+			report: Report{Outcomes: []Outcome{waitFor("a", starting)}},
+		},
+		"a regression is a halt, whichever wait comes first": {
+			report: Report{Outcomes: []Outcome{waitFor("a", starting), waitFor("b", regressed)}},
+			want:   []string{"master-b HealthRegressed"},
+		},
+		"it is one in a pause too": {
+			report: Report{NotReady: []condition.Condition{regressed}, Paused: condition.Of(condition.Paused)},
+			want:   []string{"HealthRegressed"},
+		},
+		"the oldest regression stands for all": {
+			report: Report{Outcomes: []Outcome{waitFor("a", regressed.WithSince(noon.Add(time.Minute))), waitFor("b", regressed)}},
+			want:   []string{"master-b HealthRegressed"},
+		},
+		"a halted removal is listed once": {
+			report: Report{Repairs: []Repair{newWait(removal)}, NotReady: []condition.Condition{removal}},
+			want:   []string{"RemovalHalted"},
+		},
+		"a leader that does not move halts a step": {
+			report: Report{Outcomes: []Outcome{{Ref: groupIn("c"), State: Failed, Reason: stuck}}},
+			want:   []string{"master-c EtcdLeaderStuck"},
+		},
+		"it halts a repair too": {
+			report: Report{Repairs: []Repair{{Err: condition.Fail(stuck)}}},
+			want:   []string{"EtcdLeaderStuck"},
+		},
+		"a rollback gets the remedy of its halt": {
+			tags:   haltTag,
+			report: Report{Repairs: []Repair{{Advice: rollback}}},
+			want:   []string{"master-a RollHalted"},
+		},
+		"the repair of another group does not explain it": {
+			tags:   haltTag,
+			report: Report{Repairs: []Repair{{Advice: rollback.For(groupIn("b"))}}},
+			want:   []string{"master-a RollStillHalted"},
+		},
+		"a halt holds while kops has deleted its tag": {
+			status: groupstatus.Status{Tags: haltTag},
+			want:   []string{"master-a RollStillHalted"},
+		},
+		"an attempt without its record is halted": {
+			status: groupstatus.Status{LostAt: noon},
+			want:   []string{"master-a RecordLost"},
+		},
 	} {
-		if got := describeHalts(report.Halts()); got != want {
-			t.Errorf("halts = %q, want %q", got, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			in := input.Cluster{Statuses: groupstatus.ByGroup{groupIn("a"): tc.status}}
+			in.Facts.Marks = map[topology.Ref]topology.Tags{groupIn("a"): tc.tags}
+
+			tc.report.Halts = ListHalts(in, &rollout.Tracker{}, tc.report)
+
+			var got []string
+			for _, halt := range tc.report.Halts {
+				got = append(got, strings.TrimSpace(halt.Group.Name+" "+string(halt.Reason.MessageID)))
+			}
+			if !slices.Equal(got, tc.want) {
+				t.Errorf("halts = %q, want %q", got, tc.want)
+			}
+			if tc.report.Halted() && tc.report.State() == Done {
+				t.Error("a halted reconcile is done, so its commit would be a success")
+			}
+		})
 	}
 }

@@ -1,87 +1,92 @@
 package apply
 
 import (
-	"time"
+	"slices"
 
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
 // A Halt is a rollout, or a removal of nodes, that has stopped because something has failed.
 type Halt struct {
-	// Rule names what has halted it: a rule of the rollout that rolls a group back, or one of [haltRules].
-	Rule   string
+	// Reason has the cause and the remedy.
 	Reason condition.Condition
 	// Group is zero if the halt concerns the whole cluster.
 	Group topology.Ref
-	// Instance and Version are the new instance and the launch template version that have failed. They are empty unless the group
-	// rolls back.
-	Instance string
-	Version  string
-	// Since is set for a halt without a rollback, which every reconcile finds again for as long as it lasts.
-	Since time.Time
+	// IsSettled is set if there is nothing to watch for, so that the next reconcile can wait for a commit or a drift check.
+	IsSettled bool
 }
 
-// haltRules names the halts that roll nothing back, by the message of their condition.
-var haltRules = map[condition.MessageID]string{
-	condition.HealthRegressed: "health-regressed",
-	condition.RemovalHalted:   "removal-halted",
-	condition.EtcdLeaderStuck: "leader-stuck",
-}
+// Halted reports whether a rollout, or a removal of nodes, has failed and stopped.
+func (r Report) Halted() bool { return len(r.Halts) > 0 }
 
-// Halts returns the groups that this reconcile has halted, and at most one halt for each of the rules that roll nothing back.
-func (r Report) Halts() []Halt {
-	var halts []Halt
-	for _, repair := range r.Repairs {
-		if repair.Verb == action.VerbHalt && repair.Acted && repair.Err == nil {
-			halts = append(halts, Halt{
-				Rule:     repair.Rule,
-				Reason:   repair.Reason,
-				Group:    repair.Group,
-				Instance: repair.Instance,
-				Version:  repair.Version,
-			})
-		}
+// ListHalts returns [Report.Halts] for a report that has its repairs, steps and waits. First come the groups whose attempts have
+// halted, and then the regressions that the work waits for, oldest first. It is a pure function.
+func ListHalts(in input.Cluster, tracker *rollout.Tracker, report Report) (halts []Halt) {
+	for _, group := range in.ListHalted() {
+		status := in.Statuses[group]
+		mayYetRollBack := !status.LostAt.IsZero() && status.Trial.IsProving()
+		halts = append(halts, Halt{Reason: explainHalt(in, group, report.Repairs), Group: group, IsSettled: !mayYetRollBack})
 	}
 
-	// Several steps can wait for the same halt, and several workloads can cause it. The oldest cause is when it began.
-	indexByRule := map[string]int{}
-	for _, halt := range r.listLastingHalts() {
-		i, isListed := indexByRule[halt.Rule]
-		switch {
-		case !isListed:
-			indexByRule[halt.Rule] = len(halts)
-			halts = append(halts, halt)
-		case halt.Since.Before(halts[i].Since):
-			halts[i] = halt
+	// While a pause or a window holds the plan, no step gets as far as a regression.
+	waits := append(report.WaitReasons(), report.listFailures()...)
+	isHalting := slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Verb == action.VerbHalt && r.Err == nil })
+	if !in.Mode.AppliesPlan() && len(halts) == 0 && !isHalting {
+		waits = append(waits, tracker.ListRegressions()...)
+	}
+	waits = slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.HaltsWithoutRollback() })
+	slices.SortStableFunc(waits, func(a, b condition.Condition) int { return a.Since.Compare(b.Since) })
+
+	for _, wait := range waits {
+		// Several steps can wait for the same halt, and several workloads can cause it.
+		if slices.ContainsFunc(halts, func(halt Halt) bool { return halt.Reason.Is(wait.MessageID) }) {
+			continue
 		}
+
+		halt := Halt{Reason: wait, IsSettled: wait.Is(condition.RemovalHalted)}
+		if i := slices.IndexFunc(report.Outcomes, func(out Outcome) bool { return out.Ref.String() == wait.About }); i >= 0 {
+			halt.Group = report.Outcomes[i].Ref
+		}
+		halts = append(halts, halt)
 	}
 	return halts
 }
 
-// listLastingHalts returns a halt for each step, repair and wait whose reason is in [haltRules].
-func (r Report) listLastingHalts() []Halt {
-	var halts []Halt
-	add := func(group topology.Ref, reason condition.Condition) {
-		if rule, isHalt := haltRules[reason.MessageID]; isHalt {
-			halts = append(halts, Halt{Rule: rule, Reason: reason, Group: group, Since: reason.Since})
-		}
+// explainHalt returns the cause and the remedy of a group's halt. A rollback's own conditions have no remedy.
+func explainHalt(in input.Cluster, group topology.Ref, repairs []Repair) condition.Condition {
+	halt := in.HaltOf(group).WithSubject(group)
+	i := slices.IndexFunc(repairs, func(repair Repair) bool { return repair.Group == group && repair.Verb != action.VerbRestore })
+	if i < 0 || halt.Is(condition.RecordLost) {
+		return halt
 	}
 
-	for _, outcome := range r.Outcomes {
-		if outcome.BlockedBy.IsZero() {
-			add(outcome.Ref, outcome.Reason)
+	story := repairs[i].Reason
+	if story.Is(condition.RollHalted, condition.WorkloadHalted) {
+		return story
+	}
+
+	return condition.Of(condition.RollHalted,
+		"story", story,
+		"state", "", // the story already says what happens to the group
+		"confirm", halt.Args["confirm"],
+	).WithSubject(group).WithSince(story.Since)
+}
+
+// listFailures returns the reason of each step and repair that has failed.
+func (r Report) listFailures() (failures []condition.Condition) {
+	for _, out := range r.Outcomes {
+		if out.State == Failed {
+			failures = append(failures, out.Reason.WithSubject(out.Ref))
 		}
 	}
 	for _, repair := range r.Repairs {
-		add(repair.Group, repair.Reason)
 		if repair.Err != nil {
-			add(repair.Group, ReasonOf(repair.Err))
+			failures = append(failures, ReasonOf(repair.Err))
 		}
 	}
-	for _, wait := range r.NotReady {
-		add(topology.Ref{}, wait)
-	}
-	return halts
+	return failures
 }

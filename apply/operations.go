@@ -12,8 +12,7 @@ import (
 
 // runOperations runs the operations in their order of precedence. A teardown, a restore and a stop exclude all later ones.
 func (e *executor) runOperations(ctx context.Context) (report Report) {
-	// The baseline is saved before anything changes. If that fails, the tracker reports it.
-	_ = e.recorder.Update(context.WithoutCancel(ctx), func(*rollout.Tracker) {})
+	e.saveRecords(context.WithoutCancel(ctx))
 
 	switch {
 	case e.in.Mode == input.ModeTeardown:
@@ -35,10 +34,20 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 	return report.withHold(e.in)
 }
 
+// saveRecords saves the baseline before anything changes. If that fails, the tracker and the end of the reconcile report it.
+func (e *executor) saveRecords(ctx context.Context) {
+	// After a crash, a record without the halt would let a lost attempt continue, and no record would make a new attempt look lost.
+	isUntracked := !e.in.Rollout.IsTracking() && e.in.Mode == input.ModeApply && !e.in.Plan.Empty()
+	if isUntracked || e.in.Halt().IsSet() {
+		_ = e.backstops.update(ctx, func(*ledgerRecord) {})
+	}
+	_ = e.recorder.Update(ctx, func(*rollout.Tracker) {})
+}
+
 // reconcileRunningCluster runs the repairs, the etcd maintenance and the plan.
 func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) {
 	if restored := e.restoreMarks(ctx); len(restored) > 0 {
-		return Report{Repairs: restored, ControlPlane: e.in.Health}
+		return e.withHalts(Report{Repairs: restored, ControlPlane: e.in.Health})
 	}
 
 	report.Repairs = e.prepareGroups(ctx)
@@ -56,7 +65,6 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 		maintained := e.maintainEtcd(ctx)
 
 		report.Repairs = slices.Concat(report.Repairs, reportDeadNodes(e.in.Cluster), repaired.repairs, cleanups, maintained.alarms)
-		report.Halted = repaired.halted
 		report.Maintenance = maintained.Maintenance
 		report.ControlPlane = &maintained.current
 	}
@@ -66,7 +74,7 @@ func (e *executor) reconcileRunningCluster(ctx context.Context) (report Report) 
 	grown := e.growWorkers(ctx)
 	report.Outcomes = mergeOutcomes(plan.runSteps(ctx, e.in.Steps), grown)
 	if ctx.Err() != nil {
-		return report
+		return e.withHalts(report)
 	}
 
 	report.NotReady = plan.listPendingInstances(ctx, report)

@@ -16,7 +16,7 @@ func TestAHalfDrainedNodeReturnsToServiceWhicheverCallFails(t *testing.T) {
 		"the commit is reverted": func(s *scenario) { s.version = "1" },
 		"another node dies":      func(s *scenario) { s.zones["b"].dead = true },
 		"another group halts": func(s *scenario) {
-			s.zones["c"].marks[topology.TagHalted] = topology.Mark{At: s.now, Digest: s.digest}.String()
+			s.zones["c"].marks[topology.TagHalted] = topology.Halt{At: s.now, Digest: s.digest}.String()
 		},
 		"a node that is up to date dies": func(s *scenario) { s.zones["b"].version, s.zones["b"].dead = "2", true },
 	} {

@@ -66,7 +66,7 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 		result.add(group.Group, done)
 	}
 
-	if in.Mode.AppliesPlan() && !result.halted {
+	if in.Mode.AppliesPlan() && !in.Halt().IsSet() {
 		if err := e.remover.TaintStale(ctx); err != nil {
 			result.repairs = append(result.repairs, failedRelease(err))
 		}
@@ -134,7 +134,7 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 	err := group.Err
 	switch advice.Verb {
 	case action.VerbRecordUnhealthy:
-		mark := topology.Mark{At: group.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
+		mark := topology.Sighting{At: group.Now, Instance: advice.Instance, Inconclusive: advice.Inconclusive}
 		err = e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagUnhealthy, Value: mark}, &out)
 	case action.VerbClearMarks:
 		err = e.do(ctx, action.Unmark{Group: group.Ref.Name, Keys: repair.ListObsoleteMarks(group)}, &out)
@@ -142,6 +142,8 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 		err = e.detachVolume(e.withPermits(ctx, disruption.Recovery, disruption.Repair), advice, &out)
 	case action.VerbHalt:
 		err = e.haltRollout(ctx, group, advice, &out)
+	case action.VerbResume:
+		err = e.do(ctx, action.Unmark{Group: group.Ref.Name, Keys: []string{topology.TagHalted}}, &out)
 	case action.VerbRollBackGroup:
 		err = e.rollBackTemplate(ctx, group, &out)
 	case action.VerbAbandonRollback:
@@ -190,6 +192,7 @@ func (e *executor) haltRollout(ctx context.Context, group input.Group, advice ac
 	}
 
 	mark := e.in.Rollout.Record.HaltMark(e.in.Have(), group, advice.Instance, image)
+	mark.KeepsNodes = advice.KeepsNodes
 	mark.Launch = rollout.HashFailedSettings(e.in.Cluster, group.Ref)
 	return e.do(ctx, action.Mark{Group: group.Ref.Name, Key: topology.TagHalted, Value: mark}, out)
 }

@@ -171,8 +171,8 @@ func TestNothingRollsInTheReconcileThatTerminatesABrokenNode(t *testing.T) {
 		t.Errorf("repairs = %+v, want one completed termination", got)
 	}
 	s.wantTerminated("i-2b")
-	if err := condition.WaitIdle(r.plan.blocked); err == nil || r.plan.halted {
-		t.Errorf("CheckRolloutAllowed() = %v, Halted() = %t; want a wait and no halt", err, r.plan.halted)
+	if err := condition.WaitIdle(r.plan.blocked); err == nil || r.Halt().IsSet() {
+		t.Errorf("CheckRolloutAllowed() = %v, Halted() = %t; want a wait and no halt", err, r.Halt().IsSet())
 	}
 	if got := s.status(r).Nodes[1].Instance; got != "i-4b" {
 		t.Errorf("later steps see instance %s, want i-4b", got)

@@ -15,8 +15,6 @@ type Repair struct {
 	action.Advice
 	// Version is the launch template version that the group had, if the repair follows advice about that group.
 	Version string
-	// GroupHalted is set if the rollout of that group has halted.
-	GroupHalted bool
 	// Acted reports that something was changed.
 	Acted bool
 	// Err is set if the repair has failed for a reason that waiting does not resolve.
@@ -68,20 +66,17 @@ func failedRelease(err error) Repair {
 // A repairResult is what halts, rollbacks and repairs have done, and what that means for the plan.
 type repairResult struct {
 	repairs []Repair
-	// blocked is why no group may roll in this reconcile. halted means that only an author can end that.
+	// blocked is why no group may roll in this reconcile.
 	blocked condition.Condition
-	halted  bool
 	// broken are the control-plane groups whose node is due to be terminated. isTerminating is set once the gate allows one.
 	broken        []topology.Ref
 	isTerminating bool
 }
 
 func (r *repairResult) add(g input.Group, done Repair) {
-	done.GroupHalted = g.Marks.Halt.IsSet()
-	if done.Verb == action.VerbHalt || done.GroupHalted {
+	if done.Verb == action.VerbHalt || g.Marks.Halt.IsSet() {
 		r.blocked = condition.First(r.blocked, done.Reason)
 	}
-	r.halted = r.halted || done.GroupHalted
 
 	if done.Err != nil || !isSilent(done.Advice) {
 		r.repairs = append(r.repairs, done)

@@ -18,8 +18,8 @@ type Report struct {
 	// Maintenance is what was done to free space in etcd. It does not affect [Report.State]; a NOSPACE alarm is among the Repairs.
 	Maintenance etcd.Maintenance
 
-	// Halted means that a rollout has failed and stopped. No group rolls until an author commits a fix or confirms a retry.
-	Halted bool
+	// Halts says whether the rollout has halted, and why. Every output takes that from here; see [ListHalts].
+	Halts []Halt
 	// Superseded means that an author has committed a fix or confirmed a retry, but the new manifests may not proceed yet.
 	Superseded bool
 	// Recovering means that a restore is in progress, or that the plan is refused while an earlier rollout or repair is still in
@@ -50,7 +50,7 @@ func (r Report) State() State {
 	switch {
 	case r.Has(Failed) || slices.ContainsFunc(r.Repairs, func(repair Repair) bool { return repair.Err != nil }):
 		return Failed
-	case r.Has(Waiting) || len(r.NotReady) > 0:
+	case r.Has(Waiting) || len(r.NotReady) > 0 || r.Halted():
 		return Waiting
 	case slices.ContainsFunc(r.Repairs, func(repair Repair) bool { return !repair.Advisory }):
 		return Waiting
@@ -99,6 +99,8 @@ func (r Report) MainCondition() condition.Condition {
 		return r.Repairs[0].Reason
 	case !wait.IsSet() && len(r.NotReady) > 0:
 		return r.NotReady[0]
+	case !wait.IsSet() && r.Halted():
+		return r.Halts[0].Reason
 	}
 	return r.withWaitingFix(wait)
 }
@@ -131,7 +133,10 @@ func (r Report) Reason() string { return r.MainCondition().String() }
 // IsHaltedForAuthor reports whether a rollout has halted and only an author can resume it: Quorate has done all that it can for the
 // halted groups.
 func (r Report) IsHaltedForAuthor() bool {
-	if !r.Halted || r.Superseded {
+	// A regression is settled once the work has nothing else to wait for.
+	isSettled := slices.ContainsFunc(r.Halts, func(halt Halt) bool { return halt.IsSettled }) ||
+		r.MainCondition().Is(condition.HealthRegressed)
+	if !isSettled || r.Superseded {
 		return false
 	}
 	isUnfinished := func(repair Repair) bool { return !repair.Reason.Who.IsPerson() || repair.Err != nil }

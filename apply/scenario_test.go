@@ -39,7 +39,7 @@ type scenario struct {
 	// failedTransfers are the numbers of the attempts to transfer leadership that failed.
 	failedTransfers []int
 	// endedHalts is [input.Target.EndedHalts].
-	endedHalts map[topology.Ref]topology.Mark
+	endedHalts map[topology.Ref]topology.Halt
 	// adjust, if set, modifies each Run.
 	adjust func(*run)
 
@@ -152,7 +152,7 @@ func (s *scenario) marks(letter string) topology.Marks {
 
 // endHalt does what the planner does for a fix or a confirmed retry.
 func (s *scenario) endHalt() {
-	s.endedHalts = map[topology.Ref]topology.Mark{groupIn("a"): s.marks("a").Halt}
+	s.endedHalts = map[topology.Ref]topology.Halt{groupIn("a"): s.marks("a").Halt}
 }
 
 // blockMidDrain rolls until zone a is out of service, and a PodDisruptionBudget blocks its drain.

@@ -81,7 +81,7 @@ func (e *executor) requestAcceptance(ctx context.Context, group topology.Ref, ve
 }
 
 // readWayBack returns the action that restores the launch settings which a rollout has changed, or [resource.ErrNoWayBack].
-func (e *executor) readWayBack(ctx context.Context, group topology.Ref, from topology.Mark) (action.VerifyTemplate, error) {
+func (e *executor) readWayBack(ctx context.Context, group topology.Ref, from topology.WayBack) (action.VerifyTemplate, error) {
 	if from.Launch == "" {
 		return action.VerifyTemplate{Group: group.Name}, nil
 	}
@@ -105,7 +105,7 @@ func (e *executor) withAnswer(group input.Group) input.Group {
 // mayRefusalEnd reports whether a new template may be refused only because a resource that it names has not propagated, or because
 // the group still has its old instance types.
 func (e *executor) mayRefusalEnd(group topology.Ref, refusal error) bool {
-	templateAge := e.in.At.Sub(e.in.Limits.Groups[group].WrittenAt)
+	templateAge := e.in.At.Sub(e.in.Statuses[group].Trial.WrittenAt)
 	if e.in.MarksOf(group).Halt.IsSet() || templateAge >= creation.MaxLag {
 		return false
 	}

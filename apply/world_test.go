@@ -35,7 +35,7 @@ type world struct {
 	actual.Reader
 
 	// halts are those that the repairs of all reconciles have reported.
-	halts []Halt
+	halts []Repair
 
 	// kubernetes is the fake that instances join, and client is the product's client for it.
 	kubernetes *kubesim.Cluster
@@ -414,7 +414,11 @@ func (w *world) reconcile(version string, change ...func(*run)) error {
 	if err != nil {
 		return err
 	}
-	w.halts = append(w.halts, Report{Repairs: repairs}.Halts()...)
+	for _, repair := range repairs {
+		if repair.Verb == action.VerbHalt {
+			w.halts = append(w.halts, repair)
+		}
+	}
 	for _, step := range order.Steps(r.Plan, order.StatusOf(*r.Health)) {
 		if err := w.roll(r, step.Change); err != nil {
 			return err

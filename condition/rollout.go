@@ -16,6 +16,14 @@ var (
 			"replace no instance are still applied.",
 	})
 
+	RecordLost = CodeRollHalted.define("RecordLost", message{
+		actor:  Author,
+		text:   "halted: the record of the rollout of {group} is lost",
+		remedy: "revert, or set quorate.dev/confirm: {confirm}",
+		explanation: "The state store no longer has rollout.json, so Quorate cannot tell what the rollout has broken. Check your " +
+			"workloads before you confirm: what fails now counts as having failed before. Repairs and more capacity do not wait.",
+	})
+
 	RollStillHalted = CodeRollHalted.define("RollStillHalted", message{
 		actor:       Author,
 		text:        "the rollout of {group} has halted",
@@ -35,6 +43,21 @@ var (
 		remedy: "fix it, or set quorate.dev/ignore-health: {id}",
 		explanation: "A node, workload or health check was healthy when the rollout started, and has not recovered in time. The rollout " +
 			"continues automatically once it is healthy again.",
+	})
+
+	WorkloadHalted = CodeHealthRegressed.define("WorkloadHalted", message{
+		actor:  Operator,
+		text:   "halted: {why}{state}",
+		remedy: "revert, fix it, or set quorate.dev/confirm: {confirm}",
+		explanation: "An evicted workload fails on a group's new nodes, and works on old ones. The group launches its earlier template " +
+			"again, and no node is replaced. The rollout continues if the workload recovers on a new node, or is in quorate.dev/ignore-health.",
+	})
+
+	WorkloadDown = CodeHealthRegressed.define("WorkloadDown", message{
+		actor:       Operator,
+		text:        "{id} has no ready pod: {why}",
+		remedy:      "{first}revert the change, fix the workload, or set quorate.dev/ignore-health: {id}",
+		explanation: "A replicated workload that has not recovered from a drain has lost its last ready pod.",
 	})
 
 	WorkloadNotRecovered = CodeHealthRegressed.define("WorkloadNotRecovered", message{
@@ -527,3 +550,13 @@ var (
 			"its launch template.",
 	})
 )
+
+// IsHalt reports whether the condition says that a rollout, or a removal of nodes, has halted.
+func (c Condition) IsHalt() bool {
+	return c.Is(RollHalted, RollStillHalted, WorkloadHalted, RecordLost) || c.HaltsWithoutRollback()
+}
+
+// HaltsWithoutRollback reports whether the condition is a halt that is in no group's status. It lasts as long as its cause is observed.
+func (c Condition) HaltsWithoutRollback() bool {
+	return c.Is(HealthRegressed, RemovalHalted, EtcdLeaderStuck)
+}

@@ -21,6 +21,8 @@ type RelabeledInstance struct {
 	topology.Instance
 	// Tags is the change to the tags of the instance and of its attachments. Labels is the change to the labels of its node.
 	Tags, Labels KeyChange
+	// GetsNewLabels is false if Labels is empty, or only undoes a change that has not finished on this instance.
+	GetsNewLabels bool
 }
 
 // A KeyChange is a change to tags or labels. It leaves all other keys alone. Callers must not modify it.
@@ -110,6 +112,8 @@ func (p Policy) findRelabelable(group topology.AutoScalingGroup, instances []top
 		relabeled := RelabeledInstance{Instance: instance, Tags: compareKeys(want.Tags, listEarlierTags(instance, versions))}
 		if instance.Role != topology.Bastion {
 			relabeled.Labels = listLabelChanges(relabeled.Tags)
+			settled := versions[instance.TemplateVersion].Content.Tags
+			relabeled.GetsNewLabels = slices.ContainsFunc(listChangedKeys(want.Tags, settled), isLabelTag)
 		}
 		if relabeled.Labels.IsEmpty() || p.canRelabelNode(group, instance) {
 			found[instance.ID] = relabeled

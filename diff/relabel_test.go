@@ -22,8 +22,9 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 	cost := nodeSpec{tags: topology.Tags{"cost-center": "42"}}
 
 	addsTeam := []RelabeledInstance{{
-		Tags:   KeyChange{Set: map[string]string{teamTag: "shop"}},
-		Labels: KeyChange{Set: map[string]string{"team": "shop"}},
+		Tags:          KeyChange{Set: map[string]string{teamTag: "shop"}},
+		Labels:        KeyChange{Set: map[string]string{"team": "shop"}},
+		GetsNewLabels: true,
 	}}
 	addsCost := []RelabeledInstance{{Tags: KeyChange{Set: map[string]string{"cost-center": "42"}}}}
 

@@ -2,7 +2,6 @@ package topology
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -19,8 +18,8 @@ const (
 	TagTerminated = "quorate.dev/ended"
 	// TagUnhealthy is set on a group whose instance was ready earlier and has become unhealthy.
 	TagUnhealthy = "quorate.dev/unhealthy"
-	// TagLimits is set by apply/backstop on a group while its nodes are replaced, and while a limit forbids that. It is read only
-	// if the record in the state store is lost.
+	// TagLimits is set by apply/backstop on a group while its nodes are replaced, and while a limit forbids that. It shows an attempt
+	// that keeps the launch template, in case the record in the state store is lost.
 	TagLimits = "quorate.dev/limits"
 	// TagSuspended is set by apply/node on a group whose Launch process Quorate has suspended for a scale-down.
 	TagSuspended = "quorate.dev/suspended"
@@ -48,179 +47,28 @@ func IsMarkTag(key string) bool {
 // Marks are the records of rollouts and repairs that are stored in a group's tags.
 type Marks struct {
 	// Halt is zero unless this group's rollout has failed, which stops (halts) all rollouts of the cluster.
-	Halt Mark
+	Halt Halt
 	// RolledFrom records the last launch template version that had a validated node before the rollout in progress. It is removed
 	// when the rollout has succeeded.
-	RolledFrom Mark
+	RolledFrom WayBack
 	// Terminated records the last instance that a repair terminated, and how many were terminated in a row.
-	Terminated Mark
+	Terminated Termination
 	// Unhealthy records an instance that had been ready, and when it was first seen unhealthy.
-	Unhealthy Mark
-	// Limits is a copy of what the backstops have counted for the group.
-	Limits Mark
+	Unhealthy Sighting
+	// Round is set while nodes are replaced, for whatever reason.
+	Round Round
 	// TagKeys lists those of [MarkTags] that the group has.
 	TagKeys []string
 }
 
-// A Mark is the value of one tag on a group. Each kind of mark uses only some of the fields.
-type Mark struct {
-	// Digest is a hash: of the manifests in [Marks.Terminated], of the failed launch template in [Marks.Halt], of the one that the
-	// rollout writes in [Marks.RolledFrom], and of the change in [Marks.Limits].
-	Digest string
-	// Addons has a hash of each addon that the halted rollout has changed, separated by commas.
-	Addons string
-	At     time.Time
-	// Instance is an EC2 instance id.
-	Instance string
-
-	// Version is a launch template version; LastGoodVersion is the one that worked before it.
-	Version, LastGoodVersion string
-	// Accepted is the newest version that Auto Scaling has accepted for the group. Refused is a version that AWS would not launch
-	// or copy.
-	Accepted, Refused string
-	// Image is the AMI id of Version.
-	Image string
-	// Copy is the version that Quorate's own rollback has written, or is about to write.
-	Copy string
-
-	// Launch is a [LaunchSettings.Digest]: of the settings that have failed in [Marks.Halt], and of the saved ones in
-	// [Marks.RolledFrom]. Restores has those of [LaunchFields] that the rollout has changed, separated by commas.
-	Launch, Restores string
-
-	// Reasons has a hash of each reason for which nodes are replaced, separated by commas.
-	Reasons string
-	// Trial is when the time limit of an unproven launch template began, and Suspended since when that time does not count.
-	Trial, Suspended time.Time
-	// Ended is when the last replacement was seen to work.
-	Ended time.Time
-
-	// Count is how many instances were terminated in a row, or how often a halted group's template was rolled back.
-	Count int
-	// Limit is how long an instance may take to become ready (quorate.dev/ready-within), as set when the rollout began.
-	Limit time.Duration
-
-	// Inconclusive is set while it is unknown whether the instance is broken.
-	Inconclusive bool
-	// Irreversible is set on the mark of a rollout that cannot be rolled back once it has launched an instance, and on that
-	// of a halt that is not rolled back for that reason.
-	Irreversible bool
-	// Held is set if the launch template was written during a hold. Auto Scaling checks it again at the release.
-	Held bool
-}
-
-// IsSet reports whether there is such a mark.
-func (m Mark) IsSet() bool { return !m.At.IsZero() }
-
-// RestoredFields returns [Mark.Restores] as a list.
-func (m Mark) RestoredFields() []string {
-	return strings.FieldsFunc(m.Restores, func(r rune) bool { return r == ',' })
-}
-
-// String returns the tag value: key=value pairs separated by spaces. AWS allows at most 256 characters.
-func (m Mark) String() string {
-	pairs := []struct{ key, value string }{
-		{key: "for", value: m.Digest},
-		{key: "addons", value: m.Addons},
-		{key: "instance", value: m.Instance},
-		{key: "version", value: m.Version},
-		{key: "good", value: m.LastGoodVersion},
-		{key: "image", value: m.Image},
-		{key: "count", value: strconv.Itoa(m.Count)},
-		{key: "limit", value: m.Limit.String()},
-		{key: "accepted", value: m.Accepted},
-		{key: "refused", value: m.Refused},
-		{key: "copy", value: m.Copy},
-		{key: "launch", value: m.Launch},
-		{key: "restores", value: m.Restores},
-		{key: "reasons", value: m.Reasons},
-		{key: "trial", value: formatOptionalTime(m.Trial)},
-		{key: "suspended", value: formatOptionalTime(m.Suspended)},
-		{key: "ended", value: formatOptionalTime(m.Ended)},
-	}
-
-	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
-	for _, pair := range pairs {
-		isZero := pair.value == "" || pair.value == "0" || pair.value == "0s"
-		if !isZero {
-			words = append(words, pair.key+"="+pair.value)
-		}
-	}
-
-	if m.Inconclusive {
-		words = append(words, "doubt=true")
-	}
-	if m.Irreversible {
-		words = append(words, "irreversible=true")
-	}
-	if m.Held {
-		words = append(words, "held=true")
-	}
-	return strings.Join(words, " ")
-}
-
-func formatOptionalTime(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.UTC().Format(time.RFC3339)
-}
-
-// parseMark parses what [Mark.String] wrote. It ignores unknown keys, and leaves a field zero if its value is malformed. Without a
-// valid time the mark is not set.
-func parseMark(value string) Mark {
-	values := parsePairs(value)
-
-	at, _ := time.Parse(time.RFC3339, values["at"])
-	trial, _ := time.Parse(time.RFC3339, values["trial"])
-	suspended, _ := time.Parse(time.RFC3339, values["suspended"])
-	ended, _ := time.Parse(time.RFC3339, values["ended"])
-	count, _ := strconv.Atoi(values["count"])
-	limit, _ := time.ParseDuration(values["limit"])
-
-	return Mark{
-		Digest:          values["for"],
-		Addons:          values["addons"],
-		At:              at,
-		Instance:        values["instance"],
-		Version:         values["version"],
-		LastGoodVersion: values["good"],
-		Accepted:        values["accepted"],
-		Refused:         values["refused"],
-		Image:           values["image"],
-		Copy:            values["copy"],
-		Launch:          values["launch"],
-		Restores:        values["restores"],
-		Reasons:         values["reasons"],
-		Trial:           trial,
-		Suspended:       suspended,
-		Ended:           ended,
-		Count:           count,
-		Limit:           limit,
-		Inconclusive:    values["doubt"] == "true",
-		Irreversible:    values["irreversible"] == "true",
-		Held:            values["held"] == "true",
-	}
-}
-
-// parsePairs parses key=value pairs that are separated by spaces.
-func parsePairs(value string) map[string]string {
-	values := map[string]string{}
-	for word := range strings.FieldsSeq(value) {
-		key, text, _ := strings.Cut(word, "=")
-		values[key] = text
-	}
-	return values
-}
-
 // ParseMarks parses the marks in a group's tags.
 func ParseMarks(tags Tags) Marks {
-	marks := Marks{
-		Halt:       parseMark(tags[TagHalted]),
-		RolledFrom: parseMark(tags[TagRolledFrom]),
-		Terminated: parseMark(tags[TagTerminated]),
-		Unhealthy:  parseMark(tags[TagUnhealthy]),
-		Limits:     parseMark(tags[TagLimits]),
-	}
+	var marks Marks
+	parseFields(tags[TagHalted], marks.Halt.fields())
+	parseFields(tags[TagRolledFrom], marks.RolledFrom.fields())
+	parseFields(tags[TagTerminated], marks.Terminated.fields())
+	parseFields(tags[TagUnhealthy], marks.Unhealthy.fields())
+	parseFields(tags[TagLimits], marks.Round.fields())
 
 	for _, key := range MarkTags {
 		if _, marked := tags[key]; marked {
@@ -228,4 +76,157 @@ func ParseMarks(tags Tags) Marks {
 		}
 	}
 	return marks
+}
+
+// A WayBack is the value of [TagRolledFrom].
+type WayBack struct {
+	// At is when the attempt began.
+	At time.Time
+	// Version is the launch template version that a rollback copies. Digest is that of the template that the attempt writes.
+	Version, Digest string
+	// Accepted is the newest version that Auto Scaling has accepted for the group.
+	Accepted string
+	// Copy is the version that Quorate's own rollback has written, or is about to write.
+	Copy string
+
+	// Launch is the [LaunchSettings.Digest] of the saved settings. Restores has those of [LaunchFields] that the attempt has changed,
+	// separated by commas.
+	Launch, Restores string
+	// Limit is quorate.dev/ready-within, as set when the attempt began.
+	Limit time.Duration
+
+	// Irreversible is set if the attempt cannot be rolled back once it has launched an instance.
+	Irreversible bool
+	// Held is set if the launch template was written during a hold. Auto Scaling checks it again at the release.
+	Held bool
+}
+
+// RestoredFields returns [WayBack.Restores] as a list.
+func (w WayBack) RestoredFields() []string {
+	return strings.FieldsFunc(w.Restores, func(r rune) bool { return r == ',' })
+}
+
+// IsSet reports whether the group has this mark.
+func (w WayBack) IsSet() bool { return !w.At.IsZero() }
+
+// String returns the value of the tag.
+func (w WayBack) String() string { return formatFields(w.fields()) }
+
+func (w *WayBack) fields() []tagField {
+	return []tagField{
+		{key: "at", value: &w.At},
+		{key: "for", value: &w.Digest},
+		{key: "version", value: &w.Version},
+		{key: "limit", value: &w.Limit},
+		{key: "accepted", value: &w.Accepted},
+		{key: "copy", value: &w.Copy},
+		{key: "launch", value: &w.Launch},
+		{key: "restores", value: &w.Restores},
+		{key: "irreversible", value: &w.Irreversible},
+		{key: "held", value: &w.Held},
+	}
+}
+
+// A Halt is the value of [TagHalted].
+type Halt struct {
+	At time.Time
+	// Version is the launch template version that has failed. Digest, Image and Instance are its digest, its AMI and its instance.
+	Version, Digest, Image, Instance string
+	// Launch is the [LaunchSettings.Digest] of the settings that have failed with it. Addons has a hash of each addon that the rollout
+	// has changed, separated by commas.
+	Launch, Addons string
+
+	// LastGoodVersion is what the group rolls back to, or "". Count is how often that has been written.
+	LastGoodVersion string
+	Count           int
+	// Refused is a version that AWS would not launch or copy.
+	Refused string
+	// Irreversible is set if the group is not rolled back because that cannot be done.
+	Irreversible bool
+	// KeepsNodes is set if the new nodes work, and only a workload fails on them. The rollback then replaces none.
+	KeepsNodes bool
+}
+
+// IsSet reports whether the group has this mark.
+func (h Halt) IsSet() bool { return !h.At.IsZero() }
+
+// String returns the value of the tag.
+func (h Halt) String() string { return formatFields(h.fields()) }
+
+func (h *Halt) fields() []tagField {
+	return []tagField{
+		{key: "at", value: &h.At},
+		{key: "for", value: &h.Digest},
+		{key: "addons", value: &h.Addons},
+		{key: "instance", value: &h.Instance},
+		{key: "version", value: &h.Version},
+		{key: "good", value: &h.LastGoodVersion},
+		{key: "image", value: &h.Image},
+		{key: "count", value: &h.Count},
+		{key: "refused", value: &h.Refused},
+		{key: "launch", value: &h.Launch},
+		{key: "irreversible", value: &h.Irreversible},
+		{key: "keep", value: &h.KeepsNodes},
+	}
+}
+
+// A Termination is the value of [TagTerminated].
+type Termination struct {
+	At       time.Time
+	Instance string
+	// Count is how many instances were terminated in a row, under the manifests that have this Digest.
+	Count  int
+	Digest string
+}
+
+// IsSet reports whether the group has this mark.
+func (t Termination) IsSet() bool { return !t.At.IsZero() }
+
+// String returns the value of the tag.
+func (t Termination) String() string { return formatFields(t.fields()) }
+
+func (t *Termination) fields() []tagField {
+	return []tagField{
+		{key: "at", value: &t.At},
+		{key: "for", value: &t.Digest},
+		{key: "instance", value: &t.Instance},
+		{key: "count", value: &t.Count},
+	}
+}
+
+// A Sighting is the value of [TagUnhealthy].
+type Sighting struct {
+	At       time.Time
+	Instance string
+	// Inconclusive is set while it is unknown whether the instance is broken.
+	Inconclusive bool
+}
+
+// IsSet reports whether the group has this mark.
+func (s Sighting) IsSet() bool { return !s.At.IsZero() }
+
+// String returns the value of the tag.
+func (s Sighting) String() string { return formatFields(s.fields()) }
+
+func (s *Sighting) fields() []tagField {
+	return []tagField{
+		{key: "at", value: &s.At},
+		{key: "instance", value: &s.Instance},
+		{key: "doubt", value: &s.Inconclusive},
+	}
+}
+
+// A Round is the value of [TagLimits]. At is when the replacements began.
+type Round struct{ At time.Time }
+
+// IsSet reports whether the group has this mark.
+func (r Round) IsSet() bool { return !r.At.IsZero() }
+
+// String returns the value of the tag.
+func (r Round) String() string { return formatFields(r.fields()) }
+
+func (r *Round) fields() []tagField {
+	return []tagField{
+		{key: "at", value: &r.At},
+	}
 }

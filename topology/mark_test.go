@@ -1,7 +1,6 @@
 package topology
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,64 +12,67 @@ var now = time.Date(2026, 11, 21, 4, 0, 0, 0, time.UTC)
 
 // These values are on the groups of running clusters, so every later version must read them.
 func TestTagsKeepTheirStoredFormat(t *testing.T) {
-	for text, mark := range map[string]Mark{
-		"at=2026-11-21T04:00:00Z version=10":                                       {At: now.In(time.FixedZone("", 3600)), Version: "10"},
-		"at=2026-11-21T04:00:00Z instance=i-1 doubt=true":                          {At: now, Instance: "i-1", Inconclusive: true},
-		"at=2026-11-21T04:00:00Z for=d1 instance=i-1 count=3":                      {At: now, Digest: "d1", Instance: "i-1", Count: 3},
-		"at=2026-11-21T04:00:00Z for=d1 instance=i-1 version=7 good=6 image=ami-7": {At: now, Digest: "d1", Instance: "i-1", Version: "7", LastGoodVersion: "6", Image: "ami-7"},
-	} {
-		if got := mark.String(); got != text {
-			t.Errorf("written as %q, want %q", got, text)
-		}
-		if d := cmp.Diff(mark, parseMark(text+" field=of-a-later-version")); d != "" {
-			t.Errorf("%q is read as (-want +got):\n%s", text, d)
-		}
-	}
-}
+	const at = "at=2026-11-21T04:00:00Z"
+	addons := strings.Repeat("ffff,", 13) + "ffff"
 
-func TestEachMarkHasItsOwnTag(t *testing.T) {
-	mark := func(instance string) Mark { return Mark{At: now, Digest: "first", Instance: instance} }
-	keys := []string{"quorate.dev/ended", "quorate.dev/halted", "quorate.dev/rolled-from", "quorate.dev/unhealthy"}
-	tags := Tags{"team": mark("i-0").String()}
-	for i, instance := range []string{"i-1", "i-2", "i-3", "i-4"} {
-		tags[keys[i]] = mark(instance).String()
+	marks := Marks{
+		Halt: Halt{
+			At:           now,
+			Version:      "10000",
+			Digest:       "0123456789ab",
+			Image:        "ami-0123456789abcdef0",
+			Instance:     "i-0123456789abcdef0",
+			Launch:       "01234567",
+			Addons:       addons,
+			Count:        3,
+			Refused:      "9999",
+			Irreversible: true,
+		},
+		RolledFrom: WayBack{
+			At:           now.In(time.FixedZone("", 3600)),
+			Version:      "6",
+			Digest:       "d1",
+			Accepted:     "7",
+			Copy:         "8",
+			Launch:       "l1",
+			Restores:     "mixed,subnets",
+			Limit:        time.Hour,
+			Irreversible: true,
+			Held:         true,
+		},
+		Terminated: Termination{At: now, Instance: "i-1", Count: 3, Digest: "d1"},
+		Unhealthy:  Sighting{At: now, Instance: "i-2", Inconclusive: true},
+		Round:      Round{At: now},
+		TagKeys:    MarkTags,
 	}
-	want := Marks{Terminated: mark("i-1"), Halt: mark("i-2"), RolledFrom: mark("i-3"), Unhealthy: mark("i-4"), TagKeys: keys}
-	if d := cmp.Diff(want, ParseMarks(tags)); d != "" {
-		t.Errorf("(-want +got):\n%s", d)
+	stored := Tags{
+		"quorate.dev/halted": at + " for=0123456789ab addons=" + addons + " instance=i-0123456789abcdef0 version=10000" +
+			" image=ami-0123456789abcdef0 count=3 refused=9999 launch=01234567 irreversible=true",
+		"quorate.dev/rolled-from": at + " for=d1 version=6 limit=1h0m0s accepted=7 copy=8 launch=l1 restores=mixed,subnets" +
+			" irreversible=true held=true",
+		"quorate.dev/ended":     at + " for=d1 instance=i-1 count=3",
+		"quorate.dev/unhealthy": at + " instance=i-2 doubt=true",
+		"quorate.dev/limits":    at,
 	}
-}
 
-func TestEveryMarkRoundTripsAndFitsInATag(t *testing.T) {
-	for _, fields := range subsets(
-		func(m *Mark) { m.Digest = strings.Repeat("f", 20) },
-		func(m *Mark) { m.Addons = strings.Repeat("ffff,", 15) + "ffff" },
-		func(m *Mark) { m.Instance = "i-0123456789abcdef0" },
-		func(m *Mark) { m.Version = "10000" },
-		func(m *Mark) { m.LastGoodVersion = "9999" },
-		func(m *Mark) { m.Image = "ami-0123456789abcdef0" },
-		func(m *Mark) { m.Count = 10 },
-		func(m *Mark) { m.Limit = 100*time.Hour + 30*time.Second },
-		func(m *Mark) { m.Inconclusive = true },
-	) {
-		mark := Mark{At: now}
-		for _, set := range fields {
-			set(&mark)
-		}
-		text := mark.String()
-		if d := cmp.Diff(mark, parseMark(text)); d != "" || len(text) > 256 || len(strings.Fields(text)) != len(fields)+1 {
-			t.Fatalf("%q is read as (-want +got):\n%s", text, d)
-		}
+	written := Tags{
+		TagHalted:     marks.Halt.String(),
+		TagRolledFrom: marks.RolledFrom.String(),
+		TagTerminated: marks.Terminated.String(),
+		TagUnhealthy:  marks.Unhealthy.String(),
+		TagLimits:     marks.Round.String(),
 	}
-}
+	if d := cmp.Diff(stored, written); d != "" {
+		t.Errorf("written tags (-want +got):\n%s", d)
+	}
+	if length := len(written[TagHalted]); length > 256 {
+		t.Errorf("the longest halt has %d characters, want at most 256", length)
+	}
 
-// subsets returns every subset of the items. Each subset keeps their order.
-func subsets[T any](items ...T) [][]T {
-	all := [][]T{nil}
-	for _, item := range items {
-		for _, without := range all {
-			all = append(all, append(slices.Clone(without), item))
-		}
+	stored[TagHalted] += " good=6 keep=true field=of-a-later-version"
+	marks.Halt.LastGoodVersion = "6"
+	marks.Halt.KeepsNodes = true
+	if d := cmp.Diff(marks, ParseMarks(stored)); d != "" {
+		t.Errorf("parsed marks (-want +got):\n%s", d)
 	}
-	return all
 }

@@ -34,36 +34,26 @@ func (r Relabel) IsPending() bool { return len(r.Pending) > 0 }
 
 // String returns the tag value, such as "version=1 pending=2 began=2027-01-02T03:04:05Z".
 func (r Relabel) String() string {
-	pairs := []struct{ key, value string }{
-		{key: "version", value: r.Version},
-		{key: "pending", value: strings.Join(r.Pending, ",")},
-		{key: "began", value: formatOptionalTime(r.Began)},
-		{key: "tagged", value: r.Tagged},
-		{key: "labeled", value: formatOptionalTime(r.Labeled)},
-	}
+	pending := strings.Join(r.Pending, ",")
+	return formatFields(r.fields(&pending))
+}
 
-	var words []string
-	for _, pair := range pairs {
-		if pair.value != "" {
-			words = append(words, pair.key+"="+pair.value)
-		}
+func (r *Relabel) fields(pending *string) []tagField {
+	return []tagField{
+		{key: "version", value: &r.Version},
+		{key: "pending", value: pending},
+		{key: "began", value: &r.Began},
+		{key: "tagged", value: &r.Tagged},
+		{key: "labeled", value: &r.Labeled},
 	}
-	return strings.Join(words, " ")
 }
 
 // ParseRelabel parses what [Relabel.String] wrote. A tag can be edited, so it returns zero if a version is not a number.
 func ParseRelabel(value string) Relabel {
-	values := parsePairs(value)
-	began, _ := time.Parse(time.RFC3339, values["began"])
-	labeled, _ := time.Parse(time.RFC3339, values["labeled"])
-
-	relabel := Relabel{
-		Version: values["version"],
-		Began:   began,
-		Tagged:  values["tagged"],
-		Labeled: labeled,
-	}
-	if pending := values["pending"]; pending != "" {
+	var relabel Relabel
+	var pending string
+	parseFields(value, relabel.fields(&pending))
+	if pending != "" {
 		relabel.Pending = strings.Split(pending, ",")
 	}
 

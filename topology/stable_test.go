@@ -111,12 +111,6 @@ func TestStableJSONIgnoresTheLayout(t *testing.T) {
 }
 
 func TestStoredTagsAreWrittenAsTheyAreRead(t *testing.T) {
-	const mark = "at=2026-01-02T03:04:05Z for=0a addons=1b,2c instance=i-1 version=3 good=2 image=ami-1 count=1 limit=6m0s " +
-		"accepted=3 refused=4 doubt=true irreversible=true held=true"
-	if got := ParseMarks(Tags{"quorate.dev/halted": mark}).Halt.String(); got != mark {
-		t.Errorf("got the mark %q, want %q", got, mark)
-	}
-
 	const swap = "instance=i-1 min=2 desired=3"
 	if got, _ := ParseSwap(swap); got.String() != swap {
 		t.Errorf("got the swap %q, want %q", got, swap)

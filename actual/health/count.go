@@ -14,7 +14,8 @@ var countedMessages = map[condition.MessageID]string{
 	condition.WorkerDown:           "workers are not ready",
 	condition.WorkersMissing:       "workers have no instance",
 	condition.NodesNeverJoin:       "groups cannot add a node",
-	condition.WorkloadNotRecovered: "evicted workloads lack pods",
+	condition.WorkloadNotRecovered: "pods of evicted workloads are missing",
+	condition.WorkloadDown:         "evicted workloads are down",
 }
 
 // ProblemKey is equal for the findings that are one problem, such as all failed workers, or all failing pods of one workload.

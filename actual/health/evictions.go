@@ -1,6 +1,7 @@
 package health
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -65,6 +66,17 @@ func (a *assessment) checkEvictions() {
 		}
 
 		finding := condition.Of(condition.WorkloadNotRecovered, "why", failure.Summary, "first", runFirst(failure.Remedy), "id", id)
+		needed := min(eviction.Ready, workloads[id].Wanted)
+		missing := needed - len(workloads[id].Ready)
+
+		// A finding is notified again when its cases double, or when it becomes another one.
+		if missing == needed && needed > 1 {
+			finding = condition.Of(condition.WorkloadDown, "why", failure.Summary, "first", runFirst(failure.Remedy), "id", id)
+		} else if missing > 1 {
+			finding = finding.Suffix(fmt.Sprintf("; %d of its %d pods are missing", missing, needed))
+			finding.Cases = slices.Repeat([]condition.Case{{About: id, Since: eviction.Since}}, missing)
+		}
+
 		finding = finding.WithSubject(subject(id)).WithSince(eviction.Since)
 		if eviction.IsOverdue(a.At) {
 			a.addFinding(Degraded, finding)

@@ -32,8 +32,14 @@ func TestAnEvictedWorkloadIsAFindingUntilItRecovers(t *testing.T) {
 			want:     "Degraded WorkloadNotRecovered",
 		},
 		"pods that are never created count too": {
+			pods:     []kube.Pod{ready},
 			replicas: 2,
 			want:     "Degraded WorkloadNotRecovered",
+		},
+		"the loss of the last pod is a finding of its own, so it is notified again": {
+			pods:     []kube.Pod{pending, pending},
+			replicas: 2,
+			want:     "Degraded WorkloadDown",
 		},
 		"the workload needs no more pods than it had": {
 			pods:     []kube.Pod{ready, ready, pending},

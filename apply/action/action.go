@@ -1,6 +1,8 @@
 package action
 
 import (
+	"fmt"
+
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
@@ -71,7 +73,7 @@ type (
 	// Mark records a rollout or a repair in a tag of a group.
 	Mark struct {
 		Group, Key string
-		Value      topology.Mark
+		Value      fmt.Stringer
 	}
 	// Unmark removes such tags.
 	Unmark struct {

@@ -25,6 +25,8 @@ const (
 	// worked.
 	VerbHalt          Verb = "halt"
 	VerbRollBackGroup Verb = "roll back group"
+	// VerbResume ends a halt whose cause is gone.
+	VerbResume Verb = "resume"
 	// VerbAbandonRollback records that AWS refuses that version, so that only a commit can help.
 	VerbAbandonRollback Verb = "abandon rollback"
 	// VerbRollBackInstances replaces the workers that do not run the version to which their group has rolled back.
@@ -49,6 +51,9 @@ type Advice struct {
 	Advisory bool
 	// Broken is set for a control-plane instance that is due to be terminated, even if that has to wait.
 	Broken bool
+
+	// KeepsNodes is [topology.Halt.KeepsNodes].
+	KeepsNodes bool
 
 	// Rule names the rule that halts a rollout, for the log.
 	Rule string

@@ -1,12 +1,11 @@
 // Package backstop limits the cost of a fault without knowing its cause.
 //
 //   - A write must take effect (writes.go).
-//   - Disruption is bounded: one change replaces a node once (replacements.go), and a new launch template has a limited time to
-//     produce a working node (trials.go). A failed launch does not shrink a group (capacities.go).
+//   - Disruption is bounded: one change replaces a node once (replacements.go). A failed launch
+//     does not shrink a group (capacities.go).
 //   - Progress has a deadline (progress.go).
 //
-// Only a commit to the group, a confirmation or a day at rest resets a limit. The record and the group's tags each have a copy of
-// what the other forbids (marks.go, limitstag.go).
+// Only a commit to the group, a confirmation or a day at rest resets a limit.
 //
 // A reconcile calls [Record.Observe] and [Record.Enforce] before its operations, and [Record.Conclude] after them. The operations
 // see only the resulting [input.Limits]. The package does no I/O. See docs/adr/backstops.md.
@@ -35,23 +34,13 @@ const ResetAfter = 24 * time.Hour
 type Record struct {
 	Writes       map[topology.Ref]Write       `json:"writes,omitempty"`
 	Replacements map[topology.Ref]Replacement `json:"replacements,omitempty"`
-	Trials       map[topology.Ref]Trial       `json:"trials,omitempty"`
 	Progress     Progress                     `json:"progress,omitzero"`
-	// Interrupted has the trials of the unproven templates that the manifests still ask for, but that are no longer being tried.
-	Interrupted map[topology.Ref]Trial `json:"interrupted,omitempty"`
 	// Capacities has the number of workers that each group in a rollout must keep.
 	Capacities map[topology.Ref]int `json:"capacities,omitempty"`
-	// Marks has copies of the groups' tags; see [Record.CopyMark].
-	Marks map[topology.Ref]topology.Tags `json:"marks,omitempty"`
 }
 
 // Observe updates the record with the observation and the plan of a reconcile.
 func (r *Record) Observe(in Input) {
-	if r.isEmpty() {
-		r.recoverMarks(in.Cluster)
-		r.recoverLimits(in.Cluster)
-	}
-
 	if in.HasUsablePlan() {
 		r.forgetEffectiveWrites(in.Cluster)
 		r.observeReplacements(in)
@@ -65,18 +54,12 @@ func (r *Record) Observe(in Input) {
 		}
 	}
 
-	r.observeMarks(in)
 	r.observeCapacities(in.Cluster)
-
-	// The start of a trial counts as progress, so the trials come first.
-	r.observeTrials(in)
 	r.observeProgress(in)
 }
 
-// isEmpty reports whether the record knows of no work. If the groups' tags do, it was lost.
-func (r Record) isEmpty() bool {
-	return r.Progress.Since.IsZero() && len(r.Replacements)+len(r.Trials)+len(r.Marks) == 0
-}
+// IsEmpty reports whether the record knows of no work.
+func (r Record) IsEmpty() bool { return r.Progress.Since.IsZero() && len(r.Replacements) == 0 }
 
 // Enforce returns the input with its limits. Its steps no longer wait for a stopped one, unless they depend on it.
 func (r Record) Enforce(in input.Cluster) input.Cluster {
@@ -89,15 +72,10 @@ func (r Record) Enforce(in input.Cluster) input.Cluster {
 
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
 		ref := group.Ref()
-		trial := r.Trials[ref]
 		in.Limits.Groups[ref] = input.GroupLimits{
-			WrittenAt:   trial.WrittenAt,
-			RetriedAt:   trial.RetriedAt,
-			TrialStart:  trial.timeLimitStart(in.At),
-			Proven:      trial.Proven,
-			CanarySpent: r.isCanarySpent(in, ref),
+			CanarySpent: r.IsCanarySpent(in, ref),
 			Capacity:    r.Capacities[ref],
-			NoRollback:  r.limitRollback(in, group),
+			NoRollback:  limitRollback(in, group),
 		}
 	}
 

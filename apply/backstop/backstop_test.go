@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
@@ -26,8 +27,11 @@ var (
 // A cluster has one group, whose template a commit has changed from "old" to "new". Each reconcile starts from the stored record,
 // as after a restart.
 type cluster struct {
-	t      *testing.T
-	record Record
+	t        *testing.T
+	record   Record
+	statuses groupstatus.ByGroup
+	// isLost is set for the first reconcile after the loss of both.
+	isLost bool
 	// in is the input of the latest reconcile, with its limits.
 	in input.Cluster
 
@@ -92,8 +96,16 @@ func (c *cluster) reconcile() {
 		c.t.Fatal(err)
 	}
 
-	in := c.observe()
-	c.record.Observe(Input{Cluster: in, IsValidated: func(id string) bool { return id != "unvalidated" }})
+	in := c.observe().WithStatuses(input.Stored{
+		Statuses:      c.statuses,
+		IsLost:        c.isLost,
+		IsValidated:   func(id string) bool { return id != "unvalidated" },
+		IsCanarySpent: c.record.IsCanarySpent,
+	})
+	c.statuses = in.Statuses
+	c.isLost = false
+
+	c.record.Observe(Input{Cluster: in})
 	c.in = c.record.Enforce(in)
 }
 
@@ -207,7 +219,7 @@ func roll(c *cluster) {
 	c.record.Conclude(c.in, Result{Rolled: []topology.Ref{nodes}})
 
 	c.group.Template = c.wanted
-	c.marks = topology.Tags{topology.TagRolledFrom: topology.Mark{At: c.now, Version: "old"}.String()}
+	c.marks = topology.Tags{topology.TagRolledFrom: topology.WayBack{At: c.now, Version: "old"}.String()}
 }
 
 func rollBack(c *cluster) { c.group.Template = "old" }

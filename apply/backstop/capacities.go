@@ -39,7 +39,7 @@ func (r *Record) observeCapacities(in input.Cluster) {
 		details := in.Groups[ref]
 		isUnobserved := in.Groups == nil || details.Err != nil
 		mayHaveFailed := details.LastLaunch().Failure != "" || (isKnown && isUnobserved)
-		if !mayHaveFailed && !r.isEmptiedByLateCanary(in, ref) {
+		if !mayHaveFailed && !isEmptiedByLateCanary(in, ref) {
 			capacity = min(capacity, desired)
 		}
 
@@ -54,10 +54,8 @@ func (r *Record) observeCapacities(in input.Cluster) {
 
 // isEmptiedByLateCanary reports whether an autoscaler may have scaled a group to zero by removing a canary that never joined. Its
 // detached node would then go without a successor, and the template would never be judged.
-func (r Record) isEmptiedByLateCanary(in input.Cluster, group topology.Ref) bool {
-	trial := r.Trials[group]
-	limits := input.GroupLimits{TrialStart: trial.timeLimitStart(in.At), Proven: trial.Proven}
-	return in.Facts.Desired[group] == 0 && limits.IsCanaryLate(in.At) && !in.MarksOf(group).Halt.IsSet()
+func isEmptiedByLateCanary(in input.Cluster, group topology.Ref) bool {
+	return in.Facts.Desired[group] == 0 && in.Statuses[group].Trial.IsCanaryLate(in.At) && !in.MarksOf(group).Halt.IsSet()
 }
 
 // estimateCapacity returns the capacity of a group that has no record, from the numbers of its running instances.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/topology"
 )
@@ -122,7 +123,8 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 				record.Capacities = map[topology.Ref]int{nodes: test.recorded}
 			}
 			if test.trialAge > 0 {
-				record.Trials = map[topology.Ref]Trial{nodes: {Since: in.At.Add(-test.trialAge), Proven: test.isProven}}
+				start := in.At.Add(-test.trialAge)
+				in.Statuses = groupstatus.ByGroup{nodes: {Trial: groupstatus.Trial{Since: start, Start: start, Proven: test.isProven}}}
 			}
 
 			record.observeCapacities(in)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -86,7 +87,7 @@ func (r *Record) observeProgress(in Input) {
 	progress.recordMilestone("restore "+in.RestorePhase, in.At)
 	progress.recordMeasure("teardown", -len(in.Plan.Instances), in.At)
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
-		progress.observeGroup(in, group, r.Trials[group.Ref()])
+		progress.observeGroup(in, group, in.Statuses[group.Ref()].Trial)
 	}
 	for _, pool := range topology.NodePoolsIn(in.Rolling) {
 		progress.observeRemovals(in, pool, pool.String())
@@ -136,7 +137,7 @@ func (p *Progress) startOverIfWorkIsNew(in Input) {
 }
 
 // observeGroup measures a group by its counts and not by its instances, so that an autoscaler cannot keep the clock from running.
-func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial Trial) {
+func (p *Progress) observeGroup(in Input, group topology.AutoScalingGroup, trial groupstatus.Trial) {
 	ref := group.Ref()
 	name := group.Name + " " + diff.BootRevision(in.Have(), group)
 

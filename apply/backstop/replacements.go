@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -25,7 +26,6 @@ type Replacement struct {
 	Began time.Time `json:"began,omitzero"`
 	Ended time.Time `json:"ended,omitzero"`
 	// Originals has the IDs of the instances that the group had when it began, and Reasons says why they were to be replaced.
-	// A reason that was recovered from the group's tag is only a [hashReason].
 	Originals []string `json:"originals,omitempty"`
 	Reasons   []string `json:"reasons,omitempty"`
 	// Replaced counts the instances that have gone in the rounds that have ended.
@@ -59,14 +59,14 @@ func (r *Record) observeReplacements(in Input) {
 
 		upToDate := listUpToDate(in.Cluster, group)
 		provesTemplate := func(instance topology.Instance) bool {
-			return instance.Template == in.CommittedGroup(group).Template && in.isReady(instance)
+			return instance.Template == in.CommittedGroup(group).Template && in.ReadinessOf(instance) >= groupstatus.Ready
 		}
 		if slices.ContainsFunc(upToDate, provesTemplate) {
 			replacement.Canary = ""
 		}
 
 		isRolled := in.Proposed.Plan.Change(group).Effect != diff.Roll && len(upToDate) >= in.Facts.Desired[group]
-		allWork := !slices.ContainsFunc(upToDate, func(instance topology.Instance) bool { return !in.isReady(instance) })
+		allWork := !slices.ContainsFunc(upToDate, func(instance topology.Instance) bool { return in.ReadinessOf(instance) == groupstatus.NotReady })
 		if isRolled && allWork {
 			replacement = replacement.endRound(in.Cluster)
 		}
@@ -98,7 +98,7 @@ func (r Replacement) endRound(in input.Cluster) Replacement {
 
 // hasReasonOf reports whether nodes have already been replaced for the reason that this one has.
 func (r Replacement) hasReasonOf(old diff.OldInstance) bool {
-	return slices.Contains(r.Reasons, old.Reason) || slices.Contains(r.Reasons, hashReason(old.Reason))
+	return slices.Contains(r.Reasons, old.Reason)
 }
 
 // forbids reports whether replacing an instance would exceed the limit.
@@ -208,9 +208,9 @@ func (r Record) findRepeatedReplacement(in input.Cluster, change diff.Change) (S
 }
 
 // limitRollback returns why a halted group's rollback may replace no more instances: it would replace one that it has launched.
-func (r Record) limitRollback(in input.Cluster, group topology.AutoScalingGroup) condition.Condition {
-	trial, found := r.Trials[group.Ref()]
-	if !found {
+func limitRollback(in input.Cluster, group topology.AutoScalingGroup) condition.Condition {
+	trial := in.Statuses[group.Ref()].Trial
+	if trial.WrittenAt.IsZero() {
 		return condition.Condition{}
 	}
 
@@ -238,8 +238,8 @@ func (r *Record) SpendCanary(in input.Cluster, group topology.Ref, instance stri
 	setEntry(&r.Replacements, group, replacement)
 }
 
-// isCanarySpent reports whether a group has lost a working node, and no new node has worked since.
-func (r Record) isCanarySpent(in input.Cluster, group topology.Ref) bool {
+// IsCanarySpent reports whether a group has lost a working node, and no new node has worked since.
+func (r Record) IsCanarySpent(in input.Cluster, group topology.Ref) bool {
 	canary := r.Replacements[group].Canary
 	stillRuns := slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool {
 		return instance.ID == canary && !instance.IsGone()

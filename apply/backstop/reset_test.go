@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
 func haltRollout(c *cluster) {
-	c.marks[topology.TagHalted] = topology.Mark{At: c.now}.String()
+	c.marks[topology.TagHalted] = topology.Halt{At: c.now}.String()
 }
 
 // undoTemplate is another client that puts the old template back.
@@ -32,6 +33,8 @@ func syncTags(c *cluster) {
 func loseRecord(c *cluster) {
 	syncTags(c)
 	c.record = Record{}
+	c.statuses = nil
+	c.isLost = true
 }
 
 func TestWhatResetsTheLimitsOfAnUnprovenTemplate(t *testing.T) {
@@ -57,12 +60,6 @@ func TestWhatResetsTheLimitsOfAnUnprovenTemplate(t *testing.T) {
 			wantUsed:  10 * time.Minute,
 		},
 		{
-			name:      "the record is recovered from the tag",
-			events:    []event{loseRecord},
-			wantSpent: true,
-			wantUsed:  10 * time.Minute,
-		},
-		{
 			name:      "the tags are recovered from the record",
 			events:    []event{loseTags, roll},
 			wantSpent: true,
@@ -81,7 +78,7 @@ func TestWhatResetsTheLimitsOfAnUnprovenTemplate(t *testing.T) {
 			if limits.CanarySpent != test.wantSpent {
 				t.Errorf("CanarySpent = %t, want %t", limits.CanarySpent, test.wantSpent)
 			}
-			if used := c.now.Sub(limits.ReadySince(c.now)); used != test.wantUsed {
+			if used := c.now.Sub(c.statuses[nodes].Trial.ReadySince(c.now)); used != test.wantUsed {
 				t.Errorf("the template has used %s, want %s", used, test.wantUsed)
 			}
 		})
@@ -149,11 +146,54 @@ func TestWhatResetsTheCountOfRounds(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c := play(t, slices.Concat(test.before, test.events, []event{syncTags})...)
 
-			if got := c.in.Limits.Stopped[nodes]; got.IsSet() != test.wantStop {
+			if got := condition.First(c.in.Limits.Stopped[nodes], c.in.Halt()); got.IsSet() != test.wantStop {
 				t.Errorf("got %q, want a stop: %t", got, test.wantStop)
 			}
 			if _, isTagged := c.marks[topology.TagLimits]; isTagged != test.wantStop {
 				t.Errorf("the group has the tags %v, want %s only with a stop", c.marks, topology.TagLimits)
+			}
+		})
+	}
+}
+
+func TestAnAttemptWithoutItsRecordIsHalted(t *testing.T) {
+	confirm := func(c *cluster) { c.confirmed = []string{c.in.Halt().Args["confirm"].(string)} }
+
+	for name, tc := range map[string]struct {
+		events []event
+		want   condition.MessageID
+	}{
+		"a change that has not begun needs no record": {
+			events: []event{loseRecord},
+		},
+		"an attempt stays halted, although its node works": {
+			events: []event{roll, loseRecord, launch("c", "new"), join("c"), unrelatedCommit},
+			want:   condition.RecordLost,
+		},
+		"kops update cluster does not end that": {
+			events: []event{roll, loseRecord, loseTags},
+			want:   condition.RecordLost,
+		},
+		"a confirmation does": {
+			events: []event{roll, loseRecord, confirm},
+		},
+		"it does not cover a second loss": {
+			events: []event{roll, loseRecord, confirm, after(1), loseRecord},
+			want:   condition.RecordLost,
+		},
+		"another template gets through": {
+			events: []event{roll, loseRecord, commit("old")},
+		},
+		"a halt that the tag has kept needs no second confirmation": {
+			events: []event{roll, haltRollout, loseRecord},
+			want:   condition.RollStillHalted,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := play(t, tc.events...)
+
+			if got := c.in.Halt().MessageID; got != tc.want {
+				t.Errorf("Halt() = %q, want %q", got, tc.want)
 			}
 		})
 	}

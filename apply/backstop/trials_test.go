@@ -40,7 +40,7 @@ func TestTheTimeLimitBelongsToTheTemplate(t *testing.T) {
 			c := play(t, append([]event{roll, terminate("a"), launch("c", "new")}, tc.events...)...)
 
 			newest := c.instances[len(c.instances)-1]
-			if got := c.now.Sub(c.in.Limits.Groups[nodes].ReadySince(newest.Launched)); got != tc.want*time.Minute {
+			if got := c.now.Sub(c.in.Statuses[nodes].Trial.ReadySince(newest.Launched)); got != tc.want*time.Minute {
 				t.Errorf("%s count against %s, want %d minutes", got, newest.ID, tc.want)
 			}
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/creation"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
@@ -54,6 +55,9 @@ type Cluster struct {
 	// Created lists recently created resources that the observation does not contain yet.
 	Created creation.Log
 	Limits  Limits
+	// Statuses is set by [Cluster.WithStatuses], as are the IDs of the new instances that were not validated before this reconcile.
+	Statuses    groupstatus.ByGroup
+	unvalidated map[string]bool
 }
 
 // WithObservation returns the input with an observation, and the health of its control plane.
@@ -87,38 +91,17 @@ func (in Cluster) MinSize(want topology.AutoScalingGroup) int {
 func (in Cluster) ReadMarks(group topology.Ref, tags topology.Tags) topology.Marks {
 	marks := topology.ParseMarks(tags)
 	if marks.Halt == in.EndedHalts[group] {
-		marks.Halt = topology.Mark{}
+		marks.Halt = topology.Halt{}
 	}
 	if marks.Terminated.Digest != in.Digest {
-		marks.Terminated = topology.Mark{}
+		marks.Terminated = topology.Termination{}
 	}
 	return marks
-}
-
-// RetryHalt returns what a user must confirm to end a halt without a change to the manifests.
-func RetryHalt(scope confirm.Scope, group topology.Ref, halt topology.Mark) confirm.Request {
-	return scope.Request(
-		confirm.Retry,
-		"retry the halted rollout of "+group.String(),
-		group.String(),
-		halt.Digest,
-		confirm.TimeFact(halt.At),
-	)
 }
 
 // MarksOf returns the marks that a group had when the plan was made.
 func (in Cluster) MarksOf(group topology.Ref) topology.Marks {
 	return in.ReadMarks(group, in.Facts.Marks[group])
-}
-
-// Halt returns a condition if any group is marked as halted. No group may roll then.
-func (in Cluster) Halt() condition.Condition {
-	for _, group := range slices.SortedFunc(maps.Keys(in.Facts.Marks), topology.CompareRefs) {
-		if halt := in.MarksOf(group).Halt; halt.IsSet() {
-			return condition.Of(condition.RollStillHalted, "group", group, "confirm", RetryHalt(in.Confirmations, group, halt).ID)
-		}
-	}
-	return condition.Condition{}
 }
 
 // IsBlockedByPause reports whether the cluster is paused and the group's rollout has not begun. A rollout that has begun

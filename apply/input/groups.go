@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -49,6 +50,7 @@ type Group struct {
 	// HasForeignTemplate is set if another client has replaced the template that the rollout wrote.
 	HasForeignTemplate bool
 	Health             Validation
+	Trial              groupstatus.Trial
 	Limits             GroupLimits
 }
 
@@ -64,6 +66,9 @@ type Validation struct {
 	// has recovered since.
 	HaltCause condition.Long
 	RollsBack bool
+	// Workload is set if HaltCause is that it fails on the new nodes, and works on old ones. HasRecovered is set once that is over.
+	Workload     string
+	HasRecovered bool
 }
 
 // ReadyLimit returns how long an instance may take to become ready.
@@ -71,7 +76,7 @@ func (g Group) ReadyLimit() time.Duration { return cmp.Or(g.ReadyWithin, topolog
 
 // IsLate reports whether a new instance with this launch time should be ready by now.
 func (g Group) IsLate(launched time.Time) bool {
-	return g.Now.Sub(g.Limits.ReadySince(launched)) >= g.ReadyLimit()
+	return g.Now.Sub(g.Trial.ReadySince(launched)) >= g.ReadyLimit()
 }
 
 // IsTemplateUnproven reports whether the group launches a new launch template version whose rollout has not succeeded yet.
@@ -92,7 +97,7 @@ func (g Group) FailedValidation() bool { return g.Marks.Halt.IsSet() && g.Health
 func (g Group) LaunchDeadline() time.Time {
 	since := g.Launch.Since
 	if g.Launch.MayBeOlder {
-		since = g.Limits.WrittenAt
+		since = g.Trial.WrittenAt
 	}
 	return laterOf(since, g.Marks.RolledFrom.At).Add(g.ReadyLimit())
 }
@@ -124,7 +129,7 @@ func (in Cluster) HasCanceledLaunch(group topology.Ref) bool {
 	details := in.Groups[group]
 	limits := in.Limits.Groups[group]
 
-	hasFailed := details.LastLaunch().Failure != "" || (details.Err == nil && limits.IsCanaryLate(in.At))
+	hasFailed := details.LastLaunch().Failure != "" || (details.Err == nil && in.Statuses[group].Trial.IsCanaryLate(in.At))
 	return hasFailed && details.Desired < limits.Capacity
 }
 
@@ -135,6 +140,9 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 	template, _ := topology.Find[topology.LaunchTemplate](in.Want, want.LaunchTemplate)
 	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
 	launched := in.LaunchedVersion(ref, live.Group)
+
+	// An attempt without its record has nothing to be compared with.
+	validation.Unvalidated = validation.Unvalidated || !in.Statuses[ref].LostAt.IsZero()
 
 	return Group{
 		Ref:         ref,
@@ -157,9 +165,10 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 		Unaccepted:         marks.RolledFrom.IsSet() && in.NeedsAcceptance(ref, live.Group),
 		Launch:             live.Launch,
 		RolloutPending:     in.isAboutToRoll(want, marks),
-		HasNewerTemplate:   in.Mode.AppliesPlan() && MayFixTemplate(in.Want, in.Facts, ref, launched, have.Template),
+		HasNewerTemplate:   in.HasNewerTemplate(ref),
 		HasForeignTemplate: in.hasForeignTemplate(have, marks.RolledFrom),
 		Health:             validation,
+		Trial:              in.Statuses[ref].Trial,
 		Limits:             in.Limits.Groups[ref],
 	}
 }

@@ -22,7 +22,7 @@ type Target struct {
 	// StrandsWorkloads is set if a user has confirmed that the new node labels leave a workload without a node.
 	StrandsWorkloads bool
 	// EndedHalts has, by group, the halt that the manifests fix, or whose retry a user has confirmed.
-	EndedHalts map[topology.Ref]topology.Mark
+	EndedHalts map[topology.Ref]topology.Halt
 }
 
 // Expected returns the groups and etcd members that should work now: the desired ones, except for pending member replacements.

@@ -59,11 +59,11 @@ func (in Cluster) hasAPIServerWith(version string) bool {
 // one group counts for all.
 func (in Cluster) hasWantedTemplateFailed(change diff.Change) bool {
 	if !diff.HostsEtcdMember(change.Want) {
-		return in.MarksOf(change.Ref).Halt.IsSet()
+		return in.HaltOf(change.Ref).IsSet()
 	}
 
 	return slices.ContainsFunc(topology.ControlPlaneGroups(in.Have()), func(group topology.AutoScalingGroup) bool {
-		return in.MarksOf(group.Ref()).Halt.IsSet()
+		return in.HaltOf(group.Ref()).IsSet()
 	})
 }
 
@@ -137,7 +137,7 @@ func (in Cluster) CommittedGroup(ref topology.Ref) topology.AutoScalingGroup {
 }
 
 // hasForeignTemplate reports whether a rolling group launches something other than its rollout has written.
-func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from topology.Mark) bool {
+func (in Cluster) hasForeignTemplate(have topology.AutoScalingGroup, from topology.WayBack) bool {
 	// A digest names the image as the manifests do, so it can only be compared while they still ask for the same.
 	isComparable := from.Digest != "" && from.Digest == in.CommittedGroup(have.Ref()).Template
 
@@ -201,4 +201,16 @@ func MayFixTemplate(want topology.Topology, facts actual.Facts, ref topology.Ref
 
 	from := versions[topology.ParseMarks(facts.Marks[ref]).RolledFrom.Version]
 	return diff.MayFix(template, group.BootFiles, from.Content, to.Content)
+}
+
+// HasNewerTemplate reports whether the plan that is being applied replaces a group's template with one that may fix it.
+func (in Cluster) HasNewerTemplate(group topology.Ref) bool {
+	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), group)
+	return in.Mode.AppliesPlan() && MayFixTemplate(in.Want, in.Facts, group, in.Facts.LaunchedVersions[group], have.Template)
+}
+
+// IsRevert reports whether the manifests want the launch template back that a group's unfinished attempt began from.
+func (in Cluster) IsRevert(group topology.Ref) bool {
+	want, _ := topology.Find[topology.AutoScalingGroup](in.Proposed.Want, group)
+	return want.Template != "" && want.Template == in.ContentOf(group, in.MarksOf(group).RolledFrom.Version)
 }

@@ -43,7 +43,7 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 
 	limits := r.in.Limits.Groups[group.Ref()]
 	state.CanarySpent = limits.CanarySpent
-	state.Untried = r.in.MarksOf(group.Ref()).RolledFrom.IsSet() && limits.TrialStart.IsZero()
+	state.Untried = r.in.MarksOf(group.Ref()).RolledFrom.IsSet() && r.in.Statuses[group.Ref()].Trial.Start.IsZero()
 
 	work := removal{
 		Remover:  r,

@@ -62,7 +62,7 @@ func RecordTermination(group input.Group, instance string) action.Decision {
 		return action.Decision{}
 	}
 
-	mark := topology.Mark{Digest: group.Digest, At: group.Now, Instance: instance, Count: group.Marks.Terminated.Count + 1}
+	mark := topology.Termination{Digest: group.Digest, At: group.Now, Instance: instance, Count: group.Marks.Terminated.Count + 1}
 	return action.Do(action.Mark{Group: group.Ref.Name, Key: topology.TagTerminated, Value: mark})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -22,16 +23,64 @@ func (t *Tracker) updateCanaries() {
 			continue
 		}
 
-		switch {
-		case t.isAbandoned(canary):
+		if t.isAbandoned(canary) {
 			delete(t.Record.Canaries, role) // the next drain picks a new canary
-		case !t.isReplaced(canary) || t.isAnyReplacementBlocked():
-			canary.HealthySince = time.Time{}
-		default:
-			canary.HealthySince = cmp.Or(canary.HealthySince, t.in.At)
-			canary.Passed = t.in.At.Sub(canary.HealthySince) >= t.Record.Bake
+			continue
+		}
+		t.bake(canary, t.isReplaced(canary) && !t.isAnyReplacementBlocked())
+	}
+
+	for _, change := range t.in.Plan.Changes {
+		if change.ChangesNodeLabels() && t.Record.Bake > 0 {
+			t.updateLabelCanary(change)
 		}
 	}
+}
+
+// bake counts one observation of a canary.
+func (t *Tracker) bake(canary *Canary, isHealthy bool) {
+	if !isHealthy {
+		canary.HealthySince = time.Time{}
+		return
+	}
+
+	canary.HealthySince = cmp.Or(canary.HealthySince, t.in.At)
+	canary.Passed = t.in.At.Sub(canary.HealthySince) >= t.Record.Bake
+}
+
+// updateLabelCanary bakes the first node that has got a group's new labels. A revert has none.
+func (t *Tracker) updateLabelCanary(change diff.Change) {
+	canaries := t.Record.LabelCanaries
+	labeled := newLabelRollout(Input{Cluster: t.in}, change).labeled
+	isTried := slices.ContainsFunc(labeled, func(instance diff.RelabeledInstance) bool { return instance.GetsNewLabels })
+
+	canary := canaries[change.Ref]
+	switch {
+	case change.ChangesTemplateVersion():
+		delete(canaries, change.Ref)
+	case canary == nil && isTried && !t.hasBakedInOtherZone(change):
+		canaries[change.Ref] = &Canary{Group: change.Ref, HealthySince: t.in.At}
+	case canary != nil && !canary.Passed:
+		t.bake(canary, isTried && !t.awaitRelabeledNodes(change).IsSet())
+	}
+}
+
+func (t *Tracker) hasBakedInOtherZone(change diff.Change) bool {
+	for group, canary := range t.Record.LabelCanaries {
+		if canary.Passed && t.findGroup(group).Role == topology.ControlPlane {
+			return diff.HostsEtcdMember(change.Want)
+		}
+	}
+	return false
+}
+
+// awaitLabelCanary returns a wait until the first node with a group's new labels has stayed healthy for the bake time.
+func (t *Tracker) awaitLabelCanary(group topology.Ref) condition.Condition {
+	canary := t.Record.LabelCanaries[group]
+	if canary == nil || canary.HealthySince.IsZero() || t.Record.Bake == 0 {
+		return condition.Condition{}
+	}
+	return t.describeCanary(canary)
 }
 
 // isAbandoned reports whether the canary's node was returned to service, or its group is gone.

@@ -46,7 +46,7 @@ func AddCapacity(in Input, step order.Step) action.Decision {
 // mayChangeTypesEarly reports whether an empty group may get its mixed instances policy ahead of its turn. A policy that comes with
 // a new template waits until the way back is saved, unless the old one launches nothing anyway.
 func mayChangeTypesEarly(in Input, change diff.Change) bool {
-	if in.MarksOf(change.Ref).Halt.IsSet() {
+	if in.HaltOf(change.Ref).IsSet() {
 		return false // that would undo the rollback
 	}
 	return !change.ChangesTemplateVersion() || in.Groups[change.Ref].Launch.Failure != ""

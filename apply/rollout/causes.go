@@ -17,9 +17,14 @@ func (t *Tracker) findCauses() {
 
 		cause := t.findInstanceCause(group)
 		t.overdue[group.Ref] = cause
-		if !group.Halted {
-			t.Record.Causes[group.Ref] = cause
+		if group.Halted {
+			continue
 		}
+
+		if !cause.Exists() {
+			cause = t.findWorkloadCause(group)
+		}
+		t.Record.Causes[group.Ref] = cause
 	}
 
 	maps.DeleteFunc(t.Record.Causes, func(_ topology.Ref, c Cause) bool { return !c.Exists() })

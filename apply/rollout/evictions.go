@@ -76,7 +76,7 @@ func (t *Tracker) countStaying(pod kube.Pod) (count int) {
 func (t *Tracker) isLastReplica(pod kube.Pod) bool {
 	id := pod.Workload
 	before := max(t.Record.Evicted[id], t.Record.Removal.Ready[id], t.Record.Unrecovered[id].Ready)
-	if !t.Record.Active {
+	if !t.Record.Active || t.Record.Baseline.Rebuilt {
 		before = t.workloads[id].Wanted // the record of the drain is lost
 	}
 

@@ -30,7 +30,7 @@ func classifyGroup(in input.Cluster, tracker *Tracker, change diff.Change) input
 		return input.Failing
 	case isControlPlane:
 		return input.Serving
-	case in.DetailsOf(change.Ref).Launch.Failure != "", isRevert(in, change.Ref), tracker.hasFailingTemplate(change.Ref):
+	case in.DetailsOf(change.Ref).Launch.Failure != "", in.IsRevert(change.Ref), tracker.hasFailingTemplate(change.Ref):
 		return input.Failing
 	case change.OldTemplateCannotJoin() && !rollsAPIServers(in):
 		return input.Failing
@@ -54,10 +54,4 @@ func failsToStart(in input.Cluster, group topology.Ref) bool {
 	return !slices.ContainsFunc(instances, func(instance topology.Instance) bool {
 		return in.HasEtcdVolume(instance) || in.At.Sub(instance.Launched) < actual.VolumeMoveLimit
 	})
-}
-
-// isRevert reports whether the manifests want the launch template back that a group's unfinished rollout began from.
-func isRevert(in input.Cluster, group topology.Ref) bool {
-	want, _ := in.Plan.Change(group).Want.(topology.AutoScalingGroup)
-	return want.Template != "" && want.Template == in.ContentOf(group, in.MarksOf(group).RolledFrom.Version)
 }

@@ -43,7 +43,7 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 
 	failure, hasFailed := findTemplateFailure(group, seen)
 	if !hasFailed {
-		return action.Advice{}
+		return haltForWorkload(group)
 	}
 	if group.HasNewerTemplate {
 		return abandonTemplate(group, failure.why)
@@ -62,6 +62,23 @@ func decideHalt(group input.Group, seen evidence) action.Advice {
 		Instance: failure.instance,
 		Reason:   reason.WithSince(failure.since),
 	}
+}
+
+// haltForWorkload halts a group on whose new nodes a workload fails, so that it launches no more of them. Without a way back, the
+// regression still stops the drains.
+func haltForWorkload(group input.Group) action.Advice {
+	if group.Health.Workload == "" || group.HasNewerTemplate || group.Marks.RolledFrom.Irreversible {
+		return action.Advice{}
+	}
+
+	reason := condition.Of(condition.RollHalts,
+		"where", group.Health.Workload,
+		"limit", group.ReadyLimit(),
+		"version", group.Version,
+		"image", "",
+		"why", group.Health.HaltCause,
+	)
+	return action.Advice{Verb: action.VerbHalt, Rule: "health-regressed", KeepsNodes: true, Reason: reason}
 }
 
 // A templateFailure says by which rule a new launch template has failed.
@@ -88,7 +105,7 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 		return templateFailure{
 			rule:     "two-checks-failed",
 			why:      seen.failedChecks,
-			since:    group.Limits.ReadySince(seen.instance.Launched),
+			since:    group.Trial.ReadySince(seen.instance.Launched),
 			instance: seen.instance.ID,
 			image:    seen.instance.Image,
 		}, true
@@ -107,7 +124,7 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 		return templateFailure{
 			rule:     "canary-not-ready",
 			why:      "instance " + late.ID + " " + late.NotReadyReason,
-			since:    group.Limits.ReadySince(late.Launched),
+			since:    group.Trial.ReadySince(late.Launched),
 			instance: late.ID,
 		}, true
 
@@ -115,7 +132,7 @@ func findTemplateFailure(group input.Group, seen evidence) (_ templateFailure, h
 		return templateFailure{
 			rule:  "canary-removed",
 			why:   "each new instance was removed before it became ready",
-			since: group.Limits.TrialStart,
+			since: group.Trial.Start,
 		}, true
 	}
 	return templateFailure{}, false
@@ -170,7 +187,7 @@ func controlPlaneEvidence(group input.ControlPlaneGroup) evidence {
 	}
 
 	// A retry needs a new instance, so the one that has failed is left to a repair.
-	if seen.instance.Launched.Before(group.Limits.RetriedAt) && health.IsConfirmedBroken(group.HealthChecks) {
+	if seen.instance.Launched.Before(group.Trial.RetriedAt) && health.IsConfirmedBroken(group.HealthChecks) {
 		seen.isInconclusive = true
 	}
 	return seen

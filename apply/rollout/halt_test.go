@@ -24,7 +24,7 @@ func TestHasFixRequiresAChangeToTheFailedTemplateOrAddon(t *testing.T) {
 		return want
 	}
 	failed := manifests("bad", "new", "old")
-	halt := topology.Mark{At: time.Now(), Digest: "bad", Version: "2", Addons: hashAddons(failed, []string{"coredns"})}
+	halt := topology.Halt{At: time.Now(), Digest: "bad", Version: "2", Addons: hashAddons(failed, []string{"coredns"})}
 	facts := actual.Facts{TemplateVersions: map[topology.Ref]map[string]topology.TemplateVersion{{}: {"2": {Digest: "bad, read again"}}}}
 	for name, c := range map[string]struct {
 		want  topology.Topology
@@ -56,7 +56,7 @@ func TestAHaltKeepsTheReasonWhyAWSRefusedItsRollback(t *testing.T) {
 	r.reconcile(1)
 
 	group := input.WorkerGroup{Group: input.Group{Ref: groupA, Health: r.Validation(groupA)}}
-	group.Marks.Halt = topology.Mark{At: r.in.At, Version: "2", Refused: "1", Irreversible: true}
+	group.Marks.Halt = topology.Halt{At: r.in.At, Version: "2", Refused: "1", Irreversible: true}
 	got := NextForWorkers(group).Reason.String()
 	for _, want := range []string{crashLoop, "AWS refuses the rollback: the key pair does not exist", "version 1 can no longer be launched"} {
 		if !strings.Contains(got, want) {

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
@@ -21,10 +23,10 @@ const addonHashBytes = 2
 
 // HaltMark returns the tag that records a halt. The rollback, and the block on other rollouts, both follow from it. A rollout
 // that cannot be undone gets no version to roll back to, unless it has never launched an instance.
-func (r Record) HaltMark(have topology.Topology, group input.Group, instance, image string) topology.Mark {
+func (r Record) HaltMark(have topology.Topology, group input.Group, instance, image string) topology.Halt {
 	current, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref)
 	addons := slices.Sorted(maps.Keys(r.Addons))
-	halt := topology.Mark{
+	halt := topology.Halt{
 		At:       group.Now,
 		Instance: instance,
 		Version:  group.Version,
@@ -47,7 +49,7 @@ func (r Record) HaltMark(have topology.Topology, group input.Group, instance, im
 // failedBeforeFirstLaunch reports whether AWS has rejected the group's new template without launching an instance from it.
 func failedBeforeFirstLaunch(group input.Group) bool {
 	launchesFail := group.Launch.Failure != "" && group.Launch.Succeeded.Before(group.Marks.RolledFrom.At)
-	refusedBeforeLaunch := group.Refusal != "" && group.Limits.TrialStart.IsZero()
+	refusedBeforeLaunch := group.Refusal != "" && group.Trial.Start.IsZero()
 	return launchesFail || refusedBeforeLaunch
 }
 
@@ -70,7 +72,7 @@ func HashFailedSettings(in input.Cluster, group topology.Ref) string {
 
 // HasFix reports whether the manifests have changed what failed: the group's template, its launch settings, or an addon of that
 // rollout.
-func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt topology.Mark) bool {
+func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt topology.Halt) bool {
 	wanted, stays := topology.Find[topology.AutoScalingGroup](want, group)
 	if !stays {
 		return true
@@ -85,7 +87,7 @@ func HasFix(want topology.Topology, facts actual.Facts, group topology.Ref, halt
 }
 
 // changesAddonOf reports whether the manifests change or remove one of the addons that the halted rollout installed.
-func changesAddonOf(halt topology.Mark, want topology.Topology) bool {
+func changesAddonOf(halt topology.Halt, want topology.Topology) bool {
 	if halt.Addons == "" {
 		return false
 	}
@@ -106,4 +108,20 @@ func hashAddons(cluster topology.Topology, names []string) string {
 		}
 	}
 	return strings.Join(hashes, ",")
+}
+
+// PublishStatuses returns the writes of the marks that kops or an operator has deleted. It returns none in a pause, when the operator
+// may be working with kops.
+func PublishStatuses(in input.Cluster) (writes []action.Action) {
+	if in.Paused.Is(condition.Paused) {
+		return nil
+	}
+
+	for _, group := range slices.SortedFunc(maps.Keys(in.Statuses), topology.CompareRefs) {
+		missing := in.Statuses[group].ListUnpublished(in.Facts.Marks[group])
+		for _, key := range slices.Sorted(maps.Keys(missing)) {
+			writes = append(writes, action.Mark{Group: group.Name, Key: key, Value: missing[key]})
+		}
+	}
+	return writes
 }

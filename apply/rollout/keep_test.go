@@ -11,7 +11,7 @@ import (
 
 func TestAKeyPairStaysWhileAGroupCanRollBack(t *testing.T) {
 	group := topology.AutoScalingGroup{Name: "nodes"}
-	rolled := topology.Tags{topology.TagRolledFrom: topology.Mark{At: time.Now(), Version: "1"}.String()}
+	rolled := topology.Tags{topology.TagRolledFrom: topology.WayBack{At: time.Now(), Version: "1"}.String()}
 	for name, c := range map[string]struct {
 		marks   topology.Tags
 		desired int

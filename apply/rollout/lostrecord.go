@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rebuildLostRecord corrects a new record if the groups' tags show that the rollout has begun already. Otherwise what the rollout has
-// broken would become its baseline, and a halt would end.
+// rebuildLostRecord corrects a new record if the groups' tags show that the rollout has begun already. The attempt is halted, but
+// its nodes are still judged: they may have to be rolled back, and a revert replaces them first.
 func (t *Tracker) rebuildLostRecord() {
 	record := &t.Record
 
@@ -47,24 +47,8 @@ func findRolloutStart(in input.Cluster, group topology.Ref) time.Time {
 	switch {
 	case in.IsRolling(group):
 		return marks.RolledFrom.At
-	case marks.Limits.Ended.IsZero():
-		return marks.Limits.At
+	case marks.Round.IsSet():
+		return marks.Round.At
 	}
 	return time.Time{}
-}
-
-// blameRolloutForFailures takes the failing checks and workloads out of a rebuilt baseline, because nothing shows that they failed
-// before. They can only halt the rollout. The failures of old nodes stay excused, so the loss of a record rolls nothing back.
-func (t *Tracker) blameRolloutForFailures() {
-	record := &t.Record
-
-	for _, check := range t.checks.Results {
-		delete(record.Baseline.Failing, check.id())
-	}
-
-	for workload := range record.Baseline.Ready {
-		record.Evicted[workload] = t.workloads[workload].Wanted
-		record.Moving[workload] = true
-	}
-	record.Baseline.Ready = nil
 }

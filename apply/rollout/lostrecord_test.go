@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func TestALostRecordExcusesNoDamage(t *testing.T) {
+func TestNewNodesAreStillJudgedWithoutTheRecord(t *testing.T) {
 	tests := []struct {
 		name      string
 		failing   string
@@ -15,13 +15,8 @@ func TestALostRecordExcusesNoDamage(t *testing.T) {
 		wantCause string
 	}{
 		{
-			name:    "a healthy rollout continues",
+			name:    "healthy ones are validated again",
 			failing: "nothing",
-		},
-		{
-			name:     "a broken workload still halts it",
-			failing:  "front",
-			wantWait: condition.HealthRegressed,
 		},
 		{
 			name:      "a broken new node still rolls it back",
@@ -37,10 +32,9 @@ func TestALostRecordExcusesNoDamage(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			r := newRollout(t)
-			r.deploy("front-1", "i-a1", false)
 			r.reconcile(1)
 
-			from := topology.Mark{At: r.in.At, Version: "1"}
+			from := topology.WayBack{At: r.in.At, Version: "1"}
 			r.in.Facts.Marks = map[topology.Ref]topology.Tags{groupA: {topology.TagRolledFrom: from.String()}}
 			r.startRollout()
 			r.replace("i-a1")

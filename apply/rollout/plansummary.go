@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -93,8 +94,8 @@ type trackedGroup struct {
 
 	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
 	Limit time.Duration
-	// Backstop says from when Limit counts for a new node.
-	Backstop input.GroupLimits
+	// Trial says from when Limit counts for a new node.
+	Trial groupstatus.Trial
 	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
 	Parallel int
 	// Balancers are its target groups and Classic load balancers.
@@ -140,11 +141,11 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 		Role:              want.Role,
 		Template:          current.Template,
 		WantedTemplate:    want.Template,
-		IsReverted:        isRevert(in, ref),
+		IsReverted:        in.IsRevert(ref),
 		Min:               in.MinSize(want),
 		Desired:           in.Facts.Desired[ref],
 		Limit:             settings.RecoveryLimit(),
-		Backstop:          in.Limits.Groups[ref],
+		Trial:             in.Statuses[ref].Trial,
 		Parallel:          settings.ParallelGroups,
 		Balancers:         slices.Concat(current.TargetGroups, current.ClassicLoadBalancers),
 		Changes:           change.Effect != diff.None,

@@ -47,6 +47,8 @@ type Record struct {
 
 	// Canaries has the first node replacement of each role, from the start of its drain.
 	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
+	// LabelCanaries has the first node of each group that has got new labels in place. The control plane has one, for all its groups.
+	LabelCanaries map[topology.Ref]*Canary `json:"labelCanaries,omitempty"`
 	// FirstDrains has the first drain of each worker group.
 	FirstDrains map[topology.Ref]*FirstDrain `json:"firstDrains,omitempty"`
 	// Bake is how long everything must stay healthy after the first node of a role is replaced. It comes from the last reconcile
@@ -132,10 +134,10 @@ type FirstDrain struct {
 	Passed  bool      `json:"passed,omitempty"`
 }
 
-// A Cause is a problem of a new instance that has exceeded its time limit, and so rolls its group back.
+// A Cause is a problem of a new instance, or of a workload on one, that has exceeded its time limit, and so rolls its group back.
 type Cause struct {
 	Problem
-	// Instance is the new instance that has the problem.
+	// Instance is the new instance that has the problem. It is empty for a workload.
 	Instance string    `json:"instance,omitempty"`
 	Since    time.Time `json:"since,omitzero"`
 }
@@ -156,6 +158,7 @@ func (r *Record) initMaps() {
 	initMap(&r.Addons)
 	initMap(&r.Groups)
 	initMap(&r.Canaries)
+	initMap(&r.LabelCanaries)
 	initMap(&r.FirstDrains)
 	initMap(&r.Causes)
 }

@@ -29,14 +29,14 @@ const (
 
 // relabelGroup gives a group a launch template that needs no new node, and then gives its tags and labels to the instances.
 func relabelGroup(in Input, tracker *Tracker, change diff.Change) action.Decision {
+	// The template that has halted may differ only in labels from the one that the group rolls back to.
+	if halt := in.HaltOf(change.Ref); halt.IsSet() {
+		return action.Wait(halt)
+	}
+
 	if !change.ChangesTemplateVersion() {
 		update := action.Do(action.CorrectBootFiles{Change: change}).Then(updateSettings(change))
 		return update.Then(relabelInstances(in, tracker, change))
-	}
-
-	// The template that has halted may differ only in labels from the one that the group rolls back to.
-	if in.MarksOf(change.Ref).Halt.IsSet() {
-		return action.Wait(in.Blocked)
 	}
 
 	// A control-plane instance that has yet to read its boot files would wait for the old ones for ever, and its zone with it.
@@ -130,6 +130,10 @@ func relabelInstances(in Input, tracker *Tracker, change diff.Change) action.Dec
 			return decision.Then(rollout.writeTags(reached, in.At)).ThenWait(progress)
 		}
 		return decision.ThenWait(unhealthy)
+	}
+
+	if baking := tracker.awaitLabelCanary(change.Ref); baking.IsSet() {
+		return decision.ThenWait(baking)
 	}
 
 	if len(rollout.queued) > 0 {

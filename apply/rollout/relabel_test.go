@@ -24,7 +24,7 @@ type labelStage struct {
 	tagged     string
 	labeledAgo time.Duration
 
-	notReady, unjoined, reset, tagsOnly bool
+	notReady, unjoined, reset, tagsOnly, reverted bool
 	// podAge is the age of a crashing DaemonSet pod on each of them, if there is one.
 	podAge time.Duration
 }
@@ -44,6 +44,7 @@ func TestRelabelInstances(t *testing.T) {
 		stages []labelStage
 		// checkFailsFor is how long one of the user's checks has been failing.
 		checkFailsFor time.Duration
+		bake          time.Duration
 		noKubernetes  bool
 		// target is the state of the first node in a load balancer in which all nodes were healthy.
 		target      actual.TargetState
@@ -97,6 +98,16 @@ func TestRelabelInstances(t *testing.T) {
 			stages: []labelStage{{count: 1, tagged: "2", labeledAgo: 90 * time.Second}, {count: 3}},
 			target: actual.TargetHealthy,
 			want:   labelDecision{Wait: condition.Relabeling},
+		},
+		"the first node bakes": {
+			stages: []labelStage{{count: 1, tagged: "2", labeledAgo: settled}, {count: 3}},
+			bake:   time.Hour,
+			want:   labelDecision{Wait: condition.CanaryBaking},
+		},
+		"a revert does not": {
+			stages: []labelStage{{count: 1, tagged: "2", labeledAgo: settled, reverted: true}},
+			bake:   time.Hour,
+			want:   labelDecision{Finished: 1},
 		},
 		"one failing node among many does not": {
 			stages: []labelStage{
@@ -158,7 +169,7 @@ func TestRelabelInstances(t *testing.T) {
 				record.Baseline.Balancers = map[topology.Ref][]topology.Ref{change.Ref: balancers}
 			}
 			record.Digest = rolloutDigest(in.Want)
-			var checks Checks
+			checks := Checks{Bake: tc.bake}
 			if tc.checkFailsFor > 0 {
 				checks.Results = []CheckResult{{Name: "errors", State: CheckFailing}}
 				record.Watches = map[string]*Watch{"check/errors": {Since: in.At.Add(-tc.checkFailsFor)}}
@@ -227,6 +238,7 @@ func stageLabelRollout(stages []labelStage) (input.Cluster, diff.Change) {
 			relabeled := diff.RelabeledInstance{Instance: instance, Tags: diff.KeyChange{Set: team}}
 			if !stage.tagsOnly {
 				relabeled.Labels.Set = team
+				relabeled.GetsNewLabels = !stage.reverted
 			}
 			if !stage.unjoined {
 				in.Kubernetes.Nodes.ByInstance[id] = node

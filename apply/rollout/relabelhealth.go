@@ -87,14 +87,6 @@ func (t *Tracker) awaitRelabeledNodes(change diff.Change) condition.Condition {
 	return condition.First(waits...)
 }
 
-// ListLabelFailures returns a condition for each node on which a pod that has started for new labels has failed for too long.
-func (t *Tracker) ListLabelFailures() []condition.Condition {
-	return t.describeWatches(func(id string, _ *Watch) bool {
-		_, fails := t.problems[id]
-		return strings.HasPrefix(id, labelsPrefix) && fails && t.isOverdue(id)
-	})
-}
-
 // isFailing reports whether a node, or a pod that has started for its new labels, does not work.
 func (t *Tracker) isFailing(instance diff.RelabeledInstance) bool {
 	return t.Record.Watches[instance.ID] != nil || t.Record.Watches[labelsPrefix+instance.ID] != nil

@@ -37,6 +37,11 @@ func rollWorkers(in Input, tracker *Tracker, change diff.Change, group topology.
 	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, tracker, change)); wait.IsSet() {
 		return roll.ThenWait(wait)
 	}
+
+	// The nodes that the rollout has brought get a later commit's labels at once, because the evicted pods may need them.
+	if change.ChangesNodeLabels() && !change.ChangesTemplateVersion() && hasOutdated(change) && in.Mode.AppliesPlan() {
+		roll = action.Do(relabelInstances(in, tracker, change).Actions...).Then(roll)
+	}
 	return prepareGroup(in, tracker, group).Then(roll).ThenWait(in.Paused)
 }
 

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -76,6 +77,9 @@ func rollBackWorkers(group input.WorkerGroup) action.Advice {
 	good := group.Marks.Halt.LastGoodVersion
 	wait := func(state string) action.Advice { return waitWhileHalted(group.Group, where, state) }
 
+	if group.Marks.Halt.KeepsNodes {
+		return containWorkloadFailure(group.Group)
+	}
 	if good == "" {
 		return wait("some of its instances stay on that version, because " + explainNoWayBack(group.Marks.Halt))
 	}
@@ -98,6 +102,29 @@ func rollBackWorkers(group input.WorkerGroup) action.Advice {
 		return action.Advice{Verb: action.VerbRollBackInstances, Reason: describeRollback(group.Group, where)}
 	}
 	return wait("the group runs version " + good + " again")
+}
+
+// containWorkloadFailure rolls back only what a group launches. Its new nodes run other pods, which a rollback would evict again.
+func containWorkloadFailure(group input.Group) action.Advice {
+	halt := group.Marks.Halt
+	if group.Health.HasRecovered {
+		why := group.Health.Workload + " no longer holds up the rollout of " + group.Ref.Name
+		return action.Advice{Verb: action.VerbResume, Reason: condition.Of(condition.LeftToNext, "why", why)}
+	}
+
+	advice := restoreTemplate(group, group.Ref.String())
+	state := group.Ref.Name + " launches version " + halt.LastGoodVersion + " again, and keeps its nodes"
+	switch {
+	case halt.LastGoodVersion == "":
+		state = group.Ref.Name + " stays on its new version, because " + explainNoWayBack(halt)
+	case advice.Verb != action.VerbRollBackGroup && !advice.IsEmpty():
+		return advice
+	}
+
+	const forgotten = "a workload has failed on the new nodes"
+	why := cmp.Or(group.Health.HaltCause, condition.Long{Whole: forgotten, Short: forgotten})
+	reason := condition.Of(condition.WorkloadHalted, "why", why, "state", condition.Long{Whole: "; " + state}, "confirm", group.RetryID)
+	return action.Advice{Verb: cmp.Or(advice.Verb, action.VerbWait), Reason: reason.WithSince(halt.At)}
 }
 
 // listWorkersToRollBack returns the instances that the rollback has yet to replace, or to attach to the group again.
@@ -138,7 +165,7 @@ func restoreTemplate(group input.Group, where string) action.Advice {
 const maxRollbacks = 3
 
 // explainNoWayBack says why a halted group does not roll back.
-func explainNoWayBack(halt topology.Mark) string {
+func explainNoWayBack(halt topology.Halt) string {
 	if halt.Refused == "" || halt.Refused == halt.Version {
 		return "there is none to roll back to"
 	}

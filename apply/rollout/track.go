@@ -99,9 +99,6 @@ func (t *Tracker) updateRecord() {
 		t.Record.Baseline.recordFailures(t.cluster(), t.checks.Results)
 		t.Record.Baseline.Ready = t.listShortWorkloads()
 		t.Record.Baseline.UnreadBalancers = t.listBalancers()
-		if t.Record.Baseline.Rebuilt {
-			t.blameRolloutForFailures()
-		}
 	}
 	t.recordBalancers()
 

@@ -353,7 +353,7 @@ func TestTheWayBackIsTheLastTemplateWithAValidatedNode(t *testing.T) {
 		got := cluster.MarksOf(web).RolledFrom.Version
 		for _, a := range rollout.Next(in, tracker, cluster.StepOf(web)).Actions {
 			if mark, isMark := a.(action.Mark); isMark {
-				got = mark.Value.Version
+				got = mark.Value.(topology.WayBack).Version
 			}
 		}
 

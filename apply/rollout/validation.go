@@ -50,7 +50,7 @@ func (t *Tracker) isGroupValidated(ref topology.Ref) bool {
 func (t *Tracker) Validation(group topology.Ref) input.Validation {
 	overdue := t.overdue[group]
 	halt := t.Record.Causes[group]
-	return input.Validation{
+	validation := input.Validation{
 		Unvalidated: t.StoreFailure.IsSet() || !t.isGroupValidated(group),
 		Overdue:     overdue.Text,
 		Instance:    overdue.Instance,
@@ -58,6 +58,12 @@ func (t *Tracker) Validation(group topology.Ref) input.Validation {
 		HaltCause:   halt.Long(),
 		RollsBack:   halt.Exists() && !t.isHealthy(halt.Instance),
 	}
+
+	if halt.Instance == "" && halt.IgnoreAs != "" {
+		validation.Workload = halt.IgnoreAs
+		validation.HasRecovered = t.hasWorkloadRecovered(group)
+	}
+	return validation
 }
 
 // awaitGroupSize returns a wait until the group has at least minimum validated instances. A group that was rolled also needs
@@ -148,4 +154,10 @@ func (t *Tracker) WaitReasons() []condition.Condition {
 // it when the plan is empty and there is nothing to wait for.
 func (t *Tracker) Finish() {
 	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline, Unrecovered: t.Record.Unrecovered}
+}
+
+// ListRegressions returns a condition for each problem that has outlasted its time limit, and would block any replacement.
+func (t *Tracker) ListRegressions() []condition.Condition {
+	blockers := t.replacementBlockers(topology.Instance{}, withoutDrain)
+	return slices.DeleteFunc(blockers, func(wait condition.Condition) bool { return !wait.Is(condition.HealthRegressed) })
 }

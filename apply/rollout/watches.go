@@ -82,7 +82,7 @@ func (t *Tracker) timeLimit(id string) (since, until time.Time) {
 
 	if t.isUnvalidated(id) && instance.Template == group.Template {
 		// The template's time limit is for joining. It never shortens the time of the pods on a node that has joined.
-		if start := group.Backstop.ReadySince(since); start.After(since) || t.problems[id].Node {
+		if start := group.Trial.ReadySince(since); start.After(since) || t.problems[id].Node {
 			since = start
 		}
 	}

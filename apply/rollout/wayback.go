@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -48,7 +49,7 @@ func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) acti
 }
 
 // saveWayBack adds the launch settings that a change overwrites to the mark from, and writes that unless the group has it already.
-func saveWayBack(change diff.Change, existing, from topology.Mark) action.Decision {
+func saveWayBack(change diff.Change, existing, from topology.WayBack) action.Decision {
 	have, _ := change.Have.(topology.AutoScalingGroup)
 
 	fields := slices.Concat(from.RestoredFields(), listRestorableFields(change))
@@ -101,12 +102,12 @@ func VerifyNewTemplate(in input.Cluster, group topology.Ref) action.VerifyTempla
 }
 
 // writeWayBack stores [topology.Marks.RolledFrom] in the group's tags.
-func writeWayBack(group topology.AutoScalingGroup, from topology.Mark) action.Decision {
+func writeWayBack(group topology.AutoScalingGroup, from topology.WayBack) action.Decision {
 	return action.Do(action.Mark{Group: group.Name, Key: topology.TagRolledFrom, Value: from})
 }
 
 // markWayBack returns [topology.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
-func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.Mark) topology.Mark {
+func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.WayBack) topology.WayBack {
 	ref := group.Ref()
 	current := in.OriginalVersion(ref, in.LaunchedVersion(ref, in.Live), from.Version)
 	good := cmp.Or(findValidatedVersion(in, tracker, group, from), from.Version, current)
@@ -116,7 +117,7 @@ func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, fr
 	// nothing about this one, so the mark starts afresh.
 	irreversible := isIrreversible(in, group)
 	startsAfresh := current == from.Version && (irreversible || from.Irreversible)
-	fresh := topology.Mark{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
+	fresh := topology.WayBack{At: in.At, Version: good, Limit: in.Rolling[ref].ReadyWithin}
 	switch {
 	case !from.IsSet(), good != from.Version:
 		from = fresh
@@ -134,21 +135,22 @@ func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, fr
 
 // findValidatedVersion returns the newest launch template version of which the group has a healthy node, or "". The desired
 // content counts as newest, because a revert must not roll back to what it reverts.
-func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.Mark) (version string) {
+func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.WayBack) (version string) {
 	ref := group.Ref()
-	if isRevert(in.Cluster, ref) {
-		return from.Version
-	}
 
 	// New tags do not make the nodes of this very attempt its way back.
-	have, _ := topology.Find[topology.AutoScalingGroup](in.Have(), ref)
-	if from.IsSet() && !input.MayFixTemplate(in.Want, in.Facts, ref, in.LaunchedVersion(ref, in.Live), have.Template) {
+	if in.IsRevert(ref) || (from.IsSet() && !in.HasNewerTemplate(ref)) {
 		return from.Version
 	}
 
 	for _, instance := range in.InstancesOf(ref) {
 		isKnown := instance.Template != "" && instance.Template == in.ContentOf(ref, instance.TemplateVersion)
-		if !isKnown || !isWorking(in, tracker, instance) {
+		works := in.ReadinessOf(instance) >= groupstatus.Ready && tracker.isHealthy(instance.ID)
+
+		// A node of a template that has failed can be healthy itself.
+		isFromAttempt := topology.IsNewerTemplateVersion(instance.TemplateVersion, from.Version)
+		isBlamed := isFromAttempt && (in.IsRolledBack(ref) || tracker.RunsFailingPod(instance.ID))
+		if !isKnown || !works || isBlamed {
 			continue
 		}
 
@@ -160,21 +162,6 @@ func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScaling
 		}
 	}
 	return version
-}
-
-// isWorking reports whether an instance is a validated, ready node. Without access to Kubernetes, it must only be in service.
-func isWorking(in Input, tracker *Tracker, instance topology.Instance) bool {
-	nodes := in.Kubernetes.Nodes
-
-	switch {
-	case instance.IsGone(), !tracker.isHealthy(instance.ID):
-		return false
-	case instance.Role == topology.ControlPlane:
-		return in.Health != nil && len(in.Health.Node(instance.Group).Problems) == 0
-	case nodes.HasAccess && instance.Role != topology.Bastion:
-		return nodes.ByInstance[instance.ID].Ready
-	}
-	return instance.InService()
 }
 
 // isIrreversible reports whether the rollout of a group cannot be undone once it has launched an instance.

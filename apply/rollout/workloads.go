@@ -15,12 +15,8 @@ func (t *Tracker) listShortWorkloads() map[string]int {
 	for id, pods := range t.workloads {
 		hasPods := len(pods.Ready)+len(pods.Failing)+pods.Terminating > 0
 
-		// A large cluster always has pods that are starting. After the loss of a record, they may be the rollout's.
-		working := len(pods.Ready)
-		if !t.Record.Baseline.Rebuilt {
-			working += countStarting(pods.Failing)
-		}
-
+		// A large cluster always has pods that are starting.
+		working := len(pods.Ready) + countStarting(pods.Failing)
 		if hasPods && working < pods.Wanted {
 			short[id] = working
 		}

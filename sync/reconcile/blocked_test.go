@@ -91,8 +91,8 @@ func TestAFrozenCommitNeitherDelaysNorLiftsAHalt(t *testing.T) {
 		n.awaitNothingInFlight(30 * time.Minute)
 		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantReported("did not recover within 8 min")
-		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "audit; halted") || n.isIdle() || !n.last.Report.Halted {
-			t.Errorf("want a halted rollout that waits for the freeze, got idle: %t, halted: %t; %s", n.isIdle(), n.last.Report.Halted, n.last.Status.SyncReason().String())
+		if n.reconcileForMinutes(2); !strings.Contains(n.last.Status.SyncReason().String(), "audit; halted") || n.isIdle() || !n.last.Report.Halted() {
+			t.Errorf("want a halted rollout that waits for the freeze, got idle: %t, halted: %t; %s", n.isIdle(), n.last.Report.Halted(), n.last.Status.SyncReason().String())
 		}
 		n.process.service.halts.wantOne(t, `^cluster=ha.example.com group=master-\S+ rule=[a-z-]+ instance=i-\w+ version=2 reason=".*did not recover`)
 

@@ -127,7 +127,7 @@ func (c *churn) roll(seed int, observe func()) {
 	nodes = strings.Replace(nodes, "t3.medium", types[seed%3], 1)
 	c.commitManifest(controlPlane+"  role: Node\n  rollingUpdate: "+pace+"\n"+nodes, fmt.Sprint("rollout-", seed))
 	c.until(fmt.Sprint("rollout ", seed), 8*time.Hour, func() bool {
-		if c.last.Report.Halted || c.hasReported("did not recover") {
+		if c.last.Report.Halted() || c.hasReported("did not recover") {
 			c.Fatalf("rollout %d halted:\n%s", seed, strings.Join(c.reasons, "\n"))
 		}
 		observe()

@@ -256,7 +256,7 @@ func TestAReleasedTemplateIsCheckedAgain(t *testing.T) {
 		n.sim.region.SetUnoffered(awssim.Offer{Type: "m5.large", Zone: "us-east-1a"})
 		n.reconcileForMinutes(10)
 
-		if got := n.sim.describeLosses(); got != lost || !n.last.Report.Halted {
+		if got := n.sim.describeLosses(); got != lost || !n.last.Report.Halted() {
 			t.Errorf("want a halt without a loss, got %s: %s", got, n.last.Report.Reason())
 		}
 	})

@@ -46,8 +46,9 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 		stored = records.Rollout{}
 		loadErr = nil
 	}
-	in.SaveRollout = planner.Store.RolloutSaver(run.Cluster, stored, loadErr)
-	in.SaveBackstops = planner.Store.BackstopSaver(run.Cluster, stored, loadErr)
+	writer := planner.Store.NewRolloutWriter(run.Cluster, stored, loadErr)
+	in.SaveRollout = writer.SaveRecord
+	in.SaveBackstops = writer.SaveBackstops
 
 	record := stored.Record
 	record.Unrecovered = facts.settings.Unrecovered
@@ -64,7 +65,13 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 		in.Cluster = in.WithObservation(seen)
 	}
 
-	// The rollout is tracked within the limits, so they come first.
+	// The rollout is tracked within the statuses and the limits, so they come first.
+	in.Cluster = in.WithStatuses(input.Stored{
+		Statuses:      stored.Statuses,
+		IsLost:        loadErr == nil && !onlyMonitors && stored.IsEmpty(),
+		IsValidated:   stored.IsValidated,
+		IsCanarySpent: stored.Backstops.IsCanarySpent,
+	})
 	in = withBackstops(in, stored)
 
 	switch {
@@ -84,10 +91,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 
 // withBackstops compares the observation with the record of the backstops, and adds the resulting limits to the input.
 func withBackstops(in apply.Input, stored records.Rollout) apply.Input {
-	observed := backstop.Input{
-		Cluster:     in.Cluster,
-		IsValidated: func(id string) bool { return !in.Kubernetes.Nodes.HasAccess || stored.IsValidated(id) },
-	}
+	observed := backstop.Input{Cluster: in.Cluster}
 	if in.Restore.InProgress() {
 		observed.RestorePhase = string(in.Restore.Phase)
 	}

@@ -1,12 +1,14 @@
 package reconcile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
@@ -56,7 +58,7 @@ func (i Inspection) assessHealth(planner planning.Planner, result Result) health
 
 // predictReport lists what a reconcile would wait for: first what is down, then what is in progress, then what has not started.
 func (i Inspection) predictReport() apply.Report {
-	report := apply.Report{ControlPlane: i.Input.Health, Halted: i.Planned.Halted()}
+	report := apply.Report{ControlPlane: i.Input.Health}
 	report.Repairs = slices.DeleteFunc(slices.Clone(i.Repairs), func(r apply.Repair) bool { return r.Reason.IsUnobservable() })
 
 	var leaseWaits []condition.Condition
@@ -74,6 +76,8 @@ func (i Inspection) predictReport() apply.Report {
 		inProgress := apply.PredictWaits(i.Input.Cluster, report.Repairs, i.Drains)
 		report.NotReady = slices.Concat(leaseWaits, inProgress, i.pendingChangeWaits())
 	}
+
+	report.Halts = apply.ListHalts(i.Input.Cluster, cmp.Or(i.Input.Rollout, &rollout.Tracker{}), report)
 	return report
 }
 
@@ -109,7 +113,7 @@ func (i Inspection) pendingChangeWaits() []condition.Condition {
 // describeSteps summarizes the pending steps, except for rollouts that a halt blocks. It returns "" if there are none.
 func (i Inspection) describeSteps() string {
 	steps := i.Planned.Steps
-	if i.Planned.Halted() {
+	if i.Input.Halt().IsSet() {
 		steps = slices.DeleteFunc(slices.Clone(steps), func(s order.Step) bool { return s.Change.Effect == diff.Roll })
 	}
 

@@ -169,7 +169,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 		}
 
 		result.Report = run.runOperations(ctx, in)
-		r.halts.record(r.cfg.Log, req.Cluster.Name, result.Report.Halts())
+		r.halts.record(r.cfg.Log, req.Cluster.Name, result.Report)
 		r.watchEtcd(ctx, run, req.Cluster, &result)
 	}
 	result.Health = facts.report

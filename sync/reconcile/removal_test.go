@@ -82,7 +82,7 @@ func TestScaleDownThatLeavesPodsPendingUncordonsUntilConfirmed(t *testing.T) {
 		n.commitManifest(annotateCluster(oneWorker, "max-instance-age", "9000h"), "unrelated")
 		n.reconcileForMinutes(5)
 		n.wantReported("halted…evicted pod shop/web…is pending…quorate.dev/confirm: " + id)
-		if w.wantNoNodeOrGroupBlocked(); w.countRemoved() > 0 || w.readyPods() != 3 || !n.last.Report.Halted {
+		if w.wantNoNodeOrGroupBlocked(); w.countRemoved() > 0 || w.readyPods() != 3 || !n.last.Report.Halted() {
 			t.Errorf("%d workers were removed and %d pods are ready, want 0 and 3, and a halt: %s", w.countRemoved(), w.readyPods(), n.last.Status.SyncReason().String())
 		}
 		n.process.service.halts.wantOne(t, `^cluster=ha.example.com group=\S+ rule=removal-halted instance="" version="" reason=".*is pending`)

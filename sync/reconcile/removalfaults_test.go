@@ -54,7 +54,7 @@ func removalReasons() []removalReason {
 			n.commitManifest(largerWorkers, "second")
 			n.until("two workers are replaced", time.Hour, func() bool { return n.workloads.countRemoved() == 2 })
 			n.workloads.crashOn = "m5.large"
-			n.until("the rollout halts", time.Hour, func() bool { return n.last.Report.Halted })
+			n.until("the rollout halts", time.Hour, func() bool { return n.last.Report.Halted() })
 			n.workloads.spreadPods()
 			inject()
 		}, all},
@@ -72,7 +72,7 @@ type removalFault struct {
 func pauseHalfway(n *scenario) {
 	n.annotate("paused", "halfway")
 	n.reconcileForMinutes(6)
-	if !n.last.Report.Halted { // a rollback continues during a pause
+	if !n.last.Report.Halted() { // a rollback continues during a pause
 		n.workloads.wantNoNodeOrGroupBlocked()
 	}
 	n.annotate("paused", "")

@@ -165,7 +165,7 @@ func TestRefusedCommitDoesNotBlockARollback(t *testing.T) {
 		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
 		n.wantQuorum()
 		n.commitManifest(onSpot(newestImage, "Master"), "refused again")
-		if n.reconcileForMinutes(2); !n.last.Report.Halted {
+		if n.reconcileForMinutes(2); !n.last.Report.Halted() {
 			t.Error("a refused commit lifted the halt")
 		}
 	})

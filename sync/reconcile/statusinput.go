@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/reconcile/pinning"
@@ -32,7 +31,6 @@ func (r Result) StatusInput() status.Input {
 		AppliesPlan:      r.Mode.AppliesPlan(),
 		Pause:            planned.Pause(),
 		Override:         r.Override,
-		RetryID:          findRetryID(planned.Confirmations),
 		Report:           r.Report,
 		Restore:          condition.First(planned.Restore.Running(), planned.Restore.Waiting()),
 		RestoreRuns:      r.Report.Recovering && planned.Restore.Log.Last().InProgress(),
@@ -75,16 +73,6 @@ func (r Result) StatusInput() status.Input {
 		in.Health = health.Report{State: health.Unknown}
 	}
 	return in
-}
-
-// findRetryID returns the ID of the first retry that a user can confirm, or "". The requests of halts come first.
-func findRetryID(ledger *confirm.Ledger) string {
-	for _, request := range ledger.Requests() {
-		if request.Action == confirm.Retry && !request.Confirmed {
-			return request.ID
-		}
-	}
-	return ""
 }
 
 func describeFailure(err error) condition.Condition {

@@ -31,7 +31,7 @@ func Build(in Input) Status {
 	// The progress deadline reads the sync state, and may replace it.
 	s.Sync = in.classifySync(s)
 	s = in.withProgressDeadline(s)
-	s.Operation = in.describeOperation(s)
+	s.Operation = in.describeOperation()
 	s.Reconcile = in.describeReconcile(s)
 	return s
 }

@@ -23,6 +23,11 @@ func (in Input) listConditions() []condition.Condition {
 		[]condition.Condition{in.Pause},
 		in.listWaits(),
 	)
+	for _, halt := range in.Report.Halts {
+		if !slices.ContainsFunc(all, condition.Condition.IsHalt) && !in.isRollingBack() {
+			all = append(all, halt.Reason)
+		}
+	}
 	if in.Hold.Active {
 		all = append(all, in.Hold.Reason)
 	}

@@ -210,7 +210,7 @@ func healthDelay(state health.State, findings ...condition.Condition) time.Durat
 }
 
 func isDamage(finding condition.Condition) bool {
-	return finding.Is(condition.WorkloadNotRecovered, condition.NodesNeverJoin)
+	return finding.Is(condition.WorkloadNotRecovered, condition.WorkloadDown, condition.NodesNeverJoin)
 }
 
 // setState sets the current state, and opens an incident if none is open. stateNormal opens no incident.

@@ -49,8 +49,6 @@ type Input struct {
 	Restore condition.Condition
 	// RestoreRuns is set if the reconcile has worked on a restore, and RestoreRequested if the manifests ask for a new one.
 	RestoreRuns, RestoreRequested bool
-	// RetryID is the ID that a user adds to quorate.dev/confirm to retry a rollout that halted after a health failure.
-	RetryID string
 	// Warnings need a user's attention, but do not keep the manifests from being applied.
 	Warnings []condition.Condition
 	Notices  []condition.Condition
@@ -121,7 +119,7 @@ func (in Input) isHaltedAndRolledBack() bool {
 }
 
 func (in Input) isRollingBack() bool {
-	return in.Report.Halted && slices.ContainsFunc(in.Report.Repairs, isActiveRepair)
+	return in.Report.Halted() && slices.ContainsFunc(in.Report.Repairs, isActiveRepair)
 }
 
 // isIdle reports whether nothing more will happen before the next commit or drift check.

@@ -95,10 +95,10 @@ func (s Status) classifyCondition(c condition.Condition, isFirst bool) (_ proble
 		return problem{}, false
 	case isFirst && s.Sync == Failed:
 		return problem{kind: EventFailed, source: sourceReconcile, why: c, isMain: true}, true
-	case isHalt(c) && !s.isOpenHalt(c):
-		return problem{}, false
-	case isHalt(c):
-		return problem{kind: EventHalted, source: sourceHalt, why: c}, true
+	case c.Is(condition.RollStillHalted):
+		return problem{}, false // the group only waits for the halt of another
+	case c.IsHalt():
+		return problem{kind: EventHalted, source: sourceHalt, why: c}, s.Operation.Halted // it remains while a fix waits for its turn
 	case c.Is(driftSummaries...):
 		return problem{}, false // listProblems adds each drifted field
 	case isFirst && s.Sync == Blocked:
@@ -107,18 +107,6 @@ func (s Status) classifyCondition(c condition.Condition, isFirst bool) (_ proble
 		return problem{kind: EventBlocked, source: from, why: c}, true
 	}
 	return problem{}, false
-}
-
-// isOpenHalt reports whether a condition about a halt gives the cause of one that is still in force.
-func (s Status) isOpenHalt(c condition.Condition) bool {
-	switch c.MessageID {
-	case condition.RollStillHalted:
-		return false // the group only waits for the halt of another
-	case condition.RollHalted:
-		return s.Operation.Halted // the condition remains while a fix waits for its turn
-	default:
-		return true
-	}
 }
 
 // needsOwnEvent reports whether a condition waits for a person, who has not heard of its cause in another way.
@@ -151,8 +139,4 @@ func (s Status) canShow(from source) bool {
 		return s.Sync != Paused && !s.IsOutage()
 	}
 	return true
-}
-
-func isHalt(c condition.Condition) bool {
-	return explainsHalt(c) || c.Is(condition.RollStillHalted)
 }

@@ -33,9 +33,8 @@ func waitingFor(codes ...condition.MessageID) Input {
 
 func haltedWith(code condition.MessageID, retryID string) Input {
 	in := waitingFor(condition.RollStillHalted)
-	in.Report.Halted = true
-	in.Report.Repairs = []apply.Repair{{Advice: action.Advice{Reason: condition.Of(code, "confirm", retryID)}, GroupHalted: true}}
-	in.RetryID = retryID
+	in.Report.Repairs = []apply.Repair{{Advice: action.Advice{Reason: condition.Of(code, "confirm", retryID)}}}
+	in.Report.Halts = []apply.Halt{{Reason: condition.Of(condition.RollHalted, "confirm", retryID), IsSettled: true}}
 	return in
 }
 
@@ -44,18 +43,6 @@ func blockedBy(code condition.MessageID, refused bool) Input {
 	in.Report.Paused = conditionOf(code)
 	in.Hold = Hold{Active: true, Reason: conditionOf(code), Refused: refused}
 	return in
-}
-
-func TestAHaltIsNotBlamedOnTheRepairOfAnotherGroup(t *testing.T) {
-	in := haltedWith(condition.GroupStepsBack, "retry-1")
-	want := in.describeHalt(nil)
-
-	other := apply.Repair{Advice: action.Advice{Reason: conditionOf(condition.BootFilesRestored)}}
-	in.Report.Repairs = append([]apply.Repair{other}, in.Report.Repairs...)
-
-	if got := in.describeHalt(nil); got.String() != want.String() {
-		t.Errorf("the halt is %q, want %q", got, want)
-	}
 }
 
 func TestBuild(t *testing.T) {
@@ -118,7 +105,7 @@ func TestEvents(t *testing.T) {
 		locked      = healthy(Input{Failure: conditionOf(condition.LeaseHeld), Locked: true})
 		rolling     = healthy(waitingFor(condition.InstanceReplaced))
 		overdue     = healthy(waitingFor(condition.DrainOverdue))
-		halts       = healthy(haltedWith(condition.RollHalts, ""))
+		halts       = healthy(waitingFor(condition.RollHalts))
 		rollingBack = healthy(haltedWith(condition.GroupStepsBack, "retry-1"))
 		halted      = healthy(haltedWith(condition.RollHalted, "retry-1"))
 		restoring   = withHealth(Input{}, health.Down, condition.RestoreInProgress)

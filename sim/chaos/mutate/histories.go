@@ -164,7 +164,7 @@ var backstopPromises = []promise{
 		rule:  "unproven-template",
 		needs: `autoscaler.*no-boot=(nodes|workers)`,
 		edits: []edit{
-			runAfter("apply/backstop/replacements.go", "isCanarySpent(in input.Cluster, group topology.Ref) bool {", "return false"),
+			runAfter("apply/backstop/replacements.go", "IsCanarySpent(in input.Cluster, group topology.Ref) bool {", "return false"),
 			runAfter("apply/backstop/trials.go", "observeTrials(in Input) {", "return"),
 		},
 	},

@@ -15,7 +15,7 @@ func missingRule(protocol string, from, to int) diff.Change {
 }
 
 func TestWhichCorrectionsCountTowardsTheLimit(t *testing.T) {
-	mark := topology.Mark{Version: "1", At: noon}.String()
+	mark := topology.WayBack{Version: "1", At: noon}.String()
 	var atRest topology.Tags
 	rolling := topology.Tags{topology.TagRolledFrom: mark}
 	halted := topology.Tags{topology.TagRolledFrom: mark, topology.TagHalted: mark}

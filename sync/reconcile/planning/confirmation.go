@@ -92,7 +92,7 @@ func (p Planned) UnusedConfirmations() condition.Condition {
 // reviewHalts finds the rollouts that halted after a health failure and may now resume, because the manifests fix them or a retry
 // is confirmed. It adds a retry request to the ledger for each halt without a fix.
 func (d *draft) reviewHalts() {
-	d.endedHalts = map[topology.Ref]topology.Mark{}
+	d.endedHalts = map[topology.Ref]topology.Halt{}
 	if !d.Compared {
 		return
 	}
@@ -139,13 +139,22 @@ func (d *draft) offerDeadNodeReplacements() {
 	}
 }
 
-// reviewStoppedWork adds a request to the ledger for each step that has reached a limit, and for a scale-down of workers that has
-// halted because their pods may have nowhere to run.
+// reviewStoppedWork adds a request to the ledger for an attempt without its record, for each step that has reached a limit,
+// and for a scale-down of workers that has halted because their pods may have nowhere to run.
 func (d *draft) reviewStoppedWork(ctx context.Context, store records.Store) {
-	if d.Plan.Empty() && !d.Halted() {
+	hasAttempt := slices.ContainsFunc(slices.Collect(maps.Values(d.State.Facts.Marks)), func(tags topology.Tags) bool {
+		return tags[topology.TagRolledFrom] != ""
+	})
+	if d.Plan.Empty() && !hasAttempt {
 		return
 	}
 	stored, _ := store.LoadRollout(ctx, d.Cluster) // applying the plan reports the error
+
+	for _, status := range stored.Statuses {
+		if !status.LostAt.IsZero() {
+			d.Confirmations.Add(input.RetryLostAttempt(d.Confirmations.Scope, status))
+		}
+	}
 
 	in := d.Input(d.manifests).WithMode(input.ModePlanOnly)
 	for _, stop := range stored.Backstops.ListStops(in) {

@@ -78,7 +78,7 @@ type Planned struct {
 	incomplete  bool                           // AWS omitted something, or Kubernetes did not respond
 	stranded    condition.Condition            // the volumes or workloads that would be left without a node, until that is confirmed
 	strandsPods bool                           // that is confirmed for workloads
-	endedHalts  map[topology.Ref]topology.Mark // the halted rollouts that may resume, by group
+	endedHalts  map[topology.Ref]topology.Halt // the halted rollouts that may resume, by group
 }
 
 // A Comparison is the desired side of a diff. Unlike the topology of [Planned.Cluster], Want has not adopted any drift.
@@ -131,14 +131,7 @@ func (p Planned) IsDeleted() bool {
 }
 
 // Halted reports whether a rollout has halted, and neither the manifests nor a confirmation resume it.
-func (p Planned) Halted() bool {
-	for group, tags := range p.State.Facts.Marks {
-		if topology.ParseMarks(tags).Halt.IsSet() && !p.endedHalts[group].IsSet() {
-			return true
-		}
-	}
-	return false
-}
+func (p Planned) Halted() bool { return p.Input(p.Cluster).Halt().IsSet() }
 
 // OnlyAddsCapacity reports whether the manifests ask for nothing but larger worker groups. During a restore that is unknown,
 // because the plan leaves out rollouts.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/topology"
@@ -69,7 +70,7 @@ func (p Planned) revertGroups() Planned {
 
 	// Any other fix ends a halt only when it may be applied.
 	part.endedHalts = maps.Clone(p.endedHalts)
-	maps.DeleteFunc(part.endedHalts, func(group topology.Ref, _ topology.Mark) bool { return p.findRevertedVersion(group) == "" })
+	maps.DeleteFunc(part.endedHalts, func(group topology.Ref, _ topology.Halt) bool { return p.findRevertedVersion(group) == "" })
 	return part
 }
 
@@ -128,13 +129,11 @@ func (p Planned) revertGroup(group topology.AutoScalingGroup) []diff.Change {
 // findRevertedVersion returns the launch template version that a group's unfinished rollout began from, if the manifests ask for its
 // content. Otherwise it returns "".
 func (p Planned) findRevertedVersion(group topology.Ref) string {
-	wanted, _ := topology.Find[topology.AutoScalingGroup](p.Cluster.Topology, group)
-	from := topology.ParseMarks(p.State.Facts.Marks[group]).RolledFrom
-	before := p.State.Facts.TemplateVersions[wanted.LaunchTemplate][from.Version]
-	if wanted.Template == "" || wanted.Template != before.Digest {
+	in := p.Input(p.Cluster).WithMode(input.ModePlanOnly)
+	if !in.IsRevert(group) {
 		return ""
 	}
-	return from.Version
+	return in.MarksOf(group).RolledFrom.Version
 }
 
 // canRevertAlone reports whether a group can get its earlier launch template without the rest of the plan.

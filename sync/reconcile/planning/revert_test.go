@@ -33,7 +33,7 @@ func (r halfRolled) plan(t *testing.T) Planned {
 	}
 
 	ref := r.have.Ref()
-	mark := topology.Mark{At: time.Now(), Version: r.from}
+	mark := topology.WayBack{At: time.Now(), Version: r.from}
 	p := Planned{Drift: &r.report}
 	p.Cluster.Topology = build(r.want)
 	p.State.Topology = build(r.have)

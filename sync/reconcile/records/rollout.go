@@ -2,37 +2,36 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"sync"
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/backstop"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
 )
 
-// Rollout holds the record of a cluster's latest rollout, and that of its backstops. They share one document.
+// Rollout holds the record of a cluster's latest rollout, the statuses of its groups and its backstops. They share one document.
 type Rollout struct {
 	rollout.Record
-	Backstops backstop.Record `json:"backstops,omitzero"`
+	Statuses  groupstatus.ByGroup `json:"statuses,omitempty"`
+	Backstops backstop.Record     `json:"backstops,omitzero"`
 	// FailedJoins is that of the latest health report. A template can fail long after its rollout.
 	FailedJoins health.FailedJoinsByGroup `json:"failedJoins,omitempty"`
+}
+
+// IsEmpty reports whether the document knows of no rollout, past or present. If a group is in one, the document was lost.
+func (r Rollout) IsEmpty() bool {
+	return !r.Active && !r.Baseline.Observed && len(r.Statuses) == 0 && r.Backstops.IsEmpty()
 }
 
 // LoadRollout reads the records of the cluster's latest rollout.
 func (open Store) LoadRollout(ctx context.Context, cluster desired.Cluster) (Rollout, error) {
 	return load[Rollout](ctx, open, cluster, rolloutDocument)
-}
-
-// RolloutSaver returns the function that saves the record of the rollout. loaded and loadErr are the results of [Store.LoadRollout].
-func (open Store) RolloutSaver(cluster desired.Cluster, loaded Rollout, loadErr error) func(context.Context, rollout.Record) error {
-	return newSaver(open, cluster, loaded, loadErr, func(r *Rollout) *rollout.Record { return &r.Record })
-}
-
-// BackstopSaver is like [Store.RolloutSaver], for the record of the backstops.
-func (open Store) BackstopSaver(cluster desired.Cluster, loaded Rollout, loadErr error) func(context.Context, backstop.Record) error {
-	return newSaver(open, cluster, loaded, loadErr, func(r *Rollout) *backstop.Record { return &r.Backstops })
 }
 
 // SaveFailedJoins replaces [Rollout.FailedJoins].
@@ -47,34 +46,69 @@ func (open Store) SaveFailedJoins(ctx context.Context, cluster desired.Cluster, 
 	return nil
 }
 
-// newSaver returns the function that saves the record that field selects. It skips writes that change nothing.
-func newSaver[T any](
-	open Store, cluster desired.Cluster, loaded Rollout, loadErr error, field func(*Rollout) *T,
-) func(context.Context, T) error {
-	saved, _ := json.Marshal(field(&loaded)) // plain values; the worst outcome is a needless write
+// A RolloutWriter saves the parts of [Rollout] during one reconcile. Each write has all of them, so a document that is deleted
+// meanwhile does not return in part. It is safe for concurrent use.
+type RolloutWriter struct {
+	open    Store
+	cluster desired.Cluster
+	loadErr error
 
-	return func(ctx context.Context, record T) error {
-		if loadErr != nil {
-			return loadErr // what could not be read must not be overwritten
-		}
+	mu sync.Mutex
+	// saved is the encoded document. The callers go on changing the maps of their records, so those cannot be kept.
+	saved []byte
+}
 
-		data, err := json.Marshal(record)
-		if err != nil {
-			return fmt.Errorf("encode %s: %w", rolloutDocument, err)
-		}
-		if bytes.Equal(data, saved) {
-			return nil
-		}
+// NewRolloutWriter returns a writer. loaded and loadErr are the results of [Store.LoadRollout].
+func (open Store) NewRolloutWriter(cluster desired.Cluster, loaded Rollout, loadErr error) *RolloutWriter {
+	saved, err := json.Marshal(loaded)
+	return &RolloutWriter{open: open, cluster: cluster, loadErr: cmp.Or(loadErr, err), saved: saved}
+}
 
-		err = update(ctx, open, cluster, rolloutDocument, func(stored *Rollout) error {
-			*field(stored) = record // only the holder of the lease writes it
-			return nil
-		})
-		if err != nil {
-			return fmt.Errorf("save %s: %w", rolloutDocument, err)
-		}
+// SaveRecord saves the record of the rollout.
+func (w *RolloutWriter) SaveRecord(ctx context.Context, record rollout.Record) error {
+	return w.save(ctx, func(document *Rollout) { document.Record = record })
+}
 
-		saved = data
+// SaveBackstops saves the record of the backstops, and the statuses of the groups.
+func (w *RolloutWriter) SaveBackstops(ctx context.Context, record backstop.Record, statuses groupstatus.ByGroup) error {
+	return w.save(ctx, func(document *Rollout) {
+		document.Backstops = record
+		document.Statuses = statuses
+	})
+}
+
+// save skips a write that changes nothing.
+func (w *RolloutWriter) save(ctx context.Context, change func(*Rollout)) error {
+	if w.loadErr != nil {
+		return w.loadErr // what could not be read must not be overwritten
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	var document Rollout
+	if err := json.Unmarshal(w.saved, &document); err != nil {
+		return fmt.Errorf("decode %s: %w", rolloutDocument, err)
+	}
+	change(&document)
+
+	data, err := json.Marshal(document)
+	if err != nil {
+		return fmt.Errorf("encode %s: %w", rolloutDocument, err)
+	}
+	if bytes.Equal(data, w.saved) {
 		return nil
 	}
+
+	err = update(ctx, w.open, w.cluster, rolloutDocument, func(stored *Rollout) error {
+		document.FailedJoins = stored.FailedJoins
+		*stored = document // only the holder of the lease writes it
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("save %s: %w", rolloutDocument, err)
+	}
+
+	w.saved = data
+	return nil
 }

@@ -1,0 +1,57 @@
+package input
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/apply/groupstatus"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/topology"
+)
+
+// HaltOf says whether the attempt of a group has halted. It returns the condition with which steps wait for that, or zero.
+func (in Cluster) HaltOf(group topology.Ref) condition.Condition {
+	status := in.Statuses[group]
+
+	// The tag comes first, because a halt is written there even while the state store is down.
+	halt := in.ReadMarks(group, status.Tags.With(in.Facts.Marks[group])).Halt
+	switch {
+	case halt.IsSet():
+		return condition.Of(condition.RollStillHalted, "group", group, "confirm", RetryHalt(in.Confirmations, group, halt).ID)
+	case !status.LostAt.IsZero():
+		retry := RetryLostAttempt(in.Confirmations, status)
+		return condition.Of(condition.RecordLost, "group", group, "confirm", retry.ID).WithSince(status.LostAt)
+	}
+	return condition.Condition{}
+}
+
+// ListHalted returns the groups whose attempts have halted, sorted.
+func (in Cluster) ListHalted() []topology.Ref {
+	groups := slices.AppendSeq(slices.Collect(maps.Keys(in.Facts.Marks)), maps.Keys(in.Statuses))
+	return topology.SortRefs(slices.DeleteFunc(groups, func(group topology.Ref) bool { return !in.HaltOf(group).IsSet() }))
+}
+
+// Halt returns the first halt of any group, or zero. No group may roll during one.
+func (in Cluster) Halt() condition.Condition {
+	if halted := in.ListHalted(); len(halted) > 0 {
+		return in.HaltOf(halted[0])
+	}
+	return condition.Condition{}
+}
+
+// RetryHalt returns what a user must confirm to end a halt without a change to the manifests.
+func RetryHalt(scope confirm.Scope, group topology.Ref, halt topology.Halt) confirm.Request {
+	return scope.Request(
+		confirm.Retry,
+		"retry the halted rollout of "+group.String(),
+		group.String(),
+		halt.Digest,
+		confirm.TimeFact(halt.At),
+	)
+}
+
+// RetryLostAttempt returns what a user must confirm to continue the attempts that have lost their record. They share one ID.
+func RetryLostAttempt(scope confirm.Scope, status groupstatus.Status) confirm.Request {
+	return scope.Request(confirm.Retry, "continue the rollout without its record", "lost", confirm.TimeFact(status.LostAt))
+}

@@ -1,0 +1,195 @@
+package input
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/apply/groupstatus"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// Stored is what the state store has for [Cluster.WithStatuses].
+type Stored struct {
+	Statuses groupstatus.ByGroup
+	// IsLost is set if the state store was read, and has no record at all.
+	IsLost bool
+	// IsValidated reports whether the instance with this ID has passed the rollout's validation, or needs none.
+	IsValidated func(id string) bool
+	// IsCanarySpent computes [GroupLimits.CanarySpent].
+	IsCanarySpent func(Cluster, topology.Ref) bool
+}
+
+// WithStatuses returns the input with the status of each group, advanced by its observation.
+func (in Cluster) WithStatuses(stored Stored) Cluster {
+	in.unvalidated = map[string]bool{}
+	for _, instance := range in.Instances {
+		if in.Kubernetes.Nodes.HasAccess && !stored.IsValidated(instance.ID) {
+			in.unvalidated[instance.ID] = true
+		}
+	}
+
+	in.Statuses = groupstatus.ByGroup{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
+		ref := group.Ref()
+		previous := stored.Statuses[ref]
+		if previous.IsZero() && len(in.Facts.Marks[ref]) == 0 && !in.isRelabeling(ref) {
+			continue
+		}
+
+		var want groupstatus.Revision
+		if in.HasUsablePlan() {
+			want = in.revisionOf(in.Committed, in.CommittedGroup(ref))
+		}
+		if next := groupstatus.Advance(previous, in.observeGroup(group, stored), want, in.At); !next.IsZero() {
+			in.Statuses[ref] = next
+		}
+	}
+	return in
+}
+
+func (in Cluster) observeGroup(group topology.AutoScalingGroup, stored Stored) groupstatus.Observation {
+	ref := group.Ref()
+	previous := stored.Statuses[ref]
+	members := in.ListMembers(ref)
+	hasGivenUpNode := in.Mode.AppliesPlan() && stored.IsCanarySpent(in, ref)
+
+	isConfirmed := in.Mode.AppliesPlan() && RetryLostAttempt(in.Confirmations, previous).Confirmed
+	mayBeLost := stored.IsLost || (!previous.LostAt.IsZero() && !isConfirmed)
+
+	return groupstatus.Observation{
+		Tags:           in.Facts.Marks[ref],
+		Launches:       in.revisionOf(in.Have(), group),
+		Version:        in.LaunchedVersion(ref, in.Groups[ref].Group),
+		IsRolledBack:   in.IsRolledBack(ref),
+		Members:        members,
+		AwaitsInstance: len(members) < in.Facts.Desired[ref] || hasGivenUpNode,
+		CannotJoin:     in.cannotJoin(group, previous.Trial),
+		IsUnobserved:   in.Health == nil,
+		EndedHalt:      in.EndedHalts[ref],
+		IsRecordLost:   stored.IsLost,
+		NeedsRecord:    mayBeLost && in.isInAttempt(ref),
+	}
+}
+
+func (in Cluster) revisionOf(cluster topology.Topology, group topology.AutoScalingGroup) groupstatus.Revision {
+	if in.Unplanned {
+		return groupstatus.Revision{Template: group.Template} // the boot files were not read
+	}
+	return groupstatus.Revision{Template: group.Template, Boot: diff.BootRevision(cluster, group)}
+}
+
+// isInAttempt reports whether a group is in the middle of a change that the manifests still ask for.
+func (in Cluster) isInAttempt(group topology.Ref) bool {
+	marks := in.MarksOf(group)
+	hasBegun := marks.RolledFrom.IsSet() || marks.Round.IsSet()
+	if !in.HasUsablePlan() {
+		return hasBegun || in.isRelabeling(group)
+	}
+
+	change := in.Proposed.Plan.Change(group)
+	relabels := slices.ContainsFunc(change.Relabeled, func(instance diff.RelabeledInstance) bool {
+		return instance.Relabel.IsPending() && instance.GetsNewLabels
+	})
+	replacesOnRequest := hasBegun && slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool {
+		return old.Template == in.CommittedGroup(group).Template && !old.Surplus && !old.OnlyDetached
+	})
+
+	hasInstances := in.Facts.Desired[group] > 0
+	triesTemplate := in.IsRolling(group) && hasInstances && !in.IsRevert(group) && !in.HasNewerTemplate(group)
+	return change.Effect != diff.Delete && (relabels || replacesOnRequest || triesTemplate)
+}
+
+func (in Cluster) isRelabeling(group topology.Ref) bool {
+	return slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool {
+		return instance.Relabel.IsPending() && instance.Owner() == group && !instance.IsGone()
+	})
+}
+
+// ListMembers describes the active instances of a group.
+func (in Cluster) ListMembers(group topology.Ref) (members []groupstatus.Member) {
+	isPredecessor := map[string]bool{}
+	for _, old := range in.Proposed.Plan.Change(group).Old {
+		isPredecessor[old.ID] = !old.Outdated
+	}
+
+	for _, instance := range topology.ActiveInstances(group, in.Instances) {
+		members = append(members, groupstatus.Member{
+			Template:      instance.Template,
+			Launched:      instance.Launched,
+			Readiness:     in.ReadinessOf(instance),
+			IsPredecessor: isPredecessor[instance.ID],
+		})
+	}
+	return members
+}
+
+// ReadinessOf says how well an instance works.
+func (in Cluster) ReadinessOf(instance topology.Instance) groupstatus.Readiness {
+	if !in.hasReadyNode(instance) {
+		return groupstatus.NotReady
+	}
+	if !in.unvalidated[instance.ID] {
+		return groupstatus.Validated // a pod that fails on it may have failed before the rollout
+	}
+
+	node := in.Kubernetes.Nodes.ByInstance[instance.ID].Name
+	for _, pod := range in.Kubernetes.Pods {
+		isNodeCritical := pod.Node == node && pod.PerNode && pod.Critical
+		if isNodeCritical && pod.Problem != "" {
+			return groupstatus.NotReady
+		}
+	}
+	return groupstatus.Ready
+}
+
+// hasReadyNode reports whether an instance is a Ready node. Without access to Kubernetes, it is enough that it is in service.
+func (in Cluster) hasReadyNode(instance topology.Instance) bool {
+	if instance.IsGone() {
+		return false
+	}
+
+	nodes := in.Kubernetes.Nodes
+	switch {
+	case instance.Role == topology.ControlPlane && in.Health != nil:
+		node := in.Health.Node(instance.Group)
+		return node.Instance == instance.ID && node.Ready()
+	case nodes.HasAccess && instance.Role != topology.Bastion:
+		return nodes.ByInstance[instance.ID].Ready
+	}
+	return instance.InService()
+}
+
+// cannotJoin reports whether something other than its template keeps a new node of the group from working.
+func (in Cluster) cannotJoin(group topology.AutoScalingGroup, trial groupstatus.Trial) bool {
+	switch {
+	case in.Health == nil:
+		return false
+	case in.Health.ReadOnly():
+		return true
+	case group.Role != topology.ControlPlane:
+		return in.Kubernetes.Nodes.Err != nil
+	}
+	return in.Groups[group.Ref()].ZoneDown || in.hasVolumeOnPredecessor(group, trial)
+}
+
+// hasVolumeOnPredecessor reports whether an earlier instance still has one of the group's etcd volumes. The trial's own instances
+// do not count. Otherwise each recycled one would start the time limit again.
+func (in Cluster) hasVolumeOnPredecessor(group topology.AutoScalingGroup, trial groupstatus.Trial) bool {
+	node := in.Health.Node(group.Ref())
+
+	hasBegun := !trial.Since.IsZero() && trial.Template == group.Template
+	isOnTrial := map[string]bool{}
+	for _, instance := range in.Instances {
+		isOnTrial[instance.ID] = instance.Template == trial.Template && hasBegun && !instance.Launched.Before(trial.Since)
+	}
+	isOnTrial[node.Instance] = true
+
+	for _, member := range node.Members {
+		for _, attachment := range in.Health.AWS.Volumes[member.Volume].Attachments {
+			if !isOnTrial[attachment.Instance] {
+				return true
+			}
+		}
+	}
+	return false
+}

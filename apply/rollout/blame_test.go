@@ -1,0 +1,117 @@
+package rollout
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
+)
+
+// newWorkloadFailure has replaced i-a1, and with it one of the three pods of web. That one is now on i-new.
+func newWorkloadFailure(t *testing.T) *rollout {
+	r := newRollout(t)
+	r.deploy("web-1", "i-a1", false)
+	r.deploy("web-2", "i-a2", false)
+	r.deploy("web-3", "i-b1", false)
+	r.reconcile(1)
+
+	r.startRollout()
+	r.in.Instances[len(r.in.Instances)-1].TemplateVersion = "2"
+	r.in.Facts.Marks = map[topology.Ref]topology.Tags{groupA: {topology.TagRolledFrom: "at=2026-01-01T00:00:00Z version=1"}}
+	r.reconcile(requiredSuccesses)
+
+	r.replace("i-a1")
+	r.setPodState(crashLoop, "web-1")
+	return r
+}
+
+func TestWhenAWorkloadSpeaksAgainstTheNewNodes(t *testing.T) {
+	for name, tc := range map[string]struct {
+		happens    func(*rollout)
+		wantBlamed bool
+	}{
+		"it crashes on the new node, and runs on old ones": {
+			happens:    func(*rollout) {},
+			wantBlamed: true,
+		},
+		"it crashes on an old node too": {
+			happens: func(r *rollout) { r.setPodState(crashLoop, "web-2") },
+		},
+		"another of its pods runs on the new node": {
+			happens: func(r *rollout) { r.pod("web-2").Node = "i-new" },
+		},
+		"it waits for room, which any node could have": {
+			happens: func(r *rollout) { r.webPod().Node = "" },
+		},
+		"it selects a label that only old nodes have": {
+			happens: func(r *rollout) {
+				edge := map[string]string{"pool": "edge"}
+				r.webPod().Node = ""
+				r.webPod().Placement.NodeSelector = edge
+				r.in.Kubernetes.Nodes.ByInstance["i-a2"] = kube.Node{Name: "i-a2", Ready: true, Labels: edge}
+			},
+			wantBlamed: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newWorkloadFailure(t)
+			tc.happens(r)
+
+			r.reconcile(5)
+			if got := r.Validation(groupA).Workload; got != "" {
+				t.Errorf("%s is blamed within its time limit", got)
+			}
+
+			r.reconcile(10)
+			if got := r.Validation(groupA).Workload == webWorkload; got != tc.wantBlamed {
+				t.Errorf("blamed = %t, want %t", got, tc.wantBlamed)
+			}
+		})
+	}
+}
+
+func TestWhatEndsTheHaltForAWorkload(t *testing.T) {
+	for name, tc := range map[string]struct {
+		happens func(*rollout)
+		want    action.Verb
+	}{
+		"no node is replaced while it lasts": {
+			happens: func(*rollout) {},
+			want:    action.VerbWait,
+		},
+		"a recovery on old nodes does not end it": {
+			happens: func(r *rollout) { r.moveWeb("i-b2") },
+			want:    action.VerbWait,
+		},
+		"a recovery on the new node does": {
+			happens: func(r *rollout) { r.moveWeb("i-new") },
+			want:    action.VerbResume,
+		},
+		"so does quorate.dev/ignore-health": {
+			happens: func(r *rollout) { r.plan.ignored = []string{webWorkload} },
+			want:    action.VerbResume,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newWorkloadFailure(t)
+			r.reconcile(15)
+			r.plan.groups[0].Halted = true
+			r.plan.groups[0].Template = "old"
+
+			tc.happens(r)
+			r.reconcile(requiredSuccesses)
+
+			group := input.WorkerGroup{
+				Group:     input.Group{Ref: groupA, Version: "1", Health: r.Validation(groupA)},
+				Instances: []health.Worker{{ID: "i-new"}},
+			}
+			group.Marks.Halt = topology.Halt{At: r.in.At, Version: "2", LastGoodVersion: "1", KeepsNodes: true}
+			if got := NextForWorkers(group); got.Verb != tc.want {
+				t.Errorf("advice = %q (%s), want %q", got.Verb, got.Reason, tc.want)
+			}
+		})
+	}
+}
