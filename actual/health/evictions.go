@@ -14,8 +14,6 @@ import (
 type Eviction struct {
 	// Ready is the number of ready pods that it had before.
 	Ready int `json:"ready"`
-	// Moved is the most ready pods that it has had outside the nodes that are draining.
-	Moved int `json:"moved,omitempty"`
 	// Since is when it began to lack pods, or when one more of them last moved. Limit is how long it has from then, in nanoseconds.
 	Since time.Time     `json:"since"`
 	Limit time.Duration `json:"limit"`

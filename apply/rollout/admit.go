@@ -62,7 +62,7 @@ func (t *Tracker) awaitFailingFix(group trackedGroup) condition.Condition {
 
 	waits := t.describeWatches(func(id string, watch *Watch) bool {
 		workload, wasEvicted := strings.CutPrefix(id, evictedPrefix)
-		return wasEvicted && slices.ContainsFunc(t.workloads[workload].Failing, func(pod kube.Pod) bool {
+		return wasEvicted && slices.ContainsFunc(t.ledger.Workloads[workload].Failing, func(pod kube.Pod) bool {
 			return isFixed[pod.Node] || (pod.Node == "" && !watch.Inherited)
 		})
 	})

@@ -45,7 +45,7 @@ func (t *Tracker) listNewNodes(group trackedGroup) map[string]kube.Node {
 // failsOnlyOn reports whether a workload has no ready pod on the nodes, and its failures have no other explanation.
 func (t *Tracker) failsOnlyOn(nodes map[string]kube.Node, workload string) bool {
 	isOnThem := func(pod kube.Pod) bool { return nodes[pod.Node].Ready }
-	ready := t.workloads[workload].Ready
+	ready := t.ledger.Workloads[workload].Ready
 	if len(nodes) == 0 || slices.ContainsFunc(ready, isOnThem) {
 		return false
 	}
@@ -58,8 +58,8 @@ func (t *Tracker) failsOnlyOn(nodes map[string]kube.Node, workload string) bool 
 	}
 
 	isBlamed := false
-	for _, pod := range t.listFailingSuccessors(workload) {
-		failsOnOldNode := t.Record.Baseline.Instances[t.nodesByName[pod.Node].Instance] && !pod.Starting
+	for _, pod := range t.ledger.ListFailingSuccessors(workload) {
+		failsOnOldNode := t.Record.Baseline.Instances[t.ledger.Nodes[pod.Node].Instance] && !pod.Starting
 		switch {
 		case failsOnOldNode:
 			return false
@@ -80,7 +80,7 @@ func (t *Tracker) hasWorkloadRecovered(group topology.Ref) bool {
 		return false
 	}
 
-	pods, exists := t.workloads[workload]
+	pods, exists := t.ledger.Workloads[workload]
 	if t.isIgnored(workload) || !exists {
 		return true
 	}

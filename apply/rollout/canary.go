@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
@@ -109,6 +110,8 @@ func (t *Tracker) isReplaced(canary *Canary) bool {
 // updateFirstDrains lets a group's first drain pass once its pods run again. While another group keeps pods moving, it is enough that
 // they have had their time to start: one that is still missing then blocks all drains by itself.
 func (t *Tracker) updateFirstDrains() {
+	isMoving := t.Record.Workloads.Has(func(entry eviction.Entry) bool { return entry.Moving })
+
 	for group, drain := range t.Record.FirstDrains {
 		_, exists := t.instances[drain.Instance]
 		switch {
@@ -116,7 +119,7 @@ func (t *Tracker) updateFirstDrains() {
 			delete(t.Record.FirstDrains, group) // its node was returned to service
 		case !exists && !drain.Passed:
 			drain.EndedAt = cmp.Or(drain.EndedAt, t.in.At)
-			drain.Passed = len(t.Record.Moving) == 0 || t.in.At.Sub(drain.EndedAt) >= kube.StartupTime
+			drain.Passed = !isMoving || t.in.At.Sub(drain.EndedAt) >= kube.StartupTime
 		}
 	}
 }

@@ -4,148 +4,39 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
-// recordWaveSizes adds the replicated workloads that the rollout sees for the first time to [Record.WaveSizes].
-func (t *Tracker) recordWaveSizes() {
-	for id, pods := range t.workloads {
-		if t.Record.WaveSizes[id] > 0 || len(pods.Ready) < 2 {
-			continue
-		}
-
-		perNode := map[string]int{}
-		for _, pod := range slices.Concat(pods.Ready, pods.Failing) {
-			if pod.Node != "" {
-				perNode[pod.Node]++
-				t.Record.WaveSizes[id] = max(t.Record.WaveSizes[id], perNode[pod.Node])
-			}
-		}
-	}
-}
-
-// ClaimEvictions returns the pods that the drain of a worker must keep for now, because nothing has shown yet that their
-// successors can run. The other drains of this reconcile count the rest as evicted.
-func (t *Tracker) ClaimEvictions(id string) (keep kube.KeptPods) {
+// ClaimEvictions is [eviction.Ledger.Claim] for the drain of a worker.
+func (t *Tracker) ClaimEvictions(id string) kube.KeptPods {
 	if t.acceptsPendingPods() {
-		return keep
+		return kube.KeptPods{}
 	}
-
-	for _, pod := range t.listReadyPods(id) {
-		canWait := !t.needsReplacementNode(pod, t.instances[id])
-		if canWait && t.isLastReplica(pod) {
-			keep.LastReplicas = append(keep.LastReplicas, pod.Name)
-			continue
-		}
-		if canWait && t.exceedsWave(pod, id) {
-			keep.LaterWaves = append(keep.LaterWaves, pod.Name)
-		}
-
-		// A pod of a later wave counts too, because it goes now if a disruption budget allows that.
-		t.evicting[pod.Name] = true
-	}
-	return keep
+	return t.ledger.Claim(t.describeDrain(id))
 }
 
-// listReadyPods returns the ready, movable pods of an instance, oldest first. The newest is the one to keep: it may be a successor
-// that tolerates the cordon, and then the drain does not wait for it.
-func (t *Tracker) listReadyPods(id string) []kube.Pod {
-	var pods []kube.Pod
-	for _, pod := range t.podsByNode[t.node(id).Name] {
-		if pod.Ready {
-			pods = append(pods, *pod)
-		}
+func (t *Tracker) describeDrain(id string) eviction.Request {
+	instance := t.instances[id]
+	return eviction.Request{
+		Node:      t.node(id).Name,
+		IsRemoval: t.Record.Removal.Drains[id] != nil,
+		AwaitsFix: func(node eviction.Node) bool {
+			return t.isFromEarlierCommit(instance) && t.isFromEarlierCommit(t.instances[node.Instance]) && node.Draining.IsZero()
+		},
+		CannotWait: func(pod kube.Pod) bool { return t.needsReplacementNode(pod, instance) },
 	}
-	slices.SortStableFunc(pods, func(a, b kube.Pod) int { return a.Created.Compare(b.Created) })
-	return pods
-}
-
-// countStaying returns how many ready pods the pod's workload has without it, and without those that this reconcile evicts.
-func (t *Tracker) countStaying(pod kube.Pod) (count int) {
-	for _, other := range t.workloads[pod.Workload].Ready {
-		if other.Name != pod.Name && !t.evicting[other.Name] {
-			count++
-		}
-	}
-	return count
-}
-
-// isLastReplica reports whether evicting a pod would leave a replicated workload without a ready one.
-func (t *Tracker) isLastReplica(pod kube.Pod) bool {
-	id := pod.Workload
-	before := max(t.Record.Evicted[id], t.Record.Removal.Ready[id], t.Record.Unrecovered[id].Ready)
-	if !t.Record.Active || t.Record.Baseline.Rebuilt {
-		before = t.workloads[id].Wanted // the record of the drain is lost
-	}
-
-	// A workload that has lost its other pods during the rollout keeps its last one, whatever the cause.
-	hadOtherPods := before > 1 || t.Record.WaveSizes[id] > 0
-
-	isReplicated := hadOtherPods && t.workloads[id].Wanted > 1
-	return isReplicated && !t.isIgnored(id) && t.countStaying(pod) == 0
-}
-
-// hasUnscheduledPod reports whether a pod of the workload waits for a node.
-func (t *Tracker) hasUnscheduledPod(workload string) bool {
-	return slices.ContainsFunc(t.workloads[workload].Failing, func(pod kube.Pod) bool { return pod.Node == "" })
-}
-
-// wavesPerWorkload makes a wave a quarter of the replicas, which is the default maxUnavailable of a Deployment.
-const wavesPerWorkload = 4
-
-// exceedsWave reports whether evicting a pod from an instance would leave its workload short of more than one wave of pods. A wave
-// is what one node had or a quarter of the replicas, whichever is more.
-func (t *Tracker) exceedsWave(pod kube.Pod, instance string) bool {
-	id := pod.Workload
-	if t.isIgnored(id) {
-		return false
-	}
-
-	// A removal may be what brings back the pods that the rollout has lost, so it counts only the pods missing since its own drains.
-	before := t.Record.Evicted[id]
-	if t.Record.Removal.Drains[instance] != nil {
-		before = t.Record.Removal.Ready[id]
-	}
-	needed := min(before, t.workloads[id].Wanted)
-	staying := t.countStaying(pod)
-	leaving := len(t.workloads[id].Ready) - staying
-
-	missing := min(needed-staying, t.countOwed(id, before)+leaving)
-	if t.isFromEarlierCommit(t.instances[instance]) {
-		missing -= t.countAwaitingFix(id)
-	}
-	return missing > max(1, t.Record.WaveSizes[id], needed/wavesPerWorkload)
-}
-
-// countAwaitingFix counts the pods of a workload that fail on nodes of an earlier commit whose drains have yet to begin. A fix that
-// waited for them would wait for itself.
-func (t *Tracker) countAwaitingFix(workload string) (count int) {
-	for _, pod := range t.workloads[workload].Failing {
-		node := t.nodesByName[pod.Node]
-		if node.Draining.IsZero() && t.isFromEarlierCommit(t.instances[node.Instance]) {
-			count++
-		}
-	}
-	return count
 }
 
 // AwaitOtherReplicas returns a condition if the drain of an instance must keep a pod of a workload whose other pods fail on their
-// nodes. It is zero if one of those has no node: uncordoning the instance would attract that pod, only to evict it again.
+// nodes.
 func (t *Tracker) AwaitOtherReplicas(id string) condition.Condition {
 	if t.acceptsPendingPods() {
 		return condition.Condition{}
 	}
-
-	var kept []string
-	for _, pod := range t.listReadyPods(id) {
-		mustStay := t.isLastReplica(pod) || t.exceedsWave(pod, id)
-		if mustStay && !t.hasUnscheduledPod(pod.Workload) {
-			kept = append(kept, pod.Name)
-		}
-	}
-	return t.ExplainKept(id, kept)
+	return t.ExplainKept(id, t.ledger.ListHeldBack(t.describeDrain(id)))
 }
 
 // ExplainKept returns why the workloads of the pods that the drain of an instance keeps have not recovered, or zero.
@@ -155,7 +46,7 @@ func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
 	}
 
 	var waits []condition.Condition
-	for _, pod := range t.podsByNode[t.node(id).Name] {
+	for _, pod := range t.ledger.PodsOn(t.node(id).Name) {
 		if _, isFailing := t.problems[evictedPrefix+pod.Workload]; isFailing && slices.Contains(kept, pod.Name) {
 			waits = append(waits, t.describeWatch(evictedPrefix+pod.Workload))
 		}
@@ -172,7 +63,7 @@ func (t *Tracker) AwaitsFix(id string) bool {
 func (t *Tracker) needsReplacementNode(pod kube.Pod, instance topology.Instance) bool {
 	group := t.findGroup(cmp.Or(instance.Group, instance.Pool))
 	isReplacedOnlyOnceGone := !group.Ref.IsZero() && !group.GrowsForPods
-	if !isReplacedOnlyOnceGone || t.plan.surplus[instance.ID] || !t.hasUnscheduledPod(pod.Workload) {
+	if !isReplacedOnlyOnceGone || t.plan.surplus[instance.ID] || !t.ledger.HasUnscheduledPod(pod.Workload) {
 		return false
 	}
 

@@ -54,8 +54,8 @@ func (t *Tracker) hasRegression(instances []string) bool {
 // last replica, so the nodes on which it still runs must not go first.
 func (t *Tracker) breaksIgnoredWorkload(id string) bool {
 	crashesHere := func(pod kube.Pod) bool { return pod.IsCrashing() && pod.Node == t.node(id).Name }
-	for workload := range t.Record.Evicted {
-		if t.isIgnored(workload) && slices.ContainsFunc(t.workloads[workload].Failing, crashesHere) {
+	for _, workload := range t.plan.ignored {
+		if t.Record.Workloads[workload].Ready > 0 && slices.ContainsFunc(t.ledger.Workloads[workload].Failing, crashesHere) {
 			return true
 		}
 	}

@@ -101,7 +101,7 @@ func (t *Tracker) belongsToNodePools(id string) bool {
 		isOtherNode[node.Name] = t.instances[instance].Pool.IsZero()
 	}
 
-	failing := t.workloads[strings.TrimPrefix(id, evictedPrefix)].Failing
+	failing := t.ledger.Workloads[strings.TrimPrefix(id, evictedPrefix)].Failing
 	return len(failing) > 0 && !slices.ContainsFunc(failing, func(pod kube.Pod) bool { return isOtherNode[pod.Node] })
 }
 

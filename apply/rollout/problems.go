@@ -34,8 +34,10 @@ func (t *Tracker) findProblems() {
 	if t.Record.Active {
 		t.findTargetProblems()
 	}
-	t.findEvictedProblems()
-	t.findStrayFailures()
+	for workload, failure := range t.ledger.ReopenFailing() {
+		t.addProblem(evictedPrefix+workload, newShortfall(workload, failure))
+	}
+	t.strays = t.ledger.ListStrays()
 	t.findLabelProblems()
 	t.findAddonProblems()
 	t.findCheckProblems()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -28,7 +29,7 @@ func (r Record) NeedsAllPods(in input.Cluster, nodes actual.Nodes) bool {
 func (r Record) onlyAwaitsBoot(in input.Cluster, plan planSummary) bool {
 	appliesSameChange := in.Mode.AppliesPlan() && r.Digest == plan.digest
 	isUnderWay := r.Active && r.Baseline.Observed && appliesSameChange
-	awaitsPods := len(r.Moving)+len(r.Unrecovered)+len(r.Removal.Ready) > 0 || !r.Removal.Halt.At.IsZero()
+	awaitsPods := r.Workloads.Has(eviction.Entry.IsAwaited) || !r.Removal.Halt.At.IsZero()
 	if !isUnderWay || awaitsPods || in.Kubernetes.Nodes.ByInstance == nil {
 		return false
 	}

@@ -3,7 +3,7 @@ package rollout
 import (
 	"time"
 
-	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -26,16 +26,8 @@ type Record struct {
 	// Watches is keyed by subject: an instance ID, a workload, evicted/WORKLOAD, addon/NAME or check/NAME.
 	Watches map[string]*Watch `json:"watches,omitempty"`
 
-	// Evicted has the number of ready pods that each evicted workload must get back. Moving has those of them that have not recovered
-	// from their latest eviction.
-	Evicted map[string]int  `json:"evicted,omitempty"`
-	Moving  map[string]bool `json:"moving,omitempty"`
-	// Successors says which pods of each evicted workload the drains answer for.
-	Successors map[string]Successors `json:"successors,omitempty"`
-	// Unrecovered has the evicted workloads that lack pods, for the cluster's health. It outlasts the rollout.
-	Unrecovered health.Evictions `json:"unrecovered,omitempty"`
-	// WaveSizes has the most pods that one node had of each replicated workload, when the rollout first saw it.
-	WaveSizes map[string]int `json:"waveSizes,omitempty"`
+	// Workloads is the ledger of all drains.
+	Workloads eviction.Entries `json:"workloads,omitempty"`
 
 	// Touched has the worker groups that the rollout changes. TouchesAll is set if it changes something that all nodes use.
 	Touched    map[topology.Ref]bool `json:"touched,omitempty"`
@@ -73,8 +65,6 @@ type Watch struct {
 	Successes int       `json:"successes,omitempty"`
 	// Problem is the subject's latest failure.
 	Problem Problem `json:"problem,omitzero"`
-	// Moved is the most ready pods that an evicted workload has had outside the nodes that are draining.
-	Moved int `json:"moved,omitempty"`
 	// Inherited is set if the watch already existed under an earlier commit or attempt of this rollout.
 	Inherited bool `json:"inherited,omitempty"`
 }
@@ -150,10 +140,7 @@ func (r *Record) initMaps() {
 	initMap(&r.Baseline.Balancers)
 	initMap(&r.Validated)
 	initMap(&r.Watches)
-	initMap(&r.Evicted)
-	initMap(&r.Moving)
-	initMap(&r.Successors)
-	initMap(&r.WaveSizes)
+	initMap(&r.Workloads)
 	initMap(&r.Touched)
 	initMap(&r.Addons)
 	initMap(&r.Groups)
@@ -163,8 +150,8 @@ func (r *Record) initMaps() {
 	initMap(&r.Causes)
 }
 
-func initMap[K comparable, V any](m *map[K]V) {
+func initMap[M ~map[K]V, K comparable, V any](m *M) {
 	if *m == nil {
-		*m = map[K]V{}
+		*m = M{}
 	}
 }

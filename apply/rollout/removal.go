@@ -21,7 +21,7 @@ func (t *Tracker) acceptsPendingPods() bool {
 func (t *Tracker) updateRemoval() {
 	removal := &t.Record.Removal
 	if t.in.Mode.AppliesPlan() && removal.Capacity != t.plan.capacity {
-		*removal = Removal{Capacity: t.plan.capacity, Drains: removal.Drains, Ready: removal.Ready}
+		*removal = Removal{Capacity: t.plan.capacity, Drains: removal.Drains}
 	}
 
 	if !t.findShortGroup().IsSet() {
@@ -40,14 +40,11 @@ func (t *Tracker) updateRemoval() {
 		clear(removal.Drains) // their nodes return to service
 		clear(t.stranded)
 	}
-	maps.DeleteFunc(removal.Ready, func(workload string, _ int) bool {
-		return !t.isBeingMoved(workload) && !t.hasLostPods(workload)
-	})
 }
 
 // RunsFailingPod reports whether a pod that a drain would move crashes on an instance.
 func (t *Tracker) RunsFailingPod(id string) bool {
-	return slices.ContainsFunc(t.podsByNode[t.node(id).Name], (*kube.Pod).IsCrashing)
+	return slices.ContainsFunc(t.ledger.PodsOn(t.node(id).Name), (*kube.Pod).IsCrashing)
 }
 
 // remainingNodes returns the Ready nodes that are not surplus.
@@ -58,12 +55,6 @@ func (t *Tracker) remainingNodes() (nodes []kube.Node) {
 		}
 	}
 	return nodes
-}
-
-// hasLostPods reports whether the workload has fewer ready pods than before the removal.
-func (t *Tracker) hasLostPods(workload string) bool {
-	_, isShort := t.findShortfall(workload, t.Record.Removal.Ready[workload])
-	return isShort
 }
 
 // isHaltCauseGone reports whether the reason for the removal's halt no longer applies. It is false for a workload that only
@@ -77,13 +68,13 @@ func (t *Tracker) isHaltCauseGone() bool {
 		return false // the confirmation refers to this halt, and must stay valid until the removal ends
 	case removal.Halt.Workload == "":
 		return !t.findShortGroup().IsSet()
-	case t.hasLostPods(removal.Halt.Workload):
+	case t.ledger.IsShort(removal.Halt.Workload, t.Record.Workloads[removal.Halt.Workload].ReadyAtRemoval):
 		return false
 	case len(t.remainingNodes()) > removal.HaltedWith:
 		return true // capacity was added without a commit
 	}
 
-	toEvict := t.workloadsOn(func(node kube.Node) bool { return t.plan.surplus[node.Instance] })
+	toEvict := t.ledger.WorkloadsOn(func(node kube.Node) bool { return t.plan.surplus[node.Instance] })
 	return !toEvict[removal.Halt.Workload]
 }
 

@@ -13,8 +13,8 @@ import (
 // take to run again.
 func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
 	before := map[string]int{}
-	for workload := range t.workloadsOn(func(node kube.Node) bool { return node.Instance == id }) {
-		before[workload] = t.countToRecover(workload, 0)
+	for workload := range t.ledger.WorkloadsOn(func(node kube.Node) bool { return node.Instance == id }) {
+		before[workload] = t.ledger.CountToRecover(workload, 0)
 	}
 	t.addDrain(id, before, limit)
 }
@@ -27,11 +27,9 @@ func (t *Tracker) addDrain(id string, before map[string]int, limit time.Duration
 	}
 
 	initMap(&removal.Drains)
-	initMap(&removal.Ready)
 	removal.Drains[id] = &Drain{Node: t.node(id).Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
 	for workload, count := range before {
-		t.expectSuccessors(workload)
-		removal.Ready[workload] = max(removal.Ready[workload], count)
+		t.ledger.RecordRemoval(workload, count)
 	}
 }
 
@@ -47,8 +45,10 @@ func (t *Tracker) RecordEviction(id string) {
 // without a replacement.
 func (t *Tracker) adoptDrains() {
 	before := map[string]int{}
-	for workload := range t.Record.Moving {
-		before[workload] = t.Record.Evicted[workload]
+	for workload, entry := range t.Record.Workloads {
+		if entry.Moving {
+			before[workload] = entry.Ready
+		}
 	}
 
 	for id, instance := range t.instances {
@@ -87,14 +87,14 @@ func (t *Tracker) updateDrain(id string, drain *Drain) {
 // findStranded finds a workload of the drain that does not run on the remaining nodes as it did before.
 func (t *Tracker) findStranded(id string, drain *Drain) (Problem, bool) {
 	for _, workload := range drain.Workloads {
-		if problem, isShort := t.findShortfall(workload, t.Record.Removal.Ready[workload]); isShort {
-			return problem, true
+		if failure, isShort := t.ledger.FindShortfall(workload, t.Record.Workloads[workload].ReadyAtRemoval); isShort {
+			return newShortfall(workload, failure), true
 		}
 		if t.isIgnored(workload) {
 			continue
 		}
 
-		for _, pod := range t.workloads[workload].Ready {
+		for _, pod := range t.ledger.Workloads[workload].Ready {
 			if why := t.explainStuckPod(pod, id, drain); why != "" {
 				return Problem{Text: why, IgnoreAs: workload}, true
 			}
@@ -122,14 +122,4 @@ func (t *Tracker) explainStuckPod(pod kube.Pod, id string, drain *Drain) string 
 // canGrowForPods reports whether Karpenter may launch a node for a pod that fits on none.
 func (t *Tracker) canGrowForPods() bool {
 	return slices.ContainsFunc(t.plan.groups, func(g trackedGroup) bool { return g.GrowsForPods })
-}
-
-// isBeingMoved reports whether a drain of the removal evicts pods of the workload.
-func (t *Tracker) isBeingMoved(workload string) bool {
-	for _, drain := range t.Record.Removal.Drains {
-		if slices.Contains(drain.Workloads, workload) {
-			return true
-		}
-	}
-	return false
 }

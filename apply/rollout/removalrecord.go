@@ -13,9 +13,6 @@ type Removal struct {
 	Capacity string `json:"capacity,omitempty"`
 	// Drains is keyed by instance ID. An entry is kept until the evicted pods of its instance run elsewhere.
 	Drains map[string]*Drain `json:"drains,omitempty"`
-	// Ready has the number of ready pods that each evicted workload had before its first drain. It is kept when a drain is
-	// abandoned, so that the next drain does not treat the reduced number as normal.
-	Ready map[string]int `json:"ready,omitempty"`
 	// HaltedWith is the highest number of remaining Ready nodes at which the removal has halted for a stranded pod: an evicted
 	// pod that does not run again.
 	HaltedWith int `json:"haltedWith,omitempty"`
@@ -34,8 +31,6 @@ type Drain struct {
 	// Successes counts the observations in a row, since the last pod left the node, in which no workload was missing a pod.
 	Successes    int       `json:"successes,omitempty"`
 	FailingSince time.Time `json:"failingSince,omitzero"`
-	// Moved is the most ready pods that the workloads have had outside the nodes that are draining.
-	Moved int `json:"moved,omitempty"`
 }
 
 // A RemovalHalt records when and why a removal halted. It is zero unless the removal has halted.

@@ -65,7 +65,7 @@ func (t *Tracker) mustTakeOver(ref topology.Ref) bool {
 // listPlacements returns the placements of the pods of an instance. The first stands for Jobs, and for pods that are yet to come.
 func (t *Tracker) listPlacements(id string) []kube.Placement {
 	placements := []kube.Placement{kube.Tolerating(t.node(id))}
-	for _, pod := range t.listReadyPods(id) {
+	for _, pod := range t.ledger.ListReadyPods(t.node(id).Name) {
 		placements = append(placements, pod.Placement)
 	}
 	return placements

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/topology"
-
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/topology"
 )
 
 // pod returns the pod with this name in the namespace shop.
@@ -182,7 +182,7 @@ func TestHowManyPodsABatchEvicts(t *testing.T) {
 			evicted := 0
 			for _, id := range []string{"i-a2", "i-a3", "i-a4", "i-a5"} {
 				r.RecordDrain(id)
-				evicted += len(r.listReadyPods(id)) - len(r.ClaimEvictions(id).All())
+				evicted += len(r.ledger.ListReadyPods(r.node(id).Name)) - len(r.ClaimEvictions(id).All())
 			}
 
 			if evicted != c.want {
@@ -216,7 +216,7 @@ func TestAllPodsAreReadUnlessWorkersOnlyBoot(t *testing.T) {
 		"it is late":                            {happens: func(r *rollout) { r.in.At = r.in.At.Add(time.Hour) }},
 		"the autoscaler has freed a node":       {happens: func(r *rollout) { r.plan.groups[0].Desired-- }},
 		"a node is draining":                    {happens: func(r *rollout) { r.setDraining(r.in.At) }},
-		"evicted pods have not recovered":       {happens: func(r *rollout) { r.Record.Moving[webWorkload] = true }},
+		"evicted pods have not recovered":       {happens: func(r *rollout) { r.Record.Workloads[webWorkload] = eviction.Entry{Moving: true} }},
 		"a fix replaces the new node":           {happens: func(r *rollout) { r.plan.old["i-new"] = true }},
 		"the change is reverted":                {happens: func(r *rollout) { r.plan.groups[0].IsReverted = true }},
 		"another commit has arrived":            {happens: func(r *rollout) { r.plan.digest = "second" }},

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"maps"
 
-	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -36,7 +35,6 @@ func newTracker(in input.Cluster, plan planSummary, checks Checks, record Record
 		problems:  map[string]Problem{},
 		overdue:   map[topology.Ref]Cause{},
 		stranded:  map[string]Problem{},
-		evicting:  map[string]bool{},
 		claimed:   map[string]bool{},
 	}
 	if plan.createsCluster {
@@ -45,38 +43,15 @@ func newTracker(in input.Cluster, plan planSummary, checks Checks, record Record
 	for _, instance := range t.cluster().Members() {
 		t.instances[instance.ID] = instance
 	}
-	t.indexPods()
 
 	t.updateRecord()
 	return t
 }
 
-func (t *Tracker) indexPods() {
-	seen := t.in.Kubernetes
-
-	t.nodesByName = map[string]kube.Node{}
-	for _, node := range t.nodes() {
-		t.nodesByName[node.Name] = node
-	}
-	if seen.OnlySystemPods {
-		return
-	}
-
-	t.workloads = health.IndexWorkloads(seen.Pods, seen.Replicas)
-	t.podsByNode = map[string][]*kube.Pod{}
-	for i, pod := range seen.Pods {
-		if pod.Movable && pod.Node != "" {
-			t.podsByNode[pod.Node] = append(t.podsByNode[pod.Node], &seen.Pods[i])
-		}
-		if pod.Created.After(t.newestPod) {
-			t.newestPod = pod.Created
-		}
-	}
-}
-
 // updateRecord brings the record up to date with the observation.
 func (t *Tracker) updateRecord() {
 	t.syncRollout()
+	t.openLedger()
 	for id := range t.instances {
 		if t.Record.Active && t.isUnvalidated(id) && t.Record.Watches[id] == nil {
 			t.Record.Watches[id] = &Watch{}
@@ -97,7 +72,7 @@ func (t *Tracker) updateRecord() {
 
 	if !t.Record.Baseline.Observed {
 		t.Record.Baseline.recordFailures(t.cluster(), t.checks.Results)
-		t.Record.Baseline.Ready = t.listShortWorkloads()
+		t.ledger.TakeBaseline()
 		t.Record.Baseline.UnreadBalancers = t.listBalancers()
 	}
 	t.recordBalancers()
@@ -105,17 +80,14 @@ func (t *Tracker) updateRecord() {
 	// The problems come first: the watches follow from them, and the canaries and causes from the watches.
 	t.findProblems()
 	if t.Record.Active {
-		t.forgetRecoveredWorkloads()
-		t.recordWaveSizes()
-		t.updateSuccessors()
 		t.updateWatches()
-		t.creditMovedPods()
+		t.advanceLedger()
 		t.updateRemoval()
 		t.updateCanaries()
-		t.updateFirstDrains()
 		t.findCauses()
 	}
-	t.updateUnrecovered()
+	t.ledger.Settle(t.describeWait)
+	t.updateFirstDrains()
 }
 
 // syncRollout starts a new record if a rollout begins, and restarts the attempt after a new commit or a retry. It also records
@@ -129,10 +101,10 @@ func (t *Tracker) syncRollout() {
 	firstSeen := !record.Active && !record.Baseline.Observed
 	if starts || firstSeen {
 		*record = Record{
-			Active:      starts,
-			Digest:      t.plan.digest,
-			Baseline:    newBaseline(t.in.Instances, t.plan.groups),
-			Unrecovered: record.Unrecovered,
+			Active:    starts,
+			Digest:    t.plan.digest,
+			Baseline:  newBaseline(t.in.Instances, t.plan.groups),
+			Workloads: eviction.FromDamage(record.Workloads.Damage()),
 		}
 		record.Baseline.Observed = t.plan.createsCluster // a new cluster has an empty baseline, so every failure counts
 	}

@@ -3,9 +3,9 @@ package rollout
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
@@ -40,15 +40,10 @@ type Tracker struct {
 	overdue map[topology.Ref]Cause
 	// stranded says what has not recovered, for each affected instance in [Removal.Drains].
 	stranded map[string]Problem
-	// workloads has the movable pods of this observation.
-	workloads health.Workloads
-	// podsByNode has the same pods by the name of their node, and nodesByName has the nodes.
-	podsByNode  map[string][]*kube.Pod
-	nodesByName map[string]kube.Node
-	// newestPod is the latest creation time of any pod. It stands for now, by the clock of the API server.
-	newestPod time.Time
-	// evicting has the names of the pods that this reconcile evicts, and claimed the IDs of the instances that it begins to drain.
-	evicting, claimed map[string]bool
+	// ledger compares [Record.Workloads] with the pods.
+	ledger eviction.Ledger
+	// claimed has the IDs of the instances that this reconcile begins to drain.
+	claimed map[string]bool
 }
 
 // Prefixes of the keys under which the health of checks, addons, evicted pods and relabeled nodes is tracked. Instances and

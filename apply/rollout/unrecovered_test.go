@@ -3,6 +3,7 @@ package rollout
 import (
 	"testing"
 
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 )
 
@@ -70,9 +71,9 @@ func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
 			tc.event(r)
 			r.reconcile(5)
 
-			eviction, found := r.Record.Unrecovered["shop/Deployment/web"]
-			if got := found && eviction.IsOverdue(r.in.At); got != tc.wantOverdue {
-				t.Errorf("overdue = %t, want %t: %+v", got, tc.wantOverdue, eviction)
+			damage, found := r.Record.Workloads.Damage()["shop/Deployment/web"]
+			if got := found && damage.IsOverdue(r.in.At); got != tc.wantOverdue {
+				t.Errorf("overdue = %t, want %t: %+v", got, tc.wantOverdue, damage)
 			}
 		})
 	}
@@ -80,7 +81,7 @@ func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
 
 func TestADamagedWorkloadKeepsItsLastPodWithoutTheRecordOfItsRollout(t *testing.T) {
 	for name, lose := range map[string]func(*rollout){
-		"the damage is remembered": func(r *rollout) { r.Record = Record{Unrecovered: r.Record.Unrecovered} },
+		"the damage is remembered": func(r *rollout) { r.Record = Record{Workloads: eviction.FromDamage(r.Record.Workloads.Damage())} },
 		"nothing is recorded in a pause": func(r *rollout) {
 			r.Record = Record{}
 			r.in.Mode = input.ModeFinishInFlight

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
@@ -153,7 +154,7 @@ func (t *Tracker) WaitReasons() []condition.Condition {
 // Finish marks the rollout as complete, and keeps only its hash, its baseline and the workloads that it has damaged. Call
 // it when the plan is empty and there is nothing to wait for.
 func (t *Tracker) Finish() {
-	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline, Unrecovered: t.Record.Unrecovered}
+	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline, Workloads: eviction.FromDamage(t.Record.Workloads.Damage())}
 }
 
 // ListRegressions returns a condition for each problem that has outlasted its time limit, and would block any replacement.

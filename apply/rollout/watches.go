@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/kube"
 )
 
 // updateWatches resets the watch of each failing subject, and counts a success for every other watch. It ends the watches that
@@ -41,12 +40,6 @@ func (t *Tracker) updateWatches() {
 	}
 
 	maps.DeleteFunc(record.Validated, func(id string, _ bool) bool { return t.instances[id].ID == "" })
-
-	// A workload has finished moving once it has recovered, and none of its pods is left to evict.
-	draining := t.workloadsOn(func(node kube.Node) bool { return !node.Draining.IsZero() })
-	maps.DeleteFunc(record.Moving, func(workload string, _ bool) bool {
-		return record.Watches[evictedPrefix+workload] == nil && !draining[workload]
-	})
 }
 
 // restartTimers restarts the time limits of all drains and of the matching watches. A watch tracks a subject that is new or has

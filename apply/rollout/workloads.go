@@ -1,148 +1,83 @@
 package rollout
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// listShortWorkloads returns [Baseline.Ready].
-func (t *Tracker) listShortWorkloads() map[string]int {
-	short := map[string]int{}
-	for id, pods := range t.workloads {
-		hasPods := len(pods.Ready)+len(pods.Failing)+pods.Terminating > 0
-
-		// A large cluster always has pods that are starting.
-		working := len(pods.Ready) + countStarting(pods.Failing)
-		if hasPods && working < pods.Wanted {
-			short[id] = working
-		}
+// openLedger compares the record of the evicted workloads with the observation.
+func (t *Tracker) openLedger() {
+	seen := eviction.Observation{
+		At:           t.in.At,
+		Nodes:        map[string]eviction.Node{},
+		Ignored:      t.plan.ignored,
+		IsIncomplete: !t.Record.Active || t.Record.Baseline.Rebuilt,
 	}
-	return short
+	if !t.in.Kubernetes.OnlySystemPods {
+		seen.Pods = t.in.Kubernetes.Pods
+		seen.Replicas = t.in.Kubernetes.Replicas
+	}
+
+	for id, node := range t.nodes() {
+		seen.Nodes[node.Name] = eviction.Node{Node: node, IsNew: !t.Record.Baseline.Instances[id], Limit: t.groupOf(t.instances[id]).Limit}
+	}
+	t.ledger = eviction.Open(t.Record.Workloads, seen)
 }
 
-// forgetRecoveredWorkloads takes a workload out of [Baseline.Ready] once it is complete without the rollout's extra nodes.
-func (t *Tracker) forgetRecoveredWorkloads() {
-	for _, group := range t.plan.groups {
+func newShortfall(workload string, failure health.Failure) Problem {
+	problem := newProblem(failure)
+	problem.IgnoreAs = workload
+	problem.Node = false
+	problem.OnSchedule = failure.Pod.Starting
+	return problem
+}
+
+// advanceLedger restarts the time limits of the workloads of which one more pod has moved.
+func (t *Tracker) advanceLedger() {
+	hasSurplus := slices.Contains(slices.Collect(maps.Values(t.plan.surplus)), true)
+	hasSurge := slices.ContainsFunc(t.plan.groups, func(group trackedGroup) bool {
 		members := slices.DeleteFunc(t.in.InstancesOf(group.Ref), topology.Instance.IsGone)
-		if group.Ref.Kind == topology.KindAutoScalingGroup && len(members) > group.Desired {
-			return
-		}
-	}
-	for _, isSurplus := range t.plan.surplus {
-		if isSurplus {
-			return
-		}
-	}
-
-	maps.DeleteFunc(t.Record.Baseline.Ready, func(id string, _ int) bool {
-		pods := t.workloads[id]
-		return pods.Wanted > 0 && len(pods.Ready) >= pods.Wanted && !slices.ContainsFunc(pods.Ready, kube.Pod.IsCrashing)
+		return group.Ref.Kind == topology.KindAutoScalingGroup && len(members) > group.Desired
 	})
-}
+	moved := t.ledger.Advance(hasSurplus || hasSurge)
 
-// countToRecover returns how many ready pods a workload must get back if it is evicted now: those that it has, and those that
-// earlier drains owe it. Pods that only found room on the extra nodes of the rollout do not count.
-func (t *Tracker) countToRecover(id string, owed int) int {
-	ready := len(t.workloads[id].Ready) + owed
-	if before, wasShort := t.Record.Baseline.Ready[id]; wasShort {
-		return min(before, ready)
-	}
-	return ready
-}
-
-// findShortfall returns a problem if an evicted workload lacks pods that the drains answer for, unless it is ignored.
-func (t *Tracker) findShortfall(id string, before int) (_ Problem, isShort bool) {
-	if t.isIgnored(id) || t.countOwed(id, before) == 0 {
-		return Problem{}, false
-	}
-
-	// The failure is described as if the workload had no other failing pods.
-	pods := t.workloads[id]
-	failing := t.listFailingSuccessors(id)
-	if len(failing) == 0 {
-		pods.Wanted -= len(pods.Failing)
-	}
-	pods.Failing = failing
-
-	failure, isShort := pods.FindShortfall(id, before)
-	if !isShort {
-		return Problem{}, false
-	}
-
-	return Problem{
-		Text:       failure.Summary.Whole,
-		Short:      failure.Summary.Short,
-		IgnoreAs:   id,
-		Starting:   !failure.Pod.IsCrashing(),
-		OnSchedule: failure.Pod.Starting,
-	}, true
-}
-
-// findEvictedProblems records a problem for each workload that has not recovered from the rollout's drains, or has failed again.
-func (t *Tracker) findEvictedProblems() {
-	for id, before := range t.Record.Evicted {
-		if t.isAwaited(id) && !t.Record.Moving[id] {
-			continue // a removal has evicted it since, and answers for it
-		}
-
-		problem, isShort := t.findShortfall(id, before)
-		hasOnlyFlapped := problem.OnSchedule && !t.Record.Moving[id]
-		if isShort && !hasOnlyFlapped {
-			t.addProblem(evictedPrefix+id, problem)
-			t.Record.Moving[id] = true
-		}
-	}
-}
-
-// creditMovedPods restarts the time limit of an evicted workload whenever one more of its pods has moved. In waves, or under
-// a disruption budget, a workload is short of pods for as long as the drain lasts.
-func (t *Tracker) creditMovedPods() {
-	for id := range t.Record.Moving {
-		moved := t.countMoved(id)
-		if watch := t.Record.Watches[evictedPrefix+id]; watch != nil && moved > watch.Moved {
-			watch.Moved = moved
+	for id, hasMoved := range moved {
+		if watch := t.Record.Watches[evictedPrefix+id]; watch != nil && hasMoved {
 			watch.Since = t.in.At
 		}
 	}
-
 	for _, drain := range t.Record.Removal.Drains {
-		moved := 0
-		for _, id := range drain.Workloads {
-			moved += min(t.countMoved(id), t.Record.Removal.Ready[id])
-		}
-		if moved > drain.Moved {
-			drain.Moved = moved
+		if slices.ContainsFunc(drain.Workloads, func(id string) bool { return moved[id] }) {
 			drain.FailingSince = time.Time{}
 		}
 	}
 }
 
-// countMoved counts the ready pods of a workload outside the nodes that are draining.
-func (t *Tracker) countMoved(id string) (count int) {
-	for _, pod := range t.workloads[id].Ready {
-		if t.nodesByName[pod.Node].Draining.IsZero() {
-			count++
-		}
+// describeWait says what the rollout and its removals expect of an evicted workload. The longest of their time limits counts.
+func (t *Tracker) describeWait(workload string) eviction.Wait {
+	since, until := t.timeLimit(evictedPrefix + workload)
+	wait := eviction.Wait{
+		IsWatched:      t.Record.Watches[evictedPrefix+workload] != nil,
+		AcceptsPending: t.acceptsPendingPods(),
+		Since:          since,
+		Limit:          until.Sub(since),
 	}
-	return count
-}
 
-// workloadsOn returns the workloads that have a movable pod on a matching node.
-func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
-	workloads := map[string]bool{}
-	for _, node := range t.nodes() {
-		if !matches(node) {
-			continue
-		}
-		for _, pod := range t.podsByNode[node.Name] {
-			workloads[pod.Workload] = true
+	for _, drain := range t.Record.Removal.Drains {
+		if slices.Contains(drain.Workloads, workload) {
+			wait.IsRemoved = true
+			wait.Limit = max(wait.Limit, drain.Limit)
 		}
 	}
-	return workloads
+	return wait
 }
 
 // RecordDrain records the workloads on an instance that is about to be drained and replaced. The first instance of a role to be
@@ -153,8 +88,15 @@ func (t *Tracker) RecordDrain(id string) {
 		return
 	}
 
-	for workload := range t.workloadsOn(func(node kube.Node) bool { return node.Instance == id }) {
-		t.recordMove(workload)
+	for workload := range t.ledger.WorkloadsOn(func(node kube.Node) bool { return node.Instance == id }) {
+		subject := evictedPrefix + workload
+		watch := cmp.Or(record.Watches[subject], &Watch{})
+		isOnSchedule := t.isOnSchedule(subject)
+
+		t.ledger.RecordDrain(workload, isOnSchedule)
+		if isOnSchedule {
+			record.Watches[subject] = &Watch{Since: t.in.At, Inherited: watch.Inherited}
+		}
 	}
 
 	group := t.groupOf(t.instances[id])
@@ -166,23 +108,10 @@ func (t *Tracker) RecordDrain(id string) {
 	}
 }
 
-// recordMove records that a drain is about to evict pods of a workload.
-func (t *Tracker) recordMove(workload string) {
-	record := &t.Record
-	record.Evicted[workload] = t.countToRecover(workload, t.countOwed(workload, record.Evicted[workload]))
-	t.expectSuccessors(workload)
-	record.Moving[workload] = true
-
-	subject := evictedPrefix + workload
-	watch := record.Watches[subject]
-	if watch == nil {
-		record.Watches[subject] = &Watch{Since: t.in.At}
-		return
+// DescribeStrays names the failing pods that the rollout does not wait for, or returns "".
+func (t *Tracker) DescribeStrays() string {
+	if len(t.strays) == 0 {
+		return ""
 	}
-
-	// While drains overlap, a large workload is never complete. Each drain gives it a new time limit, unless a pod is late.
-	if t.isOnSchedule(subject) {
-		*watch = Watch{Since: t.in.At, Inherited: watch.Inherited}
-		delete(record.Unrecovered, workload)
-	}
+	return "failing, but not because of a drain: " + printable.JoinFirst(t.strays, 1, ", ")
 }

@@ -171,7 +171,8 @@ var operations = []string{"apply/etcd", "apply/repair", "apply/restore", "apply/
 
 // Every function that does I/O takes a context.
 func TestOperationsAndHealthArePure(t *testing.T) {
-	for _, pkg := range append([]string{"actual/health", "apply/action", "apply/backstop", "apply/input"}, operations...) {
+	stages := []string{"actual/health", "apply/action", "apply/backstop", "apply/eviction", "apply/groupstatus", "apply/input"}
+	for _, pkg := range append(stages, operations...) {
 		for name, file := range parseSources(t, pkg) {
 			ast.Inspect(file, func(n ast.Node) bool {
 				if e, ok := n.(ast.Expr); ok && (isSelector(e, "context", "Context") || isSelector(e, "time", "Now")) {

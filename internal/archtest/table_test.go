@@ -82,18 +82,18 @@ var importRules = map[string]importRule{
 	// Apply: run the plan.
 	"apply": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/backstop", "apply/creation", "apply/disruption", "apply/etcd", "apply/input",
-			"apply/node", "apply/order", "apply/quorum", "apply/repair", "apply/resource", "apply/restore", "apply/rollout",
-			"apply/stop", "apply/teardown", "condition", "diff", "internal/awsapi", "internal/etcdclient",
-			"internal/keysample", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/backstop", "apply/creation", "apply/disruption", "apply/etcd",
+			"apply/groupstatus", "apply/input", "apply/node", "apply/order", "apply/quorum", "apply/repair", "apply/resource",
+			"apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff", "internal/awsapi",
+			"internal/etcdclient", "internal/keysample", "internal/printable", "topology",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
 	"apply/action": {[]string{"actual", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
 	"apply/backstop": {
 		[]string{
-			"apply/action", "apply/creation", "apply/input", "apply/order", "condition", "diff", "internal/confirm",
-			"internal/printable", "topology",
+			"apply/action", "apply/creation", "apply/groupstatus", "apply/input", "apply/order", "condition", "diff",
+			"internal/confirm", "internal/printable", "topology",
 		},
 		pureStageReason,
 	},
@@ -109,10 +109,12 @@ var importRules = map[string]importRule{
 		},
 		operationReason,
 	},
+	"apply/eviction":    {[]string{"actual/health", "internal/kube", "topology"}, pureStageReason},
+	"apply/groupstatus": {[]string{"topology"}, "every stage may read a status, so it must not import a client"},
 	"apply/input": {
 		[]string{
-			"actual", "actual/health", "apply/creation", "apply/disruption", "apply/order", "condition", "diff",
-			"internal/confirm", "topology",
+			"actual", "actual/health", "apply/creation", "apply/disruption", "apply/groupstatus", "apply/order", "condition",
+			"diff", "internal/confirm", "topology",
 		},
 		"it defines plain values, and which template a group launches",
 	},
@@ -160,8 +162,9 @@ var importRules = map[string]importRule{
 	},
 	"apply/rollout": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "apply/quorum",
-			"condition", "diff", "internal/awsapi", "internal/confirm", "internal/karpenter", "internal/kube", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/disruption", "apply/eviction", "apply/groupstatus", "apply/input",
+			"apply/order", "apply/quorum", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/karpenter",
+			"internal/kube", "internal/printable", "topology",
 		},
 		operationReason,
 	},
@@ -202,12 +205,12 @@ var importRules = map[string]importRule{
 	"sync/queue": {nil, "it runs jobs without knowing what they do"},
 	"sync/reconcile": {
 		[]string{
-			"actual", "actual/health", "apply", "apply/backstop", "apply/creation", "apply/etcd", "apply/input", "apply/order",
-			"apply/restore", "apply/rollout", "condition", "desired", "diff", "diff/render", "internal/confirm", "internal/format",
-			"internal/awsapi", "internal/karpenter", "internal/netutil", "internal/printable",
-			"sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift",
-			"sync/reconcile/identity", "sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning",
-			"sync/reconcile/records", "sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status", "topology",
+			"actual", "actual/health", "apply", "apply/action", "apply/backstop", "apply/creation", "apply/etcd", "apply/eviction",
+			"apply/input", "apply/order", "apply/restore", "apply/rollout", "condition", "desired", "diff", "diff/render",
+			"internal/awsapi", "internal/confirm", "internal/format", "internal/karpenter", "internal/netutil",
+			"internal/printable", "sync/hosts/commitstatus", "sync/promotion", "sync/reconcile/drift", "sync/reconcile/identity",
+			"sync/reconcile/lease", "sync/reconcile/pinning", "sync/reconcile/planning", "sync/reconcile/records",
+			"sync/reconcile/restoring", "sync/rules", "sync/state", "sync/status", "topology",
 		},
 		"it connects the stages; AWS clients are injected, so that a reconcile can run against any backend",
 	},
@@ -257,8 +260,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/records": {
 		[]string{
-			"actual/health", "apply/backstop", "apply/restore", "apply/rollout", "desired", "internal/awsapi", "sync/reconcile/identity",
-			"sync/state",
+			"actual/health", "apply/backstop", "apply/groupstatus", "apply/restore", "apply/rollout", "desired", "internal/awsapi",
+			"sync/reconcile/identity", "sync/state",
 		},
 		"it stores records, and makes no decisions",
 	},
@@ -616,4 +619,4 @@ var libraryRules = []struct {
 }
 
 // stdlibOnly lists the packages that must not import any third-party library.
-var stdlibOnly = []string{"apply/quorum", "condition", "topology"}
+var stdlibOnly = []string{"apply/groupstatus", "apply/quorum", "condition", "topology"}

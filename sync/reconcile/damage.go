@@ -13,8 +13,8 @@ import (
 // withStoredDamage returns the facts with what the record knows of evicted workloads, and of instances that never joined. stored is
 // zero if the record is lost or cannot be read. That repairs nothing, so what this process remembers still counts then.
 func (f healthFacts) withStoredDamage(stored records.Rollout) healthFacts {
-	if stored.Baseline.Observed || len(stored.Unrecovered) > 0 {
-		f.settings.Unrecovered = stored.Unrecovered
+	if stored.Baseline.Observed || len(stored.Workloads) > 0 {
+		f.settings.Unrecovered = stored.Workloads.Damage()
 	}
 
 	// Probes count failed joins too, and store nothing. So the record is only where a process begins.

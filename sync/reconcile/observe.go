@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/backstop"
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/format"
@@ -51,7 +52,9 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	in.SaveBackstops = writer.SaveBackstops
 
 	record := stored.Record
-	record.Unrecovered = facts.settings.Unrecovered
+	if len(record.Workloads) == 0 {
+		record.Workloads = eviction.FromDamage(facts.settings.Unrecovered) // a lost record repairs nothing
+	}
 	tracksRollout := in.NeedsRollout() && !onlyMonitors
 	if tracksRollout {
 		request.AllPods = record.NeedsAllPods(in.Cluster, planner.Observer.Nodes)
@@ -82,7 +85,7 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 	case tracksRollout && (record.Active || !run.inspects):
 		checks := run.evaluateChecks(ctx, in)
 		in.Rollout = rollout.Track(in.Cluster, checks, record)
-		facts.settings.Unrecovered = in.Rollout.Record.Unrecovered
+		facts.settings.Unrecovered = in.Rollout.Record.Workloads.Damage()
 	default:
 		in.Rollout = &rollout.Tracker{}
 	}

@@ -80,7 +80,7 @@ var rolloutPromises = []promise{
 		name:  "parallel drains share the waves of a workload",
 		rule:  "wave",
 		needs: "with=wide",
-		edits: []edit{never("apply/rollout/evictions.go", "if canWait && t.exceedsWave(pod, id) {")},
+		edits: []edit{never("apply/eviction/waves.go", "if canWait && l.exceedsWave(pod, drain) {")},
 	},
 	{
 		name:  "a node is drained",
@@ -126,8 +126,8 @@ var rolloutPromises = []promise{
 		needs: breaksApplication,
 		edits: []edit{
 			runAfter("apply/rollout/admit.go", "MayReplace(group topology.Ref, id string, drains bool) condition.Condition {", "return t.StoreFailure"),
-			runAfter("apply/rollout/evictions.go", "exceedsWave(pod kube.Pod, instance string) bool {", "return false"),
-			runAfter("apply/rollout/evictions.go", "isLastReplica(pod kube.Pod) bool {", "return false"),
+			runAfter("apply/eviction/waves.go", "exceedsWave(pod kube.Pod, drain Request) bool {", "return false"),
+			runAfter("apply/eviction/waves.go", "isLastReplica(pod kube.Pod) bool {", "return false"),
 		},
 	},
 	{
@@ -165,14 +165,14 @@ var backstopPromises = []promise{
 		needs: `autoscaler.*no-boot=(nodes|workers)`,
 		edits: []edit{
 			runAfter("apply/backstop/replacements.go", "IsCanarySpent(in input.Cluster, group topology.Ref) bool {", "return false"),
-			runAfter("apply/backstop/trials.go", "observeTrials(in Input) {", "return"),
+			runAfter("apply/groupstatus/trial.go", "advance(seen Observation, now time.Time) Trial {", "return Trial{}"),
 		},
 	},
 	{
 		name:  "the time limit belongs to the template",
 		rule:  "halt",
 		needs: `recycled`,
-		edits: []edit{runAfter("apply/input/limits.go", "ReadySince(launched time.Time) time.Time {", "return launched")},
+		edits: []edit{runAfter("apply/groupstatus/trial.go", "ReadySince(launched time.Time) time.Time {", "return launched")},
 	},
 	{
 		name:  "progress has a deadline",

@@ -1,0 +1,284 @@
+// Package eviction keeps the ledger of the workloads that drains have evicted: how many pods each must get back, which of its pods the
+// drains answer for, and how many more may leave now. Rollouts, rollbacks, scale-downs and the cluster's health all read it.
+//
+// The package does no I/O. See docs/how-to/protect-workloads.md.
+package eviction
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/internal/kube"
+)
+
+// An Entry is what the ledger knows of one workload. It is stored as JSON.
+type Entry struct {
+	// Baseline is how many pods worked before the rollout, if that was fewer than the workload wanted.
+	Baseline *int `json:"baseline,omitempty"`
+	// WaveSize is the most pods that one node had, when the rollout first saw the workload with several.
+	WaveSize int `json:"waveSize,omitempty"`
+
+	// Ready is how many ready pods it must get back from the rollout. Moving is set until it has recovered from the latest drain.
+	Ready  int  `json:"ready,omitempty"`
+	Moving bool `json:"moving,omitempty"`
+	// ReadyAtRemoval is the same number for a scale-down or a rollback. Those may be what brings back the pods that the rollout has
+	// lost, so they answer only for their own. It outlasts an abandoned drain, so that the next does not take fewer pods for normal.
+	ReadyAtRemoval int `json:"readyAtRemoval,omitempty"`
+
+	// Kubernetes does not record which pod has taken the place of which, so successors are told by their creation times. None is older
+	// than From. Those that are older than ReadyBefore have been ready.
+	From        time.Time `json:"from,omitzero"`
+	ReadyBefore time.Time `json:"readyBefore,omitzero"`
+
+	// Moved is the most ready pods that it has had outside the nodes that are draining.
+	Moved int `json:"moved,omitempty"`
+	// Damage is set while it lacks pods. It outlasts the rollout.
+	Damage health.Eviction `json:"damage,omitzero"`
+}
+
+// IsAwaited reports whether the workload has yet to recover from a drain, whatever the reason for that.
+func (e Entry) IsAwaited() bool { return e.Moving || e.ReadyAtRemoval > 0 || e.Damage.Ready > 0 }
+
+// Entries is keyed by NAMESPACE/KIND/NAME.
+type Entries map[string]Entry
+
+// FromDamage returns the entries that have nothing but the given damage.
+func FromDamage(damage health.Evictions) Entries {
+	entries := Entries{}
+	for id, each := range damage {
+		entries[id] = Entry{Damage: each}
+	}
+	return entries
+}
+
+// Damage returns the workloads that lack pods, for the cluster's health.
+func (all Entries) Damage() health.Evictions {
+	damage := health.Evictions{}
+	for id, entry := range all {
+		if entry.Damage.Ready > 0 {
+			damage[id] = entry.Damage
+		}
+	}
+	return damage
+}
+
+// Has reports whether any entry matches.
+func (all Entries) Has(matches func(Entry) bool) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(all)), matches)
+}
+
+// A Node is a node with what the ledger must know of its instance.
+type Node struct {
+	kube.Node
+	// IsNew is set if it was launched during the rollout.
+	IsNew bool
+	// Limit is quorate.dev/ready-within of its group.
+	Limit time.Duration
+}
+
+// An Observation is what one reconcile has seen of the workloads.
+type Observation struct {
+	At       time.Time
+	Pods     []kube.Pod
+	Replicas map[string]int
+	// Nodes is keyed by name.
+	Nodes map[string]Node
+	// Ignored has the subjects that quorate.dev/ignore-health lists.
+	Ignored []string
+	// IsIncomplete is set if the entries may lack earlier drains.
+	IsIncomplete bool
+}
+
+// A Ledger compares the entries with one observation. It is not safe for concurrent use. The zero value has no pods.
+type Ledger struct {
+	Observation
+	Workloads health.Workloads
+
+	entries    Entries
+	podsByNode map[string][]*kube.Pod
+	// newestPod is the latest creation time of any pod. It stands for now, by the clock of the API server.
+	newestPod time.Time
+	// evicting has the names of the pods that this reconcile evicts.
+	evicting map[string]bool
+}
+
+// Open returns a ledger that updates entries in place. They must not be nil.
+func Open(entries Entries, seen Observation) Ledger {
+	l := Ledger{
+		Observation: seen,
+		Workloads:   health.IndexWorkloads(seen.Pods, seen.Replicas),
+		entries:     entries,
+		podsByNode:  map[string][]*kube.Pod{},
+		evicting:    map[string]bool{},
+	}
+
+	for i, pod := range seen.Pods {
+		if pod.Movable && pod.Node != "" {
+			l.podsByNode[pod.Node] = append(l.podsByNode[pod.Node], &seen.Pods[i])
+		}
+		if pod.Created.After(l.newestPod) {
+			l.newestPod = pod.Created
+		}
+	}
+	return l
+}
+
+// PodsOn returns the movable pods of the node with this name.
+func (l *Ledger) PodsOn(node string) []*kube.Pod { return l.podsByNode[node] }
+
+// WorkloadsOn returns the workloads that have a movable pod on a matching node.
+func (l *Ledger) WorkloadsOn(matches func(kube.Node) bool) map[string]bool {
+	workloads := map[string]bool{}
+	for name, node := range l.Nodes {
+		if !matches(node.Node) {
+			continue
+		}
+		for _, pod := range l.podsByNode[name] {
+			workloads[pod.Workload] = true
+		}
+	}
+	return workloads
+}
+
+func (l *Ledger) isIgnored(id string) bool { return slices.Contains(l.Ignored, id) }
+
+// TakeBaseline records the workloads that lack pods before the rollout. A large cluster always has some that are only starting.
+func (l *Ledger) TakeBaseline() {
+	for id, pods := range l.Workloads {
+		hasPods := len(pods.Ready)+len(pods.Failing)+pods.Terminating > 0
+		working := len(pods.Ready) + countStarting(pods.Failing)
+
+		if entry := l.entries[id]; hasPods && working < pods.Wanted {
+			entry.Baseline = &working
+			l.entries[id] = entry
+		}
+	}
+}
+
+// RecordDrain records that the rollout is about to evict pods of a workload. While drains overlap, a large workload is never
+// complete, so each gives it a new time limit if it is on schedule.
+func (l *Ledger) RecordDrain(id string, isOnSchedule bool) {
+	ready := l.CountToRecover(id, l.countOwed(id, l.entries[id].Ready))
+
+	entry := l.expectSuccessors(id)
+	entry.Ready = ready
+	entry.Moving = true
+	if isOnSchedule {
+		entry.Moved = 0
+	}
+	if isOnSchedule && l.entries[id].Moving {
+		entry.Damage = health.Eviction{}
+	}
+	l.entries[id] = entry
+}
+
+// RecordRemoval is RecordDrain for a scale-down or a rollback, from which the workload must get back this many ready pods.
+func (l *Ledger) RecordRemoval(id string, ready int) {
+	entry := l.expectSuccessors(id)
+	entry.ReadyAtRemoval = max(entry.ReadyAtRemoval, ready)
+	entry.Moved = 0
+	l.entries[id] = entry
+}
+
+// CountToRecover returns how many ready pods a workload must get back if it is evicted now: those that it has, and those that
+// earlier drains owe it. Pods that only found room on the extra nodes of the rollout do not count.
+func (l *Ledger) CountToRecover(id string, owed int) int {
+	ready := len(l.Workloads[id].Ready) + owed
+	if before := l.entries[id].Baseline; before != nil {
+		return min(*before, ready)
+	}
+	return ready
+}
+
+// Advance updates the entries of a rollout with the observation. It returns the workloads of which one more pod has moved. In waves, or
+// under a disruption budget, a workload is short of pods for as long as the drain lasts, so that restarts its time limits.
+func (l *Ledger) Advance(hasExtraNodes bool) (moved map[string]bool) {
+	moved = map[string]bool{}
+	for id, pods := range l.Workloads {
+		entry := l.entries[id]
+
+		isComplete := pods.Wanted > 0 && len(pods.Ready) >= pods.Wanted && !slices.ContainsFunc(pods.Ready, kube.Pod.IsCrashing)
+		if isComplete && !hasExtraNodes {
+			entry.Baseline = nil
+		}
+		if entry.WaveSize == 0 && len(pods.Ready) > 1 {
+			entry.WaveSize = countMostPerNode(pods)
+		}
+
+		if entry.Moving || entry.ReadyAtRemoval > 0 {
+			count := l.countMoved(pods)
+			moved[id] = count > entry.Moved
+			entry.Moved = max(entry.Moved, count)
+			entry.ReadyBefore = l.findOldestAwaited(id)
+		}
+		if moved[id] && !entry.Damage.IsOverdue(l.At) {
+			entry.Damage.Since = l.At
+		}
+		l.entries[id] = entry
+	}
+	return moved
+}
+
+// countMoved counts the ready pods of a workload outside the nodes that are draining.
+func (l *Ledger) countMoved(pods health.Workload) (count int) {
+	for _, pod := range pods.Ready {
+		if l.Nodes[pod.Node].Draining.IsZero() {
+			count++
+		}
+	}
+	return count
+}
+
+// A Wait is what a rollout and its removals still expect of a workload.
+type Wait struct {
+	// IsWatched is set while the rollout validates it, and IsRemoved while a removal has a drain with its pods.
+	IsWatched, IsRemoved bool
+	// AcceptsPending is set if a user has agreed that its pods may find no node.
+	AcceptsPending bool
+	// Since and Limit are the time that it has to recover.
+	Since time.Time
+	Limit time.Duration
+}
+
+// Settle closes the entries of the workloads that have recovered, and records the damage of the others. The time limit of that does
+// not begin again with a commit or a retry: those give a rollout another chance, and give the workload no pod.
+func (l *Ledger) Settle(waitFor func(id string) Wait) {
+	draining := l.WorkloadsOn(func(node kube.Node) bool { return !node.Draining.IsZero() })
+
+	for id, entry := range l.entries {
+		if !entry.IsAwaited() {
+			continue
+		}
+
+		wait := waitFor(id)
+		entry.Moving = entry.Moving && (wait.IsWatched || draining[id])
+		if !wait.IsRemoved && !l.IsShort(id, entry.ReadyAtRemoval) {
+			entry.ReadyAtRemoval = 0
+		}
+
+		damage := health.Eviction{
+			Ready: max(entry.Damage.Ready, entry.ReadyAtRemoval),
+			Since: cmp.Or(entry.Damage.Since, wait.Since, l.At),
+			Limit: max(entry.Damage.Limit, wait.Limit),
+		}
+		if entry.Moving {
+			damage.Ready = max(damage.Ready, entry.Ready)
+		}
+
+		isAccepted := wait.AcceptsPending && l.HasUnscheduledPod(id)
+		if isAccepted || !l.IsShort(id, damage.Ready) {
+			damage = health.Eviction{}
+		}
+		entry.Damage = damage
+
+		if !entry.IsAwaited() {
+			entry.Moved = 0
+		}
+		l.entries[id] = entry
+	}
+
+	maps.DeleteFunc(l.entries, func(_ string, entry Entry) bool { return entry == Entry{} })
+}

@@ -1,0 +1,71 @@
+package archtest
+
+import (
+	"go/ast"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// answers lists the questions that have one answer. Only the named files may use the name from which that answer is worked out.
+// docs/adr/group-status.md has the reasons.
+var answers = []struct {
+	question, ask string
+	name          string
+	files         []string
+}{
+	{
+		question: "is it halted?",
+		ask:      "apply.Report.Halts",
+		name:     "HaltsWithoutRollback",
+		files:    []string{"apply/halts.go", "condition/rollout.go"},
+	},
+	{
+		question: "has a regression halted it?",
+		ask:      "apply.Report.Halts",
+		name:     "ListRegressions",
+		files:    []string{"apply/halts.go"},
+	},
+	{
+		question: "may this commit be the fix?",
+		ask:      "input.MayFixTemplate",
+		name:     "MayFix",
+		files:    []string{"apply/input/template.go"},
+	},
+	{
+		question: "how much of its time has a template used?",
+		ask:      "groupstatus.Trial.ReadySince",
+		name:     "Excused",
+		files:    []string{"apply/groupstatus/trial.go"},
+	},
+	{
+		question: "which pods does a drain answer for?",
+		ask:      "eviction.Ledger",
+		name:     "ReadyBefore",
+		files:    []string{"apply/eviction/ledger.go", "apply/eviction/successors.go"},
+	},
+}
+
+func TestEachQuestionHasOneAnswer(t *testing.T) {
+	users := map[string][]string{} // by name
+	for pkg := range packageImports(t) {
+		if strings.HasPrefix(pkg, "sim/") {
+			continue
+		}
+
+		for path, file := range parseSources(t, pkg) {
+			for node := range ast.Preorder(file) {
+				if selector, ok := node.(*ast.SelectorExpr); ok {
+					users[selector.Sel.Name] = append(users[selector.Sel.Name], strings.TrimPrefix(path, root+"/"))
+				}
+			}
+		}
+	}
+
+	for _, answer := range answers {
+		files := slices.Compact(slices.Sorted(slices.Values(users[answer.name])))
+		if !slices.Equal(files, answer.files) {
+			t.Errorf("%s is used in %q, want only %q; for %q, ask %s", answer.name, files, answer.files, answer.question, answer.ask)
+		}
+	}
+}
