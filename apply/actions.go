@@ -163,8 +163,7 @@ func (e *executor) changeTemplate(ctx context.Context, a action.Action) error {
 		return wrap(resources.WriteTemplate(ctx, a.Group, a.Template), "write %s", a.Template.Ref)
 	case action.CopyTemplate:
 		group, _ := topology.Find[topology.AutoScalingGroup](e.in.Have(), topology.AutoScalingGroup{Name: a.Group}.Ref())
-		bootHash := e.in.Facts.TemplateVersions[group.LaunchTemplate][a.Version].BootHash
-		return wrap(resources.CopyTemplate(ctx, group, a.Version, bootHash), "roll %s back to version %s", a.Group, a.Version)
+		return wrap(e.copyTemplate(ctx, group, a.Version), "roll %s back to version %s", a.Group, a.Version)
 	case action.VerifyTemplate:
 		return resources.VerifyTemplate(ctx, a.Group, a.Settings, a.Fields)
 	case action.FollowLatest:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/action"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -155,6 +157,27 @@ func (e *executor) restoreLaunch(ctx context.Context, group input.Group, version
 		actions = append(actions, action.BestEffort{restoreSettings})
 	}
 	return e.doAll(ctx, actions, out)
+}
+
+// copyTemplate carries out [action.CopyTemplate]. The group's tags come first, because nothing would repeat them after the copy.
+func (e *executor) copyTemplate(ctx context.Context, group topology.AutoScalingGroup, version string) error {
+	versions := e.in.Facts.TemplateVersions[group.LaunchTemplate]
+	launched := versions[e.in.Facts.LaunchedVersions[group.Ref()]].Content
+	earlier, exists := versions[version]
+
+	retag := diff.SwitchTags(group, launched, earlier.Content)
+	if !exists || len(retag.Fields) == 0 {
+		return e.resources.CopyTemplate(ctx, group, version, earlier.BootHash)
+	}
+	if err := e.resources.Update(ctx, retag); err != nil {
+		return fmt.Errorf("restore its tags: %w", err)
+	}
+
+	err := e.resources.CopyTemplate(ctx, group, version, earlier.BootHash)
+	if errors.Is(err, resource.ErrNoWayBack) {
+		return cmp.Or(e.resources.Update(ctx, diff.SwitchTags(group, earlier.Content, launched)), err)
+	}
+	return err
 }
 
 // abandonRollback gives a group its failed template again, because AWS refuses the earlier one. That is what Git has, and it may

@@ -71,3 +71,14 @@ func (p *Plan) noteMissingRollbacks() {
 		}
 	}
 }
+
+// SwitchTags returns the change to a group's own tags that goes with a switch from one launch template to another. The group passes
+// its tags on to each instance, where they take precedence over the template's, so they decide a new node's labels too.
+func SwitchTags(group topology.AutoScalingGroup, from, to topology.LaunchTemplate) Change {
+	have := group
+	have.Tags = compareKeys(from.Tags, []topology.Tags{to.Tags}).Apply(group.Tags)
+
+	want := group
+	want.Tags = compareKeys(to.Tags, []topology.Tags{from.Tags}).Apply(group.Tags)
+	return Change{Ref: group.Ref(), Effect: InPlace, Want: want, Have: have, Fields: exactTags(want, have)}
+}

@@ -97,7 +97,7 @@ type (
 		Group    topology.AutoScalingGroup
 		Template diff.Change
 	}
-	// CopyTemplate does the same with the content and the boot files of an earlier version.
+	// CopyTemplate does the same with the content, the boot files and the tags of an earlier version.
 	CopyTemplate struct{ Group, Version string }
 	// VerifyTemplate fails unless Auto Scaling accepts the version that a group launches. It also writes the named Fields
 	// of Settings, which are accepted or refused together with it.

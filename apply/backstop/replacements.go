@@ -52,7 +52,9 @@ func identifyChange(in input.Cluster, ref topology.Ref) string {
 // observeReplacements forgets the changes that are over, and the canaries that have a working successor.
 func (r *Record) observeReplacements(in Input) {
 	for group, replacement := range r.Replacements {
-		if !replacement.isCurrent(in.Cluster, group) || in.EndedHalts[group].IsSet() {
+		// A group that was rolled back, and is not halted, is about to get a fix or another try.
+		startsAgain := in.EndedHalts[group].IsSet() || (in.IsRolledBack(group) && !in.HaltOf(group).IsSet())
+		if !replacement.isCurrent(in.Cluster, group) || startsAgain {
 			delete(r.Replacements, group)
 			continue
 		}

@@ -123,8 +123,17 @@ func (in Cluster) IsRolledBack(ref topology.Ref) bool {
 func (in Cluster) ListRolledBack() map[topology.Ref][]string {
 	rolledBack := map[topology.Ref][]string{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](in.Have()) {
-		if ref := group.Ref(); in.IsRolledBack(ref) {
-			rolledBack[ref] = in.MarksOf(ref).RolledFrom.RestoredFields()
+		ref := group.Ref()
+		if !in.IsRolledBack(ref) {
+			continue
+		}
+
+		rolledBack[ref] = in.MarksOf(ref).RolledFrom.RestoredFields()
+
+		launched, _ := topology.Find[topology.LaunchTemplate](in.Have(), group.LaunchTemplate)
+		wanted, _ := topology.Find[topology.LaunchTemplate](in.Want, group.LaunchTemplate)
+		for _, tag := range diff.SwitchTags(group, launched, wanted).Fields {
+			rolledBack[ref] = append(rolledBack[ref], tag.Path)
 		}
 	}
 	return rolledBack
