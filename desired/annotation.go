@@ -31,7 +31,7 @@ var (
 			valueDoc:    "the cluster's name",
 			description: "Deletes the cluster and every resource it owns ([deleting a cluster](#deleting-a-cluster))",
 		},
-		"paused": {
+		pausedAnnotation: {
 			validate:    validateNotBlank,
 			valueDoc:    "your reason for pausing; `false` does not pause",
 			description: "Pauses the cluster. Quorate finishes replacing the current node and starts nothing new ([pausing](#pausing))",

@@ -17,9 +17,11 @@ type Cluster struct {
 	// Region is the AWS region of the cluster's zones.
 	Region string
 
-	// Digest is a hash of the manifests' content. Changes of layout and comments do not affect it.
+	// Digest is a hash of the manifests' content. Changes of layout and comments do not affect it. It is for what must notice
+	// every edit: the audit trail, the checks of new manifests, and the expiry of confirmation IDs.
 	Digest string
-	// SpecDigest is Digest without quorate.dev/confirm, so a commit that only confirms a pending action does not change it.
+	// SpecDigest identifies the change that the manifests ask for. It is Digest without quorate.dev/paused and quorate.dev/confirm,
+	// because a pause, a resume or a confirmation is no new change.
 	SpecDigest string
 	// UnsizedDigest is SpecDigest without minSize and maxSize of the worker groups.
 	UnsizedDigest string

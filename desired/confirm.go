@@ -1,9 +1,6 @@
 package desired
 
 import (
-	"maps"
-	"slices"
-
 	"github.com/quorate/quorate/internal/confirm"
 )
 
@@ -31,30 +28,4 @@ func (c Cluster) Confirmations() confirm.Scope {
 		Cluster:         c.Name + " " + c.Region + " " + NormalizeStore(c.ConfigBase),
 		ConfirmationIDs: c.Policy.Confirm,
 	}
-}
-
-// specDigest returns the digest of the manifests without quorate.dev/confirm.
-func (m manifest) specDigest() string {
-	m.Metadata.Annotations = maps.Clone(m.Metadata.Annotations)
-	delete(m.Metadata.Annotations, confirm.Annotation)
-	if len(m.Metadata.Annotations) == 0 {
-		m.Metadata.Annotations = nil // an empty map and a nil map hash differently
-	}
-	return m.digest()
-}
-
-// unsizedDigest returns [Cluster.UnsizedDigest].
-func (m manifest) unsizedDigest() string {
-	m.groups = slices.Clone(m.groups)
-	for i, group := range m.groups {
-		if group.Raw["role"] != "Node" {
-			continue
-		}
-
-		spec := maps.Clone(group.Raw)
-		delete(spec, "minSize")
-		delete(spec, "maxSize")
-		m.groups[i].Raw = spec
-	}
-	return m.specDigest()
 }

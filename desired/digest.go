@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 )
@@ -41,6 +43,33 @@ func (m manifest) digest() string {
 		}
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:digestLength])
+}
+
+// specDigest returns [Cluster.SpecDigest].
+func (m manifest) specDigest() string {
+	m.Metadata.Annotations = maps.Clone(m.Metadata.Annotations)
+	delete(m.Metadata.Annotations, annotationPrefix+confirmAnnotation)
+	delete(m.Metadata.Annotations, annotationPrefix+pausedAnnotation)
+	if len(m.Metadata.Annotations) == 0 {
+		m.Metadata.Annotations = nil // an empty map and a nil map hash differently
+	}
+	return m.digest()
+}
+
+// unsizedDigest returns [Cluster.UnsizedDigest].
+func (m manifest) unsizedDigest() string {
+	m.groups = slices.Clone(m.groups)
+	for i, group := range m.groups {
+		if group.Raw["role"] != "Node" {
+			continue
+		}
+
+		spec := maps.Clone(group.Raw)
+		delete(spec, "minSize")
+		delete(spec, "maxSize")
+		m.groups[i].Raw = spec
+	}
+	return m.specDigest()
 }
 
 func encodeMetadata(m kopsspec.Metadata) string {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/examples"
 )
 
-func TestSpecDigestIgnoresTheConfirmAnnotation(t *testing.T) {
+func TestSpecDigestIgnoresPausesAndConfirmations(t *testing.T) {
 	buildWith := func(annotations string) Cluster {
 		clusters, problems := Build([]File{{Name: "a.yaml", Data: []byte(strings.Replace(string(examples.HA), "name: ha.example.com\n", "name: ha.example.com\n"+annotations, 1))}})
 		if len(clusters) != 1 {
@@ -19,6 +19,8 @@ func TestSpecDigestIgnoresTheConfirmAnnotation(t *testing.T) {
 	plain := buildWith("")
 	for annotations, isSameSpec := range map[string]bool{
 		"  annotations: {quorate.dev/confirm: drift-0123456789ab}\n":                            true,
+		"  annotations: {quorate.dev/paused: incident}\n":                                       true,
+		"  annotations: {quorate.dev/paused: incident, quorate.dev/drift: report}\n":            false,
 		"  annotations: {quorate.dev/confirm: please}\n":                                        true,
 		"  annotations: {quorate.dev/confirm: drift-0123456789ab, quorate.dev/drift: report}\n": false,
 	} {

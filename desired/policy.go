@@ -58,7 +58,7 @@ func (m manifest) readPolicy() Policy {
 		Deletion:        deletion,
 		Stopped:         m.isStopped(),
 		Prune:           m.annotationValue("prune") != "false",
-		Paused:          PauseReason(m.annotationValue("paused")),
+		Paused:          PauseReason(m.annotationValue(pausedAnnotation)),
 		VerifyBackups:   parseVerifyInterval(m.annotationValue(verifyBackups)),
 		Drift:           DriftPolicy(m.annotationValue(driftModes)),
 		DriftSchedule:   m.annotationValue(driftSchedule),
@@ -71,6 +71,8 @@ func (m manifest) readPolicy() Policy {
 		Etcd:            m.etcdPolicy(),
 	}
 }
+
+const pausedAnnotation = "paused"
 
 // PauseReason returns the trimmed value of quorate.dev/paused, or "" if the value does not pause the cluster.
 func PauseReason(value string) string {

@@ -56,8 +56,10 @@ type Settings struct {
 	// A command leaves it as it is.
 	Service Revision `json:"service,omitzero"`
 
-	// Digest is a hash of the manifests' content, and Rolling has the rolling update settings of each group.
-	Digest  string                                  `json:"digest,omitempty"`
+	// Digest and SpecDigest are those of the [Cluster].
+	Digest     string `json:"digest,omitempty"`
+	SpecDigest string `json:"specDigest,omitempty"`
+	// Rolling has the rolling update settings of each group.
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
 	// Annotations are the quorate.dev annotations by instance group name, with those of the Cluster under "". The state store has
 	// the rest of the manifests.
@@ -92,6 +94,7 @@ func (c Cluster) Settings() Settings {
 		Paused:            c.Policy.Paused,
 		Stopped:           c.Policy.Stopped,
 		Digest:            c.Digest,
+		SpecDigest:        c.SpecDigest,
 		Rolling:           c.Rolling,
 		Etcd:              c.Policy.Etcd,
 		VerifyBackups:     c.Policy.VerifyBackups,
@@ -117,6 +120,7 @@ func (s Settings) Cluster() Cluster {
 		KubernetesVersion: s.KubernetesVersion,
 		API:               s.API,
 		Digest:            s.Digest,
+		SpecDigest:        s.SpecDigest,
 		Rolling:           s.Rolling,
 		Policy: Policy{
 			Paused:        s.Paused,

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// endPending ends a cluster's pending statuses on earlier commits. A commit with the same manifests gets the final result of this
-// commit. A commit with other manifests is immediately marked as superseded. That is posted as a success, because its author did
+// endPending ends a cluster's pending statuses on earlier commits. A commit with the same change gets the final result of this
+// commit. A commit with another change is immediately marked as superseded. That is posted as a success, because its author did
 // nothing wrong and no Git host has a state for it.
 func (cr *commitReporter) endPending(ctx context.Context, commit string, want desired.Cluster, reported applyStatus) {
 	superseded := applyStatus{
@@ -27,7 +27,7 @@ func (cr *commitReporter) endPending(ctx context.Context, commit string, want de
 		}
 
 		switch {
-		case cr.digestAt(old.Commit, want.Name) != want.Digest:
+		case cr.digestAt(old.Commit, want.Name) != want.SpecDigest:
 			cr.poster.postApplyStatus(ctx, old.Commit, want.Name, superseded)
 		case reported.state != commitstatus.Pending:
 			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
@@ -51,7 +51,7 @@ type digestKey struct{ commit, store string }
 // maxDigestCommits is the number of commits at which the digestCache is cleared.
 const maxDigestCommits = 8
 
-// digestAt returns the digest of a cluster's manifests at a commit, or "" if they can no longer be read.
+// digestAt returns the SpecDigest of a cluster's manifests at a commit, or "" if they can no longer be read.
 func (cr *commitReporter) digestAt(commit, cluster string) string {
 	store := cr.cfg.Promotion.CurrentRulebook().Rules.StateStore
 	cache := &cr.digests
@@ -72,7 +72,7 @@ func (cr *commitReporter) digestAt(commit, cluster string) string {
 
 	digests := map[string]string{}
 	for name, c := range manifests.Clusters(units) {
-		digests[name] = c.Digest
+		digests[name] = c.SpecDigest
 	}
 
 	cache.mu.Lock()

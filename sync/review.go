@@ -169,7 +169,7 @@ func (r *repository) planPullRequest(
 	if err != nil {
 		return planned, err
 	}
-	return planned, r.upgradeSteps.save(c.Digest, planned.Whole.UpgradeSteps)
+	return planned, r.upgradeSteps.save(c.SpecDigest, planned.Whole.UpgradeSteps)
 }
 
 // untrustedStoreError tells the author of a pull request why the cluster's state store is not read, and what to do.

@@ -91,7 +91,7 @@ func (p *poller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook, unm
 			clusters = append(clusters, promotion.Cluster{
 				Name:   name,
 				Path:   managed.want.File,
-				Digest: managed.want.Digest,
+				Digest: managed.want.SpecDigest,
 			})
 		}
 	}

@@ -64,7 +64,7 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 			east.poller.acceptCommit(t.Context(), env.branch.head, book)
 			got := east.cfg.Promotion.Decide(promotion.Request{
 				Cluster: cluster,
-				Digest:  east.set.clusters[cluster].want.Digest,
+				Digest:  east.set.clusters[cluster].want.SpecDigest,
 				Commit:  env.branch.head.Hash,
 				Risk:    diff.RiskQuorum,
 			})

@@ -70,7 +70,7 @@ func (s *upgradeSteps) addTo(cluster desired.Cluster) desired.Cluster {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, upgrade := range s.upgrades {
-		if upgrade.Manifest == cluster.Digest {
+		if upgrade.Manifest == cluster.SpecDigest {
 			cluster.ReviewedSteps = upgrade.Steps
 		}
 	}

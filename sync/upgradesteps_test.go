@@ -18,7 +18,7 @@ func TestUpgradeStepsSurviveARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	for digest, want := range map[string]string{"reviewed": "1.34.4", "other": ""} {
-		if got := s.addTo(desired.Cluster{Digest: digest}).ReviewedSteps[34]; got != want {
+		if got := s.addTo(desired.Cluster{SpecDigest: digest}).ReviewedSteps[34]; got != want {
 			t.Errorf("%s: the step is %q, want %q", digest, got, want)
 		}
 	}

@@ -40,7 +40,7 @@ type Cluster struct {
 	// Growth are the changes that add worker capacity although the manifests may not proceed, in order.
 	Growth []diff.Change
 
-	// Digest is a hash of the manifests.
+	// Digest is the SpecDigest of the manifests, so a pause or a confirmation restarts no limit.
 	Digest        string
 	Confirmations confirm.Scope
 	// Approved has the rolling update settings of each group, from the last manifests that were allowed to proceed.

@@ -5,7 +5,7 @@ import "time"
 // An Override records that a plan was started with an ID for [OverrideRules].
 type Override struct {
 	ID string `json:"id"`
-	// Manifests is the digest of the plan's manifests, without quorate.dev/confirm.
+	// Manifests is the digest of the plan's manifests, without their pause and confirmations.
 	Manifests string `json:"manifests"`
 }
 

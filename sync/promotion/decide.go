@@ -13,7 +13,7 @@ import (
 // A Request describes the plan of one cluster.
 type Request struct {
 	Cluster string
-	Digest  string // the digest of the planned manifests
+	Digest  string // the SpecDigest of the planned manifests
 	Commit  string
 	// Risk is the most dangerous class of effect in the plan, such as rolling or destructive.
 	Risk diff.Risk
@@ -120,7 +120,7 @@ func (p *Promotion) describeOtherClusters(except string) []rules.ClusterState {
 		concernsOthers := recorded.Risk > diff.RiskNothing || recorded.UnhealthyReason != ""
 		if concernsOthers && !p.isReadable(name) {
 			other := recorded.describe(Cluster{Name: name, Path: recorded.Path})
-			other.Halted = true
+			other.NeedsPerson = true
 			others = append(others, other)
 		}
 	}

@@ -97,8 +97,12 @@ func fails(name string) event {
 }
 
 func halts(name string) event {
-	return reports(name, Outcome{AtWork: true, Halted: true, UnhealthyReason: "a new node is down"})
+	return reports(name, Outcome{AtWork: true, Halted: true, NeedsPerson: true, UnhealthyReason: "a new node is down"})
 }
+
+func pauses(name string) event { return reports(name, Outcome{Paused: true, Obstacle: "paused"}) }
+
+func works(name string) event { return reports(name, Outcome{AtWork: true}) }
 
 func waits(name string) event {
 	return reports(name, Outcome{Begun: true, Risk: diff.RiskQuorum, WaitsForOthers: true})
@@ -166,19 +170,56 @@ func TestWhichClusterGoesNext(t *testing.T) {
 			wantWait: condition.ClustersStuck,
 		},
 		"a slot that a paused change holds is not called work in progress": {
-			events:   []event{prodBegins, reports(prod, Outcome{Obstacle: "paused"}), commit(staging)},
+			events:   []event{prodBegins, pauses(prod), commit(staging)},
 			asks:     staging,
 			wantWait: condition.ClusterInterrupted,
 		},
 		"pausing a halted cluster does not let the change spread": {
-			events:   []event{prodBegins, halts(prod), commit(prod), reports(prod, Outcome{Obstacle: "paused"}), commit(peer)},
+			events:   []event{prodBegins, halts(prod), pauses(prod), commit(peer)},
 			asks:     peer,
 			wantWait: condition.NeighbourUnhealthy,
 		},
 		"a change that halts during a pause does not spread": {
-			events:   []event{prodBegins, commit(prod), reports(prod, Outcome{Halted: true, RolloutHalted: true}), commit(peer)},
+			events:   []event{prodBegins, reports(prod, Outcome{Paused: true, Halted: true, NeedsPerson: true}), commit(peer)},
 			asks:     peer,
 			wantWait: condition.NeighbourUnhealthy,
+		},
+		"a commit for a paused cluster does not free its slot": {
+			events:   []event{prodBegins, commit(prod), pauses(prod), commit(peer)},
+			asks:     peer,
+			wantWait: condition.ClusterInterrupted,
+		},
+		"a commit for a paused cluster inherits no admission": {
+			events:   []event{prodBegins, commit(staging), commit(prod), pauses(prod)},
+			asks:     prod,
+			wantWait: condition.EarlierLacksChange,
+		},
+		"a resumed cluster frees its slot if it must wait for staging": {
+			events: []event{prodBegins, commit(staging), commit(prod), pauses(prod), waits(prod)},
+			asks:   staging,
+		},
+		"a cluster that is paused before it begins holds no slot": {
+			events: []event{commit(prod), pauses(prod), commit(peer)},
+			asks:   peer,
+		},
+		"a commit that waits does not hide a failure": {
+			events:   []event{prodBegins, halts(prod), commit(prod), waits(prod), commit(peer)},
+			asks:     peer,
+			wantWait: condition.NeighbourUnhealthy,
+		},
+		"an admission alone does not end a failure": {
+			events:   []event{prodBegins, halts(prod), prodBegins, commit(peer)},
+			asks:     peer,
+			wantWait: condition.NeighbourUnhealthy,
+		},
+		"a retry that is at work ends a failure": {
+			events:   []event{prodBegins, halts(prod), works(prod), commit(peer)},
+			asks:     peer,
+			wantWait: condition.ClustersAtWork,
+		},
+		"a refused commit that never began stops no peer": {
+			events: []event{commit(prod), reports(prod, Outcome{NeedsPerson: true}), commit(peer)},
+			asks:   peer,
 		},
 		"the peer goes on once the halted change is reverted": {
 			events: []event{prodBegins, halts(prod), commit(prod), rests(prod), commit(peer)},

@@ -31,11 +31,11 @@ type progress struct {
 	// Risk is the highest risk of any plan since the cluster took its slot. It is zero if it holds none.
 	Risk diff.Risk `json:"risk,omitempty"`
 
-	// Halted and Obstacle are those of the last [Outcome].
-	Halted   bool   `json:"halted,omitempty"`
-	Obstacle string `json:"obstacle,omitempty"`
-	// Stuck is set if the last change that was admitted has halted. Unlike Halted, it outlasts commits that do not begin.
-	Stuck bool `json:"stuck,omitempty"`
+	// NeedsPerson and Obstacle are those of the last [Outcome].
+	NeedsPerson bool   `json:"needsPerson,omitempty"`
+	Obstacle    string `json:"obstacle,omitempty"`
+	// Failed is [rules.ClusterState.Failed].
+	Failed bool `json:"failed,omitempty"`
 }
 
 // describe returns the state of the cluster with regard to its manifests at the head.
@@ -48,9 +48,9 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		Begun:           isReadable && p.Busy == cluster.Digest,
 		AdmittedAt:      p.AdmittedAt,
 		Slot:            p.Risk,
-		Halted:          p.Halted,
+		NeedsPerson:     p.NeedsPerson,
 		Obstacle:        p.Obstacle,
-		LeftHalted:      p.Stuck && p.Busy != cluster.Digest,
+		Failed:          p.Failed,
 		UnhealthyReason: p.UnhealthyReason,
 		Healthy:         p.Healthy,
 		FailedAt:        p.FailedAt,
@@ -65,11 +65,10 @@ func (p progress) withAdmission(digest string, others []rules.ClusterState, now 
 		p.AdmittedAt = now
 	}
 
-	// Whatever was stuck, other manifests may be its fix.
+	// Whatever was stuck, other manifests may be its fix. Failed stays until their first reconcile has shown that.
 	if p.Busy != digest {
 		p.Busy = digest
-		p.Halted = false
-		p.Stuck = false
+		p.NeedsPerson = false
 	}
 
 	// A revert must not find the old manifests applied and soaked.
@@ -95,11 +94,13 @@ type Outcome struct {
 	Locked bool
 	// WaitsForOthers is true if the plan waits for another cluster.
 	WaitsForOthers bool
-	// Halted is true if the change cannot continue without intervention.
+	// Paused is true if the cluster is paused, by a commit or by a command.
+	Paused bool
+	// Halted is true if a rollout has halted. It may be that of an earlier change.
 	Halted bool
-	// RolloutHalted is true if that is because of a rollout that has done damage, which may be of earlier manifests.
-	RolloutHalted bool
-	// Obstacle explains a halt, or whatever else but its health keeps the cluster from proving a change.
+	// NeedsPerson is true if the work cannot continue: it has halted, failed or stalled, or its plan is refused.
+	NeedsPerson bool
+	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
 	Obstacle string
 
 	// UnhealthyReason explains why the cluster does not count as healthy. It is empty for a healthy cluster.
@@ -141,7 +142,7 @@ func (p *Promotion) Record(outcome Outcome) []string {
 func (p progress) isEquivalentForOthers(q progress) bool {
 	sameHealth := (p.UnhealthyReason == "") == (q.UnhealthyReason == "") && p.Healthy.Equal(q.Healthy)
 	sameActivity := p.Busy == q.Busy && p.Risk == q.Risk
-	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.Halted == q.Halted && p.Stuck == q.Stuck
+	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.NeedsPerson == q.NeedsPerson && p.Failed == q.Failed
 	return p.Digest == q.Digest && sameHealth && sameActivity && sameObstacle
 }
 
@@ -163,11 +164,8 @@ func (p progress) withWork(outcome Outcome) progress {
 		return p
 	}
 
-	p.Halted = outcome.Halted
+	p.NeedsPerson = outcome.NeedsPerson
 	p.Obstacle = outcome.Obstacle
-	if outcome.Applied || outcome.RolloutHalted || p.Busy == outcome.Digest {
-		p.Stuck = (outcome.Halted || outcome.RolloutHalted) && !outcome.Applied
-	}
 
 	if outcome.Applied && p.Digest != outcome.Digest {
 		p.Digest = outcome.Digest
@@ -180,12 +178,29 @@ func (p progress) withWork(outcome Outcome) progress {
 		p.AdmittedAt = time.Time{}
 	}
 
-	// The clusters that this one waits for may need its slot. It is kept until no node is out of service.
-	mustYield := outcome.WaitsForOthers || p.Busy == ""
+	p.Failed = p.hasFailed(outcome)
+
+	// The clusters that this one waits for may need its slot. It is kept until no node is out of service. A paused cluster cannot
+	// ask for a new admission, so the lack of one must not hand its change to the next cluster.
+	mustYield := outcome.WaitsForOthers || (p.Busy == "" && !outcome.Paused)
 	if outcome.Done || (mustYield && !outcome.AtWork) {
 		p.Risk = diff.RiskNothing
 	}
 	return p
+}
+
+// hasFailed reports whether the last change that has begun counts as failed after a reconcile.
+func (p progress) hasFailed(outcome Outcome) bool {
+	isAdmitted := p.Busy != ""
+	if isAdmitted && !outcome.Paused {
+		return outcome.NeedsPerson
+	}
+	if !isAdmitted && outcome.Applied {
+		return false
+	}
+
+	// The reconcile has not tried that change, so it cannot show that the failure is over.
+	return p.Failed || outcome.Halted
 }
 
 // maxTransientDuration is how long a transient problem may last before the soak restarts. It is twice the time that kops allows

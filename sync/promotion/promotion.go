@@ -41,7 +41,7 @@ type Cluster struct {
 	Name string
 	// Path is the file with its Cluster document.
 	Path string
-	// Digest is the digest of the manifests. If they cannot be read, Digest is empty and ReadError explains why.
+	// Digest is the SpecDigest of the manifests. If they cannot be read, Digest is empty and ReadError explains why.
 	Digest, ReadError string
 	// Unmanaged is true if the cluster is outside the service's folder. Such a cluster has no Digest.
 	Unmanaged bool

@@ -128,7 +128,7 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 	own.Service = i.Service.Status.Service
 	if own.Service.Manages() {
 		own.Commit = i.Service.Status.Commit
-		own.Service.HasOtherManifests = i.Service.Digest != "" && i.Service.Digest != i.Input.Digest
+		own.Service.HasOtherManifests = i.Service.Digest != "" && i.Service.Digest != i.Planned.Cluster.Digest
 	}
 
 	if own.Service.State == status.ServiceStopped && !i.unattendedReason().Is(condition.ServiceNotRunning) {
@@ -149,5 +149,5 @@ func (i Inspection) isServiceCurrent() bool {
 	case service.Paused != i.Planned.Pause().IsSet():
 		return false
 	}
-	return service.HeadRefused || service.Digest == "" || service.Digest == i.Input.Digest
+	return service.HeadRefused || service.Digest == "" || service.Digest == i.Planned.Cluster.Digest
 }

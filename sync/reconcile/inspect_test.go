@@ -33,14 +33,14 @@ func TestServiceStatusIsCurrentOnlyForTheSameManifests(t *testing.T) {
 	}{
 		"the same manifests":    {func(*Inspection) {}, true},
 		"it has no valid ones":  {func(f *Inspection) { f.Service.Digest = "" }, true},
-		"other manifests":       {func(f *Inspection) { f.Input.Digest = "2" }, false},
+		"other manifests":       {func(f *Inspection) { f.Planned.Cluster.Digest = "2" }, false},
 		"it is dead":            {func(f *Inspection) { f.Service.Status.Service.State = status.ServiceStopped }, false},
 		"it found no change":    {func(f *Inspection) { f.Service.Status.Sync = status.Synced }, false},
 		"it misses a pause":     {func(f *Inspection) { f.Planned.Cluster.Policy.Paused = "the sale" }, false},
 		"quorate apply is busy": {func(f *Inspection) { f.Holder.ByCommand = true }, false},
 	} {
 		var f Inspection
-		f.Input.Digest = "1"
+		f.Planned.Cluster.Digest = "1"
 		f.Service = status.Stored{Digest: "1", Status: status.Status{Sync: status.Blocked}}
 		f.Service.Status.Service.State = status.ServiceRunning
 		if c.setup(&f); f.isServiceCurrent() != c.want {
@@ -52,7 +52,7 @@ func TestServiceStatusIsCurrentOnlyForTheSameManifests(t *testing.T) {
 func TestStatusHasTheServicesCommitBesideOtherManifests(t *testing.T) {
 	for _, state := range []status.ServiceState{status.ServiceRunning, status.ServiceStopped} {
 		var inspection Inspection
-		inspection.Input.Digest = "reverted"
+		inspection.Planned.Cluster.Digest = "reverted"
 		inspection.Service = status.Stored{Digest: "bad", Status: status.Status{Commit: "merged", Service: status.Service{State: state}}}
 
 		got := inspection.withServiceStatus(status.Status{})

@@ -22,12 +22,12 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 	problem, isTransient := findHealthProblem(result)
 
 	// A node that is never replaced becomes a finding or needs a person, so it cannot keep a slot for ever.
-	needsPerson := func(wait condition.Condition) bool { return wait.NeedsPerson() && !wait.Is(result.Hold.MessageID) }
-	isFinishing := result.Status.Operation.InFlight && !slices.ContainsFunc(result.Report.WaitReasons(), needsPerson)
+	isForPerson := func(wait condition.Condition) bool { return wait.NeedsPerson() && !wait.Is(result.Hold.MessageID) }
+	isFinishing := result.Status.Operation.InFlight && !slices.ContainsFunc(result.Report.WaitReasons(), isForPerson)
 
 	outcome := promotion.Outcome{
 		Cluster:         cluster.Name,
-		Digest:          cluster.Digest,
+		Digest:          cluster.SpecDigest,
 		Done:            isDone,
 		Applied:         isDone || wasApplied(planned),
 		Risk:            planned.Plan.ImmediateRisk(),
@@ -35,14 +35,15 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.NeedsAttention()),
 		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,
 		Locked:          result.Status.Reconcile.Outcome == status.OutcomeLocked,
+		Paused:          result.Status.Reconcile.Paused,
 		Halted:          isHalted(result),
-		RolloutHalted:   result.Status.Operation.Halted,
+		NeedsPerson:     needsPerson(result),
 		UnhealthyReason: problem.Cause(),
 		Transient:       isTransient,
 	}
 
 	switch {
-	case outcome.Halted, result.Hold.Is(condition.PlanUnconfirmed):
+	case outcome.NeedsPerson, result.Hold.Is(condition.PlanUnconfirmed):
 		outcome.Obstacle = result.Status.SyncReason().Cause()
 	case result.Status.Reconcile.Stopped:
 		outcome.Obstacle = "it is stopped"
@@ -79,11 +80,18 @@ func findHealthProblem(result Result) (problem condition.Condition, isTransient 
 	return condition.Condition{}, false
 }
 
-// isHalted reports whether the cluster's work has failed, or cannot continue without a user.
-func isHalted(result Result) bool {
+// needsPerson reports whether the cluster's work has failed, or cannot continue without a user.
+func needsPerson(result Result) bool {
 	reconciled := result.Status.Reconcile
 	failures := []status.Outcome{status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}
-	if reconciled.Stuck || result.Report.StalledFor > 0 || slices.Contains(failures, reconciled.Outcome) {
+	hasFailed := slices.Contains(failures, reconciled.Outcome)
+	isStuck := reconciled.Stuck || result.Report.StalledFor > 0
+	return hasFailed || isStuck || isHalted(result)
+}
+
+// isHalted reports whether a rollout has halted.
+func isHalted(result Result) bool {
+	if result.Status.Operation.Halted {
 		return true
 	}
 
@@ -100,5 +108,5 @@ func wasApplied(planned planning.Planned) bool {
 
 // hasBegun reports whether the cluster's own records say that it has begun to apply the manifests, and has not finished.
 func hasBegun(planned planning.Planned, manifests desired.Cluster) bool {
-	return planned.Accepted.Digest == manifests.Digest && planned.Drift != nil && planned.Drift.Unfinished
+	return planned.Accepted.SpecDigest == manifests.SpecDigest && planned.Drift != nil && planned.Drift.Unfinished
 }

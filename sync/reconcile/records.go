@@ -144,6 +144,7 @@ func nextSettings(manifests desired.Cluster, result Result) desired.Settings {
 	case next.Name == "": // a cluster without a record gets only what is needed to connect to it
 		next = manifests.Settings()
 		next.Digest = ""
+		next.SpecDigest = ""
 		next.Rolling = nil
 		next.VerifyBackups = 0
 	case manifests.Policy.Paused != "": // a pause is always safe

@@ -96,7 +96,7 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 	}
 
 	// Only invalid rules and a newer commit block a request without a risk.
-	request := promotion.Request{Cluster: run.Cluster.Name, Digest: run.Cluster.Digest, Commit: run.Commit}
+	request := promotion.Request{Cluster: run.Cluster.Name, Digest: run.Cluster.SpecDigest, Commit: run.Commit}
 	if run.Source.EvaluateRules(request).Answer != rules.Proceed {
 		return nil
 	}
@@ -147,7 +147,7 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 	destructive := slices.DeleteFunc(slices.Clone(plan.Changes), func(change diff.Change) bool { return !change.Destroys() })
 	return promotion.Request{
 		Cluster:        run.Cluster.Name,
-		Digest:         run.Cluster.Digest,
+		Digest:         run.Cluster.SpecDigest,
 		Commit:         run.Commit,
 		Risk:           risk,
 		DestroyCount:   len(destructive),

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/promotion"
+	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
@@ -73,6 +74,27 @@ func TestAClusterWhosePlanWaitsIsJudgedByItsHealthAndItsNodes(t *testing.T) {
 				t.Errorf("AtWork = %t, want %t", got.AtWork, c.wantAtWork)
 			}
 		})
+	}
+}
+
+func TestAPauseKeepsTheIdentityOfAChange(t *testing.T) {
+	accepted := desired.Cluster{Digest: "running", SpecDigest: "change"}
+	paused := desired.Cluster{Digest: "paused", SpecDigest: "change"}
+	planned := planning.Planned{Accepted: accepted.Settings(), Drift: &drift.Report{Unfinished: true}}
+	run := reconcileRun{Request: Request{Cluster: paused}}
+
+	for reader, got := range map[string]string{
+		"the request to the rules":  run.describePlan(planned).Digest,
+		"the outcome for the rules": PromotionOutcome(Result{Planned: planned}, paused).Digest,
+		"the input of the limits":   planned.Input(paused).Digest,
+		"the input without a plan":  planned.Input(planned.Accepted.Cluster()).Digest,
+	} {
+		if got != accepted.SpecDigest {
+			t.Errorf("%s has the digest %q, want %q", reader, got, accepted.SpecDigest)
+		}
+	}
+	if !hasBegun(planned, paused) {
+		t.Error("the change no longer counts as begun")
 	}
 }
 

@@ -44,12 +44,13 @@ type ClusterState struct {
 	// Slot is the risk with which the cluster counts against the limits on concurrent changes, or [diff.RiskNothing].
 	Slot diff.Risk
 
-	// Halted is true if the cluster's work is stuck: it has failed, or it needs action from a user.
-	Halted bool
+	// NeedsPerson is true if the cluster's last reconcile could not continue its work.
+	NeedsPerson bool
 	// Obstacle explains that, or whatever else but its health keeps the cluster from proving a change.
 	Obstacle string
-	// LeftHalted is true if a change has halted halfway, and the manifests that have replaced it, such as with a pause, have not begun.
-	LeftHalted bool
+	// Failed is true if the last change that has begun could not finish. Unlike NeedsPerson, it outlasts a pause and commits that
+	// do not begin.
+	Failed bool
 
 	// UnhealthyReason explains why the cluster is not healthy. It leaves out what a change in progress has caused.
 	UnhealthyReason string

@@ -129,11 +129,10 @@ func (e evaluation) checkPeerHealth() Verdict {
 	return proceed
 }
 
-// hasFailedWithChange reports whether the cluster is unhealthy with its current manifests, or is stuck applying them.
+// hasFailedWithChange reports whether the cluster is unhealthy with its current manifests, or could not finish its last change.
 func (c ClusterState) hasFailedWithChange() bool {
 	isUnhealthy := c.UpToDate && c.UnhealthyReason != ""
-	isStuck := (c.Begun && c.Halted) || c.LeftHalted
-	return isUnhealthy || isStuck
+	return isUnhealthy || c.Failed
 }
 
 func (c ClusterState) describeProblem() string { return cmp.Or(c.UnhealthyReason, c.Obstacle) }
@@ -204,7 +203,7 @@ func (l concurrencyLimit) check() Verdict {
 		}
 
 		busy = append(busy, other.Cluster)
-		if other.Halted || other.Obstacle != "" {
+		if other.NeedsPerson || other.Obstacle != "" {
 			idle = append(idle, other)
 		}
 	}
@@ -213,7 +212,7 @@ func (l concurrencyLimit) check() Verdict {
 	}
 
 	names := strings.Join(busy, ", ")
-	interrupted := slices.IndexFunc(idle, func(other ClusterState) bool { return !other.Halted })
+	interrupted := slices.IndexFunc(idle, func(other ClusterState) bool { return !other.NeedsPerson })
 
 	var reason condition.Condition
 	switch {

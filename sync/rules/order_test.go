@@ -26,7 +26,8 @@ func listStates() []ClusterState {
 		for _, state.Slot = range []diff.Risk{diff.RiskNothing, diff.RiskRolling, diff.RiskQuorum} {
 			unhealthy, halted := state, state
 			unhealthy.UnhealthyReason = "a node is down"
-			halted.Halted = true
+			halted.NeedsPerson = true
+			halted.Failed = true
 			states = append(states, state, unhealthy, halted)
 		}
 	}

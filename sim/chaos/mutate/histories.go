@@ -249,7 +249,7 @@ var companyPromises = []promise{
 		name:  "a cluster that waits for staging holds no slot",
 		rule:  "deadlock|rest",
 		needs: `staging.*(=cp|=all|upgrade).*every:.*(=cp|=all|upgrade)`,
-		edits: []edit{runAfter("sync/promotion/progress.go", "mustYield := outcome.WaitsForOthers || p.Busy == \"\"", "mustYield = false")},
+		edits: []edit{runAfter("sync/promotion/progress.go", "(p.Busy == \"\" && !outcome.Paused)", "mustYield = false")},
 	},
 	{
 		name:  "a closed window stops a rollout",

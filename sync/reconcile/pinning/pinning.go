@@ -32,7 +32,7 @@ type Input struct {
 // Decide returns the image of each group with a launch template, in the order of the manifests.
 func Decide(ctx context.Context, in Input) (Images, error) {
 	// A rollout of these manifests keeps the image that it started with.
-	isRollingOut := in.Accepted.Digest == in.Cluster.Digest && isRolling(in.Cluster, in.Observed)
+	isRollingOut := in.Accepted.SpecDigest == in.Cluster.SpecDigest && isRolling(in.Cluster, in.Observed)
 
 	pinner := imagePinner{
 		state:     in.Observed,

@@ -103,7 +103,7 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 		Committed:     p.Comparison.Want,
 		Paused:        p.Pause(),
 		OutageSince:   p.Restore.Log.Etcd.OutageSince,
-		Digest:        manifests.Digest,
+		Digest:        manifests.SpecDigest,
 		Confirmations: manifests.Confirmations(),
 		Approved:      p.Accepted.Rolling,
 		Stopped:       p.Stopped(),
