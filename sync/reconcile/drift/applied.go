@@ -32,13 +32,19 @@ type Applied struct {
 	Held []topology.Ref `json:"surgeOnly,omitempty"`
 	// ByOperator is set if quorate apply wrote the record.
 	ByOperator bool `json:"byOperator,omitempty"`
+	// Finished describes the last manifests that were fully applied.
+	Finished Finished `json:"finished,omitzero"`
+
+	Snapshot
+}
+
+// A Snapshot holds the resources that one version of the manifests has asked for.
+type Snapshot struct {
 	// Hash is the SHA-256 of the JSON in Topology. Topology is what the manifests asked for, as gzipped JSON.
 	Hash     string `json:"hash,omitempty"`
 	Topology []byte `json:"topology,omitempty"`
 	// AMIs has the AMI of each launch template. The topology may have only a name, which resolves to another AMI later.
 	AMIs map[topology.Ref]string `json:"amis,omitempty"`
-	// Finished describes the last manifests that were fully applied.
-	Finished Finished `json:"finished,omitzero"`
 }
 
 func listHeldGroups(c desired.Cluster) (groups []topology.Ref) {
@@ -60,13 +66,13 @@ func pinnedAMIs(c desired.Cluster) map[topology.Ref]string {
 
 // withCurrentImageNames rewrites the images of the applied topology to the names that imageName now gives their AMIs, so that it
 // can be compared with the current topology.
-func (a Applied) withCurrentImageNames(applied topology.Topology, imageName func(topology.Ref, string) string) topology.Topology {
+func (s Snapshot) withCurrentImageNames(applied topology.Topology, imageName func(topology.Ref, string) string) topology.Topology {
 	digests := map[string]string{}
 	var resources []topology.Resource
 	for ref, resource := range applied.All() { // templates come before their groups
 		switch typed := resource.(type) {
 		case topology.LaunchTemplate:
-			if ami := a.AMIs[ref]; ami != "" {
+			if ami := s.AMIs[ref]; ami != "" {
 				before := typed.Digest()
 				typed.Image = imageName(ref, ami)
 				digests[before] = typed.Digest()
@@ -87,39 +93,39 @@ func (a Applied) withCurrentImageNames(applied topology.Topology, imageName func
 }
 
 // withTopology returns the record with the given topology, compressed. It skips the compression if the hash is unchanged.
-func (a Applied) withTopology(applied topology.Topology) (Applied, error) {
+func (s Snapshot) withTopology(applied topology.Topology) (Snapshot, error) {
 	data, hash, err := encodeTopology(applied)
 	if err != nil {
-		return Applied{}, err
+		return Snapshot{}, err
 	}
-	if hash == a.Hash {
-		return a, nil
+	if hash == s.Hash {
+		return s, nil
 	}
 
 	var packed bytes.Buffer
 	writer := gzip.NewWriter(&packed)
 	if _, err := writer.Write(data); err != nil {
-		return Applied{}, fmt.Errorf("compress the applied topology: %w", err)
+		return Snapshot{}, fmt.Errorf("compress the applied topology: %w", err)
 	}
 	if err := writer.Close(); err != nil {
-		return Applied{}, fmt.Errorf("compress the applied topology: %w", err)
+		return Snapshot{}, fmt.Errorf("compress the applied topology: %w", err)
 	}
 
-	a.Hash = hash
-	a.Topology = packed.Bytes()
-	return a, nil
+	s.Hash = hash
+	s.Topology = packed.Bytes()
+	return s, nil
 }
 
 // loadTopology returns the recorded topology, or false if it is missing or damaged. If current has the recorded hash, it is
 // returned without decoding anything.
 //
 // A damaged record is not an error, because that would block every plan, and only applying a plan replaces the record.
-func (a Applied) loadTopology(current topology.Topology) (applied topology.Topology, found bool) {
-	if _, hash, err := encodeTopology(current); err == nil && hash == a.Hash {
+func (s Snapshot) loadTopology(current topology.Topology) (applied topology.Topology, found bool) {
+	if _, hash, err := encodeTopology(current); err == nil && hash == s.Hash {
 		return current, true
 	}
 
-	reader, err := gzip.NewReader(bytes.NewReader(a.Topology))
+	reader, err := gzip.NewReader(bytes.NewReader(s.Topology))
 	if err != nil {
 		return topology.Topology{}, false
 	}

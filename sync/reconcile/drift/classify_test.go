@@ -75,7 +75,8 @@ func TestCommitOverridesDriftOnlyInTheFieldsItChanges(t *testing.T) {
 			want, have := topologyWith(t, c.commit), topologyWith(t, c.byHand)
 			history := History{Serial: 1}
 			if !c.recordLost {
-				history.Applied, _ = Applied{Key: "earlier", Done: true}.withTopology(topologyWith(t, nil))
+				history.Applied = Applied{Key: "earlier", Done: true}
+				history.Applied.Snapshot, _ = Snapshot{}.withTopology(topologyWith(t, nil))
 			}
 			group := topology.Of[topology.AutoScalingGroup](have)[0]
 			inZoneC := topology.Instance{ID: "i-1", Group: group.Ref(), Template: group.Template, Zone: "c", State: "running", Lifecycle: "InService"}

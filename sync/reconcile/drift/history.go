@@ -32,6 +32,8 @@ type History struct {
 	// LookupError is the error of the last CloudTrail lookup, or "" if it succeeded.
 	LookupError string  `json:"lookupError,omitempty"`
 	Applied     Applied `json:"applied,omitzero"`
+	// Command is what quorate apply has last applied over a service's manifests, for as long as AWS may have some of it.
+	Command Snapshot `json:"command,omitzero"`
 }
 
 // An Occurrence is the stored state of a finding.

@@ -67,8 +67,17 @@ func (c *classifier) requestCommitChanges() {
 		c.changed = changedParts(before, c.Cluster.Topology)
 	}
 
+	// A document that is as quorate apply has written it comes from manifests too, so an edit may replace it.
+	byCommand, _ := c.history.Command.loadTopology(c.Cluster.Topology)
+	byCommand = c.history.Command.withCurrentImageNames(byCommand, c.ImageName)
+
 	for ref, parts := range c.changed {
 		drifted := c.driftedDocuments(ref, before)
+		if _, isKnown := byCommand.Get(ref); isKnown {
+			sinceCommand := c.driftedDocuments(ref, byCommand)
+			drifted = slices.DeleteFunc(drifted, func(part string) bool { return !slices.Contains(sinceCommand, part) })
+		}
+
 		intact := slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return slices.Contains(drifted, part) })
 		c.requested.add(ref, intact...)
 	}

@@ -21,8 +21,8 @@ type Role int
 const (
 	// Preview only reads the history, as quorate plan does.
 	Preview Role = iota
-	// Operator is quorate apply. It does not overwrite a service's record of the applied manifests, so the service sees its
-	// changes as drift.
+	// Operator is quorate apply. It does not overwrite a service's record of the applied manifests, or the service would take
+	// its own manifests for a revert, and undo an urgent change whatever the drift policy says.
 	Operator
 	// Service also logs drift, finds out who caused it, and counts corrections.
 	Service
@@ -117,7 +117,7 @@ func (t *Tracker) RecordDone(ctx context.Context, now time.Time) error {
 }
 
 // saveApplied records the evaluated cluster as applied, with Done and Pending from progress. If a service wrote the record, other
-// roles update only Pending.
+// roles update only Pending and [History.Command].
 func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Time) (err error) {
 	next := t.saved
 	if next.Serial == 0 {
@@ -127,6 +127,7 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 
 	applied := &next.Applied
 	applied.Pending = progress.Pending
+	snapshot := &next.Command
 	writtenByService := applied.Key != "" && !applied.ByOperator
 	if t.Role == Service || !writtenByService {
 		applied.Key = Key(t.cluster)
@@ -134,11 +135,18 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 		applied.Finished = applied.Finished.withProgress(t.cluster, progress.Done)
 		applied.Pruning = pruningOf(t.cluster)
 		applied.Held = listHeldGroups(t.cluster)
-		applied.AMIs = pinnedAMIs(t.cluster)
 		applied.ByOperator = t.Role == Operator
-		if *applied, err = applied.withTopology(t.cluster.Topology); err != nil {
-			return err
-		}
+		snapshot = &applied.Snapshot
+	}
+
+	snapshot.AMIs = pinnedAMIs(t.cluster)
+	if *snapshot, err = snapshot.withTopology(t.cluster.Topology); err != nil {
+		return err
+	}
+
+	// Without drift, whatever a command has changed has been merged or undone.
+	if t.Role == Service && progress.Done && len(next.Seen) == 0 {
+		next.Command = Snapshot{}
 	}
 	return t.save(ctx, next)
 }
@@ -150,11 +158,11 @@ func (t *Tracker) RecordDeletion(ctx context.Context) (err error) {
 		return fmt.Errorf("read the drift history: %w", err)
 	}
 
-	empty, err := Applied{}.withTopology(topology.Topology{})
+	empty, err := Snapshot{}.withTopology(topology.Topology{})
 	if err != nil {
 		return err
 	}
-	return t.save(ctx, History{Applied: empty})
+	return t.save(ctx, History{Applied: Applied{Snapshot: empty}})
 }
 
 // RecordCorrections records a correction for each finding that the plan corrects and whose resource is in done, so that drift
@@ -176,7 +184,7 @@ func (t *Tracker) RecordCorrections(ctx context.Context, report Report, done []t
 
 // save writes the history if it has changed.
 func (t *Tracker) save(ctx context.Context, next History) error {
-	withoutTopology := cmpopts.IgnoreFields(Applied{}, "Topology") // comparing Hash is enough
+	withoutTopology := cmpopts.IgnoreFields(Snapshot{}, "Topology") // comparing Hash is enough
 	if cmp.Equal(t.saved, next, cmpopts.EquateEmpty(), withoutTopology) {
 		return nil
 	}
