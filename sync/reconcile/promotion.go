@@ -36,7 +36,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,
 		Locked:          result.Status.Reconcile.Outcome == status.OutcomeLocked,
 		Paused:          result.Status.Reconcile.Paused,
-		Halted:          isHalted(result),
+		Halted:          result.Status.Operation.Halted,
 		NeedsPerson:     needsPerson(result),
 		UnhealthyReason: problem.Cause(),
 		Transient:       isTransient,
@@ -86,19 +86,11 @@ func needsPerson(result Result) bool {
 	failures := []status.Outcome{status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}
 	hasFailed := slices.Contains(failures, reconciled.Outcome)
 	isStuck := reconciled.Stuck || result.Report.StalledFor > 0
-	return hasFailed || isStuck || isHalted(result)
-}
 
-// isHalted reports whether a rollout has halted.
-func isHalted(result Result) bool {
-	if result.Status.Operation.Halted {
-		return true
-	}
-
-	// A plan that is blocked never gets as far as the step that would halt.
+	// A cluster whose plan is blocked may give up its slot before its regression has become a halt.
 	rollout := result.Report.Rollout
-	hasRegressed := rollout.RolloutActive && rollout.Problem.IsSet() && !rollout.Transient
-	return result.Planned.Halted() || (hasRegressed && !result.Mode.AppliesPlan())
+	hasRegressed := rollout.RolloutActive && rollout.Problem.IsSet() && !rollout.Transient && !result.Mode.AppliesPlan()
+	return hasFailed || isStuck || hasRegressed || result.Status.Operation.Halted || result.Planned.Halted()
 }
 
 // wasApplied reports whether the cluster's own records say that it has completely applied the planned manifests before.
