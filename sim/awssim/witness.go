@@ -41,6 +41,20 @@ func (r *Region) Registered(instanceID string) bool {
 	return false
 }
 
+// Draining reports whether a target group still drains the connections of an instance.
+func (r *Region) Draining(instanceID string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, g := range r.world.TargetGroups {
+		for _, t := range g.Targets {
+			if t.ID == instanceID && t.State == targetDraining {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Healthy reports whether an instance is registered with at least one target group, and is healthy in all of them.
 func (r *Region) Healthy(instanceID string) bool {
 	r.mu.Lock()
