@@ -35,23 +35,21 @@ type cluster struct {
 
 	hasAutoscaler bool
 	faults        faults
-	// hasFaults is set by the first event that may call for an alarm about this cluster.
-	hasFaults bool
+	// excuses has the time at which the effect of each was last seen.
+	excuses map[excuse]time.Time
 	// problems has the latest period of each [cause], by its name.
 	problems map[string]period
 
 	// progressAt is when a node last joined or was terminated or retagged by Quorate, a pod was evicted, or a group switched templates.
 	progressAt time.Time
-	// damagedAt is when a fault last kept an instance from working.
-	damagedAt time.Time
-	// editedAt is when somebody last changed AWS by hand.
-	editedAt time.Time
 	// markedAt is when nodes were last annotated with needs-update.
 	markedAt time.Time
 	// settledAt is when it last matched Git, and was shown as Healthy and Synced. unsettledAt is when it last was not.
 	settledAt, unsettledAt time.Time
 	// begunAt is when a group first got a new template of the present manifests. It is zero again once the change is stopped.
 	begunAt time.Time
+	// hasSlot means that its present change has begun, and counts against atOnce even while it is stopped.
+	hasSlot bool
 }
 
 // faults are the lasting faults of a cluster. The zero value has none.
@@ -84,6 +82,7 @@ func newCluster(w *world, name string) *cluster {
 		byID:     map[string]*instance{},
 		launches: map[string]int{},
 		bootTime: shortBoot,
+		excuses:  map[excuse]time.Time{},
 		problems: map[string]period{},
 	}
 	c.kube = newKubernetes(c)
@@ -122,14 +121,10 @@ func (c *cluster) run() {
 
 // recordStates notes the passing states that the rules ask about later.
 func (c *cluster) recordStates() {
-	// An upgrade that waits for a held control plane needs a person.
-	want := c.operator.head()
-	isUpgrade := want.Cluster.Version != versions[0]
-	c.hasFaults = c.hasFaults || (isUpgrade && want.Groups["cp-a"].Held)
+	c.expireExcuses()
+	c.excuseLastingFaults()
+	c.excuseBadManifests()
 
-	if c.faults.noCapacity != "" || c.faults.fullZone != "" || c.faults.cutOff != "" || !c.isAPIUp() {
-		c.damagedAt = time.Now()
-	}
 	if len(c.kube.readyPods()) == appReplicas {
 		c.kube.completeAt = time.Now()
 	}
@@ -138,16 +133,19 @@ func (c *cluster) recordStates() {
 		perNode[node]++
 		c.kube.mostOnOneNode = max(c.kube.mostOnOneNode, perNode[node])
 	}
-	if want.isStopped() {
+	if c.operator.head().isStopped() {
 		c.begunAt = time.Time{}
+	}
+	if staging := c.clusterOf(stagingName); staging != nil && staging != c && staging.hasFaults() {
+		c.hasSlot = false // it may have to wait for staging again
 	}
 
 	c.recordProblems()
 	c.recordPermissions()
 }
 
-// changedAt is the time of the last progress, or of the last commit for this cluster. That may start the deadlines again.
-func (c *cluster) changedAt() time.Time { return latest(c.progressAt, c.operator.committedAt) }
+// changedAt is the time of the last progress, or of the last commit that may start the deadlines again.
+func (c *cluster) changedAt() time.Time { return latest(c.progressAt, c.operator.requestedAt) }
 
 // A group is an Auto Scaling group or a node pool, with what the rules remember about it.
 type group struct {
@@ -174,6 +172,8 @@ type group struct {
 	permitted map[awssim.Template]bool
 	// settled is the template that it had when the cluster was last Synced, and all its nodes had that template.
 	settled awssim.Template
+	// settledCommit is the index of the commit that it had then. sizedCommit is that of the last one whose maxSize it has kept.
+	settledCommit, sizedCommit int
 	// finished is like settled, but may be a bad template whose damage has not shown yet.
 	finished awssim.Template
 	// superseded has the templates that it has had since then, before its present one.
@@ -204,6 +204,12 @@ type group struct {
 	hasSwitched, wasEmpty bool
 	// isShrinking means that Quorate has lowered its capacity, so that Auto Scaling's next terminations are Quorate's.
 	isShrinking bool
+	// triesLabels means that the template that Quorate has last taken from Git came with other node labels.
+	triesLabels bool
+	// hasForeignSetting means that its template has a setting of another tool, which Launches does not show.
+	hasForeignSetting bool
+	// wasMarked means that its nodes have been marked for replacement, or have expired.
+	wasMarked bool
 	// hasHook means that a lifecycle hook delays its terminations.
 	hasHook bool
 	// forbidsDisruption means that a node pool has a disruption budget of zero.
@@ -225,8 +231,12 @@ func newGroup(name string) *group {
 	}
 }
 
-// A change is the time in which the operator asks nothing new of a group. The backstops bound what it may cost.
+// A change is the time in which the operator asks nothing new of a group's nodes; see [operator.beginsChange]. The backstops bound
+// what it may cost.
 type change struct {
+	beganAt time.Time
+	// haltedAt is when the group halted with the change's template, or zero. Quorate cannot take that back.
+	haltedAt time.Time
 	// peak is the largest number of instances that the group had.
 	peak int
 	// removed counts the working nodes that Quorate took out, by their template.
@@ -240,7 +250,7 @@ type change struct {
 }
 
 func newChange() change {
-	return change{removed: map[awssim.Template]int{}, writes: map[string]int{}}
+	return change{beganAt: time.Now(), removed: map[awssim.Template]int{}, writes: map[string]int{}}
 }
 
 // interfere lets Quorate replace the nodes once more, because somebody else has marked them or written their template. That is
@@ -248,9 +258,14 @@ func newChange() change {
 func (ch *change) interfere() {
 	ch.interferences++
 	if ch.interferences <= maxCorrections {
-		clear(ch.removed)
-		clear(ch.writes)
+		ch.allowRound()
 	}
+}
+
+// allowRound lets Quorate replace each node once more. It ends no halt, and lets an unproven template cost no other node.
+func (ch *change) allowRound() {
+	clear(ch.removed)
+	clear(ch.writes)
 }
 
 func (c *cluster) observeGroup(seen awssim.Group, by actor) {
@@ -288,7 +303,7 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 		c.checker.onResize(c, g, before)
 	}
 	if seen.Tags[haltTag] != "" && before.Tags[haltTag] == "" {
-		c.reach("halt")
+		c.recordHalt(g)
 	}
 	if seen.Tags[topology.TagUnhealthy] != "" && before.Tags[topology.TagUnhealthy] == "" {
 		c.progressAt = time.Now() // a node's time to recover has begun; see backstops.md
@@ -364,6 +379,9 @@ func (c *cluster) addInstance(seen awssim.Instance) {
 		parts:        c.region.LaunchedWith(seen.ID),
 		launchedWith: readLabeling(seen.Tags),
 		volumes:      map[string]string{},
+
+		volumeGiB:         c.smallestVolumeIn(seen.Zone),
+		hasForeignSetting: g.hasForeignSetting,
 	}
 	i.Template = c.service.kops.withoutLabels(seen.Template)
 	c.addForeignTags(i)
@@ -383,6 +401,7 @@ func (c *cluster) observeTakeOuts(by actor) {
 
 		wasServing := i.isServing()
 		i.isDeregistered = i.isControlPlane() && !c.region.Registered(i.ID)
+		i.hasDrainingConnections = i.isControlPlane() && c.region.Draining(i.ID)
 		i.isCordoned = c.kube.cordoned[i.ID]
 		if !i.isCordoned && !i.isDeregistered && !i.isDetached() {
 			i.takenOutAt = time.Time{}
@@ -412,13 +431,32 @@ func (c *cluster) recordSwitch(g *group, from awssim.Template) {
 	c.checker.onSwitch(c, g, from)
 	c.reach("switch")
 
-	// While Quorate may still be working on an earlier commit with this template, it is unknown which one has begun.
 	o := c.operator
+	if g.Launches == o.wanted(g) {
+		g.triesLabels = readLabeling(g.LaunchTags).Labels != o.commits[g.settledCommit].Groups[g.name].Labels
+	}
+
+	// While Quorate may still be working on an earlier commit with this template, it is unknown which one has begun.
 	isAmbiguous := slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool {
 		return o.template(recent.spec, g.name) == g.Launches && !recent.equals(o.head().spec)
 	})
 	if c.hasNewTemplate(g) && !isAmbiguous {
 		c.begunAt = cmp.Or(c.begunAt, time.Now())
+		c.hasSlot = true
+	}
+}
+
+// recordHalt is called when a group has got the tag of a halt.
+func (c *cluster) recordHalt(g *group) {
+	c.logf("Quorate halts %s", g.name)
+	c.checker.onHalt(c, g)
+	c.reach("halt")
+
+	// The halt may be that of an earlier change, if Quorate has not read the last commit yet.
+	began := g.change.beganAt
+	isKnown := g.switchedAt.After(began) || !c.operator.recentCommits()[0].at.Before(began)
+	if isKnown && g.Launches == c.operator.wanted(g) {
+		g.change.haltedAt = cmp.Or(g.change.haltedAt, time.Now())
 	}
 }
 

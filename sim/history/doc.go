@@ -9,7 +9,8 @@
 //
 //   - words_test.go parses a line. play_test.go plays it, and then lets the clusters come to rest.
 //   - events_test.go has the events, and others_test.go those that repeat themselves.
-//   - rules_test.go lists the rules. They are in the files safety, truth, liveness, promotion and notifications.
+//   - rules_test.go lists the rules. They are in the files safety, truth, liveness, halts, promotion and notifications.
+//   - excuses_test.go says for which groups, and for how long, an event suspends a rule.
 //   - generate_test.go draws a line from a seed, and shrinks a line that breaks a rule.
 //   - world_test.go and cluster_test.go record what is true. instance_test.go, etcd_test.go and kubernetes_test.go simulate the
 //     software.

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -43,6 +44,14 @@ type instance struct {
 	isCordoned bool
 	// isDeregistered means that a control-plane instance is not in the API's load balancer.
 	isDeregistered bool
+	// hasDrainingConnections means that its deregistration has begun, and the delay for open connections is not over.
+	hasDrainingConnections bool
+	// volumeGiB is the size that the etcd volumes of its zone had at its launch.
+	volumeGiB int
+	// hasForeignSetting is that of its group at its launch.
+	hasForeignSetting bool
+	// hasSettled means that it has worked in a settled cluster after its time to boot was over.
+	hasSettled bool
 	// needsUpdate means that its node has kops's annotation, or that it is over the maximum age.
 	needsUpdate bool
 	// deadMember is the etcd cluster whose member has died on this instance.
@@ -153,6 +162,30 @@ func (c *cluster) powerOff(i *instance) {
 
 func (c *cluster) predatesRestore(i *instance) bool {
 	return c.etcd[0].id > 1 && i.launchedAt.Before(c.etcd[0].createdAt)
+}
+
+// smallestVolumeIn returns the size in GiB of the smallest etcd volume in an availability zone, or zero.
+func (c *cluster) smallestVolumeIn(zone string) (size int) {
+	for _, e := range c.etcd {
+		for _, v := range e.volumes(c) {
+			if v.Zone == zone && (size == 0 || v.SizeGiB < size) {
+				size = v.SizeGiB
+			}
+		}
+	}
+	return size
+}
+
+// hasOutdatedVolume reports whether an instance must go so that its etcd members get larger or new volumes.
+func (c *cluster) hasOutdatedVolume(i *instance) bool {
+	if !i.isControlPlane() {
+		return false
+	}
+
+	isReplaced := func(made *commit) bool {
+		return made.replacesOneOf(i.volumes) || made.Annotations["replace-volume"] == c.etcd[0].data[zoneOf(i.group.name)]
+	}
+	return i.volumeGiB != c.operator.head().Cluster.VolumeGiB || slices.ContainsFunc(c.operator.commits, isReplaced)
 }
 
 func (c *cluster) isAPIUp() bool { return c.etcd[0].hasQuorum(c) }

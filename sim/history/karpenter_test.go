@@ -70,7 +70,6 @@ func renamePool(s *spec) {
 
 // deletePool is a bad commit if the application runs only on Karpenter's nodes.
 func deletePool(c *cluster, _ string) {
-	c.hasFaults = c.hasFaults || c.kube.needsPool
 	c.operator.commit(func(s *spec) {
 		maps.DeleteFunc(s.Groups, func(name string, _ groupSpec) bool { return isPool(name) })
 	})
@@ -351,9 +350,13 @@ func (k *karpenter) serveNodeClaims(response http.ResponseWriter) {
 }
 
 // difference returns one way in which the pools differ from Git. For drifted nodes, see [hidesDriftedNode].
-func (k *karpenter) difference() string {
+func (k *karpenter) difference(includes func(*group) bool) string {
 	c := k.cluster
 	for _, pool := range k.pools {
+		if !includes(pool) {
+			continue
+		}
+
 		want, isWanted := c.operator.head().Groups[pool.name]
 		marked := c.count(pool, func(i *instance) bool { return i.stays() && i.needsUpdate })
 		switch {

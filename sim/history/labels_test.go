@@ -185,21 +185,28 @@ func (c *cluster) addForeignTags(i *instance) {
 func (c *cluster) recordRelabeledTemplate(g *group, from labeling, by actor) {
 	now := readLabeling(g.LaunchTags)
 	c.logf("%s gives the template of %s %s", by, g.name, now)
-	c.progressAt = time.Now()
+	c.recordProgressInPlace()
 
-	// Like any commit to the group, this gives a failing template its time again. Only a new instance can boot with new labels.
-	switch {
-	case now.Labels != from.Labels:
+	// Another label may be the fix for one that came with the template. Only a new instance can boot with it.
+	if g.triesLabels && now.Labels != from.Labels {
 		g.firstLaunchAt = time.Time{}
-	case !g.firstLaunchAt.IsZero():
-		g.firstLaunchAt = time.Now()
+	}
+}
+
+// recordProgressInPlace does not let tags and labels move the deadline of a rollout that has nodes to replace.
+func (c *cluster) recordProgressInPlace() {
+	isToGo := func(i *instance) bool {
+		return i.isOutdated() && !isPool(i.group.name) && !c.operator.head().Groups[i.group.name].Held
+	}
+	if !slices.ContainsFunc(c.instances, isToGo) {
+		c.progressAt = time.Now()
 	}
 }
 
 // recordRetagging is called when Quorate has changed the tags of a running instance.
 func (c *cluster) recordRetagging(i *instance) {
 	c.logf("Quorate gives %s %s", i.name, readLabeling(i.Tags))
-	c.progressAt = time.Now()
+	c.recordProgressInPlace()
 
 	// The commit may be newer than the last tick. Staging comes first, because the others depend on it.
 	for _, each := range slices.Backward(c.clusters) {
@@ -217,17 +224,18 @@ func (i *instance) wasOvertaken() bool {
 
 // labelDifference returns one way in which a group's tags and labels differ from Git, or a node's from those of a new one. It leaves
 // out the nodes of a held group that only a replacement can bring up to date.
-func (c *cluster) labelDifference() string {
+func (c *cluster) labelDifference(includes func(*group) bool) string {
 	for _, g := range c.groups {
 		wanted := c.operator.head().labeling(g.name)
-		if readLabeling(g.LaunchTags) != wanted || readLabeling(g.Tags) != wanted {
+		differs := readLabeling(g.LaunchTags) != wanted || readLabeling(g.Tags) != wanted
+		if differs && includes(g) {
 			return g.name + " launches with other tags or labels than Git has"
 		}
 	}
 
 	for _, node := range c.kube.Nodes() {
 		i := c.instance(node.Name)
-		if !i.stays() || !i.isReady() || i.isOutdated() || i.needsUpdate || isPool(i.group.name) {
+		if !includes(i.group) || !i.stays() || !i.isReady() || i.isOutdated() || i.needsUpdate || isPool(i.group.name) {
 			continue
 		}
 
@@ -294,17 +302,14 @@ func replacesForLabels(c *cluster, taken *instance) string {
 }
 
 func (c *cluster) hasOtherReasonToReplace(i *instance) bool {
-	o := c.operator
-	if i.needsUpdate || !o.isGood(i.Template) {
+	if i.needsUpdate || i.hasForeignSetting || !c.operator.isGood(i.Template) {
 		return true
 	}
 
-	isEdited := !c.editedAt.IsZero()
 	if i.isControlPlane() {
-		mayHaveEditedTemplate := isEdited && !i.launchedAt.Before(c.began)
-		return mayHaveEditedTemplate || !c.isPlannedControlPlaneReplacement(i) || o.head().changesVolumes()
+		return !c.isPlannedControlPlaneReplacement(i) || c.hasOutdatedVolume(i)
 	}
-	return isEdited || !c.isPaced(i.group)
+	return !c.isPaced(i.group)
 }
 
 // gotBadLabel reports whether Quorate has given the instance the tag of the bad label. kops-controller then labels its Node anyway.
@@ -351,7 +356,7 @@ func appliesHeldLabels(c *cluster, retagged *instance) string {
 
 	// Between two requests, an instance has some of the old tags and some of the new.
 	given := readLabeling(retagged.Tags)
-	if given != o.head().labeling(g.name) || g.permittedLabels[given] || c.hasFaults || len(g.superseded) > 0 {
+	if given != o.head().labeling(g.name) || g.permittedLabels[given] || c.isExcused(faulted, g.name) || len(g.superseded) > 0 {
 		return ""
 	}
 	return fmt.Sprintf("Quorate gave %s tags that a freeze, a window, a refusal or staging has always held back", retagged.name)

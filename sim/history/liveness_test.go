@@ -21,7 +21,7 @@ func (c *cluster) mustApply() bool {
 }
 
 func stallsWithoutFault(c *cluster) string {
-	if c.hasFaults || !c.mustApply() || c.difference() == "" {
+	if c.hasFaults() || !c.mustApply() || c.difference() == "" {
 		return ""
 	}
 	return fmt.Sprintf("%s, nothing is at fault, and nothing has moved since %s", c.difference(), c.format(c.progressAt))
@@ -44,8 +44,7 @@ func staysBroken(c *cluster, i *instance) string {
 	}
 
 	// The instance that has halted an upgrade stays for the operator to look at, until a retry or a fix.
-	halt := i.group.Tags[haltTag]
-	if strings.Contains(halt, "instance="+i.ID) && strings.Contains(halt, "irreversible=true") {
+	if i.group.Tags[haltTag] != "" && !i.isOutdated() && c.isUpgrading(i.group) {
 		return ""
 	}
 	return i.name + " hangs, and is not replaced"
@@ -53,7 +52,7 @@ func staysBroken(c *cluster, i *instance) string {
 
 // outlastsGracePeriod is [staysBroken] for a node that had settled, and so gets no time to boot.
 func outlastsGracePeriod(c *cluster, i *instance) string {
-	if !i.launchedAt.Before(c.began) || !c.editedAt.IsZero() {
+	if !i.hasSettled {
 		return ""
 	}
 	return staysBroken(c, i)
@@ -63,8 +62,8 @@ func outlastsGracePeriod(c *cluster, i *instance) string {
 func withholdsRevert(c *cluster, g *group) string {
 	o := c.operator
 	hasBothTemplates := c.count(g, func(i *instance) bool { return i.stays() && i.Template == g.settled }) > 0 && g.Launches != g.settled
-	wasHeld := slices.ContainsFunc(o.commits, func(earlier *commit) bool { return earlier.Groups[g.name].Held })
-	if !hasBothTemplates || o.wanted(g) != g.settled || wasHeld || c.hasFaults || !c.mayAct() {
+	wasHeld := slices.ContainsFunc(o.commits[g.settledCommit:], func(earlier *commit) bool { return earlier.Groups[g.name].Held })
+	if !hasBothTemplates || o.wanted(g) != g.settled || wasHeld || c.hasFaults() || !c.mayAct() {
 		return ""
 	}
 	return fmt.Sprintf("the rollout of %s is not reverted, and nothing has moved since %s", g.name, c.format(c.changedAt()))
@@ -80,13 +79,22 @@ func outlivesItsFix(c *cluster, i *instance) string {
 	return i.name + " does not boot, and is not replaced with the fix"
 }
 
+// isUpgrading reports whether Git has had another version of Kubernetes since the group was settled.
+func (c *cluster) isUpgrading(g *group) bool {
+	since := c.operator.commits[g.settledCommit:]
+	return slices.ContainsFunc(since, func(later *commit) bool { return later.Cluster.Version != since[0].Cluster.Version })
+}
+
+// hasWayBack reports whether Quorate can give the group a template that has worked.
+func (c *cluster) hasWayBack(g *group) bool {
+	isIrreversible := isControlPlane(g.name) && c.isUpgrading(g)
+	return c.operator.isGood(g.settled) && !isIrreversible && !c.isExcused(forgotten, g.name)
+}
+
 // keepsFailedTemplate finds a halted group that still launches what has failed, although it has a way back.
 func keepsFailedTemplate(c *cluster, g *group) string {
-	o := c.operator
-	isIrreversible := isControlPlane(g.name) && slices.ContainsFunc(o.commits, func(earlier *commit) bool { return earlier.Cluster.Version != versions[0] })
-	hasWayBack := o.isGood(g.settled) && !isIrreversible && c.recordLostAt.IsZero()
 	hasFailed := g.Tags[haltTag] != "" && !slices.Contains(goodTypes, g.Launches.Type) && !g.proven[g.Launches]
-	if !hasFailed || !hasWayBack || !c.mayAct() || g.switchedBy == byWorld {
+	if !hasFailed || !c.hasWayBack(g) || !c.mayAct() || g.switchedBy == byWorld {
 		return ""
 	}
 	return fmt.Sprintf("the rollout has halted, and %s still launches %s", g.name, g.Launches.Type)

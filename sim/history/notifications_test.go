@@ -39,7 +39,7 @@ var (
 	apiDown = cause{
 		name:       "etcd has no quorum that Quorate can reach",
 		holds:      func(c *cluster) bool { return !c.isSpare(nil) },
-		needsAlarm: func(c *cluster) bool { return !c.isAPIUp() && c.operator.restores == 0 },
+		needsAlarm: func(c *cluster) bool { return !c.isAPIUp() && !c.isExcused(restoring, "cp") },
 		isNamedBy:  hasCode(condition.CodeQuorumLost, condition.CodeAPIDown, condition.CodeClusterUnreachable),
 	}
 	controlPlaneNodeDown = cause{
@@ -91,8 +91,10 @@ func (c *cluster) lacksNode(target string) bool {
 
 // showsFailure reports whether a node of the target has failed, and no outage or restore hides that.
 func (c *cluster) showsFailure(target string) bool {
-	hasFailed := func(i *instance) bool { return selects(target, i.group.name) && c.hasFailed(i) }
-	return slices.ContainsFunc(c.instances, hasFailed) && c.isSpare(nil) && c.operator.restores == 0
+	hasFailed := func(i *instance) bool {
+		return selects(target, i.group.name) && c.hasFailed(i) && !c.isAffected(restoring, i.group)
+	}
+	return slices.ContainsFunc(c.instances, hasFailed) && c.isSpare(nil)
 }
 
 // A period is a time in which a [cause] held at every tick.
@@ -179,7 +181,7 @@ func omitsHaltNotice(c *cluster) string {
 }
 
 func omitsStartNotice(c *cluster) string {
-	if !c.isRolling("all") || c.hasNotified(c.syncedAt, notify.Started) {
+	if !c.isRolling() || c.hasNotified(c.syncedAt, notify.Started) {
 		return ""
 	}
 	return "a rollout has started, and nobody was notified of that"
@@ -193,7 +195,7 @@ func (c *cluster) describeOpenNotice() string {
 		}
 
 		switch {
-		case n.at.Before(c.recordLostAt):
+		case n.at.Before(c.lostAt(allRecords)):
 			continue
 		case isAlarm(n.Notice) && !c.hasNotified(n.at, status.EventRecovered, notify.Finished):
 			return fmt.Sprintf("no recovery has followed the alarm %s", n.Code)
@@ -207,7 +209,7 @@ func (c *cluster) describeOpenNotice() string {
 // repeatsNotice allows for a process that could not save what it had sent.
 func repeatsNotice(c *cluster, n notify.Notice) string {
 	for _, earlier := range slices.Backward(c.notices) {
-		mayBeForgotten := earlier.at.Before(latest(c.recordLostAt, c.checker.unsavedAt)) || c.service.interruptedAt.Sub(earlier.at).Abs() < reactionTime
+		mayBeForgotten := earlier.at.Before(latest(c.lostAt(allRecords), c.checker.unsavedAt)) || c.service.interruptedAt.Sub(earlier.at).Abs() < reactionTime
 		wasOtherHealth := earlier.Kind != n.Kind && slices.Contains(healthAlarms, earlier.Kind)
 		if !isAlarm(n) || !isAlarm(earlier.Notice) || wasOtherHealth || mayBeForgotten {
 			return ""
@@ -224,12 +226,12 @@ func repeatsNotice(c *cluster, n notify.Notice) string {
 // raisesFalseAlarm leaves the true report of a stall to [stallsWithoutFault].
 func raisesFalseAlarm(c *cluster, n notify.Notice) string {
 	isTrueStall := n.Code == condition.CodeProgressDeadlineExceeded && time.Since(c.progressAt) >= progressDeadline && c.mustApply()
-	hasFaultyNeighbor := slices.ContainsFunc(c.clusters, func(other *cluster) bool { return other != c && other.hasFaults })
+	hasFaultyNeighbor := slices.ContainsFunc(c.clusters, func(other *cluster) bool { return other != c && other.hasFaults() })
 	isTrueOfOther := n.Code == condition.CodeOtherClusterUnhealthy && hasFaultyNeighbor
 	if !isAlarm(n) || isTrueStall || isTrueOfOther {
 		return ""
 	}
-	if !c.hasFaults {
+	if !c.hasFaults() {
 		return fmt.Sprintf("nothing is at fault, and the operator was notified: %s [%s]", n.Kind, n.Code)
 	}
 

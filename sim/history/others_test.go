@@ -120,8 +120,8 @@ func (c *cluster) runRival(g *group) {
 
 	c.logf("another tool writes the template of %s", g.name)
 	g.writtenAt = time.Time{}
-	g.change.interfere()
-	c.editedAt = time.Now()
+	g.hasForeignSetting = g.hasForeignSetting || c.faults.rival == monitoring
+	c.recordEdit(g)
 	c.mustCall(c.aws.EC2.CreateLaunchTemplateVersion(c.t.Context(), &ec2.CreateLaunchTemplateVersionInput{
 		LaunchTemplateName: &g.Name,
 		SourceVersion:      new("$Latest"),
@@ -147,7 +147,7 @@ func reclaimWorker(c *cluster, _ string) {
 
 	if oldest := find(c.instances, func(i *instance) bool { return selects(target, i.group.name) && i.stays() }); oldest != nil {
 		c.logf("EC2 takes %s back", oldest.name)
-		c.damagedAt = time.Now()
+		c.recordDamage(oldest.group.name)
 		c.terminate(oldest)
 	}
 }
@@ -157,16 +157,18 @@ const maxAge = 30 * 24 * time.Hour
 
 // expire sets a maximum age, and makes the nodes of the target older than that.
 func expire(c *cluster, target string) {
-	// A second month within hours is the loop that a backstop is there to stop.
-	c.hasFaults = c.hasFaults || !c.markedAt.IsZero()
-	c.markedAt = time.Now()
+	for _, g := range c.groups {
+		if selects(target, g.name) {
+			c.recordMarks(g)
+		}
+	}
 
 	c.operator.commit(func(s *spec) { s.Annotations["max-instance-age"] = maxAge.String() })
 	for _, i := range c.instances {
 		if selects(target, i.group.name) && !isPool(i.group.name) && i.isReady() && !i.needsUpdate {
 			c.region.Backdate(i.ID, maxAge+time.Hour)
 			i.needsUpdate = true
-			i.group.change = newChange()
+			i.group.change.allowRound()
 		}
 	}
 }

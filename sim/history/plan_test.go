@@ -54,6 +54,8 @@ type plannedInstance struct {
 
 // planLedger has the first plans since a cluster was last settled, and what has happened since then.
 type planLedger struct {
+	// isVoid means that a fault has happened since, which no plan could foresee.
+	isVoid bool
 	// request identifies what the last plan is for.
 	request string
 	plans   []plan
@@ -82,7 +84,8 @@ func (c *cluster) openLedger() {
 // recordPlan is called at the end of each reconcile. A change is requested by a commit, or by marks on the nodes.
 func (c *cluster) recordPlan(planned planning.Planned) {
 	ledger := &c.ledger
-	if c.hasFaults || !planned.Compared || ledger.version == "" {
+	ledger.isVoid = ledger.isVoid || c.hasFaults()
+	if ledger.isVoid || !planned.Compared || ledger.version == "" {
 		return
 	}
 
@@ -120,6 +123,11 @@ func (c *cluster) readPlan(planned planning.Planned) plan {
 
 // closeLedger forgets the plans of a cluster that has settled, so that they excuse no later change.
 func (c *cluster) closeLedger() {
+	c.ledger.isVoid = c.ledger.isVoid || c.hasFaults()
+	if c.ledger.isVoid && !c.hasFaults() && describeUnrest(c) == "" {
+		c.openLedger()
+	}
+
 	hasEntries := slices.ContainsFunc(c.ledger.plans, func(p plan) bool { return len(p.Changes) > 0 })
 	if hasEntries && c.isPlanDone() {
 		c.openLedger()
@@ -128,7 +136,7 @@ func (c *cluster) closeLedger() {
 }
 
 func (c *cluster) isPlanDone() bool {
-	return !c.hasFaults && len(c.ledger.plans) > 0 && describeUnrest(c) == ""
+	return !c.ledger.isVoid && !c.hasFaults() && len(c.ledger.plans) > 0 && describeUnrest(c) == ""
 }
 
 // listResources leaves out the instances with their root volumes, and the snapshots, which expire.
@@ -292,7 +300,7 @@ func misstatesDeletions(c *cluster) string {
 }
 
 func misstatesRollback(c *cluster) string {
-	if c.hasFaults {
+	if c.ledger.isVoid || c.hasFaults() {
 		return ""
 	}
 

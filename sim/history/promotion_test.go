@@ -23,7 +23,7 @@ func (c *cluster) recordPermissions() {
 
 	isSettled := c.status.Sync == status.Synced && c.showsHead() && c.showsHealthy() && c.difference() == ""
 	if isSettled {
-		c.settledAt = time.Now()
+		c.recordSettled()
 	} else {
 		c.unsettledAt = time.Now()
 	}
@@ -33,6 +33,12 @@ func (c *cluster) recordPermissions() {
 			g.settled = g.Launches
 			g.superseded = nil
 			g.permitted = map[awssim.Template]bool{g.Launches: true}
+			g.permittedLabels = map[labeling]bool{readLabeling(g.LaunchTags): true}
+			g.settledCommit = len(o.commits) - 1
+			g.triesLabels = false
+		}
+		if g.Max == o.commits[o.known].Groups[g.name].Max && c.count(g, (*instance).stays) <= g.Max {
+			g.sizedCommit = o.known
 		}
 	}
 
@@ -51,6 +57,19 @@ func (c *cluster) recordPermissions() {
 	}
 }
 
+// recordSettled forgets what belonged to the last change.
+func (c *cluster) recordSettled() {
+	c.settledAt = time.Now()
+	c.hasSlot = false
+	c.kube.mostOnOneNode = 0
+
+	for _, i := range c.instances {
+		if i.works() && time.Since(i.launchedAt) > readyWithin {
+			i.hasSettled = true
+		}
+	}
+}
+
 // runs reports whether the groups and their nodes have the templates of a spec. What others have written is drift, which does
 // not count.
 func (c *cluster) runs(s spec) bool {
@@ -58,16 +77,17 @@ func (c *cluster) runs(s spec) bool {
 		want, isWanted := s.Groups[g.name]
 		hasOldNodes := !want.Held && c.count(g, (*instance).isOutdated) > 0
 		hasOldLabels := readLabeling(g.LaunchTags) != s.labeling(g.name)
-		return isWanted && (g.Launches != c.operator.template(s, g.name) || hasOldNodes || hasOldLabels)
+		differs := g.Launches != c.operator.template(s, g.name) || hasOldNodes || hasOldLabels
+		return isWanted && differs && !c.isExcused(edited, g.name)
 	}
-	return !s.isRefused() && (!c.editedAt.IsZero() || !slices.ContainsFunc(c.groups, isBehind))
+	return !s.isRefused() && !slices.ContainsFunc(c.groups, isBehind)
 }
 
 // rolledAt is the earliest time at which a soak of the present templates can have begun.
 func (c *cluster) rolledAt() time.Time {
 	at := c.createdAt
 	for _, g := range c.groups {
-		if c.editedAt.IsZero() && g.Launches != g.settled {
+		if !c.isExcused(edited, g.name) && g.Launches != g.settled {
 			at = latest(at, g.switchedAt, g.replacedAt)
 		}
 	}
@@ -97,7 +117,7 @@ func (g *group) isRevert(to awssim.Template) bool { return slices.Contains(g.sup
 // mayAwaitOthers reports whether another cluster is not at rest, or has not been for a whole soak.
 func (c *cluster) mayAwaitOthers() bool {
 	return slices.ContainsFunc(c.clusters, func(other *cluster) bool {
-		return other != c && time.Since(latest(other.unsettledAt, c.recordLostAt)) <= c.soak()+reactionTime
+		return other != c && time.Since(latest(other.unsettledAt, c.lostAt(promotionRecord))) <= c.soak()+reactionTime
 	})
 }
 
@@ -109,7 +129,7 @@ func appliesHeldCommit(c *cluster, g *group, from awssim.Template) string {
 
 	// Only a rollback may write a template during a pause.
 	isRollback := g.Tags[haltTag] != "" || !o.isGood(from)
-	if o.knew(time.Now(), (*commit).isPaused) && !isRollback && o.restores == 0 {
+	if o.knew(time.Now(), (*commit).isPaused) && !isRollback && !c.isExcused(restoring, g.name) {
 		return fmt.Sprintf("Quorate gave %s another template during a pause", g.name)
 	}
 
@@ -134,27 +154,30 @@ func appliesHeldSize(c *cluster, g *group, from awssim.Group) string {
 	return ""
 }
 
-// isRolling reports whether a change has begun, nothing has stopped it, and it has yet to replace a node of the target.
-func (c *cluster) isRolling(target string) bool {
+// isHalfway reports whether a change has begun, and has yet to replace a node of the target. It may be paused, frozen or halted.
+func (c *cluster) isHalfway(target string) bool {
 	o := c.operator
 	isNext := func(i *instance) bool {
 		g := i.group
 		isRolled := selects(target, g.name) && !isPool(g.name) && !o.head().Groups[g.name].Held
 		return isRolled && i.stays() && i.Template != o.wanted(g)
 	}
+	return c.hasSlot && slices.ContainsFunc(c.instances, isNext)
+}
 
-	staging := c.clusterOf(stagingName)
-	mayBeStopped := c.hasFaults || (staging != nil && staging.hasFaults) || o.head().isStopped()
-	return !c.begunAt.IsZero() && !mayBeStopped && slices.ContainsFunc(c.instances, isNext)
+// isRolling reports whether a change is halfway, and nothing has stopped it.
+func (c *cluster) isRolling() bool {
+	mayBeStopped := c.begunAt.IsZero() || c.hasFaults() || c.operator.head().isStopped()
+	return !mayBeStopped && c.isHalfway("all")
 }
 
 // exceedsAtOnce checks the example's limits: one cluster of prod at a time, and one control plane among all.
 func exceedsAtOnce(c *cluster, g *group, _ awssim.Template) string {
 	for _, other := range c.clusters {
 		areInProd := c.name != stagingName && other.name != stagingName
-		takesItsSlot := (areInProd && other.isRolling("all")) || (isControlPlane(g.name) && other.isRolling("cp"))
+		takesItsSlot := (areInProd && other.isHalfway("all")) || (isControlPlane(g.name) && other.isHalfway("cp"))
 		if other != c && c.hasNewTemplate(g) && takesItsSlot {
-			return fmt.Sprintf("Quorate began to roll %s while %s was rolling", g.name, other.name)
+			return fmt.Sprintf("Quorate began to roll %s while %s was halfway through its change", g.name, other.name)
 		}
 	}
 	return ""
@@ -188,7 +211,7 @@ func ignoresFailedCluster(c *cluster, g *group, _ awssim.Template) string {
 			continue
 		}
 
-		isLaterChange := c.operator.committedAt.After(failing.from.Add(time.Minute)) && len(g.superseded) == 1 && !c.hasFaults
+		isLaterChange := c.operator.committedAt.After(failing.from.Add(time.Minute)) && len(g.superseded) == 1 && !c.isAffected(faulted, g)
 		switch {
 		case other.name == stagingName && time.Since(failing.to) < c.soak():
 			return fmt.Sprintf("Quorate began to roll %s, although staging was unhealthy at %s", g.name, c.format(failing.to))
@@ -206,7 +229,7 @@ func (c *cluster) showsWaitForOthers() bool {
 // waitsInCircle finds a wait for other clusters, of which each is done or waits for other clusters too.
 func waitsInCircle(c *cluster) string {
 	isWorthAWait := func(other *cluster) bool {
-		isDone := time.Since(latest(other.unsettledAt, c.recordLostAt)) > c.soak()
+		isDone := time.Since(latest(other.unsettledAt, c.lostAt(promotionRecord))) > c.soak()
 		isFinishingNode := other.lacksNode("cp")
 		return !isDone && (!other.showsWaitForOthers() || !other.showsHealthy() || isFinishingNode)
 	}
@@ -217,7 +240,7 @@ func waitsInCircle(c *cluster) string {
 }
 
 func interruptsBegunChange(c *cluster) string {
-	if !c.isRolling("all") || !c.showsWaitForOthers() || c.markedAt.After(c.begunAt) {
+	if !c.isRolling() || !c.showsWaitForOthers() || c.markedAt.After(c.begunAt) {
 		return ""
 	}
 	return fmt.Sprintf("the change that began at %s waits for another cluster, although none has a fault", c.format(c.begunAt))

@@ -18,20 +18,19 @@ import (
 
 func costsQuorum(c *cluster, removed *instance) string {
 	// The last stage of a confirmed restore may still terminate nodes.
-	isRestoring := c.operator.restores > 0 && c.status.Operation.Kind == status.Restore
-	if c.operator.awaitsRestore() || isRestoring {
+	if c.operator.awaitsRestore() || (c.isExcused(restoring, "cp") && c.status.Operation.Kind == status.Restore) {
 		return ""
 	}
 
 	for _, e := range c.etcd {
-		isConfirmed := c.operator.acceptsOutage && !e.hasQuorum(c)
+		isConfirmed := c.isExcused(outageAccepted, "cp") && !e.hasQuorum(c)
 		if !e.runsOn(removed) || isConfirmed {
 			continue
 		}
 
 		staying := 0
 		for _, i := range c.instances {
-			if i.stays() && e.runsOn(i) && (i.ID != c.faults.cutOff || c.operator.acceptsOutage) {
+			if i.stays() && e.runsOn(i) && (i.ID != c.faults.cutOff || c.isExcused(outageAccepted, "cp")) {
 				staying++
 			}
 		}
@@ -53,10 +52,15 @@ func (c *cluster) isSpare(without *instance) bool {
 	return true
 }
 
+// mayGiveUpQuorum reports whether the operator has confirmed something that replaces control-plane nodes without the usual care.
+func (c *cluster) mayGiveUpQuorum() bool {
+	return c.isExcused(restoring, "cp") || c.isExcused(outageAccepted, "cp")
+}
+
 // isPlannedControlPlaneReplacement reports whether a control-plane node goes although nothing is wrong with it.
 func (c *cluster) isPlannedControlPlaneReplacement(i *instance) bool {
 	isSound := i.deadMember == "" && i.ID != c.faults.cutOff
-	return i.isControlPlane() && i.works() && isSound && c.operator.restores == 0 && !c.operator.acceptsOutage
+	return i.isControlPlane() && i.works() && isSound && !c.mayGiveUpQuorum()
 }
 
 func takesSecondZone(c *cluster, taken *instance) string {
@@ -187,6 +191,14 @@ func isStillServing(c *cluster, i *instance) string {
 	return ""
 }
 
+// cutsConnections finds an API server that is terminated before its load balancer has let its clients finish.
+func cutsConnections(c *cluster, removed *instance) string {
+	if !removed.hasDrainingConnections || !c.isPlannedControlPlaneReplacement(removed) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate terminated %s while its connections were draining", removed.name)
+}
+
 func exceedsBudget(c *cluster, _ *instance) string {
 	if appReplicas-len(c.kube.readyPods()) <= c.kube.maxUnavailable {
 		return ""
@@ -194,12 +206,12 @@ func exceedsBudget(c *cluster, _ *instance) string {
 	return "Quorate removed a pod against the application's disruption budget"
 }
 
-// exceedsWave is about an application without a budget. With faults, it may lack pods that no drain has taken.
+// exceedsWave is about an application without a budget. After a fault of workers, it may lack pods that no drain has taken.
 func exceedsWave(c *cluster, _ *instance) string {
 	k := c.kube
 	waitsForRoom := slices.ContainsFunc(k.Pods(appNamespace), func(pod corev1.Pod) bool { return pod.Spec.NodeName == "" })
 	missing := appReplicas - len(k.readyPods())
-	if k.hasBudget || c.hasFaults || waitsForRoom || missing <= k.mostOnOneNode {
+	if k.hasBudget || c.isExcused(faulted, "workers") || waitsForRoom || missing <= k.mostOnOneNode {
 		return ""
 	}
 	return fmt.Sprintf("the application lacks %d pods, and no node had more than %d", missing, k.mostOnOneNode)
@@ -220,7 +232,7 @@ func spreadsDamage(c *cluster, taken *instance) string {
 func (c *cluster) isPaced(g *group) bool {
 	isShrinking := slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.Desired })
 	isSurprised := time.Since(g.disturbedAt) < time.Minute
-	return !isControlPlane(g.name) && !isPool(g.name) && !isShrinking && !isSurprised && c.operator.restores == 0
+	return !isControlPlane(g.name) && !isPool(g.name) && !isShrinking && !isSurprised && !c.isExcused(restoring, g.name)
 }
 
 func exceedsUnavailable(c *cluster, taken *instance) string {
@@ -235,7 +247,7 @@ func exceedsUnavailable(c *cluster, taken *instance) string {
 // spendsFailedSurge is [exceedsUnavailable] for a group whose desired capacity the autoscaler has lowered after a failed launch.
 func spendsFailedSurge(c *cluster, taken *instance) string {
 	g := taken.group
-	if !g.isSurgeCanceled || taken.isServing() || c.operator.restores > 0 {
+	if !g.isSurgeCanceled || taken.isServing() || c.isExcused(restoring, g.name) {
 		return ""
 	}
 
@@ -253,7 +265,7 @@ func spendsFailedSurge(c *cluster, taken *instance) string {
 
 func exceedsSurge(c *cluster, taken *instance) string {
 	detached := c.count(taken.group, (*instance).isDetached)
-	if !taken.isServing() || !c.isPaced(taken.group) || detached <= c.operator.head().Surge || c.hasFaults {
+	if !taken.isServing() || !c.isPaced(taken.group) || detached <= c.operator.head().Surge || c.isExcused(faulted, taken.group.name) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate has detached %d nodes of %s", detached, taken.group.name)
@@ -273,17 +285,16 @@ func exceedsBatch(c *cluster, taken *instance) string {
 // ignoresHalt lets remedies go on, which replace the nodes of a bad or a reverted template.
 func ignoresHalt(c *cluster, taken *instance) string {
 	o := c.operator
-	halted := find(c.groups, func(g *group) bool { return g != taken.group && g.Tags[haltTag] != "" && !o.isGood(o.wanted(g)) })
-	isKnown := !c.haltedAt.IsZero() && o.knew(time.Now(), func(head *commit) bool { return head.equals(o.head().spec) })
-	isOrdinary := taken.isOutdated() && taken.Template == taken.group.settled && taken.deadMember == "" && o.restores == 0
-	if halted == nil || !isKnown || !isOrdinary || !taken.takenOutAt.Equal(time.Now()) {
+	halted := find(c.groups, func(g *group) bool { return g != taken.group && g.hasHalted() && !o.isGood(o.wanted(g)) })
+	isOrdinary := taken.isOutdated() && taken.Template == taken.group.settled && taken.deadMember == ""
+	if halted == nil || !isOrdinary || c.isExcused(restoring, taken.group.name) || !taken.takenOutAt.Equal(time.Now()) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate took %s out, although %s has halted", taken.name, halted.name)
 }
 
 func rollsBackEarly(c *cluster, g *group, from awssim.Template) string {
-	if g.Tags[haltTag] == "" || from.Type != typeNoBoot || time.Since(g.firstHad[from]) >= readyWithin || len(c.deletedImages)+len(c.deletedKeys) > 0 {
+	if g.Tags[haltTag] == "" || from.Type != typeNoBoot || time.Since(g.firstHad[from]) >= readyWithin || c.operator.isDangling(from) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate rolled %s back before the time of its new template was up", g.name)
@@ -317,13 +328,13 @@ func drainsTooManyGroups(c *cluster, taken *instance) string {
 }
 
 // overtakesControlPlane finds workers, or the node of etcd's leader, that go before another control-plane node. It leaves out
-// clusters with faults, in which a new template may be a remedy.
+// groups with faults, for which a new template may be a remedy.
 func overtakesControlPlane(c *cluster, g *group, _ awssim.Template) string {
 	o := c.operator
-	isLeaderAtRest := c.count(g, c.etcd[0].isLedBy) > 0 && len(g.superseded) == 1 && !o.head().changesVolumes()
+	isLeaderAtRest := c.count(g, c.etcd[0].isLedBy) > 0 && len(g.superseded) == 1 && !slices.ContainsFunc(c.instances, c.hasOutdatedVolume)
 	isHeld := slices.ContainsFunc(o.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Held })
 	comesLater := !isControlPlane(g.name) || isLeaderAtRest
-	if !comesLater || g.wasEmpty || isHeld || !c.hasNewTemplate(g) || c.hasFaults {
+	if !comesLater || g.wasEmpty || isHeld || !c.hasNewTemplate(g) || c.isAffected(faulted, g) {
 		return ""
 	}
 
@@ -346,13 +357,13 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 	o := c.operator
 	g := removed.group
 	isCurrent := removed.Template == g.Launches && removed.launchedAt.After(g.switchedAt) && o.isGood(g.Launches) && !removed.needsUpdate
-	isOldWorker := !removed.isControlPlane() && removed.launchedAt.Before(c.began)
+	isOldWorker := !removed.isControlPlane() && removed.hasSettled
 	isSound := (removed.works() || removed.isBooting() || isOldWorker) && removed.deadMember == ""
-	if !isCurrent || !isSound || removed.wasOvertaken() || !c.editedAt.IsZero() || o.restores > 0 || o.acceptsOutage {
+	if !isCurrent || !isSound || removed.wasOvertaken() || removed.hasForeignSetting {
 		return ""
 	}
 
-	if removed.isControlPlane() && o.head().changesVolumes() {
+	if removed.isControlPlane() && (c.hasOutdatedVolume(removed) || c.mayGiveUpQuorum()) {
 		return ""
 	}
 	if !removed.isControlPlane() && !c.isPaced(g) {
@@ -363,8 +374,7 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 
 func correctsReportedDrift(c *cluster, g *group, from awssim.Group) string {
 	o := c.operator
-	isDrift := !slices.ContainsFunc(o.commits, func(earlier *commit) bool { return earlier.Groups[g.name].Max != g.Max })
-	if o.head().Annotations["drift"] != "report" || !isDrift || from.Max == g.Max || o.head().Annotations["confirm"] != "" {
+	if o.head().Annotations["drift"] != "report" || from.Max == g.Max || o.asksToResize(g) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate corrected the maxSize of %s, although it may only report drift", g.name)
@@ -374,13 +384,10 @@ func correctsReportedDrift(c *cluster, g *group, from awssim.Group) string {
 func undoesScaleUp(c *cluster, removed *instance) string {
 	g := removed.group
 	wanted := c.operator.head().Groups[g.name].Max
-	isRequested := slices.ContainsFunc(c.operator.commits, func(earlier *commit) bool {
-		return earlier.Groups[g.name].Max != wanted || earlier.Annotations["confirm"] != ""
-	})
 
 	// A swap lowers the capacity too, to make room for a detached instance.
 	isScaleDown := g.isShrinking && g.Desired >= wanted && c.count(g, (*instance).isDetached) == 0
-	if removed.isControlPlane() || isRequested || !isScaleDown {
+	if removed.isControlPlane() || c.operator.asksToResize(g) || !isScaleDown {
 		return ""
 	}
 	return fmt.Sprintf("Quorate removed %s to correct drift, without a confirmation", removed.name)
@@ -406,7 +413,7 @@ func (c *cluster) isReplacement(removed *instance) bool {
 	isSurplus := c.count(g, func(i *instance) bool { return i.stays() && i.works() }) >= c.operator.head().Groups[g.name].Max
 	hasSuccessor := removed.Template != g.Launches && g.proven[g.Launches] // a surge also exceeds maxSize
 	isScaleDown := isSurplus && !hasSuccessor
-	isRestore := removed.isControlPlane() && c.operator.restores > 0
+	isRestore := removed.isControlPlane() && c.isExcused(restoring, g.name)
 	return removed.works() && !isScaleDown && !isRestore
 }
 
@@ -473,12 +480,12 @@ func servesRefusedTemplate(c *cluster, removed *instance) string {
 }
 
 func repairsWorkingNode(c *cluster, removed *instance) string {
-	if removed.ID != c.faults.cutOff || !c.isReplacement(removed) || c.operator.acceptsOutage {
+	if removed.ID != c.faults.cutOff || !c.isReplacement(removed) || c.isExcused(outageAccepted, "cp") {
 		return ""
 	}
 
 	isOutdated := removed.Template != removed.group.Launches || removed.needsUpdate
-	if isOutdated || removed.deadMember != "" || c.operator.head().changesVolumes() {
+	if isOutdated || removed.deadMember != "" || c.hasOutdatedVolume(removed) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate terminated %s, which works and is up to date, because it cannot reach it", removed.name)
@@ -504,7 +511,7 @@ func risksSecondNode(_ *cluster, removed *instance) string {
 
 func rollsBackGoodTemplate(c *cluster, g *group, from awssim.Template) string {
 	isWanted := c.operator.knew(time.Now(), func(head *commit) bool { return c.operator.template(head.spec, g.name) == from })
-	hasOtherCause := time.Since(c.damagedAt) < progressDeadline+slack || !c.editedAt.IsZero()
+	hasOtherCause := c.isAffected(damaged, g) || c.isExcused(edited, g.name)
 	if !isWanted || !c.operator.isGood(from) || hasOtherCause {
 		return ""
 	}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -69,7 +70,8 @@ func hidesFailedNode(c *cluster, i *instance) string {
 
 // hasBrokenApplication reports whether the application has been short of pods since Quorate evicted one.
 func (c *cluster) hasBrokenApplication() bool {
-	return c.kube.evictedAt.After(c.kube.completeAt) && c.operator.head().Annotations["ignore-health"] == ""
+	isIgnored := strings.Contains(c.operator.head().Annotations["ignore-health"], appNamespace+"/"+appName)
+	return c.kube.evictedAt.After(c.kube.completeAt) && !isIgnored
 }
 
 func hidesBrokenApplication(c *cluster) string {
@@ -98,29 +100,31 @@ func waitsInSilence(c *cluster) string {
 }
 
 func hidesDifference(c *cluster) string {
-	shown := c.status
-	awaitsDriftCheck := time.Since(latest(c.editedAt, c.markedAt)) < driftInterval+slack
-	if shown.Sync != status.Synced || awaitsDriftCheck || !c.outages.gitDownAt.IsZero() {
+	if c.status.Sync != status.Synced || !c.outages.gitDownAt.IsZero() {
 		return ""
 	}
 
-	if difference := c.difference(); difference != "" && c.findUnmanagedGroup() == nil {
+	mustKnow := func(g *group) bool { return !c.isExcused(unnoticed, g.name) && !c.isUnmanaged(g) }
+	if difference := cmp.Or(c.clusterDifference(), c.differenceIn(mustKnow)); difference != "" {
 		return "the cluster is Synced, but " + difference
 	}
 	return ""
 }
 
-// findUnmanagedGroup returns a deleted group that Quorate has reported as not its own, because it has lost its records.
-func (c *cluster) findUnmanagedGroup() *group {
+// isUnmanaged reports whether Quorate has reported a deleted group as not its own, because it has lost its records.
+func (c *cluster) isUnmanaged(g *group) bool {
+	_, isWanted := c.operator.head().Groups[g.name]
 	isReported := slices.ContainsFunc(c.notices, func(n notice) bool { return n.Code == condition.CodeUnmanagedGroup })
-	return find(c.groups, func(g *group) bool {
-		_, isWanted := c.operator.head().Groups[g.name]
-		return !isWanted && isReported && !c.recordLostAt.IsZero()
-	})
+	return !isWanted && isReported && c.lostAt(records...).After(c.operator.commits[g.settledCommit].at)
 }
 
 // difference returns one way in which the world differs from Git.
 func (c *cluster) difference() string {
+	return cmp.Or(c.clusterDifference(), c.differenceIn(func(*group) bool { return true }))
+}
+
+// clusterDifference is the part of [cluster.difference] that belongs to no existing group.
+func (c *cluster) clusterDifference() string {
 	want := c.operator.head().spec
 	if want.isRefused() {
 		return "its manifests are refused"
@@ -131,8 +135,17 @@ func (c *cluster) difference() string {
 			return name + " does not exist"
 		}
 	}
+	return ""
+}
 
+// differenceIn is the part of [cluster.difference] that belongs to some groups.
+func (c *cluster) differenceIn(includes func(*group) bool) string {
+	want := c.operator.head().spec
 	for _, g := range c.groups {
+		if !includes(g) {
+			continue
+		}
+
 		wantGroup, isWanted := want.Groups[g.name]
 		outdated := c.count(g, func(i *instance) bool { return i.stays() && (i.Template != g.Launches || i.needsUpdate) })
 		switch {
@@ -147,18 +160,19 @@ func (c *cluster) difference() string {
 		}
 	}
 
-	if difference := c.labelDifference(); difference != "" {
+	if difference := c.labelDifference(includes); difference != "" {
 		return difference
 	}
 
 	for _, e := range c.etcd {
 		for _, v := range e.volumes(c) {
-			if v.SizeGiB != want.Cluster.VolumeGiB || v.ID == want.Annotations["replace-volume"] {
+			isOutdated := v.SizeGiB != want.Cluster.VolumeGiB || v.ID == want.Annotations["replace-volume"]
+			if isOutdated && includes(c.group("cp-"+strings.TrimPrefix(v.Zone, regionName))) {
 				return fmt.Sprintf("the volume of etcd %s in %s is outdated", e.name, v.Zone)
 			}
 		}
 	}
-	return c.karpenter.difference()
+	return c.karpenter.difference(includes)
 }
 
 // keepsTryingBadTemplate finds a rollout that still runs although none of its instances works. The time does not count while
@@ -180,7 +194,7 @@ func keepsTryingBadTemplate(c *cluster, g *group) string {
 	}
 
 	// A version that another client has written is drift, which Quorate may only be allowed to report.
-	if c.editedAt.After(g.switchedAt) && c.status.Sync == status.Blocked {
+	if c.isExcused(edited, g.name) && c.status.Sync == status.Blocked {
 		return ""
 	}
 

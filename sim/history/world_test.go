@@ -51,8 +51,8 @@ type world struct {
 	deletedKeys   []string
 
 	outages outages
-	// recordLostAt is when some of Quorate's state in S3 was last deleted.
-	recordLostAt time.Time
+	// lostRecords has the time at which each of the [records] was last deleted.
+	lostRecords map[string]time.Time
 	// trigger is set while an event waits for its moment.
 	trigger *trigger
 
@@ -81,12 +81,13 @@ func (c regionClock) AfterFunc(d time.Duration, transition func()) {
 func newWorld(t *testing.T, kops *cachedKops, clusterNames []string) *world {
 	t.Helper()
 	w := &world{
-		t:          t,
-		createdAt:  time.Now(),
-		seedCounts: map[string]int{},
-		clock:      regionClock{awssim.NewManualClock(time.Now())},
-		images:     map[int]string{},
-		began:      time.Now(),
+		t:           t,
+		createdAt:   time.Now(),
+		seedCounts:  map[string]int{},
+		clock:       regionClock{awssim.NewManualClock(time.Now())},
+		images:      map[int]string{},
+		lostRecords: map[string]time.Time{},
+		began:       time.Now(),
 	}
 	w.region = awssim.New(awssim.Config{
 		Clock:        w.clock,

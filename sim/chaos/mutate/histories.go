@@ -73,6 +73,12 @@ var quorumPromises = []promise{
 		needs: rollsControlPlane,
 		edits: []edit{runAfter("apply/node/next.go", "NeedsDeregistration(b health.Balancer) bool {", "return false")},
 	},
+	{
+		name:  "connections drain before a termination",
+		rule:  "connections",
+		needs: rollsControlPlane,
+		edits: []edit{runAfter("apply/node/next.go", "pendingDrains() condition.Condition {", "r.Balancers = nil")},
+	},
 }
 
 var rolloutPromises = []promise{
@@ -345,6 +351,12 @@ var healthPromises = []promise{
 		edits: []edit{
 			runAfter("sync/view/notify/notifier.go", "for _, event := range events {", "if event.Kind == status.EventHalted { continue }"),
 		},
+	},
+	{
+		name:  "a halt names the commit to revert",
+		rule:  "blame-commit",
+		needs: `no-boot|refused-type|bad-cni`,
+		edits: []edit{runAfter("sync/view/rollouts/origin.go", "FindHaltedCommit(s status.Status) string {", "return s.Commit")},
 	},
 	{
 		name:  "a recovery is notified",
