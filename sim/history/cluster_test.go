@@ -166,7 +166,7 @@ type group struct {
 	proven map[awssim.Template]bool
 	// served has the templates that had a node which had worked for a while when the group left them.
 	served map[awssim.Template]bool
-	// firstHad has every template that it has had, with the time at which it first got it.
+	// firstHad has every template that it has had since it was settled, with the time at which it first got it.
 	firstHad map[awssim.Template]time.Time
 	// permitted has the templates that Quorate may give it; see [cluster.recordPermissions].
 	permitted map[awssim.Template]bool

@@ -173,13 +173,15 @@ func (c *cluster) isUnsettled(g *group) bool {
 	return c.differenceIn(func(other *group) bool { return other == g }) != ""
 }
 
-// isRestoring reports whether a restore has yet to bring the control plane back, or to replace a worker of the group.
+// isRestoring reports whether a restore has yet to replace a node of the group. It is done with the control plane once that is whole,
+// and has replaced one more node since etcd got its data.
 func (c *cluster) isRestoring(g *group) bool {
 	switch {
 	case c.operator.awaitsRestore():
 		return true
 	case isControlPlane(g.name):
-		return c.lacksNode("cp")
+		isLater := func(i *instance) bool { return i.isControlPlane() && !c.predatesRestore(i) }
+		return !slices.ContainsFunc(c.instances, isLater) || c.lacksNode("cp")
 	}
 	return c.count(g, c.predatesRestore) > 0
 }
