@@ -18,6 +18,11 @@ func retriesUnasked(c *cluster, g *group) string {
 	if !g.hasHalted() || !hasSwitchedSince || g.Launches != c.operator.wanted(g) {
 		return ""
 	}
+
+	// A rollback that AWS refuses is undone, or the group could launch nothing.
+	if n := len(g.superseded); n > 0 && c.operator.isDangling(g.superseded[n-1]) {
+		return ""
+	}
 	return fmt.Sprintf("Quorate gave %s the template that halted at %s again, without a fix or a confirmation", g.name, c.format(g.change.haltedAt))
 }
 
