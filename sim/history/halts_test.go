@@ -4,9 +4,14 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/sim/kubesim"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/status"
+	"github.com/quorate/quorate/sync/view/statustext"
 )
 
-// The rules in this file are about what ends a halt, and whom it blames.
+// The rules in this file are about what ends a halt, whom it blames, and how it contains the damage.
 
 // hasHalted reports whether the group's change has halted in an earlier reconcile, whatever Quorate says of it now.
 func (g *group) hasHalted() bool {
@@ -66,4 +71,52 @@ func (c *cluster) failsByCommit(g *group) bool {
 	breaksApplication := wanted.Node.Type == typeBadApp && g.Launches.Type == typeBadApp && c.hasBrokenApplication()
 	hasBadLabel := wanted.Labels.Project == badProject && c.count(g, (*instance).gotBadLabel) > 0
 	return (hasBadTemplate || breaksApplication || hasBadLabel) && !c.isExcused(forgotten, g.name)
+}
+
+// failsOnlyOnNewNodes reports whether a rollout has moved the application to a node of the group on which it crashes, while it runs on
+// an old one.
+func (c *cluster) failsOnlyOnNewNodes(g *group) bool {
+	var failsOnNew, worksOnOld bool
+	for _, pod := range c.kube.Pods(appNamespace) {
+		i := c.instance(pod.Spec.NodeName)
+		if i == nil || i.group != g {
+			continue
+		}
+
+		failsOnNew = failsOnNew || (i.Type == typeBadApp && !i.isOutdated())
+		worksOnOld = worksOnOld || (kubesim.IsPodReady(pod) && i.isOutdated())
+	}
+	return failsOnNew && worksOnOld && c.hasBrokenApplication()
+}
+
+// keepsHarmfulTemplate finds a group in which each lost node would cost the application more pods.
+func keepsHarmfulTemplate(c *cluster, g *group) string {
+	isOwnRollout := g.switchedBy == byQuorate && g.Launches == c.operator.wanted(g) && !c.operator.head().Groups[g.name].Held
+	if !isOwnRollout || !c.failsOnlyOnNewNodes(g) || !c.hasWayBack(g) || !c.mayAct() || !c.isAPIUp() {
+		return ""
+	}
+	return g.name + " still launches the template on which the application crashes"
+}
+
+// replacesToContain finds a node that goes during a halt for the application's sake: a new one to roll back, or an old one to go on.
+func replacesToContain(c *cluster, removed *instance) string {
+	g := removed.group
+	isContained := g.hasHalted() && c.operator.wanted(g).Type == typeBadApp && !c.isAffected(damaged, g)
+	if !isContained || !removed.works() || !c.isPaced(g) {
+		return ""
+	}
+	return fmt.Sprintf("Quorate terminated %s, although only the application has halted its group", removed.name)
+}
+
+// hidesHalt lets a colleague finish a halted rollout with kops.
+func hidesHalt(c *cluster) string {
+	isHalted := func(g *group) bool {
+		stillFails := c.failsByCommit(g) && c.hasNotified(g.change.beganAt, status.EventHalted)
+		return (g.hasHalted() || stillFails) && g.switchedBy == byQuorate
+	}
+	hasHalt := c.status.Operation.Halted || slices.ContainsFunc(c.groups, isHalted)
+	if state, _ := statustext.CommitStatus(c.status, 0); state != commitstatus.Success || !hasHalt {
+		return ""
+	}
+	return "the rollout has halted, and its commit is a success"
 }
