@@ -149,7 +149,7 @@ func originOf(commit changelog.Commit, change string) Origin {
 func findNodeChange(commits []changelog.Commit, group string) (shared changelog.Commit, found bool) {
 	for _, commit := range slices.Backward(commits) {
 		for _, edit := range commit.Fields {
-			if commit.SupersededBy != "" || strings.HasPrefix(edit.Path, "metadata.") || isGroupSize(edit) {
+			if commit.SupersededBy != "" || strings.HasPrefix(edit.Path, "metadata.") || keepsNodes(edit) {
 				continue
 			}
 
@@ -164,6 +164,24 @@ func findNodeChange(commits []changelog.Commit, group string) (shared changelog.
 		}
 	}
 	return shared, found
+}
+
+// keepsNodes reports whether an edit changes nothing that a node boots with.
+func keepsNodes(edit diff.ManifestEdit) bool {
+	isWithin := func(field string) bool { return strings.HasPrefix(edit.Path, field) }
+	return isGroupSize(edit) || slices.ContainsFunc([]string{"spec.cloudLabels", "spec.nodeLabels", "spec.rollingUpdate"}, isWithin)
+}
+
+// keepAllNodes reports whether there are commits, and all their edits are known to be such.
+func keepAllNodes(commits []changelog.Commit) bool {
+	edits := 0
+	for _, commit := range commits {
+		if commit.FieldsOmitted > 0 || slices.ContainsFunc(commit.Fields, func(edit diff.ManifestEdit) bool { return !keepsNodes(edit) }) {
+			return false
+		}
+		edits += len(commit.Fields)
+	}
+	return edits > 0
 }
 
 func isGroupSize(edit diff.ManifestEdit) bool { return diff.Setting{Path: edit.Path}.IsGroupSize() }

@@ -44,6 +44,10 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 
 	record.setRange(listCommits())
 	if !hasWork {
+		record.HeldGroups = last.HeldGroups
+		for _, group := range last.HeldGroups {
+			record.inherit(last, group)
+		}
 		return record, true
 	}
 

@@ -20,12 +20,39 @@ type Origin struct {
 	Change      string      `json:"change"`
 }
 
-// inheritFrom notes the groups that an unfinished rollout has left, and whose launch template this plan does not change again.
+// inheritFrom notes the groups that an earlier rollout has left unfinished or held, and whose nodes this plan does not change again.
 func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stage) {
-	if last.State == Succeeded || last.Maintenance {
-		return
+	isUnfinished := last.State != Succeeded && !last.Maintenance
+	left := slices.Clone(last.HeldGroups)
+	if plan.Held.IsSet() {
+		r.HeldGroups = slices.Clone(last.HeldGroups)
 	}
 
+	for _, stage := range stages {
+		if isUnfinished {
+			left = append(left, stage.Group.Name)
+		}
+		if stage.Held > 0 && !slices.Contains(r.HeldGroups, stage.Group.Name) {
+			r.HeldGroups = append(r.HeldGroups, stage.Group.Name)
+		}
+	}
+
+	isNew := func(d diff.Difference) bool { return !slices.Contains(last.Planned, fingerprintOf(d)) }
+	for _, group := range left {
+		// A template is written only when its group's turn comes. Until then, the earlier commit's change is still in the plan.
+		pending := listTemplateDifferences(plan, group)
+		if slices.ContainsFunc(pending, isNew) && !keepAllNodes(r.NewCommits()) {
+			continue
+		}
+
+		if _, found := last.Inherited[group]; found || len(pending) > 0 || !last.Started.IsZero() {
+			r.inherit(last, group)
+		}
+	}
+}
+
+// inherit makes the commit that answers for a group in the last record answer for it in this one.
+func (r *Record) inherit(last Record, group string) {
 	lastCommit := Origin{
 		Commit:      last.Commit,
 		Author:      last.Author,
@@ -33,31 +60,16 @@ func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stag
 		Approvers:   last.Approvers,
 		Change:      last.Change,
 	}
-	isNew := func(d diff.Difference) bool { return !slices.Contains(last.Planned, fingerprintOf(d)) }
 
-	inherited := map[string]Origin{}
-	for _, stage := range stages {
-		// A template is written only when its group's turn comes. Until then, the earlier commit's change is still in the plan.
-		pending := listTemplateDifferences(plan, stage.Group)
-		if slices.ContainsFunc(pending, isNew) {
-			continue
-		}
-
-		if origin, found := last.Inherited[stage.Group.Name]; found {
-			inherited[stage.Group.Name] = origin
-		} else if len(pending) > 0 || !last.Started.IsZero() {
-			inherited[stage.Group.Name] = cmp.Or(last.findOrigin(stage.Group.Name), lastCommit)
-		}
+	if r.Inherited == nil {
+		r.Inherited = map[string]Origin{}
 	}
-
-	if len(inherited) > 0 {
-		r.Inherited = inherited
-	}
+	r.Inherited[group] = cmp.Or(last.findOrigin(group), lastCommit)
 }
 
 // listTemplateDifferences returns what the plan changes in the launch template of a group.
-func listTemplateDifferences(plan render.Plan, group topology.Ref) []diff.Difference {
-	template := topology.LaunchTemplate{Name: group.Name}.Ref()
+func listTemplateDifferences(plan render.Plan, group string) []diff.Difference {
+	template := topology.LaunchTemplate{Name: group}.Ref()
 	for _, line := range plan.Lines {
 		if line.Change.Ref == template {
 			return line.Change.Differences()
