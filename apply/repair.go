@@ -66,6 +66,9 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 		result.add(group.Group, done)
 	}
 
+	if err := e.remover.TaintHarmful(ctx); err != nil {
+		result.repairs = append(result.repairs, failedRelease(err))
+	}
 	if in.Mode.AppliesPlan() && !in.Halt().IsSet() {
 		if err := e.remover.TaintStale(ctx); err != nil {
 			result.repairs = append(result.repairs, failedRelease(err))

@@ -55,3 +55,9 @@ func RetryHalt(scope confirm.Scope, group topology.Ref, halt topology.Halt) conf
 func RetryLostAttempt(scope confirm.Scope, status groupstatus.Status) confirm.Request {
 	return scope.Request(confirm.Retry, "continue the rollout without its record", "lost", confirm.TimeFact(status.LostAt))
 }
+
+// IsFromAttempt reports whether an instance has a later launch template than the one that its group would roll back to.
+func (in Cluster) IsFromAttempt(instance topology.Instance) bool {
+	from := in.MarksOf(instance.Group).RolledFrom.Version
+	return topology.IsNewerTemplateVersion(instance.TemplateVersion, from) && instance.Template != in.ContentOf(instance.Group, from)
+}

@@ -43,6 +43,22 @@ func (r *Remover) TaintStale(ctx context.Context) error {
 	return r.taintInAllGroups(ctx, r.isStale)
 }
 
+// TaintHarmful taints the new nodes of a group that has halted because a workload fails on them. Otherwise they would attract that
+// workload's pods from every old node that is lost.
+func (r *Remover) TaintHarmful(ctx context.Context) error {
+	var workers []worker
+	for _, instance := range r.in.Instances {
+		if node, hasNode := r.in.Kubernetes.Nodes.ByInstance[instance.ID]; hasNode && r.isHarmful(instance) {
+			workers = append(workers, worker{Instance: pace.Instance{ID: instance.ID, Old: true}, node: node, hasNode: true})
+		}
+	}
+	return r.taintOld(ctx, workers)
+}
+
+func (r *Remover) isHarmful(instance topology.Instance) bool {
+	return instance.InService() && r.in.MarksOf(instance.Group).Halt.KeepsNodes && r.in.IsFromAttempt(instance)
+}
+
 // taintInAllGroups taints the matching old nodes of every group, not only of the group that is being rolled. An evicted pod
 // should not land on any of them.
 func (r *Remover) taintInAllGroups(ctx context.Context, matches func(topology.Instance) bool) error {
@@ -61,7 +77,7 @@ func (r *Remover) taintInAllGroups(ctx context.Context, matches func(topology.In
 // shouldKeepTaint reports whether a tainted node still needs its taint. removedSoon means that the plan is about to remove the
 // node.
 func (r *Remover) shouldKeepTaint(instance topology.Instance, removedSoon bool) bool {
-	if r.tainted.has(instance.ID) || r.isStale(instance) { // a pod might never start on a node from before an etcd restore
+	if r.tainted.has(instance.ID) || r.isStale(instance) || r.isHarmful(instance) { // a pod might never run on the latter two
 		return true
 	}
 	return removedSoon && !r.overdue.has(instance.Owner().Name)

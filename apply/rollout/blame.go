@@ -24,18 +24,11 @@ func (t *Tracker) findWorkloadCause(group trackedGroup) Cause {
 
 // listNewNodes returns, by name, the Ready workers that a group's attempt has brought.
 func (t *Tracker) listNewNodes(group trackedGroup) map[string]kube.Node {
-	from := t.in.MarksOf(group.Ref).RolledFrom.Version
-	proven := t.in.ContentOf(group.Ref, from)
-
 	nodes := map[string]kube.Node{}
 	for _, instance := range topology.ActiveInstances(group.Ref, t.in.Instances) {
-		isNew := instance.Template == group.Template
-		if group.Halted {
-			isNew = topology.IsNewerTemplateVersion(instance.TemplateVersion, from)
-		}
-
+		isNew := t.in.IsFromAttempt(instance) && (group.Halted || instance.Template == group.Template)
 		node := t.node(instance.ID)
-		if isNew && instance.Template != proven && instance.Role == topology.Worker && node.Ready {
+		if isNew && instance.Role == topology.Worker && node.Ready {
 			nodes[node.Name] = node.InZone(instance.Zone)
 		}
 	}

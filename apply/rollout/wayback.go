@@ -148,8 +148,7 @@ func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScaling
 		works := in.ReadinessOf(instance) >= groupstatus.Ready && tracker.isHealthy(instance.ID)
 
 		// A node of a template that has failed can be healthy itself.
-		isFromAttempt := topology.IsNewerTemplateVersion(instance.TemplateVersion, from.Version)
-		isBlamed := isFromAttempt && (in.IsRolledBack(ref) || tracker.RunsFailingPod(instance.ID))
+		isBlamed := in.IsFromAttempt(instance) && (in.IsRolledBack(ref) || tracker.RunsFailingPod(instance.ID))
 		if !isKnown || !works || isBlamed {
 			continue
 		}
