@@ -40,7 +40,9 @@ func rolloutAuditRecord(rollout rollouts.Record) audit.Record {
 	}
 
 	record = withCommits(record, rollout.Commits)
-	if rollout.State == rollouts.Halted {
+
+	// A held template can halt after its own rollout, and a record names only the authors of its commits.
+	if rollout.State == rollouts.Halted && changelog.Index(rollout.Commits, rollout.Commit) >= 0 {
 		record.Author = rollout.Author
 		record.PullRequest = rollout.PullRequest.URL
 		record.Approver = rollout.Approvers
