@@ -554,6 +554,7 @@ func (c *cluster) outOfService(g *group) string {
 			return i.name + " is cordoned"
 		case i.isDeregistered:
 			return i.name + " is deregistered"
+		case g.hasHalted() && i.Type == typeBadApp: // the taint keeps the application off; see protect-workloads.md
 		case c.kube.tainted[i.ID] && !i.isCordoned && !c.predatesRestore(i):
 			return i.name + " is tainted"
 		}
