@@ -198,7 +198,7 @@ func TestADetachedWorkerMayStayOnlyIfItCanReturn(t *testing.T) {
 
 			var planned Planned
 			if tc.inRollout {
-				from := topology.Mark{At: noon, Version: "1"}
+				from := topology.WayBack{At: noon, Version: "1"}
 				planned.State.Facts.Marks = map[topology.Ref]topology.Tags{group.Ref(): {topology.TagRolledFrom: from.String()}}
 			}
 

@@ -46,8 +46,8 @@ func (open Store) SaveFailedJoins(ctx context.Context, cluster desired.Cluster, 
 	return nil
 }
 
-// A RolloutWriter saves the parts of [Rollout] during one reconcile. Each write has all of them, so a document that is deleted
-// meanwhile does not return in part. It is safe for concurrent use.
+// A RolloutWriter saves the parts of [Rollout] during one reconcile. A document that is deleted meanwhile returns whole, and
+// not in part. It is safe for concurrent use.
 type RolloutWriter struct {
 	open    Store
 	cluster desired.Cluster
@@ -101,8 +101,11 @@ func (w *RolloutWriter) save(ctx context.Context, change func(*Rollout)) error {
 	}
 
 	err = update(ctx, w.open, w.cluster, rolloutDocument, func(stored *Rollout) error {
-		document.FailedJoins = stored.FailedJoins
-		*stored = document // only the holder of the lease writes it
+		if stored.IsEmpty() {
+			document.FailedJoins = stored.FailedJoins
+			*stored = document
+		}
+		change(stored) // only the holder of the lease writes it
 		return nil
 	})
 	if err != nil {
