@@ -515,7 +515,7 @@ func (f *fakeCluster) roll(in apply.Input) apply.Report {
 	case in.Paused.IsSet():
 		return f.waitingReport(in, in.Paused, false)
 	case f.unhealthyReason != "":
-		return apply.Report{Halted: true, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: newReason("halted: " + f.unhealthyReason).WithActor(condition.Author)}}}
+		return apply.Report{Halts: []apply.Halt{{IsSettled: true}}, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: newReason("halted: " + f.unhealthyReason).WithActor(condition.Author)}}}
 	}
 	f.zoneDownUntil = time.Now().Add(10 * time.Minute)
 	return f.waitingReport(in, newReason(fmt.Sprintf("zone %d of 3 is taken out", f.rolledZones+1)), true)
