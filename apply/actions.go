@@ -68,7 +68,7 @@ func (e *executor) do(ctx context.Context, a action.Action, out *Outcome) error 
 	case action.AwaitVolumeGrowth:
 		return e.resources.AwaitVolumeGrowth(ctx, a.Change, e.in.Have())
 	case action.RollWorkers:
-		acted, err := e.remover.Roll(ctx, a.Group, a.Only)
+		acted, err := e.remover.Roll(ctx, a)
 		out.Acted = out.Acted || acted
 		return err
 	}

@@ -65,7 +65,7 @@ type Config struct {
 type Input struct {
 	input.Cluster
 	// Rollout is the rollout's record, compared with the observation. It may be nil.
-	Rollout     *rollout.Tracker
+	Rollout     *rollout.State
 	SaveRollout func(context.Context, rollout.Record) error
 	// Backstops is the record that [input.Cluster.Limits] comes from. SaveBackstops also saves the statuses, and may be nil.
 	Backstops     backstop.Record

@@ -60,7 +60,8 @@ func (l backstopLedger) spendCanary(ctx context.Context, group topology.Ref, ins
 	return l.update(ctx, func(record *ledgerRecord) { record.SpendCanary(l.in, group, instance) })
 }
 
-// forgetMarks takes marks out of a group's status, which would otherwise publish them again.
+// forgetMarks takes marks out of a group's status, which would otherwise publish them again. So no attempt ends while its
+// record cannot be read.
 func (l backstopLedger) forgetMarks(ctx context.Context, unmark action.Unmark) error {
 	group := topology.AutoScalingGroup{Name: unmark.Group}.Ref()
 	return l.update(ctx, func(record *ledgerRecord) {

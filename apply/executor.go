@@ -43,7 +43,7 @@ type executor struct {
 
 func newExecutor(cfg Config, reader actual.Reader, in Input) *executor {
 	in.Log = cmp.Or(in.Log, slog.New(slog.DiscardHandler))
-	in.Rollout = cmp.Or(in.Rollout, &rollout.Tracker{})
+	in.Rollout = cmp.Or(in.Rollout, rollout.Untracked(condition.Condition{}))
 	in.Restarts = in.Stopped || in.Restore.InProgress()
 	if in.Restore.InProgress() {
 		in.RestoreStep = restore.Ref(cfg.Cluster)

@@ -43,7 +43,7 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 		isReported := func(c condition.Condition) bool {
 			return c.Is(condition.GroupShort) && slices.ContainsFunc(report.NotReady, c.IsSame)
 		}
-		waits := node.Ask(e.recorder, (*rollout.Tracker).WaitReasons)
+		waits := node.Ask(e.recorder, (*rollout.State).WaitReasons)
 		report.NotReady = append(report.NotReady, slices.DeleteFunc(waits, isReported)...)
 	}
 
@@ -66,17 +66,17 @@ func (e *executor) finishRollout(ctx context.Context, report Report) Report {
 				e.in.Log.Warn("cannot clear the record of the finished rollout", "error", err)
 			}
 		}
-		if err := e.recorder.Update(ctx, (*rollout.Tracker).Finish); err != nil {
+		if err := e.recorder.Update(ctx, func(s *rollout.State) { s.Record.Finish() }); err != nil {
 			report.NotReady = append(report.NotReady, condition.WaitReason(err))
 		}
 	}
 
-	report.Rollout = node.Ask(e.recorder, (*rollout.Tracker).Summarize)
+	report.Rollout = node.Ask(e.recorder, (*rollout.State).Summarize)
 	return report
 }
 
 func (e *executor) withHalts(report Report) Report {
-	report.Halts = node.Ask(e.recorder, func(t *rollout.Tracker) []Halt { return ListHalts(e.in.Cluster, t, report) })
+	report.Halts = node.Ask(e.recorder, func(s *rollout.State) []Halt { return ListHalts(e.in.Cluster, s, report) })
 	return report
 }
 

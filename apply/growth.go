@@ -5,15 +5,20 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
+// mayGrow reads the pause afresh. Growing is no disruption, so an unreadable state store does not stop it.
+func (e *executor) mayGrow(ctx context.Context, group topology.Ref) bool {
+	return !e.in.Admit(admission.Grow, group).IsSet() && !e.readPause(ctx).Is(condition.Paused)
+}
+
 // growWorkers makes the changes that add capacity while the manifests may not proceed.
 func (e *executor) growWorkers(ctx context.Context) (outcomes []Outcome) {
-	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
-	if len(e.in.Growth) == 0 || e.in.Restarts || e.readPause(ctx).Is(condition.Paused) {
+	if len(e.in.Growth) == 0 || e.in.Restarts || !e.mayGrow(ctx, e.in.Growth[0].Ref) {
 		return nil
 	}
 

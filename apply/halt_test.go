@@ -233,7 +233,7 @@ func TestListHalts(t *testing.T) {
 			in := input.Cluster{Statuses: groupstatus.ByGroup{groupIn("a"): tc.status}}
 			in.Facts.Marks = map[topology.Ref]topology.Tags{groupIn("a"): tc.tags}
 
-			tc.report.Halts = ListHalts(in, &rollout.Tracker{}, tc.report)
+			tc.report.Halts = ListHalts(in, rollout.Untracked(condition.Condition{}), tc.report)
 
 			var got []string
 			for _, halt := range tc.report.Halts {

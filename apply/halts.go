@@ -25,7 +25,7 @@ func (r Report) Halted() bool { return len(r.Halts) > 0 }
 
 // ListHalts returns [Report.Halts] for a report that has its repairs, steps and waits. First come the groups whose attempts have
 // halted, and then the regressions that the work waits for, oldest first. It is a pure function.
-func ListHalts(in input.Cluster, tracker *rollout.Tracker, report Report) (halts []Halt) {
+func ListHalts(in input.Cluster, state *rollout.State, report Report) (halts []Halt) {
 	for _, group := range in.ListHalted() {
 		status := in.Statuses[group]
 		mayYetRollBack := !status.LostAt.IsZero() && status.Trial.IsProving()
@@ -36,7 +36,7 @@ func ListHalts(in input.Cluster, tracker *rollout.Tracker, report Report) (halts
 	waits := append(report.WaitReasons(), report.listFailures()...)
 	isHalting := slices.ContainsFunc(report.Repairs, func(r Repair) bool { return r.Verb == action.VerbHalt && r.Err == nil })
 	if !in.Mode.AppliesPlan() && len(halts) == 0 && !isHalting {
-		waits = append(waits, tracker.ListRegressions()...)
+		waits = append(waits, state.ListRegressions()...)
 	}
 	waits = slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.HaltsWithoutRollback() })
 	slices.SortStableFunc(waits, func(a, b condition.Condition) int { return a.Since.Compare(b.Since) })

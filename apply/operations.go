@@ -34,14 +34,14 @@ func (e *executor) runOperations(ctx context.Context) (report Report) {
 	return report.withHold(e.in)
 }
 
-// saveRecords saves the baseline before anything changes. If that fails, the tracker and the end of the reconcile report it.
+// saveRecords saves the baseline before anything changes. If that fails, the state and the end of the reconcile report it.
 func (e *executor) saveRecords(ctx context.Context) {
 	// After a crash, a record without the halt would let a lost attempt continue, and no record would make a new attempt look lost.
 	isUntracked := !e.in.Rollout.IsTracking() && e.in.Mode == input.ModeApply && !e.in.Plan.Empty()
 	if isUntracked || e.in.Halt().IsSet() {
 		_ = e.backstops.update(ctx, func(*ledgerRecord) {})
 	}
-	_ = e.recorder.Update(ctx, func(*rollout.Tracker) {})
+	_ = e.recorder.Update(ctx, func(*rollout.State) {})
 }
 
 // reconcileRunningCluster runs the repairs, the etcd maintenance and the plan.

@@ -45,7 +45,7 @@ func (p *planRun) runStep(ctx context.Context, step order.Step, out *Outcome) er
 		return p.reportTemplate(step, out)
 	}
 
-	turn := node.Ask(p.recorder, func(t *rollout.Tracker) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, t, step) })
+	turn := node.Ask(p.recorder, func(s *rollout.State) rollout.Turn { return rollout.DecideTurn(p.in.Cluster, s, step) })
 	err := p.takeTurn(ctx, step, turn, out)
 	if err == nil {
 		return nil
@@ -82,9 +82,7 @@ func (p *planRun) reportTemplate(step order.Step, out *Outcome) error {
 // addCapacity applies only the part of a step that lets its group grow.
 func (p *planRun) addCapacity(ctx context.Context, step order.Step) (grown bool, _ error) {
 	decision := rollout.AddCapacity(rollout.Input{Cluster: p.in.Cluster, Blocked: p.blocked}, step)
-
-	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
-	if len(decision.Actions) == 0 || p.readPause(ctx).Is(condition.Paused) {
+	if len(decision.Actions) == 0 || !p.mayGrow(ctx, step.Change.Ref) {
 		return false, nil
 	}
 
@@ -117,7 +115,7 @@ func (p *planRun) takeTurn(ctx context.Context, step order.Step, turn rollout.Tu
 		return err
 	}
 
-	decision := node.Ask(p.recorder, func(t *rollout.Tracker) action.Decision { return rollout.Next(in, t, step) })
+	decision := node.Ask(p.recorder, func(s *rollout.State) action.Decision { return rollout.Next(in, s, step) })
 	p.logDecision("rollout", change.Ref, decision.String(), condition.First(decision.Failure, decision.Wait))
 
 	ctx = p.withTurnPermits(ctx, change, turn.Scope)

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/repair"
 	"github.com/quorate/quorate/apply/rollout"
@@ -22,7 +23,7 @@ func PredictRepairs(in Input) (all []Repair) {
 		return nil
 	}
 
-	tracker := cmp.Or(in.Rollout, &rollout.Tracker{})
+	state := cmp.Or(in.Rollout, rollout.Untracked(condition.Condition{}))
 	add := func(group input.Group, advice action.Advice) {
 		if group.Err != nil {
 			advice.Reason = advice.Reason.Suffix(": " + ReasonOf(group.Err).String())
@@ -36,16 +37,16 @@ func PredictRepairs(in Input) (all []Repair) {
 	}
 
 	all = reportDeadNodes(in.Cluster)
-	for _, group := range in.ControlPlaneGroups(tracker.Validation) {
+	for _, group := range in.ControlPlaneGroups() {
 		const isTerminatingAnother = false
 		add(group.Group, repair.ApplyGate(*in.Health, adviseControlPlane(group), isTerminatingAnother))
 	}
-	for _, group := range in.WorkerGroups(tracker.Validation) {
-		add(group.Group, adviseWorkers(group, in.Paused.IsSet()))
+	for _, group := range in.WorkerGroups() {
+		add(group.Group, adviseWorkers(group, in.Admit(admission.Repair, group.Ref).IsSet()))
 	}
 
-	if tracker.IsTracking() && len(all) == 0 && in.Health.Ready() {
-		all = listRegressions(tracker)
+	if state.IsTracking() && len(all) == 0 && in.Health.Ready() {
+		all = listRegressions(state)
 	}
 
 	for _, report := range in.Health.Etcd {
@@ -57,8 +58,8 @@ func PredictRepairs(in Input) (all []Repair) {
 }
 
 // listRegressions returns a wait for each thing that has got worse during the rollout.
-func listRegressions(tracker *rollout.Tracker) (all []Repair) {
-	for _, wait := range tracker.WaitReasons() {
+func listRegressions(state *rollout.State) (all []Repair) {
+	for _, wait := range state.WaitReasons() {
 		// GroupShort is reported separately, and Validating is not a fault.
 		if !wait.Is(condition.GroupShort, condition.Validating) {
 			all = append(all, newWait(wait))

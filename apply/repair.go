@@ -7,9 +7,9 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
-	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/repair"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
@@ -59,9 +59,9 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 		return result // no worker can join, be drained or be uncordoned
 	}
 
-	for _, group := range in.WorkerGroups(e.validationOf) {
+	for _, group := range in.WorkerGroups() {
 		group.Group = e.withAnswer(group.Group)
-		advice := e.requireImage(ctx, group.Group, adviseWorkers(group, in.Paused.IsSet()))
+		advice := e.requireImage(ctx, group.Group, adviseWorkers(group, in.Admit(admission.Repair, group.Ref).IsSet()))
 		done := e.followAdvice(ctx, group.Group, advice)
 		result.add(group.Group, done)
 	}
@@ -79,7 +79,7 @@ func (e *executor) repairGroups(ctx context.Context, in input.Cluster) repairRes
 
 // repairControlPlane follows the advice for each control-plane group. It terminates at most one node.
 func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (result repairResult) {
-	for _, group := range in.ControlPlaneGroups(e.validationOf) {
+	for _, group := range in.ControlPlaneGroups() {
 		group.Group = e.withAnswer(group.Group)
 		advice := e.requireImage(ctx, group.Group, adviseControlPlane(group))
 		advice = repair.ApplyGate(*in.Health, advice, result.isTerminating)
@@ -105,10 +105,6 @@ func (e *executor) repairControlPlane(ctx context.Context, in input.Cluster) (re
 		result.repairs = append(result.repairs, failedRelease(err))
 	}
 	return result
-}
-
-func (e *executor) validationOf(group topology.Ref) input.Validation {
-	return node.Ask(e.recorder, func(t *rollout.Tracker) input.Validation { return t.Validation(group) })
 }
 
 // replaceBrokenNode also runs while the gate is closed: it then takes snapshots, or returns the node to service.
@@ -152,7 +148,7 @@ func (e *executor) followAdvice(ctx context.Context, group input.Group, advice a
 	case action.VerbAbandonRollback:
 		err = e.abandonRollback(ctx, group, &out)
 	case action.VerbRollBackInstances:
-		out.Acted, err = e.remover.RollBack(ctx, group.Want)
+		out.Acted, err = e.remover.RollBack(ctx, group.Want, advice.Workers)
 	case action.VerbTerminate:
 		out.Acted = true
 		err = e.remover.ReplaceUnjoined(ctx, group.Want, advice.Instance, func(ctx context.Context) error {
@@ -191,7 +187,7 @@ func (e *executor) haltRollout(ctx context.Context, group input.Group, advice ac
 
 	if group.Refusal != "" {
 		// The halt matters more than its explanation.
-		_ = e.recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRefusal(group.Ref, group.Refusal) })
+		_ = e.recorder.Update(ctx, func(s *rollout.State) { s.Record.RecordRefusal(group.Ref, group.Refusal) })
 	}
 
 	mark := e.in.Rollout.Record.HaltMark(e.in.Have(), group, advice.Instance, image)

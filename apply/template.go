@@ -196,7 +196,7 @@ func (e *executor) abandonRollback(ctx context.Context, group input.Group, out *
 	}
 
 	// The mark matters more than its explanation.
-	_ = e.recorder.Update(ctx, func(t *rollout.Tracker) { t.RecordRollbackRefusal(group.Ref, group.Refusal) })
+	_ = e.recorder.Update(ctx, func(s *rollout.State) { s.Record.RecordRollbackRefusal(group.Ref, group.Refusal) })
 	return nil
 }
 

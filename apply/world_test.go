@@ -387,8 +387,8 @@ func (r *run) start() *planRun {
 	}
 	r.Cluster = r.WithObservation(observer.Observe(context.Background(), actual.Request{State: r.State, Want: r.Want, Groups: true, Recent: r.recent}))
 	if r.record != nil {
-		r.Rollout = rollout.Track(r.Cluster, rollout.Checks{}, *r.record)
-		*r.record = r.Rollout.Record
+		r.Cluster, r.Rollout = rollout.Advance(r.Cluster, rollout.Checks{}, *r.record)
+		*r.record = *r.Rollout.Record
 		r.SaveRollout = func(_ context.Context, saved rollout.Record) error { *r.record = saved; return nil }
 	}
 	e := newExecutor(r.cfg, r.reader, r.Input)

@@ -152,10 +152,12 @@ type (
 
 // Removals of nodes, which apply/node drains first.
 type (
-	// RollWorkers advances the removal of a group's old instances. If Only has IDs, the other instances wait.
+	// RollWorkers advances the removal of a group's old instances. If Only has IDs, the other instances wait. While Hold is set,
+	// all wait that are not draining or detached already.
 	RollWorkers struct {
 		Group topology.InstanceGroup
 		Only  []string
+		Hold  condition.Condition
 	}
 	// DeleteWorkers drains and deletes a group. Unless the group is empty, it waits while Hold is set.
 	DeleteWorkers struct {

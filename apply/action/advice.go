@@ -3,6 +3,7 @@ package action
 import (
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -44,6 +45,8 @@ type Advice struct {
 	Group topology.Ref
 	// Volume and Instance are the AWS IDs of what is acted upon.
 	Volume, Instance string
+	// Workers are those of [VerbRollBackInstances].
+	Workers []health.Worker
 
 	// Inconclusive is set if it is unknown whether the instance is broken.
 	Inconclusive bool

@@ -55,6 +55,20 @@ const (
 	Validated
 )
 
+// A Machine is the rollout's verdict on one instance. It is zero for one that predates the rollout, and has not failed in it.
+type Machine struct {
+	// IsUnvalidated is set for a new instance until it has been healthy several times in a row. Only then does it count as capacity.
+	// IsValidating is set if it needs nothing but more observations for that.
+	IsUnvalidated, IsValidating bool
+	// IsWatched is set if it is unvalidated, or has failed since.
+	IsWatched bool
+	// RunsFailingPod is set if a pod that a drain would move crashes on it.
+	RunsFailingPod bool
+}
+
+// IsLate reports whether something that has not worked since the given time has used up its quorate.dev/ready-within.
+func IsLate(since time.Time, limit time.Duration, now time.Time) bool { return now.Sub(since) >= limit }
+
 // A Member is an active instance of a group.
 type Member struct {
 	// Template is the digest of its launch template.
@@ -112,7 +126,7 @@ func Advance(previous Status, seen Observation, want Revision, now time.Time) St
 
 	// A time limit belongs to a change. Another client's template only stops its clock.
 	inAttempt := marks.RolledFrom.IsSet()
-	continues := inAttempt && next.Trial.covers(seen)
+	continues := inAttempt && next.Trial.isLaunchedIn(seen)
 	if !continues && next.Trial.IsProving() && next.Interrupted == (Trial{}) {
 		next.Interrupted = next.Trial
 		next.Interrupted.SuspendedAt = cmp.Or(next.Trial.SuspendedAt, now)
@@ -128,7 +142,7 @@ func Advance(previous Status, seen Observation, want Revision, now time.Time) St
 	case !inAttempt:
 		next.Trial = Trial{}
 		return next
-	case !continues && next.Interrupted.covers(seen):
+	case !continues && next.Interrupted.isLaunchedIn(seen):
 		next.Trial, next.Interrupted = next.Interrupted, Trial{}
 		next.Trial.WrittenAt = now
 	case !continues, seen.EndedHalt.IsSet():

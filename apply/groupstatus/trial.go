@@ -51,8 +51,8 @@ func (t Trial) ReadySince(launched time.Time) time.Time {
 	return t.Start
 }
 
-// covers reports whether the group launches the change that is on trial. A rollback is another change, even if only its labels differ.
-func (t Trial) covers(seen Observation) bool {
+// isLaunchedIn reports whether the group launches the change that is on trial. A rollback is another change, even if only its labels differ.
+func (t Trial) isLaunchedIn(seen Observation) bool {
 	if t.WrittenAt.IsZero() {
 		return false
 	}

@@ -55,9 +55,12 @@ type Cluster struct {
 	// Created lists recently created resources that the observation does not contain yet.
 	Created creation.Log
 	Limits  Limits
-	// Statuses is set by [Cluster.WithStatuses], as are the IDs of the new instances that were not validated before this reconcile.
+
+	// Statuses is set by [Cluster.WithStatuses]. Machines, by instance ID, and Validations are the verdicts of rollout.Advance. Until
+	// that has run, Machines only says which instances the record has not validated.
 	Statuses    groupstatus.ByGroup
-	unvalidated map[string]bool
+	Machines    map[string]groupstatus.Machine
+	Validations map[topology.Ref]Validation
 }
 
 // WithObservation returns the input with an observation, and the health of its control plane.
@@ -102,44 +105,6 @@ func (in Cluster) ReadMarks(group topology.Ref, tags topology.Tags) topology.Mar
 // MarksOf returns the marks that a group had when the plan was made.
 func (in Cluster) MarksOf(group topology.Ref) topology.Marks {
 	return in.ReadMarks(group, in.Facts.Marks[group])
-}
-
-// IsBlockedByPause reports whether the cluster is paused and the group's rollout has not begun. A rollout that has begun
-// continues until the control-plane node that is out of service is replaced, or until no worker is partly removed.
-func (in Cluster) IsBlockedByPause(group topology.AutoScalingGroup, marks topology.Marks) bool {
-	if !in.Paused.IsSet() {
-		return false
-	}
-
-	ref := group.Ref()
-	hasNewTemplate := in.Plan.Change(ref).ChangesTemplateVersion()
-	hasBegun := marks.RolledFrom.IsSet()
-	if group.Role != topology.ControlPlane {
-		return hasNewTemplate && !hasBegun
-	}
-
-	isInService := in.Health != nil && in.Health.Node(ref).Ready()
-	if !hasBegun || isInService {
-		return true
-	}
-
-	// A new template, or replacing the new instance, would be a later commit's rollout.
-	old, _ := in.OutdatedInstance(ref)
-	return hasNewTemplate || old.Launched.After(marks.RolledFrom.At)
-}
-
-// isAboutToRoll reports whether the plan replaces the group's instances, and no halt, limit, pause or missing resource blocks that.
-func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.Marks) bool {
-	ref := group.Ref()
-	isHalted := marks.Halt.IsSet() || in.Halt().IsSet()
-	if isHalted || in.IsSetAside(ref) || in.IsBlockedByPause(group, marks) {
-		return false
-	}
-	if in.Limits.Stalled && len(in.StepOf(ref).Prerequisites) > 0 {
-		return false
-	}
-
-	return in.Plan.Change(ref).Effect == diff.Roll || in.Plan.ReplacesMembersOf(ref)
 }
 
 // HasWaitedTooLong reports whether a control-plane node must serve clients again while its replacement waits.

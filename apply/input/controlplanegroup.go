@@ -99,7 +99,7 @@ func (g ControlPlaneGroup) HasExternalFault() bool {
 }
 
 // ControlPlaneGroups returns the control-plane groups that exist and stay, in the order of their zones. in.Health must be set.
-func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlPlaneGroup) {
+func (in Cluster) ControlPlaneGroups() (groups []ControlPlaneGroup) {
 	controlPlane := in.Health
 	for _, node := range controlPlane.Nodes {
 		details, exists := in.Groups[node.Group]
@@ -109,7 +109,7 @@ func (in Cluster) ControlPlaneGroups(validations Validations) (groups []ControlP
 		}
 
 		group := ControlPlaneGroup{
-			Group:         in.describeGroup(node.Spec, validations(node.Group)),
+			Group:         in.describeGroup(node.Spec),
 			Zone:          node.Zone,
 			ZoneDown:      details.ZoneDown,
 			Problems:      node.Problems,

@@ -69,6 +69,11 @@ type Validation struct {
 	// Workload is set if HaltCause is that it fails on the new nodes, and works on old ones. HasRecovered is set once that is over.
 	Workload     string
 	HasRecovered bool
+
+	// Damaged has the IDs of the workers of an earlier commit that a later one reverts or fixes, and Failed those of the old workers
+	// that are down. HasFailingTemplate is set if the latter point to their launch template.
+	Damaged, Failed    []string
+	HasFailingTemplate bool
 }
 
 // ReadyLimit returns how long an instance may take to become ready.
@@ -76,7 +81,7 @@ func (g Group) ReadyLimit() time.Duration { return cmp.Or(g.ReadyWithin, topolog
 
 // IsLate reports whether a new instance with this launch time should be ready by now.
 func (g Group) IsLate(launched time.Time) bool {
-	return g.Now.Sub(g.Trial.ReadySince(launched)) >= g.ReadyLimit()
+	return groupstatus.IsLate(g.Trial.ReadySince(launched), g.ReadyLimit(), g.Now)
 }
 
 // IsTemplateUnproven reports whether the group launches a new launch template version whose rollout has not succeeded yet.
@@ -109,9 +114,6 @@ func laterOf(a, b time.Time) time.Time {
 	return a
 }
 
-// Validations returns the result of validating each group's rollout.
-type Validations func(group topology.Ref) Validation
-
 // DetailsOf returns the details of a group. If an autoscaler has canceled a failed launch that a rollout needs, they show the group
 // as it was before: short of an instance, and unable to launch it.
 func (in Cluster) DetailsOf(group topology.Ref) actual.GroupDetails {
@@ -133,7 +135,7 @@ func (in Cluster) HasCanceledLaunch(group topology.Ref) bool {
 	return hasFailed && details.Desired < limits.Capacity
 }
 
-func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Validation) Group {
+func (in Cluster) describeGroup(want topology.AutoScalingGroup) Group {
 	ref := want.Ref()
 	live := in.DetailsOf(ref)
 	marks := in.ReadMarks(ref, live.Marks)
@@ -142,6 +144,7 @@ func (in Cluster) describeGroup(want topology.AutoScalingGroup, validation Valid
 	launched := in.LaunchedVersion(ref, live.Group)
 
 	// An attempt without its record has nothing to be compared with.
+	validation := in.Validations[ref]
 	validation.Unvalidated = validation.Unvalidated || !in.Statuses[ref].LostAt.IsZero()
 
 	return Group{

@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// IsKeptInRollback reports whether a rollback must leave an instance alone. It undoes only what came after the last good template,
+// isKeptInRollback reports whether a rollback must leave an instance alone. It undoes only what came after the last good template,
 // and in a group with drainAndTerminate: false only the template that has failed.
-func (in Cluster) IsKeptInRollback(instance topology.Instance) bool {
+func (in Cluster) isKeptInRollback(instance topology.Instance) bool {
 	group := instance.Owner()
 	halt := in.MarksOf(group).Halt
 	failedContent := cmp.Or(in.ContentOf(group, halt.Version), halt.Digest)
@@ -23,7 +23,7 @@ func (in Cluster) IsKeptInRollback(instance topology.Instance) bool {
 
 func (in Cluster) listKeptInRollback(group topology.Ref) (ids []string) {
 	for _, instance := range in.InstancesOf(group) {
-		if in.IsKeptInRollback(instance) {
+		if in.isKeptInRollback(instance) {
 			ids = append(ids, instance.ID)
 		}
 	}

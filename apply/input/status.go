@@ -21,10 +21,10 @@ type Stored struct {
 
 // WithStatuses returns the input with the status of each group, advanced by its observation.
 func (in Cluster) WithStatuses(stored Stored) Cluster {
-	in.unvalidated = map[string]bool{}
+	in.Machines = map[string]groupstatus.Machine{}
 	for _, instance := range in.Instances {
 		if in.Kubernetes.Nodes.HasAccess && !stored.IsValidated(instance.ID) {
-			in.unvalidated[instance.ID] = true
+			in.Machines[instance.ID] = groupstatus.Machine{IsUnvalidated: true}
 		}
 	}
 
@@ -67,7 +67,7 @@ func (in Cluster) observeGroup(group topology.AutoScalingGroup, stored Stored) g
 		IsUnobserved:   in.Health == nil,
 		EndedHalt:      in.EndedHalts[ref],
 		IsRecordLost:   stored.IsLost,
-		NeedsRecord:    mayBeLost && in.isInAttempt(ref),
+		NeedsRecord:    mayBeLost && in.IsInAttempt(ref),
 	}
 }
 
@@ -78,8 +78,8 @@ func (in Cluster) revisionOf(cluster topology.Topology, group topology.AutoScali
 	return groupstatus.Revision{Template: group.Template, Boot: diff.BootRevision(cluster, group)}
 }
 
-// isInAttempt reports whether a group is in the middle of a change that the manifests still ask for.
-func (in Cluster) isInAttempt(group topology.Ref) bool {
+// IsInAttempt reports whether a group is in the middle of a change that the manifests still ask for.
+func (in Cluster) IsInAttempt(group topology.Ref) bool {
 	marks := in.MarksOf(group)
 	hasBegun := marks.RolledFrom.IsSet() || marks.Round.IsSet()
 	if !in.HasUsablePlan() {
@@ -95,7 +95,8 @@ func (in Cluster) isInAttempt(group topology.Ref) bool {
 	})
 
 	hasInstances := in.Facts.Desired[group] > 0
-	triesTemplate := in.IsRolling(group) && hasInstances && !in.IsRevert(group) && !in.HasNewerTemplate(group)
+	isSuperseded := in.IsRevert(group) || in.HasNewerTemplate(group)
+	triesTemplate := in.IsRolling(group) && hasInstances && !isSuperseded
 	return change.Effect != diff.Delete && (relabels || replacesOnRequest || triesTemplate)
 }
 
@@ -128,7 +129,7 @@ func (in Cluster) ReadinessOf(instance topology.Instance) groupstatus.Readiness 
 	if !in.hasReadyNode(instance) {
 		return groupstatus.NotReady
 	}
-	if !in.unvalidated[instance.ID] {
+	if !in.Machines[instance.ID].IsUnvalidated {
 		return groupstatus.Validated // a pod that fails on it may have failed before the rollout
 	}
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -41,29 +42,19 @@ func (in Cluster) MaySwitchEarly(group topology.Ref, state GroupState) bool {
 		return false
 	}
 
+	// A halt takes the right to go first away. Any other obstacle only delays the write.
+	halts := in.listHalts(change)
 	if state == Failing {
-		return !in.hasWantedTemplateFailed(change)
+		return !halts.Admit(admission.Fix).IsSet()
 	}
 
 	upgradesAPI := want.Role.ServesAPI() && disruption.ChangesKubernetesVersion(change)
-	return !in.Halt().IsSet() && !upgradesAPI
+	return !halts.Admit(admission.WriteTemplate).IsSet() && !upgradesAPI
 }
 
 func (in Cluster) hasAPIServerWith(version string) bool {
 	return slices.ContainsFunc(in.Instances, func(instance topology.Instance) bool {
 		return instance.Role.ServesAPI() && strings.TrimPrefix(instance.KubernetesVersion, "v") == version
-	})
-}
-
-// hasWantedTemplateFailed reports whether the group has halted. The templates of the control plane are alike, so there the halt of
-// one group counts for all.
-func (in Cluster) hasWantedTemplateFailed(change diff.Change) bool {
-	if !diff.HostsEtcdMember(change.Want) {
-		return in.HaltOf(change.Ref).IsSet()
-	}
-
-	return slices.ContainsFunc(topology.ControlPlaneGroups(in.Have()), func(group topology.AutoScalingGroup) bool {
-		return in.HaltOf(group.Ref()).IsSet()
 	})
 }
 
@@ -199,7 +190,8 @@ func MayFixTemplate(want topology.Topology, facts actual.Facts, ref topology.Ref
 	to, wasRead := versions[version]
 
 	// This release may read more of a version than the one that has stored its digest.
-	if group.BootFilesPending != "" || group.Template == attempted || (wasRead && group.Template == to.Digest) {
+	isUnchanged := group.Template == attempted || (wasRead && group.Template == to.Digest)
+	if isUnchanged || group.BootFilesPending != "" {
 		return false
 	}
 

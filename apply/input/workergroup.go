@@ -18,7 +18,7 @@ type WorkerGroup struct {
 	ControlPlaneHealthy bool
 	// KeepsOldInstances reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
 	KeepsOldInstances bool
-	// KeptInRollback has the IDs of the instances that a rollback leaves alone; see [Cluster.IsKeptInRollback].
+	// KeptInRollback has the IDs of the instances that a rollback leaves alone; see [Cluster.isKeptInRollback].
 	KeptInRollback []string
 }
 
@@ -32,13 +32,19 @@ func (g WorkerGroup) ActiveInstances() []health.Worker {
 	return slices.DeleteFunc(slices.Clone(g.Instances), func(worker health.Worker) bool { return worker.Detached || worker.Leaving })
 }
 
+// IsFull reports whether the group has enough instances, all of which have joined.
+func (g WorkerGroup) IsFull() bool {
+	attached := g.ActiveInstances()
+	return len(attached) >= g.Needed && !slices.ContainsFunc(attached, func(worker health.Worker) bool { return !worker.Joined })
+}
+
 // CannotLaunch reports whether the group is below its desired capacity, and its last launch has failed.
 func (g WorkerGroup) CannotLaunch() bool {
 	return g.Launch.Failure != "" && len(g.ActiveInstances()) < max(g.Desired, 1)
 }
 
 // WorkerGroups returns the groups without etcd members that have marks, or lack an instance. in.Health must be set.
-func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
+func (in Cluster) WorkerGroups() (groups []WorkerGroup) {
 	for _, want := range topology.Of[topology.AutoScalingGroup](in.Want) {
 		ref := want.Ref()
 		details, wasRead := in.Groups[ref]
@@ -55,7 +61,7 @@ func (in Cluster) WorkerGroups(validations Validations) (groups []WorkerGroup) {
 		}
 
 		groups = append(groups, WorkerGroup{
-			Group:               in.describeGroup(want, validations(ref)),
+			Group:               in.describeGroup(want),
 			Instances:           workers,
 			Needed:              max(in.MinSize(want), details.Desired),
 			ControlPlaneHealthy: in.Health.Ready() && in.Kubernetes.Nodes.Err == nil,

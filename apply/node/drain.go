@@ -51,10 +51,10 @@ func (r *Remover) evictFrom(ctx context.Context, group topology.Ref, workers []w
 		if !w.node.Ready || w.node.Stale {
 			continue // its kubelet may never stop an evicted pod, so waiting for the successor could take for ever
 		}
-		if wait := Ask(r.cfg.Recorder, (*rollout.Tracker).AwaitEvidence); wait.IsSet() {
+		if wait := askEvictions(r.cfg.Recorder, (*rollout.Evictions).AwaitEvidence); wait.IsSet() {
 			return nil, condition.Wait(wait)
 		}
-		keep[i] = Ask(r.cfg.Recorder, func(t *rollout.Tracker) kube.KeptPods { return t.ClaimEvictions(w.ID) })
+		keep[i] = askEvictions(r.cfg.Recorder, func(e *rollout.Evictions) kube.KeptPods { return e.ClaimPods(w.ID) })
 	}
 
 	left := make([]kube.Progress, len(workers))
@@ -64,7 +64,7 @@ func (r *Remover) evictFrom(ctx context.Context, group topology.Ref, workers []w
 			return fmt.Errorf("drain %s: %w", w.ID, err)
 		}
 		if len(left[i].Terminating) > 0 {
-			r.cfg.Recorder.stage(func(t *rollout.Tracker) { t.RecordEviction(w.ID) })
+			r.cfg.Recorder.stage(func(s *rollout.State) { s.Removals.RecordEviction(w.ID) })
 		}
 		return nil
 	})
@@ -134,7 +134,7 @@ func (r *Remover) hasDrainStalled(group topology.Ref, node kube.Node) bool {
 // isBlocked reports whether other nodes should be drained first. A budget that only spaces evictions out is no reason.
 func (r *Remover) isBlocked(group topology.Ref, w worker) bool {
 	keepsPods := len(w.progress.Kept.All()) > 0
-	if keepsPods && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.AwaitsFix(w.ID) }) {
+	if keepsPods && askEvictions(r.cfg.Recorder, func(e *rollout.Evictions) bool { return e.AwaitsFix(w.ID) }) {
 		return true
 	}
 

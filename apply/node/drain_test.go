@@ -79,7 +79,7 @@ func (w *fakeWorker) newRemover(have topology.Topology) *Remover {
 		ELB:         elb.New(elb.Options{Region: "us-east-1", HTTPClient: w}),
 	}
 	return NewRemover(Config{
-		Recorder:   NewRecorder(&rollout.Tracker{}, nil),
+		Recorder:   NewRecorder(rollout.Untracked(condition.Condition{}), nil),
 		Clients:    clients,
 		Resources:  resource.New(resource.Config{Clients: clients, Now: time.Now}),
 		Kubernetes: w,

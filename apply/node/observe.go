@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
-	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -167,9 +166,9 @@ func (r *Remover) withNode(w worker, observed topology.Instance, nodes map[strin
 		w.node, w.hasNode = nodes[observed.ID]
 		w.node.Stale = r.isStale(observed)
 		works := w.Ready && w.node.Ready
-		w.Ready = works && r.cfg.Recorder.isValidated(observed.ID)
-		w.Validating = works && Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.IsValidating(observed.ID) })
-		w.HasFailingPod = Ask(r.cfg.Recorder, func(t *rollout.Tracker) bool { return t.RunsFailingPod(observed.ID) })
+		w.Ready = works && !r.in.Machines[observed.ID].IsUnvalidated
+		w.Validating = works && r.in.Machines[observed.ID].IsValidating
+		w.HasFailingPod = r.in.Machines[observed.ID].RunsFailingPod
 		w.Draining = !w.node.Draining.IsZero()
 		w.Blocked = w.node.DrainPostponed
 	}

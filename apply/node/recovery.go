@@ -5,25 +5,21 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
-// RollBack replaces the instances of a failed rollout. The group must already launch its previous launch template version again.
+// RollBack replaces the given instances of a failed rollout. The group must already launch its previous launch template version again.
 // acted is valid even with an error.
-func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
-	current, ok := topology.Find[topology.AutoScalingGroup](r.in.Have(), group.Ref())
-	if !ok {
-		return true, nil
-	}
-
-	hasOtherTemplate := func(instance topology.Instance) bool {
-		return instance.Template != current.Template && !r.in.IsKeptInRollback(instance)
-	}
+func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup, old []health.Worker) (acted bool, err error) {
 	isOld := func(instance topology.Instance) bool {
-		return hasOtherTemplate(instance) || (instance.Detached == group.Ref() && !r.in.IsKeptInRollback(instance))
+		return slices.ContainsFunc(old, func(w health.Worker) bool { return w.ID == instance.ID })
+	}
+	hasOtherTemplate := func(instance topology.Instance) bool {
+		return slices.ContainsFunc(old, func(w health.Worker) bool { return w.ID == instance.ID && !w.New })
 	}
 
 	swaps := r.planSwaps(group.Ref(), hasOtherTemplate)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/topology"
 )
@@ -18,16 +19,12 @@ const relaunchDelay = 3 * time.Minute
 // RetryCanceledLaunches gives each group the desired capacity back that an autoscaler has lowered after a failed launch. Auto Scaling
 // would otherwise never try again, and the rollout would wait forever.
 func (r *Remover) RetryCanceledLaunches(ctx context.Context) error {
-	if r.in.Paused.IsSet() {
-		return nil
-	}
-
 	var errs []error
 	for _, group := range topology.Of[topology.AutoScalingGroup](r.in.Have()) {
 		ref := group.Ref()
 		_, isSwapping := r.findSwap(ref)
 		isDue := r.in.At.Sub(r.in.Groups[ref].LastLaunch().FailedAt) >= relaunchDelay
-		if !r.in.HasCanceledLaunch(ref) || !isDue || isSwapping {
+		if !r.in.HasCanceledLaunch(ref) || !isDue || isSwapping || r.in.Admit(admission.Grow, ref).IsSet() {
 			continue
 		}
 

@@ -57,7 +57,7 @@ type task struct {
 }
 
 // stage records a drain that is about to begin. The record is saved once for all drains of a batch.
-func (r *removal) stage(change func(*rollout.Tracker)) {
+func (r *removal) stage(change func(*rollout.State)) {
 	r.cfg.Recorder.stage(change)
 	r.hasStaged = true
 }
@@ -66,7 +66,7 @@ func (r *removal) stage(change func(*rollout.Tracker)) {
 // batch run again and gate returns nil. Nodes that are not Ready never wait, because they run nothing that could be lost.
 func (r *removal) admitInBatches(ctx context.Context, gate func() error) {
 	admitBatch := sync.OnceValue(func() error {
-		if err := r.cfg.Recorder.await(ctx, (*rollout.Tracker).AwaitLastBatch); err != nil {
+		if err := r.cfg.Recorder.awaitRemoval(ctx, (*rollout.Removals).AwaitLastBatch); err != nil {
 			return err
 		}
 		return gate()
@@ -84,7 +84,7 @@ func (r *removal) admitInBatches(ctx context.Context, gate func() error) {
 			return nil
 		}
 		limit := r.in.Rolling[r.group.Ref()].RecoveryLimit()
-		r.stage(func(t *rollout.Tracker) { t.RecordRemoval(w.ID, limit) })
+		r.stage(func(s *rollout.State) { s.Removals.RecordRemoval(w.ID, limit) })
 		return nil
 	}
 }
@@ -218,7 +218,7 @@ func (r *removal) remainingWork() error {
 	}
 
 	joined := condition.Join(condition.Fold(waits))
-	if strays := Ask(r.cfg.Recorder, (*rollout.Tracker).DescribeStrays); strays != "" {
+	if strays := Ask(r.cfg.Recorder, (*rollout.State).Summarize).Strays; strays != "" {
 		joined = joined.Suffix("; " + strays)
 	}
 	return condition.Wait(joined)
@@ -258,7 +258,7 @@ func (r *removal) admitAction(ctx context.Context, w worker, verb pace.Verb, che
 		return verb, nil // no pod is evicted yet
 	}
 
-	if wait := Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.ClaimBudget(w.ID) }); wait.IsSet() {
+	if wait := askEvictions(r.cfg.Recorder, func(e *rollout.Evictions) condition.Condition { return e.ClaimBudget(w.ID) }); wait.IsSet() {
 		r.budgetWanted.Store(true)
 		return "", condition.WaitIdle(wait)
 	}
@@ -274,7 +274,7 @@ func (r *removal) findStall(w worker) condition.Condition {
 	if !r.in.Limits.Stalled || !w.node.Ready || isForced {
 		return condition.Condition{}
 	}
-	return Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition { return t.AwaitOtherReplicas(w.ID) })
+	return askEvictions(r.cfg.Recorder, func(e *rollout.Evictions) condition.Condition { return e.AwaitOtherReplicas(w.ID) })
 }
 
 // isStuck reports whether the removal of a worker is blocked by its drain, or by an evicted pod that does not run again.
@@ -284,7 +284,7 @@ func (r *removal) isStuck(ctx context.Context, w worker) bool {
 }
 
 func (r *removal) awaitEvictedPods(ctx context.Context, w worker) error {
-	return r.cfg.Recorder.await(ctx, func(t *rollout.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
+	return r.cfg.Recorder.awaitRemoval(ctx, func(all *rollout.Removals) condition.Condition { return all.AwaitEvictedPods(w.ID) })
 }
 
 // permitRemoval returns a context for the AWS calls that remove some workers. A large batch outlasts the observation that their permits

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
@@ -15,13 +16,13 @@ import (
 )
 
 // Roll advances the replacement of a worker group's old instances. If the plan also shrinks the group, it first removes the
-// surplus instances, which need no replacements. If only has IDs, no other instance begins to leave. acted is valid even
-// with an error.
-func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only []string) (acted bool, err error) {
-	isDue := func(id string) bool { return len(only) == 0 || slices.Contains(only, id) }
+// surplus instances, which need no replacements. acted is valid even with an error.
+func (r *Remover) Roll(ctx context.Context, roll action.RollWorkers) (acted bool, err error) {
+	group := roll.Group
+	isDue := func(id string) bool { return len(roll.Only) == 0 || slices.Contains(roll.Only, id) }
 	change := r.in.Plan.Change(group.Ref())
 	if slices.ContainsFunc(change.Surplus(), func(surplus diff.OldInstance) bool { return isDue(surplus.ID) }) {
-		return r.scaleDown(ctx, group)
+		return r.scaleDown(ctx, group, roll.Hold)
 	}
 
 	var swaps swapPlan
@@ -49,12 +50,12 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 		Remover:  r,
 		group:    group,
 		workers:  workers,
-		decision: r.restrictIfPaused(pace.Next(state), workers),
+		decision: restrictToBegun(pace.Next(state), workers, roll.Hold),
 		phase:    disruption.Start,
 		spares:   swaps.spares,
 	}
 
-	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok && !r.in.Paused.IsSet() {
+	if scalingGroup, ok := group.(topology.AutoScalingGroup); ok && !roll.Hold.IsSet() {
 		work.waits, err = r.renewWarmPool(ctx, scalingGroup)
 		if err != nil {
 			return false, err
@@ -69,8 +70,8 @@ func (r *Remover) Roll(ctx context.Context, group topology.InstanceGroup, only [
 		}
 	}
 
-	work.decision.Wait = Ask(r.cfg.Recorder, func(t *rollout.Tracker) condition.Condition {
-		return t.ExplainWait(group.Ref(), work.decision.Wait)
+	work.decision.Wait = Ask(r.cfg.Recorder, func(s *rollout.State) condition.Condition {
+		return s.ExplainWait(group.Ref(), work.decision.Wait)
 	})
 	work.admit = func(w worker, verb pace.Verb) error {
 		return condition.WaitIdle(r.cfg.Recorder.mayReplace(group.Ref(), w.ID, verb == pace.Replace))
@@ -103,7 +104,7 @@ func (r *removal) prepareReplacements(ctx context.Context) func(worker) error {
 			return err
 		}
 		if w.hasNode {
-			r.stage(func(t *rollout.Tracker) { t.RecordDrain(w.ID) })
+			r.stage(func(s *rollout.State) { s.RecordDrain(w.ID) })
 		}
 		return nil
 	}
@@ -127,10 +128,9 @@ func (r *removal) spendCanary(ctx context.Context, w worker) error {
 	return nil
 }
 
-// restrictIfPaused returns the decision unchanged unless the cluster is paused. During a pause, it keeps only the actions on
-// workers that are already draining or detached.
-func (r *Remover) restrictIfPaused(decision pace.Batch, workers []worker) pace.Batch {
-	if !r.in.Paused.IsSet() {
+// restrictToBegun keeps only the actions on workers that are already draining or detached, if hold is set.
+func restrictToBegun(decision pace.Batch, workers []worker, hold condition.Condition) pace.Batch {
+	if !hold.IsSet() {
 		return decision
 	}
 
@@ -142,7 +142,7 @@ func (r *Remover) restrictIfPaused(decision pace.Batch, workers []worker) pace.B
 	}
 
 	if len(restricted.Actions) == 0 && len(decision.Actions) > 0 {
-		restricted.Wait = r.in.Paused
+		restricted.Wait = hold
 	}
 	return restricted
 }

@@ -16,8 +16,8 @@ import (
 )
 
 // scaleDown removes the surplus instances of a group, and lowers the desired capacity with each one.
-func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (acted bool, err error) {
-	if err := r.cfg.Recorder.await(ctx, (*rollout.Tracker).RemovalHalt); err != nil {
+func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup, hold condition.Condition) (acted bool, err error) {
+	if err := r.cfg.Recorder.awaitRemoval(ctx, (*rollout.Removals).Halt); err != nil {
 		return false, err
 	}
 
@@ -32,7 +32,7 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.InstanceGroup) (
 		Remover:  r,
 		group:    group,
 		workers:  workers,
-		decision: r.restrictIfPaused(pace.Retire(state), workers),
+		decision: restrictToBegun(pace.Retire(state), workers, hold),
 		phase:    disruption.Start,
 	}
 	work.admitInBatches(ctx, func() error {
@@ -71,7 +71,7 @@ func (r *Remover) AwaitCapacity(ctx context.Context, group topology.Ref) error {
 	if !mayRemoveReadyNode {
 		return nil
 	}
-	return r.cfg.Recorder.await(ctx, (*rollout.Tracker).AwaitCapacity)
+	return r.cfg.Recorder.awaitRemoval(ctx, (*rollout.Removals).RequestCapacity)
 }
 
 // DeleteGroup drains the instances of a worker group, and then deletes the group. If the group has instances, it waits
@@ -101,7 +101,7 @@ func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGrou
 		return condition.WaitIdle(hold)
 	}
 
-	if _, err := r.scaleDown(ctx, group); err != nil {
+	if _, err := r.scaleDown(ctx, group, hold); err != nil {
 		return err
 	}
 	if n := len(resource.ActiveInstances(live)); n > 0 {

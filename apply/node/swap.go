@@ -73,7 +73,7 @@ func (r *Remover) isStarting(instance topology.Instance) bool {
 	}
 
 	rolloutBegan := r.in.MarksOf(instance.Group).RolledFrom.At
-	return !r.cfg.Recorder.isValidated(instance.ID) && instance.Launched.After(rolloutBegan)
+	return r.in.Machines[instance.ID].IsUnvalidated && instance.Launched.After(rolloutBegan)
 }
 
 // selectOutgoing returns isOld without the spares, and with the instances that only make room for them.

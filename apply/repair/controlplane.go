@@ -34,22 +34,11 @@ var nodeRepairRules = []repairRule[node]{
 	node.reportRepeatedFailure,
 }
 
-// handleReadyNode removes the marks of a node without problems, unless a rollout still needs them.
 func (n node) handleReadyNode() action.Advice {
 	if len(n.Problems) > 0 {
 		return action.Advice{}
 	}
-	if n.Marks.Halt.IsSet() {
-		return clearRepairMarks(n.Group)
-	}
-
-	isOutdated := n.OnlyInstance().Version != n.Version
-	rolloutUnfinished := n.Marks.RolledFrom.IsSet() && (isOutdated || n.Health.Unvalidated)
-	hasMarks := len(n.Marks.TagKeys) > 0
-	if hasMarks && !rolloutUnfinished && !n.RolloutPending {
-		return action.Advice{Verb: action.VerbClearMarks}
-	}
-	return action.Advice{Verb: noAction}
+	return clearRepairMarks(n.Group)
 }
 
 func (n node) waitIfZoneDown() action.Advice {

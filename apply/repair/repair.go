@@ -112,9 +112,10 @@ func reportLaunchFailure(group input.Group, canHalt bool) action.Advice {
 	return action.Advice{Verb: action.VerbWait, Reason: reason}
 }
 
-// clearRepairMarks lets a halted group whose nodes work forget its earlier repairs.
+// clearRepairMarks lets a group whose nodes work forget its earlier repairs. A rollout does that when it ends.
 func clearRepairMarks(group input.Group) action.Advice {
-	if len(ListObsoleteMarks(group)) == 0 {
+	isRolling := group.Marks.RolledFrom.IsSet() && !group.Marks.Halt.IsSet()
+	if isRolling || group.RolloutPending || len(ListObsoleteMarks(group)) == 0 {
 		return action.Advice{Verb: noAction}
 	}
 	return action.Advice{Verb: action.VerbClearMarks}

@@ -18,7 +18,7 @@ type workers struct{ input.WorkerGroup }
 var workerRepairRules = []repairRule[workers]{
 	workers.skipIfTemplateFailed,
 	workers.checkLaunches,
-	workers.checkCanary,
+	workers.skipUntilCanaryIsReady,
 	workers.handleHealthyGroup,
 	workers.skipIfControlPlaneDown,
 	workers.terminateUnjoined,
@@ -34,47 +34,21 @@ func (w workers) checkLaunches() action.Advice {
 	if !w.CannotLaunch() {
 		return action.Advice{}
 	}
-	if w.IsTemplateUnproven() && w.HasReadyNewInstance() && w.isComplete() {
-		return action.Advice{} // the next rule ends the rollout first
-	}
 
 	canHalt := w.ControlPlaneHealthy && !w.HasReadyNewInstance()
 	return reportLaunchFailure(w.Group, canHalt)
 }
 
-// checkCanary repairs nothing until an instance of a new launch template is ready. It removes the marks of a complete rollout.
-func (w workers) checkCanary() action.Advice {
-	switch {
-	case !w.IsTemplateUnproven():
-		return action.Advice{}
-	case len(w.ActiveInstances()) == 0 && w.Desired == 0: // an empty group cannot test the template
-		return action.Advice{Verb: action.VerbClearMarks}
-	case w.HasReadyNewInstance() && w.isComplete():
-		return action.Advice{Verb: action.VerbClearMarks}
-	}
-	return noActionIf(!w.HasReadyNewInstance())
+// skipUntilCanaryIsReady repairs nothing until an instance of a new launch template is ready.
+func (w workers) skipUntilCanaryIsReady() action.Advice {
+	return noActionIf(w.IsTemplateUnproven() && !w.HasReadyNewInstance())
 }
 
-// isComplete reports whether the rollout has proven healthy, and all old instances are gone or held.
-// The rollback version is kept until then, because a problem can show on any node, not only on the first.
-func (w workers) isComplete() bool {
-	hasOld := slices.ContainsFunc(w.Instances, func(worker health.Worker) bool { return !worker.New && !worker.Leaving })
-	return !w.Health.Unvalidated && (w.KeepsOldInstances || !hasOld)
-}
-
-// handleHealthyGroup handles a group that has enough instances, all of which have joined. It removes the marks unless a rollout
-// is pending or in progress.
 func (w workers) handleHealthyGroup() action.Advice {
-	attached := w.ActiveInstances()
-	hasUnjoined := slices.ContainsFunc(attached, func(worker health.Worker) bool { return !worker.Joined })
-	if len(attached) < w.Needed || hasUnjoined {
+	if !w.IsFull() {
 		return action.Advice{}
 	}
-
-	if len(ListObsoleteMarks(w.Group)) > 0 && !w.RolloutPending && !w.IsTemplateUnproven() {
-		return action.Advice{Verb: action.VerbClearMarks}
-	}
-	return action.Advice{Verb: noAction}
+	return clearRepairMarks(w.Group)
 }
 
 // skipIfControlPlaneDown terminates no worker while none can join.

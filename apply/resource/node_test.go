@@ -33,7 +33,7 @@ func (w world) client() *resource.Client {
 func (w world) remover(plan diff.Plan) *node.Remover {
 	return node.NewRemover(node.Config{
 		Clients: w.Clients(), Resources: w.client(), CheckPause: apply.NeverPaused, Now: w.Region().Now,
-		Reader: w.reader(), Recorder: node.NewRecorder(&rollout.Tracker{}, nil), Log: slog.New(slog.DiscardHandler),
+		Reader: w.reader(), Recorder: node.NewRecorder(rollout.Untracked(condition.Condition{}), nil), Log: slog.New(slog.DiscardHandler),
 	}, input.Cluster{Mode: input.ModeApply, Target: input.Target{Plan: plan}})
 }
 

@@ -1,69 +1,62 @@
 package rollout
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// withoutDrain is the drains argument of [Tracker.MayReplace] for an action that evicts nothing.
+// withoutDrain is the drains argument of [State.MayReplace] for an action that evicts nothing.
 const withoutDrain = false
 
-// MayReplace returns the zero condition if the replacement of an instance may begin, and otherwise what it waits for.
-// drains is false for an action that evicts nothing, such as detaching the instance or writing its group's template.
-func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) condition.Condition {
-	if !t.IsTracking() {
-		return t.StoreFailure
-	}
-	if t.healthErr != nil {
-		return t.healthUnknown()
+// MayReplace returns the zero condition if the cluster's health lets the replacement of an instance begin, and otherwise what it waits
+// for. drains is false for an action that evicts nothing, such as detaching the instance or writing its group's template.
+func (s *State) MayReplace(ref topology.Ref, id string, drains bool) condition.Condition {
+	seen := s.seen
+	if seen.unknown.IsSet() {
+		return seen.unknown
 	}
 
-	instance := t.instances[id]
-	tracked := t.findGroup(group)
+	group := seen.findGroup(ref)
+	instance := seen.subjects[id]
 
 	// Replacing a damaged or failed worker may be what ends the current problems, so it does not wait for them. maxUnavailable, the
 	// disruption budgets and the protection of last replicas still apply.
-	isDamaged := slices.Contains(t.listDamagedWorkers(group), id)
+	isDamaged := slices.Contains(s.validations[ref].Damaged, id)
 	switch {
-	case isDamaged && t.node(id).Ready:
-		return t.awaitFailingFix(tracked)
-	case isDamaged, slices.Contains(t.listFailedWorkers(group), id):
+	case isDamaged && seen.node(id).Ready:
+		return seen.awaitFailingFix(group)
+	case isDamaged, slices.Contains(s.validations[ref].Failed, id):
 		return condition.Condition{}
 	}
 
-	if waits := t.replacementBlockers(instance, drains); len(waits) > 0 {
+	if waits := seen.listBlockers(instance, drains); len(waits) > 0 {
 		return waits[0]
 	}
-	if t.isFromEarlierCommit(instance) && len(t.problems) > 0 {
+	if instance.isFromEarlierCommit && seen.subjects.has(func(each subject) bool { return each.isFailing }) {
 		return condition.Condition{} // replacing it may be the fix, and no new node can prove healthy until the fix is complete
 	}
-	if wait := t.awaitOtherGroups(tracked); wait.IsSet() {
-		return wait
-	}
-	return t.awaitCanary(tracked, id, drains)
+	return condition.First(seen.awaitOtherGroups(group), s.Record.awaitCanary(seen.plan, group, id, drains))
 }
 
 // awaitFailingFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has
 // no node since the commit.
-func (t *Tracker) awaitFailingFix(group trackedGroup) condition.Condition {
+func (a *assessment) awaitFailingFix(group trackedGroup) condition.Condition {
 	isFixed := map[string]bool{}
-	for _, instance := range topology.ActiveInstances(group.Ref, t.in.Instances) {
-		if node := t.node(instance.ID); node.Name != "" && !t.plan.old[instance.ID] {
+	for _, instance := range topology.ActiveInstances(group.Ref, a.in.Instances) {
+		if node := a.node(instance.ID); node.Name != "" && !a.plan.old[instance.ID] {
 			isFixed[node.Name] = true
 		}
 	}
 
-	waits := t.describeWatches(func(id string, watch *Watch) bool {
-		workload, wasEvicted := strings.CutPrefix(id, evictedPrefix)
-		return wasEvicted && slices.ContainsFunc(t.ledger.Workloads[workload].Failing, func(pod kube.Pod) bool {
-			return isFixed[pod.Node] || (pod.Node == "" && !watch.Inherited)
+	waits := a.subjects.listWaits(func(s subject) bool {
+		workload, wasEvicted := strings.CutPrefix(s.id, evictedPrefix)
+		return wasEvicted && slices.ContainsFunc(a.ledger.Workloads[workload].Failing, func(pod kube.Pod) bool {
+			return isFixed[pod.Node] || (pod.Node == "" && !s.watch.Inherited)
 		})
 	})
 	return condition.First(waits...)
@@ -72,10 +65,10 @@ func (t *Tracker) awaitFailingFix(group trackedGroup) condition.Condition {
 // awaitOtherGroups returns a wait if another group has no instance left to replace, but its last replacement is not healthy
 // yet. Such a worker group still counts as rolling, and blocks other worker groups only if quorate.dev/parallel-groups is used
 // up.
-func (t *Tracker) awaitOtherGroups(group trackedGroup) condition.Condition {
+func (a *assessment) awaitOtherGroups(group trackedGroup) condition.Condition {
 	var first condition.Condition
 	rolling := 1 // the group itself
-	for _, other := range t.plan.groups {
+	for _, other := range a.plan.groups {
 		if other.Ref == group.Ref || order.ComesLater(other.Role, group.Role) {
 			continue
 		}
@@ -86,7 +79,7 @@ func (t *Tracker) awaitOtherGroups(group trackedGroup) condition.Condition {
 			continue
 		}
 
-		wait := t.awaitGroupSize(other, 0)
+		wait := a.awaitGroupSize(other, 0)
 		if !wait.IsSet() {
 			continue
 		}
@@ -104,146 +97,64 @@ func (t *Tracker) awaitOtherGroups(group trackedGroup) condition.Condition {
 	return first
 }
 
-// replacementBlockers returns the conditions that block the replacement of the instance, most urgent first. For the zero
-// instance, it returns those that block any replacement.
-func (t *Tracker) replacementBlockers(instance topology.Instance, drains bool) []condition.Condition {
-	fromEarlierCommit := t.isFromEarlierCommit(instance)
-	isolated := t.workerFailuresAreIsolated()
+// listBlockers returns the conditions that block the replacement of an instance, most urgent first. For the zero subject, it returns
+// those that block any replacement.
+func (a *assessment) listBlockers(instance subject, drains bool) []condition.Condition {
+	isolated := a.subjects.areWorkerFailuresIsolated()
 
-	first := t.Record.FirstDrains[instance.Owner()]
+	first := a.record.FirstDrains[instance.group]
 	awaitsFirstDrain := drains && first != nil && !first.Passed
-	mayOverlap := instance.Role == topology.Worker && !awaitsFirstDrain
+	mayOverlap := instance.role == topology.Worker && !awaitsFirstDrain
 
-	return t.describeWatches(func(id string, watch *Watch) bool {
-		other := t.instances[id]
+	return a.subjects.listWaits(func(other subject) bool {
 		switch {
-		case fromEarlierCommit && (watch.Inherited || t.isFromEarlierCommit(other)):
+		case instance.isFromEarlierCommit && (other.watch.Inherited || other.isFromEarlierCommit):
 			return false // damage from an earlier commit does not block its own fix
-		case id == instance.ID && (watch.Problem.Node || t.isUnvalidated(id)):
+		case other.id == instance.id && (other.watch.Problem.Node || other.isUnvalidated):
 			return false // an unready instance does not block its own replacement
-		case mayOverlap && t.isOnSchedule(id):
+		case mayOverlap && strings.HasPrefix(other.id, evictedPrefix) && other.isOnSchedule():
 			return false // waves and disruption budgets set the pace of a workload that is only moving
-		case other.Role == topology.Worker && watch.Problem.Node && isolated:
+		case other.role == topology.Worker && other.watch.Problem.Node && isolated:
 			return false // it counts against its group's maxUnavailable
-		case t.isUnchangedWorker(id) && isolated:
+		case other.isUnchanged && isolated:
 			return false // the rollout cannot have broken it, and is going to replace it
-		case t.needsNewControlPlane(other):
+		case other.role == topology.APIServer && a.needsNewControlPlane():
 			return false // each would wait for the other
 		}
-		return !t.isBootingWorker(id)
+		return !other.isBootingWorker()
 	})
 }
 
-// isOnSchedule reports whether a subject is an evicted workload whose pods run, or are only starting. After a crash, it must be
-// validated again first.
-func (t *Tracker) isOnSchedule(id string) bool {
-	if !strings.HasPrefix(id, evictedPrefix) {
-		return false
+// needsNewControlPlane reports whether the cluster's API server nodes are its first, and the control plane has yet to be replaced. Only
+// a new control-plane node gives etcd the name and the certificate by which such a node reaches it.
+func (a *assessment) needsNewControlPlane() bool {
+	hasWorked := func(s subject) bool {
+		return s.role == topology.APIServer && !s.isUnvalidated && a.record.Baseline.Failing[s.id] == 0
 	}
-	if problem, isShort := t.problems[id]; isShort {
-		return problem.OnSchedule && !t.isOverdue(id)
-	}
-
-	watch := t.Record.Watches[id]
-	return watch == nil || watch.Problem == Problem{} || watch.Problem.Starting
-}
-
-// isUnchangedWorker reports whether a subject is an old worker on which the rollout has changed nothing, not even an addon.
-func (t *Tracker) isUnchangedWorker(id string) bool {
-	isOld := t.plan.old[id] && t.Record.Baseline.Instances[id]
-	return isOld && t.instances[id].Role == topology.Worker && len(t.Record.Addons) == 0
-}
-
-// needsNewControlPlane reports whether an instance is among the cluster's first API server nodes, and the control plane has yet to
-// be replaced. Only a new control-plane node gives etcd the name and the certificate by which such a node reaches it.
-func (t *Tracker) needsNewControlPlane(instance topology.Instance) bool {
-	if instance.Role != topology.APIServer {
-		return false
-	}
-
-	for id, other := range t.instances {
-		hasWorked := t.IsValidated(id) && t.Record.Baseline.Failing[id] == 0
-		if other.Role == topology.APIServer && hasWorked {
-			return false
-		}
-	}
-
-	return slices.ContainsFunc(t.plan.groups, func(group trackedGroup) bool {
-		return group.Role == topology.ControlPlane && group.ReplacesInstances
-	})
+	rollsControlPlane := func(group trackedGroup) bool { return group.Role == topology.ControlPlane && group.ReplacesInstances }
+	return !a.subjects.has(hasWorked) && slices.ContainsFunc(a.plan.groups, rollsControlPlane)
 }
 
 // isAnyReplacementBlocked reports whether something blocks the replacement of every instance.
-func (t *Tracker) isAnyReplacementBlocked() bool {
-	return len(t.replacementBlockers(topology.Instance{}, withoutDrain)) > 0
-}
-
-// isBootingWorker reports whether the instance is a new worker that is still within its time limit, and is not validated yet: it
-// has not been seen healthy several times in a row. On a cluster with an autoscaler there always is one, so it must not block a
-// rollout.
-func (t *Tracker) isBootingWorker(id string) bool {
-	return t.isUnvalidated(id) && t.instances[id].Role == topology.Worker && !t.isOverdue(id)
+func (a *assessment) isAnyReplacementBlocked() bool {
+	return len(a.listBlockers(subject{}, withoutDrain)) > 0
 }
 
 // workersPerIsolatedFailure is the number of workers among which one may fail without blocking a rollout.
 const workersPerIsolatedFailure = 20
 
-// workerFailuresAreIsolated reports whether at most one worker, or one in twenty, has failed. That happens in any cluster.
+// areWorkerFailuresIsolated reports whether at most one worker, or one in twenty, has failed. That happens in any cluster.
 // More failures suggest that the rollout is the cause.
-func (t *Tracker) workerFailuresAreIsolated() bool {
+func (all subjects) areWorkerFailuresIsolated() bool {
 	workers := 0
 	failed := 0
-	for id, instance := range t.instances {
-		if instance.Role == topology.Worker && !t.isBootingWorker(id) {
+	for _, s := range all {
+		if s.role == topology.Worker && !s.isBootingWorker() {
 			workers++
-			if problem, isFailing := t.problems[id]; problem.Node || (isFailing && t.isUnchangedWorker(id)) {
+			if s.Node || (s.isFailing && s.isUnchanged) {
 				failed++
 			}
 		}
 	}
 	return failed <= max(1, workers/workersPerIsolatedFailure) && failed < workers
-}
-
-// ClaimBudget takes the cluster's disruption budget for the drain of a worker, or returns what that waits for. Whatever the
-// reason for a removal, Ready nodes of only quorate.dev/parallel-groups groups are drained at once.
-func (t *Tracker) ClaimBudget(id string) condition.Condition {
-	if !t.node(id).Ready {
-		return condition.Condition{}
-	}
-
-	if t.in.Kubernetes.OnlySystemPods {
-		return t.AwaitEvidence()
-	}
-
-	limit := 1
-	for _, group := range t.plan.groups {
-		limit = max(limit, group.Parallel)
-	}
-
-	busy := map[string]bool{}
-	for other, instance := range t.instances {
-		drainsReadyWorker := instance.Role == topology.Worker && t.node(other).Ready && t.isDraining(other)
-		if t.claimed[other] || drainsReadyWorker {
-			busy[instance.Owner().Name] = true
-		}
-	}
-
-	if len(busy) >= limit && !busy[t.instances[id].Owner().Name] {
-		names := slices.Sorted(maps.Keys(busy))
-		return condition.Of(condition.OtherGroupDrains, "groups", printable.JoinFirst(names, 2, ", "))
-	}
-
-	t.claimed[id] = true
-	return condition.Condition{}
-}
-
-// AwaitEvidence returns a wait while the pods or the record are unknown. Any pod might then be a last replica.
-func (t *Tracker) AwaitEvidence() condition.Condition {
-	if t.healthErr != nil {
-		return t.healthUnknown()
-	}
-	if t.in.Kubernetes.OnlySystemPods {
-		return condition.Of(condition.LeftToNext, "why", "no node is drained until the instances that are booting have joined")
-	}
-	return t.StoreFailure
 }

@@ -41,7 +41,7 @@ func TestWhenANewAPIServerNodeBlocksReplacements(t *testing.T) {
 			delete(r.in.Kubernetes.Nodes.ByInstance, "i-api")
 			r.reconcile(20)
 
-			if got := r.isAnyReplacementBlocked(); got != tc.wantBlocked {
+			if got := r.seen.isAnyReplacementBlocked(); got != tc.wantBlocked {
 				t.Errorf("blocked = %t, want %t", got, tc.wantBlocked)
 			}
 		})

@@ -11,23 +11,22 @@ import (
 
 // findWorkloadCause returns a cause if an evicted workload is overdue, fails on the group's new nodes or does not fit them, and
 // works on old ones.
-func (t *Tracker) findWorkloadCause(group trackedGroup) Cause {
-	for _, subject := range slices.Sorted(maps.Keys(t.problems)) {
-		workload, wasEvicted := strings.CutPrefix(subject, evictedPrefix)
-		if wasEvicted && t.isOverdue(subject) && t.failsOnlyOn(t.listNewNodes(group), workload) {
-			since, _ := t.timeLimit(subject)
-			return Cause{Problem: t.problems[subject], Since: since}
+func (a *assessment) findWorkloadCause(group trackedGroup) Cause {
+	for _, overdue := range a.subjects.list(func(s subject) bool { return s.isOverdue }) {
+		workload, wasEvicted := strings.CutPrefix(overdue.id, evictedPrefix)
+		if wasEvicted && a.failsOnlyOn(a.listNewNodes(group), workload) {
+			return Cause{Problem: overdue.Problem, Since: overdue.since}
 		}
 	}
 	return Cause{}
 }
 
 // listNewNodes returns, by name, the Ready workers that a group's attempt has brought.
-func (t *Tracker) listNewNodes(group trackedGroup) map[string]kube.Node {
+func (a *assessment) listNewNodes(group trackedGroup) map[string]kube.Node {
 	nodes := map[string]kube.Node{}
-	for _, instance := range topology.ActiveInstances(group.Ref, t.in.Instances) {
-		isNew := t.in.IsFromAttempt(instance) && (group.Halted || instance.Template == group.Template)
-		node := t.node(instance.ID)
+	for _, instance := range topology.ActiveInstances(group.Ref, a.in.Instances) {
+		isNew := a.in.IsFromAttempt(instance) && (group.Halted || instance.Template == group.Template)
+		node := a.node(instance.ID)
 		if isNew && instance.Role == topology.Worker && node.Ready {
 			nodes[node.Name] = node.InZone(instance.Zone)
 		}
@@ -36,23 +35,23 @@ func (t *Tracker) listNewNodes(group trackedGroup) map[string]kube.Node {
 }
 
 // failsOnlyOn reports whether a workload has no ready pod on the nodes, and its failures have no other explanation.
-func (t *Tracker) failsOnlyOn(nodes map[string]kube.Node, workload string) bool {
+func (a *assessment) failsOnlyOn(nodes map[string]kube.Node, workload string) bool {
 	isOnThem := func(pod kube.Pod) bool { return nodes[pod.Node].Ready }
-	ready := t.ledger.Workloads[workload].Ready
+	ready := a.ledger.Workloads[workload].Ready
 	if len(nodes) == 0 || slices.ContainsFunc(ready, isOnThem) {
 		return false
 	}
 
 	var old []kube.Node
-	for id := range t.Record.Baseline.Instances {
-		if node := t.node(id); node.Ready {
+	for id := range a.record.Baseline.Instances {
+		if node := a.node(id); node.Ready {
 			old = append(old, node)
 		}
 	}
 
 	isBlamed := false
-	for _, pod := range t.ledger.ListFailingSuccessors(workload) {
-		failsOnOldNode := t.Record.Baseline.Instances[t.ledger.Nodes[pod.Node].Instance] && !pod.Starting
+	for _, pod := range a.ledger.ListFailingSuccessors(workload) {
+		failsOnOldNode := a.record.Baseline.Instances[a.ledger.Nodes[pod.Node].Instance] && !pod.Starting
 		switch {
 		case failsOnOldNode:
 			return false
@@ -67,18 +66,17 @@ func (t *Tracker) failsOnlyOn(nodes map[string]kube.Node, workload string) bool 
 
 // hasWorkloadRecovered reports whether the workload for which a group has halted no longer speaks against its new nodes. Pods that have
 // returned to old nodes do not show that.
-func (t *Tracker) hasWorkloadRecovered(group topology.Ref) bool {
-	workload := t.Record.Causes[group].IgnoreAs
-	if workload == "" || !t.in.Mode.AppliesPlan() || t.AwaitEvidence().IsSet() {
+func (a *assessment) hasWorkloadRecovered(group trackedGroup, workload string) bool {
+	if !a.in.Mode.AppliesPlan() || a.AwaitEvidence().IsSet() {
 		return false
 	}
 
-	pods, exists := t.ledger.Workloads[workload]
-	if t.isIgnored(workload) || !exists {
+	pods, exists := a.ledger.Workloads[workload]
+	if a.isIgnored(workload) || !exists {
 		return true
 	}
 
-	nodes := t.listNewNodes(t.findGroup(group))
-	isValidated := t.Record.Watches[evictedPrefix+workload] == nil
+	nodes := a.listNewNodes(group)
+	isValidated := a.record.Watches[evictedPrefix+workload] == nil
 	return isValidated && slices.ContainsFunc(pods.Ready, func(pod kube.Pod) bool { return nodes[pod.Node].Ready })
 }

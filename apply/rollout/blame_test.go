@@ -61,12 +61,12 @@ func TestWhenAWorkloadSpeaksAgainstTheNewNodes(t *testing.T) {
 			tc.happens(r)
 
 			r.reconcile(5)
-			if got := r.Validation(groupA).Workload; got != "" {
+			if got := r.validations[groupA].Workload; got != "" {
 				t.Errorf("%s is blamed within its time limit", got)
 			}
 
 			r.reconcile(10)
-			if got := r.Validation(groupA).Workload == webWorkload; got != tc.wantBlamed {
+			if got := r.validations[groupA].Workload == webWorkload; got != tc.wantBlamed {
 				t.Errorf("blamed = %t, want %t", got, tc.wantBlamed)
 			}
 		})
@@ -105,7 +105,7 @@ func TestWhatEndsTheHaltForAWorkload(t *testing.T) {
 			r.reconcile(requiredSuccesses)
 
 			group := input.WorkerGroup{
-				Group:     input.Group{Ref: groupA, Version: "1", Health: r.Validation(groupA)},
+				Group:     input.Group{Ref: groupA, Version: "1", Health: r.validations[groupA]},
 				Instances: []health.Worker{{ID: "i-new"}},
 			}
 			group.Marks.Halt = topology.Halt{At: r.in.At, Version: "2", LastGoodVersion: "1", KeepsNodes: true}

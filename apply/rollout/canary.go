@@ -12,154 +12,167 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// Probation has the first nodes of a change. The others wait until those have shown that it does no harm.
+type Probation struct {
+	// Canaries has the first node replacement of each role, from the start of its drain.
+	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
+	// LabelCanaries has the first node of each group that has got new labels in place. The control plane has one, for all its groups.
+	LabelCanaries map[topology.Ref]*Canary `json:"labelCanaries,omitempty"`
+	// FirstDrains has the first drain of each worker group.
+	FirstDrains map[topology.Ref]*FirstDrain `json:"firstDrains,omitempty"`
+	// Bake is how long everything must stay healthy after the first node of a role is replaced. It comes from the last reconcile
+	// that applied the plan.
+	Bake time.Duration `json:"bake,omitempty"`
+}
+
+// A Canary is the first replacement of a node of one role. No other node of the role is drained until the canary has
+// succeeded.
+type Canary struct {
+	Group topology.Ref `json:"group"`
+	// Instance is the ID of the old instance that is replaced.
+	Instance string `json:"instance"`
+	// HealthySince is when the bake time began; zero while the replacement is in progress or anything is failing.
+	HealthySince time.Time `json:"healthySince,omitzero"`
+	Passed       bool      `json:"passed,omitempty"`
+}
+
+// A FirstDrain shows whether evicted pods run on a group's new nodes. Until it has passed, the group drains one node at a time.
+type FirstDrain struct {
+	Instance string `json:"instance"`
+	// EndedAt is when the instance was first seen to be gone.
+	EndedAt time.Time `json:"endedAt,omitzero"`
+	Passed  bool      `json:"passed,omitempty"`
+}
+
 // updateCanaries counts how long each canary's replacement has been healthy, and resets that time if it is not. The canary
 // succeeds once the time reaches the configured bake time.
-func (t *Tracker) updateCanaries() {
-	if !t.in.Mode.AppliesPlan() && t.Record.Bake > 0 {
+func (p *Probation) updateCanaries(a *assessment) {
+	if !a.in.Mode.AppliesPlan() && p.Bake > 0 {
 		return // the checks are not evaluated
 	}
 
-	for role, canary := range t.Record.Canaries {
+	for role, canary := range p.Canaries {
 		if canary.Passed {
 			continue
 		}
 
-		if t.isAbandoned(canary) {
-			delete(t.Record.Canaries, role) // the next drain picks a new canary
+		if canary.isAbandoned(a) {
+			delete(p.Canaries, role) // the next drain picks a new canary
 			continue
 		}
-		t.bake(canary, t.isReplaced(canary) && !t.isAnyReplacementBlocked())
+		p.advanceBake(canary, a.in.At, canary.isReplaced(a) && !a.isAnyReplacementBlocked())
 	}
 
-	for _, change := range t.in.Plan.Changes {
-		if change.ChangesNodeLabels() && t.Record.Bake > 0 {
-			t.updateLabelCanary(change)
+	for _, change := range a.in.Plan.Changes {
+		if change.ChangesNodeLabels() && p.Bake > 0 {
+			p.updateLabelCanary(a, change)
 		}
 	}
 }
 
-// bake counts one observation of a canary.
-func (t *Tracker) bake(canary *Canary, isHealthy bool) {
+// advanceBake counts one observation of a canary.
+func (p *Probation) advanceBake(canary *Canary, now time.Time, isHealthy bool) {
 	if !isHealthy {
 		canary.HealthySince = time.Time{}
 		return
 	}
 
-	canary.HealthySince = cmp.Or(canary.HealthySince, t.in.At)
-	canary.Passed = t.in.At.Sub(canary.HealthySince) >= t.Record.Bake
+	canary.HealthySince = cmp.Or(canary.HealthySince, now)
+	canary.Passed = now.Sub(canary.HealthySince) >= p.Bake
 }
 
 // updateLabelCanary bakes the first node that has got a group's new labels. A revert has none.
-func (t *Tracker) updateLabelCanary(change diff.Change) {
-	canaries := t.Record.LabelCanaries
-	labeled := newLabelRollout(Input{Cluster: t.in}, change).labeled
+func (p *Probation) updateLabelCanary(a *assessment, change diff.Change) {
+	canaries := p.LabelCanaries
+	labeled := newLabelRollout(Input{Cluster: a.in}, change).labeled
 	isTried := slices.ContainsFunc(labeled, func(instance diff.RelabeledInstance) bool { return instance.GetsNewLabels })
 
 	canary := canaries[change.Ref]
 	switch {
 	case change.ChangesTemplateVersion():
 		delete(canaries, change.Ref)
-	case canary == nil && isTried && !t.hasBakedInOtherZone(change):
-		canaries[change.Ref] = &Canary{Group: change.Ref, HealthySince: t.in.At}
+	case canary == nil && isTried && !p.hasBakedInOtherZone(a, change):
+		canaries[change.Ref] = &Canary{Group: change.Ref, HealthySince: a.in.At}
 	case canary != nil && !canary.Passed:
-		t.bake(canary, isTried && !t.awaitRelabeledNodes(change).IsSet())
+		p.advanceBake(canary, a.in.At, isTried && !a.awaitRelabeledNodes(change).IsSet())
 	}
 }
 
-func (t *Tracker) hasBakedInOtherZone(change diff.Change) bool {
-	for group, canary := range t.Record.LabelCanaries {
-		if canary.Passed && t.findGroup(group).Role == topology.ControlPlane {
+func (p *Probation) hasBakedInOtherZone(a *assessment, change diff.Change) bool {
+	for group, canary := range p.LabelCanaries {
+		if canary.Passed && a.findGroup(group).Role == topology.ControlPlane {
 			return diff.HostsEtcdMember(change.Want)
 		}
 	}
 	return false
 }
 
-// awaitLabelCanary returns a wait until the first node with a group's new labels has stayed healthy for the bake time.
-func (t *Tracker) awaitLabelCanary(group topology.Ref) condition.Condition {
-	canary := t.Record.LabelCanaries[group]
-	if canary == nil || canary.HealthySince.IsZero() || t.Record.Bake == 0 {
-		return condition.Condition{}
-	}
-	return t.describeCanary(canary)
-}
-
 // isAbandoned reports whether the canary's node was returned to service, or its group is gone.
-func (t *Tracker) isAbandoned(canary *Canary) bool {
-	if _, exists := t.instances[canary.Instance]; exists && !t.isDraining(canary.Instance) {
+func (canary *Canary) isAbandoned(a *assessment) bool {
+	if _, exists := a.instances[canary.Instance]; exists && !a.isDraining(canary.Instance) {
 		return true
 	}
-	return t.findGroup(canary.Group).Desired == 0 && IsEmpty(t.in, canary.Group)
+	return a.findGroup(canary.Group).Desired == 0 && IsEmpty(a.in, canary.Group)
 }
 
 // isReplaced reports whether the canary's old instance is gone, and its group has a validated replacement.
-func (t *Tracker) isReplaced(canary *Canary) bool {
-	if _, exists := t.instances[canary.Instance]; exists {
+func (canary *Canary) isReplaced(a *assessment) bool {
+	if _, exists := a.instances[canary.Instance]; exists {
 		return false
 	}
 
 	// If the old instance was detached before the record began, its replacement is in the baseline and is never validated.
-	if isShort := t.awaitGroupSize(t.findGroup(canary.Group), 0).IsSet(); !isShort {
+	if isShort := a.awaitGroupSize(a.findGroup(canary.Group), 0).IsSet(); !isShort {
 		return true
 	}
-	return slices.ContainsFunc(topology.ActiveInstances(canary.Group, t.in.Instances), func(instance topology.Instance) bool {
-		return t.Record.Validated[instance.ID] && !t.plan.old[instance.ID]
+	return slices.ContainsFunc(topology.ActiveInstances(canary.Group, a.in.Instances), func(instance topology.Instance) bool {
+		return a.record.Validated[instance.ID] && !a.plan.old[instance.ID]
 	})
 }
 
 // updateFirstDrains lets a group's first drain pass once its pods run again. While another group keeps pods moving, it is enough that
 // they have had their time to start: one that is still missing then blocks all drains by itself.
-func (t *Tracker) updateFirstDrains() {
-	isMoving := t.Record.Workloads.Has(func(entry eviction.Entry) bool { return entry.Moving })
+func (p *Probation) updateFirstDrains(a *assessment) {
+	isMoving := a.record.Workloads.Has(func(entry eviction.Entry) bool { return entry.Moving })
 
-	for group, drain := range t.Record.FirstDrains {
-		_, exists := t.instances[drain.Instance]
+	for group, drain := range p.FirstDrains {
+		_, exists := a.instances[drain.Instance]
 		switch {
-		case exists && !t.isDraining(drain.Instance):
-			delete(t.Record.FirstDrains, group) // its node was returned to service
+		case exists && !a.isDraining(drain.Instance):
+			delete(p.FirstDrains, group) // its node was returned to service
 		case !exists && !drain.Passed:
-			drain.EndedAt = cmp.Or(drain.EndedAt, t.in.At)
-			drain.Passed = !isMoving || t.in.At.Sub(drain.EndedAt) >= kube.StartupTime
+			drain.EndedAt = cmp.Or(drain.EndedAt, a.in.At)
+			drain.Passed = !isMoving || a.in.At.Sub(drain.EndedAt) >= kube.StartupTime
 		}
 	}
 }
 
 // awaitCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
 // healthy for the configured time. The canary's own group may launch more instances meanwhile, but may not drain any.
-func (t *Tracker) awaitCanary(group trackedGroup, id string, drains bool) condition.Condition {
-	canary := t.Record.Canaries[group.Role]
+func (p *Probation) awaitCanary(plan planSummary, group trackedGroup, id string, drains bool) condition.Condition {
+	canary := p.Canaries[group.Role]
 	if canary == nil {
+		first := slices.IndexFunc(plan.groups, func(other trackedGroup) bool { return other.ReplacesInstances && other.Role == group.Role })
+
 		// The control plane is replaced one node at a time anyway, in an order that can change.
-		if group.Role == topology.ControlPlane || t.mayProvideCanary(group) {
+		if group.Role == topology.ControlPlane || first < 0 || plan.groups[first].Ref == group.Ref {
 			return condition.Condition{}
 		}
 		return condition.Of(condition.CanaryFirst)
 	}
 
-	if canary.Group == group.Ref && (!drains || id == canary.Instance) {
+	isPartOfCanary := canary.Group == group.Ref && (!drains || id == canary.Instance)
+	if canary.Passed || isPartOfCanary {
 		return condition.Condition{}
 	}
-	return t.describeCanary(canary)
+	return condition.First(p.awaitBake(canary), condition.Of(condition.CanaryFirst))
 }
 
-// mayProvideCanary reports whether no other group of the same role is to be rolled before this one.
-func (t *Tracker) mayProvideCanary(group trackedGroup) bool {
-	for _, other := range t.plan.groups {
-		if other.ReplacesInstances && other.Role == group.Role {
-			return other.Ref == group.Ref
-		}
-	}
-	return true
-}
-
-// describeCanary returns what the canary still waits for, or zero if it has succeeded.
-func (t *Tracker) describeCanary(canary *Canary) condition.Condition {
-	switch {
-	case canary.Passed:
+// awaitBake returns a wait while the bake time of a canary runs. canary may be nil.
+func (p *Probation) awaitBake(canary *Canary) condition.Condition {
+	if canary == nil || canary.Passed || canary.HealthySince.IsZero() || p.Bake == 0 {
 		return condition.Condition{}
-	case canary.HealthySince.IsZero():
-		return condition.Of(condition.CanaryFirst)
 	}
-	return condition.Of(condition.CanaryBaking, "group", canary.Group.Name, "time", t.Record.Bake).
-		WithPeriod(canary.HealthySince, canary.HealthySince.Add(t.Record.Bake))
+	return condition.Of(condition.CanaryBaking, "group", canary.Group.Name, "time", p.Bake).
+		WithPeriod(canary.HealthySince, canary.HealthySince.Add(p.Bake))
 }

@@ -37,29 +37,29 @@ const (
 const bakeSubject = "bake"
 
 // findCheckProblems records a problem for each user check that is unknown or has started to fail.
-func (t *Tracker) findCheckProblems() {
-	if !t.in.Mode.AppliesPlan() { // the checks were not evaluated, so each keeps its last result
-		for id, watch := range t.Record.Watches {
+func (c *comparison) findCheckProblems() {
+	if !c.in.Mode.AppliesPlan() { // the checks were not evaluated, so each keeps its last result
+		for id, watch := range c.record.Watches {
 			if strings.HasPrefix(id, checkPrefix) {
-				t.addProblem(id, watch.Problem)
+				c.addProblem(id, watch.Problem)
 			}
 		}
 		return
 	}
 
-	for _, check := range t.checks.Results {
+	for _, check := range c.checks.Results {
 		if check.State == CheckPassing {
 			continue
 		}
 
 		text := "check " + check.Name + ": " + check.Message
-		failedBefore := t.Record.Baseline.Failing[check.id()] > 0
+		failedBefore := c.record.Baseline.Failing[check.id()] > 0
 		if check.State == CheckFailing && failedBefore {
-			t.warnings = append(t.warnings, text)
+			c.warnings = append(c.warnings, text)
 			continue
 		}
 
-		t.addProblem(check.id(), Problem{
+		c.addProblem(check.id(), Problem{
 			Text:     text,
 			Short:    text,
 			IgnoreAs: check.id(),

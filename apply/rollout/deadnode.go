@@ -165,10 +165,10 @@ func describeChecks(checks []health.Check) condition.Long {
 }
 
 // replaceDeadNode gives the node's group the wanted template, and terminates its instance. The etcd volumes stay as they are.
-func replaceDeadNode(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
+func replaceDeadNode(in Input, group topology.AutoScalingGroup) action.Decision {
 	terminate := action.Terminate{Instance: in.Current.Node(group.Ref()).Instance, InGroup: true}
 
 	return action.Do(action.CheckPause{}, action.AwaitVolumeGrowth{Change: in.Plan.Change(group.Ref())}).
-		Then(prepareGroup(in, tracker, group)).
+		Then(prepareGroup(in, group)).
 		Then(action.Do(terminate))
 }

@@ -15,7 +15,7 @@ func deleteResource(in Input, change diff.Change) action.Decision {
 	group, isGroup := change.Have.(topology.AutoScalingGroup)
 	switch {
 	case deletesWorkers(change):
-		return action.Do(action.DeleteWorkers{Group: group, Hold: in.workerHold()})
+		return action.Do(action.DeleteWorkers{Group: group, Hold: in.workerHold(change)})
 	case isGroup:
 		return action.Do(action.CheckPause{}, action.DeleteGroup{Group: group.Name})
 	}

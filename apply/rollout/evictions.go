@@ -2,76 +2,118 @@ package rollout
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// ClaimEvictions is [eviction.Ledger.Claim] for the drain of a worker.
-func (t *Tracker) ClaimEvictions(id string) kube.KeptPods {
-	if t.acceptsPendingPods() {
-		return kube.KeptPods{}
-	}
-	return t.ledger.Claim(t.describeDrain(id))
+// Evictions decides which workers may be drained now, and which of their pods may leave.
+type Evictions struct {
+	*assessment
+	removals *Removals
+	// claimed has the IDs of the instances that this reconcile begins to drain.
+	claimed map[string]bool
 }
 
-func (t *Tracker) describeDrain(id string) eviction.Request {
-	instance := t.instances[id]
+// ClaimBudget takes the cluster's disruption budget for the drain of a worker, or returns what that waits for. Whatever the
+// reason for a removal, Ready nodes of only quorate.dev/parallel-groups groups are drained at once.
+func (e *Evictions) ClaimBudget(id string) condition.Condition {
+	if !e.node(id).Ready {
+		return condition.Condition{}
+	}
+
+	if e.in.Kubernetes.OnlySystemPods {
+		return e.AwaitEvidence()
+	}
+
+	limit := 1
+	for _, group := range e.plan.groups {
+		limit = max(limit, group.Parallel)
+	}
+
+	busy := map[string]bool{}
+	for other, instance := range e.instances {
+		drainsReadyWorker := instance.Role == topology.Worker && e.node(other).Ready && e.isDraining(other)
+		if e.claimed[other] || drainsReadyWorker {
+			busy[instance.Owner().Name] = true
+		}
+	}
+
+	if len(busy) >= limit && !busy[e.instances[id].Owner().Name] {
+		names := slices.Sorted(maps.Keys(busy))
+		return condition.Of(condition.OtherGroupDrains, "groups", printable.JoinFirst(names, 2, ", "))
+	}
+
+	e.claimed[id] = true
+	return condition.Condition{}
+}
+
+// ClaimPods is [eviction.Ledger.Claim] for the drain of a worker.
+func (e *Evictions) ClaimPods(id string) kube.KeptPods {
+	if e.removals.acceptsPendingPods() {
+		return kube.KeptPods{}
+	}
+	return e.ledger.Claim(e.describeDrain(id))
+}
+
+func (e *Evictions) describeDrain(id string) eviction.Request {
 	return eviction.Request{
-		Node:      t.node(id).Name,
-		IsRemoval: t.Record.Removal.Drains[id] != nil,
+		Node:      e.node(id).Name,
+		IsRemoval: e.record.Removal.Drains[id] != nil,
 		AwaitsFix: func(node eviction.Node) bool {
-			return t.isFromEarlierCommit(instance) && t.isFromEarlierCommit(t.instances[node.Instance]) && node.Draining.IsZero()
+			return e.subjects[id].isFromEarlierCommit && e.subjects[node.Instance].isFromEarlierCommit && node.Draining.IsZero()
 		},
-		CannotWait: func(pod kube.Pod) bool { return t.needsReplacementNode(pod, instance) },
+		CannotWait: func(pod kube.Pod) bool { return e.needsReplacementNode(pod, e.instances[id]) },
 	}
 }
 
 // AwaitOtherReplicas returns a condition if the drain of an instance must keep a pod of a workload whose other pods fail on their
 // nodes.
-func (t *Tracker) AwaitOtherReplicas(id string) condition.Condition {
-	if t.acceptsPendingPods() {
+func (e *Evictions) AwaitOtherReplicas(id string) condition.Condition {
+	if e.removals.acceptsPendingPods() {
 		return condition.Condition{}
 	}
-	return t.ExplainKept(id, t.ledger.ListHeldBack(t.describeDrain(id)))
+	return e.ExplainKept(id, e.ledger.ListHeldBack(e.describeDrain(id)))
 }
 
 // ExplainKept returns why the workloads of the pods that the drain of an instance keeps have not recovered, or zero.
-func (t *Tracker) ExplainKept(id string, kept []string) condition.Condition {
-	if _, isStranded := t.stranded[id]; isStranded && len(kept) > 0 {
-		return t.AwaitEvictedPods(id)
+func (e *Evictions) ExplainKept(id string, kept []string) condition.Condition {
+	if _, isStranded := e.removals.stranded[id]; isStranded && len(kept) > 0 {
+		return e.removals.AwaitEvictedPods(id)
 	}
 
 	var waits []condition.Condition
-	for _, pod := range t.ledger.PodsOn(t.node(id).Name) {
-		if _, isFailing := t.problems[evictedPrefix+pod.Workload]; isFailing && slices.Contains(kept, pod.Name) {
-			waits = append(waits, t.describeWatch(evictedPrefix+pod.Workload))
+	for _, pod := range e.ledger.PodsOn(e.node(id).Name) {
+		if evicted := e.subjects[evictedPrefix+pod.Workload]; evicted.isFailing && slices.Contains(kept, pod.Name) {
+			waits = append(waits, evicted.wait())
 		}
 	}
 	return condition.First(sortByUrgency(waits)...)
 }
 
 // AwaitsFix reports whether a later commit replaces the nodes that were to take the pods of an instance. Those must go first.
-func (t *Tracker) AwaitsFix(id string) bool {
-	return !t.isFromEarlierCommit(t.instances[id]) && slices.ContainsFunc(t.cluster().Members(), t.isFromEarlierCommit)
+func (e *Evictions) AwaitsFix(id string) bool {
+	return !e.subjects[id].isFromEarlierCommit && e.subjects.has(func(s subject) bool { return s.isFromEarlierCommit })
 }
 
 // needsReplacementNode reports whether the pod's workload waits for room that only the termination of the instance can bring.
-func (t *Tracker) needsReplacementNode(pod kube.Pod, instance topology.Instance) bool {
-	group := t.findGroup(cmp.Or(instance.Group, instance.Pool))
+func (e *Evictions) needsReplacementNode(pod kube.Pod, instance topology.Instance) bool {
+	group := e.findGroup(cmp.Or(instance.Group, instance.Pool))
 	isReplacedOnlyOnceGone := !group.Ref.IsZero() && !group.GrowsForPods
-	if !isReplacedOnlyOnceGone || t.plan.surplus[instance.ID] || !t.ledger.HasUnscheduledPod(pod.Workload) {
+	if !isReplacedOnlyOnceGone || e.plan.surplus[instance.ID] || !e.ledger.HasUnscheduledPod(pod.Workload) {
 		return false
 	}
 
 	// Another node helps only if a node of the new template accepts the pod, or if there is no such node yet to judge by.
 	hasNewNode := false
-	for _, other := range topology.ActiveInstances(group.Ref, t.in.Instances) {
-		node := t.node(other.ID)
-		if !instance.Pool.IsZero() && !node.Ready && t.isBootingWorker(other.ID) {
+	for _, other := range topology.ActiveInstances(group.Ref, e.in.Instances) {
+		node := e.node(other.ID)
+		if !instance.Pool.IsZero() && !node.Ready && e.subjects[other.ID].isBootingWorker() {
 			return false // Karpenter has filled the pool with a node for the pending pod
 		}
 		if node.Ready && other.Template == group.Template {
@@ -82,4 +124,23 @@ func (t *Tracker) needsReplacementNode(pod kube.Pod, instance topology.Instance)
 		}
 	}
 	return !hasNewNode
+}
+
+// describeWait says what the rollout and its removals expect of an evicted workload. The longest of their time limits counts.
+func (e *Evictions) describeWait(workload string) eviction.Wait {
+	evicted := e.subjects[evictedPrefix+workload]
+	wait := eviction.Wait{
+		IsWatched:      evicted.watch != nil,
+		AcceptsPending: e.removals.acceptsPendingPods(),
+		Since:          evicted.since,
+		Limit:          longestLimit(e.plan.groups),
+	}
+
+	for _, drain := range e.record.Removal.Drains {
+		if slices.Contains(drain.Workloads, workload) {
+			wait.IsRemoved = true
+			wait.Limit = max(wait.Limit, drain.Limit)
+		}
+	}
+	return wait
 }

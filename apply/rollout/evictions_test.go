@@ -62,7 +62,7 @@ func TestPodsLeaveInWaves(t *testing.T) {
 
 			if c.removes {
 				r.plan.surplus = map[string]bool{"i-a1": true}
-				r.RecordRemoval("i-a1", time.Hour)
+				r.Removals.RecordRemoval("i-a1", time.Hour)
 			} else {
 				r.RecordDrain("i-a1")
 			}
@@ -71,7 +71,7 @@ func TestPodsLeaveInWaves(t *testing.T) {
 			r.placeWeb(c.now)
 			r.reconcile(1)
 
-			kept := slices.Concat(r.ClaimEvictions("i-a1").All(), r.ClaimEvictions("i-a2").All())
+			kept := slices.Concat(r.Evictions.ClaimPods("i-a1").All(), r.Evictions.ClaimPods("i-a2").All())
 			if got := strings.Count(c.now, "a") - len(kept); got != c.evicted {
 				t.Errorf("%d pods are evicted and %v are kept, want %d evicted", got, kept, c.evicted)
 			}
@@ -91,7 +91,7 @@ func TestAFixDoesNotWaitForThePodsThatItWillMend(t *testing.T) {
 	r.plan.old["i-new"], r.plan.old["i-bad"] = true, true
 	r.reconcile(1)
 
-	if kept := r.ClaimEvictions("i-new").All(); len(kept) > 0 {
+	if kept := r.Evictions.ClaimPods("i-new").All(); len(kept) > 0 {
 		t.Errorf("the drain keeps %v, want no pod", kept)
 	}
 }
@@ -101,20 +101,20 @@ func TestARemovalDoesNotHaltWhileItsWavesMove(t *testing.T) {
 	r := newScaleDown(t)
 	r.placeWeb("a1 a1 a1")
 	r.reconcile(1)
-	r.RecordRemoval("i-a1", 10*time.Minute)
+	r.Removals.RecordRemoval("i-a1", 10*time.Minute)
 	r.save()
 	r.setDraining(r.in.At)
 
 	for _, nodes := range []string{"b1! a1 a1", "b1 b1! a1", "b1 b1 b1!"} {
 		r.placeWeb(nodes)
 		r.reconcile(7)
-		if halt := r.RemovalHalt(); halt.IsSet() {
+		if halt := r.Removals.Halt(); halt.IsSet() {
 			t.Fatalf("with pods on %s: %s", nodes, halt)
 		}
 	}
 
 	r.reconcile(7)
-	if got := r.RemovalHalt().MessageID; got != condition.RemovalHalted {
+	if got := r.Removals.Halt().MessageID; got != condition.RemovalHalted {
 		t.Errorf("RemovalHalt() = %q after the pods stood still, want %q", got, condition.RemovalHalted)
 	}
 }

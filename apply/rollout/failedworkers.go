@@ -5,95 +5,69 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
 
 // listDamagedWorkers returns the IDs of the workers that an earlier commit of this rollout has launched, if a later commit reverts
 // or fixes it. For a group that is only changed twice, and works, it returns none.
-func (t *Tracker) listDamagedWorkers(group topology.Ref) (ids []string) {
-	tracked := t.findGroup(group)
-	if tracked.Role != topology.Worker || tracked.Halted || t.healthErr != nil {
-		return nil
-	}
-
+func (a *assessment) listDamagedWorkers(group trackedGroup) (ids []string) {
 	isDraining := false
-	for _, instance := range t.listOldWorkers(group) {
-		isFromThisRollout := !t.Record.Baseline.Instances[instance.ID] && !t.Record.Baseline.Templates[instance.Template]
-		if isFromThisRollout && instance.Template != tracked.WantedTemplate {
+	for _, instance := range a.listOldWorkers(group.Ref) {
+		isFromThisRollout := !a.record.Baseline.Instances[instance.ID] && !a.record.Baseline.Templates[instance.Template]
+		if isFromThisRollout && instance.Template != group.WantedTemplate {
 			ids = append(ids, instance.ID)
-			isDraining = isDraining || t.isDraining(instance.ID)
+			isDraining = isDraining || a.isDraining(instance.ID)
 		}
 	}
 
-	isReverted := tracked.IsReverted || t.Record.Baseline.Templates[tracked.WantedTemplate]
-	if isReverted || isDraining || t.hasRegression(ids) || slices.ContainsFunc(ids, t.breaksIgnoredWorkload) {
+	isReverted := group.IsReverted || a.record.Baseline.Templates[group.WantedTemplate]
+	if isReverted || isDraining || a.subjects.hasRegression(ids) || slices.ContainsFunc(ids, a.breaksIgnoredWorkload) {
 		return ids
 	}
 	return nil
 }
 
 // hasRegression reports whether one of the instances, a workload or a check has a problem that time alone will not solve.
-func (t *Tracker) hasRegression(instances []string) bool {
-	for id, problem := range t.problems {
-		isOfOtherNode := isInstance(id) && !slices.Contains(instances, id)
-		if isOfOtherNode || problem.Unknown || t.Record.Watches[id] == nil {
-			continue
-		}
-
-		// An addon is a problem from its commit until the control plane applies it.
-		needsTime := problem.Starting || strings.HasPrefix(id, addonPrefix)
-		if !needsTime || t.isOverdue(id) {
-			return true
-		}
-	}
-	return false
+func (all subjects) hasRegression(instances []string) bool {
+	return all.has(func(s subject) bool {
+		isOfOtherNode := isInstance(s.id) && !slices.Contains(instances, s.id)
+		isPendingAddon := strings.HasPrefix(s.id, addonPrefix) && !s.isOverdue // it is a problem until the control plane applies it
+		return s.hasRegressed() && !s.Unknown && !isOfOtherNode && !isPendingAddon
+	})
 }
 
 // breaksIgnoredWorkload reports whether an evicted workload in quorate.dev/ignore-health crashes on the instance. Nothing protects its
 // last replica, so the nodes on which it still runs must not go first.
-func (t *Tracker) breaksIgnoredWorkload(id string) bool {
-	crashesHere := func(pod kube.Pod) bool { return pod.IsCrashing() && pod.Node == t.node(id).Name }
-	for _, workload := range t.plan.ignored {
-		if t.Record.Workloads[workload].Ready > 0 && slices.ContainsFunc(t.ledger.Workloads[workload].Failing, crashesHere) {
+func (a *assessment) breaksIgnoredWorkload(id string) bool {
+	crashesHere := func(pod kube.Pod) bool { return pod.IsCrashing() && pod.Node == a.node(id).Name }
+	for _, workload := range a.plan.ignored {
+		if a.record.Workloads[workload].Ready > 0 && slices.ContainsFunc(a.ledger.Workloads[workload].Failing, crashesHere) {
 			return true
 		}
 	}
 	return false
 }
 
-// listFailedWorkers returns the IDs of the old workers that have not been Ready for quorate.dev/ready-within.
-func (t *Tracker) listFailedWorkers(group topology.Ref) (ids []string) {
-	tracked := t.findGroup(group)
-	if tracked.Role != topology.Worker || tracked.Halted || t.healthErr != nil {
-		return nil
-	}
-
-	for _, instance := range t.listOldWorkers(group) {
-		node := t.node(instance.ID)
-		notReadySince := cmp.Or(node.Since, instance.Launched)
-		if !node.Ready && t.in.At.Sub(notReadySince) >= tracked.Limit {
+// listFailedWorkers returns the IDs of the old workers that have not been Ready for quorate.dev/ready-within. Their template is to blame
+// if one has never joined, or all have failed. One among many is only bad hardware.
+func (v *view) listFailedWorkers(group trackedGroup) (ids []string, blamesTemplate bool) {
+	old := v.listOldWorkers(group.Ref)
+	for _, instance := range old {
+		node := v.node(instance.ID)
+		if !node.Ready && groupstatus.IsLate(cmp.Or(node.Since, instance.Launched), group.Limit, v.in.At) {
 			ids = append(ids, instance.ID)
+			blamesTemplate = blamesTemplate || node.Name == "" || len(ids) == len(old)
 		}
 	}
-	return ids
-}
-
-// hasFailingTemplate reports whether a failed worker has never joined, or all have failed. One among many is only bad hardware.
-func (t *Tracker) hasFailingTemplate(group topology.Ref) bool {
-	failed := t.listFailedWorkers(group)
-	if len(failed) == 0 {
-		return false
-	}
-
-	hasNoNode := func(id string) bool { return t.node(id).Name == "" }
-	return slices.ContainsFunc(failed, hasNoNode) || len(failed) == len(t.listOldWorkers(group))
+	return ids, blamesTemplate
 }
 
 // listOldWorkers returns the instances of a group that the plan replaces or removes, except those in its warm pool.
-func (t *Tracker) listOldWorkers(group topology.Ref) (old []topology.Instance) {
-	for _, instance := range t.in.Instances {
-		if t.plan.old[instance.ID] && instance.Owner() == group && !instance.IsInWarmPool() {
+func (v *view) listOldWorkers(group topology.Ref) (old []topology.Instance) {
+	for _, instance := range v.in.Instances {
+		if v.plan.old[instance.ID] && instance.Owner() == group && !instance.IsInWarmPool() {
 			old = append(old, instance)
 		}
 	}

@@ -15,7 +15,7 @@ func IsEmpty(in input.Cluster, group topology.Ref) bool {
 }
 
 // classifyGroup says whether a group's current launch template is of any use to it.
-func classifyGroup(in input.Cluster, tracker *Tracker, change diff.Change) input.GroupState {
+func classifyGroup(in input.Cluster, change diff.Change) input.GroupState {
 	group, _ := change.Have.(topology.AutoScalingGroup)
 	isControlPlane := group.Role == topology.ControlPlane
 	isEmpty := IsEmpty(in, change.Ref)
@@ -30,7 +30,7 @@ func classifyGroup(in input.Cluster, tracker *Tracker, change diff.Change) input
 		return input.Failing
 	case isControlPlane:
 		return input.Serving
-	case in.DetailsOf(change.Ref).Launch.Failure != "", in.IsRevert(change.Ref), tracker.hasFailingTemplate(change.Ref):
+	case in.DetailsOf(change.Ref).Launch.Failure != "", in.IsRevert(change.Ref), in.Validations[change.Ref].HasFailingTemplate:
 		return input.Failing
 	case change.OldTemplateCannotJoin() && !rollsAPIServers(in):
 		return input.Failing
@@ -53,5 +53,13 @@ func failsToStart(in input.Cluster, group topology.Ref) bool {
 	}
 	return !slices.ContainsFunc(instances, func(instance topology.Instance) bool {
 		return in.HasEtcdVolume(instance) || in.At.Sub(instance.Launched) < actual.VolumeMoveLimit
+	})
+}
+
+// rollsAPIServers reports whether the plan replaces a control-plane node or an API server.
+func rollsAPIServers(in input.Cluster) bool {
+	return slices.ContainsFunc(in.Plan.Changes, func(change diff.Change) bool {
+		group, _ := change.Want.(topology.AutoScalingGroup)
+		return group.Role.ServesAPI() && change.Effect == diff.Roll
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
@@ -11,7 +12,7 @@ import (
 // updateGroup writes the launch template and the settings of a group. A lower maxSize or a shorter maxInstanceLifetime would
 // make AWS terminate instances without a drain, so these two settings are postponed until the affected instances are gone.
 func updateGroup(in Input, group topology.AutoScalingGroup) action.Decision {
-	if in.Paused.IsSet() {
+	if in.Admit(admission.Update, group.Ref()).IsSet() {
 		return action.Decision{} // the remaining changes belong to a commit that may not proceed
 	}
 

@@ -11,12 +11,17 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// NextForControlPlane returns whether a control-plane group halts or rolls back now. Empty advice leaves the group to repairs.
+// NextForControlPlane returns whether a control-plane group finishes, halts or rolls back now. Empty advice leaves the group to repairs.
 func NextForControlPlane(group input.ControlPlaneGroup) action.Advice {
 	if group.Marks.Halt.IsSet() {
 		return rollBackControlPlane(group).For(group.Ref)
 	}
-	return decideHalt(group.Group, controlPlaneEvidence(group)).For(group.Ref)
+
+	advice := decideHalt(group.Group, controlPlaneEvidence(group))
+	if advice.IsEmpty() && isControlPlaneRolled(group) {
+		advice.Verb = action.VerbClearMarks
+	}
+	return advice.For(group.Ref)
 }
 
 // NextForWorkers is like [NextForControlPlane] for a group without etcd members.
@@ -24,7 +29,34 @@ func NextForWorkers(group input.WorkerGroup) action.Advice {
 	if group.Marks.Halt.IsSet() {
 		return rollBackWorkers(group).For(group.Ref)
 	}
-	return decideHalt(group.Group, workerEvidence(group)).For(group.Ref)
+
+	advice := decideHalt(group.Group, workerEvidence(group))
+	if advice.IsEmpty() && areWorkersRolled(group) {
+		advice.Verb = action.VerbClearMarks
+	}
+	return advice.For(group.Ref)
+}
+
+// isControlPlaneRolled reports whether a group's attempt is over, so that it no longer needs its way back.
+func isControlPlaneRolled(group input.ControlPlaneGroup) bool {
+	works := len(group.Problems) == 0 && !group.Health.Unvalidated
+	isUpToDate := group.OnlyInstance().Version == group.Version && !group.RolloutPending
+	return group.Marks.RolledFrom.IsSet() && works && isUpToDate
+}
+
+// areWorkersRolled is the same for workers. All old ones must be gone or held, because a problem can show on any node.
+func areWorkersRolled(group input.WorkerGroup) bool {
+	hasOld := slices.ContainsFunc(group.Instances, func(worker health.Worker) bool { return !worker.New && !worker.Leaving })
+
+	switch {
+	case !group.Marks.RolledFrom.IsSet():
+		return false
+	case !group.IsTemplateUnproven(): // it was reverted
+		return group.IsFull() && !group.CannotLaunch() && !group.RolloutPending
+	case len(group.ActiveInstances()) == 0 && group.Desired == 0: // an empty group cannot test the template
+		return !group.CannotLaunch()
+	}
+	return group.HasReadyNewInstance() && !group.Health.Unvalidated && (group.KeepsOldInstances || !hasOld)
 }
 
 // decideHalt is the only function that halts the rollout of a group. The name of the rule is logged with the halt.

@@ -51,11 +51,11 @@ func TestAHaltKeepsTheReasonWhyAWSRefusedItsRollback(t *testing.T) {
 	r.reconcile(11)
 
 	r.plan.groups[0].Halted = true
-	r.RecordRollbackRefusal(groupA, "the key pair does not exist")
+	r.Record.RecordRollbackRefusal(groupA, "the key pair does not exist")
 	r.save()
 	r.reconcile(1)
 
-	group := input.WorkerGroup{Group: input.Group{Ref: groupA, Health: r.Validation(groupA)}}
+	group := input.WorkerGroup{Group: input.Group{Ref: groupA, Health: r.validations[groupA]}}
 	group.Marks.Halt = topology.Halt{At: r.in.At, Version: "2", Refused: "1", Irreversible: true}
 	got := NextForWorkers(group).Reason.String()
 	for _, want := range []string{crashLoop, "AWS refuses the rollback: the key pair does not exist", "version 1 can no longer be launched"} {

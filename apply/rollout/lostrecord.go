@@ -7,36 +7,34 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rebuildLostRecord corrects a new record if the groups' tags show that the rollout has begun already. The attempt is halted, but
+// rebuild corrects a new record if the groups' tags show that the rollout has begun already. The attempt is halted, but
 // its nodes are still judged: they may have to be rolled back, and a revert replaces them first.
-func (t *Tracker) rebuildLostRecord() {
-	record := &t.Record
-
-	for _, group := range t.plan.groups {
-		began := findRolloutStart(t.in, group.Ref)
-		if began.IsZero() || (group.Desired == 0 && IsEmpty(t.in, group.Ref)) {
+func (r *Record) rebuild(v *view) {
+	for _, group := range v.plan.groups {
+		began := findRolloutStart(v.in, group.Ref)
+		if began.IsZero() || (group.Desired == 0 && IsEmpty(v.in, group.Ref)) {
 			continue
 		}
 
-		record.Active = true
-		record.Baseline.Rebuilt = true
-		record.Touched[group.Ref] = true
+		r.Active = true
+		r.Baseline.Rebuilt = true
+		r.Touched[group.Ref] = true
 
 		// The new nodes are validated again, and the bake time begins again.
-		for _, instance := range t.in.InstancesOf(group.Ref) {
+		for _, instance := range v.in.InstancesOf(group.Ref) {
 			if instance.Launched.Before(began) {
 				continue
 			}
 
-			delete(record.Baseline.Instances, instance.ID)
-			if t.checks.Bake > 0 {
-				record.Canaries[group.Role] = &Canary{Group: group.Ref}
+			delete(r.Baseline.Instances, instance.ID)
+			if v.checks.Bake > 0 {
+				r.Canaries[group.Role] = &Canary{Group: group.Ref}
 			}
 		}
 
-		original := t.in.ContentOf(group.Ref, t.in.MarksOf(group.Ref).RolledFrom.Version)
+		original := v.in.ContentOf(group.Ref, v.in.MarksOf(group.Ref).RolledFrom.Version)
 		if group.RolloutStarted && group.Template != original {
-			delete(record.Baseline.Templates, group.Template)
+			delete(r.Baseline.Templates, group.Template)
 		}
 	}
 }

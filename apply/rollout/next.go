@@ -1,7 +1,7 @@
 // Package rollout decides the steps of an ordinary plan, and when a rollout waits, halts and rolls back. It does no I/O.
 //
 //   - [DecideTurn] says what a step may do now, and [Next] returns its actions. [AddCapacity] needs no turn.
-//   - [Track] compares nodes, pods and checks with the cluster before the rollout. Its state between reconciles is a [Record].
+//   - [Advance] compares nodes, pods and checks with the cluster before the rollout. Its state between reconciles is a [Record].
 //   - decideHalt, in halt.go, halts a group. rollback.go then takes it back to its last launch template that worked.
 //
 // See docs/how-to/protect-workloads.md and docs/adr/halts-and-rollbacks.md.
@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
@@ -37,6 +38,16 @@ type Input struct {
 	PauseCheck condition.Condition
 }
 
+// admit is [input.Cluster.Admit] with the halts that the repairs of this reconcile have added.
+func (in Input) admit(act admission.Action, change diff.Change) condition.Condition {
+	obstacles := in.ObstaclesTo(change)
+	obstacles[admission.ClusterHalt] = condition.First(in.Blocked, obstacles[admission.ClusterHalt])
+	if in.ReadMarks(change.Ref, in.Live.Marks).Halt.IsSet() {
+		obstacles[admission.GroupHalt] = obstacles[admission.ClusterHalt]
+	}
+	return obstacles.Admit(act)
+}
+
 // NeedsControlPlane reports whether a step can take nodes out of service, and so depends on [Input.Current].
 func NeedsControlPlane(change diff.Change) bool {
 	affectsKarpenter := change.ReplacesKarpenterNodes() || change.IsNodePool()
@@ -45,32 +56,32 @@ func NeedsControlPlane(change diff.Change) bool {
 }
 
 // Next returns the actions of a step that are due, or what it waits for.
-func Next(in Input, tracker *Tracker, step order.Step) action.Decision {
+func Next(in Input, state *State, step order.Step) action.Decision {
 	change := step.Change
 	group, _ := change.Want.(topology.AutoScalingGroup)
 
 	switch {
 	case change.IsNodePool():
-		return drainNodePool(in, tracker, change)
+		return drainNodePool(in, state, change)
 	case change.Relabels() && !isGated(change):
-		return relabelGroup(in, tracker, change)
+		return relabelGroup(in, state, change)
 	case in.Turn.Scope == ScopeTemplate:
-		return switchTemplate(in, tracker, group)
+		return switchTemplate(in, group)
 	case in.Turn.Scope == ScopeDeadNode:
-		return replaceDeadNode(in, tracker, group)
+		return replaceDeadNode(in, group)
 	case in.Turn.Scope == ScopeFix:
-		return fixWorkers(in, tracker, group)
+		return fixWorkers(in, change, group)
 	case change.Effect == diff.Roll && group.Role == topology.ControlPlane:
-		return rollControlPlane(in, tracker, change, group)
+		return rollControlPlane(in, change, group)
 	case change.Effect == diff.Roll:
-		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, tracker, change, group))
+		return action.Do(action.ReturnToService{}).Then(rollWorkers(in, state, change, group))
 	case change.ReplacesKarpenterNodes():
-		wait := condition.First(in.workerHold(), tracker.awaitNodePoolChange())
+		wait := condition.First(in.workerHold(change), state.awaitNodePoolChange())
 		return action.Wait(wait).
 			Then(action.Do(action.CheckPause{})).
 			Then(changeResource(in, step))
 	case isGated(change) && change.Relabels():
-		return awaitGate(change).Then(relabelGroup(in, tracker, change))
+		return awaitGate(change).Then(relabelGroup(in, state, change))
 	case isGated(change):
 		return awaitGate(change).Then(changeResource(in, step))
 	}
@@ -92,8 +103,8 @@ func awaitGate(change diff.Change) action.Decision {
 
 // workerHold returns why no worker may be removed. The order of the steps is not enough: the plan has no step for the last
 // control-plane node once its old instance is gone, but its replacement may still fail and roll back.
-func (in Input) workerHold() condition.Condition {
-	return condition.First(in.Blocked, in.Current.AwaitReady())
+func (in Input) workerHold(change diff.Change) condition.Condition {
+	return condition.First(in.admit(admission.Finish, change), in.Current.AwaitReady())
 }
 
 // changeResource returns the actions of a step that replaces no instance.

@@ -143,7 +143,7 @@ func TestNext(t *testing.T) {
 		"its settings need the gate":         {controlPlane, []variation{inPlace, wants(func(g *topology.AutoScalingGroup) { g.Max = 2 })}, "CheckGate CorrectBootFiles Update"},
 	} {
 		in, change := newRoll(c.role, c.variations)
-		if got := describe(rollout.Next(in, &rollout.Tracker{}, order.Step{Change: change})); got != c.want {
+		if got := describe(rollout.Next(in, rollout.Untracked(condition.Condition{}), order.Step{Change: change})); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -14,19 +15,20 @@ import (
 )
 
 // drainNodePool removes the old instances of one of Karpenter's groups. Karpenter launches whatever their pods need.
-func drainNodePool(in Input, tracker *Tracker, change diff.Change) action.Decision {
+func drainNodePool(in Input, state *State, change diff.Change) action.Decision {
 	pool, _ := change.Have.(topology.NodePool)
-	decision := action.Do(action.ReturnToService{}).ThenWait(in.workerHold())
+	decision := action.Do(action.ReturnToService{}).ThenWait(in.workerHold(change))
 
 	// Until Karpenter has its new addon, it would launch the next node from the old one, or into a pool that is being deleted.
 	if writesKarpenterAddon(in.Plan) {
 		return decision.ThenWait(condition.Of(condition.LeftToNext, "why", "Karpenter gets its new addon before a node is drained"))
 	}
-	if _, isPending := tracker.problems[karpenterSubject]; isPending && tracker.Record.Active {
-		return decision.ThenWait(tracker.describeWatch(karpenterSubject))
+	if addon := state.seen.subjects[karpenterSubject]; addon.isFailing && state.Record.Active {
+		return decision.ThenWait(addon.wait())
 	}
 
-	return decision.Then(awaitRemainingCapacity(in.Cluster, change)).Then(action.Do(action.RollWorkers{Group: pool}))
+	roll := action.RollWorkers{Group: pool, Hold: in.admit(admission.TakeOut, change)}
+	return decision.Then(awaitRemainingCapacity(in.Cluster, change)).Then(action.Do(roll))
 }
 
 // karpenterSubject is the key under which the health of Karpenter's addon is tracked.
@@ -42,66 +44,37 @@ func writesKarpenterAddon(plan diff.Plan) bool {
 	return slices.ContainsFunc(plan.Changes, diff.Change.ReplacesKarpenterNodes)
 }
 
-// goAheadIfPoolsFail decides whether Karpenter's addon is written in its usual order, inOrder, or at once. It is written at once if
-// a node pool is failing, because the earlier steps wait for that failure to end, and the addon may be its fix.
-func goAheadIfPoolsFail(in input.Cluster, tracker *Tracker, inOrder Turn) Turn {
-	if !tracker.hasFailingPool() || !in.RestoreStep.IsZero() {
-		return inOrder
-	}
-	return Turn{Scope: ScopeAll}
-}
-
 // hasFailingPool reports whether Karpenter's nodes or their pods have a problem that time alone will not solve.
-func (t *Tracker) hasFailingPool() bool {
-	for id, problem := range t.problems {
-		if t.Record.Watches[id] == nil || !t.belongsToNodePools(id) {
-			continue
-		}
-		if !problem.Starting || t.isOverdue(id) {
-			return true
-		}
-	}
-	return false
+func (a *assessment) hasFailingPool() bool {
+	return a.subjects.has(func(s subject) bool { return s.hasRegressed() && a.belongsToNodePools(s.id) })
 }
 
 // awaitNodePoolChange returns what the write of Karpenter's addon must wait for, or zero if it may go ahead. It waits like a
 // replacement, unless only Karpenter's own nodes are failing. Nothing rolls a node pool back, so the write is then the only fix.
-func (t *Tracker) awaitNodePoolChange() condition.Condition {
-	if t.healthErr == nil && t.IsTracking() && t.areOnlyPoolsFailing() {
+func (s *State) awaitNodePoolChange() condition.Condition {
+	failsInPool := func(each subject) bool { return each.isFailing && s.seen.belongsToNodePools(each.id) }
+	failsElsewhere := func(each subject) bool { return each.isFailing && !each.isBootingWorker() && !failsInPool(each) }
+	if s.seen.subjects.has(failsInPool) && !s.seen.subjects.has(failsElsewhere) {
 		return condition.Condition{}
 	}
 
 	// The addon belongs to no group or instance, so only the problems that block every replacement count.
-	return t.MayReplace(topology.Ref{}, "", withoutDrain)
-}
-
-// areOnlyPoolsFailing reports whether a node pool has a problem, and nothing else has. Workers that are booting do not count.
-func (t *Tracker) areOnlyPoolsFailing() bool {
-	hasPoolProblem := false
-	for id := range t.problems {
-		switch {
-		case t.belongsToNodePools(id):
-			hasPoolProblem = true
-		case !t.isBootingWorker(id):
-			return false
-		}
-	}
-	return hasPoolProblem
+	return s.MayReplace(topology.Ref{}, "", withoutDrain)
 }
 
 // belongsToNodePools reports whether a failing subject is Karpenter's addon, one of its instances, or a workload whose failing pods
 // run on those or wait for a node.
-func (t *Tracker) belongsToNodePools(id string) bool {
-	if id == karpenterSubject || !t.instances[id].Pool.IsZero() {
+func (a *assessment) belongsToNodePools(id string) bool {
+	if id == karpenterSubject || !a.instances[id].Pool.IsZero() {
 		return true
 	}
 
 	isOtherNode := map[string]bool{}
-	for instance, node := range t.nodes() {
-		isOtherNode[node.Name] = t.instances[instance].Pool.IsZero()
+	for instance, node := range a.nodes() {
+		isOtherNode[node.Name] = a.instances[instance].Pool.IsZero()
 	}
 
-	failing := t.ledger.Workloads[strings.TrimPrefix(id, evictedPrefix)].Failing
+	failing := a.ledger.Workloads[strings.TrimPrefix(id, evictedPrefix)].Failing
 	return len(failing) > 0 && !slices.ContainsFunc(failing, func(pod kube.Pod) bool { return isOtherNode[pod.Node] })
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A planSummary is what a [Tracker] derives from the plan and the manifests, once for each reconcile.
+// A planSummary is what the rollout derives from the plan and the manifests, once for each reconcile.
 type planSummary struct {
 	// groups are the desired groups. Those that roll are in the order of their steps.
 	groups []trackedGroup

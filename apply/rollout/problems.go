@@ -5,42 +5,59 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/topology"
 )
 
-// findProblems fills in t.problems with the regressions of this observation, and t.warnings with the failures that are in the
-// baseline.
-func (t *Tracker) findProblems() {
-	failures := slices.DeleteFunc(health.Validate(t.cluster()), func(failure health.Failure) bool {
-		ignored := t.isIgnored(failure.Instance.ID) || t.isIgnored(failure.Pod.Workload)
-		unschedulableByDesign := failure.Instance.ID == "" && !t.wantsWorkers()
+// A comparison is what one observation shows against the baseline.
+type comparison struct {
+	*view
+	record *Record
+	// problems has, by subject, the failures that did not exist before the rollout. warnings describes those that did.
+	problems map[string]Problem
+	warnings []string
+}
+
+// compareWithBaseline finds the problems of an observation. It first completes the baseline, if that is the first to show a part of it.
+func compareWithBaseline(v *view, record *Record, ledger *eviction.Ledger) *comparison {
+	c := &comparison{view: v, record: record, problems: map[string]Problem{}}
+	if !record.Baseline.Observed {
+		record.Baseline.recordFailures(v.cluster(), v.checks.Results)
+		record.Baseline.UnreadBalancers = listBalancers(v.plan)
+		ledger.TakeBaseline()
+	}
+	c.recordBalancers()
+
+	failures := slices.DeleteFunc(health.Validate(c.cluster()), func(failure health.Failure) bool {
+		ignored := c.isIgnored(failure.Instance.ID) || c.isIgnored(failure.Pod.Workload)
+		unschedulableByDesign := failure.Instance.ID == "" && !c.wantsWorkers()
 		return ignored || unschedulableByDesign
 	})
-	regressions, known := t.Record.Baseline.splitFailures(failures)
+	regressions, known := c.record.Baseline.splitFailures(failures)
 
 	for _, failure := range known {
-		t.warnings = append(t.warnings, failure.Summary.Short)
+		c.warnings = append(c.warnings, failure.Summary.Short)
 	}
 	for _, failure := range regressions {
 		isNodeSpecific := failure.Instance.ID != "" && (failure.Pod.Name == "" || failure.Pod.PerNode)
 		switch {
 		case !isNodeSpecific:
-			t.addProblem(failure.Pod.Workload, newProblem(failure))
-		case t.isTouched(failure.Instance):
-			t.addProblem(failure.Instance.ID, newProblem(failure))
+			c.addProblem(failure.Pod.Workload, newProblem(failure))
+		case c.isTouched(failure.Instance):
+			c.addProblem(failure.Instance.ID, newProblem(failure))
 		}
 	}
 
-	if t.Record.Active {
-		t.findTargetProblems()
+	if c.record.Active {
+		c.findTargetProblems()
 	}
-	for workload, failure := range t.ledger.ReopenFailing() {
-		t.addProblem(evictedPrefix+workload, newShortfall(workload, failure))
+	for workload, failure := range ledger.ReopenFailing() {
+		c.addProblem(evictedPrefix+workload, newShortfall(workload, failure))
 	}
-	t.strays = t.ledger.ListStrays()
-	t.findLabelProblems()
-	t.findAddonProblems()
-	t.findCheckProblems()
+	c.findLabelProblems()
+	c.findAddonProblems()
+	c.findCheckProblems()
+	return c
 }
 
 func newProblem(failure health.Failure) Problem {
@@ -54,49 +71,49 @@ func newProblem(failure health.Failure) Problem {
 }
 
 // addProblem records a problem, unless the subject already has one or the problem is ignored.
-func (t *Tracker) addProblem(id string, problem Problem) {
-	if _, has := t.problems[id]; !has && !t.isIgnored(problem.IgnoreAs) {
-		t.problems[id] = problem
+func (c *comparison) addProblem(id string, problem Problem) {
+	if _, has := c.problems[id]; !has && !c.isIgnored(problem.IgnoreAs) {
+		c.problems[id] = problem
 	}
 }
 
 // isTouched reports whether a failure of the instance may be due to the rollout. As in kops, the nodes of other worker groups
 // do not count. actual/health still reports them.
-func (t *Tracker) isTouched(instance topology.Instance) bool {
-	if !t.Record.Active || t.Record.TouchesAll {
+func (c *comparison) isTouched(instance topology.Instance) bool {
+	if !c.record.Active || c.record.TouchesAll {
 		return true
 	}
-	return instance.Role != topology.Worker || t.Record.Touched[instance.Owner()]
+	return instance.Role != topology.Worker || c.record.Touched[instance.Owner()]
 }
 
 // wantsWorkers reports whether the cluster should have any worker. Without workers, pods such as CoreDNS cannot be scheduled.
-func (t *Tracker) wantsWorkers() bool {
+func (c *comparison) wantsWorkers() bool {
 	hasWorkers := func(group trackedGroup) bool {
 		return group.Role == topology.Worker && max(group.Min, group.Desired) > 0
 	}
 	isKarpenterNode := func(instance topology.Instance) bool { return instance.NodePool != "" && !instance.IsGone() }
-	return slices.ContainsFunc(t.plan.groups, hasWorkers) || slices.ContainsFunc(t.in.Instances, isKarpenterNode)
+	return slices.ContainsFunc(c.plan.groups, hasWorkers) || slices.ContainsFunc(c.in.Instances, isKarpenterNode)
 }
 
 // findAddonProblems records a problem for each changed addon that the control plane has not applied yet.
-func (t *Tracker) findAddonProblems() {
-	if !t.wantsWorkers() {
+func (c *comparison) findAddonProblems() {
+	if !c.wantsWorkers() {
 		return // kops records an addon only when its pods run
 	}
 
-	for name, addon := range t.Record.Addons {
+	for name, addon := range c.record.Addons {
 		problem := Problem{
 			Text:     "addon " + name + " has not been applied by the control plane",
 			Short:    "addon " + name + " is not applied",
 			IgnoreAs: addonPrefix + name,
 		}
-		if err := t.in.Kubernetes.AddonsErr; err != nil {
+		if err := c.in.Kubernetes.AddonsErr; err != nil {
 			problem.Text = "addon " + name + ": " + err.Error()
 			problem.Short = err.Error()
 			problem.Unknown = true
 		}
-		if problem.Unknown || !addon.isApplied(t.in.Kubernetes.Addons[name]) {
-			t.addProblem(problem.IgnoreAs, problem)
+		if problem.Unknown || !addon.isApplied(c.in.Kubernetes.Addons[name]) {
+			c.addProblem(problem.IgnoreAs, problem)
 		}
 	}
 }

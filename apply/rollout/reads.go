@@ -12,14 +12,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// NeedsAddons reports whether the observation for [Track] must include the installed addons.
+// NeedsAddons reports whether the observation for [Advance] must include the installed addons.
 func (r Record) NeedsAddons(in input.Cluster) bool {
 	tracksAddons := r.Active && len(r.Addons) > 0
 	changesAddons := in.Mode.AppliesPlan() && !maps.Equal(diff.AddonHashes(in.Want), diff.AddonHashes(in.Have()))
 	return tracksAddons || changesAddons || needsKarpenterAddon(in.Plan)
 }
 
-// NeedsAllPods reports whether the observation for [Track] must include the pods of all namespaces. It need not while a rollout only
+// NeedsAllPods reports whether the observation for [Advance] must include the pods of all namespaces. It need not while a rollout only
 // waits for workers to boot, which is most of its time. No working node is drained on such an observation.
 func (r Record) NeedsAllPods(in input.Cluster, nodes actual.Nodes) bool {
 	in.Kubernetes.Nodes = nodes
@@ -101,8 +101,8 @@ func RestAfter(pods int) time.Duration { return min(time.Duration(pods)*restPerP
 
 // weighObservation returns how many successes this observation is worth. In a cluster so large that observations are further apart
 // than the validations of kops, two of them are enough, as with kops.
-func (t *Tracker) weighObservation() int {
-	if RestAfter(len(t.in.Kubernetes.Pods)) >= maxRest/2 {
+func weighObservation(in input.Cluster) int {
+	if RestAfter(len(in.Kubernetes.Pods)) >= maxRest/2 {
 		return 2
 	}
 	return 1

@@ -37,15 +37,7 @@ type Record struct {
 	// Groups has the size that each rolled group had before its instances were replaced.
 	Groups map[topology.Ref]int `json:"groups,omitempty"`
 
-	// Canaries has the first node replacement of each role, from the start of its drain.
-	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
-	// LabelCanaries has the first node of each group that has got new labels in place. The control plane has one, for all its groups.
-	LabelCanaries map[topology.Ref]*Canary `json:"labelCanaries,omitempty"`
-	// FirstDrains has the first drain of each worker group.
-	FirstDrains map[topology.Ref]*FirstDrain `json:"firstDrains,omitempty"`
-	// Bake is how long everything must stay healthy after the first node of a role is replaced. It comes from the last reconcile
-	// that applied the plan.
-	Bake time.Duration `json:"bake,omitempty"`
+	Probation
 
 	// Removal tracks the nodes that are removed other than by a rollout of their group.
 	Removal Removal `json:"removal,omitzero"`
@@ -103,25 +95,6 @@ type Addon struct {
 // addon contains Cilium's IPsec keys, the plan does not know the real hash.
 func (a Addon) isApplied(installed string) bool {
 	return installed == a.Want || (installed != a.Before && installed != "")
-}
-
-// A Canary is the first replacement of a node of one role. No other node of the role is drained until the canary has
-// succeeded.
-type Canary struct {
-	Group topology.Ref `json:"group"`
-	// Instance is the ID of the old instance that is replaced.
-	Instance string `json:"instance"`
-	// HealthySince is when the bake time began; zero while the replacement is in progress or anything is failing.
-	HealthySince time.Time `json:"healthySince,omitzero"`
-	Passed       bool      `json:"passed,omitempty"`
-}
-
-// A FirstDrain shows whether evicted pods run on a group's new nodes. Until it has passed, the group drains one node at a time.
-type FirstDrain struct {
-	Instance string `json:"instance"`
-	// EndedAt is when the instance was first seen to be gone.
-	EndedAt time.Time `json:"endedAt,omitzero"`
-	Passed  bool      `json:"passed,omitempty"`
 }
 
 // A Cause is a problem of a new instance, or of a workload on one, that has exceeded its time limit, and so rolls its group back.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -28,15 +29,15 @@ const (
 )
 
 // relabelGroup gives a group a launch template that needs no new node, and then gives its tags and labels to the instances.
-func relabelGroup(in Input, tracker *Tracker, change diff.Change) action.Decision {
+func relabelGroup(in Input, state *State, change diff.Change) action.Decision {
 	// The template that has halted may differ only in labels from the one that the group rolls back to.
-	if halt := in.HaltOf(change.Ref); halt.IsSet() {
-		return action.Wait(halt)
+	if wait := in.admit(admission.Relabel, change); wait.IsSet() {
+		return action.Wait(wait)
 	}
 
 	if !change.ChangesTemplateVersion() {
 		update := action.Do(action.CorrectBootFiles{Change: change}).Then(updateSettings(change))
-		return update.Then(relabelInstances(in, tracker, change))
+		return update.Then(relabelInstances(in, state, change))
 	}
 
 	// A control-plane instance that has yet to read its boot files would wait for the old ones for ever, and its zone with it.
@@ -103,7 +104,7 @@ func newLabelRollout(in Input, change diff.Change) labelRollout {
 
 // relabelInstances advances a change of tags and labels by one stage. A label can start or stop DaemonSet pods, so one node goes
 // first, and the others follow in waves while health holds. All progress is in the tag [topology.TagRelabeled].
-func relabelInstances(in Input, tracker *Tracker, change diff.Change) action.Decision {
+func relabelInstances(in Input, state *State, change diff.Change) action.Decision {
 	rollout := newLabelRollout(in, change)
 	progress := condition.Of(condition.Relabeling,
 		"group", change.Ref.Name,
@@ -117,7 +118,7 @@ func relabelInstances(in Input, tracker *Tracker, change diff.Change) action.Dec
 	if len(rollout.tagged) > 0 {
 		return decision.Then(labelNodes(in, rollout.tagged)).ThenWait(progress)
 	}
-	if rollout.isWatching(in.At, len(tracker.Record.Baseline.Balancers[change.Ref]) > 0) {
+	if rollout.isWatching(in.At, len(state.Record.Baseline.Balancers[change.Ref]) > 0) {
 		return decision.ThenWait(progress)
 	}
 	if reset := listResetNodes(in, rollout.labeled); len(reset) > 0 {
@@ -125,14 +126,14 @@ func relabelInstances(in Input, tracker *Tracker, change diff.Change) action.Dec
 		return decision.Then(labelNodes(in, reset)).ThenWait(wait)
 	}
 
-	if unhealthy := tracker.awaitRelabeledNodes(change); unhealthy.IsSet() {
-		if reached := rollout.listCurable(tracker); len(reached) > 0 {
+	if unhealthy := state.seen.awaitRelabeledNodes(change); unhealthy.IsSet() {
+		if reached := rollout.listCurable(state.seen.subjects); len(reached) > 0 {
 			return decision.Then(rollout.writeTags(reached, in.At)).ThenWait(progress)
 		}
 		return decision.ThenWait(unhealthy)
 	}
 
-	if baking := tracker.awaitLabelCanary(change.Ref); baking.IsSet() {
+	if baking := state.Record.awaitBake(state.Record.LabelCanaries[change.Ref]); baking.IsSet() {
 		return decision.ThenWait(baking)
 	}
 
@@ -146,10 +147,10 @@ func relabelInstances(in Input, tracker *Tracker, change diff.Change) action.Dec
 
 // listCurable returns the queued nodes that an earlier commit has reached. They do not wait for health, because this commit may be what
 // restores it. Once a node fails with this commit's labels, that holds only for those that fail already.
-func (r labelRollout) listCurable(tracker *Tracker) []diff.RelabeledInstance {
-	isSuspect := slices.ContainsFunc(r.labeled, tracker.isFailing)
+func (r labelRollout) listCurable(judged subjects) []diff.RelabeledInstance {
+	isSuspect := slices.ContainsFunc(r.labeled, judged.failsWithLabels)
 	return slices.DeleteFunc(slices.Clone(r.queued), func(instance diff.RelabeledInstance) bool {
-		return !instance.Relabel.IsPending() || (isSuspect && !tracker.isFailing(instance))
+		return !instance.Relabel.IsPending() || (isSuspect && !judged.failsWithLabels(instance))
 	})
 }
 

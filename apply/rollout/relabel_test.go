@@ -175,7 +175,8 @@ func TestRelabelInstances(t *testing.T) {
 				record.Watches = map[string]*Watch{"check/errors": {Since: in.At.Add(-tc.checkFailsFor)}}
 			}
 
-			decision := relabelInstances(Input{Cluster: in}, Track(in, checks, record), change)
+			_, state := Advance(in, checks, record)
+			decision := relabelInstances(Input{Cluster: in}, state, change)
 
 			if d := cmp.Diff(tc.want, summarizeLabelDecision(decision)); d != "" {
 				t.Errorf("decision (-want +got):\n%s", d)
@@ -267,7 +268,8 @@ func TestAChangeInPlaceDoesNotUndoARollback(t *testing.T) {
 			cluster.Facts.Marks = map[topology.Ref]topology.Tags{halted: {topology.TagHalted: "at=2027-01-02T11:00:00Z"}}
 			in := Input{Cluster: cluster, Blocked: cluster.Halt()}
 
-			decision := relabelGroup(in, Track(cluster, Checks{}, Record{}), change)
+			_, state := Advance(cluster, Checks{}, Record{})
+			decision := relabelGroup(in, state, change)
 
 			if writes := len(decision.Actions) > 0; writes != tc.wantsWrite {
 				t.Errorf("writes = %t, want %t: %s", writes, tc.wantsWrite, decision)

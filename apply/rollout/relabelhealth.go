@@ -20,15 +20,15 @@ func hasStartedFor(pod kube.Pod, change topology.Relabel) bool {
 }
 
 // findLabelProblems records a problem for each node on which a DaemonSet's pod has started since its labels changed, and does not work.
-func (t *Tracker) findLabelProblems() {
+func (c *comparison) findLabelProblems() {
 	relabeled := map[string]topology.Instance{} // by the name of the node
-	for id, instance := range t.instances {
-		if node := t.node(id); node.Name != "" && instance.Relabel.IsPending() && !t.plan.old[id] {
+	for id, instance := range c.instances {
+		if node := c.node(id); node.Name != "" && instance.Relabel.IsPending() && !c.plan.old[id] {
 			relabeled[node.Name] = instance
 		}
 	}
 
-	for _, pod := range t.in.Kubernetes.Pods {
+	for _, pod := range c.in.Kubernetes.Pods {
 		instance, isRelabeled := relabeled[pod.Node]
 		if !isRelabeled || pod.Problem == "" {
 			continue
@@ -39,7 +39,7 @@ func (t *Tracker) findLabelProblems() {
 		}
 
 		cause := fmt.Sprintf("pod %s has started for the new labels of node %s, and %s", pod.Name, pod.Node, pod.Problem)
-		t.addProblem(labelsPrefix+instance.ID, Problem{
+		c.addProblem(labelsPrefix+instance.ID, Problem{
 			Text:     cause + "; a revert restores the old labels",
 			Short:    fmt.Sprintf("pod %s fails under the new node labels (%s)", pod.Name, pod.State),
 			IgnoreAs: pod.Workload,
@@ -50,7 +50,7 @@ func (t *Tracker) findLabelProblems() {
 
 // awaitRelabeledNodes returns a wait while the new labels of a group may be doing harm: its relabeled nodes or their DaemonSet pods
 // fail, or a workload or a check has got worse since the first of them.
-func (t *Tracker) awaitRelabeledNodes(change diff.Change) condition.Condition {
+func (a *assessment) awaitRelabeledNodes(change diff.Change) condition.Condition {
 	var began time.Time
 	isRelabeled := map[string]bool{}
 	failing := 0
@@ -63,7 +63,7 @@ func (t *Tracker) awaitRelabeledNodes(change diff.Change) condition.Condition {
 		if began.IsZero() || instance.Relabel.Began.Before(began) {
 			began = instance.Relabel.Began
 		}
-		if t.isFailing(instance) {
+		if a.subjects.failsWithLabels(instance) {
 			failing++
 		}
 	}
@@ -71,23 +71,23 @@ func (t *Tracker) awaitRelabeledNodes(change diff.Change) condition.Condition {
 	if len(isRelabeled) == 0 || !change.ChangesNodeLabels() {
 		return condition.Condition{}
 	}
-	if wait := t.AwaitEvidence(); wait.IsSet() {
+	if wait := a.AwaitEvidence(); wait.IsSet() {
 		return wait
 	}
 
 	// A large cluster always has a failing node. The first node has no such excuse.
 	isIsolated := failing <= len(isRelabeled)/workersPerIsolatedFailure
 
-	waits := t.describeWatches(func(id string, watch *Watch) bool {
-		if instance := strings.TrimPrefix(id, labelsPrefix); isInstance(instance) {
+	waits := a.subjects.listWaits(func(s subject) bool {
+		if instance := strings.TrimPrefix(s.id, labelsPrefix); isInstance(instance) {
 			return isRelabeled[instance] && !isIsolated
 		}
-		return watch.Since.After(began)
+		return s.watch.Since.After(began)
 	})
 	return condition.First(waits...)
 }
 
-// isFailing reports whether a node, or a pod that has started for its new labels, does not work.
-func (t *Tracker) isFailing(instance diff.RelabeledInstance) bool {
-	return t.Record.Watches[instance.ID] != nil || t.Record.Watches[labelsPrefix+instance.ID] != nil
+// failsWithLabels reports whether a node, or a pod that has started for its new labels, does not work.
+func (all subjects) failsWithLabels(instance diff.RelabeledInstance) bool {
+	return all[instance.ID].watch != nil || all[labelsPrefix+instance.ID].watch != nil
 }

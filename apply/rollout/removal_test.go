@@ -41,7 +41,7 @@ func (r *rollout) moveWeb(node string) {
 }
 
 func (r *rollout) drainTo(node string) {
-	r.RecordRemoval("i-a1", 10*time.Minute)
+	r.Removals.RecordRemoval("i-a1", 10*time.Minute)
 	r.save()
 	r.setDraining(r.in.At)
 	r.moveWeb(node)
@@ -112,7 +112,7 @@ func TestAwaitLastBatch(t *testing.T) {
 			r := newScaleDown(t)
 			c.setup(r)
 			r.reconcile(requiredSuccesses + 1)
-			if got := r.AwaitLastBatch(); got.MessageID != c.want {
+			if got := r.Removals.AwaitLastBatch(); got.MessageID != c.want {
 				t.Errorf("AwaitLastBatch() = %q (%s), want %q", got.MessageID, got, c.want)
 			}
 		})

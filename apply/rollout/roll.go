@@ -4,61 +4,59 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
 )
 
 // rollControlPlane gives a control-plane group its new launch template, and replaces its node.
-func rollControlPlane(in Input, tracker *Tracker, change diff.Change, group topology.AutoScalingGroup) action.Decision {
-	replace := action.ReplaceControlPlaneNode{
+func rollControlPlane(in Input, change diff.Change, group topology.AutoScalingGroup) action.Decision {
+	next := in.ClassifyRoll(group, topology.ParseMarks(in.Live.Marks).RolledFrom)
+	if node := in.Current.Node(change.Ref); node.KubeNode.DrainPostponed && node.Leaving.IsZero() {
+		next = admission.TakeOut // it was given back when its drain got stuck in a pause
+	}
+
+	return action.Do(action.AwaitVolumeGrowth{Change: change}, action.ReplaceControlPlaneNode{
 		Group:  group,
-		Update: prepareGroup(in, tracker, group),
-		Hold:   in.Blocked,
-	}
-
-	node := in.Current.Node(change.Ref)
-	gotStuckInPause := node.KubeNode.DrainPostponed && node.Leaving.IsZero()
-	if gotStuckInPause || in.IsBlockedByPause(group, topology.ParseMarks(in.Live.Marks)) {
-		replace.Hold = condition.First(in.Blocked, in.Paused)
-	}
-
-	return action.Do(action.AwaitVolumeGrowth{Change: change}, replace)
+		Update: prepareGroup(in, group),
+		Hold:   in.admit(next, change),
+	})
 }
 
 // rollWorkers gives a group its new launch template, and replaces its instances. While it may not get that, only the drains in
 // progress continue.
-func rollWorkers(in Input, tracker *Tracker, change diff.Change, group topology.AutoScalingGroup) action.Decision {
-	if wait := condition.First(in.Current.AwaitReady(), in.Blocked); wait.IsSet() {
+func rollWorkers(in Input, state *State, change diff.Change, group topology.AutoScalingGroup) action.Decision {
+	next := in.ClassifyRoll(group, topology.ParseMarks(in.Live.Marks).RolledFrom)
+	if wait := condition.First(in.Current.AwaitReady(), in.admit(next, change)); wait.IsSet() {
 		return action.Wait(wait)
 	}
 
-	roll := action.Do(action.RollWorkers{Group: group})
-	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, tracker, change)); wait.IsSet() {
+	hold := in.admit(admission.TakeOut, change)
+	roll := action.Do(action.RollWorkers{Group: group, Hold: hold})
+	if wait := condition.First(in.PauseCheck, awaitFirstReplacement(in, state, change)); wait.IsSet() {
 		return roll.ThenWait(wait)
 	}
 
 	// The nodes that the rollout has brought get a later commit's labels at once, because the evicted pods may need them.
-	if change.ChangesNodeLabels() && !change.ChangesTemplateVersion() && hasOutdated(change) && in.Mode.AppliesPlan() {
-		roll = action.Do(relabelInstances(in, tracker, change).Actions...).Then(roll)
+	isUnderWay := !change.ChangesTemplateVersion() && hasOutdated(change)
+	if change.ChangesNodeLabels() && isUnderWay && !in.admit(admission.Relabel, change).IsSet() {
+		roll = action.Do(relabelInstances(in, state, change).Actions...).Then(roll)
 	}
-	return prepareGroup(in, tracker, group).Then(roll).ThenWait(in.Paused)
+	return prepareGroup(in, group).Then(roll).ThenWait(hold)
 }
 
-// fixWorkers is like rollWorkers for the instances of [ScopeFix]. Only the group's own halt stops it.
-func fixWorkers(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
-	if in.ReadMarks(group.Ref(), in.Live.Marks).Halt.IsSet() {
-		return action.Wait(in.Blocked) // it has halted in this reconcile
-	}
-
-	decision := action.Wait(in.PauseCheck).Then(prepareGroup(in, tracker, group))
-	decision = decision.Then(action.Do(action.RollWorkers{Group: group, Only: in.Turn.Instances}))
-	return decision.ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers have been removed"))
+// fixWorkers is like rollWorkers for the instances of [ScopeFix].
+func fixWorkers(in Input, change diff.Change, group topology.AutoScalingGroup) action.Decision {
+	return action.Wait(condition.First(in.admit(admission.Fix, change), in.PauseCheck)).
+		Then(prepareGroup(in, group)).
+		Then(action.Do(action.RollWorkers{Group: group, Only: in.Turn.Instances})).
+		ThenWait(condition.Of(condition.LeftToNext, "why", "the failed workers have been removed"))
 }
 
 // switchTemplate gives a group its new launch template ahead of its turn. A control-plane group with an instance gets its other
 // settings later, behind the quorum gate.
-func switchTemplate(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
+func switchTemplate(in Input, group topology.AutoScalingGroup) action.Decision {
 	change := in.Plan.Change(group.Ref())
 
 	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
@@ -69,7 +67,7 @@ func switchTemplate(in Input, tracker *Tracker, group topology.AutoScalingGroup)
 		return updateGroup(in, group)
 	}
 
-	decision := beginRoll(in, tracker, group)
+	decision := beginRoll(in, group)
 	hasMembers := group.Role == topology.ControlPlane && !IsEmpty(in.Cluster, change.Ref)
 	if hasMembers || in.Plan.ReplacesMembersOf(change.Ref) {
 		return decision.Then(writeTemplate(in, group)).ThenWait(awaitReadBack())
@@ -79,9 +77,9 @@ func switchTemplate(in Input, tracker *Tracker, group topology.AutoScalingGroup)
 
 // prepareGroup returns what must be done before a node of the group is replaced. It waits until a new launch template has read
 // back as written, and Auto Scaling has accepted it.
-func prepareGroup(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
+func prepareGroup(in Input, group topology.AutoScalingGroup) action.Decision {
 	change := in.Plan.Change(group.Ref())
-	decision := beginRoll(in, tracker, group).Then(updateGroup(in, group))
+	decision := beginRoll(in, group).Then(updateGroup(in, group))
 	from := topology.ParseMarks(in.Live.Marks).RolledFrom
 	awaitCheck := condition.Of(condition.LeftToNext, "why", "Auto Scaling checks the launch template before a node is replaced")
 
@@ -107,7 +105,7 @@ func hasOutdated(change diff.Change) bool {
 
 // awaitFirstReplacement returns a condition until at least one instance of the group may be replaced. The group keeps its old
 // template until then, so that an earlier failure is not blamed on the new template and does not roll it back.
-func awaitFirstReplacement(in Input, tracker *Tracker, change diff.Change) condition.Condition {
+func awaitFirstReplacement(in Input, state *State, change diff.Change) condition.Condition {
 	isNewTemplate := change.ChangesTemplateVersion() || hasOutdated(change)
 	if !isNewTemplate || in.MarksOf(change.Ref).RolledFrom.IsSet() || len(change.Surplus()) > 0 {
 		return condition.Condition{}
@@ -115,7 +113,7 @@ func awaitFirstReplacement(in Input, tracker *Tracker, change diff.Change) condi
 
 	var wait condition.Condition
 	for _, instance := range change.Old {
-		wait = tracker.MayReplace(change.Ref, instance.ID, withoutDrain)
+		wait = state.MayReplace(change.Ref, instance.ID, withoutDrain)
 		if !wait.IsSet() {
 			break
 		}

@@ -99,7 +99,7 @@ func rollBackWorkers(group input.WorkerGroup) action.Advice {
 	}
 
 	if len(toReplace) > 0 {
-		return action.Advice{Verb: action.VerbRollBackInstances, Reason: describeRollback(group.Group, where)}
+		return action.Advice{Verb: action.VerbRollBackInstances, Workers: toReplace, Reason: describeRollback(group.Group, where)}
 	}
 	return wait("the group runs version " + good + " again")
 }

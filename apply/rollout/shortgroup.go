@@ -12,19 +12,19 @@ import (
 
 // findShortGroup returns a wait for the first worker group that must take over from the surplus nodes, and has fewer Ready nodes
 // than its minimum. It returns zero if there is none. A running instance without a Ready node does not count.
-func (t *Tracker) findShortGroup() condition.Condition {
+func (r *Removals) findShortGroup() condition.Condition {
 	ready := map[topology.Ref]int{}
-	for id, instance := range t.instances {
-		if t.node(id).Ready && t.IsValidated(id) && !t.plan.surplus[id] {
+	for id, instance := range r.instances {
+		if r.node(id).Ready && r.record.IsValidated(id) && !r.plan.surplus[id] {
 			ready[instance.Owner()]++
 		}
 	}
 
-	for _, group := range t.plan.groups {
+	for _, group := range r.plan.groups {
 		runsPods := group.Role != topology.ControlPlane && group.Role != topology.Bastion
-		if runsPods && ready[group.Ref] < group.Min && t.mustTakeOver(group.Ref) {
+		if runsPods && ready[group.Ref] < group.Min && r.mustTakeOver(group.Ref) {
 			why := fmt.Sprintf("%s has only %d of %d Ready nodes", group.Ref, ready[group.Ref], group.Min)
-			since := t.Record.Removal.ShortSince
+			since := r.record.Removal.ShortSince
 			return condition.Of(condition.WorkersStayFirst, "why", why).WithPeriod(since, since.Add(group.Limit))
 		}
 	}
@@ -33,27 +33,27 @@ func (t *Tracker) findShortGroup() condition.Condition {
 
 // mustTakeOver reports whether the removal relies on a group: its nodes would accept a pod of a surplus node, and either the
 // rollout creates or changes the group, or no remaining worker accepts that pod.
-func (t *Tracker) mustTakeOver(ref topology.Ref) bool {
-	to, _ := topology.Find[topology.AutoScalingGroup](t.in.Expected(), ref)
-	_, exists := t.in.Have().Get(ref)
-	isInRollout := t.Record.Touched[ref] || !exists
+func (r *Removals) mustTakeOver(ref topology.Ref) bool {
+	to, _ := topology.Find[topology.AutoScalingGroup](r.in.Expected(), ref)
+	_, exists := r.in.Have().Get(ref)
+	isInRollout := r.record.Touched[ref] || !exists
 
-	workers := slices.DeleteFunc(t.remainingNodes(), func(node kube.Node) bool {
-		return t.instances[node.Instance].Role != topology.Worker
+	workers := slices.DeleteFunc(r.remainingNodes(), func(node kube.Node) bool {
+		return r.instances[node.Instance].Role != topology.Worker
 	})
 
-	for id, instance := range t.instances {
-		if !t.plan.surplus[id] {
+	for id, instance := range r.instances {
+		if !r.plan.surplus[id] {
 			continue
 		}
 
-		from, _ := topology.Find[topology.AutoScalingGroup](t.in.Have(), instance.Owner())
+		from, _ := topology.Find[topology.AutoScalingGroup](r.in.Have(), instance.Owner())
 		var successors []kube.Node
 		for _, zone := range to.Zones {
-			successors = append(successors, t.node(id).Successor(from, to, zone))
+			successors = append(successors, r.node(id).Successor(from, to, zone))
 		}
 
-		for _, placement := range t.listPlacements(id) {
+		for _, placement := range r.listPlacements(id) {
 			if placement.FitsAny(successors) && (isInRollout || !placement.FitsAny(workers)) {
 				return true
 			}
@@ -63,9 +63,9 @@ func (t *Tracker) mustTakeOver(ref topology.Ref) bool {
 }
 
 // listPlacements returns the placements of the pods of an instance. The first stands for Jobs, and for pods that are yet to come.
-func (t *Tracker) listPlacements(id string) []kube.Placement {
-	placements := []kube.Placement{kube.Tolerating(t.node(id))}
-	for _, pod := range t.ledger.ListReadyPods(t.node(id).Name) {
+func (r *Removals) listPlacements(id string) []kube.Placement {
+	placements := []kube.Placement{kube.Tolerating(r.node(id))}
+	for _, pod := range r.ledger.ListReadyPods(r.node(id).Name) {
 		placements = append(placements, pod.Placement)
 	}
 	return placements

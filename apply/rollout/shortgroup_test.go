@@ -49,7 +49,7 @@ func TestARemovalWaitsOnlyForTheShortGroupsThatItNeeds(t *testing.T) {
 			r.webPod().Placement = c.pod
 			r.reconcile(1)
 
-			if wait := r.AwaitCapacity(); (wait.Is(condition.WorkersStayFirst)) != c.want {
+			if wait := r.Removals.RequestCapacity(); (wait.Is(condition.WorkersStayFirst)) != c.want {
 				t.Errorf("AwaitCapacity() = %q, want a wait: %t", wait, c.want)
 			}
 		})

@@ -182,7 +182,7 @@ func TestHowManyPodsABatchEvicts(t *testing.T) {
 			evicted := 0
 			for _, id := range []string{"i-a2", "i-a3", "i-a4", "i-a5"} {
 				r.RecordDrain(id)
-				evicted += len(r.ledger.ListReadyPods(r.node(id).Name)) - len(r.ClaimEvictions(id).All())
+				evicted += len(r.seen.ledger.ListReadyPods(r.seen.node(id).Name)) - len(r.Evictions.ClaimPods(id).All())
 			}
 
 			if evicted != c.want {
@@ -250,7 +250,7 @@ func TestHowManyObservationsValidateANode(t *testing.T) {
 
 			for count := 1; count <= c.want; count++ {
 				r.reconcile(1)
-				if got := r.IsValidated("i-new"); got != (count == c.want) {
+				if got := r.Record.IsValidated("i-new"); got != (count == c.want) {
 					t.Errorf("IsValidated(i-new) = %t after %d observations", got, count)
 				}
 			}

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/topology"
 )
 
 // A Summary is how a cluster compares with its baseline.
@@ -30,41 +33,86 @@ type Summary struct {
 }
 
 // Summarize returns how the cluster compares with its baseline. It ignores new instances that are still booting.
-func (t *Tracker) Summarize() Summary {
-	if t.healthErr != nil {
-		return Summary{Problem: t.healthUnknown(), Transient: true, RolloutActive: t.Record.Active}
+func (s *State) Summarize() Summary {
+	seen := s.seen
+	if !s.IsTracking() {
+		return Summary{}
+	}
+	if seen.unknown.IsSet() {
+		return Summary{Problem: seen.unknown, Transient: true, RolloutActive: s.Record.Active}
 	}
 
 	summary := Summary{
-		Observed:      t.IsTracking(),
-		Warnings:      t.warnings,
-		RolloutActive: t.Record.Active,
-		Strays:        t.DescribeStrays(),
-		Rest:          RestAfter(len(t.in.Kubernetes.Pods)),
+		Observed:      true,
+		Warnings:      s.warnings,
+		RolloutActive: s.Record.Active,
+		Rest:          RestAfter(len(seen.in.Kubernetes.Pods)),
 	}
-	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
-		problem := t.problems[id]
-		degraded := condition.Of(condition.Degraded, "why", problem.Long(), "id", problem.IgnoreAs)
+	if len(s.strays) > 0 {
+		summary.Strays = "failing, but not because of a drain: " + printable.JoinFirst(s.strays, 1, ", ")
+	}
 
-		booting := problem.Starting && t.isRecentlyLaunched(id)
-		transient := problem.Starting || problem.Unknown
+	for _, failing := range seen.subjects.list(func(each subject) bool { return each.isFailing }) {
+		degraded := condition.Of(condition.Degraded, "why", failing.Long(), "id", failing.IgnoreAs)
+
+		isYoung := !groupstatus.IsLate(seen.instances[failing.id].Launched, seen.groupOf(failing.id).Limit, seen.in.At)
+		booting := failing.Starting && isYoung && !s.Record.Baseline.Instances[failing.id]
+		transient := failing.Starting || failing.Unknown
 		isWorst := !summary.Problem.IsSet() || (summary.Transient && !transient)
 		if !booting && isWorst {
 			summary.Problem = degraded
 			summary.Transient = transient
 		}
 
-		isFailingCheck := strings.HasPrefix(id, checkPrefix) && !problem.Unknown
-		if isFailingCheck && !t.Record.Active { // a rollout reports it by halting
+		isFailingCheck := strings.HasPrefix(failing.id, checkPrefix) && !failing.Unknown
+		if isFailingCheck && !s.Record.Active { // a rollout reports it by halting
 			summary.FailingCheck = degraded
 		}
 	}
 	return summary
 }
 
-// isRecentlyLaunched reports whether id is an instance that is newer than the baseline, and younger than its group's time limit.
-func (t *Tracker) isRecentlyLaunched(id string) bool {
-	instance := t.instances[id]
-	isNew := instance.ID != "" && !t.Record.Baseline.Instances[id]
-	return isNew && t.in.At.Sub(instance.Launched) < t.groupOf(instance).Limit
+// ExplainWait adds detail to a wait for the first new instance to become healthy, or for room within the group's maxUnavailable:
+// it says what the group's new instances still lack. Other waits are returned unchanged.
+func (s *State) ExplainWait(group topology.Ref, wait condition.Condition) condition.Condition {
+	if !wait.Is(condition.CanaryFirst, condition.PaceWaits) {
+		return wait
+	}
+
+	failsAfterJoining := func(each subject) bool {
+		return each.group == group && each.isUnvalidated && each.isFailing && !each.Node
+	}
+	why := s.seen.awaitNewInstances(group)
+	switch {
+	case why.Who.IsPerson(), s.seen.subjects.has(failsAfterJoining): // returned alone: a commit status would truncate a suffix
+		return why
+	case why.IsSet():
+		return wait.Suffix(": "+why.String()).WithPeriod(why.Since, why.Until)
+	}
+	return wait
+}
+
+// WaitReasons returns what keeps a rollout whose plan has been applied from being complete.
+func (s *State) WaitReasons() []condition.Condition {
+	if !s.Record.Active && !s.StoreFailure.IsSet() {
+		return nil
+	}
+	if s.seen.unknown.IsSet() {
+		return []condition.Condition{s.seen.unknown}
+	}
+
+	waits := s.seen.subjects.listWaits(func(each subject) bool { return !each.isBootingWorker() })
+	for _, group := range s.seen.plan.groups {
+		waits = append(waits, s.seen.awaitGroupSize(group, group.Min))
+	}
+	for _, role := range slices.Sorted(maps.Keys(s.Record.Canaries)) {
+		waits = append(waits, s.Record.awaitBake(s.Record.Canaries[role]))
+	}
+	return slices.DeleteFunc(waits, func(wait condition.Condition) bool { return !wait.IsSet() })
+}
+
+// ListRegressions returns a condition for each problem that has outlasted its time limit, and would block any replacement.
+func (s *State) ListRegressions() []condition.Condition {
+	blockers := s.seen.listBlockers(subject{}, withoutDrain)
+	return slices.DeleteFunc(blockers, func(wait condition.Condition) bool { return !wait.Is(condition.HealthRegressed) })
 }

@@ -10,33 +10,28 @@ import (
 )
 
 // listBalancers returns the load balancers of all groups.
-func (t *Tracker) listBalancers() []topology.Ref {
-	var balancers []topology.Ref
-	for _, group := range t.plan.groups {
-		for _, ref := range group.Balancers {
-			if !slices.Contains(balancers, ref) {
-				balancers = append(balancers, ref)
-			}
-		}
+func listBalancers(plan planSummary) (balancers []topology.Ref) {
+	for _, group := range plan.groups {
+		balancers = append(balancers, group.Balancers...)
 	}
-	return balancers
+	return topology.SortRefs(balancers)
 }
 
 // recordBalancers adds each load balancer to the baseline when it is first read. Until then it is only a warning, like anything
 // else that failed before the rollout.
-func (t *Tracker) recordBalancers() {
-	baseline := &t.Record.Baseline
+func (c *comparison) recordBalancers() {
+	baseline := &c.record.Baseline
 
 	var unread []topology.Ref
 	for _, ref := range baseline.UnreadBalancers {
-		if t.in.WorkerTargetErrs[ref] != nil {
+		if c.in.WorkerTargetErrs[ref] != nil {
 			unread = append(unread, ref)
-			t.warnings = append(t.warnings, describeUnreadBalancer(ref))
+			c.warnings = append(c.warnings, describeUnreadBalancer(ref))
 			continue
 		}
 
-		for _, group := range t.plan.groups {
-			if slices.Contains(group.Balancers, ref) && t.areOldNodesHealthyTargets(group.Ref, ref) {
+		for _, group := range c.plan.groups {
+			if slices.Contains(group.Balancers, ref) && c.areOldNodesHealthyTargets(group.Ref, ref) {
 				baseline.Balancers[group.Ref] = append(baseline.Balancers[group.Ref], ref)
 			}
 		}
@@ -45,18 +40,18 @@ func (t *Tracker) recordBalancers() {
 
 	// A user who has agreed that a workload loses its nodes is not asked again for its load balancer.
 	maps.DeleteFunc(baseline.Balancers, func(group topology.Ref, _ []topology.Ref) bool {
-		return t.in.StrandsWorkloads && t.in.Plan.Change(group).ChangesNodeLabels()
+		return c.in.StrandsWorkloads && c.in.Plan.Change(group).ChangesNodeLabels()
 	})
 }
 
 // areOldNodesHealthyTargets reports whether the group's Ready nodes from before the rollout are healthy in a load balancer. One in
 // which only some nodes are healthy says nothing about a new node: its service may run on only some of them.
-func (t *Tracker) areOldNodesHealthyTargets(group, balancer topology.Ref) bool {
+func (c *comparison) areOldNodesHealthyTargets(group, balancer topology.Ref) bool {
 	var states []actual.TargetState
-	for _, instance := range topology.ActiveInstances(group, t.in.Instances) {
-		isServing := t.node(instance.ID).Ready && !t.isDraining(instance.ID)
-		if isServing && t.Record.Baseline.Instances[instance.ID] {
-			states = append(states, t.in.WorkerTargets[balancer][instance.ID])
+	for _, instance := range topology.ActiveInstances(group, c.in.Instances) {
+		isServing := c.node(instance.ID).Ready && !c.isDraining(instance.ID)
+		if isServing && c.record.Baseline.Instances[instance.ID] {
+			states = append(states, c.in.WorkerTargets[balancer][instance.ID])
 		}
 	}
 	return slices.Contains(states, actual.TargetHealthy) && !slices.Contains(states, actual.TargetUnhealthy)
@@ -67,16 +62,16 @@ func describeUnreadBalancer(ref topology.Ref) string {
 }
 
 // findTargetProblems records a problem for each new or relabeled worker that is not healthy in a load balancer in which the old ones were.
-func (t *Tracker) findTargetProblems() {
-	for id, instance := range t.instances {
-		isOnTrial := t.isUnvalidated(id) || (instance.Relabel.IsPending() && !t.plan.old[id])
-		if !isOnTrial || !t.isTouched(instance) || t.isIgnored(id) {
+func (c *comparison) findTargetProblems() {
+	for id, instance := range c.instances {
+		isOnTrial := c.record.awaitsValidation(c.view, id) || (instance.Relabel.IsPending() && !c.plan.old[id])
+		if !isOnTrial || !c.isTouched(instance) || c.isIgnored(id) {
 			continue
 		}
 
-		for _, ref := range t.Record.Baseline.Balancers[instance.Group] {
-			targets, wasRead := t.in.WorkerTargets[ref]
-			if targets[id] == actual.TargetHealthy || !slices.Contains(t.groupOf(instance).Balancers, ref) {
+		for _, ref := range c.record.Baseline.Balancers[instance.Group] {
+			targets, wasRead := c.in.WorkerTargets[ref]
+			if targets[id] == actual.TargetHealthy || !slices.Contains(c.groupOf(id).Balancers, ref) {
 				continue
 			}
 
@@ -87,10 +82,10 @@ func (t *Tracker) findTargetProblems() {
 			}
 
 			short := text
-			if err := t.in.WorkerTargetErrs[ref]; err != nil && !wasRead {
+			if err := c.in.WorkerTargetErrs[ref]; err != nil && !wasRead {
 				text += ": " + err.Error()
 			}
-			t.addProblem(id, Problem{
+			c.addProblem(id, Problem{
 				Text:     text,
 				Short:    short,
 				IgnoreAs: balancerPrefix + name,

@@ -3,6 +3,7 @@ package rollout
 import (
 	"slices"
 
+	"github.com/quorate/quorate/apply/admission"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
@@ -44,34 +45,47 @@ type Turn struct {
 //	more capacity, failed nodes, fixes for failing groups, control plane, API servers, workers, bastions, removals
 //
 // The quorum gate and the disruption budget are checked later, for each node.
-func DecideTurn(in input.Cluster, tracker *Tracker, step order.Step) Turn {
+func DecideTurn(in input.Cluster, state *State, step order.Step) Turn {
 	change := step.Change
 	if len(step.Prerequisites) > 0 {
 		return waitBehind(step.Prerequisites[0])
 	}
 
-	turn := takeTurnInOrder(in, tracker, step)
+	turn := takeTurnInOrder(in, step)
 	if step.MayGoAhead && in.Mode.AppliesPlan() {
-		turn = goAheadIfRemedy(in, tracker, step, turn)
-	}
-	if !in.RestoreStep.IsZero() {
-		turn = yieldToRestore(in, tracker, change, turn)
-	}
-	if turn.Scope == ScopeNone {
-		return turn
+		turn = goAheadIfRemedy(in, state, step, turn)
 	}
 
-	// If a step that went ahead of its turn must wait after all, it reports why only if it is urgent. Otherwise it reports the
-	// earlier step, as it would have without going ahead.
-	wait := condition.First(admitStep(in, change), awaitSkew(in, change))
-	isUrgent := turn.Scope == ScopeFix || classifyGroup(in, tracker, change) == input.Failing
+	// A halted step gets its turn all the same, to give its node back. [Next] then applies the halts, with those of this reconcile.
+	obstacles := in.ObstaclesTo(change).WithoutHalts()
+	wait := condition.First(obstacles.Admit(classifyStep(in, change, turn.Scope)), awaitEarlierWrites(in, change))
+	isFailing := classifyGroup(in, change) == input.Failing
+	awaitsRestore := wait.Is(condition.BehindStep)
+
 	switch {
-	case !wait.IsSet():
+	case awaitsRestore && isFailing && diff.HostsEtcdMember(change.Want) && disruption.IsIrreversible(change):
+		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.UpgradeAwaitsQuorum, "outage", "etcd is being restored")}
+	case awaitsRestore:
+		return waitBehind(in.RestoreStep)
+	case !wait.IsSet(), turn.Scope == ScopeNone:
 		return turn
-	case len(step.After) > 0 && !isUrgent:
-		return waitBehind(step.After[0])
+	case len(step.After) > 0 && turn.Scope != ScopeFix && !isFailing:
+		return waitBehind(step.After[0]) // it went ahead of its turn, and is not urgent enough to report why it must wait after all
 	}
 	return Turn{Scope: ScopeNone, Wait: wait}
+}
+
+// classifyStep returns the action without which a step can do nothing.
+func classifyStep(in input.Cluster, change diff.Change, scope Scope) admission.Action {
+	switch {
+	case scope == ScopeTemplate && diff.HostsEtcdMember(change.Want):
+		return admission.RestartControlPlane
+	case change.Relabels():
+		return admission.Relabel
+	case in.Plan.Change(change.Ref).Effect == diff.Roll: // while a commit waits, the plan has only the rollouts that can finish
+		return admission.Finish
+	}
+	return admission.Update
 }
 
 func waitBehind(step topology.Ref) Turn {
@@ -79,7 +93,7 @@ func waitBehind(step topology.Ref) Turn {
 }
 
 // takeTurnInOrder returns the turn that the order of the plan gives a step.
-func takeTurnInOrder(in input.Cluster, tracker *Tracker, step order.Step) Turn {
+func takeTurnInOrder(in input.Cluster, step order.Step) Turn {
 	if len(step.After) > 0 {
 		return waitBehind(step.After[0])
 	}
@@ -92,7 +106,7 @@ func takeTurnInOrder(in input.Cluster, tracker *Tracker, step order.Step) Turn {
 	}
 
 	for _, other := range in.Steps {
-		if other.Change.Ref != change.Ref && isBeingFixed(in, tracker, other) {
+		if other.Change.Ref != change.Ref && isBeingFixed(in, other) {
 			return waitBehind(other.Change.Ref)
 		}
 	}
@@ -101,13 +115,15 @@ func takeTurnInOrder(in input.Cluster, tracker *Tracker, step order.Step) Turn {
 
 // goAheadIfRemedy returns the turn of a step that may go ahead of the plan's order, because it adds workers, may fix a failure, or
 // disrupts nothing. For any other step it returns inOrder.
-func goAheadIfRemedy(in input.Cluster, tracker *Tracker, step order.Step, inOrder Turn) Turn {
+func goAheadIfRemedy(in input.Cluster, state *State, step order.Step, inOrder Turn) Turn {
 	change := step.Change
 	group, _ := change.Have.(topology.AutoScalingGroup)
 
 	switch {
+	case change.ReplacesKarpenterNodes() && state.seen.hasFailingPool() && in.RestoreStep.IsZero():
+		return Turn{Scope: ScopeAll} // the earlier steps wait for that failure to end, and Karpenter's addon may be its fix
 	case change.ReplacesKarpenterNodes():
-		return goAheadIfPoolsFail(in, tracker, inOrder)
+		return inOrder
 	case change.Effect == diff.Create && in.HasControlPlane():
 		return Turn{Scope: ScopeAll}
 	case in.FindLostImage(group).IsSet() && in.MaySwitchEarly(change.Ref, input.Failing):
@@ -119,19 +135,19 @@ func goAheadIfRemedy(in input.Cluster, tracker *Tracker, step order.Step, inOrde
 	if dead, found := FindDeadNode(in, change.Ref); found && !dead.Wait().IsSet() {
 		return Turn{Scope: ScopeDeadNode}
 	}
-	if damaged := tracker.listDamagedWorkers(change.Ref); len(damaged) > 0 {
+	if damaged := in.Validations[change.Ref].Damaged; len(damaged) > 0 {
 		return Turn{Scope: ScopeFix, Instances: damaged}
 	}
 
 	// The settings of a group without instances can disrupt nothing.
 	updatesEmptyGroup := change.Effect == diff.InPlace && IsEmpty(in, change.Ref)
-	if updatesEmptyGroup || in.MaySwitchEarly(change.Ref, classifyGroup(in, tracker, change)) {
+	if updatesEmptyGroup || in.MaySwitchEarly(change.Ref, classifyGroup(in, change)) {
 		return Turn{Scope: ScopeTemplate}
 	}
 
 	// In its own turn, a group begins with its failed nodes anyway.
-	rollsNow := inOrder.Scope == ScopeAll && !in.Halt().IsSet()
-	failed := tracker.listFailedWorkers(change.Ref)
+	rollsNow := inOrder.Scope == ScopeAll && !in.Admit(admission.TakeOut, change.Ref).IsSet()
+	failed := in.Validations[change.Ref].Failed
 	if len(failed) > 0 && !rollsNow && !change.ChangesTemplateVersion() {
 		return Turn{Scope: ScopeFix, Instances: failed}
 	}
@@ -142,29 +158,13 @@ func goAheadIfRemedy(in input.Cluster, tracker *Tracker, step order.Step, inOrde
 	return inOrder
 }
 
-// yieldToRestore keeps the groups that have instances as they are, because no node can prove a template until etcd is restored.
-// Only a control plane that does not start needs a new one now.
-func yieldToRestore(in input.Cluster, tracker *Tracker, change diff.Change, turn Turn) Turn {
-	switch {
-	case change.Effect != diff.Roll && !change.Relabels(), IsEmpty(in, change.Ref):
-		return turn
-	case !diff.HostsEtcdMember(change.Want):
-		return waitBehind(in.RestoreStep)
-	case turn.Scope == ScopeTemplate:
-		return turn
-	case classifyGroup(in, tracker, change) == input.Failing && disruption.IsIrreversible(change):
-		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.UpgradeAwaitsQuorum, "outage", "etcd is being restored")}
-	}
-	return waitBehind(in.RestoreStep)
-}
-
 // isBeingFixed reports whether a group's step replaces damaged workers now. A fix that cannot run keeps no other step waiting.
-func isBeingFixed(in input.Cluster, tracker *Tracker, step order.Step) bool {
+func isBeingFixed(in input.Cluster, step order.Step) bool {
 	canRun := step.MayGoAhead && !step.SetAside && len(step.Prerequisites) == 0
 	if !canRun || !in.Mode.AppliesPlan() {
 		return false
 	}
-	return len(tracker.listDamagedWorkers(step.Change.Ref)) > 0 && !awaitSkew(in, step.Change).IsSet()
+	return len(in.Validations[step.Change.Ref].Damaged) > 0 && !in.Admit(admission.Fix, step.Change.Ref).IsSet()
 }
 
 // isControlPlaneNodeOut reports whether the change is to a control-plane group whose node is not ready.
@@ -181,24 +181,12 @@ func isFirstFailedControlPlaneNode(in input.Cluster, change diff.Change) bool {
 	return len(change.Old) > 0 && order.StatusOf(*in.Health)[change.Ref].Unhealthy != ""
 }
 
-// admitStep returns why a step may not start, whichever operation handles it. If the plan was made before AWS showed a new
-// resource, only creations and updates may. During a pause only rolls continue, to finish the replacements that have begun.
-func admitStep(in input.Cluster, change diff.Change) condition.Condition {
+// awaitEarlierWrites returns a wait for a step that relies on a write which AWS has not shown yet. A plan that lacks a new resource may
+// only create and update. A template has read back as written once the plan no longer changes it.
+func awaitEarlierWrites(in input.Cluster, change diff.Change) condition.Condition {
 	onlyAdds := change.Effect == diff.Create || change.Effect == diff.InPlace
 	if stale := in.StaleRead(in.Created); stale.IsSet() && !onlyAdds {
 		return stale
-	}
-	if in.Paused.IsSet() && in.Plan.Change(change.Ref).Effect != diff.Roll {
-		return in.Paused
-	}
-	return awaitBackstops(in, change)
-}
-
-// awaitBackstops returns a wait for a step that has reached a limit, or that would take a node out for a launch template which
-// an earlier step has only just written. A template has read back as written once the plan no longer changes it.
-func awaitBackstops(in input.Cluster, change diff.Change) condition.Condition {
-	if stopped := in.Limits.Stopped[change.Ref]; stopped.IsSet() {
-		return stopped
 	}
 
 	group, _ := change.Want.(topology.AutoScalingGroup)

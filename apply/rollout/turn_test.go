@@ -105,7 +105,7 @@ func (l *lineup) observe(g *lineupGroup) (have, want []topology.Resource) {
 }
 
 // planLineup plans a lineup with the real diff and order. The node web-1, if there is one, has been validated.
-func planLineup(t *testing.T, edits []func(*lineup)) (input.Cluster, *rollout.Tracker) {
+func planLineup(t *testing.T, edits []func(*lineup)) (input.Cluster, *rollout.State) {
 	t.Helper()
 
 	l := newLineup()
@@ -129,7 +129,7 @@ func planLineup(t *testing.T, edits []func(*lineup)) (input.Cluster, *rollout.Tr
 	in = in.WithMode(in.Mode)
 
 	record := rollout.Record{Active: true, Baseline: l.baseline, Validated: map[string]bool{"web-1": true}}
-	return in, rollout.Track(in, rollout.Checks{}, record)
+	return rollout.Advance(in, rollout.Checks{}, record)
 }
 
 type edits = []func(*lineup)
@@ -242,12 +242,12 @@ func TestDecideTurn(t *testing.T) {
 		"which begins no upgrade":                 {edits{isRestored, cpHasNoVolume, allUpgrade}, "UpgradeAwaitsQuorum, after restore, after restore"},
 		"a zone that is started":                  {edits{isEmpty("cp", 0)}, "template, after cp, after db"},
 	} {
-		in, tracker := planLineup(t, c.edits)
+		in, state := planLineup(t, c.edits)
 
 		var turns []string
 		for _, step := range in.Steps {
 			if step.Change.Ref.Kind == topology.KindAutoScalingGroup {
-				turns = append(turns, describeTurn(rollout.DecideTurn(in, tracker, step)))
+				turns = append(turns, describeTurn(rollout.DecideTurn(in, state, step)))
 			}
 		}
 
@@ -293,7 +293,7 @@ func TestKarpentersAddonWaitsForTheAPIServers(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in, tracker := planLineup(t, c.edits)
+			in, state := planLineup(t, c.edits)
 			change := diff.Change{
 				Ref:    c.wanted.Ref(),
 				Effect: diff.InPlace,
@@ -301,7 +301,7 @@ func TestKarpentersAddonWaitsForTheAPIServers(t *testing.T) {
 				Want:   c.wanted,
 			}
 
-			turn := rollout.DecideTurn(in, tracker, order.Step{Change: change})
+			turn := rollout.DecideTurn(in, state, order.Step{Change: change})
 
 			if got := describeTurn(turn); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
@@ -342,7 +342,7 @@ func TestTheWayBackIsTheLastTemplateWithAValidatedNode(t *testing.T) {
 		"its only node does not work":     {edits{webHasRolled, hasNoNode("web-1")}, "2", "1"},
 		"it is reverted":                  {edits{webHasRolled, webIsReverted}, "2", "1"},
 	} {
-		cluster, tracker := planLineup(t, c.edits)
+		cluster, state := planLineup(t, c.edits)
 		web := refOf("web")
 		in := rollout.Input{
 			Cluster: cluster,
@@ -351,7 +351,7 @@ func TestTheWayBackIsTheLastTemplateWithAValidatedNode(t *testing.T) {
 		}
 
 		got := cluster.MarksOf(web).RolledFrom.Version
-		for _, a := range rollout.Next(in, tracker, cluster.StepOf(web)).Actions {
+		for _, a := range rollout.Next(in, state, cluster.StepOf(web)).Actions {
 			if mark, isMark := a.(action.Mark); isMark {
 				got = mark.Value.(topology.WayBack).Version
 			}

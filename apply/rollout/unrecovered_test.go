@@ -37,7 +37,7 @@ func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
 		},
 		"the next rollout does not take the damage for normal": {
 			event: func(r *rollout) {
-				r.Finish()
+				r.Record.Finish()
 				r.save()
 			},
 			wantOverdue: true,
@@ -58,7 +58,7 @@ func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
 			event: func(r *rollout) {
 				r.setPodState("", "web")
 				r.reconcile(requiredSuccesses)
-				r.Finish()
+				r.Record.Finish()
 				r.save()
 				r.setPodState(crashLoop, "web")
 				r.reconcile(20)
@@ -81,9 +81,9 @@ func TestDamageStaysOnRecordUntilTheWorkloadRecovers(t *testing.T) {
 
 func TestADamagedWorkloadKeepsItsLastPodWithoutTheRecordOfItsRollout(t *testing.T) {
 	for name, lose := range map[string]func(*rollout){
-		"the damage is remembered": func(r *rollout) { r.Record = Record{Workloads: eviction.FromDamage(r.Record.Workloads.Damage())} },
+		"the damage is remembered": func(r *rollout) { *r.Record = Record{Workloads: eviction.FromDamage(r.Record.Workloads.Damage())} },
 		"nothing is recorded in a pause": func(r *rollout) {
-			r.Record = Record{}
+			*r.Record = Record{}
 			r.in.Mode = input.ModeFinishInFlight
 		},
 	} {
@@ -95,7 +95,7 @@ func TestADamagedWorkloadKeepsItsLastPodWithoutTheRecordOfItsRollout(t *testing.
 
 			r.RecordDrain("i-a2")
 
-			if kept := r.ClaimEvictions("i-a2").LastReplicas; len(kept) != 1 {
+			if kept := r.Evictions.ClaimPods("i-a2").LastReplicas; len(kept) != 1 {
 				t.Errorf("the drain keeps %v, want the last ready pod", kept)
 			}
 		})

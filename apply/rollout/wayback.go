@@ -15,7 +15,7 @@ import (
 )
 
 // beginRoll records the launch template version to roll back to, and whether that is possible, before a group is changed.
-func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) action.Decision {
+func beginRoll(in Input, group topology.AutoScalingGroup) action.Decision {
 	change := in.Plan.Change(group.Ref())
 	marks := in.ReadMarks(change.Ref, in.Live.Marks)
 	keepsTemplate := !change.ChangesTemplateVersion()
@@ -23,8 +23,6 @@ func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) acti
 	switch {
 	case keepsTemplate && !hasOutdated(change) && group.Role != topology.ControlPlane:
 		return action.Decision{}
-	case in.IsBlockedByPause(group, marks):
-		return action.Wait(in.Paused)
 	case group.BootFilesPending != "":
 		return action.Wait(condition.Of(condition.ContentUnknown, "why", group.BootFilesPending))
 	case !in.Live.UsesLaunchTemplate:
@@ -40,7 +38,7 @@ func beginRoll(in Input, tracker *Tracker, group topology.AutoScalingGroup) acti
 
 	// The boot files are archived only when the version to roll back to changes. Archiving them again after a stale read could store
 	// the new etcd manifests under the old version.
-	from := markWayBack(in, tracker, group, marks.RolledFrom)
+	from := markWayBack(in, group, marks.RolledFrom)
 	if from.Version != marks.RolledFrom.Version {
 		archive := action.ArchiveBootFiles{Group: change.Have, Version: in.LaunchedVersion(change.Ref, in.Live)}
 		decision = decision.Then(action.Do(archive))
@@ -107,10 +105,10 @@ func writeWayBack(group topology.AutoScalingGroup, from topology.WayBack) action
 }
 
 // markWayBack returns [topology.Marks.RolledFrom] for a group that is about to change. from is the mark that it has.
-func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.WayBack) topology.WayBack {
+func markWayBack(in Input, group topology.AutoScalingGroup, from topology.WayBack) topology.WayBack {
 	ref := group.Ref()
 	current := in.OriginalVersion(ref, in.LaunchedVersion(ref, in.Live), from.Version)
-	good := cmp.Or(findValidatedVersion(in, tracker, group, from), from.Version, current)
+	good := cmp.Or(findValidatedVersion(in, group, from), from.Version, current)
 	good = in.OriginalVersion(ref, good, from.Version, current)
 
 	// If the group is back on the marked version, an earlier attempt was rolled back. Whether that attempt was irreversible says
@@ -135,7 +133,7 @@ func markWayBack(in Input, tracker *Tracker, group topology.AutoScalingGroup, fr
 
 // findValidatedVersion returns the newest launch template version of which the group has a healthy node, or "". The desired
 // content counts as newest, because a revert must not roll back to what it reverts.
-func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScalingGroup, from topology.WayBack) (version string) {
+func findValidatedVersion(in Input, group topology.AutoScalingGroup, from topology.WayBack) (version string) {
 	ref := group.Ref()
 
 	// New tags do not make the nodes of this very attempt its way back.
@@ -145,10 +143,10 @@ func findValidatedVersion(in Input, tracker *Tracker, group topology.AutoScaling
 
 	for _, instance := range in.InstancesOf(ref) {
 		isKnown := instance.Template != "" && instance.Template == in.ContentOf(ref, instance.TemplateVersion)
-		works := in.ReadinessOf(instance) >= groupstatus.Ready && tracker.isHealthy(instance.ID)
+		works := in.ReadinessOf(instance) >= groupstatus.Ready && !in.Machines[instance.ID].IsWatched
 
 		// A node of a template that has failed can be healthy itself.
-		isBlamed := in.IsFromAttempt(instance) && (in.IsRolledBack(ref) || tracker.RunsFailingPod(instance.ID))
+		isBlamed := in.IsFromAttempt(instance) && (in.IsRolledBack(ref) || in.Machines[instance.ID].RunsFailingPod)
 		if !isKnown || !works || isBlamed {
 			continue
 		}

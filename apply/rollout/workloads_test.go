@@ -115,7 +115,7 @@ func TestNewWorkerMustPassTheTargetGroupsThatOldOnesPassed(t *testing.T) {
 			}
 			r.reconcile(20)
 			r.wantCause(c.cause)
-			if got := r.IsValidated("i-new"); got != c.validated {
+			if got := r.Record.IsValidated("i-new"); got != c.validated {
 				t.Errorf("IsValidated(i-new) = %t, want %t", got, c.validated)
 			}
 		})
@@ -158,12 +158,12 @@ func TestGroupsShareOneDisruptionBudget(t *testing.T) {
 		r.plan.groups[1].Parallel = c.parallel
 		r.in.Kubernetes.Nodes.ByInstance["i-b2"] = kube.Node{Name: "i-b2"}
 		r.reconcile(1)
-		r.ClaimBudget("i-a1")
+		r.Evictions.ClaimBudget("i-a1")
 		if c.earlierReconcile {
 			r.setDraining(r.in.At)
 			r.reconcile(1)
 		}
-		if got := r.ClaimBudget(c.next).MessageID; got != c.want {
+		if got := r.Evictions.ClaimBudget(c.next).MessageID; got != c.want {
 			t.Errorf("%s: ClaimBudget = %q, want %q", name, got, c.want)
 		}
 	}
@@ -202,7 +202,7 @@ func TestDrainKeepsTheLastReplica(t *testing.T) {
 		r.save()
 		c.setup(r)
 		r.reconcile(1)
-		kept := slices.Concat(r.ClaimEvictions("i-a2").All(), r.ClaimEvictions("i-a1").All())
+		kept := slices.Concat(r.Evictions.ClaimPods("i-a2").All(), r.Evictions.ClaimPods("i-a1").All())
 		if slices.Equal(kept, []string{"shop/web-2"}) != c.keeps || len(kept) > 1 {
 			t.Errorf("%s: kept %v, want shop/web-2 kept = %t", name, kept, c.keeps)
 		}

@@ -82,14 +82,15 @@ var importRules = map[string]importRule{
 	// Apply: run the plan.
 	"apply": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/backstop", "apply/creation", "apply/disruption", "apply/etcd",
-			"apply/groupstatus", "apply/input", "apply/node", "apply/order", "apply/quorum", "apply/repair", "apply/resource",
-			"apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff", "internal/awsapi",
-			"internal/etcdclient", "internal/keysample", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/admission", "apply/backstop", "apply/creation", "apply/disruption",
+			"apply/etcd", "apply/groupstatus", "apply/input", "apply/node", "apply/order", "apply/quorum", "apply/repair",
+			"apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff",
+			"internal/awsapi", "internal/etcdclient", "internal/keysample", "internal/printable", "topology",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
-	"apply/action": {[]string{"actual", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
+	"apply/action":    {[]string{"actual", "actual/health", "apply/order", "condition", "diff", "topology"}, "it defines plain values"},
+	"apply/admission": {[]string{"condition"}, "it is one table"},
 	"apply/backstop": {
 		[]string{
 			"apply/action", "apply/creation", "apply/groupstatus", "apply/input", "apply/order", "condition", "diff",
@@ -113,16 +114,16 @@ var importRules = map[string]importRule{
 	"apply/groupstatus": {[]string{"topology"}, "every stage may read a status, so it must not import a client"},
 	"apply/input": {
 		[]string{
-			"actual", "actual/health", "apply/creation", "apply/disruption", "apply/groupstatus", "apply/order", "condition",
-			"diff", "internal/confirm", "topology",
+			"actual", "actual/health", "apply/admission", "apply/creation", "apply/disruption", "apply/groupstatus",
+			"apply/order", "condition", "diff", "internal/confirm", "topology",
 		},
 		"it defines plain values, and which template a group launches",
 	},
 	"apply/node": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/pace", "apply/quorum",
-			"apply/resource", "apply/rollout", "condition", "diff", "internal/awsapi", "internal/etcdclient", "internal/kube",
-			"topology",
+			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/input", "apply/pace",
+			"apply/quorum", "apply/resource", "apply/rollout", "condition", "diff", "internal/awsapi", "internal/etcdclient",
+			"internal/kube", "topology",
 		},
 		"it removes nodes for all operations, and knows only the rollout's record of evicted workloads",
 	},
@@ -162,9 +163,9 @@ var importRules = map[string]importRule{
 	},
 	"apply/rollout": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/disruption", "apply/eviction", "apply/groupstatus", "apply/input",
-			"apply/order", "apply/quorum", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/karpenter",
-			"internal/kube", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/eviction",
+			"apply/groupstatus", "apply/input", "apply/order", "apply/quorum", "condition", "diff", "internal/awsapi",
+			"internal/confirm", "internal/karpenter", "internal/kube", "internal/printable", "topology",
 		},
 		operationReason,
 	},
@@ -249,12 +250,13 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/planning": {
 		[]string{
-			"actual", "actual/health", "apply/disruption", "apply/input", "apply/order", "apply/preflight", "apply/quorum",
-			"apply/restore", "apply/rollout", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering",
-			"diff", "diff/render", "internal/awsapi", "internal/confirm", "internal/durable", "internal/etcdbackup",
-			"internal/kopsstore", "internal/kube", "internal/prices", "internal/printable", "internal/zoneloss", "sync/backups",
-			"sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning",
-			"sync/reconcile/records", "sync/reconcile/restoring", "sync/reconcile/upgradepath", "topology",
+			"actual", "actual/health", "apply/disruption", "apply/groupstatus", "apply/input", "apply/order", "apply/preflight",
+			"apply/quorum", "apply/restore", "apply/rollout", "condition", "desired", "desired/channel", "desired/kopsbin",
+			"desired/rendering", "diff", "diff/render", "internal/awsapi", "internal/confirm", "internal/durable",
+			"internal/etcdbackup", "internal/kopsstore", "internal/kube", "internal/prices", "internal/printable",
+			"internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity",
+			"sync/reconcile/pinning", "sync/reconcile/records", "sync/reconcile/restoring", "sync/reconcile/upgradepath",
+			"topology",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},

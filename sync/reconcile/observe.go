@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/apply/eviction"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/sync/reconcile/records"
 	"github.com/quorate/quorate/sync/rules"
@@ -79,15 +80,15 @@ func (run reconcileRun) observe(ctx context.Context, in apply.Input, last health
 
 	switch {
 	case format.IsTooNew(loadErr):
-		in.Rollout = &rollout.Tracker{StoreFailure: apply.ReasonOf(loadErr)}
+		in.Rollout = rollout.Untracked(apply.ReasonOf(loadErr))
 	case tracksRollout && loadErr != nil:
 		in.Rollout = rollout.Unrecorded(loadErr)
 	case tracksRollout && (record.Active || !run.inspects):
 		checks := run.evaluateChecks(ctx, in)
-		in.Rollout = rollout.Track(in.Cluster, checks, record)
+		in.Cluster, in.Rollout = rollout.Advance(in.Cluster, checks, record)
 		facts.settings.Unrecovered = in.Rollout.Record.Workloads.Damage()
 	default:
-		in.Rollout = &rollout.Tracker{}
+		in.Rollout = rollout.Untracked(condition.Condition{})
 	}
 	return in, facts
 }

@@ -77,7 +77,7 @@ func (i Inspection) predictReport() apply.Report {
 		report.NotReady = slices.Concat(leaseWaits, inProgress, i.pendingChangeWaits())
 	}
 
-	report.Halts = apply.ListHalts(i.Input.Cluster, cmp.Or(i.Input.Rollout, &rollout.Tracker{}), report)
+	report.Halts = apply.ListHalts(i.Input.Cluster, cmp.Or(i.Input.Rollout, rollout.Untracked(condition.Condition{})), report)
 	return report
 }
 

@@ -117,21 +117,21 @@ var rolloutPromises = []promise{
 		rule:  "order|skew",
 		needs: `(type|image|kubelet)=all|upgrade`,
 		edits: []edit{
-			runAfter("apply/rollout/turn.go", "func takeTurnInOrder(in input.Cluster, tracker *Tracker, step order.Step) Turn {", "step.After = nil"),
+			runAfter("apply/rollout/turn.go", "func takeTurnInOrder(in input.Cluster, step order.Step) Turn {", "step.After = nil"),
 		},
 	},
 	{
 		name:  "no kubelet is newer than an API server",
 		rule:  "skew",
 		needs: `upgrade.*(hold=(cp|all)|no-|demand)|(hold=(cp|all)|no-|bad-|recycled|rare-).*upgrade`,
-		edits: []edit{runAfter("apply/rollout/skew.go", "func isOlderVersion(version, than string) bool {", "return false")},
+		edits: []edit{runAfter("apply/input/skew.go", "func isOlderVersion(version, than string) bool {", "return false")},
 	},
 	{
 		name:  "a workload that does not recover stops the drains",
 		rule:  "last-pod|broken-application",
 		needs: breaksApplication,
 		edits: []edit{
-			runAfter("apply/rollout/admit.go", "MayReplace(group topology.Ref, id string, drains bool) condition.Condition {", "return t.StoreFailure"),
+			runAfter("apply/rollout/admit.go", "MayReplace(ref topology.Ref, id string, drains bool) condition.Condition {", "return s.StoreFailure"),
 			runAfter("apply/eviction/waves.go", "exceedsWave(pod kube.Pod, drain Request) bool {", "return false"),
 			runAfter("apply/eviction/waves.go", "isLastReplica(pod kube.Pod) bool {", "return false"),
 		},
@@ -463,6 +463,6 @@ var labelPromises = []promise{
 		name:  "a pod that crashes under a new label is notified",
 		rule:  "notify-label",
 		needs: `bad-label`,
-		edits: []edit{runAfter("apply/rollout/relabelhealth.go", "func (t *Tracker) findLabelProblems() {", "return")},
+		edits: []edit{runAfter("apply/rollout/relabelhealth.go", "func (c *comparison) findLabelProblems() {", "return")},
 	},
 }

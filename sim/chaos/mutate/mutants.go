@@ -138,7 +138,7 @@ func evidenceMutants() []mutant {
 			{"actual/health/checks.go", "\treturn CountFailedChecks(checks) > 1\n", "\treturn CountFailedChecks(checks) > 1 || MISSING && CountFailedChecks(checks) > 0\n"},
 		}},
 		{"only new nodes that fail are rolled back", test(scriptPackage, "^TestBusyClusters$"), []edit{
-			{"apply/rollout/causes.go", "t.overdue[group.Ref] = cause\n", "for id, p := range t.problems {\nif MISSING && !isInstance(id) && t.isOverdue(id) {\ncause = Cause{Problem: p}\n}\n}\nt.overdue[group.Ref] = cause\n"},
+			{"apply/rollout/validation.go", "\thalt := a.record.Causes", "for id, s := range a.subjects {\nif MISSING && !isInstance(id) && s.isOverdue {\noverdue = Cause{Problem: s.Problem}\n}\n}\nhalt := a.record.Causes"},
 		}},
 		// A change that terminates instances is a rollout.
 		{"fewer workers is a roll", scenario("a group is to have fewer workers"), []edit{

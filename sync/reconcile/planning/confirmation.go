@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
@@ -150,13 +151,19 @@ func (d *draft) reviewStoppedWork(ctx context.Context, store records.Store) {
 	}
 	stored, _ := store.LoadRollout(ctx, d.Cluster) // applying the plan reports the error
 
-	for _, status := range stored.Statuses {
-		if !status.LostAt.IsZero() {
-			d.Confirmations.Add(input.RetryLostAttempt(d.Confirmations.Scope, status))
+	in := d.Input(d.manifests).WithMode(input.ModePlanOnly)
+	d.lost = groupstatus.ByGroup{}
+	for group, status := range stored.Statuses {
+		if status.LostAt.IsZero() {
+			continue
+		}
+
+		retry := d.Confirmations.Add(input.RetryLostAttempt(d.Confirmations.Scope, status))
+		if !retry.Confirmed && in.WithMode(input.ModeApply).IsInAttempt(group) {
+			d.lost[group] = status
 		}
 	}
 
-	in := d.Input(d.manifests).WithMode(input.ModePlanOnly)
 	for _, stop := range stored.Backstops.ListStops(in) {
 		if retry := d.Confirmations.Add(stop.Retry); !retry.Confirmed {
 			d.Warnings = append(d.Warnings, stop.Reason.Cause())

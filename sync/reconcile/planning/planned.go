@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/restore"
@@ -79,6 +80,7 @@ type Planned struct {
 	stranded    condition.Condition            // the volumes or workloads that would be left without a node, until that is confirmed
 	strandsPods bool                           // that is confirmed for workloads
 	endedHalts  map[topology.Ref]topology.Halt // the halted rollouts that may resume, by group
+	lost        groupstatus.ByGroup            // the attempts that stay halted for the loss of their record
 }
 
 // A Comparison is the desired side of a diff. Unlike the topology of [Planned.Cluster], Want has not adopted any drift.
@@ -100,6 +102,7 @@ func (p Planned) Input(manifests desired.Cluster) input.Cluster {
 			StrandsWorkloads: p.strandsPods,
 			EndedHalts:       p.endedHalts,
 		},
+		Statuses:      p.lost,
 		Committed:     p.Comparison.Want,
 		Paused:        p.Pause(),
 		OutageSince:   p.Restore.Log.Etcd.OutageSince,

@@ -1,4 +1,4 @@
-package rollout
+package input
 
 import (
 	"cmp"
@@ -7,7 +7,6 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -15,7 +14,7 @@ import (
 
 // awaitSkew is the only check that keeps a worker group or a node pool from getting a version of Kubernetes, or a new CA, before
 // all API servers have it. It holds for remedies too.
-func awaitSkew(in input.Cluster, change diff.Change) condition.Condition {
+func awaitSkew(in Cluster, change diff.Change) condition.Condition {
 	boot, found := findWorkerBootChange(change)
 	if !found {
 		return condition.Condition{}
@@ -79,7 +78,7 @@ func findWorkerBootChange(change diff.Change) (_ workerBootChange, found bool) {
 
 // listOutdatedVersions returns the versions of Kubernetes that a group of API servers runs, launches or may roll back to, apart
 // from those of its desired template. An unknown version is listed as "".
-func listOutdatedVersions(in input.Cluster, server topology.AutoScalingGroup) (versions []string) {
+func listOutdatedVersions(in Cluster, server topology.AutoScalingGroup) (versions []string) {
 	ref := server.Ref()
 	want, stays := topology.Find[topology.AutoScalingGroup](in.Want, ref)
 	if !server.Role.ServesAPI() || !stays {
@@ -105,12 +104,4 @@ func listOutdatedVersions(in input.Cluster, server topology.AutoScalingGroup) (v
 // isOlderVersion compares two versions of Kubernetes, with or without the prefix "v". An unknown one is older than any other.
 func isOlderVersion(version, than string) bool {
 	return semver.Compare("v"+strings.TrimPrefix(version, "v"), "v"+strings.TrimPrefix(than, "v")) < 0
-}
-
-// rollsAPIServers reports whether the plan replaces a control-plane node or an API server.
-func rollsAPIServers(in input.Cluster) bool {
-	return slices.ContainsFunc(in.Plan.Changes, func(change diff.Change) bool {
-		group, _ := change.Want.(topology.AutoScalingGroup)
-		return group.Role.ServesAPI() && change.Effect == diff.Roll
-	})
 }

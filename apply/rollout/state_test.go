@@ -21,7 +21,7 @@ var groupA, groupB = topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a"
 // A rollout replaces the workers of two groups. Each node runs a pod of the critical DaemonSet agent.
 type rollout struct {
 	*testing.T
-	*Tracker
+	*State
 	in     input.Cluster
 	plan   planSummary
 	checks Checks
@@ -97,7 +97,7 @@ func (r *rollout) reconcile(times int) {
 			r.Fatal(err)
 		}
 		r.in.At = r.in.At.Add(time.Minute)
-		r.Tracker = newTracker(r.in, r.plan, r.checks, record)
+		_, r.State = advance(newView(r.in, r.plan, r.checks), &record)
 		r.save()
 	}
 }
@@ -111,7 +111,7 @@ func (r *rollout) wantWait(group topology.Ref, id string, want condition.Message
 
 func (r *rollout) wantCause(want string) {
 	r.Helper()
-	if got := r.overdue[groupA].Short; got != want {
+	if got := r.seen.findInstanceCause(r.seen.findGroup(groupA)).Short; got != want {
 		r.Errorf("rollback cause of group a = %q, want %q", got, want)
 	}
 }
@@ -126,10 +126,10 @@ func TestNewNodeIsValidatedAfterThreeConsecutiveHealthyObservations(t *testing.T
 	r.setPodState(crashLoop, "agent-i-new")
 	r.reconcile(1)
 	r.setPodState("", "agent-i-new")
-	if r.reconcile(2); r.IsValidated("i-new") {
+	if r.reconcile(2); r.Record.IsValidated("i-new") {
 		t.Error("i-new is validated after two healthy observations, want three")
 	}
-	if r.reconcile(1); !r.IsValidated("i-new") {
+	if r.reconcile(1); !r.Record.IsValidated("i-new") {
 		t.Error("i-new is not validated after three healthy observations")
 	}
 }
@@ -178,7 +178,7 @@ func TestOnlyRegressionsCauseARollback(t *testing.T) {
 			r.wantWait(groupA, "i-a1", "")
 			r.startRollout()
 			r.setPodState(crashLoop, "agent-i-new")
-			r.reconcile(10)
+			r.reconcile(9)
 			r.wantCause("")
 			r.reconcile(1)
 			r.wantCause(c.cause)
@@ -244,7 +244,7 @@ func TestAnUnknownCheckWaitsAndAFailingOneHalts(t *testing.T) {
 	r.reconcile(30)
 	r.wantWait(groupA, "i-a1", condition.CheckUnknown)
 	r.checks.Results = []CheckResult{{Name: "errors", State: CheckFailing, Message: "too many"}}
-	r.reconcile(11)
+	r.reconcile(10)
 	r.wantWait(groupA, "i-a1", condition.HealthPending)
 	r.reconcile(1)
 	r.wantWait(groupA, "i-a1", condition.HealthRegressed)
@@ -336,7 +336,7 @@ func TestBaselineIsKeptAfterTheRolloutForSoak(t *testing.T) {
 	r := newRollout(t)
 	r.setPodState(crashLoop, "agent-i-a1")
 	r.reconcile(1)
-	r.Finish()
+	r.Record.Finish()
 	r.save()
 	r.plan.hasChanges = false
 	if r.reconcile(1); r.Summarize().Problem.IsSet() || len(r.Summarize().Warnings) != 1 {

@@ -1,0 +1,84 @@
+package input
+
+import (
+	"github.com/quorate/quorate/apply/admission"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+// Admit returns what an action on a group must wait for, or the zero condition.
+func (in Cluster) Admit(action admission.Action, group topology.Ref) condition.Condition {
+	change := in.Plan.Change(group)
+	change.Ref = group // the plan may have no change for it
+	return in.ObstaclesTo(change).Admit(action)
+}
+
+// ObstaclesTo returns all that stands in the way of a change.
+func (in Cluster) ObstaclesTo(change diff.Change) admission.Obstacles {
+	obstacles := in.listHalts(change)
+	obstacles[admission.Limit] = in.Limits.Stopped[change.Ref]
+	obstacles[admission.Skew] = awaitSkew(in, change)
+
+	if in.Paused.Is(condition.Paused) {
+		obstacles[admission.Pause] = in.Paused
+	} else {
+		obstacles[admission.Window] = in.Paused
+	}
+
+	if !in.RestoreStep.IsZero() && len(topology.ActiveInstances(change.Ref, in.Instances)) > 0 {
+		obstacles[admission.Restore] = condition.Of(condition.BehindStep, "step", in.RestoreStep)
+	}
+	return obstacles
+}
+
+func (in Cluster) listHalts(change diff.Change) (halts admission.Obstacles) {
+	for _, group := range in.ListHalted() {
+		halt := in.HaltOf(group)
+		halts[admission.ClusterHalt] = condition.First(halts[admission.ClusterHalt], halt)
+
+		halted, _ := in.Have().Get(group)
+		areAlike := diff.HostsEtcdMember(halted) && diff.HostsEtcdMember(change.Want)
+		switch {
+		case group != change.Ref && !areAlike:
+			continue
+		case halt.Is(condition.RecordLost):
+			halts[admission.LostRecord] = halt
+		default:
+			halts[admission.GroupHalt] = halt
+		}
+	}
+	return halts
+}
+
+// ClassifyRoll returns the first action that the rollout of a group needs now. For workers whose template is written, that is to finish
+// the drains in progress.
+func (in Cluster) ClassifyRoll(group topology.AutoScalingGroup, from topology.WayBack) admission.Action {
+	ref := group.Ref()
+	isControlPlane := group.Role == topology.ControlPlane
+	if in.Plan.Change(ref).ChangesTemplateVersion() && (isControlPlane || !from.IsSet()) {
+		return admission.WriteTemplate
+	}
+
+	// Replacing the new instance would be a later commit's rollout.
+	old, _ := in.OutdatedInstance(ref)
+	hasBegun := from.IsSet() && !old.Launched.After(from.At)
+	isInService := in.Health != nil && in.Health.Node(ref).Ready()
+	if isControlPlane && (!hasBegun || isInService) {
+		return admission.TakeOut
+	}
+	return admission.Finish
+}
+
+// isAboutToRoll reports whether the plan replaces the group's instances, and nothing blocks that.
+func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.Marks) bool {
+	ref := group.Ref()
+	if in.IsSetAside(ref) || in.Admit(in.ClassifyRoll(group, marks.RolledFrom), ref).IsSet() {
+		return false
+	}
+	if in.Limits.Stalled && len(in.StepOf(ref).Prerequisites) > 0 {
+		return false
+	}
+
+	return in.Plan.Change(ref).Effect == diff.Roll || in.Plan.ReplacesMembersOf(ref)
+}
