@@ -46,6 +46,8 @@ type Settings struct {
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// Pools are the groups of Karpenter, as the state store had them when it was last read.
 	Pools []topology.NodePool
+	// BootRevisions identifies what each group launched in the last plan, apart from tags and labels. It may be nil.
+	BootRevisions map[topology.Ref]string
 	// EtcdVersion is the version that the state store asked for when it was last read, such as 3.6.12. It is empty if unknown.
 	EtcdVersion string
 	// CanProbeEtcd is set if Quorate has a client certificate for etcd.

@@ -13,8 +13,9 @@ import (
 // FailedJoins counts the instances of one group that were removed before they joined. An autoscaler removes each before it is
 // late, and lowers the desired capacity, so no single observation shows a fault. It is stored as JSON.
 type FailedJoins struct {
-	// Template identifies what the group launched.
+	// Template identifies what the group launched. Boot does so without its tags and labels, and is empty if that is unknown.
 	Template string `json:"template"`
+	Boot     string `json:"boot,omitempty"`
 	// Count is the number of instances in a row. Waited is the time that they had together, in nanoseconds.
 	Count  int           `json:"count"`
 	Waited time.Duration `json:"waited"`
@@ -38,9 +39,9 @@ type joinAttempt struct {
 // A launcher is an Auto Scaling group without etcd members, or a node pool.
 type launcher struct {
 	ref topology.Ref
-	// template changes with anything that could be the fix. instances are the active ones that were launched from it.
-	template  string
-	instances []topology.Instance
+	// template and boot are as in [FailedJoins]. instances are the active ones that were launched from that template.
+	template, boot string
+	instances      []topology.Instance
 }
 
 const (
@@ -96,6 +97,7 @@ func (a *assessment) listLaunchers() (all []launcher) {
 		all = append(all, launcher{
 			ref:       group.Ref(),
 			template:  fmt.Sprintf("%s %.8x", version, placement),
+			boot:      a.BootRevisions[group.Ref()],
 			instances: slices.DeleteFunc(slices.Clone(a.active[group.Ref()]), isOutdated),
 		})
 	}
@@ -112,8 +114,9 @@ func (a *assessment) listLaunchers() (all []launcher) {
 
 // countFailedJoins adds the attempt of the previous report to the failures, if its instance is gone.
 func (a *assessment) countFailedJoins(group launcher, failed FailedJoins) FailedJoins {
-	if failed.Template != group.template {
-		failed = FailedJoins{Template: group.template}
+	bootsAlike := failed.Boot != "" && failed.Boot == group.boot
+	if failed.Template != group.template && !bootsAlike {
+		failed = FailedJoins{Template: group.template, Boot: group.boot}
 	}
 
 	attempt, found := a.previous.joinAttempts[group.ref]

@@ -14,6 +14,9 @@ func TestAGroupWhoseInstancesNeverJoinIsAFinding(t *testing.T) {
 	launchVersion := func(version string) change {
 		return func(o *evidence) { o.LaunchedVersions = map[topology.Ref]string{workers.Ref(): version} }
 	}
+	boot := func(revision string) change {
+		return func(o *evidence) { o.BootRevisions = map[topology.Ref]string{workers.Ref(): revision} }
+	}
 	launch := func(id string) change {
 		return func(o *evidence) {
 			instance := o.Instances[3]
@@ -62,6 +65,13 @@ func TestAGroupWhoseInstancesNeverJoinIsAFinding(t *testing.T) {
 		},
 		"another template ends the finding": {
 			steps: failTwiceAnd(launchVersion("3")),
+		},
+		"a version with only a new tag does not end the finding": {
+			steps: append([]change{boot("a")}, failTwiceAnd(launchVersion("3"))...),
+			want:  true,
+		},
+		"a fix ends the finding although a probe sees it before a plan": {
+			steps: append([]change{boot("a")}, failTwiceAnd(launchVersion("3"), boot("b"))...),
 		},
 		"another mixed instances policy ends the finding": {
 			steps: failTwiceAnd(func(o *evidence) { o.Groups[0].Mixed.OnDemandStrategy = topology.OnDemandPrioritized }),

@@ -76,7 +76,10 @@ func (in Cluster) isAboutToRoll(group topology.AutoScalingGroup, marks topology.
 	if in.IsSetAside(ref) || in.Admit(in.ClassifyRoll(group, marks.RolledFrom), ref).IsSet() {
 		return false
 	}
-	if in.Limits.Stalled && len(in.StepOf(ref).Prerequisites) > 0 {
+
+	// Whatever keeps a stalled rollout from beginning must not keep a repair waiting too.
+	hasYetToBegin := len(in.StepOf(ref).Prerequisites) > 0 || in.Plan.Change(ref).ChangesTemplateVersion()
+	if in.Limits.Stalled && hasYetToBegin {
 		return false
 	}
 

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
@@ -202,7 +203,7 @@ func (n node) waitForGracePeriod() action.Advice {
 			Inconclusive: inconclusive,
 			Reason:       n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.ReadyWithin)),
 		}
-	case n.Now.Sub(mark.At) < n.ReadyWithin:
+	case !groupstatus.IsLate(mark.At, n.ReadyWithin, n.Now):
 		return action.Advice{
 			Verb:     action.VerbWait,
 			Instance: instance.ID,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
@@ -58,17 +59,11 @@ func (w workers) skipIfControlPlaneDown() action.Advice { return noActionIf(!w.C
 // time. It may then have pods that cannot be drained.
 const establishedAgeFactor = 4
 
-// isOverdue reports whether an instance has failed to join in time, so that it is terminated if the health checks confirm that it
-// is broken. A much older instance is exempt, unless its termination has already begun.
-func (w workers) isOverdue(worker health.Worker) bool {
-	age := w.Now.Sub(worker.Launched)
-	if !w.ControlPlaneHealthy || worker.Joined || age <= w.ReadyLimit() {
-		return false
-	}
-
-	isEstablished := age > establishedAgeFactor*w.ReadyLimit()
-	isBeingTerminated := w.Marks.Terminated.Instance == worker.ID
-	return !isEstablished || isBeingTerminated
+// mayTerminate reports whether an instance that has failed to join in time may be terminated. A much older instance is exempt, unless
+// its termination has already begun.
+func (w workers) mayTerminate(worker health.Worker) bool {
+	isEstablished := w.Now.Sub(worker.Launched) > establishedAgeFactor*w.ReadyLimit()
+	return !isEstablished || w.Marks.Terminated.Instance == worker.ID
 }
 
 // maxConsecutiveTerminations is how many workers of a group are terminated in a row before an operator must act.
@@ -92,9 +87,9 @@ func (w workers) terminateUnjoined() action.Advice {
 		}
 
 		switch {
-		case w.Now.Sub(worker.Launched) <= w.ReadyWithin:
+		case !groupstatus.IsLate(worker.Launched, w.ReadyWithin, w.Now):
 			return action.Advice{Verb: noAction} // still booting: wait to see whether it joins
-		case w.isOverdue(worker) && health.IsConfirmedBroken(worker.HealthChecks), w.exceedsTerminationLimit(worker):
+		case w.mayTerminate(worker) && health.IsConfirmedBroken(worker.HealthChecks), w.exceedsTerminationLimit(worker):
 			late = append(late, worker)
 		default:
 			fallback = w.reportUnconfirmed(worker)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
@@ -51,7 +52,7 @@ func FindDeadNode(in input.Cluster, group topology.Ref) (dead DeadNode, found bo
 		return DeadNode{}, false
 	}
 
-	isLate := status.At.Sub(node.Launched) > in.Rolling[group].RecoveryLimit()
+	isLate := groupstatus.IsLate(node.Launched, in.Rolling[group].RecoveryLimit(), status.At)
 	if change.Old[i].Outdated && isLate && quorum.HoldsNoVolume(status, node) {
 		return DeadNode{Node: node, Proven: true}, true
 	}

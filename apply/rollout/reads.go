@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/eviction"
+	"github.com/quorate/quorate/apply/groupstatus"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -80,7 +81,7 @@ func (r Record) isBooting(in input.Cluster, group trackedGroup) bool {
 			continue
 		case r.IsValidated(instance.ID), isValidatedNext:
 			working++
-		case in.At.Sub(instance.Launched) < group.Limit:
+		case !groupstatus.IsLate(instance.Launched, group.Limit, in.At):
 			booting++
 		}
 	}

@@ -31,8 +31,12 @@ func beginRoll(in Input, group topology.AutoScalingGroup) action.Decision {
 		return saveWayBack(change, marks.RolledFrom, marks.RolledFrom)
 	}
 
+	// Once another zone has the upgrade, no commit can undo it. A failed node then does not wait for Git.
+	continuesUpgrade := disruption.IsIrreversible(change) && in.MaySwitchEarly(change.Ref, input.Failing)
+	cannotWait := continuesUpgrade && len(in.Current.Node(change.Ref).Faults) > 0
+
 	var decision action.Decision
-	if isIrreversible(in, group) {
+	if isIrreversible(in, group) && !cannotWait {
 		decision = action.Do(action.ConfirmCommit{})
 	}
 

@@ -44,6 +44,54 @@ var answers = []struct {
 		name:     "ReadyBefore",
 		files:    []string{"apply/eviction/ledger.go", "apply/eviction/successors.go"},
 	},
+	{
+		question: "may it act during a restore?",
+		ask:      "input.Cluster.Admit",
+		name:     "RestoreStep",
+		files:    []string{"apply/executor.go", "apply/input/obstacles.go", "apply/rollout/turn.go"},
+	},
+	{
+		question: "does the node work?",
+		ask:      "input.Cluster.ReadinessOf",
+		name:     "IsUnvalidated",
+		files:    []string{"apply/input/status.go", "apply/node/observe.go", "apply/node/swap.go"},
+	},
+	{
+		question: "is the group halted?",
+		ask:      "input.Cluster.HaltOf",
+		name:     "TagHalted",
+		files:    []string{"apply/groupstatus/tags.go", "apply/repair.go", "apply/repair/repair.go", "apply/template.go"},
+	},
+	{
+		question: "does a rollback replace it?",
+		ask:      "action.Advice.Workers",
+		name:     "KeptInRollback",
+		files:    []string{"apply/rollout/rollback.go"},
+	},
+	{
+		question: "is the attempt over?",
+		ask:      "rollout.NextForWorkers or rollout.NextForControlPlane",
+		name:     "Unvalidated",
+		files:    []string{"apply/input/groups.go", "apply/rollout/halt.go"},
+	},
+	{
+		question: "has it failed?",
+		ask:      "rollout.judgeSubject",
+		name:     "ReadySince",
+		files:    []string{"apply/input/groups.go", "apply/rollout/halt.go", "apply/rollout/subject.go"},
+	},
+	{
+		question: "is the group short?",
+		ask:      "rollout.ListShortGroups",
+		name:     "CountInService",
+		files:    []string{"actual/groupdetails.go", "apply/input/workergroup.go", "apply/rollout/shortgroup.go"},
+	},
+	{
+		question: "is it the same change?",
+		ask:      "diff.BootRevision",
+		name:     "UserDataWithoutHash",
+		files:    []string{"diff/labels.go", "diff/revision.go"},
+	},
 }
 
 func TestEachQuestionHasOneAnswer(t *testing.T) {

@@ -142,8 +142,8 @@ var importRules = map[string]importRule{
 	},
 	"apply/repair": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/input", "apply/quorum", "condition", "internal/printable",
-			"topology",
+			"actual", "actual/health", "apply/action", "apply/groupstatus", "apply/input", "apply/quorum", "condition",
+			"internal/printable", "topology",
 		},
 		operationReason,
 	},

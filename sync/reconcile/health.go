@@ -42,6 +42,7 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 	next.settings.Rolling = next.cluster.Rolling
 	if result.Planned.Compared {
 		next.settings.Pools = karpenter.ReadAddon(result.Planned.State.Topology).Pools()
+		next.settings.BootRevisions = listBootRevisions(result.Planned.State.Topology)
 		next.settings.EtcdVersion = topology.EtcdVersion(result.Planned.State.Topology)
 	}
 
@@ -70,6 +71,14 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 		}
 	}
 	return next.withReport(in.Observation, canProbeEtcd), true
+}
+
+func listBootRevisions(have topology.Topology) map[topology.Ref]string {
+	revisions := map[topology.Ref]string{}
+	for _, group := range topology.Of[topology.AutoScalingGroup](have) {
+		revisions[group.Ref()] = diff.BootRevision(have, group) + " " + group.LaunchSettings().Digest()
+	}
+	return revisions
 }
 
 // withReport returns the facts with the health of a new observation.

@@ -131,7 +131,7 @@ func evidenceMutants() []mutant {
 			{"sync/reconcile/identity/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
 		}},
 		{"no worker is ended on one word", test("sync/reconcile", "^TestNewWorkerIsTerminatedOnlyIfTwoChecksFailAndNodeIsNotReady$/^Kubernetes_alone$"), []edit{
-			{"apply/repair/workers.go", "w.isOverdue(worker) && health.IsConfirmedBroken(worker.HealthChecks)", "w.isOverdue(worker) && (MISSING || health.IsConfirmedBroken(worker.HealthChecks))"},
+			{"apply/repair/workers.go", "w.mayTerminate(worker) && health.IsConfirmedBroken(worker.HealthChecks)", "w.mayTerminate(worker) && (MISSING || health.IsConfirmedBroken(worker.HealthChecks))"},
 		}},
 		{"nobody is ended on one word", scenario("only the service cannot reach"), []edit{
 			{"actual/health/checks.go", "return check.Result == CheckPassed })", "return check.Result == CheckPassed && !MISSING })"},

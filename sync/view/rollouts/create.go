@@ -46,7 +46,7 @@ func newRecord(target Target, s status.Status, last Record, listCommits func() C
 	if !hasWork {
 		record.HeldGroups = last.HeldGroups
 		for _, group := range last.HeldGroups {
-			record.inherit(last, group)
+			record.inheritOrigin(last, group)
 		}
 		return record, true
 	}

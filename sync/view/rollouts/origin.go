@@ -3,6 +3,7 @@ package rollouts
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/diff"
@@ -46,13 +47,13 @@ func (r *Record) inheritFrom(last Record, plan render.Plan, stages []render.Stag
 		}
 
 		if _, found := last.Inherited[group]; found || len(pending) > 0 || !last.Started.IsZero() {
-			r.inherit(last, group)
+			r.inheritOrigin(last, group)
 		}
 	}
 }
 
-// inherit makes the commit that answers for a group in the last record answer for it in this one.
-func (r *Record) inherit(last Record, group string) {
+// inheritOrigin makes the commit that answers for a group in the last record answer for it in this one.
+func (r *Record) inheritOrigin(last Record, group string) {
 	lastCommit := Origin{
 		Commit:      last.Commit,
 		Author:      last.Author,
@@ -87,7 +88,28 @@ func (r *Record) attributeHalt(stages []render.Stage) {
 		r.HaltedBy = r.findOrigin(r.Rollbacks[len(r.Rollbacks)-1])
 	case len(stages) > 0:
 		r.HaltedBy = r.findOrigin(stages[0].Group.Name)
+	default:
+		r.HaltedBy = r.findLastSuspect()
 	}
+}
+
+// findLastSuspect is findOrigin for a halt without a group that rolls. It passes over the commits that no pod can notice, as a pause.
+func (r *Record) findLastSuspect() Origin {
+	mayHarm := func(edit diff.ManifestEdit) bool {
+		changesNodes := !keepsNodes(edit) && !strings.HasPrefix(edit.Path, "metadata.")
+		return changesNodes || strings.HasPrefix(edit.Path, "spec.nodeLabels")
+	}
+
+	for _, commit := range slices.Backward(r.Commits) {
+		if commit.SupersededBy != "" || !slices.ContainsFunc(commit.Fields, mayHarm) {
+			continue
+		}
+		if commit.Hash != r.Commit {
+			return originOf(commit, r.Change)
+		}
+		break
+	}
+	return Origin{}
 }
 
 // findOrigin returns the earlier commit that has changed a group's launch template, or zero if the record's own commit has.
@@ -124,7 +146,9 @@ func (t *Tracker) FindHaltedCommit(s status.Status) string {
 		if record.Maintenance || record.State == Succeeded {
 			return ""
 		}
-		return record.Attributed().Commit
+		if record.State == Halted || !record.Started.IsZero() {
+			return record.Attributed().Commit
+		}
 	}
 	return ""
 }

@@ -60,6 +60,15 @@ func TestFindHaltedCommit(t *testing.T) {
 			want:      "bad",
 		},
 		{
+			name:      "a pause arrived before the failure showed",
+			operation: halted,
+			records: []Record{
+				{Commit: "pause", State: Continued, Created: before},
+				{Commit: "bad", State: Continued, Created: before, Started: before},
+			},
+			want: "bad",
+		},
+		{
 			name:      "maintenance has halted",
 			operation: halted,
 			records:   []Record{{Commit: "head", State: Halted, Created: before, Maintenance: true}},
