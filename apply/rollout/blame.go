@@ -14,7 +14,7 @@ import (
 func (a *assessment) findWorkloadCause(group trackedGroup) Cause {
 	for _, overdue := range a.subjects.list(func(s subject) bool { return s.isOverdue }) {
 		workload, wasEvicted := strings.CutPrefix(overdue.id, evictedPrefix)
-		if wasEvicted && a.failsOnlyOn(a.listNewNodes(group), workload) {
+		if wasEvicted && a.failsOnlyOnNewNodes(group, workload) {
 			return Cause{Problem: overdue.Problem, Since: overdue.since}
 		}
 	}
@@ -34,18 +34,24 @@ func (a *assessment) listNewNodes(group trackedGroup) map[string]kube.Node {
 	return nodes
 }
 
-// failsOnlyOn reports whether a workload has no ready pod on the nodes, and its failures have no other explanation.
-func (a *assessment) failsOnlyOn(nodes map[string]kube.Node, workload string) bool {
+// failsOnlyOnNewNodes reports whether a workload has no ready pod on a group's new nodes, and its failures have no other explanation.
+func (a *assessment) failsOnlyOnNewNodes(group trackedGroup, workload string) bool {
+	nodes := a.listNewNodes(group)
 	isOnThem := func(pod kube.Pod) bool { return nodes[pod.Node].Ready }
 	ready := a.ledger.Workloads[workload].Ready
 	if len(nodes) == 0 || slices.ContainsFunc(ready, isOnThem) {
 		return false
 	}
 
+	// A pod may wait for room in any full cluster. That speaks against the new nodes only if they are smaller than their predecessors.
 	var old []kube.Node
+	largeEnough := slices.Collect(maps.Values(nodes))
 	for id := range a.record.Baseline.Instances {
 		if node := a.node(id); node.Ready {
 			old = append(old, node)
+		}
+		if a.instances[id].Owner() == group.Ref {
+			largeEnough = slices.DeleteFunc(largeEnough, func(node kube.Node) bool { return node.IsSmallerThan(a.node(id)) })
 		}
 	}
 
@@ -57,7 +63,7 @@ func (a *assessment) failsOnlyOn(nodes map[string]kube.Node, workload string) bo
 			return false
 		case isOnThem(pod) && len(ready) > 0:
 			isBlamed = true
-		case pod.Node == "" && pod.Placement.FitsAny(old) && !pod.Placement.FitsAny(slices.Collect(maps.Values(nodes))):
+		case pod.Node == "" && pod.Placement.FitsAny(old) && !pod.Placement.FitsAny(largeEnough):
 			isBlamed = true
 		}
 	}

@@ -46,6 +46,14 @@ func TestWhenAWorkloadSpeaksAgainstTheNewNodes(t *testing.T) {
 		"it waits for room, which any node could have": {
 			happens: func(r *rollout) { r.webPod().Node = "" },
 		},
+		"it waits for room, and the new node is smaller than the old ones": {
+			happens: func(r *rollout) {
+				r.webPod().Node = ""
+				r.in.Kubernetes.Nodes.ByInstance["i-a2"] = kube.Node{Name: "i-a2", Ready: true, Memory: 8 << 30}
+				r.in.Kubernetes.Nodes.ByInstance["i-new"] = kube.Node{Name: "i-new", Ready: true, Memory: 4 << 30}
+			},
+			wantBlamed: true,
+		},
 		"it selects a label that only old nodes have": {
 			happens: func(r *rollout) {
 				edge := map[string]string{"pool": "edge"}

@@ -52,6 +52,8 @@ type Node struct {
 	// Labels and Taints are those of the Node object. Callers must not modify them.
 	Labels map[string]string
 	Taints []corev1.Taint
+	// MilliCPU and Memory, in bytes, are what it can allocate to pods.
+	MilliCPU, Memory int64
 
 	// priorCordon lists the parts of a cordon (see [cordonParts]) that the node had before the drain, separated by commas.
 	priorCordon string
@@ -154,6 +156,8 @@ func convertNode(n corev1.Node) Node {
 		Reason:      "its kubelet has not reported yet",
 		Labels:      n.Labels,
 		Taints:      n.Spec.Taints,
+		MilliCPU:    n.Status.Allocatable.Cpu().MilliValue(),
+		Memory:      n.Status.Allocatable.Memory().Value(),
 	}
 
 	for _, reported := range n.Status.Conditions {

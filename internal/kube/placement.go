@@ -117,6 +117,11 @@ func (n Node) Successor(from, to topology.AutoScalingGroup, zone string) Node {
 	return next.InZone(zone)
 }
 
+// IsSmallerThan reports whether a node has less CPU or memory than another, by over a tenth. Nodes of one type differ slightly.
+func (n Node) IsSmallerThan(other Node) bool {
+	return n.MilliCPU*10 < other.MilliCPU*9 || n.Memory*10 < other.Memory*9
+}
+
 // InZone returns a copy of the node with the labels of another zone.
 func (n Node) InZone(zone string) Node {
 	labels := map[string]string{}
