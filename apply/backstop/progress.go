@@ -1,7 +1,10 @@
 package backstop
 
 import (
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/apply/groupstatus"
@@ -231,7 +234,8 @@ func (p *Progress) observeWaits(waits []condition.Condition, now time.Time) {
 			blockers = append(blockers, string(wait.MessageID)+" "+wait.About)
 		}
 		if wait.Is(condition.WaitingForSnapshot) {
-			p.recordMilestone("snapshot "+hashValues(wait.About, wait.Args["progress"]), now)
+			// A step that is stuck starts another snapshot whenever the last has grown old, so only a higher percentage counts.
+			p.recordMeasure("snapshot "+hashValues(wait.About, wait.Args["what"]), findPercentage(wait.String()), now)
 		}
 	}
 
@@ -241,6 +245,14 @@ func (p *Progress) observeWaits(waits []condition.Condition, now time.Time) {
 		}
 	}
 	p.Blockers = blockers
+}
+
+var percentage = regexp.MustCompile(`\d+%`)
+
+// findPercentage returns the first percentage in a text, or zero.
+func findPercentage(text string) int {
+	percent, _ := strconv.Atoi(strings.TrimSuffix(percentage.FindString(text), "%"))
+	return percent
 }
 
 // extendDeadline moves the deadline past the waits that have a known end.
