@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/node"
 	"github.com/quorate/quorate/apply/resource"
@@ -125,7 +126,7 @@ func TestWarmPoolInstancesAreReplacedAllAtOnce(t *testing.T) {
 	claimed := topology.Instance{ID: "i-taken", Group: want.Ref(), Template: old, State: "running", Lifecycle: "Warmed:Stopped"}
 	instances = append(instances, claimed) // AWS has since taken it from the warm pool
 	plan := diff.Policy{}.Between(topologyWithOnly(t, want), topologyWithOnly(t, want), instances)
-	_, err := w.remover(plan).Roll(t.Context(), want, nil)
+	_, err := w.remover(plan).Roll(t.Context(), action.RollWorkers{Group: want})
 	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || !wait.Reason.Is(condition.InstancesEnding) {
 		t.Errorf("got %v, want to wait for terminating instances", err)
 	}
