@@ -24,7 +24,8 @@ func (r *Remover) RetryCanceledLaunches(ctx context.Context) error {
 		ref := group.Ref()
 		_, isSwapping := r.findSwap(ref)
 		isDue := r.in.At.Sub(r.in.Groups[ref].LastLaunch().FailedAt) >= relaunchDelay
-		if !r.in.HasCanceledLaunch(ref) || !isDue || isSwapping || r.in.Admit(admission.Grow, ref).IsSet() {
+		needsRetry := r.in.HasCanceledLaunch(ref) && isDue && !isSwapping
+		if !needsRetry || r.in.Admit(admission.Grow, ref).IsSet() {
 			continue
 		}
 

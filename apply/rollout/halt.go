@@ -56,7 +56,9 @@ func areWorkersRolled(group input.WorkerGroup) bool {
 	case len(group.ActiveInstances()) == 0 && group.Desired == 0: // an empty group cannot test the template
 		return !group.CannotLaunch()
 	}
-	return group.HasReadyNewInstance() && !group.Health.Unvalidated && (group.KeepsOldInstances || !hasOld)
+
+	works := group.HasReadyNewInstance() && !group.Health.Unvalidated
+	return works && (group.KeepsOldInstances || !hasOld)
 }
 
 // decideHalt is the only function that halts the rollout of a group. The name of the rule is logged with the halt.

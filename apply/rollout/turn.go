@@ -60,10 +60,11 @@ func DecideTurn(in input.Cluster, state *State, step order.Step) Turn {
 	obstacles := in.ObstaclesTo(change).WithoutHalts()
 	wait := condition.First(obstacles.Admit(classifyStep(in, change, turn.Scope)), awaitEarlierWrites(in, change))
 	isFailing := classifyGroup(in, change) == input.Failing
+	upgradesControlPlane := diff.HostsEtcdMember(change.Want) && disruption.IsIrreversible(change)
 	awaitsRestore := wait.Is(condition.BehindStep)
 
 	switch {
-	case awaitsRestore && isFailing && diff.HostsEtcdMember(change.Want) && disruption.IsIrreversible(change):
+	case awaitsRestore && isFailing && upgradesControlPlane:
 		return Turn{Scope: ScopeNone, Wait: condition.Of(condition.UpgradeAwaitsQuorum, "outage", "etcd is being restored")}
 	case awaitsRestore:
 		return waitBehind(in.RestoreStep)
