@@ -38,10 +38,7 @@ func describeRollout(planned Planned) render.Rollout {
 	stepEnds := map[topology.Ref]int{}
 	canaryEnds := map[topology.Role]int{}
 	for _, step := range planned.Steps {
-		elapsed := 0
-		for _, ref := range step.After {
-			elapsed = max(elapsed, stepEnds[ref])
-		}
+		elapsed := findStart(step, stepEnds)
 
 		group, isDrained := step.Change.DrainedGroup()
 		if !isDrained || planned.Cluster.Policy.Stopped {
@@ -77,6 +74,14 @@ func describeRollout(planned Planned) render.Rollout {
 		out.Seconds = max(out.Seconds, elapsed)
 	}
 	return out
+}
+
+// findStart returns when the last of the steps that a step waits for has ended.
+func findStart(step order.Step, stepEnds map[topology.Ref]int) (seconds int) {
+	for _, ref := range step.After {
+		seconds = max(seconds, stepEnds[ref])
+	}
+	return seconds
 }
 
 // describeStage describes the rolling update of one group. The caller adds its effect on etcd.
