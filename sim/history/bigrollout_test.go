@@ -138,7 +138,7 @@ func TestChurnHidesNoBadTemplate(t *testing.T) {
 				})
 
 				b.commitType(typeBadApp)
-				b.runUntil(time.Hour, func() bool { return b.shows(condition.HealthRegressed) || b.isRolled() })
+				b.runUntil(time.Hour, func() bool { return b.status.Operation.Halted || b.isRolled() })
 
 				t.Logf("%d nodes were drained: %s", len(b.drained), b.status.SyncReason())
 				if most := 1 + c.batches*size.surge; len(b.drained) > most {
