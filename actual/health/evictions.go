@@ -66,9 +66,10 @@ func (a *assessment) checkEvictions() {
 		finding := condition.Of(condition.WorkloadNotRecovered, "why", failure.Summary, "first", runFirst(failure.Remedy), "id", id)
 		needed := min(eviction.Ready, workloads[id].Wanted)
 		missing := needed - len(workloads[id].Ready)
+		isDown := missing == needed && needed > 1
 
 		// A finding is notified again when its cases double, or when it becomes another one.
-		if missing == needed && needed > 1 {
+		if isDown {
 			finding = condition.Of(condition.WorkloadDown, "why", failure.Summary, "first", runFirst(failure.Remedy), "id", id)
 		} else if missing > 1 {
 			finding = finding.Suffix(fmt.Sprintf("; %d of its %d pods are missing", missing, needed))
@@ -76,7 +77,7 @@ func (a *assessment) checkEvictions() {
 		}
 
 		finding = finding.WithSubject(subject(id)).WithSince(eviction.Since)
-		if eviction.IsOverdue(a.At) {
+		if isDown || eviction.IsOverdue(a.At) {
 			a.addFinding(Degraded, finding)
 		} else {
 			a.addPending(finding)

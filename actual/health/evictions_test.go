@@ -41,6 +41,12 @@ func TestAnEvictedWorkloadIsAFindingUntilItRecovers(t *testing.T) {
 			replicas: 2,
 			want:     "Degraded WorkloadDown",
 		},
+		"a workload that is down gets no more time": {
+			pods:     []kube.Pod{pending, pending},
+			replicas: 2,
+			timeLeft: time.Minute,
+			want:     "Degraded WorkloadDown",
+		},
 		"the workload needs no more pods than it had": {
 			pods:     []kube.Pod{ready, ready, pending},
 			replicas: 3,
