@@ -19,7 +19,7 @@ var (
 	RecordLost = CodeRollHalted.define("RecordLost", message{
 		actor:  Author,
 		text:   "halted: the record of the rollout of {group} is lost",
-		remedy: "revert, or set quorate.dev/confirm: {confirm}",
+		remedy: "revert, or check pods and set quorate.dev/confirm: {confirm}",
 		explanation: "The state store no longer has rollout.json, so Quorate cannot tell what the rollout has broken. Check your " +
 			"workloads before you confirm: what fails now counts as having failed before. Repairs and more capacity do not wait.",
 	})

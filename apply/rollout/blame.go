@@ -10,7 +10,7 @@ import (
 )
 
 // findWorkloadCause returns a cause if an evicted workload is overdue, fails on the group's new nodes or does not fit them, and
-// works on old ones.
+// has worked on old ones.
 func (a *assessment) findWorkloadCause(group trackedGroup) Cause {
 	for _, overdue := range a.subjects.list(func(s subject) bool { return s.isOverdue }) {
 		workload, wasEvicted := strings.CutPrefix(overdue.id, evictedPrefix)
@@ -55,13 +55,16 @@ func (a *assessment) failsOnlyOnNewNodes(group trackedGroup, workload string) bo
 		}
 	}
 
+	// A single replica may fail after any move, such as for its volume.
+	isReplicated := len(ready) > 0 || a.record.Workloads[workload].Ready > 1
+
 	isBlamed := false
 	for _, pod := range a.ledger.ListFailingSuccessors(workload) {
 		failsOnOldNode := a.record.Baseline.Instances[a.ledger.Nodes[pod.Node].Instance] && !pod.Starting
 		switch {
 		case failsOnOldNode:
 			return false
-		case isOnThem(pod) && len(ready) > 0:
+		case isOnThem(pod) && isReplicated:
 			isBlamed = true
 		case pod.Node == "" && pod.Placement.FitsAny(old) && !pod.Placement.FitsAny(largeEnough):
 			isBlamed = true

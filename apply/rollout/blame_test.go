@@ -37,6 +37,15 @@ func TestWhenAWorkloadSpeaksAgainstTheNewNodes(t *testing.T) {
 			happens:    func(*rollout) {},
 			wantBlamed: true,
 		},
+		"the old nodes have lost its other pods, which crash on the new node too": {
+			happens: func(r *rollout) {
+				for _, name := range []string{"web-2", "web-3"} {
+					r.pod(name).Node = "i-new"
+					r.setPodState(crashLoop, name)
+				}
+			},
+			wantBlamed: true,
+		},
 		"it crashes on an old node too": {
 			happens: func(r *rollout) { r.setPodState(crashLoop, "web-2") },
 		},
