@@ -380,8 +380,9 @@ func (c *cluster) addInstance(seen awssim.Instance) {
 		launchedWith: readLabeling(seen.Tags),
 		volumes:      map[string]string{},
 
-		volumeGiB:         c.smallestVolumeIn(seen.Zone),
-		hasForeignSetting: g.hasForeignSetting,
+		volumeGiB:          c.smallestVolumeIn(seen.Zone),
+		hasForeignSetting:  g.hasForeignSetting,
+		hasRefusedTemplate: g.Version == "$Latest" && g.Latest.Type == typeRefused,
 	}
 	i.Template = c.service.kops.withoutLabels(seen.Template)
 	c.addForeignTags(i)

@@ -50,6 +50,8 @@ type instance struct {
 	volumeGiB int
 	// hasForeignSetting is that of its group at its launch.
 	hasForeignSetting bool
+	// hasRefusedTemplate means that it was launched from a version with [typeRefused], which a mixed instances policy has overridden.
+	hasRefusedTemplate bool
 	// hasSettled means that it has worked in a settled cluster after its time to boot was over.
 	hasSettled bool
 	// needsUpdate means that its node has kops's annotation, or that it is over the maximum age.

@@ -359,7 +359,7 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 	isCurrent := removed.Template == g.Launches && removed.launchedAt.After(g.switchedAt) && o.isGood(g.Launches) && !removed.needsUpdate
 	isOldWorker := !removed.isControlPlane() && removed.hasSettled
 	isSound := (removed.works() || removed.isBooting() || isOldWorker) && removed.deadMember == ""
-	if !isCurrent || !isSound || removed.wasOvertaken() || removed.hasForeignSetting {
+	if !isCurrent || !isSound || removed.wasOvertaken() || removed.hasForeignSetting || removed.hasRefusedTemplate {
 		return ""
 	}
 
