@@ -49,7 +49,7 @@ var (
 		actor:  Operator,
 		text:   "halted: {why}{state}",
 		remedy: "revert, fix it, or set quorate.dev/confirm: {confirm}",
-		explanation: "An evicted workload fails on a group's new nodes, and works on old ones. The group launches its earlier template " +
+		explanation: "An evicted workload fails on a group's new nodes, and has worked on old ones. The group launches its earlier template " +
 			"again, and no node is replaced. The rollout continues if the workload recovers on a new node, or is in quorate.dev/ignore-health.",
 	})
 

@@ -202,7 +202,7 @@ func healthDelay(state health.State, findings ...condition.Condition) time.Durat
 	case state == health.Down:
 		return downDelay
 	case state == health.Degraded && slices.ContainsFunc(findings, isDamage):
-		return 0 // it has lasted for quorate.dev/ready-within already
+		return 0 // such a finding is only made once the damage has lasted
 	case !health.AreAboutWorkers(findings):
 		return problemDelay
 	}
