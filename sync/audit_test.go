@@ -206,3 +206,14 @@ func built(r reconcile.Result) reconcile.Result {
 	r.Status = status.Build(r.StatusInput())
 	return r
 }
+
+// A service can lose the lead in the middle of a reconcile. From then on it writes no audit log, like one that only plans.
+func TestNothingStartsInAServiceThatWritesNoAuditLog(t *testing.T) {
+	source := gitSource{repo: &repository{service: &Service{cfg: Config{PlanOnly: true}}}}
+
+	err := source.RecordStart(t.Context(), reconcile.Result{}, "3f2a91c")
+
+	if !errors.Is(err, errNotLeader) {
+		t.Errorf("RecordStart() = %v, want %v", err, errNotLeader)
+	}
+}

@@ -2,6 +2,7 @@ package sync
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -20,9 +21,16 @@ type gitSource struct {
 	cluster desired.Cluster
 }
 
+var errNotLeader = errors.New("this service is no longer the leader")
+
 // RecordStart opens the rollout record and then the audit record, so that both exist even if the process is killed. In this order,
 // both are uploaded before anything changes.
 func (s gitSource) RecordStart(ctx context.Context, result reconcile.Result, commit string) error {
+	recorder := s.repo.newAuditRecorder()
+	if recorder == nil {
+		return errNotLeader
+	}
+
 	if !result.Planned.Plan.Empty() {
 		result.Status = status.Build(result.StatusInput()) // the start of a change is published before it has a result
 		s.repo.rollouts.startRollout(ctx, s.cluster, commit, result.Status)
@@ -31,7 +39,7 @@ func (s gitSource) RecordStart(ctx context.Context, result reconcile.Result, com
 	if ctrl := s.repo.controller.Load(); commit == "" && ctrl != nil {
 		commit = ctrl.set.lastKnownCommit(s.cluster.Name)
 	}
-	return s.repo.newAuditRecorder().Begin(newStartRecord(result, commit))
+	return recorder.Begin(newStartRecord(result, commit))
 }
 
 // EvaluateRules decides by the rules in quorate.yaml whether a plan may proceed.
