@@ -257,6 +257,10 @@ func (d *driver) stopServices() {
 }
 
 func (d *driver) recordReport(t reconcileReport) {
+	if t.Panicked {
+		d.addViolation("%s", t.Err)
+	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.stats.Reconciles++

@@ -13,16 +13,17 @@ import (
 	"path/filepath"
 	"time"
 
+	"golang.org/x/net/proxy"
+
+	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/schedule"
-
-	"golang.org/x/net/proxy"
-
-	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/sim/chaos/observer"
 )
 
 // serviceVariable is the environment variable that makes this program run as the service.
@@ -57,6 +58,8 @@ type reconcileReport struct {
 	Converged bool
 	// Stopped is true if a rollout has halted, and the service has finished its own reaction to the halt.
 	Stopped bool
+	// Panicked is true if the service has recovered from a panic in the reconcile.
+	Panicked bool
 }
 
 // Main runs the service if this process was started as one. Programs that run chaos tests call it before anything else, as they
@@ -97,6 +100,7 @@ func (cfg serviceConfig) serve(ctx context.Context, out *json.Encoder) error {
 		line := reconcileReport{Commit: c.Digest, Converged: r.Status.Converged}
 		if r.Err != nil {
 			line.Err = r.Err.Error()
+			line.Panicked = apply.ReasonOf(r.Err).Is(condition.ReconcileCrashed)
 		} else {
 			line.State, line.Reason, line.Stopped = string(r.Report.State()), r.Report.Reason(), r.Report.IsHaltedForAuthor() && !r.Report.Acted()
 		}

@@ -94,6 +94,7 @@ func (s suite) checkMutant(ctx context.Context, m mutant, baseline func() error)
 		return fmt.Errorf("%s: %w\n%s", m.name, err, text)
 	}
 	if !failed {
+		fmt.Fprintf(s.out, "%-44s SURVIVED\n", m.name)
 		return fmt.Errorf("nobody noticed: %s", m.name)
 	}
 	fmt.Fprintf(s.out, "%-44s %6s  %s\n", m.name, time.Since(began).Round(time.Second), firstViolation(text))
