@@ -454,7 +454,7 @@ var importRules = map[string]importRule{
 	"sim/browsertest": {nil, "it runs a third-party browser, independently of the product"},
 	"sim/chaos": {
 		[]string{
-			"actual", "apply", "apply/quorum", "desired", "desired/kopsbin", "desired/rendering", "internal/awsapi",
+			"actual", "apply", "apply/quorum", "condition", "desired", "desired/kopsbin", "desired/rendering", "internal/awsapi",
 			"internal/etcdclient", "internal/keysample", "internal/kube", "sim/awssim", "sim/chaos/observer", "sim/kopsnode", "sim/kubesim", "sim/simnet",
 			"sim/socks", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning",
 			"sync/reconcile/bootfiles", "sync/schedule", "topology",
