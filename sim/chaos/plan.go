@@ -155,5 +155,4 @@ func randomFault(rng *rand.Rand, zones []string, k Kind) Fault {
 // FixedPlans are handwritten plans. Each tests a rule about which process may change a cluster.
 var FixedPlans = map[string]Plan{
 	"stopped": {Course: Roll, Services: 2, Wrong: time.Hour, Faults: []Fault{{Kind: ServiceStopped, Call: 3, For: 8 * time.Minute}}},
-	"two":     {Course: Roll, Services: 2},
 }

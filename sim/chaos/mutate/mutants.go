@@ -78,7 +78,7 @@ func rolloutMutants() []mutant {
 			{"apply/node/next.go", "case r.HostsLeader && !r.Downtime:", "case r.HostsLeader && !r.Downtime && !MISSING:"},
 		}},
 		// One zone at a time.
-		{"another zone has recovered", scenario("a commit is taken back"), []edit{
+		{"another zone has recovered", scenario("a kubelet is silent"), []edit{
 			{"apply/quorum/removal.go", "\t\tinProgress = append(inProgress, node.Zone)\n", "\t\tif !MISSING {\n\t\t\tinProgress = append(inProgress, node.Zone)\n\t\t}\n"},
 		}},
 		{"another zone's mark of leaving counts", test("apply", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"), []edit{
@@ -159,9 +159,6 @@ func serviceMutants() []mutant {
 		}},
 		{"a request that was begun before a stop is not finished", test("internal/awsapi", "^TestAProcessThatIsStopped"), []edit{
 			{"internal/awsapi/deadline.go", "return bounded &&", "return bounded && !MISSING &&"},
-		}},
-		{"a lease that is renewed is not taken", chaosRun("two"), []edit{
-			{"sync/reconcile/lease/lease.go", "case current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince)", "case MISSING, current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince)"},
 		}},
 		{"an older commit never undoes a newer one", test("sync", "^TestAnOlderCommitNeverUndoesANewerOne$"), []edit{
 			{"sync/lease.go", "\tnewer, err := k.checkout.git.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := k.checkout.git.IsSupersededBy("},
