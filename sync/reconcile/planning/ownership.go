@@ -66,7 +66,9 @@ func nextInventory(planned Planned) diff.Inventory {
 	if planned.Plan.Empty() && !planned.incomplete {
 		inventory = inventory.Existing(planned.State.Topology).WithoutHandedOver(planned.Plan)
 	}
-	return inventory.With(planned.Cluster.Topology, planned.Cluster.Policy.Lifecycles)
+
+	// The cluster's own topology has adopted reported drift, and with it whatever others have added to those resources.
+	return inventory.With(planned.Comparison.Want, planned.Cluster.Policy.Lifecycles)
 }
 
 // effectiveLifecycles returns the cluster's lifecycle overrides, plus Ignore for each kind that AWS did not allow Quorate to
