@@ -78,7 +78,7 @@ func convertAutoScalingGroups(o *discovery) {
 			BootHash:             o.launchTemplates.converted[launched].BootHash,
 			Mixed:                convertMixedInstances(group.MixedInstancesPolicy),
 			Min:                  minSize(group),
-			Max:                  int(aws.ToInt32(group.MaxSize)),
+			Max:                  SurgeOf(group).Max,
 			Subnets:              o.refsByID(splitSubnetIDs(aws.ToString(group.VPCZoneIdentifier))),
 			Zones:                slices.Sorted(slices.Values(group.AvailabilityZones)),
 			TargetGroups:         o.refsByID(group.TargetGroupARNs),
@@ -125,6 +125,21 @@ func minSize(group asgtypes.AutoScalingGroup) int {
 		}
 	}
 	return int(swap.RestoredMin(aws.ToInt32(group.MinSize)))
+}
+
+// SurgeOf returns what a group has left of its surge. Size and Max are its sizes without that, also if it has none. Quorate raises the
+// maximum size for a surge, which does not count as drift.
+func SurgeOf(group asgtypes.AutoScalingGroup) topology.Surge {
+	recorded := topology.ParseSurge(GroupOf(group).Marks)
+	desired := int(aws.ToInt32(group.DesiredCapacity))
+	remaining := recorded.Remaining(minSize(group), desired)
+
+	return topology.Surge{
+		At:    recorded.At,
+		Size:  desired - remaining,
+		Count: remaining,
+		Max:   recorded.RestoredMax(int(aws.ToInt32(group.MaxSize))),
+	}
 }
 
 // suspendedProcesses returns a group's suspended processes, except the one that Quorate has suspended during a scale-down and

@@ -146,6 +146,7 @@ func (o *discovery) collectFacts() Facts {
 		RootSizes:            map[string]int{},
 		FreeAddresses:        map[topology.Ref]int{},
 		NetworkLoadBalancers: len(o.loadBalancers.found),
+		ServiceTargetGroups:  o.collectServiceTargetGroups(),
 		API:                  o.apiEndpoint(),
 		Marks:                o.collectMarks(),
 		Desired:              o.desiredCapacities(),

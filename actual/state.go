@@ -46,6 +46,8 @@ type Facts struct {
 	FreeAddresses map[topology.Ref]int
 	// NetworkLoadBalancers counts the network load balancers in the region.
 	NetworkLoadBalancers int
+	// ServiceTargetGroups has the ARNs of the target groups with which a controller may register the cluster's nodes.
+	ServiceTargetGroups []string
 	// API is the address of the API load balancer.
 	API APIEndpoint
 	// IPsecAddonHash is the hash of Cilium's stored addon before its IPsec keys were hidden. It is empty unless the channel
@@ -138,6 +140,15 @@ func (s State) InstancesOf(group topology.Ref) []topology.Instance {
 		return instance.IsInWarmPool() || instance.Owner() != group
 	})
 }
+
+// CountSurge returns by how many instances a rollout has raised the desired capacity of a group.
+func (s State) CountSurge(ref topology.Ref) int {
+	group, _ := topology.Find[topology.AutoScalingGroup](s.Topology, ref)
+	return topology.ParseSurge(s.Facts.Marks[ref]).Remaining(group.Min, s.Facts.Desired[ref])
+}
+
+// SizeOf returns the desired capacity of a group without its surge.
+func (s State) SizeOf(group topology.Ref) int { return s.Facts.Desired[group] - s.CountSurge(group) }
 
 // IsInRollout reports whether the rollout of a group's launch template has begun and not ended.
 func (s State) IsInRollout(group topology.Ref) bool {

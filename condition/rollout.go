@@ -376,6 +376,13 @@ var (
 		explanation: "Its pods are being evicted. PodDisruptionBudgets are respected.",
 	})
 
+	InstanceDeregistering = CodeInstanceDraining.define("InstanceDeregistering", message{
+		actor: Service,
+		text:  "instance {instance} is drained, and is not terminated yet: {why}",
+		explanation: "A drained node keeps running until the load balancers of Services have let it go. Quorate waits up to two minutes for " +
+			"their controller, and up to quorate.dev/ready-within for their connections.",
+	})
+
 	DrainEnding = CodeInstanceDraining.define("DrainEnding", message{
 		actor: Service,
 		text:  "the pods of node {node} are moving to other nodes",
@@ -406,6 +413,13 @@ var (
 		explanation: "The old instance keeps running until its replacement is ready (maxSurge).",
 	})
 
+	SurgeLaunching = CodeInstanceReplaced.define("SurgeLaunching", message{
+		actor: AWS,
+		text:  "{group} is launching {instances}, while the old ones still serve",
+		explanation: "A group with load balancers gets its surge (maxSurge) through a higher desired capacity, because AWS deregisters a " +
+			"detached instance. The group returns to its sizes as its last old instances go.",
+	})
+
 	InstanceLeft = CodeInstanceReplaced.define("InstanceLeft", message{
 		actor:       AWS,
 		text:        "instance {instance} is already being terminated, or is not the only one of its group",
@@ -433,7 +447,7 @@ var (
 	InstanceRetired = CodeInstanceRetired.define("InstanceRetired", message{
 		actor:       AWS,
 		text:        "instance {instance} in {zone} is being terminated to scale {group} down",
-		explanation: "The group's maxSize was lowered, or the group is being deleted.",
+		explanation: "The group's maxSize was lowered, its surge ends, or the group is being deleted.",
 	})
 
 	InstancesEnding = CodeInstanceRetired.define("InstancesEnding", message{

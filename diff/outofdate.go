@@ -23,12 +23,17 @@ type OldInstance struct {
 	Outdated bool
 	// OnlyDetached is set if the instance could stay if it were attached to its group again, as after a revert.
 	OnlyDetached bool
+	// LeftFromSurge is set if the instance is up to date, and only goes so that a raised group returns to its size.
+	LeftFromSurge bool
 	// NewType is the instance type of the replacement. It is empty if that is the same, or up to a mixed instances policy.
 	NewType string
 	// EnlargedVolumes lists the instance's etcd volumes that were or will be enlarged, in their desired state. Only the replacement
 	// instance can use the new size.
 	EnlargedVolumes []topology.Volume
 }
+
+// IsSurge reports whether the instance runs beyond the size of its group, so that no other is launched for it.
+func (o OldInstance) IsSurge() bool { return o.LeftFromSurge || !o.Detached.IsZero() }
 
 // ContainsInstance reports whether old contains the instance.
 func ContainsInstance(old []OldInstance, instance topology.Instance) bool {

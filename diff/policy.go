@@ -40,6 +40,8 @@ type Policy struct {
 	TemplateVersions map[topology.Ref]map[string]topology.TemplateVersion
 	// InRollout holds the groups whose rollout has begun and not ended.
 	InRollout map[topology.Ref]bool
+	// Surges has what is left of the surge of each group whose sizes a rollout has raised.
+	Surges map[topology.Ref]topology.Surge
 	// Drifted holds the IDs of the instances that Karpenter has found to differ from their node pool.
 	Drifted map[string]bool
 	// Usefulness ranks instances by ID. A scale-down takes those with the lowest rank first.

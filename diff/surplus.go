@@ -26,6 +26,12 @@ func (p *Plan) planScaleDown(c *Change, instances []topology.Instance, policy Po
 		return
 	}
 
+	// A surge may exceed a maxSize that is being raised.
+	have, _ := c.Have.(topology.AutoScalingGroup)
+	if group.Max > have.Max && policy.Surges[c.Ref].IsSet() {
+		return
+	}
+
 	surplus := selectSurplusInstances(group, instances, c.Old, policy.Usefulness)
 	staying := len(topology.ActiveInstances(c.Ref, instances)) - len(surplus)
 	if staying > group.Max {
@@ -69,11 +75,7 @@ func selectSurplusInstances(
 	remaining := topology.ActiveInstances(group.Ref(), instances)
 	var surplus []OldInstance
 	for len(remaining) > group.Max {
-		perZone := map[string]int{}
-		for _, instance := range remaining {
-			perZone[instance.Zone]++
-		}
-
+		perZone := countByZone(remaining)
 		next := slices.MinFunc(remaining, func(a, b topology.Instance) int {
 			return cmp.Or(
 				falseFirst(a.Protected, b.Protected),
@@ -96,6 +98,38 @@ func selectSurplusInstances(
 		})
 	}
 	return surplus
+}
+
+// findLeftFromSurge returns the instances that a raised group has too many of, once those in c.Old are gone. It picks the youngest of
+// the largest zones, because they have the fewest pods, and Auto Scaling then has no zone to rebalance.
+func (p Policy) findLeftFromSurge(c Change, instances []topology.Instance) (left []OldInstance) {
+	surge := p.Surges[c.Ref]
+	if !surge.IsSet() {
+		return nil
+	}
+
+	members := topology.ActiveInstances(c.Ref, instances)
+	launched := min(surge.Count, len(members)-surge.Size)
+	staying := slices.DeleteFunc(slices.Clone(members), func(instance topology.Instance) bool { return ContainsInstance(c.Old, instance) })
+
+	for range launched - (len(members) - len(staying)) {
+		perZone := countByZone(staying)
+		next := slices.MinFunc(staying, func(a, b topology.Instance) int {
+			return cmp.Or(cmp.Compare(perZone[b.Zone], perZone[a.Zone]), compareByAge(b, a))
+		})
+
+		staying = slices.DeleteFunc(staying, func(instance topology.Instance) bool { return instance.ID == next.ID })
+		left = append(left, OldInstance{Instance: next, Reason: "left over from the group's surge", LeftFromSurge: true})
+	}
+	return left
+}
+
+func countByZone(instances []topology.Instance) map[string]int {
+	perZone := map[string]int{}
+	for _, instance := range instances {
+		perZone[instance.Zone]++
+	}
+	return perZone
 }
 
 // falseFirst is a comparison function that sorts false before true.

@@ -67,3 +67,59 @@ func TestOutdatedSurplusInstanceIsListedOnce(t *testing.T) {
 		t.Errorf("instances to remove (-want +got):\n%s", diff)
 	}
 }
+
+func TestWhatIsLeftOfASurgeIsRemovedFromTheLargestZone(t *testing.T) {
+	lt := template("t3.medium")
+	workers := with(group(topology.Worker, lt), func(g *topology.AutoScalingGroup) {
+		g.Min, g.Max = 2, 2
+		g.Zones = []string{"a", "b"}
+	})
+	launch := func(id, zone string, minute int64) topology.Instance {
+		return topology.Instance{
+			ID:        id,
+			Group:     workers.Ref(),
+			Zone:      zone,
+			Template:  workers.Template,
+			State:     "running",
+			Lifecycle: "InService",
+			Launched:  time.Unix(60*minute, 0),
+		}
+	}
+	outdated := launch("outdated", "b", 0)
+	outdated.Template = "older"
+
+	for _, tc := range []struct {
+		name      string
+		instances []topology.Instance
+		want      []string
+	}{
+		{
+			name:      "the youngest instance of the largest zone goes",
+			instances: []topology.Instance{launch("first", "a", 1), launch("second", "a", 2), launch("third", "b", 3)},
+			want:      []string{"second"},
+		},
+		{
+			name:      "an outdated instance still needs the surge",
+			instances: []topology.Instance{launch("first", "a", 1), launch("second", "a", 2), outdated},
+			want:      []string{"outdated"},
+		},
+		{
+			name:      "a surge that has not launched costs no instance",
+			instances: []topology.Instance{launch("first", "a", 1), launch("second", "a", 2)},
+		},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			policy := Policy{Surges: map[topology.Ref]topology.Surge{workers.Ref(): {Size: 2, Count: 1}}}
+			cluster := newTopology(t, lt, workers)
+
+			var got []string
+			for _, old := range policy.Between(cluster, cluster, tc.instances).Change(workers.Ref()).Old {
+				got = append(got, old.ID)
+			}
+
+			if diff := cmp.Diff(tc.want, got); diff != "" {
+				t.Errorf("instances to remove (-want +got):\n%s", diff)
+			}
+		})
+	}
+}

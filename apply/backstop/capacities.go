@@ -19,9 +19,13 @@ func (r *Record) observeCapacities(in input.Cluster) {
 			continue
 		}
 
-		// Detached instances outlast the plan in a pause or a halt.
+		// A surge outlasts the plan in a pause or a halt.
 		running := slices.DeleteFunc(in.InstancesOf(ref), topology.Instance.IsGone)
 		members := len(topology.ActiveInstances(ref, running))
+		desired := in.SizeOf(ref)
+		if in.CountSurge(ref) > 0 {
+			members = min(members, desired)
+		}
 		if in.Plan.Change(ref).Effect != diff.Roll && len(running) == members {
 			continue
 		}
@@ -32,7 +36,6 @@ func (r *Record) observeCapacities(in input.Cluster) {
 		}
 
 		// A higher desired capacity counts once the instances exist. Until then, the autoscaler may give up its own scale-up.
-		desired := in.Facts.Desired[ref]
 		capacity = max(capacity, min(desired, members))
 
 		// The cluster autoscaler answers any failed launch by lowering the desired capacity. That is no sign of less demand.

@@ -164,7 +164,7 @@ func listMembers(in input.Cluster, group topology.Ref) []topology.Instance {
 // listReplaced returns the old instances for which the group would launch another.
 func listReplaced(change diff.Change) []diff.OldInstance {
 	return slices.DeleteFunc(slices.Clone(change.Old), func(old diff.OldInstance) bool {
-		return old.Surplus || !old.Detached.IsZero()
+		return old.Surplus || old.IsSurge()
 	})
 }
 

@@ -60,6 +60,8 @@ type Machine struct {
 	// IsUnvalidated is set for a new instance until it has been healthy several times in a row. Only then does it count as capacity.
 	// IsValidating is set if it needs nothing but more observations for that.
 	IsUnvalidated, IsValidating bool
+	// IsIdle is set if it is cordoned, or fails in a load balancer in which its group was healthy. It is then no capacity.
+	IsIdle bool
 	// IsWatched is set if it is unvalidated, or has failed since.
 	IsWatched bool
 	// RunsFailingPod is set if a pod that a drain would move crashes on it.

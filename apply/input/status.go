@@ -91,7 +91,7 @@ func (in Cluster) IsInAttempt(group topology.Ref) bool {
 		return instance.Relabel.IsPending() && instance.GetsNewLabels
 	})
 	replacesOnRequest := hasBegun && slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool {
-		return old.Template == in.CommittedGroup(group).Template && !old.Surplus && !old.OnlyDetached
+		return old.Template == in.CommittedGroup(group).Template && !old.Surplus && !old.OnlyDetached && !old.LeftFromSurge
 	})
 
 	hasInstances := in.Facts.Desired[group] > 0

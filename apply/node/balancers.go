@@ -64,7 +64,7 @@ func (r *Remover) deregisterWorker(ctx context.Context, w worker, states actual.
 				return "", fmt.Errorf("deregister %s from %s: %w", w.ID, ref.Name, err)
 			}
 		}
-		stillConnected = ref.Name
+		stillConnected = actual.BalancerName(ref)
 	}
 	return stillConnected, nil
 }
@@ -82,8 +82,8 @@ func (r *Remover) registerWorker(ctx context.Context, instance string, balancers
 
 func isDenied(err error) bool { return awsapi.Code(err) == "AccessDenied" }
 
-func sortedRefs(ids topology.Bindings) []topology.Ref {
-	return topology.SortRefs(slices.Collect(maps.Keys(ids)))
+func sortedRefs[V any](byRef map[topology.Ref]V) []topology.Ref {
+	return topology.SortRefs(slices.Collect(maps.Keys(byRef)))
 }
 
 // workerBalancers returns all load balancers that are attached to a group, including those that Quorate did not attach. It

@@ -66,7 +66,10 @@ func (r *Remover) evictFrom(ctx context.Context, group topology.Ref, workers []w
 		if len(left[i].Terminating) > 0 {
 			r.cfg.Recorder.stage(func(s *rollout.State) { s.Removals.RecordEviction(w.ID) })
 		}
-		return nil
+		if left[i].IsDrained() && w.node.Ready {
+			left[i].DrainedAt, err = r.cfg.Kubernetes.RecordDrained(ctx, w.node)
+		}
+		return err
 	})
 
 	// The error can be ignored: if the rollout's state is not saved, no further node is terminated or drained in this reconcile.

@@ -104,7 +104,9 @@ func (r *Remover) observeWorkers(
 		return pace.Group{}, nil, fmt.Errorf("observe the group's instances: %w", err)
 	}
 
-	state.Desired = max(int(aws.ToInt32(live.DesiredCapacity)), r.in.Limits.Groups[group.Ref()].Capacity)
+	surge := actual.SurgeOf(live)
+	state.Desired = max(surge.Size, r.in.Limits.Groups[group.Ref()].Capacity)
+	state.Raised = surge.Count
 	state.Settings = r.in.Rolling[group.Ref()]
 	for _, observed := range r.in.InstancesOf(group.Ref()) {
 		w := worker{Instance: newPaceInstance(observed, scalingGroup, live), observedAt: now}
@@ -168,6 +170,7 @@ func (r *Remover) withNode(w worker, observed topology.Instance, nodes map[strin
 		works := w.Ready && w.node.Ready
 		w.Ready = works && !r.in.Machines[observed.ID].IsUnvalidated
 		w.Validating = works && r.in.Machines[observed.ID].IsValidating
+		w.Idle = r.in.Machines[observed.ID].IsIdle
 		w.HasFailingPod = r.in.Machines[observed.ID].RunsFailingPod
 		w.Draining = !w.node.Draining.IsZero()
 		w.Blocked = w.node.DrainPostponed

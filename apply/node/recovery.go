@@ -37,6 +37,7 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup,
 	work := removal{
 		Remover:  r,
 		group:    group,
+		state:    state,
 		workers:  workers,
 		decision: pace.Next(state),
 		phase:    disruption.Repair,

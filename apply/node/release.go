@@ -35,7 +35,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		}
 	}
 
-	errs = append(errs, r.untaint(ctx, tainted))
+	errs = append(errs, r.untaint(ctx, tainted), r.protectSurges(ctx, stalled))
 	return errors.Join(errs...)
 }
 
@@ -75,10 +75,28 @@ func (r *Remover) undoDrain(ctx context.Context, instance topology.Instance, nod
 	return r.cfg.Kubernetes.Uncordon(ctx, node)
 }
 
-// GiveBack resumes the launches that Quorate has suspended, and removes its taints. It is for a command that ends before the
+// GiveBack resumes the launches that Quorate has suspended, and removes its taints and its protection of surges. It is for a command that ends before the
 // rollout does. As with kops, a node in the middle of its drain stays cordoned.
 func (r *Remover) GiveBack(ctx context.Context) error {
-	resumeErr := r.ResumeLaunches(ctx)
-	untaintErr := r.removeTaints(ctx)
-	return errors.Join(resumeErr, untaintErr)
+	errs := []error{r.ResumeLaunches(ctx)}
+	if r.cfg.Kubernetes == nil {
+		return errs[0]
+	}
+
+	nodes, err := r.cfg.Kubernetes.Nodes(ctx)
+	if err != nil {
+		return errors.Join(append(errs, err)...)
+	}
+
+	var tainted []kube.Node
+	for _, instance := range r.in.Instances {
+		node := nodes[instance.ID]
+		if node.ProtectedAsSurge {
+			errs = append(errs, r.cfg.Kubernetes.ProtectAsSurge(ctx, node, false))
+		}
+		if node.Tainted && !r.isStale(instance) { // a pod might never start on a node from before an etcd restore
+			tainted = append(tainted, node)
+		}
+	}
+	return errors.Join(append(errs, r.untaint(ctx, tainted))...)
 }

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
@@ -26,6 +26,7 @@ import (
 type removal struct {
 	*Remover
 	group    topology.InstanceGroup
+	state    pace.Group
 	workers  []worker
 	decision pace.Batch
 
@@ -46,6 +47,11 @@ type removal struct {
 	// rereadAt is when the group was last read again; see [removal.permitRemoval].
 	rereadAt time.Time
 
+	// serviceTargets are read once, for the first worker that is drained.
+	readServiceTargets sync.Once
+	serviceTargets     actual.Targets
+	serviceTargetsErr  error
+
 	acted bool
 	waits []condition.Condition
 }
@@ -54,6 +60,8 @@ type removal struct {
 type task struct {
 	worker
 	verb pace.Verb
+	// endsSurge is set for a drained worker that gets no replacement, because the surge has launched its successor.
+	endsSurge bool
 }
 
 // stage records a drain that is about to begin. The record is saved once for all drains of a batch.
@@ -149,17 +157,17 @@ func (r *removal) admitTasks(ctx context.Context, batch []task) (admitted []task
 
 // runTasks takes each worker as far as it can get now, and adds what the group then waits for to r.waits.
 func (r *removal) runTasks(ctx context.Context, tasks []task) error {
-	var toDetach, toDrain []worker
+	var toSurge, toDrain []worker
 	for _, next := range tasks {
 		switch {
-		case next.verb == pace.Detach:
-			toDetach = append(toDetach, next.worker)
+		case next.verb == pace.Surge:
+			toSurge = append(toSurge, next.worker)
 		case next.hasNode && !next.drainAdvanced && next.verb != pace.PostponeDrain:
 			toDrain = append(toDrain, next.worker)
 		}
 	}
 
-	if err := r.detach(ctx, toDetach); err != nil {
+	if err := r.surge(ctx, toSurge); err != nil {
 		return err
 	}
 	drains, err := r.drainWorkers(ctx, r.group.Ref(), toDrain)
@@ -174,12 +182,18 @@ func (r *removal) runTasks(ctx context.Context, tasks []task) error {
 		}
 
 		switch {
-		case next.verb == pace.Detach:
+		case next.verb == pace.Surge:
 			continue
-		case next.verb == pace.PostponeDrain, next.progress.IsDrained():
+		case next.verb == pace.PostponeDrain:
 			toEnd = append(toEnd, next)
-		default:
+		case !next.progress.IsDrained():
 			r.recordAction(r.describeDrain(next.worker))
+		default:
+			if wait := r.awaitDeparture(ctx, next.worker); wait.IsSet() {
+				r.recordAction(wait)
+				continue
+			}
+			toEnd = append(toEnd, next)
 		}
 	}
 	return r.endDrains(ctx, toEnd)
@@ -254,7 +268,7 @@ func (r *removal) admitAction(ctx context.Context, w worker, verb pace.Verb, che
 	if err := checkPause(); err != nil {
 		return "", err
 	}
-	if verb == pace.Detach {
+	if verb == pace.Surge {
 		return verb, nil // no pod is evicted yet
 	}
 
@@ -322,40 +336,13 @@ func (r *removal) requireMembers(ctx context.Context, workers []worker) error {
 	return nil
 }
 
-// detach takes workers out of their group, which then launches the replacements while the workers still run.
-func (r *removal) detach(ctx context.Context, workers []worker) error {
-	group := r.group.Ref()
-	for chunk := range slices.Chunk(workers, awsapi.MaxDetachedInstances) {
-		var ids []string
-		for _, w := range chunk {
-			ids = append(ids, w.ID)
-		}
-		names := strings.Join(ids, ", ")
-
-		if err := r.aws.tagForSurge(ctx, group.Name, ids); err != nil {
-			return fmt.Errorf("record the group that %s leaves: %w", names, err)
-		}
-
-		permitted, err := r.permitRemoval(ctx, chunk)
-		if err != nil {
-			return err
-		}
-		if err := r.aws.detach(permitted, group.Name, ids...); err != nil {
-			return fmt.Errorf("detach %s: %w", names, err)
-		}
-
-		for _, id := range ids {
-			r.recordAction(condition.Of(condition.InstanceDetached, "instance", id, "group", group))
-		}
-	}
-	return nil
-}
-
 // endDrains terminates the drained workers, and returns the postponed ones to service.
 func (r *removal) endDrains(ctx context.Context, tasks []task) error {
-	// A swap and a scale-down change the group's sizes, so they take one instance at a time.
+	r.markSurgeEnds(tasks)
+
+	// A swap, a scale-down and the end of a surge change the group's sizes, so they take one instance at a time.
 	atOnce := maxParallelNodes
-	if len(r.spares) > 0 || slices.ContainsFunc(tasks, func(next task) bool { return next.verb == pace.Remove }) {
+	if len(r.spares) > 0 || slices.ContainsFunc(tasks, func(next task) bool { return next.verb == pace.Remove || next.endsSurge }) {
 		atOnce = 1
 	}
 
@@ -394,6 +381,26 @@ func (r *removal) endDrains(ctx context.Context, tasks []task) error {
 	return nil
 }
 
+// markSurgeEnds sets endsSurge in the tasks, and notes in r.state that their workers go.
+func (r *removal) markSurgeEnds(tasks []task) {
+	var drained []string
+	for _, next := range tasks {
+		if next.verb == pace.Replace {
+			drained = append(drained, next.ID)
+		}
+	}
+
+	unreplaced := pace.SelectUnreplaced(r.state, drained)
+	for i, next := range tasks {
+		tasks[i].endsSurge = slices.Contains(unreplaced, next.ID)
+	}
+
+	r.state.Raised -= len(unreplaced)
+	for i, instance := range r.state.Instances {
+		r.state.Instances[i].Leaving = instance.Leaving || slices.Contains(drained, instance.ID)
+	}
+}
+
 // endDrain is [removal.endDrains] for one worker. It returns the condition that the group then waits for.
 func (r *removal) endDrain(ctx context.Context, next task) (condition.Condition, error) {
 	if next.verb == pace.PostponeDrain {
@@ -403,8 +410,11 @@ func (r *removal) endDrain(ctx context.Context, next task) (condition.Condition,
 		return r.retire(ctx, next.worker)
 	}
 
-	if err := r.terminateForReplacement(ctx, next.worker); err != nil {
+	if err := r.terminateForReplacement(ctx, next); err != nil {
 		return condition.Condition{}, err
+	}
+	if next.endsSurge {
+		return condition.Of(condition.InstanceRetired, "instance", next.ID, "zone", next.Zone, "group", r.group.Ref()), nil
 	}
 	return condition.Of(condition.InstanceReplaced, "instance", next.ID, "zone", next.Zone), nil
 }
@@ -423,12 +433,16 @@ func (r *removal) postponeDrain(ctx context.Context, w worker) (condition.Condit
 }
 
 // terminateForReplacement terminates a drained worker, whose place a spare or a new instance takes.
-func (r *removal) terminateForReplacement(ctx context.Context, w worker) error {
+func (r *removal) terminateForReplacement(ctx context.Context, next task) error {
+	w := next.worker
 	group, isScalingGroup := r.group.(topology.AutoScalingGroup)
 	if w.Detached || !isScalingGroup {
 		return r.aws.terminateInEC2(ctx, w.ID)
 	}
 
+	if next.endsSurge {
+		return r.endSurge(ctx, group, w)
+	}
 	if spare := r.takeSpare(w); spare != "" {
 		r.hasSwapped = true
 		return r.swapForSpare(ctx, group, w, spare)

@@ -5,11 +5,12 @@
 //
 // Workers are removed by one procedure (removal.go), whatever the reason. It follows these rules:
 //
-//   - apply/pace limits how many workers are removed at once, and only Ready nodes count as capacity.
+//   - apply/pace limits how many workers are removed at once, and only nodes that serve count as capacity.
+//   - An instance ends only after it has left its load balancers (balancers.go, departure.go).
 //   - Every evicted workload gets back as many ready pods as it had; see apply/rollout.
 //   - A drain that exceeds its time limit continues, and is reported to an operator.
 //   - Without access to Kubernetes, no running worker is removed unless the manifests allow that.
-//   - Every suspension, cordon, taint and deregistration is undone once it is no longer needed (release.go, suspension.go).
+//   - Every suspension, cordon, taint, deregistration and raised size is undone once it is no longer needed (release.go, surge.go).
 //
 // A [ControlPlane] takes one control-plane node out, in the moves that [Replacement.Next] chooses, behind the quorum gate.
 // An operation that must skip the drain uses [Remover.WithoutDrain].
@@ -43,12 +44,16 @@ type Kubernetes interface {
 	Cordon(ctx context.Context, node kube.Node) error
 	// Drain advances a drain, and returns what is left.
 	Drain(ctx context.Context, node kube.Node, options kube.DrainOptions) (kube.Progress, error)
+	// RecordDrained returns when a drain was first found complete.
+	RecordDrained(ctx context.Context, node kube.Node) (time.Time, error)
 	// PostponeDrain uncordons a node that cannot be drained now, and marks it for a later attempt.
 	PostponeDrain(ctx context.Context, node kube.Node) error
 	// Uncordon uncordons a node that is no longer to be removed.
 	Uncordon(ctx context.Context, node kube.Node) error
 	// SetTaint adds or removes the taint that makes the scheduler prefer other nodes.
 	SetTaint(ctx context.Context, node kube.Node, tainted bool) error
+	// ProtectAsSurge tells the cluster autoscaler to keep a node, or takes that back.
+	ProtectAsSurge(ctx context.Context, node kube.Node, protected bool) error
 }
 
 // Config configures a [Remover].

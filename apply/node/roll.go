@@ -49,6 +49,7 @@ func (r *Remover) Roll(ctx context.Context, roll action.RollWorkers) (acted bool
 	work := removal{
 		Remover:  r,
 		group:    group,
+		state:    state,
 		workers:  workers,
 		decision: restrictToBegun(pace.Next(state), workers, roll.Hold),
 		phase:    disruption.Start,

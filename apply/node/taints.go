@@ -82,23 +82,3 @@ func (r *Remover) shouldKeepTaint(instance topology.Instance, removedSoon bool) 
 	}
 	return removedSoon && !r.overdue.has(instance.Owner().Name)
 }
-
-// removeTaints untaints all nodes, except those from before an etcd restore.
-func (r *Remover) removeTaints(ctx context.Context) error {
-	if r.cfg.Kubernetes == nil {
-		return nil
-	}
-
-	nodes, err := r.cfg.Kubernetes.Nodes(ctx)
-	if err != nil {
-		return err
-	}
-
-	var tainted []kube.Node
-	for _, instance := range r.in.Instances {
-		if node := nodes[instance.ID]; node.Tainted && !r.isStale(instance) {
-			tainted = append(tainted, node)
-		}
-	}
-	return r.untaint(ctx, tainted)
-}

@@ -16,6 +16,8 @@ type Instance struct {
 	Waits bool
 	// Ready is true if the instance is InService in AWS and, if Kubernetes is checked, its node is Ready.
 	Ready bool
+	// Idle is true if it is no capacity although it may be Ready: someone else has cordoned it, or it fails in a load balancer.
+	Idle bool
 	// Validating is true for an instance that works, and is not Ready only because it has not worked for long enough.
 	Validating bool
 	// Detached is true if the instance has left the group as surge capacity. It runs pods until it is replaced.
@@ -36,7 +38,9 @@ func (inst Instance) isAvailable() bool { return inst.Ready && !inst.Draining &&
 // A Group is the current state of a worker group.
 type Group struct {
 	// Desired is the group's desired capacity, including the failed launches that an autoscaler has canceled. It is only read here.
-	Desired   int
+	Desired int
+	// Raised is how many instances the group launches beyond Desired as its surge. No instance is detached for those.
+	Raised    int
 	Instances []Instance
 	Settings  topology.RollingUpdate
 

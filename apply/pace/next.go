@@ -14,9 +14,8 @@ type Verb string
 
 // The operations that a [Batch] can ask for.
 const (
-	// Detach removes the instance from its group without lowering the desired capacity. The group launches a replacement while
-	// the instance keeps running.
-	Detach Verb = "detach"
+	// Surge makes the group launch a successor while the instance keeps serving: by detaching it, or by raising the group.
+	Surge Verb = "surge"
 	// Replace drains the instance and then terminates it. Repeating the action resumes it.
 	Replace Verb = "replace"
 	// Remove drains and terminates the instance without a replacement, so the group shrinks. Repeating the action resumes it.
@@ -41,7 +40,7 @@ type Batch struct {
 // Next returns the next actions of a group's rolling update. It keeps at least the desired capacity minus maxUnavailable
 // instances available. The first new instance is a canary: it must be ready before a second old instance is touched.
 func Next(group Group) Batch {
-	state := newGroupState(group)
+	state := newGroupState(group.markRaised())
 	if len(state.old) == 0 {
 		return Batch{Wait: state.terminationWait()}
 	}
@@ -74,6 +73,8 @@ type groupState struct {
 	canaryReady bool
 	// available counts the instances that can run pods, whether attached or detached.
 	available int
+	// idle counts those of them that do not serve.
+	idle int
 	// validating counts those that will be available once they are validated.
 	validating int
 	// Every instance is counted in exactly one of these. Only attached instances count towards the group's size.
@@ -107,6 +108,7 @@ func newGroupState(group Group) groupState {
 		}
 		if inst.isAvailable() {
 			state.available++
+			state.idle += boolToInt(inst.Idle)
 		}
 		if inst.Validating && !inst.Draining {
 			state.validating++
@@ -249,7 +251,7 @@ func (s groupState) freeSurge() int {
 const maxPostponedBatches = 2
 
 // continueDrains returns an action for each instance that is already draining. The drain of a blocked instance is postponed while
-// there are others to replace, but only if it is ready. One that is not ready adds no capacity, so it would be drained again at
+// there are others to replace, but only if it would serve. Any other adds no capacity, so it would be drained again at
 // once, and its drain would never time out.
 func (s groupState) continueDrains() []Action {
 	postponed := 0
@@ -268,7 +270,7 @@ func (s groupState) continueDrains() []Action {
 
 		// A commit in the middle of a batch brings a template that has not worked yet. It may cost only one of the batch's nodes.
 		isSecondCanary := !s.canaryReady && continued > 0
-		makesWay := inst.Blocked && mayTryOthers
+		makesWay := inst.Blocked && !inst.Idle && mayTryOthers
 		if inst.Ready && (isSecondCanary || makesWay) {
 			actions = append(actions, Action{Verb: PostponeDrain, Instance: inst.ID})
 			continue
@@ -288,7 +290,7 @@ func (s groupState) detachForSurge(n int, started []Action) []Action {
 		isStarted := slices.ContainsFunc(started, func(a Action) bool { return a.Instance == inst.ID })
 		canDetach := !inst.Detached && inst.isAvailable() && !isStarted
 		if canDetach && len(actions) < n {
-			actions = append(actions, Action{Verb: Detach, Instance: inst.ID})
+			actions = append(actions, Action{Verb: Surge, Instance: inst.ID})
 		}
 	}
 	return actions
@@ -296,9 +298,10 @@ func (s groupState) detachForSurge(n int, started []Action) []Action {
 
 // startReplacements starts replacing up to limit old instances. slots is how many instances may become unavailable, and each
 // ready instance uses one. An instance that is not ready needs no slot. One that is validating has not earned a slot yet, but it
-// serves pods, so it goes only if enough others do.
+// serves pods, so it goes only if enough others do. An idle one needs a slot too, because its pods must move, but it stands in for no other.
 func (s groupState) startReplacements(slots, limit int) []Action {
 	dispensable := s.available + s.validating - (s.Desired - s.maxUnavailable)
+	idle := s.idle
 
 	var actions []Action
 	for _, inst := range s.old {
@@ -308,13 +311,14 @@ func (s groupState) startReplacements(slots, limit int) []Action {
 
 		serves := inst.Ready || inst.Validating
 		lacksSlot := inst.Ready && slots <= 0
-		isNeeded := serves && dispensable <= 0
+		isNeeded := serves && (dispensable <= 0 || (dispensable <= idle && !inst.Idle))
 		if inst.Draining || lacksSlot || isNeeded {
 			continue
 		}
 
 		slots -= boolToInt(inst.Ready)
 		dispensable -= boolToInt(serves)
+		idle -= boolToInt(inst.Ready && inst.Idle)
 		actions = append(actions, Action{Verb: Replace, Instance: inst.ID})
 	}
 	return actions
@@ -325,7 +329,7 @@ func (s groupState) waitReason() condition.Condition {
 	if s.CanarySpent && !s.canaryReady {
 		return condition.Of(condition.CanaryLost)
 	}
-	return condition.Of(condition.PaceWaits, "working", s.available, "desired", s.Desired, "missing", s.maxUnavailable)
+	return condition.Of(condition.PaceWaits, "working", s.available-s.idle, "desired", s.Desired, "missing", s.maxUnavailable)
 }
 
 // terminationWait returns the reason to wait while instances are terminating, or the zero condition if none are.

@@ -51,9 +51,9 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 		want      string
 	}{
 		"nothing is old": {3, "an bn cn", surge, ""},
-		"the first is a surge, of the one whose turn is last": {3, "ao bo co", surge, "detach 2"},
+		"the first is a surge, of the one whose turn is last": {3, "ao bo co", surge, "surge 2"},
 		"nothing more until its successor is ready":           {3, "ao bo cod cn-", surge, "wait: the first new instance must be ready before the others are replaced"},
-		"the canary comes from a fullest zone":                {5, "ao|ao|bo|bo|co", surge, "detach 3"},
+		"the canary comes from a fullest zone":                {5, "ao|ao|bo|bo|co", surge, "surge 3"},
 		"so does its second attempt":                          {4, "aod|ao|bo|bo|co", surge, "replace 2"},
 		"nor before it is there":                              {3, "ao bo cod", surge, "wait: the first new instance must be ready before the others are replaced"},
 		"then the others go one by one":                       {3, "ao bo cod cn", surge, "replace 0"},
@@ -73,7 +73,7 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 		"and goes on being tried":                             {3, "aoeb bn cn", oneUnavailable, "replace 0"},
 		"an interrupted roll's surge is no canary":            {3, "ao bo co cod", surge, "replace 2"},
 		"a new template during a roll starts over":            {3, "ao bo cod co-", surge, "replace 3"},
-		"both at once":                                        {3, "ao bo cn", topology.RollingUpdate{MaxSurge: topology.Count{N: 1}, MaxUnavailable: topology.Count{N: 1}}, "replace 0, detach 1"},
+		"both at once":                                        {3, "ao bo cn", topology.RollingUpdate{MaxSurge: topology.Count{N: 1}, MaxUnavailable: topology.Count{N: 1}}, "replace 0, surge 1"},
 		"a share of a group":                                  {8, "ao|ao|bo|bo|co|co|cn|cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 25, Percent: true}}, "replace 0, replace 1"},
 		"a share too small for one still moves":               {3, "ao bo cn", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 10, Percent: true}}, "replace 0"},
 		"a group that is scaled to nothing has no old":        {0, "", surge, ""},
@@ -156,7 +156,7 @@ func checkDecision(g Group, d Batch) (violation string) {
 			return "an instance that is ending is touched"
 		case verb != "" && !m.Old:
 			return "an instance that is as wanted is touched"
-		case verb == Detach && m.Detached:
+		case verb == Surge && m.Detached:
 			return "a detached instance is detached"
 		}
 		if m.Old && !m.Leaving {
@@ -171,11 +171,11 @@ func checkDecision(g Group, d Batch) (violation string) {
 		if m.isAvailable() && verb == Replace {
 			replaced++
 		}
-		if m.Detached && !m.Leaving || verb == Detach {
+		if m.Detached && !m.Leaving || verb == Surge {
 			detached++
 		}
 	}
-	detaches := slices.ContainsFunc(d.Actions, func(a Action) bool { return a.Verb == Detach })
+	detaches := slices.ContainsFunc(d.Actions, func(a Action) bool { return a.Verb == Surge })
 	switch {
 	case replaced > 0 && available < g.Desired-maxUnavailable:
 		return fmt.Sprintf("only %d would work", available)
@@ -239,7 +239,7 @@ func (w *simulation) applyDecision(d Batch) {
 	for _, a := range d.Actions {
 		m := &w.group.Instances[slices.IndexFunc(w.group.Instances, func(m Instance) bool { return m.ID == a.Instance })]
 		switch a.Verb {
-		case Detach:
+		case Surge:
 			m.Detached = true
 		case PostponeDrain:
 			m.Draining = false
@@ -302,7 +302,7 @@ func (d Batch) done() bool { return len(d.Actions) == 0 && !d.Wait.IsSet() }
 
 func TestAGroupGivesUpOneInstanceForACanary(t *testing.T) {
 	for name, tc := range map[string]struct{ instances, want string }{
-		"a surge costs no instance":  {"ao bo", "detach 1"},
+		"a surge costs no instance":  {"ao bo", "surge 1"},
 		"there is no third attempt":  {"ao bo cod", "wait: the new instances were removed"},
 		"a broken one costs nothing": {"ao bo- cod", "replace 1"},
 		"a new one has become ready": {"ao bn", "replace 0"},
@@ -317,14 +317,14 @@ func TestAGroupGivesUpOneInstanceForACanary(t *testing.T) {
 func TestAnUntriedTemplateGetsAnotherSurge(t *testing.T) {
 	group := Group{Desired: 2, Instances: parseInstances("ao bo cod"), CanarySpent: true, Untried: true}
 
-	if got := formatDecision(Next(group)); got != "detach 1" {
+	if got := formatDecision(Next(group)); got != "surge 1" {
 		t.Errorf("got %q, want another instance detached", got)
 	}
 }
 
 func TestOldInstancesThatTakeNoPodsGetRoomFirst(t *testing.T) {
 	for instances, want := range map[string]string{
-		"ao bo":     "detach 1",
+		"ao bo":     "surge 1",
 		"ao bo cod": "replace 0", // only once
 	} {
 		group := Group{Desired: 2, Instances: parseInstances(instances), NeedsRoom: true}
@@ -340,11 +340,11 @@ func TestAGroupThatRunsQuorateSurges(t *testing.T) {
 		desired, surge, unavailable int
 		instances, want             string
 	}{
-		"the only worker is detached first":         {1, 0, 1, "ao", "detach 0"},
+		"the only worker is detached first":         {1, 0, 1, "ao", "surge 0"},
 		"it is drained once its successor is ready": {1, 0, 1, "aod an", "replace 0"},
-		"a new node may be full already":            {2, 0, 1, "ao an", "detach 0"},
+		"a new node may be full already":            {2, 0, 1, "ao an", "surge 0"},
 		"a batch does not grow":                     {3, 0, 2, "ao|ao aod an", "replace 0, replace 1"},
-		"the manifest's surge is kept":              {3, 2, 0, "ao|ao an", "detach 1, detach 0"},
+		"the manifest's surge is kept":              {3, 2, 0, "ao|ao an", "surge 1, surge 0"},
 	} {
 		group := Group{
 			Desired:     c.desired,

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -147,7 +148,11 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 		in.MinSize = aws.Int32(int32(want.Min))
 	}
 	if t.change.Has("max") {
-		in.MaxSize = aws.Int32(int32(want.Max))
+		maxSize, err := g.keepSurge(ctx, want)
+		if err != nil {
+			return err
+		}
+		in.MaxSize = aws.Int32(int32(maxSize))
 	}
 	if t.change.Has("protectFromScaleIn") {
 		in.NewInstancesProtectedFromScaleIn = &want.ProtectFromScaleIn
@@ -175,6 +180,28 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 
 	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
 	return err
+}
+
+// keepSurge returns the maximum size to write for a group that gets a new one. During a surge that may be higher, because Auto Scaling
+// would terminate the instances above it without a drain. The tag then gets the size that the group returns to.
+func (g Groups) keepSurge(ctx context.Context, want topology.AutoScalingGroup) (maxSize int, _ error) {
+	live, err := g.Describe(ctx, want)
+	if err != nil {
+		return 0, fmt.Errorf("read the group's sizes: %w", err)
+	}
+
+	surge := topology.ParseSurge(actual.GroupOf(live).Marks)
+	if !surge.IsSet() {
+		return want.Max, nil
+	}
+
+	surge.Max = want.Max
+	if err := g.SetMark(ctx, want.Name, topology.TagSurge, surge.String()); err != nil {
+		return 0, fmt.Errorf("record the new maximum size: %w", err)
+	}
+
+	left := actual.SurgeOf(live)
+	return max(want.Max, min(left.Size, want.Max)+left.Count), nil
 }
 
 // setTargetGroups attaches the new target groups before it detaches the old ones, so that the instances stay reachable.

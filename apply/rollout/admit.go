@@ -40,7 +40,7 @@ func (s *State) MayReplace(ref topology.Ref, id string, drains bool) condition.C
 	if instance.isFromEarlierCommit && seen.subjects.has(func(each subject) bool { return each.isFailing }) {
 		return condition.Condition{} // replacing it may be the fix, and no new node can prove healthy until the fix is complete
 	}
-	return condition.First(seen.awaitOtherGroups(group), s.Record.awaitCanary(seen.plan, group, id, drains))
+	return condition.First(seen.awaitOtherGroups(group), s.Record.awaitCanary(seen, group, id, drains))
 }
 
 // awaitFailingFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has

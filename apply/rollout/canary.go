@@ -125,7 +125,11 @@ func (canary *Canary) isReplaced(a *assessment) bool {
 	if isShort := a.awaitGroupSize(a.findGroup(canary.Group), 0).IsSet(); !isShort {
 		return true
 	}
-	return slices.ContainsFunc(topology.ActiveInstances(canary.Group, a.in.Instances), func(instance topology.Instance) bool {
+	return a.hasValidatedNewNode(canary.Group)
+}
+
+func (a *assessment) hasValidatedNewNode(group topology.Ref) bool {
+	return slices.ContainsFunc(topology.ActiveInstances(group, a.in.Instances), func(instance topology.Instance) bool {
 		return a.record.Validated[instance.ID] && !a.plan.old[instance.ID]
 	})
 }
@@ -148,8 +152,10 @@ func (p *Probation) updateFirstDrains(a *assessment) {
 }
 
 // awaitCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
-// healthy for the configured time. The canary's own group may launch more instances meanwhile, but may not drain any.
-func (p *Probation) awaitCanary(plan planSummary, group trackedGroup, id string, drains bool) condition.Condition {
+// healthy for the configured time. Without a bake time, the canary's own group may launch its surge meanwhile. With one, the surge
+// would only stand empty.
+func (p *Probation) awaitCanary(a *assessment, group trackedGroup, id string, drains bool) condition.Condition {
+	plan := a.plan
 	canary := p.Canaries[group.Role]
 	if canary == nil {
 		first := slices.IndexFunc(plan.groups, func(other trackedGroup) bool { return other.ReplacesInstances && other.Role == group.Role })
@@ -161,7 +167,8 @@ func (p *Probation) awaitCanary(plan planSummary, group trackedGroup, id string,
 		return condition.Of(condition.CanaryFirst)
 	}
 
-	isPartOfCanary := canary.Group == group.Ref && (!drains || id == canary.Instance)
+	mayLaunch := !drains && (p.Bake == 0 || !a.hasValidatedNewNode(group.Ref))
+	isPartOfCanary := canary.Group == group.Ref && (mayLaunch || id == canary.Instance)
 	if canary.Passed || isPartOfCanary {
 		return condition.Condition{}
 	}

@@ -143,7 +143,7 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 		WantedTemplate:    want.Template,
 		IsReverted:        in.IsRevert(ref),
 		Min:               in.MinSize(want),
-		Desired:           in.Facts.Desired[ref],
+		Desired:           in.SizeOf(ref),
 		Limit:             settings.RecoveryLimit(),
 		Trial:             in.Statuses[ref].Trial,
 		Parallel:          settings.ParallelGroups,

@@ -80,7 +80,12 @@ func ListShortGroups(in input.Cluster) []condition.Condition {
 			continue
 		}
 
+		// A surge that has yet to launch must not be left behind.
 		minimum := in.MinSize(group)
+		if in.CountSurge(group.Ref()) > 0 {
+			minimum = in.Facts.Desired[group.Ref()]
+		}
+
 		if count := in.CountInService(group.Ref()); count < minimum {
 			wait := condition.Of(condition.GroupShort, "group", group.Ref(), "count", count, "least", minimum)
 			short = append(short, wait.WithSubject(group.Ref()))

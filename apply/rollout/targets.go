@@ -3,7 +3,6 @@ package rollout
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/topology"
@@ -58,7 +57,7 @@ func (c *comparison) areOldNodesHealthyTargets(group, balancer topology.Ref) boo
 }
 
 func describeUnreadBalancer(ref topology.Ref) string {
-	return "the target health of " + balancerName(ref) + " cannot be read"
+	return "the target health of " + actual.BalancerName(ref) + " cannot be read"
 }
 
 // findTargetProblems records a problem for each new or relabeled worker that is not healthy in a load balancer in which the old ones were.
@@ -75,7 +74,7 @@ func (c *comparison) findTargetProblems() {
 				continue
 			}
 
-			name := balancerName(ref)
+			name := actual.BalancerName(ref)
 			text := "instance " + id + " is not a healthy target of " + name
 			if !wasRead {
 				text = describeUnreadBalancer(ref)
@@ -96,10 +95,26 @@ func (c *comparison) findTargetProblems() {
 	}
 }
 
-// balancerName shortens the ARN of a target group, which ends in targetgroup/NAME/ID, to its name.
-func balancerName(ref topology.Ref) string {
-	if parts := strings.Split(ref.Name, "/"); len(parts) == 3 {
-		return parts[1]
+// isIdle returns [groupstatus.Machine.IsIdle]. A node that the rollout neither brings nor replaces is never idle: nothing that the
+// rollout does would end that.
+func (a *assessment) isIdle(id string) bool {
+	if a.record.Baseline.Instances[id] && !a.plan.old[id] {
+		return false
 	}
-	return ref.Name
+
+	// Quorate's own drain cordons and deregisters a node.
+	node := a.node(id)
+	if node.IsCordonedByOthers() {
+		return true
+	}
+	if a.isDraining(id) || node.DrainPostponed {
+		return false
+	}
+
+	group := a.groupOf(id)
+	return slices.ContainsFunc(a.record.Baseline.Balancers[group.Ref], func(balancer topology.Ref) bool {
+		targets, wasRead := a.in.WorkerTargets[balancer]
+		counts := wasRead && slices.Contains(group.Balancers, balancer) && !a.isIgnored(balancerPrefix+actual.BalancerName(balancer))
+		return counts && targets[id] != actual.TargetHealthy
+	})
 }

@@ -33,8 +33,11 @@ func (c Cluster) cordon(ctx context.Context, node *Node) error {
 		drainingSinceAnnotation:     node.Draining.Format(time.RFC3339),
 		scaleDownDisabledAnnotation: "true",
 		drainingPodsAnnotation:      nil,
+		drainedAtAnnotation:         nil,
+		surgeAnnotation:             nil,
 	}
 	node.podsToEvict = nil // new pods may have arrived while the node was schedulable
+	node.drainedAt = time.Time{}
 	if node.priorCordon != "" {
 		annotations[priorCordonAnnotation] = node.priorCordon
 	}
@@ -67,10 +70,12 @@ func (c Cluster) uncordon(ctx context.Context, node Node, postponed any) error {
 		drainingSinceAnnotation:  nil,
 		priorCordonAnnotation:    nil,
 		drainingPodsAnnotation:   nil,
+		drainedAtAnnotation:      nil,
 		drainPostponedAnnotation: postponed,
 	}
 	if !node.hadBeforeDrain(scaleDownDisabledAnnotation) {
 		annotations[scaleDownDisabledAnnotation] = nil
+		annotations[surgeAnnotation] = nil
 	}
 
 	patch := nodePatch{
@@ -82,6 +87,22 @@ func (c Cluster) uncordon(ctx context.Context, node Node, postponed any) error {
 		return fmt.Errorf("uncordon node %s: %w", node.Name, err)
 	}
 	return nil
+}
+
+// ProtectAsSurge tells the cluster autoscaler to keep a node, or takes that back. It leaves a node alone that a user or a drain protects.
+func (c Cluster) ProtectAsSurge(ctx context.Context, node Node, protected bool) error {
+	if protected == node.ProtectedAsSurge || node.IsScaleDownDisabled() || !node.Draining.IsZero() {
+		return nil
+	}
+
+	var value any
+	if protected {
+		value = "true"
+	}
+
+	annotations := map[string]any{surgeAnnotation: value, scaleDownDisabledAnnotation: value}
+	err := c.sendNodePatch(ctx, node.Name, map[string]any{"metadata": map[string]any{"annotations": annotations}})
+	return ignoreNotFound(err, "set the scale-down protection of node "+node.Name)
 }
 
 // A nodePatch is a change to the cordon of a node. As in any merge patch, a nil value removes an annotation or the label.
@@ -140,7 +161,7 @@ func cordonParts(n corev1.Node) string {
 	if _, set := n.Labels[corev1.LabelNodeExcludeBalancers]; set {
 		parts = append(parts, corev1.LabelNodeExcludeBalancers)
 	}
-	if n.Annotations[scaleDownDisabledAnnotation] == "true" {
+	if _, isOwn := n.Annotations[surgeAnnotation]; !isOwn && n.Annotations[scaleDownDisabledAnnotation] == "true" {
 		parts = append(parts, scaleDownDisabledAnnotation)
 	}
 	return strings.Join(parts, ",")

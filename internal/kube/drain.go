@@ -85,6 +85,20 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 	return c.evictPods(ctx, node, pods, options)
 }
 
+// RecordDrained returns when the drain of a node was first found complete. The first call records that on the node.
+func (c Cluster) RecordDrained(ctx context.Context, node Node) (time.Time, error) {
+	if !node.drainedAt.IsZero() && !node.Schedulable {
+		return node.drainedAt, nil
+	}
+
+	now := c.now().UTC()
+	annotations := map[string]any{drainedAtAnnotation: now.Format(time.RFC3339Nano)}
+	if err := c.patchNode(ctx, node, cordonPatch(annotations)); err != nil {
+		return time.Time{}, fmt.Errorf("record that node %s is drained: %w", node.Name, err)
+	}
+	return now, nil
+}
+
 // isAbandoned reports whether the drain stops waiting for a terminating pod. forcedAt is zero unless the drain is forced.
 func (c Cluster) isAbandoned(pod corev1.Pod, node Node, forcedAt time.Time) bool {
 	graceIsOver := c.now().After(pod.DeletionTimestamp.Time)

@@ -39,6 +39,10 @@ type Node struct {
 
 	// Draining is when Quorate began to drain the node; zero if it did not.
 	Draining time.Time
+	// drainedAt is when that drain first found no pod left to evict.
+	drainedAt time.Time
+	// ProtectedAsSurge is set while Quorate keeps the cluster autoscaler from removing the node.
+	ProtectedAsSurge bool
 	// DrainPostponed is set if the node could not be drained, and is retried after the other nodes.
 	DrainPostponed bool
 	// NeedsUpdate is set if the node has the annotation kops.k8s.io/needs-update, which requests its replacement.
@@ -69,6 +73,8 @@ const (
 	drainPostponedAnnotation    = "quorate.dev/drain-set-aside"
 	priorCordonAnnotation       = "quorate.dev/set-before-drain"
 	drainingPodsAnnotation      = "quorate.dev/draining-pods"
+	drainedAtAnnotation         = "quorate.dev/drained-at"
+	surgeAnnotation             = "quorate.dev/surge"
 	scaleDownDisabledAnnotation = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
 	needsUpdateAnnotation       = "kops.k8s.io/needs-update"
 )
@@ -177,6 +183,8 @@ func convertNode(n corev1.Node) Node {
 	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)
 
 	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSinceAnnotation]) // zero without the annotation
+	node.drainedAt, _ = time.Parse(time.RFC3339, n.Annotations[drainedAtAnnotation])
+	_, node.ProtectedAsSurge = n.Annotations[surgeAnnotation]
 	if hashes, has := n.Annotations[drainingPodsAnnotation]; has {
 		node.podsToEvict = strings.Split(hashes, ",")
 	}
@@ -221,6 +229,9 @@ func isNetworkUnavailable(c corev1.NodeCondition) bool {
 
 // IsScaleDownDisabled reports whether a user has told the cluster autoscaler to keep the node.
 func (n Node) IsScaleDownDisabled() bool { return n.hadBeforeDrain(scaleDownDisabledAnnotation) }
+
+// IsCordonedByOthers reports whether the node has a cordon that is not Quorate's.
+func (n Node) IsCordonedByOthers() bool { return n.hadBeforeDrain(unschedulable) }
 
 // hadBeforeDrain reports whether the node had this part of a cordon before Quorate began to drain it.
 func (n Node) hadBeforeDrain(part string) bool {

@@ -25,6 +25,8 @@ type Progress struct {
 
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
 	Balancer string
+	// DrainedAt is when the drain of a worker that serves was first found complete. The caller of Drain sets it.
+	DrainedAt time.Time
 	// Overdue is set by the caller of Drain once the drain has exceeded its group's time limit and will not be forced.
 	Overdue bool
 	// EndsBy is set by the caller of Drain instead of Overdue, if the drain will end without an operator.

@@ -155,6 +155,7 @@ func (d *draft) diffPolicy(target planTarget) diff.Policy {
 		Unjoined:         d.nodes.findUnjoined(target.state.Instances),
 		TemplateVersions: target.state.Facts.TemplateVersions,
 		InRollout:        findGroupsInRollout(target.state),
+		Surges:           findSurges(target.state),
 		Drifted:          d.nodes.drifted,
 		Usefulness:       d.nodes.rankUsefulness(),
 		Deferred:         target.Deferred,
@@ -178,6 +179,17 @@ func findGroupsInRollout(state actual.State) map[topology.Ref]bool {
 		groups[group] = state.IsInRollout(group)
 	}
 	return groups
+}
+
+// findSurges returns [diff.Policy.Surges].
+func findSurges(state actual.State) map[topology.Ref]topology.Surge {
+	surges := map[topology.Ref]topology.Surge{}
+	for group := range state.Facts.Marks {
+		if count := state.CountSurge(group); count > 0 {
+			surges[group] = topology.Surge{Size: state.SizeOf(group), Count: count}
+		}
+	}
+	return surges
 }
 
 // compare makes the target that of the draft, computes the differences, and refuses those that cannot be applied.

@@ -23,7 +23,8 @@ func (p Planner) orderSteps(ctx context.Context, planned *draft) {
 	for _, change := range planned.Plan.Changes {
 		group := statuses[change.Ref]
 		group.RolloutInProgress = topology.ParseMarks(planned.State.Facts.Marks[change.Ref]).RolledFrom.IsSet()
-		group.Leaving = group.Leaving || slices.ContainsFunc(change.Old, isLeaving)
+		hasSurge := planned.State.CountSurge(change.Ref) > 0
+		group.Leaving = group.Leaving || hasSurge || slices.ContainsFunc(change.Old, isLeaving)
 		statuses[change.Ref] = group
 	}
 

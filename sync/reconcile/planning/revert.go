@@ -79,7 +79,7 @@ func withoutRoutineWork(change diff.Change) diff.Change {
 	group, isGroup := change.Want.(topology.AutoScalingGroup)
 	return change.ReplacingOnly(func(old diff.OldInstance) bool {
 		isInOtherZone := isGroup && !slices.Contains(group.Zones, old.Zone)
-		return old.Outdated || isInOtherZone || !old.Detached.IsZero()
+		return old.Outdated || isInOtherZone || old.IsSurge()
 	})
 }
 
@@ -114,7 +114,7 @@ func (p Planned) revertGroup(group topology.AutoScalingGroup) []diff.Change {
 
 	change = change.LimitedTo(parts).ReplacingOnly(func(old diff.OldInstance) bool {
 		isFromRollout := old.Outdated && topology.IsNewerTemplateVersion(old.TemplateVersion, version)
-		return !old.Detached.IsZero() || (isFromRollout && !p.Accepted.Rolling[ref].Held)
+		return old.IsSurge() || (isFromRollout && !p.Accepted.Rolling[ref].Held)
 	})
 
 	switch {

@@ -1,0 +1,53 @@
+package topology
+
+import (
+	"fmt"
+	"time"
+)
+
+// A Surge is the value of [TagSurge]: by how much a rollout has raised the sizes of a group with load balancers. It is written before
+// the sizes, so it only sets limits. What the group has left of its surge follows from its desired capacity.
+type Surge struct {
+	// At is when the sizes were last raised.
+	At time.Time
+	// Size is the desired capacity without the surge, and Count the number of instances that were added to it.
+	Size, Count int
+	// Max is the maximum size without the surge.
+	Max int
+}
+
+const surgeFormat = "at=%s size=%d count=%d max=%d"
+
+// String returns the tag value, such as "at=2027-01-03T09:00:00Z size=4 count=1 max=4".
+func (s Surge) String() string {
+	return fmt.Sprintf(surgeFormat, s.At.UTC().Format(time.RFC3339), s.Size, s.Count, s.Max)
+}
+
+// ParseSurge parses [TagSurge] among the tags of a group. It returns zero if the tag is missing or malformed.
+func ParseSurge(tags Tags) Surge {
+	var s Surge
+	var at string
+	if _, err := fmt.Sscanf(tags[TagSurge], surgeFormat, &at, &s.Size, &s.Count, &s.Max); err != nil {
+		return Surge{}
+	}
+
+	s.At, _ = time.Parse(time.RFC3339, at) // zero if a user has edited it
+	return s
+}
+
+// IsSet reports whether the group has the tag.
+func (s Surge) IsSet() bool { return s.Count > 0 }
+
+// Remaining returns how much of a group's desired capacity is surge. Whoever lowers that capacity, or raises the minimum size, uses
+// up the surge first.
+func (s Surge) Remaining(minSize, desired int) int {
+	return max(0, min(s.Count, desired-max(s.Size, minSize)))
+}
+
+// RestoredMax returns the maximum size that a group has without the surge. A value that the surge cannot explain is kept.
+func (s Surge) RestoredMax(current int) int {
+	if current > s.Max && current <= s.Size+s.Count {
+		return s.Max
+	}
+	return current
+}
