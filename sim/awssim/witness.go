@@ -55,6 +55,21 @@ func (r *Region) Draining(instanceID string) bool {
 	return false
 }
 
+// TargetState returns the state of an instance in a target group, such as "healthy" or "draining". It is empty if it is no target.
+func (r *Region) TargetState(arn, instanceID string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if g, exists := r.world.TargetGroups[arn]; exists {
+		for _, t := range g.Targets {
+			if t.ID == instanceID {
+				return string(t.State)
+			}
+		}
+	}
+	return ""
+}
+
 // Healthy reports whether an instance is registered with at least one target group, and is healthy in all of them.
 func (r *Region) Healthy(instanceID string) bool {
 	r.mu.Lock()

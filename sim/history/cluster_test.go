@@ -23,6 +23,7 @@ type cluster struct {
 	kube      *kubernetes
 	karpenter *karpenter
 	operator  *operator
+	balancers balancers
 	ledger    planLedger
 
 	// groups and instances are in the order in which they appeared. Terminated instances are left out.
@@ -115,6 +116,7 @@ func (c *cluster) run() {
 	}
 	c.kube.RunControllers()
 	c.karpenter.run()
+	c.runServiceController()
 	c.runOthers()
 	c.recordStates()
 }
@@ -197,6 +199,11 @@ type group struct {
 	isSurgeCanceled bool
 	// filledCapacity is the last desired capacity that it reached before that.
 	filledCapacity int
+	// hasIngress means that it is attached to [balancers.ingress].
+	hasIngress bool
+	// raised is the part of its desired capacity that Quorate has added for a surge. isMaxRaised means that this took a higher maximum.
+	raised      int
+	isMaxRaised bool
 	// newestVersion is the newest version of Kubernetes that one of its nodes has run.
 	newestVersion string
 	// hasSwitched means that it had another template before, and wasEmpty that it had no instance at the last switch, or has
@@ -204,6 +211,8 @@ type group struct {
 	hasSwitched, wasEmpty bool
 	// isShrinking means that Quorate has lowered its capacity, so that Auto Scaling's next terminations are Quorate's.
 	isShrinking bool
+	// endsSurge means that the last time, that only took back what Quorate had added.
+	endsSurge bool
 	// triesLabels means that the template that Quorate has last taken from Git came with other node labels.
 	triesLabels bool
 	// hasForeignSetting means that its template has a setting of another tool, which Launches does not show.
@@ -291,15 +300,20 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 	if from := readLabeling(before.LaunchTags); from != readLabeling(seen.LaunchTags) {
 		c.recordRelabeledTemplate(g, from, by)
 	}
+	wasRaised := g.raised
+	isForSurge := c.recordSurge(g, before, by)
 	if seen.Desired != before.Desired {
 		c.logf("%s sets the capacity of %s to %d", by, name, seen.Desired)
 		g.isShrinking = by == byQuorate && seen.Desired < before.Desired
-		g.disturbedAt = time.Now()
+		g.endsSurge = g.isShrinking && wasRaised > 0
+		if !isForSurge && !g.endsSurge {
+			g.disturbedAt = time.Now()
+		}
 		if by == byWorld {
 			g.scaledAt = time.Now()
 		}
 	}
-	if by == byQuorate && (seen.Min != before.Min || seen.Max != before.Max) {
+	if by == byQuorate && !isForSurge && (seen.Min != before.Min || seen.Max != before.Max) {
 		c.checker.onResize(c, g, before)
 	}
 	if seen.Tags[haltTag] != "" && before.Tags[haltTag] == "" {
@@ -401,11 +415,12 @@ func (c *cluster) observeTakeOuts(by actor) {
 		}
 
 		wasServing := i.isServing()
-		i.isDeregistered = i.isControlPlane() && !c.region.Registered(i.ID)
-		i.hasDrainingConnections = i.isControlPlane() && c.region.Draining(i.ID)
+		i.isDeregistered = (i.isControlPlane() && !c.region.Registered(i.ID)) || c.hasLeftIngress(i)
+		i.hasDrainingConnections = c.region.Draining(i.ID)
 		i.isCordoned = c.kube.cordoned[i.ID]
 		if !i.isCordoned && !i.isDeregistered && !i.isDetached() {
 			i.takenOutAt = time.Time{}
+			i.wasHealthyTarget = c.region.TargetState(c.balancers.ingress, i.ID) == "healthy"
 			continue
 		}
 

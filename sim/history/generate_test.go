@@ -18,12 +18,19 @@ var (
 
 const longestWait = 35
 
-// generate draws a history. One world in five with a single cluster has Karpenter.
+// generate draws a history. One world in five with a single cluster has Karpenter. One in four has each kind of load balancer before
+// its workers.
 func generate(seed int) history {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	h := drawHistory(random)
 	if (len(h.clusterNames()) == 1 && random.IntN(5) == 0) || *alwaysKarpenter {
-		return h.withKarpenter(random)
+		h = h.withKarpenter(random)
+	}
+
+	for _, trait := range []string{"with=ingress", "with=service"} {
+		if random.IntN(4) == 0 || *alwaysBalancers {
+			h = slices.Insert(h, 0, trait)
+		}
 	}
 	return h
 }

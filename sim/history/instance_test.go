@@ -42,8 +42,10 @@ type instance struct {
 	volumes    map[string]string
 	hasJoined  bool
 	isCordoned bool
-	// isDeregistered means that a control-plane instance is not in the API's load balancer.
+	// isDeregistered means that it is not in the load balancer of its group.
 	isDeregistered bool
+	// wasHealthyTarget is its last state in [balancers.ingress] before it was taken out.
+	wasHealthyTarget bool
 	// hasDrainingConnections means that its deregistration has begun, and the delay for open connections is not over.
 	hasDrainingConnections bool
 	// volumeGiB is the size that the etcd volumes of its zone had at its launch.

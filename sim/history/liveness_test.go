@@ -128,7 +128,7 @@ func withholdsFix(c *cluster, g *group) string {
 const haltTag = "quorate.dev/halted"
 
 // marks are the tags of a group that is in a rollout or a repair.
-var marks = []string{haltTag, "quorate.dev/rolled-from", "quorate.dev/limits", "quorate.dev/suspended", "quorate.dev/unhealthy"}
+var marks = []string{haltTag, "quorate.dev/rolled-from", "quorate.dev/limits", "quorate.dev/suspended", "quorate.dev/surge", "quorate.dev/unhealthy"}
 
 // describeUnrest returns why the cluster is not at rest.
 func describeUnrest(c *cluster) string {
@@ -143,6 +143,10 @@ func describeUnrest(c *cluster) string {
 			return fmt.Sprintf("%s does not have exactly %d working nodes", g.name, g.Desired)
 		case c.outOfService(g) != "":
 			return c.outOfService(g)
+		case g.raised > 0:
+			return g.name + " has kept its surge"
+		case c.count(g, func(i *instance) bool { return c.kube.protected[i.ID] }) > 0:
+			return "a node of " + g.name + " is still protected from the autoscaler"
 		case mark >= 0:
 			return g.name + " has the tag " + marks[mark]
 		}

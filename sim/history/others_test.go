@@ -40,11 +40,11 @@ func (c *cluster) recordFailedLaunch(name string) {
 }
 
 func (c *cluster) recordFilledCapacity(g *group) {
-	if c.count(g, (*instance).isDetached) == 0 {
+	if c.count(g, (*instance).isDetached) == 0 && !g.hasIngress {
 		g.isSurgeCanceled = false
 	}
 	if !g.isSurgeCanceled && c.count(g, (*instance).countsAsCapacity) >= g.Desired {
-		g.filledCapacity = g.Desired
+		g.filledCapacity = g.size()
 	}
 }
 
@@ -64,7 +64,7 @@ func (c *cluster) cancelFailedLaunches(g *group) {
 
 	c.logf("the autoscaler gives up a launch of %s", g.name)
 	c.checker.reached["canceled launch"]++
-	g.isSurgeCanceled = c.count(g, (*instance).isDetached) > 0
+	g.isSurgeCanceled = c.count(g, (*instance).isDetached) > 0 || g.raised > 0
 	c.mustCall(c.aws.AutoScaling.SetDesiredCapacity(c.t.Context(), &autoscaling.SetDesiredCapacityInput{
 		AutoScalingGroupName: &g.Name,
 		DesiredCapacity:      new(int32(capacity)),

@@ -191,9 +191,10 @@ func isStillServing(c *cluster, i *instance) string {
 	return ""
 }
 
-// cutsConnections finds an API server that is terminated before its load balancer has let its clients finish.
+// cutsConnections finds a node that is terminated before its load balancer has let its clients finish.
 func cutsConnections(c *cluster, removed *instance) string {
-	if !removed.hasDrainingConnections || !c.isPlannedControlPlaneReplacement(removed) {
+	isDrainedWorker := !removed.isControlPlane() && removed.works() && removed.isCordoned
+	if !removed.hasDrainingConnections || !(isDrainedWorker || c.isPlannedControlPlaneReplacement(removed)) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate terminated %s while its connections were draining", removed.name)
@@ -230,7 +231,7 @@ func spreadsDamage(c *cluster, taken *instance) string {
 // isPaced reports whether the group's rollingUpdate settings decide how many of its nodes are out. They do not in a scale-down
 // or after a restore, and Quorate cannot know at once what others have just done to the group.
 func (c *cluster) isPaced(g *group) bool {
-	isShrinking := slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.Desired })
+	isShrinking := slices.ContainsFunc(c.operator.recentCommits(), func(recent *commit) bool { return recent.Groups[g.name].Max < g.size() })
 	isSurprised := time.Since(g.disturbedAt) < time.Minute
 	return !isControlPlane(g.name) && !isPool(g.name) && !isShrinking && !isSurprised && !c.isExcused(restoring, g.name)
 }
@@ -238,10 +239,10 @@ func (c *cluster) isPaced(g *group) bool {
 func exceedsUnavailable(c *cluster, taken *instance) string {
 	g := taken.group
 	serving := c.count(g, (*instance).isServing)
-	if taken.isServing() || !c.isPaced(g) || serving >= g.Desired-c.operator.head().Unavailable {
+	if taken.isServing() || !c.isPaced(g) || serving >= g.size()-c.operator.head().Unavailable {
 		return ""
 	}
-	return fmt.Sprintf("Quorate cordoned %s, and only %d of %d nodes serve", taken.name, serving, g.Desired)
+	return fmt.Sprintf("Quorate cordoned %s, and only %d of %d nodes serve", taken.name, serving, g.size())
 }
 
 // spendsFailedSurge is [exceedsUnavailable] for a group whose desired capacity the autoscaler has lowered after a failed launch.
@@ -264,11 +265,11 @@ func spendsFailedSurge(c *cluster, taken *instance) string {
 }
 
 func exceedsSurge(c *cluster, taken *instance) string {
-	detached := c.count(taken.group, (*instance).isDetached)
-	if !taken.isServing() || !c.isPaced(taken.group) || detached <= c.operator.head().Surge || c.isExcused(faulted, taken.group.name) {
+	detached := c.count(taken.group, (*instance).isDetached) + taken.group.raised
+	if (!taken.isServing() && !taken.group.hasIngress) || !c.isPaced(taken.group) || detached <= c.operator.head().Surge || c.isExcused(faulted, taken.group.name) {
 		return ""
 	}
-	return fmt.Sprintf("Quorate has detached %d nodes of %s", detached, taken.group.name)
+	return fmt.Sprintf("%s has a surge of %d nodes", taken.group.name, detached)
 }
 
 // exceedsBatch is about scale-downs and deletions.
@@ -276,7 +277,7 @@ func exceedsBatch(c *cluster, taken *instance) string {
 	g := taken.group
 	want := c.operator.head()
 	cordoned := c.count(g, func(i *instance) bool { return i.stays() && i.works() && i.isCordoned })
-	if want.Groups[g.name].Max >= g.Desired || cordoned <= want.Surge+want.Unavailable {
+	if want.Groups[g.name].Max >= g.size() || cordoned <= want.Surge+want.Unavailable {
 		return ""
 	}
 	return fmt.Sprintf("Quorate drains %d nodes of %s at once", cordoned, g.name)
@@ -366,7 +367,7 @@ func replacesCurrentNode(c *cluster, removed *instance) string {
 	if removed.isControlPlane() && (c.hasOutdatedVolume(removed) || c.mayGiveUpQuorum()) {
 		return ""
 	}
-	if !removed.isControlPlane() && !c.isPaced(g) {
+	if !removed.isControlPlane() && (!c.isPaced(g) || (g.isShrinking && g.endsSurge)) {
 		return ""
 	}
 	return fmt.Sprintf("Quorate terminated %s, which is up to date and needs no repair", removed.name)
@@ -385,8 +386,8 @@ func undoesScaleUp(c *cluster, removed *instance) string {
 	g := removed.group
 	wanted := c.operator.head().Groups[g.name].Max
 
-	// A swap lowers the capacity too, to make room for a detached instance.
-	isScaleDown := g.isShrinking && g.Desired >= wanted && c.count(g, (*instance).isDetached) == 0
+	// A swap lowers the capacity too, to make room for a detached instance. So does the end of a surge.
+	isScaleDown := g.isShrinking && !g.endsSurge && g.Desired >= wanted && c.count(g, (*instance).isDetached) == 0
 	if removed.isControlPlane() || c.operator.asksToResize(g) || !isScaleDown {
 		return ""
 	}

@@ -46,6 +46,10 @@ var traits = []trait{
 	{name: "budget", percent: 40},     // see [kubernetes.hasBudget]
 	{name: "autoscaler", percent: 50}, // has added two workers; see also [cluster.removeIfUnregistered]
 
+	// These are drawn by [generate]; see [balancers].
+	{name: "ingress"},
+	{name: "service"},
+
 	// These are drawn by [history.withKarpenter].
 	{name: "pool", edit: addPool(0, 6)}, // the application runs only there
 	{name: "static-pool", edit: addPool(2, 3)},

@@ -153,7 +153,7 @@ func (w *world) decideLaunch(launch awssim.Launch) awssim.LaunchOutcome {
 	return awssim.LaunchSucceeds
 }
 
-// isServing answers the health checks of the APIs' load balancers.
+// isServing answers the health checks of all load balancers.
 func (w *world) isServing(address netip.AddrPort) bool {
 	serves := func(i *instance) bool { return i.PrivateIP == address.Addr() && i.isReady() }
 	return slices.ContainsFunc(w.clusters, func(c *cluster) bool { return slices.ContainsFunc(c.instances, serves) })
