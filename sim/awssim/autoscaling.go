@@ -59,7 +59,7 @@ var autoScalingOperations = map[string]operation{
 }
 
 // scalingTags holds Auto Scaling's error codes for invalid tags.
-var scalingTags = tagRules{limit: "LimitExceeded", duplicate: "ValidationError", invalid: "ValidationError"}
+var scalingTags = tagRules{limit: "LimitExceeded", duplicate: "ValidationError", invalid: "ValidationError", pattern: xmlTagPattern}
 
 // invalidScaling returns a ValidationError, the code that Auto Scaling uses for almost every error.
 func invalidScaling(format string, args ...any) *apiError {

@@ -40,7 +40,7 @@ var elbv2Operations = map[string]operation{
 }
 
 // elbTags holds Elastic Load Balancing's error codes for invalid tags.
-var elbTags = tagRules{limit: "TooManyTags", duplicate: "DuplicateTagKeys", invalid: "ValidationError"}
+var elbTags = tagRules{limit: "TooManyTags", duplicate: "DuplicateTagKeys", invalid: "ValidationError", pattern: plainTagPattern}
 
 // elbID returns the 16 hexadecimal digits that end an Elastic Load Balancing ARN.
 func (w *world) elbID(of string) string { return fmt.Sprintf("%016x", w.region.ids.forName(of)) }

@@ -21,7 +21,7 @@ var eventBridgeOperations = map[string]operation{
 var eventBridgeProtocol = awsJSON{contentType: "application/x-amz-json-1.1", shapes: "com.amazonaws.eventbridge"}
 
 // eventTags holds EventBridge's error codes for invalid tags.
-var eventTags = tagRules{limit: "LimitExceededException", duplicate: "ValidationException", invalid: "ValidationException"}
+var eventTags = tagRules{limit: "LimitExceededException", duplicate: "ValidationException", invalid: "ValidationException", pattern: plainTagPattern}
 
 func invalidEvents(format string, args ...any) *apiError {
 	return refuse("ValidationException", format, args...)

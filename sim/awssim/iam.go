@@ -59,7 +59,16 @@ var iamOperations = map[string]operation{
 }
 
 // iamTags holds IAM's error codes for invalid tags.
-var iamTags = tagRules{limit: "LimitExceeded", duplicate: "InvalidInput", invalid: "ValidationError"}
+var iamTags = tagRules{limit: "LimitExceeded", duplicate: "InvalidInput", invalid: "ValidationError", pattern: plainTagPattern}
+
+// roleTags is iamTags for roles, whose keys are not case sensitive (IAM User Guide, "Tagging IAM resources").
+var roleTags = tagRules{
+	limit:       iamTags.limit,
+	duplicate:   iamTags.duplicate,
+	invalid:     iamTags.invalid,
+	pattern:     iamTags.pattern,
+	ignoresCase: true,
+}
 
 // iamARN returns the ARN of an IAM resource, which has no region.
 func (w *world) iamARN(resource string) string {

@@ -62,13 +62,13 @@ func (w *world) createRole(in createRoleInput) (roleOutput, error) {
 		InlinePolicies: map[string]string{},
 	}
 	w.Roles[r.Name] = r
-	return roleOutput{w.roleXML(r)}, w.addTags(iamTags, r.ARN, in.Tags)
+	return roleOutput{w.roleXML(r)}, w.addTags(roleTags, r.ARN, in.Tags)
 }
 
 func (w *world) checkNewRole(in createRoleInput) error {
 	err := cmp.Or(checkIAMName("roleName", in.RoleName, maxRoleName), checkIAMPath(in.Path),
 		checkTrustPolicy(in.AssumeRolePolicyDocument), w.checkPrincipalsPropagated(in.AssumeRolePolicyDocument), checkSession(in.MaxSessionDuration),
-		iamTags.check(nil, in.Tags))
+		roleTags.check(nil, in.Tags))
 	if err != nil {
 		return err
 	}
@@ -281,7 +281,7 @@ type tagRoleInput struct {
 }
 
 func (w *world) tagRole(in tagRoleInput) (none, error) {
-	return w.onRole(in.RoleName, func(r *role) error { return w.addTags(iamTags, r.ARN, in.Tags) })
+	return w.onRole(in.RoleName, func(r *role) error { return w.addTags(roleTags, r.ARN, in.Tags) })
 }
 
 type untagRoleInput struct {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // tag is a tag in EC2's requests and responses.
@@ -55,9 +56,9 @@ func checkTags(tags []tag) error {
 	seen := map[string]bool{}
 	for _, t := range tags {
 		switch {
-		case t.Key == "" || len(t.Key) > maxTagKey:
+		case t.Key == "" || utf8.RuneCountInString(t.Key) > maxTagKey:
 			return refuse("InvalidParameterValue", "Tag keys must be between 1 and %d characters: '%s'", maxTagKey, t.Key)
-		case len(t.Value) > maxTagValue:
+		case utf8.RuneCountInString(t.Value) > maxTagValue:
 			return refuse("InvalidParameterValue", "Tag value exceeds the maximum length of %d characters", maxTagValue)
 		case strings.HasPrefix(t.Key, "aws:"):
 			return errReservedTag
