@@ -59,6 +59,7 @@ type discovery struct {
 	scheduledActions   []asgtypes.ScheduledUpdateGroupAction
 	alarms             alarmResponses
 	ec2Instances       []ec2types.Instance
+	instanceRoutes     instanceRouteResponses
 	leftoverCandidates leftoverResponses
 	apiAddresses       []string
 	denied             sync.Map // keyed by the kinds that AWS denied access to

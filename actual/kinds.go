@@ -191,7 +191,7 @@ var (
 		convert: convertNothing,
 	}
 	instanceObserver = kindObserver{
-		calls:   roundCalls{observeInstances},
+		calls:   roundCalls{observeInstances, observeInstanceRoutes},
 		convert: convertInstances,
 	}
 	scheduledActionObserver = kindObserver{

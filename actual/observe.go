@@ -60,8 +60,8 @@ type Scope struct {
 
 	// Balancers is shared by the clusters of an account and region. It may be nil.
 	Balancers *Balancers
-	// HealthOnly observes only what health checks and repairs need: instances, their groups and launch templates, etcd
-	// volumes and load balancers. It needs no other field but Cluster and Region.
+	// HealthOnly observes only what health checks and repairs need: instances, their groups, launch templates and default routes,
+	// etcd volumes and load balancers. It needs no other field but Cluster and Region.
 	HealthOnly bool
 	// Cache stores the content of launch template versions, which is immutable. It may be zero.
 	Cache durable.EncryptedCache
@@ -147,6 +147,7 @@ func (o *discovery) collectFacts() Facts {
 		FreeAddresses:        map[topology.Ref]int{},
 		NetworkLoadBalancers: len(o.loadBalancers.found),
 		ServiceTargetGroups:  o.collectServiceTargetGroups(),
+		DefaultRoutes:        o.collectDefaultRoutes(),
 		API:                  o.apiEndpoint(),
 		Marks:                o.collectMarks(),
 		Desired:              o.desiredCapacities(),

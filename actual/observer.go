@@ -158,7 +158,12 @@ func (o Observation) Compact() Observation {
 	compact := Observation{At: o.At}
 	compact.Topology, _ = topology.New(kept...) // cannot fail: the names are unique, and nothing is referenced
 	compact.Instances = o.Instances
-	compact.Facts = Facts{Desired: o.Facts.Desired, LaunchedVersions: o.Facts.LaunchedVersions, Marks: o.Facts.Marks}
+	compact.Facts = Facts{
+		Desired:          o.Facts.Desired,
+		LaunchedVersions: o.Facts.LaunchedVersions,
+		Marks:            o.Facts.Marks,
+		DefaultRoutes:    o.Facts.DefaultRoutes,
+	}
 	compact.Kubernetes.Nodes.HasAccess = o.Kubernetes.Nodes.HasAccess
 	if o.ControlPlane != nil {
 		compact.ControlPlane = new(o.ControlPlane.Compact())

@@ -13,17 +13,18 @@ import (
 )
 
 func observeRouteTables(ctx context.Context, o *discovery) error {
-	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{
-		Filters:    o.ownershipFilters(),
-		MaxResults: page100,
-	})
-	tables, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
+	tables, err := o.describeRouteTables(ctx, o.ownershipFilters()...)
 	if err != nil {
 		return fmt.Errorf("list the cluster's route tables: %w", err)
 	}
 
 	o.routeTables = tables
 	return nil
+}
+
+func (o *discovery) describeRouteTables(ctx context.Context, filters ...ec2types.Filter) ([]ec2types.RouteTable, error) {
+	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{Filters: filters, MaxResults: page100})
+	return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
 }
 
 // convertRouteTables adds the cluster's route tables, with their routes and subnets, to the observed resources.
@@ -96,12 +97,15 @@ func firstNonEmpty(texts ...*string) *string {
 func (o *discovery) associatedSubnets(table ec2types.RouteTable) []topology.Ref {
 	var subnets []topology.Ref
 	for _, association := range table.Associations {
-		isActive := association.AssociationState == nil ||
-			association.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociated ||
-			association.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociating
-		if association.SubnetId != nil && isActive {
+		if association.SubnetId != nil && isActiveAssociation(association) {
 			subnets = append(subnets, o.refByID(association.SubnetId))
 		}
 	}
 	return topology.SortRefs(subnets)
+}
+
+func isActiveAssociation(association ec2types.RouteTableAssociation) bool {
+	return association.AssociationState == nil ||
+		association.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociated ||
+		association.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociating
 }

@@ -48,6 +48,8 @@ type Facts struct {
 	NetworkLoadBalancers int
 	// ServiceTargetGroups has the ARNs of the target groups with which a controller may register the cluster's nodes.
 	ServiceTargetGroups []string
+	// DefaultRoutes says which instances cannot leave the VPC, whoever owns their route tables.
+	DefaultRoutes DefaultRoutes
 	// API is the address of the API load balancer.
 	API APIEndpoint
 	// IPsecAddonHash is the hash of Cilium's stored addon before its IPsec keys were hidden. It is empty unless the channel

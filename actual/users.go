@@ -119,11 +119,7 @@ func (s userSearch) addRouteTables(ctx context.Context) error {
 		return nil
 	}
 
-	pages := ec2.NewDescribeRouteTablesPaginator(s.clients.EC2, &ec2.DescribeRouteTablesInput{
-		Filters:    []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)},
-		MaxResults: page100,
-	})
-	tables, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
+	tables, err := s.describeRouteTables(ctx, awsapi.Filter("vpc-id", vpcs...))
 	if err != nil {
 		return err
 	}
