@@ -67,6 +67,64 @@ var (
 	})
 )
 
+// The code CertificatesExpire, and its messages.
+var (
+	CodeCertificatesExpire = defineCode("CertificatesExpire", "A node is about as old as its certificates last. Replace it.")
+
+	CertificatesExpire = CodeCertificatesExpire.define("CertificatesExpire", message{
+		actor:       Author,
+		text:        "the certificates of instance {instance} in {group} expire between {earliest} and {latest}; {do}",
+		remedy:      "replace the group's nodes before then: set quorate.dev/roll-at to the current time",
+		explanation: "kops issues a node's certificates for 455 to 485 days. Quorate counts from the launch of the group's oldest instance.",
+	})
+
+	CertificatesOverdue = CodeCertificatesExpire.define("CertificatesOverdue", message{
+		actor:       Author,
+		text:        "the certificates of instance {instance} in {group} may have expired, because it was launched on {launched}; {do}",
+		remedy:      "replace the group's nodes: set quorate.dev/roll-at to the current time",
+		explanation: "kops issues a node's certificates for 455 to 485 days, and the instance is older than 455 days.",
+	})
+
+	ControlPlaneExpired = CodeCertificatesExpire.define("ControlPlaneExpired", message{
+		actor: Operator,
+		text:  "the Kubernetes API does not answer, and its certificates may have expired: every control-plane node is at least {age} old",
+		remedy: "set quorate.dev/roll-at to the current time on the control-plane groups{also}; " +
+			"then follow docs/how-to/on-call.md#certificates-have-expired",
+		explanation: "kops issues a node's certificates for 455 to 485 days. After that, no client trusts the API server, and etcd " +
+			"rejects it. A new instance gets new certificates, and attaches the same etcd volumes.",
+	})
+
+	ControlPlaneNodesExpired = CodeCertificatesExpire.define("ControlPlaneNodesExpired", message{
+		actor:  Operator,
+		text:   "the control-plane nodes {instances} are not Ready, and are so old that their certificates may have expired",
+		remedy: "check etcd, and replace one of them by hand, as docs/how-to/on-call.md#certificates-have-expired describes",
+		explanation: "Quorate takes no control-plane node out while another fails. It may not even see their etcd members, because " +
+			"a kubelet whose certificates have expired forwards no port.",
+	})
+)
+
+// The code RouteBlackhole, and its messages.
+var (
+	CodeRouteBlackhole = defineCode("RouteBlackhole", "The default route of a subnet with nodes drops all traffic. Give it a working target.")
+
+	RouteBlackhole = CodeRouteBlackhole.define("RouteBlackhole", message{
+		actor: Operator,
+		text:  "the route to {destination} in {table} is a blackhole for {nodes} in {zones}, because {target} is not available",
+		remedy: "if a subnet's egress names {target}, start it or commit one that works; " +
+			"otherwise run quorate plan, which shows how Quorate restores the route",
+		explanation: "The route table is the cluster's. Its nodes reach nothing outside the VPC by this route, so they may fail to pull " +
+			"images, and new ones may fail to join.",
+	})
+
+	ForeignRouteBlackhole = CodeRouteBlackhole.define("ForeignRouteBlackhole", message{
+		actor: Operator,
+		text:  "the route to {destination} in {table} is a blackhole for {nodes} in {zones}, because {target} is not available",
+		remedy: "ask the owner of {table} to point the route at a working gateway with aws ec2 replace-route, " +
+			"or move the instance groups to other subnets",
+		explanation: "The route table is not the cluster's, so Quorate does not change it. It may be the main route table of the VPC.",
+	})
+)
+
 // The code EtcdOutdated, and its message.
 var (
 	CodeEtcdOutdated = defineCode("EtcdOutdated",

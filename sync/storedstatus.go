@@ -82,6 +82,11 @@ func statusFingerprint(s status.Status) string {
 			add(c)
 		}
 	}
+	for _, c := range s.Notices {
+		if c.Code == condition.CodeCertificatesExpire {
+			add(c)
+		}
+	}
 
 	if s.Sync == status.Progressing {
 		key.WriteString(s.SyncReason().String()) // it counts what is done, and an old count looks like a hang

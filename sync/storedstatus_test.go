@@ -21,3 +21,10 @@ func TestNewWordingIsStoredOnlyWhileAChangeProgresses(t *testing.T) {
 		}
 	}
 }
+
+func TestAStatusIsStoredAgainWhenCertificatesAreAboutToExpire(t *testing.T) {
+	warned := status.Status{Notices: []condition.Condition{condition.Of(condition.CertificatesExpire)}}
+	if statusFingerprint(warned) == statusFingerprint(status.Status{}) {
+		t.Error("the warning does not change the fingerprint, so quorate status would not show it")
+	}
+}

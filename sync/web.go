@@ -128,7 +128,8 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned planning.Plann
 		}
 	}
 
-	for kind, end := range inspector.Certificates(ctx, c, planned.State.Instances).EarliestExpiries() {
+	instances := planned.State.Instances
+	for kind, end := range inspector.Certificates(ctx, c, instances).EarliestExpiries(instances) {
 		s.metrics.SetCertificateExpiry(c.Name, kind, end)
 	}
 }

@@ -22,6 +22,9 @@ func assess(observed evidence, previous Report) Report {
 	if observed.ZonesUnread {
 		observed.DownZones = previous.downZones
 	}
+	if observed.Routes.IsUnread {
+		observed.Routes = previous.routes
+	}
 
 	isPreviousStored := previous.sightings == nil
 	if isPreviousStored {
@@ -57,9 +60,11 @@ func assess(observed evidence, previous Report) Report {
 		a.working = a.listWorkingNodes()
 	}
 
+	a.checkExpiredNodes() // before the findings that it explains
 	a.checkEtcd()
 	a.checkKubernetesAPI()
 	a.checkControlPlaneNodes()
+	a.checkRoutes() // before the workers and pods, which may fail because of a route
 	if a.canReadKubernetes() {
 		a.checkWorkers()
 		a.checkSystemPods()
@@ -135,6 +140,7 @@ func (a *assessment) buildReport() Report {
 	report := Report{
 		State:          a.overallState(),
 		Pending:        a.sumUp(a.listShownPending()),
+		Warnings:       a.listCertificateWarnings(),
 		Workers:        a.countWantedWorkers(),
 		ObservedAt:     a.At,
 		FailedJoins:    a.failedJoins,
@@ -144,6 +150,7 @@ func (a *assessment) buildReport() Report {
 		shortSince:     a.shortSince,
 		joinAttempts:   a.joinAttempts,
 		downZones:      a.DownZones,
+		routes:         a.Routes,
 	}
 
 	findings := a.findings[report.State]
@@ -174,10 +181,9 @@ func (a *assessment) buildReport() Report {
 
 // overallState derives the cluster's state from the findings. It only returns Degraded if etcd is known to have quorum.
 func (a *assessment) overallState() State {
-	lacksMajority := slices.ContainsFunc(a.Etcd, func(e etcdEvidence) bool { return !e.hasQuorum() })
 	// A responding API server is weaker evidence of quorum than etcd itself, because it serves from its cache for a while after
 	// quorum is lost. It only counts if Quorate has no access to etcd.
-	provenQuorum := !lacksMajority || (a.NoEtcdAccess && a.canReadKubernetes())
+	provenQuorum := a.isQuorumSeen() || (a.NoEtcdAccess && a.canReadKubernetes())
 
 	switch {
 	case len(a.findings[Down]) > 0:

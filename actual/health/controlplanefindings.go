@@ -21,10 +21,12 @@ func (a *assessment) checkKubernetesAPI() {
 		return
 	}
 
+	expired := a.blameCertificates()
 	if !a.hasWorkingNode() {
 		node := a.ControlPlane[0]
 		why := fmt.Sprintf("in %s, %s", node.Zone, node.Faults[0])
-		a.addFinding(Down, condition.Of(condition.APIDown, "why", why, "first", node.suggestCommand()))
+		down := condition.Of(condition.APIDown, "why", why, "first", node.suggestCommand())
+		a.addFinding(Down, condition.First(expired, down))
 		return
 	}
 
@@ -34,6 +36,11 @@ func (a *assessment) checkKubernetesAPI() {
 		"why", printable.WithoutDialErrors(a.KubernetesError),
 	)
 	a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
+
+	// A load balancer that only opens a connection finds no fault in an API server whose certificate has expired.
+	if expired.IsSet() {
+		a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(expired))
+	}
 }
 
 // nodeDownFinding returns the finding for an unavailable control-plane node.
@@ -49,6 +56,8 @@ func (a *assessment) checkControlPlaneNodes() {
 		if !finding.IsSet() {
 			continue
 		}
+
+		finding = finding.Suffix(a.noteAge(node))
 		if slices.Contains(a.DownZones, node.Zone) {
 			finding = nodeDownFinding(node, "AWS reports an outage in that zone")
 		}

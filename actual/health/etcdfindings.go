@@ -18,7 +18,8 @@ func (a *assessment) checkEtcd() {
 			cluster := a.Groups[0].Tags[topology.TagCluster]
 			a.addQuorumLoss(etcd, why, runFirst("quorate backups --cluster "+cluster))
 		case etcd.hasLostQuorum():
-			a.addQuorumLoss(etcd, a.explainQuorumLoss(etcd), a.findSuspect().suggestCommand())
+			suspect := a.findSuspect()
+			a.addQuorumLoss(etcd, a.explainQuorumLoss(etcd)+a.noteAge(suspect), suspect.suggestCommand())
 		case etcd.NoSpace:
 			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).WithSubject(subject(etcd.Name)))
 		case etcd.Unreachable != "" && !a.isSilenceExplained(etcd):

@@ -31,12 +31,16 @@ type evidence struct {
 	Etcd         []etcdEvidence
 	// KubernetesError is the reason why the API did not respond. If it is set, Nodes, Pods and Workloads are ignored.
 	KubernetesError string
+	// IsAPIDown is set if that is because the API gives no answer at all, as opposed to a refusal.
+	IsAPIDown bool
 	// NoKubernetesAccess and NoEtcdAccess are set if Quorate has no credentials.
 	NoKubernetesAccess, NoEtcdAccess bool
 	// DownZones are the zones of unhealthy control-plane nodes for which AWS reports an outage. ZonesUnread is set if AWS was not
 	// asked, as in a probe.
 	DownZones   []string
 	ZonesUnread bool
+	// Routes are the default routes of the instances.
+	Routes actual.DefaultRoutes
 	Settings
 }
 
@@ -104,6 +108,7 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 		NoKubernetesAccess: !kubernetes.Nodes.HasAccess,
 		NoEtcdAccess:       true,
 		ZonesUnread:        seen.Groups == nil,
+		Routes:             seen.Facts.DefaultRoutes,
 	}
 	collected.Intent = withRolloutMarks(collected.Intent, seen.State, collected.Rolling)
 	if seen.ControlPlane == nil {
@@ -114,6 +119,7 @@ func collectEvidence(seen actual.Observation, settings Settings) evidence {
 
 	plane := AssessControlPlane(*seen.ControlPlane, settings.Rolling)
 	collected.NoEtcdAccess = !settings.CanProbeEtcd && !plane.HasHealthyMember()
+	collected.IsAPIDown = plane.isAPIDown()
 	collected.Etcd = plane.summarizeAllEtcd()
 	for i, etcd := range collected.Etcd {
 		if lost, losesQuorum := topology.CountLostVolumes(seen.Topology, etcd.Name); losesQuorum {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -37,6 +38,8 @@ type Report struct {
 	Findings []condition.Condition `json:"findings,omitempty"`
 	// Pending are the nodes and pods that are starting or being replaced. Each moves to Findings if it takes too long.
 	Pending []condition.Condition `json:"pending,omitempty"`
+	// Warnings have one condition for each group whose certificates expire soon, or may have. They do not affect the state.
+	Warnings []condition.Condition `json:"-"`
 	// Etcd has the member counts of the observed etcd clusters, main first.
 	Etcd       []Quorum  `json:"etcd,omitempty"`
 	ObservedAt time.Time `json:"observedAt,omitzero"`
@@ -66,6 +69,8 @@ type Report struct {
 	joinAttempts map[topology.Ref]joinAttempt
 	// downZones are the zones of control-plane nodes for which AWS last reported an outage.
 	downZones []string
+	// routes are the default routes as AWS last reported them.
+	routes actual.DefaultRoutes
 }
 
 // A Quorum counts the voting members of one etcd cluster.

@@ -21,11 +21,6 @@ func (x Inspector) Certificates(ctx context.Context, cluster desired.Cluster, in
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
 
-	found.Kubelets = slices.DeleteFunc(slices.Clone(instances), func(instance topology.Instance) bool {
-		return instance.Role != topology.Worker || instance.IsGone() || instance.IsInWarmPool()
-	})
-	slices.SortFunc(found.Kubelets, func(a, b topology.Instance) int { return a.Launched.Compare(b.Launched) })
-
 	conn, err := x.Provider.connector.connect(ctx, cluster)
 	if err != nil {
 		found.CACertificates = newFact[[]*x509.Certificate](nil, err)

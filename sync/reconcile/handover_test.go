@@ -30,6 +30,10 @@ func withPrivateSubnet(fields string) string {
 	return withSubnetEntry(withUtilitySubnet, "name: inner, cidr: 172.20.128.0/24, type: Private, "+fields)
 }
 
+func withWorkersIn(manifest, subnet string) string {
+	return manifest[:strings.LastIndex(manifest, "  subnets:\n")] + "  subnets: [" + subnet + "]\n"
+}
+
 func withBastion() string {
 	workers := small[strings.LastIndex(small, "---\n"):]
 	bastions := strings.NewReplacer(": nodes\n", ": bastions\n", "role: Node", "role: Bastion").Replace(workers)
@@ -172,9 +176,6 @@ func TestAProfileStaysForAnotherTeamsInstance(t *testing.T) {
 func TestHeldNodesKeepTheirSubnetUntilTheyAreReleased(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		withWorkersIn := func(manifest, subnet string) string {
-			return manifest[:strings.LastIndex(manifest, "  subnets:\n")] + "  subnets: [" + subnet + "]\n"
-		}
 		n := newScenario(t, withWorkersIn(withPrivateSubnet(""), "inner"))
 		moved := withWorkersIn(withUtilitySubnet, "us-east-1a")
 

@@ -32,7 +32,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		Applied:         isDone || wasApplied(planned),
 		Risk:            planned.Plan.ImmediateRisk(),
 		Begun:           hasBegun(planned, cluster),
-		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.NeedsAttention()),
+		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.WithoutRoutes().NeedsAttention()),
 		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,
 		Locked:          result.Status.Reconcile.Outcome == status.OutcomeLocked,
 		Paused:          result.Status.Reconcile.Paused,
@@ -57,7 +57,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 // healthy one. isTransient reports whether the problem can clear without any action.
 func findHealthProblem(result Result) (problem condition.Condition, isTransient bool) {
 	current := result.Status
-	report := current.Health
+	report := current.Health.WithoutRoutes()
 	rollout := result.Report.Rollout
 
 	// A large cluster always has a node that is starting.

@@ -25,6 +25,7 @@ func TestOnlyAHealthyClusterLetsAChangeBePromoted(t *testing.T) {
 	}{
 		"healthy":                         {state: health.Healthy},
 		"a pod failed before this commit": {state: health.Degraded, finding: condition.SystemPodFailing, blocks: true},
+		"a shared gateway is gone":        {state: health.Degraded, finding: condition.ForeignRouteBlackhole},
 		"no worker is ready":              {state: health.Down, finding: condition.NoWorkerReady, blocks: true},
 		"a spot instance was interrupted": {state: health.Degraded, finding: condition.WorkerDown, blocks: true, transient: true},
 		"the cluster is unreachable":      {state: health.Unknown, finding: condition.ClusterUnreachable, blocks: true, transient: true},

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	gosync "sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +42,8 @@ type sim struct {
 	podStartup          func() time.Duration
 	onEviction          func(corev1.Pod)
 	onKubernetesRequest func(*http.Request)
+	// isAPIDown makes the fake fail every request.
+	isAPIDown atomic.Bool
 	// listening has the addresses of API servers. There are no sockets: they would stop the simulated clock.
 	listening gosync.Map
 
@@ -58,6 +61,7 @@ type sim struct {
 	observeCalls     int                      // number of calls of Observe
 	kubelets         map[string]*kubesim.Node // of the instances that are up
 	unreachableZones map[string]bool          // zones whose members the service cannot reach
+	needsMajority    bool                     // as with the real prober, every member is unknown unless most are healthy
 	rejectsWorkers   bool                     // workers that boot do not register their Node
 	// clusterID is added to etcd's initial cluster ID. A restore increments it.
 	clusterID uint64
@@ -403,6 +407,12 @@ func (g *sim) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdcl
 				}
 			}
 			observed.Members = append(observed.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: state})
+		}
+		if g.needsMajority && 2*len(report.Unresponsive) >= len(c.Members) {
+			report.Leader = ""
+			for i := range observed.Members {
+				observed.Members[i].Health = topology.MemberUnknown
+			}
 		}
 		report.EtcdCluster = observed
 		g.addMembership(&report)

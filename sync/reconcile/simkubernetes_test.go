@@ -33,6 +33,10 @@ func (g *sim) startKubernetes() {
 
 func (g *sim) serveKubernetes(w http.ResponseWriter, r *http.Request) {
 	g.onKubernetesRequest(r)
+	if g.isAPIDown.Load() {
+		http.Error(w, "no API server answers", http.StatusServiceUnavailable)
+		return
+	}
 	g.kubernetes.Handler().ServeHTTP(w, r)
 }
 

@@ -107,7 +107,7 @@ func listNotices(planned planning.Planned) []condition.Condition {
 // listRegressions returns a condition if workloads got worse during the latest rollout. That keeps the commit from being applied
 // to later environments.
 func listRegressions(report apply.Report, current health.Report) []condition.Condition {
-	if current.NeedsAttention() {
+	if current.WithoutRoutes().NeedsAttention() {
 		return nil // the health findings already report it
 	}
 

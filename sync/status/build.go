@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"strings"
 
 	"golang.org/x/mod/semver"
@@ -19,7 +20,7 @@ func Build(in Input) Status {
 		Kubernetes:   in.oldestRunningVersion(),
 		Health:       in.Health,
 		Conditions:   in.listConditions(),
-		Notices:      in.Notices,
+		Notices:      slices.Concat(in.Health.Warnings, in.Notices),
 		Applied:      in.isApplied(),
 		Summary:      in.Summary,
 		Layout:       in.describeLayout(),

@@ -19,6 +19,8 @@ const (
 	EventBlocked  EventKind = "blocked"
 	EventFailed   EventKind = "failed"
 	EventHalted   EventKind = "halted"
+	// EventWarning means that something will fail unless a person acts. It blocks nothing.
+	EventWarning EventKind = "warning"
 	// EventRecovered means that the problem of an earlier event is over. It repeats the code and the cause.
 	EventRecovered EventKind = "recovered"
 )

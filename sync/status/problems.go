@@ -16,6 +16,7 @@ const (
 	sourceDrift     source = "drift"     // the comparison of AWS with the applied manifests
 	sourceHalt      source = "halt"      // a rollout that has halted
 	sourceStep      source = "step"      // a step or a repair that waits
+	sourceAge       source = "age"       // the launch times of the instances
 )
 
 // A problem is something in a status that a person must know about, apart from the cluster's health.
@@ -77,6 +78,12 @@ func (s Status) listProblems() []problem {
 
 	for _, c := range s.Drifted {
 		problems = append(problems, problem{kind: EventBlocked, source: sourceDrift, why: c})
+	}
+
+	for _, c := range s.Notices {
+		if c.Code == condition.CodeCertificatesExpire {
+			problems = append(problems, problem{kind: EventWarning, source: sourceAge, why: c})
+		}
 	}
 	return problems
 }

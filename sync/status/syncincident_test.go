@@ -52,6 +52,10 @@ func degradedBy(pods ...string) Status {
 	return Build(Input{Health: report})
 }
 
+func warnedOf(message condition.MessageID, group string) Status {
+	return Build(Input{Health: health.Report{State: health.Healthy, Warnings: []condition.Condition{about(message, group)}}})
+}
+
 func TestEachProblemIsReportedOnce(t *testing.T) {
 	// The rule must not depend on a list of codes, so this one is made up.
 	stuck := func(subject string) condition.Condition { return about("Stuck", subject).WithActor(condition.Operator) }
@@ -82,6 +86,18 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 		periods []period // the status is observed every 30 s
 		want    []string
 	}{
+		"certificates are notified before they expire, when they may have, and when they are renewed": {
+			periods: []period{
+				{warnedOf(condition.CertificatesExpire, "nodes"), 600},
+				{warnedOf(condition.CertificatesOverdue, "nodes"), 600},
+				{Build(Input{}), 30},
+			},
+			want: []string{"0 warning nodes", "600 warning nodes", "1200 recovered nodes"},
+		},
+		"a failure to read the instances renews no certificate": {
+			periods: []period{{warnedOf(condition.CertificatesExpire, "nodes"), 60}, {expired, 600}, {warnedOf(condition.CertificatesExpire, "nodes"), 60}},
+			want:    []string{"0 warning nodes", "120 failed a", "660 recovered a"},
+		},
 		"a second drift": {
 			periods: []period{{driftedIn("max"), 60}, {driftedIn("max", "min"), 600}},
 			want:    []string{"0 blocked max", "60 blocked min"},

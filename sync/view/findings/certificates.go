@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -19,18 +20,13 @@ type expiryRule struct {
 	action                 string
 }
 
-// A kubelet and an API server get their certificates when their instance boots, so a rollout renews them. A CA needs more notice:
-// it is rotated by hand, in steps that take days.
+// A node gets its certificates when it boots, so a rollout renews them. A CA needs more notice: it is rotated by hand, in steps that
+// take days.
 var (
-	kubeletExpiry = expiryRule{
-		warnWithin: 30 * day,
+	nodeExpiry = expiryRule{
+		warnWithin: health.CertificateNotice,
 		failWithin: 7 * day,
-		action:     "replace the group's nodes: set quorate.dev/roll-at, or quorate.dev/max-instance-age",
-	}
-	servingExpiry = expiryRule{
-		warnWithin: 30 * day,
-		failWithin: 7 * day,
-		action:     "replace the control-plane node, which gets a new certificate when it boots: set quorate.dev/roll-at",
+		action:     "replace the group's nodes: set quorate.dev/roll-at to the current time",
 	}
 	authorityExpiry = expiryRule{
 		warnWithin: 180 * day,
@@ -40,59 +36,67 @@ var (
 	}
 )
 
-// kubeletLifetime is the shortest that kops-controller gives a node's certificates. It adds up to 30 days, and never renews them.
-const kubeletLifetime = 455 * day
-
 // EarliestExpiries returns the earliest expiry time for each kind of certificate: "api-server", "kubelet" and "authority". A kind
-// is missing if none of its certificates could be read.
-func (certificates Certificates) EarliestExpiries() map[string]time.Time {
+// is missing if nothing is known of its certificates.
+func (certificates Certificates) EarliestExpiries(instances []topology.Instance) map[string]time.Time {
 	expiries := map[string]time.Time{}
-	recordEarliest := func(kind string, certificate *x509.Certificate) {
-		if earliest, ok := expiries[kind]; !ok || certificate.NotAfter.Before(earliest) {
-			expiries[kind] = certificate.NotAfter
+	recordEarliest := func(kind string, expiry time.Time) {
+		if earliest, ok := expiries[kind]; !ok || expiry.Before(earliest) {
+			expiries[kind] = expiry
 		}
+	}
+
+	for _, instance := range listOldestNodes(instances) {
+		kind := "kubelet"
+		if instance.Role.ServesAPI() {
+			kind = "api-server"
+		}
+		recordEarliest(kind, health.EstimateExpiry(instance.Launched))
 	}
 
 	for _, serving := range certificates.ServingCertificates {
 		if serving.Certificate.Known() {
-			recordEarliest("api-server", serving.Certificate.Value)
+			recordEarliest("api-server", serving.Certificate.Value.NotAfter)
 		}
 	}
 	for _, certificate := range certificates.CACertificates.Value {
-		recordEarliest("authority", certificate)
-	}
-	if len(certificates.Kubelets) > 0 {
-		expiries["kubelet"] = certificates.Kubelets[0].Launched.Add(kubeletLifetime)
+		recordEarliest("authority", certificate.NotAfter)
 	}
 	return expiries
 }
 
-// checkKubeletCertificates reports the oldest instance of each group, if its certificate may expire soon.
-func checkKubeletCertificates(f Facts) (found []Finding) {
-	seen := map[topology.Ref]bool{}
-	for _, instance := range f.Kubelets {
-		if seen[instance.Group] {
-			continue
-		}
-		seen[instance.Group] = true
-
-		what := "at the earliest, the kubelet certificate of " + instance.ID
-		remaining := instance.Launched.Add(kubeletLifetime).Sub(f.At)
-		found = append(found, kubeletExpiry.check(instance.Group.Name, what, remaining)...)
-	}
-	return found
+func listOldestNodes(instances []topology.Instance) []topology.Instance {
+	return health.Cluster{Instances: instances}.ListOldestNodes()
 }
 
-// checkCertificates checks when the certificates of the API servers and of their CA expire, and that the CA signed the
-// servers' certificates.
-func checkCertificates(f Facts) []Finding {
-	found := checkKubeletCertificates(f)
+// checkCertificates checks when the certificates of the nodes and of their CA expire, and that the CA signed those of the API
+// servers.
+func checkCertificates(f Facts) (found []Finding) {
+	isTooOld := map[topology.Ref]bool{}
+	for _, instance := range listOldestNodes(f.Instances) {
+		warning := health.CheckCertificates(instance, f.At)
+		if !warning.IsSet() {
+			continue
+		}
+
+		severity := Warning
+		if health.EstimateExpiry(instance.Launched).Sub(f.At) < nodeExpiry.failWithin {
+			severity = Failure
+		}
+		found = append(found, conditionFinding(severity, instance.Owner().Name, warning))
+		isTooOld[instance.Owner()] = true
+	}
+
+	// A node that must be replaced for its age needs no second finding, least of all one that asks for access to it.
 	for _, serving := range f.ServingCertificates {
-		found = append(found, checkServingCertificate(f, serving)...)
+		if !isTooOld[serving.Group] {
+			found = append(found, checkServingExpiry(f, serving)...)
+		}
+		found = append(found, checkSigner(f, serving)...)
 	}
 	found = append(found, checkAuthorities(f)...)
 
-	expiries := slices.Collect(maps.Values(f.EarliestExpiries()))
+	expiries := slices.Collect(maps.Values(f.EarliestExpiries(f.Instances)))
 	if len(found) > 0 || len(expiries) == 0 {
 		return found
 	}
@@ -102,7 +106,9 @@ func checkCertificates(f Facts) []Finding {
 	return okFindings(fmt.Sprintf("%s checked; the first expires in %s", count, printable.Age(first.Sub(f.At))))
 }
 
-func checkServingCertificate(f Facts, serving ServingCertificate) []Finding {
+// checkServingExpiry finds a certificate that is older than its instance seems: EC2 resets the launch time when a stopped instance
+// starts.
+func checkServingExpiry(f Facts, serving ServingCertificate) []Finding {
 	group := serving.Group.Name
 	if !serving.Certificate.Known() {
 		return []Finding{unknownFinding(group,
@@ -111,14 +117,19 @@ func checkServingCertificate(f Facts, serving ServingCertificate) []Finding {
 				serving.Instance+" reachable from here (--proxy), or skip this check with --without certificates")}
 	}
 
+	return nodeExpiry.check(group, "the API server's certificate", serving.Certificate.Value.NotAfter.Sub(f.At))
+}
+
+func checkSigner(f Facts, serving ServingCertificate) []Finding {
 	certificate := serving.Certificate.Value
-	found := servingExpiry.check(group, "the API server's certificate", certificate.NotAfter.Sub(f.At))
-	if f.CACertificates.Known() && !isSignedBy(certificate, f.CACertificates.Value) {
-		found = append(found, failureFinding(group,
-			"the API server presents a certificate that no CA in the state store signed",
-			"find out who installed it; its issuer is "+certificate.Issuer.String()))
+	areKnown := serving.Certificate.Known() && f.CACertificates.Known()
+	if !areKnown || isSignedBy(certificate, f.CACertificates.Value) {
+		return nil
 	}
-	return found
+
+	return []Finding{failureFinding(serving.Group.Name,
+		"the API server presents a certificate that no CA in the state store signed",
+		"find out who installed it; its issuer is "+certificate.Issuer.String())}
 }
 
 func checkAuthorities(f Facts) (found []Finding) {

@@ -60,8 +60,6 @@ type Facts struct {
 type Certificates struct {
 	ServingCertificates []ServingCertificate
 	CACertificates      Fact[[]*x509.Certificate]
-	// Kubelets are the instances that have got a kubelet certificate when they booted, the oldest first.
-	Kubelets []topology.Instance
 }
 
 // BackupTimes says when the data of one etcd cluster was last backed up and snapshotted.

@@ -215,8 +215,8 @@ func TestChecksDetectEachProblem(t *testing.T) {
 		"a roll has halted":           {withRepair(newReason("halted: us-east-1b did not recover").WithSince(testTime.Add(-time.Hour))), "failure repairs master-b: halted: us-east-1b did not recover (began 1 h ago)"},
 		"a volume hangs":              {withRepair(newReason("AWS is detaching it").WithActor(condition.AWS)), "warning repairs master-b: AWS is detaching it"},
 		"a kubelet's certificate can end": {func(f *Facts) {
-			f.Kubelets = []topology.Instance{{ID: "i-1", Group: groupRef("nodes"), Launched: f.At.Add(-440 * 24 * time.Hour)}}
-		}, "warning certificates nodes: at the earliest, the kubelet certificate of i-1 expires in 15 days"},
+			f.Instances[3].Launched = f.At.Add(-440 * day)
+		}, "warning certificates nodes: the certificates of instance i-1 in nodes expire between 2026-08-21 and 2026-09-20"},
 		"an instance is older": {func(f *Facts) { f.Instances[3].Template = "old" }, "warning templates nodes: an older launch template is used by 1 of 2 instances: i-1"},
 		"the last launch failed, and hurts": {func(f *Facts) {
 			f.Groups[groupRef("nodes")] = actual.GroupDetails{Launch: actual.Launch{Failure: "no capacity", Since: testTime.Add(-time.Minute)}}
@@ -293,6 +293,20 @@ func TestKarpenterInstanceIsNotReportedAsUnmanaged(t *testing.T) {
 
 func newReason(text string) condition.Condition {
 	return condition.Of(condition.RequestFailed, "why", text)
+}
+
+func TestAnOldAPIServerThatIsSilentIsJudgedByItsAge(t *testing.T) {
+	f := healthyFacts(t)
+	f.Instances[1].Launched = f.At.Add(-490 * day)
+	f.ServingCertificates[1].Certificate = Fact[*x509.Certificate]{Unknown: "connection refused"}
+
+	want := []string{"failure certificates master-b: the certificates of instance i-b in master-b may have expired, because it was launched on 2025-04-03"}
+	if d := cmp.Diff(want, problemLines(RunChecks(f))); d != "" {
+		t.Errorf("findings (-want +got):\n%s", d)
+	}
+	if got, want := f.EarliestExpiries(f.Instances)["api-server"], f.At.Add(-35*day); !got.Equal(want) {
+		t.Errorf("the metric has the expiry %s, want %s", got, want)
+	}
 }
 
 // servingCertExpiringAt returns a copy of the serving certificate with the given expiry.
