@@ -97,7 +97,7 @@ func (a *assessment) blameCertificates() condition.Condition {
 	also := ""
 	if len(a.ControlPlane) == 1 {
 		also = `, with quorate.dev/allow-downtime: "true"`
-	} else if a.isQuorumSeen() {
+	} else if a.isQuorumSeen() && !a.isMissingMember() {
 		also = ", and replace one node by hand"
 	}
 
@@ -108,7 +108,7 @@ func (a *assessment) blameCertificates() condition.Condition {
 // checkExpiredNodes adds a finding if the API works, and several old control-plane nodes fail while all others work. That is so after
 // the first node of an expired control plane has been replaced, and neither a rollout nor a repair continues from there.
 func (a *assessment) checkExpiredNodes() {
-	if a.NoEtcdAccess || !a.canReadKubernetes() || hasLostQuorum(a.Etcd) {
+	if a.NoEtcdAccess || !a.canReadKubernetes() || hasLostQuorum(a.Etcd) || a.isMissingMember() {
 		return
 	}
 
@@ -133,6 +133,13 @@ func (a *assessment) checkExpiredNodes() {
 		state = Degraded
 	}
 	a.addFinding(state, condition.Of(condition.ControlPlaneNodesExpired, "instances", printable.JoinWithAnd(expired)))
+}
+
+// isMissingMember reports whether AWS or etcd shows that a member is down. No user may then be told to replace another node.
+func (a *assessment) isMissingMember() bool {
+	isGone := func(node nodeEvidence) bool { return a.members[node.Instance].ID == "" }
+	isIncomplete := func(etcd etcdEvidence) bool { return etcd.Down > 0 || (etcd.hasQuorum() && etcd.Healthy < etcd.Voters) }
+	return slices.ContainsFunc(a.ControlPlane, isGone) || slices.ContainsFunc(a.Etcd, isIncomplete)
 }
 
 func (a *assessment) isQuorumSeen() bool {

@@ -113,6 +113,12 @@ func TestAFailureOfOldControlPlaneNodesPointsToTheirCertificates(t *testing.T) {
 			wantText: "replace one of them by hand",
 		},
 		{
+			name:     "no further node is named while a member is down",
+			changes:  []change{aged(490, 1, 2), notReady("b", "c"), unresponsive(1)},
+			want:     "Degraded ControlPlaneNodeDown",
+			wantText: "instance b is 490 days old",
+		},
+		{
 			name:    "no further node is named while a replacement boots",
 			changes: []change{hideOldMembers, justLaunched(1)},
 			want:    "Unknown ClusterUnreachable ControlPlaneNodeDown",
