@@ -194,8 +194,9 @@ func (n *scenario) replaceOneByHand(old []topology.Instance) bool {
 		return false
 	}
 
-	for _, instance := range old {
-		if n.instanceOf(instance.Group.Name) == instance.ID {
+	for _, instance := range n.last.Planned.State.Instances {
+		isOld := slices.ContainsFunc(old, func(other topology.Instance) bool { return other.ID == instance.ID })
+		if isOld && !instance.IsGone() {
 			n.terminate(instance.ID)
 			return true
 		}
