@@ -18,8 +18,8 @@ var (
 		actor:  Author,
 		text:   "{why}",
 		remedy: "run quorate plan",
-		explanation: "kops rejects the manifest. Quorate still checks the cluster and replaces failed nodes, using the last valid " +
-			"manifests.",
+		explanation: "kops rejects the manifest, or AWS or an addon would refuse one of its tags. Quorate still checks the cluster and " +
+			"replaces failed nodes, using the last valid manifests.",
 	})
 
 	ClusterNotPlanned = CodeManifestInvalid.define("ClusterNotPlanned", message{

@@ -58,6 +58,9 @@ func BuildChecked(store string, files []File, schemaOf SchemaFunc, validate Vali
 			r.addUnlessDuplicate(externalProblems)
 			hasErrors = hasErrors || len(externalProblems) > 0
 		}
+		if isRendered := cluster.Topology.Len() > 0; isRendered {
+			cluster.warnOfRefusedTags(&r)
+		}
 
 		if !hasErrors {
 			clusters = append(clusters, cluster)

@@ -7,12 +7,14 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/desired/kopsspec"
+	"github.com/quorate/quorate/topology"
 )
 
 // awsRules have only what AWS would refuse too late: when an instance is already terminated, or an etcd volume retired.
 var awsRules = []rule{
 	{name: "cloudLabels do not override kops's tags", check: tagRule},
 	{name: "cloudLabels are tags that AWS allows", check: tagLimitsRule},
+	{name: "labels and taints fit into the keys of tags", check: labelTagRule},
 	{name: "ARNs are valid in the cluster's partition and region", check: arnRule},
 	{name: "KMS keys are in the cluster's region", check: kmsKeyRule},
 	{name: "volumes are within the limits of EBS", check: diskRule},
@@ -34,6 +36,9 @@ const (
 // kopsTagKey matches the keys of the tags that kops sets and depends on. kops itself only rejects them on instance groups.
 var kopsTagKey = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/cluster/|k8s\.io/role/|kops\.k8s\.io/)`)
 
+// controlCharacter matches what Auto Scaling's API model refuses in a tag (TagKey, TagValue), and a manifest can contain.
+var controlCharacter = regexp.MustCompile(`[\x00-\x08\x0b\x0c\x0e-\x1f]`)
+
 // tagRule rejects kops's own tags on the Cluster. [Cluster.WithTopology]
 // checks the number of tags, because that includes the tags that kops adds.
 func tagRule(m manifest, r *report) {
@@ -45,7 +50,8 @@ func tagRule(m manifest, r *report) {
 	}
 }
 
-// tagLimitsRule rejects the tags that AWS would refuse, or drop, halfway through a change.
+// tagLimitsRule rejects the tags that AWS would refuse, or drop, halfway through a change. No group can have such a tag, so no
+// cluster runs with it. [Cluster.CheckTags] finds the tags that only some readers refuse.
 func tagLimitsRule(m manifest, r *report) {
 	checkTagLimits(m.Source, m.Spec.CloudLabels, r)
 	for _, group := range m.groups {
@@ -56,6 +62,12 @@ func tagLimitsRule(m manifest, r *report) {
 func checkTagLimits(source kopsspec.Source, tags map[string]string, r *report) {
 	for key, value := range tags {
 		path := kopsspec.JoinYAMLPath("spec.cloudLabels", key)
+		if key == "" {
+			r.errorf(source, path, "the key is empty, which AWS does not allow; give the tag a key")
+		}
+		if found := controlCharacter.FindString(key + value); found != "" {
+			r.errorf(source, path, "Auto Scaling does not allow the control character %q in a tag; remove it", found)
+		}
 		if strings.HasPrefix(strings.ToLower(key), awsTagPrefix) {
 			r.errorf(source, path, "AWS reserves the tags that begin with %s; choose another key", awsTagPrefix)
 		}
@@ -64,6 +76,28 @@ func checkTagLimits(source kopsspec.Source, tags map[string]string, r *report) {
 		}
 		if length := utf8.RuneCountInString(value); length > maxTagValue {
 			r.errorf(source, path, "the value has %d characters, and AWS allows %d; shorten it", length, maxTagValue)
+		}
+	}
+}
+
+// labelTagRule rejects the keys of node labels and taints that Kubernetes allows, but that are too long for the tags which kops makes
+// of them (CloudTagsForInstanceGroup). Their characters are all allowed in a tag.
+func labelTagRule(m manifest, r *report) {
+	for _, group := range m.groups {
+		checkKey := func(path, prefix, key string) {
+			if room := maxTagKey - len(prefix); len(key) > room && labelKey.MatchString(key) {
+				r.errorf(group.Source, path, "the key has %d characters, and the tag that kops makes of it has room for %d; shorten it",
+					len(key), room)
+			}
+		}
+
+		for key := range group.Spec.NodeLabels {
+			checkKey(kopsspec.JoinYAMLPath("spec.nodeLabels", key), topology.TagLabelPrefix, key)
+		}
+		for i, taint := range group.Spec.Taints {
+			label, _, _ := strings.Cut(taint, ":")
+			key, _, _ := strings.Cut(label, "=")
+			checkKey(itemPath("spec.taints", i), topology.TagTaintPrefix, key)
 		}
 	}
 }

@@ -222,6 +222,12 @@ var ruleCases = map[string][]ruleCase{
 		replaceCase("    team: platform\n", "    AWS:team: platform\n", `AWS reserves the tags that begin with aws:`),
 		inNodesSpec("cloudLabels: {"+strings.Repeat("k", 129)+": a}", `the key has 129 characters, and AWS allows 128`),
 		inNodesSpec("cloudLabels: {team: "+strings.Repeat("ä", 257)+"}", `spec.cloudLabels.team: the value has 257 characters`),
+		inNodesSpec(`cloudLabels: {"": a}`, `the key is empty`),
+		inNodesSpec(`cloudLabels: {team: "a\bc"}`, `spec.cloudLabels.team: Auto Scaling does not allow the control character "\b"`),
+	},
+	"labels and taints fit into the keys of tags": {
+		inNodesSpec("nodeLabels: {"+strings.Repeat("k", 81)+"/a: b}", `the key has 83 characters, and the tag that kops makes of it has room for 82`),
+		inNodesSpec("taints: ['"+strings.Repeat("k", 81)+"/a=b:NoSchedule']", `spec.taints[0]: the key has 83 characters`),
 	},
 	"ARNs are valid in the cluster's partition and region": {
 		replaceCase("      type: Public\n", "      type: Public\n      sslCertificate: mine\n", `spec.api.loadBalancer.sslCertificate: "mine" is not a valid ACM certificate ARN; write one such as arn:aws:acm:eu-west-1:ACCOUNT:certificate/…`),

@@ -10,6 +10,9 @@ import (
 // sets a node's labels from those of its instance. It never removes one.
 const TagLabelPrefix = "k8s.io/cluster-autoscaler/node-template/label/"
 
+// TagTaintPrefix precedes the key of a taint in the key of a tag. kops copies taints to such tags, for the cluster autoscaler.
+const TagTaintPrefix = "k8s.io/cluster-autoscaler/node-template/taint/"
+
 // TagRelabeled is set on an instance whose tags and node labels Quorate has changed in place. Its value is a [Relabel].
 const TagRelabeled = "quorate.dev/relabeled"
 

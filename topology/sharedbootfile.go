@@ -18,7 +18,7 @@ func (f StoreFile) NeedsNewNodes() bool {
 	switch first {
 	case "addons": // the control plane applies the channel every minute
 		return false
-	case "config", "cluster-completed.spec", "instancegroup", "clusteraddons", "pki", KopsVersionFile:
+	case "config", CompletedSpec, "instancegroup", "clusteraddons", "pki", KopsVersionFile:
 		return false // what nodeup needs of these is in a group's configuration
 	case "igconfig": // of Karpenter's groups, whose nodes Karpenter replaces
 		return false

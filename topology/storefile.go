@@ -34,6 +34,9 @@ const BootstrapChannel = "addons/bootstrap-channel.yaml"
 // ClusterManifest is the path of the Cluster's manifest.
 const ClusterManifest = "config"
 
+// CompletedSpec is the path of the Cluster with all its defaults, which every update writes.
+const CompletedSpec = "cluster-completed.spec"
+
 // KopsVersionFile is the path of the file that records which kops version wrote the state store.
 const KopsVersionFile = "kops-version.txt"
 

@@ -26,7 +26,10 @@ var importRules = map[string]importRule{
 
 	// Render: from manifests to the desired state.
 	"desired": {
-		[]string{"condition", "desired/instancetype", "desired/kopsbin", "desired/kopsspec", "desired/rendering", "internal/confirm", "topology"},
+		[]string{
+			"condition", "desired/instancetype", "desired/kopsbin", "desired/kopsspec", "desired/rendering", "internal/confirm",
+			"internal/printable", "topology",
+		},
 		pureStageReason,
 	},
 	"desired/channel":      {[]string{"internal/netutil"}, "it reads kops's channel, and does not depend on manifests"},

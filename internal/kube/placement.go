@@ -91,9 +91,6 @@ func isStateTaint(t corev1.Taint) bool {
 // zoneLabels are the node labels whose value is the name of the node's zone.
 var zoneLabels = []string{corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaZone, "topology.ebs.csi.aws.com/zone"}
 
-// kops copies a group's taints to tags with this prefix, for the cluster autoscaler.
-const taintTagPrefix = "k8s.io/cluster-autoscaler/node-template/taint/"
-
 // Successor predicts the node that replaces n in a zone. from is the group of n, and to is the group that launches the successor.
 // The labels that no manifest sets are copied from n.
 func (n Node) Successor(from, to topology.AutoScalingGroup, zone string) Node {
@@ -109,7 +106,7 @@ func (n Node) Successor(from, to topology.AutoScalingGroup, zone string) Node {
 		if key, isLabel := strings.CutPrefix(tag, topology.TagLabelPrefix); isLabel {
 			next.Labels[key] = to.Tags[tag]
 		}
-		if key, isTaint := strings.CutPrefix(tag, taintTagPrefix); isTaint {
+		if key, isTaint := strings.CutPrefix(tag, topology.TagTaintPrefix); isTaint {
 			value, effect, _ := strings.Cut(to.Tags[tag], ":")
 			next.Taints = append(next.Taints, corev1.Taint{Key: key, Value: value, Effect: corev1.TaintEffect(effect)})
 		}

@@ -86,7 +86,7 @@ const kmsKeyARN = "arn:aws:kms:us-east-1:123456789012:key/1234abcd-12ab-34cd-56e
 // optionalTraits are traits that a cluster has with a probability of 50%.
 var optionalTraits = []trait{
 	// Traits of the cluster.
-	{{name: "labels", edits: []edit{{"Cluster", "cloudLabels: {Owner: John Doe, team/cost-center: a+b}"}}}},
+	{{name: "labels", edits: []edit{{"Cluster", "cloudLabels: {Owner: John Doe, team/cost-center: a@b}"}}}},
 	{
 		{name: "access", excludes: "bastion", edits: []edit{{"Cluster", "{sshAccess: [198.51.100.0/24, pl-66666666], kubernetesApiAccess: [198.51.100.0/24, pl-44444444, 10.0.0.0/8]}"}}},
 		{name: "node ports", edits: []edit{{"Cluster", "{nodePortAccess: [1.2.3.4/32, 10.20.30.0/24], sshAccess: []}"}}},

@@ -226,6 +226,7 @@ func (d *draft) compare(target planTarget, policy diff.Policy) {
 	d.refuseUnexpectedKops()
 	d.refuseUpgrade(policy.Blocked)
 	d.checkStop(policy.Blocked)
+	d.checkTags()
 	for _, unmet := range d.State.UnmetPrerequisites {
 		d.Plan.Refuse(unmet.Ref, unmet.Reason)
 	}

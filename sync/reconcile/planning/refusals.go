@@ -13,13 +13,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// refusedPlan returns the plan for manifests that kops rejects. It has one forbidden change for each position with an error.
+// refusedPlan returns the plan for manifests that kops rejects.
 func refusedPlan(cluster desired.Cluster, refusal bootfiles.RefusalError) diff.Plan {
 	plan := diff.Plan{Cluster: cluster.Name, Region: cluster.Region}
+	refuseProblems(&plan, refusal.Problems)
+	return plan
+}
 
+// refuseProblems adds one forbidden change for each position with a problem.
+func refuseProblems(plan *diff.Plan, problems []desired.Problem) {
 	// A plan has only one change per ref, so the problems at one position share a message.
 	messages := map[string][]string{}
-	for _, problem := range refusal.Problems {
+	for _, problem := range problems {
 		position := fmt.Sprintf("%s:%d:%d", problem.File, problem.Line, problem.Column)
 		message := problem.Message
 		if problem.Path != "" {
@@ -30,7 +35,19 @@ func refusedPlan(cluster desired.Cluster, refusal bootfiles.RefusalError) diff.P
 		ref := topology.Ref{Kind: topology.KindManifest, Name: position}
 		plan.Refuse(ref, condition.Of(condition.ManifestRefused, "why", strings.Join(messages[position], "; ")))
 	}
-	return plan
+}
+
+// checkTags refuses the new tags that one of their readers would refuse, and warns of those that the cluster already runs with.
+func (d *draft) checkTags() {
+	var refused []desired.Problem
+	for _, problem := range d.Cluster.CheckTags(d.State.Topology) {
+		if problem.Severity == desired.Error {
+			refused = append(refused, problem)
+		} else {
+			d.Cluster.Warnings = append(slices.Clip(d.Cluster.Warnings), formatWarning(problem))
+		}
+	}
+	refuseProblems(&d.Plan, refused)
 }
 
 // checkStop adds a warning if the plan scales the cluster to zero. It refuses to stop a group whose AMI is deregistered, because that

@@ -156,8 +156,7 @@ func listWarnings(planned Planned, problems []desired.Problem) []string {
 		if problem.UnknownField {
 			continue // Cluster.Warnings already has the unknown fields, for the kops version that was used
 		}
-		problem.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
-		warnings = append(warnings, problem.String())
+		warnings = append(warnings, formatWarning(problem))
 	}
 
 	warnings = slices.Concat(warnings, planned.Cluster.Warnings, planned.Plan.Warnings, planned.Warnings)
@@ -165,6 +164,12 @@ func listWarnings(planned Planned, problems []desired.Problem) []string {
 		warnings = append(warnings, unused.String())
 	}
 	return warnings
+}
+
+// formatWarning returns a problem as a warning of the plan.
+func formatWarning(problem desired.Problem) string {
+	problem.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
+	return problem.String()
 }
 
 // listBlockers returns the reasons why the plan would have to wait if it started now.
