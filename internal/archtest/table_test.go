@@ -126,7 +126,7 @@ var importRules = map[string]importRule{
 		[]string{
 			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/input", "apply/pace",
 			"apply/quorum", "apply/resource", "apply/rollout", "condition", "diff", "internal/awsapi", "internal/etcdclient",
-			"internal/kube", "topology",
+			"internal/kube", "internal/printable", "topology",
 		},
 		"it removes nodes for all operations, and knows only the rollout's record of evicted workloads",
 	},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
+	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/internal/confirm"
@@ -58,19 +59,27 @@ func TestDetachingInstancesCountAsSurge(t *testing.T) {
 		n.mustCall(n.AutoScaling.AttachLoadBalancerTargetGroups(t.Context(), &autoscaling.AttachLoadBalancerTargetGroupsInput{
 			AutoScalingGroupName: new(workers), TargetGroupARNs: []string{n.createUnhealthyTargetGroup()},
 		}))
-		n.commitManifest(newerImage, "newer")
-		detaching := map[string]bool{}
+
+		// kops rolling-update was interrupted after its first step.
+		detached := []string{n.instanceOf(workers)}
+		n.mustCall(n.EC2.CreateTags(t.Context(), &ec2.CreateTagsInput{
+			Resources: detached,
+			Tags:      []ec2types.Tag{{Key: new(topology.TagDetachedFrom), Value: new(workers)}},
+		}))
+		n.mustCall(n.AutoScaling.DetachInstances(t.Context(), &autoscaling.DetachInstancesInput{
+			AutoScalingGroupName:           new(workers),
+			InstanceIds:                    detached,
+			ShouldDecrementDesiredCapacity: new(false),
+		}))
+
+		n.commitManifest(largerWorkers, "larger")
+		size := *n.group(workers).DesiredCapacity
 		n.until("it is applied", 4*time.Hour, func() bool {
-			for _, i := range n.group(workers).Instances {
-				if i.LifecycleState == "Detaching" {
-					detaching[*i.InstanceId] = true
-				}
+			if desired := *n.group(workers).DesiredCapacity; desired != size {
+				t.Fatalf("the desired capacity is %d beside a detached instance, want %d with maxSurge 1", desired, size)
 			}
 			return n.isApplied()
 		})
-		if len(detaching) != 1 {
-			t.Errorf("%d instances were detached with maxSurge 1", len(detaching))
-		}
 		n.wantAtRest()
 	})
 }
