@@ -177,6 +177,7 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 
 // compareInstances adds to the change of a group which of its instances are replaced, and which only get new tags and labels.
 func (p Policy) compareInstances(change *Change, group topology.AutoScalingGroup, instances []topology.Instance) {
+	p.rebootLosses = p.findRebootLosses(group)
 	p.relabelable = p.findRelabelable(group, instances)
 	change.Old = p.findOldInstances(group, instances)
 	change.Old = append(change.Old, p.findExpiredInstances(*change, instances)...)

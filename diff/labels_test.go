@@ -18,6 +18,8 @@ type nodeSpec struct {
 	maxPods, script string
 	instanceType    string
 	compressed      bool
+	// settings are further top-level lines of the nodeup configuration.
+	settings string
 }
 
 func (s nodeSpec) render(t *testing.T) (topology.LaunchTemplate, []topology.BootFile) {
@@ -26,7 +28,8 @@ func (s nodeSpec) render(t *testing.T) (topology.LaunchTemplate, []topology.Boot
 	config := topology.BootFile{
 		Path: "igconfig/node/nodes/nodeupconfig.yaml",
 		Content: "Assets: {}\nKubeletConfig:\n  maxPods: " + s.maxPods + "\n  nodeLabels:\n" +
-			"    node-role.kubernetes.io/node: \"\"\n" + s.labels + "  podManifestPath: /etc/kubernetes/manifests\n",
+			"    node-role.kubernetes.io/node: \"\"\n" + s.labels + "  podManifestPath: /etc/kubernetes/manifests\n" +
+			"Networking:\n  cilium: {}\n" + s.settings,
 	}
 
 	document := "InstanceGroupName: nodes\nNodeupConfigHash: " + config.Hash() + "\n"
@@ -57,6 +60,12 @@ func withLabel(key, value, text string) nodeSpec {
 		tags:   topology.Tags{topology.TagLabelPrefix + key: value},
 		labels: "    " + key + ": " + text + "\n",
 	}
+}
+
+// withVolumeMount returns the spec of a group whose nodes need nodeup after a reboot.
+func withVolumeMount(spec nodeSpec) nodeSpec {
+	spec.settings = "VolumeMounts:\n- device: /dev/xvdd\n  path: /data\n"
+	return spec
 }
 
 func TestDiffersOnlyInLabels(t *testing.T) {

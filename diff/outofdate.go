@@ -95,6 +95,9 @@ func (p Policy) outdatedReason(group topology.AutoScalingGroup, instance topolog
 		if key := p.findReservedTagChange(group, instance); key != "" {
 			return "made from an older template, and the tag " + printable.Line(key) + " is reserved, so it is not changed in place"
 		}
+		if loss := p.rebootLosses[instance.Template]; loss != "" {
+			return "made with other nodeLabels, and if those changed in place, a reboot would lose " + loss
+		}
 		return "made from an older template"
 	}
 	if isOutsideGroupZones(group, instance) {

@@ -93,6 +93,8 @@ type Policy struct {
 	markedByAddon map[string]string
 	// relabelable is the result of [Policy.findRelabelable] for the group that is being compared.
 	relabelable map[string]RelabeledInstance
+	// rebootLosses is the result of [Policy.findRebootLosses] for that group.
+	rebootLosses map[string]string
 }
 
 const pruneDisabledReason = "it belongs to the cluster, and is no longer in the manifest, but quorate.dev/prune is \"false\"; " +

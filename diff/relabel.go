@@ -86,6 +86,25 @@ func (p Policy) findTemplateContent(template topology.Ref, digest string) (topol
 	return topology.LaunchTemplate{}, false
 }
 
+// findRebootLosses returns, by digest, the versions of a group's template whose nodes could get the desired labels in place, but
+// would then lack something after a reboot. The values say what. Tags alone never cause that: the nodeup configuration lacks them.
+func (p Policy) findRebootLosses(group topology.AutoScalingGroup) map[string]string {
+	want := p.desiredTemplate(group)
+
+	losses := map[string]string{}
+	for _, version := range p.TemplateVersions[group.LaunchTemplate] {
+		keepsConfig := version.Content.BootHash() == want.BootHash()
+		if keepsConfig || !DiffersOnlyInLabels(want, group.BootFiles, version.Content) {
+			continue
+		}
+
+		if loss := findRebootLoss(want, group.BootFiles); loss != "" {
+			losses[version.Digest] = loss
+		}
+	}
+	return losses
+}
+
 // findRelabelable returns, by ID, the group's instances whose tags or labels are outdated, and which need no replacement for that.
 func (p Policy) findRelabelable(group topology.AutoScalingGroup, instances []topology.Instance) map[string]RelabeledInstance {
 	want := p.desiredTemplate(group)
@@ -105,7 +124,7 @@ func (p Policy) findRelabelable(group topology.AutoScalingGroup, instances []top
 		}
 
 		isUpToDate := instance.Template == group.Template && !instance.Relabel.IsPending()
-		if isUpToDate || !isEquivalent[instance.Template] {
+		if isUpToDate || !isEquivalent[instance.Template] || p.rebootLosses[instance.Template] != "" {
 			continue
 		}
 

@@ -126,6 +126,51 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 			wantEffect: Roll,
 			wantReason: "the tag k8s.io/cluster-autoscaler/enabled is reserved",
 		},
+		"a node that needs nodeup after a reboot is replaced for a label, and the reason says so": {
+			versions:   []nodeSpec{withVolumeMount(plain)},
+			desired:    withVolumeMount(team),
+			wantEffect: Roll,
+			wantReason: "a reboot would lose its volumeMounts",
+		},
+		"it is still replaced once its group has the label": {
+			versions:   []nodeSpec{withVolumeMount(plain), withVolumeMount(team)},
+			desired:    withVolumeMount(team),
+			wantEffect: Roll,
+			wantReason: "a reboot would lose its volumeMounts",
+		},
+		"it gets a cost tag in place": {
+			versions:      []nodeSpec{withVolumeMount(plain)},
+			desired:       withVolumeMount(cost),
+			wantEffect:    InPlace,
+			wantRelabeled: addsCost,
+		},
+		"it gets a label in place that only cloudLabels set": {
+			versions:      []nodeSpec{withVolumeMount(plain)},
+			desired:       withVolumeMount(nodeSpec{tags: team.tags}),
+			wantEffect:    InPlace,
+			wantRelabeled: addsTeam,
+		},
+		"it stays if a revert restores its nodeup configuration": {
+			versions:   []nodeSpec{withVolumeMount(plain), withVolumeMount(team)},
+			pending:    []string{"2"},
+			desired:    withVolumeMount(plain),
+			wantEffect: InPlace,
+			wantRelabeled: []RelabeledInstance{{
+				Tags:   KeyChange{Remove: []string{teamTag}},
+				Labels: KeyChange{Remove: []string{"team"}},
+			}},
+		},
+		"it stays if it has been relabeled before": {
+			versions:   []nodeSpec{withVolumeMount(team), withVolumeMount(plain), withVolumeMount(team)},
+			desired:    withVolumeMount(team),
+			wantEffect: None,
+		},
+		"a reboot is not the reason if more than labels differ": {
+			versions:   []nodeSpec{withVolumeMount(nodeSpec{maxPods: "50"})},
+			desired:    withVolumeMount(team),
+			wantEffect: Roll,
+			wantReason: "made from an older template",
+		},
 		"roll-at forces a roll": {
 			versions:   []nodeSpec{plain},
 			desired:    team,

@@ -10,6 +10,7 @@ import (
 
 // BootRevision returns a digest of all in a group's launch template and nodeup configuration that only a new instance can get. It
 // leaves out the user's cloudLabels and nodeLabels, so two commits that differ only in those are the same change to every limit.
+// The exception is the nodeLabels of a group whose nodes are replaced for them; see [findRebootLoss].
 //
 // For a group that is pinned to an older version than cluster has, it is the digest of that whole version.
 func BootRevision(cluster topology.Topology, group topology.AutoScalingGroup) string {
@@ -21,9 +22,10 @@ func BootRevision(cluster topology.Topology, group topology.AutoScalingGroup) st
 	userKeys := slices.DeleteFunc(slices.Collect(maps.Keys(template.Tags)), isReservedTag)
 	template.Tags = KeyChange{Remove: userKeys}.Apply(template.Tags)
 
+	hasLabelsInPlace := slices.ContainsFunc(userKeys, isLabelTag) && findRebootLoss(template, group.BootFiles) == ""
 	configHash := template.BootHash()
 	for _, file := range group.BootFiles {
-		if slices.ContainsFunc(userKeys, isLabelTag) && file.Hash() == configHash {
+		if hasLabelsInPlace && file.Hash() == configHash {
 			configHash = withLabelsOf(file, nil, userKeys).Hash()
 		}
 	}

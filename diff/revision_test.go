@@ -19,6 +19,38 @@ func (s nodeSpec) bootRevision(t *testing.T) string {
 	return BootRevision(cluster, group)
 }
 
+func TestBootRevisionHasTheLabelsThatReplaceNodes(t *testing.T) {
+	shop := withLabel("team", "shop", "shop")
+	search := withLabel("team", "search", "search")
+	shopWithCost := nodeSpec{tags: shop.tags.With(topology.Tags{"cost-center": "42"}), labels: shop.labels}
+
+	for name, tc := range map[string]struct {
+		old, next nodeSpec
+		wantSame  bool
+	}{
+		"a label that changes in place keeps the revision": {
+			old:      shop,
+			next:     search,
+			wantSame: true,
+		},
+		"a label that replaces nodes changes it, so that the second such commit is not taken for a loop": {
+			old:  withVolumeMount(shop),
+			next: withVolumeMount(search),
+		},
+		"a cost tag keeps it in such a group too": {
+			old:      withVolumeMount(shop),
+			next:     withVolumeMount(shopWithCost),
+			wantSame: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := tc.old.bootRevision(t) == tc.next.bootRevision(t); got != tc.wantSame {
+				t.Errorf("has the same revision = %t, want %t", got, tc.wantSame)
+			}
+		})
+	}
+}
+
 func TestMayFix(t *testing.T) {
 	large := func(spec nodeSpec) nodeSpec {
 		spec.instanceType = "m5.xlarge"
@@ -50,6 +82,10 @@ func TestMayFix(t *testing.T) {
 		"nor is a label that the attempt did not touch": {
 			failed: large(nodeSpec{}),
 			next:   large(withLabel("team", "shop", "shop")),
+		},
+		"nor is such a label in a group that rolls for labels": {
+			failed: large(withVolumeMount(nodeSpec{})),
+			next:   large(withVolumeMount(withLabel("team", "shop", "shop"))),
 		},
 		"a label that the attempt has changed may be one": {
 			failed: large(withLabel("team", "shpo", "shpo")),
