@@ -62,6 +62,7 @@ type scenario struct {
 var scenarios = []scenario{
 	{name: "upgrade", run: (*cluster).testUpgrade, withClients: true},
 	{name: "labels", run: (*cluster).testLabels, withClients: true},
+	{name: "reboot", run: (*cluster).testReboot}, // a reboot drains nothing, so requests may fail
 	{name: "bad-worker-image", run: (*cluster).testBadWorkerImage, withClients: true},
 	{name: "bad-controller-manager-flag", run: (*cluster).testBadControllerManagerFlag, withClients: true},
 	{name: "key-rotation", run: (*cluster).testKeyRotation}, // it restarts the clients with new credentials

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/mod/semver"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
 )
@@ -58,7 +59,7 @@ var etcdLogs = map[string]string{"main": "/var/log/etcd.log", "events": "/var/lo
 
 // run manages each etcd member of an instance, from when its pod is created until ctx ends.
 func (e etcdManagers) run(ctx context.Context, m *instance) error {
-	managers, err := e.nodes.Managers(ctx, m.Guest)
+	managers, err := e.nodes.Managers(ctx, m.withSavedConfig())
 	if err != nil {
 		return err
 	}
@@ -76,6 +77,31 @@ func (e etcdManagers) run(ctx context.Context, m *instance) error {
 	}
 	all.Wait()
 	return nil
+}
+
+// withSavedConfig returns a guest that reads the same nodeup configuration after a reboot as before. The stand-in checks that file's
+// hash whenever it starts, but the real etcd-manager is a static pod that starts from the disk.
+func (m *instance) withSavedConfig() awssim.Guest {
+	saved := filepath.Join(m.disk, nodeupConfig)
+	previous, err := os.ReadFile(saved)
+	hasRebooted := err == nil
+
+	guest := m.Guest
+	guest.Read = func(url string) ([]byte, error) {
+		if filepath.Base(url) != nodeupConfig {
+			return m.Read(url)
+		}
+		if hasRebooted {
+			return previous, nil
+		}
+
+		data, err := m.Read(url)
+		if err != nil {
+			return nil, err
+		}
+		return data, os.WriteFile(saved, data, 0o644)
+	}
+	return guest
 }
 
 // checkEtcdVersion asks each member for its version, with the credentials of the API server beside it.

@@ -75,6 +75,7 @@ func (h *host) boot(ctx context.Context, guest awssim.Guest) (awssim.Process, er
 		cancel()
 		sidecar.Wait()
 		h.instances.Delete(m)
+		_ = runCommands("ip link del " + m.link()) // the kernel may delete it only after a reboot has asked for its name
 		removeInstanceRoute(m.PrivateIP)
 		removeCgroups(m.InstanceID)
 	}()
@@ -119,7 +120,12 @@ func (h *host) start(ctx context.Context, m *instance) (*exec.Cmd, error) {
 	return process, err
 }
 
+// writeDisk creates the disk of a new instance. It leaves that of a rebooted one alone, because nodeup has edited some of the files.
 func (h *host) writeDisk(m *instance) error {
+	if _, err := os.Stat(m.disk); err == nil {
+		return nil
+	}
+
 	for _, dir := range []string{"upper", "work", "root", "data"} {
 		if err := os.MkdirAll(filepath.Join(m.disk, dir), 0o755); err != nil {
 			return err

@@ -28,6 +28,8 @@ type clusterSpec struct {
 	FeatureGate string
 	// Team is a tag of the cluster and a label of all nodes, unless it is empty.
 	Team string
+	// Hooked adds a group of one worker, with a hook that only nodeup starts. HoldHooked keeps its node from being replaced.
+	Hooked, HoldHooked bool
 	// Moved is set if spareZone has a subnet, and hosts the etcd members that are named after lostZone.
 	Moved bool
 	// Drift is the value of quorate.dev/drift, unless it is empty.

@@ -57,7 +57,7 @@ func connectToBridge(pid int, link string, address netip.Addr) error {
 	)
 }
 
-// removeInstanceRoute makes the address of a terminated instance local again. The link is deleted with the instance's namespace.
+// removeInstanceRoute makes the address of a terminated instance local again.
 func removeInstanceRoute(address netip.Addr) {
 	_ = runCommands("ip route del " + address.String() + "/32 table " + instanceTable)
 }

@@ -37,6 +37,16 @@ spec:
     {{- range .Zones}}
     - {name: {{$.Member .}}, instanceGroup: control-plane-{{.}}}
     {{- end}}
+  hooks:
+  - name: enabled-hook.service
+    useRawManifest: true
+    manifest: |
+      [Service]
+      Type=oneshot
+      RemainAfterExit=yes
+      ExecStart=/bin/true
+      [Install]
+      WantedBy=multi-user.target
   iam: {allowContainerRegistry: true}
   {{- with .FeatureGate}}
   kubeControllerManager:
@@ -105,3 +115,30 @@ spec:
   {{- with .Team}}
   nodeLabels: {example.com/team: {{.}}}
   {{- end}}
+{{- if .Hooked}}
+---
+apiVersion: kops.k8s.io/v1alpha2
+kind: InstanceGroup
+metadata:
+  name: hooked
+  labels: {kops.k8s.io/cluster: ha.example.com}
+spec:
+  role: Node
+  image: 099720109477/{{.WorkerImage}}
+  machineType: t3.medium
+  minSize: 1
+  maxSize: 1
+  subnets: [a]
+  hooks:
+  - name: plain-hook.service
+    manifest: |
+      Type=oneshot
+      RemainAfterExit=yes
+      ExecStart=/bin/true
+  {{- if .HoldHooked}}
+  rollingUpdate: {drainAndTerminate: false}
+  {{- end}}
+  {{- with .Team}}
+  nodeLabels: {example.com/team: {{.}}}
+  {{- end}}
+{{- end}}
