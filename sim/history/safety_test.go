@@ -548,6 +548,9 @@ func (c *cluster) outOfService(g *group) string {
 		return fmt.Sprintf("%s has %v suspended", g.name, g.Suspended)
 	}
 
+	// A revert ends no halt during a pause.
+	isHalted := g.hasHalted() || (g.Tags[haltTag] != "" && !c.mayAct())
+
 	for _, i := range c.instances {
 		switch {
 		case i.group != g || !i.stays() || !i.works():
@@ -555,7 +558,7 @@ func (c *cluster) outOfService(g *group) string {
 			return i.name + " is cordoned"
 		case i.isDeregistered:
 			return i.name + " is deregistered"
-		case g.hasHalted() && i.Type == typeBadApp: // the taint keeps the application off; see protect-workloads.md
+		case isHalted && i.Type == typeBadApp: // the taint keeps the application off; see protect-workloads.md
 		case c.kube.tainted[i.ID] && !i.isCordoned && !c.predatesRestore(i):
 			return i.name + " is tainted"
 		}
