@@ -69,6 +69,14 @@ type lockHidingFS struct{ billy.Filesystem }
 
 func (fs lockHidingFS) ReadDir(dir string) ([]os.FileInfo, error) {
 	files, err := fs.Filesystem.ReadDir(dir)
+
+	// The listing also fails if a file vanishes in the middle of it, as each lock does. go-git would conclude that the folder has no refs.
+	for errors.Is(err, os.ErrNotExist) {
+		if _, err := fs.Stat(dir); err != nil {
+			return nil, err
+		}
+		files, err = fs.Filesystem.ReadDir(dir)
+	}
 	if err != nil {
 		return nil, err
 	}

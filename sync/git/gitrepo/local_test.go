@@ -1,10 +1,12 @@
 package gitrepo
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -74,5 +76,32 @@ func TestALocalPushReportsAnUnreadableConfig(t *testing.T) {
 
 	if err := writer.updateRef(cmd); err == nil || !strings.Contains(err.Error(), "read the repository's config") {
 		t.Errorf("updateRef() = %v, want an error about the config", err)
+	}
+}
+
+func TestRefsAreListedWhileLockFilesComeAndGo(t *testing.T) {
+	o := newOrigin(t)
+	o.commit(someFiles)
+	store := newLocalWriter(t, o).store
+
+	ctx, stop := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		lock := filepath.Join(o.dir, "refs", "heads", "other.lock")
+		for ctx.Err() == nil {
+			if err := errors.Join(os.WriteFile(lock, nil, 0o600), os.Remove(lock)); err != nil {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	defer writer.Wait()
+	defer stop()
+
+	for range 2000 {
+		files, err := store.Filesystem().ReadDir("refs/heads")
+		if err != nil || len(files) != 1 {
+			t.Fatalf("ReadDir(refs/heads) = %v, %v, want only main", files, err)
+		}
 	}
 }
