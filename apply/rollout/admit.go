@@ -44,12 +44,13 @@ func (s *State) MayReplace(ref topology.Ref, id string, drains bool) condition.C
 }
 
 // awaitFailingFix returns a wait while the fix itself may be doing harm: a pod fails on one of its new nodes, or an evicted pod has
-// no node since the commit.
+// no node since the commit. The new nodes of other groups count too, because pods move between groups. A revert does not wait for those.
 func (a *assessment) awaitFailingFix(group trackedGroup) condition.Condition {
 	isFixed := map[string]bool{}
-	for _, instance := range topology.ActiveInstances(group.Ref, a.in.Instances) {
-		if node := a.node(instance.ID); node.Name != "" && !a.plan.old[instance.ID] {
-			isFixed[node.Name] = true
+	for id, instance := range a.instances {
+		isOfChange := instance.Owner() == group.Ref || (a.isFromThisRollout(instance) && !a.isReverted(group))
+		if name := a.node(id).Name; name != "" && isOfChange && !a.plan.old[id] {
+			isFixed[name] = true
 		}
 	}
 

@@ -3,6 +3,7 @@ package rollout
 import (
 	"testing"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -44,6 +45,47 @@ func TestWhenANewAPIServerNodeBlocksReplacements(t *testing.T) {
 			if got := r.seen.isAnyReplacementBlocked(); got != tc.wantBlocked {
 				t.Errorf("blocked = %t, want %t", got, tc.wantBlocked)
 			}
+		})
+	}
+}
+
+func TestWhenAWorkerOfAnEarlierCommitIsReplacedBesideACrashingPod(t *testing.T) {
+	for name, tc := range map[string]struct {
+		crashesOn string
+		wanted    string
+		want      condition.MessageID
+	}{
+		"the pod crashes on a node of the earlier commit, so the replacement may be the fix": {
+			crashesOn: "i-new",
+			wanted:    "newer",
+		},
+		"the pod crashes on a new node that another group keeps": {
+			crashesOn: "i-b-new",
+			wanted:    "newer",
+			want:      condition.HealthPending,
+		},
+		"a revert does not wait for another group": {
+			crashesOn: "i-b-new",
+			wanted:    "old",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRollout(t)
+			r.deploy("web-1", "i-a1", false)
+			r.reconcile(1)
+			r.startRollout()
+			r.launch(groupB, "i-b-new", "new")
+			r.reconcile(3)
+			r.replace("i-a1")
+			r.moveWeb(tc.crashesOn)
+			r.setPodState(crashLoop, "web-1")
+
+			r.plan.digest = "second"
+			r.plan.groups[0].WantedTemplate = tc.wanted
+			r.plan.old["i-new"] = true
+			r.reconcile(2)
+
+			r.wantWait(groupA, "i-new", tc.want)
 		})
 	}
 }

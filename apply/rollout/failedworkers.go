@@ -15,18 +15,26 @@ import (
 func (a *assessment) listDamagedWorkers(group trackedGroup) (ids []string) {
 	isDraining := false
 	for _, instance := range a.listOldWorkers(group.Ref) {
-		isFromThisRollout := !a.record.Baseline.Instances[instance.ID] && !a.record.Baseline.Templates[instance.Template]
-		if isFromThisRollout && instance.Template != group.WantedTemplate {
+		if a.isFromThisRollout(instance) && instance.Template != group.WantedTemplate {
 			ids = append(ids, instance.ID)
 			isDraining = isDraining || a.isDraining(instance.ID)
 		}
 	}
 
-	isReverted := group.IsReverted || a.record.Baseline.Templates[group.WantedTemplate]
-	if isReverted || isDraining || a.subjects.hasRegression(ids) || slices.ContainsFunc(ids, a.breaksIgnoredWorkload) {
+	if a.isReverted(group) || isDraining || a.subjects.hasRegression(ids) || slices.ContainsFunc(ids, a.breaksIgnoredWorkload) {
 		return ids
 	}
 	return nil
+}
+
+// isFromThisRollout reports whether an instance has a launch template that some commit of this rollout has brought.
+func (a *assessment) isFromThisRollout(instance topology.Instance) bool {
+	return !a.record.Baseline.Instances[instance.ID] && !a.record.Baseline.Templates[instance.Template]
+}
+
+// isReverted reports whether the manifests ask for a launch template that the group had before the rollout.
+func (a *assessment) isReverted(group trackedGroup) bool {
+	return group.IsReverted || a.record.Baseline.Templates[group.WantedTemplate]
 }
 
 // hasRegression reports whether one of the instances, a workload or a check has a problem that time alone will not solve.
