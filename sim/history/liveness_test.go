@@ -103,7 +103,9 @@ func keepsFailedTemplate(c *cluster, g *group) string {
 func withholdsFix(c *cluster, g *group) string {
 	o := c.operator
 	isFailing := c.count(g, func(i *instance) bool { return i.stays() && !slices.Contains(goodTypes, i.Type) }) > 0
-	if !isFailing || o.isGood(g.Launches) || !o.isGood(o.wanted(g)) || !c.isAPIUp() {
+	// A template that AWS has misread is bad too, but is not the cause of these instances' flaw.
+	launchesFlaw := !slices.Contains(goodTypes, g.Launches.Type) || o.isDangling(g.Launches)
+	if !isFailing || !launchesFlaw || !o.isGood(o.wanted(g)) || !c.isAPIUp() {
 		return ""
 	}
 

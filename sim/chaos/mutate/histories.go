@@ -183,7 +183,7 @@ var backstopPromises = []promise{
 	{
 		name:  "progress has a deadline",
 		rule:  "progress|give-back",
-		needs: `slow-termination|block-drains|bad-app|cut-off`,
+		needs: `@termination no-capacity=workers ([3-9]\d)`,
 		edits: []edit{runAfter("apply/backstop/progress.go", "observeProgress(in Input) {", "return")},
 	},
 	{
