@@ -2,7 +2,9 @@ package review
 
 import (
 	"context"
+	"maps"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -21,6 +23,8 @@ func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullR
 			delete(s.pulls, number)
 		}
 	}
+
+	maps.DeleteFunc(s.lookingMerged, func(number int, _ time.Time) bool { return open[number].Number == 0 })
 
 	heads := s.listHeads(open)
 	s.pipelines.keepOnly(heads)

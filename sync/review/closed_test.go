@@ -52,3 +52,35 @@ func TestAPlanThatIsNeverMadeDoesNotStayPending(t *testing.T) {
 		wantContains(t, "open", d.status("d", "quorate/plan"), "pending: ")
 	})
 }
+
+func TestWhatWasReviewedStaysWhileTheHostListsASquashedPullRequest(t *testing.T) {
+	for name, restarts := range map[string]bool{"in one process": false, "across a restart": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				lab := newApprovalLab(t)
+				lab.service = lab.startService(t)
+				lab.expect("b", statusUnapproved)
+				lab.review("ada", true)
+				lab.expect("b", statusApproved)
+				reviewed := lab.stickyComment(7, commentName)
+
+				if restarts {
+					lab.stopService()
+				}
+				lab.push("d", labFiles("# b\n"))
+				if restarts {
+					lab.service = lab.startService(t)
+				}
+
+				lab.expect("b", statusApproved)
+				if got := lab.stickyComment(7, commentName); got != reviewed {
+					t.Errorf("the comment has changed to:\n%s", got)
+				}
+
+				// It is still open, so another pull request has made the same change.
+				advance(mergeLag)
+				lab.expect("b", "no approval is needed")
+			})
+		})
+	}
+}

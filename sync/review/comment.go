@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -95,16 +94,12 @@ func (res reviewResult) groupByHeadline() [][]clusterPlan {
 	return groups
 }
 
-// listRequirements describes what the rules in quorate.yaml require before the plan is merged and applied.
-func (res reviewResult) listRequirements(plan clusterPlan) []string {
-	approvals := res.impact.baseRules.DescribeApprovals(plan.file, plan.risks)
-	waits := plan.exemptions.adjustWaits(res.impact.baseRules.DescribeWaits(plan.file, res.at))
-
-	var lines []string
-	if res.changesEnvironment(plan) && res.impact.baseRules.HasApprovals() {
-		lines = append(lines, "⚠ The cluster moves to another environment, which needs the approvals of a change of the rules.")
+// describeNeeds says who must approve the pull request, for all its clusters together.
+func (res reviewResult) describeNeeds() string {
+	if why := res.unknownRisk(); why.IsSet() {
+		return "The approvals are not known yet: " + why.Cause() + "."
 	}
-	return append(lines, strings.Join(slices.Insert(waits, 0, approvals), " "))
+	return res.needs().String()
 }
 
 // changesEnvironment reports whether the pull request moves the cluster to another environment.
@@ -123,14 +118,17 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	var names, notes []string
 	var summaries []render.Summary
 	for _, plan := range plans {
-		hasEffect := plan.risk != diff.RiskNothing || len(plan.confirmedRisks) > 0 || res.changesEnvironment(plan)
-		if plan.state == commitstatus.Success && hasEffect {
-			plan.summary.Add("Needs", res.listRequirements(plan)...)
+		if plan.hasEffect() || (plan.state == commitstatus.Success && res.changesEnvironment(plan)) {
+			plan.summary.Add("Needs", res.describeNeeds())
 		}
+		plan.summary.Add("Starts", res.describeStart(plan)...)
 		plan.summary.AddRisk(plan.listRisks()...)
 
 		names = append(names, plan.name)
 		summaries = append(summaries, plan.summary)
+		if res.changesEnvironment(plan) {
+			plan.notes = append(slices.Clip(plan.notes), "⚠ "+plan.name+" moves to another environment, which is a change of the rules.")
+		}
 		for _, note := range plan.notes {
 			if !slices.Contains(notes, note) {
 				notes = append(notes, note)
@@ -186,6 +184,10 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 	if !res.impact.rulesChanged || len(res.impact.errorProblems()) > 0 {
 		return
 	}
+
+	if res.impact.baseRules.HasApprovals() {
+		fmt.Fprintf(b, "\n**Needs:** %s\n", render.EscapeProse(res.describeNeeds()))
+	}
 	if len(res.impact.ruleChanges) == 0 {
 		fmt.Fprintf(b, "\n%s is valid, and no cluster gets different rules.\n", codeSpan(rules.File))
 		return
@@ -209,9 +211,6 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 	}
 
 	b.WriteString("\nThe new rules apply from the merge, also to rollouts in progress.\n")
-	if res.impact.baseRules.HasApprovals() {
-		b.WriteString("This pull request needs every approval that the current rules name, in any environment.\n")
-	}
 }
 
 // truncateDetails returns the plan's collapsible sections, truncated at a line boundary to maxBytes.

@@ -274,8 +274,8 @@ func (d *fakeEnv) Fetch(_ context.Context, ref, _ string) (string, error) {
 	return d.refs[ref], d.fetchErr
 }
 
-// Merge treats commit "a" as the common ancestor. A head named "f" has an unrelated history. Text that the branch appended to a
-// file merges with the pull request's changes; other changes to the same file conflict.
+// Merge treats commit "a" as the common ancestor. A head named "f" has an unrelated history. Text that one side appended to a
+// file merges with the other's changes; other changes to the same file conflict.
 func (d *fakeEnv) Merge(base, head string) (gitrepo.MergeResult, error) {
 	if head == hash("f") {
 		return gitrepo.MergeResult{}, gitrepo.ErrUnrelated
@@ -294,6 +294,8 @@ func (d *fakeEnv) Merge(base, head string) (gitrepo.MergeResult, error) {
 			files[path] = text
 		case appended:
 			files[path] += added
+		case strings.HasPrefix(files[path], ancestor):
+			files[path] = text + strings.TrimPrefix(files[path], ancestor)
 		default:
 			result.Conflicts = append(result.Conflicts, path)
 		}

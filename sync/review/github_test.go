@@ -274,7 +274,7 @@ func TestCommentTracksAFreezeWithoutReplanning(t *testing.T) {
 		d.startService(t, g.connect(t), func(cfg *Config) { cfg.Poll = time.Hour })
 		advance(12 * time.Hour)
 		for day, want := range []bool{false, true, false} {
-			if got := strings.Contains(d.stickyComment(7, "plan"), "Changes are frozen"); got != want {
+			if got := strings.Contains(d.stickyComment(7, "plan"), "the end of the freeze on Mon 3 Jan 00:00 UTC (sale)"); got != want {
 				t.Errorf("day %d: the comment mentions the freeze: %v, want the opposite", day+1, got)
 			}
 			advance(24 * time.Hour)

@@ -61,7 +61,7 @@ func (s *Service) judge(ctx context.Context, res reviewResult, pulls []reviewedP
 		return verdict{state: commitstatus.Pending, why: why}
 	}
 
-	required := res.impact.baseRules.RequiredApprovals(res.proposal())
+	required := res.needs()
 	if len(required) == 0 {
 		return verdict{state: commitstatus.Success, why: noCondition("no approval is needed")}
 	}
@@ -81,28 +81,25 @@ func (s *Service) judge(ctx context.Context, res reviewResult, pulls []reviewedP
 	return result
 }
 
-// checkRequirements returns the verdict of the first requirement that is not met, or a success. unreadable has the error of each
-// team that the Git host does not show. Such a team is no obstacle if other reviewers meet the requirement.
-func checkRequirements(required []rules.Requirement, approvers []rules.Approver, unreadable map[string]error) verdict {
-	for _, requirement := range required {
-		missing := requirement.Check(approvers)
-		if !missing.IsSet() {
-			continue
-		}
-
-		for _, name := range requirement.From {
-			if err := unreadable[name]; err != nil {
-				return verdict{
-					state: commitstatus.Error,
-					why:   condition.Of(condition.TeamHidden, "team", name),
-					err:   err,
-				}
+// checkRequirements returns the verdict on what the approvers have left unmet, or a success. unreadable has the error of each team
+// that the Git host does not show. Such a team is no obstacle if other reviewers meet the requirement.
+func checkRequirements(required rules.Needs, approvers []rules.Approver, unreadable map[string]error) verdict {
+	unmet := required.Unmet(approvers)
+	for _, team := range rules.Teams(unmet) {
+		if err := unreadable[team]; err != nil {
+			return verdict{
+				state: commitstatus.Error,
+				why:   condition.Of(condition.TeamHidden, "team", team),
+				err:   err,
 			}
 		}
+	}
+
+	if len(unmet) > 0 {
 		return verdict{
 			state:      commitstatus.Pending,
-			why:        missing,
-			unapproved: requirement.Description,
+			why:        unmet.Check(approvers),
+			unapproved: unmet[0].Description,
 		}
 	}
 
@@ -200,6 +197,11 @@ func (res reviewResult) unknownRisk() condition.Condition {
 		return condition.Of(condition.RiskUnknown)
 	}
 	return condition.Condition{}
+}
+
+// needs returns the approvals that the pull request needs. It is complete only if [reviewResult.unknownRisk] is zero.
+func (res reviewResult) needs() rules.Needs {
+	return res.impact.baseRules.RequiredApprovals(res.proposal())
 }
 
 // subjects returns what reviewers can approve in the plan. There is nothing if the rules ask for no approvals.

@@ -32,20 +32,27 @@ func newApprovalLab(t *testing.T) *approvalLab {
 	t.Helper()
 	lab := &approvalLab{fakeEnv: newFakeEnv(t), t: t, surplus: []string{"batch"}}
 	lab.observe = lab.observeCluster
-	lab.push("a", labFiles(""))
+	lab.push("a", labBase(""))
 	lab.propose(7, "b", labFiles("# b\n"))
 	return lab
 }
 
-// labFiles returns the files of the lab's repository, with a comment appended to the manifest.
+// labBase returns the files of the lab's repository, with a comment appended to the manifest.
+func labBase(comment string) map[string]string {
+	return map[string]string{
+		rules.File: strings.Replace(rulesWithApproval(""), "in place", "destructive", 1),
+		"one":      clusterManifest("one.example.com") + comment,
+	}
+}
+
+// labFiles is like [labBase], with the annotation that deletes the surplus groups.
 func labFiles(comment string) map[string]string {
 	const name = "  name: one.example.com\n"
 	const annotations = "  annotations: {quorate.dev/remove-unmanaged: autoscaling-group/*}\n"
 
-	return map[string]string{
-		rules.File: strings.Replace(rulesWithApproval(""), "in place", "destructive", 1),
-		"one":      strings.Replace(clusterManifest("one.example.com"), name, name+annotations, 1) + comment,
-	}
+	files := labBase(comment)
+	files["one"] = strings.Replace(files["one"], name, name+annotations, 1)
+	return files
 }
 
 func (lab *approvalLab) observeCluster(c desired.Cluster) (actual.State, error) {
@@ -136,7 +143,7 @@ func TestAnApprovalIsOfAPlan(t *testing.T) {
 			lab.expect("b", "the risk is unknown")
 
 			lab.changeAWS(func() { lab.awsErr = nil })
-			lab.push("d", labFiles("# d\n"))
+			lab.push("d", labBase("# d\n"))
 			lab.expect("b", statusApproved)
 		},
 		"it survives one listing that skips the pull request": func(lab *approvalLab) {
@@ -147,7 +154,7 @@ func TestAnApprovalIsOfAPlan(t *testing.T) {
 		},
 		"a success does not stand if the new base cannot be read": func(lab *approvalLab) {
 			lab.change(func() { lab.fetchErr = errors.New("the connection was reset") })
-			lab.push("d", labFiles("# d\n"))
+			lab.push("d", labBase("# d\n"))
 			lab.expect("b", "error: cannot read the pull request")
 
 			lab.change(func() { lab.fetchErr = nil })
@@ -204,20 +211,20 @@ func TestAMergeGroupNeedsTheApprovalsOfItsOwnPlan(t *testing.T) {
 		"the group ahead is merged and not yet applied": func(lab *approvalLab) {
 			lab.change(func() { delete(lab.pulls, 7) })
 			lab.push("d", labFiles("# b\n"))
-			lab.expect("e", statusApproved)
+			lab.expect("e", "no approval is needed")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				lab := newApprovalLab(t)
-				lab.propose(8, "c", labFiles("# c\n"))
+				lab.propose(8, "c", labBase("# c\n"))
 				lab.service = lab.startService(t, newFakeGitHub(lab.fakeEnv).connect(t))
 				lab.expect("b", statusUnapproved)
 				lab.review("ada", true)
 
 				lab.enqueue("main", 7, "d", labFiles("# b\n"))
 				lab.change(func() {
-					lab.commits[hash("e")] = labFiles("# c\n# b\n")
+					lab.commits[hash("e")] = labFiles("# b\n# c\n")
 					lab.parents[hash("e")] = hash("d")
 					lab.refs["refs/heads/gh-readonly-queue/main/pr-8-"+hash("d")] = hash("e")
 				})
@@ -241,7 +248,7 @@ func TestAddingAConfirmationNeedsTheApprovalsOfItsAction(t *testing.T) {
 		lab.startService(t)
 		lab.expect("b", statusUnapproved)
 		wantContains(t, "plan", lab.status("b", rollUpContext), "adds a destructive confirmation")
-		wantContains(t, "comment", lab.stickyComment(7, commentName), "may act after the merge", "1 approval for a destructive change.")
+		wantContains(t, "comment", lab.stickyComment(7, commentName), "may act after the merge", "one approval for a destructive change in prod.")
 
 		// Once it is merged, later pull requests do not need approvals for it.
 		later := maps.Clone(confirmed)

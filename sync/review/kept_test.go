@@ -49,7 +49,7 @@ func TestAnApprovalIsOfTheFiles(t *testing.T) {
 	for name, play := range map[string]func(lab *approvalLab){
 		"an update with another cluster's change needs no approval and no plan": func(lab *approvalLab) {
 			lab.takePlanned()
-			lab.push("d", withSecondCluster(labFiles("")))
+			lab.push("d", withSecondCluster(labBase("")))
 			lab.updateBranch("e", withSecondCluster(labFiles("# b\n")))
 			lab.expect("e", statusApproved)
 
@@ -107,12 +107,12 @@ func TestAnApprovalIsOfTheFiles(t *testing.T) {
 			lab.expect("e", statusUnapproved)
 		},
 		"an update that takes back a change of the base ends it": func(lab *approvalLab) {
-			lab.push("d", labFiles("# d\n"))
+			lab.push("d", labBase("# d\n"))
 			lab.updateBranch("e", labFiles("# b\n"))
 			lab.expect("e", statusUnapproved)
 		},
 		"it ends when the base changes the same files": func(lab *approvalLab) {
-			lab.push("d", labFiles("# d\n"))
+			lab.push("d", labBase("# d\n"))
 			lab.expect("c", statusUnapproved)
 		},
 		"a new risk is not covered": func(lab *approvalLab) {
@@ -122,7 +122,7 @@ func TestAnApprovalIsOfTheFiles(t *testing.T) {
 		},
 		"a dismissal is noticed together with an unrelated merge": func(lab *approvalLab) {
 			lab.change(func() { lab.reviews[7] = []host.Review{{Author: "ada", Commit: hash("b"), At: time.Now()}} })
-			lab.push("d", labFiles(""))
+			lab.push("d", labBase(""))
 			lab.expect("c", statusUnapproved)
 		},
 		"another base ends it": func(lab *approvalLab) {
@@ -152,8 +152,8 @@ func TestAnApprovalIsOfTheFiles(t *testing.T) {
 			lab.expect("d", statusApproved)
 		},
 		"it does not count behind a change of the same files in a merge queue": func(lab *approvalLab) {
-			lab.propose(8, "1", labFiles("# 1\n"))
-			lab.enqueue("main", 8, "d", labFiles("# 1\n"))
+			lab.propose(8, "1", labBase("# 1\n"))
+			lab.enqueue("main", 8, "d", labBase("# 1\n"))
 			lab.change(func() {
 				lab.commits[hash("e")] = labFiles("# b\n# 1\n")
 				lab.refs["refs/heads/gh-readonly-queue/main/pr-7-"+hash("d")] = hash("e")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
@@ -16,10 +17,12 @@ type alsoPending struct {
 	summary render.Summary
 	// risks are those that the pull request's own changes do not have.
 	risks []diff.Risk
+	// release is [planning.Proposal.Release].
+	release string
 }
 
 // separatePending makes the summary, the details and the status text of a plan describe the pull request's own changes, with
-// the rest beside them. The risks stay those of the whole plan, because one confirmation can release all of it.
+// the rest beside them.
 func (plan *clusterPlan) separatePending(proposal planning.Proposal) {
 	if proposal.Undivided != nil {
 		plan.notes = append(plan.notes, fmt.Sprintf(
@@ -35,6 +38,7 @@ func (plan *clusterPlan) separatePending(proposal planning.Proposal) {
 		return
 	}
 
+	plan.pending.release = proposal.Release
 	ownRisks := proposal.Own.Plan.Risks()
 	for _, risk := range plan.risks {
 		isOwn := ownRisks[risk] > 0 || slices.Contains(plan.confirmedRisks, risk)
@@ -65,7 +69,7 @@ func (plan clusterPlan) listRisks() []string {
 		lines = append(lines, "⚠ adds a "+slices.Max(plan.confirmedRisks).String()+" confirmation")
 	}
 	if len(plan.pending.risks) > 0 {
-		lines = append(lines, "⚠ only from what is also pending: "+joinRisks(plan.pending.risks))
+		lines = append(lines, "⚠ from what it releases: "+joinRisks(plan.pending.risks))
 	}
 	return lines
 }
@@ -80,7 +84,7 @@ func joinRisks(risks []diff.Risk) string {
 
 // writePending writes a summary of what is also pending. Clusters with the same headline share one.
 func writePending(b *strings.Builder, plans []clusterPlan) {
-	var headlines []string
+	var headlines, releases []string
 	names := map[string][]string{}
 	summaries := map[string][]render.Summary{}
 	for _, plan := range plans {
@@ -92,6 +96,9 @@ func writePending(b *strings.Builder, plans []clusterPlan) {
 		if !slices.Contains(headlines, headline) {
 			headlines = append(headlines, headline)
 		}
+		if release := plan.pending.release; release != "" && !slices.Contains(releases, release) {
+			releases = append(releases, release)
+		}
 		names[headline] = append(names[headline], plan.name)
 		summaries[headline] = append(summaries[headline], plan.pending.summary)
 	}
@@ -101,8 +108,12 @@ func writePending(b *strings.Builder, plans []clusterPlan) {
 		merged := render.Merge(names[headline], summaries[headline])
 		b.WriteString("\n" + merged.Markdown(title))
 	}
-	if len(headlines) > 0 {
-		b.WriteString("\nWhat is also pending comes from drift or earlier commits. " +
-			"It is part of the same plan, so an approval covers it too.\n")
+
+	const origin = "\nWhat is also pending comes from drift or earlier commits. "
+	switch {
+	case len(releases) > 0:
+		fmt.Fprintf(b, origin+"This pull request %s, so it needs the approvals for that too.\n", printable.JoinWithAnd(releases))
+	case len(headlines) > 0:
+		b.WriteString(origin + "It does not wait for this pull request, and needs no approval here.\n")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sim/sketchtest"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -17,9 +18,7 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 	grow := strings.NewReplacer("maxSize: 6", "maxSize: 9").Replace
 	retype := strings.NewReplacer("t3.medium", "m5.large").Replace
 
-	running := sketchtest.Cluster(t, applied)
-	inAWS := actual.State{Topology: running.Topology, Bindings: topology.Bindings{{Kind: topology.KindImage, Name: running.Images()[0]}: "ami-1"}}
-	inAWS.Facts.AMIs = map[string]actual.AMI{"ami-1": {Exists: true}}
+	inAWS := stateOf(t, applied)
 
 	const resize = "### one.example.com: resize group nodes from 3–6 to 3–9 nodes\n"
 	for name, c := range map[string]struct {
@@ -33,7 +32,7 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 		},
 		"an earlier commit": {
 			base: retype(applied), merged: grow(retype(applied)),
-			want:     []string{resize, "| Risk | in place: ", "only from what is also pending: quorum-affecting", "### Also pending in one.example.com: "},
+			want:     []string{resize, "| Risk | in place: ", "### Also pending in one.example.com: ", "needs no approval here"},
 			unwanted: "No longer",
 		},
 		"a revert": {
@@ -76,6 +75,93 @@ func TestTheCommentSeparatesWhatIsAlsoPending(t *testing.T) {
 			if observations != withoutBase {
 				t.Errorf("AWS was observed %d times, want %d as for a plan without a base", observations, withoutBase)
 			}
+		}
+		t.Run(name, func(t *testing.T) { synctest.Test(t, run) })
+	}
+}
+
+// stateOf returns what AWS has once a manifest is applied.
+func stateOf(t *testing.T, manifest string) actual.State {
+	running := sketchtest.Cluster(t, manifest)
+	image := topology.Ref{Kind: topology.KindImage, Name: running.Images()[0]}
+
+	state := actual.State{Topology: running.Topology, Bindings: topology.Bindings{image: "ami-1"}}
+	state.Facts.AMIs = map[string]actual.AMI{"ami-1": {Exists: true}}
+	return state
+}
+
+func TestApprovalsAreForWhatAMergeCauses(t *testing.T) {
+	const name = "  name: one.example.com\n"
+	annotate := func(manifest, annotation string) string {
+		return strings.Replace(manifest, name, name+"  annotations: {"+annotation+"}\n", 1)
+	}
+	grow := strings.NewReplacer("maxSize: 6", "maxSize: 9").Replace
+
+	// New machine types are merged, and wait.
+	applied := clusterManifest("one.example.com")
+	waiting := strings.ReplaceAll(applied, "t3.medium", "m5.large")
+	paused := annotate(waiting, "quorate.dev/paused: incident")
+
+	for name, c := range map[string]struct {
+		base, merged  string
+		needsApproval bool
+		wantComment   string
+	}{
+		"a scale-up releases nothing": {
+			base:        waiting,
+			merged:      grow(waiting),
+			wantComment: "| **Needs** | No approval. |",
+		},
+		"neither does it during a pause": {
+			base:        paused,
+			merged:      grow(paused),
+			wantComment: "It waits for the end of the pause",
+		},
+		"a pause releases nothing": {
+			base:        waiting,
+			merged:      paused,
+			wantComment: "needs no approval here",
+		},
+		"another value for the field that waits is a change of its own": {
+			base:          waiting,
+			merged:        strings.ReplaceAll(waiting, "m5.large", "m6i.large"),
+			needsApproval: true,
+		},
+		"the end of a pause releases what waited": {
+			base:          paused,
+			merged:        waiting,
+			needsApproval: true,
+			wantComment:   "This pull request ends the pause, so it needs the approvals for that too.",
+		},
+		"so does mending invalid manifests": {
+			base:          waiting + "\n\t:",
+			merged:        waiting,
+			needsApproval: true,
+		},
+		"so does dropping a refused change": {
+			base:          strings.ReplaceAll(waiting, "172.20.", "172.21."),
+			merged:        waiting,
+			needsApproval: true,
+			wantComment:   "mends a plan that is refused",
+		},
+	} {
+		run := func(t *testing.T) {
+			book := strings.Replace(rulesWithApproval(""), "in place", "quorum-affecting", 1)
+			inAWS := stateOf(t, applied)
+
+			d := newFakeEnv(t)
+			d.observe = func(desired.Cluster) (actual.State, error) { return inAWS, nil }
+			d.push("a", map[string]string{rules.File: book, "one": c.base})
+			d.propose(1, "b", map[string]string{rules.File: book, "one": c.merged})
+			d.startService(t)
+			advance(time.Second)
+
+			want := "success: no approval is needed"
+			if c.needsApproval {
+				want = "pending: a quorum-affecting change in prod needs one approval"
+			}
+			wantContains(t, "the status", d.status("b", approvalsContext), want)
+			wantContains(t, "the comment", d.stickyComment(1, commentName), c.wantComment)
 		}
 		t.Run(name, func(t *testing.T) { synctest.Test(t, run) })
 	}

@@ -29,10 +29,10 @@ type clusterPlan struct {
 	retry bool                // planning failed, and a retry may succeed without any change to the pull request
 
 	risk           diff.Risk
-	risks          []diff.Risk            // the risks of all changes, highest first; each needs its own approvals
+	risks          []diff.Risk            // of what the merge causes, highest first; each needs its own approvals
 	targets        map[diff.Risk][]string // what each risk is about
 	confirmedRisks []diff.Risk            // the risks of the confirmations that the pull request adds
-	exemptions     exemptions
+	start          startConditions
 
 	summary  render.Summary // of the pull request's own changes
 	pending  alsoPending
@@ -89,11 +89,12 @@ func failedPlan(c change, why condition.Condition) clusterPlan {
 }
 
 // completedPlan returns the result for a cluster that was planned. It is a failure if the plan has a forbidden change.
-func completedPlan(c change, planned planning.Planned) clusterPlan {
+func completedPlan(c change, proposal planning.Proposal) clusterPlan {
+	planned := proposal.Whole
 	plan := renderPlan(c, planned)
 	plan.risk = planned.Plan.Risk()
-	plan.assessRisks(c, planned)
-	plan.exemptions = findExemptions(planned)
+	plan.assessRisks(c, proposal)
+	plan.start = findStartConditions(proposal)
 
 	plan.state = commitstatus.Success
 	plan.why = noCondition(plan.statusText(planned.Plan.RiskLabel(), planned))
@@ -211,4 +212,10 @@ func (plan clusterPlan) highestRisk() diff.Risk {
 		highest = max(highest, risk)
 	}
 	return highest
+}
+
+// hasEffect reports whether the plan can be applied, and does anything.
+func (plan clusterPlan) hasEffect() bool {
+	changesSomething := plan.risk != diff.RiskNothing || len(plan.confirmedRisks) > 0
+	return plan.state == commitstatus.Success && changesSomething
 }

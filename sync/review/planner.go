@@ -98,7 +98,7 @@ func (cp *clusterPlanner) planCluster(ctx context.Context, c change) (result clu
 	if c.base == nil && c.baseHash != "" {
 		proposal.Undivided = errors.New("the manifests of the base branch are invalid")
 	}
-	plan := completedPlan(c, proposal.Whole)
+	plan := completedPlan(c, proposal)
 	plan.separatePending(proposal)
 	return plan
 }

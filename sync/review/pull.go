@@ -46,8 +46,8 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 			s.postLoadError(ctx, pr, err)
 			return false, fmt.Errorf("read the pull request: %w", err)
 		}
-		if previous != nil && fresh.impact.alreadyMerged {
-			return false, nil // keep the statuses that allowed the merge
+		if s.looksMerged(pr, fresh) {
+			return false, nil // keep the plan that was reviewed, and the statuses that allowed the merge
 		}
 
 		// The trial merge is local, so a commit that does not concern the pull request costs no request to the Git host.
@@ -72,6 +72,36 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 
 	reportErr := s.reportPull(ctx, result)
 	return pull.needsRetry(), errors.Join(commandErr, reportErr)
+}
+
+// mergeLag is how long a Git host may list a pull request as open after it has moved the base branch.
+const mergeLag = 10 * time.Minute
+
+// looksMerged reports whether the base branch has taken the changes that were shown for the head. A squash or a rebase leaves no other
+// trace. If the pull request stays open, another one has made the same changes.
+func (s *Service) looksMerged(pr host.PullRequest, fresh *pullState) bool {
+	previous := s.pulls[pr.Number]
+	if previous != nil && fresh.impact.alreadyMerged {
+		return true
+	}
+
+	// The record of what was shown outlasts a restart, but lacks the plans that have failed.
+	shown := s.cfg.Shown.find(pr.Number)
+	hadChanges := shown.Head == pr.Head && shown.Files != ""
+	if previous != nil {
+		hadChanges = previous.lastSeen.Head == pr.Head && previous.impact.filesDigest != ""
+	}
+
+	hasChanges := fresh.impact.filesDigest != "" || fresh.refused.IsSet()
+	if hasChanges || !hadChanges {
+		delete(s.lookingMerged, pr.Number)
+		return false
+	}
+
+	if s.lookingMerged[pr.Number].IsZero() {
+		s.lookingMerged[pr.Number] = time.Now()
+	}
+	return time.Since(s.lookingMerged[pr.Number]) < mergeLag
 }
 
 // storeMovedPull updates s.pulls for a pull request that is new or has another head or base. unaffected is true if only the base

@@ -2,6 +2,7 @@ package review
 
 import (
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/condition"
@@ -18,9 +19,8 @@ type pullState struct {
 
 	// lastComment is the body of the plan comment as this process last wrote it.
 	lastComment string
-	// commentExpires is when the comment must be rewritten because a freeze, a period in which quorate.yaml forbids changes,
-	// begins or ends. Zero means never.
-	commentExpires time.Time
+	// shownStarts is what that comment says of when the plans start.
+	shownStarts []string
 
 	// verdict is this pull request's own. sharedWith are the others that had the same head when it was posted.
 	verdict    verdict
@@ -55,8 +55,13 @@ func (p *pullState) hasSameImpact(other *pullState) bool {
 
 // mayHaveUpdates reports whether there may be comments to read or to write, even if the plans are still current.
 func (p *pullState) mayHaveUpdates(pr host.PullRequest) bool {
-	outdated := !p.commentExpires.IsZero() && !time.Now().Before(p.commentExpires)
-	return outdated || p.needsRecheck || !p.lastSeen.Updated.Equal(pr.Updated)
+	if p.needsRecheck || !p.lastSeen.Updated.Equal(pr.Updated) {
+		return true
+	}
+
+	// A window or a freeze may have begun or ended.
+	current := reviewResult{pullState: p, pr: pr, at: time.Now()}
+	return !slices.Equal(current.listStarts(), p.shownStarts)
 }
 
 // needsRetry reports whether the last review had a failure that a retry might fix without any change to the pull request.

@@ -4,19 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
-	"github.com/quorate/quorate/sync/rules"
 )
 
 // reportPull writes the plan comment, and posts the commit statuses.
 func (s *Service) reportPull(ctx context.Context, result reviewResult) error {
 	reviewed, showErr := s.showPlan(ctx, result)
 	if showErr == nil {
-		result.commentExpires = findNextFreezeChange(result.impact.baseRules, result.at)
+		result.shownStarts = result.listStarts()
 	}
 
 	// A failure to show the plan matters only for a verdict that depends on reviews.
@@ -38,22 +36,6 @@ func (s *Service) reportPull(ctx context.Context, result reviewResult) error {
 		return fmt.Errorf("check the approvals: %w", err)
 	}
 	return nil
-}
-
-// findNextFreezeChange returns the first time after now at which a freeze begins or ends; zero if none does.
-func findNextFreezeChange(r rules.Rules, now time.Time) time.Time {
-	var changes []time.Time
-	for _, environment := range r.Environments {
-		for _, freeze := range environment.Freezes {
-			changes = append(changes, freeze.From, freeze.To)
-		}
-	}
-
-	changes = slices.DeleteFunc(changes, func(at time.Time) bool { return !at.After(now) })
-	if len(changes) == 0 {
-		return time.Time{}
-	}
-	return slices.MinFunc(changes, time.Time.Compare)
 }
 
 // updateComment creates or updates the plan comment. A pull request that has never changed a cluster gets no comment.

@@ -43,10 +43,19 @@ func confirmationRisks(id string, matchesPlan bool) []diff.Risk {
 	return []diff.Risk{diff.RiskDestructive, diff.RiskQuorum, diff.RiskRolling, diff.RiskInPlace, diff.RiskMetadata}
 }
 
-// assessRisks sets what the plan needs approvals for: its changes, and the confirmations that the pull request adds.
-func (plan *clusterPlan) assessRisks(c change, planned planning.Planned) {
-	counts := planned.Plan.Risks()
-	plan.targets = findTargets(planned.Plan)
+// assessRisks sets what the plan needs approvals for: the changes that the merge causes, and the confirmations that it adds.
+func (plan *clusterPlan) assessRisks(c change, proposal planning.Proposal) {
+	planned := proposal.Whole
+	counts := proposal.Caused().Plan.Risks()
+	plan.targets = findTargets(proposal.Caused().Plan)
+
+	// Two parts can have a risk together that neither has alone.
+	pending := proposal.Pending.Plan.Risks()
+	for risk := range planned.Plan.Risks() {
+		if pending[risk] == 0 {
+			counts[risk]++
+		}
+	}
 
 	requests := slices.Concat(planned.Confirmations.Requests(), []confirm.Request{planned.OverrideRequest()})
 	for _, id := range c.addedConfirmations {

@@ -38,6 +38,8 @@ type Service struct {
 	polled   map[int]host.PullRequest
 	pulls    map[int]*pullState
 	progress *progressCommenter
+	// lookingMerged has since when each open pull request has looked merged, by number.
+	lookingMerged map[int]time.Time
 	// mergeGroups holds the entries of the branch's merge queue, by ref.
 	mergeGroups map[string]*mergeGroup
 	pipelines   *pipelineFollower
@@ -51,12 +53,13 @@ type Service struct {
 // New creates a Service.
 func New(cfg Config) *Service {
 	s := &Service{
-		cfg:      cfg,
-		workLock: make(chan struct{}, 1),
-		running:  map[int]*runningReview{},
-		pulls:    map[int]*pullState{},
-		outcomes: map[int]error{},
-		progress: &progressCommenter{cfg: cfg, written: map[int]string{}},
+		cfg:           cfg,
+		workLock:      make(chan struct{}, 1),
+		running:       map[int]*runningReview{},
+		pulls:         map[int]*pullState{},
+		outcomes:      map[int]error{},
+		lookingMerged: map[int]time.Time{},
+		progress:      &progressCommenter{cfg: cfg, written: map[int]string{}},
 	}
 	s.Clusters = &ClusterWatch{
 		onChange:         func() { s.queue.Add(pollItem) },

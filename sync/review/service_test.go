@@ -479,7 +479,7 @@ func TestMovingAClusterOutOfItsEnvironmentNeedsItsApprovals(t *testing.T) {
 		d.propose(7, "b", map[string]string{rules.File: prod, "old": clusterManifest("one.example.com")})
 		d.startService(t)
 		advance(time.Second)
-		wantContains(t, "comment", d.stickyComment(7, "plan"), "The cluster moves to another environment")
+		wantContains(t, "comment", d.stickyComment(7, "plan"), "one.example.com moves to another environment")
 		wantContains(t, "status", d.status("b", "quorate/approvals"), "pending: a change of the rules needs 2 approvals, and has 0")
 	})
 }

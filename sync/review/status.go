@@ -25,7 +25,7 @@ type reviewResult struct {
 	pr host.PullRequest
 	// blocked is the reason why a pull request from a fork is not planned. It is zero otherwise.
 	blocked condition.Condition
-	// at is the time of the review, which determines the no-change periods of quorate.yaml that the comment mentions.
+	// at is the time of the review, from which the comment forecasts the start.
 	at time.Time
 	// indexURL links to the pages of all plans. It is empty if there are none.
 	indexURL string

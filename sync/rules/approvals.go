@@ -96,8 +96,8 @@ func (r Rules) ruleChanges(p Proposal) []Subject {
 }
 
 // RequiredApprovals returns the requirements that a pull request must meet. r must be the rules of its base branch.
-func (r Rules) RequiredApprovals(p Proposal) []Requirement {
-	var required []Requirement
+func (r Rules) RequiredApprovals(p Proposal) Needs {
+	var required Needs
 
 	// An author who changes the rules could then make any change, so every rule applies.
 	ruleChanges := r.ruleChanges(p)
@@ -111,7 +111,7 @@ func (r Rules) RequiredApprovals(p Proposal) []Requirement {
 		env := r.EnvironmentFor(change.Path)
 		required = append(required, env.requiredApprovals(change)...)
 	}
-	return required
+	return sortNeeds(required)
 }
 
 // requiredApprovals returns the requirements of the environment's rules for a change to one of its clusters.
@@ -152,7 +152,7 @@ func describeRisk(risk diff.Risk) string {
 func (a Approval) appliesTo(risk diff.Risk) bool { return slices.Contains(a.Risks, risk) }
 
 // Teams returns the teams that the requirements name, sorted.
-func Teams(required []Requirement) []string {
+func Teams(required Needs) []string {
 	var teams []string
 	for _, r := range required {
 		for _, name := range r.From {
@@ -187,12 +187,7 @@ func (r Requirement) Check(approvers []Approver) condition.Condition {
 	if len(tooEarly) > 0 {
 		return condition.Of(condition.ApprovalOutdated, "reviewers", strings.Join(tooEarly, ", "), "subject", r.Description)
 	}
-
-	needed := formatCount(r.Count, "approval")
-	if len(r.From) > 0 {
-		needed += " from " + strings.Join(r.From, ", ")
-	}
-	return condition.Of(condition.ApprovalsMissing, "subject", r.Description, "needed", needed, "has", len(counted))
+	return condition.Of(condition.ApprovalsMissing, "subject", r.Description, "needed", r.describeReviewers(), "has", len(counted))
 }
 
 // accepts reports whether the approver is among the users or in one of the teams that the requirement names.

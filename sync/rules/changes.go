@@ -82,10 +82,6 @@ func formatLimit(n int) string {
 
 // summarizeRules describes the environment's rules. The list has the same rules in the same order for every environment.
 func (e Environment) summarizeRules() []ruleSummary {
-	zone := ""
-	if len(e.Windows) > 0 {
-		zone = " " + e.Windows[0].Zone.String()
-	}
 	destroy := "any share"
 	if e.Destroy > 0 {
 		destroy = fmt.Sprintf("%d %%", e.Destroy)
@@ -95,7 +91,8 @@ func (e Environment) summarizeRules() []ruleSummary {
 		{name: "environment", value: cmp.Or(e.Name, "none, every change proceeds at once")},
 		{name: "after", value: cmp.Or(strings.Join(e.After, ", "), "nothing")},
 		{name: "soak", value: printable.Duration(e.Soak)},
-		{name: "windows", value: cmp.Or(joinFunc(e.Windows, Window.String, "; "), "always open") + zone},
+		{name: "time zone", value: e.zone().String()},
+		{name: "windows", value: cmp.Or(e.DescribeWindows(), "always open")},
 		{name: "overrun", value: cmp.Or(string(e.Overrun), string(StopAtSafePoint))},
 		{name: "freezes", value: cmp.Or(joinFunc(e.Freezes, Freeze.String, "; "), "none")},
 		{name: "approvals", value: cmp.Or(joinFunc(e.Approvals, Approval.String, "; "), "none")},

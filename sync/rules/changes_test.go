@@ -50,6 +50,7 @@ stateStore: s3://acme
 			{Differences: []string{"clusters at once: 4 → any number", "quorum-affecting changes at once: any number → 1", "state store of manifests without configBase: none → s3://acme"}},
 			{Clusters: []string{"p1", "p2"}, Differences: []string{
 				"soak: 2 h → 30 min",
+				"time zone: Europe/Berlin → UTC",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → Mon 22:00-02:30 UTC",
 				"overrun: stop → finish",
 				"freezes: Sun 20 Dec 2026 00:00 CET to Thu 7 Jan 2027 00:00 CET: nobody is there → none",
@@ -67,6 +68,7 @@ atOnce: 4
 `, []Change{
 			{Clusters: []string{"p1"}, Differences: []string{
 				"environment: prod → none, every change proceeds at once", "after: dev → nothing", "soak: 2 h → 0 s",
+				"time zone: Europe/Berlin → UTC",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → always open",
 				"freezes: Sun 20 Dec 2026 00:00 CET to Thu 7 Jan 2027 00:00 CET: nobody is there → none",
 				"approvals: 2 from ann for destructive, security → none", "destroy at most: 10 % → any share",
@@ -74,6 +76,7 @@ atOnce: 4
 			}},
 			{Clusters: []string{"p2"}, Differences: []string{
 				"environment: prod → dev", "after: dev → nothing", "soak: 2 h → 0 s",
+				"time zone: Europe/Berlin → UTC",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → always open",
 				"freezes: Sun 20 Dec 2026 00:00 CET to Thu 7 Jan 2027 00:00 CET: nobody is there → none",
 				"approvals: 2 from ann for destructive, security → none", "destroy at most: 10 % → any share",

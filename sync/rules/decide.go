@@ -91,6 +91,8 @@ type Verdict struct {
 	Overridable bool
 	// WaitsFor names the clusters whose progress the change waits for.
 	WaitsFor []string
+	// Outlook has all that the change waits for. It is zero unless the answer is Wait.
+	Outlook Outlook
 }
 
 // EqualForPath reports whether the rules in r for the manifest at path equal the rules in other for the manifest at otherPath.
@@ -124,7 +126,12 @@ func (r Rules) Decide(request Request) Verdict {
 		if request.Overridden && g.overridable {
 			continue
 		}
-		if verdict := g.check(e); verdict.Answer != Proceed {
+
+		verdict := g.check(e)
+		if verdict.Answer == Wait {
+			verdict.Outlook = r.Forecast(request)
+		}
+		if verdict.Answer != Proceed {
 			verdict.Overridable = g.overridable
 			return verdict
 		}

@@ -69,20 +69,20 @@ func reasonSuffix(reason string) string {
 
 // checkFreezes blocks a change during a period in which the environment allows none.
 func (e evaluation) checkFreezes() Verdict {
-	for _, freeze := range e.env.Freezes {
-		if freeze.isActive(e.Now) {
-			return Verdict{
-				Answer: Wait,
-				Until:  freeze.To,
-				Reason: condition.Of(condition.EnvironmentFrozen,
-					"environment", e.env.Name,
-					"until", formatTime(freeze.To),
-					"why", reasonSuffix(freeze.Reason),
-				),
-			}
-		}
+	freeze, isFrozen := e.env.FreezeAt(e.Now)
+	if !isFrozen {
+		return proceed
 	}
-	return proceed
+
+	return Verdict{
+		Answer: Wait,
+		Until:  freeze.To,
+		Reason: condition.Of(condition.EnvironmentFrozen,
+			"environment", e.env.Name,
+			"until", FormatTime(freeze.To),
+			"why", reasonSuffix(freeze.Reason),
+		),
+	}
 }
 
 // checkWindows blocks a change outside the environment's weekly time windows, unless the change has begun and the environment
@@ -103,12 +103,12 @@ func (e evaluation) checkWindows() Verdict {
 	return Verdict{
 		Answer: Wait,
 		Until:  next,
-		Reason: condition.Of(condition.OutsideWindows, "how", how, "next", formatTime(next)),
+		Reason: condition.Of(condition.OutsideWindows, "how", how, "next", FormatTime(next)),
 	}
 }
 
-// formatTime formats t for a status message. It includes the time zone, because readers may be in another one.
-func formatTime(t time.Time) string {
+// FormatTime formats t for a status message. It includes the time zone, because readers may be in another one.
+func FormatTime(t time.Time) string {
 	if t.IsZero() {
 		return "an unknown time"
 	}

@@ -42,9 +42,9 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 						"environment", e.env.Name,
 						"soak", e.env.Soak,
 						"earlier", earlier,
-						"ready", formatTime(ready),
+						"ready", FormatTime(ready),
 						"cluster", other.Cluster,
-						"since", formatTime(other.Healthy),
+						"since", FormatTime(other.Healthy),
 					),
 				}
 			}

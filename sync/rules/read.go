@@ -129,6 +129,7 @@ func (r *reader) parseEnvironment(at string, doc environmentDocument) Environmen
 		Paths:         doc.Paths,
 		After:         doc.After,
 		Soak:          r.parseSoak(at+".soak", doc),
+		TimeZone:      zone,
 		Overrun:       r.parseOverrun(at+".overrun", doc.Overrun),
 		MaxConcurrent: r.parseLimit(at+".atOnce", doc.AtOnce),
 		Destroy:       r.parsePercent(at+".destroy", doc.Destroy),

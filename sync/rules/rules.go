@@ -37,6 +37,8 @@ type Environment struct {
 	// healthy with it for Soak.
 	After []string
 	Soak  time.Duration
+	// TimeZone is nil if the environment has none.
+	TimeZone *time.Location
 	// Windows are the times at which a change may begin. Without any, a change may begin at any time.
 	Windows []Window
 	// Overrun says what happens to a change that is in progress when a window closes.

@@ -267,7 +267,7 @@ var companyPromises = []promise{
 		name:  "a freeze stops a rollout",
 		rule:  "hold|held-commit",
 		needs: `freeze`,
-		edits: []edit{never("sync/rules/gates.go", "if freeze.isActive(e.Now) {")},
+		edits: []edit{runAfter("sync/rules/gates.go", "checkFreezes() Verdict {", "return proceed")},
 	},
 	{
 		name:  "a revert passes a freeze",

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/topology"
@@ -26,6 +27,16 @@ type Proposal struct {
 	Canceled diff.Plan
 	// Undivided is why the causes are unknown, or nil. Own is then the whole plan.
 	Undivided error
+	// Release says how the merge may let Pending go ahead, such as "ends the pause". It is empty if Pending does not wait for it.
+	Release string
+}
+
+// Caused returns the part of the plan that needs approvals: the pull request's own changes, and whatever its merge releases.
+func (p Proposal) Caused() Planned {
+	if p.Release != "" {
+		return p.Whole
+	}
+	return p.Own
 }
 
 // PlanProposal plans the result of a merge, and finds what the base branch would change anyway. Both plans share one
@@ -55,7 +66,71 @@ func (p Planner) PlanProposal(ctx context.Context, merged desired.Cluster, base 
 		proposal.Undivided = err
 		return proposal, nil
 	}
-	return divide(whole, baseline), nil
+
+	proposal = divide(whole, baseline)
+	if len(proposal.Pending.Plan.Risks()) == 0 {
+		return proposal, nil
+	}
+
+	// Only now is it worth finding out whether the base branch is held up.
+	if err := p.findObstacles(ctx, baseline); err != nil {
+		return Proposal{}, fmt.Errorf("check the plan of the base branch: %w", err)
+	}
+	proposal.Release = describeRelease(proposal, whole, baseline)
+	return proposal, nil
+}
+
+// findObstacles runs those steps of [Planner.finishPlan] on the base branch's plan that can refuse it, or make it wait for a person.
+func (p Planner) findObstacles(ctx context.Context, base *draft) error {
+	base.reviewHalts()
+	base.FirstPlan = reviewFirstPlan(base.Planned)
+	if err := p.runChecks(ctx, base); err != nil {
+		return err
+	}
+
+	base.reviewStoppedWork(ctx, p.Store)
+	return nil
+}
+
+// describeRelease returns [Proposal.Release]. A change that only waits for a time or for other clusters starts without any merge.
+func describeRelease(proposal Proposal, merged, base *draft) string {
+	before, after := base.manifests.Policy, merged.manifests.Policy
+	isAdded := func(id string) bool { return !slices.Contains(before.Confirm, id) }
+	isReleased := func(group topology.Ref) bool { return len(merged.Plan.Held[group]) == 0 }
+
+	switch {
+	case slices.ContainsFunc(after.Confirm, isAdded):
+		return "adds a confirmation"
+	case before.Paused != "" && after.Paused == "":
+		return "ends the pause"
+	case before.Stopped && !after.Stopped:
+		return "starts the cluster"
+	case slices.ContainsFunc(slices.Collect(maps.Keys(base.Plan.Held)), isReleased):
+		return "ends a hold"
+	case endsHalt(merged, base):
+		return "ends a halt"
+	case len(base.Plan.Forbidden()) > 0:
+		return "mends a plan that is refused"
+	case base.AwaitsConfirmation().IsSet() && !merged.AwaitsConfirmation().Is(base.AwaitsConfirmation().MessageID):
+		return "mends a plan that needs a confirmation"
+	case slices.ContainsFunc(proposal.Canceled.Changes, diff.Change.Destroys):
+		return "drops a deletion, for which the rules may have refused the plan"
+	case proposal.Own.Plan.HasRelaxedSettings():
+		return "loosens the limits that a rollout may be waiting for"
+	}
+	return ""
+}
+
+// endsHalt reports whether some work has stopped until it is retried, and the merge makes that retry unnecessary.
+func endsHalt(merged, base *draft) bool {
+	isStillNeeded := func(request confirm.Request) bool {
+		return slices.ContainsFunc(merged.Confirmations.Requests(), func(other confirm.Request) bool { return other.ID == request.ID })
+	}
+
+	return len(merged.lost) < len(base.lost) || slices.ContainsFunc(base.Confirmations.Requests(), func(request confirm.Request) bool {
+		resumesWork := request.Action == confirm.Retry || request.Action == confirm.AcceptPending
+		return resumesWork && !request.Confirmed && !isStillNeeded(request)
+	})
 }
 
 // planBase compares the base branch with the state that whole has observed. It runs no preflight and does not ask Kubernetes.

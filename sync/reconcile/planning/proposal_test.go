@@ -1,0 +1,53 @@
+package planning
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/input"
+	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestWhatAMergeReleases(t *testing.T) {
+	workers := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker}
+	hold := func(d *draft) { d.Plan.Held = map[topology.Ref][]diff.OldInstance{workers.Ref(): {{}}} }
+	halt := func(d *draft) {
+		d.Confirmations.Add(input.RetryHalt(d.Confirmations.Scope, workers.Ref(), topology.Halt{}))
+	}
+	confirm := func(d *draft) { d.manifests.Policy.Confirm = []string{"now-0123456789ab"} }
+
+	for name, c := range map[string]struct {
+		base, merged func(*draft)
+		canceled     []diff.Change
+		want         string
+	}{
+		"the base branch only waits for its time": {},
+		"a hold stays":              {base: hold, merged: hold},
+		"a hold ends":               {base: hold, want: "ends a hold"},
+		"a halt stays":              {base: halt, merged: halt},
+		"a halt ends":               {base: halt, want: "ends a halt"},
+		"an old confirmation stays": {base: confirm, merged: confirm},
+		"a confirmation is added":   {merged: confirm, want: "adds a confirmation"},
+		"a deletion is dropped": {
+			canceled: []diff.Change{{Ref: workers.Ref(), Effect: diff.Delete, Have: workers}},
+			want:     "drops a deletion, for which the rules may have refused the plan",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plan := func(setUp func(*draft)) *draft {
+				d := newDraft(desired.Cluster{}, actual.State{}, desired.Settings{}, Options{})
+				if setUp != nil {
+					setUp(d)
+				}
+				return d
+			}
+
+			proposal := Proposal{Canceled: diff.Plan{Changes: c.canceled}}
+			if got := describeRelease(proposal, plan(c.merged), plan(c.base)); got != c.want {
+				t.Errorf("describeRelease() = %q, want %q", got, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,120 @@
+package review
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/rules"
+)
+
+func TestAPullRequestCanConfirmTheIDThatItPrints(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // the fake clock starts on 2000-01-01
+		frozen := strings.Replace(rulesWithApproval("ada"), "approvals:", "timeZone: UTC, freezes: [{from: 2000-01-01, to: 2000-01-09}], approvals:", 1)
+		manifest := clusterManifest("one.example.com")
+
+		// The cluster is merged already, and waits. The pull request itself adds nothing to it.
+		d := newFakeEnv(t)
+		d.push("a", map[string]string{rules.File: frozen, "one": manifest})
+		d.propose(7, "b", map[string]string{rules.File: frozen, "one": manifest + "# urgent\n"})
+		d.startService(t)
+		advance(5 * time.Minute)
+		line := regexp.MustCompile(`quorate.dev/confirm: now-\w+`).FindString(d.stickyComment(7, "plan"))
+		if line == "" {
+			t.Fatalf("the comment has no ID:\n%s", d.stickyComment(7, "plan"))
+		}
+
+		confirmed := strings.Replace(manifest, "metadata:\n", "metadata:\n  annotations: {"+line+"}\n", 1)
+		d.propose(7, "c", map[string]string{rules.File: frozen, "one": confirmed})
+		advance(5 * time.Minute)
+		comment := d.stickyComment(7, "plan")
+		wantContains(t, "the comment", comment, "confirmed to start without waiting", "nodes.one.example.com")
+		wantContains(t, "the approvals", d.status("c", approvalsContext), "needs one approval")
+		if strings.Contains(comment, "end of the freeze") || strings.Contains(comment, "too urgent") {
+			t.Errorf("the comment still says that the plan waits:\n%s", comment)
+		}
+	})
+}
+
+func TestTheCommentSaysWhenAPlanStarts(t *testing.T) {
+	book, problems := rules.Read([]byte(`apiVersion: quorate.dev/v1
+kind: Rules
+environments:
+- {name: staging, paths: [staging]}
+- {name: prod, paths: [prod-*], after: [staging], soak: 30m, atOnce: 1, timeZone: UTC, windows: [{from: "08:00", to: "18:00", days: Mon}]}
+`))
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+
+	const closes = " From Mon 4 Jan 18:00 UTC on, it would wait for a window or a freeze."
+	const earlier = " It also waits while staging is unhealthy, or has an earlier change to finish and soak."
+	const atNight = "It waits for the next window (Mon 08:00-18:00 UTC). Earliest start: Mon 4 Jan 08:00 UTC."
+
+	for name, c := range map[string]struct {
+		hour   int
+		others []string
+		start  startConditions
+		want   string
+	}{
+		"the window is open": {
+			hour: 10,
+			want: "At once after the merge." + closes + earlier,
+		},
+		"the window is closed": {
+			want: atNight + earlier,
+		},
+		"staging gets the change first": {
+			hour:   10,
+			others: []string{"staging"},
+			want:   "It waits for staging to have the change, then a soak of 30 min. Earliest start: 30 min after the merge." + closes,
+		},
+		"a peer gets the change too": {
+			others: []string{"prod-2"},
+			want:   atNight + earlier + " The clusters of prod take turns, 1 at a time.",
+		},
+		"the cluster is paused": {
+			hour:  10,
+			start: startConditions{isPaused: true},
+			want:  "It waits for the end of the pause." + closes + earlier,
+		},
+		"it only adds workers": {
+			others: []string{"staging"},
+			start:  startConditions{addsCapacity: true, onlyAddsCapacity: true},
+			want:   "At once after the merge.",
+		},
+		"it also adds workers": {
+			start: startConditions{addsCapacity: true},
+			want:  atNight + " Worker groups grow at once; only the rest waits." + earlier,
+		},
+		"a restore needs no other change": {
+			start: startConditions{restores: true, canRestoreAlone: true},
+			want:  atNight + " The restore does not wait for that; any other change does." + earlier,
+		},
+		"a restore needs another change": {
+			start: startConditions{restores: true},
+			want:  atNight + " ⚠ The restore waits too, because it needs other changes of this plan." + earlier,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pull := &pullState{plans: map[string]clusterPlan{}}
+			pull.impact.baseRules = book
+			for _, name := range append(c.others, "prod-1") {
+				pull.plans[name] = clusterPlan{name: name, file: name, state: commitstatus.Success, risk: diff.RiskRolling}
+			}
+
+			plan := pull.plans["prod-1"]
+			plan.start = c.start
+			result := reviewResult{pullState: pull, at: time.Date(2027, time.January, 4, c.hour, 0, 0, 0, time.UTC)}
+
+			if got := printable.Line(strings.Join(result.describeStart(plan), " ")); got != c.want {
+				t.Errorf("got  %q\nwant %q", got, c.want)
+			}
+		})
+	}
+}

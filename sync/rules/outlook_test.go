@@ -1,0 +1,103 @@
+package rules
+
+import (
+	"testing"
+	"time"
+)
+
+const threeEnvironments = `apiVersion: quorate.dev/v1
+kind: Rules
+environments:
+- name: dev
+  paths: [dev/**]
+- name: staging
+  paths: [staging/**]
+  after: [dev]
+  soak: 1h
+- name: prod
+  paths: [prod/**]
+  after: [staging]
+  soak: 30m
+  timeZone: Europe/Berlin
+  windows: [{days: Mon-Thu, from: "08:00", to: "18:00"}]
+  freezes: [{from: 2027-01-11, to: 2027-01-14, reason: audit}]
+`
+
+func TestForecast(t *testing.T) {
+	rules, problems := Read([]byte(threeEnvironments))
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+
+	const window = "the next window (Mon Tue Wed Thu 08:00-18:00 Europe/Berlin)"
+	monday := time.Date(2027, time.January, 4, 9, 0, 0, 0, time.UTC) // 10:00 in Berlin
+	behind := func(name string) ClusterState { return ClusterState{Cluster: name, Path: name + "/cluster.yaml"} }
+	healthySince := func(name string, since time.Time) ClusterState {
+		return ClusterState{Cluster: name, Path: name + "/cluster.yaml", UpToDate: true, Healthy: since}
+	}
+
+	for name, c := range map[string]struct {
+		now          time.Time
+		others       []ClusterState
+		overridden   bool
+		wantWaits    string
+		wantEarliest string
+	}{
+		"nothing is in the way": {
+			now:          monday,
+			others:       []ClusterState{healthySince("staging", monday.Add(-time.Hour))},
+			wantEarliest: "Mon 4 Jan 10:00 CET",
+		},
+		"the soak has begun": {
+			now:          monday,
+			others:       []ClusterState{healthySince("staging", monday.Add(-10*time.Minute))},
+			wantWaits:    "a soak of 30 min",
+			wantEarliest: "Mon 4 Jan 10:20 CET",
+		},
+		"the soaks of two earlier environments add up": {
+			now:          monday,
+			others:       []ClusterState{behind("dev"), behind("staging")},
+			wantWaits:    "staging to have the change, then a soak of 30 min",
+			wantEarliest: "Mon 4 Jan 11:30 CET",
+		},
+		"staging is unhealthy": {
+			now:          monday,
+			others:       []ClusterState{healthySince("staging", time.Time{})},
+			wantWaits:    "staging to be healthy, then a soak of 30 min",
+			wantEarliest: "Mon 4 Jan 10:30 CET",
+		},
+		"the window closes during the soak": {
+			now:          monday.Add(7*time.Hour + 45*time.Minute),
+			others:       []ClusterState{behind("staging")},
+			wantWaits:    "staging to have the change, then a soak of 30 min, then " + window,
+			wantEarliest: "Tue 5 Jan 08:00 CET",
+		},
+		"the next window opens within a freeze": {
+			now:          monday.AddDate(0, 0, 4),
+			wantWaits:    "the end of the freeze on Fri 15 Jan 00:00 CET (audit), then " + window,
+			wantEarliest: "Mon 18 Jan 08:00 CET",
+		},
+		"an override skips all of that": {
+			now:          monday.AddDate(0, 0, 4),
+			others:       []ClusterState{behind("staging")},
+			overridden:   true,
+			wantEarliest: "Fri 8 Jan 10:00 CET",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			outlook := rules.Forecast(Request{
+				Now:          c.now,
+				ClusterState: behind("prod"),
+				Others:       c.others,
+				Overridden:   c.overridden,
+			})
+
+			if got := outlook.DescribeWaits(); got != c.wantWaits {
+				t.Errorf("it waits for %q, want %q", got, c.wantWaits)
+			}
+			if got := FormatTime(outlook.Earliest); got != c.wantEarliest {
+				t.Errorf("the earliest start is %s, want %s", got, c.wantEarliest)
+			}
+		})
+	}
+}
