@@ -34,7 +34,8 @@ type publisher struct {
 type publication struct {
 	mu     sync.Mutex
 	status status.Status
-	commit web.Commit
+	// commit is the one that was reconciled, and lastChange the one that has last changed the manifests, if that is known.
+	commit, lastChange web.Commit
 	// digest is the hash of the cluster's manifests, or empty if they are not valid. paused is set if the last reconcile found
 	// the cluster paused.
 	digest string
@@ -89,7 +90,7 @@ func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change
 	current = current.WithRefusedHead(p.currentRefusal())
 	current.Service = p.describeService(entry)
 
-	s.board.SetStatus(current, entry.commit)
+	s.board.SetStatus(current, entry.commit, entry.lastChange)
 	if current.Reconcile.Deleted {
 		s.metrics.Forget(cluster)
 	} else {
@@ -122,15 +123,19 @@ func (p *publisher) describeService(entry *publication) status.Service {
 
 // setReconciled publishes the status of a reconcile.
 func (p *publisher) setReconciled(ctx context.Context, t task, next status.Status, hadLease bool) {
+	var digest string
+	if t.skipErr == nil {
+		digest = t.cluster.Digest
+	}
 	commit := p.repo.checkout.describeCommit(t.commit)
+	lastChange := p.repo.checkout.describeCommit(p.repo.rollouts.tracker.FindLastChange(next.Name, digest))
+
 	p.updateAndPublish(ctx, next.Name, func(entry *publication) {
 		entry.commit = commit
+		entry.lastChange = lastChange
 		entry.monitorOnly = t.monitorOnly
 		entry.paused = next.Reconcile.Paused
-		entry.digest = ""
-		if t.skipErr == nil {
-			entry.digest = t.cluster.Digest
-		}
+		entry.digest = digest
 
 		entry.storeTarget = desired.Cluster{}
 		if hadLease {
@@ -234,7 +239,7 @@ func (p *publisher) clearStatuses() {
 	s := p.repo.service
 	for name, entry := range p.clusters {
 		s.metrics.Forget(name)
-		s.board.SetStatus(status.NotReconciled(name), entry.commit)
+		s.board.SetStatus(status.NotReconciled(name), entry.commit, entry.lastChange)
 	}
 }
 

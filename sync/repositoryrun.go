@@ -92,10 +92,13 @@ func (r *repository) runController(ctx context.Context) {
 	ctrl.Run(ctx)
 }
 
-// onPoll hands the result of a poll of Git to the readiness probe, the statuses of the clusters and the listener.
+// onPoll hands the result of a poll of Git to the readiness probe, the statuses of the clusters, the UI and the listener.
 func (r *repository) onPoll(commit string, err error) {
 	r.service.health.RecordPoll(err)
 	r.publisher.setPolled(err)
+	if book := r.promotion.CurrentRulebook(); len(book.Problems) == 0 {
+		r.service.board.SetRules(book.Rules)
+	}
 	r.service.cfg.Listeners.OnPoll(commit, err)
 }
 

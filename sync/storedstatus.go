@@ -91,9 +91,14 @@ func statusFingerprint(s status.Status) string {
 	if s.Sync == status.Progressing {
 		key.WriteString(s.SyncReason().String()) // it counts what is done, and an old count looks like a hang
 	}
-	if s.Sync == status.Blocked || s.Sync == status.Paused {
+	if s.NeedsPerson() {
 		key.WriteString(s.Commit)
 		key.WriteString(s.SyncReason().Remedy()) // the remedy may contain a new ID to confirm
+	}
+
+	fmt.Fprint(&key, s.Outlook.Waits, s.Outlook.Exempt)
+	if s.Outlook.IsScheduled { // any other start moves with each reconcile, and the stored one stays a lower bound
+		key.WriteString(s.Outlook.FormatEarliest())
 	}
 	return key.String()
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -109,6 +110,10 @@ func (o *planOptions) planCluster(
 	}
 
 	rendered := planned.Render(warnings...)
+	if freeze := findFreeze(cluster.File, time.Now()); freeze.IsSet() {
+		rendered.Warnings = append(rendered.Warnings, freeze.Cause())
+	}
+
 	o.plans = append(o.plans, rendered)
 	if err := printPlan(cmd, o.output, rendered); err != nil {
 		return fmt.Errorf("print the plan: %w", err)

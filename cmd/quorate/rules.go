@@ -3,7 +3,9 @@ package main
 import (
 	"path/filepath"
 	"slices"
+	"time"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/rules"
@@ -39,4 +41,25 @@ func manifestsBelow(folder string, clusters []desired.Cluster) map[string]string
 		}
 	}
 	return manifests
+}
+
+// findFreeze returns why a service would start no change to the cluster of a manifest now, if a freeze is the reason. Otherwise it
+// returns zero, also if the rules cannot be read: quorate validate reports that.
+func findFreeze(manifest string, now time.Time) condition.Condition {
+	absolute, err := filepath.Abs(manifest)
+	if err != nil {
+		return condition.Condition{}
+	}
+
+	nearest, _ := findNearestRules(absolute)
+	path, err := filepath.Rel(nearest.folder, absolute)
+	if err != nil {
+		return condition.Condition{}
+	}
+
+	why := nearest.DecideOnTime(filepath.ToSlash(path), now).Reason
+	if !why.Is(condition.EnvironmentFrozen) {
+		return condition.Condition{}
+	}
+	return why
 }

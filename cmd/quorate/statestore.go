@@ -28,12 +28,18 @@ func resolveStateStore(flag, manifests string) string {
 	return cmp.Or(flag, nearest.StateStore, os.Getenv("KOPS_STATE_STORE"))
 }
 
+// nearestRules are the rules of a working copy, with the absolute path of the folder that holds their file.
+type nearestRules struct {
+	rules.Rules
+	folder string
+}
+
 // findNearestRules returns the rules and problems of the nearest quorate.yaml in or above the path of the manifests. The search ends
 // at the root of the Git repository. A file that cannot be read is skipped with a warning. Without a file, the rules are empty.
-func findNearestRules(manifests string) (rules.Rules, []desired.Problem) {
+func findNearestRules(manifests string) (nearestRules, []desired.Problem) {
 	folder, err := filepath.Abs(manifests)
 	if err != nil {
-		return rules.Rules{}, []desired.Problem{unreadableRules(rules.File, err)}
+		return nearestRules{}, []desired.Problem{unreadableRules(rules.File, err)}
 	}
 
 	var skipped []desired.Problem
@@ -41,8 +47,8 @@ func findNearestRules(manifests string) (rules.Rules, []desired.Problem) {
 		file := filepath.Join(folder, rules.File)
 		data, err := os.ReadFile(file)
 		if err == nil {
-			nearest, problems := rules.Read(data)
-			return nearest, append(skipped, problems...)
+			parsed, problems := rules.Read(data)
+			return nearestRules{Rules: parsed, folder: folder}, append(skipped, problems...)
 		}
 
 		isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) // the search may start at a file
@@ -54,7 +60,7 @@ func findNearestRules(manifests string) (rules.Rules, []desired.Problem) {
 		isRepositoryRoot := err == nil
 		parent := filepath.Dir(folder)
 		if isRepositoryRoot || parent == folder {
-			return rules.Rules{}, skipped
+			return nearestRules{}, skipped
 		}
 		folder = parent
 	}

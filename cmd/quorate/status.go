@@ -37,7 +37,8 @@ is changed. For the remedy and all details, run quorate check.
 
 Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 --wait, also exits 1 if one is not Healthy, Synced and watched by a running
-service in time. The lines below the table name each cluster's service.`,
+service in time, and at once if one is Blocked or Paused. The lines below the
+table say what each change waits for, and name each cluster's service.`,
 		RunE: opts.run,
 	}
 
@@ -70,7 +71,7 @@ func (o *statusOptions) run(cmd *cobra.Command, args []string) error {
 		if err := o.service.selectCluster(cmd, args, o.name); err != nil {
 			return err
 		}
-		observe = o.service.fetchStatuses
+		observe = o.fetchStatuses
 		now = time.Now
 	}
 
@@ -90,8 +91,8 @@ func (o *statusOptions) run(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("print the statuses: %w", err)
 	}
 
-	timedOut := o.wait > 0 && !areReady(all)
-	if timedOut || slices.ContainsFunc(all, isUnhealthy) {
+	waitedInVain := o.wait > 0 && !areReady(all)
+	if waitedInVain || slices.ContainsFunc(all, isUnhealthy) {
 		return errProblems
 	}
 	return observeErr
@@ -105,7 +106,11 @@ func writeStatuses(w io.Writer, output string, all []status.Status, now time.Tim
 	if err := statustext.WriteTable(w, all, now); err != nil {
 		return err
 	}
+
 	fmt.Fprintln(w)
+	if err := statustext.WriteOutlooks(w, all, now); err != nil {
+		return err
+	}
 	return statustext.WriteServices(w, all)
 }
 
@@ -126,6 +131,28 @@ func areReady(all []status.Status) bool {
 	return !slices.ContainsFunc(all, func(s status.Status) bool { return !isReady(s) })
 }
 
+// isStuck reports whether waiting for a cluster is in vain. Only its service can say so: one that is starting, or that has yet to
+// fetch a fix, needs no one.
+func isStuck(s status.Status) bool { return s.NeedsPerson() && s.Service.IsRunning() && !s.Provisional }
+
+// isCloneAhead reports whether folder is in a clone whose HEAD is a descendant of the commit.
+func isCloneAhead(folder, commit string) bool {
+	head := gitrepo.WorkingCopyHead(folder)
+	return head != commit && gitrepo.IsInLocalHistory(folder, head, commit)
+}
+
+// fetchStatuses is the [statusSource] that asks the service. It has no manifests, so only a clone in the current folder can show
+// that a fix is on its way.
+func (o *statusOptions) fetchStatuses(ctx context.Context, problems io.Writer) ([]status.Status, error) {
+	all, err := o.service.fetchStatuses(ctx, problems)
+	for i, s := range all {
+		if o.wait > 0 && isStuck(s) {
+			all[i].Provisional = isCloneAhead(".", s.Commit)
+		}
+	}
+	return all, err
+}
+
 // maxParallelObservations is how many clusters are observed at once. It equals the default of quorate run --parallel.
 const maxParallelObservations = 4
 
@@ -139,13 +166,8 @@ func (o *statusOptions) observeStatuses(ctx context.Context, problems io.Writer)
 	observers.SetLimit(maxParallelObservations)
 	for i, cluster := range clusters {
 		observers.Go(func() error {
-			all[i] = inspector.Status(ctx, cluster)
+			all[i] = o.withClone(inspector.Status(ctx, cluster), filepath.Dir(cluster.File))
 			all[i].Layout = status.Layout{}
-
-			// Wherever there may be a service, the local commit would be mistaken for the one that it applies.
-			if all[i].Service.State == status.ServiceNone {
-				all[i].Commit = gitrepo.WorkingCopyHead(filepath.Dir(cluster.File))
-			}
 			return nil
 		})
 	}
@@ -155,11 +177,26 @@ func (o *statusOptions) observeStatuses(ctx context.Context, problems io.Writer)
 	return all, loadErr
 }
 
+// withClone adds to an observed status what the clone at folder says about its commit.
+func (o *statusOptions) withClone(s status.Status, folder string) status.Status {
+	// Wherever there may be a service, the local commit would be mistaken for the one that it applies.
+	if s.Service.State == status.ServiceNone {
+		s.Commit = gitrepo.WorkingCopyHead(folder)
+	}
+
+	// The service has the same manifests, but a fix may be in quorate.yaml or in another cluster.
+	needsOwnFix := s.Sync == status.Paused || s.Operation.Halted
+	if o.wait > 0 && isStuck(s) && !needsOwnFix {
+		s.Provisional = isCloneAhead(folder, s.Commit)
+	}
+	return s
+}
+
 // statusPollInterval is the time between two observations with --wait.
 const statusPollInterval = 5 * time.Second
 
-// awaitReady polls observe until all clusters are ready or the timeout expires, and returns the last statuses. It prints a line
-// whenever the state or the reason of a cluster that is not ready changes.
+// awaitReady polls observe until all clusters are ready, one is stuck, or the timeout expires, and returns the last statuses. It
+// prints a line whenever the state or the reason of a cluster that is not ready changes.
 func awaitReady(ctx context.Context, w io.Writer, observe statusSource, all []status.Status, timeout time.Duration) []status.Status {
 	deadline := time.Now().Add(timeout)
 	printed := map[string]string{} // by cluster, the state that its last line showed
@@ -172,6 +209,10 @@ func awaitReady(ctx context.Context, w io.Writer, observe statusSource, all []st
 			}
 		}
 
+		if i := slices.IndexFunc(all, isStuck); i >= 0 {
+			fmt.Fprintln(w, describeStuck(all[i]))
+			break
+		}
 		if areReady(all) || time.Now().After(deadline) {
 			break
 		}
@@ -199,4 +240,13 @@ func describeUnready(s status.Status) string {
 		return printable.Line(s.Name) + ": " + statustext.DescribeService(s.Service)
 	}
 	return statustext.Line(s)
+}
+
+func describeStuck(s status.Status) string {
+	why := s.SyncReason()
+	text := fmt.Sprintf("The wait ends, because %s needs a person: %s", s.Name, why.Cause())
+	if remedy := why.Remedy(); remedy != "" {
+		text += "; next: " + remedy
+	}
+	return printable.Line(text)
 }

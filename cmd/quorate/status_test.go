@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -44,6 +45,11 @@ func serveClusters(w http.ResponseWriter, r *http.Request) {
 		s := status.Status{Name: name, Region: "eu-west-1", Kubernetes: "1.34.2", Health: report, Sync: sync, Conditions: waiting}
 		s.Service = status.Service{State: status.ServiceRunning, Host: "quorate-0"}
 		s.Stages = []render.Stage{{Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes"}, Role: topology.Worker}}
+		if name == "shop" || name == "lab" {
+			s.Outlook.Waits = []string{"a soak", "the next window"}
+			s.Outlook.Earliest = time.Date(2099, time.December, 1, 8, 0, 0, 0, time.FixedZone("CET", 3600))
+			s.Outlook.Zone = "CET"
+		}
 		return web.Cluster{Status: s, Commit: head.Commit}
 	}
 	_ = json.NewEncoder(w).Encode(map[string]any{"head": head, "clusters": []web.Cluster{
@@ -71,6 +77,8 @@ func TestStatusQueriesRunningService(t *testing.T) {
 		"an outage":               {"hush", "/outage --cluster lab", ` Down +Blocked .* etcd main has lost quorum`, true},
 		"one cluster":             {"hush", "/ --cluster dev --wait 1h", `WHY\ndev `, false},
 		"not ready in time":       {"hush", "/ --wait 1ns", `shop is Healthy and Paused: paused: sale`, true},
+		"a person must act":       {"hush", "/ --cluster shop --wait 1h", `wait ends, because shop needs a person: paused: sale.*; next: run quorate resume`, true},
+		"when a change starts":    {"hush", "/", `\n\nshop, lab: The change waits for a soak, then the next window. Earliest start: Tue 1 Dec 08:00 CET.\n`, false},
 		"whole sentences in JSON": {"hush", "/ -o json", `"what": "control plane 1/3: `, false},
 		"a token in a file":       {"stale", "/ --token-file " + file, `shop`, false},
 		"no token":                {"", "/", `401.*sign in first; give an ID token`, true},
@@ -180,7 +188,7 @@ func TestCtrlCEndsTheWaitOfStatusWithoutATable(t *testing.T) {
 	root := rootCommand()
 	root.SetOut(&out)
 	root.SetErr(interrupter(interrupt))
-	root.SetArgs([]string{"status", "--server", server.URL, "--wait", "1h"})
+	root.SetArgs([]string{"status", "--server", server.URL, "--cluster", "edge", "--wait", "1h"})
 	if err := root.ExecuteContext(ctx); !errors.Is(err, context.Canceled) || out.Len() > 0 {
 		t.Errorf("error = %v, output = %q; want context.Canceled and no output", err, out.String())
 	}
@@ -213,4 +221,67 @@ func TestStatusKeepsWaitingForAClusterThatAnErrorHasDropped(t *testing.T) {
 			t.Errorf("the wait ends with %d clusters that are all ready, want prod to stay among them", len(got))
 		}
 	})
+}
+
+// newCloneWithTwoCommits returns the folder of a Git repository, and its first and its second commit.
+func newCloneWithTwoCommits(t *testing.T) (folder, first, second string) {
+	t.Helper()
+	folder = t.TempDir()
+	git := func(args ...string) string {
+		cmd := exec.CommandContext(t.Context(), "git", append([]string{"-c", "user.name=Ada", "-c", "user.email=ada@example.com"}, args...)...)
+		cmd.Dir = folder
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("git %s: %v: %s", args, err, out)
+		}
+		return strings.TrimSpace(string(out))
+	}
+
+	git("init")
+	git("commit", "--allow-empty", "--no-gpg-sign", "--message", "Break the rules")
+	git("commit", "--allow-empty", "--no-gpg-sign", "--message", "Mend the rules")
+	return folder, git("rev-parse", "HEAD~"), git("rev-parse", "HEAD")
+}
+
+func TestStatusStopsWaitingOnlyWhenAPersonMustAct(t *testing.T) {
+	folder, earlier, head := newCloneWithTwoCommits(t)
+	running := status.Service{State: status.ServiceRunning}
+
+	for name, c := range map[string]struct {
+		status  status.Status
+		wantEnd bool
+	}{
+		"the service is blocked at the local commit": {
+			status:  status.Status{Sync: status.Blocked, Service: running, Commit: head},
+			wantEnd: true,
+		},
+		"it is blocked at a commit that the clone lacks": {
+			status:  status.Status{Sync: status.Blocked, Service: running, Commit: strings.Repeat("a", 40)},
+			wantEnd: true,
+		},
+		"a newer commit may mend the rules": {
+			status: status.Status{Sync: status.Blocked, Service: running, Commit: earlier},
+		},
+		"a commit for another cluster ends no pause": {
+			status:  status.Status{Sync: status.Paused, Service: running, Commit: earlier},
+			wantEnd: true,
+		},
+		"the service has yet to see the local manifests": {
+			status: status.Status{Sync: status.Blocked, Service: running, Commit: head, Provisional: true},
+		},
+		"the service has yet to start": {
+			status: status.Status{Sync: status.Blocked, Service: status.Service{State: status.ServiceNone}},
+		},
+		"a window opens by itself": {
+			status: status.Status{Sync: status.Waiting, Service: running, Commit: head},
+		},
+		"a failure is retried": {
+			status: status.Status{Sync: status.Failed, Service: running, Commit: head},
+		},
+	} {
+		opts := statusOptions{wait: time.Hour}
+		if ends := isStuck(opts.withClone(c.status, folder)); ends != c.wantEnd {
+			t.Errorf("%s: the wait ends: %t, want %t", name, ends, c.wantEnd)
+		}
+	}
 }

@@ -298,7 +298,7 @@ var importRules = map[string]importRule{
 	"sync/status": {
 		[]string{
 			"actual", "actual/health", "apply", "apply/etcd", "apply/quorum", "condition", "desired", "diff", "diff/render",
-			"internal/karpenter", "internal/printable", "internal/zoneloss", "topology",
+			"internal/karpenter", "internal/printable", "internal/zoneloss", "sync/rules", "topology",
 		},
 		"it classifies the result of a reconcile once, so that no view has to",
 	},
@@ -380,7 +380,7 @@ var importRules = map[string]importRule{
 	"sync/view/web": {
 		[]string{
 			"actual/health", "condition", "diff", "diff/render", "internal/durable", "internal/netutil", "internal/printable", "internal/watchdog", "internal/zoneloss",
-			"sync/git/manifests", "sync/hosts/commitstatus", "sync/state", "sync/status", "sync/view/audit",
+			"sync/git/manifests", "sync/hosts/commitstatus", "sync/rules", "sync/state", "sync/status", "sync/view/audit",
 			"sync/view/rollouts",
 		},
 		"it shows statuses and the plans of pull requests, and page views must never cause AWS calls",

@@ -76,7 +76,13 @@ var sinks = map[string]func(t *testing.T) string{
 		var b bytes.Buffer
 		conditions := []condition.Condition{condition.Of(condition.DrainBlocked, "node", hostile, "by", hostile, "how", hostile).WithActor(hostile)}
 		s := status.Status{Name: hostile, Sync: status.Sync(hostile), Conditions: conditions, Notices: conditions}
-		if err := errors.Join(statustext.WriteDetails(&b, s, time.Time{}), statustext.WriteTable(&b, []status.Status{s}, time.Time{})); err != nil {
+		s.Outlook.Waits = []string{hostile}
+		err := errors.Join(
+			statustext.WriteDetails(&b, s, time.Time{}),
+			statustext.WriteTable(&b, []status.Status{s}, time.Time{}),
+			statustext.WriteOutlooks(&b, []status.Status{s}, time.Time{}),
+		)
+		if err != nil {
 			t.Fatal(err)
 		}
 		return b.String()

@@ -45,7 +45,7 @@ func TestThePageOfALargeClusterStaysShort(t *testing.T) {
 	page.SetWidth(1440)
 
 	for name, s := range map[string]status.Status{"surge": statusOfSurge(), "loss": statusOfLoss()} {
-		board.SetStatus(s, head)
+		board.SetStatus(s, head, head)
 		page.Visit(site.URL + "/clusters/" + clusterName)
 		page.WaitUntil("document.querySelector('#workers') !== null")
 		page.Screenshot("large-" + name)

@@ -27,6 +27,8 @@ type Request struct {
 	Partial bool
 	// Begun is true if the cluster's own records say that it is applying these manifests. It stands in for a lost record.
 	Begun bool
+	// DryRun is true if only the verdict is wanted. The plan takes no slot, and is not admitted.
+	DryRun bool
 }
 
 // Decide decides whether the plan may be applied now. If so, the cluster holds a slot until [Promotion.Record] frees it.
@@ -81,6 +83,9 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 	})
 	if verdict.Answer != rules.Proceed {
 		p.blocked[cluster.Name] = true
+		return verdict
+	}
+	if request.DryRun {
 		return verdict
 	}
 

@@ -82,6 +82,12 @@ func rolls(name string) event {
 	return func(c *company) { c.begin(name, diff.RiskRolling) }
 }
 
+func isForecast(name string) event {
+	return func(c *company) {
+		c.Decide(Request{Cluster: name, Digest: c.digests[name], Risk: diff.RiskQuorum, DryRun: true})
+	}
+}
+
 func reports(name string, outcome Outcome) event {
 	return func(c *company) {
 		outcome.Cluster = name
@@ -125,6 +131,10 @@ func TestWhichClusterGoesNext(t *testing.T) {
 		"staging that halts with a newer commit does not stop prod": {
 			events: []event{prodBegins, commit(staging), rolls(staging), halts(staging)},
 			asks:   prod,
+		},
+		"a forecast takes no slot": {
+			events: []event{commit(prod), isForecast(prod)},
+			asks:   peer,
 		},
 		"an admission survives a restart": {
 			events: []event{prodBegins, commit(staging), restart},

@@ -122,9 +122,13 @@ func (i Inspection) withServiceStatus(own status.Status) status.Status {
 		service := i.Service.Status
 		service.Health = own.Health
 		service.Layout = own.Layout
+
+		hasValidManifests := i.Planned.Cluster.File != ""
+		service.Provisional = hasValidManifests && i.Planned.Cluster.Digest != i.Service.Digest
 		return service
 	}
 
+	own.Provisional = true
 	own.Service = i.Service.Status.Service
 	if own.Service.Manages() {
 		own.Commit = i.Service.Status.Commit

@@ -64,3 +64,37 @@ func TestStatusHasTheServicesCommitBesideOtherManifests(t *testing.T) {
 		}
 	}
 }
+
+func TestAStatusIsProvisionalUntilTheServiceHasTheLocalManifests(t *testing.T) {
+	for name, c := range map[string]struct {
+		local, service  string // digests, empty for invalid manifests
+		wantProvisional bool
+	}{
+		"both have the same manifests": {
+			local:   "1",
+			service: "1",
+		},
+		"both have invalid manifests": {},
+		"the service has yet to fetch a revert": {
+			local:           "2",
+			service:         "1",
+			wantProvisional: true,
+		},
+		"the service has yet to fetch the fix of invalid manifests": {
+			local:           "2",
+			wantProvisional: true,
+		},
+	} {
+		var inspection Inspection
+		if c.local != "" {
+			inspection.Planned.Cluster.File = "cluster.yaml"
+			inspection.Planned.Cluster.Digest = c.local
+		}
+		inspection.Service = status.Stored{Digest: c.service, Status: status.Status{Sync: status.Blocked}}
+		inspection.Service.Status.Service.State = status.ServiceRunning
+
+		if got := inspection.withServiceStatus(status.Status{Sync: status.Blocked}).Provisional; got != c.wantProvisional {
+			t.Errorf("%s: Provisional = %t, want %t", name, got, c.wantProvisional)
+		}
+	}
+}

@@ -53,6 +53,10 @@ func (r *Reconciler) plan(ctx context.Context, req Request, checks *planning.Che
 	case result.Verdict.Reason.Is(condition.DriftConflict, condition.WorkloadsStranded):
 		result.growth = run.findGrowth(planned, result.Verdict)
 	}
+
+	if holdReason(result).IsSet() || result.postponed.IsSet() {
+		result.outlook = run.forecast(planned)
+	}
 	return run, result
 }
 

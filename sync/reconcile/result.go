@@ -33,6 +33,8 @@ type Result struct {
 
 	// postponed is why the manifests wait, if Planned was reduced to a revert or to the cleanup after a restore.
 	postponed condition.Condition
+	// outlook is all that the manifests wait for.
+	outlook status.Outlook
 	// growth are the changes that add worker capacity while the manifests wait or are refused.
 	growth []diff.Change
 }

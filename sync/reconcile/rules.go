@@ -47,9 +47,8 @@ func requireConfirmation(source Source, planned planning.Planned) *rules.Verdict
 func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error {
 	planned := result.Planned
 	override := planned.OverrideRequest()
-	skipsWaits := override.Confirmed || planned.Restore.RunsWith(planned.SpecDigest) || planned.OnlyReverts()
 
-	verdict := run.evaluateRules(planned, skipsWaits)
+	verdict := run.evaluateRules(planned, skipsWaits(planned))
 	result.growth = run.findGrowth(planned, verdict)
 	if verdict == nil {
 		return nil
@@ -75,6 +74,11 @@ func (run reconcileRun) enforceRules(ctx context.Context, result *Result) error 
 		return nil
 	}
 	return run.releaseRestore(ctx, result)
+}
+
+// skipsWaits reports whether a whole plan waits for no window, freeze or earlier environment.
+func skipsWaits(planned planning.Planned) bool {
+	return planned.OverrideRequest().Confirmed || planned.Restore.RunsWith(planned.SpecDigest) || planned.OnlyReverts()
 }
 
 // findGrowth returns the changes that add worker capacity ahead of a plan that waits for the rules, that is refused for another
@@ -119,15 +123,18 @@ func (run reconcileRun) releaseRevert(revert planning.Planned, result *Result) {
 	result.Verdict = nil
 }
 
+// hasEffect reports whether a plan does anything that the rules apply to.
+func hasEffect(planned planning.Planned) bool {
+	return len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0
+}
+
 // withoutOverride makes [reconcileRun.evaluateRules] apply windows, freezes and the order of environments.
 const withoutOverride = false
 
 // evaluateRules asks the rules of the manifests' source, such as a Git repository's quorate.yaml, whether the plan may proceed. It
 // returns nil if the plan has no effect, or if it is already refused or paused.
 func (run reconcileRun) evaluateRules(planned planning.Planned, overridden bool) *rules.Verdict {
-	plan := planned.Plan
-	hasEffect := len(planned.Steps) > 0 || plan.HasRelaxedSettings() || len(plan.Security) > 0
-	if !hasEffect || holdReason(Result{Planned: planned}).IsSet() {
+	if !hasEffect(planned) || holdReason(Result{Planned: planned}).IsSet() {
 		return nil
 	}
 

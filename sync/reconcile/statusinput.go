@@ -31,6 +31,7 @@ func (r Result) StatusInput() status.Input {
 		AppliesPlan:      r.Mode.AppliesPlan(),
 		Pause:            planned.Pause(),
 		Override:         r.Override,
+		Outlook:          r.outlook,
 		Report:           r.Report,
 		Restore:          condition.First(planned.Restore.Running(), planned.Restore.Waiting()),
 		RestoreRuns:      r.Report.Recovering && planned.Restore.Log.Last().InProgress(),

@@ -76,10 +76,10 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 	outlook := res.forecast(plan)
 	waitsForRules := len(outlook.Waits) > 0
 	if plan.start.needsConfirmation {
-		outlook.Waits = slices.Insert(outlook.Waits, 0, "a confirmation")
+		outlook = outlook.AfterConfirmation()
 	}
 	if plan.start.isPaused {
-		outlook.Waits = slices.Insert(outlook.Waits, 0, "the end of the pause")
+		outlook = outlook.AfterPause()
 	}
 
 	start := "At once after the merge."
@@ -90,7 +90,7 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 	// A time that moves with the merge is given as a duration, so that the comment is not edited every minute.
 	switch delay := outlook.Earliest.Sub(res.at); {
 	case outlook.IsScheduled:
-		start += " Earliest start: " + rules.FormatTime(outlook.Earliest) + "."
+		start += " Earliest start: " + outlook.FormatEarliest() + "."
 	case delay > 0:
 		start += " Earliest start: " + printable.Duration(delay) + " after the merge."
 	}

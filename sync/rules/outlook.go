@@ -15,7 +15,9 @@ type Outlook struct {
 	Waits []string `json:"waits,omitempty"`
 	// Earliest is when the change starts if other clusters take no time. It has the environment's time zone, or else UTC.
 	Earliest time.Time `json:"earliest,omitzero"`
-	// IsScheduled is set if a window or a freeze decides Earliest. Otherwise it moves with the time of the request.
+	// Zone is the abbreviation of that time zone, such as CET. A time in JSON keeps only its offset.
+	Zone string `json:"zone,omitempty"`
+	// IsScheduled is set if a window, a freeze or a soak that has begun decides Earliest. Otherwise it moves with the time of the request.
 	IsScheduled bool `json:"-"`
 	// AllowedUntil is when a window or a freeze next forbids changes after Earliest, or zero if none does within a week.
 	AllowedUntil time.Time `json:"-"`
@@ -23,6 +25,23 @@ type Outlook struct {
 
 // DescribeWaits returns a phrase such as "a soak of 30m, then the next window", or "" if the change waits for nothing.
 func (o Outlook) DescribeWaits() string { return strings.Join(o.Waits, ", then ") }
+
+// FormatEarliest returns a text such as "Mon 4 Jan 08:00 CET", also for an outlook that was read from JSON.
+func (o Outlook) FormatEarliest() string {
+	_, offset := o.Earliest.Zone()
+	return FormatTime(o.Earliest.In(time.FixedZone(o.Zone, offset)))
+}
+
+// AfterPause returns the outlook of a change that first waits for its cluster to be resumed.
+func (o Outlook) AfterPause() Outlook { return o.after("the end of the pause") }
+
+// AfterConfirmation returns the outlook of a change that first waits for a user to confirm it.
+func (o Outlook) AfterConfirmation() Outlook { return o.after("a confirmation") }
+
+func (o Outlook) after(wait string) Outlook {
+	o.Waits = slices.Concat([]string{wait}, o.Waits)
+	return o
+}
 
 // Forecast returns all that a change waits for. It asks the gates of [Rules.Decide], which stops at the first that blocks.
 func (r Rules) Forecast(request Request) Outlook {
@@ -44,6 +63,7 @@ func (r Rules) Forecast(request Request) Outlook {
 	}
 
 	outlook.Earliest = outlook.Earliest.In(e.env.zone())
+	outlook.Zone, _ = outlook.Earliest.Zone()
 	return outlook
 }
 
@@ -62,7 +82,7 @@ func (e evaluation) forecastEarlierEnvironments() Outlook {
 			case e.isPromotedFrom(other):
 				continue
 			case e.checkEarlierCluster(earlier, other).Answer == Proceed:
-				healthy.Earliest = other.Healthy
+				healthy = Outlook{Earliest: other.Healthy, IsScheduled: true}
 			case other.UpToDate:
 				unhealthy = append(unhealthy, other.Cluster)
 			case other.Begun:

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 )
@@ -42,11 +43,13 @@ func TestForecast(t *testing.T) {
 		overridden   bool
 		wantWaits    string
 		wantEarliest string
+		wantMoving   bool
 	}{
 		"nothing is in the way": {
 			now:          monday,
 			others:       []ClusterState{healthySince("staging", monday.Add(-time.Hour))},
 			wantEarliest: "Mon 4 Jan 10:00 CET",
+			wantMoving:   true,
 		},
 		"the soak has begun": {
 			now:          monday,
@@ -59,12 +62,14 @@ func TestForecast(t *testing.T) {
 			others:       []ClusterState{behind("dev"), behind("staging")},
 			wantWaits:    "staging to have the change, then a soak of 30 min",
 			wantEarliest: "Mon 4 Jan 11:30 CET",
+			wantMoving:   true,
 		},
 		"staging is unhealthy": {
 			now:          monday,
 			others:       []ClusterState{healthySince("staging", time.Time{})},
 			wantWaits:    "staging to be healthy, then a soak of 30 min",
 			wantEarliest: "Mon 4 Jan 10:30 CET",
+			wantMoving:   true,
 		},
 		"the window closes during the soak": {
 			now:          monday.Add(7*time.Hour + 45*time.Minute),
@@ -82,6 +87,7 @@ func TestForecast(t *testing.T) {
 			others:       []ClusterState{behind("staging")},
 			overridden:   true,
 			wantEarliest: "Fri 8 Jan 10:00 CET",
+			wantMoving:   true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -95,7 +101,20 @@ func TestForecast(t *testing.T) {
 			if got := outlook.DescribeWaits(); got != c.wantWaits {
 				t.Errorf("it waits for %q, want %q", got, c.wantWaits)
 			}
-			if got := FormatTime(outlook.Earliest); got != c.wantEarliest {
+			if outlook.IsScheduled == c.wantMoving {
+				t.Errorf("IsScheduled = %t, want %t", outlook.IsScheduled, !c.wantMoving)
+			}
+
+			// quorate status reads the outlook from JSON.
+			data, err := json.Marshal(outlook)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var decoded Outlook
+			if err := json.Unmarshal(data, &decoded); err != nil {
+				t.Fatal(err)
+			}
+			if got := decoded.FormatEarliest(); got != c.wantEarliest {
 				t.Errorf("the earliest start is %s, want %s", got, c.wantEarliest)
 			}
 		})

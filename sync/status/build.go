@@ -33,6 +33,7 @@ func Build(in Input) Status {
 	s.Sync = in.classifySync(s)
 	s = in.withProgressDeadline(s)
 	s.Operation = in.describeOperation()
+	s.Outlook = in.describeOutlook(s)
 	s.Reconcile = in.describeReconcile(s)
 	return s
 }

@@ -39,6 +39,8 @@ type Input struct {
 	AppliesPlan bool
 	Pause       condition.Condition
 	Hold        Hold
+	// Outlook is what the manifests wait for, also if a remedy is applied ahead of them.
+	Outlook Outlook
 	// Override is the confirmation ID with which a user overrode the rules in quorate.yaml, or empty.
 	Override string
 	Report   apply.Report

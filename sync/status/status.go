@@ -53,6 +53,7 @@ type Status struct {
 	// Notices are informational and block nothing, for example that the cluster is stopped or that a newer AMI exists.
 	Notices   []condition.Condition `json:"notices,omitempty"`
 	Operation Operation             `json:"operation,omitzero"`
+	Outlook   Outlook               `json:"outlook,omitzero"`
 
 	// Applied means that the manifests are fully applied and verified. Drift (a change made outside Git) that Quorate only
 	// reports may remain.
@@ -65,6 +66,9 @@ type Status struct {
 	Drifted []condition.Condition `json:"-"`
 	// Summary says what the reconcile did, if none of its steps waits or has failed.
 	Summary string `json:"-"`
+	// Provisional is set by a command if the service has yet to report on the local manifests or commit, so that Sync may change
+	// without anyone acting.
+	Provisional bool `json:"-"`
 
 	Layout
 	// Reconcile has the details of the latest reconcile. It is zero in a status that was stored, or read from a service.
@@ -116,6 +120,9 @@ func (s Status) SyncReason() condition.Condition {
 	}
 	return s.Conditions[0]
 }
+
+// NeedsPerson reports whether the cluster stays out of sync until a person acts.
+func (s Status) NeedsPerson() bool { return s.Sync == Blocked || s.Sync == Paused }
 
 // MainCondition returns the one reason to show for the cluster. A health problem takes precedence over the sync reason.
 func (s Status) MainCondition() condition.Condition {

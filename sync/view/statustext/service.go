@@ -25,6 +25,22 @@ func WriteServices(w io.Writer, all []status.Status) error {
 		}
 	}
 
+	return writeByText(w, clusters)
+}
+
+// WriteOutlooks writes what the pending changes wait for. Clusters with the same outlook share a line.
+func WriteOutlooks(w io.Writer, all []status.Status, now time.Time) error {
+	clusters := map[string][]string{}
+	for _, s := range all {
+		if text := printable.Line(s.Outlook.Describe(now)); text != "" {
+			clusters[text] = append(clusters[text], s.Name)
+		}
+	}
+	return writeByText(w, clusters)
+}
+
+// writeByText writes one line for each text, after the names of the clusters that it is about.
+func writeByText(w io.Writer, clusters map[string][]string) error {
 	var b strings.Builder
 	for _, text := range slices.Sorted(maps.Keys(clusters)) {
 		fmt.Fprintf(&b, "%s: %s\n", printable.Line(strings.Join(clusters[text], ", ")), text)

@@ -16,7 +16,7 @@ import (
 
 // The test requests every path of the OpenAPI document, whose schemas forbid undocumented fields.
 func TestAPIResponsesMatchTheOpenAPIDocument(t *testing.T) {
-	b, savedPlans := boardWithAllStates(t), newTestPlans(t, planPage())
+	b, savedPlans := boardWithEnvironments(t), newTestPlans(t, planPage())
 	b.SetPlan(twoZonePlan().Render())
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Begin(startedRecord()))
 	h, _ := newHealthy(t)

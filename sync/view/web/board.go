@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/git/manifests"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
@@ -29,7 +30,9 @@ type Board struct {
 	statuses map[string]Cluster
 	pauses   map[string]*state.Pause
 	head     Head
-	changed  chan struct{} // closed and replaced at each change
+	rules    rules.Rules
+	paths    map[string]string // of the last valid manifest, by cluster
+	changed  chan struct{}     // closed and replaced at each change
 
 	rollouts map[string][]rollouts.Record // by cluster
 	backups  map[string][]Backup          // by cluster
@@ -58,6 +61,7 @@ func NewBoard(dir string, log *slog.Logger) *Board {
 		running:  map[string]Run{},
 		statuses: map[string]Cluster{},
 		pauses:   map[string]*state.Pause{},
+		paths:    map[string]string{},
 		rollouts: map[string][]rollouts.Record{},
 		backups:  map[string][]Backup{},
 	}
@@ -100,12 +104,12 @@ func (b *Board) UpdateStep(cluster string, step audit.Step) {
 	}
 }
 
-// SetStatus sets the status to show for a cluster, and the commit that it refers to.
-func (b *Board) SetStatus(s status.Status, commit Commit) {
+// SetStatus sets the status to show for a cluster, and the commit that it refers to. lastChange is [Cluster.LastChange].
+func (b *Board) SetStatus(s status.Status, commit, lastChange Commit) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	cluster := Cluster{Status: s, Commit: commit}
+	cluster := Cluster{Status: s, Commit: commit, LastChange: lastChange}
 	if !s.Health.IsSteady() {
 		cluster.ZoneLoss = nil
 	}
@@ -135,12 +139,14 @@ func (b *Board) SetPause(cluster string, pause *state.Pause) {
 // they have no valid manifests.
 func (b *Board) SetHead(commit Commit, units map[string]manifests.Unit, extraClusters ...string) {
 	head := Head{Commit: commit, clusters: slices.Clone(extraClusters)}
+	paths := map[string]string{}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		for _, problem := range units[path].Errors() {
 			head.Problems = append(head.Problems, problem.String())
 		}
 		for _, cluster := range units[path].Clusters {
 			head.clusters = append(head.clusters, cluster.Name)
+			paths[cluster.Name] = cluster.File
 		}
 	}
 
@@ -155,15 +161,21 @@ func (b *Board) SetHead(commit Commit, units map[string]manifests.Unit, extraClu
 
 	head.Warning = b.head.Warning
 	b.head = head
+	maps.Copy(b.paths, paths)
 	b.notifyChangeLocked()
 }
 
-// clusterLocked returns a cluster's status with its pause, rollouts, backups and running reconcile. b.mu must be locked.
+// clusterLocked returns a cluster's status with all that the board knows about it. b.mu must be locked.
 func (b *Board) clusterLocked(name string) Cluster {
 	cluster, known := b.statuses[name]
 	if !known {
 		cluster = Cluster{Status: status.NotReconciled(name)}
 	}
+
+	if path, found := b.paths[name]; found {
+		cluster.Environment = b.rules.EnvironmentFor(path).Name
+	}
+	cluster.OutlookText = cluster.Outlook.Describe(b.now())
 
 	cluster.Running = nil
 	cluster.Pause = b.pauses[name]

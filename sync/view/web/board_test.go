@@ -81,7 +81,7 @@ var headCommit = Commit{Hash: commit, Subject: "Raise Kubernetes to 1.36", Autho
 func unitsFor(clusters ...string) map[string]manifests.Unit {
 	units := map[string]manifests.Unit{}
 	for _, name := range clusters {
-		units[name] = manifests.Unit{Clusters: []desired.Cluster{{Name: name}}}
+		units[name] = manifests.Unit{Clusters: []desired.Cluster{{Name: name, File: name}}}
 	}
 	return units
 }
@@ -144,7 +144,7 @@ func (b *Board) setResult(cluster string, commit Commit, r reconcile.Result) {
 			r.Health.Etcd = append(r.Health.Etcd, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyNow, Majority: v.Margin.Majority})
 		}
 	}
-	b.SetStatus(status.Build(r.StatusInput()), commit)
+	b.SetStatus(status.Build(r.StatusInput()), commit, Commit{})
 }
 
 // wantPage returns the page at path, and fails the test unless the page contains all texts.

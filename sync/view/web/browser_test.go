@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/sim/browsertest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -173,12 +174,41 @@ func TestRolloutPageUpdatesLive(t *testing.T) {
 	b.WaitUntil("document.getElementById('news').textContent === 'Live' && window.same")
 }
 
+func TestBrowserShowsEnvironmentsAndWhenAChangeStarts(t *testing.T) {
+	b, board := openPage(t), boardWithEnvironments(t)
+	b.SetWidth(1440)
+	b.Visit(startSite(t, Config{Board: board}) + "/")
+
+	const wantHeadings = "Needs attention,staging,prod,In no environment"
+	if got := b.Eval("[...document.querySelectorAll('h2')].map(e => e.textContent).join()"); got != wantHeadings {
+		t.Errorf("headings = %v, want %s", got, wantHeadings)
+	}
+	if n := b.Eval("new Set([...document.querySelectorAll('.why')].map(e => e.getBoundingClientRect().left)).size"); n != 1.0 {
+		t.Errorf("the reasons begin at %v positions, want all environments to share their columns", n)
+	}
+
+	// The script shows other times relative to now, but a start must stay in the environment's time zone.
+	showsOutlook := fmt.Sprintf("document.querySelector('.outlook')?.innerText === %q", wantOutlook)
+	b.WaitUntil(showsOutlook + " && document.getElementById('news').textContent === 'Live'")
+
+	board.SetRules(rules.Rules{})
+	b.WaitUntil("document.querySelectorAll('.board').length === 1 && document.querySelectorAll('.board > li').length === 6")
+
+	b.Click(`.board a[href$="` + waitingCluster + `"]`)
+	b.WaitUntil("document.querySelector('#now') !== null && " + showsOutlook)
+	if len(b.Errors) > 0 {
+		t.Errorf("the console shows errors: %s", b.Errors)
+	}
+}
+
 // The test runs axe-core on each page, in light and dark mode, at phone and desktop widths.
 func TestThePagesAreAccessible(t *testing.T) {
 	axe, err := os.ReadFile(testprocess.Require(t, "axe/axe.min.js"))
 	must(t, err)
 	b, url := openPage(t), startSite(t, Config{Board: boardWithAllStates(t), Plans: newTestPlans(t, planPage())})
+	grouped := startSite(t, Config{Board: boardWithEnvironments(t)})
 	pages := map[string]string{
+		"environments": grouped + "/", "waiting": grouped + "/clusters/" + waitingCluster,
 		"board": url + "/", "cluster": url + "/clusters/" + ha, "history": url + "/runs/" + ha + "/" + commit, "plan": url + "/plans/" + commit + "/" + ha,
 		"refused": startSite(t, Config{Board: newTestBoard(t), SignIn: &SignIn{}}) + "/signin",
 	}

@@ -15,6 +15,12 @@ import (
 type Cluster struct {
 	status.Status
 	Commit Commit `json:"commit"`
+	// LastChange is the commit that has last changed the cluster's manifests. It is zero if that is not known.
+	LastChange Commit `json:"lastChange,omitzero"`
+	// Environment is the name of the cluster's environment in quorate.yaml, or empty.
+	Environment string `json:"environment,omitempty"`
+	// OutlookText says what a pending change waits for, as of the time at which the page is built.
+	OutlookText string `json:"-"`
 	// Pause is set while an operator has paused the cluster. A pause by the annotation quorate.dev/paused does not set it, and
 	// appears only in Conditions.
 	Pause *state.Pause `json:"pause,omitempty"`
@@ -100,6 +106,11 @@ func (c Cluster) Tone() string {
 		return string(c.Health.State)
 	}
 	return string(c.Sync)
+}
+
+// NeedsAttention reports whether a person should look at the cluster.
+func (c Cluster) NeedsAttention() bool {
+	return c.Health.NeedsAttention() || c.NeedsPerson() || c.Sync == status.Failed
 }
 
 // Summarize converts a Cluster that was decoded from the API to a status, without the details of its instances and zones.

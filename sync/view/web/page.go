@@ -34,12 +34,32 @@ func (p page) Live() bool {
 	return !isMessage
 }
 
+// A listRow is the data of one row in the list of clusters.
+type listRow struct {
+	links
+	Cluster
+	// IsGrouped is set if the row is below the heading of an environment.
+	IsGrouped bool
+}
+
+// Row returns the data for the row of a cluster in the list.
+func (p page) Row(c Cluster, isGrouped bool) listRow {
+	return listRow{links: p.links, Cluster: c, IsGrouped: isGrouped}
+}
+
 // indexData is the content of the page that lists all clusters.
 type indexData struct {
 	Clusters []Cluster `json:"clusters"`
 	Head     Head      `json:"head,omitzero"`
 	// Others are clusters that are no longer managed but still have a history.
 	Others []string `json:"others,omitempty"`
+	// Environments has the same clusters as Clusters. It is empty if quorate.yaml has no environments.
+	Environments []environmentGroup `json:"-"`
+}
+
+// Urgent returns the clusters that need attention, the most urgent first.
+func (d indexData) Urgent() []Cluster {
+	return slices.DeleteFunc(slices.Clone(d.Clusters), func(c Cluster) bool { return !c.NeedsAttention() })
 }
 
 // indexPage returns the page that lists all clusters.
@@ -49,9 +69,10 @@ func (b *Board) indexPage() page {
 		Title: "Clusters",
 		State: summarizeMostUrgent(all),
 		Data: indexData{
-			Clusters: append([]Cluster{}, all...), // so that JSON shows [] and not null
-			Head:     head,
-			Others:   others,
+			Clusters:     append([]Cluster{}, all...), // so that JSON shows [] and not null
+			Head:         head,
+			Others:       others,
+			Environments: b.groupByEnvironment(all),
 		},
 	}
 }

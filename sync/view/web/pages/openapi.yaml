@@ -173,6 +173,17 @@ components:
             halted: {type: boolean}
             halt: {$ref: "#/components/schemas/Condition"}
             haltedBy: {type: string, description: The commit whose change has halted}
+        outlook:
+          type: object
+          description: Set while a change waits for a pause, a confirmation or the rules in quorate.yaml
+          additionalProperties: false
+          required: [waits]
+          properties:
+            waits: {type: array, items: {type: string}, description: "What it waits for, in order"}
+            earliest: {type: string, format: date-time, description: "It does not start before then. The time may have passed"}
+            zone: {type: string, description: "The time zone of earliest, which is the environment's", example: CET}
+            exempt: {type: string, enum: [revert, restore], description: "The part that waits for no window, freeze or earlier environment"}
+        environment: {type: string, description: Its environment in quorate.yaml}
         pause:
           type: object
           description: Set while an operator has paused the cluster by the command, the button or a comment
@@ -183,6 +194,9 @@ components:
             by: {type: string}
             since: {type: string, format: date-time}
         commit: {$ref: "#/components/schemas/Commit"}
+        lastChange:
+          description: The commit that has last changed its manifests, if that is known
+          allOf: [{$ref: "#/components/schemas/Commit"}]
         controlPlane: {type: array, items: {$ref: "#/components/schemas/Node"}}
         workers:
           type: array
