@@ -48,8 +48,9 @@ func (s *State) MayReplace(ref topology.Ref, id string, drains bool) condition.C
 func (a *assessment) awaitFailingFix(group trackedGroup) condition.Condition {
 	isFixed := map[string]bool{}
 	for id, instance := range a.instances {
-		isOfChange := instance.Owner() == group.Ref || (a.isFromThisRollout(instance) && !a.isReverted(group))
-		if name := a.node(id).Name; name != "" && isOfChange && !a.plan.old[id] {
+		isNew := !a.record.Baseline.Instances[id]
+		counts := instance.Owner() == group.Ref || (isNew && !a.isReverted(group))
+		if name := a.node(id).Name; name != "" && counts && !a.plan.old[id] {
 			isFixed[name] = true
 		}
 	}

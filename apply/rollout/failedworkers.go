@@ -15,7 +15,8 @@ import (
 func (a *assessment) listDamagedWorkers(group trackedGroup) (ids []string) {
 	isDraining := false
 	for _, instance := range a.listOldWorkers(group.Ref) {
-		if a.isFromThisRollout(instance) && instance.Template != group.WantedTemplate {
+		isFromThisRollout := !a.record.Baseline.Instances[instance.ID] && !a.record.Baseline.Templates[instance.Template]
+		if isFromThisRollout && instance.Template != group.WantedTemplate {
 			ids = append(ids, instance.ID)
 			isDraining = isDraining || a.isDraining(instance.ID)
 		}
@@ -25,11 +26,6 @@ func (a *assessment) listDamagedWorkers(group trackedGroup) (ids []string) {
 		return ids
 	}
 	return nil
-}
-
-// isFromThisRollout reports whether an instance has a launch template that some commit of this rollout has brought.
-func (a *assessment) isFromThisRollout(instance topology.Instance) bool {
-	return !a.record.Baseline.Instances[instance.ID] && !a.record.Baseline.Templates[instance.Template]
 }
 
 // isReverted reports whether the manifests ask for a launch template that the group had before the rollout.
