@@ -108,7 +108,9 @@ func (a *assessment) blameCertificates() condition.Condition {
 // checkExpiredNodes adds a finding if the API works, and several old control-plane nodes fail while all others work. That is so after
 // the first node of an expired control plane has been replaced, and neither a rollout nor a repair continues from there.
 func (a *assessment) checkExpiredNodes() {
-	if a.NoEtcdAccess || !a.canReadKubernetes() || hasLostQuorum(a.Etcd) || a.isMissingMember() {
+	isObservable := !a.NoEtcdAccess && a.canReadKubernetes()
+	hasOtherOutage := hasLostQuorum(a.Etcd) || a.isMissingMember()
+	if !isObservable || hasOtherOutage {
 		return
 	}
 

@@ -91,7 +91,8 @@ func (in Cluster) IsInAttempt(group topology.Ref) bool {
 		return instance.Relabel.IsPending() && instance.GetsNewLabels
 	})
 	replacesOnRequest := hasBegun && slices.ContainsFunc(change.Old, func(old diff.OldInstance) bool {
-		return old.Template == in.CommittedGroup(group).Template && !old.Surplus && !old.OnlyDetached && !old.LeftFromSurge
+		isOnlyExtra := old.Surplus || old.OnlyDetached || old.LeftFromSurge
+		return old.Template == in.CommittedGroup(group).Template && !isOnlyExtra
 	})
 
 	hasInstances := in.Facts.Desired[group] > 0

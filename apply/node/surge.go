@@ -134,7 +134,7 @@ func (r *Remover) trimSurgeOf(ctx context.Context, group topology.AutoScalingGro
 	ref := group.Ref()
 	recorded := topology.ParseSurge(r.in.Facts.Marks[ref])
 	remaining := r.in.CountSurge(ref)
-	isHalted := r.in.MarksOf(ref).Halt.IsSet()
+	isHalted := r.in.HaltOf(ref).IsSet()
 	isRolling := len(r.in.Plan.Change(ref).Old) > 0 && !isHalted
 
 	mayLackRaise := isRolling && remaining < recorded.Count && r.in.At.Sub(recorded.At) < surgeReadLag
@@ -146,7 +146,8 @@ func (r *Remover) trimSurgeOf(ctx context.Context, group topology.AutoScalingGro
 	details := r.in.Groups[ref]
 	isShort := remaining > 0 && len(details.ActiveInstances()) < details.Desired
 	launchesNothing := details.LastLaunch().Failure != "" || details.Suspended
-	if isShort && !isRolling && r.in.Mode.AppliesPlan() && (isHalted || launchesNothing) {
+	isAbandoned := !isRolling && (isHalted || launchesNothing)
+	if isShort && isAbandoned && r.in.Mode.AppliesPlan() {
 		if err := r.cancelSurge(ctx, group); err != nil {
 			return err
 		}

@@ -311,7 +311,8 @@ func (s groupState) startReplacements(slots, limit int) []Action {
 
 		serves := inst.Ready || inst.Validating
 		lacksSlot := inst.Ready && slots <= 0
-		isNeeded := serves && (dispensable <= 0 || (dispensable <= idle && !inst.Idle))
+		leavesOnlyIdle := dispensable <= idle && !inst.Idle
+		isNeeded := serves && (dispensable <= 0 || leavesOnlyIdle)
 		if inst.Draining || lacksSlot || isNeeded {
 			continue
 		}

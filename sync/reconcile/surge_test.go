@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
+	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
@@ -139,4 +142,60 @@ func TestAnInterruptedSurgeLeavesNoRaisedSize(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheWaitForAServiceBalancerEndsIfNoControllerDeregistersTheNode(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, fullGroup)
+		n.runWorkloads()
+
+		// A Service gets a Classic load balancer by default.
+		subnet, _, _ := strings.Cut(*n.group(workers).VPCZoneIdentifier, ",")
+		n.mustCall(n.ClassicELB.CreateLoadBalancer(n.Context(), &classicelb.CreateLoadBalancerInput{
+			LoadBalancerName: new("shop"),
+			Subnets:          []string{subnet},
+			Listeners:        []classictypes.Listener{{Protocol: new("TCP"), LoadBalancerPort: 80, InstancePort: new(int32(30080))}},
+		}))
+		n.mustCall(n.ClassicELB.RegisterInstancesWithLoadBalancer(n.Context(), &classicelb.RegisterInstancesWithLoadBalancerInput{
+			LoadBalancerName: new("shop"),
+			Instances:        []classictypes.Instance{{InstanceId: new(n.instanceOf(workers))}},
+		}))
+
+		n.commitManifest(largerFullGroup, "larger")
+		n.until("the rollout is done", 3*time.Hour, n.isConverged)
+
+		n.wantReported("it is still a target of shop")
+	})
+}
+
+func TestARolloutNamesTheCordonedNewNodeThatItWaitsFor(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, fullGroup)
+		n.runWorkloads()
+		old := n.nodes()
+
+		var fresh string
+		n.commitManifest(largerFullGroup, "larger")
+		n.until("a new node has joined", time.Hour, func() bool {
+			for id, node := range n.nodes() {
+				if old[id].Name == "" {
+					fresh = node.Name
+				}
+			}
+			return fresh != ""
+		})
+
+		n.sim.kubernetes.UpdateNode(fresh, func(node *corev1.Node) { node.Spec.Unschedulable = true })
+		n.reconcileForMinutes(6)
+
+		n.wantReported("someone has cordoned the new node " + fresh)
+		if n.hasReported("is being drained") {
+			t.Error("a node was drained, although its pods have no room")
+		}
+
+		n.sim.kubernetes.UpdateNode(fresh, func(node *corev1.Node) { node.Spec.Unschedulable = false })
+		n.until("the rollout is done", 3*time.Hour, n.isConverged)
+	})
 }

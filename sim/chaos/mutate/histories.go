@@ -89,6 +89,24 @@ var rolloutPromises = []promise{
 		edits: []edit{never("apply/eviction/waves.go", "if canWait && l.exceedsWave(pod, drain) {")},
 	},
 	{
+		name:  "a surge costs no healthy target",
+		rule:  "targets",
+		needs: `with=ingress.* ` + rollsWorkers,
+		edits: []edit{runAfter("apply/node/surge.go", "surge(ctx context.Context, workers []worker) error {", "return r.detach(ctx, workers)")},
+	},
+	{
+		name:  "a worker leaves its load balancers first",
+		rule:  "departure",
+		needs: `with=service.* ` + rollsWorkers,
+		edits: []edit{runAfter("apply/node/departure.go", "w worker) condition.Condition {", "return condition.Condition{}")},
+	},
+	{
+		name:  "the surge is protected from the autoscaler",
+		rule:  "room",
+		needs: rollsWorkers,
+		edits: []edit{runAfter("apply/node/surge.go", "protectSurges(ctx context.Context, stalled bool) error {", "return nil")},
+	},
+	{
 		name:  "a node is drained",
 		rule:  "drain",
 		needs: rollsWorkers,
