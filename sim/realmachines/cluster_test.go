@@ -62,7 +62,8 @@ type scenario struct {
 var scenarios = []scenario{
 	{name: "upgrade", run: (*cluster).testUpgrade, withClients: true},
 	{name: "labels", run: (*cluster).testLabels, withClients: true},
-	{name: "reboot", run: (*cluster).testReboot}, // a reboot drains nothing, so requests may fail
+	{name: "reboot", run: (*cluster).testReboot},     // a reboot drains nothing, so requests may fail
+	{name: "requests", run: (*cluster).testRequests}, // its clients are stricter
 	{name: "bad-worker-image", run: (*cluster).testBadWorkerImage, withClients: true},
 	{name: "bad-controller-manager-flag", run: (*cluster).testBadControllerManagerFlag, withClients: true},
 	{name: "key-rotation", run: (*cluster).testKeyRotation}, // it restarts the clients with new credentials

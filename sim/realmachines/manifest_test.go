@@ -38,8 +38,11 @@ type clusterSpec struct {
 	ReadyWithin string
 	// Restore and Confirm are the values of quorate.dev/restore and quorate.dev/confirm, unless they are empty.
 	Restore, Confirm string
-	// RollControlPlaneAt is the value of quorate.dev/roll-at on the control-plane groups, unless it is empty.
-	RollControlPlaneAt string
+	// RollControlPlaneAt and RollWorkersAt are the values of quorate.dev/roll-at on the groups of those roles, unless they are empty.
+	RollControlPlaneAt, RollWorkersAt string
+	// TargetGroups has an ARN for each of the groups nodes and edge. Without them there is no group edge.
+	TargetGroups map[string]string
+	Paused       bool
 }
 
 //go:embed testdata/cluster.yaml

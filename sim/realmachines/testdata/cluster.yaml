@@ -4,6 +4,9 @@ metadata:
   name: ha.example.com
   annotations:
     quorate.dev/prune: "true"
+    {{- if .Paused}}
+    quorate.dev/paused: kops is at work
+    {{- end}}
     {{- with .Drift}}
     quorate.dev/drift: {{.}}
     {{- end}}
@@ -104,6 +107,9 @@ apiVersion: kops.k8s.io/v1alpha2
 kind: InstanceGroup
 metadata:
   name: nodes
+  {{- with .RollWorkersAt}}
+  annotations: {quorate.dev/roll-at: "{{.}}"}
+  {{- end}}
   labels: {kops.k8s.io/cluster: ha.example.com}
 spec:
   role: Node
@@ -115,6 +121,26 @@ spec:
   {{- with .Team}}
   nodeLabels: {example.com/team: {{.}}}
   {{- end}}
+{{- if .TargetGroups}}
+  externalLoadBalancers: [{targetGroupArn: "{{.TargetGroups.nodes}}"}]
+---
+apiVersion: kops.k8s.io/v1alpha2
+kind: InstanceGroup
+metadata:
+  name: edge
+  {{- with .RollWorkersAt}}
+  annotations: {quorate.dev/roll-at: "{{.}}"}
+  {{- end}}
+  labels: {kops.k8s.io/cluster: ha.example.com}
+spec:
+  role: Node
+  image: 099720109477/{{.WorkerImage}}
+  machineType: t3.medium
+  minSize: 1
+  maxSize: 1
+  subnets: [a]
+  externalLoadBalancers: [{targetGroupArn: "{{.TargetGroups.edge}}"}]
+{{- end}}
 {{- if .Hooked}}
 ---
 apiVersion: kops.k8s.io/v1alpha2
