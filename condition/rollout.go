@@ -404,7 +404,7 @@ var (
 	InstanceReplaced = CodeInstanceReplaced.define("InstanceReplaced", message{
 		actor:       AWS,
 		text:        "instance {instance} in {zone} is being replaced",
-		explanation: "Its Auto Scaling group launches a replacement from the current launch template.",
+		explanation: "Its Auto Scaling group launches a replacement from the current launch template, or has done so for a surge.",
 	})
 
 	InstanceDetached = CodeInstanceReplaced.define("InstanceDetached", message{
@@ -447,7 +447,7 @@ var (
 	InstanceRetired = CodeInstanceRetired.define("InstanceRetired", message{
 		actor:       AWS,
 		text:        "instance {instance} in {zone} is being terminated to scale {group} down",
-		explanation: "The group's maxSize was lowered, its surge ends, or the group is being deleted.",
+		explanation: "The group's maxSize was lowered, or the group is being deleted.",
 	})
 
 	InstancesEnding = CodeInstanceRetired.define("InstancesEnding", message{

@@ -413,9 +413,6 @@ func (r *removal) endDrain(ctx context.Context, next task) (condition.Condition,
 	if err := r.terminateForReplacement(ctx, next); err != nil {
 		return condition.Condition{}, err
 	}
-	if next.endsSurge {
-		return condition.Of(condition.InstanceRetired, "instance", next.ID, "zone", next.Zone, "group", r.group.Ref()), nil
-	}
 	return condition.Of(condition.InstanceReplaced, "instance", next.ID, "zone", next.Zone), nil
 }
 
