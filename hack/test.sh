@@ -178,6 +178,11 @@ soak_kops-writes() {
 	long_test -run="^TestWritesMatchKops$/(${EDITS:-})" ./sim/kopstest -args -all-edits -upgrade-path "$versions"
 }
 
+# roll workers beside your own build of the cluster autoscaler, at the path CLUSTER_AUTOSCALER; SCRIPTS=regexp selects some
+soak_autoscaler() {
+	long_test -run="^TestRealAutoscaler$//(${SCRIPTS:-})" ./cmd/quorate -args -cluster-autoscaler "${CLUSTER_AUTOSCALER:-}" -patience 15m
+}
+
 # adopt and roll a cluster of each of KOPS_VERSIONS, and upgrade kops by KOPS_UPGRADES; each kops takes minutes to build
 soak_kops-versions() {
 	local versions=${KOPS_VERSIONS-1.32.1 1.33.1 1.35.0 1.36.2 1.37.0} upgrades=${KOPS_UPGRADES-1.35.0:1.36.2 1.36.2:1.37.0} version

@@ -1,0 +1,6 @@
+apiVersion: quorate.dev/v1
+kind: Rules
+environments:
+- name: prod
+  paths: ["**"]
+  bake: 0s
