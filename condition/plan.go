@@ -9,8 +9,8 @@ var (
 
 	AnotherVPC = CodeChangeForbidden.define("AnotherVPC", message{
 		actor:       Author,
-		text:        "AWS cannot move {what} to another VPC",
-		remedy:      "restore the previous VPC in the manifest",
+		text:        "AWS cannot move {what} to another VPC; {do}",
+		remedy:      "restore networkID in the Cluster",
 		explanation: "The VPC of this resource is fixed when it is created.",
 	})
 
@@ -21,6 +21,13 @@ var (
 		explanation: "The Kubernetes API would be unreachable.",
 	})
 
+	BastionSubnets = CodeChangeForbidden.define("BastionSubnets", message{
+		actor: Author,
+		text:  "the bastion's load balancer would leave one of its subnets, whose address clients may use; {do}",
+		remedy: "keep that subnet and its type in the Cluster's subnets, and give a new subnet in its zone the same type and a name " +
+			"that sorts later",
+		explanation: "No field lists the subnets of this load balancer. kops chooses one in each zone, by type and then by name.",
+	})
 	ClassicDeprecated = CodeChangeForbidden.define("ClassicDeprecated", message{
 		actor: Author,
 		text:  "the API uses a network load balancer, and kops has deprecated Classic ones; {do}",
@@ -32,7 +39,7 @@ var (
 	ClassicImmutable = CodeChangeForbidden.define("ClassicImmutable", message{
 		actor:       Author,
 		text:        "AWS cannot change it on a Classic load balancer without closing the port; {do}",
-		remedy:      "set api.loadBalancer.class: Network to migrate to a network load balancer without API downtime",
+		remedy:      "restore api.loadBalancer.{field}, or set api.loadBalancer.class: Network to migrate without API downtime",
 		explanation: "API clients would lose their connections.",
 	})
 
@@ -55,14 +62,14 @@ var (
 		actor: Author,
 		text: "an etcd volume cannot leave its zone, so a control-plane group moves only if its member can be replaced, which " +
 			"takes three members; {do}",
-		remedy:      "restore the old subnet",
+		remedy:      "restore subnets in its InstanceGroup",
 		explanation: "An EBS volume is tied to its availability zone. See docs/how-to/replace-an-etcd-member.md.",
 	})
 
 	EtcdBackupsMoved = CodeChangeForbidden.define("EtcdBackupsMoved", message{
 		actor:  Author,
 		text:   "with a different backup store, etcd-manager would initialize etcd {etcd} as a new, empty cluster; {do}",
-		remedy: "set backupStore: {old}",
+		remedy: "set backups.backupStore: {old} for {etcd} in etcdClusters",
 		explanation: "etcd-manager recognizes an existing etcd cluster by a file in the backup store. Without that file, the cluster's " +
 			"data would be lost.",
 	})
@@ -70,35 +77,35 @@ var (
 	EtcdClusterAdded = CodeChangeForbidden.define("EtcdClusterAdded", message{
 		actor:       Author,
 		text:        "control-plane nodes are replaced one at a time, and the new etcd {etcd} would have no quorum on the first; {do}",
-		remedy:      "remove it from the manifest: an etcd cluster cannot be added to a running cluster",
+		remedy:      "remove {etcd} from etcdClusters: an etcd cluster cannot be added to a running cluster",
 		explanation: "The first control-plane node would never become healthy.",
 	})
 
 	EtcdClusterRemoved = CodeChangeForbidden.define("EtcdClusterRemoved", message{
 		actor:       Author,
 		text:        "the control-plane nodes keep data in etcd {etcd}, which would be lost; {do}",
-		remedy:      "restore the etcd cluster in the manifest",
+		remedy:      "restore {etcd} in etcdClusters",
 		explanation: "The data is stored nowhere else.",
 	})
 
 	EtcdMemberRenamed = CodeChangeForbidden.define("EtcdMemberRenamed", message{
 		actor:       Author,
 		text:        "etcd member {member} cannot be renamed, because its volume is tagged with that name; {do}",
-		remedy:      "restore the name {member}, which it can keep in another zone or instance group",
+		remedy:      "restore name: {member} in etcdMembers; it can keep that name in another zone or instance group",
 		explanation: "With a different name, its instance would wait for a volume that does not exist.",
 	})
 
 	EtcdScaleDown = CodeChangeForbidden.define("EtcdScaleDown", message{
 		actor:       Author,
 		text:        "etcd-manager removes members at random when their number is reduced, which can lose quorum; {do}",
-		remedy:      "restore the instance group and its members in the manifest (docs/how-to/restore-etcd.md, Fewer control-plane nodes)",
+		remedy:      "restore the InstanceGroup and its entries in etcdMembers (docs/how-to/restore-etcd.md, Fewer control-plane nodes)",
 		explanation: "Reducing the number of control-plane nodes is a manual procedure.",
 	})
 
 	EtcdVolumeReassigned = CodeChangeForbidden.define("EtcdVolumeReassigned", message{
 		actor:       Author,
 		text:        "an etcd volume cannot be reassigned to another member; {do}",
-		remedy:      "restore the member's name, or add a new member with its own volume",
+		remedy:      "restore the member's name in etcdMembers, or add a new member there, which gets its own volume",
 		explanation: "The volume contains the data of its current member.",
 	})
 
@@ -112,16 +119,17 @@ var (
 	LoadBalancerScheme = CodeChangeForbidden.define("LoadBalancerScheme", message{
 		actor: Author,
 		text:  "AWS cannot change the scheme of a load balancer, or create a second one with the same name; {do}",
-		remedy: "restore the old type (you can create a second load balancer yourself, and list its target group in the groups' " +
+		remedy: "restore {field} (you can create a second load balancer yourself, and list its target group in the groups' " +
 			"externalLoadBalancers)",
 		explanation: "An internal load balancer cannot be made public, nor a public one internal.",
 	})
 
 	LoadBalancerSubnets = CodeChangeForbidden.define("LoadBalancerSubnets", message{
-		actor:       Author,
-		text:        "a load balancer cannot change its address in a zone, or leave a zone whose address clients may use; {do}",
-		remedy:      "restore the previous subnet",
-		explanation: "Clients would keep connecting to the old address.",
+		actor: Author,
+		text:  "the API's load balancer would leave one of its subnets or change its address there, which clients may use; {do}",
+		remedy: "list the subnets that it has now in api.loadBalancer.subnets, each with the privateIPv4Address or allocationId " +
+			"that it had, if any",
+		explanation: "Without api.loadBalancer.subnets, kops chooses one subnet in each zone, and may prefer one that was just added.",
 	})
 
 	MemberNotReplaceable = CodeChangeForbidden.define("MemberNotReplaceable", message{
@@ -132,16 +140,17 @@ var (
 	})
 
 	MembersMoveTogether = CodeChangeForbidden.define("MembersMoveTogether", message{
-		actor:       Author,
-		text:        "the node of {group} runs the members {members}, and they can only move together; {do}",
-		remedy:      "point all of them to one zone, and either give {group} a subnet there or replace it by a new instance group",
+		actor: Author,
+		text:  "the node of {group} runs the members {members}, and they can only move together; {do}",
+		remedy: "in etcdMembers, give all of them an instanceGroup in one zone: either {group} with other subnets, or a new " +
+			"InstanceGroup",
 		explanation: "In a zone with several control-plane nodes, any of them may have attached a member's volume.",
 	})
 
 	OIDCProviderInUse = CodeChangeForbidden.define("OIDCProviderInUse", message{
 		actor:       Author,
 		text:        "IAM roles of service accounts still trust this OIDC provider; {do}",
-		remedy:      "set enableAWSOIDCProvider: true",
+		remedy:      "set serviceAccountIssuerDiscovery.enableAWSOIDCProvider: true",
 		explanation: "Pods that use these roles would get no AWS credentials.",
 	})
 
@@ -155,7 +164,7 @@ var (
 	SecretsMoved = CodeChangeForbidden.define("SecretsMoved", message{
 		actor:  Author,
 		text:   "the cluster's keys or secrets are in {old}, and moving them would generate new ones; {do}",
-		remedy: "set the store back to {old}",
+		remedy: "set {field}: {old}",
 		explanation: "The manifest changes keyStore or secretStore. Instances with the new keys and instances with the old ones would " +
 			"not trust each other.",
 	})
@@ -170,7 +179,7 @@ var (
 	SpotControlPlane = CodeChangeForbidden.define("SpotControlPlane", message{
 		actor:       Author,
 		text:        "AWS would replace this control-plane node without checking etcd quorum; {do}",
-		remedy:      "restore onDemandBase and onDemandAboveBase, or remove mixedInstancesPolicy",
+		remedy:      "restore onDemandBase and onDemandAboveBase in its mixedInstancesPolicy, or remove that policy",
 		explanation: "Auto Scaling replaces running instances until the group has the requested share of spot instances.",
 	})
 
@@ -184,22 +193,22 @@ var (
 	SubnetImmutable = CodeChangeForbidden.define("SubnetImmutable", message{
 		actor:       Author,
 		text:        "AWS cannot change it on a subnet; {do}",
-		remedy:      "add a subnet with a new name, move the groups, then remove this one",
-		explanation: "The VPC, zone and CIDR of a subnet are fixed when it is created.",
+		remedy:      "restore its {field} in subnets; or add a subnet with a new name, move the groups to it, and then remove this one",
+		explanation: "The zone and the ranges of a subnet are fixed when it is created.",
 	})
 
 	VolumeImmutable = CodeChangeForbidden.define("VolumeImmutable", message{
 		actor: Author,
 		text: "AWS cannot change it on a volume, and an etcd volume is never replaced in a cluster of fewer than three members, " +
 			"or to remove encryption; {do}",
-		remedy:      "restore the old value in the manifest",
+		remedy:      "restore {field} in etcdMembers",
 		explanation: "A member with a new volume copies its data from the other etcd members. See docs/how-to/replace-an-etcd-member.md.",
 	})
 
 	VolumeShrinks = CodeChangeForbidden.define("VolumeShrinks", message{
 		actor:  Author,
 		text:   "AWS cannot shrink a volume; {do}",
-		remedy: "set a size that is at least the volume's current size",
+		remedy: "set volumeSize in etcdMembers to at least the volume's current size",
 		explanation: "EBS volumes can only grow. With three or more etcd members, Quorate replaces the volume instead. If the volume " +
 			"was enlarged outside Git, you must also list its ID in quorate.dev/replace-volume.",
 	})
@@ -207,21 +216,21 @@ var (
 	VolumeTooSmall = CodeChangeForbidden.define("VolumeTooSmall", message{
 		actor:       Author,
 		text:        "the data of etcd {etcd} does not fit on a volume of {size} GiB; {do}",
-		remedy:      "set volumeSize to at least {least}",
+		remedy:      "set volumeSize in etcdMembers to at least {least}",
 		explanation: "An etcd member needs space for two copies of its database, and for its write-ahead log.",
 	})
 
 	VPCRangeImmutable = CodeChangeForbidden.define("VPCRangeImmutable", message{
 		actor:       Author,
 		text:        "AWS cannot change the CIDR of a VPC; {do}",
-		remedy:      "add an additional CIDR, or migrate to a new cluster",
+		remedy:      "restore networkCIDR, and list the new range in additionalNetworkCIDRs; or migrate to a new cluster",
 		explanation: "The primary CIDR of a VPC is fixed when it is created.",
 	})
 
 	WorkersBehindTLS = CodeChangeForbidden.define("WorkersBehindTLS", message{
 		actor:  Author,
 		text:   "workers would connect to port 443 of the load balancer, where sslCertificate blocks their client certificates; {do}",
-		remedy: "remove sslCertificate, or use a hosted zone without useForInternalApi",
+		remedy: "remove api.loadBalancer.sslCertificate, or use a hosted zone without api.loadBalancer.useForInternalApi",
 		explanation: "Workers use the load balancer with useForInternalApi, and in a cluster without a hosted zone. They cannot use " +
 			"port 8443.",
 	})

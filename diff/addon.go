@@ -154,10 +154,9 @@ func (p Plan) addonRisk(c Change) Risk {
 		return RiskNothing
 	}
 
-	const hasControlPlane = true // only a running cluster has nodes to mark
 	risk := RiskNothing
 	for _, roll := range p.addonRolls {
-		risk = max(risk, roll.baseRisk(hasControlPlane))
+		risk = max(risk, rollRisk(roll.Want))
 	}
 	return risk
 }

@@ -183,6 +183,7 @@ func (p Policy) compareInstances(change *Change, group topology.AutoScalingGroup
 	change.Old = append(change.Old, p.findExpiredInstances(*change, instances)...)
 	change.Old = append(change.Old, p.findLeftFromSurge(*change, instances)...)
 	change.Relabeled = listRelabeled(p.relabelable, change.Old, p.Rolling[group.Ref()].Held)
+	change.OutdatedLabels = p.listOutdatedLabels(group, change.Relabeled)
 
 	change.Fields = slices.Concat(change.Fields, oldInstancesChange(group, change.Old), relabelChange(group, change.Relabeled))
 }

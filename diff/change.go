@@ -23,6 +23,8 @@ type Change struct {
 	Old []OldInstance
 	// Relabeled lists the instances of a group that stay, and get new tags or node labels, oldest first.
 	Relabeled []RelabeledInstance `json:"-"`
+	// OutdatedLabels are the sorted keys of the tags whose node labels some of those instances have, and lose or get another value for.
+	OutdatedLabels []string `json:"-"`
 	// Disrupted is how many instances Karpenter replaces or removes by itself, once this change has written its addon.
 	Disrupted int
 	// ReplacedByAWS is how many instances Auto Scaling replaces by itself, to meet the group's new share of Spot Instances.

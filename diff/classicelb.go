@@ -11,8 +11,8 @@ import (
 
 var classicELBFields = []fieldComparator{
 	// The AWS name only matters at creation and is not compared.
-	forbidChanges(condition.Of(condition.ClassicImmutable), "internal"),
-	classifyField("subnets", forbidRemovals[topology.Ref](condition.Of(condition.ClassicImmutable))),
+	forbidChanges(condition.Of(condition.ClassicImmutable, "field", "type"), "internal"),
+	classifyField("subnets", forbidRemovals[topology.Ref](condition.Of(condition.LoadBalancerSubnets))),
 	compareFields(InPlace, "securityGroups"),
 	classifyField("listeners", classifyClassicListeners),
 	compareFields(InPlace, "healthCheck", "crossZone", "idleTimeout", "drainingTimeout", "accessLog"),
@@ -26,7 +26,7 @@ func classifyClassicListeners(want, have []topology.ClassicListener) (Effect, co
 		for _, current := range have {
 			current.Certificate = wanted.Certificate // the only setting that AWS can change on an open port
 			if wanted.Port == current.Port && wanted != current {
-				return Forbid, condition.Of(condition.ClassicImmutable)
+				return Forbid, condition.Of(condition.ClassicImmutable, "field", "sslCertificate")
 			}
 		}
 	}

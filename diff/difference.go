@@ -59,9 +59,10 @@ func (c Change) settingDifference(s Setting) Difference {
 const (
 	nodeVersionPath = "(node version)"
 	nodeTypePath    = "(node type)"
+	nodeLabelPrefix = "(node label) "
 )
 
-// nodeDifferences returns the Kubernetes version and the instance type that some of the group's nodes do not have yet.
+// nodeDifferences returns the Kubernetes version, the instance type and the values of labels that some of the group's nodes do not have yet.
 func (c Change) nodeDifferences(want topology.AutoScalingGroup) []Difference {
 	var all []Difference
 
@@ -77,6 +78,9 @@ func (c Change) nodeDifferences(want topology.AutoScalingGroup) []Difference {
 
 	if i := slices.IndexFunc(c.Old, func(old OldInstance) bool { return old.NewType != "" }); i >= 0 {
 		all = append(all, Difference{Ref: c.Ref, Path: nodeTypePath, Want: c.Old[i].NewType})
+	}
+	for _, key := range c.OutdatedLabels {
+		all = append(all, Difference{Ref: c.Ref, Path: nodeLabelPrefix + key, Want: formatTag(want.Tags, key)})
 	}
 	return all
 }
@@ -110,6 +114,11 @@ func (c Change) withOnly(kept []Difference) Change {
 
 	if only.Has(RelabelField) {
 		only.Relabeled = c.Relabeled
+	}
+	for _, key := range c.OutdatedLabels {
+		if hasPath(kept, nodeLabelPrefix+key) {
+			only.OutdatedLabels = append(only.OutdatedLabels, key)
+		}
 	}
 	if only.Has("mixed") {
 		only.ReplacedByAWS = c.ReplacedByAWS

@@ -23,8 +23,8 @@ var immutableSettings = map[string]func(want, have string) condition.Condition{
 	"spec.serviceClusterIPRange": checkServiceRangeChange,
 	"spec.podCIDR":               checkPodRangeChange,
 	"spec.clusterDNSDomain":      checkClusterDomainChange,
-	keyStoreSetting:              checkSecretStoreChange,
-	secretStoreSetting:           checkSecretStoreChange,
+	keyStoreSetting:              checkStoreChange("keyStore"),
+	secretStoreSetting:           checkStoreChange("secretStore"),
 	ciliumIPAMSetting:            checkIPAMChange,
 }
 
@@ -115,13 +115,15 @@ func acceptsTokensOf(server, other any) bool {
 	return containsValue(additional, stringAt(other, "serviceAccountIssuer"))
 }
 
-// checkSecretStoreChange refuses to move the key store or secret store. kops would find nothing at the new location, and would
-// generate new keys and secrets.
-func checkSecretStoreChange(want, have string) condition.Condition {
-	if strings.TrimRight(want, "/") == strings.TrimRight(have, "/") {
-		return condition.Condition{}
+// checkStoreChange returns the check for the field keyStore or secretStore, which refuses to move that store. kops would find nothing
+// at the new location, and would generate new keys and secrets.
+func checkStoreChange(field string) func(want, have string) condition.Condition {
+	return func(want, have string) condition.Condition {
+		if strings.TrimRight(want, "/") == strings.TrimRight(have, "/") {
+			return condition.Condition{}
+		}
+		return condition.Of(condition.SecretsMoved, "field", field, "old", have)
 	}
-	return condition.Of(condition.SecretsMoved, "old", have)
 }
 
 // checkClusterDomainChange refuses any new cluster DNS domain. CoreDNS serves one domain, and pods keep the one they started

@@ -1,17 +1,33 @@
 package diff
 
 import (
+	"strings"
+
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
 var loadBalancerFields = []fieldComparator{
 	// Load balancers are identified by their Name tag. The AWS name only matters at creation and is not compared.
-	forbidChanges(condition.Of(condition.LoadBalancerScheme), "internal"),
-	classifyField("subnets", forbidRemovals[topology.SubnetMapping](condition.Of(condition.LoadBalancerSubnets))),
+	compareWith(placementChanges),
 	classifyField("securityGroups", classifySecurityGroups),
 	compareFields(InPlace, "crossZone", "accessLog", "addressType"),
 	exactTags,
+}
+
+// placementChanges forbids another scheme, and the loss of a subnet or an address. Different fields of the manifest decide those for
+// the load balancers of the API and of the bastion.
+func placementChanges(want, have topology.LoadBalancer) []FieldChange {
+	typeField := "api.loadBalancer.type"
+	losesSubnet := condition.Of(condition.LoadBalancerSubnets)
+	if strings.HasPrefix(want.Name, "bastion.") {
+		typeField = "topology.bastion.loadBalancer.type"
+		losesSubnet = condition.Of(condition.BastionSubnets)
+	}
+
+	compareScheme := forbidChanges(condition.Of(condition.LoadBalancerScheme, "field", typeField), "internal")
+	compareSubnets := classifyField("subnets", forbidRemovals[topology.SubnetMapping](losesSubnet))
+	return append(compareScheme(want, have), compareSubnets(want, have)...)
 }
 
 // classifySecurityGroups enforces an AWS restriction: a network load balancer that was created without security groups cannot

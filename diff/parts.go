@@ -82,6 +82,7 @@ func (c Change) WithOnlyParts(parts []string) Change {
 	})
 	if only.Has(RelabelField) {
 		only.Relabeled = c.Relabeled
+		only.OutdatedLabels = c.OutdatedLabels
 	}
 	if only.Has("mixed") {
 		only.ReplacedByAWS = c.ReplacedByAWS

@@ -57,6 +57,37 @@ func (c Change) ChangesNodeLabels() bool {
 	return slices.ContainsFunc(c.Relabeled, func(instance RelabeledInstance) bool { return !instance.Labels.IsEmpty() })
 }
 
+// overwritesNodeLabels reports whether the change removes a node label of an existing group, or gives it another value. The group's
+// tags show that until they are written, and its instances from then on.
+func (c Change) overwritesNodeLabels() bool {
+	group, isGroup := c.Have.(topology.AutoScalingGroup)
+	if !isGroup || group.Role == topology.Bastion || c.Effect == Forbid {
+		return false
+	}
+
+	overwritesLabel := func(f FieldChange) bool {
+		return f.Have != "" && strings.HasPrefix(f.Path, "tags["+topology.TagLabelPrefix)
+	}
+	return len(c.OutdatedLabels) > 0 || slices.ContainsFunc(c.Fields, overwritesLabel)
+}
+
+// listOutdatedLabels returns [Change.OutdatedLabels].
+func (p Policy) listOutdatedLabels(group topology.AutoScalingGroup, instances []RelabeledInstance) []string {
+	want := p.desiredTemplate(group)
+
+	outdated := map[string]bool{}
+	for _, instance := range instances {
+		for _, tags := range listEarlierTags(instance.Instance, p.TemplateVersions[group.LaunchTemplate]) {
+			for _, key := range listChangedKeys(want.Tags, tags) {
+				if _, had := tags[key]; had && isLabelTag(key) {
+					outdated[key] = true
+				}
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(outdated))
+}
+
 // configFetchTime is how long after its launch an instance is taken to have read its nodeup configuration. That is among the first
 // things that it does; most nodes have joined by then.
 const configFetchTime = 5 * time.Minute

@@ -42,6 +42,8 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 		wantRelabeled []RelabeledInstance
 		// wantReason is a part of the reason for a replacement.
 		wantReason string
+		// losesLabel is set if the instance stays, and the plan has the risk of a roll.
+		losesLabel bool
 	}{
 		"a tag is added": {
 			versions:      []nodeSpec{plain},
@@ -63,6 +65,14 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 				Tags:   KeyChange{Remove: []string{teamTag}},
 				Labels: KeyChange{Remove: []string{"team"}},
 			}},
+			losesLabel: true,
+		},
+		"the template has another value for a label of the instance": {
+			versions:      []nodeSpec{withLabel("team", "bank", "bank"), team},
+			desired:       team,
+			wantEffect:    InPlace,
+			wantRelabeled: addsTeam,
+			losesLabel:    true,
 		},
 		"a held node gets the label": {
 			versions:      []nodeSpec{plain},
@@ -159,6 +169,7 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 				Tags:   KeyChange{Remove: []string{teamTag}},
 				Labels: KeyChange{Remove: []string{"team"}},
 			}},
+			losesLabel: true,
 		},
 		"it stays if it has been relabeled before": {
 			versions:   []nodeSpec{withVolumeMount(team), withVolumeMount(plain), withVolumeMount(team)},
@@ -233,8 +244,15 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 				TemplateVersions: map[topology.Ref]map[string]topology.TemplateVersion{group.LaunchTemplate: versions},
 			}
 
-			change := policy.Between(want, have, []topology.Instance{instance}).Change(group.Ref())
+			plan := policy.Between(want, have, []topology.Instance{instance})
 
+			change := plan.Change(group.Ref())
+			if got := plan.HasRiskOfLabels(); got != tc.losesLabel {
+				t.Errorf("HasRiskOfLabels() = %t, want %t", got, tc.losesLabel)
+			}
+			if class := plan.RiskOf(change); tc.wantEffect == InPlace && class != RiskInPlace {
+				t.Errorf("as drift it is %s, want %s", class, RiskInPlace)
+			}
 			if change.Effect != tc.wantEffect {
 				t.Errorf("effect = %s, want %s", change.Effect, tc.wantEffect)
 			}

@@ -9,19 +9,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Risk classifies how much a change can disrupt the users of a cluster. Risks are ordered, and a plan has the risk of its
-// riskiest change.
+// A Risk is one way in which a change can disrupt the users of a cluster. A change can have several, and none implies another.
+// Their order only decides which one names a plan or a drift.
 type Risk int
 
 // The risks.
 const (
 	// RiskNothing changes nothing.
 	RiskNothing Risk = iota
-	// RiskMetadata changes only tags, which affects nothing that runs.
+	// RiskMetadata changes the tags of an existing resource.
 	RiskMetadata
 	// RiskInPlace creates or updates a resource without touching an instance.
 	RiskInPlace
-	// RiskRolling replaces instances that run no etcd member.
+	// RiskRolling replaces or terminates instances that run no etcd member.
 	RiskRolling
 	// RiskQuorum stops, adds or removes etcd members.
 	RiskQuorum
@@ -59,16 +59,18 @@ func ParseRisk(name string) (Risk, error) {
 	return 0, fmt.Errorf("%q is not a risk; write one of: %s", name, strings.Join(riskNames, ", "))
 }
 
-// Risk returns the risk of the most disruptive change. A plan that has only security findings counts as [RiskInPlace].
-func (p Plan) Risk() Risk {
-	risk := RiskNothing
-	for r := range p.Risks() {
-		if r == RiskSecurity {
-			r = RiskInPlace
+// Risk returns the highest of [Plan.Risks]. A plan that has only security findings counts as [RiskInPlace].
+func (p Plan) Risk() Risk { return highestRisk(p.Risks()) }
+
+func highestRisk(risks map[Risk]int) Risk {
+	highest := RiskNothing
+	for risk := range risks {
+		if risk == RiskSecurity {
+			risk = RiskInPlace
 		}
-		risk = max(risk, r)
+		highest = max(highest, risk)
 	}
-	return risk
+	return highest
 }
 
 // ImmediateRisk is like [Plan.Risk], but leaves out the later steps of an upgrade, which may wait for weeks.
@@ -85,43 +87,61 @@ func (p Plan) RiskLabel() string {
 	return p.Risk().String()
 }
 
-// Risks counts the plan's changes by risk. It includes the rollouts that addon updates will cause, and the groups whose
-// rolling update settings become more permissive, unless they roll anyway.
+// Risks returns every risk that the plan needs approvals for, with the number of its causes. It includes the rollouts that addon
+// updates will cause. A group has the risk of a roll also if its rolling update settings become more permissive, or if one of its node
+// labels is changed or removed.
 func (p Plan) Risks() map[Risk]int {
+	counts := p.risksWithoutLabels()
+
+	// Workloads select nodes by their labels, so they can lose their nodes although none is replaced.
+	for _, c := range p.Changes {
+		if c.overwritesNodeLabels() {
+			counts[rollRisk(c.Have)]++
+		}
+	}
+	return counts
+}
+
+// HasRiskOfLabels reports whether [Plan.Risk] would be lower if no node label were changed or removed.
+func (p Plan) HasRiskOfLabels() bool { return p.Risk() > highestRisk(p.risksWithoutLabels()) }
+
+func (p Plan) risksWithoutLabels() map[Risk]int {
 	p = p.WithAddonRolls()
 	hasControlPlane := p.hasExistingControlPlane()
 
 	counts := map[Risk]int{}
 	for _, c := range p.Changes {
-		risk := max(c.baseRisk(hasControlPlane), p.scaleInRisk(c))
-		counts[risk]++
-		if c.Member != nil { // a member replacement is destructive, but approval rules for quorum must apply too
-			counts[RiskQuorum]++
+		for _, risk := range p.listRisks(c, hasControlPlane) {
+			counts[risk]++
 		}
 	}
 
-	if p.Stops() { // every workload goes down, so approval rules for destructive changes apply too
+	if p.Stops() { // every workload goes down
 		counts[RiskDestructive]++
 	}
-	if slices.ContainsFunc(p.Changes, Change.RestoresEtcd) { // all etcd members and all workers are replaced, too
-		counts[RiskQuorum]++
+	if slices.ContainsFunc(p.Instances, func(instance topology.Instance) bool { return instance.Role != topology.ControlPlane }) {
 		counts[RiskRolling]++
 	}
 	if !p.UpgradeStep.IsLast() { // the later steps need no further commit, and replace every node
-		counts[RiskQuorum] = max(counts[RiskQuorum], 1)
-		counts[RiskRolling] = max(counts[RiskRolling], 1)
+		counts[RiskQuorum]++
+		counts[RiskRolling]++
 	}
 	if len(p.Security) > 0 {
 		counts[RiskSecurity] = len(p.Security)
 	}
 
 	for _, group := range p.relaxedGroups {
-		if p.Change(group.Ref()).Effect != Roll {
-			roll := Change{Effect: Roll, Want: group}
-			counts[roll.baseRisk(hasControlPlane)]++
-		}
+		counts[rollRisk(group)]++
 	}
 	return counts
+}
+
+// AffectsQuorum reports whether the plan stops, replaces, adds or removes etcd members. That is false for a plan that only needs the
+// approvals for [RiskQuorum], such as one that changes a label of the control plane, and for the later steps of an upgrade.
+func (p Plan) AffectsQuorum() bool {
+	p = p.WithAddonRolls()
+	hasControlPlane := p.hasExistingControlPlane()
+	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.affectsQuorum(hasControlPlane) })
 }
 
 // Risks returns all risks in ascending order.
@@ -129,14 +149,98 @@ func Risks() []Risk {
 	return []Risk{RiskNothing, RiskMetadata, RiskInPlace, RiskRolling, RiskQuorum, RiskDestructive, RiskSecurity}
 }
 
-// RiskOf returns the risk of one of the plan's changes.
+// RiskOf returns the highest risk of one of the plan's changes, which is its class as drift. A node label counts as a tag here.
 func (p Plan) RiskOf(c Change) Risk {
-	return max(c.baseRisk(p.hasExistingControlPlane()), p.scaleInRisk(c), p.addonRisk(c))
+	risks := p.listRisks(c, p.hasExistingControlPlane())
+	return max(slices.Max(risks), p.addonRisk(c))
 }
 
-// scaleInRisk returns RiskRolling if c gives an existing group a scaling policy or a shorter instance lifetime, because
-// AWS may then terminate its instances. Otherwise it returns RiskNothing.
-func (p Plan) scaleInRisk(c Change) Risk {
+// listRisks returns the risks of one change, which are at least one. hasControlPlane says whether the cluster already has a control
+// plane.
+func (p Plan) listRisks(c Change, hasControlPlane bool) []Risk {
+	if c.Effect == None || c.Effect == Forbid {
+		return []Risk{RiskNothing} // a forbidden change is never applied
+	}
+
+	var risks []Risk
+	if slices.ContainsFunc(c.Fields, FieldChange.isTag) {
+		risks = append(risks, RiskMetadata)
+	}
+	if c.changesInPlace() {
+		risks = append(risks, RiskInPlace)
+	}
+	if c.terminatesWorkers() || p.letsAWSTerminate(c) {
+		risks = append(risks, RiskRolling)
+	}
+	if c.affectsQuorum(hasControlPlane) {
+		risks = append(risks, RiskQuorum)
+	}
+	if c.Destroys() || slices.ContainsFunc(c.Fields, FieldChange.CutsAccess) {
+		risks = append(risks, RiskDestructive)
+	}
+
+	// What a group launches needs the same approvals, whether or not a node is replaced for it now.
+	if c.RestoresTemplate() {
+		risks = append(risks, rollRisk(c.Want))
+	}
+	return risks
+}
+
+// rollRisk returns the risk of replacing the nodes of a group.
+func rollRisk(group topology.Resource) Risk {
+	if isControlPlaneGroup(group) {
+		return RiskQuorum
+	}
+	return RiskRolling
+}
+
+// changesInPlace reports whether the change creates a resource, or changes or removes a setting other than a tag.
+func (c Change) changesInPlace() bool {
+	switch c.Effect {
+	case Create:
+		return true
+	case InPlace:
+		return !c.ChangesOnlyTags()
+	case Roll:
+		return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Effect == InPlace && !f.isTag() })
+	}
+	return settingKinds[c.Ref.Kind]
+}
+
+// ChangesOnlyTags reports whether the change leaves everything of an existing resource as it is but its tags.
+func (c Change) ChangesOnlyTags() bool {
+	return c.Effect == InPlace && len(c.Fields) > 0 && every(c.Fields, FieldChange.isTag)
+}
+
+// terminatesWorkers reports whether the change replaces or removes instances that run no etcd member.
+func (c Change) terminatesWorkers() bool {
+	if c.RestoresEtcd() || c.ReplacesKarpenterNodes() {
+		return true
+	}
+
+	removesInstances := c.Effect == Roll || c.Stops() || len(c.Old) > 0
+	return removesInstances && !c.hostsEtcdMember()
+}
+
+// affectsQuorum reports whether the change stops, replaces, adds or removes an etcd member. Creating the members of a new cluster,
+// which has no control plane yet, does not count.
+func (c Change) affectsQuorum(hasControlPlane bool) bool {
+	switch c.Effect {
+	case None, Forbid:
+		return false
+	case Create:
+		return hasControlPlane && c.hostsEtcdMember()
+	case InPlace:
+		return c.Stops() && c.hostsEtcdMember()
+	}
+	return c.hostsEtcdMember() || c.RestoresEtcd()
+}
+
+func (c Change) hostsEtcdMember() bool { return HostsEtcdMember(c.Want) || HostsEtcdMember(c.Have) }
+
+// letsAWSTerminate reports whether c gives an existing group a scaling policy, a shorter instance lifetime or another share of Spot
+// Instances. AWS may then terminate its instances.
+func (p Plan) letsAWSTerminate(c Change) bool {
 	var group topology.Ref
 	switch want := c.Want.(type) {
 	case topology.ScalingPolicy:
@@ -147,11 +251,7 @@ func (p Plan) scaleInRisk(c Change) Risk {
 			group = c.Ref
 		}
 	}
-
-	if group.IsZero() || c.Effect == Forbid || p.Change(group).Effect == Create {
-		return RiskNothing
-	}
-	return RiskRolling
+	return !group.IsZero() && p.Change(group).Effect != Create
 }
 
 // hasExistingControlPlane infers from the changes whether the cluster already has a control plane. There are two signs. An
@@ -185,61 +285,13 @@ func isEtcdVolume(r topology.Resource) bool {
 
 // Destroys reports whether the change deletes or replaces a resource that holds state, instances or addresses.
 func (c Change) Destroys() bool {
-	const hasControlPlane = false // it only matters for a creation
-	return c.Effect >= Replace && c.baseRisk(hasControlPlane) == RiskDestructive
+	removes := c.Effect == Replace || c.Effect == Delete || c.Effect == Retire
+	return removes && !settingKinds[c.Ref.Kind]
 }
 
 // CutsAccess reports whether the field detaches a load balancer, removes a permission, or cuts access to the API.
 func (f FieldChange) CutsAccess() bool {
 	return f.Reason.Is(condition.LoadBalancerDetached, condition.PermissionRemoved) || f.CutsAPIAccess()
-}
-
-// baseRisk returns the risk of the change on its own, without the rest of the plan. hasControlPlane says whether the cluster
-// already has a control plane, in which case creating an etcd member affects quorum.
-func (c Change) baseRisk(hasControlPlane bool) Risk {
-	stops := c.Stops() && c.Effect != Delete
-	switch {
-	case stops && isControlPlaneGroup(c.Have):
-		return RiskQuorum
-	case stops, c.ReplacesKarpenterNodes():
-		return RiskRolling
-	}
-	if c.Effect != Forbid && slices.ContainsFunc(c.Fields, FieldChange.CutsAccess) {
-		return RiskDestructive
-	}
-
-	// What a group launches needs the same approvals, whether or not a node is replaced for it now.
-	effect := c.Effect
-	if c.RestoresTemplate() {
-		effect = Roll
-	}
-
-	switch effect {
-	case None, Forbid:
-		return RiskNothing // a forbidden change is never applied
-	case Create:
-		if hasControlPlane && HostsEtcdMember(c.Want) {
-			return RiskQuorum
-		}
-		return RiskInPlace
-	case InPlace:
-		if len(c.Fields) > 0 && every(c.Fields, FieldChange.isTag) {
-			return RiskMetadata
-		}
-		return RiskInPlace
-	case Roll:
-		if isControlPlaneGroup(c.Want) {
-			return RiskQuorum
-		}
-		return RiskRolling
-	case Delete, Replace:
-		if settingKinds[c.Ref.Kind] {
-			return RiskInPlace
-		}
-		return RiskDestructive
-	default:
-		return RiskDestructive
-	}
 }
 
 func isControlPlaneGroup(r topology.Resource) bool {

@@ -1,9 +1,11 @@
 package diff
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -64,6 +66,157 @@ func TestTheRiskOfAPlanIsThatOfItsRiskiestChange(t *testing.T) {
 		if got := (Plan{Changes: c.changes}).Risk(); got != c.want {
 			t.Errorf("%s, in reverse order: risk = %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestAPlanHasEveryRiskOfEachChange(t *testing.T) {
+	workers := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker}
+	controlPlane := topology.AutoScalingGroup{Name: "master-a", Role: topology.ControlPlane}
+	bastions := topology.AutoScalingGroup{Name: "bastions", Role: topology.Bastion}
+	etcdVolume := topology.Volume{Name: "a.etcd-main", EtcdCluster: "main"}
+
+	template := FieldChange{Path: "template", Effect: Roll}
+	restoredTemplate := FieldChange{Path: "template", Effect: InPlace, Reason: condition.Of(condition.TemplateRestored)}
+	detachment := FieldChange{Path: "targetGroups", Effect: InPlace, Reason: condition.Of(condition.LoadBalancerDetached)}
+	size := FieldChange{Path: "max", Effect: InPlace}
+	stop := FieldChange{Path: stopField, Effect: InPlace}
+	costTag := FieldChange{Path: "tags[cost-center]", Have: `"1"`, Want: `"2"`, Effect: InPlace}
+	label := func(have, want string) FieldChange {
+		return FieldChange{Path: "tags[" + topology.TagLabelPrefix + "team]", Have: have, Want: want, Effect: InPlace}
+	}
+	update := func(effect Effect, resource topology.Resource, fields ...FieldChange) Plan {
+		return Plan{Changes: []Change{{Ref: resource.Ref(), Effect: effect, Want: resource, Have: resource, Fields: fields}}}
+	}
+	deletion := func(resource topology.Resource, old ...OldInstance) Plan {
+		return Plan{Changes: []Change{{Ref: resource.Ref(), Effect: Delete, Have: resource, Old: old}}}
+	}
+
+	for name, tc := range map[string]struct {
+		plan Plan
+
+		want          []Risk
+		affectsQuorum bool
+		isFromLabels  bool
+	}{
+		"a roll of workers that detaches a load balancer is still rolling": {
+			plan: update(Roll, workers, template, detachment),
+			want: []Risk{RiskInPlace, RiskRolling, RiskDestructive},
+		},
+		"such a roll of the control plane still affects quorum": {
+			plan:          update(Roll, controlPlane, template, detachment),
+			want:          []Risk{RiskInPlace, RiskQuorum, RiskDestructive},
+			affectsQuorum: true,
+		},
+		"deleting a worker group terminates its workers": {
+			plan: deletion(workers, OldInstance{Surplus: true}),
+			want: []Risk{RiskRolling, RiskDestructive},
+		},
+		"deleting an empty group terminates none": {
+			plan: deletion(workers),
+			want: []Risk{RiskDestructive},
+		},
+		"deleting a control-plane group affects quorum": {
+			plan:          deletion(controlPlane),
+			want:          []Risk{RiskQuorum, RiskDestructive},
+			affectsQuorum: true,
+		},
+		"replacing an etcd volume affects quorum": {
+			plan:          update(Replace, etcdVolume),
+			want:          []Risk{RiskQuorum, RiskDestructive},
+			affectsQuorum: true,
+		},
+		"deleting a cluster removes its members and its workers": {
+			plan:          Teardown(topologyWithOnly(etcdVolume), []topology.Instance{{Role: topology.Worker}}),
+			want:          []Risk{RiskRolling, RiskQuorum, RiskDestructive},
+			affectsQuorum: true,
+		},
+		"stopping the control plane affects quorum": {
+			plan:          update(InPlace, controlPlane, stop),
+			want:          []Risk{RiskInPlace, RiskQuorum, RiskDestructive},
+			affectsQuorum: true,
+		},
+		"a tag beside another field is still metadata": {
+			plan: update(InPlace, workers, costTag, size),
+			want: []Risk{RiskMetadata, RiskInPlace},
+		},
+		"a tag beside a roll is still metadata": {
+			plan: update(Roll, workers, costTag, template),
+			want: []Risk{RiskMetadata, RiskRolling},
+		},
+		"a cost tag stays cheap": {
+			plan: update(InPlace, controlPlane, costTag),
+			want: []Risk{RiskMetadata},
+		},
+		"a new label stays cheap": {
+			plan: update(InPlace, workers, label("", `"shop"`)),
+			want: []Risk{RiskMetadata},
+		},
+		"a changed label needs the approvals of a roll": {
+			plan:         update(InPlace, workers, label(`"shop"`, `"bank"`)),
+			want:         []Risk{RiskMetadata, RiskRolling},
+			isFromLabels: true,
+		},
+		"so does a removed label that had no value": {
+			plan:         update(InPlace, workers, label(`""`, "")),
+			want:         []Risk{RiskMetadata, RiskRolling},
+			isFromLabels: true,
+		},
+		"a label of the control plane needs the approvals for quorum, and does not affect it": {
+			plan:         update(InPlace, controlPlane, label(`"shop"`, "")),
+			want:         []Risk{RiskMetadata, RiskQuorum},
+			isFromLabels: true,
+		},
+		"a label adds nothing to a roll": {
+			plan: update(Roll, workers, template, label(`"shop"`, "")),
+			want: []Risk{RiskMetadata, RiskRolling},
+		},
+		"a bastion has no node to label": {
+			plan: update(InPlace, bastions, label(`"shop"`, "")),
+			want: []Risk{RiskMetadata},
+		},
+		"the template that the control plane already runs does not affect quorum": {
+			plan: update(InPlace, controlPlane, restoredTemplate),
+			want: []Risk{RiskInPlace, RiskQuorum},
+		},
+		"neither do its relaxed settings": {
+			plan: Plan{relaxedGroups: []topology.InstanceGroup{controlPlane}},
+			want: []Risk{RiskQuorum},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := slices.Sorted(maps.Keys(tc.plan.Risks())); !slices.Equal(got, tc.want) {
+				t.Errorf("risks = %v, want %v", got, tc.want)
+			}
+			if got := tc.plan.AffectsQuorum(); got != tc.affectsQuorum {
+				t.Errorf("AffectsQuorum() = %t, want %t", got, tc.affectsQuorum)
+			}
+			if got := tc.plan.HasRiskOfLabels(); got != tc.isFromLabels {
+				t.Errorf("HasRiskOfLabels() = %t, want %t", got, tc.isFromLabels)
+			}
+		})
+	}
+}
+
+func TestACostTagDoesNotOwnTheRiskOfALabelThatNodesAreLosing(t *testing.T) {
+	group := topology.AutoScalingGroup{Name: "nodes", Role: topology.Worker}
+	relabelTo := func(template string) Plan {
+		return Plan{Changes: []Change{{
+			Ref:            group.Ref(),
+			Effect:         InPlace,
+			Want:           group,
+			Have:           group,
+			Fields:         []FieldChange{{Path: RelabelField, Want: template, Effect: InPlace}},
+			OutdatedLabels: []string{topology.TagLabelPrefix + "team"},
+		}}}
+	}
+
+	own, pending := Attribute(relabelTo("with a cost tag"), relabelTo("without it"))
+
+	if got := own.Risk(); got != RiskInPlace {
+		t.Errorf("own risk = %s, want %s", got, RiskInPlace)
+	}
+	if got := pending.Risk(); got != RiskRolling {
+		t.Errorf("pending risk = %s, want %s", got, RiskRolling)
 	}
 }
 

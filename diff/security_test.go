@@ -162,3 +162,68 @@ func TestSecurityFindingsRedactOnlySecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestARestrictedNodeLabelIsASecurityChange(t *testing.T) {
+	const (
+		label = "node-restriction.kubernetes.io/pci"
+		tag   = "k8s.io/cluster-autoscaler/node-template/label/"
+	)
+
+	for name, tc := range map[string]struct {
+		// before and after are fields of the group, or of the Cluster if inCluster is set.
+		before, after string
+		inCluster     bool
+		want          string
+	}{
+		"it is added": {
+			after: "nodeLabels: {" + label + ": a}",
+			want:  "code on nodes: Nodes of nodes get the label " + label + "=a",
+		},
+		"it is added without a value": {
+			after: "nodeLabels: {" + label + `: ""}`,
+			want:  "code on nodes: Nodes of nodes get the label " + label + "=",
+		},
+		"it is changed": {
+			before: "nodeLabels: {" + label + ": a}",
+			after:  "nodeLabels: {" + label + ": b}",
+			want:   "code on nodes: Nodes of nodes get the label " + label + "=b",
+		},
+		"it is removed with all other labels": {
+			before: "nodeLabels: {" + label + ": a, team: shop}",
+			want:   "code on nodes: Nodes of nodes lose the label " + label,
+		},
+		"it is in a subdomain": {
+			after: "nodeLabels: {example.com." + label + ": a}",
+			want:  "code on nodes: Nodes of nodes get the label example.com." + label + "=a",
+		},
+		"a tag of the group sets it": {
+			after: "cloudLabels: {" + tag + label + ": a}",
+			want:  "code on nodes: Nodes of nodes get the label " + label + "=a",
+		},
+		"a tag of the cluster no longer sets it": {
+			before:    "cloudLabels: {" + tag + "example.com." + label + ": a}",
+			inCluster: true,
+			want:      "code on nodes: All nodes lose the label example.com." + label,
+		},
+		"another label changes beside it": {
+			before: "nodeLabels: {" + label + ": a, team: shop}",
+			after:  "nodeLabels: {" + label + ": a, team: bank}",
+		},
+		"a tag with its name sets no label": {
+			after: "cloudLabels: {" + label + ": a}",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			manifestsWith := func(fields string) Manifests {
+				if tc.inCluster {
+					return Manifests{Documents: []string{withSpec(t, securedCluster, "channel: stable, "+fields), securedGroup}}
+				}
+				return Manifests{Documents: []string{securedCluster, withSpec(t, securedGroup, "role: Node, "+fields)}}
+			}
+
+			if got := summarizeFindings(manifestsWith(tc.before), manifestsWith(tc.after)); got != tc.want {
+				t.Errorf("findings = %q, want %q", got, tc.want)
+			}
+		})
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/topology"
 )
 
 // This file has the checks that [securityRules] refers to. Each returns the summary of a finding, or "" if an edit is safe.
@@ -153,6 +155,20 @@ func usesNewImage(e fieldEdit) string {
 		image = slices.Concat(image[:head], []rune{'…'}, image[len(image)-tail:])
 	}
 	return "Nodes boot another image: " + string(image)
+}
+
+// changesRestrictedLabel returns a summary of any edit of a node label, or of the tag that stands for it.
+func changesRestrictedLabel(e fieldEdit) string {
+	label := strings.TrimPrefix(e.path[len(e.path)-1], topology.TagLabelPrefix)
+	nodes := "All nodes"
+	if e.owner != "" {
+		nodes = "Nodes of " + e.owner
+	}
+
+	if e.after == nil {
+		return nodes + " lose the label " + label
+	}
+	return fmt.Sprintf("%s get the label %s=%v", nodes, label, e.after)
 }
 
 // etcdTuning matches the environment variables that only tune etcd or its backups.

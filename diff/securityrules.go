@@ -357,6 +357,16 @@ var securityRules = []securityRule{
 		category: codeOnNodes,
 		check:    unlessOneOf(nil),
 	},
+	// No kubelet can give itself such a label, so clusters use them to keep sensitive pods on certain nodes.
+	{
+		kinds: kopsKinds,
+		paths: []string{
+			"spec.nodeLabels[{,*.}node-restriction.kubernetes.io/*]",
+			"spec.cloudLabels[k8s.io/cluster-autoscaler/node-template/label/{,*.}node-restriction.kubernetes.io/*]",
+		},
+		category: codeOnNodes,
+		check:    changesRestrictedLabel,
+	},
 	{
 		kinds:    []string{kindCluster},
 		paths:    []string{"spec.etcdClusters.*.manager.env"},

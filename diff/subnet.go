@@ -3,7 +3,9 @@ package diff
 import "github.com/quorate/quorate/condition"
 
 var subnetFields = []fieldComparator{
-	forbidChanges(condition.Of(condition.SubnetImmutable), "vpc", "zone", "cidr"),
+	forbidChanges(condition.Of(condition.AnotherVPC, "what", "a subnet"), "vpc"),
+	forbidChanges(condition.Of(condition.SubnetImmutable, "field", "zone"), "zone"),
+	forbidChanges(condition.Of(condition.SubnetImmutable, "field", "cidr"), "cidr"),
 	classifyField("ipv6CIDR", classifyIPv6CIDR),
 	compareFields(InPlace, "assignIPv6", "dns64", "hostnameType", "resourceNameA", "resourceNameAAAA"),
 	missingTags,
@@ -15,5 +17,5 @@ func classifyIPv6CIDR(_, have string) (Effect, condition.Condition) {
 	if have == "" {
 		return InPlace, condition.Condition{}
 	}
-	return Forbid, condition.Of(condition.SubnetImmutable)
+	return Forbid, condition.Of(condition.SubnetImmutable, "field", "ipv6CIDR")
 }

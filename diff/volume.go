@@ -16,11 +16,11 @@ const volumeKeptReason = "Quorate keeps etcd volumes, so that a member that is a
 var volumeFields = []fieldComparator{
 	forbidChanges(condition.Of(condition.EtcdVolumeReassigned), "etcdCluster", "member"),
 	classifyField("members", classifyMemberList),
-	forbidChanges(condition.Of(condition.VolumeImmutable), "zone"),
+	forbidChanges(condition.Of(condition.VolumeImmutable, "field", "the subnets of its group, and instanceGroup"), "zone"),
 	compareFields(InPlace, "type"),
 	classifyField("sizeGiB", classifyVolumeSize),
 	compareFields(InPlace, "iops", "throughput"),
-	forbidChanges(condition.Of(condition.VolumeImmutable), "encrypted"),
+	forbidChanges(condition.Of(condition.VolumeImmutable, "field", "encryptedVolume"), "encrypted"),
 	compareWith(kmsKeyChange),
 	exactTags,
 }
@@ -47,7 +47,7 @@ func kmsKeyChange(want, have topology.Volume) []FieldChange {
 		Have:   have.KMSKey,
 		Want:   key,
 		Effect: Forbid,
-		Reason: condition.Of(condition.VolumeImmutable),
+		Reason: condition.Of(condition.VolumeImmutable, "field", "kmsKeyId"),
 	}}
 }
 

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -66,7 +65,7 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 				Cluster: cluster,
 				Digest:  east.set.clusters[cluster].want.SpecDigest,
 				Commit:  env.branch.head.Hash,
-				Risk:    diff.RiskQuorum,
+				Needs:   rules.QuorumSlot,
 			})
 			if got.Reason.MessageID != c.want || (got.Answer == rules.Proceed) != (c.want == "") {
 				t.Errorf("decision = %s: %s, want the code %q", got.Answer, got.Reason, c.want)

@@ -41,7 +41,14 @@ const seeBlockers = "⚠ would not finish now: see Blockers"
 
 // riskLines returns the lines of the Risk row. They repeat the warnings from later rows that a reviewer must not miss.
 func (p Plan) riskLines() []string {
-	lines := []string{p.riskLine()}
+	var lines []string
+	if len(p.Security) > 0 {
+		lines = append(lines, fmt.Sprintf("⚠ %s, %s: review the security changes below", diff.RiskSecurity, p.Risk))
+	}
+	if len(p.Security) == 0 || p.HasRiskOfLabels {
+		lines = append(lines, p.riskLine())
+	}
+
 	if p.Irreversible() {
 		lines = append(lines, "⚠ cannot be undone")
 	}
@@ -55,8 +62,8 @@ func (p Plan) riskLine() string {
 	switch {
 	case p.Risk == diff.RiskNothing:
 		return ""
-	case len(p.Security) > 0:
-		return fmt.Sprintf("⚠ %s, %s: review the security changes below", diff.RiskSecurity, p.Risk)
+	case p.HasRiskOfLabels:
+		return fmt.Sprintf("%s: a node label is changed or removed, which replaces no node but needs the approvals of a roll", p.Risk)
 	case p.anyChange(replacesMember):
 		return fmt.Sprintf("%s, %s: etcd members get empty volumes", p.Risk, diff.RiskQuorum)
 	case p.Risk == diff.RiskInPlace && p.anyChange(relabelsInstances):
@@ -330,7 +337,8 @@ func (p Plan) securityLines() []string {
 // accessLine returns the text of the Security row for a plan without security findings. It returns "" for any other plan.
 func (p Plan) accessLine() string {
 	controlsAccess := func(c diff.Change) bool {
-		return c.Ref.Kind == topology.KindSecurityGroupRule || c.Ref.Kind == topology.KindIAMRole
+		grantsAccess := c.Ref.Kind == topology.KindSecurityGroupRule || c.Ref.Kind == topology.KindIAMRole
+		return grantsAccess && !c.ChangesOnlyTags()
 	}
 
 	switch {

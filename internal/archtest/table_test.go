@@ -337,7 +337,7 @@ var importRules = map[string]importRule{
 		"it receives webhooks in the format of each Git host, and does not depend on their consumers",
 	},
 	"sync/promotion": {
-		[]string{"condition", "desired", "diff", "sync/rules", "sync/git/gitrepo", "sync/state"},
+		[]string{"condition", "desired", "sync/rules", "sync/git/gitrepo", "sync/state"},
 		"it tracks how far a change has been promoted, and does not depend on the reconcile",
 	},
 	"sync/rules": {

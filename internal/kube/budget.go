@@ -67,6 +67,14 @@ func budgetBlockReason(budget policyv1.PodDisruptionBudget) (reason string, neve
 		status.CurrentHealthy, status.ExpectedPods, status.DesiredHealthy), false
 }
 
+// letsUnreadyPodsGo reports whether the eviction API evicts a pod that is not ready even while its budget allows no disruption.
+func letsUnreadyPodsGo(budget policyv1.PodDisruptionBudget) bool {
+	if policy := budget.Spec.UnhealthyPodEvictionPolicy; policy != nil && *policy == policyv1.AlwaysAllow {
+		return true
+	}
+	return budget.Status.DesiredHealthy > 0 && budget.Status.CurrentHealthy >= budget.Status.DesiredHealthy
+}
+
 // withoutBudget returns those of the named pods that no PodDisruptionBudget covers. Budgets that cannot be listed cover none.
 func (c Cluster) withoutBudget(ctx context.Context, cache *DrainCache, pods []corev1.Pod, names []string) []string {
 	if len(names) == 0 {

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/kubectl/pkg/util/podutils"
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -42,6 +43,9 @@ func (b DrainBlocker) String() string {
 type NodeGroup struct {
 	Nodes    []Node
 	Settings topology.RollingUpdate
+	// Damaged has the instance IDs of the nodes that a revert or a fix replaces before all others. The successors of their unready
+	// pods are expected to become ready.
+	Damaged map[string]bool
 }
 
 // DryRunDrain finds what would block draining the nodes one at a time, and changes nothing. It returns the blockers of each
@@ -57,6 +61,8 @@ func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]Drain
 		return nil, err
 	}
 
+	budgets = withoutRecovering(budgets, slices.Concat(pods...))
+
 	blockers := make([][]DrainBlocker, len(groups))
 	for i, group := range groups {
 		blockers[i] = findDrainBlockers(pods[i], budgets, group.Settings)
@@ -69,8 +75,34 @@ type eviction struct {
 	name      string // NAMESPACE/NAME of the pod
 	unmanaged bool
 	budgets   []string
+	// pending is set for a pod that has not started, and onDamagedNode for one on a node in [NodeGroup.Damaged].
+	ready, pending, onDamagedNode bool
 	// doNotDisrupt is set while Karpenter's annotation protects the pod.
 	doNotDisrupt bool
+}
+
+// bypasses reports whether the eviction API evicts the pod even while its budget allows no disruption.
+func (pod eviction) bypasses(budget policyv1.PodDisruptionBudget) bool {
+	return pod.pending || (!pod.ready && letsUnreadyPodsGo(budget))
+}
+
+// withoutRecovering leaves out the budgets that allow a disruption again once the unready pods on damaged nodes are replaced.
+func withoutRecovering(budgets []policyv1.PodDisruptionBudget, pods []eviction) []policyv1.PodDisruptionBudget {
+	damaged := slices.DeleteFunc(pods, func(pod eviction) bool { return !pod.onDamagedNode })
+
+	return slices.DeleteFunc(budgets, func(budget policyv1.PodDisruptionBudget) bool {
+		var replaced int32
+		for _, pod := range damaged {
+			if slices.Contains(pod.budgets, budgetName(budget)) && pod.bypasses(budget) {
+				replaced++
+			}
+		}
+		return replaced > 0 && budget.Status.CurrentHealthy+replaced > budget.Status.DesiredHealthy
+	})
+}
+
+func budgetName(budget policyv1.PodDisruptionBudget) string {
+	return budget.Namespace + "/" + budget.Name
 }
 
 // listEvictions returns the pods that a drain would evict, by the index of their group.
@@ -87,14 +119,21 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 	evictions := make([][]eviction, len(groups))
 	selector := podSelectorFor(slices.Collect(maps.Keys(nodes)))
 	err := listEach(ctx, c.api.CoreV1().Pods(metav1.NamespaceAll).List, selector, func(pod *corev1.Pod) {
-		if i, drained := groupOf[pod.Spec.NodeName]; drained && needsEviction(*pod) {
-			evictions[i] = append(evictions[i], eviction{
-				name:         namespacedName(*pod),
-				unmanaged:    metav1.GetControllerOf(pod) == nil,
-				budgets:      budgets.budgetsCovering(*pod),
-				doNotDisrupt: refusesDisruption(*pod, nodes[pod.Spec.NodeName], c.now()),
-			})
+		i, drained := groupOf[pod.Spec.NodeName]
+		if !drained || !needsEviction(*pod) {
+			return
 		}
+
+		node := nodes[pod.Spec.NodeName]
+		evictions[i] = append(evictions[i], eviction{
+			name:          namespacedName(*pod),
+			unmanaged:     metav1.GetControllerOf(pod) == nil,
+			ready:         podutils.IsPodReady(pod),
+			onDamagedNode: groups[i].Damaged[node.Instance],
+			doNotDisrupt:  refusesDisruption(*pod, node, c.now()),
+			budgets:       budgets.budgetsCovering(*pod),
+			pending:       pod.Status.Phase == corev1.PodPending,
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list the pods that a drain would evict: %w", err)
@@ -124,7 +163,7 @@ func needsEviction(pod corev1.Pod) bool {
 // no disruption. Permanent blockers come first.
 func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, settings topology.RollingUpdate) []DrainBlocker {
 	var blockers []DrainBlocker
-	covered := map[string][]string{} // budget → pods
+	covered := map[string][]eviction{} // budget → pods
 	for _, pod := range pods {
 		if pod.unmanaged && !settings.Unmanaged {
 			blockers = append(blockers, DrainBlocker{
@@ -137,7 +176,7 @@ func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, 
 			blockers = append(blockers, DrainBlocker{Pods: []string{pod.name}, Reason: doNotDisruptReason})
 		}
 
-		if len(pod.budgets) > 1 {
+		if len(pod.budgets) > 1 && !pod.pending {
 			names := strings.Join(pod.budgets, " and ")
 			blockers = append(blockers, DrainBlocker{
 				Pods:      []string{pod.name},
@@ -147,7 +186,7 @@ func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, 
 			continue
 		}
 		for _, budget := range pod.budgets {
-			covered[budget] = append(covered[budget], pod.name)
+			covered[budget] = append(covered[budget], pod)
 		}
 	}
 
@@ -166,15 +205,23 @@ func sortRank(blocker DrainBlocker) int {
 	return 1
 }
 
-// budgetBlockers returns a blocker for each budget that allows no disruption and covers a pod to evict. covered maps each
-// budget's NAMESPACE/NAME to those pods.
-func budgetBlockers(budgets []policyv1.PodDisruptionBudget, covered map[string][]string) []DrainBlocker {
+// budgetBlockers returns a blocker for each budget that refuses an eviction. covered maps each budget's NAMESPACE/NAME to the pods
+// to evict that it covers.
+func budgetBlockers(budgets []policyv1.PodDisruptionBudget, covered map[string][]eviction) []DrainBlocker {
 	var blockers []DrainBlocker
 	for _, budget := range budgets {
-		name := budget.Namespace + "/" + budget.Name
-		if reason, never := budgetBlockReason(budget); reason != "" && len(covered[name]) > 0 {
-			slices.Sort(covered[name])
-			blockers = append(blockers, DrainBlocker{Budget: name, Pods: covered[name], Permanent: never, Reason: reason})
+		name := budgetName(budget)
+
+		var protected []string
+		for _, pod := range covered[name] {
+			if !pod.bypasses(budget) {
+				protected = append(protected, pod.name)
+			}
+		}
+
+		if reason, never := budgetBlockReason(budget); reason != "" && len(protected) > 0 {
+			slices.Sort(protected)
+			blockers = append(blockers, DrainBlocker{Budget: name, Pods: protected, Permanent: never, Reason: reason})
 		}
 	}
 	return blockers

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -15,8 +14,8 @@ type Request struct {
 	Cluster string
 	Digest  string // the SpecDigest of the planned manifests
 	Commit  string
-	// Risk is the most dangerous class of effect in the plan, such as rolling or destructive.
-	Risk diff.Risk
+	// Needs is the slot that the plan needs.
+	Needs rules.Slot
 	// DestroyCount is how many resources the plan deletes or replaces, and Resources is how many the cluster has.
 	DestroyCount, Resources int
 	// DeletesCluster is true if the plan deletes the cluster.
@@ -48,7 +47,7 @@ func (p *Promotion) Decide(request Request) rules.Verdict {
 		return rules.Verdict{Answer: rules.Refuse, Reason: why}
 	}
 
-	if request.Risk == diff.RiskNothing {
+	if request.Needs == rules.NoSlot {
 		return rules.Verdict{Answer: rules.Proceed}
 	}
 	return p.admit(cluster, request)
@@ -66,14 +65,14 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 	// After the record was lost, several clusters may claim one slot.
 	state := own.describe(cluster)
 	if state.Begun && state.AdmittedAt.IsZero() {
-		state.Slot = diff.RiskNothing
+		state.Slot = rules.NoSlot
 	}
 
 	verdict := p.book.Rules.Decide(rules.Request{
 		Now:            now,
 		ClusterState:   state,
 		Others:         others,
-		Risk:           request.Risk,
+		Needs:          request.Needs,
 		Overridden:     request.Overridden,
 		DestroyCount:   request.DestroyCount,
 		Resources:      request.Resources,
@@ -84,7 +83,10 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		return verdict
 	}
 
-	own.Risk = max(request.Risk, own.Risk)
+	// The quorum's slot is kept until the whole change has been validated.
+	if own.Slot != rules.QuorumSlot {
+		own.Slot = request.Needs
+	}
 	if !request.Partial {
 		own = own.withAdmission(cluster.Digest, others, now)
 		delete(p.blocked, cluster.Name)
@@ -117,7 +119,7 @@ func (p *Promotion) describeOtherClusters(except string) []rules.ClusterState {
 	// A commit that makes a cluster's manifests unreadable neither frees its slot nor hides its failure. Its work cannot continue.
 	for _, name := range slices.Sorted(maps.Keys(p.progress)) {
 		recorded := p.progress[name]
-		concernsOthers := recorded.Risk > diff.RiskNothing || recorded.UnhealthyReason != ""
+		concernsOthers := recorded.Slot != rules.NoSlot || recorded.UnhealthyReason != ""
 		if concernsOthers && !p.isReadable(name) {
 			other := recorded.describe(Cluster{Name: name, Path: recorded.Path})
 			other.NeedsPerson = true

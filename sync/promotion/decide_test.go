@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/rules"
@@ -44,12 +43,12 @@ func (c *company) publishHead() {
 	c.SetHead(gitrepo.Commit{}, book, clusters)
 }
 
-func (c *company) ask(name string, risk diff.Risk) condition.Condition {
-	return c.Decide(Request{Cluster: name, Digest: c.digests[name], Risk: risk}).Reason
+func (c *company) ask(name string, slot rules.Slot) condition.Condition {
+	return c.Decide(Request{Cluster: name, Digest: c.digests[name], Needs: slot}).Reason
 }
 
-func (c *company) begin(name string, risk diff.Risk) {
-	if wait := c.ask(name, risk); wait.IsSet() {
+func (c *company) begin(name string, slot rules.Slot) {
+	if wait := c.ask(name, slot); wait.IsSet() {
 		c.t.Fatalf("%s cannot begin: %s", name, wait)
 	}
 }
@@ -75,11 +74,11 @@ func commit(name string) event {
 
 func prodBegins(c *company) {
 	commit(prod)(c)
-	c.begin(prod, diff.RiskQuorum)
+	c.begin(prod, rules.QuorumSlot)
 }
 
 func rolls(name string) event {
-	return func(c *company) { c.begin(name, diff.RiskRolling) }
+	return func(c *company) { c.begin(name, rules.OrdinarySlot) }
 }
 
 func reports(name string, outcome Outcome) event {
@@ -105,11 +104,11 @@ func pauses(name string) event { return reports(name, Outcome{Paused: true, Obst
 func works(name string) event { return reports(name, Outcome{AtWork: true}) }
 
 func waits(name string) event {
-	return reports(name, Outcome{Begun: true, Risk: diff.RiskQuorum, WaitsForOthers: true})
+	return reports(name, Outcome{Begun: true, Needs: rules.QuorumSlot, WaitsForOthers: true})
 }
 
 func finishesNode(name string) event {
-	return reports(name, Outcome{Begun: true, Risk: diff.RiskQuorum, WaitsForOthers: true, AtWork: true})
+	return reports(name, Outcome{Begun: true, Needs: rules.QuorumSlot, WaitsForOthers: true, AtWork: true})
 }
 
 func TestWhichClusterGoesNext(t *testing.T) {
@@ -282,7 +281,7 @@ func TestWhichClusterGoesNext(t *testing.T) {
 					time.Sleep(time.Minute)
 				}
 
-				if got := c.ask(tc.asks, diff.RiskQuorum); got.MessageID != tc.wantWait {
+				if got := c.ask(tc.asks, rules.QuorumSlot); got.MessageID != tc.wantWait {
 					t.Errorf("%s waits for %q (%s), want %q", tc.asks, got.MessageID, got, tc.wantWait)
 				}
 			})

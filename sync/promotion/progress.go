@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -28,8 +27,8 @@ type progress struct {
 	// rules let them begin, or zero if the record of that was lost.
 	Busy       string    `json:"applyingDigest,omitempty"`
 	AdmittedAt time.Time `json:"admittedAt,omitzero"`
-	// Risk is the highest risk of any plan since the cluster took its slot. It is zero if it holds none.
-	Risk diff.Risk `json:"risk,omitempty"`
+	// Slot is the one that the cluster holds.
+	Slot rules.Slot `json:"slot,omitempty"`
 
 	// NeedsPerson and Obstacle are those of the last [Outcome].
 	NeedsPerson bool   `json:"needsPerson,omitempty"`
@@ -47,7 +46,7 @@ func (p progress) describe(cluster Cluster) rules.ClusterState {
 		UpToDate:        isReadable && p.Digest == cluster.Digest,
 		Begun:           isReadable && p.Busy == cluster.Digest,
 		AdmittedAt:      p.AdmittedAt,
-		Slot:            p.Risk,
+		Slot:            p.Slot,
 		NeedsPerson:     p.NeedsPerson,
 		Obstacle:        p.Obstacle,
 		Failed:          p.Failed,
@@ -84,8 +83,8 @@ type Outcome struct {
 	Cluster, Digest string
 	// Done is true if nothing is left to change or to validate. Applied is also true if only drift or routine replacements are left.
 	Done, Applied bool
-	// Risk and Begun are as in [Request]. They stand in for a lost record.
-	Risk  diff.Risk
+	// Needs and Begun are as in [Request]. They stand in for a lost record.
+	Needs rules.Slot
 	Begun bool
 
 	// AtWork is true if the reconcile has applied a plan, or is finishing a node although its plan is blocked.
@@ -141,7 +140,7 @@ func (p *Promotion) Record(outcome Outcome) []string {
 // isEquivalentForOthers reports whether p and q lead to the same verdicts for all other clusters.
 func (p progress) isEquivalentForOthers(q progress) bool {
 	sameHealth := (p.UnhealthyReason == "") == (q.UnhealthyReason == "") && p.Healthy.Equal(q.Healthy)
-	sameActivity := p.Busy == q.Busy && p.Risk == q.Risk
+	sameActivity := p.Busy == q.Busy && p.Slot == q.Slot
 	sameObstacle := (p.Obstacle == "") == (q.Obstacle == "") && p.NeedsPerson == q.NeedsPerson && p.Failed == q.Failed
 	return p.Digest == q.Digest && sameHealth && sameActivity && sameObstacle
 }
@@ -153,7 +152,7 @@ func rebuildProgress(outcome Outcome) progress {
 		rebuilt.Busy = outcome.Digest
 	}
 	if outcome.Begun || outcome.AtWork {
-		rebuilt.Risk = outcome.Risk
+		rebuilt.Slot = outcome.Needs
 	}
 	return rebuilt
 }
@@ -184,7 +183,7 @@ func (p progress) withWork(outcome Outcome) progress {
 	// ask for a new admission, so the lack of one must not hand its change to the next cluster.
 	mustYield := outcome.WaitsForOthers || (p.Busy == "" && !outcome.Paused)
 	if outcome.Done || (mustYield && !outcome.AtWork) {
-		p.Risk = diff.RiskNothing
+		p.Slot = rules.NoSlot
 	}
 	return p
 }

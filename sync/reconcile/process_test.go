@@ -68,6 +68,8 @@ type serviceProcess struct {
 	// reconciling is set during a reconcile. Only then do rewriteResponse and latePause apply, because the service also polls the
 	// pause while the test changes them.
 	reconciling atomic.Bool
+	// beforeRequest, if set, is called with the path and the body of each request to the region.
+	beforeRequest func(request string)
 	// rewriteResponse, if set, rewrites the body of each response from the region.
 	rewriteResponse func(body string) string
 
@@ -115,6 +117,14 @@ func (proc *serviceProcess) RoundTrip(request *http.Request) (response *http.Res
 	}
 	if request.Body == nil {
 		request.Body = http.NoBody // as an HTTP server would
+	}
+	if proc.beforeRequest != nil {
+		body, err := io.ReadAll(request.Body)
+		if err != nil {
+			return nil, err
+		}
+		request.Body = io.NopCloser(bytes.NewReader(body))
+		proc.beforeRequest(request.URL.Path + " " + string(body))
 	}
 	if request.Method == http.MethodPut && strings.Contains(request.URL.Path, "/.quorate/") && proc.regionFor(request) == proc.region {
 		proc.stateWrites.Add(1)

@@ -95,7 +95,7 @@ func (run reconcileRun) findGrowth(planned planning.Planned, verdict *rules.Verd
 		return nil
 	}
 
-	// Only invalid rules and a newer commit block a request without a risk.
+	// Only invalid rules and a newer commit block a request that needs no slot.
 	request := promotion.Request{Cluster: run.Cluster.Name, Digest: run.Cluster.SpecDigest, Commit: run.Commit}
 	if run.Source.EvaluateRules(request).Answer != rules.Proceed {
 		return nil
@@ -139,9 +139,9 @@ func (run reconcileRun) evaluateRules(planned planning.Planned, overridden bool)
 // describePlan returns what the rules need to know of a plan.
 func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request {
 	plan := planned.Plan
-	risk := plan.ImmediateRisk()
+	slot := chooseSlot(plan)
 	if planned.OnlyAddsCapacity() {
-		risk = diff.RiskNothing // only invalid rules block such a plan
+		slot = rules.NoSlot // only invalid rules block such a plan
 	}
 
 	destructive := slices.DeleteFunc(slices.Clone(plan.Changes), func(change diff.Change) bool { return !change.Destroys() })
@@ -149,10 +149,21 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 		Cluster:        run.Cluster.Name,
 		Digest:         run.Cluster.SpecDigest,
 		Commit:         run.Commit,
-		Risk:           risk,
+		Needs:          slot,
 		DestroyCount:   len(destructive),
 		Resources:      planned.State.Topology.Len(),
 		DeletesCluster: plan.IsTeardown(),
 		Begun:          hasBegun(planned, run.Cluster),
 	}
+}
+
+// chooseSlot returns the slot that a plan needs under the limits on concurrent changes.
+func chooseSlot(plan diff.Plan) rules.Slot {
+	switch {
+	case plan.AffectsQuorum():
+		return rules.QuorumSlot
+	case plan.ImmediateRisk() != diff.RiskNothing:
+		return rules.OrdinarySlot
+	}
+	return rules.NoSlot
 }

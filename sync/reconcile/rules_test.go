@@ -155,3 +155,38 @@ func TestWhenWorkersGrowDespiteAnotherGroupsRefusal(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAChangeOfEtcdMembersNeedsTheSlotOfAQuorum(t *testing.T) {
+	workers := topology.AutoScalingGroup{Name: "web", Role: topology.Worker}
+	controlPlane := topology.AutoScalingGroup{Name: "master-a", Role: topology.ControlPlane}
+	removedLabel := diff.FieldChange{Path: "tags[" + topology.TagLabelPrefix + "team]", Have: `"shop"`, Effect: diff.InPlace}
+
+	for name, tc := range map[string]struct {
+		plan diff.Plan
+		want rules.Slot
+	}{
+		"an empty plan needs none": {
+			want: rules.NoSlot,
+		},
+		"a worker group is deleted": {
+			plan: diff.Plan{Changes: []diff.Change{{Effect: diff.Delete, Have: workers, Old: []diff.OldInstance{{Surplus: true}}}}},
+			want: rules.OrdinarySlot,
+		},
+		"the control plane loses a label": {
+			plan: diff.Plan{Changes: []diff.Change{
+				{Effect: diff.InPlace, Want: controlPlane, Have: controlPlane, Fields: []diff.FieldChange{removedLabel}},
+			}},
+			want: rules.OrdinarySlot,
+		},
+		"the control plane rolls": {
+			plan: diff.Plan{Changes: []diff.Change{{Effect: diff.Roll, Want: controlPlane, Have: controlPlane}}},
+			want: rules.QuorumSlot,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := (reconcileRun{}).describePlan(planning.Planned{Plan: tc.plan}).Needs; got != tc.want {
+				t.Errorf("slot = %q, want %q", got, tc.want)
+			}
+		})
+	}
+}

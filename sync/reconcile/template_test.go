@@ -3,6 +3,7 @@
 package reconcile_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
@@ -111,6 +113,11 @@ func TestAFixReachesTwoDeadNodes(t *testing.T) {
 					n.wantReported(id)
 					n.commitManifest(withConfirmation(large, id), "confirm")
 				}
+				n.until("the plan that replaces a dead node does not wait for quorum", time.Hour, func() bool {
+					plan := n.last.Planned.Render()
+					isBlocked := strings.Contains(fmt.Sprint(render.Summarize(plan).Rows), "Blockers")
+					return plan.Rollout.QuorumLost && !isBlocked
+				})
 				n.until("all members are up", time.Hour, func() bool { return strings.Contains(n.sim.describeLosses(), "6 of 6") })
 				if n.controlPlaneInstances()[2] != before[2] {
 					t.Error("the last working node was replaced first")

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 )
 
 // A Request is the input of [Rules.Decide]: the facts about one change to one cluster.
@@ -13,8 +12,8 @@ type Request struct {
 	// ClusterState is that of the cluster which asks.
 	ClusterState
 
-	// Risk is the most dangerous class of effect in the change, such as rolling or destructive.
-	Risk diff.Risk
+	// Needs is the slot that the change needs.
+	Needs Slot
 	// Overridden is true if the change need not wait for a window, a freeze or the order of environments.
 	Overridden bool
 
@@ -25,6 +24,19 @@ type Request struct {
 	// DeletesCluster is true if the change deletes the whole cluster by annotation.
 	DeletesCluster bool
 }
+
+// A Slot says which limits on concurrent changes a change counts against. Its value is stored.
+type Slot string
+
+// The slots.
+const (
+	// NoSlot is for a cluster that is not at work, and for a plan that no rule blocks.
+	NoSlot Slot = ""
+	// OrdinarySlot counts against atOnce.
+	OrdinarySlot Slot = "ordinary"
+	// QuorumSlot counts against atOnce and quorumAtOnce.
+	QuorumSlot Slot = "quorum"
+)
 
 // ClusterState is what the rules on order and concurrency know of a cluster.
 type ClusterState struct {
@@ -41,8 +53,8 @@ type ClusterState struct {
 	// not known.
 	Begun      bool
 	AdmittedAt time.Time
-	// Slot is the risk with which the cluster counts against the limits on concurrent changes, or [diff.RiskNothing].
-	Slot diff.Risk
+	// Slot is the one that the cluster holds.
+	Slot Slot
 
 	// NeedsPerson is true if the cluster's last reconcile could not continue its work.
 	NeedsPerson bool
@@ -115,7 +127,7 @@ func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
 //
 // It is the only function that says which cluster goes next. order.go explains why its waits cannot form a circle.
 func (r Rules) Decide(request Request) Verdict {
-	if request.Risk == diff.RiskNothing {
+	if request.Needs == NoSlot {
 		return proceed
 	}
 

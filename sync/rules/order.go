@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -231,13 +230,13 @@ func (l concurrencyLimit) check() Verdict {
 func (e evaluation) concurrencyLimits() []concurrencyLimit {
 	var limits []concurrencyLimit
 
-	holdsSlot := func(other ClusterState) bool { return other.Slot > diff.RiskNothing }
+	holdsSlot := func(other ClusterState) bool { return other.Slot != NoSlot }
 
 	// A peer that was interrupted continues first. Otherwise more clusters than the limit would be half changed.
 	goesLast := !e.Begun && !e.Overridden
 	goesFirst := func(peer ClusterState) bool { return holdsSlot(peer) || (peer.Begun && goesLast) }
 
-	if e.Slot == diff.RiskNothing {
+	if e.Slot == NoSlot {
 		limits = append(limits,
 			concurrencyLimit{
 				most:        e.rules.MaxConcurrent,
@@ -254,11 +253,11 @@ func (e evaluation) concurrencyLimits() []concurrencyLimit {
 		)
 	}
 
-	if e.Risk >= diff.RiskQuorum && e.Slot < diff.RiskQuorum {
+	if e.Needs == QuorumSlot && e.Slot != QuorumSlot {
 		limits = append(limits, concurrencyLimit{
 			most:        e.rules.MaxConcurrentQuorum,
 			among:       e.Others,
-			counts:      func(other ClusterState) bool { return other.Slot >= diff.RiskQuorum },
+			counts:      func(other ClusterState) bool { return other.Slot == QuorumSlot },
 			description: formatCount(e.rules.MaxConcurrentQuorum, "quorum-affecting change"),
 		})
 	}

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/testsize"
 )
 
@@ -23,7 +22,7 @@ func listStates() []ClusterState {
 
 	states := []ClusterState{{Unobserved: true}}
 	for _, state := range stages {
-		for _, state.Slot = range []diff.Risk{diff.RiskNothing, diff.RiskRolling, diff.RiskQuorum} {
+		for _, state.Slot = range []Slot{NoSlot, OrdinarySlot, QuorumSlot} {
 			unhealthy, halted := state, state
 			unhealthy.UnhealthyReason = "a node is down"
 			halted.NeedsPerson = true
@@ -41,11 +40,11 @@ func settleWaits(r Rules, clusters []ClusterState) map[string][]string {
 		verdict := r.Decide(Request{
 			Now:          noon,
 			ClusterState: cluster,
-			Risk:         diff.RiskQuorum,
+			Needs:        QuorumSlot,
 			Others:       slices.Concat(clusters[:i], clusters[i+1:]),
 		})
-		if len(verdict.WaitsFor) > 0 && cluster.Slot != diff.RiskNothing {
-			clusters[i].Slot = diff.RiskNothing
+		if len(verdict.WaitsFor) > 0 && cluster.Slot != NoSlot {
+			clusters[i].Slot = NoSlot
 			return settleWaits(r, clusters)
 		}
 		waits[cluster.Cluster] = verdict.WaitsFor

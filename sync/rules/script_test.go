@@ -12,8 +12,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/txtar"
-
-	"github.com/quorate/quorate/diff"
 )
 
 var update = flag.Bool("update", false, "rewrite the answers")
@@ -111,11 +109,11 @@ func (q *Request) applyWords(words []string) (err error) {
 			q.Cluster = next()
 			q.Path = "clusters/" + q.Cluster + "/cluster.yaml"
 		case "change":
-			q.Risk, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
+			q.Needs, err = parseSlot(next())
 		case "begun":
-			q.Begun, q.AdmittedAt, q.Slot = true, q.Now, q.Risk
+			q.Begun, q.AdmittedAt, q.Slot = true, q.Now, q.Needs
 		case "was":
-			q.Slot, err = diff.ParseRisk(strings.ReplaceAll(next(), "_", " "))
+			q.Slot, err = parseSlot(next())
 		case "destroys":
 			q.DestroyCount, err = strconv.Atoi(next())
 		case "overridden":
@@ -140,9 +138,9 @@ func (q *Request) addOtherCluster(name, state string) error {
 	case "halted":
 		o.Begun, o.NeedsPerson, o.Failed, o.Obstacle = true, true, true, "the roll halted"
 	case "busy":
-		o.Begun, o.UpToDate, o.Slot = true, true, diff.RiskRolling
+		o.Begun, o.UpToDate, o.Slot = true, true, OrdinarySlot
 	case "rolling":
-		o.Begun, o.UpToDate, o.Slot = true, true, diff.RiskQuorum
+		o.Begun, o.UpToDate, o.Slot = true, true, QuorumSlot
 	default:
 		since, err := time.ParseDuration(state)
 		if err != nil {
@@ -152,4 +150,17 @@ func (q *Request) addOtherCluster(name, state string) error {
 	}
 	q.Others = append(q.Others, o)
 	return nil
+}
+
+// parseSlot returns the slot of the kind of change that a script names.
+func parseSlot(change string) (Slot, error) {
+	switch change {
+	case "nothing":
+		return NoSlot, nil
+	case "rolling", "destructive":
+		return OrdinarySlot, nil
+	case "quorum-affecting":
+		return QuorumSlot, nil
+	}
+	return NoSlot, fmt.Errorf("%q is no kind of change", change)
 }

@@ -203,14 +203,18 @@ func (in Input) isStuck() bool {
 	return in.hasOnlyBlockedWork() || in.isHaltedAndRolledBack() || in.Report.AtLimit
 }
 
-// countDrift counts drifted resources by risk: those that the plan corrects, and those that are left to a user. While a new
+// countDrift counts drifted resources by their highest risk: those that the plan corrects, and those that are left to a user. While a new
 // commit is being applied, only the latter are known.
 func (in Input) countDrift() map[diff.Risk]int {
 	var drifted diff.Plan
 	if in.Drift.Known {
 		drifted = in.Plan
-		drifted.UpgradeStep = nil // its later steps are no drift
 	}
 	drifted.Changes = slices.Concat(drifted.Changes, in.Drift.Uncorrected)
-	return drifted.Risks()
+
+	counts := map[diff.Risk]int{}
+	for _, change := range drifted.Changes {
+		counts[drifted.RiskOf(change)]++
+	}
+	return counts
 }

@@ -129,6 +129,7 @@ func (d *draft) offerLeadershipRetries() {
 }
 
 // offerDeadNodeReplacements adds a request to the ledger for each control-plane node that a user can have replaced without quorum.
+// It also notes whether one of them is replaced now.
 func (d *draft) offerDeadNodeReplacements() {
 	in := d.Input(d.manifests)
 	in.Health = d.probed
@@ -136,6 +137,9 @@ func (d *draft) offerDeadNodeReplacements() {
 	for _, dead := range rollout.ListDeadNodes(in) {
 		if !dead.Proven {
 			d.Confirmations.Add(dead.Confirmation)
+		}
+		if !dead.Wait().IsSet() {
+			d.replacesDeadNode = true
 		}
 	}
 }

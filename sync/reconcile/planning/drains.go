@@ -57,10 +57,15 @@ func (d *draft) rehearseDrains(ctx context.Context, api Kubernetes) {
 	d.rehearseGroups(ctx, api, drained)
 }
 
-// rehearseGroups simulates draining the groups, and adds each obstacle to Blockers and Warnings.
+// rehearseGroups simulates draining the groups, and warns of each obstacle. Those that no drain gets past are also Blockers.
 func (d *draft) rehearseGroups(ctx context.Context, api Kubernetes, drained drainedGroups) {
 	if len(drained.groups) == 0 {
 		return
+	}
+
+	damaged := d.findDamagedInstances()
+	for i := range drained.groups {
+		drained.groups[i].Damaged = damaged
 	}
 
 	obstaclesByGroup, err := api.DryRunDrain(ctx, drained.groups)
@@ -70,7 +75,14 @@ func (d *draft) rehearseGroups(ctx context.Context, api Kubernetes, drained drai
 	}
 
 	for i, obstacles := range obstaclesByGroup {
+		forceAfter := drained.groups[i].Settings.ForceAfter
 		for _, obstacle := range obstacles {
+			if forceAfter > 0 {
+				d.warnf("the nodes of %s may be drained by force after %s (quorate.dev/drain-force-after): %s",
+					drained.names[i], printable.Duration(forceAfter), obstacle)
+				continue
+			}
+
 			outlook := "would be blocked now"
 			if obstacle.Permanent {
 				outlook = "can never finish"
@@ -79,6 +91,19 @@ func (d *draft) rehearseGroups(ctx context.Context, api Kubernetes, drained drai
 		}
 	}
 	d.Warnings = append(d.Warnings, d.Blockers...)
+}
+
+// findDamagedInstances returns [kube.NodeGroup.Damaged]: the instances of an unfinished rollout that the plan replaces again.
+func (d *draft) findDamagedInstances() map[string]bool {
+	in := d.Input(d.manifests)
+
+	damaged := map[string]bool{}
+	for _, change := range d.Plan.Changes {
+		for _, old := range change.Old {
+			damaged[old.ID] = old.Outdated && in.IsFromAttempt(old.Instance)
+		}
+	}
+	return damaged
 }
 
 // forecastPlacement warns of pods that may fit on no node after the plan. It returns the volumes that certainly lose their last

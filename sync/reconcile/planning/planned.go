@@ -81,6 +81,8 @@ type Planned struct {
 	strandsPods bool                           // that is confirmed for workloads
 	endedHalts  map[topology.Ref]topology.Halt // the halted rollouts that may resume, by group
 	lost        groupstatus.ByGroup            // the attempts that stay halted for the loss of their record
+
+	replacesDeadNode bool // a control-plane node is replaced now, although the quorum gate is closed
 }
 
 // A Comparison is the desired side of a diff. Unlike the topology of [Planned.Cluster], Want has not adopted any drift.

@@ -17,30 +17,31 @@ import (
 func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	p = p.withAddonRolls()
 	return render.Plan{
-		Cluster:        p.Plan.Cluster,
-		Region:         p.Plan.Region,
-		At:             p.At,
-		Risk:           p.Plan.Risk(),
-		DeletesCluster: p.Plan.IsTeardown(),
-		NeverStarted:   hasNeverStarted(p.State),
-		MayUpgrade:     mayUpgradeAPIServers(p),
-		OnlyDrift:      correctsOnlyDrift(p),
-		Lines:          listLines(p),
-		Kept:           p.Plan.Kept,
-		Held:           p.Plan.HeldNotice(),
-		LostSettings:   p.Plan.LostSettings,
-		Unmanaged:      p.Plan.Unmanaged,
-		Security:       p.Plan.Security,
-		Instances:      p.Plan.Instances,
-		Drift:          listReportedDrift(p.Drift),
-		Leftovers:      listLeftovers(p.State.Leftovers),
-		FirstPlan:      p.FirstPlan,
-		Rollout:        p.Rollout,
-		Cost:           p.Cost,
-		Confirmations:  p.Confirmations.Requests(),
-		Notes:          listNotes(p),
-		Warnings:       listWarnings(p, problems),
-		Blockers:       listBlockers(p),
+		Cluster:         p.Plan.Cluster,
+		Region:          p.Plan.Region,
+		At:              p.At,
+		Risk:            p.Plan.Risk(),
+		HasRiskOfLabels: p.Plan.HasRiskOfLabels(),
+		DeletesCluster:  p.Plan.IsTeardown(),
+		NeverStarted:    hasNeverStarted(p.State),
+		MayUpgrade:      mayUpgradeAPIServers(p),
+		OnlyDrift:       correctsOnlyDrift(p),
+		Lines:           listLines(p),
+		Kept:            p.Plan.Kept,
+		Held:            p.Plan.HeldNotice(),
+		LostSettings:    p.Plan.LostSettings,
+		Unmanaged:       p.Plan.Unmanaged,
+		Security:        p.Plan.Security,
+		Instances:       p.Plan.Instances,
+		Drift:           listReportedDrift(p.Drift),
+		Leftovers:       listLeftovers(p.State.Leftovers),
+		FirstPlan:       p.FirstPlan,
+		Rollout:         p.Rollout,
+		Cost:            p.Cost,
+		Confirmations:   p.Confirmations.Requests(),
+		Notes:           listNotes(p),
+		Warnings:        listWarnings(p, problems),
+		Blockers:        listBlockers(p),
 	}
 }
 
@@ -181,7 +182,7 @@ func listBlockers(planned Planned) []string {
 	if why := planned.Cluster.Policy.Paused; why != "" {
 		blockers = append(blockers, "the cluster is paused: "+why)
 	}
-	if planned.Rollout.QuorumLost && len(planned.Rollout.Stages) > 0 {
+	if planned.Rollout.QuorumLost && len(planned.Rollout.Stages) > 0 && !planned.replacesDeadNode {
 		blockers = append(blockers, "etcd has lost quorum, so no node is replaced until it has recovered")
 	}
 	for _, blocked := range planned.Plan.Blocked {

@@ -55,8 +55,8 @@ func describeRollout(planned Planned) render.Rollout {
 				out.Members = voters.source
 			}
 
-			// Later stages have to wait for the first one anyway.
-			if seen != nil && len(out.Stages) == 0 {
+			// Later stages have to wait for the first one anyway. A dead node does not wait for the gate.
+			if seen != nil && len(out.Stages) == 0 && !planned.replacesDeadNode {
 				stage.Now = describeGateVerdict(planned.Plan, *seen, group.Ref())
 			}
 		}
