@@ -28,6 +28,14 @@ func ChangesCiliumEntry(want, have topology.Topology) bool {
 	return wanted.ManifestHash != stored.ManifestHash || wanted.NeedsRollingUpdate != stored.NeedsRollingUpdate
 }
 
+// CiliumMarksNodes reports whether want updates Cilium's addon in a way that marks the nodes for replacement.
+func CiliumMarksNodes(want, have topology.Topology) bool {
+	wanted := findCiliumEntry(want)
+	stored := findCiliumEntry(have)
+	isUpdate := stored.ManifestHash != "" && wanted.ManifestHash != stored.ManifestHash
+	return isUpdate && wanted.NeedsRollingUpdate != ""
+}
+
 // SpareNodes returns want without needsRollingUpdate in Cilium's entry of the bootstrap channel, for as long as the control plane
 // has an update to apply that only changes tags. After that, and for any other update, it returns want as kops has rendered it.
 //

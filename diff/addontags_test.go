@@ -186,6 +186,11 @@ func TestOnlyANewTagUpdatesCiliumWithoutMarkingNodes(t *testing.T) {
 			if got.Content != want {
 				t.Errorf("channel:\n%s\nwant:\n%s", got.Content, want)
 			}
+
+			wantMarks := c.desired == upgradedAndTagged
+			if marks := CiliumMarksNodes(rendered.Swap(channelRef, got), have); marks != wantMarks {
+				t.Errorf("CiliumMarksNodes() = %t, want %t", marks, wantMarks)
+			}
 		})
 	}
 }

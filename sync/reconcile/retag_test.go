@@ -49,6 +49,10 @@ func (k ciliumKops) Render(ctx context.Context, version string, request renderin
 		return result, err
 	}
 
+	for name, group := range result.Groups {
+		result.Groups[name] = withCiliumNetwork(group)
+	}
+
 	addon := fmt.Sprintf(addonFormat, clusterName, costCenter.FindStringSubmatch(request.Manifests[0])[1])
 	result.Files = map[string]string{
 		topology.CiliumFolder + "a.yaml": addon,
@@ -56,6 +60,18 @@ func (k ciliumKops) Render(ctx context.Context, version string, request renderin
 		topology.ClusterManifest:         request.Manifests[0],
 	}
 	return result, nil
+}
+
+// withCiliumNetwork names the network plugin in a group's only boot file. With an unknown one, a label would replace the nodes.
+func withCiliumNetwork(group rendering.Group) rendering.Group {
+	for path, content := range group.Files {
+		plain := topology.BootFile{Content: content}
+		edited := topology.BootFile{Content: content + "Networking:\n  cilium: {}\n"}
+
+		group.Files[path] = edited.Content
+		group.UserData = strings.Replace(group.UserData, plain.Hash(), edited.Hash(), 1)
+	}
+	return group
 }
 
 func (proc *serviceProcess) useCiliumKops(t testing.TB) {
@@ -144,6 +160,20 @@ func (n *scenario) planAcross(cluster desired.Cluster, what string, change func(
 	plans.Wait()
 }
 
+// nodeResource matches a request about a launch template, a group or an instance.
+var nodeResource = regexp.MustCompile(`=(lt|i)-[0-9a-f]+|auto-scaling-group|AutoScalingGroupName`)
+
+// concernsNodes reports whether a call writes one of kops's files, or a resource from which a plan could conclude that a node is old.
+func concernsNodes(call awssim.Call) bool {
+	if !call.Mutating || bytes.Contains(call.Body, []byte("DryRun=true")) {
+		return false
+	}
+	if call.Service == "s3" {
+		return !strings.Contains(call.Path, "/.quorate/")
+	}
+	return nodeResource.Match(call.Body)
+}
+
 func TestAPlanMadeWhileTagsAreWrittenReplacesNoNode(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -174,8 +204,7 @@ func TestAPlanMadeWhileTagsAreWrittenReplacesNoNode(t *testing.T) {
 				pullRequest := clusterOf(t, tc.pullRequest)
 
 				sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
-					isWrite := call.Mutating && !bytes.Contains(call.Body, []byte("DryRun=true"))
-					if isWrite && !strings.Contains(call.Path, "/.quorate/") {
+					if concernsNodes(call) {
 						when := " before " + call.Operation + " " + call.Path
 						n.planBesideService(n.want, "the commit"+when, func(string) {})
 						n.planBesideService(pullRequest, "a pull request"+when, func(string) {})

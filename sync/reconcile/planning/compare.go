@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/upgradepath"
@@ -31,7 +32,7 @@ func (p Planner) computeDiff(ctx context.Context, planned *draft) error {
 		return nil
 	}
 
-	target, err := p.resolveTarget(ctx, cluster, planned.State, planned.Accepted.UpgradeSteps)
+	target, err := p.resolveSettledTarget(ctx, cluster, planned.State, planned.Accepted.UpgradeSteps)
 	if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
 		planned.Plan = refusedPlan(cluster, refusal)
 		return nil
@@ -76,6 +77,24 @@ type planTarget struct {
 	versions map[int]string
 	// minorUpgrade is set if an API server runs an older minor version than the manifests ask for.
 	minorUpgrade bool
+}
+
+// resolveSettledTarget is [Planner.resolveTarget], but reads the state store again before it believes that Cilium's update replaces
+// every node. That verdict compares three files with the addon that the control plane has applied, and kops runs between those reads.
+// A new tag that is written and applied meanwhile looks like any other update.
+func (p Planner) resolveSettledTarget(
+	ctx context.Context, manifests desired.Cluster, observed actual.State, pinned map[int]string,
+) (planTarget, error) {
+	target, err := p.resolveTarget(ctx, manifests, observed, pinned)
+	if err != nil {
+		return planTarget{}, err
+	}
+	if !diff.CiliumMarksNodes(target.Cluster.Topology, target.state.Topology) {
+		return target, nil
+	}
+
+	ctx = kopsstore.WithSnapshot(ctx, p.Cache, manifests.ConfigBase)
+	return p.resolveTarget(ctx, manifests, observed, pinned)
 }
 
 // resolveTarget renders the cluster, and picks the Kubernetes version to plan for. pinned are the intermediate versions that an
