@@ -83,7 +83,7 @@ func rolls(name string) event {
 
 func isForecast(name string) event {
 	return func(c *company) {
-		c.Decide(Request{Cluster: name, Digest: c.digests[name], Risk: diff.RiskQuorum, DryRun: true})
+		c.Decide(Request{Cluster: name, Digest: c.digests[name], Needs: rules.QuorumSlot, DryRun: true})
 	}
 }
 

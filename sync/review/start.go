@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
@@ -94,11 +95,19 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 	case delay > 0:
 		start += " Earliest start: " + printable.Duration(delay) + " after the merge."
 	}
-	if until := outlook.AllowedUntil; !until.IsZero() && !outlook.IsScheduled {
+	if until := res.findNextClosing(plan, outlook); !until.IsZero() && !outlook.IsScheduled {
 		start += " From " + rules.FormatTime(until) + " on, it would wait for a window or a freeze."
 	}
 
 	return []string{start, plan.start.describeExemption(waitsForRules), res.describeEarlier(plan), res.describePace(plan)}
+}
+
+// findNextClosing returns when a window or a freeze would begin to delay a plan, or zero.
+func (res reviewResult) findNextClosing(plan clusterPlan, outlook rules.Outlook) time.Time {
+	if plan.start.skipsRules() {
+		return time.Time{}
+	}
+	return res.impact.baseRules.EnvironmentFor(plan.file).NextClosing(outlook.Earliest)
 }
 
 // listStarts returns the lines of [reviewResult.describeStart] for all plans.
@@ -166,7 +175,7 @@ func (res reviewResult) writeOverrides(b *strings.Builder, plans []clusterPlan) 
 	var lines []string
 	for _, plan := range plans {
 		outlook := res.forecast(plan)
-		mayWait := len(outlook.Waits) > 0 || !outlook.AllowedUntil.IsZero()
+		mayWait := len(outlook.Waits) > 0 || !res.findNextClosing(plan, outlook).IsZero()
 		if plan.hasEffect() && mayWait {
 			lines = append(lines, codeSpan(plan.name)+": "+codeSpan(plan.start.annotation))
 		}

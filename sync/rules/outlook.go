@@ -19,8 +19,6 @@ type Outlook struct {
 	Zone string `json:"zone,omitempty"`
 	// IsScheduled is set if a window, a freeze or a soak that has begun decides Earliest. Otherwise it moves with the time of the request.
 	IsScheduled bool `json:"-"`
-	// AllowedUntil is when a window or a freeze next forbids changes after Earliest, or zero if none does within a week.
-	AllowedUntil time.Time `json:"-"`
 }
 
 // DescribeWaits returns a phrase such as "a soak of 30m, then the next window", or "" if the change waits for nothing.
@@ -55,7 +53,6 @@ func (r Rules) Forecast(request Request) Outlook {
 		}
 
 		outlook = e.forecastSchedule(outlook)
-		outlook.AllowedUntil = e.findNextClosing(outlook.Earliest)
 	}
 
 	if busy := e.checkConcurrency().WaitsFor; len(busy) > 0 {
@@ -149,16 +146,16 @@ func (e evaluation) forecastSchedule(outlook Outlook) Outlook {
 	}
 }
 
-// findNextClosing returns [Outlook.AllowedUntil].
-func (e evaluation) findNextClosing(start time.Time) time.Time {
-	if len(e.env.Windows)+len(e.env.Freezes) == 0 {
+// NextClosing returns when a window or a freeze next forbids changes after start, or zero if none does within a week.
+func (e Environment) NextClosing(start time.Time) time.Time {
+	if len(e.Windows)+len(e.Freezes) == 0 {
 		return time.Time{}
 	}
 
 	end := start.AddDate(0, 0, 7)
 	for at := start.Truncate(time.Minute).Add(time.Minute); at.Before(end); at = at.Add(time.Minute) {
-		if _, isFrozen := e.env.FreezeAt(at); isFrozen || !isAnyOpen(e.env.Windows, at) {
-			return at.In(e.env.zone())
+		if _, isFrozen := e.FreezeAt(at); isFrozen || !isAnyOpen(e.Windows, at) {
+			return at.In(e.zone())
 		}
 	}
 	return time.Time{}
