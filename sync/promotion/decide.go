@@ -70,7 +70,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		state.Slot = rules.NoSlot
 	}
 
-	verdict := p.book.Rules.Decide(rules.Request{
+	question := rules.Request{
 		Now:            now,
 		ClusterState:   state,
 		Others:         others,
@@ -79,7 +79,12 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		DestroyCount:   request.DestroyCount,
 		Resources:      request.Resources,
 		DeletesCluster: request.DeletesCluster,
-	})
+	}
+
+	verdict := p.book.Rules.Decide(question)
+	if verdict.Answer == rules.Wait {
+		verdict.Outlook = p.book.Rules.Forecast(question)
+	}
 	if verdict.Answer != rules.Proceed {
 		p.blocked[cluster.Name] = true
 		return verdict

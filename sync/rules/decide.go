@@ -103,7 +103,7 @@ type Verdict struct {
 	Overridable bool
 	// WaitsFor names the clusters whose progress the change waits for.
 	WaitsFor []string
-	// Outlook has all that the change waits for. It is zero unless the answer is Wait.
+	// Outlook has all that the change waits for. Package promotion adds it from [Rules.Forecast] if the answer is Wait.
 	Outlook Outlook
 }
 
@@ -138,12 +138,7 @@ func (r Rules) Decide(request Request) Verdict {
 		if request.Overridden && g.overridable {
 			continue
 		}
-
-		verdict := g.check(e)
-		if verdict.Answer == Wait {
-			verdict.Outlook = r.Forecast(request)
-		}
-		if verdict.Answer != Proceed {
+		if verdict := g.check(e); verdict.Answer != Proceed {
 			verdict.Overridable = g.overridable
 			return verdict
 		}
