@@ -1,7 +1,9 @@
 package diff
 
 import (
+	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -45,6 +47,18 @@ func (e ManifestEdit) Overwrites(earlier ManifestEdit) bool {
 	return isInverse || !earlier.IsItem
 }
 
+// IsAffectedBy reports whether another edit is of the same field, of a part of it, or of a field that contains it. An item of a list
+// is affected only by an edit that adds or removes that item.
+func (e ManifestEdit) IsAffectedBy(other ManifestEdit) bool {
+	if e.Object != other.Object {
+		return false
+	}
+	if e.IsItem {
+		return other.IsItem && e.Path == other.Path && cmp.Or(e.New, e.Old) == cmp.Or(other.New, other.Old)
+	}
+	return strings.HasPrefix(e.Path+".", other.Path+".") || strings.HasPrefix(other.Path+".", e.Path+".")
+}
+
 // ManifestObjects are the documents of one cluster, by their [ManifestEdit.Object].
 type ManifestObjects map[string]any
 
@@ -53,7 +67,7 @@ type ManifestObjects map[string]any
 func ReadManifestObjects(cluster string, files []string) (ManifestObjects, bool) {
 	objects := ManifestObjects{}
 	for _, file := range files {
-		parsed, valid := readDocument(file)
+		parsed, valid := readResolvedDocument(file)
 		if !valid {
 			return nil, false
 		}
@@ -119,7 +133,7 @@ func (p Plan) ManifestEdits() (edits []ManifestEdit) {
 
 // listEditsAt compares the values at keyPath, which begins with the name of their object.
 func listEditsAt(keyPath []string, before, after any) (edits []ManifestEdit) {
-	if equalAsText(before, after) {
+	if reflect.DeepEqual(before, after) {
 		return nil
 	}
 

@@ -38,6 +38,24 @@ func TestListEdits(t *testing.T) {
 			want:   []string{"Cluster spec.zones: a, b → b, a"},
 		},
 		{
+			name:   "a text that reads like two fields does not hide the second",
+			before: cluster + "spec: {a: 'x b:y'}",
+			after:  cluster + "spec: {a: x, b: y}",
+			want:   []string{"Cluster spec.a: x b:y → x", "Cluster spec.b: set to y"},
+		},
+		{
+			name:   "an anchor that moves changes the field of its alias",
+			before: cluster + "spec: {a: &open x, b: y, c: *open}",
+			after:  cluster + "spec: {a: x, b: &open y, c: *open}",
+			want:   []string{"Cluster spec.c: x → y"},
+		},
+		{
+			name:   "a merge key overrides the keys above it, as in kops",
+			before: cluster + "spec: {a: &all {size: 1}, b: {<<: *all, size: 2}}",
+			after:  cluster + "spec: {a: &all {size: 1}, b: {size: 2, <<: [*all, {size: 3}]}}",
+			want:   []string{"Cluster spec.b.size: 2 → 1"},
+		},
+		{
 			name:   "an empty map that selects something is an edit",
 			before: cluster + "spec: {authorization: {rbac: {}}}",
 			after:  cluster + "spec: {authorization: {alwaysAllow: {}}}",
@@ -67,6 +85,12 @@ func TestListEdits(t *testing.T) {
 				t.Errorf("ListEdits() (-want +got):\n%s", d)
 			}
 		})
+	}
+}
+
+func TestAnAliasOfItsOwnAncestorIsNotRead(t *testing.T) {
+	if _, isYAML := ReadManifestObjects("a.example.com", []string{"spec: &all [*all, *all]"}); isYAML {
+		t.Error("ReadManifestObjects() accepts the file")
 	}
 }
 

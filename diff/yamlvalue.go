@@ -12,7 +12,16 @@ import (
 
 // readDocument parses a YAML file into maps, slices and strings, and reports whether it is valid. A file with one document
 // yields that document. A file with several yields a slice of them.
-func readDocument(text string) (document any, valid bool) {
+func readDocument(text string) (document any, valid bool) { return readDocumentWith(text, decodeNode) }
+
+// readResolvedDocument is readDocument for what users write, in which aliases and merge keys stand for other values.
+func readResolvedDocument(text string) (document any, valid bool) {
+	var aliases aliasResolver
+	document, valid = readDocumentWith(text, func(node *yaml.Node) any { return decodeNode(aliases.resolve(node, false)) })
+	return document, valid && !aliases.isExhausted()
+}
+
+func readDocumentWith(text string, decode func(*yaml.Node) any) (document any, valid bool) {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	var all []any
 	for {
@@ -21,7 +30,7 @@ func readDocument(text string) (document any, valid bool) {
 			valid = errors.Is(err, io.EOF)
 			break
 		}
-		if doc := decodeNode(&node); doc != "" {
+		if doc := decode(&node); doc != "" {
 			all = append(all, doc)
 		}
 	}

@@ -124,6 +124,9 @@ soak_histories() {
 		grep --line-buffered -vE '^ *(=== |--- PASS)'
 }
 
+# compare the audit log's authors with git's in SEEDS (500) generated Git histories, from FIRST (1) on
+soak_git-histories() { verbose='' long_test -run='^TestGeneratedHistories' ./sync/git/changelog -args -seeds "${SEEDS:-500}" -first "${FIRST:-1}"; }
+
 # kill the service at DEATHS (all) AWS calls of each scenario, and simulate three days of autoscaling
 soak_crashes() { long_test -run='^Test(Killed|ADayOfAutoscalers)' ./sync/reconcile -args -deaths "${DEATHS:-1000000}" -days 3; }
 

@@ -39,7 +39,7 @@ func rolloutAuditRecord(rollout rollouts.Record) audit.Record {
 		},
 	}
 
-	record = withCommits(record, rollout.Commits)
+	record = withRange(record, rollout.CommitRange)
 
 	// A held template can halt after its own rollout, and a record names only the authors of its commits.
 	if rollout.State == rollouts.Halted && changelog.Index(rollout.Commits, rollout.Commit) >= 0 {
@@ -48,6 +48,13 @@ func rolloutAuditRecord(rollout rollouts.Record) audit.Record {
 		record.Approver = rollout.Approvers
 	}
 	return record
+}
+
+// withRange returns the record with the commits of a range, and with what they do not explain.
+func withRange(record audit.Record, commits rollouts.CommitRange) audit.Record {
+	record.Base = commits.Base
+	record.Gap = commits.Gap
+	return withCommits(record, commits.Commits)
 }
 
 // withCommits returns the record with the commits and their people. An approval is of one pull request, never of a range.
@@ -85,7 +92,7 @@ func (r rolloutRecorder) withRollout(record audit.Record) audit.Record {
 
 	if rollout.IsAudited() {
 		record.Rollout = rollout.ID
-		return withCommits(record, rollout.Commits)
+		return withRange(record, rollout.CommitRange)
 	}
 
 	// The rollout waits or is refused. Its authors have not asked for the repairs that are made meanwhile.
@@ -94,7 +101,7 @@ func (r rolloutRecorder) withRollout(record audit.Record) audit.Record {
 	}
 	switch {
 	case record.Result == audit.Refused:
-		return withCommits(record, rollout.Commits)
+		return withRange(record, rollout.CommitRange)
 	case slices.ContainsFunc(record.Steps, isResizing):
 		return withCommits(record, rollout.ResizingCommits())
 	}

@@ -95,7 +95,7 @@ func (p *rolloutPublisher) listCommits(ctx context.Context, query changelog.Quer
 	log := p.service.log.With("cluster", query.Cluster)
 
 	// The records of rollouts are lost, or the cluster comes from another service.
-	if len(query.Known) == 0 {
+	if query.Base == "" && len(query.Pending) == 0 {
 		ctx, cancel := context.WithTimeout(ctx, postTimeout)
 		defer cancel()
 
@@ -103,9 +103,7 @@ func (p *rolloutPublisher) listCommits(ctx context.Context, query changelog.Quer
 		if err != nil {
 			log.Warn("cannot read which commit was applied last; the audit log will name only the newest", "error", err)
 		}
-		if applied != "" {
-			query.Known = []string{applied}
-		}
+		query.Base = applied
 	}
 
 	listed, err := p.changelog.List(query)

@@ -36,8 +36,9 @@ Each rollout is one entry, with its result. Commands, repairs, refusals,
 corrections of drift and changes of the status, such as an outage, have entries
 of their own. This needs only a clone of the repository, and works offline.
 
-With --verify, check the whole log for edited, deleted or reordered records
-instead. It prints each finding, and exits 1 if there is any.
+With --verify, check the whole log for forged, edited, deleted or reordered
+records instead. It prints each finding, and exits 1 if there is any. It also
+names the records whose commits do not explain the whole change.
 docs/reference/audit-log.md lists what it can and cannot detect.`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// listDetails returns the indented lines below an entry: its commits with their fields, and its drift.
+// listDetails returns the indented lines below an entry: its commits with their fields, what they do not explain, and its drift.
 func listDetails(entry audit.Entry) (lines []string) {
 	for _, commit := range entry.Commits {
 		lines = append(lines,
@@ -22,6 +22,13 @@ func listDetails(entry audit.Entry) (lines []string) {
 		for _, field := range listFields(commit) {
 			lines = append(lines, "      "+field)
 		}
+	}
+
+	if !entry.Gap.IsZero() {
+		lines = append(lines, "    incomplete: "+entry.Gap.Reason)
+	}
+	for _, edit := range entry.Gap.Fields {
+		lines = append(lines, "      "+edit.String())
 	}
 
 	for _, edit := range entry.Fields {
@@ -78,12 +85,18 @@ func listFields(commit changelog.Commit) (lines []string) {
 	switch {
 	case commit.AddsCluster:
 		return []string{"adds the cluster's manifests"}
+	case commit.RemovesCluster:
+		return []string{"removes the cluster's manifests, so the next commit is compared with those before it"}
 	case commit.Unreadable:
 		return []string{"its manifests cannot be parsed, so its fields are listed with those of the next commit"}
 	}
 
-	for _, edit := range commit.Fields {
-		lines = append(lines, edit.String())
+	for _, field := range commit.Fields {
+		line := field.String()
+		if !slices.Equal(field.Authors, commit.Authors) {
+			line += " (by " + strings.Join(field.Authors, ", ") + ")"
+		}
+		lines = append(lines, line)
 	}
 	if commit.FieldsOmitted > 0 {
 		lines = append(lines, printable.AndMore(commit.FieldsOmitted))

@@ -309,7 +309,7 @@ var importRules = map[string]importRule{
 
 	// Git, Git hosts and rules.
 	"sync/git/changelog": {
-		[]string{"diff", "sync/git/gitrepo", "sync/git/manifests"},
+		[]string{"diff", "internal/printable", "sync/git/gitrepo", "sync/git/manifests"},
 		"it compares the manifests of commits, and knows nothing of rollouts",
 	},
 	"sync/git/gitrepo": {

@@ -1,6 +1,7 @@
 // Package changelog lists the commits that have changed a cluster's manifests, with their authors and their fields.
 //
-// It follows the first parents of the branch, so a merge commit stands for all that it has merged. Start with [Reader.List].
+// It follows one line of commits back to the last applied one, so a merge commit stands for all that it has merged. What the
+// commits do not explain of the real difference is a [Gap]. Start with [Reader.List].
 package changelog
 
 import (
@@ -17,9 +18,9 @@ type Commit struct {
 	Subject string `json:"subject"`
 	// Time is when the Git host has merged the commit, or else the time of its committer.
 	Time time.Time `json:"committed"`
-	// Authors are the names in Git, which anyone can choose. For a merge, they are the authors of Merged.
+	// Authors are the names in Git, which anyone can choose. For a merge, they are those who have made its edits.
 	Authors []string `json:"authors"`
-	// Merged are the commits of the merged branch that touch the cluster's files.
+	// Merged are the commits of the merged branch that have made these edits.
 	Merged []string `json:"merged,omitempty"`
 	// MergedBy is an account on the Git host or, if that names none, the author of the merge commit.
 	MergedBy string `json:"mergedBy,omitempty"`
@@ -29,14 +30,27 @@ type Commit struct {
 	HostFailed  bool        `json:"hostFailed,omitempty"`
 
 	// Fields are the first edits of the manifests, and FieldsOmitted counts the rest.
-	Fields        []diff.ManifestEdit `json:"fields,omitempty"`
-	FieldsOmitted int                 `json:"fieldsOmitted,omitempty"`
+	Fields        []Field `json:"fields,omitempty"`
+	FieldsOmitted int     `json:"fieldsOmitted,omitempty"`
 	// AddsCluster is set in place of Fields for the first commit of the manifests.
 	AddsCluster bool `json:"addsCluster,omitempty"`
+	// RemovesCluster means that the commit has no manifests of the cluster. The next commit is compared with those before it.
+	RemovesCluster bool `json:"removesCluster,omitempty"`
 	// Unreadable means that the commit's manifests cannot be parsed. Its edits are then among the Fields of the next commit.
 	Unreadable bool `json:"unreadable,omitempty"`
 	// SupersededBy is the later commit of the same range after which nothing is left of this one.
 	SupersededBy string `json:"supersededBy,omitempty"`
+}
+
+// HasManifests reports whether the commit has readable manifests of the cluster.
+func (c Commit) HasManifests() bool { return !c.Unreadable && !c.RemovesCluster }
+
+// A Field is an edit of the manifests, and who has made it.
+type Field struct {
+	diff.ManifestEdit
+	// Authors are those of the commit that has made the edit, which a merge may only have brought. If commits right before that one
+	// cannot be parsed, their authors come first.
+	Authors []string `json:"authors,omitempty"`
 }
 
 // A PullRequest is what the Git host says about the pull request that has merged a commit. The names are its accounts.
@@ -51,13 +65,19 @@ type PullRequest struct {
 func JoinAuthors(commits ...Commit) string {
 	var authors []string
 	for _, commit := range commits {
-		for _, author := range commit.Authors {
-			if !slices.Contains(authors, author) {
-				authors = append(authors, author)
-			}
-		}
+		authors = appendNew(authors, commit.Authors...)
 	}
 	return strings.Join(authors, ", ")
+}
+
+// appendNew appends the items that the list does not have yet.
+func appendNew(list []string, items ...string) []string {
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
 }
 
 // Index returns the position of the commit with the hash, or -1.
@@ -80,7 +100,7 @@ func findSuperseder(commit Commit, later []Commit) string {
 	left := slices.Clone(commit.Fields)
 	for _, next := range later {
 		for _, edit := range next.Fields {
-			left = slices.DeleteFunc(left, edit.Overwrites)
+			left = slices.DeleteFunc(left, func(earlier Field) bool { return edit.Overwrites(earlier.ManifestEdit) })
 		}
 		if len(left) == 0 {
 			return next.Hash

@@ -25,105 +25,226 @@ type Reader struct {
 	cache unitCache
 }
 
-// A Query asks for the commits of a cluster up to Head.
+// A Query asks for the commits of a cluster from Base to Head.
 type Query struct {
 	Cluster, Head string
-	// Known are commits that an earlier listing has returned. The range begins after the newest of them that is on the branch.
-	Known []string
+	// Base is the commit that was last applied in full, or empty if that is unknown.
+	Base string
+	// Pending are the commits of an earlier range with the same base. Those that are still on the branch are not read again.
+	Pending []Commit
 	// IsNew means that the cluster does not exist yet, so that none of its commits has been applied.
 	IsNew bool
 }
 
-// A Range has the commits that follow After, oldest first. After is empty unless it is one of [Query.Known].
+// A Range has the commits that have changed a cluster's manifests from Base to Head.
 type Range struct {
-	After   string
-	Commits []Commit
+	Base string `json:"base,omitempty"`
+	// Head is empty if Git could not be read.
+	Head string `json:"head,omitempty"`
+	// Commits are ordered from old to new. The first Carried of them are from [Query.Pending].
+	Commits []Commit `json:"commits,omitempty"`
+	Carried int      `json:"carried,omitempty"`
+	// Gap is zero if the commits explain every field that differs between Base and Head.
+	Gap Gap `json:"incomplete,omitzero"`
 }
 
-// List returns the commits that have changed the cluster since a known one. If none is on the branch, as when Quorate takes over a
-// cluster, it cannot tell which commits were applied before, and returns only the newest.
+// List returns the commits that have changed the cluster since the base, and checks them against the real difference. Without a
+// base, as when Quorate takes over a cluster, it cannot tell which commits were applied before, and returns only the newest.
 func (r *Reader) List(query Query) (Range, error) {
-	var found Range
-	current, err := r.readVersion(query.Head, query.Cluster, "")
+	head, err := r.readVersion(query.Head, query.Cluster, "")
+	if err != nil {
+		return Range{}, err
+	}
+	if !head.isReadable() {
+		return Range{}, fmt.Errorf("commit %.10s has no readable manifests of %s", query.Head, query.Cluster)
+	}
+
+	line, carried, err := r.findLine(query)
+	if err != nil {
+		return Range{}, err
+	}
+	base, err := r.readBase(query.Base, query.Cluster)
 	if err != nil {
 		return Range{}, err
 	}
 
-	needsOnlyNewest := len(query.Known) == 0 && !query.IsNew
-	for read := 0; current.exists && read < maxCommits; read++ {
-		hash, err := r.Repository.LastChange(current.commit, current.hasFile)
-		if errors.Is(err, gitrepo.ErrTooLarge) {
-			return found, nil // the change before these is thousands of commits old
-		}
-		if err != nil {
-			return Range{}, fmt.Errorf("find the last change of %s: %w", query.Cluster, err)
-		}
-		if slices.Contains(query.Known, hash) {
-			found.After = hash
-			return found, nil
-		}
+	walk := lineWalk{reader: r, query: query, line: line, base: base}
+	added, err := walk.listCommits(head)
+	if err != nil {
+		return Range{}, err
+	}
 
-		commits, previous, err := r.readChange(query.Cluster, hash, current)
-		if err != nil {
-			return Range{}, fmt.Errorf("read what commit %.10s changes in %s: %w", hash, query.Cluster, err)
-		}
-		found.Commits = slices.Concat(commits, found.Commits)
-		current = previous
+	listed := Range{Base: query.Base, Head: query.Head, Commits: slices.Concat(carried, added), Carried: len(carried)}
+	MarkSuperseded(listed.Commits)
 
-		if needsOnlyNewest && len(found.Commits) > 0 {
-			return found, nil
+	// The range of a new cluster begins with its first manifests.
+	first := slices.IndexFunc(listed.Commits, func(commit Commit) bool { return commit.AddsCluster })
+	if query.Base == "" && first >= 0 {
+		if base, err = r.readBase(listed.Commits[first].Hash, query.Cluster); err != nil {
+			return Range{}, err
 		}
 	}
 
-	if !query.IsNew && len(found.Commits) > 1 {
-		found.Commits = found.Commits[len(found.Commits)-1:]
-	}
-	return found, nil
+	listed.Gap = findGap(base, head, listed.Commits)
+	return listed, nil
 }
 
-// readChange compares the version that a commit has made with the last readable one before it, which it returns as previous.
-// commits has that commit, after the unreadable ones between the two. It is empty if the versions differ only in their layout.
-func (r *Reader) readChange(cluster, hash string, made version) (commits []Commit, previous version, err error) {
-	for previous = made; len(commits) < maxCommits; {
-		described, err := r.Repository.DescribeChange(hash, previous.hasFile)
-		if err != nil {
-			return nil, version{}, err
+// findLine returns the line from the head back to the newest pending commit on the branch, and the pending commits up to that one.
+// Without such a commit, the line goes to the base. It is zero if the mirror lacks that.
+func (r *Reader) findLine(query Query) (line gitrepo.Line, carried []Commit, err error) {
+	for i, commit := range slices.Backward(query.Pending) {
+		if !commit.HasManifests() {
+			continue
 		}
-		commits = slices.Insert(commits, 0, Commit{
-			Hash:       hash,
-			Subject:    described.Subject,
-			Time:       described.Time,
-			Authors:    described.Authors,
-			Merged:     described.Merged,
-			MergedBy:   described.MergedBy,
-			Unreadable: previous.isUnreadable,
-		})
 
-		previous, err = r.readVersion(described.Parent, cluster, previous.path)
+		line, err = r.Repository.FindLine(commit.Hash, query.Head)
+		if err != nil {
+			return gitrepo.Line{}, nil, err
+		}
+		if line.ReachesBase {
+			return line, query.Pending[:i+1], nil
+		}
+	}
+
+	line, err = r.Repository.FindLine(query.Base, query.Head)
+	return line, nil, err
+}
+
+// readBase is readVersion for a commit that may be unknown, or gone from the mirror after a force push.
+func (r *Reader) readBase(commit, cluster string) (version, error) {
+	if !r.Repository.HasCommit(commit) {
+		return version{commit: commit}, nil
+	}
+	return r.readVersion(commit, cluster, "")
+}
+
+// A lineWalk reads the changes of one cluster along a line, from new to old.
+type lineWalk struct {
+	reader *Reader
+	query  Query
+	line   gitrepo.Line
+	base   version
+	// steps counts the commits that were read.
+	steps int
+}
+
+// listCommits returns the commits that have led to a version, oldest first.
+func (w *lineWalk) listCommits(current version) (all []Commit, err error) {
+	for current.isReadable() && !w.isAtStart(current, all) {
+		var commits []Commit
+		commits, current, err = w.readChange(current)
+		if err != nil {
+			return nil, fmt.Errorf("read the changes of %s: %w", w.query.Cluster, err)
+		}
+		all = slices.Concat(commits, all)
+	}
+	return all, nil
+}
+
+// isAtStart reports whether the commits before a version may have been applied, although the line goes on.
+func (w *lineWalk) isAtStart(current version, listed []Commit) bool {
+	switch {
+	case w.line.IsZero():
+		return len(listed) > 0 && !w.query.IsNew
+	case w.line.ReachesBase:
+		return false
+	}
+
+	// A force push can give the applied commits new hashes.
+	return w.base.isReadable() && len(diff.ListEdits(w.base.objects, current.objects)) == 0
+}
+
+// readChange compares a version with the last readable one before it, which it returns as previous if the line has one. commits
+// ends with the commit that has made the version, after those that have broken or removed the manifests in between. It is empty
+// if the versions differ only in their layout.
+func (w *lineWalk) readChange(made version) (commits []Commit, previous version, err error) {
+	var steps []step
+	for current := made; ; current = previous {
+		next, found, err := w.readStep(current)
 		if err != nil {
 			return nil, version{}, err
 		}
-		if !previous.isUnreadable {
+		if !found {
 			break
 		}
 
-		hash, err = r.Repository.LastChange(previous.commit, previous.hasFile)
-		if err != nil {
-			return nil, version{}, err
+		previous = next.before
+		if next.before.exists || next.after.exists {
+			steps = slices.Insert(steps, 0, next)
+		}
+
+		isBeforeFirstManifests := !previous.exists && w.line.IsZero()
+		if previous.isReadable() || isBeforeFirstManifests {
+			break
 		}
 	}
 
-	newest := &commits[len(commits)-1]
-	if !previous.exists {
-		newest.AddsCluster = true
-		return commits, previous, nil
+	var edits []diff.ManifestEdit
+	if previous.isReadable() {
+		edits = diff.ListEdits(previous.objects, made.objects)
 	}
-
-	edits := diff.ListEdits(previous.objects, made.objects)
-	if len(edits) == 0 {
+	if len(steps) == 0 || (previous.isReadable() && len(edits) == 0) {
 		return nil, previous, nil
 	}
-	newest.Fields = edits[:min(len(edits), maxFields)]
-	newest.FieldsOmitted = len(edits) - len(newest.Fields)
+
+	commits, err = w.describeSteps(steps, edits)
+	if err != nil {
+		return nil, version{}, err
+	}
+	commits[len(commits)-1].AddsCluster = !previous.exists
 	return commits, previous, nil
+}
+
+// A step is a commit of the line that changes the files of the cluster.
+type step struct {
+	gitrepo.ChangeDescription
+	hash          string
+	before, after version
+}
+
+// readStep returns the step that has made a version. It finds none at the end of the line, or beyond the limits.
+func (w *lineWalk) readStep(after version) (next step, found bool, err error) {
+	if w.steps++; w.steps > maxCommits {
+		return step{}, false, nil
+	}
+
+	hash, err := w.reader.Repository.LastChange(w.line, after.commit, after.hasFile)
+	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) {
+		return step{}, false, err
+	}
+	if hash == "" {
+		return step{}, false, nil
+	}
+
+	described, err := w.reader.Repository.DescribeChange(w.line, hash)
+	if err != nil {
+		return step{}, false, err
+	}
+	before, err := w.reader.readVersion(described.Parent, w.query.Cluster, after.path)
+	if err != nil {
+		return step{}, false, err
+	}
+	return step{ChangeDescription: described, hash: hash, before: before, after: after}, true, nil
+}
+
+// describeSteps converts the steps from one readable version to the next. The last gets the edits of them all.
+func (w *lineWalk) describeSteps(steps []step, edits []diff.ManifestEdit) (commits []Commit, err error) {
+	// Any commit that cannot be parsed may have made any of the edits.
+	var suspects []string
+	for i, current := range steps {
+		var ownEdits []diff.ManifestEdit
+		if i == len(steps)-1 {
+			ownEdits = edits
+		}
+
+		commit, err := newBlame(w.reader, w.query.Cluster, current).describe(ownEdits, suspects)
+		if err != nil {
+			return nil, fmt.Errorf("find the authors of commit %.10s: %w", current.hash, err)
+		}
+		if commit.Unreadable {
+			suspects = appendNew(suspects, commit.Authors...)
+		}
+		commits = append(commits, commit)
+	}
+	return commits, nil
 }

@@ -26,6 +26,8 @@ type version struct {
 	isUnreadable bool
 }
 
+func (v version) isReadable() bool { return v.exists && !v.isUnreadable }
+
 // hasFile reports whether a file is one of the manifests, or one that they are generated from.
 func (v version) hasFile(file string) bool {
 	if v.path == "" || v.path == "." {
@@ -44,7 +46,7 @@ func (r *Reader) readVersion(commit, cluster, laterPath string) (version, error)
 
 	units, err := r.readUnits(commit)
 	if errors.Is(err, gitrepo.ErrPathMissing) {
-		return version{}, nil
+		return version{commit: commit}, nil
 	}
 	if err != nil {
 		return version{}, fmt.Errorf("read the manifests of commit %.10s: %w", commit, err)
@@ -52,7 +54,7 @@ func (r *Reader) readVersion(commit, cluster, laterPath string) (version, error)
 
 	path, found := findUnit(units, cluster, laterPath)
 	if !found {
-		return version{}, nil
+		return version{commit: commit}, nil
 	}
 
 	var files []string
@@ -94,7 +96,7 @@ func findUnit(units map[string]manifests.Unit, cluster, laterPath string) (strin
 }
 
 // maxCachedCommits is the number of commits at which a [unitCache] is cleared.
-const maxCachedCommits = 8
+const maxCachedCommits = 32
 
 // A unitCache has the units of recent commits, because one push can change all clusters.
 type unitCache struct {

@@ -24,6 +24,15 @@ func (r *Repo) IsDescendant(commit, older string) (bool, error) {
 	})
 }
 
+// HasCommit reports whether the mirror holds a commit.
+func (r *Repo) HasCommit(commit string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	_, err := object.GetCommit(r.store, plumbing.NewHash(commit))
+	return err == nil
+}
+
 // Signature returns the armored signature of a commit, or "" if it has none, and the bytes that a signature covers. It verifies
 // nothing, and fails if the commit is not in the mirror.
 func (r *Repo) Signature(commit string) (payload []byte, signature string, err error) {

@@ -9,16 +9,13 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// A mainlineCommit is a commit in the first-parent history of a branch. A merge commit represents everything that it merged.
-type mainlineCommit struct {
-	parent plumbing.Hash // the first parent; zero for a root commit
-	paths  []string      // the files that differ from the parent's
-}
+// A comparison is a commit and one of its parents, which is zero for a root commit.
+type comparison struct{ parent, commit plumbing.Hash }
 
 // historyCache caches the files that commits changed, because the service asks about the same commits for every cluster.
 type historyCache struct {
-	commits map[plumbing.Hash]mainlineCommit
-	// paths is the total number of paths in commits, plus one per commit.
+	changed map[comparison][]string
+	// paths is the total number of paths in changed, plus one per comparison.
 	paths int
 }
 
@@ -29,72 +26,86 @@ const (
 	maxHistoryCommits = 2000
 )
 
-// LastChange returns the newest first-parent commit up to head that changes a path accepted by touches, or "" if there is none.
+// LastChange returns the newest commit of a line, up to head, that changes a path accepted by touches, or "" if there is none.
 // It reads only the mirror, and fails with ErrTooLarge after 2000 commits.
-func (r *Repo) LastChange(head string, touches func(path string) bool) (string, error) {
+func (r *Repo) LastChange(line Line, head string, touches func(path string) bool) (string, error) {
 	return withMirror(r, fmt.Sprintf("read the history of %.12s", head), func() (string, error) {
 		hash := plumbing.NewHash(head)
 		for range maxHistoryCommits {
-			commit, err := r.readMainlineCommit(hash)
+			if !line.has(hash) {
+				return "", nil
+			}
+			commit, err := r.resolveCommit(hash)
 			if err != nil {
 				return "", err
 			}
-			if slices.ContainsFunc(commit.paths, touches) {
+
+			parent := line.parentOf(commit)
+			paths, err := r.listChangedPaths(comparison{parent: parent, commit: hash})
+			if err != nil {
+				return "", err
+			}
+			if slices.ContainsFunc(paths, touches) {
 				return hash.String(), nil
 			}
-			if commit.parent.IsZero() {
-				return "", nil
-			}
-			hash = commit.parent
+			hash = parent
 		}
 		return "", fmt.Errorf("%w: more than %d commits to check", ErrTooLarge, maxHistoryCommits)
 	})
 }
 
-// readMainlineCommit compares a commit with its first parent, or returns the cached result.
-func (r *Repo) readMainlineCommit(hash plumbing.Hash) (mainlineCommit, error) {
-	history := &r.history
-	if commit, known := history.commits[hash]; known {
-		return commit, nil
-	}
-
-	commit, err := r.compareWithParent(hash)
-	if err != nil {
-		return mainlineCommit{}, err
-	}
-	if len(commit.paths) > maxCachedPaths {
-		return commit, nil
-	}
-
-	if history.commits == nil || history.paths+len(commit.paths) > maxCachedPaths {
-		*history = historyCache{commits: map[plumbing.Hash]mainlineCommit{}}
-	}
-	history.commits[hash] = commit
-	history.paths += len(commit.paths) + 1
-	return commit, nil
+// Differs reports whether a commit and an ancestor differ in a path accepted by touches. It reads only the mirror.
+func (r *Repo) Differs(ancestor, commit string, touches func(path string) bool) (bool, error) {
+	return withMirror(r, fmt.Sprintf("compare %.12s with %.12s", commit, ancestor), func() (bool, error) {
+		paths, err := r.listChangedPaths(comparison{parent: plumbing.NewHash(ancestor), commit: plumbing.NewHash(commit)})
+		if err != nil {
+			return false, err
+		}
+		return slices.ContainsFunc(paths, touches), nil
+	})
 }
 
-func (r *Repo) compareWithParent(hash plumbing.Hash) (mainlineCommit, error) {
-	stored, err := object.GetCommit(r.store, hash)
-	if err != nil {
-		return mainlineCommit{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
+// listChangedPaths compares a commit with a parent, or returns the cached result.
+func (r *Repo) listChangedPaths(pair comparison) ([]string, error) {
+	history := &r.history
+	if paths, known := history.changed[pair]; known {
+		return paths, nil
 	}
 
-	var commit mainlineCommit
+	paths, err := r.compareWithParent(pair)
+	if err != nil {
+		return nil, err
+	}
+	if len(paths) > maxCachedPaths {
+		return paths, nil
+	}
+
+	if history.changed == nil || history.paths+len(paths) > maxCachedPaths {
+		*history = historyCache{changed: map[comparison][]string{}}
+	}
+	history.changed[pair] = paths
+	history.paths += len(paths) + 1
+	return paths, nil
+}
+
+func (r *Repo) compareWithParent(pair comparison) ([]string, error) {
+	commit, err := object.GetCommit(r.store, pair.commit)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+
 	var parentTree plumbing.Hash
-	if len(stored.ParentHashes) > 0 {
-		parent, err := object.GetCommit(r.store, stored.ParentHashes[0])
+	if !pair.parent.IsZero() {
+		parent, err := object.GetCommit(r.store, pair.parent)
 		if err != nil {
-			return mainlineCommit{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
+			return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
 		parentTree = parent.TreeHash
-		commit.parent = parent.Hash
 	}
 
-	changes, err := newTreeDiffer(r.store).diffTrees(parentTree, stored.TreeHash)
+	changes, err := newTreeDiffer(r.store).diffTrees(parentTree, commit.TreeHash)
 	if err != nil {
-		return mainlineCommit{}, fmt.Errorf("list the files that commit %.12s changes: %w", hash, err)
+		return nil, fmt.Errorf("list the files that commit %.12s changes: %w", pair.commit, err)
 	}
-	commit.paths = slices.Collect(maps.Keys(changes))
-	return commit, nil
+	return slices.Collect(maps.Keys(changes)), nil
 }

@@ -106,7 +106,7 @@ func TestLastChangeForEachMergeStrategy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newWorkingCopy(t)
 			test.land(b)
-			commit, err := b.open().LastChange(b.git("rev-parse", "HEAD"), isInClusterA)
+			commit, err := b.open().LastChange(Line{}, b.git("rev-parse", "HEAD"), isInClusterA)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -120,10 +120,10 @@ func TestLastChangeForEachMergeStrategy(t *testing.T) {
 func TestLastChangeWithoutAMatch(t *testing.T) {
 	b := newWorkingCopy(t)
 	r := b.open()
-	if got, err := r.LastChange(b.git("rev-parse", "HEAD"), func(string) bool { return false }); err != nil || got != "" {
+	if got, err := r.LastChange(Line{}, b.git("rev-parse", "HEAD"), func(string) bool { return false }); err != nil || got != "" {
 		t.Errorf("LastChange() with no matching path = %q, %v; want no commit", got, err)
 	}
-	if _, err := r.LastChange(strings.Repeat("1", 40), isInClusterA); !errors.Is(err, ErrCorrupt) {
+	if _, err := r.LastChange(Line{}, strings.Repeat("1", 40), isInClusterA); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("LastChange() of an unknown commit = %v, want ErrCorrupt", err)
 	}
 }
@@ -144,7 +144,7 @@ func TestLastChangeStopsAtTheHistoryLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.LastChange(head.Hash, isInClusterA); !errors.Is(err, ErrTooLarge) {
+	if _, err := r.LastChange(Line{}, head.Hash, isInClusterA); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("LastChange() = %v, want ErrTooLarge", err)
 	}
 }

@@ -174,6 +174,10 @@ func appendRecord(tree Tree, record Record, head clusterHead, by signer) (hashed
 		record.Previous = head.Link.SHA256
 	}
 
+	if latest.Signer != by.id {
+		record.TakesOverFrom = latest.Signer
+	}
+
 	signed, err := by.sign(record)
 	if err != nil {
 		return hashedRecord{}, fmt.Errorf("sign record %d: %w", record.Sequence, err)

@@ -11,77 +11,110 @@ import (
 // Tampered is the result of a record in which a service reports that the log was tampered with.
 const Tampered Result = "tampered"
 
-// inspectChain compares a cluster's records with what this service remembers of them. It returns the records in which to report
-// what is wrong, and all the signers that it now knows. own is the key of this service.
-func inspectChain(tree Tree, cluster string, head clusterHead, own string) (reports []Record, signers []string, err error) {
+// handoverTime is how long after another shard this service may learn that a cluster has moved there.
+const handoverTime = 4 * time.Minute
+
+// An inspection compares one cluster's records with what this service remembers of them.
+type inspection struct {
+	// own is the key of this service.
+	own string
+	// wasWatching is set if this process has inspected the cluster before, so that it has been running since the new records began.
+	wasWatching bool
+	now         time.Time
+
+	// head is updated with what the inspection learns, and reports has the records in which to say what is wrong.
+	head    clusterHead
+	reports []Record
+}
+
+func (in *inspection) run(tree Tree, cluster string) error {
 	// Without a record of its own, the service is new to the cluster or has lost its state. It takes the log as it is.
-	if head.Link.Sequence == 0 {
+	if in.head.Link.Sequence == 0 {
 		latest, err := readLatestRecord(tree, cluster)
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
 		if predecessor := latest.provenSigner(); predecessor != "" {
-			signers = append(signers, predecessor)
+			in.head.Signers = []string{predecessor}
 		}
-		return nil, signers, nil
+		return nil
 	}
 
-	last, err := readRecord(tree, recordPath(cluster, head.Link.Sequence))
+	last, err := readRecord(tree, recordPath(cluster, in.head.Link.Sequence))
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 
 	var added []hashedRecord
 	for record, err := range readNewestFirst(tree, cluster) {
 		if err != nil {
-			return nil, nil, err
+			return err
 		}
-		if record.Sequence <= head.Link.Sequence {
+		if record.Sequence <= in.head.Link.Sequence {
 			break
 		}
 		added = append(added, record)
 	}
 	slices.Reverse(added)
 
-	reports, signers = judgeRecords(head, last, added, own)
-	return reports, signers, nil
+	in.judgeRival()
+	in.judgeRecords(last, added)
+	return nil
+}
+
+// judgeRival reports a rival as a stranger, once the cluster has stayed with this service for longer than a move takes.
+func (in *inspection) judgeRival() {
+	suspect := in.head.Rival
+	if suspect.Key == "" || (in.head.Owned && in.now.Sub(suspect.Since) < handoverTime) {
+		return
+	}
+
+	in.head.Rival = rival{}
+	if in.head.Owned {
+		in.report(Tampered, "a stranger has signed %s with the key %.12s, while this service managed the cluster", suspect.Records, suspect.Key)
+	}
 }
 
 // judgeRecords decides what to report. last is what the log now has in the place of head.Link, and added are the records after it.
-func judgeRecords(head clusterHead, last hashedRecord, added []hashedRecord, own string) (reports []Record, signers []string) {
-	if last.SHA256 != head.Link.SHA256 {
-		reports = append(reports, newReport(Tampered, head,
-			fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited", last.Sequence, last.Cluster)))
+func (in *inspection) judgeRecords(last hashedRecord, added []hashedRecord) {
+	if last.SHA256 != in.head.Link.SHA256 {
+		in.report(Tampered, "record %d of %s, which this service wrote, is gone from the notes or was edited", last.Sequence, last.Cluster)
 	}
 
 	// The signature decides, and not the spool, which lags behind after a kill, a failover or a lost response.
 	var forged, foreign []hashedRecord
-	signers = slices.Clone(head.Signers)
-	origin := provenance{signer: last.provenSigner()}
+	signers := slices.Clone(in.head.Signers)
+	origin := provenance{signer: last.provenSigner(), previous: last.Signer}
 	for _, record := range added {
-		if !origin.admit(record) {
+		if origin.admit(record) != "" {
 			forged = append(forged, record)
 			continue
 		}
 
 		// Each key is reported once, or two services would report each other's reports for ever.
-		isKnown := record.Signer == "" || record.Signer == own || slices.Contains(signers, record.Signer)
+		isKnown := record.Signer == "" || record.Signer == in.own || slices.Contains(signers, record.Signer)
 		if !isKnown {
 			foreign = append(foreign, record)
 			signers = append(signers, record.Signer)
 		}
 	}
+	in.head.Signers = signers[max(0, len(signers)-maxSigners):]
+
 	if len(forged) > 0 {
-		reports = append(reports, newReport(Tampered, head, "no service has signed "+nameRecords(forged)))
+		in.report(Tampered, "no service has signed %s", nameRecords(forged))
 	}
 
 	// An unknown key may be a forger's or another shard's. It is expected unless the cluster belongs to this service.
-	if len(foreign) > 0 && head.Owned {
-		reports = append(reports, newReport(Noticed, head,
-			fmt.Sprintf("the cluster's service did not write %s: the key %.12s is another service's, or a forger's",
-				nameRecords(foreign), foreign[0].Signer)))
+	if len(foreign) == 0 || !in.head.Owned {
+		return
 	}
-	return reports, signers[max(0, len(signers)-maxSigners):]
+	key := foreign[0].Signer
+	in.report(Noticed, "the cluster's service did not write %s: the key %.12s is another service's, or a forger's", nameRecords(foreign), key)
+
+	// While this service was down, another may have managed the cluster.
+	if in.wasWatching && in.head.Rival.Key == "" {
+		in.head.Rival = rival{Key: key, Records: nameRecords(foreign), Since: in.now}
+	}
 }
 
 // nameRecords names the first record and counts the rest, as in "record 7 of ha.example.com and 2 more".
@@ -93,33 +126,32 @@ func nameRecords(records []hashedRecord) string {
 	return fmt.Sprintf("%s and %d more", name, len(records)-1)
 }
 
-// newReport returns a record without times. Its ID follows from its text, so a repeated push does not add it twice.
-func newReport(result Result, head clusterHead, text string) Record {
-	return Record{
+// report adds a report. Its ID follows from its text, so a repeated push does not add it twice.
+func (in *inspection) report(result Result, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	in.reports = append(in.reports, Record{
 		ID:          sha256Hex([]byte(text)),
-		Cluster:     head.Link.Cluster,
-		Commit:      head.Commit,
+		Cluster:     in.head.Link.Cluster,
+		Commit:      in.head.Commit,
 		Result:      result,
 		Reason:      text,
 		Maintenance: true,
-	}
+		Began:       in.now,
+		Ended:       in.now,
+	})
 }
 
-// inspectChains inspects each cluster in heads, and updates its signers there. It returns the reports, ready to be appended.
+// inspectChains inspects each cluster in heads, and updates its head there. It returns the reports, ready to be appended.
 func (l *Log) inspectChains(tree Tree, heads map[string]clusterHead) ([]Record, error) {
 	var all []Record
 	for _, cluster := range slices.Sorted(maps.Keys(heads)) {
-		head := heads[cluster]
-		reports, signers, err := inspectChain(tree, cluster, head, l.signer.id)
-		if err != nil {
+		in := inspection{own: l.signer.id, wasWatching: l.inspected[cluster], now: time.Now(), head: heads[cluster]}
+		if err := in.run(tree, cluster); err != nil {
 			return nil, fmt.Errorf("check the trail of %s: %w", cluster, err)
 		}
-		head.Signers = signers
-		heads[cluster] = head
+		heads[cluster] = in.head
 
-		for _, report := range reports {
-			report.Began = time.Now()
-			report.Ended = report.Began
+		for _, report := range in.reports {
 			all = append(all, l.withDefaults(report))
 		}
 	}
@@ -163,6 +195,7 @@ func (l *Log) Release(cluster string) error {
 	return l.updateSpool(func(s *spool) {
 		head := s.Heads[cluster]
 		head.Owned = false
+		head.Rival = rival{}
 		s.Heads[cluster] = head
 	})
 }

@@ -8,12 +8,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/git/changelog"
 )
 
 // A notesFixture is one notes ref, and the services that write the records of the cluster "ha" to it.
@@ -177,8 +180,16 @@ func TestAnAppendedRecordIsReportedOnceAndChangesNothing(t *testing.T) {
 			wantReport:   "tampered: no service has signed record 2 of ha",
 			wantFindings: 2,
 		},
-		"the forger has made a key": {
-			sign:       func(r *Record) { *r, _ = eve.sign(*r) },
+		"a stranger has signed it": {
+			sign:         func(r *Record) { *r, _ = eve.sign(*r) },
+			wantReport:   "tampered: no service has signed record 2 of ha",
+			wantFindings: 2,
+		},
+		"a stranger claims to take over": {
+			sign: func(r *Record) {
+				r.TakesOverFrom = r.Signer
+				*r, _ = eve.sign(*r)
+			},
 			wantReport: "noticed: the cluster's service did not write record 2 of ha: the key " + eve.id[:12] + " is another service's, or a forger's",
 		},
 	} {
@@ -212,6 +223,78 @@ func TestAnAppendedRecordIsReportedOnceAndChangesNothing(t *testing.T) {
 				t.Errorf("identity = %+v, want %+v", identity, genuineIdentity)
 			}
 		})
+	}
+}
+
+func TestAKeyThatTakesOverFromARunningServiceIsAStranger(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		// before runs after the other key's record, and after runs once the service has noticed that.
+		before, after func(*notesFixture)
+		wait          time.Duration
+		wantStranger  bool
+	}{
+		{
+			name:         "the cluster stays with the service",
+			wait:         handoverTime,
+			wantStranger: true,
+		},
+		{
+			name:         "a restart does not make the service forget",
+			after:        func(s *notesFixture) { s.service = s.open(s.stateFile) },
+			wait:         handoverTime,
+			wantStranger: true,
+		},
+		{
+			name: "the service may not have seen a move yet",
+			wait: handoverTime - time.Second,
+		},
+		{
+			name:  "the new shard has seen the move first",
+			after: func(s *notesFixture) { s.must(s.service.Release("ha")) },
+			wait:  handoverTime,
+		},
+		{
+			name:   "the other service ran while this one was down",
+			before: func(s *notesFixture) { s.service = s.open(s.stateFile) },
+			wait:   handoverTime,
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newNotesFixture(t)
+				s.change(s.openAnother())
+				if tt.before != nil {
+					tt.before(s)
+				}
+				s.change(s.service)
+				if tt.after != nil {
+					tt.after(s)
+				}
+
+				time.Sleep(tt.wait) // simulated
+				s.must(s.service.Inspect(t.Context()))
+
+				findings := s.trail().Verify()
+				if strings.Contains(fmt.Sprint(findings), "a stranger has signed record 2") != tt.wantStranger || len(findings) > 1 {
+					t.Errorf("findings = %v, want a stranger: %t", findings, tt.wantStranger)
+				}
+			})
+		})
+	}
+}
+
+func TestAnIncompleteRecordIsNamedAndIsNoFinding(t *testing.T) {
+	s := newNotesFixture(t)
+	record := nthRecord("ha", 1)
+	record.Gap = changelog.Gap{Reason: "a field has no commit"}
+	s.must(s.service.Record(t.Context(), record))
+
+	if findings := s.trail().Verify(); len(findings) > 0 {
+		t.Errorf("findings = %v, want none", findings)
+	}
+	if diff := cmp.Diff([]string{"record 2 of ha is incomplete: a field has no commit"}, s.trail().Caveats()); diff != "" {
+		t.Errorf("caveats (-want +got):\n%s", diff)
 	}
 }
 

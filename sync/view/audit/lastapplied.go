@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// LastApplied returns the newest commit that a successful rollout of the cluster names, or "" if there is none.
+// LastApplied returns the commit of the cluster's last successful rollout, or "" if there is none.
 func (l *Log) LastApplied(ctx context.Context, cluster string) (commit string, err error) {
 	l.mu.Lock()
 	backlog := slices.Clone(l.spool.Backlog)
 	l.mu.Unlock()
 	for _, record := range slices.Backward(backlog) {
-		if commit := record.lastApplied(); commit != "" && record.Cluster == cluster {
-			return commit, nil
+		if record.Result == Succeeded && record.Cluster == cluster {
+			return record.Commit, nil
 		}
 	}
 
@@ -22,8 +22,8 @@ func (l *Log) LastApplied(ctx context.Context, cluster string) (commit string, e
 			if err != nil {
 				return err
 			}
-			if applied := stored.lastApplied(); applied != "" && stored.provenSigner() != "" {
-				commit = applied
+			if stored.Result == Succeeded && stored.provenSigner() != "" {
+				commit = stored.Commit
 				break
 			}
 		}
@@ -33,11 +33,4 @@ func (l *Log) LastApplied(ctx context.Context, cluster string) (commit string, e
 		return "", fmt.Errorf("read the trail of %s: %w", cluster, err)
 	}
 	return commit, nil
-}
-
-func (r Record) lastApplied() string {
-	if r.Result != Succeeded || len(r.Commits) == 0 {
-		return ""
-	}
-	return r.Commits[len(r.Commits)-1].Hash
 }

@@ -74,6 +74,9 @@ type Record struct {
 	// Commits are the commits that are being applied or refused, oldest first. Drift is what was corrected or noticed.
 	Commits []changelog.Commit `json:"commits,omitempty"`
 	Drift   []Drift            `json:"drift,omitempty"`
+	// Base is the commit that was applied before Commits, if that is known. Gap is what they do not explain of the changes since then.
+	Base string        `json:"base,omitempty"`
+	Gap  changelog.Gap `json:"incomplete,omitzero"`
 	// Fields are the edits that a command is about to make to the manifests in the state store. They need be in no commit.
 	Fields []diff.ManifestEdit `json:"fields,omitempty"`
 
@@ -124,6 +127,8 @@ type Record struct {
 	// Signer is the Ed25519 public key of the service that pushed the record, and Signature covers all other fields. Both are hex.
 	Signer    string `json:"signer,omitempty"`
 	Signature string `json:"signature,omitempty"`
+	// TakesOverFrom is the Signer of the cluster's previous record, if that is another one.
+	TakesOverFrom string `json:"takesOverFrom,omitempty"`
 }
 
 // An Identity is the AWS account, region and VPC of a cluster. It is empty once the cluster's deletion has been requested.

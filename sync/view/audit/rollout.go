@@ -69,8 +69,8 @@ func groupRecords(chain []hashedRecord) []Entry {
 		}
 
 		previousSigner := origin.signer
-		if !origin.admit(record) {
-			entries = append(entries, Entry{Record: record.Record, Warning: fmt.Sprintf("record %d %s", record.Sequence, forgedText)})
+		if forgery := origin.admit(record); forgery != "" {
+			entries = append(entries, Entry{Record: record.Record, Warning: fmt.Sprintf("record %d %s", record.Sequence, forgery)})
 			continue
 		}
 
@@ -127,6 +127,8 @@ func (e *Entry) addRecord(record Record) {
 			Cluster:     record.Cluster,
 			Sequence:    record.Sequence,
 			Commits:     commits,
+			Base:        record.Base,
+			Gap:         record.Gap,
 			Commit:      first.Commit,
 			Author:      first.Author,
 			PullRequest: first.PullRequest,

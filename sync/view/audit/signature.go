@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 )
 
 // A signer signs the records of one service. Its replicas share it through the spool.
@@ -55,15 +56,33 @@ func (r hashedRecord) provenSigner() string {
 
 // A provenance follows who signed a cluster's records, oldest first.
 type provenance struct {
-	// signer is the key of the newest record with a valid signature, or "" if there was none yet.
+	// signer is the key of the newest genuine record, or "" if there was none yet.
 	signer string
+	// previous is the key that the last record names, genuine or not.
+	previous string
 }
 
-// admit takes the next record, and returns false if it is forged. A log may begin with records from before Quorate signed them.
-func (p *provenance) admit(record hashedRecord) bool {
-	if signer := record.provenSigner(); signer != "" {
-		p.signer = signer
-		return true
+// admit takes the next record. If that is forged, it returns why, as a clause to follow the record's name. A log may begin with
+// records from before Quorate signed them.
+func (p *provenance) admit(record hashedRecord) (forgery string) {
+	previous := p.previous
+	p.previous = record.Signer
+
+	isUnsigned := record.Signer == "" && record.Signature == ""
+	if isUnsigned && p.signer == "" {
+		return ""
 	}
-	return p.signer == "" && record.Signer == "" && record.Signature == ""
+
+	signer := record.provenSigner()
+	if signer == "" {
+		return "is forged or was edited: it has no valid signature"
+	}
+
+	isOtherKey := p.signer != "" && signer != p.signer
+	if isOtherKey && record.TakesOverFrom != previous {
+		return fmt.Sprintf("is forged: a stranger has signed it, whose key %.12s has not taken over from %.12s", signer, p.signer)
+	}
+
+	p.signer = signer
+	return ""
 }

@@ -57,9 +57,6 @@ func (t Trail) Verify() []Finding {
 	return slices.Compact(v.findings)
 }
 
-// forgedText follows the name of a record that [provenance.admit] refuses.
-const forgedText = "is forged or was edited: it has no valid signature"
-
 // Caveats returns sentences about what [Trail.Verify] cannot judge. An intact trail can have them.
 func (t Trail) Caveats() []string {
 	var caveats []string
@@ -72,6 +69,12 @@ func (t Trail) Caveats() []string {
 	for _, cluster := range slices.Sorted(maps.Keys(chains)) {
 		chain := chains[cluster]
 		caveats = append(caveats, describeSigners(chain)...)
+
+		for _, entry := range groupRecords(chain) {
+			if !entry.Gap.IsZero() {
+				caveats = append(caveats, fmt.Sprintf("record %d of %s is incomplete: %s", entry.Sequence, cluster, entry.Gap.Reason))
+			}
+		}
 
 		// A shallow clone lacks nearly all commits, so only the first is named.
 		if i := slices.IndexFunc(chain, t.lacksCommit); i >= 0 {
@@ -86,11 +89,15 @@ func (t Trail) lacksCommit(record hashedRecord) bool {
 	return t.HasCommit != nil && record.Commit != "" && !t.HasCommit(record.Commit)
 }
 
-// describeSigners returns a sentence for each key in a cluster's chain but the first.
+// describeSigners returns a sentence for each key that has taken over a cluster's chain.
 func describeSigners(chain []hashedRecord) []string {
 	var keys []string
 	byKey := map[string][]hashedRecord{}
+	var origin provenance
 	for _, record := range chain {
+		if origin.admit(record) != "" {
+			continue // Verify reports it
+		}
 		if record.Signer != "" && byKey[record.Signer] == nil {
 			keys = append(keys, record.Signer)
 		}
@@ -181,8 +188,8 @@ func (v *verifier) checkClusterChain(cluster string, chain []hashedRecord) {
 				record.Sequence, cluster, record.Sequence-1)
 		}
 
-		if !origin.admit(record) {
-			v.addFinding(cluster, record.Sequence, "record %d of %s %s", record.Sequence, cluster, forgedText)
+		if forgery := origin.admit(record); forgery != "" {
+			v.addFinding(cluster, record.Sequence, "record %d of %s %s", record.Sequence, cluster, forgery)
 		}
 		if record.Result == Tampered {
 			v.addFinding(cluster, record.Sequence, "record %d of %s reports tampering: %s", record.Sequence, cluster, record.Reason)

@@ -11,18 +11,13 @@ import (
 )
 
 // A CommitRange has the commits that a rollout applies: all that have changed the manifests since these were last applied in full.
-type CommitRange struct {
-	// Base is the last commit before the range that has changed the manifests, if that is known.
-	Base string `json:"base,omitempty"`
-	// Commits are ordered from old to new. The first Carried of them were left unfinished by earlier rollouts.
-	Commits []changelog.Commit `json:"commits,omitempty"`
-	Carried int                `json:"carried,omitempty"`
-}
+// Its carried commits were left unfinished by earlier rollouts.
+type CommitRange changelog.Range
 
 // NewCommits returns the commits that no earlier rollout has.
 func (c CommitRange) NewCommits() []changelog.Commit { return c.Commits[c.Carried:] }
 
-// newestHash returns the hash at which the next range begins, or "" if that is unknown.
+// newestHash returns the last commit that is known to have changed the manifests, or "" if there is none.
 func (c CommitRange) newestHash() string {
 	if len(c.Commits) == 0 {
 		return c.Base
@@ -38,6 +33,7 @@ func (c CommitRange) trimForComments(hasSucceeded bool) CommitRange {
 		c.Carried = 1
 	}
 
+	c.Gap = changelog.Gap{}
 	c.Commits = slices.Clone(c.Commits)
 	for i, commit := range c.Commits {
 		if len(commit.Fields) > 1 {
@@ -50,43 +46,31 @@ func (c CommitRange) trimForComments(hasSucceeded bool) CommitRange {
 
 // nextRange returns the range of a rollout that follows the records, which are ordered from new to old.
 func nextRange(target Target, s status.Status, records []Record) CommitRange {
-	running := s.Reconcile.Change.Running
-	query := changelog.Query{
-		Cluster: target.Cluster,
-		Head:    target.Head,
-		IsNew:   len(records) == 0 && running != nil && len(running) == 0,
-	}
-
-	// Older commits count too, because a force push can drop the newer ones.
-	for _, record := range records {
-		if record.Base != "" {
-			query.Known = append(query.Known, record.Base)
-		}
-		for _, commit := range record.Commits {
-			query.Known = append(query.Known, commit.Hash)
-		}
-	}
-
 	var unfinished CommitRange
 	if len(records) > 0 {
 		unfinished = records[0].CommitRange
 		if records[0].State == Succeeded {
-			unfinished = CommitRange{Base: unfinished.newestHash()}
+			unfinished = CommitRange{Base: cmp.Or(unfinished.Head, unfinished.newestHash())}
 		}
 	}
 
-	listed, isListed := target.ListCommits(query)
+	running := s.Reconcile.Change.Running
+	listed, isListed := target.ListCommits(changelog.Query{
+		Cluster: target.Cluster,
+		Head:    target.Head,
+		Base:    unfinished.Base,
+		Pending: unfinished.Commits,
+		IsNew:   len(records) == 0 && running != nil && len(running) == 0,
+	})
 	if !isListed {
-		listed.After = unfinished.newestHash() // the next rollout lists what this one misses
+		return CommitRange{
+			Base:    unfinished.Base,
+			Commits: unfinished.Commits,
+			Carried: len(unfinished.Commits),
+			Gap:     changelog.Gap{Reason: "Git could not be read, so the newest commits are listed only with the next rollout"},
+		}
 	}
-
-	next := CommitRange{Base: listed.After, Carried: changelog.Index(unfinished.Commits, listed.After) + 1}
-	if next.Carried > 0 {
-		next.Base = unfinished.Base
-	}
-	next.Commits = slices.Concat(unfinished.Commits[:next.Carried], listed.Commits)
-	changelog.MarkSuperseded(next.Commits)
-	return next
+	return CommitRange(listed)
 }
 
 // setRange gives a new record its commits. Without a new one, the rollout has another cause, such as a rotated key, and no author.
@@ -105,7 +89,7 @@ func (r *Record) handOver(next CommitRange, head string) {
 	carried := next.Commits[:next.Carried]
 	r.Commits = slices.Concat(carried, r.Commits[next.Carried:])
 
-	isStillWanted := func(commit changelog.Commit) bool { return commit.SupersededBy == "" && !commit.Unreadable }
+	isStillWanted := func(commit changelog.Commit) bool { return commit.SupersededBy == "" && commit.HasManifests() }
 	later := cmp.Or(next.newestHash(), head)
 	if slices.ContainsFunc(carried, isStillWanted) {
 		r.endUnfinished(Continued, "the rollout of commit %.10s goes on with this change", later)
@@ -167,7 +151,7 @@ func findNodeChange(commits []changelog.Commit, group string) (shared changelog.
 }
 
 // keepsNodes reports whether an edit changes nothing that a node boots with.
-func keepsNodes(edit diff.ManifestEdit) bool {
+func keepsNodes(edit changelog.Field) bool {
 	isWithin := func(field string) bool { return strings.HasPrefix(edit.Path, field) }
 	return isGroupSize(edit) || slices.ContainsFunc([]string{"spec.cloudLabels", "spec.nodeLabels", "spec.rollingUpdate"}, isWithin)
 }
@@ -176,7 +160,7 @@ func keepsNodes(edit diff.ManifestEdit) bool {
 func keepAllNodes(commits []changelog.Commit) bool {
 	edits := 0
 	for _, commit := range commits {
-		if commit.FieldsOmitted > 0 || slices.ContainsFunc(commit.Fields, func(edit diff.ManifestEdit) bool { return !keepsNodes(edit) }) {
+		if commit.FieldsOmitted > 0 || slices.ContainsFunc(commit.Fields, func(edit changelog.Field) bool { return !keepsNodes(edit) }) {
 			return false
 		}
 		edits += len(commit.Fields)
@@ -184,13 +168,13 @@ func keepAllNodes(commits []changelog.Commit) bool {
 	return edits > 0
 }
 
-func isGroupSize(edit diff.ManifestEdit) bool { return diff.Setting{Path: edit.Path}.IsGroupSize() }
+func isGroupSize(edit changelog.Field) bool { return diff.Setting{Path: edit.Path}.IsGroupSize() }
 
 // ResizingCommits returns the commits that change the size of a group, with only those fields. More workers are all that a rollout
 // applies before it has started.
 func (c CommitRange) ResizingCommits() (resizing []changelog.Commit) {
 	for _, commit := range c.Commits {
-		commit.Fields = slices.DeleteFunc(slices.Clone(commit.Fields), func(edit diff.ManifestEdit) bool { return !isGroupSize(edit) })
+		commit.Fields = slices.DeleteFunc(slices.Clone(commit.Fields), func(edit changelog.Field) bool { return !isGroupSize(edit) })
 		if len(commit.Fields) > 0 && commit.SupersededBy == "" {
 			resizing = append(resizing, commit)
 		}

@@ -23,12 +23,16 @@ import (
 type branch []changelog.Commit
 
 func (b branch) list(query changelog.Query) (changelog.Range, bool) {
-	for i, commit := range slices.Backward(b) {
-		if slices.Contains(query.Known, commit.Hash) {
-			return changelog.Range{After: commit.Hash, Commits: b[i+1:]}, true
+	listed := changelog.Range{Base: query.Base, Head: query.Head, Commits: slices.Clone(b[changelog.Index(b, query.Base)+1:])}
+	for i, commit := range query.Pending {
+		if changelog.Index(listed.Commits, commit.Hash) == i {
+			listed.Commits[i] = commit
+			listed.Carried++
 		}
 	}
-	return changelog.Range{Commits: b}, true
+
+	changelog.MarkSuperseded(listed.Commits)
+	return listed, true
 }
 
 func (b branch) target() Target {
@@ -40,7 +44,7 @@ func (b branch) target() Target {
 func targetAt(commit string) Target { return branch{{Hash: commit}}.target() }
 
 func merged(number int, hash string, edit diff.ManifestEdit) changelog.Commit {
-	return changelog.Commit{Hash: hash, PullRequest: changelog.PullRequest{Number: number}, Fields: []diff.ManifestEdit{edit}}
+	return changelog.Commit{Hash: hash, PullRequest: changelog.PullRequest{Number: number}, Fields: []changelog.Field{{ManifestEdit: edit}}}
 }
 
 func TestARolloutAppliesARangeOfCommits(t *testing.T) {
@@ -152,6 +156,35 @@ func TestARolloutAppliesARangeOfCommits(t *testing.T) {
 			}
 			if d := cmp.Diff(tt.wantPulls, pulls); d != "" {
 				t.Errorf("results of the pull requests (-want +got):\n%s", d)
+			}
+		})
+	}
+}
+
+func TestWhereTheNextRangeBegins(t *testing.T) {
+	applied := Record{State: Succeeded, CommitRange: CommitRange{Base: "older", Head: "applied"}}
+	unreadable := Target{Head: "missed", ListCommits: func(changelog.Query) (changelog.Range, bool) { return changelog.Range{}, false }}
+	missed := Record{State: Succeeded, CommitRange: nextRange(unreadable, status.Status{}, []Record{applied})}
+	if missed.Gap.IsZero() {
+		t.Error("a range that could not be read does not say that it is incomplete")
+	}
+
+	for _, tt := range []struct {
+		name string
+		last Record
+	}{
+		{
+			name: "at the head of the last rollout, also if a force push has left that without commits",
+			last: applied,
+		},
+		{
+			name: "before the commits that the last rollout could not read",
+			last: missed,
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			if next := nextRange(targetAt("next"), status.Status{}, []Record{tt.last}); next.Base != "applied" {
+				t.Errorf("Base = %q, want applied", next.Base)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
 )
@@ -95,7 +96,7 @@ func (r *Record) attributeHalt(stages []render.Stage) {
 
 // findLastSuspect is findOrigin for a halt without a group that rolls. It passes over the commits that no pod can notice, as a pause.
 func (r *Record) findLastSuspect() Origin {
-	mayHarm := func(edit diff.ManifestEdit) bool {
+	mayHarm := func(edit changelog.Field) bool {
 		changesNodes := !keepsNodes(edit) && !strings.HasPrefix(edit.Path, "metadata.")
 		return changesNodes || strings.HasPrefix(edit.Path, "spec.nodeLabels")
 	}

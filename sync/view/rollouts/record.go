@@ -150,7 +150,8 @@ func (r Record) wasHandedOver() bool { return r.State == Continued || r.State ==
 
 // IsAudited reports whether the rollout's result belongs in the audit log. The commits of one that has only waited are in the next.
 func (r Record) IsAudited() bool {
-	return !r.Started.IsZero() || (r.State == Succeeded && len(r.Commits) > 0)
+	changesManifests := len(r.Commits) > 0 || len(r.Gap.Fields) > 0
+	return !r.Started.IsZero() || (r.State == Succeeded && changesManifests)
 }
 
 // Duration returns the time from start to end, formatted for display. It is empty unless the rollout has started and ended.
