@@ -36,7 +36,7 @@ func newBlame(reader *Reader, cluster string, s step) *blame {
 }
 
 // describe returns the step's commit with the edits. suspects are people who may have made any of them too. An edit whose author is
-// beyond the limits is omitted, so that it becomes a gap.
+// not found is omitted, so that it becomes a gap.
 func (b *blame) describe(edits []diff.ManifestEdit, suspects []string) (Commit, error) {
 	commit := Commit{
 		Hash:           b.step.hash,
@@ -49,11 +49,11 @@ func (b *blame) describe(edits []diff.ManifestEdit, suspects []string) (Commit, 
 	var origins []string
 	for _, edit := range edits[:min(len(edits), maxFields)] {
 		found, err := b.findOrigins(edit)
-		if errors.Is(err, gitrepo.ErrTooLarge) {
-			continue
-		}
-		if err != nil {
+		if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) {
 			return Commit{}, err
+		}
+		if len(found) == 0 {
+			continue
 		}
 
 		origins = appendNew(origins, found...)
@@ -115,8 +115,9 @@ func (b *blame) listTouchingCommits() (touching []string, err error) {
 }
 
 // findOrigins returns the commit that has made an edit, and the unreadable ones right before it, which may have done so instead.
+// It returns none if that commit is older than the range.
 func (b *blame) findOrigins(edit diff.ManifestEdit) ([]string, error) {
-	if len(b.step.Commits) == 1 {
+	if isMerge := len(b.step.Commits[b.step.hash].Parents) > 1; !isMerge {
 		return []string{b.step.hash}, nil
 	}
 
@@ -125,7 +126,7 @@ func (b *blame) findOrigins(edit diff.ManifestEdit) ([]string, error) {
 		return nil, err
 	}
 	if origin == "" {
-		return []string{b.step.hash}, nil
+		return nil, nil
 	}
 
 	origins := []string{origin}

@@ -29,7 +29,7 @@ type Commit struct {
 	PullRequest PullRequest `json:"pullRequest,omitzero"`
 	HostFailed  bool        `json:"hostFailed,omitempty"`
 
-	// Fields are the first edits of the manifests, and FieldsOmitted counts the rest.
+	// Fields are the first edits of the manifests. FieldsOmitted counts the rest, and those whose author is unknown.
 	Fields        []Field `json:"fields,omitempty"`
 	FieldsOmitted int     `json:"fieldsOmitted,omitempty"`
 	// AddsCluster is set in place of Fields for the first commit of the manifests.

@@ -37,7 +37,7 @@ change() {
 
 edit() { change $1 && git commit -qam Edit; }
 unrelated() { touch "$GIT_AUTHOR_NAME.md" && commit Unrelated; }
-move() { mv "$(dirname */cluster.yaml)" "$GIT_AUTHOR_NAME" && commit Move; }
+move() { mv */ "$GIT_AUTHOR_NAME" && commit Move; }
 move_and_edit() { change $1 && move; }
 readd() {
 	folder=$(dirname */cluster.yaml) && mv "$folder" .git/removed && GIT_AUTHOR_NAME=remover commit Remove &&
@@ -57,7 +57,8 @@ on() {
 	export GIT_AUTHOR_NAME=$2 GIT_AUTHOR_DATE="@$3 +0000" GIT_COMMITTER_DATE="@$3 +0000"
 	shift 3
 	read -r before < .git/refs/heads/$branch
-	git checkout -q $branch
+	read -r _ current < .git/HEAD
+	[ $current = refs/heads/$branch ] || git checkout -q $branch
 	"$@" >&2 && [ -f */cluster.yaml ] && return
 	rm -rf .git/rebase-merge
 	git checkout -qf -B $branch $before

@@ -140,6 +140,12 @@ func TestList(t *testing.T) {
 			want:   []string{"Eve [spec.b: b1 → b2]", "incomplete [Cluster spec.a: a1 → a0]"},
 		},
 		{
+			name: "so is one that brings back an old commit by a merge",
+			script: `git branch old; edit Dan s/a1/a2/; git tag -f applied
+				git reset -q --hard old^; edit Eve s/b1/b2/; merge Mia old`,
+			want: []string{"Eve [spec.b: b1 → b2]", "Mia [] merged by Mia", "incomplete [Cluster spec.a: a2 → a1]"},
+		},
+		{
 			name:   "a force push that only rewords the applied commit is none",
 			script: "git commit -q --amend -m Other; edit Eve s/b1/b2/",
 			want:   []string{"Eve [spec.b: b1 → b2]"},

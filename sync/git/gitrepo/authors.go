@@ -17,7 +17,7 @@ type ChangeDescription struct {
 	Subject string
 	// Time is the committer's, in UTC.
 	Time time.Time
-	// Commits has the commit itself and, for a merge, all that it brings to the line, by hash.
+	// Commits has the commit itself and, for a merge, all that it brings to the line and that the base lacks, by hash.
 	Commits map[string]Authorship
 }
 
@@ -53,7 +53,10 @@ func (r *Repo) DescribeChange(line Line, hash string) (ChangeDescription, error)
 			return ChangeDescription{}, err
 		}
 		for _, added := range merged {
-			described.Commits[added.Hash.String()] = authorshipOf(added)
+			// After a force push, a merge can bring commits again that the base had.
+			if line.IsZero() || line.added[added.Hash] != nil {
+				described.Commits[added.Hash.String()] = authorshipOf(added)
+			}
 		}
 		return described, nil
 	})

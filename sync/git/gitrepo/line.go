@@ -17,6 +17,8 @@ type Line struct {
 	ReachesBase bool
 	// parents has the commits on the line, each with the next older one.
 	parents map[plumbing.Hash]plumbing.Hash
+	// added has all commits that the head has and the base lacks, also those beside the line.
+	added map[plumbing.Hash]*object.Commit
 }
 
 // IsZero reports whether the line has no base.
@@ -58,7 +60,7 @@ func (r *Repo) FindLine(base, head string) (Line, error) {
 			return Line{}, err
 		}
 
-		line := Line{parents: map[plumbing.Hash]plumbing.Hash{}}
+		line := Line{parents: map[plumbing.Hash]plumbing.Hash{}, added: added}
 		visited := map[plumbing.Hash]bool{}
 		var reachesBase func(hash plumbing.Hash) bool
 		reachesBase = func(hash plumbing.Hash) bool {
