@@ -11,7 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/sim/statetest"
+	"github.com/quorate/quorate/sync/git/changelog"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/view/audit"
 )
@@ -61,6 +65,29 @@ func newAuditedRepository(t *testing.T) string {
 		}
 	}
 	return dir
+}
+
+func TestHistoryShowsWhoMadeAFieldAndWhatHasNoCommit(t *testing.T) {
+	size := diff.ManifestEdit{Object: "InstanceGroup nodes", Path: "spec.maxSize", Old: "2", New: "3"}
+	ssh := diff.ManifestEdit{Object: "Cluster", Path: "spec.sshAccess", New: "0.0.0.0/0", IsItem: true}
+	merge := changelog.Commit{
+		Authors: []string{"Eve", "Dan"},
+		Fields:  []changelog.Field{{ManifestEdit: size, Authors: []string{"Dan"}}},
+	}
+	record := audit.Record{
+		Commits: []changelog.Commit{merge},
+		Gap:     changelog.Gap{Reason: "a field has no commit", Fields: []diff.ManifestEdit{ssh}},
+	}
+
+	want := []string{
+		"      InstanceGroup nodes spec.maxSize: 2 → 3 (by Dan)",
+		"    incomplete: a field has no commit",
+		"      Cluster spec.sshAccess: added 0.0.0.0/0",
+	}
+	const headLines = 2
+	if d := cmp.Diff(want, listDetails(audit.Entry{Record: record})[headLines:]); d != "" {
+		t.Errorf("listDetails() (-want +got):\n%s", d)
+	}
 }
 
 func TestHistoryVerifyFindsTampering(t *testing.T) {
