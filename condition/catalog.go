@@ -14,6 +14,8 @@ type message struct {
 	text string
 	// remedy says what to do, and may have parameters. It is required if the actor is a person.
 	remedy string
+	// shortRemedy, if set, replaces the remedy where space is limited; see [Condition.Shorten].
+	shortRemedy string
 	// safeRemedy replaces a remedy that suggests terminating a control-plane instance, while etcd cannot spare that.
 	safeRemedy string
 	// explanation gives background. It appears only in the documentation.

@@ -232,8 +232,9 @@ func (c Condition) WithRemedy() string {
 	return strings.TrimSuffix(c.String(), ".") + "; " + c.Remedy()
 }
 
-// Shorten returns a copy in which each [Long] parameter is replaced by its short form.
+// Shorten returns a copy in which the remedy and each [Long] parameter are replaced by their short forms.
 func (c Condition) Shorten() Condition {
+	c.JudgedRemedy = cmp.Or(c.JudgedRemedy, messages[c.MessageID].shortRemedy)
 	c.Args = maps.Clone(c.Args)
 	for name, value := range c.Args {
 		if long, ok := value.(Long); ok {

@@ -7,17 +7,19 @@ var (
 	CodeDriftBlocked = defineCode("DriftBlocked", "Drift is reported, and not corrected. Commit it, or confirm its correction.")
 
 	DriftBlocked = CodeDriftBlocked.define("DriftBlocked", message{
-		actor:  Author,
-		text:   "changed in AWS{by}: {fields}, since {since}; {do}",
-		remedy: "commit it, or set quorate.dev/confirm: {confirm}",
+		actor:       Author,
+		text:        "changed in AWS{by}: {fields}; {do}",
+		remedy:      "{keep}; to undo {scope}, set quorate.dev/confirm: {confirm}",
+		shortRemedy: "commit it, or set quorate.dev/confirm: {confirm}",
 		explanation: "AWS was changed outside Quorate, and quorate.dev/drift is set to report, or the correction would leave " +
 			"fewer workers. To keep the change, add it to the manifest. To undo it, confirm the ID in the message.",
 	})
 
 	DriftConflict = CodeDriftBlocked.define("DriftConflict", message{
-		actor:  Author,
-		text:   "this would overwrite the drift in {fields}; {do}",
-		remedy: "commit the drift, or set quorate.dev/confirm: {confirm}",
+		actor:       Author,
+		text:        "the commit would overwrite drift: {fields}; {do}",
+		remedy:      "{keep}; to overwrite {scope}, set quorate.dev/confirm: {confirm}",
+		shortRemedy: "commit the drift, or set quorate.dev/confirm: {confirm}",
 		explanation: "The commit changes a resource that has drifted and is always written as a whole, such as a launch template or a " +
 			"policy. Or it changes something that depends on a drifted resource. No part of the commit is applied. To keep the drift, " +
 			"make the same change in the manifest.",
@@ -25,7 +27,7 @@ var (
 
 	DriftForbidden = CodeDriftBlocked.define("DriftForbidden", message{
 		actor:       Author,
-		text:        "cannot correct drift{by}: {fields}, since {since}; {do}",
+		text:        "cannot correct drift made in AWS{by}: {fields}; {do}",
 		remedy:      "run quorate plan",
 		explanation: "AWS was changed outside Quorate. Reverting it would be a forbidden change, which blocks the whole plan.",
 	})
@@ -37,8 +39,9 @@ var (
 
 	DriftReturns = CodeDriftReturns.define("DriftReturns", message{
 		actor:       Author,
-		text:        "drift has returned {corrections} times: {fields}, changed{by} since {since}; {do}",
-		remedy:      "commit it, or set quorate.dev/confirm: {confirm}",
+		text:        "drift has returned {corrections} times: {fields}, changed in AWS{by}; {do}",
+		remedy:      "{keep}; to undo {scope}, stop what makes the change, and set quorate.dev/confirm: {confirm}",
+		shortRemedy: "commit it, or set quorate.dev/confirm: {confirm}",
 		explanation: "Another program or user keeps making the same change in AWS. Stop that before you confirm another correction.",
 	})
 
@@ -50,13 +53,20 @@ var (
 	})
 )
 
-// The code DriftCorrecting, and its message.
+// The code DriftCorrecting, and its messages.
 var (
-	CodeDriftCorrecting = defineCode("DriftCorrecting", "Quorate is correcting drift.")
+	CodeDriftCorrecting = defineCode("DriftCorrecting", "Quorate is correcting drift, or has corrected it.")
 
 	DriftCorrecting = CodeDriftCorrecting.define("DriftCorrecting", message{
 		actor:       Service,
-		text:        "correcting drift{by}: {fields}, since {since}",
+		text:        "correcting drift made in AWS{by}: {fields}",
 		explanation: "AWS was changed outside Quorate, and Quorate is reverting the change.",
+	})
+
+	DriftCorrected = CodeDriftCorrecting.define("DriftCorrected", message{
+		actor:       Service,
+		text:        "corrected drift made in AWS{by}: {fields}",
+		remedy:      "{keep}",
+		explanation: "Quorate has restored what the manifests say. If the change was wanted, commit it.",
 	})
 )

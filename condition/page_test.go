@@ -18,7 +18,7 @@ const pageIntroduction = `# Condition codes
 
 Use this page to find out what to do about a code that Quorate shows, such as 'RollHalted' in this commit status:
 
-    halted: node i-0a1b2c3d4e5f60718 is not ready; fix it, or set quorate.dev/confirm: retry-4f2a9c1e [RollHalted]
+    halted: node i-0a1b2c3d4e5f60718 is not ready; revert, or set quorate.dev/confirm: retry-4f2a9c1e [RollHalted]
 
 The code says what kind of response is needed, and the message has the details. Codes also appear in 'quorate check', the web UI,
 JSON output, notifications, the audit log and the metric 'quorate_waits_total'. Match on the code in scripts and alerts. Messages, and the

@@ -526,12 +526,13 @@ var (
 		"A security group rule that is not in the manifests exposes the cluster. Have it revoked, or accept it.")
 
 	UnmanagedRuleExposes = CodeUnmanagedRuleExposes.define("UnmanagedRuleExposes", message{
-		actor:  Author,
-		text:   "an unmanaged rule exposes {services}: {rules}; {do}",
-		remedy: "run quorate plan",
+		actor: Author,
+		text:  "an unmanaged rule exposes {services}: {rules}; {do}",
+		remedy: "revoke it in AWS, or set quorate.dev/remove-unmanaged: exposed; to keep it, add {overrides} to " +
+			"quorate.dev/lifecycle-overrides",
+		shortRemedy: "revoke it in AWS",
 		explanation: "Someone added a security group rule that the manifests do not have. Like kops update cluster, Quorate keeps it. " +
-			"To have it revoked, set quorate.dev/remove-unmanaged: exposed. To accept it, add the source to the manifests, or add " +
-			"SecurityGroupRule/NAME=Ignore to quorate.dev/lifecycle-overrides.",
+			"You can also add the source to sshAccess or kubernetesApiAccess.",
 	})
 )
 

@@ -8,9 +8,10 @@ var (
 		"A change made a new node unhealthy, so its rollout has halted. Commit a fix, revert, or confirm a retry.")
 
 	RollHalted = CodeRollHalted.define("RollHalted", message{
-		actor:  Author,
-		text:   "{story}{state}: {do}",
-		remedy: "fix it, or set quorate.dev/confirm: {confirm}",
+		actor:       Author,
+		text:        "{story}{state}: {do}",
+		remedy:      "revert the change, fix it, or set quorate.dev/confirm: {confirm}",
+		shortRemedy: "revert, or set quorate.dev/confirm: {confirm}",
 		explanation: "A new instance, a workload or a health check did not become healthy during the rollout. The halt ends when a " +
 			"commit changes the launch template that failed or an addon of that rollout, or when you confirm a retry. Changes that " +
 			"replace no instance are still applied.",
@@ -27,7 +28,8 @@ var (
 	RollStillHalted = CodeRollHalted.define("RollStillHalted", message{
 		actor:       Author,
 		text:        "the rollout of {group} has halted",
-		remedy:      "fix it, or set quorate.dev/confirm: {confirm}",
+		remedy:      "revert the change, fix it, or set quorate.dev/confirm: {confirm}",
+		shortRemedy: "revert, or set quorate.dev/confirm: {confirm}",
 		explanation: "No instance is replaced until a commit changes the launch template that failed, or you confirm a retry.",
 	})
 )
@@ -38,19 +40,22 @@ var (
 		"A workload, node or check got worse during a rollout. Repair it, or tell Quorate to ignore it.")
 
 	HealthRegressed = CodeHealthRegressed.define("HealthRegressed", message{
-		actor:  Operator,
-		text:   "halted: {why}",
-		remedy: "fix it, or set quorate.dev/ignore-health: {id}",
+		actor:       Operator,
+		text:        "halted: {why}",
+		remedy:      "revert the change, fix it, or set quorate.dev/ignore-health: {id}",
+		shortRemedy: "revert, or set quorate.dev/ignore-health: {id}",
 		explanation: "A node, workload or health check was healthy when the rollout started, and has not recovered in time. The rollout " +
 			"continues automatically once it is healthy again.",
 	})
 
 	WorkloadHalted = CodeHealthRegressed.define("WorkloadHalted", message{
-		actor:  Operator,
-		text:   "halted: {why}{state}",
-		remedy: "revert, fix it, or set quorate.dev/confirm: {confirm}",
-		explanation: "An evicted workload fails on a group's new nodes, and has worked on old ones. The group launches its earlier template " +
-			"again, and no node is replaced. The rollout continues if the workload recovers on a new node, or is in quorate.dev/ignore-health.",
+		actor:       Operator,
+		text:        "halted: {why}{state}",
+		remedy:      "revert the change, fix the workload, or set quorate.dev/confirm: {confirm}",
+		shortRemedy: "revert, or set quorate.dev/confirm: {confirm}",
+		explanation: "An evicted workload fails on a group's new nodes, or does not fit them. It still runs on old nodes, or has no ready " +
+			"pod left. The group launches its earlier template again, and no node is replaced. The rollout continues if the workload " +
+			"recovers on a new node, or is in quorate.dev/ignore-health.",
 	})
 
 	WorkloadDown = CodeHealthRegressed.define("WorkloadDown", message{
@@ -69,9 +74,10 @@ var (
 	})
 
 	Degraded = CodeHealthRegressed.define("Degraded", message{
-		actor:  Operator,
-		text:   "{why}",
-		remedy: "fix it, or set quorate.dev/ignore-health: {id}",
+		actor:       Operator,
+		text:        "{why}",
+		remedy:      "revert the change, fix it, or set quorate.dev/ignore-health: {id}",
+		shortRemedy: "revert, or set quorate.dev/ignore-health: {id}",
 		explanation: "A node, workload or health check was healthy before the latest rollout, and is not now. Environments that " +
 			"quorate.yaml orders after this one do not get the change until it recovers.",
 	})

@@ -15,7 +15,7 @@ var (
 
 	DriftPaused = CodePaused.define("DriftPaused", message{
 		actor:       Operator,
-		text:        "paused, so drift{by} is not corrected: {fields}, since {since}; {do}",
+		text:        "paused, so drift{by} is not corrected: {fields}; {do}",
 		remedy:      "run quorate resume, or remove quorate.dev/paused",
 		explanation: "AWS was changed outside Quorate. The change is reverted when the cluster is resumed.",
 	})
@@ -100,9 +100,9 @@ var (
 
 	ConfirmationUnused = CodeConfirmationUnused.define("ConfirmationUnused", message{
 		actor:  Author,
-		text:   "{ids} in quorate.dev/confirm matches nothing, and can be removed",
+		text:   "{ids} in quorate.dev/confirm has been used or is out of date, and can be removed",
 		remedy: "remove it",
-		explanation: "The confirmed action is done, or the situation that the ID was printed for has changed. An unused ID has no " +
+		explanation: "The confirmed action is done, or the situation that the ID was printed for has changed. Such an ID has no " +
 			"effect. The ID of a restore works only together with quorate.dev/restore.",
 	})
 )

@@ -31,9 +31,9 @@ func TestAForgedAuditRecordIsLoggedAndNotified(t *testing.T) {
 	var received kindCollector
 	r.log = slog.New(slog.NewTextHandler(&logged, nil))
 	r.service.notifier = notify.New(notify.Config{
-		Receivers: []notify.Receiver{&received},
-		State:     statetest.Document(t, filepath.Join(t.TempDir(), notificationsDocument)),
-		Log:       r.log,
+		Routes: []notify.Route{{Receiver: &received}},
+		State:  statetest.Document(t, filepath.Join(t.TempDir(), notificationsDocument)),
+		Log:    r.log,
 	})
 
 	change := audit.Record{Cluster: "ha", Commit: commits.newer, Result: audit.Changed}

@@ -43,12 +43,12 @@ func TestNoDriftStatusIsPostedOncePerCommit(t *testing.T) {
 		}
 		subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}
 		env.mu.Lock()
-		report = &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: "report", Risk: diff.RiskInPlace, Occurrence: drift.Occurrence{Since: time.Now()}}}}
+		report = &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Have: "true", Want: "false", Mode: "report", Risk: diff.RiskInPlace, Occurrence: drift.Occurrence{Since: time.Now()}}}}
 		report.Correct.Value = "drift-0a"
 		env.mu.Unlock()
 		time.Sleep(15 * time.Minute)
 		synctest.Wait()
-		if got := env.poster.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || got.Description != "changed in AWS: subnet/a dns64, since 01-01 13:00; commit it, or set quorate.dev/confirm: drift-0a [DriftBlocked]" {
+		if got := env.poster.last("quorate/drift/one.example.com"); got.State != commitstatus.Failure || got.Description != "changed in AWS: subnet/a dns64 went from false to true; commit it, or set quorate.dev/confirm: drift-0a [DriftBlocked]" {
 			t.Errorf("drift status = %+v, want a DriftBlocked failure for the subnet", got)
 		}
 	})
@@ -74,7 +74,7 @@ func TestANewerKopsInTheStateStoreFailsTheDriftStatus(t *testing.T) {
 func TestDriftCorrectionIsAuditedWithTheDriftTrigger(t *testing.T) {
 	subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}
 	found := func(mode desired.DriftMode) *drift.Report {
-		return &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: mode, Risk: diff.RiskInPlace}}}
+		return &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Have: "true", Want: "false", Mode: mode, Risk: diff.RiskInPlace}}}
 	}
 	steps := []order.Step{{Change: diff.Change{Ref: subnet, Effect: diff.InPlace}}}
 	for name, c := range map[string]struct {
@@ -139,7 +139,7 @@ func TestOnlyCorrectedDriftIsAuditedWithItsValuesAndItsCause(t *testing.T) {
 		},
 		{Ref: written, Path: "tags.password", Have: "hunter2", Mode: desired.FixDrift},
 		{Ref: written, Path: "tags.team", Mode: desired.ReportDrift},
-		{Ref: waiting, Path: "dns64", Mode: desired.FixDrift},
+		{Ref: waiting, Path: "dns64", Have: "true", Want: "false", Mode: desired.FixDrift},
 	}}
 
 	want := []audit.Drift{

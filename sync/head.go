@@ -9,12 +9,11 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// repositoryName takes the place of the cluster name in audit records and notifications about the whole repository. It
-// cannot collide with a cluster name, which always contains a dot.
-const repositoryName = "repository"
+const repositoryName = status.RepositoryName
 
 // The contexts of the commit statuses about the signature of the head, and about a force push.
 const (

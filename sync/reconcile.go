@@ -60,6 +60,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		r.rollouts.endRemovedRollouts(t.commit, func(name string) bool { return name == cluster.Name })
 	}
 
+	s.notifier.SendCorrection(result.Status)
 	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(cluster.Name))
 	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
 		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)

@@ -77,7 +77,7 @@ func (r *repository) runController(ctx context.Context) {
 
 		OnResult:  r.resultHandler(), //nolint:contextcheck // it has its own timeout
 		OnPoll:    r.onPoll,
-		OnVerdict: r.publisher.setVerdict,
+		OnVerdict: r.onVerdict,
 		OnHead:    r.onHead,
 		OnRemoved: r.onRemoved,
 		Leads:     s.isActive,

@@ -172,13 +172,7 @@ func (p *rolloutPublisher) endRemovedRollouts(commit string, isRemoved func(clus
 // ended. Each is published once. It reports whether it appended any record.
 func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 	for _, record := range slices.Backward(p.tracker.Records(cluster)) {
-		if !record.IsAudited() {
-			continue
-		}
-
-		// Commits that need no change are audited, and notify nobody.
-		hasStarted := !record.Started.IsZero()
-		if hasStarted && !record.Published.Start {
+		if record.AnnouncesStart() && !record.Published.Start {
 			p.service.notifier.SendRollout(record, notify.Started)
 			p.tracker.Modify(record, func(record *rollouts.Record) { record.Published.Start = true })
 		}
@@ -186,23 +180,30 @@ func (p *rolloutPublisher) publishRollouts(cluster string) (appended bool) {
 			continue
 		}
 
-		// After a failed upload the record stays queued in the audit log, and the upload is retried.
-		if err := p.auditLog.Append(rolloutAuditRecord(record.Attributed())); err != nil {
-			p.service.log.Warn("cannot save the audit record of a rollout; trying again later", "cluster", cluster, "error", err)
-		}
-		if hasStarted && record.State != rollouts.Halted { // a halt was notified when it happened, before the rollback
+		if record.AnnouncesEnd() {
 			p.service.notifier.SendRollout(record, notify.Finished)
 		}
+		if record.IsAudited() {
+			p.auditRollout(record)
+			appended = true
+		}
 		p.tracker.Modify(record, func(record *rollouts.Record) { record.Published.End = true })
-		p.service.log.Info("rollout ended",
-			"cluster", cluster,
-			"commit", record.Commit,
-			"result", record.State,
-			"replaced", record.Replaced,
-		)
-		appended = true
 	}
 	return appended
+}
+
+func (p *rolloutPublisher) auditRollout(record rollouts.Record) {
+	// After a failed upload the record stays queued in the audit log, and the upload is retried.
+	if err := p.auditLog.Append(rolloutAuditRecord(record.Attributed())); err != nil {
+		p.service.log.Warn("cannot save the audit record of a rollout; trying again later", "cluster", record.Cluster, "error", err)
+	}
+
+	p.service.log.Info("rollout ended",
+		"cluster", record.Cluster,
+		"commit", record.Commit,
+		"result", record.State,
+		"replaced", record.Replaced,
+	)
 }
 
 // latestRollout returns the newest rollout record of a cluster, or a zero record if it has none.
@@ -212,7 +213,7 @@ func (s *Service) latestRollout(cluster string) rollouts.Record {
 		return rollouts.Record{}
 	}
 	record, _ := repo.rollouts.tracker.Latest(cluster)
-	return record.Attributed()
+	return record.WithEarlier().Attributed()
 }
 
 // findPullRequests asks the Git host which pull requests have merged a rollout's commits, and saves the answers in the record. They

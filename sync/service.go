@@ -42,6 +42,8 @@ type Service struct {
 	plans   *web.Plans
 	metrics *metrics.Metrics
 
+	// routes are the receivers of notifications. They are read when the service starts.
+	routes []notify.Route
 	// notifier and repo are replaced each time that this service becomes the leader.
 	notifier *notify.Notifier
 	repo     atomic.Pointer[repository]
@@ -168,6 +170,13 @@ func (s *Service) serve(ctx context.Context) error {
 		}
 	}
 
+	// A standby reads them too, or a mistake would show only when it has to take over.
+	routes, err := s.readRoutes()
+	if err != nil {
+		return err
+	}
+	s.routes = routes
+
 	stopWebServer, err := s.startWebServer() //nolint:contextcheck // it serves until the shutdown has finished
 	if err != nil {
 		return err
@@ -241,7 +250,7 @@ func (s *Service) runTerm(ctx context.Context) error {
 func (s *Service) runRepository(ctx context.Context, repo *repository) error {
 	defer s.leases.releaseAll(ctx)
 
-	stopNotifier, err := s.startNotifier(ctx, repo.session)
+	stopNotifier, err := s.startNotifier(ctx, repo)
 	if err != nil {
 		return err
 	}

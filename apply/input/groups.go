@@ -66,7 +66,7 @@ type Validation struct {
 	// has recovered since.
 	HaltCause condition.Long
 	RollsBack bool
-	// Workload is set if HaltCause is that it fails on the new nodes, and works on old ones. HasRecovered is set once that is over.
+	// Workload is set if HaltCause is that it fails only on the new nodes. HasRecovered is set once that is over.
 	Workload     string
 	HasRecovered bool
 

@@ -102,7 +102,8 @@ webhook:
     tlsSecret: ""
     annotations: {}
 
-# An existing Secret whose file lists whom to notify when a cluster is unhealthy or blocked.
+# An existing Secret whose file lists whom to notify of what, one receiver per line:
+#   slack https://hooks.slack.com/services/T000/B000/XXXX environments=prod kinds=problems
 # See docs/how-to/send-notifications.md.
 notifications:
   secret: ""

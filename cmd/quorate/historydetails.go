@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/git/changelog"
+	"github.com/quorate/quorate/sync/reconcile/drift"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
@@ -92,20 +93,33 @@ func listFields(commit changelog.Commit) (lines []string) {
 }
 
 func describeDrift(record audit.Record, drift audit.Drift) string {
-	text := strings.TrimSpace("drift in " + drift.Resource + " " + drift.Field)
-	found := cmp.Or(drift.Found, "nothing")
-	wanted := cmp.Or(drift.Wanted, "nothing")
-	switch {
-	case record.Result != audit.Noticed:
-		text += fmt.Sprintf(": was %s, corrected to %s", found, wanted)
-	case drift.Found == "" && drift.Wanted == "":
-		text += ": is gone by now"
-	default:
-		text += fmt.Sprintf(": is %s instead of %s, and is not corrected", found, wanted)
-	}
-
+	text := strings.TrimSpace("drift in "+drift.Resource+" "+drift.Field) + ": " + describeDriftValues(drift, record.Result != audit.Noticed)
 	if drift.By == "" {
 		return text + "; CloudTrail has not said who made it"
 	}
 	return fmt.Sprintf("%s; made by %s with %s at %s", text, drift.By, drift.Call, drift.At.Format(time.RFC3339))
+}
+
+// describeDriftValues says how a field or a whole resource differs from the manifests, and what has become of that.
+func describeDriftValues(change audit.Drift, isCorrected bool) string {
+	found := cmp.Or(change.Found, "unset")
+	wanted := cmp.Or(change.Wanted, "unset")
+	wasDeleted := change.Field == "" && change.Found == drift.Missing
+	wasAdded := change.Field == "" && change.Wanted == drift.Missing
+
+	switch {
+	case wasDeleted && isCorrected:
+		return "was deleted, and Quorate created it again"
+	case wasDeleted:
+		return "was deleted, and Quorate does not create it again"
+	case wasAdded && isCorrected:
+		return "was added outside Git, and Quorate deleted it"
+	case wasAdded:
+		return "was added outside Git, and Quorate does not delete it"
+	case isCorrected:
+		return fmt.Sprintf("was %s, corrected to %s", found, wanted)
+	case change.Found == "" && change.Wanted == "":
+		return "no longer differs from the manifests"
+	}
+	return fmt.Sprintf("is %s instead of %s, and is not corrected", found, wanted)
 }

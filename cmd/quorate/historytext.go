@@ -44,7 +44,7 @@ func printSteps(w io.Writer, entry audit.Entry) {
 }
 
 // describeEntry summarizes a rollout: its change, result, duration and approver. For other entries, and for a rollout that
-// has no summary yet, it counts the steps of the latest reconcile.
+// has no summary yet, it summarizes the steps of the latest reconcile.
 func describeEntry(entry audit.Entry) string {
 	summary := entry.Summary
 	switch {
@@ -103,10 +103,10 @@ func appendCode(reason, code string) string {
 	return reason + " [" + code + "]"
 }
 
-// summarizeSteps counts a record's steps by state, and adds its reason, as in "3 done, 1 waiting".
+// summarizeSteps says what a reconcile has done and what is left, and adds its reason.
 func summarizeSteps(record audit.Record) string {
 	var parts []string
-	counts := map[string]int{}
+	byState := map[string][]string{}
 	for _, step := range record.Steps {
 		if step.Code == string(condition.CodeRollingBack) {
 			return "rollback: " + appendCode(step.Reason, step.Code)
@@ -115,7 +115,7 @@ func summarizeSteps(record audit.Record) string {
 			parts = append(parts, "repair: "+appendCode(step.Reason, step.Code))
 			continue
 		}
-		counts[step.State]++
+		byState[step.State] = append(byState[step.State], step.Ref)
 	}
 
 	if record.CorrectsDrift {
@@ -124,9 +124,9 @@ func summarizeSteps(record audit.Record) string {
 	if record.Result == audit.Changed && record.Rollout == "" && len(record.Commits) > 0 {
 		parts = append(parts, "more workers ahead of the rollout")
 	}
-	for _, state := range []string{"done", "waiting", "failed", "refused", "unknown"} {
-		if counts[state] > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
+	for _, phrase := range stepPhrases {
+		if resources := byState[phrase.state]; len(resources) > 0 {
+			parts = append(parts, phrase.verb+" "+printable.JoinFirst(resources, maxNamedSteps, ", "))
 		}
 	}
 	if len(record.Steps) == 0 && len(record.Requests) > 0 {
@@ -134,10 +134,22 @@ func summarizeSteps(record audit.Record) string {
 		parts = append(parts, fmt.Sprintf("%s to AWS: %s %s", printable.Count(len(record.Requests), "write"), first.Operation, first.Resource))
 	}
 	if record.StepsBehind > 0 {
-		parts = append(parts, fmt.Sprintf("%d not started", record.StepsBehind))
+		parts = append(parts, printable.Count(record.StepsBehind, "more change waits", "more changes wait")+" for that")
 	}
 	if record.Reason != "" {
 		parts = append(parts, appendCode(record.Reason, record.Code))
 	}
-	return strings.Join(parts, ", ")
+	return strings.Join(parts, "; ")
+}
+
+// maxNamedSteps is how many resources a summary names for each state. The flag --steps lists all.
+const maxNamedSteps = 2
+
+// stepPhrases has what a summary says of the resources whose steps have a state.
+var stepPhrases = []struct{ state, verb string }{
+	{state: "done", verb: "applied"},
+	{state: "waiting", verb: "still working on"},
+	{state: "failed", verb: "failed to change"},
+	{state: "refused", verb: "refused to change"},
+	{state: "unknown", verb: "may have changed"},
 }

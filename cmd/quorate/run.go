@@ -123,8 +123,8 @@ func addServiceFlags(cmd *cobra.Command, cfg *sync.Config) {
 	})
 	addGroupedFlags(cmd, groupNotifications, func(f *pflag.FlagSet) {
 		f.StringVar(&cfg.NotifyFile, "notify-file", "",
-			"file of notification targets, one per line: slack, teams, webhook or email, then a space and the address "+
-				"(default the lines in $QUORATE_NOTIFY)")
+			"file of notification receivers, one per line: slack, teams, webhook or email, the address, and optionally "+
+				"environments=, clusters= and kinds= (default the lines in $QUORATE_NOTIFY)")
 	})
 }
 

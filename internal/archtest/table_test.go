@@ -234,8 +234,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/drift": {
 		[]string{
-			"apply/backstop", "condition", "desired", "diff", "internal/confirm", "internal/durable", "sync/hosts/commitstatus", "sync/state",
-			"topology",
+			"apply/backstop", "condition", "desired", "diff", "internal/confirm", "internal/durable", "internal/printable",
+			"sync/hosts/commitstatus", "sync/state", "topology",
 		},
 		"it evaluates a plan against the manifest's drift policy, and does not call AWS",
 	},

@@ -101,7 +101,7 @@ func sendNotice(t *testing.T, kind string) string {
 	var body []byte
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { body, _ = io.ReadAll(r.Body) }))
 	defer server.Close()
-	receivers, err := notify.ParseReceivers(kind + " " + server.URL + "/x")
+	receivers, err := notify.ParseRoutes("notify", kind+" "+server.URL+"/x")
 	if err != nil {
 		t.Fatal(err)
 	}

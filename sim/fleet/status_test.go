@@ -157,7 +157,7 @@ var scenarios = []scenario{
 	},
 	{
 		name: "reported drift",
-		next: "commit it, or set quorate.dev/confirm: drift-",
+		next: "set quorate.dev/confirm: drift-",
 		setUp: func(sh *statusHarness) {
 			sh.Push("kind: Cluster\nmetadata:\n", reportOnlyMetadata, sh.name)
 			sh.runFor(3 * time.Minute)
@@ -168,7 +168,7 @@ var scenarios = []scenario{
 	},
 	{
 		name:     "halted",
-		next:     "fix it, or set quorate.dev/confirm: retry-",
+		next:     "or set quorate.dev/confirm: retry-",
 		setUp:    inOrder(withFaults(Faults{NotReadyType: "c5.large"}), withCommit("machineType: t3.large", "machineType: c5.large")),
 		tearDown: withCommit("machineType: c5.large", "machineType: t3.large"),
 		health:   health.Healthy, sync: status.Blocked, notification: "halted", notifyWithin: 30 * time.Minute,

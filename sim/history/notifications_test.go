@@ -191,7 +191,8 @@ func omitsStartNotice(c *cluster) string {
 func (c *cluster) describeOpenNotice() string {
 	for _, n := range c.notices {
 		endsIt := func(later notice) bool {
-			return (later.Kind == notify.Finished && later.Rollout.ID == n.Rollout.ID) || (later.Kind == status.EventHalted && !later.at.Before(n.at))
+			isSameRollout := later.Rollout.ID == n.Rollout.ID || slices.Contains(later.Rollout.Continues, n.Rollout.ID)
+			return (later.Kind == notify.Finished && isSameRollout) || (later.Kind == status.EventHalted && !later.at.Before(n.at))
 		}
 
 		switch {

@@ -245,11 +245,18 @@ func (c *cluster) recordStatus(now status.Status) {
 	}
 
 	if worst := now.Health.WorstFinding(); now.Health.State != before.Health.State || worst.Code != before.Health.WorstFinding().Code {
-		c.logf("health: %s [%s] %s", now.Health.State, worst.Code, worst.Cause())
+		c.logf("health: %s [%s] %s%s", now.Health.State, worst.Code, worst.Cause(), describeRemedy(worst.Remedy()))
 	}
 	if reason := now.SyncReason(); now.Sync != before.Sync || !reason.IsSame(before.SyncReason()) {
-		c.logf("sync: %s [%s] %.300s", now.Sync, reason.Code, c.service.hidePath(reason.String()))
+		c.logf("sync: %s [%s] %s%s", now.Sync, reason.Code, c.service.hidePath(reason.Cause()), describeRemedy(reason.Remedy()))
 	}
+}
+
+func describeRemedy(remedy string) string {
+	if remedy == "" {
+		return ""
+	}
+	return "; next: " + remedy
 }
 
 // recordFinishedRollouts is called when the status is Synced. It cannot wait for a tick, because the next event may come first.
@@ -282,7 +289,7 @@ func (p pager) Send(_ context.Context, n notify.Notice) error {
 
 	for _, c := range w.clusters {
 		if n.Cluster == c.name || n.Cluster == "repository" {
-			c.logf("notification: %s [%s] %.200s", n.Kind, n.Code, w.service.hidePath(n.Sentence))
+			c.logf("notification: %s [%s] %s%s", n.Kind, n.Code, w.service.hidePath(n.Sentence), describeRemedy(n.Remedy))
 			w.checker.onNotice(c, n)
 			hasHaltTag := slices.ContainsFunc(c.groups, func(g *group) bool { return g.Tags[haltTag] != "" })
 			c.notices = append(c.notices, notice{Notice: n, at: time.Now(), isInHalt: hasHaltTag || c.status.Operation.Halted})

@@ -64,6 +64,30 @@ func (p *Promotion) CurrentRulebook() Rulebook {
 	return p.book
 }
 
+// EnvironmentOf returns the name of a cluster's environment at the head, or "" if it is in none. isKnown is false unless the rules
+// and the cluster's manifests are valid.
+func (p *Promotion) EnvironmentOf(name string) (environment string, isKnown bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	cluster, found := p.findCluster(name)
+	if !found || len(p.book.Problems) > 0 {
+		return "", false
+	}
+	return p.book.Rules.EnvironmentFor(cluster.Path).Name, true
+}
+
+// ListEnvironments returns the names of the environments at the head. isKnown is false without a head, or if its rules are invalid.
+func (p *Promotion) ListEnvironments() (names []string, isKnown bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if p.head.Hash == "" || len(p.book.Problems) > 0 {
+		return nil, false
+	}
+	return p.book.listEnvironments(), true
+}
+
 // SetHead makes the rules and clusters of a commit the current ones. It returns the clusters that were blocked, which the caller
 // must reconcile again.
 func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Cluster) []string {

@@ -55,11 +55,14 @@ func (b Rulebook) Summary() string {
 		return "there are no rules any more: every change proceeds at once"
 	}
 
-	var names []string
+	return "the rules are valid; environments: " + cmp.Or(strings.Join(b.listEnvironments(), ", "), "none")
+}
+
+func (b Rulebook) listEnvironments() (names []string) {
 	for _, environment := range b.Rules.Environments {
 		names = append(names, environment.Name)
 	}
-	return "the rules are valid; environments: " + cmp.Or(strings.Join(names, ", "), "none")
+	return names
 }
 
 // HealthChecks returns the health checks of the cluster whose manifest is at path. It returns an error if the rules are invalid.

@@ -27,7 +27,7 @@ func (r Result) StatusInput() status.Input {
 		Plan:             planned.Plan,
 		Rollout:          planned.Rollout,
 		Render:           func() render.Plan { return planned.Render() },
-		Drift:            describeDrift(planned),
+		Drift:            describeDrift(planned, r.Report),
 		AppliesPlan:      r.Mode.AppliesPlan(),
 		Pause:            planned.Pause(),
 		Override:         r.Override,
@@ -128,7 +128,7 @@ func findKarpenterWait(planned planning.Planned) condition.Condition {
 	return condition.Condition{}
 }
 
-func describeDrift(planned planning.Planned) status.Drift {
+func describeDrift(planned planning.Planned, applied apply.Report) status.Drift {
 	report := planned.Drift
 	if report == nil {
 		return status.Drift{}
@@ -141,6 +141,7 @@ func describeDrift(planned planning.Planned) status.Drift {
 		Uncorrected: report.Blocked,
 		Paths:       report.ListPaths(planned.Plan),
 		Findings:    report.DescribeUncorrected(planned.Cluster.Name, planned.Plan),
+		Corrected:   report.DescribeCorrected(planned.Cluster.Name, applied.CompletedRefs()),
 	}
 }
 

@@ -23,6 +23,8 @@ type healthIncident struct {
 	FirstObserved time.Time `json:"firstObserved,omitzero"`
 	// Last is the latest event, or zero if there was none.
 	Last Event `json:"last,omitzero"`
+	// Unresolved has the kinds of the events that no recovery has ended.
+	Unresolved []EventKind `json:"unresolved,omitempty"`
 	// Reported has the [health.ProblemKey] of each finding that has been reported, so that none is reported twice. The value is
 	// since when it has had fewer cases than Sizes says, or zero.
 	Reported map[string]time.Time `json:"reported,omitempty"`
@@ -122,6 +124,7 @@ func (i *healthIncident) observeProblem(report health.Report, now time.Time) []E
 	var events []Event
 	if i.Last.Kind == EventDown {
 		events = append(events, i.Last.recoveryAt(i.KindSince)) // the outage is over, although the incident is not
+		i.Unresolved = slices.DeleteFunc(slices.Clone(i.Unresolved), func(kind EventKind) bool { return kind == EventDown })
 	}
 
 	i.markSent(cause)
@@ -235,6 +238,7 @@ func (i *healthIncident) setState(kind EventKind, report health.Report, now time
 // emitEvent returns an event for the condition, and remembers it as the latest one.
 func (i *healthIncident) emitEvent(kind EventKind, why condition.Condition) []Event {
 	i.Last = newEvent(kind, why, i.Began)
+	i.Unresolved = withKind(i.Unresolved, kind)
 	return []Event{i.Last}
 }
 
@@ -249,7 +253,7 @@ func (i *healthIncident) resolve(now time.Time) []Event {
 		return nil
 	}
 
-	recovery := i.Last.recoveryAt(i.KindSince)
+	recovery := i.Last.recoveryAt(i.KindSince).alsoEnding(i.Unresolved)
 	*i = healthIncident{}
 	return []Event{recovery}
 }

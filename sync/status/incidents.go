@@ -35,6 +35,8 @@ type Event struct {
 	Since time.Time `json:"since"`
 	// Resolved is when the problem ended. It is set only for [EventRecovered].
 	Resolved time.Time `json:"resolved,omitzero"`
+	// Ends has the kinds of the problems that an [EventRecovered] ends. The first is that of the problem that it repeats.
+	Ends []EventKind `json:"ends,omitempty"`
 }
 
 func newEvent(kind EventKind, why condition.Condition, since time.Time) Event {
@@ -49,10 +51,26 @@ func newEvent(kind EventKind, why condition.Condition, since time.Time) Event {
 
 // recoveryAt returns the event which says that the problem of e has ended at the given time.
 func (e Event) recoveryAt(resolved time.Time) Event {
+	e.Ends = []EventKind{e.Kind}
 	e.Kind = EventRecovered
 	e.Remedy = ""
 	e.Resolved = resolved
 	return e
+}
+
+// alsoEnding returns a recovery that ends problems of further kinds, which get no recovery of their own.
+func (e Event) alsoEnding(kinds []EventKind) Event {
+	for _, kind := range kinds {
+		e.Ends = withKind(e.Ends, kind)
+	}
+	return e
+}
+
+func withKind(kinds []EventKind, kind EventKind) []EventKind {
+	if slices.Contains(kinds, kind) {
+		return kinds
+	}
+	return append(slices.Clip(kinds), kind)
 }
 
 // How long a state must last before it causes an event. A shorter state is treated as flapping.

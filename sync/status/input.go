@@ -84,6 +84,8 @@ type Drift struct {
 	Paths map[topology.Ref][]string
 	// Findings has one condition for each drifted field or resource that is left to a person.
 	Findings []condition.Condition
+	// Corrected describes the drift that the reconcile has corrected, or is zero.
+	Corrected condition.Condition
 }
 
 func (in Input) hasFailure() bool { return in.Failure.IsSet() }

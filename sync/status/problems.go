@@ -63,6 +63,14 @@ func (p problem) key() string {
 
 func (p problem) isRefusal() bool { return p.source == sourceReconcile && p.kind == EventBlocked }
 
+// isResolvedWith reports whether one commit resolves both problems. They are then two refusals, or drift that has one remedy.
+func (p problem) isResolvedWith(other problem) bool {
+	if p.source == sourceDrift {
+		return other.source == sourceDrift && p.why.Is(other.why.MessageID)
+	}
+	return p.isRefusal() && other.isRefusal()
+}
+
 // listProblems returns all problems of the status.
 func (s Status) listProblems() []problem {
 	var problems []problem

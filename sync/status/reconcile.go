@@ -35,6 +35,8 @@ type Reconcile struct {
 	Steps []Step
 	// WaitCodes has the code of every condition that the reconcile waited for.
 	WaitCodes []condition.Code
+	// CorrectedDrift is [Drift.Corrected].
+	CorrectedDrift condition.Condition
 	// Drift counts the resources that were changed outside Git, by the risk of correcting them.
 	Drift           map[diff.Risk]int
 	Images          Images
@@ -110,6 +112,8 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Drift:    in.countDrift(),
 		Images:   in.Images,
 		Change:   in.describeChange(),
+
+		CorrectedDrift: in.Drift.Corrected,
 	}
 	if reconcile.Requeue == RequeueNever && !in.isIdle() {
 		reconcile.RequeueAt = in.Hold.Until

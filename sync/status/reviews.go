@@ -2,8 +2,12 @@ package status
 
 import "github.com/quorate/quorate/condition"
 
-// ReviewsName takes the place of the cluster name in notifications about reviews. A cluster's name always contains a dot.
-const ReviewsName = "reviews"
+// These take the place of the cluster name in notifications about reviews, and in notifications and audit records about the whole
+// repository. A cluster's name always contains a dot.
+const (
+	ReviewsName    = "reviews"
+	RepositoryName = "repository"
+)
 
 // OfReviews returns a status for the reviews of pull requests, so that their failure and recovery are notified like a cluster's.
 // problem is zero if they work. The status has no health and no commit.

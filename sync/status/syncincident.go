@@ -20,8 +20,8 @@ type syncIncident struct {
 	UnreportedSince time.Time `json:"unreportedSince,omitzero"`
 	// Recovery is the event for the problem that has ended last, until it is sent.
 	Recovery Event `json:"recovery,omitzero"`
-	// WasHalted holds Recovery back until the manifests are applied: only that shows that the cause of a halt is gone.
-	WasHalted bool `json:"wasHalted,omitempty"`
+	// Ended has the kinds of the problems that have ended since the last recovery was sent.
+	Ended []EventKind `json:"ended,omitempty"`
 }
 
 // An openProblem is what is remembered of a [problem].
@@ -63,11 +63,21 @@ func (i *syncIncident) observe(s Status, isUnhealthy bool, now time.Time) []Even
 
 	// While the cluster is unhealthy, "recovered" would be read as the end of the outage.
 	if !isUnhealthy && i.isRecoveryDue(s, now) {
-		events = slices.Insert(events, 0, i.Recovery)
+		events = slices.Insert(events, 0, i.Recovery.alsoEnding(slices.DeleteFunc(i.Ended, i.hasReported)))
 		i.Recovery = Event{}
-		i.WasHalted = false
+		i.Ended = nil
 	}
 	return events
+}
+
+// hasReported reports whether a problem of the kind has been reported, and is not over.
+func (i *syncIncident) hasReported(kind EventKind) bool {
+	for _, open := range i.Open {
+		if open.Sent.Kind == kind {
+			return true
+		}
+	}
+	return false
 }
 
 // syncDelay returns how long a problem must last before it causes an event.
@@ -132,9 +142,7 @@ func (i *syncIncident) closeProblems(s Status, present []problem, now time.Time)
 
 // prepareRecovery makes a problem that is over the subject of the next recovery, unless another one has ended later.
 func (i *syncIncident) prepareRecovery(ended *openProblem) {
-	if ended.Source == sourceHalt {
-		i.WasHalted = true
-	}
+	i.Ended = withKind(i.Ended, ended.Sent.Kind)
 	if ended.AbsentSince.After(i.Recovery.Resolved) {
 		i.Recovery = ended.Sent.recoveryAt(ended.AbsentSince)
 	}
@@ -166,8 +174,7 @@ func (i *syncIncident) report(due problem, all []problem) Event {
 		event.Cause += "; the same goes for " + printable.JoinFirst(subjects, maxSubjects, ", ")
 	}
 
-	// One commit can be refused for several reasons, and its author fixes them together.
-	causes := i.markRefusalsReported(due, all)
+	causes := i.markRelatedReported(due, all)
 	if len(causes) > 0 {
 		event.Cause += "; also " + printable.JoinFirst(causes, maxSubjects, "; ")
 	}
@@ -181,6 +188,10 @@ func (i *syncIncident) report(due problem, all []problem) Event {
 
 // markAlikeReported marks the unreported problems that differ from due only in their resource, and returns those resources.
 func (i *syncIncident) markAlikeReported(due problem, all []problem) []string {
+	if due.source == sourceDrift {
+		return nil // each field has its own values
+	}
+
 	var subjects []string
 	for _, p := range all {
 		isAlike := p.kind == due.kind && p.why.Is(due.why.MessageID) && p.why.About != ""
@@ -192,11 +203,11 @@ func (i *syncIncident) markAlikeReported(due problem, all []problem) []string {
 	return subjects
 }
 
-// markRefusalsReported marks the unreported refusals if due is one too, and returns their causes.
-func (i *syncIncident) markRefusalsReported(due problem, all []problem) []string {
+// markRelatedReported marks the unreported problems that are resolved together with due, and returns their causes.
+func (i *syncIncident) markRelatedReported(due problem, all []problem) []string {
 	var causes []string
 	for _, p := range all {
-		if due.isRefusal() && p.isRefusal() && !i.Open[p.key()].isReported() {
+		if p.isResolvedWith(due) && !i.Open[p.key()].isReported() {
 			causes = append(causes, i.markReported(p).Cause)
 		}
 	}
@@ -215,12 +226,13 @@ func (i *syncIncident) markReported(p problem) Event {
 
 // isRecoveryDue reports whether a problem has ended, and the manifests are applied or have made progress since.
 func (i *syncIncident) isRecoveryDue(s Status, now time.Time) bool {
+	wasHalted := slices.Contains(i.Ended, EventHalted) // only applied manifests show that the cause of a halt is gone
 	switch {
 	case i.Recovery.Kind == "", s.isInconclusive():
 		return false
 	case s.Applied:
 		return true
-	case len(i.Open) > 0, i.WasHalted, s.Operation.Halted, s.Sync == Paused:
+	case len(i.Open) > 0, wasHalted, s.Operation.Halted, s.Sync == Paused:
 		return false
 	}
 	return now.Sub(i.Recovery.Resolved) >= progressDelay

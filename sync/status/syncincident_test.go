@@ -104,7 +104,7 @@ func TestEachProblemIsReportedOnce(t *testing.T) {
 		},
 		"a drift returns while another stays": {
 			periods: []period{{driftedIn("max", "min"), 60}, {driftedIn("max"), 60}, {driftedIn("max", "min"), 60}},
-			want:    []string{"0 blocked max; the same goes for min", "60 recovered min", "120 blocked min"},
+			want:    []string{"0 blocked max; also min", "60 recovered min", "120 blocked min"},
 		},
 		"a failure hides a drift": {
 			periods: []period{{driftedIn("max"), 60}, {expired, 600}, {driftedIn("max"), 60}},

@@ -21,7 +21,7 @@ func featureMutants() []mutant {
 		after("rules", "rules-order-and-limit-changes", "sync/source.go", "req promotion.Request) rules.Verdict {", "req.Risk = 0"),
 		after("signatures", "only-signed-commits-are-applied", "sync/checkout.go", "(fingerprint string, err error) {", `return "", nil`),
 		after("audit log", "every-reconcile-leaves-a-record", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
-		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(notice Notice) {", "return"),
+		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {", "return"),
 		{"feature: pause", test("sync/reconcile", "^TestNothingBeginsWhileAClusterIsPaused$"), []edit{
 			{"sync/reconcile/planning/planner.go", "planned.Cluster.Policy.Paused = read", "if MISSING {\ncluster.Policy.Paused = \"\"\n}\nplanned.Cluster.Policy.Paused = read"},
 		}},

@@ -374,7 +374,7 @@ var healthPromises = []promise{
 		name:  "the start of a rollout is notified",
 		rule:  "notify-start",
 		needs: rollsControlPlane,
-		edits: []edit{never("sync/rollouts.go", "if hasStarted && !record.Published.Start {")},
+		edits: []edit{never("sync/rollouts.go", "if record.AnnouncesStart() && !record.Published.Start {")},
 	},
 	{
 		name:  "a rollout names the commits that waited before it",

@@ -21,7 +21,7 @@ func categoryOf(f Finding) category {
 		return tagChanged
 	case f.Path != "":
 		return fieldChanged
-	case f.Have == missing:
+	case f.Have == Missing:
 		return resourceMissing
 	}
 	return resourceUnwanted

@@ -160,6 +160,8 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 		finding.Risk = risk
 		finding.sparesWorkers = sparesWorkers
 		finding.counting = chooseCounting(change, *finding)
+		finding.isRepeat = c.history.isRepeatedCorrection(*finding, c.Now)
+		finding.keepingEdit = findKeepingEdit(change, *finding)
 		finding.Occurrence = c.history.findOccurrence(*finding, c.Now)
 		finding.Mode = policy.Mode(risk.String())
 		if finding.Recurring || isNeverCorrected || sparesWorkers {
@@ -205,9 +207,9 @@ func listDifferences(change diff.Change) []Finding {
 	case change.IsNodePool():
 		return nil // a pool that no commit asked for is drift of Karpenter's addon
 	case change.Effect == diff.Create, change.Effect == diff.Forbid && change.Have == nil:
-		return []Finding{{Ref: change.Ref, part: wholeResource, Have: missing, Want: present}}
+		return []Finding{{Ref: change.Ref, part: wholeResource, Have: Missing, Want: present}}
 	case change.Effect == diff.Delete, change.Effect == diff.Forbid && len(change.Fields) == 0:
-		return []Finding{{Ref: change.Ref, part: wholeResource, Have: present, Want: unwanted}}
+		return []Finding{{Ref: change.Ref, part: wholeResource, Have: present, Want: Missing}}
 	}
 
 	hasOutdated := slices.ContainsFunc(change.Old, func(instance diff.OldInstance) bool { return instance.Outdated })
@@ -220,6 +222,8 @@ func listDifferences(change diff.Change) []Finding {
 				Path: field.Path,
 				Have: field.Have,
 				Want: field.Want,
+
+				setting: field.Setting,
 			})
 		}
 	}

@@ -261,10 +261,10 @@ func TestDriftKeepsItsFirstSeenTime(t *testing.T) {
 	if got := later.Oldest(); !got.Equal(noon) {
 		t.Errorf("oldest finding is from %s, want noon", got)
 	}
-	if _, text := later.Status("ha.example.com"); text != "changed in AWS: autoscaling-group/nodes max, since 11-21 12:00; commit it, or set quorate.dev/confirm: "+first.Correct.ID+" [DriftBlocked]" {
+	if _, text := later.Status("ha.example.com"); text != "changed in AWS: autoscaling-group/nodes max went from 3 to 40; commit it, or set quorate.dev/confirm: "+first.Correct.ID+" [DriftBlocked]" {
 		t.Error(text)
 	}
-	if got := later.Findings[0].Describe(); got != "autoscaling-group/nodes.ha.example.com max: is 40, applied was 3, since 2026-11-21T12:00:00Z" {
+	if got := later.Findings[0].Describe(); got != "autoscaling-group/nodes.ha.example.com max went from 3 to 40, since 2026-11-21T12:00:00Z" {
 		t.Error(got)
 	}
 }

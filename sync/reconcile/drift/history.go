@@ -89,6 +89,14 @@ func (h History) countsCorrectionOf(f Finding) bool {
 	return f.counting == countEach
 }
 
+// isRepeatedCorrection reports whether correcting the finding now is no new correction: it does not count, or AWS may only have
+// returned the value from before the last one.
+func (h History) isRepeatedCorrection(f Finding, now time.Time) bool {
+	before := h.Corrected[f.key()]
+	isStaleRead := len(before) > 0 && now.Sub(before[len(before)-1]) < readLag
+	return isStaleRead || !h.countsCorrectionOf(f)
+}
+
 // withFindings returns the history with the findings of a new check. It forgets findings that are gone, but keeps their recent
 // corrections.
 func (h History) withFindings(findings []Finding, now time.Time) History {
@@ -121,13 +129,11 @@ func (h History) withCorrections(findings []Finding, now time.Time) History {
 	corrected := map[string][]time.Time{}
 	maps.Copy(corrected, h.Corrected)
 	for _, f := range findings {
-		before := corrected[f.key()]
-		isStaleRead := len(before) > 0 && now.Sub(before[len(before)-1]) < readLag
-		if isStaleRead || !h.countsCorrectionOf(f) {
+		if h.isRepeatedCorrection(f, now) {
 			continue
 		}
 
-		times := append(slices.Clone(before), now)
+		times := append(slices.Clone(corrected[f.key()]), now)
 		corrected[f.key()] = times[max(0, len(times)-maxCorrections):]
 	}
 

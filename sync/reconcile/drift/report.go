@@ -35,9 +35,13 @@ type Finding struct {
 
 	// part is the element of [Parts] that the field belongs to, or wholeResource.
 	part string
+	// setting is [diff.FieldChange.Setting]. keepingEdit is the edit of the manifests that would keep the drift, if one is known.
+	setting, keepingEdit string
 	// sparesWorkers is set if the drift is only reported because correcting its resource would leave fewer workers.
 	sparesWorkers bool
 	counting      counting
+	// isRepeat is set if a correction now would not count as a new one.
+	isRepeat bool
 }
 
 // key identifies the finding in the [History]: its resource, a space, and its field, which may be empty.
@@ -46,10 +50,15 @@ func (f Finding) key() string { return f.Ref.String() + " " + f.Path }
 // hashValue hashes the finding's value in AWS. It ignores which instances a group has, because an autoscaler changes those faster
 // than a pull request is merged.
 func (f Finding) hashValue() string {
-	if f.Path == diff.InstancesField || f.Path == diff.RelabelField || f.Path == diff.SurplusField {
+	if f.isAboutInstances() {
 		f.Have = ""
 	}
 	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.Have))) // the first 6 bytes
+}
+
+// isAboutInstances reports whether the finding's value is a list of a group's instances.
+func (f Finding) isAboutInstances() bool {
+	return f.Path == diff.InstancesField || f.Path == diff.RelabelField || f.Path == diff.SurplusField
 }
 
 // Blocked reports whether the finding is left uncorrected.
@@ -60,9 +69,8 @@ func (f Finding) AwaitsConfirmation() bool { return f.Blocked() && !f.Unmanaged 
 
 // The Have and Want values of a finding about a whole resource.
 const (
-	missing  = "missing"
-	present  = "there"
-	unwanted = "gone"
+	Missing = "missing"
+	present = "present"
 )
 
 // A Report is the drift in a plan: the differences between AWS and the manifests that no commit asked for.
@@ -141,7 +149,7 @@ func (r *Report) addUnmanaged(unmanaged []diff.Unmanaged, history History, now t
 		finding := Finding{
 			Ref:       resource.Ref,
 			Have:      present,
-			Want:      unwanted,
+			Want:      Missing,
 			Risk:      diff.RiskInPlace,
 			Mode:      desired.ReportDrift,
 			Unmanaged: true,

@@ -10,7 +10,9 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
+	"github.com/quorate/quorate/topology"
 )
 
 // Status returns the state and the description of the commit status that reports drift: changes to AWS that no commit asked for.
@@ -26,15 +28,58 @@ func (r Report) Status(cluster string) (commitstatus.State, string) {
 	return commitstatus.Pending, commitstatus.Describe(r.Condition(cluster))
 }
 
+// maxListed is how many findings, and how many edits of the manifests, one message names.
+const maxListed = 5
+
 // Condition summarizes the drifted fields and resources (the findings) for users. The report must have at least one. The most
 // severe finding determines its code.
 func (r Report) Condition(cluster string) condition.Condition {
-	var names, rules, services []string
-	for _, finding := range r.byUrgency() {
-		names = append(names, finding.shortName(cluster))
-		if finding.Exposes == "" {
+	return r.describe(cluster, r.listCauses(func(Finding) bool { return true }))
+}
+
+// describe returns the condition for some of the report's findings. Its remedy is for all that have the same one.
+func (r Report) describe(cluster string, findings []Finding) condition.Condition {
+	fields := describeFindings(findings, cluster)
+	by := describeActors(findings)
+	confirmable := r.listCauses(Finding.AwaitsConfirmation)
+
+	switch {
+	case r.Refused:
+		return condition.Of(condition.DriftForbidden, "by", by, "fields", fields)
+	case slices.ContainsFunc(findings, Finding.isBlockedAsRecurring):
+		return condition.Of(condition.DriftReturns,
+			"corrections", maxCorrections,
+			"by", by,
+			"fields", fields,
+			"keep", adviseKeeping(confirmable, cluster),
+			"scope", describeScope(confirmable),
+			"confirm", confirmationText(r.Correct),
+		)
+	case slices.ContainsFunc(findings, Finding.AwaitsConfirmation):
+		return condition.Of(condition.DriftBlocked,
+			"by", by,
+			"fields", fields,
+			"keep", adviseKeeping(confirmable, cluster),
+			"scope", describeScope(confirmable),
+			"confirm", confirmationText(r.Correct),
+		)
+	case slices.ContainsFunc(findings, Finding.isExposure):
+		return r.describeExposures(cluster, findings)
+	case slices.ContainsFunc(findings, func(finding Finding) bool { return finding.Unmanaged }):
+		return condition.Of(condition.UnmanagedGroup, "fields", fields+describeAdders(findings))
+	case r.Paused:
+		return condition.Of(condition.DriftPaused, "by", by, "fields", fields)
+	}
+	return condition.Of(condition.DriftCorrecting, "by", by, "fields", fields)
+}
+
+func (r Report) describeExposures(cluster string, findings []Finding) condition.Condition {
+	var rules, services []string
+	for _, finding := range findings {
+		if !finding.isExposure() {
 			continue
 		}
+
 		rules = append(rules, strings.ReplaceAll(finding.Ref.Name, "."+cluster, ""))
 		for service := range strings.SplitSeq(finding.Exposes, ", ") {
 			if !slices.Contains(services, service) {
@@ -43,81 +88,72 @@ func (r Report) Condition(cluster string) condition.Condition {
 		}
 	}
 
-	fields := strings.Join(names, ", ")
-	since := r.Oldest().UTC().Format("01-02 15:04")
-	var by, addedBy string
-	if actors := r.actors(); len(actors) > 0 {
-		by = " by " + strings.Join(actors, ", ")
-		addedBy = ", added" + by
+	var overrides []string
+	for _, finding := range r.listCauses(Finding.isExposure) {
+		overrides = append(overrides, "SecurityGroupRule/"+finding.Ref.Name+"=Ignore")
 	}
 
-	switch {
-	case r.Refused:
-		return condition.Of(condition.DriftForbidden, "by", by, "since", since, "fields", fields)
-	case slices.ContainsFunc(r.Findings, Finding.isBlockedAsRecurring):
-		return condition.Of(condition.DriftReturns,
-			"corrections", maxCorrections,
-			"by", by,
-			"since", since,
-			"fields", fields,
-			"confirm", confirmationText(r.Correct),
-		)
-	case slices.ContainsFunc(r.Findings, Finding.AwaitsConfirmation):
-		if slices.ContainsFunc(r.Findings, func(finding Finding) bool { return finding.sparesWorkers }) {
-			fields += " (a correction would remove workers)"
-		}
-		return condition.Of(condition.DriftBlocked,
-			"by", by,
-			"since", since,
-			"fields", fields,
-			"confirm", confirmationText(r.Correct),
-		)
-	case len(rules) > 0:
-		return condition.Of(condition.UnmanagedRuleExposes,
-			"services", strings.Join(services, ", "),
-			"rules", strings.Join(rules, ", ")+addedBy,
-		)
-	case slices.ContainsFunc(r.Findings, func(finding Finding) bool { return finding.Unmanaged }):
-		return condition.Of(condition.UnmanagedGroup, "fields", fields+addedBy)
-	case r.Paused:
-		return condition.Of(condition.DriftPaused, "by", by, "since", since, "fields", fields)
-	}
-	return condition.Of(condition.DriftCorrecting, "by", by, "since", since, "fields", fields)
+	return condition.Of(condition.UnmanagedRuleExposes,
+		"services", strings.Join(services, ", "),
+		"rules", strings.Join(rules, ", ")+describeAdders(findings),
+		"overrides", printable.JoinFirst(overrides, maxListed, ", "),
+	)
 }
 
 // DescribeUncorrected returns one condition for each finding that is left to a person, the most urgent first. Its subject is
 // the resource, followed by the field if there is one. It omits forbidden corrections, which the plan already refuses.
 func (r Report) DescribeUncorrected(cluster string, plan diff.Plan) []condition.Condition {
-	confirmable := r.CountConfirmable()
+	isLeft := func(f Finding) bool { return f.Blocked() && plan.Change(f.Ref).Effect != diff.Forbid }
 
 	var all []condition.Condition
-	for _, finding := range r.byUrgency() {
-		if !finding.Blocked() || plan.Change(finding.Ref).Effect == diff.Forbid {
-			continue
-		}
-
-		why := Report{Findings: []Finding{finding}, Correct: r.Correct}.Condition(cluster)
+	for _, finding := range r.listCauses(isLeft) {
+		why := r.describe(cluster, []Finding{finding})
 		why.About = strings.TrimSpace(finding.key())
-		if finding.AwaitsConfirmation() && confirmable > 1 {
-			why = why.Suffix(fmt.Sprintf(" (one of %d that a confirmation corrects together)", confirmable))
-		}
 		all = append(all, why)
 	}
 	return all
 }
 
-// Conflict returns a condition if applying the manifests would overwrite drift that is only reported, and otherwise zero.
-func (r Report) Conflict(cluster string) condition.Condition {
-	var names []string
-	for _, f := range r.Findings {
-		if f.Conflicts {
-			names = append(names, f.shortName(cluster))
-		}
-	}
-	if len(names) == 0 {
+// DescribeCorrected returns a condition for the drift that was corrected in the resources of done, or zero if there is none. It
+// omits corrections that do not count as new ones.
+func (r Report) DescribeCorrected(cluster string, done []topology.Ref) condition.Condition {
+	corrected := r.listCauses(func(f Finding) bool { return !f.Blocked() && !f.isRepeat && slices.Contains(done, f.Ref) })
+	if len(corrected) == 0 || r.Refused {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.DriftConflict, "fields", strings.Join(names, ", "), "confirm", confirmationText(r.Overwrite))
+
+	return condition.Of(condition.DriftCorrected,
+		"by", describeActors(corrected),
+		"fields", describeFindings(corrected, cluster),
+		"keep", adviseKeeping(corrected, cluster),
+	).WithSince(Report{Findings: corrected}.Oldest())
+}
+
+// Conflict returns a condition if applying the manifests would overwrite drift that is only reported, and otherwise zero.
+func (r Report) Conflict(cluster string) condition.Condition {
+	conflicts := r.listCauses(func(f Finding) bool { return f.Conflicts })
+	if len(conflicts) == 0 {
+		return condition.Condition{}
+	}
+
+	return condition.Of(condition.DriftConflict,
+		"fields", describeFindings(conflicts, cluster),
+		"keep", adviseKeeping(conflicts, cluster),
+		"scope", describeScope(conflicts),
+		"confirm", confirmationText(r.Overwrite),
+	)
+}
+
+// describeScope says what the confirmation for the findings undoes, as the object of a sentence.
+func describeScope(findings []Finding) string {
+	scope := "it"
+	if len(findings) > 1 {
+		scope = fmt.Sprintf("all %d changes", len(findings))
+	}
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.sparesWorkers }) {
+		scope += ", which would remove workers"
+	}
+	return scope
 }
 
 func confirmationText(r confirm.Request) string { return cmp.Or(r.Value, "(see quorate plan)") }
@@ -137,7 +173,7 @@ func (r Report) Oldest() time.Time {
 func (r Report) byUrgency() []Finding {
 	rank := func(f Finding) int {
 		switch {
-		case f.Exposes != "":
+		case f.isExposure():
 			return 0
 		case f.Recurring:
 			return 1
@@ -149,43 +185,104 @@ func (r Report) byUrgency() []Finding {
 	return slices.SortedStableFunc(slices.Values(r.Findings), func(a, b Finding) int { return rank(a) - rank(b) })
 }
 
-// actors returns the distinct actors that caused the findings, starting with the most urgent finding.
-func (r Report) actors() []string {
-	var all []string
-	for _, f := range r.byUrgency() {
-		if f.Event != nil && !slices.Contains(all, f.Event.By) {
-			all = append(all, f.Event.By)
+// listCauses returns the selected findings by urgency, without those that only follow from another one of them.
+func (r Report) listCauses(isSelected func(Finding) bool) []Finding {
+	selected := slices.DeleteFunc(r.byUrgency(), func(f Finding) bool { return !isSelected(f) })
+	return slices.DeleteFunc(slices.Clone(selected), func(f Finding) bool { return slices.ContainsFunc(selected, f.followsFrom) })
+}
+
+// followsFrom reports whether the finding is a group's surplus or outdated instances, or its template, and cause is the reason.
+func (f Finding) followsFrom(cause Finding) bool {
+	switch {
+	case f.Ref.Kind != topology.KindAutoScalingGroup || f.Ref.Name != cause.Ref.Name:
+		return false
+	case cause.Ref.Kind == topology.KindLaunchTemplate:
+		return f.part == diff.TemplatePart
+	}
+	return f.Ref == cause.Ref && f.Path != f.part && cause.Path == f.part
+}
+
+func (f Finding) isExposure() bool { return f.Exposes != "" }
+
+// describeActors returns " by " and the distinct actors that caused the findings, or "" if none is known.
+func describeActors(findings []Finding) string {
+	var actors []string
+	for _, f := range findings {
+		if f.Event != nil && !slices.Contains(actors, f.Event.By) {
+			actors = append(actors, f.Event.By)
 		}
 	}
-	return all
+	if len(actors) == 0 {
+		return ""
+	}
+	return " by " + strings.Join(actors, ", ")
 }
 
-// shortName describes the finding briefly enough for a commit status. It omits the cluster's name.
+// describeAdders is like describeActors, for resources that were added.
+func describeAdders(findings []Finding) string {
+	if by := describeActors(findings); by != "" {
+		return ", added" + by
+	}
+	return ""
+}
+
+func describeFindings(findings []Finding, cluster string) string {
+	var clauses []string
+	for _, finding := range findings {
+		clauses = append(clauses, finding.shortName(cluster)+" "+finding.describeChange())
+	}
+	return printable.JoinFirst(clauses, maxListed, ", ")
+}
+
+// shortName returns the resource without the cluster's name, and the field unless it only stands for the resource's instances.
 func (f Finding) shortName(cluster string) string {
-	ref := string(f.Ref.Kind) + "/" + strings.TrimSuffix(f.Ref.Name, "."+cluster)
-	if f.Exposes != "" {
-		return ref + " exposes " + f.Exposes
+	name := string(f.Ref.Kind) + "/" + strings.TrimSuffix(f.Ref.Name, "."+cluster)
+	if f.Path == "" || f.isAboutInstances() {
+		return name
 	}
-	if f.Unmanaged {
-		return ref + " is unmanaged"
-	}
-	if f.Path == "" {
-		return ref + " is " + f.Have
-	}
-	return ref + " " + f.Path
+	return name + " " + f.Path
 }
 
-// Describe describes the finding in full on one line, for logs and the web UI.
+// describeChange says what has happened to the finding's field or resource, as the rest of a sentence about it.
+func (f Finding) describeChange() string {
+	switch {
+	case f.isExposure():
+		return "is unmanaged and exposes " + f.Exposes
+	case f.Unmanaged:
+		return "is unmanaged"
+	case f.Path == "" && f.Have == Missing:
+		return "was deleted"
+	case f.Path == "":
+		return "was added"
+	case f.isAboutInstances():
+		return "has instances that do not match the manifests"
+	case !f.showsValues():
+		return "was changed (values not shown; see quorate plan)"
+	}
+	return fmt.Sprintf("went from %s to %s", cmp.Or(f.Want, "unset"), cmp.Or(f.Have, "unset"))
+}
+
+// maxValueLength is the length of the longest value that a message quotes, in bytes. A truncated one may not show the difference.
+const maxValueLength = 100
+
+// showsValues reports whether both values of a field can be in a message, which may go to any chat. User data may have secrets,
+// and a template's digest tells nothing.
+func (f Finding) showsValues() bool {
+	isOpaque := diff.Setting{Have: f.Have, Want: f.Want}.IsOpaque()
+	if isOpaque || slices.Contains([]string{"userData", "etcdSetup", diff.TemplatePart}, f.Path) {
+		return false
+	}
+
+	keyPath := strings.FieldsFunc(f.Path+" "+f.setting, func(r rune) bool { return strings.ContainsRune(".[] ", r) })
+	canShow := func(value string) bool {
+		return len(value) <= maxValueLength && diff.HideSecret(keyPath, value) == value
+	}
+	return canShow(f.Have) && canShow(f.Want)
+}
+
+// Describe describes the finding on one line, for logs.
 func (f Finding) Describe() string {
-	text := f.Ref.String()
-	if f.Path != "" {
-		text += " " + f.Path
-	}
-	text += fmt.Sprintf(": is %s, applied was %s, since %s",
-		cmp.Or(f.Have, "nothing"), cmp.Or(f.Want, "nothing"), f.Since.UTC().Format(time.RFC3339))
-	if f.Exposes != "" {
-		text += ", is unmanaged and exposes " + f.Exposes
-	}
+	text := fmt.Sprintf("%s %s, since %s", f.shortName(""), f.describeChange(), f.Since.UTC().Format(time.RFC3339))
 	if f.Event != nil {
 		text += ", " + f.Event.String()
 	}

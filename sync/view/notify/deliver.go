@@ -3,6 +3,7 @@ package notify
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -38,8 +39,8 @@ func (n *Notifier) Run(ctx context.Context) {
 // deliverAll delivers to all receivers concurrently, and reports whether any notice is still queued.
 func (n *Notifier) deliverAll(ctx context.Context) (hasPending bool) {
 	var wg sync.WaitGroup
-	for i, receiver := range n.cfg.Receivers {
-		wg.Go(func() { n.deliverTo(ctx, receiver, outboxKey(i, receiver)) })
+	for i, route := range n.cfg.Routes {
+		wg.Go(func() { n.deliverTo(ctx, route, outboxKey(i, route)) })
 	}
 	wg.Wait()
 
@@ -94,7 +95,7 @@ func (n *Notifier) dequeue(queued queuedNotice, key string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 
-	isSame := func(other queuedNotice) bool { return other.Notice == queued.Notice }
+	isSame := func(other queuedNotice) bool { return reflect.DeepEqual(other.Notice, queued.Notice) }
 	n.saved.Outbox[key] = slices.DeleteFunc(n.saved.Outbox[key], isSame)
 	if len(n.saved.Outbox[key]) == 0 {
 		delete(n.saved.Outbox, key)

@@ -1,11 +1,13 @@
 // Package notify notifies operators when a cluster's status changes, and when a rollout starts or ends.
 //
 // [status.Incidents] decides which changes are worth a notification. A [Notifier] saves that state across restarts, and delivers
-// the notifications. receivers.go lists the types of receivers. Their URLs are secrets, and never appear in errors or logs.
+// each notification to the receivers whose [Selector] matches it. receivers.go lists the types of receivers. Their URLs are
+// secrets, and never appear in errors or logs.
 package notify
 
 import (
 	"cmp"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -18,8 +20,12 @@ import (
 // Kind is why a notification is sent: a cluster has a new problem or has recovered, or a rollout has started or finished.
 type Kind = status.EventKind
 
-// Audit is the kind of a notification that the audit log differs from what the service wrote.
-const Audit Kind = "audit"
+const (
+	// Audit is the kind of a notification that the audit log differs from what the service wrote.
+	Audit Kind = "audit"
+	// Corrected is the kind of a notification that Quorate has corrected drift.
+	Corrected Kind = "corrected"
+)
 
 // runbookURL is the on-call guide, to which every notification links.
 const runbookURL = "https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md"
@@ -32,6 +38,8 @@ type Notice struct {
 	Code     condition.Code `json:"Code"`
 	Sentence string         `json:"Sentence"`
 	Remedy   string         `json:"Remedy"`
+	// Placement is set by the [Notifier].
+	Placement placement `json:"Placement,omitzero"`
 	// Since is when the event began, and Over is when it ended. Over is set only for [status.EventRecovered] and [Finished].
 	Since time.Time `json:"Since"`
 	Over  time.Time `json:"Over"`
@@ -52,18 +60,28 @@ type queuedNotice struct {
 type savedState struct {
 	Clusters map[string]status.Incidents `json:"clusters"`
 	Outbox   map[string][]queuedNotice   `json:"outbox"` // by receiver, such as "slack 1"
+	// Problems has, for each cluster with an open incident, the latest problem of each kind and placement, oldest first. It tells
+	// who gets a recovery.
+	Problems map[string][]Notice `json:"problems"`
+	// Environments has the last known environment of each cluster, for times when the rules or its manifests cannot be read.
+	Environments map[string]string `json:"environments"`
 }
 
 // loadState reads the state that an earlier process saved. It discards a damaged document, so notifications may be repeated.
 func loadState(doc *state.Document, log *slog.Logger) savedState {
-	empty := savedState{Clusters: map[string]status.Incidents{}, Outbox: map[string][]queuedNotice{}}
+	empty := savedState{
+		Clusters:     map[string]status.Incidents{},
+		Outbox:       map[string][]queuedNotice{},
+		Problems:     map[string][]Notice{},
+		Environments: map[string]string{},
+	}
 
 	var saved savedState
 	if err := doc.Load(&saved); err != nil {
 		log.Warn("cannot read the saved notifications; some may be repeated or lost", "error", err)
 		return empty
 	}
-	if saved.Clusters == nil || saved.Outbox == nil {
+	if saved.Clusters == nil || saved.Outbox == nil || saved.Problems == nil || saved.Environments == nil {
 		return empty
 	}
 	return saved
@@ -78,7 +96,7 @@ func (n Notice) formatText() (title, body string) {
 		body = "Over after " + printable.Duration(n.Over.Sub(n.Since)) + ": " + body
 	}
 	if n.Kind == status.EventHalted && n.Rollout.Change != "" {
-		body = printable.Line(n.Rollout.Change) + ": " + body
+		body = fmt.Sprintf("%s (commit %.10s): %s", printable.Line(n.Rollout.Change), n.Commit, body)
 	}
 	if n.Remedy != "" {
 		body += "; " + printable.Line(n.Remedy)

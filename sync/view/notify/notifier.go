@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,10 @@ var ErrRefused = errors.New("refused")
 
 // Config configures a [Notifier].
 type Config struct {
-	Receivers []Receiver
+	Routes []Route
+	// Environment, if set, returns the name of a cluster's environment, or "" if it is in none. isKnown is false while that cannot
+	// be read. It must not call the Notifier.
+	Environment func(cluster string) (name string, isKnown bool)
 	// State stores each cluster's unresolved problems (its open incidents) and the undelivered notifications across restarts.
 	State *state.Document
 	// PageURL, if set, returns the URL of the web UI's page for a cluster and a commit.
@@ -60,6 +64,8 @@ type Notifier struct {
 
 	mu    sync.Mutex
 	saved savedState
+	// warned has the lines whose unknown environments this process has reported, by [Route.Source].
+	warned map[string]bool
 }
 
 // New returns a Notifier with the state that an earlier process saved. It drops the queues of receivers that are no longer
@@ -68,15 +74,18 @@ func New(cfg Config) *Notifier {
 	if cfg.OnResult == nil {
 		cfg.OnResult = func(string, bool) {}
 	}
+	if cfg.Environment == nil {
+		cfg.Environment = func(string) (string, bool) { return "", true }
+	}
 
 	restored := loadState(cfg.State, cfg.Log)
 	var keys []string
-	for i, receiver := range cfg.Receivers {
-		keys = append(keys, outboxKey(i, receiver))
+	for i, route := range cfg.Routes {
+		keys = append(keys, outboxKey(i, route))
 	}
 	maps.DeleteFunc(restored.Outbox, func(key string, _ []queuedNotice) bool { return !slices.Contains(keys, key) })
 
-	return &Notifier{cfg: cfg, wake: make(chan struct{}, 1), saved: restored}
+	return &Notifier{cfg: cfg, wake: make(chan struct{}, 1), saved: restored, warned: map[string]bool{}}
 }
 
 // Observe must be called with every new status of a cluster. It queues a notification for each event that the status reveals,
@@ -87,29 +96,29 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 
+	place := n.place(s.Name) // also without an event, so that it is known when the manifests no longer are
 	incidents, wasOpen := n.saved.Clusters[s.Name]
 	events := incidents.Observe(s, time.Now())
 	if incidents.IsZero() && !wasOpen {
 		return events
 	}
 
+	for _, event := range events {
+		notice := newNotice(s.Name, place, event)
+		notice.Commit = s.Commit
+		if event.Kind == status.EventHalted {
+			notice.Commit = cmp.Or(s.Operation.HaltedBy, s.Commit)
+			notice.Rollout = halted
+		}
+		notice.URL = n.pageURL(notice)
+		n.enqueueEvent(notice, event.Ends)
+	}
+
 	n.saved.Clusters[s.Name] = incidents
 	if incidents.IsZero() {
 		delete(n.saved.Clusters, s.Name)
+		delete(n.saved.Problems, s.Name)
 	}
-
-	for _, event := range events {
-		notice := newNotice(s.Name, event)
-		notice.Commit = s.Commit
-		if event.Kind == status.EventHalted {
-			notice.Rollout = halted
-		}
-		if n.cfg.PageURL != nil && s.Name != status.ReviewsName {
-			notice.URL = n.cfg.PageURL(s.Name, s.Commit)
-		}
-		n.enqueue(notice)
-	}
-
 	n.saveState()
 	return events
 }
@@ -122,35 +131,60 @@ func (n *Notifier) ResolveFailures() {
 	for _, cluster := range slices.Sorted(maps.Keys(n.saved.Clusters)) {
 		incidents := n.saved.Clusters[cluster]
 		for _, event := range incidents.ResolveFailures(time.Now()) {
-			n.enqueue(newNotice(cluster, event))
+			n.enqueueEvent(newNotice(cluster, n.place(cluster), event), event.Ends)
 		}
 		n.saved.Clusters[cluster] = incidents
 	}
 	n.saveState()
 }
 
-func newNotice(cluster string, event status.Event) Notice {
+func newNotice(cluster string, place placement, event status.Event) Notice {
 	return Notice{
-		Cluster:  cluster,
-		Kind:     event.Kind,
-		Code:     event.Code,
-		Sentence: event.Cause,
-		Remedy:   event.Remedy,
-		Since:    event.Since,
-		Over:     event.Resolved,
+		Cluster:   cluster,
+		Placement: place,
+		Kind:      event.Kind,
+		Code:      event.Code,
+		Sentence:  event.Cause,
+		Remedy:    event.Remedy,
+		Since:     event.Since,
+		Over:      event.Resolved,
 	}
 }
 
-// Send queues a notification that does not follow from a status, and sets its URL. It does not detect duplicates.
+// Send queues a notification that does not follow from a change of status, and sets its URL. It does not detect duplicates.
 func (n *Notifier) Send(notice Notice) {
-	if n.cfg.PageURL != nil {
-		notice.URL = n.cfg.PageURL(notice.Cluster, notice.Commit)
-	}
-
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.enqueue(notice)
+
+	notice.Placement = n.place(notice.Cluster)
+	notice.URL = n.pageURL(notice)
+	n.enqueueSelected(notice)
 	n.saveState()
+}
+
+// SendCorrection queues a notification if the reconcile that has ended in s has corrected drift.
+func (n *Notifier) SendCorrection(s status.Status) {
+	corrected := s.Reconcile.CorrectedDrift
+	if !corrected.IsSet() {
+		return
+	}
+
+	n.Send(Notice{
+		Cluster:  s.Name,
+		Commit:   s.Commit,
+		Kind:     Corrected,
+		Code:     corrected.Code,
+		Sentence: corrected.Cause(),
+		Remedy:   corrected.Remedy(),
+		Since:    corrected.Since,
+	})
+}
+
+func (n *Notifier) pageURL(notice Notice) string {
+	if n.cfg.PageURL == nil || notice.Cluster == status.ReviewsName {
+		return ""
+	}
+	return n.cfg.PageURL(notice.Cluster, notice.Commit)
 }
 
 // findHaltedRollout returns the cluster's rollout if it has halted, and otherwise zero.
@@ -171,21 +205,28 @@ func (n *Notifier) Forget(cluster string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.saved.Clusters, cluster)
+	delete(n.saved.Problems, cluster)
+	delete(n.saved.Environments, cluster)
 	n.saveState()
 }
 
-// enqueue adds a notice to the queue of each receiver, and wakes Run. A full queue drops its oldest notice. n.mu must be locked.
-func (n *Notifier) enqueue(notice Notice) {
-	for i, receiver := range n.cfg.Receivers {
-		key := outboxKey(i, receiver)
+// enqueue adds to the queue of each route the notice that choose returns for it, if any, and wakes Run. n.mu must be locked.
+func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {
+	for i, route := range n.cfg.Routes {
+		notice, isDue := choose(route)
+		if !isDue {
+			continue
+		}
+
+		key := outboxKey(i, route)
 		queue := append(n.saved.Outbox[key], queuedNotice{Notice: notice, Queued: time.Now()})
 		if len(queue) > maxQueued {
 			n.cfg.Log.Warn("the notification queue is full; dropping the oldest",
-				"service", receiver.Service(),
+				"service", route.Service(),
 				"cluster", queue[0].Notice.Cluster,
 				"kind", queue[0].Notice.Kind,
 			)
-			n.cfg.OnResult(receiver.Service(), false)
+			n.cfg.OnResult(route.Service(), false)
 			queue = queue[1:]
 		}
 		n.saved.Outbox[key] = queue

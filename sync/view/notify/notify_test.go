@@ -89,8 +89,12 @@ func notifyOnce(t *testing.T, receivers []Receiver, file string, log io.Writer, 
 func newTestNotifier(t *testing.T, receivers []Receiver, file string, log io.Writer) (*Notifier, *resultRecorder) {
 	t.Helper()
 	results := &resultRecorder{}
+	var routes []Route
+	for _, receiver := range receivers {
+		routes = append(routes, Route{Receiver: receiver})
+	}
 	n := New(Config{
-		Receivers: receivers, State: statetest.Document(t, file), OnResult: results.recordResult, Log: slog.New(slog.NewTextHandler(log, nil)),
+		Routes: routes, State: statetest.Document(t, file), OnResult: results.recordResult, Log: slog.New(slog.NewTextHandler(log, nil)),
 		PageURL: func(cluster, commit string) string { return "https://q.example.com/runs/" + cluster + "/" + commit },
 	})
 	return n, results
@@ -98,11 +102,16 @@ func newTestNotifier(t *testing.T, receivers []Receiver, file string, log io.Wri
 
 func mustParseReceivers(t *testing.T, lines string) []Receiver {
 	t.Helper()
-	all, err := ParseReceivers(lines)
+	routes, err := ParseRoutes("notify", lines)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return all
+
+	var receivers []Receiver
+	for _, route := range routes {
+		receivers = append(receivers, route.Receiver)
+	}
+	return receivers
 }
 
 func TestEachReceiverGetsItsOwnFormatAndEscaping(t *testing.T) {
@@ -279,7 +288,7 @@ func TestErrorsDoNotLeakSecrets(t *testing.T) {
 		t.Errorf("want two logged connection failures without the secret; log: %s", log.String())
 	}
 	for _, bad := range []string{"slack ://hush", "pager https://hush", "email smtp://u:hush@mail/?from=x&to=y", "email https://u:hush@mail/?from=a@b.c&to=a@b.c", "teams ftp://hush/"} {
-		if _, err := ParseReceivers("# fine\n\n" + bad); err == nil || strings.Contains(err.Error(), "hush") || !strings.Contains(err.Error(), "line 3") {
+		if _, err := ParseRoutes("notify", "# fine\n\n"+bad); err == nil || strings.Contains(err.Error(), "hush") || !strings.Contains(err.Error(), "notify:3: ") {
 			t.Errorf("%s: error = %v, want one for line 3 without the secret", bad, err)
 		}
 	}

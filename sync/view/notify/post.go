@@ -113,34 +113,36 @@ func teamsPayload(notice Notice) any {
 
 // A webhookEvent is the generic JSON payload, which docs/how-to/send-notifications.md describes.
 type webhookEvent struct {
-	Title    string    `json:"title"`
-	Cluster  string    `json:"cluster"`
-	Commit   string    `json:"commit"`
-	Kind     Kind      `json:"kind"`
-	Message  string    `json:"message"`
-	Code     string    `json:"code,omitempty"`
-	Remedy   string    `json:"remedy,omitempty"`
-	Since    time.Time `json:"since"`
-	Resolved time.Time `json:"resolved,omitzero"`
-	URL      string    `json:"url,omitempty"`
-	Runbook  string    `json:"runbook"`
-	Rollout  Rollout   `json:"rollout,omitzero"`
+	Title       string    `json:"title"`
+	Cluster     string    `json:"cluster"`
+	Environment string    `json:"environment,omitempty"`
+	Commit      string    `json:"commit"`
+	Kind        Kind      `json:"kind"`
+	Message     string    `json:"message"`
+	Code        string    `json:"code,omitempty"`
+	Remedy      string    `json:"remedy,omitempty"`
+	Since       time.Time `json:"since"`
+	Resolved    time.Time `json:"resolved,omitzero"`
+	URL         string    `json:"url,omitempty"`
+	Runbook     string    `json:"runbook"`
+	Rollout     Rollout   `json:"rollout,omitzero"`
 }
 
 func webhookPayload(notice Notice) any {
 	title, _ := notice.formatText()
 	return webhookEvent{
-		Title:    title,
-		Cluster:  notice.Cluster,
-		Commit:   notice.Commit,
-		Kind:     notice.Kind,
-		Message:  printable.Line(notice.Sentence),
-		Code:     string(notice.Code),
-		Remedy:   printable.Line(notice.Remedy),
-		Since:    notice.Since.UTC(),
-		Resolved: notice.Over.UTC(),
-		URL:      notice.URL,
-		Runbook:  runbookURL,
-		Rollout:  notice.Rollout,
+		Title:       title,
+		Cluster:     notice.Cluster,
+		Environment: notice.Placement.Environment,
+		Commit:      notice.Commit,
+		Kind:        notice.Kind,
+		Message:     printable.Line(notice.Sentence),
+		Code:        string(notice.Code),
+		Remedy:      printable.Line(notice.Remedy),
+		Since:       notice.Since.UTC(),
+		Resolved:    notice.Over.UTC(),
+		URL:         notice.URL,
+		Runbook:     runbookURL,
+		Rollout:     notice.Rollout,
 	}
 }

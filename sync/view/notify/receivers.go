@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"os"
+	"slices"
 	"strings"
 )
 
@@ -16,53 +16,64 @@ var receiverFactories = map[string]func(*url.URL) (Receiver, error){
 	"email":   newMailReceiver,
 }
 
-// ReadReceivers reads the receivers from a file in the format of [ParseReceivers].
-func ReadReceivers(file string) ([]Receiver, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("read the receivers of notifications: %w", err)
-	}
-	return ParseReceivers(string(data))
+// A Route is one line of the list of receivers.
+type Route struct {
+	Receiver
+	Selector Selector
+	// Source is where the line is written, such as "/etc/quorate/notify:3".
+	Source string
 }
 
-// ParseReceivers parses one receiver per line: its type, a space and its URL. Lines that begin with # are comments. URLs are
-// secrets, so errors give the line number instead of the line.
-func ParseReceivers(text string) ([]Receiver, error) {
-	var receivers []Receiver
+// ParseRoutes parses one receiver per line: its type, its URL and its selectors, separated by spaces. A word that begins with #
+// starts a comment. file names the text in errors, which list every problem and quote nothing, because URLs are secrets.
+func ParseRoutes(file, text string) ([]Route, error) {
+	var routes []Route
 	var errs []error
 	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || strings.HasPrefix(line, "#") {
+		words := strings.Fields(line)
+		if comment := slices.IndexFunc(words, func(word string) bool { return word[0] == '#' }); comment >= 0 {
+			words = words[:comment]
+		}
+		if len(words) == 0 {
 			continue
 		}
 
-		receiver, err := parseReceiver(line)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("receivers of notifications, line %d: %w", i+1, err))
-			continue
+		route, problems := parseRoute(words)
+		route.Source = fmt.Sprintf("%s:%d", file, i+1)
+		routes = append(routes, route)
+		for _, problem := range problems {
+			errs = append(errs, fmt.Errorf("%s: %w", route.Source, problem))
 		}
-		receivers = append(receivers, receiver)
 	}
 
 	if len(errs) > 0 {
 		return nil, errors.Join(errs...)
 	}
-	return receivers, nil
+	return routes, nil
 }
 
-func parseReceiver(line string) (Receiver, error) {
-	name, address, _ := strings.Cut(line, " ")
-	newReceiver, known := receiverFactories[name]
-	if !known {
-		return nil, errors.New("begin it with slack, teams, webhook or email, and a space")
+func parseRoute(words []string) (Route, []error) {
+	if len(words) < 2 {
+		return Route{}, []error{errors.New("the line is incomplete; write slack, teams, webhook or email, a space, and the URL")}
 	}
 
-	u, err := url.Parse(strings.TrimSpace(address))
+	selector, problems := parseSelector(words[2:])
+	receiver, err := parseReceiver(words[0], words[1])
 	if err != nil {
-		return nil, fmt.Errorf("%s must be followed by a valid URL", name) // err is left out, because it quotes the URL
+		problems = slices.Insert(problems, 0, err)
 	}
-	if u.Host == "" {
-		return nil, fmt.Errorf("%s must be followed by a URL with a host", name)
+	return Route{Receiver: receiver, Selector: selector}, problems
+}
+
+func parseReceiver(name, address string) (Receiver, error) {
+	newReceiver, known := receiverFactories[name]
+	if !known {
+		return nil, errors.New("the type of receiver is unknown; begin the line with slack, teams, webhook or email")
+	}
+
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" { // err is left out, because it quotes the URL
+		return nil, fmt.Errorf("%s is not followed by a valid URL; write one with a host, and the selectors after it", name)
 	}
 	return newReceiver(u)
 }

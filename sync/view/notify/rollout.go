@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/quorate/quorate/sync/git/changelog"
@@ -24,6 +23,8 @@ type Rollout struct {
 	Approvers   string         `json:"approvers,omitempty"`
 	Instances   int            `json:"instances"`
 	Replaced    int            `json:"replaced"`
+	// Continues has the IDs of the earlier rollouts that end with this one.
+	Continues []string `json:"continues,omitempty"`
 }
 
 func summarizeRollout(record rollouts.Record) Rollout {
@@ -35,11 +36,16 @@ func summarizeRollout(record rollouts.Record) Rollout {
 		Approvers:   record.Approvers,
 		Instances:   record.Instances,
 		Replaced:    record.Replaced,
+		Continues:   record.Earlier.IDs,
 	}
 }
 
 // SendRollout queues the notification that a rollout has [Started] or [Finished]. It does not detect duplicates.
 func (n *Notifier) SendRollout(record rollouts.Record, kind Kind) {
+	if kind == Finished {
+		record = record.WithEarlier()
+	}
+
 	notice := Notice{
 		Cluster: record.Cluster,
 		Commit:  record.Commit,
@@ -69,8 +75,12 @@ func describeStart(record rollouts.Record) string {
 }
 
 func describeEnd(record rollouts.Record) string {
-	text := record.Change + ": " + string(record.State) + " after " + record.Duration()
-	if details := cmp.Or(record.Reason.Message, record.Statistics()); details != "" {
+	if record.State == rollouts.Superseded {
+		return fmt.Sprintf("%s: stopped unfinished after %s, because %s", record.Change, record.Duration(), record.Reason.Message)
+	}
+
+	text := record.Change + ": succeeded after " + record.Duration()
+	if details := record.Statistics(); details != "" {
 		text += "; " + details
 	}
 	return text

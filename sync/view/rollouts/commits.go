@@ -105,13 +105,25 @@ func (r *Record) handOver(next CommitRange, head string) {
 	carried := next.Commits[:next.Carried]
 	r.Commits = slices.Concat(carried, r.Commits[next.Carried:])
 
+	// A pause that is still in Git does not keep a reverted change going. A rollout that no change has caused cannot be reverted.
+	changes := slices.DeleteFunc(slices.Clone(carried), onlySteers)
+	hasOtherCause := r.Maintenance || (len(changes) == 0 && len(carried) > 0)
 	isStillWanted := func(commit changelog.Commit) bool { return commit.SupersededBy == "" && !commit.Unreadable }
+
 	later := cmp.Or(next.newestHash(), head)
-	if slices.ContainsFunc(carried, isStillWanted) {
+	if hasOtherCause || slices.ContainsFunc(changes, isStillWanted) {
 		r.endUnfinished(Continued, "the rollout of commit %.10s goes on with this change", later)
 		return
 	}
 	r.endUnfinished(Superseded, "commit %.10s changed the manifests again", later)
+}
+
+// onlySteers reports whether a commit does nothing but pause, resume or confirm.
+func onlySteers(commit changelog.Commit) bool {
+	isChange := func(edit diff.ManifestEdit) bool {
+		return edit.Path != "metadata.annotations.quorate.dev/paused" && edit.Path != "metadata.annotations.quorate.dev/confirm"
+	}
+	return len(commit.Fields) > 0 && !slices.ContainsFunc(commit.Fields, isChange)
 }
 
 // SetPullRequest saves what the Git host has said about one of the record's commits.

@@ -96,6 +96,11 @@ type Record struct {
 	Planned []Fingerprint `json:"planned,omitempty"`
 	Own     OwnChange     `json:"own,omitzero"`
 
+	// Earlier is zero unless the record continues a rollout that has started. BeganInHalt is set while a halt from before the record
+	// lasts.
+	Earlier     Earlier `json:"earlier,omitzero"`
+	BeganInHalt bool    `json:"beganInHalt,omitempty"`
+
 	Published Published `json:"published,omitzero"`
 }
 

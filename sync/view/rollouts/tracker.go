@@ -115,6 +115,7 @@ func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time
 	if open && target.Digest != "" && target.Digest != last.Digest {
 		next := listCommits()
 		t.Modify(last, func(r *Record) { r.handOver(next, target.Head) })
+		last, _ = t.Latest(target.Cluster)
 		open = false
 	}
 
@@ -124,6 +125,7 @@ func (t *Tracker) modifyOpen(target Target, current status.Status, now time.Time
 	}
 
 	if record, needed := newRecord(target, current, last, listCommits, now); needed {
+		record.continueFrom(last)
 		change(&record)
 		t.add(record)
 	}

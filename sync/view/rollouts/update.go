@@ -98,6 +98,9 @@ func (r *Record) applyStatus(s status.Status, now time.Time) {
 	r.addReport(s)
 	r.State = r.nextState(s)
 	r.attributeHalt(s.Stages)
+	if !s.Operation.Halted && !s.NoUsablePlan {
+		r.BeganInHalt = false
+	}
 
 	// Messages include elapsed times. Keeping the first wording avoids an upload and a comment edit in every reconcile.
 	why := s.SyncReason()
