@@ -71,7 +71,7 @@ func TestDriftPolicyAppliesToEachRiskClass(t *testing.T) {
 		if d := cmp.Diff(c.applied, changeRefs(plan.Changes)) + cmp.Diff(c.blocked, changeRefs(report.Blocked)); d != "" {
 			t.Errorf("policy %s: applied and blocked changes (-want +got):\n%s", c.policy, d)
 		}
-		if state, text := report.Status("ha.example.com"); state != c.state || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a is there") {
+		if state, text := report.Status("ha.example.com"); state != c.state || !strings.Contains(text, "autoscaling-group/nodes max") || !strings.Contains(text, "subnet/a was added") {
 			t.Errorf("policy %s: unexpected status %s: %s", c.policy, state, text)
 		}
 	}

@@ -66,7 +66,7 @@ func (r Report) describe(cluster string, findings []Finding) condition.Condition
 	case slices.ContainsFunc(findings, Finding.isExposure):
 		return r.describeExposures(cluster, findings)
 	case slices.ContainsFunc(findings, func(finding Finding) bool { return finding.Unmanaged }):
-		return condition.Of(condition.UnmanagedGroup, "fields", fields+describeAdders(findings))
+		return condition.Of(condition.UnmanagedGroup, "fields", fields.Whole+describeAdders(findings))
 	case r.Paused:
 		return condition.Of(condition.DriftPaused, "by", by, "fields", fields)
 	}
@@ -226,12 +226,20 @@ func describeAdders(findings []Finding) string {
 	return ""
 }
 
-func describeFindings(findings []Finding, cluster string) string {
-	var clauses []string
+// describeFindings returns a clause for each finding. A commit status has room for the values of only one field.
+func describeFindings(findings []Finding, cluster string) condition.Long {
+	var whole, short []string
 	for _, finding := range findings {
-		clauses = append(clauses, finding.shortName(cluster)+" "+finding.describeChange())
+		name := finding.shortName(cluster)
+		clause := name + " " + finding.describeChange()
+		whole = append(whole, clause)
+
+		if len(findings) > 1 && finding.Path != "" {
+			clause = name
+		}
+		short = append(short, clause)
 	}
-	return printable.JoinFirst(clauses, maxListed, ", ")
+	return condition.Long{Whole: printable.JoinFirst(whole, maxListed, ", "), Short: strings.Join(short, ", ")}
 }
 
 // shortName returns the resource without the cluster's name, and the field unless it only stands for the resource's instances.

@@ -41,7 +41,7 @@ func TestDescribeUncorrected(t *testing.T) {
 
 func TestADriftMessageHasBothValuesAndTheLineThatKeepsIt(t *testing.T) {
 	const (
-		undo   = "; to undo it, set quorate.dev/confirm: (see quorate plan)"
+		undo   = "; to undo it, set quorate.dev/confirm: drift-1"
 		noLine = "; Quorate knows no manifest line that would keep it" + undo
 		hidden = " was changed (values not shown; see quorate plan)" + noLine
 	)
@@ -82,7 +82,7 @@ func TestADriftMessageHasBothValuesAndTheLineThatKeepsIt(t *testing.T) {
 			changes: []diff.Change{drifted(group, field("min", "1", "2"), field("warmPool", "", "1"))},
 			want: "autoscaling-group/batch min went from 1 to 2, autoscaling-group/batch warmPool went from unset to 1; " +
 				"to keep it, set spec.minSize: 2 in InstanceGroup batch (Quorate knows no such line for autoscaling-group/batch warmPool); " +
-				"to undo all 2 changes, set quorate.dev/confirm: (see quorate plan)",
+				"to undo all 2 changes, set quorate.dev/confirm: drift-1",
 		},
 		{
 			name:    "a tag is a cloud label",
@@ -118,6 +118,8 @@ func TestADriftMessageHasBothValuesAndTheLineThatKeepsIt(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			_, report := classify(planOf(test.changes...), "report", History{}, noon)
+			report.Correct.Value = "drift-1"
+
 			if got, want := report.Condition("ha").String(), "changed in AWS: "+test.want; got != want {
 				t.Errorf("message = %q\nwant      %q", got, want)
 			}

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/sync/reconcile/drift"
+	"github.com/quorate/quorate/sync/view/audit"
+)
+
+func TestASummaryOfStepsNamesTheResources(t *testing.T) {
+	record := audit.Record{
+		Steps: []audit.Step{
+			{Ref: "queue/a", State: "done"},
+			{Ref: "subnet/a", State: "waiting"},
+			{Ref: "subnet/b", State: "waiting"},
+		},
+		StepsBehind: 11,
+	}
+
+	const want = "applied queue/a; still working on subnet/a, subnet/b; 11 more changes wait for that"
+	if got := summarizeSteps(record); got != want {
+		t.Errorf("summarizeSteps() = %q, want %q", got, want)
+	}
+}
+
+func TestDescribeDriftValues(t *testing.T) {
+	for _, test := range []struct {
+		name        string
+		change      audit.Drift
+		isCorrected bool
+		want        string
+	}{
+		{
+			name:   "an added resource stays",
+			change: audit.Drift{Found: "present", Wanted: drift.Missing},
+			want:   "was added outside Git, and Quorate does not delete it",
+		},
+		{
+			name:        "a deleted resource is created again",
+			change:      audit.Drift{Found: drift.Missing, Wanted: "present"},
+			isCorrected: true,
+			want:        "was deleted, and Quorate created it again",
+		},
+		{
+			name:   "a field has both values",
+			change: audit.Drift{Field: "max", Found: "9", Wanted: "2"},
+			want:   "is 9 instead of 2, and is not corrected",
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if got := describeDriftValues(test.change, test.isCorrected); got != test.want {
+				t.Errorf("describeDriftValues() = %q, want %q", got, test.want)
+			}
+		})
+	}
+}
