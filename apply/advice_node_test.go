@@ -204,7 +204,7 @@ func TestNodeNextAction(t *testing.T) {
 		{"nor is a template that keeps returning", failingNode(time.Hour, rolledFrom6, haltedAt7, rolledBackThrice), action.VerbWait, "", "keeps returning", condition.Author},
 		{"a group that stepped back gets time for any instance", failingNode(time.Minute, rolledFrom6, haltedAt7, launches6, onlyEtcdFails), action.VerbWait, "", "it rolls back to version 6: member b", condition.AWS},
 		{"one word does not end the bad instance", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, onlyEtcdFails), action.VerbWait, "", "until a second health check fails", condition.Author},
-		{"then people are told", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6, nodeRecovered), action.VerbWait, "", "halted: b did not recover within 15 min with template version 7 (image ami-7); the group runs version 6 again, c runs version 4; no other instance is replaced: fix it, or set quorate.dev/confirm: ", condition.Author},
+		{"then people are told", failingNode(time.Hour, rolledFrom6, haltedAt7, launches6, instanceOf6, nodeRecovered), action.VerbWait, "", "halted: the control plane in b did not recover within 15 min with template version 7 (image ami-7); the group runs version 6 again, c runs version 4; no other instance is replaced: revert the change, fix it, or set quorate.dev/confirm: ", condition.Author},
 		{"a group that never had a good one stays", failingNode(time.Hour, haltedAt7, noLastGoodVersion, nodeRecovered), action.VerbWait, "", "there is none to roll back to", condition.Author},
 		{"a volume is let go of all the same", failingNode(6*time.Minute, haltedAt7, launches6, instanceOf6, volumeOnOldInstance("terminated", "attached")), action.VerbDetach, "vol-1", "it is detached", condition.Service},
 

@@ -261,9 +261,10 @@ var (
 	})
 
 	ControlPlaneNoAnswer = CodeClusterUnreachable.define("ControlPlaneNoAnswer", message{
-		actor:       Operator,
-		text:        "the control plane cannot be observed: {why}",
-		remedy:      "give access to AWS and to etcd (--keys-from-state and access to Kubernetes, or --proxy), or try again in a moment",
+		actor: Operator,
+		text:  "the control plane cannot be observed: {why}",
+		remedy: "if the API is down, follow docs/how-to/on-call.md#health-is-unknown; otherwise give Quorate access to AWS and to " +
+			"etcd (--keys-from-state and access to Kubernetes, or --proxy)",
 		explanation: "No control-plane instance is replaced until Quorate can check the health of the control plane.",
 	})
 

@@ -162,5 +162,5 @@ func (cp ControlPlane) AddTiming(reason condition.Condition, node Node) conditio
 	if elapsed <= limit {
 		return reason.Suffix(" (" + printable.Duration(elapsed) + " of at most " + printable.Duration(limit) + ")")
 	}
-	return reason.Suffix(" (" + printable.Duration(elapsed) + " so far)")
+	return reason.Suffix(" (its instance was launched " + printable.Duration(elapsed) + " ago)")
 }

@@ -38,7 +38,7 @@ func (cp ControlPlane) checkInstance(node *Node) {
 	}
 
 	if inGroup := live[0]; inGroup.Lifecycle != "InService" || inGroup.Health != "Healthy" {
-		state := fmt.Sprintf("%s and %s, not yet in service", inGroup.Lifecycle, inGroup.Health)
+		state := fmt.Sprintf("not in service (Auto Scaling says %s and %s)", inGroup.Lifecycle, inGroup.Health)
 		node.awsProblems = append(node.awsProblems, notInService(id, state))
 	}
 
@@ -97,6 +97,9 @@ func (cp ControlPlane) checkTargets(node Node) []condition.Condition {
 	var problems []condition.Condition
 	for _, balancer := range actual.BalancersOf(node.Spec) {
 		state := cmp.Or(cp.AWS.Targets[balancer][node.Instance], "not registered")
+		if state == "initial" {
+			state = "waiting for its first health checks"
+		}
 		if state != actual.TargetHealthy {
 			problems = append(problems, notInService(node.Instance, fmt.Sprintf("%s at %s", state, balancer)))
 		}

@@ -203,7 +203,7 @@ type evidence struct {
 }
 
 func controlPlaneEvidence(group input.ControlPlaneGroup) evidence {
-	seen := evidence{where: group.Zone, instance: group.OnlyInstance()}
+	seen := evidence{where: nameControlPlane(group), instance: group.OnlyInstance()}
 	seen.isInconclusive = group.RolloutPending || !group.RunsUnprovenTemplate(seen.instance)
 	if len(group.Problems) == 0 {
 		return seen // validation can still fail: etcd is healthy on a node whose controller manager crashes

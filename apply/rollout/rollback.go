@@ -17,7 +17,8 @@ import (
 // rollBackControlPlane first gives a halted group the last launch template version that worked, and then terminates the failed
 // instance. An instance that became ready late is kept: it votes, and terminating it would gain nothing.
 func rollBackControlPlane(group input.ControlPlaneGroup) action.Advice {
-	if advice := restoreTemplate(group.Group, group.Zone); !advice.IsEmpty() {
+	where := nameControlPlane(group)
+	if advice := restoreTemplate(group.Group, where); !advice.IsEmpty() {
 		return advice
 	}
 
@@ -32,7 +33,7 @@ func rollBackControlPlane(group input.ControlPlaneGroup) action.Advice {
 	case hasWayBack && group.Limits.NoRollback.IsSet():
 		return action.Advice{Verb: action.VerbWait, Reason: group.Limits.NoRollback}
 	case hasWayBack && runsFailedVersion && hasFailed:
-		reason := describeRollback(group.Group, group.Zone).Suffix(": instance " + instance.ID + " is terminated and replaced")
+		reason := describeRollback(group.Group, where).Suffix(": instance " + instance.ID + " is terminated and replaced")
 		return action.Advice{Verb: action.VerbTerminate, Instance: instance.ID, Reason: reason}
 	case group.HasExternalFault():
 		return action.Advice{}
@@ -46,7 +47,7 @@ func reportHalt(group input.ControlPlaneGroup) action.Advice {
 	good := group.Marks.Halt.LastGoodVersion
 	isHealthy := len(group.Problems) == 0
 	isStarting := instance.ID == "" || group.IsBooting()
-	wait := func(state string) action.Advice { return waitWhileHalted(group.Group, group.Zone, state) }
+	wait := func(state string) action.Advice { return waitWhileHalted(group.Group, where, state) }
 
 	switch {
 	case good == "":
@@ -170,6 +171,11 @@ func explainNoWayBack(halt topology.Halt) string {
 		return "there is none to roll back to"
 	}
 	return "the earlier version " + halt.Refused + " can no longer be launched"
+}
+
+// nameControlPlane returns a control-plane group as the subject of a sentence. Its zone alone would read as an outage of AWS.
+func nameControlPlane(group input.ControlPlaneGroup) string {
+	return "the control plane in " + group.Zone
 }
 
 // describeRollback says why a halted group rolls back, and to which version.

@@ -117,12 +117,20 @@ func (s subject) isOnSchedule() bool {
 	return s.watch == nil || s.watch.Problem == Problem{} || s.watch.Problem.Starting
 }
 
+// name returns the subject as a message names it.
+func (s subject) name() string {
+	if instance, isRelabeled := strings.CutPrefix(s.id, labelsPrefix); isRelabeled {
+		return "relabeled node " + instance
+	}
+	return strings.TrimPrefix(s.id, evictedPrefix)
+}
+
 // wait returns the state of a subject that is failing or watched.
 func (s subject) wait() condition.Condition {
 	switch {
 	case !s.isFailing:
 		return condition.Of(condition.Validating,
-			"what", strings.TrimPrefix(s.id, evictedPrefix),
+			"what", s.name(),
 			"count", s.watch.Successes,
 			"needed", requiredSuccesses,
 		)

@@ -67,7 +67,7 @@ func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 2*time.Hour, n.isHalted)
 		n.wantVersions("3 [3]", "1 [1]", "1 [1]", "1 [1 1 1]")
-		n.wantReported("halted: us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: revert the change, fix it, or set quorate.dev/confirm: retry-")
+		n.wantReported("halted: the control plane in us-east-1a did not recover within 15 min with template version 2 (image ami-…): instance i-… has no node in Kubernetes; the group runs version 1 again, us-east-1b runs version 1, us-east-1c runs version 1; no other instance is replaced: revert the change, fix it, or set quorate.dev/confirm: retry-")
 		lost := len(n.sim.lostZones)
 		for range 60 {
 			n.advanceMinute()
@@ -164,7 +164,7 @@ func TestASecondZoneThatFailsLeavesTheFirstOnTheNewTemplate(t *testing.T) {
 		n.commitManifest(newerImage, "newer")
 		n.until("the roll halts and steps back", 3*time.Hour, n.isHalted)
 		n.wantVersions("2 [2]", "3 [3]", "1 [1]", "1 [1 1 1]")
-		n.wantReported("halted: us-east-1b did not recover")
+		n.wantReported("halted: the control plane in us-east-1b did not recover")
 		n.commitManifest(newestImage, "newest")
 		n.until("the next commit rolls", 3*time.Hour, n.isConverged)
 		n.wantVersions("3 [3]", "4 [4]", "2 [2]", "2 [2 2 2]")
