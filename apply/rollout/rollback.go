@@ -47,7 +47,7 @@ func reportHalt(group input.ControlPlaneGroup) action.Advice {
 	good := group.Marks.Halt.LastGoodVersion
 	isHealthy := len(group.Problems) == 0
 	isStarting := instance.ID == "" || group.IsBooting()
-	wait := func(state string) action.Advice { return waitWhileHalted(group.Group, where, state) }
+	wait := func(state string) action.Advice { return waitWhileHalted(group.Group, nameControlPlane(group), state) }
 
 	switch {
 	case good == "":
