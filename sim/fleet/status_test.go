@@ -157,7 +157,7 @@ var scenarios = []scenario{
 	},
 	{
 		name: "reported drift",
-		next: "set quorate.dev/confirm: drift-",
+		next: "to keep it, set spec.maxSize: 40 in InstanceGroup nodes-us-east-1a; to undo it, set quorate.dev/confirm: drift-",
 		setUp: func(sh *statusHarness) {
 			sh.Push("kind: Cluster\nmetadata:\n", reportOnlyMetadata, sh.name)
 			sh.runFor(3 * time.Minute)
@@ -168,7 +168,7 @@ var scenarios = []scenario{
 	},
 	{
 		name:     "halted",
-		next:     "or set quorate.dev/confirm: retry-",
+		next:     "revert the change, fix it, or set quorate.dev/confirm: retry-",
 		setUp:    inOrder(withFaults(Faults{NotReadyType: "c5.large"}), withCommit("machineType: t3.large", "machineType: c5.large")),
 		tearDown: withCommit("machineType: c5.large", "machineType: t3.large"),
 		health:   health.Healthy, sync: status.Blocked, notification: "halted", notifyWithin: 30 * time.Minute,
@@ -492,7 +492,7 @@ func (sh *statusHarness) takeEvents(scenarioName, prefix string) string {
 		if n.Remedy != "" {
 			fmt.Fprintf(&text, "    next: %s\n", n.Remedy)
 		}
-		if n.Kind != notify.Started && n.Kind != notify.Finished {
+		if !slices.Contains([]notify.Kind{notify.Started, notify.Finished, notify.Corrected}, n.Kind) {
 			notified = append(notified, fmt.Sprint(n.Kind, " ", n.Code))
 		}
 	}
