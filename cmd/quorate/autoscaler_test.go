@@ -5,6 +5,7 @@ package main
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,7 +16,7 @@ import (
 	"github.com/quorate/quorate/sim/testprocess"
 )
 
-var clusterAutoscaler = flag.String("cluster-autoscaler", "", "path of a build of the cluster autoscaler, version 1.35 or later")
+var clusterAutoscaler = flag.String("cluster-autoscaler", "", "path of a build of the cluster autoscaler")
 
 // TestRealAutoscaler runs the scripts in testdata/autoscaler, under the real scheduler and the real cluster autoscaler. Each runs
 // twice, because a group with a target group gets its surge in another way.
@@ -70,7 +71,25 @@ func autoscaledClusterCommand(ts *testscript.TestScript, neg bool, args []string
 	})
 	awaitCommand(ts, false, []string{"quorate/apply/small.example.com: success: "})
 
-	command := []string{"autoscaler", "env", "AWS_REGION=us-east-1", "cluster-autoscaler",
+	startAutoscaler(ts)
+
+	ts.Check(ts.Exec("kubectl", "create", "-f", "given/workloads.yaml"))
+	eventuallyCommand(ts, false, []string{"^6$", "kubectl", "get", "deployment/web", "-o", "jsonpath={.status.readyReplicas}"})
+	ts.Check(ts.Exec("kubectl", "delete", "events", "--all"))
+}
+
+// startAutoscaler runs the cluster autoscaler with the flags of the addon in the state store.
+func startAutoscaler(ts *testscript.TestScript) {
+	// It ignores AWS_ENDPOINT_URL.
+	var config []byte
+	for _, service := range []string{"autoscaling", "ec2"} {
+		const override = "[ServiceOverride %[1]q]\nService = %[1]s\nRegion = us-east-1\nSigningRegion = us-east-1\nURL = %s\n"
+		config = fmt.Appendf(config, override, service, ts.Getenv("AWS_ENDPOINT_URL"))
+	}
+	ts.Check(os.WriteFile(ts.MkAbs("cloud.conf"), config, 0o600))
+
+	command := []string{
+		"autoscaler", "env", "AWS_REGION=us-east-1", "cluster-autoscaler", "--cloud-config=cloud.conf",
 		"--kubeconfig", ts.Getenv("KUBECONFIG"), "--leader-elect=false", "--address=127.0.0.1:0", "--scan-interval=2s",
 	}
 	addon := getFromRegion(ts, "/state.example.com/small.example.com/addons/cluster-autoscaler.addons.k8s.io/k8s-1.15.yaml")
@@ -78,10 +97,6 @@ func autoscaledClusterCommand(ts *testscript.TestScript, neg bool, args []string
 		command = append(command, match[1])
 	}
 	startCommand(ts, false, command)
-
-	ts.Check(ts.Exec("kubectl", "create", "-f", "given/workloads.yaml"))
-	eventuallyCommand(ts, false, []string{"^6$", "kubectl", "get", "deployment/web", "-o", "jsonpath={.status.readyReplicas}"})
-	ts.Check(ts.Exec("kubectl", "delete", "events", "--all"))
 }
 
 // addTargetGroup attaches a new target group to the last instance group of a manifest.

@@ -104,7 +104,7 @@ func (r *Record) handOver(next CommitRange, head string) {
 
 // onlySteers reports whether a commit does nothing but pause, resume or confirm.
 func onlySteers(commit changelog.Commit) bool {
-	isChange := func(edit diff.ManifestEdit) bool {
+	isChange := func(edit changelog.Field) bool {
 		return edit.Path != "metadata.annotations.quorate.dev/paused" && edit.Path != "metadata.annotations.quorate.dev/confirm"
 	}
 	return len(commit.Fields) > 0 && !slices.ContainsFunc(commit.Fields, isChange)
