@@ -26,10 +26,10 @@ spec:
   - 0.0.0.0/0
   kubernetesVersion: v1.34.2
   channel: none
-  # The autoscaler's delays are a twentieth of its defaults.
+  # The delays are shortened. With less than a minute to provision, the autoscaler would give up on nodes that its cache still lacks.
   clusterAutoscaler:
     enabled: true
-    maxNodeProvisionTime: 45s
+    maxNodeProvisionTime: 90s
     scaleDownDelayAfterAdd: 30s
     scaleDownUnneededTime: 30s
   topology:
