@@ -42,7 +42,7 @@ func (r *Record) observeCapacities(in input.Cluster) {
 		details := in.Groups[ref]
 		isUnobserved := in.Groups == nil || details.Err != nil
 		mayHaveFailed := details.LastLaunch().Failure != "" || (isKnown && isUnobserved)
-		if !mayHaveFailed && !isEmptiedByLateCanary(in, ref) {
+		if !mayHaveFailed && !hasLateCanary(in, ref) {
 			capacity = min(capacity, desired)
 		}
 
@@ -55,10 +55,10 @@ func (r *Record) observeCapacities(in input.Cluster) {
 	}
 }
 
-// isEmptiedByLateCanary reports whether an autoscaler may have scaled a group to zero by removing a canary that never joined. Its
-// detached node would then go without a successor, and the template would never be judged.
-func isEmptiedByLateCanary(in input.Cluster, group topology.Ref) bool {
-	return in.Facts.Desired[group] == 0 && in.Statuses[group].Trial.IsCanaryLate(in.At) && !in.MarksOf(group).Halt.IsSet()
+// hasLateCanary reports whether an autoscaler may have lowered a group's desired capacity by removing a canary that never joined. The
+// next canary would then cost a working node, whose pods have no room.
+func hasLateCanary(in input.Cluster, group topology.Ref) bool {
+	return in.Statuses[group].Trial.IsCanaryLate(in.At) && !in.MarksOf(group).Halt.IsSet()
 }
 
 // estimateCapacity returns the capacity of a group that has no record, from the numbers of its running instances.

@@ -47,6 +47,14 @@ func TestAFailedLaunchDoesNotLowerTheCapacityOfARollout(t *testing.T) {
 			want:     1,
 		},
 		{
+			name:     "the autoscaler removes such a canary from a larger group",
+			recorded: 4,
+			desired:  3,
+			maxSize:  9,
+			trialAge: 10 * time.Minute,
+			want:     4,
+		},
+		{
 			name:     "the group is scaled to zero while its canary boots",
 			recorded: 1,
 			maxSize:  9,

@@ -3,7 +3,7 @@ kind: Cluster
 metadata:
   name: small.example.com
   annotations:
-    quorate.dev/ready-within: 5m
+    quorate.dev/ready-within: 10m
 spec:
   api:
     loadBalancer:
@@ -26,10 +26,10 @@ spec:
   - 0.0.0.0/0
   kubernetesVersion: v1.34.2
   channel: none
-  # The delays are shortened. With less than a minute to provision, the autoscaler would give up on nodes that its cache still lacks.
+  # The defaults are 15, 10 and 10 minutes.
   clusterAutoscaler:
     enabled: true
-    maxNodeProvisionTime: 90s
+    maxNodeProvisionTime: 5m
     scaleDownDelayAfterAdd: 30s
     scaleDownUnneededTime: 30s
   topology:
