@@ -63,6 +63,9 @@ type fakeEnv struct {
 	// observe returns the state of a cluster in AWS. If it is nil, the account is empty.
 	observe func(c desired.Cluster) (actual.State, error)
 
+	// preflightErr fails the preflight of each plan's base branch, which is the second.
+	preflightErr error
+
 	// stopService stops the service that was started last.
 	stopService func()
 }
@@ -333,8 +336,15 @@ func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desi
 	clusterStore := func(context.Context, desired.Cluster) (*state.Store, error) {
 		return state.New(&d.bucket, c.Name+"/"), nil
 	}
+	preflights := 0
+	runPreflight := func(context.Context, preflight.Input) (preflight.Findings, error) {
+		if preflights++; preflights > 1 {
+			return preflight.Findings{}, d.preflightErr
+		}
+		return preflight.Findings{}, nil
+	}
 	checker := &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: clusterStore, Stores: emptyKopsStore{}}
-	return planning.Planner{Now: time.Now, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: noFindings, Observe: func(context.Context, actual.Scope) (actual.State, error) {
+	return planning.Planner{Now: time.Now, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: runPreflight, Observe: func(context.Context, actual.Scope) (actual.State, error) {
 		if observe == nil {
 			return actual.State{Topology: topology.Topology{}}, nil
 		}
@@ -348,10 +358,6 @@ func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desi
 
 func noStoredImage(context.Context, desired.Cluster, string) (string, bool, error) {
 	return "", false, nil
-}
-
-func noFindings(context.Context, preflight.Input) (preflight.Findings, error) {
-	return preflight.Findings{}, nil
 }
 
 // emptyKopsStore is a state store that kops has never written.

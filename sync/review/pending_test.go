@@ -1,6 +1,7 @@
 package review
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -104,6 +105,7 @@ func TestApprovalsAreForWhatAMergeCauses(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		base, merged  string
+		preflightErr  error
 		needsApproval bool
 		wantComment   string
 	}{
@@ -133,7 +135,14 @@ func TestApprovalsAreForWhatAMergeCauses(t *testing.T) {
 			needsApproval: true,
 			wantComment:   "This pull request ends the pause, so it needs the approvals for that too.",
 		},
-		"so does mending invalid manifests": {
+		"the whole plan counts if the base branch cannot be checked": {
+			base:          waiting,
+			merged:        grow(waiting),
+			preflightErr:  errors.New("rate exceeded"),
+			needsApproval: true,
+			wantComment:   "could not be separated from this pull request: check the plan of the base branch",
+		},
+		"mending invalid manifests releases what waited": {
 			base:          waiting + "\n\t:",
 			merged:        waiting,
 			needsApproval: true,
@@ -150,6 +159,7 @@ func TestApprovalsAreForWhatAMergeCauses(t *testing.T) {
 			inAWS := stateOf(t, applied)
 
 			d := newFakeEnv(t)
+			d.preflightErr = c.preflightErr
 			d.observe = func(desired.Cluster) (actual.State, error) { return inAWS, nil }
 			d.push("a", map[string]string{rules.File: book, "one": c.base})
 			d.propose(1, "b", map[string]string{rules.File: book, "one": c.merged})

@@ -48,26 +48,35 @@ func (p Planner) PlanProposal(ctx context.Context, merged desired.Cluster, base 
 		return Proposal{}, err
 	}
 
-	proposal := Proposal{Whole: whole.Planned, Own: whole.Planned}
+	undivided := Proposal{Whole: whole.Planned, Own: whole.Planned}
 	if base == nil {
-		return proposal, nil
+		return undivided, nil
 	}
 	if !whole.Compared && !base.Policy.Deletion {
-		return proposal, nil // a deletion or a refusal by kops replaces all other changes
+		return undivided, nil // a deletion or a refusal by kops replaces all other changes
 	}
 
-	baseline, err := p.planBase(ctx, *base, whole)
-	if err != nil {
-		if ctx.Err() != nil {
-			return Proposal{}, ctx.Err()
-		}
-
-		// The whole plan is still worth showing.
-		proposal.Undivided = err
+	proposal, err := p.compareWithBase(ctx, whole, *base)
+	if err == nil {
 		return proposal, nil
 	}
+	if ctx.Err() != nil {
+		return Proposal{}, ctx.Err()
+	}
 
-	proposal = divide(whole, baseline)
+	// The whole plan is still worth showing, and the pull request may be what mends the base branch.
+	undivided.Undivided = err
+	return undivided, nil
+}
+
+// compareWithBase divides a plan by cause, and finds out whether its merge releases what is pending.
+func (p Planner) compareWithBase(ctx context.Context, whole *draft, base desired.Cluster) (Proposal, error) {
+	baseline, err := p.planBase(ctx, base, whole)
+	if err != nil {
+		return Proposal{}, err
+	}
+
+	proposal := divide(whole, baseline)
 	if len(proposal.Pending.Plan.Risks()) == 0 {
 		return proposal, nil
 	}
