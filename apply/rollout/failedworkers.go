@@ -22,7 +22,8 @@ func (a *assessment) listDamagedWorkers(group trackedGroup) (ids []string) {
 		}
 	}
 
-	if a.isReverted(group) || isDraining || a.subjects.hasRegression(ids) || slices.ContainsFunc(ids, a.breaksIgnoredWorkload) {
+	mayDoHarm := a.subjects.hasRegression(ids) || slices.ContainsFunc(ids, a.breaksIgnoredWorkload)
+	if a.isReverted(group) || isDraining || mayDoHarm {
 		return ids
 	}
 	return nil
