@@ -62,10 +62,10 @@ func TestShardRefusesToFollowAnEnvironmentOutsideItsFolder(t *testing.T) {
 			east := newShard(t, env, "east")
 			east.poller.acceptCommit(t.Context(), env.branch.head, book)
 			got := east.cfg.Promotion.Decide(promotion.Request{
-				Cluster: cluster,
-				Digest:  east.set.clusters[cluster].want.SpecDigest,
-				Commit:  env.branch.head.Hash,
-				Needs:   rules.QuorumSlot,
+				Cluster:    cluster,
+				Digest:     east.set.clusters[cluster].want.SpecDigest,
+				Commit:     env.branch.head.Hash,
+				NeededSlot: rules.QuorumSlot,
 			})
 			if got.Reason.MessageID != c.want || (got.Answer == rules.Proceed) != (c.want == "") {
 				t.Errorf("decision = %s: %s, want the code %q", got.Answer, got.Reason, c.want)

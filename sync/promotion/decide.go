@@ -14,8 +14,8 @@ type Request struct {
 	Cluster string
 	Digest  string // the SpecDigest of the planned manifests
 	Commit  string
-	// Needs is the slot that the plan needs.
-	Needs rules.Slot
+	// NeededSlot is the slot that the plan needs.
+	NeededSlot rules.Slot
 	// DestroyCount is how many resources the plan deletes or replaces, and Resources is how many the cluster has.
 	DestroyCount, Resources int
 	// DeletesCluster is true if the plan deletes the cluster.
@@ -49,7 +49,7 @@ func (p *Promotion) Decide(request Request) rules.Verdict {
 		return rules.Verdict{Answer: rules.Refuse, Reason: why}
 	}
 
-	if request.Needs == rules.NoSlot {
+	if request.NeededSlot == rules.NoSlot {
 		return rules.Verdict{Answer: rules.Proceed}
 	}
 	return p.admit(cluster, request)
@@ -74,7 +74,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 		Now:            now,
 		ClusterState:   state,
 		Others:         others,
-		Needs:          request.Needs,
+		NeededSlot:     request.NeededSlot,
 		Overridden:     request.Overridden,
 		DestroyCount:   request.DestroyCount,
 		Resources:      request.Resources,
@@ -95,7 +95,7 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 
 	// The quorum's slot is kept until the whole change has been validated.
 	if own.Slot != rules.QuorumSlot {
-		own.Slot = request.Needs
+		own.Slot = request.NeededSlot
 	}
 	if !request.Partial {
 		own = own.withAdmission(cluster.Digest, others, now)

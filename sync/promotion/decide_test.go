@@ -44,7 +44,7 @@ func (c *company) publishHead() {
 }
 
 func (c *company) ask(name string, slot rules.Slot) condition.Condition {
-	return c.Decide(Request{Cluster: name, Digest: c.digests[name], Needs: slot}).Reason
+	return c.Decide(Request{Cluster: name, Digest: c.digests[name], NeededSlot: slot}).Reason
 }
 
 func (c *company) begin(name string, slot rules.Slot) {
@@ -83,7 +83,7 @@ func rolls(name string) event {
 
 func isForecast(name string) event {
 	return func(c *company) {
-		c.Decide(Request{Cluster: name, Digest: c.digests[name], Needs: rules.QuorumSlot, DryRun: true})
+		c.Decide(Request{Cluster: name, Digest: c.digests[name], NeededSlot: rules.QuorumSlot, DryRun: true})
 	}
 }
 
@@ -110,11 +110,11 @@ func pauses(name string) event { return reports(name, Outcome{Paused: true, Obst
 func works(name string) event { return reports(name, Outcome{AtWork: true}) }
 
 func waits(name string) event {
-	return reports(name, Outcome{Begun: true, Needs: rules.QuorumSlot, WaitsForOthers: true})
+	return reports(name, Outcome{Begun: true, NeededSlot: rules.QuorumSlot, WaitsForOthers: true})
 }
 
 func finishesNode(name string) event {
-	return reports(name, Outcome{Begun: true, Needs: rules.QuorumSlot, WaitsForOthers: true, AtWork: true})
+	return reports(name, Outcome{Begun: true, NeededSlot: rules.QuorumSlot, WaitsForOthers: true, AtWork: true})
 }
 
 func TestWhichClusterGoesNext(t *testing.T) {

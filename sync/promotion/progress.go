@@ -83,9 +83,9 @@ type Outcome struct {
 	Cluster, Digest string
 	// Done is true if nothing is left to change or to validate. Applied is also true if only drift or routine replacements are left.
 	Done, Applied bool
-	// Needs and Begun are as in [Request]. They stand in for a lost record.
-	Needs rules.Slot
-	Begun bool
+	// NeededSlot and Begun are as in [Request]. They stand in for a lost record.
+	NeededSlot rules.Slot
+	Begun      bool
 
 	// AtWork is true if the reconcile has applied a plan, or is finishing a node although its plan is blocked.
 	AtWork bool
@@ -152,7 +152,7 @@ func rebuildProgress(outcome Outcome) progress {
 		rebuilt.Busy = outcome.Digest
 	}
 	if outcome.Begun || outcome.AtWork {
-		rebuilt.Slot = outcome.Needs
+		rebuilt.Slot = outcome.NeededSlot
 	}
 	return rebuilt
 }

@@ -30,7 +30,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		Digest:          cluster.SpecDigest,
 		Done:            isDone,
 		Applied:         isDone || wasApplied(planned),
-		Needs:           chooseSlot(planned.Plan),
+		NeededSlot:      chooseSlot(planned.Plan),
 		Begun:           hasBegun(planned, cluster),
 		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.WithoutRoutes().NeedsAttention()),
 		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,

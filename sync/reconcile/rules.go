@@ -156,7 +156,7 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 		Cluster:        run.Cluster.Name,
 		Digest:         run.Cluster.SpecDigest,
 		Commit:         run.Commit,
-		Needs:          slot,
+		NeededSlot:     slot,
 		DestroyCount:   len(destructive),
 		Resources:      planned.State.Topology.Len(),
 		DeletesCluster: plan.IsTeardown(),

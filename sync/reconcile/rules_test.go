@@ -184,7 +184,7 @@ func TestOnlyAChangeOfEtcdMembersNeedsTheSlotOfAQuorum(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := (reconcileRun{}).describePlan(planning.Planned{Plan: tc.plan}).Needs; got != tc.want {
+			if got := (reconcileRun{}).describePlan(planning.Planned{Plan: tc.plan}).NeededSlot; got != tc.want {
 				t.Errorf("slot = %q, want %q", got, tc.want)
 			}
 		})

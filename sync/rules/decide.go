@@ -12,8 +12,8 @@ type Request struct {
 	// ClusterState is that of the cluster which asks.
 	ClusterState
 
-	// Needs is the slot that the change needs.
-	Needs Slot
+	// NeededSlot is the slot that the change needs.
+	NeededSlot Slot
 	// Overridden is true if the change need not wait for a window, a freeze or the order of environments.
 	Overridden bool
 
@@ -129,7 +129,7 @@ func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
 //
 // It is the only function that says which cluster goes next. order.go explains why its waits cannot form a circle.
 func (r Rules) Decide(request Request) Verdict {
-	if request.Needs == NoSlot {
+	if request.NeededSlot == NoSlot {
 		return proceed
 	}
 

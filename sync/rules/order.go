@@ -253,7 +253,7 @@ func (e evaluation) concurrencyLimits() []concurrencyLimit {
 		)
 	}
 
-	if e.Needs == QuorumSlot && e.Slot != QuorumSlot {
+	if e.NeededSlot == QuorumSlot && e.Slot != QuorumSlot {
 		limits = append(limits, concurrencyLimit{
 			most:        e.rules.MaxConcurrentQuorum,
 			among:       e.Others,

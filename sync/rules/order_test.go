@@ -40,7 +40,7 @@ func settleWaits(r Rules, clusters []ClusterState) map[string][]string {
 		verdict := r.Decide(Request{
 			Now:          noon,
 			ClusterState: cluster,
-			Needs:        QuorumSlot,
+			NeededSlot:   QuorumSlot,
 			Others:       slices.Concat(clusters[:i], clusters[i+1:]),
 		})
 		if len(verdict.WaitsFor) > 0 && cluster.Slot != NoSlot {

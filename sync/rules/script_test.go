@@ -109,9 +109,9 @@ func (q *Request) applyWords(words []string) (err error) {
 			q.Cluster = next()
 			q.Path = "clusters/" + q.Cluster + "/cluster.yaml"
 		case "change":
-			q.Needs, err = parseSlot(next())
+			q.NeededSlot, err = parseSlot(next())
 		case "begun":
-			q.Begun, q.AdmittedAt, q.Slot = true, q.Now, q.Needs
+			q.Begun, q.AdmittedAt, q.Slot = true, q.Now, q.NeededSlot
 		case "was":
 			q.Slot, err = parseSlot(next())
 		case "destroys":

@@ -18,7 +18,7 @@ func featureMutants() []mutant {
 		after("drift", drift, "sync/source.go", "TracksDrift() bool {", "return false"),
 		after("attribution", drift, "sync/access/accounts.go", "changes, err := past.Changes(ctx, id, since)", "changes = nil"),
 		skip("metrics", drift, "sync/reconcile.go", "s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(cluster.Name))"),
-		after("rules", "rules-order-and-limit-changes", "sync/source.go", "req promotion.Request) rules.Verdict {", "req.Needs = rules.NoSlot"),
+		after("rules", "rules-order-and-limit-changes", "sync/source.go", "req promotion.Request) rules.Verdict {", "req.NeededSlot = rules.NoSlot"),
 		after("signatures", "only-signed-commits-are-applied", "sync/checkout.go", "(fingerprint string, err error) {", `return "", nil`),
 		after("audit log", "every-reconcile-leaves-a-record", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("notifications", "unhealthy-workers-roll-back", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(choose func(Route) (Notice, bool)) {", "return"),
