@@ -58,7 +58,7 @@ func (r *Record) observeCapacities(in input.Cluster) {
 // hasLateCanary reports whether an autoscaler may have lowered a group's desired capacity by removing a canary that never joined. The
 // next canary would then cost a working node, whose pods have no room.
 func hasLateCanary(in input.Cluster, group topology.Ref) bool {
-	return in.Statuses[group].Trial.IsCanaryLate(in.At) && !in.MarksOf(group).Halt.IsSet()
+	return in.Statuses[group].Trial.IsCanaryLate(in.At) && !in.HaltOf(group).IsSet()
 }
 
 // estimateCapacity returns the capacity of a group that has no record, from the numbers of its running instances.
