@@ -1,22 +1,26 @@
 package admission
 
 import (
-	"os"
-	"strings"
+	"cmp"
+	"flag"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/sim/doctest"
 )
+
+var update = flag.Bool("update", false, "regenerate the table in docs/concepts/how-quorate-works.md")
 
 // The page is the expectation, so that no cell changes without it.
 func TestAdmitDoesWhatTheDocsSay(t *testing.T) {
-	const path = "../../docs/adr/group-status.md"
-	page, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	actions := slices.SortedFunc(maps.Keys(waitsFor), func(a, b Action) int {
+		return cmp.Or(len(waitsFor[a])-len(waitsFor[b]), cmp.Compare(a, b))
+	})
 
-	for action := range waitsFor {
+	var rows [][]string
+	for _, action := range actions {
 		cells := []string{string(action)}
 		for obstacle := range obstacleCount {
 			var obstacles Obstacles
@@ -28,9 +32,8 @@ func TestAdmitDoesWhatTheDocsSay(t *testing.T) {
 			}
 			cells = append(cells, cell)
 		}
-
-		if row := "| " + strings.Join(cells, " | ") + " |\n"; !strings.Contains(string(page), row) {
-			t.Errorf("%s lacks the row %s", path, row)
-		}
+		rows = append(rows, cells)
 	}
+
+	doctest.Table(t, "../../docs/concepts/how-quorate-works.md", "What waits for what", rows, *update)
 }

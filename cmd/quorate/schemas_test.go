@@ -12,10 +12,20 @@ import (
 
 func TestSchemasAcceptTheDocumentedFilesAndRejectTypos(t *testing.T) {
 	example := regexp.MustCompile(`(?m)^(    apiVersion: quorate.dev/v1\n(?:    .*\n)+)`)
-	rules := example.FindAllStringSubmatch(readText(t, filepath.Join(repositoryRoot, "docs/how-to/require-approvals.md")), -1)
-	if len(rules) == 0 {
-		t.Fatal("docs/how-to/require-approvals.md has no example")
+	var rules []string
+	for _, page := range []string{
+		"docs/reference/rules.md",
+		"docs/how-to/require-approvals.md",
+		"docs/how-to/set-maintenance-windows.md",
+		"docs/how-to/promote-between-environments.md",
+	} {
+		text := example.FindString(readText(t, filepath.Join(repositoryRoot, page)))
+		if text == "" {
+			t.Fatalf("%s has no example", page)
+		}
+		rules = append(rules, text)
 	}
+
 	const header = "apiVersion: quorate.dev/v1\nkind: Rules\n"
 	type file struct{ schema, text, problem string }
 	files := []file{
@@ -25,8 +35,8 @@ func TestSchemasAcceptTheDocumentedFilesAndRejectTypos(t *testing.T) {
 		{"annotations.json", "kind: Cluster\nmetadata: {annotations: {quorate.dev/prune: false}}", "want string"},
 		{"annotations.json", "kind: InstanceGroup\nmetadata: {annotations: {quorate.dev/paused: why}}", "paused"},
 	}
-	for _, match := range rules {
-		files = append(files, file{"quorate.json", match[1], ""})
+	for _, text := range rules {
+		files = append(files, file{"quorate.json", text, ""})
 	}
 	for _, f := range files {
 		schema, err := jsonschema.NewCompiler().Compile(filepath.Join(repositoryRoot, "docs/public/schemas", f.schema))

@@ -1,5 +1,5 @@
 # A change reaches staging first. Once staging has been healthy with it for half an hour, the prod clusters get it one after
-# the other, during office hours. See docs/how-to/require-approvals.md.
+# the other, during office hours. See docs/reference/rules.md.
 apiVersion: quorate.dev/v1
 kind: Rules
 environments:

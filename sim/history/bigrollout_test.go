@@ -237,7 +237,7 @@ func (c *churner) crashBriefly() {
 }
 
 // crashForGood breaks a ready pod of an application with many replicas. That of a small one may use up its budget, or be the only one
-// on the new nodes. docs/how-to/protect-workloads.md says that both stop a rollout.
+// on the new nodes. docs/reference/exceptions.md#workloads says that both stop a rollout.
 func (c *churner) crashForGood() {
 	for {
 		if pods := c.listPods(c.random.IntN(len(c.applications))); len(pods) >= 20 {

@@ -320,7 +320,7 @@ func (c *cluster) observeGroup(seen awssim.Group, by actor) {
 		c.recordHalt(g)
 	}
 	if seen.Tags[topology.TagUnhealthy] != "" && before.Tags[topology.TagUnhealthy] == "" {
-		c.progressAt = time.Now() // a node's time to recover has begun; see backstops.md
+		c.progressAt = time.Now() // a node's time to recover has begun; see docs/reference/exceptions.md#backstops
 	}
 	if seen.Launches != before.Launches {
 		c.logf("%s switches %s to a new template (%s)", by, name, seen.Launches.Type)

@@ -1,6 +1,6 @@
 package rules
 
-// document is the YAML form of quorate.yaml. The table of keys in docs/how-to/require-approvals.md is generated from the doc
+// document is the YAML form of quorate.yaml. The table of keys in docs/reference/rules.md is generated from the doc
 // tags.
 type document struct {
 	APIVersion   string                `yaml:"apiVersion" doc:"quorate.dev/v1"`

@@ -28,7 +28,7 @@ func recordSetKeys(v reflect.Value, path string, set map[string]bool) {
 }
 
 func TestDocumentedExampleUsesEveryKeyAndNoUnknownKey(t *testing.T) {
-	page, err := os.ReadFile("../../docs/how-to/require-approvals.md")
+	page, err := os.ReadFile("../../docs/reference/rules.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,13 +42,13 @@ func TestDocumentedExampleUsesEveryKeyAndNoUnknownKey(t *testing.T) {
 	recordSetKeys(reflect.ValueOf(example), "", set)
 	for key, shown := range set {
 		if !shown {
-			t.Errorf("the example in docs/how-to/require-approvals.md lacks %s", key)
+			t.Errorf("the example in docs/reference/rules.md lacks %s", key)
 		}
 	}
 }
 
 func TestDocumentedKeyTableIsUpToDate(t *testing.T) {
-	doctest.Table(t, "../../docs/how-to/require-approvals.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
+	doctest.Table(t, "../../docs/reference/rules.md", "All keys", doctest.Keys(t, reflect.TypeFor[document](), ""), *update)
 }
 
 func TestJSONSchemaIsUpToDate(t *testing.T) {
