@@ -155,7 +155,7 @@ There is one table for each type of AWS resource. ` + "`make golden`" + ` genera
   template is then rolled, unless [only tags and node labels](../how-to/change-tags-and-labels.md) differ.
 - The tables show a cluster with one etcd member. With three or more, Quorate [replaces the member](../how-to/replace-an-etcd-member.md) to move a
   control-plane group to another zone, or to encrypt or shrink a volume.
-- Most in-place changes to a control-plane group [wait for the quorum check](../concepts/rolling-updates.md#settings-of-control-plane-groups).
+- Most in-place changes to a control-plane group [wait for the quorum check](exceptions.md#rollouts).
 - Adding workers, or changing the template of a group that has no instances, [does not wait](../concepts/rolling-updates.md#remedies-go-first).
 - Quorate never changes a shared resource (one that the manifest refers to by ID), except for the tags that Kubernetes uses to find subnets.
 
