@@ -48,8 +48,9 @@ type evidence struct {
 type Settings struct {
 	// Rolling says how long a new instance of each group may take to become ready. It may be nil.
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Pools are the groups of Karpenter, as the state store had them when it was last read.
-	Pools []topology.NodePool
+	// Pools are the groups of Karpenter, as the state store had them when it was last read. HasReadPools is false until then.
+	Pools        []topology.NodePool
+	HasReadPools bool
 	// BootRevisions identifies what each group launched in the last plan, apart from tags and labels. It may be nil.
 	BootRevisions map[topology.Ref]string
 	// EtcdVersion is the version that the state store asked for when it was last read, such as 3.6.12. It is empty if unknown.

@@ -3,6 +3,7 @@ package health
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -27,6 +28,16 @@ type FailedJoins struct {
 
 // FailedJoinsByGroup has an entry for each Auto Scaling group or node pool whose latest instance did not join.
 type FailedJoinsByGroup map[topology.Ref]FailedJoins
+
+// listPools returns the node pools that have an entry, sorted, as far as the entries describe them.
+func (f FailedJoinsByGroup) listPools() (pools []topology.NodePool) {
+	for _, group := range topology.SortRefs(slices.Collect(maps.Keys(f))) {
+		if group.Kind == topology.KindNodePool {
+			pools = append(pools, topology.NodePool{Name: group.Name, Template: f[group].Template})
+		}
+	}
+	return pools
+}
 
 // A joinAttempt is an instance that has not joined yet. Only one of each group is followed at a time, so that twenty instances
 // which boot together for a minute do not count as twenty minutes.
@@ -56,14 +67,7 @@ func (a *assessment) checkJoins() {
 	known := a.failedJoins
 	a.failedJoins = FailedJoinsByGroup{}
 
-	// A new process knows no node pool until its first plan.
-	for group, failed := range known {
-		if group.Kind == topology.KindNodePool && len(a.Pools) == 0 {
-			a.failedJoins[group] = failed
-		}
-	}
-
-	for _, group := range a.listLaunchers() {
+	for _, group := range a.listLaunchers(known) {
 		failed := a.countFailedJoins(group, known[group.ref])
 		a.followAttempt(group)
 		if failed.Count == 0 || a.canJoinAgain(group, failed) {
@@ -83,7 +87,7 @@ func (a *assessment) checkJoins() {
 }
 
 // listLaunchers returns the groups that may be asked for a worker.
-func (a *assessment) listLaunchers() (all []launcher) {
+func (a *assessment) listLaunchers(known FailedJoinsByGroup) (all []launcher) {
 	for _, group := range a.Groups {
 		if !isWorkerGroup(group) || group.Max == 0 {
 			continue
@@ -102,7 +106,13 @@ func (a *assessment) listLaunchers() (all []launcher) {
 		})
 	}
 
-	for _, pool := range a.Pools {
+	// A new process knows no node pool until its first plan, which invalid manifests can put off for good.
+	pools := a.Pools
+	if !a.HasReadPools {
+		pools = known.listPools()
+	}
+
+	for _, pool := range pools {
 		all = append(all, launcher{
 			ref:       pool.Ref(),
 			template:  pool.Template,

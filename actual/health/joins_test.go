@@ -108,3 +108,43 @@ func TestAGroupWhoseInstancesNeverJoinIsAFinding(t *testing.T) {
 		})
 	}
 }
+
+func TestAFailingNodePoolIsAFindingAfterARestart(t *testing.T) {
+	pool := topology.NodePool{Name: "batch", Template: "a"}
+
+	for name, tc := range map[string]struct {
+		hasReadPools bool
+		pools        []topology.NodePool
+		want         bool
+	}{
+		"no plan has read the pools yet": {
+			want: true,
+		},
+		"the pool has the same template": {
+			hasReadPools: true,
+			pools:        []topology.NodePool{pool},
+			want:         true,
+		},
+		"the pool has another template": {
+			hasReadPools: true,
+			pools:        []topology.NodePool{{Name: pool.Name, Template: "b"}},
+		},
+		"Karpenter was removed": {
+			hasReadPools: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			seen := healthyCluster()
+			seen.Pools = tc.pools
+			seen.HasReadPools = tc.hasReadPools
+			stored := FailedJoinsByGroup{pool.Ref(): {Template: pool.Template, Count: 2, Waited: time.Hour}}
+
+			report := assess(seen, Report{FailedJoins: stored})
+
+			got := slices.ContainsFunc(report.Findings, func(c condition.Condition) bool { return c.Is(condition.NodesNeverJoin) })
+			if got != tc.want {
+				t.Errorf("health = %q, want the finding: %t", describe(report), tc.want)
+			}
+		})
+	}
+}

@@ -42,6 +42,7 @@ func (f healthFacts) assess(in apply.Input, result Result, canProbeEtcd bool) (h
 	next.settings.Rolling = next.cluster.Rolling
 	if result.Planned.Compared {
 		next.settings.Pools = karpenter.ReadAddon(result.Planned.State.Topology).Pools()
+		next.settings.HasReadPools = true
 		next.settings.BootRevisions = listBootRevisions(result.Planned.State.Topology)
 		next.settings.EtcdVersion = topology.EtcdVersion(result.Planned.State.Topology)
 	}
