@@ -151,23 +151,34 @@ func (res reviewResult) describeEarlier(plan clusterPlan) string {
 	return "It also waits while " + strings.Join(earlier, " or ") + " is unhealthy, or has an earlier change to finish and soak."
 }
 
-// describePace returns a sentence if the pull request changes more clusters of a plan's environment than may change together.
+// describePace returns a sentence if the pull request changes more clusters than may change together with a plan's.
 func (res reviewResult) describePace(plan clusterPlan) string {
-	book := res.impact.baseRules
-	env := book.EnvironmentFor(plan.file)
-
-	peers := 0
-	for _, other := range res.plans {
-		takesTurn := other.hasEffect() && !other.start.onlyAddsCapacity
-		if takesTurn && book.EnvironmentFor(other.file).Name == env.Name {
-			peers++
-		}
-	}
-
-	if env.MaxConcurrent == 0 || peers <= env.MaxConcurrent || plan.start.onlyAddsCapacity {
+	if plan.start.onlyAddsCapacity {
 		return ""
 	}
-	return fmt.Sprintf("The clusters of %s take turns, %d at a time.", env.Name, env.MaxConcurrent)
+
+	book := res.impact.baseRules
+	env := book.EnvironmentFor(plan.file)
+	exceeds := func(limit int, counts func(clusterPlan) bool) bool {
+		count := 0
+		for _, other := range res.plans {
+			if other.hasEffect() && !other.start.onlyAddsCapacity && counts(other) {
+				count++
+			}
+		}
+		return limit > 0 && count > limit
+	}
+	affectsQuorum := func(other clusterPlan) bool { return slices.Contains(other.risks, diff.RiskQuorum) }
+
+	switch {
+	case exceeds(env.MaxConcurrent, func(other clusterPlan) bool { return book.EnvironmentFor(other.file).Name == env.Name }):
+		return fmt.Sprintf("The clusters of %s take turns, %d at a time.", env.Name, env.MaxConcurrent)
+	case affectsQuorum(plan) && exceeds(book.MaxConcurrentQuorum, affectsQuorum):
+		return fmt.Sprintf("Quorum-affecting changes take turns, %d at a time.", book.MaxConcurrentQuorum)
+	case exceeds(book.MaxConcurrent, func(clusterPlan) bool { return true }):
+		return fmt.Sprintf("The clusters take turns, %d at a time.", book.MaxConcurrent)
+	}
+	return ""
 }
 
 // writeOverrides writes the annotation that overrides the rules, for each plan that they may delay.

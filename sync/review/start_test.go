@@ -118,3 +118,42 @@ environments:
 		})
 	}
 }
+
+func TestThePlanNamesTheLimitsOverAllEnvironments(t *testing.T) {
+	for name, c := range map[string]struct {
+		rules rules.Rules
+		risk  diff.Risk
+		want  string
+	}{
+		"two control planes exceed quorumAtOnce": {
+			rules: rules.Rules{MaxConcurrentQuorum: 1},
+			risk:  diff.RiskQuorum,
+			want:  "Quorum-affecting changes take turns, 1 at a time.",
+		},
+		"workers do not count against quorumAtOnce": {
+			rules: rules.Rules{MaxConcurrentQuorum: 1},
+			risk:  diff.RiskRolling,
+		},
+		"two clusters exceed atOnce": {
+			rules: rules.Rules{MaxConcurrent: 1},
+			risk:  diff.RiskRolling,
+			want:  "The clusters take turns, 1 at a time.",
+		},
+		"two clusters fit atOnce": {
+			rules: rules.Rules{MaxConcurrent: 2},
+			risk:  diff.RiskRolling,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			pull := &pullState{plans: map[string]clusterPlan{}}
+			pull.impact.baseRules = c.rules
+			for _, name := range []string{"a", "b"} {
+				pull.plans[name] = clusterPlan{name: name, state: commitstatus.Success, risk: c.risk, risks: []diff.Risk{c.risk}}
+			}
+
+			if got := (reviewResult{pullState: pull}).describePace(pull.plans["a"]); got != c.want {
+				t.Errorf("got  %q\nwant %q", got, c.want)
+			}
+		})
+	}
+}
