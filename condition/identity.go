@@ -60,8 +60,8 @@ var (
 		actor: Operator,
 		text: "the cluster's deletion was cancelled after this volume was deleted: an empty one is created; the old data is in a " +
 			"snapshot with the tag {tag}",
-		remedy:      "restore the data from the snapshot: docs/how-to/restore-etcd.md",
-		explanation: "The etcd data is not lost, but must be restored by hand.",
+		remedy:      "if most volumes are empty, restore a backup: docs/how-to/restore-etcd.md",
+		explanation: "Quorate does not restore the snapshot, which holds the writes after the last backup.",
 	})
 
 	RestoreNeeded = CodeEtcdVolumeLost.define("RestoreNeeded", message{

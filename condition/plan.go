@@ -98,7 +98,7 @@ var (
 	EtcdScaleDown = CodeChangeForbidden.define("EtcdScaleDown", message{
 		actor:       Author,
 		text:        "etcd-manager removes members at random when their number is reduced, which can lose quorum; {do}",
-		remedy:      "restore the InstanceGroup and its entries in etcdMembers (docs/how-to/restore-etcd.md, Fewer control-plane nodes)",
+		remedy:      "restore the InstanceGroup and its entries in etcdMembers (docs/how-to/replace-an-etcd-member.md#fewer-control-plane-nodes)",
 		explanation: "Reducing the number of control-plane nodes is a manual procedure.",
 	})
 

@@ -176,7 +176,7 @@ var (
 	ChangesToCome = CodeLeftToNext.define("ChangesToCome", message{
 		actor:       Service,
 		text:        "{changes}; the service has not planned that yet",
-		explanation: "The service is running. These manifests are not on its branch yet, or AWS has changed since its last reconcile.",
+		explanation: "The service is running. Your clone is ahead of its branch or behind it, or AWS has changed since its last reconcile.",
 	})
 )
 

@@ -708,7 +708,7 @@ func TestNoCommitStaysPending(t *testing.T) {
 				}
 			}
 		}
-		const done, superseded = "success: 0 resources as the manifest says", "success: superseded by commit cccccccccc before its rollout ended"
+		const done, superseded = "success: 0 resources as the manifest says", "success: superseded by commit cccccccccc before its rollout ended; that commit gets the result"
 		if diff := cmp.Diff([]string{"a " + superseded, "b " + superseded, "c " + done, "d " + done}, got); diff != "" {
 			t.Errorf("final statuses (-want +got):\n%s", diff)
 		}

@@ -17,7 +17,7 @@ import (
 func (cr *commitReporter) endPending(ctx context.Context, commit string, want desired.Cluster, reported applyStatus) {
 	superseded := applyStatus{
 		state: commitstatus.Success,
-		text:  fmt.Sprintf("superseded by commit %s before its rollout ended", shortHash(commit)),
+		text:  fmt.Sprintf("superseded by commit %s before its rollout ended; that commit gets the result", shortHash(commit)),
 	}
 
 	commits := []string{commit}

@@ -131,7 +131,9 @@ func (n *Notifier) ResolveFailures() {
 	for _, cluster := range slices.Sorted(maps.Keys(n.saved.Clusters)) {
 		incidents := n.saved.Clusters[cluster]
 		for _, event := range incidents.ResolveFailures(time.Now()) {
-			n.enqueueEvent(newNotice(cluster, n.place(cluster), event), event.Ends)
+			notice := newNotice(cluster, n.place(cluster), event)
+			notice.URL = n.pageURL(notice)
+			n.enqueueEvent(notice, event.Ends)
 		}
 		n.saved.Clusters[cluster] = incidents
 	}
