@@ -203,8 +203,9 @@ func (c Change) changesInPlace() bool {
 		return !c.ChangesOnlyTags()
 	case Roll:
 		return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Effect == InPlace && !f.isTag() })
+	default:
+		return settingKinds[c.Ref.Kind]
 	}
-	return settingKinds[c.Ref.Kind]
 }
 
 // ChangesOnlyTags reports whether the change leaves everything of an existing resource as it is but its tags.
@@ -232,8 +233,9 @@ func (c Change) affectsQuorum(hasControlPlane bool) bool {
 		return hasControlPlane && c.hostsEtcdMember()
 	case InPlace:
 		return c.Stops() && c.hostsEtcdMember()
+	default:
+		return c.hostsEtcdMember() || c.RestoresEtcd()
 	}
-	return c.hostsEtcdMember() || c.RestoresEtcd()
 }
 
 func (c Change) hostsEtcdMember() bool { return HostsEtcdMember(c.Want) || HostsEtcdMember(c.Have) }
