@@ -17,7 +17,7 @@ func Assess(seen actual.Observation, settings Settings, previous Report) Report 
 	return assess(collectEvidence(seen, settings), previous)
 }
 
-func assess(observed evidence, previous Report) Report {
+func newAssessment(observed evidence, previous Report) *assessment {
 	// Only a reconcile asks AWS about zones. Without this, the cause of an outage would vanish with every probe.
 	if observed.ZonesUnread {
 		observed.DownZones = previous.downZones
@@ -31,7 +31,7 @@ func assess(observed evidence, previous Report) Report {
 		previous.sightings = indexSightings(previous.Findings, previous.Pending)
 	}
 
-	a := &assessment{
+	return &assessment{
 		index:            buildIndex(observed, previous.ObservedAt),
 		evidence:         observed,
 		previous:         previous,
@@ -41,6 +41,10 @@ func assess(observed evidence, previous Report) Report {
 		failedJoins:      previous.FailedJoins,
 		joinAttempts:     map[topology.Ref]joinAttempt{},
 	}
+}
+
+func assess(observed evidence, previous Report) Report {
+	a := newAssessment(observed, previous)
 
 	hasDowntime := observed.Intent.Downtime.IsSet()
 	if len(observed.ControlPlane) == 0 {
