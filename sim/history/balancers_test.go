@@ -23,21 +23,17 @@ type balancers struct {
 	service string
 }
 
-// addBalancers creates the load balancers that the traits ask for.
-func (c *cluster) addBalancers(h history) {
+func (c *cluster) addIngressBalancer() {
 	nodes := c.group("nodes")
-	if h.has("ingress") {
-		c.balancers.ingress = c.createBalancer("ingress")
-		nodes.hasIngress = true
-		c.mustCall(c.aws.AutoScaling.AttachLoadBalancerTargetGroups(c.t.Context(), &autoscaling.AttachLoadBalancerTargetGroupsInput{
-			AutoScalingGroupName: &nodes.Name,
-			TargetGroupARNs:      []string{c.balancers.ingress},
-		}))
-	}
-	if h.has("service") {
-		c.balancers.service = c.createBalancer("service")
-	}
+	c.balancers.ingress = c.createBalancer("ingress")
+	nodes.hasIngress = true
+	c.mustCall(c.aws.AutoScaling.AttachLoadBalancerTargetGroups(c.t.Context(), &autoscaling.AttachLoadBalancerTargetGroupsInput{
+		AutoScalingGroupName: &nodes.Name,
+		TargetGroupARNs:      []string{c.balancers.ingress},
+	}))
 }
+
+func (c *cluster) addServiceBalancer() { c.balancers.service = c.createBalancer("service") }
 
 // createBalancer creates a network load balancer beside that of the API, and returns the ARN of its target group.
 func (c *cluster) createBalancer(purpose string) string {

@@ -127,6 +127,10 @@ func (b *bigCluster) launchWorkers() {
 	const standardVCPUs = "L-1216C47A"
 	b.region.SetQuotas(map[string]float64{standardVCPUs: 1e6})
 	b.observe(byWorld)
+	if *alwaysBalancers {
+		b.addIngressBalancer()
+		b.addServiceBalancer()
+	}
 
 	for _, name := range b.shape.groups {
 		b.mustCall(b.aws.AutoScaling.SetDesiredCapacity(b.t.Context(), &autoscaling.SetDesiredCapacityInput{
@@ -298,6 +302,7 @@ func (b *bigCluster) sample() {
 	drains := 0
 	for _, node := range b.kube.Nodes() {
 		if node.Spec.Unschedulable && b.instance(node.Name).stays() {
+			b.instance(node.Name).isCordoned = true // for the controller of Services
 			drains++
 			b.drained[node.Name] = true
 		}

@@ -30,7 +30,7 @@ var (
 	withLog   = flag.Bool("log", false, "add the service's log to traces")
 
 	alwaysKarpenter = flag.Bool("karpenter", false, "give the cluster of every seed a group of Karpenter")
-	alwaysBalancers = flag.Bool("balancers", false, "give the workers of every seed both kinds of load balancer")
+	alwaysBalancers = flag.Bool("balancers", false, "give the workers of every seed and large cluster both kinds of load balancer")
 
 	searchRule  = flag.String("rule", "", "run TestSearch for a seed that breaks a rule whose whole name matches this regular expression")
 	searchWords = flag.String("matching", "", "let TestSearch skip the seeds whose line does not match this regular expression")
