@@ -2,7 +2,6 @@ package actual
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -103,7 +102,7 @@ func (o Observer) readWorkerTargets(ctx context.Context, state State) (Targets, 
 			continue
 		}
 
-		for _, ref := range slices.Concat(group.TargetGroups, group.ClassicLoadBalancers) {
+		for _, ref := range group.Balancers() {
 			if targets[ref] != nil {
 				continue
 			}

@@ -1,5 +1,7 @@
 package topology
 
+import "slices"
+
 // AutoScalingGroup is the Auto Scaling group of one kops instance group. It has no field for the desired capacity: Quorate sets
 // that when it creates the group, and then leaves it to AWS and to autoscalers.
 type AutoScalingGroup struct {
@@ -64,3 +66,8 @@ func (g AutoScalingGroup) Ref() Ref { return Ref{Kind: KindAutoScalingGroup, Nam
 
 // InstanceRole implements [InstanceGroup].
 func (g AutoScalingGroup) InstanceRole() Role { return g.Role }
+
+// Balancers returns all target groups and Classic load balancers that the group's instances register with, whoever owns them.
+func (g AutoScalingGroup) Balancers() []Ref {
+	return slices.Concat(g.TargetGroups, g.ClassicLoadBalancers)
+}

@@ -28,7 +28,7 @@ func (r *removal) surge(ctx context.Context, workers []worker) error {
 	}
 
 	group, _ := topology.Find[topology.AutoScalingGroup](r.in.Have(), r.group.Ref())
-	if len(actual.BalancersOf(group)) == 0 {
+	if len(group.Balancers()) == 0 {
 		return r.detach(ctx, workers)
 	}
 	return r.raiseSizes(ctx, group, len(workers))

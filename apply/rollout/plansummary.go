@@ -147,7 +147,7 @@ func newTrackedGroup(in input.Cluster, want topology.AutoScalingGroup) trackedGr
 		Limit:             settings.RecoveryLimit(),
 		Trial:             in.Statuses[ref].Trial,
 		Parallel:          settings.ParallelGroups,
-		Balancers:         slices.Concat(current.TargetGroups, current.ClassicLoadBalancers),
+		Balancers:         current.Balancers(),
 		Changes:           change.Effect != diff.None,
 		ReplacesInstances: drainsNodes && slices.ContainsFunc(change.Old, isReplaced),
 		RolloutStarted:    marks.RolledFrom.IsSet(),

@@ -30,6 +30,15 @@ func newBalancedScenario(t *testing.T) *scenario {
 	return n
 }
 
+func (n *scenario) createClassicLoadBalancer(name string) {
+	subnet, _, _ := strings.Cut(*n.group(workers).VPCZoneIdentifier, ",")
+	n.mustCall(n.ClassicELB.CreateLoadBalancer(n.Context(), &classicelb.CreateLoadBalancerInput{
+		LoadBalancerName: &name,
+		Subnets:          []string{subnet},
+		Listeners:        []classictypes.Listener{{Protocol: new("TCP"), LoadBalancerPort: 80, InstancePort: new(int32(30080))}},
+	}))
+}
+
 func (n *scenario) isRaised() bool { return *n.group(workers).DesiredCapacity > 3 }
 
 // wantNoTraceOfSurge also checks that Quorate has chosen every instance that the group has lost.
@@ -108,6 +117,24 @@ func TestARaisedGroupReturnsToItsSizes(t *testing.T) {
 	}
 }
 
+func TestAGroupBehindAnExternalClassicLoadBalancerIsNotDetached(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		n := newScenario(t, fullGroup)
+		n.createClassicLoadBalancer("shop")
+		n.mustCall(n.AutoScaling.AttachLoadBalancers(n.Context(), &autoscaling.AttachLoadBalancersInput{
+			AutoScalingGroupName: new(workers),
+			LoadBalancerNames:    []string{"shop"},
+		}))
+		n.runWorkloads()
+
+		n.commitManifest(largerFullGroup, "larger")
+		n.until("the rollout is done", 3*time.Hour, n.isConverged)
+
+		n.wantNoTraceOfSurge(3, 3, 3)
+	})
+}
+
 func withWorkers(manifest string, size int) string {
 	return controlPlaneOnly + withSize(manifest[len(controlPlaneOnly):], size)
 }
@@ -151,12 +178,7 @@ func TestTheWaitForAServiceBalancerEndsIfNoControllerDeregistersTheNode(t *testi
 		n.runWorkloads()
 
 		// A Service gets a Classic load balancer by default.
-		subnet, _, _ := strings.Cut(*n.group(workers).VPCZoneIdentifier, ",")
-		n.mustCall(n.ClassicELB.CreateLoadBalancer(n.Context(), &classicelb.CreateLoadBalancerInput{
-			LoadBalancerName: new("shop"),
-			Subnets:          []string{subnet},
-			Listeners:        []classictypes.Listener{{Protocol: new("TCP"), LoadBalancerPort: 80, InstancePort: new(int32(30080))}},
-		}))
+		n.createClassicLoadBalancer("shop")
 		n.mustCall(n.ClassicELB.RegisterInstancesWithLoadBalancer(n.Context(), &classicelb.RegisterInstancesWithLoadBalancerInput{
 			LoadBalancerName: new("shop"),
 			Instances:        []classictypes.Instance{{InstanceId: new(n.instanceOf(workers))}},
