@@ -114,6 +114,10 @@ func describeStage(planned Planned, step order.Step, group topology.InstanceGrou
 	})
 
 	each, samples := medianReadyDuration(planned.State.Instances, planned.Nodes, group.InstanceRole())
+	if isBehindBalancers(group) {
+		each += balancerOverhead
+	}
+
 	limits := planned.rollingSettings()[group.Ref()]
 	stage.SecondsPerInstance = render.RoundToSeconds(each)
 	stage.SampleSize = samples
@@ -164,6 +168,16 @@ func medianReadyDuration(instances []topology.Instance, nodes actual.Nodes, role
 // workerOverhead is what a batch of workers takes besides their boot: the drain, and the validation of the new nodes. It is from
 // make bench ONLY=large.
 const workerOverhead = 75 * time.Second
+
+// balancerOverhead is what a load balancer adds to each batch, with AWS's defaults for a target group: five health checks, 30 seconds
+// apart, and a deregistration delay of 300 seconds.
+const balancerOverhead = 450 * time.Second
+
+// isBehindBalancers reports whether the manifests attach a group of workers to a load balancer. Those of Services are not known.
+func isBehindBalancers(group topology.InstanceGroup) bool {
+	scalingGroup, ok := group.(topology.AutoScalingGroup)
+	return ok && scalingGroup.Role == topology.Worker && len(scalingGroup.Balancers()) > 0
+}
 
 // usualPodsPerNode is the density of the scalability tests of Kubernetes.
 const usualPodsPerNode = 30

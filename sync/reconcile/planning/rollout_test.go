@@ -123,6 +123,24 @@ func TestRolloutEstimateUsesADefaultWithoutSamples(t *testing.T) {
 	}
 }
 
+func TestRolloutEstimateCountsTheWaitsForALoadBalancer(t *testing.T) {
+	for name, tc := range map[string]struct {
+		role topology.Role
+		want int
+	}{
+		"a worker waits for health checks and for its connections": {role: topology.Worker, want: 750},
+		"the API's load balancer has short delays":                 {role: topology.ControlPlane, want: 300},
+	} {
+		t.Run(name, func(t *testing.T) {
+			group := topology.AutoScalingGroup{Role: tc.role, TargetGroups: []topology.Ref{{Kind: topology.KindTargetGroup, Name: "shop"}}}
+
+			if got := describeStage(Planned{}, order.Step{}, group).SecondsPerInstance; got != tc.want {
+				t.Errorf("got %d seconds for each instance, want %d", got, tc.want)
+			}
+		})
+	}
+}
+
 func TestAPlanThatReplacesNothingHasNoRollout(t *testing.T) {
 	have, instances := exampleWithInstances(t, 3, func(int, *topology.Instance) {})
 	if got := describeRollout(planAtNoon(t, "", have, instances)); len(got.Stages) > 0 || got.Seconds > 0 {
