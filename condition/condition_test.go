@@ -51,8 +51,8 @@ func TestAConditionKeepsItsParameters(t *testing.T) {
 		t.Error("IsSame must be true if only a number differs, and false if the message differs")
 	}
 	text, err := json.Marshal(c)
-	const want = `{"what":"2 of 3 instances are ready, and 0 may be unavailable, so the next is not replaced yet",` +
-		`"cause":"2 of 3 instances are ready, and 0 may be unavailable, so the next is not replaced yet","code":"PaceWaits","messageID":"PaceWaits","who":"quorate",` +
+	const want = `{"what":"2 of 3 instances are ready, and 0 may be unavailable, so the next drain waits for one more",` +
+		`"cause":"2 of 3 instances are ready, and 0 may be unavailable, so the next drain waits for one more","code":"PaceWaits","messageID":"PaceWaits","who":"quorate",` +
 		`"since":"2026-03-01T12:00:00Z","args":{"desired":3,"missing":0,"working":2}}`
 	if err != nil || string(text) != want {
 		t.Errorf("Marshal = %s, %v; want the message, cause, code, actor, time and parameters", text, err)

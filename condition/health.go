@@ -111,7 +111,7 @@ var (
 		actor: Operator,
 		text:  "the route to {destination} in {table} is a blackhole for {nodes} in {zones}, because {target} is not available",
 		remedy: "if a subnet's egress names {target}, start it or commit one that works; " +
-			"otherwise run quorate plan, which shows how Quorate restores the route",
+			"otherwise wait for the next drift check, or restore the route now with quorate apply",
 		explanation: "The route table is the cluster's. Its nodes reach nothing outside the VPC by this route, so they may fail to pull " +
 			"images, and new ones may fail to join.",
 	})

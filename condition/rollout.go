@@ -318,7 +318,7 @@ var (
 
 	PaceWaits = CodePaceWaits.define("PaceWaits", message{
 		actor:       Service,
-		text:        "{working} of {desired} instances are ready, and {missing} may be unavailable, so the next is not replaced yet",
+		text:        "{working} of {desired} instances are ready, and {missing} may be unavailable, so the next drain waits for one more",
 		explanation: "maxUnavailable and maxSurge in the group's rollingUpdate settings limit how many instances are replaced at once.",
 	})
 

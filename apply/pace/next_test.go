@@ -58,7 +58,7 @@ func TestNextChoosesTheInstanceToReplace(t *testing.T) {
 		"nor before it is there":                              {3, "ao bo cod", surge, "wait: the first new instance must be ready before the others are replaced"},
 		"then the others go one by one":                       {3, "ao bo cod cn", surge, "replace 0"},
 		"what was begun goes on":                              {3, "aoe bo cod cn", surge, "replace 0"},
-		"and its successor is waited for":                     {3, "aol bo cod cn", surge, "wait: 3 of 3 instances are ready, and 0 may be unavailable, so the next is not replaced yet"},
+		"and its successor is waited for":                     {3, "aol bo cod cn", surge, "wait: 3 of 3 instances are ready, and 0 may be unavailable, so the next drain waits for one more"},
 		"the surge goes last":                                 {3, "cod cn an bn", surge, "replace 0"},
 		"AWS is waited for at the end":                        {3, "codl cn an bn", surge, "wait: AWS is terminating 1 instance"},
 		"without a surge the first one goes alone":            {4, "ao|ao|bo|co", topology.RollingUpdate{MaxUnavailable: topology.Count{N: 2}}, "replace 0"},

@@ -22,7 +22,7 @@ func blocked(inst Instance) Instance {
 }
 
 func TestOnlyWhatServesIsCapacity(t *testing.T) {
-	const waits = "wait: 2 of 2 instances are ready, and 0 may be unavailable, so the next is not replaced yet"
+	const waits = "wait: 2 of 2 instances are ready, and 0 may be unavailable, so the next drain waits for one more"
 
 	for _, tc := range []struct {
 		name      string

@@ -77,6 +77,9 @@ func describeDriftedField(field diff.FieldChange) string {
 	}
 
 	have, want := truncateValues(field.Have, field.Want)
+	if field.Path == diff.SurplusField {
+		return "has more instances than the manifests allow; a correction would remove " + have
+	}
 	return fmt.Sprintf("%s: is %s, and the manifests say %s", printable.Line(field.Path), have, want)
 }
 
