@@ -122,13 +122,13 @@ func TestAGroupBehindAnExternalClassicLoadBalancerIsNotDetached(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, fullGroup)
 		n.createClassicLoadBalancer("shop")
-		n.mustCall(n.AutoScaling.AttachLoadBalancers(n.Context(), &autoscaling.AttachLoadBalancersInput{
-			AutoScalingGroupName: new(workers),
-			LoadBalancerNames:    []string{"shop"},
-		}))
 		n.runWorkloads()
 
-		n.commitManifest(largerFullGroup, "larger")
+		attach := strings.NewReplacer("  role: Node\n", "  role: Node\n  externalLoadBalancers: [{loadBalancerName: shop}]\n")
+		n.commitManifest(attach.Replace(fullGroup), "attach")
+		n.until("the load balancer is attached", time.Hour, n.isConverged)
+
+		n.commitManifest(attach.Replace(largerFullGroup), "larger")
 		n.until("the rollout is done", 3*time.Hour, n.isConverged)
 
 		n.wantNoTraceOfSurge(3, 3, 3)
