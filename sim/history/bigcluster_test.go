@@ -288,6 +288,9 @@ func (b *bigCluster) runUntil(limit time.Duration, isDone func() bool) {
 			if b.onTick != nil {
 				b.onTick()
 			}
+			if b.balancers.service != "" {
+				b.kube.observeCordons() // the controller of Services goes by them
+			}
 			if b.service.leader != nil {
 				b.service.readStatus()
 			}
@@ -302,7 +305,6 @@ func (b *bigCluster) sample() {
 	drains := 0
 	for _, node := range b.kube.Nodes() {
 		if node.Spec.Unschedulable && b.instance(node.Name).stays() {
-			b.instance(node.Name).isCordoned = true // for the controller of Services
 			drains++
 			b.drained[node.Name] = true
 		}
