@@ -154,8 +154,11 @@ soak_large-churn() { long_test -run='^TestChurn' ./sim/history -args -rollouts "
 # the product's tables and scenarios under the race detector; TESTS=regexp selects some
 soak_race() { go_test -race -tags=integration -timeout=2h -run="${TESTS:-.}" ./actual/... ./apply/... ./desired/... ./internal/... ./sync/...; }
 
-# create and delete every test manifest in the simulator and in moto, and compare the plans
-soak_topologies() { long_test -run='^TestContractEveryTopology' ./sim/contract; }
+# compare the simulator with moto, also by creating and deleting every test manifest in both
+soak_moto() {
+	command -v moto_server >/dev/null || { echo "moto is missing; install it with: pip install 'moto[server]'" && return 1; }
+	long_test ./sim/contract
+}
 
 # create every typical cluster with kops and with Quorate, and check that the other finds nothing to change
 soak_kops-clusters() { long_test -run='^TestKops(CreatedCluster|FindsNoChanges)' ./sim/kopstest -args -all-clusters; }
