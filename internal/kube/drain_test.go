@@ -10,7 +10,6 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/quorate/quorate/internal/format"
@@ -63,7 +62,7 @@ func TestADrainEvictsThePodsThatKubectlWould(t *testing.T) {
 			if tc.hasBudget {
 				budget.Spec.Selector = &metav1.LabelSelector{} // selects all pods
 			}
-			api := fake.NewClientset(pod, budget,
+			api := kube.NewFakeClientset(t, pod, budget,
 				&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}},
 				&appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "agent"}},
 			)
@@ -87,7 +86,7 @@ func drainTwice(t *testing.T, options kube.DrainOptions, ready bool, between fun
 	t.Helper()
 	now := time.Date(2026, 11, 21, 3, 0, 0, 0, time.UTC)
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0", UID: "1", OwnerReferences: []metav1.OwnerReference{{Kind: "StatefulSet", Controller: new(true)}}}}
-	api := fake.NewClientset(pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}, Spec: corev1.NodeSpec{ProviderID: "aws:///a/i-1"}})
+	api := kube.NewFakeClientset(t, pod, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}, Spec: corev1.NodeSpec{ProviderID: "aws:///a/i-1"}})
 	api.PrependReactor("create", "pods", func(clienttesting.Action) (bool, runtime.Object, error) { return true, nil, nil })
 	cluster := kube.New(api, func() time.Time { return now })
 	drain := func() kube.Progress {
@@ -105,7 +104,7 @@ func drainTwice(t *testing.T, options kube.DrainOptions, ready bool, between fun
 	}
 	drain()
 	between(pod, &now)
-	if err := api.Tracker().Update(corev1.SchemeGroupVersion.WithResource("pods"), pod, "shop"); err != nil {
+	if err := api.Tracker.Update(corev1.SchemeGroupVersion.WithResource("pods"), pod, "shop"); err != nil {
 		t.Fatal(err)
 	}
 	return drain()
@@ -161,7 +160,7 @@ func TestOnlyAPodBeyondItsGracePeriodNeedsAnOperator(t *testing.T) {
 }
 
 func TestNewerAnnotationsKeepANodeUntouched(t *testing.T) {
-	api := fake.NewClientset(&corev1.Node{
+	api := kube.NewFakeClientset(t, &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: "node", Annotations: map[string]string{"quorate.dev/draining-since": "format=2 soon"}},
 		Spec:       corev1.NodeSpec{ProviderID: "aws:///us-east-1a/i-1"},
 	})

@@ -5,7 +5,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/fake"
 )
 
 // A cluster has both kinds of name while useIPBasedNodeNames is rolled out.
@@ -21,7 +20,7 @@ func TestStaticPodIsFoundWhateverItsNodeIsNamed(t *testing.T) {
 		Spec:       corev1.NodeSpec{ProviderID: "aws:///us-east-1b/i-b"},
 	}
 	orphan := podOn("ip-10-0-0-1.ec2.internal")
-	ports := PortForwarder{Cluster: New(fake.NewClientset(podOn("i-a"), orphan, podOn(node.Name), node), nil)}
+	ports := PortForwarder{Cluster: New(NewFakeClientset(t, podOn("i-a"), orphan, podOn(node.Name), node), nil)}
 
 	for instance, want := range map[string]string{"i-a": "etcd-i-a", "i-b": "etcd-" + node.Name, "i-c": ""} {
 		got, err := ports.findStaticPod(t.Context(), "etcd", instance)

@@ -10,7 +10,6 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/quorate/quorate/internal/kube"
@@ -18,14 +17,15 @@ import (
 
 // largeCluster returns a fake client with 1,000 nodes in 50 groups, and the 110 pods per node that Kubernetes allows. The client
 // paginates as an API server does. Only the very last pod blocks a drain.
-func largeCluster() (*fake.Clientset, []kube.NodeGroup) {
+func largeCluster(t testing.TB) (*kube.FakeClientset, []kube.NodeGroup) {
+	t.Helper()
 	const nodes, groupCount, podsPerNode = 1000, 50, 110
 	groups := make([]kube.NodeGroup, groupCount)
 	for n := range nodes {
 		groups[n%groupCount].Nodes = append(groups[n%groupCount].Nodes, kube.Node{Name: fmt.Sprint("node-", n)})
 	}
-	api := &fake.Clientset{}
-	api.AddReactor("list", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
+	api := kube.NewFakeClientset(t)
+	api.PrependReactor("list", "pods", func(action clienttesting.Action) (bool, runtime.Object, error) {
 		options, page := action.(clienttesting.ListActionImpl).ListOptions, &corev1.PodList{}
 		next, _ := strconv.Atoi(options.Continue)
 		for ; next < nodes*podsPerNode && len(page.Items) < int(options.Limit); next++ {
@@ -48,7 +48,7 @@ func largeCluster() (*fake.Clientset, []kube.NodeGroup) {
 }
 
 func TestDryRunDrainOfAThousandNodesListsThePodsOnce(t *testing.T) {
-	api, groups := largeCluster()
+	api, groups := largeCluster(t)
 	got, err := kube.New(api, nil).DryRunDrain(t.Context(), groups)
 	if err != nil {
 		t.Fatal(err)
@@ -147,7 +147,7 @@ func TestDryRunDrainReportsOnlyBudgetsThatRefuseAnEviction(t *testing.T) {
 				})
 			}
 
-			blockers, err := kube.New(fake.NewClientset(objects...), nil).DryRunDrain(t.Context(), []kube.NodeGroup{group})
+			blockers, err := kube.New(kube.NewFakeClientset(t, objects...), nil).DryRunDrain(t.Context(), []kube.NodeGroup{group})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -164,7 +164,7 @@ func TestDryRunDrainReportsOnlyBudgetsThatRefuseAnEviction(t *testing.T) {
 }
 
 func BenchmarkRehearse(b *testing.B) {
-	api, groups := largeCluster()
+	api, groups := largeCluster(b)
 	for b.Loop() {
 		if _, err := kube.New(api, nil).DryRunDrain(b.Context(), groups); err != nil {
 			b.Fatal(err)

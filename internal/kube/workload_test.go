@@ -7,7 +7,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/quorate/quorate/internal/kube"
 )
@@ -19,7 +18,7 @@ func TestCriticalWorkloadsHaveTheirWantedReplicas(t *testing.T) {
 			Spec:       corev1.PodSpec{PriorityClassName: priority},
 		}
 	}
-	api := fake.NewClientset(
+	api := kube.NewFakeClientset(t,
 		&appsv1.Deployment{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "coredns"},
 			Spec:       appsv1.DeploymentSpec{Replicas: new(int32(2)), Template: pods("kube-dns", "system-cluster-critical")},
