@@ -41,7 +41,7 @@ finish() {
 	fi
 }
 
-# go_test runs go test through hack/testreport. Write flags as -name=value. It skips go vet, which is a separate stage.
+# go_test runs go test through hack/testreport. Write flags as -name=value. It skips go vet, which make lint runs.
 go_test() {
 	local chdir=()
 	[[ $1 != -C=* ]] || { chdir=("$1") && shift; }
@@ -81,7 +81,6 @@ presubmit() {
 	local test_flags=(-short)
 	build build
 	stage gofmt check_format
-	stage "go vet" go vet ./...
 	run_tests
 }
 
