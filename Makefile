@@ -35,8 +35,7 @@ bin/quorate: $(KOPS) # always runs; go build skips what is up to date
 	hack/build.sh
 
 $(KOPS): hack/tools/kops/go.mod hack/tools/kops/go.sum
-	@echo "building kops; with an empty build cache this takes about 10 minutes on 2 cores"
-	hack/build-kops.sh $@
+	@hack/get-kops.sh $@
 
 # Builds any other version of kops, such as bin/kops-1.35.1, where quorate finds it.
 bin/kops-%:
@@ -54,7 +53,7 @@ clean: ## Remove what was built
 ##@ Test
 
 .PHONY: test
-test: ## Run what CI runs: gofmt, go vet, the tables, a few scenarios, and one rollout through the built binary
+test: ## Run what CI runs: gofmt, the tables, a few scenarios, and one rollout through the built binary
 	@hack/test.sh presubmit
 
 .PHONY: test-all

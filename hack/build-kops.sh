@@ -6,6 +6,7 @@
 #
 # MODULE and PACKAGE select another program that is built on kops's packages. LDFLAGS are flags for the linker.
 set -euo pipefail
+source "$(dirname "$0")/progress.sh"
 mkdir -p "$(dirname "$1")"
 output=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
 version=${2:-}
@@ -43,5 +44,7 @@ esac
 
 # Unlike go build, go run keeps the linked program in Go's cache, so a second checkout only copies it.
 export OUTPUT=$output
+package=${PACKAGE:-k8s.io/kops/cmd/kops}
 # shellcheck disable=SC2016 # the inner shell expands them
-go run "${flags[@]}" ${LDFLAGS:+"-ldflags=$LDFLAGS"} -exec 'sh -c "install $0 $OUTPUT.new && mv $OUTPUT.new $OUTPUT"' "${PACKAGE:-k8s.io/kops/cmd/kops}"
+go run -v "${flags[@]}" ${LDFLAGS:+"-ldflags=$LDFLAGS"} -exec 'sh -c "install $0 $OUTPUT.new && mv $OUTPUT.new $OUTPUT"' "$package" 2>&1 |
+	show_progress "${package##*/}" "${flags[@]}" "$package"

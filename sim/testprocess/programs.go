@@ -53,7 +53,7 @@ var buildKops = sync.OnceValue(func() error {
 		if _, err := os.Stat(Path(KopsProgram)); err == nil {
 			return nil
 		}
-		return runInRoot("hack/build-kops.sh", Path(KopsProgram))
+		return runInRoot("hack/get-kops.sh", Path(KopsProgram))
 	})
 })
 
