@@ -5,13 +5,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing/filemode"
+	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
 )
 
 // ListLocal returns the manifests in files and folders on disk, committed or not, grouped by cluster. A file given in paths is
 // read whatever its name and content. ListLocal also searches for kops documents that are not read as manifests. That search
-// covers the working copy that contains a path. Outside a working copy it covers the given folder, or the files next to the
+// covers the working copy that contains a path, without what its .gitignore lists.
+// Outside a working copy it covers the given folder, or the files next to the
 // given file. rules are the quorate.yaml files, with their paths spelled as the user gave them.
 func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	args, base, err := resolveArguments(paths)
@@ -64,8 +67,10 @@ func (d disk) scan(args []argument, limits Limits) (found findings, rulesFiles [
 	// The search comes after all reading, because it marks the parents as visited, and one of them may be an argument.
 	for _, arg := range args {
 		depth := 0
+		scan.isIgnored = nil
 		if arg.inRepository {
 			depth = limits.Depth
+			scan.isIgnored = readGitignore(arg.root)
 		}
 		if err := scan.searchParents(d.relativePath(arg.resolved), d.relativePath(arg.root), depth); err != nil {
 			return findings{}, nil, err
@@ -78,6 +83,25 @@ func (d disk) scan(args []argument, limits Limits) (found findings, rulesFiles [
 		return slices.ContainsFunc(found.manifests, func(m manifest) bool { return m.path == skipped.Path && m.refused == "" })
 	})
 	return found, rulesFiles, nil
+}
+
+// readGitignore returns a matcher for the .gitignore in the root of a working copy. Searching build output, such as node_modules,
+// would take seconds.
+func readGitignore(root string) func(entry) bool {
+	text, _ := os.ReadFile(filepath.Join(root, ".gitignore")) // without it, everything is searched
+
+	var patterns []gitignore.Pattern
+	for line := range strings.Lines(string(text)) {
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			patterns = append(patterns, gitignore.ParsePattern(line, nil))
+		}
+	}
+
+	matcher := gitignore.NewMatcher(patterns)
+	return func(e entry) bool {
+		relative, err := filepath.Rel(root, e.file)
+		return err == nil && matcher.Match(strings.Split(filepath.ToSlash(relative), "/"), e.mode == filemode.Dir)
+	}
 }
 
 // readArgument adds the manifests in a folder or file that the user named to a walk. A file is marked as explicit, so that it

@@ -55,6 +55,9 @@ func (w *walk) search(e entry, reason string, depth int) error {
 	if w.isSearchExhausted() || w.visited[e.path] {
 		return nil
 	}
+	if w.isIgnored != nil && w.isIgnored(e) {
+		return nil
+	}
 
 	// The result for a file with a YAML-like name depends on that name, and not only on the content.
 	dependsOnlyOnHash := !e.hash.IsZero() && (e.mode == filemode.Dir || !hasYAMLLikeName(e.name))

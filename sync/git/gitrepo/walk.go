@@ -24,8 +24,10 @@ type walk struct {
 	limits Limits
 	// isRulesFile recognizes the file with the rules, which the walk skips. By default that is the one at the root.
 	isRulesFile func(entry) bool
-	classifier  classifier
-	visits      visitLog
+	// isIgnored recognizes what a search skips because it is never committed. It may be nil.
+	isIgnored  func(entry) bool
+	classifier classifier
+	visits     visitLog
 
 	// visited has the paths that are done, and must not be read or searched again.
 	visited map[string]bool
