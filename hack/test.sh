@@ -59,19 +59,21 @@ packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname 
 
 # run_tests FLAG… runs the tests of all packages.
 run_tests() {
-	local clusters scenarios programs tables
+	local clusters scenarios histories programs tables
 	scenarios=$(go list ./sync/reconcile)
+	histories=$(go list ./sim/history)
 	mapfile -t clusters < <(go list "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\('))
-	mapfile -t programs < <(go list "$@" $(packages_with 'exec\.Command.*("go"|"sh"|"bash"|quorate,)') | grep -vxFf <(printf '%s\n' "$scenarios" "${clusters[@]}"))
-	mapfile -t tables < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "$scenarios" "${clusters[@]}" "${programs[@]}"))
+	mapfile -t programs < <(go list "$@" $(packages_with 'exec\.Command.*("go"|"sh"|"bash"|quorate,)') | grep -vxFf <(printf '%s\n' "$scenarios" "$histories" "${clusters[@]}"))
+	mapfile -t tables < <(go list "$@" ./... | grep -vxFf <(printf '%s\n' "$scenarios" "$histories" "${clusters[@]}" "${programs[@]}"))
 
 	# Linking a package's tests takes up to five seconds, which is longer than most of them run. So make test lets go test skip those
 	# that have passed with the same code and files. It cannot see the files that a compiler, a shell or quorate reads for a test.
 	stage tables go_test "$@" "${test_flags[@]}" -timeout=20m "${tables[@]}"
 	stage "tables that run programs" go_test "$@" "${test_flags[@]}" -count=1 -timeout=20m "${programs[@]}"
 
-	# The scenarios keep every core busy by themselves. Beside other packages, half of their time limit would go to waiting.
+	# Scenarios and histories each keep every core busy. Beside other packages, half of their time limit would go to waiting.
 	stage scenarios go_test "$@" "${test_flags[@]}" -count=1 -timeout=20m "$scenarios"
+	stage histories go_test "$@" "${test_flags[@]}" -timeout=20m "$histories"
 
 	# Real etcd members run last, because CPU-bound tests would delay their heartbeats.
 	stage "scripts and etcd" go_test "$@" "${test_flags[@]}" -count=1 -timeout=50m "${clusters[@]}"
