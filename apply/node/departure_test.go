@@ -69,7 +69,7 @@ func TestADrainedWorkerEndsAfterItHasLeftTheBalancersOfServices(t *testing.T) {
 			name:       "it tries a failed read again",
 			balancer:   serviceBalancer{err: errors.New("throttled")},
 			drainedFor: time.Minute,
-			wantWait:   "cannot be read",
+			wantWait:   "cannot read the load balancers of Services: throttled",
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
