@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -23,8 +23,8 @@ type ControlPlane struct {
 	// Hosts has one entry for each expected control-plane group, sorted by zone and name.
 	Hosts []Host
 	// Endpoints are the addresses of the etcd members, and Reports their answers. Both are sorted by etcd cluster.
-	Endpoints []etcdclient.Cluster
-	Reports   []etcdclient.Report
+	Endpoints []etcdstatus.Cluster
+	Reports   []etcdstatus.Report
 	AWS       Resources
 	KubeNodes Nodes
 	// WantedEtcdVersion is the version that etcd is expected to run, such as 3.6.12. It is empty without a plan.
@@ -52,8 +52,8 @@ type StatusCheck struct {
 }
 
 // IsStale reports whether the observation is too old to justify an AWS call that removes capacity. A permit expires
-// [awsapi.PermitTTL] after the probe, and half of that time is reserved for the call itself.
-func (c ControlPlane) IsStale() bool { return time.Since(c.ProbedAt) > awsapi.PermitTTL/2 }
+// [awscall.PermitTTL] after the probe, and half of that time is reserved for the call itself.
+func (c ControlPlane) IsStale() bool { return time.Since(c.ProbedAt) > awscall.PermitTTL/2 }
 
 // Compact returns a copy without the Kubernetes nodes, which is small enough to keep for each cluster of a fleet.
 func (c ControlPlane) Compact() ControlPlane {
@@ -62,11 +62,11 @@ func (c ControlPlane) Compact() ControlPlane {
 }
 
 // EndpointsOf returns the addresses at which the members of an etcd cluster were probed. An unknown cluster has no members.
-func (c ControlPlane) EndpointsOf(etcd string) etcdclient.Cluster {
-	if i := slices.IndexFunc(c.Endpoints, func(e etcdclient.Cluster) bool { return e.Name == etcd }); i >= 0 {
+func (c ControlPlane) EndpointsOf(etcd string) etcdstatus.Cluster {
+	if i := slices.IndexFunc(c.Endpoints, func(e etcdstatus.Cluster) bool { return e.Name == etcd }); i >= 0 {
 		return c.Endpoints[i]
 	}
-	return etcdclient.Cluster{Name: etcd}
+	return etcdstatus.Cluster{Name: etcd}
 }
 
 // EtcdByVolumeID maps the ID of each etcd volume to the name of its etcd cluster.
@@ -155,12 +155,12 @@ func listHosts(want topology.Topology, live Resources) (hosts []Host) {
 }
 
 // listEndpoints returns the addresses of the members of each etcd cluster. A member whose host has no instance has none.
-func listEndpoints(cluster string, hosts []Host) (clusters []etcdclient.Cluster) {
-	members := map[string][]etcdclient.Member{}
+func listEndpoints(cluster string, hosts []Host) (clusters []etcdstatus.Cluster) {
+	members := map[string][]etcdstatus.Member{}
 	for _, host := range hosts {
 		for _, volume := range host.Volumes {
-			port, peer := etcdclient.MemberEndpoints(cluster, volume.EtcdCluster, volume.Member)
-			member := etcdclient.Member{Name: volume.Member, Zone: host.Group.Zones[0], Peer: peer}
+			port, peer := etcdstatus.MemberEndpoints(cluster, volume.EtcdCluster, volume.Member)
+			member := etcdstatus.Member{Name: volume.Member, Zone: host.Group.Zones[0], Peer: peer}
 			if host.Instance.Address.IsValid() {
 				member.Instance = host.Instance.ID
 				member.Address = netip.AddrPortFrom(host.Instance.Address, port)
@@ -170,7 +170,7 @@ func listEndpoints(cluster string, hosts []Host) (clusters []etcdclient.Cluster)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		clusters = append(clusters, etcdclient.Cluster{Name: name, Members: members[name]})
+		clusters = append(clusters, etcdstatus.Cluster{Name: name, Members: members[name]})
 	}
 	return clusters
 }
@@ -187,10 +187,10 @@ func (o Observer) probeEtcd(ctx context.Context, plane *ControlPlane) {
 }
 
 // unreachableReports returns reports in which the health of every member is unknown.
-func unreachableReports(clusters []etcdclient.Cluster) []etcdclient.Report {
-	reports := make([]etcdclient.Report, 0, len(clusters))
+func unreachableReports(clusters []etcdstatus.Cluster) []etcdstatus.Report {
+	reports := make([]etcdstatus.Report, 0, len(clusters))
 	for _, cluster := range clusters {
-		report := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: cluster.Name}, Reasons: map[string]string{}}
+		report := etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: cluster.Name}, Reasons: map[string]string{}}
 		for _, member := range cluster.Members {
 			report.Members = append(report.Members, topology.EtcdMember{Name: member.Name, Zone: member.Zone})
 			report.Reasons[member.Name] = "it cannot be reached from here"
@@ -225,7 +225,7 @@ func (c ControlPlane) hasTargetState(host Host, state TargetState) bool {
 func (c ControlPlane) runsAllMembers(host Host) bool {
 	for _, volume := range host.Volumes {
 		isHealthy := func(m topology.EtcdMember) bool { return m.Name == volume.Member && m.Health == topology.MemberHealthy }
-		runs := func(r etcdclient.Report) bool {
+		runs := func(r etcdstatus.Report) bool {
 			return r.Name == volume.EtcdCluster && slices.ContainsFunc(r.Members, isHealthy)
 		}
 		if !c.AWS.Volumes[volume.Ref()].IsAttachedTo(host.Instance.ID) || !slices.ContainsFunc(c.Reports, runs) {

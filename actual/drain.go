@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A DrainInspector finds what blocks a drain, without evicting any pod. [kube.Cluster] implements it.
+// A DrainInspector finds what blocks a drain, without evicting any pod. [kubeclient.Cluster] implements it.
 type DrainInspector interface {
 	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
 	Owners(ctx context.Context, pods []string) ([]string, error)

@@ -2,6 +2,7 @@ package actual
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/topology"
@@ -70,4 +71,22 @@ func (r Resources) describeVolume(ref topology.Ref, group Group) EtcdVolume {
 		return instance.ID == volume.AttachedTo && !topology.IsActiveLifecycle(instance.Lifecycle)
 	})
 	return volume
+}
+
+// An EtcdTag is the tag k8s.io/etcd/CLUSTER=MEMBER/MEMBER,MEMBER,… of an etcd volume.
+type EtcdTag struct {
+	Cluster, Member string
+	// Members are all members of the etcd cluster, sorted.
+	Members []string
+}
+
+// ParseEtcdTag finds the etcd tag among a volume's tags. ok is false if there is none.
+func ParseEtcdTag(tags topology.Tags) (tag EtcdTag, ok bool) {
+	for key, value := range tags {
+		if cluster, found := strings.CutPrefix(key, topology.TagEtcdPrefix); found {
+			member, list, _ := strings.Cut(value, "/")
+			return EtcdTag{Cluster: cluster, Member: member, Members: slices.Sorted(strings.SplitSeq(list, ","))}, true
+		}
+	}
+	return EtcdTag{}, false
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/topology"
 )
@@ -145,4 +146,22 @@ func (o Observer) readWorkers(
 
 	details.Targets, err = o.AWS.Targets(ctx, BalancersOf(group), req.State.Bindings)
 	return err
+}
+
+// A Launch is a group's most recent attempt to launch an instance.
+type Launch struct {
+	// Failure is the error message from AWS; empty if the launch succeeded or is in progress.
+	Failure string
+	// Since is the time of the first of the consecutive failures, as far back as the scaling activities were read.
+	Since time.Time
+	// FailedAt is the time of the last of them.
+	FailedAt time.Time
+	// Succeeded is the latest moment at which a launch may have begun that did not fail; zero if there was none.
+	Succeeded time.Time
+	// MayBeOlder is set if all activities that were read are failures, so that they may have begun before Since.
+	MayBeOlder bool
+	// Total counts the group's launches that did not fail, in the six weeks for which AWS keeps them. It is valid only if
+	// IsTotalKnown is set.
+	Total        int
+	IsTotalKnown bool
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// KubernetesAPI is what an [Observer] reads of a cluster's API. [kube.Cluster] implements it, and documents the methods.
+// KubernetesAPI is what an [Observer] reads of a cluster's API. [kubeclient.Cluster] implements it, and documents the methods.
 type KubernetesAPI interface {
 	NodeLister
 	Node(ctx context.Context, name string) (kube.Node, error)

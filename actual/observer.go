@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -41,12 +41,12 @@ type Observer struct {
 // An EtcdProber probes the health of etcd members. [etcdclient.Prober] implements it.
 type EtcdProber interface {
 	// Observe returns one report per cluster, in the given order. A member that could not be reached is never healthy.
-	Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report
+	Observe(ctx context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report
 }
 
 // A Request says what [Observer.Observe] reads.
 type Request struct {
-	// State has the cluster's AWS resources, from [Observe]. Want has the groups and the etcd members to expect.
+	// State has the cluster's AWS resources, from [discovery.Observe]. Want has the groups and the etcd members to expect.
 	State State
 	Want  topology.Topology
 

@@ -3,6 +3,7 @@ package actual
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/topology"
@@ -119,4 +120,12 @@ func BalancersOf(group topology.AutoScalingGroup) []topology.Ref {
 		return group.TargetGroups // AWS may have omitted the cluster's own from its list
 	}
 	return slices.Concat(targets, classics)
+}
+
+// BalancerName shortens the ARN of a target group, which ends in targetgroup/NAME/ID, to its name.
+func BalancerName(ref topology.Ref) string {
+	if parts := strings.Split(ref.Name, "/"); len(parts) == 3 {
+		return parts[1]
+	}
+	return ref.Name
 }

@@ -33,13 +33,13 @@ type Facts struct {
 	Architectures map[string]string
 	// RootSizes has the minimum root volume size of each image in GiB, with the same keys as Architectures.
 	RootSizes map[string]int
-	// AMIs has an entry for every AMI ID that [Scope.Images] or a launch template refers to.
+	// AMIs has an entry for every AMI ID that [discovery.Scope.Images] or a launch template refers to.
 	AMIs map[string]AMI
 	// TemplateAMIs lists, for each launch template, the AMIs of its newest version and of those that groups and instances use.
 	TemplateAMIs map[topology.Ref][]string
 	// TemplateVersions describes the same versions, and those that the marks of a rollout name, by launch template and number.
 	TemplateVersions map[topology.Ref]map[string]topology.TemplateVersion
-	// InstanceTypes describes the entries of [Scope.InstanceTypes] that the region offers.
+	// InstanceTypes describes the entries of [discovery.Scope.InstanceTypes] that the region offers.
 	InstanceTypes map[string]instancetype.Type
 
 	// FreeAddresses counts the unused IPv4 addresses of each subnet found.
@@ -60,7 +60,7 @@ type Facts struct {
 	// security group.
 	Marks map[topology.Ref]topology.Tags
 	// NewerTag is set if a newer release wrote one of the cluster's tags, so that nothing may be changed. Without
-	// [Scope.HealthOnly], that is an error instead.
+	// [discovery.Scope.HealthOnly], that is an error instead.
 	NewerTag condition.Condition
 
 	// Desired is the desired capacity of each Auto Scaling group.
@@ -108,7 +108,7 @@ type Leftover struct {
 	// Reason explains why the resource is not part of the topology.
 	Reason string
 	// BlocksDeletion is true if the leftover blocks the deletion of the cluster's resources. It is only set with
-	// [Scope.DeletesCluster].
+	// [discovery.Scope.DeletesCluster].
 	BlocksDeletion bool
 }
 
@@ -170,4 +170,51 @@ func (s State) MayReattach(instance topology.Instance) bool {
 		}
 	}
 	return instance.State == "running" && !instance.AttachRefused
+}
+
+// APIEndpoint is the address of the API load balancer, or zero if there is none. Quorate writes it into the configuration that
+// instances read at boot.
+type APIEndpoint struct {
+	DNSName string
+	// Addresses are the private IPv4 and the IPv6 addresses, sorted. They are only read on request ([discovery.Scope.APIAddresses]), for
+	// clusters without DNS. They are empty until the load balancer is active and has all of its addresses.
+	Addresses []string
+	// Classic is true for a Classic load balancer.
+	Classic bool
+}
+
+// An AMI describes the image with one AMI ID.
+type AMI struct {
+	// Exists is false for an image that is deregistered, disabled, or no longer shared with the account.
+	Exists bool
+	// Name is the AMI's name in EC2.
+	Name string
+	// Image is the first image name in the manifests that resolves to this AMI, or else the AMI ID. An observed launch template
+	// with this AMI shows it as its image, unless its own group's image name resolves to the AMI.
+	Image string
+}
+
+// Kinds that only appear as leftovers of a cluster that is being deleted. A leftover is a resource that is associated with the
+// cluster, but that Quorate only reports and never changes.
+const (
+	KindSnapshot         topology.Kind = "snapshot"
+	KindNetworkInterface topology.Kind = "network-interface"
+)
+
+// DefaultRoutes is the state of the routes by which the cluster's instances leave their VPC.
+type DefaultRoutes struct {
+	// Blackholes is sorted by table and destination.
+	Blackholes []Blackhole
+	// IsUnread is set if AWS did not list the route tables.
+	IsUnread bool
+}
+
+// A Blackhole is a default route whose target is not available, such as a NAT gateway that has been deleted.
+type Blackhole struct {
+	// Table and Target are AWS IDs.
+	Table, Destination, Target string
+	// IsOwned is set if the table has the cluster's ownership tags.
+	IsOwned bool
+	// Instances has the IDs of those that depend on the route.
+	Instances []string
 }

@@ -36,8 +36,8 @@ func (o Observer) listUnjoined(ctx context.Context, host Host, live Resources) [
 // isOnlyPlanned reports whether a member is only in the manifests. The other volumes still name a member whose volume was deleted.
 func (r Resources) isOnlyPlanned(volume topology.Volume) bool {
 	namesMember := func(other Volume) bool {
-		tag, _ := parseEtcdTag(other.Tags)
-		return slices.Contains(tag.members, volume.Member)
+		tag, _ := ParseEtcdTag(other.Tags)
+		return slices.Contains(tag.Members, volume.Member)
 	}
 
 	_, exists := r.Volumes[volume.Ref()]
@@ -65,7 +65,7 @@ func (r Resources) isAddedAndUnattached(volume topology.Volume, now time.Time) b
 // listVolumesOf returns the volumes of an etcd cluster, in no particular order.
 func (r Resources) listVolumesOf(etcd string) (volumes []Volume) {
 	for _, volume := range r.Volumes {
-		if tag, _ := parseEtcdTag(volume.Tags); tag.cluster == etcd {
+		if tag, _ := ParseEtcdTag(volume.Tags); tag.Cluster == etcd {
 			volumes = append(volumes, volume)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/backstop"
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/apply/disruption"
@@ -17,7 +18,8 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/keysample"
 )
 
@@ -28,7 +30,7 @@ type Etcd interface {
 	node.Leadership
 }
 
-// Kubernetes is the API of a cluster. [kube.Cluster] implements it.
+// Kubernetes is the API of a cluster. [kubeclient.Cluster] implements it.
 type Kubernetes interface {
 	actual.KubernetesAPI
 	node.Kubernetes
@@ -37,7 +39,7 @@ type Kubernetes interface {
 
 // RestoreFinisher compares the restored etcd main with a sample of its backup, and deletes the entries of API servers that are
 // gone.
-type RestoreFinisher func(ctx context.Context, main etcdclient.Cluster, sample keysample.Sample) (etcdclient.Restored, error)
+type RestoreFinisher func(ctx context.Context, main etcdstatus.Cluster, sample keysample.Sample) (etcdstatus.Restored, error)
 
 // Config connects an [Applier] to a cluster.
 type Config struct {
@@ -102,10 +104,10 @@ func New(cfg Config) *Applier {
 
 // Run does as much as the input's mode allows now. When ctx is canceled, no further step starts, but calls in progress finish.
 func (a *Applier) Run(ctx context.Context, in Input) Report {
-	reader := actual.AWSReader{Clients: a.cfg.Clients, Cluster: a.cfg.Cluster}
+	reader := discovery.AWSReader{Clients: a.cfg.Clients, Cluster: a.cfg.Cluster}
 	e := newExecutor(a.cfg, reader, in)
 
-	ctx = awsapi.WithoutPermit(ctx)
+	ctx = awscall.WithoutPermit(ctx)
 	report := e.runOperations(ctx)
 	return e.concludeBackstops(ctx, report)
 }
@@ -114,7 +116,7 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 // rollout does.
 func (a *Applier) GiveBack(ctx context.Context, in Input) error {
 	e := newExecutor(a.cfg, nil, in)
-	return e.remover.GiveBack(awsapi.WithoutPermit(ctx))
+	return e.remover.GiveBack(awscall.WithoutPermit(ctx))
 }
 
 // MarkApplied tags the EC2 resources with the given IDs with [topology.TagApplied], which records that Quorate has fully applied

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -50,7 +50,7 @@ func (l backstopLedger) update(ctx context.Context, change func(*ledgerRecord)) 
 		}
 	})
 	if err != nil {
-		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)))
+		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awscall.Explain(err)))
 	}
 	return nil
 }

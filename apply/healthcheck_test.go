@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -72,7 +72,7 @@ func TestNodeIsBrokenIfTwoChecksFailAndNoneSucceeds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster := newScenario(t, "1")
-			cluster.etcd = func(r *etcdclient.Report) { r.Members[1].Health, r.Unresponsive["b"] = topology.MemberUnhealthy, true }
+			cluster.etcd = func(r *etcdstatus.Report) { r.Members[1].Health, r.Unresponsive["b"] = topology.MemberUnhealthy, true }
 			cluster.aws = func(f *actual.Resources) {
 				f.Targets[api]["i-2b"] = c.target
 				if c.detached {
@@ -122,7 +122,7 @@ func TestRolloutWithoutKubernetesTerminatesADeadDeregisteredNode(t *testing.T) {
 
 // silence makes a member stop answering for as long as its zone has the old instance.
 func (s *scenario) silence(etcd, letter string) {
-	s.etcd = func(r *etcdclient.Report) {
+	s.etcd = func(r *etcdstatus.Report) {
 		if r.Name == etcd && s.zones[letter].version == "1" {
 			setMemberHealth(etcd, letter, topology.MemberUnhealthy)(r)
 			r.Unresponsive[letter] = true

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // newStuckLeaderScenario rolls zones a and b. The rollout then gives up on zone c, whose leadership transfers all fail.
@@ -71,7 +71,7 @@ func TestTransfersBackOff(t *testing.T) {
 func TestALeaderThatIsAlwaysElectedAgainReturnsToService(t *testing.T) {
 	s := newScenario(t, "2")
 	s.blockMidDrain()
-	s.faults = faults{etcd: func(r *etcdclient.Report) { r.Leader = "a" }}
+	s.faults = faults{etcd: func(r *etcdstatus.Report) { r.Leader = "a" }}
 	if reason := condition.WaitReason(s.runMinutes(1)); !reason.Is(condition.LeadershipReturned) {
 		t.Errorf("wait reason = %s, want LeadershipReturned", reason)
 	}

@@ -10,15 +10,16 @@ import (
 	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // A Maintainer frees space in etcd. [etcdclient.Prober] implements it, and documents the methods.
 type Maintainer interface {
-	Compact(ctx context.Context, c etcdclient.Cluster, revision int64) (compacted bool, err error)
-	Defragment(ctx context.Context, c etcdclient.Cluster, member string) error
-	Disarm(ctx context.Context, c etcdclient.Cluster, ids []uint64) error
-	DisarmOrphanedAlarms(ctx context.Context, c etcdclient.Cluster) error
-	HasDirectRoute(ctx context.Context, c etcdclient.Cluster) bool
+	Compact(ctx context.Context, c etcdstatus.Cluster, revision int64) (compacted bool, err error)
+	Defragment(ctx context.Context, c etcdstatus.Cluster, member string) error
+	Disarm(ctx context.Context, c etcdstatus.Cluster, ids []uint64) error
+	DisarmOrphanedAlarms(ctx context.Context, c etcdstatus.Cluster) error
+	HasDirectRoute(ctx context.Context, c etcdstatus.Cluster) bool
 }
 
 var _ Maintainer = etcdclient.Prober{}
@@ -143,7 +144,7 @@ func (m *maintenanceRun) runTask(ctx context.Context, name string, task etcd.Tas
 		}
 		return condition.Condition{}
 	case etcd.Compact:
-		isSilent := func(member etcdclient.Member) bool { return report.Sizes[member.Name].File == 0 }
+		isSilent := func(member etcdstatus.Member) bool { return report.Sizes[member.Name].File == 0 }
 		cluster.Members = slices.DeleteFunc(slices.Clone(cluster.Members), isSilent)
 
 		var compacted bool

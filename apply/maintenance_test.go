@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/apply/etcd"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -37,12 +37,12 @@ func newQuotaWorld(t *testing.T, file, live, history int64) *quotaWorld {
 	return w
 }
 
-func (w *quotaWorld) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (w *quotaWorld) Observe(ctx context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
 	reports := w.world.Observe(ctx, clusters)
 	main := &reports[1]
-	main.Sizes = map[string]etcdclient.Size{}
+	main.Sizes = map[string]etcdstatus.Size{}
 	for _, l := range slices.DeleteFunc(slices.Clone(zoneLetters), func(l string) bool { return !w.isUp(l) }) {
-		main.Sizes[l] = etcdclient.Size{File: w.file[l], InUse: w.live + w.history, Quota: map[string]int64{"1": 100 * mib, "2": 200 * mib}[w.zones[l].version]}
+		main.Sizes[l] = etcdstatus.Size{File: w.file[l], InUse: w.live + w.history, Quota: map[string]int64{"1": 100 * mib, "2": 200 * mib}[w.zones[l].version]}
 	}
 	if w.alarm {
 		main.NoSpace = []uint64{1}
@@ -66,7 +66,7 @@ func (w *quotaWorld) admitRequest(r *http.Request) error {
 	return nil
 }
 
-func (w *quotaWorld) Compact(context.Context, etcdclient.Cluster, int64) (bool, error) {
+func (w *quotaWorld) Compact(context.Context, etcdstatus.Cluster, int64) (bool, error) {
 	compacted := w.history > 0
 	if w.history = 0; compacted {
 		w.calls = append(w.calls, "compact")
@@ -74,7 +74,7 @@ func (w *quotaWorld) Compact(context.Context, etcdclient.Cluster, int64) (bool, 
 	return compacted, nil
 }
 
-func (w *quotaWorld) Defragment(_ context.Context, _ etcdclient.Cluster, member string) error {
+func (w *quotaWorld) Defragment(_ context.Context, _ etcdstatus.Cluster, member string) error {
 	call := member
 	if member == w.leader {
 		call += "(leading)"
@@ -86,12 +86,12 @@ func (w *quotaWorld) Defragment(_ context.Context, _ etcdclient.Cluster, member 
 	return w.afterDefrag(member)
 }
 
-func (w *quotaWorld) Disarm(context.Context, etcdclient.Cluster, []uint64) error {
+func (w *quotaWorld) Disarm(context.Context, etcdstatus.Cluster, []uint64) error {
 	w.calls, w.alarm = append(w.calls, "disarm"), false
 	return nil
 }
 
-func (w *quotaWorld) HasDirectRoute(context.Context, etcdclient.Cluster) bool { return !w.noRoute }
+func (w *quotaWorld) HasDirectRoute(context.Context, etcdstatus.Cluster) bool { return !w.noRoute }
 
 // maintain runs one reconcile. It returns the code of the first alarm, or else the reason why maintenance was postponed.
 func (w *quotaWorld) maintain(t *testing.T, version string, policy etcd.MaintenancePolicy, change ...func(*run)) condition.MessageID {
@@ -200,4 +200,4 @@ func TestOnlyAQuotaIncreaseRollsOutWhileEtcdIsFull(t *testing.T) {
 	}
 }
 
-func (w *quotaWorld) DisarmOrphanedAlarms(context.Context, etcdclient.Cluster) error { return nil }
+func (w *quotaWorld) DisarmOrphanedAlarms(context.Context, etcdstatus.Cluster) error { return nil }

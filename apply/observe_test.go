@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 func TestWithoutAccessToEtcdNothingIsRolledOrRepaired(t *testing.T) {
@@ -36,9 +36,9 @@ func TestAnObservationIsReusedOnlyWhileItIsRecentAndNothingWasChanged(t *testing
 		reused                bool
 	}{
 		"the plan was just made":          {reused: true},
-		"the plan is old":                 {beforeRun: awsapi.PermitTTL},
+		"the plan is old":                 {beforeRun: awscall.PermitTTL},
 		"the plan did not ask Kubernetes": {partial: true},
-		"earlier steps took long":         {beforeStep: awsapi.PermitTTL},
+		"earlier steps took long":         {beforeStep: awscall.PermitTTL},
 		"an earlier step acted":           {changed: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {

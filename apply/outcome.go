@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -72,10 +73,10 @@ func (o *Outcome) setState(err error) {
 		if wait.Idle || deletionRefused {
 			o.Acted = false
 		}
-	case awsapi.IsIAMPropagating(err):
+	case awscall.IsIAMPropagating(err):
 		o.State = Waiting
 		o.Reason = condition.Of(condition.NotShownYet, "what", "the new instance profile or role")
-	case awsapi.IsTransient(err):
+	case awscall.IsTransient(err):
 		o.State = Waiting
 		o.Reason = o.explain(err)
 	default:
@@ -102,5 +103,5 @@ func reasonAbout(subject string, err error) condition.Condition {
 	if failure, ok := errors.AsType[*condition.FailureError](err); ok {
 		return failure.Reason
 	}
-	return awsapi.ReasonAbout(subject, err)
+	return awscall.ReasonAbout(subject, err)
 }

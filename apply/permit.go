@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -66,7 +66,7 @@ func (e *executor) withStepPermits(ctx context.Context, change diff.Change) cont
 		// A load balancer can lose a listener or a subnet.
 		return e.withPermits(ctx, disruption.Teardown, disruption.Start)
 	}
-	return awsapi.WithoutPermit(ctx)
+	return awscall.WithoutPermit(ctx)
 }
 
 // permitControlPlaneGroupDeletion issues a permit once every desired control-plane node is ready. By then no etcd member is

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -60,8 +60,8 @@ func TestFailedReplacementIsNotRepairedUntilTheNextCommit(t *testing.T) {
 
 func TestOneFailedHealthCheckNeverTerminatesANode(t *testing.T) {
 	for name, fault := range map[string]faults{
-		"the route to its members is cut": {etcd: func(r *etcdclient.Report) { r.Members[1].Health, r.Unresponsive["b"] = topology.MemberUnhealthy, true }},
-		"its members report an error":     {etcd: func(r *etcdclient.Report) { r.Members[1].Health = topology.MemberUnhealthy }},
+		"the route to its members is cut": {etcd: func(r *etcdstatus.Report) { r.Members[1].Health, r.Unresponsive["b"] = topology.MemberUnhealthy, true }},
+		"its members report an error":     {etcd: func(r *etcdstatus.Report) { r.Members[1].Health = topology.MemberUnhealthy }},
 		"the load balancer misses it":     {aws: func(f *actual.Resources) { f.Targets[api]["i-2b"] = actual.TargetUnhealthy }},
 		"AWS lists no volumes":            {aws: func(f *actual.Resources) { clear(f.Volumes) }},
 		"AWS lists no instances":          {aws: func(f *actual.Resources) { clear(f.Instances) }},
@@ -90,12 +90,12 @@ func TestDeadNodeIsKeptWhileTerminationIsUnsafeOrUseless(t *testing.T) {
 	}{
 		"its zone is down":                 {faults{zoneDown: true}, condition.ZoneDown},
 		"the state of its zone is unknown": {faults{failingCalls: []string{"ZoneDown"}}, condition.GroupNotJudged},
-		"its data is corrupt":              {faults{etcd: func(r *etcdclient.Report) { r.Corrupt = []string{"b"} }}, condition.MemberDamaged},
+		"its data is corrupt":              {faults{etcd: func(r *etcdstatus.Report) { r.Corrupt = []string{"b"} }}, condition.MemberDamaged},
 		"one of its members works":         {faults{etcd: setMemberHealth("events", "b", topology.MemberHealthy)}, condition.MemberDamaged},
 		"no snapshot can be taken":         {faults{failingCalls: []string{"BackUp"}}, condition.NodeEnded},
 		"another member is unknown":        {faults{etcd: setMemberHealth("main", "c", topology.MemberUnknown)}, condition.ZoneInProgress},
 		"another member is down":           {faults{etcd: setMemberHealth("events", "c", topology.MemberUnhealthy)}, condition.ZoneInProgress},
-		"another member is a learner":      {faults{etcd: func(r *etcdclient.Report) { r.Members[2].Learner = true }}, condition.EtcdLearnerPresent},
+		"another member is a learner":      {faults{etcd: func(r *etcdstatus.Report) { r.Members[2].Learner = true }}, condition.EtcdLearnerPresent},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScenario(t, "1")
@@ -117,7 +117,7 @@ func TestDeadNodeIsKeptWhileTerminationIsUnsafeOrUseless(t *testing.T) {
 func TestANodeThatEtcdManagerHasNotAddedYetIsNotBroken(t *testing.T) {
 	s := newScenario(t, "1")
 	s.zones["b"].dead = true
-	s.etcd = func(r *etcdclient.Report) { r.Listed = []string{"a", "c"} }
+	s.etcd = func(r *etcdstatus.Report) { r.Listed = []string{"a", "c"} }
 	s.runMinutes(25)
 	s.wantTerminated()
 }
@@ -238,7 +238,7 @@ func TestEmptyGroupReportsTheCause(t *testing.T) {
 func TestWaitsAndExpiredPermitsDoNotFailARepair(t *testing.T) {
 	for wantText, c := range map[string]struct{ err, want error }{
 		"snapshot pending": {condition.Wait(reasonWithText("snapshot pending")), nil},
-		"DetachVolume":     {&awsapi.ExpiredPermitError{Operation: "DetachVolume"}, nil},
+		"DetachVolume":     {&awscall.ExpiredPermitError{Operation: "DetachVolume"}, nil},
 		"access denied":    {errRefused, errRefused},
 	} {
 		got := Repair{Advice: action.Advice{Reason: reasonWithText("b is down")}}.withError(c.err)

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -29,7 +29,7 @@ func (done Repair) withError(err error) Repair {
 	}
 
 	wait, waits := errors.AsType[*condition.WaitError](err)
-	if !waits && !awsapi.IsTransient(err) {
+	if !waits && !awscall.IsTransient(err) {
 		done.Err = err
 	}
 
@@ -43,7 +43,7 @@ func (done Repair) withError(err error) Repair {
 	case !done.Reason.IsSet():
 		done.Reason = ReasonOf(err)
 	default:
-		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
+		done.Reason = done.Reason.Suffix("; " + awscall.Explain(err))
 	}
 	return done
 }

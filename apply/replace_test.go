@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
@@ -76,7 +76,7 @@ func TestNextZoneWaitsUntilThePreviousZoneIsFullyReady(t *testing.T) {
 		"its health check has not run":    {aws: func(f *actual.Resources) { f.Targets[api]["i-4a"] = "initial" }},
 		"its member of events is down":    {etcd: setMemberHealth("events", "a", topology.MemberUnhealthy)},
 		"its member of main is unknown":   {etcd: setMemberHealth("main", "a", topology.MemberUnknown)},
-		"its members are learners":        {etcd: func(r *etcdclient.Report) { r.Members[0].Learner = true }},
+		"its members are learners":        {etcd: func(r *etcdstatus.Report) { r.Members[0].Learner = true }},
 		"its node has not joined":         {kubernetesFaults: kubernetesFaults{missingNode: "i-4a"}},
 		"its node is not ready":           {kubernetesFaults: kubernetesFaults{silentKubelet: "i-4a"}},
 		"Kubernetes does not answer":      {failingCalls: []string{"Nodes"}},
@@ -198,7 +198,7 @@ func TestStaleQuorumCheckDoesNotDeregisterAnInstance(t *testing.T) {
 		s := newScenario(t, "2")
 		s.runMinutes(1) // starts the snapshots
 		s.snapshots = func(actual.Snapshots) {
-			time.Sleep(awsapi.PermitTTL) // AWS throttles a call after the quorum check
+			time.Sleep(awscall.PermitTTL) // AWS throttles a call after the quorum check
 			s.zones["b"].dead = true
 		}
 		if err := s.runMinutes(1); !condition.WaitReason(err).Is(condition.GivenBack) {

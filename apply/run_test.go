@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
 )
@@ -175,7 +175,7 @@ func TestAFailedSnapshotIsTriedAgainLater(t *testing.T) {
 
 func TestReplacementFailsIfQuorumCannotBeKept(t *testing.T) {
 	s := newScenario(t, "2")
-	s.etcd = func(r *etcdclient.Report) { r.Members = r.Members[:2] }
+	s.etcd = func(r *etcdstatus.Report) { r.Members = r.Members[:2] }
 	err := s.runMinutes(3)
 	if refused, is := errors.AsType[*condition.FailureError](err); !is || !refused.Reason.Is(condition.QuorumWouldBeLost) {
 		t.Errorf("got %T: %v, want a FailureError with QuorumWouldBeLost", err, err)

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
@@ -51,7 +51,7 @@ type scenario struct {
 type faults struct {
 	// These functions modify the responses of AWS and etcd.
 	aws       func(*actual.Resources)
-	etcd      func(*etcdclient.Report)
+	etcd      func(*etcdstatus.Report)
 	snapshots func(actual.Snapshots)
 	// failingCalls names the methods that return errRefused.
 	failingCalls []string
@@ -211,8 +211,8 @@ func injectAtEveryChange(t *testing.T, version string, all map[string]changeFaul
 }
 
 // setMemberHealth returns a function that sets the reported health of one member of one etcd cluster.
-func setMemberHealth(etcd, letter string, h topology.MemberHealth) func(*etcdclient.Report) {
-	return func(r *etcdclient.Report) {
+func setMemberHealth(etcd, letter string, h topology.MemberHealth) func(*etcdstatus.Report) {
+	return func(r *etcdstatus.Report) {
 		if r.Name == etcd {
 			r.Members[slices.Index(zoneLetters, letter)].Health = h
 		}
@@ -247,7 +247,7 @@ func (s *scenario) ControlPlane(ctx context.Context, want topology.Topology, ids
 	return f, s.injectedError("Facts")
 }
 
-func (s *scenario) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (s *scenario) Observe(ctx context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
 	reports := s.world.Observe(ctx, clusters)
 	for i := range reports {
 		if s.etcd != nil {
@@ -310,7 +310,7 @@ func (s *scenario) Snapshots(ctx context.Context) (actual.Snapshots, error) {
 	return all, s.injectedError("Backups")
 }
 
-func (s *scenario) TransferLeadership(ctx context.Context, c etcdclient.Cluster, member string, attempt int) error {
+func (s *scenario) TransferLeadership(ctx context.Context, c etcdstatus.Cluster, member string, attempt int) error {
 	if err := s.injectedError("TransferLeadership"); err != nil && member == s.leader {
 		s.failedTransfers = append(s.failedTransfers, attempt)
 		return err

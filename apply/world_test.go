@@ -21,8 +21,9 @@ import (
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
@@ -39,7 +40,7 @@ type world struct {
 
 	// kubernetes is the fake that instances join, and client is the product's client for it.
 	kubernetes *kubesim.Cluster
-	client     kube.Cluster
+	client     kubeclient.Cluster
 	// admit, if set, is called before each request to Kubernetes. Its error fails the request.
 	admit func(*http.Request) error
 	// drainsItself is set if the node termination handler drains the nodes.
@@ -97,7 +98,7 @@ func newWorld(t *testing.T) *world {
 	w := &world{now: noon, zones: map[string]*zoneState{}, goodVersions: map[string]bool{"1": true, "2": true}, leader: "c", backups: map[string]time.Time{}, changesLeft: -1}
 	clock := func() time.Time { return w.now }
 	w.kubernetes = kubesim.New(kubesim.Config{Now: clock, PodShutdown: 24 * time.Hour, NoCoreDNS: true}) // no test outlasts an evicted pod
-	w.client = kube.New(kubesim.NewClientset(http.HandlerFunc(w.serveKubernetes)), clock)
+	w.client = kubeclient.New(kubesim.NewClientset(http.HandlerFunc(w.serveKubernetes)), clock)
 
 	var resources []topology.Resource
 	for _, l := range zoneLetters {
@@ -228,10 +229,10 @@ func (w *world) DescribeState(context.Context, string) (string, time.Time, error
 	return "terminated", time.Time{}, nil
 }
 
-func (w *world) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
-	var reports []etcdclient.Report
+func (w *world) Observe(_ context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
+	var reports []etcdstatus.Report
 	for _, c := range clusters {
-		r := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Unresponsive: map[string]bool{}, Listed: zoneLetters}
+		r := etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Unresponsive: map[string]bool{}, Listed: zoneLetters}
 		for _, m := range c.Members {
 			member := topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: topology.MemberHealthy}
 			if !w.isUp(m.Name) {
@@ -283,9 +284,9 @@ func (w *world) mutateKubernetes(call func() error) error {
 	return callErr
 }
 
-func (w *world) DrainNode(ctx context.Context, _ topology.Ref, node kube.Node) (progress kube.Progress, err error) {
+func (w *world) DrainNode(ctx context.Context, _ topology.Ref, node kube.Node) (progress kubeclient.Progress, err error) {
 	err = w.mutateKubernetes(func() (err error) {
-		progress, err = w.client.Drain(ctx, node, kube.DrainOptions{})
+		progress, err = w.client.Drain(ctx, node, kubeclient.DrainOptions{})
 		return err
 	})
 	return progress, err
@@ -299,7 +300,7 @@ func (w *world) Uncordon(ctx context.Context, node kube.Node) error {
 	return w.mutateKubernetes(func() error { return w.client.Uncordon(ctx, node) })
 }
 
-func (w *world) TransferLeadership(_ context.Context, _ etcdclient.Cluster, member string, _ int) error {
+func (w *world) TransferLeadership(_ context.Context, _ etcdstatus.Cluster, member string, _ int) error {
 	return w.mutate(func() {
 		if i := slices.IndexFunc(zoneLetters, func(l string) bool { return l != member && w.isUp(l) }); member == w.leader && i >= 0 {
 			w.leader = zoneLetters[i]

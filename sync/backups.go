@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/backups"
@@ -138,7 +138,7 @@ func (s *Service) verifyBackups(ctx context.Context, cluster desired.Cluster) (b
 
 // summarizeBackupError returns the report and the UI row for a cluster whose backups cannot be read.
 func summarizeBackupError(err error) (backupReport, []web.Backup) {
-	why := condition.Of(condition.BackupsUnknown, "why", awsapi.Explain(err))
+	why := condition.Of(condition.BackupsUnknown, "why", awscall.Explain(err))
 	report := backupReport{result: string(backups.Failed), problem: why}
 	return report, []web.Backup{{Etcd: "all", Problem: why.String()}}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
@@ -84,7 +84,7 @@ func (s *Service) isHandedBack(ctx context.Context, c desired.Cluster) bool {
 
 	settings, _, err := records.AcceptedSettings(ctx, store)
 	if err != nil {
-		return awsapi.Code(err) == "NoSuchBucket"
+		return awscall.Code(err) == "NoSuchBucket"
 	}
 	if settings.Digest == "" {
 		return true

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/preflight"
@@ -550,7 +551,7 @@ type fakeAWS struct {
 func (b *fakeAWS) Planner(_ context.Context, c desired.Cluster) (planning.Planner, error) {
 	return planning.Planner{
 		Now: time.Now, Kops: sketchtest.New(b.t), Store: b.ClusterStore,
-		Observe: func(_ context.Context, scope actual.Scope) (actual.State, error) {
+		Observe: func(_ context.Context, scope discovery.Scope) (actual.State, error) {
 			state, err := b.cluster(c.Name).observe()
 			state.Bindings, state.Facts.AMIs = topology.Bindings{}, map[string]actual.AMI{"ami-1": {Exists: true}}
 			for _, name := range scope.Images {

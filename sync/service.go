@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/access"
@@ -124,7 +125,7 @@ func (s *Service) logWrite(request awsapi.RequestOutcome) {
 
 	attrs := []any{"service", request.Service, "operation", request.Operation, "resource", write.Resource, "requestID", write.RequestID}
 	if write.Err != nil {
-		attrs = append(attrs, "error", cmp.Or(awsapi.Code(write.Err), "no response")) // AWS's message can quote the request
+		attrs = append(attrs, "error", cmp.Or(awscall.Code(write.Err), "no response")) // AWS's message can quote the request
 	}
 
 	if awsapi.IsOwnState(write.Resource) {

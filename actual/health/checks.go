@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -192,7 +192,7 @@ func (cp ControlPlane) checkEC2(node Node, status actual.StatusCheck) Check {
 func checkStatus(status actual.StatusCheck) Check {
 	switch {
 	case status.Err != nil:
-		return Check{Name: ec2Check, Reason: "its EC2 status checks cannot be read: " + awsapi.Explain(status.Err)}
+		return Check{Name: ec2Check, Reason: "its EC2 status checks cannot be read: " + awscall.Explain(status.Err)}
 	case status.Impaired:
 		return Check{Name: ec2Check, Result: CheckFailed, Reason: "EC2's status checks fail"}
 	}

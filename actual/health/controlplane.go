@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -18,7 +18,7 @@ type ControlPlane struct {
 	// Nodes has one entry for each of the observation's hosts.
 	Nodes []Node
 	// Etcd has the observation's reports. A member that does not answer is unknown here, unless other checks confirm its failure.
-	Etcd []etcdclient.Report
+	Etcd []etcdstatus.Report
 	// KubeError is why Kubernetes did not list the nodes.
 	KubeError string
 	// Rolling says how long each node may take to become ready, and whether a single one may have downtime.
@@ -52,7 +52,7 @@ func AssessControlPlane(seen actual.ControlPlane, rolling map[topology.Ref]topol
 	return cp
 }
 
-func cloneReports(reports []etcdclient.Report) []etcdclient.Report {
+func cloneReports(reports []etcdstatus.Report) []etcdstatus.Report {
 	reports = slices.Clone(reports)
 	for i, r := range reports {
 		reports[i].Members = slices.Clone(r.Members)

@@ -5,21 +5,21 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
 // EtcdReport returns the probe report of an etcd cluster, or the zero Report.
-func (cp ControlPlane) EtcdReport(etcd string) etcdclient.Report {
-	if i := slices.IndexFunc(cp.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd }); i >= 0 {
+func (cp ControlPlane) EtcdReport(etcd string) etcdstatus.Report {
+	if i := slices.IndexFunc(cp.Etcd, func(r etcdstatus.Report) bool { return r.Name == etcd }); i >= 0 {
 		return cp.Etcd[i]
 	}
-	return etcdclient.Report{}
+	return etcdstatus.Report{}
 }
 
 // HasHealthyMember reports whether at least one etcd member was observed to be healthy.
 func (cp ControlPlane) HasHealthyMember() bool {
-	return slices.ContainsFunc(cp.Etcd, func(r etcdclient.Report) bool {
+	return slices.ContainsFunc(cp.Etcd, func(r etcdstatus.Report) bool {
 		return slices.ContainsFunc(r.Members, func(m topology.EtcdMember) bool { return m.Health == topology.MemberHealthy })
 	})
 }
@@ -53,7 +53,7 @@ func (cp ControlPlane) GroupOf(etcd, member string) topology.Ref {
 
 // BlocksAPI reports whether the etcd cluster has the NOSPACE alarm and Kubernetes depends on it. Kubernetes works without the
 // events cluster. Members still vote under the alarm, so it is no fault of any node.
-func BlocksAPI(r etcdclient.Report) bool { return len(r.NoSpace) > 0 && r.Name != "events" }
+func BlocksAPI(r etcdstatus.Report) bool { return len(r.NoSpace) > 0 && r.Name != "events" }
 
 // ReadOnly reports that the Kubernetes API rejects writes because etcd is out of space.
 func (cp ControlPlane) ReadOnly() bool { return slices.ContainsFunc(cp.Etcd, BlocksAPI) }
@@ -61,10 +61,10 @@ func (cp ControlPlane) ReadOnly() bool { return slices.ContainsFunc(cp.Etcd, Blo
 // EtcdUsage is how full one etcd cluster is.
 type EtcdUsage struct {
 	Name string
-	// Size is [etcdclient.Report.WorstSize].
-	etcdclient.Size
+	// Size is [etcdstatus.Report.WorstSize].
+	etcdstatus.Size
 	NoSpace bool
-	// Warning is set if the database file has reached [etcdclient.WarnPercent] of the quota.
+	// Warning is set if the database file has reached [etcdstatus.WarnPercent] of the quota.
 	Warning condition.Condition
 }
 
@@ -77,8 +77,8 @@ func (cp ControlPlane) EtcdUsage() []EtcdUsage {
 		}
 
 		usage := EtcdUsage{Name: report.Name, Size: report.WorstSize(), NoSpace: len(report.NoSpace) > 0}
-		if usage.Percent(usage.File) >= etcdclient.WarnPercent {
-			usage.Warning = condition.Of(condition.EtcdNearQuota, "etcd", report.Name, "percent", etcdclient.WarnPercent)
+		if usage.Percent(usage.File) >= etcdstatus.WarnPercent {
+			usage.Warning = condition.Of(condition.EtcdNearQuota, "etcd", report.Name, "percent", etcdstatus.WarnPercent)
 		}
 		all = append(all, usage)
 	}
@@ -87,7 +87,7 @@ func (cp ControlPlane) EtcdUsage() []EtcdUsage {
 
 // AdvisedQuota returns the quota in bytes to recommend. It doubles the current one, and repeats that until the data takes at
 // most two thirds of it.
-func AdvisedQuota(size etcdclient.Size) int64 {
+func AdvisedQuota(size etcdstatus.Size) int64 {
 	quota := 2 * size.Limit()
 	for quota < size.InUse*3/2 {
 		quota *= 2

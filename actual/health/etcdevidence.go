@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -67,7 +67,7 @@ func (cp ControlPlane) summarizeAllEtcd() (all []etcdEvidence) {
 
 // summarizeEtcd counts the healthy and down voters of an etcd cluster. A member of unknown health counts as down only if its
 // volume is not attached.
-func (cp ControlPlane) summarizeEtcd(report etcdclient.Report) etcdEvidence {
+func (cp ControlPlane) summarizeEtcd(report etcdstatus.Report) etcdEvidence {
 	etcd := etcdEvidence{
 		Quorum:        Quorum{Name: report.Name},
 		HasLeader:     report.ClusterID != 0,

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -41,7 +41,7 @@ func (a *assessment) isEtcdUpgradeOverdue() bool {
 //
 // A node of a newer kops runs the new patch release as soon as it boots. etcd-manager still restarts its member to record that
 // version, but only once the leading etcd-manager has the release too (verifyEtcdVersion in its pkg/controller).
-func (cp ControlPlane) MayBeUpgrading(report etcdclient.Report) bool {
+func (cp ControlPlane) MayBeUpgrading(report etcdstatus.Report) bool {
 	if len(report.Versions) < 2 {
 		return false
 	}
@@ -71,9 +71,9 @@ func (cp ControlPlane) MayBeUpgrading(report etcdclient.Report) bool {
 	return hasChanged && !isOlderVersion(running, cp.WantedEtcdVersion)
 }
 
-// LeadsEtcdManager reports whether the node hosts the [etcdclient.Report.ManagerLeader] of an etcd cluster.
+// LeadsEtcdManager reports whether the node hosts the [etcdstatus.Report.ManagerLeader] of an etcd cluster.
 func (cp ControlPlane) LeadsEtcdManager(node Node) bool {
-	return slices.ContainsFunc(cp.Etcd, func(r etcdclient.Report) bool { return node.HostsMember(r.Name, r.ManagerLeader()) })
+	return slices.ContainsFunc(cp.Etcd, func(r etcdstatus.Report) bool { return node.HostsMember(r.Name, r.ManagerLeader()) })
 }
 
 // isOlderVersion compares two versions such as 3.6.12. It returns false if either is unknown.

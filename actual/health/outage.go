@@ -3,7 +3,7 @@ package health
 import (
 	"slices"
 
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -45,7 +45,7 @@ func (cp ControlPlane) FindOutage() Outage {
 }
 
 // HasQuorum reports whether an etcd cluster was seen with quorum.
-func (cp ControlPlane) HasQuorum(report etcdclient.Report) bool {
+func (cp ControlPlane) HasQuorum(report etcdstatus.Report) bool {
 	return cp.summarizeEtcd(report).hasQuorum()
 }
 

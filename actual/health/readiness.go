@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -243,7 +243,7 @@ func (cp ControlPlane) listSilentMembers(node Node) (silent []condition.Conditio
 }
 
 // memberHealthProblem returns the condition for an etcd member that is unhealthy, or whose health is unknown.
-func memberHealthProblem(report etcdclient.Report, member topology.EtcdMember) condition.Condition {
+func memberHealthProblem(report etcdstatus.Report, member topology.EtcdMember) condition.Condition {
 	why := report.Reasons[member.Name]
 	if why != "" {
 		why = ": " + why

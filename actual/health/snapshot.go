@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -85,7 +85,7 @@ func (cp ControlPlane) FindSnapshotSource(etcd string, leaving Node) (Member, bo
 }
 
 // hasCurrentData reports whether the named member is a voter, and is healthy or the only member.
-func hasCurrentData(report etcdclient.Report, name string) bool {
+func hasCurrentData(report etcdstatus.Report, name string) bool {
 	return slices.ContainsFunc(report.Members, func(member topology.EtcdMember) bool {
 		isUsable := member.Health == topology.MemberHealthy || len(report.Members) == 1
 		return member.Name == name && !member.Learner && isUsable

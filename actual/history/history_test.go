@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -113,7 +114,7 @@ func TestChangesListsSuccessfulWritesByOtherPrincipals(t *testing.T) {
 func TestLookupIsReadOnlyAndReportsDenial(t *testing.T) {
 	r := newRegion(t)
 	clients := r.clientsFor(t, "AKIDTEST")
-	if awsapi.IsMutating("LookupEvents") {
+	if awscall.IsMutating("LookupEvents") {
 		t.Error("IsMutating(LookupEvents) = true, want false")
 	}
 	if _, err := FromClients(clients).Changes(t.Context(), "vpc-1", noon); err != nil || r.MutatingCalls() > 0 {
@@ -124,7 +125,7 @@ func TestLookupIsReadOnlyAndReportsDenial(t *testing.T) {
 	if err == nil {
 		t.Fatal("Changes succeeded although LookupEvents is denied, want an error")
 	}
-	if action, denied := awsapi.DeniedAction(err); !denied || action != "cloudtrail:LookupEvents" {
+	if action, denied := awscall.DeniedAction(err); !denied || action != "cloudtrail:LookupEvents" {
 		t.Errorf("denied action = %q, want cloudtrail:LookupEvents; error: %v", action, err)
 	}
 }

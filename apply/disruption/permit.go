@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // An Issuer names the safety check that justifies a permit, the authorization for one disruption: an AWS call that can remove
@@ -82,16 +82,16 @@ func asWait(err error) error {
 	if failure, ok := errors.AsType[*condition.FailureError](err); ok {
 		return failure
 	}
-	return &condition.WaitError{Reason: awsapi.Reason(err), Idle: true}
+	return &condition.WaitError{Reason: awscall.Reason(err), Idle: true}
 }
 
 // Issue checks the pause and returns a permit. observedAt is when the issuer observed the cluster, by the local clock;
-// the permit expires [awsapi.PermitTTL] later. It returns a [*condition.WaitError] if a disruption in that phase must wait.
+// the permit expires [awscall.PermitTTL] later. It returns a [*condition.WaitError] if a disruption in that phase must wait.
 func (check PauseCheck) Issue(ctx context.Context, issuedBy Issuer, phase Phase, observedAt time.Time) (*Permit, error) {
 	if err := check.Allow(ctx, phase); err != nil {
 		return nil, err
 	}
-	return &Permit{issuer: issuedBy, expires: observedAt.Add(awsapi.PermitTTL)}, nil
+	return &Permit{issuer: issuedBy, expires: observedAt.Add(awscall.PermitTTL)}, nil
 }
 
 // A Permit allows one disruptive AWS call. The zero value and nil allow none.
@@ -101,11 +101,11 @@ type Permit struct {
 	used    atomic.Bool
 }
 
-// Redeem implements [awsapi.Permit]. It uses up the permit and returns its expiry time. It fails if the permit is nil, zero or
+// Redeem implements [awscall.Permit]. It uses up the permit and returns its expiry time. It fails if the permit is nil, zero or
 // already used.
 func (p *Permit) Redeem(_ context.Context, operation string) (time.Time, error) {
 	if p == nil || p.issuer == "" || p.used.Swap(true) {
-		return time.Time{}, &awsapi.NoPermitError{Operation: operation}
+		return time.Time{}, &awscall.NoPermitError{Operation: operation}
 	}
 	return p.expires, nil
 }
@@ -113,7 +113,7 @@ func (p *Permit) Redeem(_ context.Context, operation string) (time.Time, error) 
 // A Source issues a permit just before a disruptive call, or returns an error that explains why the call may not be made.
 type Source func(ctx context.Context) (*Permit, error)
 
-// Redeem implements [awsapi.Permit] with a new permit for each call.
+// Redeem implements [awscall.Permit] with a new permit for each call.
 func (issue Source) Redeem(ctx context.Context, operation string) (time.Time, error) {
 	permit, err := issue(ctx)
 	if err != nil {
@@ -124,5 +124,5 @@ func (issue Source) Redeem(ctx context.Context, operation string) (time.Time, er
 
 // WithPermits returns a context in which each disruptive call asks the source for a permit. Harmless calls do not.
 func WithPermits(ctx context.Context, source Source) context.Context {
-	return awsapi.WithPermit(ctx, source)
+	return awscall.WithPermit(ctx, source)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // fakeAWS describes one Auto Scaling group, and counts and refuses every other request.
@@ -100,9 +101,9 @@ func TestNoDisruptiveCallIsSentWithoutAValidPermit(t *testing.T) {
 	used.Redeem(t.Context(), "TerminateInstances")
 	invalid := map[string]context.Context{
 		"no permit":          t.Context(),
-		"a zero permit":      awsapi.WithPermit(t.Context(), new(disruption.Permit)),
-		"a used permit":      awsapi.WithPermit(t.Context(), used),
-		"a withdrawn permit": awsapi.WithoutPermit(awsapi.WithPermit(t.Context(), permitObservedAt(t, time.Now()))),
+		"a zero permit":      awscall.WithPermit(t.Context(), new(disruption.Permit)),
+		"a used permit":      awscall.WithPermit(t.Context(), used),
+		"a withdrawn permit": awscall.WithoutPermit(awscall.WithPermit(t.Context(), permitObservedAt(t, time.Now()))),
 	}
 	tested := map[string]bool{}
 	for _, client := range reflect.ValueOf(aws.clients(t)).Fields() {
@@ -117,20 +118,20 @@ func TestNoDisruptiveCallIsSentWithoutAValidPermit(t *testing.T) {
 			}
 			aws.sent = 0
 			for name, ctx := range invalid {
-				if err := callSDK(ctx, method, input); !isErrorType[*awsapi.NoPermitError](err) || aws.sent > 0 {
+				if err := callSDK(ctx, method, input); !isErrorType[*awscall.NoPermitError](err) || aws.sent > 0 {
 					t.Fatalf("%s with %s: sent %d requests, error %v; want none, and a NoPermitError", m.Name, name, aws.sent, err)
 				}
 			}
-			expired := awsapi.WithPermit(t.Context(), permitObservedAt(t, time.Now().Add(-awsapi.PermitTTL)))
-			if err := callSDK(expired, method, input); !isErrorType[*awsapi.ExpiredPermitError](err) || aws.sent > 0 {
+			expired := awscall.WithPermit(t.Context(), permitObservedAt(t, time.Now().Add(-awscall.PermitTTL)))
+			if err := callSDK(expired, method, input); !isErrorType[*awscall.ExpiredPermitError](err) || aws.sent > 0 {
 				t.Fatalf("%s with an expired permit: sent %d requests, error %v; want none, and an ExpiredPermitError", m.Name, aws.sent, err)
 			}
 			if awsapi.Classify(m.Name) == awsapi.Unclassified {
 				continue // some of these cannot be serialized from a zero input
 			}
-			fresh := awsapi.WithPermit(t.Context(), permitObservedAt(t, time.Now()))
+			fresh := awscall.WithPermit(t.Context(), permitObservedAt(t, time.Now()))
 			callSDK(fresh, method, input)
-			if err := callSDK(fresh, method, input); !isErrorType[*awsapi.NoPermitError](err) || aws.sent != 1 {
+			if err := callSDK(fresh, method, input); !isErrorType[*awscall.NoPermitError](err) || aws.sent != 1 {
 				t.Fatalf("%s twice with one fresh permit: sent %d requests, error %v; want one, and a NoPermitError", m.Name, aws.sent, err)
 			}
 		}
@@ -182,7 +183,7 @@ func TestGroupCallsAreClassifiedByTheirParametersAndTheGroup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			aws, input := &fakeAWS{group: c.group}, reflect.ValueOf(c.input)
 			method := reflect.ValueOf(aws.clients(t).AutoScaling).MethodByName(strings.TrimSuffix(input.Elem().Type().Name(), "Input"))
-			if err := callSDK(t.Context(), method, input); isErrorType[*awsapi.NoPermitError](err) == c.harmless || (aws.sent == 1) != c.harmless {
+			if err := callSDK(t.Context(), method, input); isErrorType[*awscall.NoPermitError](err) == c.harmless || (aws.sent == 1) != c.harmless {
 				t.Errorf("sent %d requests, error %v; want one request if the call is harmless, and otherwise a NoPermitError", aws.sent, err)
 			}
 		})

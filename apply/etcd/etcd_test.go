@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -19,13 +19,13 @@ const mib = 1 << 20
 
 // threeMembers returns a healthy etcd main with a quota of 100 MiB, whose leader is a.
 func threeMembers(fileMiB, usedMiB int64) (s health.ControlPlane) {
-	main := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: "main"}, Leader: "a", Sizes: map[string]etcdclient.Size{}}
+	main := etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: "main"}, Leader: "a", Sizes: map[string]etcdstatus.Size{}}
 	for _, name := range []string{"a", "b", "c"} {
 		main.Members = append(main.Members, topology.EtcdMember{Name: name, Zone: name, Health: topology.MemberHealthy})
-		main.Sizes[name] = etcdclient.Size{File: fileMiB * mib, InUse: usedMiB * mib, Quota: 100 * mib}
+		main.Sizes[name] = etcdstatus.Size{File: fileMiB * mib, InUse: usedMiB * mib, Quota: 100 * mib}
 		s.Nodes = append(s.Nodes, health.Node{Group: topology.Ref{Name: name}, Zone: name, Members: []health.Member{{Etcd: "main", Name: name}}})
 	}
-	s.Etcd = []etcdclient.Report{main}
+	s.Etcd = []etcdstatus.Report{main}
 	return s
 }
 

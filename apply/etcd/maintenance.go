@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -76,7 +76,7 @@ func Next(in Input, etcd string, done Progress) Task {
 	return defragmentNext(report, done, in.Policy.isDue, in.mayDefragment)
 }
 
-func compactHistory(report etcdclient.Report) Task {
+func compactHistory(report etcdstatus.Report) Task {
 	if report.Leader == "" {
 		return Task{Reason: condition.Of(condition.EtcdHealthUnknown, "etcd", report.Name, "members", "its members")}
 	}
@@ -85,9 +85,9 @@ func compactHistory(report etcdclient.Report) Task {
 
 // defragmentNext takes the members that are due one at a time, and the leader last. gate returns a reason to wait.
 func defragmentNext(
-	report etcdclient.Report,
+	report etcdstatus.Report,
 	done Progress,
-	isDue func(etcdclient.Size) bool,
+	isDue func(etcdstatus.Size) bool,
 	gate func(etcd, member string) condition.Condition,
 ) Task {
 	member := nextToDefragment(report, func(name string) bool {
@@ -115,7 +115,7 @@ func defragmentNext(
 }
 
 // nextToDefragment returns the first follower that is due, or else the leader if it is due, or else "".
-func nextToDefragment(report etcdclient.Report, isDue func(member string) bool) string {
+func nextToDefragment(report etcdstatus.Report, isDue func(member string) bool) string {
 	dueLeader := ""
 	for _, member := range report.Members {
 		if !isDue(member.Name) {

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -56,7 +56,7 @@ func AdmitReplacement(plan diff.Plan, current health.ControlPlane, group topolog
 }
 
 // minVolumeGiB returns the size of the smallest volume that can hold a member of the etcd cluster.
-func minVolumeGiB(report etcdclient.Report) int64 {
+func minVolumeGiB(report etcdstatus.Report) int64 {
 	var largest int64
 	for _, size := range report.Sizes {
 		largest = max(largest, size.File)

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -43,7 +43,7 @@ func repairNoSpace(in Input, etcd string, done Progress) Task {
 const freedPercent = 50
 
 // reclaimSpace compacts the etcd cluster, and then defragments the members that would shrink.
-func reclaimSpace(in Input, report etcdclient.Report, done Progress, raisesQuota bool) Task {
+func reclaimSpace(in Input, report etcdstatus.Report, done Progress, raisesQuota bool) Task {
 	if done.Obstacle.IsSet() {
 		return Task{Reason: done.Obstacle}
 	}
@@ -88,10 +88,10 @@ func (in Input) awaitRoute() condition.Condition {
 //   - otherwise [condition.EtcdFull], with the quota to commit.
 //
 // History that is not compacted yet counts as data.
-func (p MaintenancePolicy) DiagnoseNoSpace(report etcdclient.Report) condition.Condition {
+func (p MaintenancePolicy) DiagnoseNoSpace(report etcdstatus.Report) condition.Condition {
 	report = p.withQuotas(report)
 	size := report.WorstSize()
-	wanted := etcdclient.Size{Quota: p.wantedQuota(report.Name)}
+	wanted := etcdstatus.Size{Quota: p.wantedQuota(report.Name)}
 	for _, member := range report.Sizes {
 		if !isWorthDefragmenting(member) {
 			size.InUse = max(size.InUse, member.File)
@@ -100,9 +100,9 @@ func (p MaintenancePolicy) DiagnoseNoSpace(report etcdclient.Report) condition.C
 
 	raisesQuota := len(report.Sizes) > 0 && wanted.Quota > size.Quota
 	switch {
-	case raisesQuota && wanted.Percent(size.InUse) < etcdclient.FullPercent:
+	case raisesQuota && wanted.Percent(size.InUse) < etcdstatus.FullPercent:
 		return condition.Of(condition.EtcdQuotaPending, "etcd", report.Name, "quota", printable.Bytes(wanted.Quota))
-	case size.Percent(size.InUse) < etcdclient.FullPercent:
+	case size.Percent(size.InUse) < etcdstatus.FullPercent:
 		return condition.Of(condition.EtcdNoSpace, "etcd", report.Name)
 	}
 	return condition.Of(condition.EtcdFull,
@@ -114,7 +114,7 @@ func (p MaintenancePolicy) DiagnoseNoSpace(report etcdclient.Report) condition.C
 }
 
 // isWorthDefragmenting reports whether a defragmentation would free at least 2% of the file, and at least minDefragGain.
-func isWorthDefragmenting(s etcdclient.Size) bool { return s.Free() >= max(minDefragGain, s.File/50) }
+func isWorthDefragmenting(s etcdstatus.Size) bool { return s.Free() >= max(minDefragGain, s.File/50) }
 
 // mayDefragmentFull returns why a defragmentation under NOSPACE must wait, or the zero condition. It checks only etcd, because
 // the alarm itself can keep nodes from being ready. A healthy cluster that is too small to spare a member may go ahead: it
@@ -137,10 +137,10 @@ func (in Input) mayDefragmentFull(etcd, member string) condition.Condition {
 
 // allMembersHaveSpace reports whether no member would raise NOSPACE again with the next write. A member of unknown health might.
 // One that is known to be down applies no writes.
-func allMembersHaveSpace(report etcdclient.Report) bool {
+func allMembersHaveSpace(report etcdstatus.Report) bool {
 	return !slices.ContainsFunc(report.Members, func(member topology.EtcdMember) bool {
 		size := report.Sizes[member.Name]
-		return member.Health == topology.MemberUnknown || size.Percent(size.File) >= etcdclient.FullPercent
+		return member.Health == topology.MemberUnknown || size.Percent(size.File) >= etcdstatus.FullPercent
 	})
 }
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // A MaintenancePolicy says which routine maintenance a run may do. The zero value allows none. NOSPACE is repaired regardless.
@@ -16,7 +16,7 @@ type MaintenancePolicy struct {
 	Scheduled bool
 	// Hold is why no routine defragmentation may start, such as a closed maintenance window.
 	Hold condition.Condition
-	// Quotas are the quotas from the manifests in bytes, by etcd cluster. A missing entry means [etcdclient.DefaultQuota].
+	// Quotas are the quotas from the manifests in bytes, by etcd cluster. A missing entry means [etcdstatus.DefaultQuota].
 	Quotas map[string]int64
 	// Compacted is how many bytes were in use after the last compaction, by etcd cluster, where that is known.
 	Compacted map[string]int64
@@ -28,8 +28,8 @@ const compactAgainPercent = 3
 
 // needsCompaction reports whether an etcd cluster needs a routine compaction. kube-apiserver compacts every five minutes, so this
 // is only for churn that would fill the quota before it does.
-func (p MaintenancePolicy) needsCompaction(etcd string, size etcdclient.Size) bool {
-	isNearlyFull := size.Percent(size.InUse) >= etcdclient.WarnPercent
+func (p MaintenancePolicy) needsCompaction(etcd string, size etcdstatus.Size) bool {
+	isNearlyFull := size.Percent(size.InUse) >= etcdstatus.WarnPercent
 	hasGrown := size.Percent(size.InUse-p.Compacted[etcd]) >= compactAgainPercent
 	return p.Threshold > 0 && isNearlyFull && hasGrown
 }
@@ -39,7 +39,7 @@ func (p MaintenancePolicy) needsCompaction(etcd string, size etcdclient.Size) bo
 const minDefragGain = 256 << 10
 
 // isDue reports whether a member needs a routine defragmentation. etcd reuses free pages, so a few are not worth an outage.
-func (p MaintenancePolicy) isDue(size etcdclient.Size) bool {
+func (p MaintenancePolicy) isDue(size etcdstatus.Size) bool {
 	if size.Free() < minDefragGain {
 		return false
 	}
@@ -55,8 +55,8 @@ func (p MaintenancePolicy) isDue(size etcdclient.Size) bool {
 }
 
 // withQuotas returns a copy of the report in which members that did not report a quota have the one from the manifests.
-func (p MaintenancePolicy) withQuotas(report etcdclient.Report) etcdclient.Report {
-	sizes := map[string]etcdclient.Size{}
+func (p MaintenancePolicy) withQuotas(report etcdstatus.Report) etcdstatus.Report {
+	sizes := map[string]etcdstatus.Size{}
 	for name, size := range report.Sizes {
 		size.Quota = cmp.Or(size.Quota, p.wantedQuota(report.Name))
 		sizes[name] = size
@@ -67,5 +67,5 @@ func (p MaintenancePolicy) withQuotas(report etcdclient.Report) etcdclient.Repor
 
 // wantedQuota returns the quota in bytes that the manifests set for an etcd cluster, or the default.
 func (p MaintenancePolicy) wantedQuota(etcd string) int64 {
-	return cmp.Or(p.Quotas[etcd], etcdclient.DefaultQuota)
+	return cmp.Or(p.Quotas[etcd], etcdstatus.DefaultQuota)
 }

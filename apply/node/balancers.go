@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/disruption"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -80,7 +80,7 @@ func (r *Remover) registerWorker(ctx context.Context, instance string, balancers
 	return nil
 }
 
-func isDenied(err error) bool { return awsapi.Code(err) == "AccessDenied" }
+func isDenied(err error) bool { return awscall.Code(err) == "AccessDenied" }
 
 func sortedRefs[V any](byRef map[topology.Ref]V) []topology.Ref {
 	return topology.SortRefs(slices.Collect(maps.Keys(byRef)))

@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -16,7 +17,7 @@ type Calls interface {
 	Register(ctx context.Context, balancer topology.Ref, instance string) error
 	// DrainNode evicts the pods that can be evicted now, and returns what remains. Uncordon undoes the drain and returns the node
 	// to service.
-	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error)
+	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kubeclient.Progress, error)
 	Uncordon(ctx context.Context, node kube.Node) error
 	// PostponeDrain is Uncordon for a node that could not be drained. It also records that on the node.
 	PostponeDrain(ctx context.Context, node kube.Node) error
@@ -45,7 +46,7 @@ func (c calls) Register(ctx context.Context, balancer topology.Ref, instance str
 	return c.remover.cfg.Resources.Balancers.Register(ctx, balancer, instance)
 }
 
-func (c calls) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
+func (c calls) DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kubeclient.Progress, error) {
 	return c.remover.drainNode(ctx, group, node, kube.KeptPods{})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -130,7 +131,7 @@ func (c cloud) completeHook(ctx context.Context, group, hook, instance string) e
 		InstanceId:            &instance,
 		LifecycleActionResult: aws.String("CONTINUE"),
 	})
-	if awsapi.Code(err) == "ValidationError" && strings.Contains(awsapi.Message(err), "No active Lifecycle Action") {
+	if awscall.Code(err) == "ValidationError" && strings.Contains(awscall.Message(err), "No active Lifecycle Action") {
 		return nil // another handler has completed the hook, or it has timed out
 	}
 	return resource.WaitIfBusy(err, resource.GroupBusy)
@@ -150,7 +151,7 @@ func (c cloud) deregister(ctx context.Context, kind topology.Kind, id, instance 
 			Targets:        []elbtypes.TargetDescription{{Id: &instance}},
 		})
 	}
-	if awsapi.Code(err) == "InvalidInstance" {
+	if awscall.Code(err) == "InvalidInstance" {
 		return nil // the instance has already left the Classic load balancer
 	}
 	return resource.WaitIfBusy(err, resource.BalancerBusy)

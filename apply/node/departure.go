@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -54,7 +54,7 @@ func (r *removal) awaitDeparture(ctx context.Context, w worker) condition.Condit
 	case isDenied(err):
 		waits = append(waits, waitUpTo(postDrainDelay, "Quorate may not read the load balancers of Services, so it waits "+delay+" as kops does"))
 	case err != nil:
-		waits = append(waits, waitUpTo(deregistrationLimit, "cannot read the load balancers of Services: "+awsapi.Explain(err)))
+		waits = append(waits, waitUpTo(deregistrationLimit, "cannot read the load balancers of Services: "+awscall.Explain(err)))
 	default:
 		waits = append(waits, waitUpTo(postDrainDelay, "Quorate waits "+delay+" after a drain, as kops does"))
 	}

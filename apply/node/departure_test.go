@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -82,7 +83,7 @@ func TestADrainedWorkerEndsAfterItHasLeftTheBalancersOfServices(t *testing.T) {
 			wait := work.awaitDeparture(t.Context(), worker{
 				Instance: pace.Instance{ID: "i-1"},
 				node:     kube.Node{Ready: !tc.isDead},
-				progress: kube.Progress{DrainedAt: now.Add(-tc.drainedFor)},
+				progress: kubeclient.Progress{DrainedAt: now.Add(-tc.drainedFor)},
 			})
 
 			if wait.IsSet() != (tc.wantWait != "") || !strings.Contains(wait.String(), tc.wantWait) {

@@ -8,12 +8,13 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
 // drainWorkers advances the drains of some workers of a group, and returns what is left of each, by instance ID. As in kops, no pod is
 // evicted before its instance has left the load balancers of the group.
-func (r *Remover) drainWorkers(ctx context.Context, group topology.Ref, workers []worker) (map[string]kube.Progress, error) {
+func (r *Remover) drainWorkers(ctx context.Context, group topology.Ref, workers []worker) (map[string]kubeclient.Progress, error) {
 	for _, w := range workers {
 		r.keepCordoned.add(w.ID)
 	}
@@ -23,12 +24,12 @@ func (r *Remover) drainWorkers(ctx context.Context, group topology.Ref, workers 
 		return nil, err
 	}
 
-	drains := map[string]kube.Progress{}
+	drains := map[string]kubeclient.Progress{}
 	var evicting []worker
 	for i, w := range workers {
 		isForced := r.hasDrainedFor(w.node, r.in.Rolling[group].ForceAfter)
 		if connected[i] != "" && !isForced {
-			drains[w.ID] = r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: connected[i]})
+			drains[w.ID] = r.flagOverdueDrain(group, w.node, kubeclient.Progress{Balancer: connected[i]})
 		} else {
 			evicting = append(evicting, w)
 		}
@@ -45,7 +46,7 @@ func (r *Remover) drainWorkers(ctx context.Context, group topology.Ref, workers 
 }
 
 // evictFrom evicts the pods that may leave the workers now, and returns what is left on each. The first ones get the waves first.
-func (r *Remover) evictFrom(ctx context.Context, group topology.Ref, workers []worker) ([]kube.Progress, error) {
+func (r *Remover) evictFrom(ctx context.Context, group topology.Ref, workers []worker) ([]kubeclient.Progress, error) {
 	keep := make([]kube.KeptPods, len(workers))
 	for i, w := range workers {
 		if !w.node.Ready || w.node.Stale {
@@ -57,7 +58,7 @@ func (r *Remover) evictFrom(ctx context.Context, group topology.Ref, workers []w
 		keep[i] = askEvictions(r.cfg.Recorder, func(e *rollout.Evictions) kube.KeptPods { return e.ClaimPods(w.ID) })
 	}
 
-	left := make([]kube.Progress, len(workers))
+	left := make([]kubeclient.Progress, len(workers))
 	err := forEach(workers, func(i int, w worker) (err error) {
 		left[i], err = r.drainNode(ctx, group, w.node, keep[i])
 		if err != nil {
@@ -80,10 +81,10 @@ func (r *Remover) evictFrom(ctx context.Context, group topology.Ref, workers []w
 }
 
 // drainNode advances the drain of a node of any role, and returns what is left.
-func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep kube.KeptPods) (kube.Progress, error) {
+func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node, keep kube.KeptPods) (kubeclient.Progress, error) {
 	r.keepCordoned.add(node.Instance)
 	settings := r.in.Rolling[group]
-	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{
+	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kubeclient.DrainOptions{
 		Unmanaged:  settings.Unmanaged,
 		ForceAfter: settings.ForceAfter,
 		Keep:       keep,
@@ -93,14 +94,14 @@ func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.N
 	// Even a drain that has failed partway can show that it is overdue.
 	progress = r.flagOverdueDrain(group, node, progress)
 	if err != nil {
-		return kube.Progress{}, err
+		return kubeclient.Progress{}, err
 	}
 	return progress, nil
 }
 
 // flagOverdueDrain records the group as overdue if the drain has stalled. It then sets progress.Overdue if an operator must act,
 // and otherwise the time by which the drain ends.
-func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
+func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kubeclient.Progress) kubeclient.Progress {
 	if progress.IsDrained() || !r.hasDrainStalled(group, node) || r.awaitsItsWave(node, progress) {
 		return progress
 	}
@@ -119,7 +120,7 @@ func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress 
 
 // awaitsItsWave reports whether a drain only waits for workloads that are within their time limit. The nodes of a batch share the
 // waves, so one of them can stand still for long while all is well.
-func (r *Remover) awaitsItsWave(node kube.Node, progress kube.Progress) bool {
+func (r *Remover) awaitsItsWave(node kube.Node, progress kubeclient.Progress) bool {
 	if len(progress.Kept.LaterWaves) == 0 || len(progress.Blocked)+len(progress.Lingering) > 0 {
 		return false
 	}

@@ -15,6 +15,7 @@ import (
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/resource"
@@ -22,6 +23,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -47,10 +49,10 @@ func (w *fakeWorker) Uncordon(context.Context, kube.Node) error {
 	return nil
 }
 
-func (w *fakeWorker) Drain(context.Context, kube.Node, kube.DrainOptions) (kube.Progress, error) {
+func (w *fakeWorker) Drain(context.Context, kube.Node, kubeclient.DrainOptions) (kubeclient.Progress, error) {
 	w.cordoned = true
 	w.evicted = true
-	return kube.Progress{}, nil
+	return kubeclient.Progress{}, nil
 }
 
 func (w *fakeWorker) Do(req *http.Request) (*http.Response, error) {
@@ -83,7 +85,7 @@ func (w *fakeWorker) newRemover(have topology.Topology) *Remover {
 		Clients:    clients,
 		Resources:  resource.New(resource.Config{Clients: clients, Now: time.Now}),
 		Kubernetes: w,
-		Reader:     actual.AWSReader{Clients: clients},
+		Reader:     discovery.AWSReader{Clients: clients},
 		Now:        time.Now,
 	}, input.Cluster{Observation: actual.Observation{State: actual.State{Topology: have}}})
 }
@@ -137,16 +139,16 @@ func TestAWorkerThatStaysRejoinsItsTargetGroup(t *testing.T) {
 func TestOnlyALastingRefusalPostponesADrain(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	r := &Remover{cfg: Config{Now: func() time.Time { return now }}}
-	refused := []kube.BlockedPod{{Pod: "shop/web"}}
+	refused := []kubeclient.BlockedPod{{Pod: "shop/web"}}
 	for name, c := range map[string]struct {
-		progress           kube.Progress
+		progress           kubeclient.Progress
 		after              time.Duration
 		postponed, overdue bool
 	}{
-		"a budget spaces evictions out": {progress: kube.Progress{Blocked: refused}, after: time.Minute},
-		"it refuses for an hour":        {progress: kube.Progress{Blocked: refused}, after: time.Hour, postponed: true, overdue: true},
-		"it can never allow one":        {progress: kube.Progress{Blocked: refused, BlockedForever: true}, postponed: true},
-		"a long grace period":           {progress: kube.Progress{Terminating: []string{"shop/queue"}}, after: time.Hour},
+		"a budget spaces evictions out": {progress: kubeclient.Progress{Blocked: refused}, after: time.Minute},
+		"it refuses for an hour":        {progress: kubeclient.Progress{Blocked: refused}, after: time.Hour, postponed: true, overdue: true},
+		"it can never allow one":        {progress: kubeclient.Progress{Blocked: refused, BlockedForever: true}, postponed: true},
+		"a long grace period":           {progress: kubeclient.Progress{Terminating: []string{"shop/queue"}}, after: time.Hour},
 	} {
 		w := worker{node: kube.Node{Draining: now.Add(-c.after)}, progress: c.progress}
 		postponed := r.isBlocked(topology.Ref{}, w)

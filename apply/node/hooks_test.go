@@ -15,17 +15,18 @@ import (
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
 // fakeDrainer returns the same result for every drain.
 type fakeDrainer struct {
 	Kubernetes
-	left kube.Progress
+	left kubeclient.Progress
 	err  error
 }
 
-func (d fakeDrainer) Drain(context.Context, kube.Node, kube.DrainOptions) (kube.Progress, error) {
+func (d fakeDrainer) Drain(context.Context, kube.Node, kubeclient.DrainOptions) (kubeclient.Progress, error) {
 	return d.left, d.err
 }
 
@@ -60,7 +61,7 @@ func TestATerminationHookIsCompletedOnlyForAnInstanceThatQuorateDrained(t *testi
 		"it is drained":              {"Terminating:Wait", draining, fakeDrainer{}, []string{"drain i-1"}},
 		"it is not at the hook yet":  {"Terminating", draining, fakeDrainer{}, nil},
 		"Quorate did not drain it":   {"Terminating:Wait", map[string]kube.Node{"i-1": {}}, fakeDrainer{}, nil},
-		"a pod is left":              {"Terminating:Wait", draining, fakeDrainer{left: kube.Progress{Terminating: []string{"shop/web"}}}, nil},
+		"a pod is left":              {"Terminating:Wait", draining, fakeDrainer{left: kubeclient.Progress{Terminating: []string{"shop/web"}}}, nil},
 		"its pods cannot be listed":  {"Terminating:Wait", draining, fakeDrainer{err: errors.New("refused")}, nil},
 		"Kubernetes does not answer": {"Terminating:Wait", nil, fakeDrainer{}, nil},
 	} {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -22,7 +22,7 @@ import (
 type Leadership interface {
 	// TransferLeadership moves leadership away from the member, if it has it, to a healthy one that has caught up. attempt
 	// counts from 0, and each one tries another member.
-	TransferLeadership(ctx context.Context, cluster etcdclient.Cluster, member string, attempt int) error
+	TransferLeadership(ctx context.Context, cluster etcdstatus.Cluster, member string, attempt int) error
 }
 
 // transferBackoff is the wait after the first attempt to transfer leadership. It doubles with each further attempt.

@@ -10,9 +10,11 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -22,7 +24,7 @@ type worker struct {
 	node          kube.Node
 	hasNode       bool // Kubernetes has a node for the instance
 	drainAdvanced bool // this reconcile has advanced the drain, and progress is the result
-	progress      kube.Progress
+	progress      kubeclient.Progress
 	observedAt    time.Time // when its group was read; AWS calls that remove it must follow within seconds
 	// balancers are the load balancers of its group, with their IDs. A detached instance has none.
 	balancers topology.Bindings
@@ -90,7 +92,7 @@ func (r *Remover) observeWorkers(
 	group topology.InstanceGroup,
 	isOld func(topology.Instance) bool,
 	nodes map[string]kube.Node,
-	drains map[string]kube.Progress,
+	drains map[string]kubeclient.Progress,
 ) (state pace.Group, workers []worker, err error) {
 	if pool, isPool := group.(topology.NodePool); isPool {
 		state, workers = r.observePool(pool, isOld, nodes, drains)
@@ -104,7 +106,7 @@ func (r *Remover) observeWorkers(
 		return pace.Group{}, nil, fmt.Errorf("observe the group's instances: %w", err)
 	}
 
-	surge := actual.SurgeOf(live)
+	surge := discovery.SurgeOf(live)
 	state.Desired = max(surge.Size, r.in.Limits.Groups[group.Ref()].Capacity)
 	state.Raised = surge.Count
 	state.Settings = r.in.Rolling[group.Ref()]
@@ -121,7 +123,7 @@ func (r *Remover) observeWorkers(
 
 	if len(drains) == 0 { // only on the first observation; advanceDrains observes a second time
 		ctx := r.WithPermits(ctx, disruption.Finish, time.Now)
-		if err := r.completeHooks(ctx, group.Ref(), actual.GroupOf(live), nodes); err != nil {
+		if err := r.completeHooks(ctx, group.Ref(), discovery.GroupOf(live), nodes); err != nil {
 			return pace.Group{}, nil, err
 		}
 	}
@@ -134,7 +136,7 @@ func (r *Remover) observePool(
 	pool topology.NodePool,
 	isOld func(topology.Instance) bool,
 	nodes map[string]kube.Node,
-	drains map[string]kube.Progress,
+	drains map[string]kubeclient.Progress,
 ) (state pace.Group, workers []worker) {
 	for _, observed := range topology.ActiveInstances(pool.Ref(), r.in.Instances) {
 		instance := pace.Instance{
@@ -163,7 +165,7 @@ func (r *Remover) observePool(
 }
 
 // withNode returns a worker with the state of its node and of its drain.
-func (r *Remover) withNode(w worker, observed topology.Instance, nodes map[string]kube.Node, drains map[string]kube.Progress) worker {
+func (r *Remover) withNode(w worker, observed topology.Instance, nodes map[string]kube.Node, drains map[string]kubeclient.Progress) worker {
 	if len(nodes) > 0 {
 		w.node, w.hasNode = nodes[observed.ID]
 		w.node.Stale = r.isStale(observed)

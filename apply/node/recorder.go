@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -71,7 +72,7 @@ func (r *Recorder) awaitRemoval(ctx context.Context, method func(*rollout.Remova
 }
 
 // explainKept returns why the drain of an instance keeps some of its pods, or the zero condition.
-func (r *Recorder) explainKept(instance string, progress kube.Progress) condition.Condition {
+func (r *Recorder) explainKept(instance string, progress kubeclient.Progress) condition.Condition {
 	return askEvictions(r, func(e *rollout.Evictions) condition.Condition { return e.ExplainKept(instance, progress.Kept.All()) })
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/apply/pace"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -305,7 +305,7 @@ func (r *removal) awaitEvictedPods(ctx context.Context, w worker) error {
 // rest on, so it reads the group again. If one of them has left it since, the rest is for the next reconcile to decide.
 func (r *removal) permitRemoval(ctx context.Context, workers []worker) (context.Context, error) {
 	observedAt := cmp.Or(r.rereadAt, workers[0].observedAt)
-	if time.Since(observedAt) > awsapi.PermitTTL/2 {
+	if time.Since(observedAt) > awscall.PermitTTL/2 {
 		observedAt = time.Now()
 		if err := r.requireMembers(ctx, workers); err != nil {
 			return nil, err

@@ -34,16 +34,17 @@ import (
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
-// Kubernetes drains nodes; [kube.Cluster] implements it.
+// Kubernetes drains nodes; [kubeclient.Cluster] implements it.
 type Kubernetes interface {
 	actual.NodeLister
 	// Cordon starts a drain without evicting any pod.
 	Cordon(ctx context.Context, node kube.Node) error
 	// Drain advances a drain, and returns what is left.
-	Drain(ctx context.Context, node kube.Node, options kube.DrainOptions) (kube.Progress, error)
+	Drain(ctx context.Context, node kube.Node, options kubeclient.DrainOptions) (kubeclient.Progress, error)
 	// RecordDrained returns when a drain was first found complete.
 	RecordDrained(ctx context.Context, node kube.Node) (time.Time, error)
 	// PostponeDrain uncordons a node that cannot be drained now, and marks it for a later attempt.
@@ -82,7 +83,7 @@ type Remover struct {
 	aws    cloud
 	groups resource.Groups
 
-	drainCache kube.DrainCache
+	drainCache kubeclient.DrainCache
 
 	// keepCordoned has the IDs of the instances that must stay cordoned.
 	keepCordoned syncSet

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/etcdstatus"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -35,7 +35,7 @@ type replacer struct {
 	backups actual.Snapshots
 	facts   Replacement
 	// drainProgress is the result of the last drain step, including the pods that could not be evicted.
-	drainProgress kube.Progress
+	drainProgress kubeclient.Progress
 	result        Result
 }
 
@@ -203,7 +203,7 @@ func (r *replacer) adjustFactsForRemoval() {
 	}
 
 	// While the CORRUPT alarm is raised etcd rejects writes, so no pod can be evicted.
-	if slices.ContainsFunc(r.status.Etcd, func(c etcdclient.Report) bool { return len(c.Corrupt) > 0 }) {
+	if slices.ContainsFunc(r.status.Etcd, func(c etcdstatus.Report) bool { return len(c.Corrupt) > 0 }) {
 		r.facts.Node.Ready = false
 	}
 }

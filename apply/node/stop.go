@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -60,7 +60,7 @@ func (r *Remover) DrainForStop(ctx context.Context, group topology.AutoScalingGr
 			continue
 		}
 
-		progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: true, DisableEviction: true})
+		progress, err := r.cfg.Kubernetes.Drain(ctx, node, kubeclient.DrainOptions{Unmanaged: true, DisableEviction: true})
 		if err != nil {
 			return fmt.Errorf("delete the pods of %s: %w", instance.ID, err)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
@@ -71,7 +71,7 @@ func (r *removal) raiseSizes(ctx context.Context, group topology.AutoScalingGrou
 	}
 
 	// The capacity that an autoscaler has canceled after a failed launch is no part of the surge.
-	surge := actual.SurgeOf(live)
+	surge := discovery.SurgeOf(live)
 	surge.At = r.cfg.Now()
 	surge.Size = max(surge.Size, r.in.Limits.Groups[group.Ref()].Capacity)
 	surge.Count += count
@@ -104,7 +104,7 @@ func (r *removal) endSurge(ctx context.Context, group topology.AutoScalingGroup,
 	}
 
 	// An autoscaler may have used the surge up since the decision.
-	if actual.SurgeOf(live).Count == 0 {
+	if discovery.SurgeOf(live).Count == 0 {
 		return r.aws.terminateInGroup(ctx, w.ID, keepCapacity)
 	}
 
@@ -176,14 +176,14 @@ func (r *Remover) cancelSurge(ctx context.Context, group topology.AutoScalingGro
 		return fmt.Errorf("count the group's instances: %w", err)
 	}
 
-	desired := int32(max(actual.SurgeOf(live).Size, len(resource.ActiveInstances(live))))
+	desired := int32(max(discovery.SurgeOf(live).Size, len(resource.ActiveInstances(live))))
 	if desired < aws.ToInt32(live.DesiredCapacity) {
 		if err := r.aws.resize(r.WithPermits(ctx, disruption.Finish, time.Now), group.Name, groupSizes{desired: &desired}); err != nil {
 			return fmt.Errorf("lower the desired capacity: %w", err)
 		}
 	}
 
-	if actual.GroupOf(before).Suspended {
+	if discovery.GroupOf(before).Suspended {
 		return nil // whoever has suspended them resumes them
 	}
 	return r.resumeLaunches(ctx, group.Name)
@@ -193,7 +193,7 @@ func (r *Remover) cancelSurge(ctx context.Context, group topology.AutoScalingGro
 // maximum size to return to.
 func (r *Remover) trimSurge(ctx context.Context, live asgtypes.AutoScalingGroup) error {
 	group := aws.ToString(live.AutoScalingGroupName)
-	left := actual.SurgeOf(live)
+	left := discovery.SurgeOf(live)
 
 	if needed := int32(max(left.Max, left.Size+left.Count)); needed < aws.ToInt32(live.MaxSize) {
 		if err := r.aws.resize(r.WithPermits(ctx, disruption.Finish, time.Now), group, groupSizes{maxSize: &needed}); err != nil {
@@ -204,7 +204,7 @@ func (r *Remover) trimSurge(ctx context.Context, live asgtypes.AutoScalingGroup)
 	switch {
 	case !left.IsSet():
 		return r.groups.Unmark(ctx, group, []string{topology.TagSurge})
-	case left != topology.ParseSurge(actual.GroupOf(live).Marks):
+	case left != topology.ParseSurge(discovery.GroupOf(live).Marks):
 		return r.groups.SetMark(ctx, group, topology.TagSurge, left.String())
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -19,7 +19,7 @@ const launchProcess = "Launch"
 // suspendLaunches suspends the group's Launch process. It tags the group first, so that a later reconcile knows to resume the
 // process. It does nothing if launches are already suspended, so it never takes over a user's suspension.
 func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScalingGroup) error {
-	if !r.in.Mode.AppliesPlan() || actual.GroupOf(live).Suspended {
+	if !r.in.Mode.AppliesPlan() || discovery.GroupOf(live).Suspended {
 		return nil
 	}
 

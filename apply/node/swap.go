@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -236,14 +236,14 @@ func (r *Remover) attachOrLaunch(ctx context.Context, group, spare string, desir
 	if refusal == nil {
 		return true, nil
 	}
-	if awsapi.Code(refusal) != "ValidationError" && !isDenied(refusal) {
+	if awscall.Code(refusal) != "ValidationError" && !isDenied(refusal) {
 		return false, resource.WaitIfBusy(refusal, resource.GroupBusy)
 	}
 
 	r.cfg.Log.Warn("a detached instance cannot return to its group",
 		"group", group,
 		"instance", spare,
-		"reason", awsapi.Explain(refusal),
+		"reason", awscall.Explain(refusal),
 	)
 	if err := r.aws.resize(ctx, group, groupSizes{desired: &desired}); err != nil {
 		return false, err

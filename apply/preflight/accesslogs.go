@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -33,7 +34,7 @@ func checkAccessLogs(ctx context.Context, clients awsapi.Clients, in Input, find
 	buckets := slices.Sorted(maps.Keys(users))
 	return checkConcurrently(ctx, buckets, findings, func(ctx context.Context, bucket string, findings *Findings) error {
 		region, err := awsapi.BucketRegion(ctx, clients.S3, bucket)
-		if awsapi.Code(err) == "NoSuchBucket" {
+		if awscall.Code(err) == "NoSuchBucket" {
 			findings.addProblem(users[bucket], condition.Of(condition.LogBucketMissing, "bucket", bucket, "region", in.Region))
 			return nil
 		}
@@ -72,7 +73,7 @@ func checkLogBucketPolicy(ctx context.Context, api *s3.Client, bucket string, fi
 // listBucketWriters returns the principals that a bucket's policy allows to write. There are none without a policy.
 func listBucketWriters(ctx context.Context, api *s3.Client, bucket string) ([]string, error) {
 	out, err := api.GetBucketPolicy(ctx, &s3.GetBucketPolicyInput{Bucket: &bucket})
-	if awsapi.Code(err) == "NoSuchBucketPolicy" {
+	if awscall.Code(err) == "NoSuchBucketPolicy" {
 		return nil, nil
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 )
 
@@ -53,7 +54,7 @@ func checkPermissions(ctx context.Context, clients awsapi.Clients, in Input, fin
 			findings.addProblem(sim.ref, condition.Of(condition.PermissionMissing,
 				"action", action,
 				"changes", printable.Count(sim.actions[action], "change needs", "changes need"),
-				"how", awsapi.AccessDeniedRemedy(action),
+				"how", awscall.AccessDeniedRemedy(action),
 			))
 		}
 	}

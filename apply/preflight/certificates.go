@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -41,7 +42,7 @@ func checkCertificates(ctx context.Context, clients awsapi.Clients, in Input, fi
 	arns := slices.Sorted(maps.Keys(users))
 	return checkConcurrently(ctx, arns, findings, func(ctx context.Context, arn string, findings *Findings) error {
 		out, err := clients.ACM.DescribeCertificate(ctx, &acm.DescribeCertificateInput{CertificateArn: &arn})
-		if awsapi.IsNotFound(err) {
+		if awscall.IsNotFound(err) {
 			findings.addProblem(users[arn], condition.Of(condition.ReferenceNotFound,
 				"kind", "certificate",
 				"id", arn,

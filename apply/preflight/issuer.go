@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -60,7 +61,7 @@ func canServePublicFiles(ctx context.Context, api *s3.Client, bucket string) (bo
 	}
 
 	out, err := api.GetBucketOwnershipControls(ctx, &s3.GetBucketOwnershipControlsInput{Bucket: &bucket}, inBucketRegion)
-	if awsapi.Code(err) == "OwnershipControlsNotFoundError" {
+	if awscall.Code(err) == "OwnershipControlsNotFoundError" {
 		return true, nil // an older bucket without ownership controls accepts ACLs
 	}
 	if err != nil {

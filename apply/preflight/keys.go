@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,7 +39,7 @@ func checkKeys(ctx context.Context, clients awsapi.Clients, in Input, findings *
 	keys := slices.Sorted(maps.Keys(users))
 	return checkConcurrently(ctx, keys, findings, func(ctx context.Context, key string, findings *Findings) error {
 		out, err := clients.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &key})
-		if awsapi.IsNotFound(err) {
+		if awscall.IsNotFound(err) {
 			findings.addProblem(users[key], condition.Of(condition.ReferenceNotFound,
 				"kind", "KMS key",
 				"id", key,

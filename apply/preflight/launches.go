@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/launchtemplate"
 	"github.com/quorate/quorate/topology"
 )
@@ -81,11 +82,11 @@ func (l launch) dryRun(ctx context.Context, api *ec2.Client, in Input, findings 
 	}
 
 	_, err = api.RunInstances(ctx, request, func(o *ec2.Options) { o.Retryer = noCapacityRetryer{Retryer: o.Retryer} })
-	if err == nil || awsapi.IsDryRunSuccess(err) {
+	if err == nil || awscall.IsDryRunSuccess(err) {
 		return nil
 	}
 
-	if action, denied := awsapi.DeniedAction(err); denied {
+	if action, denied := awscall.DeniedAction(err); denied {
 		l.reportDenial(in, action, err, findings)
 		return nil
 	}
@@ -99,7 +100,7 @@ func (l launch) dryRun(ctx context.Context, api *ec2.Client, in Input, findings 
 
 // reportDenial records that the dry run was not allowed to perform an action, if that says anything about the real launch.
 func (l launch) reportDenial(in Input, action string, err error, findings *Findings) {
-	if awsapi.IsDeniedByOrganizations(err) {
+	if awscall.IsDeniedByOrganizations(err) {
 		findings.addWarning("a service control policy denied %s in a dry run for an instance of %s; Auto Scaling may refuse its template",
 			action, l.group.Name)
 		return
@@ -114,7 +115,7 @@ func (l launch) reportDenial(in Input, action string, err error, findings *Findi
 	findings.addProblem(l.template.Ref(), condition.Of(condition.PermissionMissing,
 		"action", action,
 		"changes", "a dry run for an instance of "+l.group.Name+" needs",
-		"how", awsapi.AccessDeniedRemedy(action),
+		"how", awscall.AccessDeniedRemedy(action),
 	))
 }
 
@@ -133,13 +134,13 @@ func (l launch) reportRefusal(in Input, err error, findings *Findings) {
 		return change.Ref == subnet && change.touches("ipv6CIDR")
 	})
 	if isTemplateError(err) && !changesSubnetIPv6 {
-		findings.addProblem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
+		findings.addProblem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awscall.Explain(err)))
 		return
 	}
-	findings.addWarning("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
+	findings.addWarning("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awscall.Explain(err))
 }
 
-func lacksCapacity(err error) bool { return awsapi.Code(err) == "InsufficientInstanceCapacity" }
+func lacksCapacity(err error) bool { return awscall.Code(err) == "InsufficientInstanceCapacity" }
 
 // noCapacityRetryer does not retry a launch in a zone that is full or down. EC2 reports that as a server error, and the retries
 // would delay a restore by minutes.
@@ -155,12 +156,12 @@ func isClientError(err error) bool {
 	if !ok || api.ErrorFault() == smithy.FaultServer {
 		return false
 	}
-	return !awsapi.IsThrottled(err) && !awsapi.IsCredentialsError(err)
+	return !awscall.IsThrottled(err) && !awscall.IsCredentialsError(err)
 }
 
 // isReportedByOtherCheck reports whether another preflight check finds the same problem, and reports it with a remedy.
 func isReportedByOtherCheck(err error) bool {
-	code := awsapi.Code(err)
+	code := awscall.Code(err)
 	typeNotOffered := code == "Unsupported" && strings.Contains(err.Error(), "Availability Zone")
 	return typeNotOffered || code == "InvalidGroup.NotFound" || code == "InsufficientFreeAddressesInSubnet"
 }
@@ -168,15 +169,15 @@ func isReportedByOtherCheck(err error) bool {
 // isPropagationDelay reports whether the error is due to eventual consistency: EC2 does not yet know a resource that Quorate has
 // already found in AWS.
 func isPropagationDelay(err error) bool {
-	code := awsapi.Code(err)
-	return awsapi.IsIAMPropagating(err) || code == "InvalidSubnetID.NotFound" || code == "InvalidKeyPair.NotFound"
+	code := awscall.Code(err)
+	return awscall.IsIAMPropagating(err) || code == "InvalidSubnetID.NotFound" || code == "InvalidKeyPair.NotFound"
 }
 
 // isTemplateError reports whether only a change to the launch template can fix the error. Other errors, such as an exhausted
 // quota, may clear up when an instance is terminated.
 func isTemplateError(err error) bool {
 	return slices.ContainsFunc([]string{"Invalid", "Missing", "Unsupported", "OptInRequired"}, func(prefix string) bool {
-		return strings.HasPrefix(awsapi.Code(err), prefix)
+		return strings.HasPrefix(awscall.Code(err), prefix)
 	})
 }
 

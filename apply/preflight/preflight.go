@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -95,7 +96,7 @@ func Check(ctx context.Context, clients awsapi.Clients, in Input) (Findings, err
 	var findings Findings
 	err := checkConcurrently(ctx, checks, &findings, func(ctx context.Context, check check, findings *Findings) error {
 		if err := check.run(ctx, clients, in, findings); err != nil {
-			findings.addWarning("%s could not be checked beforehand: %s", check.what, awsapi.Explain(err))
+			findings.addWarning("%s could not be checked beforehand: %s", check.what, awscall.Explain(err))
 		}
 		return ctx.Err()
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -135,7 +135,7 @@ func (s simulations) dropExistingServiceRoles(ctx context.Context, api *iam.Clie
 		// Any other error, such as a denial of iam:GetRole, proves nothing. Most accounts have these roles, and a wrong problem would
 		// block the plan.
 		_, err := api.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String(path.Base(sim.arnSuffix))})
-		if !awsapi.IsNotFound(err) {
+		if !awscall.IsNotFound(err) {
 			delete(s, kind)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/quorum"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/testsize"
 	"github.com/quorate/quorate/topology"
@@ -26,7 +26,7 @@ func healthyStatus(zones ...string) (s observed) {
 	s.AWS = actual.Resources{Groups: map[string]actual.Group{}, Instances: map[string]actual.Instance{}, Volumes: map[topology.Ref]actual.Volume{}}
 	s.KubeNodes = actual.Nodes{HasAccess: true, ByInstance: map[string]kube.Node{}}
 	for _, etcd := range []string{"events", "main"} {
-		s.Reports = append(s.Reports, etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: etcd}})
+		s.Reports = append(s.Reports, etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: etcd}})
 	}
 	for i, zone := range zones {
 		name := string(rune('a' + i))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
@@ -14,7 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -34,7 +35,7 @@ func TestObserverIsReadOnlyAndReportsUnreachableMembersAsUnknown(t *testing.T) {
 	calls := 0
 	observer := actual.Observer{
 		Cluster: resource.TestCluster,
-		AWS:     actual.AWSReader{Clients: clients, Cluster: resource.TestCluster},
+		AWS:     discovery.AWSReader{Clients: clients, Cluster: resource.TestCluster},
 		Now:     func() time.Time { return resource.Moment.Add(time.Hour) },
 	}
 	in := input.Cluster{Target: input.Target{Want: w.Topology(t)}}
@@ -81,11 +82,11 @@ func TestObserverIsReadOnlyAndReportsUnreachableMembersAsUnknown(t *testing.T) {
 // healthyEtcd reports every member that has an address as healthy.
 type healthyEtcd struct{ calls *int }
 
-func (e healthyEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (e healthyEtcd) Observe(_ context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
 	*e.calls++
-	var reports []etcdclient.Report
+	var reports []etcdstatus.Report
 	for _, c := range clusters {
-		r := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
+		r := etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
 		for _, m := range c.Members {
 			member := topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: topology.MemberUnhealthy}
 			if m.Address.IsValid() {

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -190,7 +190,7 @@ func (g Groups) keepSurge(ctx context.Context, want topology.AutoScalingGroup) (
 		return 0, fmt.Errorf("read the group's sizes: %w", err)
 	}
 
-	surge := topology.ParseSurge(actual.GroupOf(live).Marks)
+	surge := topology.ParseSurge(discovery.GroupOf(live).Marks)
 	if !surge.IsSet() {
 		return want.Max, nil
 	}
@@ -200,7 +200,7 @@ func (g Groups) keepSurge(ctx context.Context, want topology.AutoScalingGroup) (
 		return 0, fmt.Errorf("record the new maximum size: %w", err)
 	}
 
-	left := actual.SurgeOf(live)
+	left := discovery.SurgeOf(live)
 	return max(want.Max, min(left.Size, want.Max)+left.Count), nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -182,7 +182,7 @@ func (b BootFiles) CorrectDrift(ctx context.Context, change diff.Change) error {
 		return fmt.Errorf("find the version that the group launches: %w", err)
 	}
 
-	version := b.ids().VersionNumber(want.LaunchTemplate, actual.GroupOf(live).Version)
+	version := b.ids().VersionNumber(want.LaunchTemplate, discovery.GroupOf(live).Version)
 	if err := b.archiveFiles(ctx, b.ids(), want, version); err != nil {
 		return err
 	}
@@ -196,7 +196,7 @@ func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup)
 	if err != nil {
 		return false, fmt.Errorf("find the version that the group launches: %w", err)
 	}
-	live := actual.GroupOf(described)
+	live := discovery.GroupOf(described)
 	if !live.UsesLaunchTemplate {
 		return false, nil
 	}

@@ -17,13 +17,14 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
@@ -50,8 +51,8 @@ func kopsNodes(subnet topology.Subnet, group topology.SecurityGroup, version str
 
 type noopEtcd struct{}
 
-func (noopEtcd) Observe(context.Context, []etcdclient.Cluster) []etcdclient.Report { return nil }
-func (noopEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
+func (noopEtcd) Observe(context.Context, []etcdstatus.Cluster) []etcdstatus.Report { return nil }
+func (noopEtcd) TransferLeadership(context.Context, etcdstatus.Cluster, string, int) error {
 	return nil
 }
 
@@ -245,14 +246,14 @@ func TestBlockedGroupSwitchesEarlyIfItsOldTemplateCannotJoin(t *testing.T) {
 func (w world) observe(t *testing.T, wanted topology.Topology) actual.State {
 	t.Helper()
 	clients := w.Clients()
-	state, err := actual.Observe(t.Context(), clients, actual.Scope{
+	state, err := discovery.Observe(t.Context(), clients, discovery.Scope{
 		Cluster: resource.TestCluster, Region: resource.TestRegion, Images: []string{resource.TestImage}, NamedInManifest: []topology.Ref{resource.ARole().Ref(), resource.AnInstanceProfile().Ref()},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	stores := kopsstore.NewBuckets(resource.TestRegion, func(context.Context, string) (awsapi.Clients, error) { return clients, nil })
-	if state, err = actual.ObserveStore(t.Context(), stores, resource.StateFolder, wanted, state); err != nil {
+	if state, err = discovery.ObserveStore(t.Context(), stores, resource.StateFolder, wanted, state); err != nil {
 		t.Fatal(err)
 	}
 	return state

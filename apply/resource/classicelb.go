@@ -10,7 +10,7 @@ import (
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/printable"
@@ -249,7 +249,7 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 		return fmt.Errorf("detach it from its groups: %w", err)
 	}
 
-	registered, err := actual.ReadClassicHealth(ctx, l.clients.ClassicELB, t.id)
+	registered, err := discovery.ReadClassicHealth(ctx, l.clients.ClassicELB, t.id)
 	if err != nil {
 		return err
 	}

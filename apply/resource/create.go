@@ -6,7 +6,7 @@ import (
 
 	"github.com/quorate/quorate/apply/creation"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -50,14 +50,14 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 		switch id := newIDs[ref]; {
 		case id != "":
 			c.creations.set(ref, entry.Renew(id, c.now()))
-		case awsapi.IsLostResponse(err):
+		case awscall.IsLostResponse(err):
 			c.creations.set(ref, entry)
 		default:
 			c.creations.set(ref, previous)
 		}
 	}
 
-	if logged && awsapi.IsAlreadyExists(err) {
+	if logged && awscall.IsAlreadyExists(err) {
 		return condition.WaitIdle(creation.NotVisibleUntil(ref, previous))
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	ebtypes "github.com/aws/aws-sdk-go-v2/service/eventbridge/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -66,7 +67,7 @@ func (r eventRules) updateTags(ctx context.Context, arn string, tags tagChange) 
 // checkNameAvailable returns an error if a rule with the desired name exists without the cluster's ownership tag.
 func (r eventRules) checkNameAvailable(ctx context.Context, want topology.EventRule) error {
 	rule, err := r.clients.EventBridge.DescribeRule(ctx, &eventbridge.DescribeRuleInput{Name: &want.Name})
-	if awsapi.IsNotFound(err) {
+	if awscall.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -172,7 +173,7 @@ func (g Groups) Unpin(ctx context.Context, group string) error {
 	}
 
 	_, err = g.api.UpdateAutoScalingGroup(ctx, setVersionInput(live, topology.LatestVersion))
-	if _, isDenied := awsapi.DeniedAction(err); isDenied || IsTemplateRefused(err) {
+	if _, isDenied := awscall.DeniedAction(err); isDenied || IsTemplateRefused(err) {
 		return nil // following $Latest is optional, and the group may be unable to launch it
 	}
 	return WaitIfBusy(err, GroupBusy)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -116,7 +116,7 @@ func (c *Client) describeVersion(ctx context.Context, template topology.Ref, ver
 		Versions:         []string{version},
 	})
 	switch {
-	case awsapi.Code(err) == "InvalidLaunchTemplateId.VersionNotFound":
+	case awscall.Code(err) == "InvalidLaunchTemplateId.VersionNotFound":
 		return ec2types.LaunchTemplateVersion{}, ErrNoWayBack
 	case err != nil:
 		return ec2types.LaunchTemplateVersion{}, fmt.Errorf("describe version %s: %w", version, err)

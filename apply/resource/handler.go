@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -171,7 +172,7 @@ func (h handler[T]) findOrCreate(ctx context.Context, t task[T]) (string, error)
 	if err == nil {
 		return id, nil
 	}
-	if h.adopt != nil && awsapi.IsAlreadyExists(err) {
+	if h.adopt != nil && awscall.IsAlreadyExists(err) {
 		return h.adopt(ctx, t, err)
 	}
 

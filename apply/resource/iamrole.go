@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -94,7 +95,7 @@ func (r iamRoles) setTrustPolicy(ctx context.Context, t task[topology.IAMRole]) 
 // awaitPrincipal turns an "invalid principal" error into a wait error if the role trusts the cluster's OIDC provider, which may
 // not have propagated yet. For any other role, the error means that the policy is wrong.
 func awaitPrincipal(role topology.IAMRole, err error) error {
-	if !role.Provider.IsZero() && awsapi.IsUnknownPrincipal(err) {
+	if !role.Provider.IsZero() && awscall.IsUnknownPrincipal(err) {
 		return &condition.WaitError{Reason: NotVisibleYet("the new OIDC provider"), Refused: true}
 	}
 	return err
@@ -153,7 +154,7 @@ func policyNames(r topology.IAMRole) []string {
 func (r iamRoles) deleteInlinePolicies(ctx context.Context, role string, names []string) error {
 	for _, name := range names {
 		_, err := r.clients.IAM.DeleteRolePolicy(ctx, &iam.DeleteRolePolicyInput{RoleName: &role, PolicyName: &name})
-		if err != nil && !awsapi.IsNotFound(err) {
+		if err != nil && !awscall.IsNotFound(err) {
 			return fmt.Errorf("delete the inline policy %s: %w", name, err)
 		}
 	}
@@ -173,7 +174,7 @@ func (r iamRoles) setManagedPolicies(ctx context.Context, t task[topology.IAMRol
 func (r iamRoles) detachPolicies(ctx context.Context, role string, policies []string) error {
 	for _, arn := range policies {
 		_, err := r.clients.IAM.DetachRolePolicy(ctx, &iam.DetachRolePolicyInput{RoleName: &role, PolicyArn: &arn})
-		if err != nil && !awsapi.IsNotFound(err) {
+		if err != nil && !awscall.IsNotFound(err) {
 			return fmt.Errorf("detach %s: %w", arn, err)
 		}
 	}

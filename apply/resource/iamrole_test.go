@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -101,7 +101,7 @@ func (w *world) createManagedPolicies(t *testing.T, names ...string) {
 func wantNoRole(t *testing.T, w *world) {
 	t.Helper()
 	_, err := w.env.clients.IAM.GetRole(t.Context(), &iam.GetRoleInput{RoleName: aws.String(aRole().Name)})
-	if !awsapi.IsNotFound(err) {
+	if !awscall.IsNotFound(err) {
 		t.Errorf("GetRole returned error %v, want not found", err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	iamtypes "github.com/aws/aws-sdk-go-v2/service/iam/types"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -104,7 +104,7 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 		InstanceProfileName: &want.Name,
 		RoleName:            &role,
 	})
-	if awsapi.Code(err) == "LimitExceeded" {
+	if awscall.Code(err) == "LimitExceeded" {
 		// An earlier request succeeded but its response was lost, or another client added a role first.
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the instance profile already has a role"))
 	}
@@ -117,7 +117,7 @@ func (p instanceProfiles) removeRoles(ctx context.Context, profile topology.Inst
 			InstanceProfileName: &profile.Name,
 			RoleName:            role.RoleName,
 		})
-		if err != nil && !awsapi.IsNotFound(err) {
+		if err != nil && !awscall.IsNotFound(err) {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -31,7 +31,7 @@ func TestInstanceProfileIsCreatedUpdatedAndDeleted(t *testing.T) {
 
 		w.remove(t, want)
 		_, err := w.env.clients.IAM.GetInstanceProfile(t.Context(), &iam.GetInstanceProfileInput{InstanceProfileName: aws.String(want.Name)})
-		if !awsapi.IsNotFound(err) {
+		if !awscall.IsNotFound(err) {
 			t.Errorf("GetInstanceProfile returned error %v, want not found", err)
 		}
 	})

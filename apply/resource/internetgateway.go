@@ -9,6 +9,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -56,7 +57,7 @@ func (g internetGateways) create(ctx context.Context, t task[topology.InternetGa
 // VPC, the next plan shows that.
 func (g internetGateways) attach(ctx context.Context, t task[topology.InternetGateway]) error {
 	_, err := g.clients.EC2.AttachInternetGateway(ctx, &ec2.AttachInternetGatewayInput{InternetGatewayId: &t.id, VpcId: t.idOf(t.want.VPC)})
-	if awsapi.IsAlreadyExists(err) {
+	if awscall.IsAlreadyExists(err) {
 		return nil
 	}
 	return err

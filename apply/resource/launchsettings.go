@@ -9,8 +9,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
-	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/actual/discovery"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/topology"
 )
@@ -57,7 +57,7 @@ func (c *Client) ReadLaunchSettings(ctx context.Context, group, digest string) (
 	}
 
 	text, _, err := c.BootFiles.store.getObject(ctx, location)
-	if awsapi.IsNotFound(err) {
+	if awscall.IsNotFound(err) {
 		return topology.LaunchSettings{}, ErrNoWayBack
 	}
 	if err != nil {
@@ -80,7 +80,7 @@ func (c *Client) VerifyTemplate(ctx context.Context, group string, settings topo
 		return err
 	}
 
-	in := setVersionInput(live, actual.GroupOf(live).Version)
+	in := setVersionInput(live, discovery.GroupOf(live).Version)
 	if slices.Contains(fields, "mixed") {
 		setMixedPolicy(in, settings.Mixed)
 	}

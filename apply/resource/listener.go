@@ -11,6 +11,7 @@ import (
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -131,11 +132,11 @@ func (l listeners) awaitTargets(ctx context.Context, t task[topology.Listener]) 
 		return nil
 	}
 
-	before, err := actual.ReadTargetHealth(ctx, l.api, aws.ToString(t.idOf(t.have.TargetGroup)))
+	before, err := discovery.ReadTargetHealth(ctx, l.api, aws.ToString(t.idOf(t.have.TargetGroup)))
 	if err != nil {
 		return fmt.Errorf("read the health of %s: %w", t.have.TargetGroup, err)
 	}
-	after, err := actual.ReadTargetHealth(ctx, l.api, aws.ToString(t.idOf(t.want.TargetGroup)))
+	after, err := discovery.ReadTargetHealth(ctx, l.api, aws.ToString(t.idOf(t.want.TargetGroup)))
 	if err != nil {
 		return fmt.Errorf("read the health of %s: %w", t.want.TargetGroup, err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -75,7 +76,7 @@ func (g natGateways) untagSubnet(ctx context.Context, t task[topology.NATGateway
 	})
 
 	// Quorate's policy does not allow this on the subnets of others.
-	if _, isDenied := awsapi.DeniedAction(err); isDenied || awsapi.IsNotFound(err) {
+	if _, isDenied := awscall.DeniedAction(err); isDenied || awscall.IsNotFound(err) {
 		return nil
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	classictypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing/types"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/apply/input"
@@ -175,5 +176,5 @@ func (w world) observedWarmInstances(t *testing.T, group topology.AutoScalingGro
 }
 
 func (w world) reader() actual.Reader {
-	return actual.AWSReader{Clients: w.Clients(), Cluster: resource.TestCluster}
+	return discovery.AWSReader{Clients: w.Clients(), Cluster: resource.TestCluster}
 }

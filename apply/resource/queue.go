@@ -11,7 +11,7 @@ import (
 	sqstypes "github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -71,7 +71,7 @@ func (q queues) ensureQueue(ctx context.Context, t task[topology.Queue]) (string
 // findOwnedURL returns the URL of the queue, or "" if it does not exist. It fails if the cluster does not own the queue.
 func (q queues) findOwnedURL(ctx context.Context, want topology.Queue) (url string, err error) {
 	url, err = q.getURL(ctx, want.Name)
-	if awsapi.IsNotFound(err) {
+	if awscall.IsNotFound(err) {
 		return "", nil
 	}
 	if err != nil {
@@ -94,7 +94,7 @@ func (q queues) createQueue(ctx context.Context, want topology.Queue) (url strin
 		Attributes: map[string]string{retentionAttribute: strconv.Itoa(want.Retention)},
 		Tags:       want.Tags,
 	})
-	if awsapi.IsAlreadyExists(err) {
+	if awscall.IsAlreadyExists(err) {
 		return "", condition.Wait(NotVisibleYet("the queue"))
 	}
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -49,7 +49,7 @@ func (c *Client) RetireVolume(ctx context.Context, id string, volume topology.Vo
 // IsVolumeUsable reports whether a volume exists and is not retired, so that etcd-manager could attach it.
 func (c *Client) IsVolumeUsable(ctx context.Context, id string) (bool, error) {
 	out, err := c.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{id}})
-	if awsapi.Code(err) == "InvalidVolume.NotFound" {
+	if awscall.Code(err) == "InvalidVolume.NotFound" {
 		return false, nil
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -44,14 +45,14 @@ func clusterOf(t *testing.T, manifest []byte) desired.Cluster {
 
 func (w *world) observe(t *testing.T, cluster desired.Cluster) actual.State {
 	t.Helper()
-	scope := actual.Scope{Cluster: cluster.Name, Region: cluster.Region}
+	scope := discovery.Scope{Cluster: cluster.Name, Region: cluster.Region}
 	for _, record := range topology.Of[topology.DNSRecord](cluster.Topology) {
 		scope.Zone, scope.Records = record.Zone, append(scope.Records, record.Ref())
 	}
 	for _, template := range topology.Of[topology.LaunchTemplate](cluster.Topology) {
 		scope.Images = append(scope.Images, template.Image)
 	}
-	state, err := actual.Observe(t.Context(), w.env.clients, scope)
+	state, err := discovery.Observe(t.Context(), w.env.clients, scope)
 	if err != nil {
 		t.Fatal(err)
 	}

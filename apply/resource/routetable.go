@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -89,7 +90,7 @@ func (r routeTables) setRoutes(ctx context.Context, t task[topology.RouteTable])
 		}
 
 		_, err = r.clients.EC2.CreateRoute(ctx, in)
-		if awsapi.IsAlreadyExists(err) {
+		if awscall.IsAlreadyExists(err) {
 			_, err = r.clients.EC2.ReplaceRoute(ctx, replaceRouteInput(in))
 		}
 		if err != nil {
@@ -150,7 +151,7 @@ func replaceRouteInput(in *ec2.CreateRouteInput) *ec2.ReplaceRouteInput {
 func (r routeTables) associateSubnets(ctx context.Context, t task[topology.RouteTable]) error {
 	for _, subnet := range t.idsOf(difference(t.want.Subnets, t.have.Subnets)) {
 		_, err := r.clients.EC2.AssociateRouteTable(ctx, &ec2.AssociateRouteTableInput{RouteTableId: &t.id, SubnetId: &subnet})
-		if awsapi.IsAlreadyExists(err) {
+		if awscall.IsAlreadyExists(err) {
 			err = r.replaceAssociation(ctx, t.id, subnet)
 		}
 		if err != nil {
@@ -202,7 +203,7 @@ func (r routeTables) remove(ctx context.Context, t task[topology.RouteTable]) er
 			_, err := r.clients.EC2.DisassociateRouteTable(ctx, &ec2.DisassociateRouteTableInput{
 				AssociationId: association.RouteTableAssociationId,
 			})
-			if err != nil && !awsapi.IsNotFound(err) {
+			if err != nil && !awscall.IsNotFound(err) {
 				return fmt.Errorf("disassociate %s: %w", aws.ToString(association.SubnetId), err)
 			}
 		}

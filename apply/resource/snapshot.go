@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,7 +39,7 @@ func (s Snapshots) BackUp(ctx context.Context, etcd, member string, volume actua
 		Description:       &description,
 		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, tags),
 	})
-	if awsapi.Code(err) == "SnapshotCreationPerVolumeRateExceeded" {
+	if awscall.Code(err) == "SnapshotCreationPerVolumeRateExceeded" {
 		return condition.Wait(condition.Of(condition.WaitingForSnapshot,
 			"what", "volume "+volume.ID,
 			"progress", "AWS allows the next one in a few seconds",
@@ -63,7 +64,7 @@ func (s Snapshots) Prune(ctx context.Context, backups actual.Snapshots, etcd str
 		}
 
 		_, err := s.api.DeleteSnapshot(ctx, &ec2.DeleteSnapshotInput{SnapshotId: aws.String(backup.ID)})
-		if awsapi.Code(err) == "InvalidSnapshot.InUse" {
+		if awscall.Code(err) == "InvalidSnapshot.InUse" {
 			continue
 		}
 		if err := IgnoreNotFound(err, BusyWith("the snapshot")); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -32,7 +33,7 @@ func setUpSnapshots(t *testing.T) (w *world, snapshots Snapshots, volume actual.
 
 // "main", "a" is the etcd member that owns the volume.
 func (s Snapshots) Backups(ctx context.Context, etcdByVolume map[string]string) (actual.Snapshots, error) {
-	all, err := actual.AWSReader{Clients: awsapi.Clients{EC2: s.api}, Cluster: s.cluster}.Snapshots(ctx)
+	all, err := discovery.AWSReader{Clients: awsapi.Clients{EC2: s.api}, Cluster: s.cluster}.Snapshots(ctx)
 	return all.Routine(etcdByVolume), err
 }
 

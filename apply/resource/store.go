@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -34,7 +35,7 @@ func (s *stateStore) put(ctx context.Context, location s3Path, content string) e
 	return s.sendPut(ctx, newPutInput(location, content))
 }
 
-// create writes an object that must not exist yet. If it does, the error satisfies [awsapi.IsAlreadyExists].
+// create writes an object that must not exist yet. If it does, the error satisfies [awscall.IsAlreadyExists].
 func (s *stateStore) create(ctx context.Context, location s3Path, content string) error {
 	in := newPutInput(location, content)
 	in.IfNoneMatch = aws.String("*")
@@ -52,7 +53,7 @@ func newPutInput(location s3Path, content string) *s3.PutObjectInput {
 
 func (s *stateStore) sendPut(ctx context.Context, in *s3.PutObjectInput) error {
 	_, err := callInBucketRegion(ctx, s, aws.ToString(in.Bucket), s.api.PutObject, in)
-	if awsapi.IsResourceBusy(err) {
+	if awscall.IsResourceBusy(err) {
 		return &condition.WaitError{Reason: BusyWith("another client's write to the same file"), Refused: true}
 	}
 	return err

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/topology"
 )
@@ -54,7 +54,7 @@ func (s storeSecrets) create(ctx context.Context, t task[topology.StoreSecret]) 
 		if err != nil {
 			return "", err
 		}
-		if err := s.store.create(ctx, location, content); err != nil && !awsapi.IsAlreadyExists(err) {
+		if err := s.store.create(ctx, location, content); err != nil && !awscall.IsAlreadyExists(err) {
 			return "", err
 		}
 	}
@@ -76,7 +76,7 @@ func (s storeSecrets) existingOrNewContent(ctx context.Context, want topology.St
 
 	for _, place := range want.CandidatePaths() {
 		content, err := s.store.readFile(ctx, ids, place)
-		if awsapi.IsNotFound(err) {
+		if awscall.IsNotFound(err) {
 			continue
 		}
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -129,7 +130,7 @@ func (s subnets) addIPv6(ctx context.Context, t task[topology.Subnet]) error {
 	}
 
 	_, err = s.clients.EC2.AssociateSubnetCidrBlock(ctx, &ec2.AssociateSubnetCidrBlockInput{SubnetId: &t.id, Ipv6CidrBlock: ipv6})
-	if awsapi.IsAlreadyExists(err) {
+	if awscall.IsAlreadyExists(err) {
 		return condition.Wait(BusyWith("the subnet's IPv6 range"))
 	}
 	return err

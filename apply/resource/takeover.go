@@ -12,6 +12,7 @@ import (
 	elbtypes "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/order"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -154,7 +155,7 @@ func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]
 		return nil, nil
 	}
 
-	found, err := actual.ReadClassicHealth(ctx, t.classics, name)
+	found, err := discovery.ReadClassicHealth(ctx, t.classics, name)
 	if err != nil {
 		return nil, IgnoreNotFound(err, classicBusy)
 	}
@@ -167,7 +168,7 @@ func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]
 // healthy in it. The required instances are those serving behind the Classic load balancer or, if there is none, all registered
 // instances that are not draining. An instance that AWS does not list counts as unhealthy.
 func (t Takeovers) checkTargetsHealthy(ctx context.Context, lb replacementLB, ref topology.Ref, serving []string) error {
-	found, err := actual.ReadTargetHealth(ctx, t.api, lb.targetGroups[ref])
+	found, err := discovery.ReadTargetHealth(ctx, t.api, lb.targetGroups[ref])
 	if err != nil {
 		return WaitIfBusy(err, NotVisibleYet("the new target group"))
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -85,7 +85,7 @@ func (t clientTokens) createWithToken(
 		switch {
 		case err != nil && state == resourceDead:
 			return "", err
-		case awsapi.IsNotFound(err):
+		case awscall.IsNotFound(err):
 			return id, condition.Wait(NotVisibleYet(id))
 		case err != nil:
 			return id, fmt.Errorf("check the state of the new resource: %w", err)

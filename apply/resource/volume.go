@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -114,11 +115,11 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 		Iops:       awsapi.Int32OrNil(t.want.IOPS),
 		Throughput: awsapi.Int32OrNil(t.want.Throughput),
 	})
-	if awsapi.IsResourceBusy(err) {
+	if awscall.IsResourceBusy(err) {
 		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationCooldownHours)
 		reason.Until = v.now().Add(modificationCooldownHours * time.Hour) // at the latest
 		hasWrittenTags := t.change.HasPrefix("tags[")
-		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Idle: !hasWrittenTags}
+		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awscall.Code(err) + ")"), Idle: !hasWrittenTags}
 	}
 	return WaitIfBusy(err, NotVisibleYet("the volume"))
 }

@@ -9,7 +9,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -89,7 +89,7 @@ func (c vpcCIDRs) findAssociation(ctx context.Context, vpc string, want topology
 
 func (c vpcCIDRs) remove(ctx context.Context, t task[topology.VPCCIDR]) error {
 	_, err := c.clients.EC2.DisassociateVpcCidrBlock(ctx, &ec2.DisassociateVpcCidrBlockInput{AssociationId: &t.id})
-	if awsapi.IsNotFound(err) {
+	if awscall.IsNotFound(err) {
 		return nil
 	}
 	return err

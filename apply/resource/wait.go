@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -44,8 +44,8 @@ func requireIDs(ids topology.Bindings, refs []topology.Ref) error {
 // means that another operation must finish first, or that a new resource is not visible yet. Other errors are returned
 // unchanged.
 func WaitIfBusy(err error, reason condition.Condition) error {
-	if awsapi.IsResourceBusy(err) || awsapi.IsNotFound(err) {
-		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Refused: true}
+	if awscall.IsResourceBusy(err) || awscall.IsNotFound(err) {
+		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awscall.Code(err) + ")"), Refused: true}
 	}
 	return err
 }
@@ -53,7 +53,7 @@ func WaitIfBusy(err error, reason condition.Condition) error {
 // IgnoreNotFound interprets the error of a delete call. It returns nil if the resource is already gone, and a wait error with
 // the given reason if the resource is busy or in use.
 func IgnoreNotFound(err error, reason condition.Condition) error {
-	if awsapi.IsNotFound(err) {
+	if awscall.IsNotFound(err) {
 		return nil
 	}
 	return WaitIfBusy(err, reason)

@@ -27,6 +27,7 @@ import (
 
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/mototest"
 	"github.com/quorate/quorate/topology"
@@ -328,7 +329,7 @@ func (w *world) withStore(t *testing.T) *world {
 func (w *world) readObject(t *testing.T, key string) string {
 	t.Helper()
 	out, err := w.env.clients.S3.GetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String("state"), Key: aws.String(key)})
-	if awsapi.Code(err) == "NoSuchKey" {
+	if awscall.Code(err) == "NoSuchKey" {
 		return ""
 	}
 	if err != nil {

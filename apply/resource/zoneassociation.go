@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	dnstypes "github.com/aws/aws-sdk-go-v2/service/route53/types"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -84,7 +84,7 @@ func (z zoneAssociations) remove(ctx context.Context, t task[topology.ZoneAssoci
 		HostedZoneId: &zone,
 		VPC:          vpc,
 	})
-	if awsapi.Code(err) == "LastVPCAssociation" {
+	if awscall.Code(err) == "LastVPCAssociation" {
 		return nil
 	}
 	return err

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/action"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -102,7 +102,7 @@ func enforceFence(in Input, record Restore) Transition {
 }
 
 // Finish records the result of comparing the restored etcd main with its backup. It waits if the comparison failed with err.
-func Finish(in Input, record Restore, restored etcdclient.Restored, err error) Transition {
+func Finish(in Input, record Restore, restored etcdstatus.Restored, err error) Transition {
 	if err != nil {
 		why := condition.Of(condition.RestoreNoQuorum, "etcd", "main").Suffix(": " + err.Error())
 		return Transition{Decision: action.Wait(in.escalate(why, record.Stopped))}

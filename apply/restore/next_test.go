@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -61,14 +61,14 @@ func (s *situation) hasVolumes(t *testing.T, n int) {
 }
 
 func hasQuorum(s *situation) {
-	report := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: "main"}, ClusterID: 7, Listed: []string{"a", "b", "c"}}
+	report := etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: "main"}, ClusterID: 7, Listed: []string{"a", "b", "c"}}
 	for _, name := range report.Listed {
 		report.Members = append(report.Members, topology.EtcdMember{Name: name, Health: topology.MemberHealthy})
 		member := health.Member{Etcd: "main", Name: name, Health: topology.MemberHealthy}
 		s.Current.Nodes = append(s.Current.Nodes, health.Node{Group: topology.Ref{Name: name}, Instance: "i-" + name, Launched: s.At, Members: []health.Member{member}})
 		s.APIServers = append(s.APIServers, topology.Instance{ID: "i-" + name, Role: topology.ControlPlane})
 	}
-	s.Current.Etcd = []etcdclient.Report{report}
+	s.Current.Etcd = []etcdstatus.Report{report}
 }
 
 func TestNext(t *testing.T) {

@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
 // newHungControlPlane returns three nodes that the plan replaces. Neither the API nor etcd has answered for a minute.
 func newHungControlPlane() input.Cluster {
-	s := &health.ControlPlane{Etcd: []etcdclient.Report{{EtcdCluster: topology.EtcdCluster{Name: "main"}}}}
+	s := &health.ControlPlane{Etcd: []etcdstatus.Report{{EtcdCluster: topology.EtcdCluster{Name: "main"}}}}
 	s.At = time.Date(2026, 12, 31, 0, 0, 0, 0, time.UTC)
 	s.KubeNodes.Err = context.DeadlineExceeded
 	in := input.Cluster{Health: s, OutageSince: s.At.Add(-time.Minute)}

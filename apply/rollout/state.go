@@ -3,7 +3,7 @@ package rollout
 import (
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -69,7 +69,7 @@ func Untracked(storeFailure condition.Condition) *State {
 
 // Unrecorded is [Untracked] for a record that cannot be read or saved.
 func Unrecorded(err error) *State {
-	return Untracked(condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)))
+	return Untracked(condition.Of(condition.StateUnreadable, "why", awscall.Explain(err)))
 }
 
 func newState(v *view, record *Record) *State {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
 )
@@ -140,7 +140,7 @@ func TestNoNodeIsValidatedWhileEtcdRejectsWrites(t *testing.T) {
 	r.startRollout()
 	r.reconcile(requiredSuccesses - 1)
 
-	r.in.Health = &health.ControlPlane{Etcd: []etcdclient.Report{{NoSpace: []uint64{1}}}}
+	r.in.Health = &health.ControlPlane{Etcd: []etcdstatus.Report{{NoSpace: []uint64{1}}}}
 	r.reconcile(1)
 
 	if r.Record.Validated["i-new"] {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -77,7 +77,7 @@ func TestTheControlPlaneStopsOnlyWithAFreshSnapshot(t *testing.T) {
 			seen.Hosts = append(seen.Hosts, actual.Host{Group: topology.AutoScalingGroup{Zones: []string{member}}, Volumes: []topology.Volume{v}})
 			main.Members = append(main.Members, topology.EtcdMember{Name: member, Health: c.members})
 		}
-		seen.Reports = []etcdclient.Report{{EtcdCluster: main}}
+		seen.Reports = []etcdstatus.Report{{EtcdCluster: main}}
 		snapshots := actual.Snapshots{{Volume: "vol-a", IsRoutine: true, State: c.state, Time: now.Add(-c.age)}}
 		if got := BeforeControlPlane(health.AssessControlPlane(seen, nil), snapshots).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

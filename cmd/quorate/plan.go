@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync/access"
@@ -141,7 +141,7 @@ func printPlan(cmd *cobra.Command, output string, plan render.Plan) error {
 // An explainedError has a message for the user in place of that of its cause, which is usually an error of the AWS SDK.
 type explainedError struct{ cause error }
 
-func (e explainedError) Error() string { return awsapi.Explain(e.cause) }
+func (e explainedError) Error() string { return awscall.Explain(e.cause) }
 func (e explainedError) Unwrap() error { return e.cause }
 
 // explainAWSError wraps err, which must not be nil, in an [explainedError].

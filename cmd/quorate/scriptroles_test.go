@@ -13,8 +13,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -65,7 +66,7 @@ func readActions(ctx context.Context, clients awsapi.Clients, cluster string) ma
 		role := prefix + "." + cluster
 		for _, name := range []string{role, topology.RetainedPolicy} {
 			policy, err := clients.IAM.GetRolePolicy(ctx, &iam.GetRolePolicyInput{RoleName: &role, PolicyName: &name})
-			if awsapi.IsNotFound(err) {
+			if awscall.IsNotFound(err) {
 				continue
 			}
 			exitOnError(err)
@@ -90,7 +91,7 @@ func readLaunches(ctx context.Context, clients awsapi.Clients) (old, later map[s
 		if strings.Contains(*g.AutoScalingGroupName, ".masters.") {
 			role = "masters"
 		}
-		live := actual.GroupOf(g)
+		live := discovery.GroupOf(g)
 		version := live.Version
 		if version == topology.LatestVersion && len(g.Instances) > 0 {
 			version = *g.Instances[len(g.Instances)-1].LaunchTemplate.Version

@@ -19,9 +19,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired/instancetype"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 func main() {
@@ -33,7 +34,7 @@ func main() {
 	defer stop()
 
 	if err := run(ctx, os.Stdout, *region, *source, time.Now()); err != nil {
-		fmt.Fprintln(os.Stderr, "instancetypes:", awsapi.Explain(err))
+		fmt.Fprintln(os.Stderr, "instancetypes:", awscall.Explain(err))
 		os.Exit(1)
 	}
 }
@@ -123,7 +124,7 @@ func listOfferedTypes(ctx context.Context, region string) (map[string]instancety
 	found := map[string]instancetype.Type{}
 	for _, info := range described {
 		if isOffered[info.InstanceType] {
-			found[string(info.InstanceType)] = actual.ConvertInstanceType(info)
+			found[string(info.InstanceType)] = discovery.ConvertInstanceType(info)
 		}
 	}
 	return found, nil

@@ -169,6 +169,32 @@ func TestImportRulesHaveNoUnusedEntries(t *testing.T) {
 
 var operations = []string{"apply/etcd", "apply/repair", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown"}
 
+// A client adds seconds to the linking of every test that reaches it.
+func TestPackagesThatDecideImportNoClient(t *testing.T) {
+	all := packageImports(t)
+	clients := []string{"internal/awsapi", "internal/etcdclient", "internal/kubeclient"}
+	deciders := []string{"actual/health", "apply/admission", "apply/backstop", "apply/pace", "apply/quorum", "diff", "sync/rules"}
+
+	visited := map[string]bool{}
+	var visit func(pkg, chain string)
+	visit = func(pkg, chain string) {
+		if slices.Contains(clients, pkg) {
+			t.Errorf("%s: pass plain values instead", chain)
+		}
+
+		visited[pkg] = true
+		for _, path := range all[pkg] {
+			if imported, inModule := strings.CutPrefix(path, module); inModule && !visited[imported] {
+				visit(imported, chain+" imports "+imported)
+			}
+		}
+	}
+
+	for _, pkg := range append(deciders, operations...) {
+		visit(pkg, pkg)
+	}
+}
+
 // Every function that does I/O takes a context.
 func TestOperationsAndHealthArePure(t *testing.T) {
 	stages := []string{"actual/health", "apply/action", "apply/backstop", "apply/eviction", "apply/groupstatus", "apply/input"}

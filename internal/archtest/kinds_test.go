@@ -18,7 +18,7 @@ var stages = []struct {
 }{
 	{"topology", false},
 	{"desired/terraform", false},
-	{"actual", true},
+	{"actual/discovery", true},
 	{"diff", true},
 	{"sim/awssim", false},
 	{"apply/resource", true},

@@ -9,13 +9,13 @@ import (
 	"testing"
 )
 
-// removalCalls take a node out of service or terminate it: the inputs of AWS's calls, and the methods of internal/kube.
+// removalCalls take a node out of service or terminate it: the inputs of AWS's calls, and the methods of internal/kubeclient.
 var removalCalls = strings.Fields(`
 	TerminateInstancesInput TerminateInstanceInAutoScalingGroupInput StopInstancesInput DetachInstancesInput EnterStandbyInput
 	SetInstanceHealthInput StartInstanceRefreshInput SetDesiredCapacityInput DeleteAutoScalingGroupInput CompleteLifecycleActionInput
 	DeregisterTargetsInput DeregisterInstancesFromLoadBalancerInput Cordon Drain SetTaint`)
 
-// evictionCalls are the client-go names that internal/kube uses to cordon and drain a node.
+// evictionCalls are the client-go names that internal/kubeclient uses to cordon and drain a node.
 var evictionCalls = []string{"Evictions", "Evict", "EvictV1", "Patch", "Unschedulable"}
 
 // undrainedActions are the actions that remove a node without draining it.
@@ -41,7 +41,7 @@ func findRemovals(pkg string, file *ast.File) (found []string) {
 			switch {
 			case isSelector(n, "actual", "Drain"): // a type, not a call
 			case slices.Contains(removalCalls, name) && pkg != "apply/node",
-				slices.Contains(evictionCalls, name) && usesKubernetes && pkg != "internal/kube",
+				slices.Contains(evictionCalls, name) && usesKubernetes && pkg != "internal/kubeclient",
 				name == "WithoutDrain" && pkg != "apply",
 				slices.Contains(undrainedActions, name) && isSelector(n, "action", name) && undrainedCallers[pkg] == "":
 				found = append(found, name)

@@ -14,7 +14,7 @@ import (
 )
 
 // awsCallers are the packages that call AWS. hack/prices is omitted, because it does not run with Quorate's roles.
-var awsCallers = []string{"actual", "actual/history", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "internal/kopsstore", "apply/preflight"}
+var awsCallers = []string{"actual/discovery", "actual/history", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "internal/kopsstore", "apply/preflight"}
 
 // impliedActions are the IAM actions that AWS requires in addition to those of the calls themselves:
 //

@@ -29,7 +29,7 @@ func TestEveryOperationThatIsCalledIsClassified(t *testing.T) {
 
 // permitUsers maps each identifier that issues or bypasses a permit to the only files of the product that may use it.
 var permitUsers = map[string][]string{
-	"awsapi.WithPermit":       {"apply/disruption/permit.go"},
+	"awscall.WithPermit":      {"apply/disruption/permit.go"},
 	"disruption.QuorumGate":   {"apply/quorum/gate.go"},
 	"disruption.WorkerBudget": {"apply/node/remover.go"},
 	"disruption.Teardown":     {"apply/permit.go", "apply/teardown.go"},

@@ -66,7 +66,7 @@ func parseSources(t *testing.T, pkg string) map[string]*ast.File {
 
 func TestPackageActualOnlyReadsAWS(t *testing.T) {
 	all := 0
-	for _, pkg := range []string{"actual", "actual/history"} {
+	for _, pkg := range []string{"actual/discovery", "actual/history"} {
 		for name, file := range parseSources(t, pkg) {
 			reads, found := findWrites(file)
 			all += reads

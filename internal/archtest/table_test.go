@@ -59,15 +59,20 @@ var importRules = map[string]importRule{
 	// Observe: read the actual state.
 	"actual": {
 		[]string{
-			"condition", "desired/instancetype", "internal/awsapi", "internal/durable", "internal/etcdclient",
-			"internal/format", "internal/kopsstore", "internal/kube", "internal/printable", "topology",
+			"condition", "desired/instancetype", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable",
+			"topology",
 		},
 		"stages do not import each other, so that each can be read, tested and replaced on its own",
 	},
-	"actual/health": {
+	"actual/discovery": {
 		[]string{
-			"actual", "condition", "internal/awsapi", "internal/etcdclient", "internal/kube", "internal/printable", "topology",
+			"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/awscall", "internal/durable",
+			"internal/format", "internal/kopsstore", "internal/printable", "topology",
 		},
+		"it only reads AWS, and does not depend on plans",
+	},
+	"actual/health": {
+		[]string{"actual", "condition", "internal/awscall", "internal/etcdstatus", "internal/kube", "internal/printable", "topology"},
 		pureStageReason,
 	},
 	"actual/history": {
@@ -85,10 +90,11 @@ var importRules = map[string]importRule{
 	// Apply: run the plan.
 	"apply": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/admission", "apply/backstop", "apply/creation", "apply/disruption",
-			"apply/etcd", "apply/groupstatus", "apply/input", "apply/node", "apply/order", "apply/quorum", "apply/repair",
-			"apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff",
-			"internal/awsapi", "internal/etcdclient", "internal/keysample", "internal/printable", "topology",
+			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/backstop", "apply/creation",
+			"apply/disruption", "apply/etcd", "apply/groupstatus", "apply/input", "apply/node", "apply/order", "apply/quorum",
+			"apply/repair", "apply/resource", "apply/restore", "apply/rollout", "apply/stop", "apply/teardown", "condition", "diff",
+			"internal/awsapi", "internal/awscall", "internal/etcdclient", "internal/etcdstatus", "internal/keysample",
+			"internal/printable", "topology",
 		},
 		"it runs the operations in order, and makes no AWS call itself",
 	},
@@ -103,13 +109,13 @@ var importRules = map[string]importRule{
 	},
 	"apply/creation": {[]string{"condition", "topology"}, pureStageReason},
 	"apply/disruption": {
-		[]string{"condition", "diff", "internal/awsapi", "topology"},
+		[]string{"condition", "diff", "internal/awscall", "topology"},
 		"it classifies changes and issues permits; its callers run the checks that justify a permit",
 	},
 	"apply/etcd": {
 		[]string{
 			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/quorum", "condition", "diff",
-			"internal/etcdclient", "internal/printable", "topology",
+			"internal/etcdstatus", "internal/printable", "topology",
 		},
 		operationReason,
 	},
@@ -124,9 +130,9 @@ var importRules = map[string]importRule{
 	},
 	"apply/node": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/input", "apply/pace",
-			"apply/quorum", "apply/resource", "apply/rollout", "condition", "diff", "internal/awsapi", "internal/etcdclient",
-			"internal/kube", "internal/printable", "topology",
+			"actual", "actual/discovery", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/input",
+			"apply/pace", "apply/quorum", "apply/resource", "apply/rollout", "condition", "diff", "internal/awsapi",
+			"internal/awscall", "internal/etcdstatus", "internal/kube", "internal/kubeclient", "internal/printable", "topology",
 		},
 		"it removes nodes for all operations, and knows only the rollout's record of evicted workloads",
 	},
@@ -134,8 +140,8 @@ var importRules = map[string]importRule{
 	"apply/pace":  {[]string{"condition", "topology"}, pureStageReason},
 	"apply/preflight": {
 		[]string{
-			"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/launchtemplate", "internal/printable",
-			"topology",
+			"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/awscall", "internal/launchtemplate",
+			"internal/printable", "topology",
 		},
 		"it checks topology values against AWS before anything is applied, and must not be able to apply them",
 	},
@@ -152,23 +158,23 @@ var importRules = map[string]importRule{
 	},
 	"apply/resource": {
 		[]string{
-			"actual", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/format", "internal/kopskeys",
-			"internal/launchtemplate", "internal/printable", "topology",
+			"actual", "actual/discovery", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/awscall",
+			"internal/format", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology",
 		},
 		"it makes AWS calls, and no decisions; it needs internal/kopskeys to publish the public part of keysets",
 	},
 	"apply/restore": {
 		[]string{
 			"actual", "actual/health", "apply/action", "apply/disruption", "apply/input", "apply/order", "condition", "diff",
-			"internal/confirm", "internal/etcdclient", "internal/keysample", "internal/printable", "topology",
+			"internal/confirm", "internal/etcdstatus", "internal/keysample", "internal/printable", "topology",
 		},
 		operationReason,
 	},
 	"apply/rollout": {
 		[]string{
-			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/eviction",
-			"apply/groupstatus", "apply/input", "apply/order", "apply/quorum", "condition", "diff", "internal/awsapi",
-			"internal/confirm", "internal/karpenter", "internal/kube", "internal/printable", "topology",
+			"actual", "actual/health", "apply/action", "apply/admission", "apply/disruption", "apply/eviction", "apply/groupstatus",
+			"apply/input", "apply/order", "apply/quorum", "condition", "diff", "internal/awscall", "internal/confirm",
+			"internal/karpenter", "internal/kube", "internal/printable", "topology",
 		},
 		operationReason,
 	},
@@ -181,28 +187,30 @@ var importRules = map[string]importRule{
 	// The service, which schedules and runs reconciles.
 	"sync": {
 		[]string{
-			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates",
-			"diff", "diff/render", "internal/awsapi", "internal/batch", "internal/confirm", "internal/durable", "internal/etcdbackup",
-			"internal/format", "internal/prices", "internal/printable", "internal/watchdog", "sync/...", "topology",
+			"actual/health", "apply", "apply/input", "condition", "desired", "desired/kopsbin", "desired/templates", "diff",
+			"diff/render", "internal/awsapi", "internal/awscall", "internal/batch", "internal/confirm", "internal/durable",
+			"internal/etcdbackup", "internal/format", "internal/prices", "internal/printable", "internal/watchdog", "sync/...",
+			"topology",
 		},
 		"it assembles the service, and reaches AWS, etcd and Kubernetes only through sync/access",
 	},
 	"sync/access": {
 		[]string{
-			"actual", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout",
-			"condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec",
-			"desired/rendering", "desired/templates", "internal/awsapi", "internal/durable", "internal/etcdbackup",
-			"internal/etcdclient", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/kube", "internal/netutil",
-			"internal/printable", "sync/backups", "sync/leader", "sync/queue", "sync/reconcile", "sync/reconcile/planning", "sync/reconcile/records", "sync/reconcile/bootfiles",
-			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease", "sync/rules", "sync/state",
-			"sync/status", "sync/view/bundle", "sync/view/findings", "topology",
+			"actual", "actual/discovery", "actual/health", "actual/history", "apply", "apply/preflight", "apply/rollout", "condition",
+			"desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering",
+			"desired/templates", "internal/awsapi", "internal/awscall", "internal/durable", "internal/etcdbackup",
+			"internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/kopskeys", "internal/kopsstore",
+			"internal/kubeclient", "internal/netutil", "internal/printable", "sync/backups", "sync/leader", "sync/queue",
+			"sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/lease",
+			"sync/reconcile/planning", "sync/reconcile/records", "sync/rules", "sync/state", "sync/status", "sync/view/bundle",
+			"sync/view/findings", "topology",
 		},
 		"it connects the stages to AWS, etcd and Kubernetes, and does not depend on Git",
 	},
 	"sync/leader": {
 		[]string{
-			"apply", "condition", "internal/awsapi", "internal/durable", "internal/format", "internal/kopsstore", "internal/netutil", "internal/watchdog",
-			"sync/reconcile/lease", "sync/state", "topology",
+			"apply", "condition", "internal/awscall", "internal/durable", "internal/format", "internal/kopsstore", "internal/netutil",
+			"internal/watchdog", "sync/reconcile/lease", "sync/state", "topology",
 		},
 		"it elects a leader without knowing what the leader does",
 	},
@@ -220,15 +228,15 @@ var importRules = map[string]importRule{
 	},
 	"sync/backups": {
 		[]string{
-			"condition", "desired", "internal/awsapi", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
+			"condition", "desired", "internal/awscall", "internal/etcdbackup", "internal/kopsstore", "internal/printable",
 			"sync/state",
 		},
 		"it lists and verifies backups, and makes no decisions about plans",
 	},
 	"sync/reconcile/bootfiles": {
 		[]string{
-			"actual", "desired", "desired/kopsbin", "desired/kopsfields", "desired/rendering", "diff", "internal/awsapi",
-			"internal/karpenter", "internal/kopskeys", "internal/kopsstore", "topology",
+			"actual", "actual/discovery", "desired", "desired/kopsbin", "desired/kopsfields", "desired/rendering", "diff",
+			"internal/awsapi", "internal/karpenter", "internal/kopskeys", "internal/kopsstore", "topology",
 		},
 		"it combines kops's output with the state store into an ordinary topology, and does not plan or apply",
 	},
@@ -241,8 +249,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/identity": {
 		[]string{
-			"actual", "apply/creation", "condition", "desired", "internal/awsapi", "internal/confirm", "internal/kopsstore",
-			"sync/state", "topology",
+			"actual", "actual/discovery", "apply/creation", "condition", "desired", "internal/awsapi", "internal/awscall",
+			"internal/confirm", "internal/kopsstore", "sync/state", "topology",
 		},
 		"it compares what AWS shows with what was recorded, and makes no decisions about plans",
 	},
@@ -253,13 +261,13 @@ var importRules = map[string]importRule{
 	},
 	"sync/reconcile/planning": {
 		[]string{
-			"actual", "actual/health", "apply/disruption", "apply/groupstatus", "apply/input", "apply/order", "apply/preflight",
-			"apply/quorum", "apply/restore", "apply/rollout", "condition", "desired", "desired/channel", "desired/kopsbin",
-			"desired/rendering", "diff", "diff/render", "internal/awsapi", "internal/confirm", "internal/durable",
-			"internal/etcdbackup", "internal/kopsstore", "internal/kube", "internal/prices", "internal/printable",
-			"internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles", "sync/reconcile/drift", "sync/reconcile/identity",
-			"sync/reconcile/pinning", "sync/reconcile/records", "sync/reconcile/restoring", "sync/reconcile/upgradepath",
-			"topology",
+			"actual", "actual/discovery", "actual/health", "apply/disruption", "apply/groupstatus", "apply/input", "apply/order",
+			"apply/preflight", "apply/quorum", "apply/restore", "apply/rollout", "condition", "desired", "desired/channel",
+			"desired/kopsbin", "desired/rendering", "diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/confirm",
+			"internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/kube", "internal/kubeclient",
+			"internal/prices", "internal/printable", "internal/zoneloss", "sync/backups", "sync/reconcile/bootfiles",
+			"sync/reconcile/drift", "sync/reconcile/identity", "sync/reconcile/pinning", "sync/reconcile/records",
+			"sync/reconcile/restoring", "sync/reconcile/upgradepath", "topology",
 		},
 		"it computes a plan with injected read-only clients, and does not decide whether the plan may run",
 	},
@@ -356,8 +364,8 @@ var importRules = map[string]importRule{
 	},
 	"sync/view/findings": {
 		[]string{
-			"actual", "actual/health", "condition", "desired", "diff", "internal/etcdclient", "internal/kube",
-			"internal/printable", "internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext", "topology",
+			"actual", "actual/health", "condition", "desired", "diff", "internal/etcdstatus", "internal/kube", "internal/printable",
+			"internal/zoneloss", "sync/backups", "sync/status", "sync/view/statustext", "topology",
 		},
 		viewReason,
 	},
@@ -389,10 +397,9 @@ var importRules = map[string]importRule{
 	// The command line.
 	"cmd/quorate": {
 		[]string{
-			"actual", "apply", "apply/restore", "condition", "desired", "desired/kopsbin", "desired/rendering",
-			"desired/templates", "diff", "diff/render", "internal/awsapi", "internal/cli", "internal/confirm",
-			"internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable",
-			"sync/...", "topology",
+			"actual", "apply", "apply/restore", "condition", "desired", "desired/kopsbin", "desired/rendering", "desired/templates",
+			"diff", "diff/render", "internal/awsapi", "internal/awscall", "internal/cli", "internal/confirm", "internal/kopskeys",
+			"internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable", "sync/...", "topology",
 		},
 		"it only handles flags, output and exit codes",
 	},
@@ -400,8 +407,12 @@ var importRules = map[string]importRule{
 	// Shared libraries.
 	"internal/archtest": {nil, testsOnlyReason},
 	"internal/awsapi": {
-		[]string{"condition", "internal/netutil", "internal/printable"},
+		[]string{"condition", "internal/awscall", "internal/netutil"},
 		"it wraps the AWS SDK, and does not depend on resource kinds",
+	},
+	"internal/awscall": {
+		[]string{"condition", "internal/printable"},
+		"packages that only decide import it, so it must not import a client",
 	},
 	"internal/batch":   {nil, "it decides when to write, without knowing what is written"},
 	"internal/cli":     {nil, "both programs import it, so it must not depend on the commands of either"},
@@ -412,10 +423,11 @@ var importRules = map[string]importRule{
 		"it opens backups, which contain every Secret, so it stays small and does not call AWS itself",
 	},
 	"internal/etcdclient": {
-		[]string{"condition", "internal/keysample", "internal/printable", "topology"},
+		[]string{"condition", "internal/etcdstatus", "internal/keysample", "internal/printable", "topology"},
 		"it is an etcd client, and makes no decisions",
 	},
-	"internal/keysample": {nil, "the backup reader and the etcd client share it to hash keys alike, without depending on each other"},
+	"internal/etcdstatus": {[]string{"topology"}, "it has only the values that the etcd client takes and returns"},
+	"internal/keysample":  {nil, "the backup reader and the etcd client share it to hash keys alike, without depending on each other"},
 	"internal/kopskeys": {
 		[]string{"internal/kopsstore", "topology"},
 		"it opens private keys, so it stays small and does not call AWS itself",
@@ -425,11 +437,12 @@ var importRules = map[string]importRule{
 		"it knows the version of what is stored, and not its meaning",
 	},
 	"internal/kopsstore": {
-		[]string{"internal/awsapi", "internal/durable", "topology"},
+		[]string{"internal/awsapi", "internal/awscall", "internal/durable", "topology"},
 		"it reads and writes documents in the state store, without knowing what they mean",
 	},
-	"internal/kube": {
-		[]string{"condition", "internal/format", "internal/printable", "topology"},
+	"internal/kube": {[]string{"internal/printable", "topology"}, "it has only the values that the Kubernetes client takes and returns"},
+	"internal/kubeclient": {
+		[]string{"condition", "internal/format", "internal/kube", "internal/printable", "topology"},
 		"it is a Kubernetes client, and knows nothing about AWS but the instance of each node",
 	},
 	"internal/karpenter": {[]string{"topology"}, "it is a pure function of an addon's manifest"},
@@ -458,9 +471,9 @@ var importRules = map[string]importRule{
 	"sim/chaos": {
 		[]string{
 			"actual", "apply", "apply/quorum", "condition", "desired", "desired/kopsbin", "desired/rendering", "internal/awsapi",
-			"internal/etcdclient", "internal/keysample", "internal/kube", "sim/awssim", "sim/chaos/observer", "sim/kopsnode", "sim/kubesim", "sim/simnet",
-			"sim/socks", "sync", "sync/access", "sync/git/gitrepo", "sync/hosts/host", "sync/reconcile", "sync/reconcile/planning",
-			"sync/reconcile/bootfiles", "sync/schedule", "topology",
+			"internal/etcdclient", "internal/etcdstatus", "internal/keysample", "internal/kubeclient", "sim/awssim",
+			"sim/chaos/observer", "sim/kopsnode", "sim/kubesim", "sim/simnet", "sim/socks", "sync", "sync/access", "sync/git/gitrepo",
+			"sync/hosts/host", "sync/reconcile", "sync/reconcile/bootfiles", "sync/reconcile/planning", "sync/schedule", "topology",
 		},
 		"it assembles the service as the command line does, and injects faults around it",
 	},
@@ -548,7 +561,7 @@ var importRules = map[string]importRule{
 	"charts":   {nil, testsOnlyReason},
 	"examples": {nil, "it only embeds manifests"},
 	"hack/instancetypes": {
-		[]string{"actual", "desired/instancetype", "internal/awsapi"},
+		[]string{"actual/discovery", "desired/instancetype", "internal/awsapi", "internal/awscall"},
 		"it only queries AWS and writes the bundled table of instance types",
 	},
 	"hack/bundlediff":      {[]string{"sync/view/bundle"}, "it works offline"},
@@ -559,8 +572,9 @@ var importRules = map[string]importRule{
 
 // mayImportParent lists the only packages that may import a package above them in the directory tree, each with its reason.
 var mayImportParent = map[string]string{
-	"actual/health": "it judges the observation that package actual defines, and actual does not import it",
-	"diff/render":   "it formats the plans that package diff defines, and diff does not import it",
+	"actual/discovery": "it reads the state that package actual defines, and actual does not import it",
+	"actual/health":    "it judges the observation that package actual defines, and actual does not import it",
+	"diff/render":      "it formats the plans that package diff defines, and diff does not import it",
 }
 
 // libraryRules restrict which packages may import a third-party library.
@@ -572,8 +586,8 @@ var libraryRules = []struct {
 	{
 		"github.com/aws/",
 		[]string{
-			"actual/...", "apply/node", "apply/preflight", "apply/resource", "hack/instancetypes", "hack/prices",
-			"internal/awsapi", "internal/kopsstore", "internal/launchtemplate", "sim/awssim/...", "sim/chaos", "sim/demo",
+			"actual/discovery", "actual/history", "apply/node", "apply/preflight", "apply/resource", "hack/instancetypes", "hack/prices",
+			"internal/awsapi", "internal/awscall", "internal/kopsstore", "internal/launchtemplate", "sim/awssim/...", "sim/chaos", "sim/demo",
 			"sim/kopstest", "sync/access",
 		},
 		"AWS types stay at the edges; all other code uses topology values",
@@ -600,8 +614,8 @@ var libraryRules = []struct {
 	},
 	{
 		"github.com/prometheus/",
-		[]string{"internal/kube", "sync/access", "sync/view/metrics"},
-		"metrics are defined in one place, where their labels are bounded; sync/access only sends health check queries, and internal/kube only reads an API server's metrics",
+		[]string{"internal/kubeclient", "sync/access", "sync/view/metrics"},
+		"metrics are defined in one place, where their labels are bounded; sync/access only sends health check queries, and internal/kubeclient only reads an API server's metrics",
 	},
 	{
 		"github.com/coreos/go-oidc/",
@@ -611,7 +625,7 @@ var libraryRules = []struct {
 	{
 		"k8s.io/",
 		[]string{
-			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "sim/fleet",
+			"desired/terraform", "internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kube", "internal/kubeclient", "sim/fleet",
 			"sim/kopsnode", "sim/kubesim", "sim/kubetest", "sim/standalone", "sync/access", "sync/queue", "sync/review",
 		},
 		"Kubernetes types stay at the edges; other code uses those of internal/kube. internal/awsapi, sync/queue and sync/review use only the cache and the work queue",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -24,7 +25,7 @@ func TestOnResponseReportsEveryAttemptAndThrottling(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.SetIntercept(awssim.NthMutating(1, awssim.Throttle))
-	if _, err := clients.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: aws.String("vpc-1")}); !awsapi.IsNotFound(err) {
+	if _, err := clients.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: aws.String("vpc-1")}); !awscall.IsNotFound(err) {
 		t.Fatal(err)
 	}
 	for i, o := range outcomes {

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -90,7 +91,7 @@ func TestCallWithLostResponseIsNotRetried(t *testing.T) {
 			s := newFixture(t, allowAll)
 			s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fault))
 			err := s.createVPC(t.Context())
-			if !awsapi.IsLostResponse(err) {
+			if !awscall.IsLostResponse(err) {
 				t.Errorf("CreateVpc: error = %v, want a lost response", err)
 			}
 			if n := s.calls.ByOperation()["CreateVpc"]; n != 1 {
@@ -170,7 +171,7 @@ func TestExplainNamesTheCause(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			s := newFixture(t, allowAll)
 			s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", tc.fault))
-			if got := awsapi.Explain(s.createVPC(t.Context())); !strings.HasPrefix(got, tc.want) {
+			if got := awscall.Explain(s.createVPC(t.Context())); !strings.HasPrefix(got, tc.want) {
 				t.Errorf("Explain = %q, want it to start with the cause of the failure", got)
 			}
 		})
@@ -191,8 +192,8 @@ func TestExplainReportsMissingCredentials(t *testing.T) {
 	}
 	s.Clients = clients
 	_, err = s.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{})
-	if !awsapi.IsCredentialsError(err) || !strings.HasPrefix(awsapi.Explain(err), "no AWS credentials were found: set AWS_PROFILE") {
-		t.Errorf("DescribeVpcs: error = %v, explained as %s; want a credentials error that suggests AWS_PROFILE", err, awsapi.Explain(err))
+	if !awscall.IsCredentialsError(err) || !strings.HasPrefix(awscall.Explain(err), "no AWS credentials were found: set AWS_PROFILE") {
+		t.Errorf("DescribeVpcs: error = %v, explained as %s; want a credentials error that suggests AWS_PROFILE", err, awscall.Explain(err))
 	}
 }
 
@@ -221,7 +222,7 @@ func TestExplainMergesErrorsMostSevereFirst(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			s := newFixture(t, allowAll)
 			s.SetIntercept(awssim.FirstOf(awssim.OnOperation("ec2", "DescribeVpcs", awssim.Deny), awssim.OnOperation("ec2", "DescribeSubnets", tc.subnets)))
-			if got := awsapi.Explain(s.describeRepeatedly(t.Context())); got != tc.want {
+			if got := awscall.Explain(s.describeRepeatedly(t.Context())); got != tc.want {
 				t.Errorf("Explain = %q, want each denied action once, before any throttling", got)
 			}
 		})
@@ -235,7 +236,7 @@ func TestExplainReportsUnknownOutcomeOfLostResponse(t *testing.T) {
 	} {
 		s := newFixture(t, allowAll)
 		s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fault))
-		if got := awsapi.Explain(s.createVPC(t.Context())); !strings.HasPrefix(got, want) {
+		if got := awscall.Explain(s.createVPC(t.Context())); !strings.HasPrefix(got, want) {
 			t.Errorf("Explain = %q, want it to say that CreateVpc may have happened, and why that is unknown", got)
 		}
 	}
@@ -244,7 +245,7 @@ func TestExplainReportsUnknownOutcomeOfLostResponse(t *testing.T) {
 func TestExplainKeepsWrappingText(t *testing.T) {
 	s := newFixture(t, allowAll)
 	_, err := s.EC2.CreateSubnet(t.Context(), &ec2.CreateSubnetInput{VpcId: aws.String("vpc-0123456789abcdef0"), CidrBlock: aws.String("172.20.0.0/24")})
-	got := awsapi.Explain(fmt.Errorf("the first of them: %w", err))
+	got := awscall.Explain(fmt.Errorf("the first of them: %w", err))
 	if want := "the first of them: AWS refused CreateSubnet on vpc-0123456789abcdef0: InvalidVpcID.NotFound: "; !strings.HasPrefix(got, want) {
 		t.Errorf("Explain = %q, want the wrapping text followed by AWS's error", got)
 	}
@@ -268,9 +269,9 @@ func TestEveryKindOfFailureNamesTheOperationAndTheResourceOnce(t *testing.T) {
 
 			for operation, err := range map[string]error{"DescribeVolumes": readErr, "CreateSnapshot": writeErr} {
 				for _, got := range []string{
-					awsapi.Explain(err),
-					awsapi.Explain(fmt.Errorf("back up %s: %w", volume, err)),
-					volume + ": " + awsapi.ReasonAbout(volume, err).String(),
+					awscall.Explain(err),
+					awscall.Explain(fmt.Errorf("back up %s: %w", volume, err)),
+					volume + ": " + awscall.ReasonAbout(volume, err).String(),
 				} {
 					if strings.Count(got, operation) != 1 || strings.Count(got, volume) != 1 {
 						t.Errorf("got %q, want it to name %s and %s once each", got, operation, volume)
@@ -286,7 +287,7 @@ func TestExplainKeepsTheTextAroundJoinedErrors(t *testing.T) {
 	s.SetIntercept(func(awssim.Call) awssim.Outcome { return awssim.Reject })
 
 	want := "observe: observe VPCs: AWS refused DescribeVpcs: InjectedFailure: The request was rejected (and 1 more)"
-	if got := awsapi.Explain(s.describeRepeatedly(t.Context())); got != want {
+	if got := awscall.Explain(s.describeRepeatedly(t.Context())); got != want {
 		t.Errorf("Explain = %q, want %q", got, want)
 	}
 }
@@ -294,7 +295,7 @@ func TestExplainKeepsTheTextAroundJoinedErrors(t *testing.T) {
 func TestExplainReportsUnreachableAWSInOneLine(t *testing.T) {
 	s := newFixture(t, allowAll)
 	s.SetIntercept(func(awssim.Call) awssim.Outcome { return awssim.DropRequest })
-	got := awsapi.Explain(s.describeRepeatedly(t.Context()))
+	got := awscall.Explain(s.describeRepeatedly(t.Context()))
 	if !strings.HasPrefix(got, "AWS cannot be reached: ") || strings.Contains(got, "\n") || strings.Contains(got, "more)") {
 		t.Errorf("Explain = %q, want a single line that says AWS cannot be reached", got)
 	}
@@ -304,18 +305,18 @@ func TestErrorClasses(t *testing.T) {
 	s := newFixture(t, allowAll)
 	ctx := t.Context()
 	_, err := s.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{"vpc-0123456789abcdef0"}})
-	if !awsapi.IsNotFound(err) {
+	if !awscall.IsNotFound(err) {
 		t.Errorf("describing an unknown VPC: error = %v, want IsNotFound", err)
 	}
 	_, err = s.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String("nobody")})
-	if !awsapi.IsNotFound(err) {
+	if !awscall.IsNotFound(err) {
 		t.Errorf("getting an unknown role: error = %v, want IsNotFound", err)
 	}
 	role := &iam.CreateRoleInput{RoleName: aws.String("masters"), AssumeRolePolicyDocument: aws.String(`{"Version":"2012-10-17","Statement":[]}`)}
 	if _, err = s.IAM.CreateRole(ctx, role); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = s.IAM.CreateRole(ctx, role); !awsapi.IsAlreadyExists(err) {
+	if _, err = s.IAM.CreateRole(ctx, role); !awscall.IsAlreadyExists(err) {
 		t.Errorf("creating a role twice: error = %v, want IsAlreadyExists", err)
 	}
 	if err := s.createVPC(ctx); err != nil {
@@ -329,7 +330,7 @@ func TestErrorClasses(t *testing.T) {
 	if _, err := s.EC2.CreateSubnet(ctx, &ec2.CreateSubnetInput{VpcId: id, CidrBlock: aws.String("172.20.0.0/24")}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: id}); !awsapi.IsResourceBusy(err) {
+	if _, err = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: id}); !awscall.IsResourceBusy(err) {
 		t.Errorf("deleting a VPC with a subnet: error = %v, want IsResourceBusy", err)
 	}
 }
@@ -355,7 +356,7 @@ func TestAmbiguousErrorCodesAreClassifiedByContext(t *testing.T) {
 		},
 		{"an interface belongs to a service yet", apiError("DeleteSecurityGroup", "OperationNotPermitted", "in use"), true, false},
 	} {
-		if busy, bad := awsapi.IsResourceBusy(c.err), awsapi.IsCredentialsError(c.err); busy != c.busy || bad != c.badCredential {
+		if busy, bad := awscall.IsResourceBusy(c.err), awscall.IsCredentialsError(c.err); busy != c.busy || bad != c.badCredential {
 			t.Errorf("%s: misclassified: IsResourceBusy = %t, IsCredentialsError = %t", c.name, busy, bad)
 		}
 	}
@@ -372,7 +373,7 @@ func TestADenialNamesTheMissingAction(t *testing.T) {
 		{"S3", "HeadObject", "Forbidden", "Forbidden", "s3:GetObject"},
 	} {
 		err := &smithy.OperationError{ServiceID: c.service, OperationName: c.operation, Err: &smithy.GenericAPIError{Code: c.code, Message: c.message}}
-		if action, denied := awsapi.DeniedAction(err); !denied || action != c.action {
+		if action, denied := awscall.DeniedAction(err); !denied || action != c.action {
 			t.Errorf("%s %s: DeniedAction = %q, want %q", c.service, c.operation, action, c.action)
 		}
 	}
@@ -380,7 +381,7 @@ func TestADenialNamesTheMissingAction(t *testing.T) {
 
 func TestDeniedAssumeRolePointsToTrustPolicy(t *testing.T) {
 	err := &smithy.OperationError{ServiceID: "STS", OperationName: "AssumeRole", Err: &smithy.GenericAPIError{Code: "AccessDenied"}}
-	if got := awsapi.Explain(err); !strings.Contains(got, "trust policy") || strings.Contains(got, "iam-policy") {
+	if got := awscall.Explain(err); !strings.Contains(got, "trust policy") || strings.Contains(got, "iam-policy") {
 		t.Error(got)
 	}
 }

@@ -10,13 +10,15 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // BucketRegion returns the region of an S3 bucket. It translates the two legacy location constraints: "EU" is eu-west-1, and ""
 // is us-east-1.
 func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, error) {
 	location, err := api.GetBucketLocation(ctx, &s3.GetBucketLocationInput{Bucket: aws.String(bucket)})
-	if _, denied := DeniedAction(err); denied { // only the bucket's owner may call GetBucketLocation from another region
+	if _, denied := awscall.DeniedAction(err); denied { // only the bucket's owner may call GetBucketLocation from another region
 		if region := headBucketRegion(ctx, api, bucket); region != "" {
 			return region, nil
 		}
@@ -47,7 +49,7 @@ func headBucketRegion(ctx context.Context, api *s3.Client, bucket string) string
 // IsPolicyPublic takes the results of GetBucketPolicyStatus and reports whether the bucket's policy is public. A bucket without a
 // policy is not public, and is not an error.
 func IsPolicyPublic(out *s3.GetBucketPolicyStatusOutput, err error) (bool, error) {
-	if Code(err) == "NoSuchBucketPolicy" {
+	if awscall.Code(err) == "NoSuchBucketPolicy" {
 		return false, nil
 	}
 	if err != nil {

@@ -67,7 +67,7 @@ type Options struct {
 	// HTTP replaces the SDK's HTTP client; for tests. It must be the same for all clients of a pool.
 	HTTP *http.Client
 	// External marks clients that act as someone other than Quorate, such as a console user in a test. Their calls that remove
-	// capacity need no [Permit] (an authorization for one such call), unless the context has one or comes from [WithoutPermit].
+	// capacity need no [awscall.Permit] (an authorization for one such call), unless the context has one or comes from [awscall.WithoutPermit].
 	// internal/archtest forbids this option in product code.
 	External bool
 

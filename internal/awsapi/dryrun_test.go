@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -49,13 +50,13 @@ func newRecordingFixture(t *testing.T) (*fixture, *recordingTransport) {
 func TestADryRunNeedsNoGuardAndChangesNothing(t *testing.T) {
 	s, recorder := newRecordingFixture(t)
 	_, err := s.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16"), DryRun: aws.Bool(true)})
-	if !awsapi.IsDryRunSuccess(err) {
+	if !awscall.IsDryRunSuccess(err) {
 		t.Errorf("CreateVpc: error = %v, want a successful dry run", err)
 	}
 	if len(recorder.bodies) != 1 || !strings.Contains(recorder.bodies[0], "DryRun=true") {
 		t.Errorf("request bodies = %q, want one with DryRun=true", recorder.bodies)
 	}
-	if slices.ContainsFunc(slices.Collect(maps.Keys(s.calls.ByOperation())), awsapi.IsMutating) || s.calls.Total() != 1 || s.MutatingCalls() != 0 || s.countVPCs(t) != 0 {
+	if slices.ContainsFunc(slices.Collect(maps.Keys(s.calls.ByOperation())), awscall.IsMutating) || s.calls.Total() != 1 || s.MutatingCalls() != 0 || s.countVPCs(t) != 0 {
 		t.Errorf("calls = %v, want one call that does not count as mutating, and no VPC created", s.calls.ByOperation())
 	}
 }
@@ -64,7 +65,7 @@ func TestADeniedDryRunNamesTheAction(t *testing.T) {
 	s, _ := newRecordingFixture(t)
 	s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", awssim.Deny))
 	_, err := s.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16"), DryRun: aws.Bool(true)})
-	if action, denied := awsapi.DeniedAction(err); !denied || action != "ec2:CreateVpc" || awsapi.IsDryRunSuccess(err) {
+	if action, denied := awscall.DeniedAction(err); !denied || action != "ec2:CreateVpc" || awscall.IsDryRunSuccess(err) {
 		t.Errorf("error = %v, want a denial of ec2:CreateVpc", err)
 	}
 }

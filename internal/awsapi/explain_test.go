@@ -8,6 +8,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 func TestReasonHasCodeOfMostSevereError(t *testing.T) {
@@ -21,11 +22,11 @@ func TestReasonHasCodeOfMostSevereError(t *testing.T) {
 		condition.CredentialsFailed:  errors.New("get credentials: no such file"),
 		condition.AWSUnreachable:     &smithyhttp.RequestSendError{Err: errors.New("no route to host")},
 		condition.Throttled:          apiError("Throttling"),
-		condition.AnswerLost:         &LostResponseError{Operation: "CreateVpc", Err: apiError("InternalError")},
-		condition.VerdictExpired:     &ExpiredPermitError{Operation: "TerminateInstances"},
+		condition.AnswerLost:         &awscall.LostResponseError{Operation: "CreateVpc", Err: apiError("InternalError")},
+		condition.VerdictExpired:     &awscall.ExpiredPermitError{Operation: "TerminateInstances"},
 		condition.RequestFailed:      apiError("VpcLimitExceeded"),
 	} {
-		if got := Reason(err); got.MessageID != want {
+		if got := awscall.Reason(err); got.MessageID != want {
 			t.Errorf("Reason(%v) = %s (%s), want %s", err, got.MessageID, got, want)
 		}
 	}
@@ -44,7 +45,7 @@ func TestADeniedRolePointsToItsTrustPolicy(t *testing.T) {
 		}
 
 		want := "AWS denied " + action + ": check the role's ARN, its trust policy, and that the caller may assume it"
-		if got := Explain(err); got != want {
+		if got := awscall.Explain(err); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -3,10 +3,13 @@ package awsapi
 import (
 	"context"
 	"errors"
+	"reflect"
 	"time"
 
 	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
 	"github.com/aws/smithy-go/middleware"
+
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // errReadOnly is returned for every mutating call of a client that was created without [Options.Guard].
@@ -24,8 +27,8 @@ func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 	) (middleware.InitializeOutput, middleware.Metadata, error) {
 		operation = awsmiddleware.GetOperationName(ctx)
 		if isDryRun(in.Parameters) {
-			operation = dryRunPrefix + operation
-		} else if IsMutating(operation) {
+			operation = awscall.DryRunPrefix + operation
+		} else if awscall.IsMutating(operation) {
 			resource = describeResource(in.Parameters)
 			announceWrite(ctx, resource) // it may take a while, so the lease and the permit are checked afterwards
 
@@ -64,7 +67,7 @@ func (o Options) sendAttempt(
 	result := RequestOutcome{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
 	needsPermit := Classify(operation) != Harmless
 	if needsPermit && isPastDeadline(ctx) {
-		return out, metadata, &ExpiredPermitError{Operation: operation}
+		return out, metadata, &awscall.ExpiredPermitError{Operation: operation}
 	}
 
 	rateTicket, err := o.waitForRateLimits(ctx, result.Service, result.Operation, needsPermit)
@@ -73,7 +76,7 @@ func (o Options) sendAttempt(
 	}
 
 	// The lease may have been lost during the wait. The guard also records the time of the call.
-	if IsMutating(operation) && rateTicket.hasWaited() {
+	if awscall.IsMutating(operation) && rateTicket.hasWaited() {
 		if err := o.checkGuard(ctx, operation); err != nil {
 			return out, metadata, noRetryError{err}
 		}
@@ -89,7 +92,7 @@ func (o Options) sendAttempt(
 	out, metadata, err = next.HandleFinalize(ctx, in)
 	updateClockSkew(metadata)
 
-	if IsMutating(operation) {
+	if awscall.IsMutating(operation) {
 		result.Write = &Write{
 			Resource:  resource,
 			RequestID: requestID(metadata, err),
@@ -97,7 +100,7 @@ func (o Options) sendAttempt(
 		}
 		recordWrite(ctx, operation, *result.Write)
 	}
-	result.Throttled = IsThrottled(err)
+	result.Throttled = awscall.IsThrottled(err)
 	result.Limits = rateTicket.finish(result.Throttled)
 	if o.OnResponse != nil {
 		o.OnResponse(result)
@@ -133,7 +136,7 @@ var errLeaseExpired = errors.New("the cluster's lease expired during the request
 // withLeaseDeadline returns a context that ends when the lease does ([Options.LeaseDeadline]), or an error if the lease has expired
 // already. Reads get no deadline.
 func (o Options) withLeaseDeadline(ctx context.Context, operation string) (context.Context, context.CancelFunc, error) {
-	if o.LeaseDeadline == nil || !IsMutating(operation) {
+	if o.LeaseDeadline == nil || !awscall.IsMutating(operation) {
 		return ctx, func() {}, nil
 	}
 
@@ -152,4 +155,20 @@ func (o Options) checkGuard(ctx context.Context, operation string) error {
 		return errReadOnly
 	}
 	return o.Guard(ctx, operation)
+}
+
+// isDryRun reports whether an EC2 input has DryRun set. EC2 then only checks permissions and changes nothing. It uses
+// reflection because the inputs have no common type.
+func isDryRun(input any) bool {
+	v := reflect.ValueOf(input)
+	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
+		return false
+	}
+
+	field := v.Elem().FieldByName("DryRun")
+	if !field.IsValid() {
+		return false
+	}
+	dry, ok := reflect.TypeAssert[*bool](field)
+	return ok && dry != nil && *dry
 }

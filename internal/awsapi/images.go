@@ -7,6 +7,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
+
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // Images returns the matching images from which instances can be launched, deprecated ones included. For a deregistered
@@ -14,7 +16,7 @@ import (
 func Images(ctx context.Context, api *ec2.Client, in *ec2.DescribeImagesInput) ([]ec2types.Image, error) {
 	in.IncludeDeprecated = aws.Bool(true)
 	out, err := api.DescribeImages(ctx, in)
-	if IsNotFound(err) {
+	if awscall.IsNotFound(err) {
 		return nil, nil
 	}
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // IncompleteError reports a successful AWS response that lacks required content. The SDK parses an empty body as a result whose
@@ -94,7 +96,7 @@ var servicesWithEmptyLists = map[string]bool{
 // It checks reads, and create calls, whose response must have the new ID. Nothing relies on the responses of other calls: a
 // caller that changed something observes it again.
 func isIncomplete(service, operation string, isSpecific bool, out middleware.DeserializeOutput) bool {
-	readOnly := !IsMutating(operation)
+	readOnly := !awscall.IsMutating(operation)
 	if !servicesWithEmptyLists[service] {
 		response, isHTTP := out.RawResponse.(*smithyhttp.Response)
 		if !isHTTP || !readOnly || operation == "GetObject" { // an S3 object may be empty
@@ -114,7 +116,7 @@ func isIncomplete(service, operation string, isSpecific bool, out middleware.Des
 		allListsMissing := counts.lists > 0 && counts.filledLists == 0
 		return allListsMissing || allFieldsMissing
 	}
-	return (readOnly || createsResource(operation)) && allFieldsMissing
+	return (readOnly || awscall.CreatesResource(operation)) && allFieldsMissing
 }
 
 // CountEntries returns the total length of the top-level slices of an SDK output struct.

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -117,7 +118,7 @@ func TestIncompleteResponseIsRetriedOnlyForReads(t *testing.T) {
 		t.Errorf("got %d VPCs, want 1", n)
 	}
 	// The empty response lacks the ID of the VPC, which may exist. CreateVpc must not be retried.
-	if err := s.createVPC(t.Context()); !awsapi.IsLostResponse(err) {
+	if err := s.createVPC(t.Context()); !awscall.IsLostResponse(err) {
 		t.Errorf("CreateVpc: error = %v, want a lost response", err)
 	}
 	if n := s.countVPCs(t); n != 2 {

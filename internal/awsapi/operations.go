@@ -10,9 +10,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
+
+	"github.com/quorate/quorate/internal/awscall"
 )
 
-// A Class says whether the calls of an operation need a [Permit]: a short-lived authorization for one call that could remove
+// A Class says whether the calls of an operation need a [awscall.Permit]: a short-lived authorization for one call that could remove
 // capacity.
 type Class int
 
@@ -36,7 +38,7 @@ func Classify(operation string) Class {
 		return Disruptive
 	case conditional[operation] != nil:
 		return Conditional
-	case !IsMutating(operation), slices.Contains(harmless, operation), slices.Contains(credentialRefresh, operation):
+	case !awscall.IsMutating(operation), slices.Contains(harmless, operation), slices.Contains(credentialRefresh, operation):
 		return Harmless
 	}
 	return Unclassified

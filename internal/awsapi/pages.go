@@ -10,6 +10,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // A Pager is any paginator of the SDK.
@@ -60,11 +61,11 @@ func MapConcurrently[Item, Result any](
 	return results, err
 }
 
-// IgnoreNotFound wraps fetch so that a [IsNotFound] error becomes a zero result and no error.
+// IgnoreNotFound wraps fetch so that a [awscall.IsNotFound] error becomes a zero result and no error.
 func IgnoreNotFound[Item, Result any](fetch func(context.Context, Item) (Result, error)) func(context.Context, Item) (Result, error) {
 	return func(ctx context.Context, item Item) (Result, error) {
 		result, err := fetch(ctx, item)
-		if IsNotFound(err) {
+		if awscall.IsNotFound(err) {
 			var none Result
 			return none, nil
 		}

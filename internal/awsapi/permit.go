@@ -2,40 +2,10 @@ package awsapi
 
 import (
 	"context"
-	"errors"
 	"time"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awscall"
 )
-
-// PermitTTL is how long an observation can justify a disruptive call. It allows for one round of etcd health checks and
-// one request, and is far below the time in which an instance is replaced.
-const PermitTTL = 5 * time.Second
-
-// A Permit allows a disruptive call: one that can remove instances, etcd data or the route from clients to instances. Package
-// apply/disruption issues permits.
-type Permit interface {
-	// Redeem is called once for each disruptive call, before it is sent. It returns the time by which AWS must have
-	// answered. An error rejects the call, and reaches the caller of the SDK.
-	Redeem(ctx context.Context, operation string) (expires time.Time, err error)
-}
-
-type permitKey struct{}
-
-// WithPermit returns a context whose disruptive calls redeem the permit.
-func WithPermit(ctx context.Context, p Permit) context.Context {
-	return context.WithValue(ctx, permitKey{}, p)
-}
-
-// WithoutPermit returns a context whose disruptive calls are rejected, whatever permit ctx has and whichever clients
-// make them.
-func WithoutPermit(ctx context.Context) context.Context { return WithPermit(ctx, noPermit{}) }
-
-type noPermit struct{}
-
-func (noPermit) Redeem(_ context.Context, operation string) (time.Time, error) {
-	return time.Time{}, &NoPermitError{Operation: operation}
-}
 
 // authorize returns an error if a mutating call lacks a valid permit. Otherwise it returns the call's deadline, which is zero for
 // operations that can never disrupt. Any other call is sent only once and only before the deadline, because the SDK could retry a
@@ -46,12 +16,9 @@ func (o Options) authorize(ctx context.Context, operation string, input any) (ex
 		return time.Time{}, nil
 	}
 
-	permit, found := ctx.Value(permitKey{}).(Permit)
-	switch {
-	case !found && o.External:
-		return time.Now().Add(PermitTTL), nil
-	case !found:
-		permit = noPermit{}
+	permit, found := awscall.PermitFrom(ctx)
+	if !found && o.External {
+		return time.Now().Add(awscall.PermitTTL), nil
 	}
 
 	if class == Conditional {
@@ -60,7 +27,7 @@ func (o Options) authorize(ctx context.Context, operation string, input any) (ex
 			return time.Time{}, err
 		}
 		if isHarmless {
-			return time.Now().Add(PermitTTL), nil
+			return time.Now().Add(awscall.PermitTTL), nil
 		}
 	}
 
@@ -69,32 +36,10 @@ func (o Options) authorize(ctx context.Context, operation string, input any) (ex
 		return time.Time{}, err
 	}
 	if !time.Now().Before(expires) {
-		return time.Time{}, &ExpiredPermitError{Operation: operation}
+		return time.Time{}, &awscall.ExpiredPermitError{Operation: operation}
 	}
 	return expires, nil
 }
-
-// NoPermitError reports a disruptive call that was not sent because it had no permit, or one that was already used. It
-// is a bug in the caller.
-type NoPermitError struct{ Operation string }
-
-func (e *NoPermitError) Error() string { return e.reason().String() }
-
-func (e *NoPermitError) reason() condition.Condition {
-	return condition.Of(condition.PermitMissing, "operation", e.Operation)
-}
-
-// ExpiredPermitError reports a call that was not sent because the observation behind it is older than [PermitTTL].
-type ExpiredPermitError struct{ Operation string }
-
-func (e *ExpiredPermitError) Error() string { return e.reason().String() }
-
-func (e *ExpiredPermitError) reason() condition.Condition {
-	return condition.Of(condition.VerdictExpired, "operation", e.Operation)
-}
-
-// RetryableError tells the SDK not to try again.
-func (e *ExpiredPermitError) RetryableError() bool { return false }
 
 // noRetryError wraps an error so that the SDK does not retry the call.
 type noRetryError struct{ error }
@@ -103,10 +48,3 @@ func (e noRetryError) Unwrap() error { return e.error }
 
 // RetryableError tells the SDK not to send the call again.
 func (e noRetryError) RetryableError() bool { return false }
-
-// IsTransient reports whether a call failed for a transient reason: an expired permit, a lost response or throttling. The caller
-// must observe and decide again before it retries.
-func IsTransient(err error) bool {
-	_, expired := errors.AsType[*ExpiredPermitError](err)
-	return expired || IsLostResponse(err) || IsThrottled(err)
-}

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sim/awssim"
 )
 
@@ -21,7 +22,7 @@ type expiringPermit time.Time
 func (e expiringPermit) Redeem(context.Context, string) (time.Time, error) { return time.Time(e), nil }
 
 func freshPermit(t *testing.T) context.Context {
-	return awsapi.WithPermit(t.Context(), expiringPermit(time.Now().Add(awsapi.PermitTTL)))
+	return awscall.WithPermit(t.Context(), expiringPermit(time.Now().Add(awscall.PermitTTL)))
 }
 
 func (s *fixture) terminateInstance(ctx context.Context) error {
@@ -38,7 +39,7 @@ func TestDisruptiveCallIsNeverRetried(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t, allowAll)
 			s.SetIntercept(awssim.NthMutating(1, fault))
-			if err := s.terminateInstance(freshPermit(t)); !awsapi.IsTransient(err) {
+			if err := s.terminateInstance(freshPermit(t)); !awscall.IsTransient(err) {
 				t.Errorf("error = %v, want a transient error", err)
 			}
 			if n := s.calls.ByOperation()[terminateOperation]; n != 1 {
@@ -63,17 +64,17 @@ func TestAStuckRequestIsCanceledWhenItsPermitExpires(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &fixture{Clients: clients}
-	aboutToExpire := awsapi.WithPermit(t.Context(), expiringPermit(time.Now().Add(100*time.Millisecond)))
-	if err := s.terminateInstance(aboutToExpire); !awsapi.IsTransient(err) || t.Context().Err() != nil {
+	aboutToExpire := awscall.WithPermit(t.Context(), expiringPermit(time.Now().Add(100*time.Millisecond)))
+	if err := s.terminateInstance(aboutToExpire); !awscall.IsTransient(err) || t.Context().Err() != nil {
 		t.Errorf("error = %v, want a transient error once the permit has expired", err)
 	}
 }
 
 func TestAnExpiredPermitStopsOnlyDisruptiveCalls(t *testing.T) {
 	s := newFixture(t, allowAll)
-	expired := awsapi.WithPermit(t.Context(), expiringPermit(time.Now()))
-	if err := s.terminateInstance(expired); !awsapi.IsTransient(err) || awsapi.Explain(err) != terminateOperation+" was not sent: its safety check has expired, and the next reconcile checks again" {
-		t.Errorf("Explain = %s, want a transient error that says the safety check has expired", awsapi.Explain(err))
+	expired := awscall.WithPermit(t.Context(), expiringPermit(time.Now()))
+	if err := s.terminateInstance(expired); !awscall.IsTransient(err) || awscall.Explain(err) != terminateOperation+" was not sent: its safety check has expired, and the next reconcile checks again" {
+		t.Errorf("Explain = %s, want a transient error that says the safety check has expired", awscall.Explain(err))
 	}
 	if err := s.createVPC(expired); err != nil {
 		t.Errorf("CreateVpc is not disruptive, but failed with an expired permit: %v", err)
@@ -81,7 +82,7 @@ func TestAnExpiredPermitStopsOnlyDisruptiveCalls(t *testing.T) {
 	if calls := s.calls.ByOperation(); calls[terminateOperation] != 0 || s.MutatingCalls() != 1 {
 		t.Errorf("calls = %v, want CreateVpc and no termination", calls)
 	}
-	if err := s.terminateInstance(freshPermit(t)); awsapi.IsTransient(err) || s.calls.ByOperation()[terminateOperation] != 1 {
+	if err := s.terminateInstance(freshPermit(t)); awscall.IsTransient(err) || s.calls.ByOperation()[terminateOperation] != 1 {
 		t.Errorf("the termination was not sent exactly once with a fresh permit: %v", err)
 	}
 }

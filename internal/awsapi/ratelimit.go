@@ -9,6 +9,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"golang.org/x/time/rate"
+
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // A family is a set of operations that AWS throttles together, with the size of its token bucket and the refill per second.
@@ -30,7 +32,7 @@ func familiesOf(service, operation string) []family {
 		switch name := "ec2:" + operation; {
 		case operation == "RunInstances":
 			return []family{{name: name, size: 5, refill: 2}}
-		case IsMutating(operation):
+		case awscall.IsMutating(operation):
 			return []family{{name: name, size: 50, refill: 5}}
 		default:
 			return []family{{name: name, size: 100, refill: 20}}
@@ -63,7 +65,7 @@ func familiesOf(service, operation string) []family {
 func balancerFamilies(version, operation string) []family {
 	account := family{name: version, size: 40, refill: 10}
 	switch {
-	case !IsMutating(operation):
+	case !awscall.IsMutating(operation):
 		return []family{account}
 	case operation == "CreateLoadBalancer", operation == "SetSubnets":
 		return []family{{name: version + ":resource-intensive", size: 10, refill: 0.2}, account}

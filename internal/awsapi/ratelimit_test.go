@@ -11,6 +11,8 @@ import (
 
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"golang.org/x/time/rate"
+
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // A throttlingELB has a token bucket as Elastic Load Balancing does, and counts the requests that it throttles.
@@ -107,7 +109,7 @@ func TestADisruptiveRequestDoesNotWaitForTheLimiter(t *testing.T) {
 			}
 		}
 		if waited := time.Since(began); waited != 0 {
-			t.Errorf("disruptive requests waited %s, want no wait: a permit is valid for only %s", waited, PermitTTL)
+			t.Errorf("disruptive requests waited %s, want no wait: a permit is valid for only %s", waited, awscall.PermitTTL)
 		}
 	})
 }

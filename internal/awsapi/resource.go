@@ -1,9 +1,14 @@
 package awsapi
 
 import (
+	"context"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/aws/smithy-go/middleware"
+
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // An identifier is a field of a request that names a resource.
@@ -81,4 +86,25 @@ func isIdentifier(field string) bool {
 	singular := strings.TrimSuffix(field, "s")
 	hasSuffix := func(suffix string) bool { return strings.HasSuffix(singular, suffix) }
 	return slices.ContainsFunc([]string{"Id", "Name", "Arn", "ARN"}, hasSuffix)
+}
+
+// nameResourcesInErrors adds middleware that names the resources of a request in its error.
+func nameResourcesInErrors(stack *middleware.Stack) error {
+	wrap := func(
+		ctx context.Context,
+		in middleware.InitializeInput,
+		next middleware.InitializeHandler,
+	) (middleware.InitializeOutput, middleware.Metadata, error) {
+		out, metadata, err := next.HandleInitialize(ctx, in)
+		if err == nil {
+			return out, metadata, nil
+		}
+
+		if resources := listResources(in.Parameters); len(resources) > 0 {
+			err = awscall.NameResources(err, resources)
+		}
+		return out, metadata, err
+	}
+
+	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/resources", wrap), middleware.After)
 }

@@ -9,9 +9,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
-	"github.com/aws/smithy-go"
 
-	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // The defaults of [Options.MaxAttempts] and [Options.MaxBackoff].
@@ -33,10 +32,10 @@ func (o Options) newRetryer() aws.Retryer {
 
 // preventUnsafeRetry wraps the error of an attempt so that the SDK does not retry it, unless a retry is safe. ctx is the attempt's.
 func preventUnsafeRetry(ctx context.Context, operation string, err error) error {
-	mayHaveHappened := isUnsafeToRetry(operation) && isOutcomeUnknown(err)
+	mayHaveHappened := isUnsafeToRetry(operation) && awscall.IsOutcomeUnknown(err)
 	outlastedLease := errors.Is(context.Cause(ctx), errLeaseExpired)
 	if mayHaveHappened || outlastedLease {
-		return &LostResponseError{Operation: operation, Err: err}
+		return &awscall.LostResponseError{Operation: operation, Err: err}
 	}
 
 	if Classify(operation) != Harmless {
@@ -56,40 +55,5 @@ var takesClientToken = map[string]bool{
 
 // isUnsafeToRetry reports whether sending the call again could create a second resource, or remove capacity a second time.
 func isUnsafeToRetry(operation string) bool {
-	return Classify(operation) != Harmless || (createsResource(operation) && !takesClientToken[operation])
-}
-
-// isOutcomeUnknown reports whether a failed call may still have taken effect: there was no response, or a server error.
-func isOutcomeUnknown(err error) bool {
-	if IsThrottled(err) {
-		return false
-	}
-	api, ok := errors.AsType[smithy.APIError](err)
-	return !ok || api.ErrorFault() == smithy.FaultServer || serverCodes[api.ErrorCode()]
-}
-
-// LostResponseError reports a call that may or may not have taken effect. The call is not retried. The next reconcile observes
-// whether the resource exists.
-type LostResponseError struct {
-	Operation string
-	Err       error
-}
-
-func (e *LostResponseError) Error() string {
-	return lostResponseReason(e.Operation, e.Err.Error()).String()
-}
-
-func lostResponseReason(operation, why string) condition.Condition {
-	return condition.Of(condition.AnswerLost, "operation", operation, "why", why)
-}
-
-func (e *LostResponseError) Unwrap() error { return e.Err }
-
-// RetryableError tells the SDK not to send the call again.
-func (e *LostResponseError) RetryableError() bool { return false }
-
-// IsLostResponse reports whether err wraps a [LostResponseError]: the call may have taken effect, and was not retried.
-func IsLostResponse(err error) bool {
-	_, ok := errors.AsType[*LostResponseError](err)
-	return ok
+	return Classify(operation) != Harmless || (awscall.CreatesResource(operation) && !takesClientToken[operation])
 }

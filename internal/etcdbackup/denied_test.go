@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
@@ -34,7 +35,7 @@ func TestDeniedVerificationNamesTheObjectAndThePolicy(t *testing.T) {
 		t.Fatal("Verify succeeded, want a denial")
 	}
 
-	got := awsapi.Explain(err)
+	got := awscall.Explain(err)
 	for _, want := range []string{url + "/" + name + "/" + metaObject, "iam-policy --apply"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("Explain = %q, want it to contain %q", got, want)

@@ -1,6 +1,10 @@
 package etcdclient
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/etcdstatus"
+)
 
 // consensus is the cluster ID, leader and member list that a majority of the voters agrees on. The zero value means that there
 // is no such majority.
@@ -101,11 +105,11 @@ func (c consensus) memberName(id uint64) string {
 }
 
 // unexpectedMembers returns the listed members that the cluster does not want. One that has never started is named by its ID.
-func (c consensus) unexpectedMembers(cluster Cluster) []memberEntry {
+func (c consensus) unexpectedMembers(cluster etcdstatus.Cluster) []memberEntry {
 	var unexpected []memberEntry
 	for _, entry := range c.members {
 		entry.name = entry.displayName()
-		if !slices.ContainsFunc(cluster.Members, func(m Member) bool { return m.Name == entry.name }) {
+		if !slices.ContainsFunc(cluster.Members, func(m etcdstatus.Member) bool { return m.Name == entry.name }) {
 			unexpected = append(unexpected, entry)
 		}
 	}

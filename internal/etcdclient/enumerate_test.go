@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -28,13 +29,13 @@ var behaviours = []behaviour{
 }
 
 // simulateRounds returns a cluster whose members have the given behaviours, and their responses in both rounds.
-func simulateRounds(members []behaviour) (Cluster, [2]round) {
-	c, rounds := Cluster{Name: "main"}, [2]round{{}, {}}
+func simulateRounds(members []behaviour) (etcdstatus.Cluster, [2]round) {
+	c, rounds := etcdstatus.Cluster{Name: "main"}, [2]round{{}, {}}
 	var list []memberEntry
 	for i, b := range members {
 		name := fmt.Sprint(b.name, " ", i)
 		list = append(list, memberEntry{id: uint64(i + 1), name: name})
-		c.Members = append(c.Members, Member{Name: name, Address: netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 1, byte(i)}), 4001)})
+		c.Members = append(c.Members, etcdstatus.Member{Name: name, Address: netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 1, byte(i)}), 4001)})
 	}
 	for i, b := range members {
 		for n, change := range b.rounds {

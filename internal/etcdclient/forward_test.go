@@ -13,7 +13,8 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/etcdstatus"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/kubetest"
 	"github.com/quorate/quorate/topology"
 )
@@ -36,7 +37,7 @@ func TestMembersAreProbedThroughPortForwardingAlone(t *testing.T) {
 		config, client := api.Start(t)
 		p := newTestProber()
 		p.TLS = clients.clientTLS(t, &x509.Certificate{})
-		p.Forward = kube.PortForwarder{Cluster: kube.New(client, nil), Config: func(context.Context) (*rest.Config, error) { return config, nil }}.Dial
+		p.Forward = kubeclient.PortForwarder{Cluster: kubeclient.New(client, nil), Config: func(context.Context) (*rest.Config, error) { return config, nil }}.Dial
 		p.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, fmt.Errorf("no route to host") }
 		return p
 	}
@@ -49,7 +50,7 @@ func TestMembersAreProbedThroughPortForwardingAlone(t *testing.T) {
 	for _, resource := range []string{"pods", "pods/portforward"} {
 		restricted := apiServer
 		restricted.Forbidden = map[string]bool{resource: true}
-		report := proberVia(restricted).Observe(t.Context(), []Cluster{main})[0]
+		report := proberVia(restricted).Observe(t.Context(), []etcdstatus.Cluster{main})[0]
 		if got := report.Reasons["a"]; !strings.Contains(got, "list on pods, and create and get on pods/portforward") {
 			t.Errorf("without permission for %s: reason = %s, want it to name the required permissions", resource, got)
 		}

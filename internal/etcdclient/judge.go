@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -17,7 +19,7 @@ const maxLag = 5000
 
 // buildReport derives the health of each member from two rounds of probes, in each of which every member was asked for its
 // status. It trusts only what a majority of the voters agrees on.
-func buildReport(cluster Cluster, first, second round, raised alarms) Report {
+func buildReport(cluster etcdstatus.Cluster, first, second round, raised alarms) etcdstatus.Report {
 	before := findConsensus(first)
 	after := findConsensus(second)
 	eval := evaluation{
@@ -29,7 +31,7 @@ func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 		instability: describeInstability(before, after, raised),
 	}
 
-	report := Report{
+	report := etcdstatus.Report{
 		EtcdCluster:    topology.EtcdCluster{Name: cluster.Name},
 		ClusterID:      cmp.Or(after.cluster, before.cluster),
 		Leaderless:     first.isLeaderless() && second.isLeaderless(),
@@ -37,7 +39,7 @@ func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 		NoSpace:        raised.noSpace,
 		Reasons:        map[string]string{},
 		Unresponsive:   map[string]bool{},
-		Sizes:          map[string]Size{},
+		Sizes:          map[string]etcdstatus.Size{},
 		RaftLag:        map[string]uint64{},
 		MemberVersions: map[string]string{},
 	}
@@ -64,7 +66,7 @@ func buildReport(cluster Cluster, first, second round, raised alarms) Report {
 		}
 
 		if answer, asked := second[member.Name]; asked && answer.err == nil {
-			report.addMeasurements(member.Name, answer, after.index)
+			addMeasurements(&report, member.Name, answer, after.index)
 		}
 	}
 
@@ -103,7 +105,7 @@ type evaluation struct {
 func (e evaluation) isStable() bool { return e.instability == "" }
 
 // memberHealth returns the health of a member, and the reason unless it is healthy.
-func (e evaluation) memberHealth(member Member) (health topology.MemberHealth, reason string) {
+func (e evaluation) memberHealth(member etcdstatus.Member) (health topology.MemberHealth, reason string) {
 	if !member.Address.IsValid() {
 		return topology.MemberUnhealthy, "it has no running instance"
 	}
@@ -136,7 +138,7 @@ func isRecoveredPanic(err error) bool {
 
 // describeSilence returns why there is no answer from the member itself, or "" if there is one. An answer from another member or
 // cluster at its address does not count.
-func (e evaluation) describeSilence(member Member) string {
+func (e evaluation) describeSilence(member etcdstatus.Member) string {
 	for _, answer := range []memberStatus{e.first[member.Name], e.second[member.Name]} {
 		// This may be the survivor of an outage. Beside a majority that has a leader, the member is cut off.
 		if errors.Is(answer.err, errNoLeader) && !e.isStable() {
@@ -171,7 +173,7 @@ func trimGRPCError(err error) string {
 }
 
 // describeFault returns why a member that answered is unhealthy, or "" if it is healthy or the cluster was not stable.
-func (e evaluation) describeFault(member Member) string {
+func (e evaluation) describeFault(member etcdstatus.Member) string {
 	if !e.isStable() {
 		return ""
 	}
@@ -198,4 +200,18 @@ func (e evaluation) describeFault(member Member) string {
 		return "it has not applied the entries that were committed when the check began"
 	}
 	return ""
+}
+
+// addMeasurements records the size, lag, revision and version of a member that has answered. committed is the majority's commit
+// index.
+func addMeasurements(r *etcdstatus.Report, member string, answer memberStatus, committed uint64) {
+	r.Sizes[member] = answer.size
+	r.RaftLag[member] = committed - min(answer.applied, committed)
+	r.Revision = max(r.Revision, answer.revision)
+
+	r.MemberVersions[member] = answer.version
+	if !slices.Contains(r.Versions, answer.version) {
+		r.Versions = append(r.Versions, answer.version)
+		slices.Sort(r.Versions)
+	}
 }

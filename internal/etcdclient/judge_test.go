@@ -9,17 +9,18 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
 var memberIDs = map[string]uint64{"a": 0xa, "b": 0xb, "c": 0xc}
 
 // threeMemberCluster returns a desired etcd cluster whose three members have addresses.
-func threeMemberCluster() Cluster {
-	c := Cluster{Name: "main"}
+func threeMemberCluster() etcdstatus.Cluster {
+	c := etcdstatus.Cluster{Name: "main"}
 	for i, name := range []string{"a", "b", "c"} {
 		addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte{172, 20, byte(i + 1), 5}), 4001)
-		c.Members = append(c.Members, Member{Name: name, Zone: "us-test-1" + name, Address: addr})
+		c.Members = append(c.Members, etcdstatus.Member{Name: name, Zone: "us-test-1" + name, Address: addr})
 	}
 	return c
 }
@@ -46,7 +47,7 @@ func refuseConnection(a *memberStatus) { *a = memberStatus{err: errors.New("conn
 
 func refuseWithoutLeader(a *memberStatus) { *a = memberStatus{err: errNoLeader} }
 
-func healthByMember(r Report) map[string]topology.MemberHealth {
+func healthByMember(r etcdstatus.Report) map[string]topology.MemberHealth {
 	found := map[string]topology.MemberHealth{}
 	for _, m := range r.Members {
 		found[m.Name] = m.Health
@@ -73,7 +74,7 @@ func TestBuildReportFromTwoProbeRounds(t *testing.T) {
 
 	for _, tc := range []struct {
 		name          string
-		cluster       Cluster
+		cluster       etcdstatus.Cluster
 		first, second round
 		alarms        alarms
 		want          map[string]topology.MemberHealth

@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // maintenanceTimeout bounds a compaction or a defragmentation. Both read the whole database, which can have 8 GiB.
@@ -25,7 +27,7 @@ const commitsUntilFree = 6
 
 // Compact drops the history before a revision, and returns when every member has finished. compacted is false if
 // that history was gone already.
-func (p Prober) Compact(ctx context.Context, cluster Cluster, revision int64) (compacted bool, err error) {
+func (p Prober) Compact(ctx context.Context, cluster etcdstatus.Cluster, revision int64) (compacted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
 
@@ -55,11 +57,11 @@ func (p Prober) Compact(ctx context.Context, cluster Cluster, revision int64) (c
 }
 
 // Defragment rewrites the database of one member, which serves no requests meanwhile. The member continues even if ctx ends.
-func (p Prober) Defragment(ctx context.Context, cluster Cluster, member string) error {
+func (p Prober) Defragment(ctx context.Context, cluster etcdstatus.Cluster, member string) error {
 	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
 
-	cluster.Members = []Member{cluster.findMember(member)}
+	cluster.Members = []etcdstatus.Member{findMember(cluster, member)}
 	s := p.connect(ctx, cluster)
 	defer s.close()
 
@@ -80,7 +82,7 @@ func (p Prober) Defragment(ctx context.Context, cluster Cluster, member string) 
 }
 
 // Disarm clears the NOSPACE alarms of those member ids, and no other alarm.
-func (p Prober) Disarm(ctx context.Context, cluster Cluster, ids []uint64) error {
+func (p Prober) Disarm(ctx context.Context, cluster etcdstatus.Cluster, ids []uint64) error {
 	s := p.connect(ctx, cluster)
 	defer s.close()
 

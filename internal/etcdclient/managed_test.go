@@ -25,6 +25,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
 
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -85,20 +86,20 @@ func writePEM(t *testing.T, path, kind string, der []byte) string {
 
 // startManagedCluster starts three members with etcd-manager's names and ports. The client port requires a client certificate.
 // The server certificate covers the member's names and 127.0.0.1, but never the instance's address.
-func startManagedCluster(t *testing.T, a authority, cluster, etcd string, port uint16) Cluster {
+func startManagedCluster(t *testing.T, a authority, cluster, etcd string, port uint16) etcdstatus.Cluster {
 	t.Helper()
 	addresses := &embeddedCluster{net: reserveNet(t)}
-	c := Cluster{Name: etcd}
+	c := etcdstatus.Cluster{Name: etcd}
 	var initial []string
 	for i, m := range []string{"a", "b", "c"} {
-		initial = append(initial, etcdManagerName(etcd, m)+"="+addresses.url(i, 2380))
+		initial = append(initial, etcdstatus.ManagerName(etcd, m)+"="+addresses.url(i, 2380))
 	}
 	folder := t.TempDir()
 	ca := writePEM(t, filepath.Join(folder, "ca"), "CERTIFICATE", a.certificate.Raw)
 	var started []*embed.Etcd
 	for i, m := range []string{"a", "b", "c"} {
-		name := etcdManagerName(etcd, m)
-		_, peer := MemberEndpoints(cluster, etcd, m)
+		name := etcdstatus.ManagerName(etcd, m)
+		_, peer := etcdstatus.MemberEndpoints(cluster, etcd, m)
 		host, _, _ := strings.Cut(peer, ":")
 		pair := a.issue(t, &x509.Certificate{
 			DNSNames: []string{name, host}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
@@ -124,8 +125,8 @@ func startManagedCluster(t *testing.T, a authority, cluster, etcd string, port u
 		}
 		t.Cleanup(func() { e.Server.HardStop(); e.Close() })
 		started = append(started, e)
-		client, _ := MemberEndpoints(cluster, etcd, m)
-		c.Members = append(c.Members, Member{Name: m, Zone: "us-test-1" + m, Instance: "i-" + m, Peer: peer, Address: netip.AddrPortFrom(addresses.addr(i), client)})
+		client, _ := etcdstatus.MemberEndpoints(cluster, etcd, m)
+		c.Members = append(c.Members, etcdstatus.Member{Name: m, Zone: "us-test-1" + m, Instance: "i-" + m, Peer: peer, Address: netip.AddrPortFrom(addresses.addr(i), client)})
 	}
 	for _, e := range started {
 		<-e.Server.ReadyNotify()
@@ -160,7 +161,7 @@ func TestProbeRequiresAClientCertificateFromTheEtcdCA(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newTestProber()
 			p.TLS = c.tls
-			report := p.Observe(t.Context(), []Cluster{main})[0]
+			report := p.Observe(t.Context(), []etcdstatus.Cluster{main})[0]
 			for _, m := range report.Members {
 				if m.Health != topology.MemberUnknown || !strings.Contains(report.Reasons[m.Name], c.wantReason) {
 					t.Errorf("member %s is %s: %s; want unknown because of the TLS problem", m.Name, m.Health, report.Reasons[m.Name])
@@ -198,7 +199,7 @@ func TestQuarantinedMemberIsDetectedOnTheQuarantinePort(t *testing.T) {
 	events := startManagedCluster(t, clients, clusterName, "events", 3995)
 	p := newTestProber()
 	p.TLS = clients.clientTLS(t, &x509.Certificate{})
-	report := p.Observe(t.Context(), []Cluster{events})[0]
+	report := p.Observe(t.Context(), []etcdstatus.Cluster{events})[0]
 	for _, m := range report.Members {
 		if m.Health != topology.MemberUnknown || !strings.Contains(report.Reasons[m.Name], "has quarantined it") {
 			t.Errorf("member %s is %s: %s; want unknown because it is in quarantine", m.Name, m.Health, report.Reasons[m.Name])
@@ -221,7 +222,7 @@ func TestProbeFallsBackFromPortForwardingToADirectConnection(t *testing.T) {
 	}
 	waitForHealth(t, p, main, allMembers(topology.MemberHealthy))
 	p.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, fmt.Errorf("no route to host") }
-	report := p.Observe(t.Context(), []Cluster{main})[0]
+	report := p.Observe(t.Context(), []etcdstatus.Cluster{main})[0]
 	if got := report.Reasons["a"]; !strings.Contains(got, "through Kubernetes: "+forbidden.Error()+"; directly: no route to host") {
 		t.Errorf("reason = %s, want the errors of both port forwarding and the direct connection", got)
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // orphanedAlarmIDs returns the IDs of removed members whose CORRUPT alarm is still raised. It skips ID 0, which etcd uses when
@@ -23,7 +25,7 @@ func (c consensus) orphanedAlarmIDs(raised alarms) []uint64 {
 }
 
 // DisarmOrphanedAlarms disarms the CORRUPT alarms of members that a majority no longer lists. All other alarms stay.
-func (p Prober) DisarmOrphanedAlarms(ctx context.Context, cluster Cluster) error {
+func (p Prober) DisarmOrphanedAlarms(ctx context.Context, cluster etcdstatus.Cluster) error {
 	s := p.connect(ctx, cluster)
 	defer s.close()
 

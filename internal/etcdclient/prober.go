@@ -14,8 +14,8 @@
 // A member without an instance is unhealthy. Any other member that fails these checks is unhealthy if a majority works without
 // it. Without such a majority its health is unknown, because Quorate itself may be cut off.
 //
-// A member is identified by its cluster ID and member ID, not by its address. reach.go connects to members, place.go has the
-// names and ports that kops uses, and maintenance.go compacts, defragments and disarms alarms.
+// A member is identified by its cluster ID and member ID, not by its address. reach.go connects to members, and maintenance.go
+// compacts, defragments and disarms alarms.
 package etcdclient
 
 import (
@@ -24,11 +24,11 @@ import (
 	"crypto/tls"
 	"math"
 	"net"
-	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // Prober is a client for etcd members. The zero value connects directly, uses no TLS, and is read-only.
@@ -53,26 +53,10 @@ type Prober struct {
 	protocol string
 }
 
-// Cluster is an etcd cluster with the current addresses of its desired members.
-type Cluster struct {
-	Name    string // "main", "events"
-	Members []Member
-}
-
-// Member is one desired member, named as in the manifest. Instance is the ID of the instance that hosts it, and Address is its
-// client address. Both are zero if it has no live instance. Peer is the host and port of its peer URL, which identifies a member
-// that was added but has not started.
-type Member struct {
-	Name, Zone string
-	Instance   string
-	Address    netip.AddrPort
-	Peer       string
-}
-
 // Observe probes all members of all clusters concurrently, and returns one report per cluster in the given order. Errors are
 // recorded in the reports. When ctx ends, every member that has not answered is unknown.
-func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
-	reports := make([]Report, len(clusters))
+func (p Prober) Observe(ctx context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
+	reports := make([]etcdstatus.Report, len(clusters))
 	var wg sync.WaitGroup
 	for i, cluster := range clusters {
 		wg.Go(func() {
@@ -88,7 +72,7 @@ func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
 }
 
 // reportAfterPanic returns a report as if no member had answered, with the panic as the reason for each.
-func reportAfterPanic(cluster Cluster, panicErr error) Report {
+func reportAfterPanic(cluster etcdstatus.Cluster, panicErr error) etcdstatus.Report {
 	report := buildReport(cluster, nil, nil, alarms{})
 	for name := range report.Reasons {
 		report.Reasons[name] = panicErr.Error()
@@ -97,7 +81,7 @@ func reportAfterPanic(cluster Cluster, panicErr error) Report {
 }
 
 // observeCluster runs both rounds of probes for one cluster. It only returns an error if it recovered from a panic.
-func (p Prober) observeCluster(ctx context.Context, cluster Cluster) (_ Report, panicErr error) {
+func (p Prober) observeCluster(ctx context.Context, cluster etcdstatus.Cluster) (_ etcdstatus.Report, panicErr error) {
 	defer condition.Recover(&panicErr)
 
 	s := p.connect(ctx, cluster)

@@ -21,6 +21,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
 
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/simnet"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/topology"
@@ -28,7 +29,7 @@ import (
 
 // An embeddedCluster is a real etcd cluster that runs in this process.
 type embeddedCluster struct {
-	Cluster
+	etcdstatus.Cluster
 	running        map[string]*embed.Etcd
 	net            [2]byte
 	initialCluster string
@@ -37,7 +38,7 @@ type embeddedCluster struct {
 // newEmbeddedCluster starts members on loopback addresses that no other test uses.
 func newEmbeddedCluster(t *testing.T, names ...string) *embeddedCluster {
 	t.Helper()
-	r := &embeddedCluster{Cluster: Cluster{Name: "main"}, running: map[string]*embed.Etcd{}, net: reserveNet(t)}
+	r := &embeddedCluster{Cluster: etcdstatus.Cluster{Name: "main"}, running: map[string]*embed.Etcd{}, net: reserveNet(t)}
 	var pairs []string
 	for i, name := range names {
 		pairs = append(pairs, name+"="+r.url(i, 2380))
@@ -85,7 +86,7 @@ func (r *embeddedCluster) start(t *testing.T, i int, name, state string) {
 		t.Fatal(err)
 	}
 	r.running[name] = e
-	r.Members = append(r.Members, Member{Name: name, Zone: "us-test-1" + name, Address: netip.AddrPortFrom(r.addr(i), 4001)})
+	r.Members = append(r.Members, etcdstatus.Member{Name: name, Zone: "us-test-1" + name, Address: netip.AddrPortFrom(r.addr(i), 4001)})
 	t.Cleanup(func() { r.stop(name) })
 }
 
@@ -131,12 +132,12 @@ func newTestProber() Prober {
 }
 
 // waitForHealth probes until the members have the expected health. After a start or a failure, they need a moment to agree.
-func waitForHealth(t *testing.T, p Prober, c Cluster, want map[string]topology.MemberHealth) Report {
+func waitForHealth(t *testing.T, p Prober, c etcdstatus.Cluster, want map[string]topology.MemberHealth) etcdstatus.Report {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	for {
-		r := p.Observe(ctx, []Cluster{c})[0]
+		r := p.Observe(ctx, []etcdstatus.Cluster{c})[0]
 		diff := cmp.Diff(want, healthByMember(r))
 		if diff == "" {
 			return r
@@ -162,7 +163,7 @@ func TestThreeRunningMembersAreHealthy(t *testing.T) {
 		t.Errorf("size of b: %+v, want etcd's default quota of 2 GiB", size)
 	}
 	began := time.Now()
-	observed := newTestProber().Observe(t.Context(), []Cluster{r.Cluster, {Name: "events"}})
+	observed := newTestProber().Observe(t.Context(), []etcdstatus.Cluster{r.Cluster, {Name: "events"}})
 	t.Logf("a check took %v", time.Since(began))
 	if observed[0].Name != "main" || observed[1].Name != "events" || len(observed[1].Members) > 0 {
 		t.Errorf("Observe() = %+v, want main, and then events with no members", observed)
@@ -203,7 +204,7 @@ func TestLearnerIsReportedEvenIfNotInTheManifest(t *testing.T) {
 		t.Errorf("members = %+v, want d to be a learner", report.Members)
 	}
 	want["d"] = topology.MemberUnknown
-	report = waitForHealth(t, newTestProber(), Cluster{Name: "main", Members: before}, want)
+	report = waitForHealth(t, newTestProber(), etcdstatus.Cluster{Name: "main", Members: before}, want)
 	if !report.Members[3].Learner || report.Reasons["d"] == "" {
 		t.Errorf("members = %+v, reasons = %v; want d to be a learner, with a reason", report.Members, report.Reasons)
 	}
@@ -223,7 +224,7 @@ func TestMembersStayHealthyWithTheAlarmNoSpace(t *testing.T) {
 	}
 	// Before etcd 3.6, the quota of a member has to be read from its metrics.
 	eventually(t, func(ctx context.Context) error {
-		if quota := newTestProber().scrapeQuota(ctx, r.Cluster, r.Members[0]); quota != DefaultQuota {
+		if quota := newTestProber().scrapeQuota(ctx, r.Cluster, r.Members[0]); quota != etcdstatus.DefaultQuota {
 			return fmt.Errorf("the metrics have the quota %d", quota)
 		}
 		return nil
@@ -261,7 +262,7 @@ func TestProberWithUnreachableMembers(t *testing.T) {
 				return d.DialContext(ctx, network, address)
 			}
 			began := time.Now()
-			if got := healthByMember(p.Observe(t.Context(), []Cluster{r.Cluster})[0]); cmp.Diff(tc.want, got) != "" {
+			if got := healthByMember(p.Observe(t.Context(), []etcdstatus.Cluster{r.Cluster})[0]); cmp.Diff(tc.want, got) != "" {
 				t.Error(cmp.Diff(tc.want, got))
 			}
 			if took := time.Since(began); took > tc.maxDuration {
@@ -278,7 +279,7 @@ func TestTheLastReachableMemberNamesALeaderOnlyWhileThereIsQuorum(t *testing.T) 
 		t.Run(name, func(t *testing.T) {
 			r := newEmbeddedCluster(t, "a", "b", "c")
 			leader := waitForHealth(t, newTestProber(), r.Cluster, allMembers(topology.MemberHealthy)).Leader
-			reachable := slices.IndexFunc(r.Members, func(m Member) bool { return (m.Name == leader) == reachesLeader })
+			reachable := slices.IndexFunc(r.Members, func(m etcdstatus.Member) bool { return (m.Name == leader) == reachesLeader })
 
 			p := newTestProber()
 			p.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -289,7 +290,7 @@ func TestTheLastReachableMemberNamesALeaderOnlyWhileThereIsQuorum(t *testing.T) 
 			}
 			waitForLeaderNamed := func(want bool) {
 				eventually(t, func(context.Context) error {
-					report := p.Observe(t.Context(), []Cluster{r.Cluster})[0]
+					report := p.Observe(t.Context(), []etcdstatus.Cluster{r.Cluster})[0]
 					if report.LeaderNamed != want {
 						return fmt.Errorf("LeaderNamed = %t, want %t", report.LeaderNamed, want)
 					}
@@ -339,7 +340,7 @@ func TestAClusterThatGrowsFromOneMemberHasNotLostItsLeader(t *testing.T) {
 }
 
 // observeWithoutLeader waits until the member has no leader, and then probes the cluster.
-func (r *embeddedCluster) observeWithoutLeader(t *testing.T, name string) Report {
+func (r *embeddedCluster) observeWithoutLeader(t *testing.T, name string) etcdstatus.Report {
 	t.Helper()
 	eventually(t, func(context.Context) error {
 		if leader := r.running[name].Server.Leader(); leader != 0 {
@@ -348,7 +349,7 @@ func (r *embeddedCluster) observeWithoutLeader(t *testing.T, name string) Report
 		return nil
 	})
 
-	return newTestProber().Observe(t.Context(), []Cluster{r.Cluster})[0]
+	return newTestProber().Observe(t.Context(), []etcdstatus.Cluster{r.Cluster})[0]
 }
 
 func dialRefused(context.Context) (net.Conn, error) { return nil, errors.New("connection refused") }
@@ -378,12 +379,12 @@ func TestPanicDuringAProbeMakesTheMemberUnknown(t *testing.T) {
 		}
 		return (&net.Dialer{}).DialContext(ctx, network, address)
 	}}
-	got := p.Observe(t.Context(), []Cluster{r.Cluster})[0]
+	got := p.Observe(t.Context(), []etcdstatus.Cluster{r.Cluster})[0]
 	if got.Members[0].Health != topology.MemberUnknown || !strings.Contains(got.Reasons["a"], "a bug") {
 		t.Errorf("member a is %v: %s; want unknown, with the text of the panic", got.Members[0].Health, got.Reasons["a"])
 	}
 	// A nil context makes the goroutine for the whole cluster panic, too.
-	got = p.Observe(nil, []Cluster{r.Cluster})[0] //nolint:staticcheck // it is the bug
+	got = p.Observe(nil, []etcdstatus.Cluster{r.Cluster})[0] //nolint:staticcheck // it is the bug
 	for _, m := range got.Members {
 		if m.Health != topology.MemberUnknown || !strings.Contains(got.Reasons[m.Name], "nil pointer") {
 			t.Errorf("member %s is %v: %s; want unknown, with the text of the panic", m.Name, m.Health, got.Reasons[m.Name])
@@ -397,7 +398,7 @@ func TestCancelledObservationReportsAllMembersUnknown(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	p := Prober{ProbeInterval: time.Hour}
-	if got := healthByMember(p.Observe(ctx, []Cluster{r.Cluster})[0]); cmp.Diff(allMembers(topology.MemberUnknown), got) != "" {
+	if got := healthByMember(p.Observe(ctx, []etcdstatus.Cluster{r.Cluster})[0]); cmp.Diff(allMembers(topology.MemberUnknown), got) != "" {
 		t.Error(cmp.Diff(allMembers(topology.MemberUnknown), got))
 	}
 }
@@ -446,7 +447,7 @@ func TestLeadershipTransferFailsIfTheLeaderHasNoAddress(t *testing.T) {
 
 func (r *embeddedCluster) client(t *testing.T, name string) *clientv3.Client {
 	t.Helper()
-	i := slices.IndexFunc(r.Members, func(m Member) bool { return m.Name == name })
+	i := slices.IndexFunc(r.Members, func(m etcdstatus.Member) bool { return m.Name == name })
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{"http://" + r.Members[i].Address.String()}, Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)

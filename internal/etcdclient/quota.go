@@ -2,7 +2,6 @@ package etcdclient
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"io"
 	"net"
@@ -10,37 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
-
-// DefaultQuota is etcd's default for ETCD_QUOTA_BACKEND_BYTES.
-const DefaultQuota = 2 << 30
-
-// Shares of the quota, in percent.
-const (
-	// WarnPercent is where Quorate warns. The alert QuorateEtcdNearQuota has the same number.
-	WarnPercent = 80
-	// FullPercent is where a database counts as full: etcd would raise NOSPACE again at once.
-	FullPercent = 95
-)
-
-// Size is how large the database of a member is, in bytes.
-type Size struct {
-	File int64
-	// InUse is what a defragmentation would leave of the file.
-	InUse int64
-	// Quota is where etcd raises the alarm NOSPACE and takes no more writes; 0 if it is unknown, and
-	// [math.MaxInt64] if there is none.
-	Quota int64
-}
-
-// Limit is the member's quota in bytes, or [DefaultQuota] if that is unknown.
-func (s Size) Limit() int64 { return cmp.Or(s.Quota, DefaultQuota) }
-
-// Free is how many bytes a defragmentation would free.
-func (s Size) Free() int64 { return max(0, s.File-s.InUse) }
-
-// Percent returns bytes as a percentage of the member's quota.
-func (s Size) Percent(bytes int64) float64 { return 100 * float64(bytes) / float64(s.Limit()) }
 
 // scrapeQuotas reads the quota from the metrics of each member whose status lacks it, as it does before etcd 3.6. The result is
 // by member name, and is 0 if the metrics cannot be read.
@@ -55,7 +26,7 @@ func (s *session) scrapeQuotas(ctx context.Context, answers round) map[string]in
 		}
 
 		wg.Go(func() {
-			quota := s.prober.scrapeQuota(ctx, s.cluster, s.cluster.findMember(name))
+			quota := s.prober.scrapeQuota(ctx, s.cluster, findMember(s.cluster, name))
 
 			mu.Lock()
 			defer mu.Unlock()
@@ -68,7 +39,7 @@ func (s *session) scrapeQuotas(ctx context.Context, answers round) map[string]in
 
 // scrapeQuota reads the quota from the metrics that a member serves at its client port. It returns 0, for unknown, if that
 // fails. The cause is dropped, because metrics have no bearing on health, and the probes report a member that cannot be reached.
-func (p Prober) scrapeQuota(ctx context.Context, cluster Cluster, member Member) int64 {
+func (p Prober) scrapeQuota(ctx context.Context, cluster etcdstatus.Cluster, member etcdstatus.Member) int64 {
 	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
 

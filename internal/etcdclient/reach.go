@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // loopback is in the certificate of every member that etcd-manager runs.
@@ -44,7 +45,7 @@ type forwardError struct{ error }
 func (e forwardError) Unwrap() error { return e.error }
 
 // routesTo returns the routes to a member, in the order in which they are tried.
-func (p Prober) routesTo(cluster Cluster, member Member) []route {
+func (p Prober) routesTo(cluster etcdstatus.Cluster, member etcdstatus.Member) []route {
 	direct := p.directRoute(member)
 	if p.Forward == nil {
 		return []route{direct}
@@ -64,7 +65,7 @@ func (p Prober) routesTo(cluster Cluster, member Member) []route {
 	return []route{forwarded, direct}
 }
 
-func (p Prober) directRoute(member Member) route {
+func (p Prober) directRoute(member etcdstatus.Member) route {
 	dial := p.Dial
 	if dial == nil {
 		dial = (&net.Dialer{}).DialContext
@@ -82,7 +83,7 @@ func (p Prober) directRoute(member Member) route {
 }
 
 // dialMember connects to a member over the first route that reaches its instance. The error lists every route that was tried.
-func (p Prober) dialMember(ctx context.Context, cluster Cluster, member Member) (_ net.Conn, err error) {
+func (p Prober) dialMember(ctx context.Context, cluster etcdstatus.Cluster, member etcdstatus.Member) (_ net.Conn, err error) {
 	defer condition.Recover(&err)
 
 	var tried []string
@@ -106,8 +107,8 @@ func isConnectionRefused(err error) bool { return strings.Contains(err.Error(), 
 
 // explainRefusal is called when the client port refuses connections. It returns errQuarantined if etcd serves at the quarantine
 // port instead, and otherwise the refusal.
-func (p Prober) explainRefusal(ctx context.Context, cluster Cluster, via route, refusal error) error {
-	port := portsOf[cluster.Name].quarantine
+func (p Prober) explainRefusal(ctx context.Context, cluster etcdstatus.Cluster, via route, refusal error) error {
+	port := etcdstatus.QuarantinePort(cluster.Name)
 	if port == 0 {
 		return refusal
 	}
@@ -163,7 +164,7 @@ func (c alertReportingConn) Write(b []byte) (int, error) {
 
 // requiresTLS reports whether the member presents a certificate in a TLS handshake. It is for a member that did not answer in
 // plain text.
-func (p Prober) requiresTLS(ctx context.Context, member Member) bool {
+func (p Prober) requiresTLS(ctx context.Context, member etcdstatus.Member) bool {
 	sawCertificate := false
 	p.TLS = &tls.Config{
 		InsecureSkipVerify: true, //nolint:gosec // no data is sent or trusted

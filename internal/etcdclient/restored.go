@@ -6,6 +6,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/keysample"
 )
 
@@ -13,17 +14,10 @@ import (
 // endpoints of the Service default/kubernetes.
 var apiServerLeases = []string{"/registry/masterleases/", "/registry/peerserverleases/"}
 
-// Restored is the state of etcd main after a restore.
-type Restored struct {
-	Revision int64
-	// Mismatches counts the keys of the sample that are missing, or have another value.
-	Mismatches int
-}
-
 // FinishRestore compares etcd main with a sample of its backup, and deletes the entries of API servers that the restore has brought
 // back. etcd-manager restores keys without their leases, so these entries would never expire, and pods would keep connecting to
 // addresses that are gone. The entry of a running API server has a lease, and stays.
-func (p Prober) FinishRestore(ctx context.Context, main Cluster, sample keysample.Sample) (Restored, error) {
+func (p Prober) FinishRestore(ctx context.Context, main etcdstatus.Cluster, sample keysample.Sample) (etcdstatus.Restored, error) {
 	s := p.connect(ctx, main)
 	defer s.close()
 
@@ -35,21 +29,21 @@ func (p Prober) FinishRestore(ctx context.Context, main Cluster, sample keysampl
 		}
 		lastErr = fmt.Errorf("member %s: %w", name, err)
 	}
-	return Restored{}, lastErr
+	return etcdstatus.Restored{}, lastErr
 }
 
 // finishRestoreOn does the work of [Prober.FinishRestore] through one member.
-func (p Prober) finishRestoreOn(ctx context.Context, client *clientv3.Client, sample keysample.Sample) (Restored, error) {
+func (p Prober) finishRestoreOn(ctx context.Context, client *clientv3.Client, sample keysample.Sample) (etcdstatus.Restored, error) {
 	mismatches, err := p.countMismatches(ctx, client, sample)
 	if err != nil {
-		return Restored{}, err
+		return etcdstatus.Restored{}, err
 	}
 
 	revision, err := p.removeStaleLeases(ctx, client)
 	if err != nil {
-		return Restored{}, err
+		return etcdstatus.Restored{}, err
 	}
-	return Restored{Revision: revision, Mismatches: mismatches}, nil
+	return etcdstatus.Restored{Revision: revision, Mismatches: mismatches}, nil
 }
 
 // countMismatches reads the sampled key ranges, and counts the keys that differ from the sample.

@@ -14,11 +14,12 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // session holds a connection to every member of one cluster that can be reached.
 type session struct {
-	cluster       Cluster
+	cluster       etcdstatus.Cluster
 	prober        Prober
 	conns         []net.Conn
 	clients       map[string]*clientv3.Client
@@ -29,7 +30,7 @@ type session struct {
 var errNoMemberReachable = errors.New("no member can be reached")
 
 // connect dials all members that have an address, concurrently. The caller must close the session.
-func (p Prober) connect(ctx context.Context, cluster Cluster) *session {
+func (p Prober) connect(ctx context.Context, cluster etcdstatus.Cluster) *session {
 	s := &session{
 		cluster:       cluster,
 		prober:        p,
@@ -85,7 +86,7 @@ func (s *session) addRouteHint() {
 
 // newClient returns an etcd client that uses only conn, and that calls p.Guard before each write, to check that this process may
 // still change etcd.
-func (p Prober) newClient(member Member, conn net.Conn) (_ *clientv3.Client, err error) {
+func (p Prober) newClient(member etcdstatus.Member, conn net.Conn) (_ *clientv3.Client, err error) {
 	defer condition.Recover(&err)
 
 	fence := &fencedConn{Conn: conn}
@@ -123,7 +124,7 @@ func (s *session) close() {
 }
 
 // HasDirectRoute reports whether a member can be reached without the Kubernetes API.
-func (p Prober) HasDirectRoute(ctx context.Context, cluster Cluster) bool {
+func (p Prober) HasDirectRoute(ctx context.Context, cluster etcdstatus.Cluster) bool {
 	p.Forward = nil
 	s := p.connect(ctx, cluster)
 	defer s.close()

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // errNoLeader is the error of a member that runs, but could not serve the probe because it has no leader.
@@ -26,7 +27,7 @@ type memberStatus struct {
 	learner  bool
 	index    uint64 // last log entry known to be committed
 	applied  uint64 // last log entry applied
-	size     Size
+	size     etcdstatus.Size
 	revision int64
 	version  string
 	members  []memberEntry
@@ -107,7 +108,7 @@ func (s *session) probeMember(ctx context.Context, name string, client *clientv3
 
 	answer = s.readMemberStatus(ctx, client)
 	failedInPlainText := answer.err != nil && s.prober.TLS == nil
-	if failedInPlainText && s.prober.requiresTLS(ctx, s.cluster.findMember(name)) {
+	if failedInPlainText && s.prober.requiresTLS(ctx, findMember(s.cluster, name)) {
 		answer.err = errNoKey
 	}
 	return answer
@@ -148,7 +149,7 @@ func (s *session) readMemberStatus(ctx context.Context, client *clientv3.Client)
 		index:    status.RaftIndex,
 		applied:  status.RaftAppliedIndex,
 		version:  status.Version,
-		size:     Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota},
+		size:     etcdstatus.Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota},
 		revision: status.Header.GetRevision(),
 	}
 	if answer.learner || refusedAsLearner {

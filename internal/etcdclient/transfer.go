@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/quorate/quorate/internal/etcdstatus"
 )
 
 // maxTransfereeBacklog is how many of its own committed entries a new leader may have yet to apply. etcd expects some tens in a
@@ -20,7 +22,7 @@ var errNoTransferee = errors.New("no other voter agrees with the majority and ha
 //
 // If a leader dies instead, the writes in flight hang until their clients time out, and an election follows. A transfer
 // avoids both.
-func (p Prober) TransferLeadership(ctx context.Context, cluster Cluster, member string, attempt int) error {
+func (p Prober) TransferLeadership(ctx context.Context, cluster etcdstatus.Cluster, member string, attempt int) error {
 	s := p.connect(ctx, cluster)
 	defer s.close()
 
@@ -53,7 +55,7 @@ func (p Prober) TransferLeadership(ctx context.Context, cluster Cluster, member 
 }
 
 // findTransferees returns the other voters that agree with the majority and have caught up, in the order of cluster.Members.
-func findTransferees(cluster Cluster, leader string, current consensus, answers round) (names []string) {
+func findTransferees(cluster etcdstatus.Cluster, leader string, current consensus, answers round) (names []string) {
 	for _, candidate := range cluster.Members {
 		answer, asked := answers[candidate.Name]
 		if !asked || candidate.Name == leader || answer.learner {

@@ -14,6 +14,7 @@ import (
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 // bucket is a [Store] under a prefix of an S3 bucket.
@@ -103,7 +104,7 @@ func (b bucket) Stat(ctx context.Context, key string) (Object, error) {
 // wrapNotExist makes S3's errors for a missing object match [fs.ErrNotExist]. A HEAD response has no body, so its code is
 // NotFound instead of NoSuchKey.
 func wrapNotExist(err error) error {
-	if code := awsapi.Code(err); code == "NoSuchKey" || code == "NotFound" {
+	if code := awscall.Code(err); code == "NoSuchKey" || code == "NotFound" {
 		return fmt.Errorf("%w: %w", fs.ErrNotExist, err)
 	}
 	return err

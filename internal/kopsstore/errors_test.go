@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
@@ -83,7 +84,7 @@ func TestExplanationOfAConflictKeepsTheURL(t *testing.T) {
 	if !errors.Is(err, fs.ErrExist) {
 		t.Fatalf("error = %v, want ErrExist", err)
 	}
-	if got, want := awsapi.Explain(err), "write s3://state/.quorate/note: "; !strings.Contains(got, want) {
+	if got, want := awscall.Explain(err), "write s3://state/.quorate/note: "; !strings.Contains(got, want) {
 		t.Errorf("Explain = %q, want it to contain %q", got, want)
 	}
 }

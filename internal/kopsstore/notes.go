@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -102,7 +103,7 @@ func (n bucketNotes) Put(ctx context.Context, key string, data []byte, tag strin
 // wrapConflict makes S3's errors for a failed condition match [fs.ErrExist]: the object has changed (412), is being written
 // concurrently (409), or was deleted (404).
 func wrapConflict(err error) error {
-	switch awsapi.Code(err) {
+	switch awscall.Code(err) {
 	case "PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey":
 		return conflictError{cause: err}
 	default:

@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -55,7 +55,7 @@ func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versionin
 	lifecycle, err := client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{
 		Bucket: aws.String(settings.Bucket),
 	})
-	if awsapi.Code(err) == "NoSuchLifecycleConfiguration" {
+	if awscall.Code(err) == "NoSuchLifecycleConfiguration" {
 		return settings, nil
 	}
 	if err != nil {

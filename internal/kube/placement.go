@@ -1,8 +1,6 @@
 package kube
 
 import (
-	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -22,16 +20,6 @@ type Placement struct {
 	Tolerations  []corev1.Toleration
 	// Claims are its PersistentVolumeClaims, as NAMESPACE/NAME.
 	Claims []string
-}
-
-func placementOf(pod corev1.Pod) Placement {
-	placement := Placement{NodeSelector: pod.Spec.NodeSelector, Affinity: pod.Spec.Affinity, Tolerations: pod.Spec.Tolerations}
-	for _, volume := range pod.Spec.Volumes {
-		if volume.PersistentVolumeClaim != nil {
-			placement.Claims = append(placement.Claims, pod.Namespace+"/"+volume.PersistentVolumeClaim.ClaimName)
-		}
-	}
-	return placement
 }
 
 // RejectionReason returns why the scheduler would never put the pod on the node, or "" if it might. Free resources, volumes, other
@@ -88,8 +76,8 @@ func isStateTaint(t corev1.Taint) bool {
 		strings.HasPrefix(t.Key, "aws-node-termination-handler/")
 }
 
-// zoneLabels are the node labels whose value is the name of the node's zone.
-var zoneLabels = []string{corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaZone, "topology.ebs.csi.aws.com/zone"}
+// ZoneLabels are the node labels whose value is the name of the node's zone.
+var ZoneLabels = []string{corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaZone, "topology.ebs.csi.aws.com/zone"}
 
 // Successor predicts the node that replaces n in a zone. from is the group of n, and to is the group that launches the successor.
 // The labels that no manifest sets are copied from n.
@@ -123,35 +111,9 @@ func (n Node) IsSmallerThan(other Node) bool {
 func (n Node) InZone(zone string) Node {
 	labels := map[string]string{}
 	maps.Copy(labels, n.Labels)
-	for _, key := range zoneLabels {
+	for _, key := range ZoneLabels {
 		labels[key] = zone
 	}
 	n.Labels = labels
 	return n
-}
-
-// ZonalClaims returns the PersistentVolumeClaims, as NAMESPACE/NAME, whose volumes can be used in only one zone.
-func (c Cluster) ZonalClaims(ctx context.Context) (map[string]bool, error) {
-	zonal := map[string]bool{}
-	err := listEach(ctx, c.api.CoreV1().PersistentVolumes().List, "", func(volume *corev1.PersistentVolume) {
-		if claim := volume.Spec.ClaimRef; claim != nil && isZonal(volume.Spec.NodeAffinity) {
-			zonal[claim.Namespace+"/"+claim.Name] = true
-		}
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list persistentvolumes: %w", err)
-	}
-	return zonal, nil
-}
-
-// isZonal reports whether a volume's node affinity allows exactly one zone.
-func isZonal(affinity *corev1.VolumeNodeAffinity) bool {
-	if affinity == nil || affinity.Required == nil || len(affinity.Required.NodeSelectorTerms) != 1 {
-		return false
-	}
-
-	requirements := affinity.Required.NodeSelectorTerms[0].MatchExpressions
-	return slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool {
-		return slices.Contains(zoneLabels, r.Key) && r.Operator == corev1.NodeSelectorOpIn && len(r.Values) == 1
-	})
 }

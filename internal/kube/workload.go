@@ -1,14 +1,5 @@
 package kube
 
-import (
-	"context"
-	"fmt"
-
-	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-)
-
 // A Workload is a Deployment or a DaemonSet, with the number of pods that it wants.
 type Workload struct {
 	Namespace, Kind, Name string
@@ -25,62 +16,7 @@ const (
 )
 
 // ID returns the value that its pods have in [Pod.Workload].
-func (w Workload) ID() string { return workloadID(w.Namespace, w.Kind, w.Name) }
+func (w Workload) ID() string { return WorkloadID(w.Namespace, w.Kind, w.Name) }
 
-func workloadID(namespace, kind, name string) string { return namespace + "/" + kind + "/" + name }
-
-// CriticalWorkloads returns the workloads whose pods have a system-critical priority class. An empty namespace means all.
-func (c Cluster) CriticalWorkloads(ctx context.Context, namespace string) ([]Workload, error) {
-	var workloads []Workload
-	add := func(kind string, meta metav1.ObjectMeta, pods corev1.PodTemplateSpec, replicas int32) {
-		if !isCritical(pods.Spec) || meta.DeletionTimestamp != nil {
-			return
-		}
-		workloads = append(workloads, Workload{
-			Namespace: meta.Namespace,
-			Kind:      kind,
-			Name:      meta.Name,
-			Replicas:  int(replicas),
-			IsDNS:     pods.Labels["k8s-app"] == "kube-dns",
-		})
-	}
-
-	err := listEach(ctx, c.api.AppsV1().Deployments(namespace).List, "", func(d *appsv1.Deployment) {
-		add(KindDeployment, d.ObjectMeta, d.Spec.Template, *d.Spec.Replicas) // the API server sets the default
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list deployments in %s: %w", describeNamespace(namespace), err)
-	}
-
-	err = listEach(ctx, c.api.AppsV1().DaemonSets(namespace).List, "", func(d *appsv1.DaemonSet) {
-		add(KindDaemonSet, d.ObjectMeta, d.Spec.Template, d.Status.DesiredNumberScheduled)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list daemonsets in %s: %w", describeNamespace(namespace), err)
-	}
-	return workloads, nil
-}
-
-func isCritical(pod corev1.PodSpec) bool {
-	return pod.PriorityClassName == "system-cluster-critical" || pod.PriorityClassName == "system-node-critical"
-}
-
-// Replicas returns spec.replicas of every Deployment and StatefulSet, by [Pod.Workload].
-func (c Cluster) Replicas(ctx context.Context) (map[string]int, error) {
-	replicas := map[string]int{}
-
-	err := listEach(ctx, c.api.AppsV1().Deployments(metav1.NamespaceAll).List, "", func(d *appsv1.Deployment) {
-		replicas[workloadID(d.Namespace, KindDeployment, d.Name)] = int(*d.Spec.Replicas)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list deployments: %w", err)
-	}
-
-	err = listEach(ctx, c.api.AppsV1().StatefulSets(metav1.NamespaceAll).List, "", func(s *appsv1.StatefulSet) {
-		replicas[workloadID(s.Namespace, "StatefulSet", s.Name)] = int(*s.Spec.Replicas)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list statefulsets: %w", err)
-	}
-	return replicas, nil
-}
+// WorkloadID returns NAMESPACE/KIND/NAME, as in [Pod.Workload].
+func WorkloadID(namespace, kind, name string) string { return namespace + "/" + kind + "/" + name }

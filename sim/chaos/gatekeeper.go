@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/topology"
 )
@@ -258,7 +259,7 @@ func (g *gateTest) observe(ctx context.Context) topology.EtcdCluster {
 		}
 		return g.network.DialContext(ctx, network, address)
 	}}
-	seen := p.Observe(ctx, []etcdclient.Cluster{g.desiredCluster()})[0].EtcdCluster
+	seen := p.Observe(ctx, []etcdstatus.Cluster{g.desiredCluster()})[0].EtcdCluster
 	seen.InProgress = g.stoppedZones
 	return seen
 }

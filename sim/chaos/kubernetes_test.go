@@ -18,7 +18,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/examples"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopsnode"
@@ -215,7 +215,7 @@ func createWorkloads(t *testing.T, k8s *kubetest.ControlPlane) map[string]worklo
 // reconcileUntilConverged reconciles until AWS matches the manifest.
 func reconcileUntilConverged(t *testing.T, d *driver, k8s *kubetest.ControlPlane, text string) {
 	t.Helper()
-	session, c, err := d.openSession(t.Context(), text, new(kube.New(k8s.Client, d.clock.Now)))
+	session, c, err := d.openSession(t.Context(), text, new(kubeclient.New(k8s.Client, d.clock.Now)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
 
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/simnet"
 )
@@ -236,11 +236,11 @@ func (r *raftCluster) agreesOnLeader() bool {
 }
 
 // desiredCluster returns the members that a service would probe: all that are listed, except strays.
-func (r *raftCluster) desiredCluster() etcdclient.Cluster {
-	c := etcdclient.Cluster{Name: "main"}
+func (r *raftCluster) desiredCluster() etcdstatus.Cluster {
+	c := etcdstatus.Cluster{Name: "main"}
 	for _, m := range r.members {
 		if m.listed && !m.stray {
-			c.Members = append(c.Members, etcdclient.Member{Name: m.name, Zone: m.zone, Address: netip.AddrPortFrom(m.addr, clientPort)})
+			c.Members = append(c.Members, etcdstatus.Member{Name: m.name, Zone: m.zone, Address: netip.AddrPortFrom(m.addr, clientPort)})
 		}
 	}
 	return c

@@ -12,17 +12,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/desired"
-	quoratesync "github.com/quorate/quorate/sync"
-
 	"github.com/quorate/quorate/apply"
+	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/simnet"
+	quoratesync "github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
@@ -160,13 +159,13 @@ func (s *Stage) Clients(ctx context.Context) (awsapi.Clients, error) {
 
 // openSession opens a session in this process, as quorate apply does. Its calls are exempt from injected faults. nodes is nil
 // if there is no Kubernetes API.
-func (s *Stage) openSession(ctx context.Context, text string, nodes *kube.Cluster) (*quoratesync.Session, desired.Cluster, error) {
+func (s *Stage) openSession(ctx context.Context, text string, nodes *kubeclient.Cluster) (*quoratesync.Session, desired.Cluster, error) {
 	c, err := buildCluster([]byte(text))
 	if err != nil {
 		return nil, c, err
 	}
 	env := s.kops.environment(s.renderer, s.Nodes.DialContext, s.clock.Now)
-	env.HTTP, env.MaxBackoff, env.Kubernetes = &http.Client{Transport: s}, time.Millisecond, func(string) *kube.Cluster { return nodes }
+	env.HTTP, env.MaxBackoff, env.Kubernetes = &http.Client{Transport: s}, time.Millisecond, func(string) *kubeclient.Cluster { return nodes }
 	session, err := openSession(ctx, c, env, quoratesync.Listeners{})
 	return session, c, err
 }

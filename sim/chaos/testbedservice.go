@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/keysample"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sync"
@@ -89,10 +89,10 @@ func (t *testbed) reconcile(ctx context.Context) error {
 
 // environment connects a service to the testbed's region, clock, etcd and Kubernetes.
 func (t *testbed) environment() access.Environment {
-	client := kube.New(t.kubernetes.Clientset(), t.clock.Now)
+	client := kubeclient.New(t.kubernetes.Clientset(), t.clock.Now)
 	return access.Environment{
 		HTTP: &http.Client{Transport: inProcessTransport{t.region}}, MaxBackoff: time.Millisecond, Now: t.clock.Now,
-		Kops: t.kops, Etcd: t, Kubernetes: func(string) *kube.Cluster { return &client },
+		Kops: t.kops, Etcd: t, Kubernetes: func(string) *kubeclient.Cluster { return &client },
 	}
 }
 
@@ -151,14 +151,14 @@ func (t *testbed) handleCall(ctx context.Context, call awssim.Call) awssim.Outco
 }
 
 // Observe simulates probing etcd. A member is healthy if it is running at the address that the service has for it.
-func (t *testbed) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (t *testbed) Observe(_ context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
 	t.watch.RecordQuery("service")
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var reports []etcdclient.Report
+	var reports []etcdstatus.Report
 	for _, c := range clusters {
 		up := t.runningMembersLocked(c.Name)
-		r := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
+		r := etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			state := topology.MemberUnhealthy
 			if at := up[m.Name]; at != nil && m.Address.Addr() == at.host.PrivateIP {
@@ -178,7 +178,7 @@ func (t *testbed) Observe(_ context.Context, clusters []etcdclient.Cluster) []et
 }
 
 // TransferLeadership moves leadership to another member.
-func (t *testbed) TransferLeadership(_ context.Context, c etcdclient.Cluster, member string, _ int) error {
+func (t *testbed) TransferLeadership(_ context.Context, c etcdstatus.Cluster, member string, _ int) error {
 	t.watch.RecordQuery("service")
 	if hook := t.onLeaderTransfer; hook != nil {
 		t.onLeaderTransfer = nil
@@ -191,8 +191,8 @@ func (t *testbed) TransferLeadership(_ context.Context, c etcdclient.Cluster, me
 }
 
 // FinishRestore fails, because the members of a testbed have no data.
-func (*testbed) FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error) {
-	return etcdclient.Restored{}, fmt.Errorf("restore etcd on a testbed: %w", errors.ErrUnsupported)
+func (*testbed) FinishRestore(context.Context, etcdstatus.Cluster, keysample.Sample) (etcdstatus.Restored, error) {
+	return etcdstatus.Restored{}, fmt.Errorf("restore etcd on a testbed: %w", errors.ErrUnsupported)
 }
 
 const accountID = "123456789012"

@@ -13,14 +13,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/sync"
-
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/chaos/observer"
 	"github.com/quorate/quorate/sim/kopsnode"
+	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 )
@@ -84,7 +83,7 @@ func readKeys(file string) (keys map[string]string, err error) {
 func (k Kops) environment(r *rendering.Renderer, dial observer.Dial, now func() time.Time) access.Environment {
 	return access.Environment{
 		Now: now, Dial: dial, Renderer: k.withKeyCache(r), MaxBackoff: 20 * time.Second / speed, ProbeInterval: election, ProbeTimeout: time.Second,
-		Kubernetes: func(string) *kube.Cluster { return nil },
+		Kubernetes: func(string) *kubeclient.Cluster { return nil },
 	}
 }
 

@@ -17,12 +17,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/input"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
@@ -48,7 +49,7 @@ func (c *cluster) setManifest(manifest string) {
 
 func (c *cluster) observe() actual.State {
 	c.Helper()
-	state, err := actual.Observe(c.Context(), c.clients, planning.ScopeOf(c.want))
+	state, err := discovery.Observe(c.Context(), c.clients, planning.ScopeOf(c.want))
 	if err != nil {
 		c.Fatal(err)
 	}
@@ -98,7 +99,7 @@ func (c *cluster) applyPlan(p diff.Plan, state actual.State) apply.Report {
 	report := applier.Run(c.Context(), apply.Input{Cluster: input.Cluster{Observation: actual.Observation{State: state}, Target: input.Target{Plan: p, Want: c.want.Topology}}.WithMode(mode)})
 	for _, o := range report.Outcomes {
 		// A lost response is not a failure: the next reconcile checks the result.
-		if o.State == apply.Failed && !awsapi.IsLostResponse(o.Err) {
+		if o.State == apply.Failed && !awscall.IsLostResponse(o.Err) {
 			c.Errorf("%s %s failed: %s", o.Effect, o.Ref, o.Reason)
 		}
 	}
@@ -123,19 +124,19 @@ func (c *cluster) formatPlan(p diff.Plan) []string {
 // healthyEtcd reports every etcd member as healthy. These tests replace no instance; the demo covers real members.
 type healthyEtcd struct{}
 
-func (healthyEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
-	var reports []etcdclient.Report
+func (healthyEtcd) Observe(_ context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
+	var reports []etcdstatus.Report
 	for _, c := range clusters {
 		healthy := topology.EtcdCluster{Name: c.Name}
 		for _, m := range c.Members {
 			healthy.Members = append(healthy.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: topology.MemberHealthy})
 		}
-		reports = append(reports, etcdclient.Report{EtcdCluster: healthy})
+		reports = append(reports, etcdstatus.Report{EtcdCluster: healthy})
 	}
 	return reports
 }
 
-func (healthyEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
+func (healthyEtcd) TransferLeadership(context.Context, etcdstatus.Cluster, string, int) error {
 	return nil
 }
 

@@ -17,7 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -220,7 +220,7 @@ func (b *bigCluster) api() http.Handler {
 
 // startQuorate starts the service, and lets it find the cluster at rest.
 func (b *bigCluster) startQuorate() {
-	client := kube.New(kubesim.NewClientset(b.api()), nil)
+	client := kubeclient.New(kubesim.NewClientset(b.api()), nil)
 
 	p := &process{world: b.world}
 	cfg := b.service.configure(p)
@@ -228,7 +228,7 @@ func (b *bigCluster) startQuorate() {
 	cfg.HealthInterval = 0
 	cfg.Access.RateLimit = 0.5
 	cfg.Access.Environment.HTTP = &http.Client{Transport: transport(b.callAWS)}
-	cfg.Access.Environment.Kubernetes = func(string) *kube.Cluster { return &client }
+	cfg.Access.Environment.Kubernetes = func(string) *kubeclient.Cluster { return &client }
 	cfg.Listeners.OnResult = func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
 		p.recordResult(reason, c, result)
 		b.act(func() { b.estimate = cmp.Or(b.estimate, time.Duration(result.Planned.Rollout.Seconds)*time.Second) })

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
@@ -112,13 +112,13 @@ func (s *service) start() *process {
 // configure connects a process to the world.
 func (s *service) configure(p *process) sync.Config {
 	w := s.world
-	kubernetes := map[string]*kube.Cluster{}
+	kubernetes := map[string]*kubeclient.Cluster{}
 	for _, c := range w.clusters {
 		kubernetes[c.name] = new(c.kube.client(p))
 	}
 
 	// Every reconcile begins by connecting. The delay decides which of two clusters asks first for a slot.
-	connect := func(cluster string) *kube.Cluster {
+	connect := func(cluster string) *kubeclient.Cluster {
 		awaitTurn(cluster)
 		return kubernetes[cluster]
 	}

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/sim/kopstest"
@@ -42,7 +42,7 @@ func TestKopsRevisedLoadBalancerIsAdopted(t *testing.T) {
 			t.Errorf("%s: %s", prune, change)
 		}
 		firstName := planned.Cluster.Balancer().AWSName
-		found := must(actual.FindAPIBalancer(t.Context(), w.Clients.ELB, name, firstName)).of(t)
+		found := must(discovery.FindAPIBalancer(t.Context(), w.Clients.ELB, name, firstName)).of(t)
 		if *found.LoadBalancerName == firstName {
 			t.Errorf("%s: Quorate would connect to the old load balancer", prune)
 		}

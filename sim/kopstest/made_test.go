@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/sync"
-
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/google/go-cmp/cmp"
@@ -23,11 +21,12 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sim/kopstest"
+	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
@@ -36,9 +35,9 @@ import (
 // unknownEtcd reports the health of every etcd member as unknown, because the instances in these tests run no software.
 type unknownEtcd struct{}
 
-func (unknownEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
+func (unknownEtcd) Observe(_ context.Context, clusters []etcdstatus.Cluster) (reports []etcdstatus.Report) {
 	for _, c := range clusters {
-		report := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
+		report := etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
 		for _, m := range c.Members {
 			report.Members = append(report.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone, Health: topology.MemberUnknown})
 		}
@@ -47,12 +46,12 @@ func (unknownEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) (re
 	return reports
 }
 
-func (unknownEtcd) TransferLeadership(context.Context, etcdclient.Cluster, string, int) error {
+func (unknownEtcd) TransferLeadership(context.Context, etcdstatus.Cluster, string, int) error {
 	return nil
 }
 
-func (unknownEtcd) FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error) {
-	return etcdclient.Restored{}, errors.ErrUnsupported
+func (unknownEtcd) FinishRestore(context.Context, etcdstatus.Cluster, keysample.Sample) (etcdstatus.Restored, error) {
+	return etcdstatus.Restored{}, errors.ErrUnsupported
 }
 
 // newReconcileFunc returns a function that reconciles the manifest's cluster once. The function reports whether the plan was

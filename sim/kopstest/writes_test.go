@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopstest"
 	"github.com/quorate/quorate/sim/testprocess"
@@ -340,7 +340,7 @@ func attachEtcdVolumes(ctx context.Context, host awssim.Guest) (awssim.Process, 
 // healthyEtcd reports a member as healthy if an instance has its volume.
 type healthyEtcd struct{ unknownEtcd }
 
-func (e healthyEtcd) Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (e healthyEtcd) Observe(ctx context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
 	reports := e.unknownEtcd.Observe(ctx, clusters)
 	for i, c := range clusters {
 		for j, m := range c.Members {

@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/keysample"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 )
@@ -72,7 +72,7 @@ type Environment struct {
 	Etcd Etcd
 	// Kubernetes replaces the Kubernetes API of the named cluster. Returning nil simulates having no access to the API. Changes need
 	// the lease, as with a real API. No port is forwarded through it.
-	Kubernetes func(cluster string) *kube.Cluster
+	Kubernetes func(cluster string) *kubeclient.Cluster
 
 	// Channel replaces the download of kops channels.
 	Channel channel.Fetch
@@ -87,7 +87,7 @@ type Environment struct {
 // Etcd is the client of a cluster's etcd members. [etcdclient.Prober] implements it.
 type Etcd interface {
 	apply.Etcd
-	FinishRestore(ctx context.Context, main etcdclient.Cluster, sample keysample.Sample) (etcdclient.Restored, error)
+	FinishRestore(ctx context.Context, main etcdstatus.Cluster, sample keysample.Sample) (etcdstatus.Restored, error)
 }
 
 // Kops renders a cluster's manifests, and generates the keys that its instances read when they boot. [bootfiles.TopologyBuilder]

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 )
 
 func TestAClustersRoleIsAssumedWithItsExternalIDAndCommit(t *testing.T) {
@@ -46,7 +47,7 @@ func TestAClustersRoleIsAssumedWithItsExternalIDAndCommit(t *testing.T) {
 			}
 			var got string
 			if caller, err := writer.STS.GetCallerIdentity(t.Context(), &sts.GetCallerIdentityInput{}); err != nil {
-				got = awsapi.Explain(err)
+				got = awscall.Explain(err)
 			} else {
 				got = aws.ToString(caller.Arn)
 			}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/actual/history"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -109,7 +109,7 @@ func (a *Accounts) awsOptions(cluster, region string) awsapi.Options {
 // accountClients are shared by the clusters of an [Account].
 type accountClients struct {
 	reader    awsapi.Clients
-	balancers *actual.Balancers
+	balancers *discovery.Balancers
 	// stores reads kops state stores. notes can also write Quorate's own objects in those buckets.
 	stores, notes *kopsstore.Buckets
 }
@@ -150,7 +150,7 @@ func (a *Accounts) openAccount(ctx context.Context, cluster desired.Cluster) (*a
 	location := desired.Cluster{Name: cluster.Name, Region: cluster.Region}
 	a.accounts[key] = &accountClients{
 		reader:    reader,
-		balancers: actual.NewBalancers(),
+		balancers: discovery.NewBalancers(),
 		stores:    a.Buckets(location),
 		notes:     a.WritableBuckets(location),
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	classicelb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancing"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/sync/reconcile/records"
@@ -114,7 +114,7 @@ func (c *connector) lookupBalancerDNSName(ctx context.Context, cluster desired.C
 		return lookupClassicDNSName(ctx, opened.reader, balancer.AWSName)
 	}
 
-	found, err := actual.FindAPIBalancer(ctx, opened.reader.ELB, cluster.Name, balancer.AWSName)
+	found, err := discovery.FindAPIBalancer(ctx, opened.reader.ELB, cluster.Name, balancer.AWSName)
 	if err != nil {
 		return "", err
 	}

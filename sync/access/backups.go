@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/backups"
 )
@@ -39,6 +40,6 @@ func (a *Accounts) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) (
 		return nil, err
 	}
 
-	reader := actual.AWSReader{Clients: opened.reader, Cluster: cluster.Name}
+	reader := discovery.AWSReader{Clients: opened.reader, Cluster: cluster.Name}
 	return reader.Snapshots(ctx)
 }

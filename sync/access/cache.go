@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/durable"
 )
 
@@ -76,7 +76,7 @@ func readThroughCache[T any](ctx context.Context, accounts *Accounts, key string
 	}
 
 	value, err := read()
-	_, isDenied := awsapi.DeniedAction(err)
+	_, isDenied := awscall.DeniedAction(err)
 	if err == nil || isDenied {
 		accounts.cache.Store(key, cacheEntry{value: value, denied: err, expires: time.Now().Add(cacheTTL)})
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sync/rules"
 )
 
@@ -53,7 +53,7 @@ func (a *Accounts) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (rollout.CheckState, string) {
 	opened, err := a.clusterClients(ctx, cluster)
 	if err != nil {
-		return rollout.CheckUnknown, awsapi.Explain(err)
+		return rollout.CheckUnknown, awscall.Explain(err)
 	}
 
 	out, err := opened.reader.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{
@@ -61,7 +61,7 @@ func (a *Accounts) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 		AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm, cwtypes.AlarmTypeCompositeAlarm},
 	})
 	if err != nil {
-		return rollout.CheckUnknown, awsapi.Explain(err)
+		return rollout.CheckUnknown, awscall.Explain(err)
 	}
 
 	var state cwtypes.StateValue

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/etcdclient"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 )
 
 // A connector finds the credentials and the route to a cluster's etcd members and Kubernetes API.
@@ -23,8 +23,8 @@ type connector struct {
 type connection struct {
 	*clients
 	// api is nil without access to Kubernetes. ports is also nil if the [Environment] replaces the API.
-	api    *kube.Cluster
-	ports  *kube.PortForwarder
+	api    *kubeclient.Cluster
+	ports  *kubeclient.PortForwarder
 	prober etcdclient.Prober
 }
 
@@ -54,11 +54,11 @@ func (c *connector) connect(ctx context.Context, cluster desired.Cluster) (conne
 }
 
 // newPortForwarder returns the route to the cluster's pods through its Kubernetes API. It returns nil if api is nil.
-func (c *connector) newPortForwarder(cluster desired.Cluster, api *kube.Cluster) *kube.PortForwarder {
+func (c *connector) newPortForwarder(cluster desired.Cluster, api *kubeclient.Cluster) *kubeclient.PortForwarder {
 	if api == nil {
 		return nil
 	}
-	return &kube.PortForwarder{
+	return &kubeclient.PortForwarder{
 		Cluster: *api,
 		Config:  func(ctx context.Context) (*rest.Config, error) { return c.streamConfig(ctx, cluster) },
 	}

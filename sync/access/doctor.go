@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/topology"
@@ -173,7 +173,7 @@ func (d *doctor) checkLease(ctx context.Context) []findings.Finding {
 	url := topology.DocumentURL(d.cluster.ConfigBase, d.cluster.Name+"/lease.json")
 	notes, err := d.Notes(ctx, d.cluster)
 	if err != nil {
-		return skippedFinding("the bucket cannot be opened: " + awsapi.Explain(err))
+		return skippedFinding("the bucket cannot be opened: " + awscall.Explain(err))
 	}
 
 	record, err := lease.Observe(ctx, leaseObject(notes, d.cluster.Name))

@@ -6,8 +6,9 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
-	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/actual/discovery"
+	"github.com/quorate/quorate/internal/awscall"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/topology"
@@ -71,7 +72,7 @@ func (d *doctor) checkEtcd(ctx context.Context) (found []findings.Finding) {
 }
 
 // reportMembers says whether the members of one etcd cluster can be reached.
-func reportMembers(etcd etcdclient.Report) []findings.Finding {
+func reportMembers(etcd etcdstatus.Report) []findings.Finding {
 	unhealthy := slices.DeleteFunc(slices.Clone(etcd.Members), func(m topology.EtcdMember) bool {
 		return m.Health == topology.MemberHealthy
 	})
@@ -91,10 +92,10 @@ func reportMembers(etcd etcdclient.Report) []findings.Finding {
 // observeControlPlane reads the cluster's instances. It returns findings, and the caller skips its check, if that fails or there
 // is no control-plane instance.
 func (d *doctor) observeControlPlane(ctx context.Context) (state actual.State, skipped []findings.Finding) {
-	scope := actual.Scope{Cluster: d.cluster.Name, Region: d.cluster.Region, HealthOnly: true}
-	state, err := actual.Observe(ctx, d.aws.reader, scope)
+	scope := discovery.Scope{Cluster: d.cluster.Name, Region: d.cluster.Region, HealthOnly: true}
+	state, err := discovery.Observe(ctx, d.aws.reader, scope)
 	if err != nil {
-		return actual.State{}, skippedFinding("the cluster's instances cannot be listed: " + awsapi.Explain(err))
+		return actual.State{}, skippedFinding("the cluster's instances cannot be listed: " + awscall.Explain(err))
 	}
 
 	hasControlPlane := slices.ContainsFunc(state.Instances, func(instance topology.Instance) bool {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"path"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/view/findings"
@@ -25,7 +25,7 @@ func (d *doctor) checkStateWrite(ctx context.Context) []findings.Finding {
 	writable.ReadOnly = false
 	notes, err := New(writable).Notes(ctx, d.cluster)
 	if err != nil {
-		return skippedFinding("the bucket cannot be opened: " + awsapi.Explain(err))
+		return skippedFinding("the bucket cannot be opened: " + awscall.Explain(err))
 	}
 
 	key := path.Join(d.cluster.Name, probeFile)
@@ -46,7 +46,7 @@ func (d *doctor) checkBackupRead(ctx context.Context) []findings.Finding {
 	url := d.cluster.BackupStore("main")
 	store, err := d.aws.stores.Open(ctx, url)
 	if err != nil {
-		return skippedFinding("the bucket cannot be opened: " + awsapi.Explain(err))
+		return skippedFinding("the bucket cannot be opened: " + awscall.Explain(err))
 	}
 
 	exists, err := etcdbackup.CheckAccess(ctx, store)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/desired/kopsbin"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sync/view/findings"
 	"github.com/quorate/quorate/topology"
 )
@@ -37,7 +37,7 @@ func (d *doctor) checkKops(ctx context.Context) []findings.Finding {
 	switch {
 	case storedErr != nil:
 		return skippedFinding("kops " + binary.Version + " is installed, but the cluster's version cannot be read from the bucket: " +
-			awsapi.Explain(storedErr))
+			awscall.Explain(storedErr))
 	case kopsbin.IsUntested(version):
 		return newFinding(findings.Warning, need+", which is installed, but untested with this Quorate", "update Quorate when you can")
 	case stored == "":

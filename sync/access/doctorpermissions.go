@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/view/findings"
@@ -24,7 +24,7 @@ func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 
 	// The writes are simulated even if some reads are denied, so that one run lists all missing permissions.
 	found := okFinding("the cluster's resources can be read")
-	state, err := actual.Observe(ctx, d.aws.reader, scope)
+	state, err := discovery.Observe(ctx, d.aws.reader, scope)
 	if err != nil {
 		found = errorFinding(err, "")
 	}
@@ -45,7 +45,7 @@ func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 	}, cluster.Policy.Lifecycles)
 	if err != nil {
 		return append(found, newFinding(findings.Warning,
-			"IAM's policy simulator cannot tell what this role may change: "+awsapi.Explain(err),
+			"IAM's policy simulator cannot tell what this role may change: "+awscall.Explain(err),
 			adviseIfDenied(err, "allow iam:SimulatePrincipalPolicy, or a missing permission shows only when a change needs it"))...)
 	}
 	return append(found, reportWrites(writes)...)
@@ -53,7 +53,7 @@ func (d *doctor) checkPermissions(ctx context.Context) []findings.Finding {
 
 // adviseIfDenied returns advice on permissions only if IAM has denied the call, and not after a timeout.
 func adviseIfDenied(err error, advice string) string {
-	if _, isDenied := awsapi.DeniedAction(err); isDenied {
+	if _, isDenied := awscall.DeniedAction(err); isDenied {
 		return advice
 	}
 	return "run quorate doctor again"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/view/findings"
 )
@@ -24,7 +24,7 @@ func (d *doctor) checkVersioning(ctx context.Context) []findings.Finding {
 
 	versioning, err := d.aws.stores.ReadVersioning(ctx, d.cluster.ConfigBase)
 	if err != nil {
-		return newFinding(findings.Warning, "not checked: "+awsapi.Explain(err),
+		return newFinding(findings.Warning, "not checked: "+awscall.Explain(err),
 			adviseIfDenied(err, "allow s3:GetBucketVersioning and s3:GetLifecycleConfiguration on the bucket, "+
 				"or ask its owner whether old versions under .quorate/ expire"))
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/etcdclient"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 )
 
 // forwardTimeout limits each etcd request that is port-forwarded through an API server and a kubelet. It allows for the latency
@@ -20,7 +20,7 @@ const forwardTimeout = 5 * time.Second
 
 // newEtcdProber returns a prober for the cluster's etcd members. It connects through the Kubernetes API if ports is not nil, and
 // directly otherwise. Its TLS field is nil if the CA keys are not available.
-func (c *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, ports *kube.PortForwarder) (etcdclient.Prober, error) {
+func (c *connector) newEtcdProber(ctx context.Context, cluster desired.Cluster, ports *kubeclient.PortForwarder) (etcdclient.Prober, error) {
 	dial, err := c.newInstanceDialer(cluster.Name)
 	if err != nil {
 		return etcdclient.Prober{}, err

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -65,7 +65,7 @@ func (x Inspector) Status(ctx context.Context, cluster desired.Cluster) status.S
 // readStatusInOutage returns the status that a running service has stored, if an outage of AWS is why the cluster could not be
 // observed. The service still knows the instances, so it can ask etcd and Kubernetes, and it stores each change of their health.
 func (x Inspector) readStatusInOutage(ctx context.Context, cluster desired.Cluster, observeErr error) (status.Status, bool) {
-	if !awsapi.IsOutage(observeErr) {
+	if !awscall.IsOutage(observeErr) {
 		return status.Status{}, false
 	}
 
@@ -102,7 +102,7 @@ func (x Inspector) Check(ctx context.Context, cluster desired.Cluster, without .
 		report.Findings = []findings.Finding{{
 			Severity: findings.Unknown,
 			Check:    "aws",
-			Message:  "no check has run, and the status is the one that the service has stored: " + awsapi.Explain(err),
+			Message:  "no check has run, and the status is the one that the service has stored: " + awscall.Explain(err),
 		}}
 		return report, nil
 	}

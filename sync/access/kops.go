@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/netutil"
@@ -126,9 +127,9 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (cluste
 		Account: func(ctx context.Context) (bootfiles.Account, error) {
 			return p.lookupAccount(ctx, opened.reader.STS, cluster.Name)
 		},
-		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
+		Observe: func(ctx context.Context, scope discovery.Scope) (actual.State, error) {
 			scope.Cache = p.cacheOf(cluster.Name)
-			return actual.Observe(ctx, opened.reader, scope)
+			return discovery.Observe(ctx, opened.reader, scope)
 		},
 	}
 	return clusterKops{

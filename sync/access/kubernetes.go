@@ -13,15 +13,15 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopskeys"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 )
 
 // openKubernetes opens the cluster's Kubernetes API. It uses --kubeconfig, or else a client certificate signed with the CA in the
 // state store. It returns nil if neither is allowed or has credentials for the cluster. It never falls back to a default
 // kubeconfig, because a service must not act with credentials that it merely finds.
-func (c *connector) openKubernetes(ctx context.Context, cluster desired.Cluster) (*kube.Cluster, error) {
+func (c *connector) openKubernetes(ctx context.Context, cluster desired.Cluster) (*kubeclient.Cluster, error) {
 	config, err := c.loadKubeconfig(cluster.Name)
 	if err != nil {
 		return nil, fmt.Errorf("--kubeconfig: %w", err)
@@ -49,7 +49,7 @@ func (c *connector) openKubernetes(ctx context.Context, cluster desired.Cluster)
 		return nil, fmt.Errorf("open the Kubernetes API of %s: %w", cluster.Name, err)
 	}
 
-	api := kube.New(client, c.cfg.Environment.Now)
+	api := kubeclient.New(client, c.cfg.Environment.Now)
 	return &api, nil
 }
 
@@ -60,7 +60,7 @@ func (c *connector) loadAdminConfig(ctx context.Context, cluster desired.Cluster
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil // the CA does not exist yet, so there are no instances
-	case awsapi.IsNotFound(err):
+	case awscall.IsNotFound(err):
 		return &rest.Config{Host: "https://api." + cluster.Name}, nil // unreachable until the load balancer is created
 	case err != nil:
 		return nil, c.keyError(err)
@@ -72,20 +72,20 @@ func (c *connector) loadAdminConfig(ctx context.Context, cluster desired.Cluster
 // because the caller that needs the keys reports their absence. Otherwise it prefixes the error with --keys-from-state, unless it
 // is a general AWS failure that any other call would have had too.
 func (c *connector) keyError(err error) error {
-	if awsapi.IsOutage(err) {
+	if awscall.IsOutage(err) {
 		return err // a condition would hide from the caller that AWS is down
 	}
 
-	_, denied := awsapi.DeniedAction(err)
+	_, denied := awscall.DeniedAction(err)
 	if denied && !c.cfg.RequireKeys {
 		return nil
 	}
 
-	isOtherAWSError := !denied && awsapi.Code(err) != ""
-	if awsapi.IsCredentialsError(err) || isOtherAWSError {
-		return condition.Fail(awsapi.Reason(err))
+	isOtherAWSError := !denied && awscall.Code(err) != ""
+	if awscall.IsCredentialsError(err) || isOtherAWSError {
+		return condition.Fail(awscall.Reason(err))
 	}
-	return condition.Fail(awsapi.Reason(err).Prefix("--keys-from-state: "))
+	return condition.Fail(awscall.Reason(err).Prefix("--keys-from-state: "))
 }
 
 // adminAccess is administrator access to the Kubernetes API, based on the CA from the state store. config contains no certificate

@@ -4,12 +4,13 @@ import (
 	"context"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -43,10 +44,10 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 		Backups:        p.loadBackups,
 		Cache:          p.cacheOf(cluster.Name),
 		OpenUpgradeAPI: func(ctx context.Context) (planning.UpgradeAPI, error) { return p.OpenUpgradeAPI(ctx, cluster) },
-		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
+		Observe: func(ctx context.Context, scope discovery.Scope) (actual.State, error) {
 			scope.Cache = p.cacheOf(cluster.Name)
 			scope.Balancers = conn.balancers
-			return actual.Observe(ctx, conn.reader, scope)
+			return discovery.Observe(ctx, conn.reader, scope)
 		},
 		StoredImage: func(ctx context.Context, cluster desired.Cluster, group string) (string, bool, error) {
 			return bootfiles.StoredImage(ctx, conn.stores, cluster, group)
@@ -63,9 +64,11 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 				}
 				return account.ID, nil
 			},
-			IsResourceGone: func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, conn.reader, id) },
-			Stores:         conn.stores,
-			Store:          p.ClusterStore,
+			IsResourceGone: func(ctx context.Context, id string) (bool, error) {
+				return discovery.IsResourceGone(ctx, conn.reader, id)
+			},
+			Stores: conn.stores,
+			Store:  p.ClusterStore,
 		},
 		ControlPlane: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings, nodes actual.Nodes) (health.ControlPlane, error) {
 			informed := observer
@@ -81,7 +84,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (planni
 			return etcdbackup.Open(ctx, conn.stores, url)
 		},
 		KeyARN: func(ctx context.Context, alias string) (string, error) {
-			return actual.ResolveKeyAlias(ctx, conn.reader, alias)
+			return discovery.ResolveKeyAlias(ctx, conn.reader, alias)
 		},
 		Observer:     observer,
 		CanProbeEtcd: conn.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
@@ -158,7 +161,7 @@ func (p *Provider) newApplyConfig(ctx context.Context, cluster desired.Cluster, 
 func (a *Accounts) checkPause(ctx context.Context, cluster desired.Cluster) error {
 	pause, err := a.readPause(ctx, cluster)
 	if err != nil {
-		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awsapi.Explain(err)))
+		return condition.WaitIdle(condition.Of(condition.StateUnreadable, "why", awscall.Explain(err)))
 	}
 	if pause != nil {
 		return condition.WaitIdle(condition.Of(condition.Paused, "why", pause, "cluster", cluster.Name))
@@ -185,7 +188,7 @@ func (p *Provider) etcdClient(conn connection) Etcd {
 func (p *Provider) newObserver(conn connection, cluster desired.Cluster) actual.Observer {
 	observer := actual.Observer{
 		Cluster: cluster.Name,
-		AWS:     actual.AWSReader{Clients: conn.reader, Cluster: cluster.Name},
+		AWS:     discovery.AWSReader{Clients: conn.reader, Cluster: cluster.Name},
 		Etcd:    p.etcdClient(conn),
 		Now:     p.cfg.Environment.Now,
 	}

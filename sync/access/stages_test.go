@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
@@ -15,9 +16,9 @@ func TestAReplacedKubernetesAPIIsNotChangedWithoutTheLease(t *testing.T) {
 	server := http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
 		t.Errorf("%s %s was sent without the lease", request.Method, request.URL.Path)
 	})
-	api := kube.New(kubesim.NewClientset(server), nil)
+	api := kubeclient.New(kubesim.NewClientset(server), nil)
 	provider := New(Config{Environment: Environment{
-		Kubernetes: func(string) *kube.Cluster { return &api },
+		Kubernetes: func(string) *kubeclient.Cluster { return &api },
 		Kops:       bootfiles.TopologyBuilder{},
 	}})
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/etcdbackup"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/printable"
@@ -198,7 +198,7 @@ func (c Client) Verify(ctx context.Context, url string, backup etcdbackup.Backup
 		result.Reason = corrupt.Reason
 	case err != nil:
 		result.Outcome = Failed
-		result.Reason = printable.Shorten(printable.Line(awsapi.Explain(err)), maxReason)
+		result.Reason = printable.Shorten(printable.Line(awscall.Explain(err)), maxReason)
 	default:
 		result.Outcome = Verified
 		result.Data = &data

@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/watchdog"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -139,7 +139,7 @@ func (e *Elector) Await(ctx context.Context, candidacy Candidacy) *Term {
 		case time.Since(leaderSeenAt) > roundsWithoutStore*e.roundDuration():
 			return e.startUnknownTerm(ctx, err) // S3 may be down for all services, and one of them must notify
 		default:
-			e.logStandby("error "+awsapi.Code(err), err.Error())
+			e.logStandby("error "+awscall.Code(err), err.Error())
 			e.cfg.OnStandby("it is unknown which service leads")
 			sleep(ctx, e.cfg.LeaseTime/retriesPerLease)
 		}

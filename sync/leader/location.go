@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/durable"
 	"github.com/quorate/quorate/internal/format"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -193,8 +193,8 @@ func (e *Elector) readFile(ctx context.Context, at Location, name string) ([]byt
 
 // isConclusive reports whether a retry would find nothing more: err is nil, access is denied, or the bucket does not exist.
 func isConclusive(err error) bool {
-	_, denied := awsapi.DeniedAction(err)
-	return err == nil || denied || awsapi.Code(err) == "NoSuchBucket"
+	_, denied := awscall.DeniedAction(err)
+	return err == nil || denied || awscall.Code(err) == "NoSuchBucket"
 }
 
 // Observe reads the leader's lease in folder, a value of [Elector.Folder]. It starts at one of the service's state stores, and

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubetest"
 	"github.com/quorate/quorate/sync/reconcile/planning"
@@ -59,7 +59,7 @@ func TestKubernetesWorkersAreDrainedBeforeTermination(t *testing.T) {
 	go func() { fewestPods <- k8s.FewestRunning(ctx, "default", "web", replicas) }()
 	reported := map[string]bool{}
 	k8s.Await(t, "the workers are replaced", func(ctx context.Context) (bool, error) {
-		result := proc.run(t, dependencies{Etcd: sim, nodes: new(kube.New(k8s.Client, nil))}, revision{message: "large", manifest: sixLarge})
+		result := proc.run(t, dependencies{Etcd: sim, nodes: new(kubeclient.New(k8s.Client, nil))}, revision{message: "large", manifest: sixLarge})
 		for _, o := range result.Report.Outcomes {
 			if strings.Contains(o.Reason.String(), "The disruption budget web needs 11 healthy pods") {
 				reported["budget"] = true
@@ -77,7 +77,7 @@ func TestKubernetesWorkersAreDrainedBeforeTermination(t *testing.T) {
 	if !reported["budget"] {
 		t.Error("no outcome named the disruption budget that a drain waited for")
 	}
-	nodes, err := kube.New(k8s.Client, nil).Nodes(t.Context())
+	nodes, err := kubeclient.New(k8s.Client, nil).Nodes(t.Context())
 	if err != nil || len(nodes) != 9 {
 		t.Fatalf("%d nodes are left, want 6 workers and 3 control-plane nodes (%v)", len(nodes), err)
 	}
@@ -109,7 +109,7 @@ func checkDrainWarnings(t *testing.T, k8s *kubetest.ControlPlane, planner planni
 	if _, err := k8s.Client.PolicyV1().PodDisruptionBudgets("default").Create(t.Context(), kubetest.Budget("db", 1), metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	planner.Kubernetes = kube.New(k8s.Client, nil)
+	planner.Kubernetes = kubeclient.New(k8s.Client, nil)
 	k8s.Await(t, "the plan names the budget", func(ctx context.Context) (bool, error) {
 		planned, err := planner.Plan(ctx, want)
 		return slices.ContainsFunc(planned.Warnings, func(note string) bool {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/topology"
 )
@@ -228,7 +228,7 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 				n.sim.region.SetIntercept(func(call awssim.Call) awssim.Outcome {
 					recordsDeletion := call.Operation == "PutObject" ||
 						call.Operation == "CreateTags" && strings.Contains(string(call.Body), url.QueryEscape(topology.TagApplied))
-					if awsapi.IsMutating(call.Operation) && !recordsDeletion {
+					if awscall.IsMutating(call.Operation) && !recordsDeletion {
 						t.Errorf("the teardown called %s", call.Operation)
 					}
 					return awssim.Proceed

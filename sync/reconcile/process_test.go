@@ -19,9 +19,9 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/keysample"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/sketchtest"
@@ -215,7 +215,7 @@ func (c *callCounter) Total() (n int) {
 type dependencies struct {
 	planning.Kops
 	apply.Etcd
-	nodes *kube.Cluster // nil without access to Kubernetes
+	nodes *kubeclient.Cluster // nil without access to Kubernetes
 }
 
 // Keys returns no generator, because the scenarios' kops asks for no keys.
@@ -224,15 +224,15 @@ func (*dependencies) Keys(desired.Cluster) func(context.Context, []string) (map[
 }
 
 // FinishRestore reports the number of mismatches that the test has set.
-func (w *dependencies) FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error) {
-	return etcdclient.Restored{Mismatches: w.Etcd.(*sim).mismatches}, nil
+func (w *dependencies) FinishRestore(context.Context, etcdstatus.Cluster, keysample.Sample) (etcdstatus.Restored, error) {
+	return etcdstatus.Restored{Mismatches: w.Etcd.(*sim).mismatches}, nil
 }
 
 // accessConfig returns a configuration that uses the process's region and the given dependencies.
 func (proc *serviceProcess) accessConfig(w *dependencies) access.Config {
 	return access.Config{OnResponse: proc.calls.add, Environment: access.Environment{
 		HTTP: &http.Client{Transport: proc}, MaxBackoff: awsapi.NoBackoff, Kops: w, Etcd: w, Channel: proc.fetchChannel,
-		Kubernetes: func(string) *kube.Cluster { return w.nodes },
+		Kubernetes: func(string) *kubeclient.Cluster { return w.nodes },
 	}}
 }
 
@@ -266,9 +266,9 @@ func (proc *serviceProcess) plannerWithEtcd(t testing.TB, sim *sim, c desired.Cl
 // unreachableEtcd is an etcd in which no member responds.
 type unreachableEtcd struct{ apply.Etcd }
 
-func (unreachableEtcd) Observe(_ context.Context, clusters []etcdclient.Cluster) (reports []etcdclient.Report) {
+func (unreachableEtcd) Observe(_ context.Context, clusters []etcdstatus.Cluster) (reports []etcdstatus.Report) {
 	for _, c := range clusters {
-		report := etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
+		report := etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: c.Name}}
 		for _, m := range c.Members {
 			report.Members = append(report.Members, topology.EtcdMember{Name: m.Name, Zone: m.Zone})
 		}

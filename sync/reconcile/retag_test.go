@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/sync/access"
@@ -106,7 +106,7 @@ func (n *scenario) applyAddons() {
 func (n *scenario) planBesideService(cluster desired.Cluster, when string, beforeRead func(request string)) {
 	proc := &serviceProcess{region: n.sim.region, beforeRequest: beforeRead}
 	proc.useCiliumKops(n)
-	nodes := kube.New(kubesim.NewClientset(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	nodes := kubeclient.New(kubesim.NewClientset(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		beforeRead(r.URL.Path)
 		n.sim.serveKubernetes(w, r)
 	})), nil)

@@ -16,8 +16,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/quorate/quorate/internal/etcdclient"
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/etcdstatus"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
@@ -37,7 +37,7 @@ type sim struct {
 	joinKubernetes func(host awssim.Guest, role topology.Role) (die func())
 	// kubernetes is the fake that instances join, and client is the product's client for it.
 	kubernetes *kubesim.Cluster
-	client     kube.Cluster
+	client     kubeclient.Cluster
 	// These optional hooks are set between reconciles. See [kubesim.Config] for the first two.
 	podStartup          func() time.Duration
 	onEviction          func(corev1.Pod)
@@ -387,14 +387,14 @@ func (g *sim) countMembers(etcd string) int {
 }
 
 // Observe reports a member as healthy if it is up at the address that the caller expects.
-func (g *sim) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
+func (g *sim) Observe(_ context.Context, clusters []etcdstatus.Cluster) []etcdstatus.Report {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.observeCalls++
-	var reports []etcdclient.Report
+	var reports []etcdstatus.Report
 	for _, c := range clusters {
 		observed := topology.EtcdCluster{Name: c.Name}
-		report := etcdclient.Report{Leader: g.leaderOf[c.Name], Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
+		report := etcdstatus.Report{Leader: g.leaderOf[c.Name], Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			state := topology.MemberUnhealthy
 			if m.Address.IsValid() && g.membersUp[c.Name+"/"+m.Name] == m.Address.Addr() {
@@ -422,7 +422,7 @@ func (g *sim) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdcl
 }
 
 // addMembership adds the cluster ID and the member list, which are only available with a majority.
-func (g *sim) addMembership(report *etcdclient.Report) {
+func (g *sim) addMembership(report *etcdstatus.Report) {
 	healthy := slices.DeleteFunc(slices.Clone(report.Members), func(m topology.EtcdMember) bool { return m.Health != topology.MemberHealthy })
 	if 2*len(healthy) <= len(report.Members) {
 		return
@@ -436,7 +436,7 @@ func (g *sim) addMembership(report *etcdclient.Report) {
 }
 
 // TransferLeadership moves leadership to the first other member that is up.
-func (g *sim) TransferLeadership(_ context.Context, c etcdclient.Cluster, member string, _ int) error {
+func (g *sim) TransferLeadership(_ context.Context, c etcdstatus.Cluster, member string, _ int) error {
 	g.mu.Lock()
 	hook := g.onLeaderTransfer
 	g.onLeaderTransfer = nil

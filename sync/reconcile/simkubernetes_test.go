@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/sim/awssim"
 	"github.com/quorate/quorate/sim/kubesim"
 	"github.com/quorate/quorate/topology"
@@ -28,7 +29,7 @@ func (g *sim) startKubernetes() {
 		NoCoreDNS:   true,
 		OnEviction:  func(pod corev1.Pod) { g.onEviction(pod) },
 	})
-	g.client = kube.New(kubesim.NewClientset(http.HandlerFunc(g.serveKubernetes)), nil)
+	g.client = kubeclient.New(kubesim.NewClientset(http.HandlerFunc(g.serveKubernetes)), nil)
 }
 
 func (g *sim) serveKubernetes(w http.ResponseWriter, r *http.Request) {

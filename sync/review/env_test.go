@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -344,7 +345,7 @@ func (d *fakeEnv) planCluster(ctx context.Context, c desired.Cluster, base *desi
 		return preflight.Findings{}, nil
 	}
 	checker := &identity.Checker{Account: func(context.Context) (string, error) { return "", nil }, Store: clusterStore, Stores: emptyKopsStore{}}
-	return planning.Planner{Now: time.Now, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: runPreflight, Observe: func(context.Context, actual.Scope) (actual.State, error) {
+	return planning.Planner{Now: time.Now, StoredImage: noStoredImage, Kops: d.kops, Store: clusterStore, Identity: checker, Preflight: runPreflight, Observe: func(context.Context, discovery.Scope) (actual.State, error) {
 		if observe == nil {
 			return actual.State{Topology: topology.Topology{}}, nil
 		}

@@ -110,7 +110,7 @@ var rolloutPromises = []promise{
 		name:  "a node is drained",
 		rule:  "drain",
 		needs: rollsWorkers,
-		edits: []edit{runAfter("internal/kube/drain.go", "node Node, options DrainOptions) (Progress, error) {", "return Progress{}, nil")},
+		edits: []edit{runAfter("internal/kubeclient/drain.go", "node kube.Node, options DrainOptions) (Progress, error) {", "return Progress{}, nil")},
 	},
 	{
 		name:  "maxUnavailable holds",
@@ -457,13 +457,13 @@ var labelPromises = []promise{
 		name:  "volumes and network interfaces get the new tags",
 		rule:  "synced|rest",
 		needs: `-tag|cost-center`,
-		edits: []edit{runAfter("actual/instance.go", "template topology.LaunchTemplate) (ids []string) {", "return nil")},
+		edits: []edit{runAfter("actual/discovery/instance.go", "template topology.LaunchTemplate) (ids []string) {", "return nil")},
 	},
 	{
 		name:  "etcd's volumes do not get the tags of their instance",
 		rule:  "foreign-keys",
 		needs: `(add|change)-(tag|label)=(cp|all)`,
-		edits: []edit{runAfter("actual/instance.go", "return d.Device == device })", "isFromTemplate = true")},
+		edits: []edit{runAfter("actual/discovery/instance.go", "return d.Device == device })", "isFromTemplate = true")},
 	},
 	{
 		name:  "a label that is gone from Git is removed from the Node",

@@ -94,7 +94,7 @@ func permitMutants() []mutant {
 	everyOperation := test("apply/disruption", "^TestNoDisruptiveCallIsSentWithoutAValidPermit$")
 	return []mutant{
 		{"a disruptive call needs a permit", everyOperation, []edit{
-			{"internal/awsapi/permit.go", "case !found && o.External:", "case !found && (o.External || MISSING):"},
+			{"internal/awsapi/permit.go", "if !found && o.External {", "if !found && (o.External || MISSING) {"},
 		}},
 		{"an unclassified operation is disruptive", everyOperation, []edit{
 			{"internal/awsapi/operations.go", "\treturn Unclassified\n", "\tif MISSING {\n\t\treturn Harmless\n\t}\n\treturn Unclassified\n"},

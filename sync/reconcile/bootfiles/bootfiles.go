@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -34,7 +35,7 @@ type TopologyBuilder struct {
 	Stores  kopsstore.Opener
 	Account func(ctx context.Context) (Account, error)
 	// Observe reads AWS. If it is nil, a cluster whose kops output is not cached takes two runs of kops instead of one.
-	Observe func(ctx context.Context, scope actual.Scope) (actual.State, error)
+	Observe func(ctx context.Context, scope discovery.Scope) (actual.State, error)
 	// Environment has the variables that affect kops's output, such as S3_ENDPOINT for a store outside AWS.
 	Environment map[string]string
 	// Registries resolve the digests of container images that are new to a cluster. If it is nil, their tags are used.
@@ -160,7 +161,7 @@ func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, st
 		return actual.State{}, fmt.Errorf("leave out the missing secrets: %w", err)
 	}
 
-	state, err = actual.ObserveStore(ctx, f.Stores, c.ConfigBase, toRead, state)
+	state, err = discovery.ObserveStore(ctx, f.Stores, c.ConfigBase, toRead, state)
 	if err != nil {
 		return actual.State{}, err
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/topology"
@@ -40,8 +40,8 @@ func (f TopologyBuilder) observeFacts(ctx context.Context, c desired.Cluster, sk
 
 // scopeOfFacts returns what observeFacts reads from AWS: the cluster's own resources, and the shared ones that the manifests give
 // by name or ID.
-func scopeOfFacts(c desired.Cluster, sketch rendering.Request) actual.Scope {
-	scope := actual.Scope{
+func scopeOfFacts(c desired.Cluster, sketch rendering.Request) discovery.Scope {
+	scope := discovery.Scope{
 		Cluster:       c.Name,
 		Region:        c.Region,
 		Zone:          c.HostedZone(),

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -80,7 +81,7 @@ func (f TopologyBuilder) refuseRecreation(ctx context.Context, c desired.Cluster
 			backups = strings.TrimRight(where, "/") + "/" + backups
 		}
 
-		created, err := actual.IsEtcdCreated(ctx, f.Stores, backups)
+		created, err := discovery.IsEtcdCreated(ctx, f.Stores, backups)
 		if err != nil {
 			return fmt.Errorf("check the backup store for an earlier cluster: %w", err)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
@@ -47,7 +47,7 @@ func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, req *
 		req.Store[o.Key] = string(texts[i])
 	}
 
-	if req.imageFiles, err = actual.ReadImageFiles(ctx, store, objects); err != nil {
+	if req.imageFiles, err = discovery.ReadImageFiles(ctx, store, objects); err != nil {
 		return err
 	}
 

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/topology"
@@ -181,8 +182,8 @@ func (k *Checker) listFolders(ctx context.Context, url string) ([]string, error)
 // isInaccessible reports whether err means that a bucket is missing, or that access was denied. If the cluster needs that bucket,
 // the plan fails later.
 func isInaccessible(err error) bool {
-	_, denied := awsapi.DeniedAction(err)
-	return denied || awsapi.Code(err) == "NoSuchBucket"
+	_, denied := awscall.DeniedAction(err)
+	return denied || awscall.Code(err) == "NoSuchBucket"
 }
 
 // A manifestScope says which of a cluster's stored manifests are read.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/confirm"
@@ -156,7 +157,7 @@ func (k *Checker) wasMember(ctx context.Context, cluster desired.Cluster, state 
 			return false, nil
 		}
 	}
-	return actual.IsEtcdCreated(ctx, k.Stores, cluster.BackupStore(volume.EtcdCluster))
+	return discovery.IsEtcdCreated(ctx, k.Stores, cluster.BackupStore(volume.EtcdCluster))
 }
 
 func isRetired(id string, state actual.State) bool {

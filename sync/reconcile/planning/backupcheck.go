@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -32,7 +32,7 @@ func (p Planner) checkBackups(ctx context.Context, manifests desired.Cluster, pl
 	var reasons []condition.Condition
 	statuses, err := p.Backups(ctx, settings)
 	if err != nil {
-		reasons = append(reasons, condition.Of(condition.BackupsUnknown, "why", awsapi.Explain(err)))
+		reasons = append(reasons, condition.Of(condition.BackupsUnknown, "why", awscall.Explain(err)))
 	}
 	for _, status := range statuses {
 		if why := status.Problem(p.Now(), settings.Stopped); why.IsSet() && !why.Is(condition.BackupUnverified) {

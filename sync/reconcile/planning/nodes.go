@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Kubernetes is the part of a cluster's Kubernetes API that planning uses. [kube.Cluster] implements it.
+// Kubernetes is the part of a cluster's Kubernetes API that planning uses. [kubeclient.Cluster] implements it.
 type Kubernetes interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	Pods(ctx context.Context, namespace string) ([]kube.Pod, error)

@@ -6,16 +6,17 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/topology"
 )
 
 // Observe reads the AWS resources of a cluster. It is read-only.
-type Observe func(ctx context.Context, scope actual.Scope) (actual.State, error)
+type Observe func(ctx context.Context, scope discovery.Scope) (actual.State, error)
 
 // ForHealth reads only what health checks, repairs and restores need. It uses neither kops nor the manifests.
 func (observe Observe) ForHealth(ctx context.Context, cluster desired.Cluster) (actual.State, error) {
-	state, err := observe(ctx, actual.Scope{Cluster: cluster.Name, Region: cluster.Region, HealthOnly: true})
+	state, err := observe(ctx, discovery.Scope{Cluster: cluster.Name, Region: cluster.Region, HealthOnly: true})
 	if err != nil {
 		return actual.State{}, fmt.Errorf("observe %s: %w", cluster.Name, err)
 	}
@@ -88,8 +89,8 @@ var kindsFoundByName = map[topology.Kind]bool{
 
 // ScopeOf returns what to observe for a cluster: its own resources, the shared ones that its manifests give by ID, those that can
 // only be found by name, its DNS records and its images.
-func ScopeOf(cluster desired.Cluster) actual.Scope {
-	scope := actual.Scope{
+func ScopeOf(cluster desired.Cluster) discovery.Scope {
+	scope := discovery.Scope{
 		Cluster:         cluster.Name,
 		Region:          cluster.Region,
 		DeletesCluster:  cluster.Policy.Deletion,

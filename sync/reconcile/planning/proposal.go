@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/actual/discovery"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
@@ -159,7 +160,7 @@ func (p Planner) planBase(ctx context.Context, cluster desired.Cluster, whole *d
 	}
 
 	// Both plans must start from the same state, so AWS is not read again.
-	p.Observe = func(context.Context, actual.Scope) (actual.State, error) { return whole.observed, nil }
+	p.Observe = func(context.Context, discovery.Scope) (actual.State, error) { return whole.observed, nil }
 	base := newDraft(cluster, whole.observed, whole.Accepted, Options{})
 	base.At = whole.At
 	base.Identity = whole.Identity

@@ -10,15 +10,16 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// UpgradeAPI is the part of the Kubernetes API that the planner reads before a minor version upgrade; [kube.PortForwarder]
+// UpgradeAPI is the part of the Kubernetes API that the planner reads before a minor version upgrade; [kubeclient.PortForwarder]
 // implements it.
 type UpgradeAPI interface {
 	Kubernetes
-	ReadDeprecations(ctx context.Context, instances []string) kube.Deprecations
+	ReadDeprecations(ctx context.Context, instances []string) kubeclient.Deprecations
 }
 
 // ErrNoKubernetes means that there are no credentials for the cluster's Kubernetes API.
@@ -79,7 +80,7 @@ func (d *draft) checkUpgrade(ctx context.Context, open func(context.Context) (Up
 
 // describeRemovedAPIs returns a warning for each API in use that the wanted minor version no longer serves, and one more if some
 // API servers could not be queried.
-func describeRemovedAPIs(inUse kube.Deprecations, wanted, servers int) (warnings []string) {
+func describeRemovedAPIs(inUse kubeclient.Deprecations, wanted, servers int) (warnings []string) {
 	for _, api := range inUse.APIs {
 		if removed, known := topology.MinorVersion(api.RemovedRelease); known && removed <= wanted {
 			warnings = append(warnings, fmt.Sprintf(

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/kubeclient"
 )
 
 func TestOnlyAPIsThatTheUpgradeRemovesGetAWarning(t *testing.T) {
-	inUse := kube.Deprecations{APIs: []kube.DeprecatedAPI{
+	inUse := kubeclient.Deprecations{APIs: []kubeclient.DeprecatedAPI{
 		{Name: "batch/v1beta1 cronjobs", RemovedRelease: "1.35"},
 		{Name: "v1 componentstatuses"},
 		{Name: "v1 events", RemovedRelease: "1.36"},

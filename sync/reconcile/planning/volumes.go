@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/awsapi"
+	"github.com/quorate/quorate/internal/awscall"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -81,7 +81,7 @@ func resolveKeyAliases(
 
 		arn, err := keyARN(ctx, volume.KMSKey)
 		if err != nil {
-			warnings = append(warnings, "whether the etcd volumes are encrypted with "+volume.KMSKey+" is unknown: "+awsapi.Explain(err))
+			warnings = append(warnings, "whether the etcd volumes are encrypted with "+volume.KMSKey+" is unknown: "+awscall.Explain(err))
 		}
 		arns[volume.KMSKey] = arn // also after a failure, so that each alias is looked up once
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -43,7 +43,7 @@ func checkEtcd(f Facts) []Finding {
 
 // checkMembers returns a finding for each member of an etcd cluster. It returns nil if all are healthy voters and have a
 // leader.
-func checkMembers(report etcdclient.Report) []Finding {
+func checkMembers(report etcdstatus.Report) []Finding {
 	hasLostMember := slices.ContainsFunc(report.Members, func(m topology.EtcdMember) bool {
 		return m.Health == topology.MemberUnhealthy
 	})
@@ -86,7 +86,7 @@ func checkMembers(report etcdclient.Report) []Finding {
 
 // checkFaultTolerance reports how many members of a healthy etcd cluster may fail. It warns of a single member or an even
 // number of members.
-func checkFaultTolerance(report etcdclient.Report) []Finding {
+func checkFaultTolerance(report etcdstatus.Report) []Finding {
 	spare := (len(report.Members) - 1) / 2
 	names := make([]string, len(report.Members))
 	for i, m := range report.Members {
@@ -108,7 +108,7 @@ func checkFaultTolerance(report etcdclient.Report) []Finding {
 
 // checkDatabaseSize compares each member's database with the quota at which etcd rejects writes. checkRepairs gives the remedy
 // for a NOSPACE alarm.
-func checkDatabaseSize(report etcdclient.Report) []Finding {
+func checkDatabaseSize(report etcdstatus.Report) []Finding {
 	var found []Finding
 	if len(report.NoSpace) > 0 {
 		found = append(found, failureFinding(report.Name, "it has raised the alarm NOSPACE, and rejects writes",
@@ -119,7 +119,7 @@ func checkDatabaseSize(report etcdclient.Report) []Finding {
 	for _, member := range slices.Sorted(maps.Keys(report.Sizes)) {
 		size := report.Sizes[member]
 		used := size.Percent(size.File)
-		if used < etcdclient.WarnPercent {
+		if used < etcdstatus.WarnPercent {
 			continue
 		}
 
@@ -135,7 +135,7 @@ func checkDatabaseSize(report etcdclient.Report) []Finding {
 			action = "quorate run defragments it in the next maintenance window; see docs/how-to/maintain-etcd.md if it does not"
 		}
 
-		if used >= etcdclient.FullPercent {
+		if used >= etcdstatus.FullPercent {
 			found = append(found, failureFinding(subject, text, action))
 		} else {
 			found = append(found, warningFinding(subject, text, action))
@@ -149,7 +149,7 @@ func checkDatabaseSize(report etcdclient.Report) []Finding {
 }
 
 // describeSize returns the end of a sentence about a database: its size, its quota and its unused space.
-func describeSize(size etcdclient.Size) string {
+func describeSize(size etcdstatus.Size) string {
 	quota := fmt.Sprintf(" of %s (%.0f%%)", printable.Bytes(size.Limit()), size.Percent(size.File))
 	if size.Quota == math.MaxInt64 {
 		quota = ", and has no quota"

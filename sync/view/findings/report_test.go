@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/topology"
@@ -70,7 +70,7 @@ func healthyFacts(t *testing.T) Facts {
 	f.Facts.Desired = map[topology.Ref]int{}
 	f.Groups = map[topology.Ref]actual.GroupDetails{groupRef("master-a"): {}}
 	for _, report := range []string{"events", "main"} {
-		f.Health.Value.Etcd = append(f.Health.Value.Etcd, etcdclient.Report{EtcdCluster: topology.EtcdCluster{Name: report}, Leader: "a", Reasons: map[string]string{}, Sizes: map[string]etcdclient.Size{}})
+		f.Health.Value.Etcd = append(f.Health.Value.Etcd, etcdstatus.Report{EtcdCluster: topology.EtcdCluster{Name: report}, Leader: "a", Reasons: map[string]string{}, Sizes: map[string]etcdstatus.Size{}})
 	}
 	add := func(group string, role topology.Role, instances ...string) {
 		g := topology.AutoScalingGroup{Name: group, Role: role, Template: "new", Min: len(instances), Max: len(instances), Zones: []string{"us-east-1a"}, Ownership: topology.Owned}
@@ -92,7 +92,7 @@ func healthyFacts(t *testing.T) Facts {
 		f.Health.Value.Nodes = append(f.Health.Value.Nodes, health.Node{Group: groupRef("master-" + letter), Zone: "us-east-1" + letter, Instance: "i-" + letter, Launched: testTime.Add(-time.Hour)})
 		for i := range f.Health.Value.Etcd {
 			f.Health.Value.Etcd[i].Members = append(f.Health.Value.Etcd[i].Members, topology.EtcdMember{Name: letter, Zone: "us-east-1" + letter, Health: topology.MemberHealthy})
-			f.Health.Value.Etcd[i].Sizes[letter] = etcdclient.Size{File: 100 << 20, InUse: 90 << 20, Quota: 2 << 30}
+			f.Health.Value.Etcd[i].Sizes[letter] = etcdstatus.Size{File: 100 << 20, InUse: 90 << 20, Quota: 2 << 30}
 		}
 	}
 	add("nodes", topology.Worker, "i-1", "i-2")
@@ -165,7 +165,7 @@ func TestChecksDetectEachProblem(t *testing.T) {
 		change(&n)
 		f.Kubernetes.Nodes.ByInstance[id] = n
 	}
-	main := func(f *Facts) *etcdclient.Report { return &f.Health.Value.Etcd[1] }
+	main := func(f *Facts) *etcdstatus.Report { return &f.Health.Value.Etcd[1] }
 	for name, c := range map[string]struct {
 		setup func(f *Facts)
 		want  string // one of problemLines; its first word is the highest severity in the report
@@ -209,9 +209,9 @@ func TestChecksDetectEachProblem(t *testing.T) {
 		"nobody leads":           {func(f *Facts) { main(f).Leader = "" }, "failure etcd main: the members have not agreed on a leader"},
 		"a member too few":       {func(f *Facts) { main(f).Members = main(f).Members[:2] }, "warning etcd main: members a, b are healthy, and a is the leader; quorum survives the loss of 0 members, as it would with one member fewer"},
 		"a database is nearly full": {func(f *Facts) {
-			main(f).Sizes["b"] = etcdclient.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30}
+			main(f).Sizes["b"] = etcdstatus.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30}
 		}, "warning etcd main/b: its database takes 1.8 GiB of 2.0 GiB (88%); defragmenting would free 100 MiB"},
-		"a database of an old member": {func(f *Facts) { main(f).Sizes["b"] = etcdclient.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
+		"a database of an old member": {func(f *Facts) { main(f).Sizes["b"] = etcdstatus.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
 		"a roll has halted":           {withRepair(newReason("halted: us-east-1b did not recover").WithSince(testTime.Add(-time.Hour))), "failure repairs master-b: halted: us-east-1b did not recover (began 1 h ago)"},
 		"a volume hangs":              {withRepair(newReason("AWS is detaching it").WithActor(condition.AWS)), "warning repairs master-b: AWS is detaching it"},
 		"a kubelet's certificate can end": {func(f *Facts) {

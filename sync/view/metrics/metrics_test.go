@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/apply/rollout"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/doctest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -52,7 +52,7 @@ func populatedMetrics(t *testing.T) *Metrics {
 	m.RecordNotification("slack", true)
 	m.SetLeader(true)
 	m.SetUnpushedAuditRecords(2)
-	sizes := &health.ControlPlane{Etcd: []etcdclient.Report{{EtcdCluster: topology.EtcdCluster{Name: "main"}, Sizes: map[string]etcdclient.Size{"a": {File: 1 << 20}}}}}
+	sizes := &health.ControlPlane{Etcd: []etcdstatus.Report{{EtcdCluster: topology.EtcdCluster{Name: "main"}, Sizes: map[string]etcdstatus.Size{"a": {File: 1 << 20}}}}}
 	m.Reconciled(statusOf(mixedResult()), 3*time.Second, noon, noon.Add(time.Minute))
 	m.Reconciled(statusOf(reconcile.Result{Report: apply.Report{ControlPlane: sizes, Rollout: rollout.Summary{Observed: true}}}), time.Second, noon, noon.Add(time.Minute))
 	m.SetStatus(status.Status{Name: ha, Sync: status.Synced, Health: health.Report{State: health.Down, Etcd: []health.Quorum{

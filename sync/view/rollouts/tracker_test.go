@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -35,7 +35,7 @@ var group = topology.AutoScalingGroup{Name: "nodes"}
 func rollingResult(healthy int, instances ...string) reconcile.Result {
 	r := reconcile.Result{Mode: input.ModeApply}
 	r.Planned.State.Topology, _ = topology.New(group)
-	r.Report.ControlPlane = &health.ControlPlane{Etcd: []etcdclient.Report{etcdWith("main", 3, healthy)}}
+	r.Report.ControlPlane = &health.ControlPlane{Etcd: []etcdstatus.Report{etcdWith("main", 3, healthy)}}
 	if len(instances) == 0 {
 		return r
 	}
@@ -151,7 +151,7 @@ func TestElapsedWaitTimeDoesNotChangeTheRecord(t *testing.T) {
 }
 
 // etcdWith returns the report of an etcd cluster. The members that are not healthy are unhealthy.
-func etcdWith(name string, voters, healthy int) (r etcdclient.Report) {
+func etcdWith(name string, voters, healthy int) (r etcdstatus.Report) {
 	r.Name = name
 	r.Members = slices.Concat(
 		slices.Repeat([]topology.EtcdMember{{Health: topology.MemberHealthy}}, healthy),

@@ -25,7 +25,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -212,7 +212,7 @@ func TestClusterPageShowsTheLastReconcileResult(t *testing.T) {
 			{Ref: zoneA, State: apply.Waiting, Reason: reasonWithText("pods may not go").WithActor("Deployment/web").WithPeriod(noon, noon.Add(time.Hour))},
 			{Ref: zoneB, State: apply.Waiting, BlockedBy: zoneA, Reason: reasonWithText("it comes after")},
 		},
-		ControlPlane: &health.ControlPlane{Etcd: []etcdclient.Report{etcdWith("events", 5, 4)}},
+		ControlPlane: &health.ControlPlane{Etcd: []etcdstatus.Report{etcdWith("events", 5, 4)}},
 	}})
 	page := wantPage(t, b, "/clusters/"+ha, "pods may not go", "RequestFailed", "Deployment/web", "2026-03-01 12:00:00 UTC", "etcd events", "4 of 5 healthy", "3 needed")
 	if strings.Contains(page, "it comes after") {
@@ -340,7 +340,7 @@ func TestPagesEscapeUntrustedText(t *testing.T) {
 	r.Steps[0].Reason, r.Steps[0].Zone, r.Steps[0].Effect, r.Steps[0].Quorum.Cluster = evil, evil, evil, evil
 	must(t, b.wrapFakeRecorder(&fakeRecorder{}).Record(t.Context(), r))
 	b.setResult(ha, headCommit, reconcile.Result{Planned: twoZonePlan(), Report: apply.Report{
-		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: reasonWithText(evil).WithActor(evil)}}, ControlPlane: &health.ControlPlane{Etcd: []etcdclient.Report{etcdWith(evil, 1, 1)}},
+		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: reasonWithText(evil).WithActor(evil)}}, ControlPlane: &health.ControlPlane{Etcd: []etcdstatus.Report{etcdWith(evil, 1, 1)}},
 	}})
 	page := wantPage(t, b, "/runs/"+ha+"/"+commit) + wantPage(t, b, "/clusters/"+ha) + wantPage(t, b, "/")
 	for _, bad := range []string{"<script>", `href="javascript`} {
@@ -603,7 +603,7 @@ func TestInvalidCommitsDoNotGrowTheClusterList(t *testing.T) {
 }
 
 // etcdWith returns the report of an etcd cluster. The members that are not healthy are unhealthy.
-func etcdWith(name string, voters, healthy int) (r etcdclient.Report) {
+func etcdWith(name string, voters, healthy int) (r etcdstatus.Report) {
 	r.Name = name
 	r.Members = slices.Concat(
 		slices.Repeat([]topology.EtcdMember{{Health: topology.MemberHealthy}}, healthy),

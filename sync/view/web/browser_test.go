@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sim/browsertest"
 	"github.com/quorate/quorate/sim/testprocess"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -68,7 +68,7 @@ func boardWithFullRunPage(t *testing.T) *Board {
 	b.UpdateStep(ha, waitingStepInZoneA())
 	b.setResult(ha, headCommit, reconcile.Result{Planned: twoZonePlan(), Report: apply.Report{
 		Outcomes:     []apply.Outcome{{Ref: zoneA, State: apply.Waiting, Reason: reasonWithText("the pods of Deployment/web may not go yet").WithActor("Deployment/web").WithSince(noon)}},
-		ControlPlane: &health.ControlPlane{Etcd: []etcdclient.Report{etcdWith("main", 3, 3)}},
+		ControlPlane: &health.ControlPlane{Etcd: []etcdstatus.Report{etcdWith("main", 3, 3)}},
 	}})
 	return b
 }

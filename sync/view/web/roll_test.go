@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/diff/render"
-	"github.com/quorate/quorate/internal/etcdclient"
+	"github.com/quorate/quorate/internal/etcdstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/topology"
@@ -63,7 +63,7 @@ func rollingResult() reconcile.Result {
 		},
 		Report: apply.Report{
 			Outcomes: []apply.Outcome{{Ref: b.Group, State: apply.Waiting, Reason: drains, Zone: b.Zone}, {Ref: c.Group, State: apply.Waiting, BlockedBy: b.Group}},
-			ControlPlane: &health.ControlPlane{Nodes: []health.Node{healthyNode("a", "main"), b, c}, Etcd: []etcdclient.Report{
+			ControlPlane: &health.ControlPlane{Nodes: []health.Node{healthyNode("a", "main"), b, c}, Etcd: []etcdstatus.Report{
 				etcdWith("events", 3, 2),
 				etcdWith("main", 3, 3),
 			}},

@@ -1,0 +1,37 @@
+package discovery_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/ssm"
+
+	"github.com/quorate/quorate/actual/discovery"
+	"github.com/quorate/quorate/sim/awssim"
+	"github.com/quorate/quorate/topology"
+)
+
+func TestAnImageIsResolvedFromAnSSMParameter(t *testing.T) {
+	w := newSimulatorWorld(t)
+	parameter := "/aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id"
+	w.ami = *must[*ssm.GetParameterOutput](w)(w.SSM.GetParameter(t.Context(), &ssm.GetParameterInput{Name: &parameter})).Parameter.Value
+	newWorkers(w, "1")
+	name, missing := "ssm:"+parameter, "ssm:/no/such/parameter"
+
+	state := w.observe(func(s *discovery.Scope) { s.Images = []string{name, missing} })
+	for name, want := range map[string]string{name: w.ami, missing: ""} {
+		got := state.Bindings[topology.Ref{Kind: topology.KindImage, Name: name}]
+		if _, exists := state.Facts.Architectures[name]; got != want || exists != (want != "") {
+			t.Errorf("%s is bound to %q, want %q; its architecture is known: %t", name, got, want, exists)
+		}
+	}
+	// With any other image name, the template would differ from the manifest in every plan.
+	if got := topology.Of[topology.LaunchTemplate](state.Topology)[0].Image; got != name {
+		t.Errorf("the template's image is %q, want %q", got, name)
+	}
+
+	w.region.SetIntercept(awssim.OnOperation("ssm", "GetParameter", awssim.Deny))
+	if _, err := w.tryObserve(func(s *discovery.Scope) { s.Images = []string{name} }); err == nil || !strings.Contains(err.Error(), name) {
+		t.Errorf("error = %v, want one that names the parameter: a denied read must not count as a missing image", err)
+	}
+}

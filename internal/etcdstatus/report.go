@@ -1,0 +1,72 @@
+package etcdstatus
+
+import "github.com/quorate/quorate/topology"
+
+// Report is the result of probing one etcd cluster. Members that etcd lists but the manifest does not come last, with unknown
+// health.
+type Report struct {
+	topology.EtcdCluster
+
+	// ClusterID is etcd's; 0 unless a majority agreed on a leader in one of the two rounds.
+	ClusterID uint64
+	// Leaderless is set if a member has answered in both rounds, and had no leader in either.
+	Leaderless bool
+	// LeaderNamed is set if a member has named a leader in both rounds. Each probe begins with a linearizable read, which
+	// fails without quorum. So this shows quorum even if no majority can be reached.
+	LeaderNamed bool
+	// Leader is the name of the leader, if a majority agrees on one.
+	Leader string
+	// Reasons says what keeps each member from being healthy, by name.
+	Reasons map[string]string
+	// Unresponsive is the set of members that did not answer, by name. Such a member may be reported as unhealthy only because
+	// Quorate's own connection to it is down, so callers need another check before they act on it.
+	Unresponsive map[string]bool
+	// Listed has the names in the member list that a majority agrees on, sorted by ID; nil without such a majority. A member
+	// without a name appears as its hexadecimal ID. A desired member that is not listed counts in Members as a voter that is
+	// down.
+	Listed []string
+
+	// Corrupt names the members that have raised etcd's alarm CORRUPT: their data differs from the others'.
+	Corrupt []string
+	// OrphanedAlarm reports that a member which has been removed left the alarm CORRUPT behind.
+	OrphanedAlarm bool
+	// NoSpace are the ids of the members that have raised the alarm NOSPACE, which may have left since. While there is one, all
+	// members reject writes.
+	NoSpace []uint64
+
+	// Revision is the newest that a member has applied.
+	Revision int64
+	// Sizes has the database size of each member that answered, by name.
+	Sizes map[string]Size
+	// RaftLag is how many raft log entries each member has yet to apply. It only has the members that answered.
+	RaftLag map[string]uint64
+	// Versions are the distinct etcd versions that the members run, sorted.
+	Versions []string
+	// MemberVersions has the version of each member that answered, by name.
+	MemberVersions map[string]string
+}
+
+// ManagerLeader returns the member whose etcd-manager directs the others while all of them run: the one whose name sorts first.
+// It has nothing to do with etcd's own leader.
+func (r Report) ManagerLeader() (name string) {
+	for _, member := range r.Members {
+		if name == "" || member.Name < name {
+			name = member.Name
+		}
+	}
+	return name
+}
+
+// WorstSize combines the worst values of the members that answered: the largest sizes and the smallest quota. One member
+// that reaches its quota makes all of them reject writes.
+func (r Report) WorstSize() Size {
+	var worst Size
+	for _, size := range r.Sizes {
+		worst.File = max(worst.File, size.File)
+		worst.InUse = max(worst.InUse, size.InUse)
+		if worst.Quota == 0 || size.Limit() < worst.Quota {
+			worst.Quota = size.Limit()
+		}
+	}
+	return worst
+}

@@ -1,0 +1,108 @@
+package kubeclient
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/kubectl/pkg/util/podutils"
+
+	"github.com/quorate/quorate/internal/kube"
+)
+
+// Pods returns the pods of one namespace, or of all if it is "", sorted by name.
+func (c Cluster) Pods(ctx context.Context, namespace string) ([]kube.Pod, error) {
+	var pods []kube.Pod
+	err := listEach(ctx, c.api.CoreV1().Pods(namespace).List, "", func(pod *corev1.Pod) {
+		pods = append(pods, convertPod(*pod, c.now()))
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list pods in %s: %w", describeNamespace(namespace), err)
+	}
+
+	slices.SortFunc(pods, func(a, b kube.Pod) int { return strings.Compare(a.Name, b.Name) })
+	return pods, nil
+}
+
+// describeNamespace names the scope of a list request, for its error.
+func describeNamespace(namespace string) string {
+	if namespace == metav1.NamespaceAll {
+		return "all namespaces"
+	}
+	return "namespace " + namespace
+}
+
+// convertPod extracts a [kube.Pod] from the API object.
+func convertPod(pod corev1.Pod, now time.Time) kube.Pod {
+	result := kube.Pod{
+		Name:        namespacedName(pod),
+		Node:        pod.Spec.NodeName,
+		Created:     pod.CreationTimestamp.Time,
+		Restarting:  isRestarting(pod, now),
+		Terminating: isInGracePeriod(pod, now),
+		Critical:    isCritical(pod.Spec),
+		RunsQuorate: pod.Labels["app.kubernetes.io/name"] == "quorate",
+		Ready:       pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
+	}
+	if pod.Namespace == metav1.NamespaceSystem {
+		result.Component = pod.Labels["k8s-app"]
+	}
+
+	result.Problem, result.State = diagnosePod(pod)
+	result.Starting = !result.Restarting && isStarting(pod, result.State, now)
+	if crash := describeRecentCrash(pod, now); result.Ready && crash != "" {
+		result.Ready = false
+		result.Problem = "has restarted: " + crash
+		result.State = "restarted"
+	}
+
+	setWorkload(&result, pod)
+	if result.Movable || result.PerNode {
+		result.Placement = placementOf(pod)
+	}
+	return result
+}
+
+// setWorkload sets Workload, PerNode and Movable from the controller of the API object.
+func setWorkload(p *kube.Pod, pod corev1.Pod) {
+	id := func(kind, name string) string { return kube.WorkloadID(pod.Namespace, kind, name) }
+	owner := metav1.GetControllerOf(&pod)
+	templateHash := pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey]
+
+	switch {
+	case pod.Annotations[corev1.MirrorPodAnnotationKey] != "": // the kubelet appends the node's name to that of a static pod
+		p.Workload = id("Pod", strings.TrimSuffix(pod.Name, "-"+pod.Spec.NodeName))
+		p.PerNode = true
+	case owner == nil:
+		p.Workload = id("Pod", pod.Name)
+	case owner.Kind == kube.KindDaemonSet:
+		p.Workload = id(owner.Kind, owner.Name)
+		p.PerNode = true
+	case owner.Kind == "Job":
+		p.Workload = id(owner.Kind, owner.Name)
+	case owner.Kind == "ReplicaSet" && templateHash != "": // a Deployment appends the hash to the name of its ReplicaSet
+		p.Workload = id(kube.KindDeployment, strings.TrimSuffix(owner.Name, "-"+templateHash))
+		p.Revision = templateHash
+		p.Movable = true
+	default:
+		policy := pod.Spec.RestartPolicy
+		runsToCompletion := policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
+		p.Workload = id(owner.Kind, owner.Name)
+		p.Movable = !runsToCompletion
+	}
+}
+
+func isInGracePeriod(pod corev1.Pod, now time.Time) bool {
+	return pod.DeletionTimestamp != nil && now.Before(pod.DeletionTimestamp.Time)
+}
+
+func isFinished(pod corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+}
+
+func namespacedName(pod corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
