@@ -223,3 +223,16 @@ func TestMergedSummariesNameTheClustersThatDiffer(t *testing.T) {
 		t.Error(d)
 	}
 }
+
+func TestMergedNumbersAreForEachCluster(t *testing.T) {
+	small := Summary{Rows: []Row{{Label: "Replaces", Lines: []string{"3 workers."}}, {Label: "Cost", Lines: []string{"No change."}}}}
+	large := Summary{Rows: []Row{{Label: "Replaces", Lines: []string{"9 workers."}}, {Label: "Cost", Lines: []string{"No change."}}}}
+
+	want := []Row{
+		{Label: "Replaces", Lines: []string{"In each of dev, staging: 3 workers.", "prod: 9 workers."}},
+		{Label: "Cost", Lines: []string{"In each cluster: No change."}},
+	}
+	if d := cmp.Diff(want, Merge([]string{"dev", "staging", "prod"}, []Summary{small, small, large}).Rows); d != "" {
+		t.Error(d)
+	}
+}

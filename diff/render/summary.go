@@ -141,6 +141,9 @@ func (s Summary) Markdown(clusters string) string {
 // maxLineLength limits a line in the Markdown summary. It is enough for the longest condition with its remedy.
 const maxLineLength = 600
 
+// countingRows have numbers that a reader could take for the sum of several clusters.
+var countingRows = []string{"Replaces", "Deletes", "Cost"}
+
 // Merge combines the summaries of clusters that have the same headline; summaries[i] belongs to clusters[i]. A line that does
 // not apply to all clusters is prefixed with the names of those that it applies to.
 func Merge(clusters []string, summaries []Summary) Summary {
@@ -155,7 +158,12 @@ func Merge(clusters []string, summaries []Summary) Summary {
 
 		row := Row{Label: label}
 		for line, names := range clustersByLine.all() {
-			if len(names) < len(clusters) {
+			switch isShared := len(names) > 1 && slices.Contains(countingRows, label); {
+			case isShared && len(names) == len(clusters):
+				line = "In each cluster: " + line
+			case isShared:
+				line = "In each of " + strings.Join(names, ", ") + ": " + line
+			case len(names) < len(clusters):
 				line = strings.Join(names, ", ") + ": " + line
 			}
 			row.Lines = append(row.Lines, line)
