@@ -85,6 +85,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 			}
 			return r.checkManaged(ctx, provider, c)
 		},
+		ListClusters:    r.promotion.ListClusters,
 		Owner:           r.ownerUnit,
 		Shown:           shown,
 		PublishPlan:     s.publishPlan,

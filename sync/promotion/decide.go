@@ -105,6 +105,13 @@ func (p *Promotion) admit(cluster Cluster, request Request) rules.Verdict {
 	return verdict
 }
 
+// ListClusters returns the state of every cluster, as [Promotion.Decide] would give it to the rules now.
+func (p *Promotion) ListClusters() []rules.ClusterState {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.describeOtherClusters("")
+}
+
 // describeOtherClusters returns the state of every cluster but one, as input for the rules. It includes clusters whose manifests
 // cannot be read. The caller holds p.mu.
 func (p *Promotion) describeOtherClusters(except string) []rules.ClusterState {

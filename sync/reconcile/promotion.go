@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/promotion"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rules"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -30,7 +31,7 @@ func PromotionOutcome(result Result, cluster desired.Cluster) promotion.Outcome 
 		Digest:          cluster.SpecDigest,
 		Done:            isDone,
 		Applied:         isDone || wasApplied(planned),
-		NeededSlot:      chooseSlot(planned.Plan),
+		NeededSlot:      rules.SlotFor(planned.Plan),
 		Begun:           hasBegun(planned, cluster),
 		AtWork:          result.Mode.AppliesPlan() || (isFinishing && !result.Status.Health.WithoutRoutes().NeedsAttention()),
 		WaitsForOthers:  result.Verdict != nil && len(result.Verdict.WaitsFor) > 0,

@@ -146,7 +146,7 @@ func (run reconcileRun) evaluateRules(planned planning.Planned, overridden bool)
 // describePlan returns what the rules need to know of a plan.
 func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request {
 	plan := planned.Plan
-	slot := chooseSlot(plan)
+	slot := rules.SlotFor(plan)
 	if planned.OnlyAddsCapacity() {
 		slot = rules.NoSlot // only invalid rules block such a plan
 	}
@@ -162,15 +162,4 @@ func (run reconcileRun) describePlan(planned planning.Planned) promotion.Request
 		DeletesCluster: plan.IsTeardown(),
 		Begun:          hasBegun(planned, run.Cluster),
 	}
-}
-
-// chooseSlot returns the slot that a plan needs under the limits on concurrent changes.
-func chooseSlot(plan diff.Plan) rules.Slot {
-	switch {
-	case plan.AffectsQuorum():
-		return rules.QuorumSlot
-	case plan.ImmediateRisk() != diff.RiskNothing:
-		return rules.OrdinarySlot
-	}
-	return rules.NoSlot
 }

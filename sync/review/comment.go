@@ -37,7 +37,11 @@ func (res reviewResult) renderComment() string {
 	state, why := res.rollUpStatus()
 	b.WriteString(headMark(res.pr.Head) + "\n")
 	if len(res.plans) == 0 || len(res.impact.errorProblems()) > 0 {
-		fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", commentTitles[state], codeSpan(why.String()))
+		title := commentTitles[state]
+		if state == commitstatus.Success && len(res.impact.ruleChanges) > 0 {
+			title = "the rules change"
+		}
+		fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", title, codeSpan(why.String()))
 	}
 	if len(res.impact.invalidClusters) > 0 {
 		fmt.Fprintf(&b, "\nNot planned, because the manifests are invalid: %s.\n", codeSpanList(res.impact.invalidClusters))
@@ -211,6 +215,7 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 	}
 
 	b.WriteString("\nThe new rules apply from the merge, also to rollouts in progress.\n")
+	res.writeWaitingClusters(b)
 }
 
 // truncateDetails returns the plan's collapsible sections, truncated at a line boundary to maxBytes.

@@ -56,6 +56,8 @@ type pullImpact struct {
 
 	// rulesChanged is true if the pull request changes quorate.yaml.
 	rulesChanged bool
+	// mergedRules are the rules after the merge. They decide when its changes start.
+	mergedRules rules.Rules
 	// ruleChanges describes how the change to quorate.yaml affects the clusters.
 	ruleChanges []rules.Change
 

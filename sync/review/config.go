@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile/planning"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // Repository reads commits. [gitrepo.PullMirror] implements it.
@@ -49,6 +50,8 @@ type Config struct {
 	// Owner returns the path of the manifests from which a cluster is managed, or "". If other manifests describe the same
 	// cluster, only those are invalid.
 	Owner func(cluster string) string
+	// ListClusters returns what the rules know of each cluster on the branch.
+	ListClusters func() []rules.ClusterState
 	// Rules validates quorate.yaml at a commit and returns its problems.
 	Rules func(commit string) []desired.Problem
 

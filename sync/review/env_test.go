@@ -453,6 +453,7 @@ func (d *fakeEnv) newService(t *testing.T, options ...func(*Config)) *Service {
 		PublishPlan:     func(render.Page) (string, string) { return "", "" },
 		PendingStatuses: func() []commitstatus.Status { return nil },
 		FailedStatuses:  func() map[string]error { return nil },
+		ListClusters:    func() []rules.ClusterState { return nil },
 		OnHealth:        func(context.Context, condition.Condition) {},
 	}
 	for _, set := range options {

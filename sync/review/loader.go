@@ -123,6 +123,7 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 	}
 
 	impact.filesDigest = digestChangedFiles(before, proposed)
+	impact.mergedRules = book.baseRules
 	impact.rulesChanged = before.rules != proposed.rules
 	if !impact.rulesChanged {
 		return impact, nil
@@ -135,6 +136,7 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 
 	after := l.readRules(result.Commit)
 	paths := manifestPaths(merged)
+	impact.mergedRules = after
 	impact.ruleChanges = book.diffRules(after, paths)
 	impact.problems = append(impact.problems, after.FindUnmatchedEnvironments(paths)...)
 

@@ -132,7 +132,7 @@ func (s *Service) storeMovedPull(pr host.PullRequest, fresh *pullState) (unaffec
 // known to have changed, whatever its timestamp says.
 func (s *Service) catchUpOnCommands(ctx context.Context, pr host.PullRequest, pull *pullState, hasNews bool) error {
 	var err error
-	if hasNews || pull.mayHaveUpdates(pr) {
+	if hasNews || pull.mayHaveUpdates(pr, s.cfg.ListClusters()) {
 		err = s.runCommands(ctx, pr, pull)
 	}
 
@@ -175,7 +175,7 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, pull 
 
 // planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
 func (s *Service) planPull(ctx context.Context, pr host.PullRequest, pull *pullState) reviewResult {
-	result := reviewResult{pullState: pull, pr: pr, at: time.Now()}
+	result := reviewResult{pullState: pull, pr: pr, at: time.Now(), clusters: s.cfg.ListClusters()}
 	if len(pull.impact.changes) == 0 || pull.refused.IsSet() {
 		pull.plans = nil
 		return result

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sync/hosts/host"
+	"github.com/quorate/quorate/sync/rules"
 )
 
 // pullState is the cached state of a pull request as of its last review.
@@ -19,7 +20,7 @@ type pullState struct {
 
 	// lastComment is the body of the plan comment as this process last wrote it.
 	lastComment string
-	// shownStarts is what that comment says of when the plans start.
+	// shownStarts outlines what that comment says of when the plans start.
 	shownStarts []string
 
 	// verdict is this pull request's own. sharedWith are the others that had the same head when it was posted.
@@ -54,14 +55,14 @@ func (p *pullState) hasSameImpact(other *pullState) bool {
 }
 
 // mayHaveUpdates reports whether there may be comments to read or to write, even if the plans are still current.
-func (p *pullState) mayHaveUpdates(pr host.PullRequest) bool {
+func (p *pullState) mayHaveUpdates(pr host.PullRequest, clusters []rules.ClusterState) bool {
 	if p.needsRecheck || !p.lastSeen.Updated.Equal(pr.Updated) {
 		return true
 	}
 
-	// A window or a freeze may have begun or ended.
-	current := reviewResult{pullState: p, pr: pr, at: time.Now()}
-	return !slices.Equal(current.listStarts(), p.shownStarts)
+	// A window, a freeze or another cluster's change may have begun or ended.
+	current := reviewResult{pullState: p, pr: pr, at: time.Now(), clusters: clusters}
+	return !slices.Equal(current.outlineStarts(), p.shownStarts)
 }
 
 // needsRetry reports whether the last review had a failure that a retry might fix without any change to the pull request.

@@ -14,7 +14,7 @@ import (
 func (s *Service) reportPull(ctx context.Context, result reviewResult) error {
 	reviewed, showErr := s.showPlan(ctx, result)
 	if showErr == nil {
-		result.shownStarts = result.listStarts()
+		result.shownStarts = result.outlineStarts()
 	}
 
 	// A failure to show the plan matters only for a verdict that depends on reviews.

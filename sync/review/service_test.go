@@ -428,13 +428,13 @@ func TestRulesChangeListsTheAffectedClusters(t *testing.T) {
 			}
 		})
 		advance(time.Second)
-		wantContains(t, "valid", d.status("b", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and changes the rules of one cluster")
+		wantContains(t, "valid", d.status("b", "quorate/plan"), "success: quorate.yaml is valid, and changes the rules of one cluster")
 		wantContains(t, "valid", d.stickyComment(7, "plan"), "**The rules change**\n\n- For `two.example.com`:\n  - `environment: prod → '\\|prod`\n  - `soak: 2 h → 30 min`\n")
 		wantContains(t, "broken", d.status("c", "quorate/plan"), "failure: quorate.yaml:")
 		if text := d.stickyComment(8, "plan"); strings.Contains(text, "The rules change") {
 			t.Errorf("the comment reports a rules change for an invalid rules file:\n%s", text)
 		}
-		wantContains(t, "as before", d.status("d", "quorate/plan"), "success: no cluster is touched; quorate.yaml is valid, and means the same as before")
+		wantContains(t, "as before", d.status("d", "quorate/plan"), "success: quorate.yaml is valid, and means the same as before")
 		wantContains(t, "as before", d.stickyComment(9, "plan"), "`quorate.yaml` is valid, and no cluster gets different rules.")
 	})
 }

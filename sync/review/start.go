@@ -2,11 +2,12 @@ package review
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/sync/reconcile/planning"
 	"github.com/quorate/quorate/sync/rules"
@@ -15,6 +16,8 @@ import (
 // startConditions say what a plan waits for apart from the rules, and how much of it waits for no window, freeze or earlier environment.
 type startConditions struct {
 	isPaused, needsConfirmation bool
+	// slot is the one that the whole plan needs.
+	slot rules.Slot
 
 	// annotation is the line of YAML that overrides the rules. overridden is set if the manifests have it.
 	annotation string
@@ -40,6 +43,7 @@ func findStartConditions(proposal planning.Proposal) startConditions {
 	return startConditions{
 		isPaused:          p.Pause().IsSet(),
 		needsConfirmation: p.AwaitsConfirmation().IsSet(),
+		slot:              rules.SlotFor(p.Plan),
 		annotation:        override.Line(),
 		overridden:        override.Confirmed,
 		addsCapacity:      p.Plan.AddsCapacity(),
@@ -52,20 +56,43 @@ func findStartConditions(proposal planning.Proposal) startConditions {
 
 func (c startConditions) skipsRules() bool { return c.overridden || c.onlyAddsCapacity }
 
-// forecast returns what the rules would make a plan wait for if the pull request were merged now. It takes the clusters that the pull
-// request leaves alone for healthy and at rest.
+// forecast returns what the rules would make a plan wait for if the pull request were merged now.
 func (res reviewResult) forecast(plan clusterPlan) rules.Outlook {
-	request := rules.Request{
-		Now:          res.at,
-		ClusterState: rules.ClusterState{Cluster: plan.name, Path: plan.file},
-		Overridden:   plan.start.skipsRules(),
+	if plan.start.onlyAddsCapacity {
+		return rules.Outlook{Earliest: res.at}
 	}
-	for _, other := range res.sortedPlans() {
-		if other.name != plan.name && other.hasEffect() {
-			request.Others = append(request.Others, rules.ClusterState{Cluster: other.name, Path: other.file})
+
+	request := res.newRequest(plan.name)
+	request.NeededSlot = plan.start.slot
+	request.Overridden = plan.start.overridden
+	return res.impact.mergedRules.Forecast(request)
+}
+
+// newRequest returns what a cluster would ask the rules right after the merge.
+func (res reviewResult) newRequest(cluster string) rules.Request {
+	states := map[string]rules.ClusterState{}
+	for _, state := range res.clusters {
+		states[state.Cluster] = state
+	}
+
+	// A cluster that gets a new change must be admitted again. It keeps its slot and its failures.
+	for name, plan := range res.plans {
+		if plan.hasEffect() {
+			state := states[name]
+			state.Cluster = name
+			state.Path = plan.file
+			state.UpToDate = false
+			state.Begun = false
+			states[name] = state
 		}
 	}
-	return res.impact.baseRules.Forecast(request)
+
+	request := rules.Request{Now: res.at, ClusterState: states[cluster]}
+	delete(states, cluster)
+	for _, name := range slices.Sorted(maps.Keys(states)) {
+		request.Others = append(request.Others, states[name])
+	}
+	return request
 }
 
 // describeStart returns the lines that say what a plan waits for after the merge, in order, and when it starts at the earliest.
@@ -85,37 +112,100 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 
 	start := "At once after the merge."
 	if len(outlook.Waits) > 0 {
-		start = "It waits for " + outlook.DescribeWaits() + "."
+		start = res.describeWaits(outlook)
 	}
+	return []string{start + res.describeClosing(plan, outlook), plan.start.describeExemption(waitsForRules), res.describePace(plan)}
+}
+
+// describeWaits returns the sentences for an outlook that waits for something.
+func (res reviewResult) describeWaits(outlook rules.Outlook) string {
+	text := "It waits for " + outlook.DescribeWaits() + "."
 
 	// A time that moves with the merge is given as a duration, so that the comment is not edited every minute.
 	switch delay := outlook.Earliest.Sub(res.at); {
 	case outlook.IsScheduled:
-		start += " Earliest start: " + outlook.FormatEarliest() + "."
+		text += " Earliest start: " + outlook.FormatEarliest() + "."
 	case delay > 0:
-		start += " Earliest start: " + printable.Duration(delay) + " after the merge."
+		text += " Earliest start: " + printable.Duration(delay) + " after the merge."
 	}
-	if until := res.findNextClosing(plan, outlook); !until.IsZero() && !outlook.IsScheduled {
-		start += " From " + rules.FormatTime(until) + " on, it would wait for a window or a freeze."
-	}
-
-	return []string{start, plan.start.describeExemption(waitsForRules), res.describeEarlier(plan), res.describePace(plan)}
+	return text
 }
 
-// findNextClosing returns when a window or a freeze would begin to delay a plan, or zero.
-func (res reviewResult) findNextClosing(plan clusterPlan, outlook rules.Outlook) time.Time {
-	if plan.start.skipsRules() {
-		return time.Time{}
+// describeClosing says when a window or a freeze would begin to delay a plan, after a space. It returns "" if none would.
+func (res reviewResult) describeClosing(plan clusterPlan, outlook rules.Outlook) string {
+	if plan.start.skipsRules() || outlook.IsScheduled {
+		return ""
 	}
-	return res.impact.baseRules.EnvironmentFor(plan.file).NextClosing(outlook.Earliest)
+
+	env := res.impact.mergedRules.EnvironmentFor(plan.file)
+	closing := env.NextClosing(outlook.Earliest)
+	if closing.IsZero() {
+		return ""
+	}
+	if _, isFrozen := env.FreezeAt(closing); isFrozen {
+		return " A freeze begins on " + rules.FormatTime(closing) + "."
+	}
+	return " The window closes on " + rules.FormatTime(closing) + "."
 }
 
-// listStarts returns the lines of [reviewResult.describeStart] for all plans.
-func (res reviewResult) listStarts() (lines []string) {
+// listWaitingClusters returns the clusters outside the pull request whose rules it changes, and that have commits left to apply.
+func (res reviewResult) listWaitingClusters() (names []string) {
+	if len(res.impact.ruleChanges) == 0 {
+		return nil
+	}
+
+	for _, state := range res.clusters {
+		isKnown := !state.Unmanaged && !state.Unobserved
+		if !isKnown || state.UpToDate || res.plans[state.Cluster].hasEffect() {
+			continue
+		}
+		if res.impact.baseRulesInvalid || !res.impact.baseRules.EqualForPath(state.Path, res.impact.mergedRules, state.Path) {
+			names = append(names, state.Cluster)
+		}
+	}
+	return names
+}
+
+// writeWaitingClusters says what new rules mean for the changes that are merged already.
+func (res reviewResult) writeWaitingClusters(b *strings.Builder) {
+	names := res.listWaitingClusters()
+	if len(names) == 0 {
+		return
+	}
+
+	b.WriteString("\n**Earlier commits are not applied yet.** `quorate plan` shows what they change. With the new rules:\n\n")
+	for _, name := range names[:min(len(names), maxListed)] {
+		text := "⚠ They may be applied at once after the merge."
+		if outlook := res.impact.mergedRules.Forecast(res.newRequest(name)); len(outlook.Waits) > 0 {
+			text = res.describeWaits(outlook)
+		}
+		fmt.Fprintf(b, "- %s: %s\n", codeSpan(name), render.EscapeProse(shortenText(text)))
+	}
+	if more := len(names) - maxListed; more > 0 {
+		fmt.Fprintf(b, "- %s\n", printable.AndMore(more))
+	}
+}
+
+// outlineStarts returns what must change in the forecasts for the comment to be edited. It leaves out which clusters they wait for:
+// in a large fleet, that changes with every poll.
+func (res reviewResult) outlineStarts() (outlines []string) {
+	outline := func(outlook rules.Outlook) string {
+		if outlook.IsScheduled {
+			return fmt.Sprint(len(outlook.Waits), outlook.FormatEarliest())
+		}
+		return fmt.Sprint(len(outlook.Waits))
+	}
+
 	for _, plan := range res.sortedPlans() {
-		lines = append(lines, res.describeStart(plan)...)
+		if plan.hasEffect() {
+			outlook := res.forecast(plan)
+			outlines = append(outlines, outline(outlook)+res.describeClosing(plan, outlook))
+		}
 	}
-	return lines
+	for _, name := range res.listWaitingClusters() {
+		outlines = append(outlines, outline(res.impact.mergedRules.Forecast(res.newRequest(name))))
+	}
+	return outlines
 }
 
 // describeExemption says which part of a plan does not wait for the rules, or returns "".
@@ -137,27 +227,13 @@ func (c startConditions) describeExemption(waitsForRules bool) string {
 	return ""
 }
 
-// describeEarlier names the earlier environments that can delay a plan although the pull request leaves them alone.
-func (res reviewResult) describeEarlier(plan clusterPlan) string {
-	book := res.impact.baseRules
-	earlier := slices.Clone(book.EnvironmentFor(plan.file).After)
-	for _, other := range res.plans {
-		earlier = slices.DeleteFunc(earlier, func(name string) bool { return other.hasEffect() && book.EnvironmentFor(other.file).Name == name })
-	}
-
-	if len(earlier) == 0 || plan.start.skipsRules() {
-		return ""
-	}
-	return "It also waits while " + strings.Join(earlier, " or ") + " is unhealthy, or has an earlier change to finish and soak."
-}
-
 // describePace returns a sentence if the pull request changes more clusters than may change together with a plan's.
 func (res reviewResult) describePace(plan clusterPlan) string {
 	if plan.start.onlyAddsCapacity {
 		return ""
 	}
 
-	book := res.impact.baseRules
+	book := res.impact.mergedRules
 	env := book.EnvironmentFor(plan.file)
 	exceeds := func(limit int, counts func(clusterPlan) bool) bool {
 		count := 0
@@ -168,7 +244,7 @@ func (res reviewResult) describePace(plan clusterPlan) string {
 		}
 		return limit > 0 && count > limit
 	}
-	affectsQuorum := func(other clusterPlan) bool { return slices.Contains(other.risks, diff.RiskQuorum) }
+	affectsQuorum := func(other clusterPlan) bool { return other.start.slot == rules.QuorumSlot }
 
 	switch {
 	case exceeds(env.MaxConcurrent, func(other clusterPlan) bool { return book.EnvironmentFor(other.file).Name == env.Name }):
@@ -185,9 +261,10 @@ func (res reviewResult) describePace(plan clusterPlan) string {
 func (res reviewResult) writeOverrides(b *strings.Builder, plans []clusterPlan) {
 	var lines []string
 	for _, plan := range plans {
-		outlook := res.forecast(plan)
-		mayWait := len(outlook.Waits) > 0 || !res.findNextClosing(plan, outlook).IsZero()
-		if plan.hasEffect() && mayWait {
+		if !plan.hasEffect() || plan.start.skipsRules() {
+			continue
+		}
+		if outlook := res.forecast(plan); len(outlook.Waits) > 0 || res.describeClosing(plan, outlook) != "" {
 			lines = append(lines, codeSpan(plan.name)+": "+codeSpan(plan.start.annotation))
 		}
 	}

@@ -3,6 +3,7 @@ package review
 import (
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +42,33 @@ func TestAPullRequestCanConfirmTheIDThatItPrints(t *testing.T) {
 	})
 }
 
+func TestNewRulesSayWhichClustersTheyRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // the fake clock starts on 2000-01-01
+		thawed := rulesWithApproval("ada")
+		frozen := strings.Replace(thawed, "approvals:", "timeZone: UTC, freezes: [{from: 2000-01-01, to: 2000-01-09}], approvals:", 1)
+		manifest := clusterManifest("one.example.com")
+
+		var isUpToDate atomic.Bool
+		d := newFakeEnv(t)
+		d.push("a", map[string]string{rules.File: frozen, "one": manifest})
+		d.propose(7, "b", map[string]string{rules.File: thawed, "one": manifest})
+		d.startService(t, func(cfg *Config) {
+			cfg.ListClusters = func() []rules.ClusterState {
+				return []rules.ClusterState{{Cluster: "one.example.com", Path: "one/cluster.yaml", UpToDate: isUpToDate.Load()}}
+			}
+		})
+
+		advance(5 * time.Minute)
+		wantContains(t, "the comment", d.stickyComment(7, "plan"), "Quorate: the rules change", "`one.example.com`: ⚠ They may be applied at once")
+
+		isUpToDate.Store(true)
+		advance(5 * time.Minute)
+		if comment := d.stickyComment(7, "plan"); strings.Contains(comment, "not applied yet") {
+			t.Errorf("the comment still lists a cluster that is up to date:\n%s", comment)
+		}
+	})
+}
+
 func TestTheCommentSaysWhenAPlanStarts(t *testing.T) {
 	book, problems := rules.Read([]byte(`apiVersion: quorate.dev/v1
 kind: Rules
@@ -52,36 +80,51 @@ environments:
 		t.Fatal(problems)
 	}
 
-	const closes = " From Mon 4 Jan 18:00 UTC on, it would wait for a window or a freeze."
-	const earlier = " It also waits while staging is unhealthy, or has an earlier change to finish and soak."
+	const closes = " The window closes on Mon 4 Jan 18:00 UTC."
 	const atNight = "It waits for the next window (Mon 08:00-18:00 UTC). Earliest start: Mon 4 Jan 08:00 UTC."
 
 	for name, c := range map[string]struct {
-		hour   int
-		others []string
-		start  startConditions
-		want   string
+		hour     int
+		others   []string
+		clusters []rules.ClusterState
+		start    startConditions
+		want     string
 	}{
 		"the window is open": {
 			hour: 10,
-			want: "At once after the merge." + closes + earlier,
+			want: "At once after the merge." + closes,
 		},
 		"the window is closed": {
-			want: atNight + earlier,
+			want: atNight,
 		},
 		"staging gets the change first": {
 			hour:   10,
 			others: []string{"staging"},
-			want:   "It waits for staging to have the change, then a soak of 30 min. Earliest start: 30 min after the merge." + closes,
+			want:   "It waits for staging to be up to date, then a soak of 30 min. Earliest start: 30 min after the merge." + closes,
+		},
+		"staging is applying an earlier change": {
+			hour:     10,
+			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging", Begun: true}},
+			want:     "It waits for staging to be up to date, then a soak of 30 min. Earliest start: 30 min after the merge." + closes,
+		},
+		"a peer is at work": {
+			hour:     10,
+			clusters: []rules.ClusterState{{Cluster: "prod-2", Path: "prod-2", Slot: rules.OrdinarySlot}},
+			want:     "It waits for prod-2 to finish." + closes,
+		},
+		"more workers do not wait for a peer that is at work": {
+			clusters: []rules.ClusterState{{Cluster: "prod-2", Path: "prod-2", Slot: rules.OrdinarySlot}},
+			start:    startConditions{addsCapacity: true, onlyAddsCapacity: true},
+			want:     "At once after the merge.",
 		},
 		"a peer gets the change too": {
 			others: []string{"prod-2"},
-			want:   atNight + earlier + " The clusters of prod take turns, 1 at a time.",
+			want:   atNight + " The clusters of prod take turns, 1 at a time.",
 		},
 		"the cluster is paused": {
 			hour:  10,
 			start: startConditions{isPaused: true},
-			want:  "It waits for the end of the pause." + closes + earlier,
+			want:  "It waits for the end of the pause." + closes,
 		},
 		"it only adds workers": {
 			others: []string{"staging"},
@@ -90,27 +133,27 @@ environments:
 		},
 		"it also adds workers": {
 			start: startConditions{addsCapacity: true},
-			want:  atNight + " Worker groups grow at once; only the rest waits." + earlier,
+			want:  atNight + " Worker groups grow at once; only the rest waits.",
 		},
 		"a restore needs no other change": {
 			start: startConditions{restores: true, canRestoreAlone: true},
-			want:  atNight + " The restore does not wait for that; any other change does." + earlier,
+			want:  atNight + " The restore does not wait for that; any other change does.",
 		},
 		"a restore needs another change": {
 			start: startConditions{restores: true},
-			want:  atNight + " ⚠ The restore waits too, because it needs other changes of this plan." + earlier,
+			want:  atNight + " ⚠ The restore waits too, because it needs other changes of this plan.",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pull := &pullState{plans: map[string]clusterPlan{}}
-			pull.impact.baseRules = book
+			pull.impact.mergedRules = book
 			for _, name := range append(c.others, "prod-1") {
 				pull.plans[name] = clusterPlan{name: name, file: name, state: commitstatus.Success, risk: diff.RiskRolling}
 			}
 
 			plan := pull.plans["prod-1"]
 			plan.start = c.start
-			result := reviewResult{pullState: pull, at: time.Date(2027, time.January, 4, c.hour, 0, 0, 0, time.UTC)}
+			result := reviewResult{pullState: pull, clusters: c.clusters, at: time.Date(2027, time.January, 4, c.hour, 0, 0, 0, time.UTC)}
 
 			if got := printable.Line(strings.Join(result.describeStart(plan), " ")); got != c.want {
 				t.Errorf("got  %q\nwant %q", got, c.want)
@@ -122,33 +165,33 @@ environments:
 func TestThePlanNamesTheLimitsOverAllEnvironments(t *testing.T) {
 	for name, c := range map[string]struct {
 		rules rules.Rules
-		risk  diff.Risk
+		slot  rules.Slot
 		want  string
 	}{
 		"two control planes exceed quorumAtOnce": {
 			rules: rules.Rules{MaxConcurrentQuorum: 1},
-			risk:  diff.RiskQuorum,
+			slot:  rules.QuorumSlot,
 			want:  "Quorum-affecting changes take turns, 1 at a time.",
 		},
 		"workers do not count against quorumAtOnce": {
 			rules: rules.Rules{MaxConcurrentQuorum: 1},
-			risk:  diff.RiskRolling,
+			slot:  rules.OrdinarySlot,
 		},
 		"two clusters exceed atOnce": {
 			rules: rules.Rules{MaxConcurrent: 1},
-			risk:  diff.RiskRolling,
+			slot:  rules.OrdinarySlot,
 			want:  "The clusters take turns, 1 at a time.",
 		},
 		"two clusters fit atOnce": {
 			rules: rules.Rules{MaxConcurrent: 2},
-			risk:  diff.RiskRolling,
+			slot:  rules.OrdinarySlot,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pull := &pullState{plans: map[string]clusterPlan{}}
-			pull.impact.baseRules = c.rules
+			pull.impact.mergedRules = c.rules
 			for _, name := range []string{"a", "b"} {
-				pull.plans[name] = clusterPlan{name: name, state: commitstatus.Success, risk: c.risk, risks: []diff.Risk{c.risk}}
+				pull.plans[name] = clusterPlan{name: name, state: commitstatus.Success, risk: diff.RiskRolling, start: startConditions{slot: c.slot}}
 			}
 
 			if got := (reviewResult{pullState: pull}).describePace(pull.plans["a"]); got != c.want {

@@ -25,8 +25,9 @@ type reviewResult struct {
 	pr host.PullRequest
 	// blocked is the reason why a pull request from a fork is not planned. It is zero otherwise.
 	blocked condition.Condition
-	// at is the time of the review, from which the comment forecasts the start.
-	at time.Time
+	// at is the time of the review, and clusters are the states of all clusters then. The comment forecasts the start from both.
+	at       time.Time
+	clusters []rules.ClusterState
 	// indexURL links to the pages of all plans. It is empty if there are none.
 	indexURL string
 }
@@ -105,7 +106,7 @@ func (res reviewResult) successText() string {
 	switch len(res.plans) {
 	case 0:
 		if res.impact.rulesChanged {
-			return "no cluster is touched; " + rules.File + " is valid" + res.impact.summarizeRuleChanges()
+			return rules.File + " is valid" + res.impact.summarizeRuleChanges()
 		}
 		return "no cluster is touched"
 	case 1:

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
 )
 
 // A Request is the input of [Rules.Decide]: the facts about one change to one cluster.
@@ -144,4 +145,15 @@ func (r Rules) Decide(request Request) Verdict {
 		}
 	}
 	return proceed
+}
+
+// SlotFor returns the slot that a plan needs under the limits on concurrent changes.
+func SlotFor(plan diff.Plan) Slot {
+	switch {
+	case plan.AffectsQuorum():
+		return QuorumSlot
+	case plan.ImmediateRisk() != diff.RiskNothing:
+		return OrdinarySlot
+	}
+	return NoSlot
 }

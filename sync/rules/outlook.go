@@ -101,7 +101,7 @@ func (e evaluation) forecastEarlierEnvironments() Outlook {
 
 	outlook := Outlook{Earliest: e.Now}
 	if len(behind) > 0 {
-		outlook.Waits = append(outlook.Waits, describeClusters(behind)+" to have the change")
+		outlook.Waits = append(outlook.Waits, describeClusters(behind)+" to be up to date")
 	}
 	if len(unhealthy) > 0 {
 		outlook.Waits = append(outlook.Waits, describeClusters(unhealthy)+" to be healthy")

@@ -60,7 +60,7 @@ func TestForecast(t *testing.T) {
 		"the soaks of two earlier environments add up": {
 			now:          monday,
 			others:       []ClusterState{behind("dev"), behind("staging")},
-			wantWaits:    "staging to have the change, then a soak of 30 min",
+			wantWaits:    "staging to be up to date, then a soak of 30 min",
 			wantEarliest: "Mon 4 Jan 11:30 CET",
 			wantMoving:   true,
 		},
@@ -74,7 +74,7 @@ func TestForecast(t *testing.T) {
 		"the window closes during the soak": {
 			now:          monday.Add(7*time.Hour + 45*time.Minute),
 			others:       []ClusterState{behind("staging")},
-			wantWaits:    "staging to have the change, then a soak of 30 min, then " + window,
+			wantWaits:    "staging to be up to date, then a soak of 30 min, then " + window,
 			wantEarliest: "Tue 5 Jan 08:00 CET",
 		},
 		"the next window opens within a freeze": {
