@@ -31,7 +31,7 @@ func checkDNS(f Facts) []Finding {
 		isPlaceholder := slices.ContainsFunc(have.Values, func(v string) bool { return slices.Contains(placeholders, v) })
 		switch {
 		case !exists:
-			found = append(found, failureFinding(want.Name, "there is no record of type "+want.Type, "quorate apply creates it"))
+			found = append(found, failureFinding(want.Name, "there is no record of type "+want.Type, notAppliedRemedy))
 		case isPlaceholder && want.Name == f.Cluster.API:
 			found = append(found, failureFinding(want.Name, "it still points to kops's placeholder, "+have.Values[0], action))
 		case isPlaceholder:

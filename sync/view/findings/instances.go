@@ -20,7 +20,7 @@ func checkInstances(f Facts) []Finding {
 
 		groups++
 		if _, exists := f.Topology.Get(group.Ref()); !exists {
-			found = append(found, failureFinding(group.Name, "the group does not exist", "quorate apply creates it"))
+			found = append(found, failureFinding(group.Name, "the group does not exist", notAppliedRemedy))
 			continue
 		}
 
@@ -84,3 +84,6 @@ func (f Facts) checkUnmanagedInstances() []Finding {
 	}
 	return found
 }
+
+// notAppliedRemedy is for a resource that is only in the manifests. Beside a service, quorate apply would pass the rules by.
+const notAppliedRemedy = "quorate status says what its creation waits for; without a service, run quorate apply"
