@@ -50,6 +50,9 @@ func (plan *clusterPlan) separatePending(proposal planning.Proposal) {
 	own := proposal.Own.Render()
 	pending := proposal.Pending.Render().OnlyChanges()
 	plan.summary = render.Summarize(own)
+	if proposal.Release != "" && len(ownRisks) == 0 {
+		plan.summary.Headline = "releases what is pending"
+	}
 	plan.pending.summary = render.Summarize(pending)
 	plan.details = render.Details(own) + render.FoldDetails("what is also pending", render.Details(pending))
 

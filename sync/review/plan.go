@@ -94,7 +94,7 @@ func completedPlan(c change, proposal planning.Proposal) clusterPlan {
 	plan := renderPlan(c, planned)
 	plan.risk = planned.Plan.Risk()
 	plan.assessRisks(c, proposal)
-	plan.start = findStartConditions(proposal)
+	plan.start = findStartConditions(c, proposal)
 
 	plan.state = commitstatus.Success
 	plan.why = noCondition(plan.statusText(planned.Plan.RiskLabel(), planned))

@@ -18,6 +18,8 @@ type startConditions struct {
 	isPaused, needsConfirmation bool
 	// slot is the one that the whole plan needs.
 	slot rules.Slot
+	// keepsAdmission is set if the pull request is no new change, because it only pauses, resumes or confirms.
+	keepsAdmission bool
 
 	// annotation is the line of YAML that overrides the rules. overridden is set if the manifests have it.
 	annotation string
@@ -35,7 +37,7 @@ type startConditions struct {
 	canRestoreAlone bool
 }
 
-func findStartConditions(proposal planning.Proposal) startConditions {
+func findStartConditions(c change, proposal planning.Proposal) startConditions {
 	p := proposal.Whole
 	override := p.OverrideRequest()
 	_, reverts := p.RevertPart()
@@ -44,6 +46,7 @@ func findStartConditions(proposal planning.Proposal) startConditions {
 		isPaused:          p.Pause().IsSet(),
 		needsConfirmation: p.AwaitsConfirmation().IsSet(),
 		slot:              rules.SlotFor(p.Plan),
+		keepsAdmission:    c.base != nil && c.base.SpecDigest == c.want.SpecDigest,
 		annotation:        override.Line(),
 		overridden:        override.Confirmed,
 		addsCapacity:      p.Plan.AddsCapacity(),
@@ -61,7 +64,11 @@ func (res reviewResult) forecast(plan clusterPlan) rules.Outlook {
 	if plan.start.onlyAddsCapacity {
 		return rules.Outlook{Earliest: res.at}
 	}
+	return res.forecastWhole(plan)
+}
 
+// forecastWhole is [reviewResult.forecast] for all of a plan, with what is pending from earlier commits.
+func (res reviewResult) forecastWhole(plan clusterPlan) rules.Outlook {
 	request := res.newRequest(plan.name)
 	request.NeededSlot = plan.start.slot
 	request.Overridden = plan.start.overridden
@@ -81,8 +88,8 @@ func (res reviewResult) newRequest(cluster string) rules.Request {
 			state := states[name]
 			state.Cluster = name
 			state.Path = plan.file
-			state.UpToDate = false
-			state.Begun = false
+			state.UpToDate = state.UpToDate && plan.start.keepsAdmission
+			state.Begun = state.Begun && plan.start.keepsAdmission
 			states[name] = state
 		}
 	}
@@ -114,7 +121,26 @@ func (res reviewResult) describeStart(plan clusterPlan) []string {
 	if len(outlook.Waits) > 0 {
 		start = res.describeWaits(outlook)
 	}
-	return []string{start + res.describeClosing(plan, outlook), plan.start.describeExemption(waitsForRules), res.describePace(plan)}
+	return []string{
+		start + res.describeClosing(plan, outlook),
+		plan.start.describeExemption(waitsForRules),
+		res.describeInterruption(plan),
+		res.describePace(plan),
+	}
+}
+
+// describeInterruption returns a warning if the merge would make a change in progress wait again, and "" otherwise.
+func (res reviewResult) describeInterruption(plan clusterPlan) string {
+	isInProgress := slices.ContainsFunc(res.clusters, func(state rules.ClusterState) bool { return state.Cluster == plan.name && state.Begun })
+	if !isInProgress || plan.start.keepsAdmission || plan.start.reverts {
+		return ""
+	}
+
+	outlook := res.forecastWhole(plan)
+	if len(outlook.Waits) == 0 {
+		return ""
+	}
+	return "⚠ An earlier change is in progress. After this merge, the rest of it waits for " + outlook.DescribeWaits() + "."
 }
 
 // describeWaits returns the sentences for an outlook that waits for something.
@@ -199,7 +225,7 @@ func (res reviewResult) outlineStarts() (outlines []string) {
 	for _, plan := range res.sortedPlans() {
 		if plan.hasEffect() {
 			outlook := res.forecast(plan)
-			outlines = append(outlines, outline(outlook)+res.describeClosing(plan, outlook))
+			outlines = append(outlines, fmt.Sprint(outline(outlook), res.describeClosing(plan, outlook), res.describeInterruption(plan) != ""))
 		}
 	}
 	for _, name := range res.listWaitingClusters() {

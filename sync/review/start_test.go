@@ -34,7 +34,7 @@ func TestAPullRequestCanConfirmTheIDThatItPrints(t *testing.T) {
 		d.propose(7, "c", map[string]string{rules.File: frozen, "one": confirmed})
 		advance(5 * time.Minute)
 		comment := d.stickyComment(7, "plan")
-		wantContains(t, "the comment", comment, "confirmed to start without waiting", "nodes.one.example.com")
+		wantContains(t, "the comment", comment, "releases what is pending", "confirmed to start without waiting", "nodes.one.example.com")
 		wantContains(t, "the approvals", d.status("c", approvalsContext), "needs one approval")
 		if strings.Contains(comment, "end of the freeze") || strings.Contains(comment, "too urgent") {
 			t.Errorf("the comment still says that the plan waits:\n%s", comment)
@@ -82,6 +82,7 @@ environments:
 
 	const closes = " The window closes on Mon 4 Jan 18:00 UTC."
 	const atNight = "It waits for the next window (Mon 08:00-18:00 UTC). Earliest start: Mon 4 Jan 08:00 UTC."
+	rolling := rules.ClusterState{Cluster: "prod-1", Begun: true, AdmittedAt: time.Unix(1, 0), Slot: rules.OrdinarySlot}
 
 	for name, c := range map[string]struct {
 		hour     int
@@ -106,6 +107,19 @@ environments:
 			hour:     10,
 			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging", Begun: true}},
 			want:     "It waits for staging to be up to date, then a soak of 30 min. Earliest start: 30 min after the merge." + closes,
+		},
+		"more workers interrupt a rollout while staging is behind": {
+			hour:     10,
+			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging"}, rolling},
+			start:    startConditions{addsCapacity: true, onlyAddsCapacity: true},
+			want: "At once after the merge. ⚠ An earlier change is in progress. " +
+				"After this merge, the rest of it waits for staging to be up to date, then a soak of 30 min.",
+		},
+		"a confirmation does not interrupt a rollout": {
+			hour:     10,
+			clusters: []rules.ClusterState{{Cluster: "staging", Path: "staging"}, rolling},
+			start:    startConditions{keepsAdmission: true},
+			want:     "At once after the merge." + closes,
 		},
 		"a peer is at work": {
 			hour:     10,
@@ -153,6 +167,7 @@ environments:
 
 			plan := pull.plans["prod-1"]
 			plan.start = c.start
+			pull.plans["prod-1"] = plan
 			result := reviewResult{pullState: pull, clusters: c.clusters, at: time.Date(2027, time.January, 4, c.hour, 0, 0, 0, time.UTC)}
 
 			if got := printable.Line(strings.Join(result.describeStart(plan), " ")); got != c.want {
