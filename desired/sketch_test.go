@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/sim/testsize"
 )
 
 var kopsRenderer = rendering.New(rendertest.Config())
@@ -13,6 +14,7 @@ var kopsRenderer = rendering.New(rendertest.Config())
 // renderWithKops returns c with the topology that kops renders for it. The output of kops is cached between test runs.
 func renderWithKops(t testing.TB, c Cluster) Cluster {
 	t.Helper()
+	testsize.Large(t) // each manifest takes kops a second
 	testprocess.Kops(t)
 	result, err := kopsRenderer.Render(t.Context(), "", c.SketchRequest("123456789012"))
 	if err != nil || len(result.Problems) > 0 {

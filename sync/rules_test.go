@@ -62,7 +62,7 @@ func TestRuleScripts(t *testing.T) {
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".txtar")
 		t.Run(name, func(t *testing.T) {
-			if slices.Contains([]string{"windows", "promotion", "neighbours", "bounds"}, name) { // they simulate days
+			if name != "admission" { // the others simulate days, or have kops render many more manifests
 				testsize.Large(t)
 			}
 			synctest.Test(t, func(t *testing.T) { runScript(t, file) })

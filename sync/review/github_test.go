@@ -195,6 +195,7 @@ func (d *fakeEnv) enqueue(branch string, number int, name string, files map[stri
 }
 
 func TestIdleDayUsesFewGitHubRequests(t *testing.T) {
+	testsize.Large(t) // kops renders ten clusters
 	synctest.Test(t, func(t *testing.T) {
 		d := newFakeEnv(t)
 		var names []string
@@ -226,7 +227,7 @@ func TestIdleDayUsesFewGitHubRequests(t *testing.T) {
 			t.Fatalf("at startup: got %d plans and %d comments, want 30 of each", len(plans), len(d.comments))
 		}
 		var busiest int64
-		for range testsize.Choose(2, 24) {
+		for range 24 {
 			g.counted.Store(0)
 			for range 6 {
 				reconcileAll()
