@@ -3,6 +3,7 @@ package notify
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/sync/status"
@@ -78,12 +79,17 @@ func (n *Notifier) CheckEnvironments(commit string, names []string) {
 			continue
 		}
 
+		remedy := "add the environment to quorate.yaml"
+		if len(names) > 0 {
+			remedy += ", or write one of these and restart the service: " + strings.Join(names, ", ")
+		}
+
 		notice := Notice{
 			Cluster:  status.RepositoryName,
 			Commit:   commit,
 			Kind:     status.EventWarning,
 			Sentence: fmt.Sprintf("%s: value %d of environments is not in quorate.yaml, so it selects no cluster", route.Source, unknown+1),
-			Remedy:   fmt.Sprintf("write one of %v and restart the service, or add the environment to quorate.yaml", names),
+			Remedy:   remedy,
 			Since:    time.Now(),
 		}
 		n.cfg.Log.Error("a receiver selects an unknown environment", "cause", notice.Sentence, "remedy", notice.Remedy)
