@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -29,7 +30,13 @@ func (s *Service) RolloutChanged() { s.queue.Add(pollItem) }
 type progressCommenter struct {
 	cfg Config
 	// written holds the progress comments as they were last written, by the number of the pull request.
-	written map[int]string
+	written map[int]writtenProgress
+}
+
+// writtenProgress is a progress comment, and the record that it shows for each cluster.
+type writtenProgress struct {
+	body    string
+	records map[string]rollouts.Record
 }
 
 // followMerged updates the progress comments of merged pull requests.
@@ -47,7 +54,7 @@ func (p *progressCommenter) followMerged(ctx context.Context) {
 	all := tracker.All()
 	due := slices.DeleteFunc(slices.Clone(all), isReported)
 	numbers := listPullRequests(due...)
-	maps.DeleteFunc(p.written, func(number int, _ string) bool { return !slices.Contains(numbers, number) })
+	maps.DeleteFunc(p.written, func(number int, _ writtenProgress) bool { return !slices.Contains(numbers, number) })
 
 	for _, number := range numbers {
 		err := p.updateProgress(ctx, number, all)
@@ -105,15 +112,18 @@ func (p *progressCommenter) updateProgress(ctx context.Context, number int, all 
 		byCluster[record.Cluster] = append(byCluster[record.Cluster], record)
 	}
 
-	var shown []rollouts.Record
-	for _, cluster := range slices.Sorted(maps.Keys(byCluster)) {
-		if record, found := rollouts.OfPullRequest(byCluster[cluster], number); found {
-			shown = append(shown, record)
+	// The tracker keeps only a few records of each cluster. Staging may have dropped this one by the time prod's window opens.
+	shown := map[string]rollouts.Record{}
+	maps.Copy(shown, p.written[number].records)
+	for cluster, records := range byCluster {
+		if record, found := rollouts.OfPullRequest(records, number); found {
+			shown[cluster] = record
 		}
 	}
 
-	body := progressComment(shown)
-	if len(shown) == 0 || body == p.written[number] {
+	byName := func(a, b rollouts.Record) int { return strings.Compare(a.Cluster, b.Cluster) }
+	body := progressComment(slices.SortedFunc(maps.Values(shown), byName))
+	if len(shown) == 0 || body == p.written[number].body {
 		return nil
 	}
 
@@ -121,6 +131,6 @@ func (p *progressCommenter) updateProgress(ctx context.Context, number int, all 
 	if err := p.cfg.Host.UpsertComment(ctx, number, comment); err != nil {
 		return fmt.Errorf("show the progress of the rollout: %w", err)
 	}
-	p.written[number] = body
+	p.written[number] = writtenProgress{body: body, records: shown}
 	return nil
 }

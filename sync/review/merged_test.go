@@ -33,7 +33,7 @@ func serviceWithRollouts(t *testing.T, h host.Host, records ...rollouts.Record) 
 		t.Fatal(err)
 	}
 	tracker := rollouts.Open(doc, log, func(string, []rollouts.Record) {})
-	return &progressCommenter{written: map[int]string{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{Tracker: tracker, FindPullRequests: func(context.Context, rollouts.Record) {}}}}
+	return &progressCommenter{written: map[int]writtenProgress{}, cfg: Config{Host: h, Log: log, Rollouts: Rollouts{Tracker: tracker, FindPullRequests: func(context.Context, rollouts.Record) {}}}}
 }
 
 func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
@@ -61,4 +61,21 @@ func TestTheProgressCommentIsWrittenOnlyWhenItChanges(t *testing.T) {
 			t.Errorf("%q is not escaped:\n%s", markup, h.written[0])
 		}
 	}
+}
+
+func TestAClusterStaysInTheCommentAfterItsRecordIsDropped(t *testing.T) {
+	merged := rollouts.CommitRange{Commits: []changelog.Commit{{Hash: "a", PullRequest: changelog.PullRequest{Number: 7}}}}
+	staging := rollouts.Record{Cluster: "staging", State: rollouts.Succeeded, CommitRange: merged}
+	waiting := rollouts.Record{Cluster: "prod", State: rollouts.Waiting, CommitRange: merged}
+	succeeded := rollouts.Record{Cluster: "prod", State: rollouts.Succeeded, CommitRange: merged}
+
+	h := &commentHost{}
+	s := serviceWithRollouts(t, h)
+	for _, records := range [][]rollouts.Record{{waiting, staging}, {succeeded}} {
+		if err := s.updateProgress(t.Context(), 7, records); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	wantContains(t, "the last comment", h.written[len(h.written)-1], "prod: rollout succeeded", "staging: rollout succeeded")
 }

@@ -59,7 +59,7 @@ func New(cfg Config) *Service {
 		pulls:         map[int]*pullState{},
 		outcomes:      map[int]error{},
 		lookingMerged: map[int]time.Time{},
-		progress:      &progressCommenter{cfg: cfg, written: map[int]string{}},
+		progress:      &progressCommenter{cfg: cfg, written: map[int]writtenProgress{}},
 	}
 	s.Clusters = &ClusterWatch{
 		onChange:         func() { s.queue.Add(pollItem) },
