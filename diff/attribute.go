@@ -21,7 +21,11 @@ func Attribute(merged, base Plan) (own, pending Plan) {
 	pending = Plan{Cluster: merged.Cluster, Region: merged.Region, ParallelGroups: merged.ParallelGroups}
 	for _, c := range merged.Changes {
 		ownPart, pendingPart := attributeChange(c, base.Change(c.Ref))
-		if ownPart.Has(InstancesField) && rollsForPending(merged, base, c.Ref) {
+		switch {
+		case onlyRetagsPendingRoll(merged, base, c.Ref):
+			isPending := matchPending(c, base.Change(c.Ref))
+			pendingPart, ownPart = c.Split(func(d Difference) bool { return isPending(d) || d.Path == "template" || d.Path == InstancesField })
+		case ownPart.Has(InstancesField) && rollsForPending(merged, base, c.Ref):
 			isPending := matchPending(c, base.Change(c.Ref))
 			pendingPart, _ = c.Split(func(d Difference) bool { return isPending(d) || d.Path == InstancesField })
 		}
@@ -60,6 +64,33 @@ func matchPending(merged, base Change) func(Difference) bool {
 	inBase := base.Differences()
 	edited := compareDesired(merged, base).Differences()
 	return func(d Difference) bool { return slices.Contains(inBase, d) && !hasPath(edited, d.Path) }
+}
+
+// onlyRetagsPendingRoll reports whether a group's nodes are replaced anyway, and the pull request changes only the tags of the new ones.
+func onlyRetagsPendingRoll(merged, base Plan, ref topology.Ref) bool {
+	after, before := merged.Change(ref), base.Change(ref)
+	if after.Effect != Roll || before.Effect != Roll {
+		return false
+	}
+
+	isReplacedAnyway := func(old OldInstance) bool {
+		return slices.ContainsFunc(before.Old, func(other OldInstance) bool { return other.ID == old.ID })
+	}
+	if !every(after.Old, isReplacedAnyway) {
+		return false
+	}
+
+	// If the base branch's plan has no change of the template, AWS has that template already.
+	group, _ := after.Want.(topology.AutoScalingGroup)
+	baseGroup, _ := before.Want.(topology.AutoScalingGroup)
+	template, _ := merged.Change(group.LaunchTemplate).Want.(topology.LaunchTemplate)
+	baseTemplate, isPlanned := base.Change(group.LaunchTemplate).Want.(topology.LaunchTemplate)
+	if !isPlanned {
+		baseTemplate, _ = merged.Change(group.LaunchTemplate).Have.(topology.LaunchTemplate)
+	}
+
+	areLaunched := template.Digest() == group.Template && baseTemplate.Digest() == baseGroup.Template
+	return areLaunched && group.Template != baseGroup.Template && DiffersOnlyInLabels(template, nil, baseTemplate)
 }
 
 // rollsForPending reports whether something that is pending needs new nodes in a group, even if the pull request does too.

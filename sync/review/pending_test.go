@@ -97,6 +97,9 @@ func TestApprovalsAreForWhatAMergeCauses(t *testing.T) {
 		return strings.Replace(manifest, name, name+"  annotations: {"+annotation+"}\n", 1)
 	}
 	grow := strings.NewReplacer("maxSize: 6", "maxSize: 9").Replace
+	addTag := func(manifest, key string) string {
+		return strings.ReplaceAll(manifest, "  role: Master\n", "  role: Master\n  cloudLabels: {"+key+": shop}\n")
+	}
 
 	// New machine types are merged, and wait.
 	applied := clusterManifest("one.example.com")
@@ -118,6 +121,21 @@ func TestApprovalsAreForWhatAMergeCauses(t *testing.T) {
 			base:        paused,
 			merged:      grow(paused),
 			wantComment: "It waits for the end of the pause",
+		},
+		"a cost tag does not cause the roll that waits": {
+			base:        waiting,
+			merged:      addTag(waiting, "team"),
+			wantComment: "| **Needs** | No approval. |",
+		},
+		"a tag that needs new nodes does": {
+			base:          waiting,
+			merged:        addTag(waiting, "karpenter.sh/discovery"),
+			needsApproval: true,
+		},
+		"a cost tag does not hide another machine type": {
+			base:          waiting,
+			merged:        addTag(strings.ReplaceAll(waiting, "m5.large", "m6i.large"), "team"),
+			needsApproval: true,
 		},
 		"a pause releases nothing": {
 			base:        waiting,
