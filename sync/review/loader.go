@@ -134,16 +134,15 @@ func (l *loader) computeImpact(ctx context.Context, pr host.PullRequest, book ba
 		return impact, nil
 	}
 
-	after := l.readRules(result.Commit)
 	paths := manifestPaths(merged)
-	impact.mergedRules = after
-	impact.ruleChanges = book.diffRules(after, paths)
-	impact.problems = append(impact.problems, after.FindUnmatchedEnvironments(paths)...)
+	impact.mergedRules = l.readRules(result.Commit)
+	impact.ruleChanges = book.diffRules(impact.mergedRules, paths)
+	impact.problems = append(impact.problems, impact.mergedRules.FindUnmatchedEnvironments(paths)...)
 
 	if !mayPlan { // a stranger must not learn which teams exist
 		return impact, nil
 	}
-	if problems := l.checkNewTeams(ctx, book.baseRules, after); len(problems) > 0 {
+	if problems := l.checkNewTeams(ctx, book.baseRules, impact.mergedRules); len(problems) > 0 {
 		impact.problems = append(impact.problems, problems...)
 		impact.retry = true
 	}
