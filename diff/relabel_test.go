@@ -247,8 +247,8 @@ func TestTagsAndLabelsChangeInPlace(t *testing.T) {
 			plan := policy.Between(want, have, []topology.Instance{instance})
 
 			change := plan.Change(group.Ref())
-			if got := plan.HasRiskOfLabels(); got != tc.losesLabel {
-				t.Errorf("HasRiskOfLabels() = %t, want %t", got, tc.losesLabel)
+			if got := plan.IndirectRisk() == OverwrittenLabel; got != tc.losesLabel {
+				t.Errorf("the risk comes from a label: %t, want %t", got, tc.losesLabel)
 			}
 			if class := plan.RiskOf(change); tc.wantEffect == InPlace && class != RiskInPlace {
 				t.Errorf("as drift it is %s, want %s", class, RiskInPlace)

@@ -16,7 +16,7 @@ func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved m
 		earlier, recorded := approved[group.Ref()]
 		if recorded && rolling[group.Ref()].Relaxes(earlier, maxSize) {
 			p.relaxedGroups = append(p.relaxedGroups, group)
-			p.addNote(group.Ref(), "its rolling update settings become less strict, which needs the same approvals as replacing its nodes")
+			p.addNote(group.Ref(), "its rolling update settings become less strict, or its ready-within changes, which needs the same approvals as replacing its nodes")
 		}
 	}
 

@@ -91,7 +91,10 @@ func (p Plan) RiskLabel() string {
 // updates will cause. A group has the risk of a roll also if its rolling update settings become more permissive, or if one of its node
 // labels is changed or removed.
 func (p Plan) Risks() map[Risk]int {
-	counts := p.risksWithoutLabels()
+	counts := p.risksOfChanges()
+	for _, group := range p.relaxedGroups {
+		counts[rollRisk(group)]++
+	}
 
 	// Workloads select nodes by their labels, so they can lose their nodes although none is replaced.
 	for _, c := range p.Changes {
@@ -102,10 +105,29 @@ func (p Plan) Risks() map[Risk]int {
 	return counts
 }
 
-// HasRiskOfLabels reports whether [Plan.Risk] would be lower if no node label were changed or removed.
-func (p Plan) HasRiskOfLabels() bool { return p.Risk() > highestRisk(p.risksWithoutLabels()) }
+// An IndirectRisk is a change that needs the approvals for rolling a group, although it replaces none of its nodes.
+type IndirectRisk string
 
-func (p Plan) risksWithoutLabels() map[Risk]int {
+// The indirect risks.
+const (
+	OverwrittenLabel IndirectRisk = "a node label is changed or removed"
+	RelaxedSettings  IndirectRisk = "a safeguard of the rolling update is changed"
+)
+
+// IndirectRisk returns what makes [Plan.Risk] higher than the risk of what the plan does, or "" if it is not higher.
+func (p Plan) IndirectRisk() IndirectRisk {
+	risk := p.Risk()
+	switch {
+	case risk == highestRisk(p.risksOfChanges()):
+		return ""
+	case slices.ContainsFunc(p.relaxedGroups, func(group topology.InstanceGroup) bool { return rollRisk(group) == risk }):
+		return RelaxedSettings
+	}
+	return OverwrittenLabel
+}
+
+// risksOfChanges is [Plan.Risks] without the indirect ones.
+func (p Plan) risksOfChanges() map[Risk]int {
 	p = p.WithAddonRolls()
 	hasControlPlane := p.hasExistingControlPlane()
 
@@ -130,9 +152,6 @@ func (p Plan) risksWithoutLabels() map[Risk]int {
 		counts[RiskSecurity] = len(p.Security)
 	}
 
-	for _, group := range p.relaxedGroups {
-		counts[rollRisk(group)]++
-	}
 	return counts
 }
 

@@ -96,7 +96,7 @@ func TestAPlanHasEveryRiskOfEachChange(t *testing.T) {
 
 		want          []Risk
 		affectsQuorum bool
-		isFromLabels  bool
+		indirect      IndirectRisk
 	}{
 		"a roll of workers that detaches a load balancer is still rolling": {
 			plan: update(Roll, workers, template, detachment),
@@ -152,19 +152,19 @@ func TestAPlanHasEveryRiskOfEachChange(t *testing.T) {
 			want: []Risk{RiskMetadata},
 		},
 		"a changed label needs the approvals of a roll": {
-			plan:         update(InPlace, workers, label(`"shop"`, `"bank"`)),
-			want:         []Risk{RiskMetadata, RiskRolling},
-			isFromLabels: true,
+			plan:     update(InPlace, workers, label(`"shop"`, `"bank"`)),
+			want:     []Risk{RiskMetadata, RiskRolling},
+			indirect: OverwrittenLabel,
 		},
 		"so does a removed label that had no value": {
-			plan:         update(InPlace, workers, label(`""`, "")),
-			want:         []Risk{RiskMetadata, RiskRolling},
-			isFromLabels: true,
+			plan:     update(InPlace, workers, label(`""`, "")),
+			want:     []Risk{RiskMetadata, RiskRolling},
+			indirect: OverwrittenLabel,
 		},
 		"a label of the control plane needs the approvals for quorum, and does not affect it": {
-			plan:         update(InPlace, controlPlane, label(`"shop"`, "")),
-			want:         []Risk{RiskMetadata, RiskQuorum},
-			isFromLabels: true,
+			plan:     update(InPlace, controlPlane, label(`"shop"`, "")),
+			want:     []Risk{RiskMetadata, RiskQuorum},
+			indirect: OverwrittenLabel,
 		},
 		"a label adds nothing to a roll": {
 			plan: update(Roll, workers, template, label(`"shop"`, "")),
@@ -179,8 +179,9 @@ func TestAPlanHasEveryRiskOfEachChange(t *testing.T) {
 			want: []Risk{RiskInPlace, RiskQuorum},
 		},
 		"neither do its relaxed settings": {
-			plan: Plan{relaxedGroups: []topology.InstanceGroup{controlPlane}},
-			want: []Risk{RiskQuorum},
+			plan:     Plan{relaxedGroups: []topology.InstanceGroup{controlPlane}},
+			want:     []Risk{RiskQuorum},
+			indirect: RelaxedSettings,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -190,8 +191,8 @@ func TestAPlanHasEveryRiskOfEachChange(t *testing.T) {
 			if got := tc.plan.AffectsQuorum(); got != tc.affectsQuorum {
 				t.Errorf("AffectsQuorum() = %t, want %t", got, tc.affectsQuorum)
 			}
-			if got := tc.plan.HasRiskOfLabels(); got != tc.isFromLabels {
-				t.Errorf("HasRiskOfLabels() = %t, want %t", got, tc.isFromLabels)
+			if got := tc.plan.IndirectRisk(); got != tc.indirect {
+				t.Errorf("IndirectRisk() = %q, want %q", got, tc.indirect)
 			}
 		})
 	}

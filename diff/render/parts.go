@@ -18,16 +18,16 @@ func HeadlineOf(changes []diff.Change) string {
 // OnlyChanges returns the plan without its warnings, notes and requests, for display beside another part that has them.
 func (p Plan) OnlyChanges() Plan {
 	return Plan{
-		Cluster:         p.Cluster,
-		Region:          p.Region,
-		Lines:           p.Lines,
-		Risk:            p.Risk,
-		HasRiskOfLabels: p.HasRiskOfLabels,
-		MayUpgrade:      p.MayUpgrade,
-		OnlyDrift:       p.OnlyDrift,
-		Blockers:        p.Blockers,
-		Security:        p.Security,
-		Rollout:         p.Rollout,
+		Cluster:      p.Cluster,
+		Region:       p.Region,
+		Lines:        p.Lines,
+		Risk:         p.Risk,
+		IndirectRisk: p.IndirectRisk,
+		MayUpgrade:   p.MayUpgrade,
+		OnlyDrift:    p.OnlyDrift,
+		Blockers:     p.Blockers,
+		Security:     p.Security,
+		Rollout:      p.Rollout,
 	}
 }
 

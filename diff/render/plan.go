@@ -20,8 +20,8 @@ type Plan struct {
 	Lines   []Line
 	// Risk says how disruptive the riskiest change is, such as "rolling" or "destructive".
 	Risk diff.Risk
-	// HasRiskOfLabels is set if Risk is that high only because a node label is changed or removed.
-	HasRiskOfLabels bool
+	// IndirectRisk is set if Risk is higher than the risk of what the plan does.
+	IndirectRisk diff.IndirectRisk
 	// DeletesCluster is set if the plan deletes the whole cluster.
 	DeletesCluster bool
 	// NeverStarted is set if nothing shows that the cluster has ever had a node.

@@ -45,7 +45,7 @@ func (p Plan) riskLines() []string {
 	if len(p.Security) > 0 {
 		lines = append(lines, fmt.Sprintf("⚠ %s, %s: review the security changes below", diff.RiskSecurity, p.Risk))
 	}
-	if len(p.Security) == 0 || p.HasRiskOfLabels {
+	if len(p.Security) == 0 || p.IndirectRisk != "" {
 		lines = append(lines, p.riskLine())
 	}
 
@@ -62,8 +62,8 @@ func (p Plan) riskLine() string {
 	switch {
 	case p.Risk == diff.RiskNothing:
 		return ""
-	case p.HasRiskOfLabels:
-		return fmt.Sprintf("%s: a node label is changed or removed, which replaces no node but needs the approvals of a roll", p.Risk)
+	case p.IndirectRisk != "":
+		return fmt.Sprintf("%s: %s, which replaces no node but needs the approvals of a roll", p.Risk, p.IndirectRisk)
 	case p.anyChange(replacesMember):
 		return fmt.Sprintf("%s, %s: etcd members get empty volumes", p.Risk, diff.RiskQuorum)
 	case p.Risk == diff.RiskInPlace && p.anyChange(relabelsInstances):

@@ -27,12 +27,17 @@ func TestTheRowsOfTagsAndLabels(t *testing.T) {
 		want []string
 	}{
 		"a label of the control plane does not announce new etcd members": {
-			plan: Plan{Lines: relabel, Risk: diff.RiskQuorum, HasRiskOfLabels: true},
+			plan: Plan{Lines: relabel, Risk: diff.RiskQuorum, IndirectRisk: diff.OverwrittenLabel},
 			row:  "Risk",
 			want: []string{"quorum-affecting: " + needsApprovals},
 		},
+		"neither does a new ready-within": {
+			plan: Plan{Lines: update(topology.KindLaunchTemplate, "instanceType"), Risk: diff.RiskQuorum, IndirectRisk: diff.RelaxedSettings},
+			row:  "Risk",
+			want: []string{"quorum-affecting: a safeguard of the rolling update is changed, which replaces no node but needs the approvals of a roll"},
+		},
 		"a security finding does not hide why a label is rolling": {
-			plan: Plan{Lines: relabel, Risk: diff.RiskRolling, HasRiskOfLabels: true, Security: []diff.SecurityFinding{{}}},
+			plan: Plan{Lines: relabel, Risk: diff.RiskRolling, IndirectRisk: diff.OverwrittenLabel, Security: []diff.SecurityFinding{{}}},
 			row:  "Risk",
 			want: []string{"⚠ security, rolling: review the security changes below", "rolling: " + needsApprovals},
 		},
